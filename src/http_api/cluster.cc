@@ -35,7 +35,7 @@ std::shared_ptr<Cluster> Clusters::For(const SignIn& who, const std::string& fro
     if (!from.empty()) options.name += " " + from;
     kept.cluster = std::make_shared<Cluster>(loop_, options);
   }
-  const std::shared_ptr<Cluster> cluster = kept.cluster;
+  std::shared_ptr<Cluster> cluster = kept.cluster;
   if (by_user_.size() > kMost) ForgetOne();
   return cluster;
 }
