@@ -136,8 +136,9 @@ class MemberCommands {
       const auto asked = Clock::now();
       Result<MemberList> next = Now();
       if (!next) continue;
-      // A new leader counts from its election, as if it had heard from all then.
-      if (next->term != now.term) judged_from = Clock::now();
+      // A new leader counts from its election, as if it had heard from all then. Its term may have
+      // been known before that: from a node that had voted, or from the candidate.
+      if (next->term != now.term || next->leader != now.leader) judged_from = Clock::now();
       since = asked - judged_from;
       now = *std::move(next);
     }

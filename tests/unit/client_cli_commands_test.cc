@@ -2,6 +2,7 @@
 // follows a script.
 #include <gtest/gtest.h>
 
+#include <atomic>
 #include <chrono>
 #include <fstream>
 #include <map>
@@ -445,6 +446,35 @@ TEST_F(Cli, ALostSessionEndsTheCommand) {
   EXPECT_EQ(lost.code, 5) << lost.err;
   EXPECT_NE(lost.err.find("somebody else"), std::string::npos) << lost.err;
   EXPECT_LT(std::chrono::steady_clock::now() - begin, std::chrono::seconds(10));
+}
+
+// Member 3 has ended while it led. Node 1 is a candidate when it is first asked, and has won that
+// very term some 20 ms before it is asked again: to it, all were heard then.
+TEST_F(Cli, AnElectionIsNoAnswerOfTheMemberThatIsToBeReplaced) {
+  std::atomic<int> lists = 0;
+  std::atomic<bool> demoted = false;
+  const FakeNode node({}, [&](FakeSession& session, const FakeRequest& request) {
+    wire::MembersRequest asked;
+    ASSERT_TRUE(asked.ParseFromString(request.header));
+    if (asked.changes_size() > 0) {
+      demoted = asked.changes(0).kind() == wire::MemberChange::DEMOTE;
+      return session.Refuse(request, wire::INVALID);
+    }
+    const int before = lists++;
+    wire::MemberList list;
+    list.set_node_id(1);
+    list.set_term(2);
+    wire::MemberStatus& member = *list.add_members();
+    member.set_id(3);
+    member.set_next_role(wire::MemberStatus::VOTER);
+    if (before > 0) {
+      list.set_leader(1);
+      member.set_heard_us(before == 1 ? 20'000 : 2'000'000);
+    }
+    session.Reply(request, wire::ReplyHeader(), list.SerializeAsString());
+  });
+  const Output output = Run(node.address(), "member replace 3");
+  EXPECT_TRUE(demoted) << output.err;
 }
 
 }  // namespace
