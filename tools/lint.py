@@ -12,6 +12,7 @@ import hashlib
 import json
 import os
 import re
+import shlex
 import subprocess
 import sys
 from concurrent.futures import ThreadPoolExecutor
@@ -131,6 +132,31 @@ def digest(root: Path, files: set[Path], *more: str) -> str:
     return hashlib.sha256(b"\0".join([(root / ".clang-tidy").read_bytes(), *map(str.encode, more), *content])).hexdigest()
 
 
+FLAGS = re.compile(r"(?<= )(?:-[DI]|-std=|-isystem )\S+")
+
+
+def alike(build: Path, units: list[Path]) -> list[tuple[list[str], list[Path]]]:
+    """Files of tests that share no name with other files, in groups that are compiled alike, each with its flags."""
+    commands = json.loads((build / "lint" / "compile_commands.json").read_text("utf-8"))
+    flags = {Path(entry["file"]): " ".join(sorted(FLAGS.findall(entry["command"]))) for entry in commands}
+    groups: dict[str, list[Path]] = {}
+    for unit in units:
+        if unit.name.endswith("_test.cc") and unit in flags and 'extern "C"' not in unit.read_text("utf-8"):
+            groups.setdefault(f"{flags[unit]} -iquote {shlex.quote(str(unit.parent))}", []).append(unit)
+    return [(shlex.split(key), group) for key, group in groups.items() if len(group) > 1]
+
+
+def joined(build: Path, tests: list[Path]) -> Path:
+    """One file with all of them, each one's unnamed namespace within a named one of its own."""
+    text = ""
+    for test in tests:
+        own = re.sub(r"(?m)^namespace \{$", f"namespace {test.stem} {{ namespace {{", test.read_text("utf-8"))
+        text += re.sub(r"(?m)^\}  // namespace$", "}}", own)
+    whole = build / "lint" / f"with_{tests[0].name}"
+    whole.write_text(text, encoding="utf-8")
+    return whole
+
+
 def check_code(root: Path, files: list[Path], build: Path = BUILD, jobs: int = os.cpu_count() or 1) -> str:
     """Headers are read with what includes them, else by themselves."""
     new = {file for file in files if is_cpp(file)}
@@ -139,18 +165,29 @@ def check_code(root: Path, files: list[Path], build: Path = BUILD, jobs: int = o
     read = {unit: set().union(*(sources(root, part) for part in parts)) for unit, parts in compiled(root, build, new).items()}
     read |= {root / file: sources(root, file) for file in new.difference(*read.values())}
 
+    def only(judged: set[Path]) -> str:  # not what is wrong in older files
+        return json.dumps([{"name": str(one)} for one in sorted(judged)])
+
+    def tidy(judged: set[Path], *what: str | Path) -> str:
+        return findings(root, "clang-tidy-14", "--quiet", "--header-filter=.*", f"--line-filter={only(judged)}", *what)
+
+    passed = {unit: build / "lint" / digest(root, read[unit], str(unit), only(read[unit] & new)) for unit in read}
+
+    def check_together(flags: list[str], tests: list[Path]) -> None:
+        """Saves reading their headers again and again. What is wrong, or does not go together, is left to check()."""
+        whole = joined(build, tests)
+        if not tidy({whole}.union(*(read[test] & new for test in tests)), whole, "--", *flags):
+            for test in tests:
+                passed[test].touch()
+
     def check(unit: Path) -> str:
-        only = json.dumps([{"name": str(one)} for one in sorted(read[unit] & new)])  # not what is wrong in older files
-        passed = build / "lint" / digest(root, read[unit], str(unit), only)
-        if passed.exists():
-            return ""
-        found = findings(root, "clang-tidy-14", "--quiet", "-p", build / "lint", "--header-filter=.*", f"--line-filter={only}",
-                         unit)
+        found = "" if passed[unit].exists() else tidy(read[unit] & new, "-p", build / "lint", unit)
         if not found:
-            passed.touch()
+            passed[unit].touch()
         return found
 
     with ThreadPoolExecutor(jobs) as pool:
+        list(pool.map(lambda group: check_together(*group), alike(build, [unit for unit in read if not passed[unit].exists()])))
         return "\n".join(filter(None, pool.map(check, sorted(read, key=lambda unit: -len(read[unit])))))
 
 

@@ -6,6 +6,7 @@ import shutil
 import subprocess
 import tempfile
 import unittest
+from unittest import mock
 
 import lint
 
@@ -109,6 +110,22 @@ class Controls(LintTest):
         self.assertIn("bad.h:1", found)
         self.assertIn("old.h:1", check(old))  # a header that no new file includes
         self.assertIn("bad.cc:2", check(bad))  # again: only what has passed is remembered
+
+    def test_tests_are_read_together_and_blamed_alone(self):
+        self.need("clang-tidy-14")
+        text = "namespace {{\nint* const kSame = {};\n}}  // namespace\n"
+        tests = [self.write(f"{name}_test.cc", text.format("nullptr")) for name in ("a", "b", "c")]
+        commands = [{"directory": str(self.root), "file": str(self.root / file), "command": f"c++ -std=c++20 -c {file}"}
+                    for file in tests]
+        self.write("compile_commands.json", json.dumps(commands))
+        with mock.patch("lint.findings", wraps=lint.findings) as runs:
+            self.assertEqual(lint.check_code(self.root, tests, build=self.root), "")
+        self.assertEqual(runs.call_count, 1)
+        self.write("a_test.cc", text.format("{}"))
+        self.write("b_test.cc", text.format("0"))
+        found = lint.check_code(self.root, tests, build=self.root)
+        self.assertIn("/b_test.cc:2", found)
+        self.assertNotIn("a_test.cc", found)
 
     def test_a_library_compiled_as_one_file_is_read_as_one(self):
         self.need("clang-tidy-14")
