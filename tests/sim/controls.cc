@@ -154,10 +154,10 @@ void FavourMistake(const ControlCase& control, Plan& plan) {
     plan.faults.mean = plan.raft.election / 4;
   }
   if (control.control == Control::kLeaseFromAnswer) {
-    weigh(Fault::kPause, 12);
-    weigh(Fault::kIsolateLeader, 8);
-    plan.faults.mean = plan.raft.election / 4;
-    plan.network.straggle = 0.3;
+    // Answers wait for a leader that is stopped until another has been elected.
+    weigh(Fault::kPause, 24);
+    plan.faults.mean = plan.raft.election * 2;
+    plan.faults.pause_max = plan.raft.election * 4;
   }
   if (control.world_control == WorldControl::kOldReadClock) {
     weigh(Fault::kPause, 12);

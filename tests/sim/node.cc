@@ -243,6 +243,7 @@ void Node::WithOldClock(WorldControl mistake, const std::function<void()>& actio
 
 // A jump of the clock that has not been noticed will be before anything is read.
 void Node::NoteLease() {
+  static_cast<void>(Now());  // as a read does first; the last event need not have
   const auto until = core().lease_until();
   const bool noticed = noticed_jumps_ == steady_clock_->jumps();
   const bool holds = until && noticed && core().CommittedUnderLease(*until - raft::Duration(1));
