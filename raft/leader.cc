@@ -13,6 +13,8 @@ constexpr std::size_t kProbeBytes = 16 << 10;
 // As much of a backlog as a full disk is sent of entries whose size is not in memory: one for each
 // election that it may have missed.
 constexpr Index kFewEntries = 1000;
+// So much is worth a message of its own.
+constexpr std::size_t kGatheredBytes = 64 << 10;
 // An unacknowledged window is asked about after this many heartbeats: messages may be lost.
 constexpr int kSilentHeartbeats = 5;
 
@@ -68,6 +70,17 @@ void Raft::HandOverAnchor(Time now, NodeId id, Progress& peer) {
   SendHeartbeat(id, peer);
 }
 
+// Nagle's rule: while its disk is busy with what went before, a follower would only be woken to
+// queue more. Nothing: no entries are held back.
+std::optional<Time> Raft::GathersUntil(const Progress& peer) const {
+  const bool open = peer.state == ProgressState::kReplicate && !peer.disk_full && !peer.fetching &&
+                    peer.inflight_bytes < options_.max_inflight_bytes;
+  const bool few = peer.next <= log_.last() && peer.next >= log_.first_cached() &&
+                   log_.BytesAfter(peer.next - 1) < kGatheredBytes;
+  if (!open || !few || peer.inflight.empty()) return std::nullopt;
+  return peer.last_sent + options_.append_spacing;
+}
+
 void Raft::SendAppends(Time now, NodeId id, Progress& peer) {
   if (begins_history_) peer.next = std::max(peer.next, log_.first());  // nothing is before that
   if (peer.state != ProgressState::kSnapshot && !LogReaches(peer)) {
@@ -88,7 +101,7 @@ void Raft::SendAppends(Time now, NodeId id, Progress& peer) {
                hold_back ? std::vector<Entry>() : log_.Slice(peer.next, log_.last(), kProbeBytes));
     return;
   }
-  if (hold_back) return;
+  if (hold_back || now < GathersUntil(peer).value_or(now)) return;
   const std::size_t window = peer.disk_full ? kProbeBytes : options_.max_inflight_bytes;
   const std::size_t portion = std::min(window, options_.max_append_bytes);
   const std::size_t burst = peer.inflight_bytes + options_.max_burst_bytes;

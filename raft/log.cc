@@ -34,16 +34,14 @@ Position Log::LastNotAfter(Index index, Term term) const {
 }
 
 std::vector<Entry> Log::Slice(Index first, Index last, std::size_t max_bytes) const {
-  std::vector<Entry> entries;
-  if (first < first_cached() || first > last_) return entries;
-  std::size_t bytes = 0;
-  for (auto it = cache_.begin() + static_cast<std::ptrdiff_t>(first - first_cached());
-       it != cache_.end() && it->index <= last; ++it) {
-    bytes += it->ByteSize();
-    if (!entries.empty() && bytes > max_bytes) break;
-    entries.push_back(*it);
+  if (first < first_cached() || first > last_) return {};
+  const auto begin = cache_.begin() + static_cast<std::ptrdiff_t>(first - first_cached());
+  auto end = begin;
+  for (std::size_t bytes = 0; end != cache_.end() && end->index <= last; ++end) {
+    bytes += end->ByteSize();
+    if (end != begin && bytes > max_bytes) break;
   }
-  return entries;
+  return {begin, end};
 }
 
 std::size_t Log::BytesAfter(Index index) const {

@@ -24,6 +24,9 @@ struct Options {
   // this after it. Locally a round trip takes less, so that one round is in flight; far away, reads
   // wait no longer than this.
   Duration round_spacing{1'000};
+  // Likewise a few entries wait for a follower's answer to those before them, and go together; no
+  // longer than this after those.
+  Duration append_spacing{1'000};
 
   // One append message; at least one entry is always sent.
   std::size_t max_append_bytes = 512 << 10;

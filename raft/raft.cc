@@ -303,6 +303,7 @@ Time Raft::NextDeadline() const {
     }
     for (const auto& [id, peer] : leader->peers) {
       if (peer.anchor) next = std::min(next, AnchorDue(peer));
+      next = std::min(next, GathersUntil(peer).value_or(next));
     }
   }
   for (const auto& [id, read] : forwarded_) next = std::min(next, read.sent + read.patience);

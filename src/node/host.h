@@ -51,6 +51,8 @@ class Host {
   virtual std::uint64_t ClockJumps() = 0;
   // Best effort; may be lost, delayed, duplicated, reordered.
   virtual void Send(raft::Message message) = 0;
+  // What was sent is not to wait for the end of the pass, if it would.
+  virtual void SendNow() {}
   // On a lane of its own, best effort as well.
   virtual void SendSnapshot(raft::NodeId to, SnapshotMessage message) = 0;
   // Runs `work` on the lane, then `done` on the loop.

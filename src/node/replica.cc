@@ -14,6 +14,8 @@ namespace {
 // One write to the state machine: bounds how long the applier holds memory, and how stale a status
 // can be.
 constexpr std::size_t kApplyBytes = 1 << 20;
+// More than this is worth a thread of its own.
+constexpr std::size_t kAtOnceBytes = 256 << 10;
 
 raft::InitialState ToInitialState(ReplicaStorage& storage, raft::Index applied) {
   storage::LogRecovery& recovery = storage.log.recovery;
@@ -137,10 +139,8 @@ void Replica::Tick() {
 
 // The stamp is of the term it was made in, and the command is proposed in no other.
 void Replica::Write(std::string_view command, WriteKind kind, std::uint64_t ticket) {
-  Bytes copy = kind.stamped
-                   ? Bytes::Copy(command, EncodeStamp(keeper_.Stamp(LeadingTerm(), host_.Now())))
-                   : Bytes::Copy(command);
-  proposals_.push_back({std::move(copy), ticket, kind.adds, kind.keeps, LeadingTerm()});
+  proposals_.Add({ticket, kind.adds, kind.keeps, LeadingTerm()}, command,
+                 kind.stamped ? EncodeStamp(keeper_.Stamp(LeadingTerm(), host_.Now())) : "");
   host_.PumpSoon();
 }
 
@@ -160,53 +160,43 @@ void Replica::Pump() {
   reads_.NoteFreshness(applied_, now);
   StartLogWrite();
   MaybeInstall();
+  ApplyAtOnce();
   StartApply();
   MaybeFinishShutdown();
 }
 
 void Replica::ProposeQueued(raft::Time now) {
-  if (proposals_.empty()) return;
+  if (proposals_.all().empty()) return;
   // They wait here: the next leader is a matter of moments, and then they are refused with its
   // name.
   if (core_.HandingOver(now) && !shutting_down_) return;
-  std::vector<Proposal> proposals = std::exchange(proposals_, {});
-  WriteStatus refused = WriteStatus::kShuttingDown;
-  if (!shutting_down_) {
-    const raft::Term term = LeadingTerm();
-    if (term != 0) {
-      // A stamp of an earlier term might set the cluster clock forward by time that it stood still.
-      RefuseUnless([term](const Proposal& one) { return one.term == 0 || one.term == term; },
-                   WriteStatus::kNotLeader, proposals);
+  const auto none = [](const Proposal&) { return false; };
+  if (shutting_down_) return RefuseUnless(none, WriteStatus::kShuttingDown);
+  if (const raft::Term term = LeadingTerm(); term != 0) {
+    // A stamp of an earlier term might set the cluster clock forward by time that it stood still.
+    RefuseUnless([term](const Proposal& one) { return one.term == 0 || one.term == term; },
+                 WriteStatus::kNotLeader);
+    if (disk_.database_full()) {
+      RefuseUnless([](const Proposal& one) { return !one.adds; }, WriteStatus::kDiskFull);
     }
-    if (disk_.database_full() && term != 0) {
-      RefuseUnless([](const Proposal& one) { return !one.adds; }, WriteStatus::kDiskFull,
-                   proposals);
+    if (core_.configuration().frozen) {
+      RefuseUnless([](const Proposal& one) { return one.keeps; }, WriteStatus::kFrozen);
     }
-    if (core_.configuration().frozen && term != 0) {
-      RefuseUnless([](const Proposal& one) { return one.keeps; }, WriteStatus::kFrozen, proposals);
-    }
-    std::vector<Bytes> commands;
-    commands.reserve(proposals.size());
-    for (Proposal& proposal : proposals) commands.push_back(std::move(proposal.command));
-    const auto result = core_.Propose(now, commands);
-    if (const auto* proposed = std::get_if<raft::Raft::Proposed>(&result)) {
-      raft::Index index = proposed->first;
-      for (const Proposal& proposal : proposals) {
-        pending_writes_.push_back({index++, proposed->term, proposal.ticket});
-      }
-      timeline_.Proposed(index - 1, now);
-      return;
-    }
-    refused = ToStatus(std::get<raft::ProposeError>(result));
   }
-  for (const Proposal& proposal : proposals) AnswerWrite(proposal.ticket, {refused, {}});
+  const auto result = core_.Propose(now, proposals_.Commands());
+  const auto* proposed = std::get_if<raft::Raft::Proposed>(&result);
+  if (!proposed) return RefuseUnless(none, ToStatus(std::get<raft::ProposeError>(result)));
+  raft::Index index = proposed->first;
+  for (const Proposal& proposal : proposals_.all()) {
+    pending_writes_.push_back({index++, proposed->term, proposal.ticket});
+  }
+  timeline_.Proposed(index - 1, now);
+  proposals_.Clear();
 }
 
 template <typename Fits>
-void Replica::RefuseUnless(const Fits& fits, WriteStatus status, std::vector<Proposal>& proposals) {
-  const auto refused = std::stable_partition(proposals.begin(), proposals.end(), fits);
-  for (auto one = refused; one != proposals.end(); ++one) AnswerWrite(one->ticket, {status, {}});
-  proposals.erase(refused, proposals.end());
+void Replica::RefuseUnless(const Fits& fits, WriteStatus status) {
+  for (const Proposal& one : proposals_.KeepOnly(fits)) AnswerWrite(one.ticket, {status, {}});
 }
 
 void Replica::CarryOut(raft::Ready ready) {
@@ -319,12 +309,32 @@ void Replica::OnLogWritten(const std::shared_ptr<LogJob>& job) {
   if (job->wants_spare) PrepareSpare();
 }
 
+// A restored cluster's history may begin behind what is applied.
+raft::Index Replica::NextToApply() const {
+  return std::max(applied_ + 1, core_.log().first());
+}
+
+bool Replica::MayApply() const {
+  return NextToApply() <= apply_to_ && !apply_busy_ && !shutting_down_ && !InstallDue();
+}
+
+// To wake the applier, and to be woken by it, costs more than some hundred puts do.
+void Replica::ApplyAtOnce() {
+  if (!MayApply() || looks_at_state_ > 0 || disk_.Lacks(DiskRoom::Part::kDatabase)) return;
+  const raft::Log& log = core_.log();
+  const raft::Index first = NextToApply();
+  const bool backlog = log.BytesAfter(first - 1) - log.BytesAfter(apply_to_) > kAtOnceBytes;
+  if (backlog || first < log.first_cached()) return;
+  host_.SendNow();  // others work while this node applies
+  const raft::Time started = host_.Now();
+  const auto results = state_->ApplyAtOnce(log.Slice(first, apply_to_, kAtOnceBytes));
+  if (!results.empty()) OnApplied(results, started);
+}
+
 void Replica::StartApply() {
-  // A restored cluster's history may begin behind what is applied.
-  const raft::Index first = std::max(applied_ + 1, core_.log().first());
+  if (!MayApply() || !disk_.MayTry(DiskRoom::Part::kDatabase)) return;
+  const raft::Index first = NextToApply();
   const raft::Index last = apply_to_;
-  if (apply_busy_ || shutting_down_ || InstallDue() || first > last) return;
-  if (!disk_.MayTry(DiskRoom::Part::kDatabase)) return;
   struct Job {
     std::vector<raft::Entry> entries;
     storage::Result<std::vector<storage::Applied>> results;
@@ -351,9 +361,7 @@ void Replica::StartApply() {
         apply_busy_ = false;
         if (!job->results) return OnApplyFailed(job->results.error());
         if (disk_.Tried(DiskRoom::Part::kDatabase, /*had_room=*/true)) JudgeDisk();
-        if (observer_.on_apply) observer_.on_apply(host_.Now() - job->started, job->entries.size());
-        OnApplied(*job->results);
-        host_.PumpSoon();
+        OnApplied(*job->results, job->started);
       });
 }
 
@@ -366,7 +374,8 @@ void Replica::OnApplyFailed(const storage::Error& error) {
   JudgeDisk();
 }
 
-void Replica::OnApplied(const std::vector<storage::Applied>& results) {
+void Replica::OnApplied(const std::vector<storage::Applied>& results, raft::Time started) {
+  if (observer_.on_apply) observer_.on_apply(host_.Now() - started, results.size());
   QUORATE_ASSERT(results.front().index > applied_, "no entry is applied twice");
   applied_ = results.front().index - 1;
   for (const storage::Applied& applied : results) {
@@ -381,6 +390,7 @@ void Replica::OnApplied(const std::vector<storage::Applied>& results) {
   keeper_.Hear(state_->sessions().clock_us, now);
   reads_.NoteClock(host_.ClockJumps());
   reads_.OnApplied(applied_, now);
+  host_.PumpSoon();
 }
 
 // An entry's fate is decided by what is committed at its index: itself, or another leader's entry.

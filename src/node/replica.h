@@ -16,6 +16,7 @@
 //   repair.h                   a damaged database above a sound log
 //   freshness.h read_path.h    how fresh an answer must be, and is; reads that wait for it
 //   snapshot.h                 snapshots on both sides, and snapshot_transfer.h their way
+//   proposals.h                writes that wait for the end of the pass
 //   host.h                     what a replica needs from its surroundings
 //   timeline.h marks.h         when writes reached each step of their way
 //   witness.h steady_clock.h   what is remembered of other nodes; time that never goes back
@@ -37,6 +38,7 @@
 #include "src/node/data_dir.h"
 #include "src/node/disk_room.h"
 #include "src/node/host.h"
+#include "src/node/proposals.h"
 #include "src/node/read_path.h"
 #include "src/node/session_keeper.h"
 #include "src/node/snapshot_transfer.h"
@@ -120,7 +122,7 @@ class Replica {
   void Tick();  // at or after NextDeadline()
   raft::Time NextDeadline() const;
 
-  // The encoded command is copied once, to what log, followers and state machine carry. Answered by
+  // The encoded command is copied, to what log, followers and state machine share. Answered by
   // Host::OnWrite, unless the process ends: an outcome that no one can know yet stays open, so give
   // each ticket a deadline of your own. `stamped`: what it does depends on the cluster clock, which
   // it takes along (wire::Command.stamp_us).
@@ -200,13 +202,6 @@ class Replica {
     raft::Term term = 0;
     std::uint64_t ticket = 0;
   };
-  struct Proposal {
-    Bytes command;
-    std::uint64_t ticket = 0;
-    bool adds = true;
-    bool keeps = false;
-    raft::Term term = 0;  // in which this node led when it came; 0: in none
-  };
 
   // Everything is on one lane or the loop; see Host::Run.
   struct LogJob;
@@ -214,14 +209,17 @@ class Replica {
 
   void ProposeQueued(raft::Time now);
   template <typename Fits>
-  void RefuseUnless(const Fits& fits, WriteStatus status, std::vector<Proposal>& proposals);
+  void RefuseUnless(const Fits& fits, WriteStatus status);
   void CarryOut(raft::Ready ready);
   void Fetch(const raft::FetchRequest& request);
   void StartLogWrite();
+  bool MayApply() const;
+  raft::Index NextToApply() const;
+  void ApplyAtOnce();
   void StartApply();
   void OnLogWritten(const std::shared_ptr<LogJob>& job);
   void OnApplyFailed(const storage::Error& error);
-  void OnApplied(const std::vector<storage::Applied>& results);
+  void OnApplied(const std::vector<storage::Applied>& results, raft::Time started);
   void CompleteWrites(const storage::Applied& applied);
   void AnswerWrite(std::uint64_t ticket, const WriteResult& result);
   // `by`: whose acknowledgement has come just now.
@@ -277,7 +275,7 @@ class Replica {
   SnapshotReceiver receiver_;
   SessionKeeper keeper_;
 
-  std::vector<Proposal> proposals_;          // since the last Pump()
+  Proposals proposals_;
   std::deque<PendingWrite> pending_writes_;  // in the log, not applied; ordered by term, then index
   Timeline timeline_;
 
@@ -285,6 +283,7 @@ class Replica {
   std::size_t queued_log_bytes_ = 0;
   bool log_busy_ = false;
   bool apply_busy_ = false;
+  int looks_at_state_ = 0;  // on the apply lane: the state machine is theirs meanwhile
   bool preparing_ = false;
   bool flushing_ = false;
   bool looking_ = false;

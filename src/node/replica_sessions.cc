@@ -31,10 +31,14 @@ void Replica::LookWhoIsDue(raft::Time now) {
   if (!keeper_.Look(LeadingTerm(), state_->sessions(), now) || shutting_down_) return;
   const std::uint64_t clock_us = keeper_.Stamp(LeadingTerm(), now);
   auto due = std::make_shared<storage::Due>();
+  ++looks_at_state_;
   host_.Run(
       Lane::kApply,  // the table of sessions is the applier's
       [state = state_, due, clock_us] { *due = state->DueAt(clock_us, SessionKeeper::kMaxNamed); },
-      [this, due] { End(*due); });
+      [this, due] {
+        --looks_at_state_;
+        End(*due);
+      });
 }
 
 void Replica::End(const storage::Due& due) {
@@ -44,9 +48,8 @@ void Replica::End(const storage::Due& due) {
   std::vector<Bytes> commands = keeper_.Propose(LeadingTerm(), frozen ? storage::Due() : due,
                                                 state_->sessions(), host_.Now());
   if (commands.empty()) return;
-  for (Bytes& command : commands) {
-    proposals_.push_back(
-        {std::move(command), kOwnTicket, /*adds=*/false, /*keeps=*/frozen, LeadingTerm()});
+  for (const Bytes& command : commands) {
+    proposals_.Add({kOwnTicket, /*adds=*/false, /*keeps=*/frozen, LeadingTerm()}, command.view());
   }
   host_.PumpSoon();
 }

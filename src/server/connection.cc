@@ -101,7 +101,8 @@ Connection::Written Connection::WriteSome() {
 }
 
 void Connection::FlushNow() {
-  if (state_ != State::kClosed && stream_.ready()) WriteSome();  // what becomes of it is seen at the end of the pass
+  // What becomes of it is seen at the end of the pass.
+  if (state_ != State::kClosed && stream_.ready()) WriteSome();
   Account();
 }
 

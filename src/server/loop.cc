@@ -49,6 +49,10 @@ void Loop::FlushSoon(std::shared_ptr<Connection> connection) {
   dirty_.push_back(std::move(connection));
 }
 
+void Loop::FlushNow() {
+  for (const auto& connection : dirty_) connection->FlushNow();
+}
+
 void Loop::BeginSoon(std::shared_ptr<Connection> connection) {
   beginning_.push_back(std::move(connection));
 }

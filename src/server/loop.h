@@ -50,6 +50,8 @@ class Loop {
   void RunOn(Lane lane, std::function<void()> work, std::function<void()> done);
   // The connection has output: it is written at the end of the pass.
   void FlushSoon(std::shared_ptr<Connection> connection);
+  // Writes of that output what the kernel takes now. No event follows from it.
+  void FlushNow();
   // The connection has a step of its beginning to do, which it does when it is its turn.
   void BeginSoon(std::shared_ptr<Connection> connection);
   // Where connections receive; its contents are meaningless between two handlers.

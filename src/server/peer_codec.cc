@@ -64,8 +64,10 @@ std::optional<std::vector<raft::Entry>> TakeEntries(std::string_view body, std::
   if (count > body.size() / storage::kEntryHeaderBytes) return std::nullopt;
   std::vector<raft::Entry> entries;
   entries.reserve(count);
+  const Bytes all = Bytes::Copy(body);
+  body = all.view();
   while (entries.size() < count) {
-    auto entry = storage::TakeEntry(body);
+    auto entry = storage::TakeEntry(body, all);
     if (!entry) return std::nullopt;
     entries.push_back(std::move(*entry));
   }

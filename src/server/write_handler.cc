@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "client/proto/limits.h"
+#include "client/proto/reuse.h"
 #include "src/node/replica.h"
 #include "src/server/answers.h"
 #include "src/server/connection.h"
@@ -185,7 +186,7 @@ void WriteHandler::Handle(const wire::Frame& frame, Request request) {
   request.level = Level::kCommit;
   if (!ParseHeader(request, frame, header_)) return;
   const auto refuse = [&](wire::Error error) { in_.answers.Refuse(request, std::move(error)); };
-  if (!command_.ParseFromArray(frame.body.data(), static_cast<int>(frame.body.size()))) {
+  if (!wire::ParseCommand(frame.body, command_)) {
     return refuse(MakeError(wire::INVALID, "the body is not an encoded command"));
   }
   if (const Operation* operation = OperationOf(command_)) request.operation = operation;

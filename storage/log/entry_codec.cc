@@ -23,7 +23,7 @@ void AppendEntry(const raft::Entry& entry, std::string& out) {
   out.append(entry.data.view());
 }
 
-std::optional<raft::Entry> TakeEntry(std::string_view& in) {
+std::optional<raft::Entry> TakeEntry(std::string_view& in, const Bytes& owner) {
   if (in.size() < kEntryHeaderBytes) return std::nullopt;
   const auto kind = LoadInt<std::uint8_t>(in, 16);
   const auto length = LoadInt<std::uint32_t>(in, 17);
@@ -34,7 +34,8 @@ std::optional<raft::Entry> TakeEntry(std::string_view& in) {
   entry.index = LoadInt<raft::Index>(in);
   entry.term = LoadInt<raft::Term>(in, 8);
   entry.kind = static_cast<raft::EntryKind>(kind);
-  entry.data = Bytes::Copy(in.substr(kEntryHeaderBytes, length));
+  const std::string_view data = in.substr(kEntryHeaderBytes, length);
+  entry.data = owner.empty() ? Bytes::Copy(data) : owner.Share(data);
   in.remove_prefix(kEntryHeaderBytes + length);
   return entry;
 }

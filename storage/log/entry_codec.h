@@ -15,6 +15,7 @@ inline constexpr std::size_t kEntryHeaderBytes = 21;
 void AppendEntry(const raft::Entry& entry, std::string& out);
 // Takes one entry off the front of `in`. Nothing, and `in` untouched, if the bytes are not a whole
 // entry of a known kind, or are one too large for the log.
-std::optional<raft::Entry> TakeEntry(std::string_view& in);
+// With an `owner`, in which `in` lies, the entry shares its bytes.
+std::optional<raft::Entry> TakeEntry(std::string_view& in, const Bytes& owner = {});
 
 }  // namespace quorate::storage

@@ -21,6 +21,7 @@ static_assert(kMaxPayloadBytes >= wire::kMaxClientFrameBytes + kEntryHeaderBytes
 // Of a new log's first segment: it is filled with zeros before the node can start. The next one is
 // made beside the work.
 constexpr std::uint64_t kFirstSegmentBytes = 8 << 20;
+constexpr std::uint64_t kCachePageBytes = 4 << 10;
 
 Status CheckOptions(const LogOptions& options) {
   if (options.segment_bytes >= kMinSegmentBytes && options.segment_bytes <= kMaxSegmentBytes)
@@ -145,6 +146,7 @@ class SegmentedLog final : public Log {
   // Adds one record, whose payload `fill` appends, to the buffer; makes room for it first.
   template <typename Fill>
   Status Add(RecordType type, Reserve reserve, std::size_t payload_bytes, Fill fill);
+  std::size_t Padding() const;
   Status Flush();
   Status RollOver(std::size_t record_bytes);
   Status Restart(const raft::SnapshotMark& mark, const raft::HardState& hard_state);
@@ -318,11 +320,24 @@ Status SegmentedLog::Add(RecordType type, Reserve reserve, std::size_t payload_b
   return {};
 }
 
+// Zeros to the end of a page that the buffer begins. To write a part of a page that is not in the
+// page cache, as those of a recycled segment seldom are, the kernel first reads it from the disk.
+std::size_t SegmentedLog::Padding() const {
+  const std::uint64_t end = Next().offset;
+  const std::uint64_t page = (end - 1) / kCachePageBytes * kCachePageBytes;
+  if (page < end_.offset) return 0;
+  return std::max(end, std::min(page + kCachePageBytes, current_.capacity)) - end;
+}
+
 Status SegmentedLog::Flush() {
   if (buffer_.empty()) return {};
   // The segment's zeros keep no room for it where a file system writes elsewhere whatever changes.
   // Then it stays in the buffer: what is not synced may be written again.
-  QUORATE_RETURN_IF_ERROR(current_.file->Write(end_.offset, buffer_));
+  const std::size_t records = buffer_.size();
+  buffer_.append(Padding(), '\0');
+  const Status written = current_.file->Write(end_.offset, buffer_);
+  buffer_.resize(records);
+  QUORATE_RETURN_IF_ERROR(written);
   if (Status synced = current_.file->Sync(); !synced) return NotForWantOfSpace(synced);
   bytes_written_ += buffer_.size();
   ++syncs_;

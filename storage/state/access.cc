@@ -77,7 +77,7 @@ std::string Describe(const wire::ChangeAccess& change) {
   for (const std::string& name : change.removed_users()) add("removes user " + name);
   for (const std::string& name : change.removed_roles()) add("removes role " + name);
   if (change.has_enforced()) add(change.enforced() ? "enforces them" : "does not enforce them");
-  if (text.size() > kMostText) text = text.substr(0, kMostText) + "...";
+  if (text.size() > kMostText) text.erase(kMostText).append("...");
   return text;
 }
 

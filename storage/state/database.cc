@@ -31,6 +31,9 @@ namespace {
 // Of one batch, what it writes and what it answers: short commands may have long effects, as an
 // append to a long value has, so that the entries' own length bounds nothing.
 constexpr std::size_t kMaxBatchBytes = 4 << 20;
+// Likewise at once, in about a millisecond.
+constexpr std::size_t kMaxBytesAtOnce = 256 << 10;
+constexpr std::size_t kMaxEntriesAtOnce = 1024;
 // Changes that the state gets at once.
 constexpr std::size_t kTogether = 16;
 
@@ -156,6 +159,7 @@ class Database final : public StateMachine {
   }
 
   Result<std::vector<Applied>> Apply(std::span<const raft::Entry> entries) override;
+  std::vector<Applied> ApplyAtOnce(std::span<const raft::Entry> entries) override;
   raft::Position applied() const override { return layers_->applied(); }
   raft::Position flushed() const override { return flusher_.flushed(); }
   Result<std::optional<ReadOutcome>> Get(std::string_view key, Cost cost) const override;
@@ -183,7 +187,7 @@ class Database final : public StateMachine {
 
  private:
   Result<std::vector<Applied>> ApplyBatch(std::span<const raft::Entry> entries);
-  void Write(raft::Position position);
+  std::size_t Write(raft::Position position);
   void PublishSessions();
   void Remember(const Layer& layer) const;
   void Remember(std::string_view key, std::string_view stored, const Layers::Look& look) const;
@@ -221,6 +225,28 @@ Result<std::vector<Applied>> Database::Apply(std::span<const raft::Entry> entrie
   QUORATE_RETURN_IF_ERROR(flusher_.MakeRoom());
   Result<std::vector<Applied>> results = ApplyBatch(entries);
   if (!results) broken_ = Forward(results);
+  PublishSessions();
+  return results;
+}
+
+std::vector<Applied> Database::ApplyAtOnce(std::span<const raft::Entry> entries) {
+  std::vector<Applied> results;
+  if (!broken_ || !flusher_.HasRoom()) return results;
+  entries = entries.first(std::min(entries.size(), kMaxEntriesAtOnce));
+  results.reserve(entries.size());
+  const auto batch = layers_->BeginBatch();
+  std::size_t bytes = 0;
+  for (const raft::Entry& entry : entries) {
+    recorder_.Begin(entry.index);
+    auto applied = ExecuteIfBlind(entry, command_, recorder_, {sessions_, deadlines_, *access_});
+    if (!applied) break;
+    bytes += applied->result.size();
+    results.push_back(std::move(*applied));
+    if (results.size() % kTogether == 0) bytes += Write({entry.index, entry.term});
+    if (bytes >= kMaxBytesAtOnce) break;
+  }
+  if (results.empty()) return results;
+  Write({results.back().index, results.back().term});
   PublishSessions();
   return results;
 }
@@ -273,11 +299,13 @@ Result<std::vector<Applied>> Database::ApplyBatch(std::span<const raft::Entry> e
   return results;
 }
 
-// With the sessions as they are then: a flush may make just this durable.
-void Database::Write(raft::Position position) {
+// With the sessions as they are then: a flush may make just this durable. Returns the bytes.
+std::size_t Database::Write(raft::Position position) {
   sessions_.WriteRows(changes_);
   layers_->Write(changes_.changes(), position);
+  const std::size_t bytes = changes_.bytes();
   changes_.Clear();
+  return bytes;
 }
 
 Result<std::optional<ReadOutcome>> Database::Get(std::string_view key, Cost cost) const {
@@ -322,7 +350,14 @@ void Database::Remember(std::string_view key, std::string_view stored,
 // layer is older.
 void Database::Remember(const Layer& layer) const {
   const std::lock_guard lock(cache_mutex_);
-  for (const Table::Key* key : layer[Family::kRecords].keys()) {
+  constexpr std::size_t kLead = 8;
+  const std::vector<const Table::Key*>& keys = layer[Family::kRecords].keys();
+  for (std::size_t i = 0; i < keys.size(); ++i) {
+    if (i + 2 * kLead < keys.size()) {
+      cache_.FetchSlot(keys[i + 2 * kLead]->text());
+      cache_.FetchRecord(keys[i + kLead]->text(), keys[i + kLead]->newest->room);
+    }
+    const Table::Key* const key = keys[i];
     if (const auto stored = key->newest->stored()) {
       cache_.Put(key->text(), *stored);
     } else {

@@ -3,7 +3,9 @@
 #include <optional>
 #include <utility>
 
+#include "base/assert.h"
 #include "client/proto/limits.h"
+#include "client/proto/reuse.h"
 #include "storage/state/execute_transaction.h"
 #include "storage/state/execute_value.h"
 
@@ -54,12 +56,14 @@ Result<Part> Execute(const wire::Command& command, const Change& change,
   return part;
 }
 
+// Most writes are these: they read no key, and have nothing to say.
+bool IsBlind(const wire::Command& command) {
+  return command.has_put() && !command.put().return_previous() && !command.put().attach() &&
+         command.put().ttl_us() == 0;
+}
+
 Status ExecuteWrite(const wire::Command& command, const Change& change, Applied& applied) {
-  // Most writes are these, and have nothing to say.
-  const bool plain = command.operation_case() == wire::Command::kPut &&
-                     !command.put().return_previous() && !command.put().attach() &&
-                     command.put().ttl_us() == 0;
-  if (plain) {
+  if (IsBlind(command)) {
     change.keys.Put(command.put().key(), {.mod_index = applied.index}, command.put().value());
     applied.found = true;
     return {};
@@ -105,44 +109,64 @@ Status ExecuteIfAllowed(const wire::Command& command, const Change& change, cons
   return {};
 }
 
-}  // namespace
-
-Result<Applied> Execute(const raft::Entry& entry, wire::Command& scratch, KeySpace& keys,
-                        const Beside& beside) {
+Status ExecuteCommand(const wire::Command& command, KeySpace& keys, const Beside& beside,
+                      Applied& applied) {
   Sessions& sessions = beside.sessions;
+  if (command.stamp_us() != 0) sessions.AdvanceClock(command.stamp_us());
+  const Change change{keys, beside.deadlines, applied.index, command.session().id(),
+                      sessions.clock_us()};
+  const std::shared_ptr<const Access> access = beside.access.Get();
+  if (access != nullptr && !MayUseSession(command, *access, sessions)) {
+    applied.outcome = Outcome::kSessionExpired;
+    return {};
+  }
+  if (!command.has_session())
+    return ExecuteIfAllowed(command, change, beside, access.get(), applied);
+  if (IsSessionOperation(command) || command.has_expire()) {
+    applied.outcome = Outcome::kRejected;
+    return {};
+  }
+  if (!sessions.Admit(command.session(), keys, applied)) return {};
+  QUORATE_RETURN_IF_ERROR(ExecuteIfAllowed(command, change, beside, access.get(), applied));
+  sessions.Keep(command.session(), keys, applied);
+  return {};
+}
+
+Applied Done(const raft::Entry& entry) {
   Applied applied;
   applied.index = entry.index;
   applied.term = entry.term;
   applied.executed = {entry.index, entry.term};
+  return applied;
+}
+
+}  // namespace
+
+Result<Applied> Execute(const raft::Entry& entry, wire::Command& scratch, KeySpace& keys,
+                        const Beside& beside) {
+  Applied applied = Done(entry);
   if (entry.kind == raft::EntryKind::kConfiguration) {
     if (const auto now = raft::Configuration::Decode(entry.data.view()))
       beside.deadlines.Note(*now);
   }
   if (entry.kind != raft::EntryKind::kCommand) return applied;
+  if (!wire::ParseCommand(entry.data.view(), scratch)) {
+    applied.outcome = Outcome::kRejected;
+    return applied;
+  }
+  QUORATE_RETURN_IF_ERROR(ExecuteCommand(scratch, keys, beside, applied));
+  return applied;
+}
+
+std::optional<Applied> ExecuteIfBlind(const raft::Entry& entry, wire::Command& scratch,
+                                      KeySpace& keys, const Beside& beside) {
   const std::string_view data = entry.data.view();
-  if (!scratch.ParseFromArray(data.data(), static_cast<int>(data.size()))) {
-    applied.outcome = Outcome::kRejected;
-    return applied;
-  }
-  if (scratch.stamp_us() != 0) sessions.AdvanceClock(scratch.stamp_us());
-  const Change change{keys, beside.deadlines, entry.index, scratch.session().id(),
-                      sessions.clock_us()};
-  const std::shared_ptr<const Access> access = beside.access.Get();
-  if (access != nullptr && !MayUseSession(scratch, *access, sessions)) {
-    applied.outcome = Outcome::kSessionExpired;
-    return applied;
-  }
-  if (!scratch.has_session()) {
-    QUORATE_RETURN_IF_ERROR(ExecuteIfAllowed(scratch, change, beside, access.get(), applied));
-    return applied;
-  }
-  if (IsSessionOperation(scratch) || scratch.has_expire()) {
-    applied.outcome = Outcome::kRejected;
-    return applied;
-  }
-  if (!sessions.Admit(scratch.session(), keys, applied)) return applied;
-  QUORATE_RETURN_IF_ERROR(ExecuteIfAllowed(scratch, change, beside, access.get(), applied));
-  sessions.Keep(scratch.session(), keys, applied);
+  const bool blind = entry.kind == raft::EntryKind::kCommand && wire::BeginsWithPut(data) &&
+                     wire::ParseCommand(data, scratch) && IsBlind(scratch);
+  if (!blind) return std::nullopt;
+  Applied applied = Done(entry);
+  const Status executed = ExecuteCommand(scratch, keys, beside, applied);
+  QUORATE_ASSERT(executed.has_value(), "only reading can fail");
   return applied;
 }
 

@@ -30,6 +30,9 @@ struct Beside {
 // batch must not be written, and the sessions be loaded again.
 Result<Applied> Execute(const raft::Entry& entry, wire::Command& scratch, KeySpace& keys,
                         const Beside& beside);
+// The same if it is a blind write, a put that reads nothing of `keys`; else nothing is done.
+std::optional<Applied> ExecuteIfBlind(const raft::Entry& entry, wire::Command& scratch,
+                                      KeySpace& keys, const Beside& beside);
 
 // Opens, keeps, closes or ends sessions: a command about them, where others may be of one.
 bool IsSessionOperation(const wire::Command& command);

@@ -30,7 +30,7 @@ Flusher::Flusher(std::shared_ptr<const Engine> engine, std::shared_ptr<Layers> l
 Flusher::~Flusher() = default;
 
 Status Flusher::MakeRoom() {
-  if (layers_->unfrozen_bytes() < layer_bytes_) return {};
+  if (HasRoom()) return {};
   std::unique_lock lock(mutex_);
   while (!layers_->Freeze()) {
     engine_->listener->pace().Hurry();

@@ -33,6 +33,7 @@ class Flusher {
   // Before a batch: begins with an empty layer if this one is full, once the one before has gone.
   // kNoSpace: it cannot go.
   Status MakeRoom();
+  bool HasRoom() const { return layers_->unfrozen_bytes() < layer_bytes_; }
   // What was written before the call is durable on return. kNoSpace: try again later.
   Status Flush();
   raft::Position flushed() const { return flushed_.Get(); }

@@ -45,7 +45,8 @@ void Layers::Put(std::span<const StoredChange> changes, raft::Index at, raft::In
     (*newest_)[changes[i].family].FetchSlot(hashes.at(i));
   }
   for (std::size_t i = 0; i < changes.size(); ++i) {
-    (*newest_)[changes[i].family].FetchKey(hashes.at(i));
+    const StoredChange& change = changes[i];
+    (*newest_)[change.family].FetchKey(hashes.at(i), change.key.size() + change.stored.size());
   }
   for (std::size_t i = 0; i < changes.size(); ++i) {
     const StoredChange& change = changes[i];

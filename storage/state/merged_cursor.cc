@@ -9,6 +9,7 @@ namespace {
 // What is copied at once holds up writes: at most so many keys, and about so many bytes.
 constexpr std::size_t kPageKeys = 128;
 constexpr std::size_t kPageBytes = 256 << 10;
+constexpr std::size_t kUsualRecordBytes = 256;
 
 }  // namespace
 
@@ -57,6 +58,7 @@ void TableCursor::LookAhead() {
   while (ahead_.size() < kPageKeys) {
     const Table::Key* const key = NextKey();
     if (key == nullptr) break;
+    key->Fetch(kUsualRecordBytes);
     ahead_.push_back(key);
   }
   std::reverse(ahead_.begin(), ahead_.end());

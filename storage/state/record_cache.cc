@@ -7,6 +7,8 @@
 #include <cstring>
 #include <functional>
 
+#include "storage/state/prefetch.h"
+
 namespace quorate::storage {
 namespace {
 
@@ -122,6 +124,22 @@ bool RecordCache::Get(std::string_view key, std::string& value) const {
   const std::uint64_t before = writes_.load(std::memory_order_acquire);
   return before % 2 == 0 && TryGet(key, std::hash<std::string_view>()(key), value) &&
          writes_.load(std::memory_order_relaxed) == before;
+}
+
+void RecordCache::FetchSlot(std::string_view key) const {
+  if (KeepsNothing()) return;
+  Prefetch(slots_.At(BucketOf(std::hash<std::string_view>()(key), buckets_) * kSlotsInBucket));
+}
+
+void RecordCache::FetchRecord(std::string_view key, std::size_t value_bytes) const {
+  if (KeepsNothing()) return;
+  const Word hash = std::hash<std::string_view>()(key);
+  const std::uint64_t begin = BucketOf(hash, buckets_) * kSlotsInBucket;
+  for (std::uint64_t slot = begin; slot < begin + kSlotsInBucket; ++slot) {
+    const Word found = slots_.Load(slot);
+    if (found == 0 || ((found ^ hash) & kHashMask) != 0) continue;
+    Prefetch(records_.At(RecordOf(found)), Header::kWords * kWordBytes + key.size() + value_bytes);
+  }
 }
 
 // What it reads may be nonsense, half of it old and half new: it must only stay within bounds.

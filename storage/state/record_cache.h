@@ -24,6 +24,10 @@ class RecordCache {
   // is what was last put under `key`.
   bool Get(std::string_view key, std::string& value) const;
 
+  // Any thread. Prefetch what Get() or Put() will look at: the slot, and a while later the record.
+  void FetchSlot(std::string_view key) const;
+  void FetchRecord(std::string_view key, std::size_t value_bytes) const;
+
   // One thread at a time.
   void Put(std::string_view key, std::string_view value);
   void Remove(std::string_view key);
@@ -42,6 +46,7 @@ class RecordCache {
     Region& operator=(const Region&) = delete;
 
     std::uint64_t size() const { return size_; }  // in words
+    const Word* At(std::uint64_t at) const { return words_ + at; }
     // Every access is atomic: readers may look at what is just being written, and find out later.
     Word Load(std::uint64_t at) const {
       return std::atomic_ref<Word>(words_[at]).load(std::memory_order_acquire);

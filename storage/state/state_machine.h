@@ -125,7 +125,7 @@ class StateView {
                             std::size_t max_bytes, bool count_only) const = 0;
 };
 
-// Apply() belongs to one thread (the applier); everything else to any, beside it.
+// Applying belongs to one thread at a time (the applier); everything else to any, beside it.
 class StateMachine {
  public:
   virtual ~StateMachine() = default;
@@ -134,6 +134,9 @@ class StateMachine {
   // one result each. The first is at applied().index + 1, or at the beginning of a history, which a
   // restored cluster puts further on. kNoSpace: none, try again later.
   virtual Result<std::vector<Applied>> Apply(std::span<const raft::Entry> entries) = 0;
+  // The same for a thread that must not wait: as many of them as need no disk and about a
+  // millisecond, perhaps none.
+  virtual std::vector<Applied> ApplyAtOnce(std::span<const raft::Entry> /*entries*/) { return {}; }
 
   // What reads see now; and what a crash would fall back to at worst.
   virtual raft::Position applied() const = 0;

@@ -6,12 +6,13 @@
 #include <iterator>
 #include <new>
 
+#include "storage/state/prefetch.h"
+
 namespace quorate::storage {
 namespace {
 
 constexpr std::size_t kBlockBytes = 256 << 10;
 constexpr std::size_t kFirstSlots = 8;
-constexpr std::size_t kLineBytes = 64;  // of the processor's caches
 constexpr std::size_t kAlignment = alignof(std::uint64_t);
 
 // So that a counter that grows by a digit stays where it is.
@@ -38,6 +39,11 @@ std::string_view Table::Key::text() const {
   return {reinterpret_cast<const char*>(this + 1), size};
 }
 
+// Its first version lies behind it, and is mostly the only one.
+void Table::Key::Fetch(std::size_t bytes) const {
+  Prefetch(this, 2 * (sizeof(Key) + sizeof(Version)) + bytes);
+}
+
 const Table::Version* Table::Key::At(raft::Index at) const {
   const Version* version = newest;
   while (version != nullptr && version->at > at) version = version->older;
@@ -46,15 +52,16 @@ const Table::Version* Table::Key::At(raft::Index at) const {
 
 void Table::FetchSlot(std::uint64_t hash) const {
   const Part& part = parts_[PartOf(hash)];
-  if (part.used > 0) __builtin_prefetch(&part.slots[hash & (part.slots.size() - 1)]);
+  if (part.used > 0) Prefetch(&part.slots[hash & (part.slots.size() - 1)]);
 }
 
-void Table::FetchKey(std::uint64_t hash) const {
+void Table::FetchKey(std::uint64_t hash, std::size_t bytes) const {
   const Part& part = parts_[PartOf(hash)];
   if (part.used == 0) return;
-  const Slot& slot = part.slots[hash & (part.slots.size() - 1)];
-  __builtin_prefetch(slot.key);
-  __builtin_prefetch(reinterpret_cast<const char*>(slot.key) + kLineBytes);  // its first version
+  const std::size_t mask = part.slots.size() - 1;
+  std::size_t at = hash & mask;
+  while (part.slots[at].key != nullptr && part.slots[at].hash != hash) at = (at + 1) & mask;
+  if (const Key* const key = part.slots[at].key) key->Fetch(bytes);
 }
 
 void Table::Put(std::string_view key, std::uint64_t hash, raft::Index at,

@@ -40,6 +40,8 @@ class Table {
     std::uint32_t size;
 
     std::string_view text() const;
+    // Prefetches it, with about `bytes` of text and value.
+    void Fetch(std::size_t bytes) const;
     // Null: it was written later only.
     const Version* At(raft::Index at) const;
   };
@@ -48,7 +50,7 @@ class Table {
   // Before Put(): has the processor fetch what it will look at, where that is in none of its
   // caches. Of several puts, first all the slots, then all the keys.
   void FetchSlot(std::uint64_t hash) const;
-  void FetchKey(std::uint64_t hash) const;
+  void FetchKey(std::uint64_t hash, std::size_t bytes) const;  // `bytes`: of key and value
   // `seen`: the newest state that somebody still looks at, 0 for none.
   void Put(std::string_view key, std::uint64_t hash, raft::Index at,
            std::optional<std::string_view> stored, raft::Index seen);

@@ -111,7 +111,7 @@ class Cluster {
   void Print(raft::NodeId id, const std::string& lines);
   std::string TakeOutput();
 
-  raft::Options options;
+  raft::Options options{.append_spacing = raft::Duration(0)};  // only scripts move the time
   raft::Time now{1'000'000};
   raft::Duration latency{0};
   raft::Duration sync_time{0};

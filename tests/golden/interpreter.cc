@@ -172,6 +172,10 @@ void Interpreter::SetOption(const Words& words) {
       options.lease_reads = value == "on";
       continue;
     }
+    if (name == "append_spacing_ms") {
+      options.append_spacing = std::chrono::milliseconds(Number(value));
+      continue;
+    }
     const auto size = sizes.find(name);
     if (size == sizes.end()) throw std::invalid_argument("no such option: " + name);
     *size->second = Number(value);

@@ -171,6 +171,20 @@ storage::Result<std::vector<Applied>> ModelStateMachine::Apply(
   return results;
 }
 
+// None of them, some or all, whatever they are: the replica must get on with each of that.
+std::vector<Applied> ModelStateMachine::ApplyAtOnce(std::span<const raft::Entry> entries) {
+  const std::size_t most = failed_ || state_.hash % 2 == 0 ? 0 : state_.hash / 2 % 16;
+  std::vector<Applied> results;
+  ModelKeys keys(state_);
+  storage::ChangeRecorder recorder(keys, changes_);
+  for (const raft::Entry& entry : entries.first(std::min(most, entries.size()))) {
+    if (entry.kind != raft::EntryKind::kCommand) break;
+    results.push_back(ApplyOne(entry, recorder));
+  }
+  sessions_.WriteRows(keys);
+  return results;
+}
+
 storage::Result<std::optional<storage::ReadOutcome>> ModelStateMachine::Get(std::string_view key,
                                                                             Cost) const {
   storage::ReadOutcome outcome;

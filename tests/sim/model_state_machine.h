@@ -47,6 +47,7 @@ class ModelStateMachine : public storage::StateMachine {
 
   storage::Result<std::vector<storage::Applied>> Apply(
       std::span<const raft::Entry> entries) override;
+  std::vector<storage::Applied> ApplyAtOnce(std::span<const raft::Entry> entries) override;
   raft::Position applied() const override { return state_.at; }
   raft::Position flushed() const override { return flushed_state().at; }
   storage::Result<std::optional<storage::ReadOutcome>> Get(std::string_view key,

@@ -26,6 +26,7 @@ raft::Options ChooseRaft(Random& random) {
   options.heartbeat = options.election / random.Between(5, 16);
   options.read_retry = random.Between(Millis(20), Millis(150));
   options.round_spacing = random.Between(SimTime{0}, Millis(3));
+  options.append_spacing = options.round_spacing;
   options.max_append_bytes = static_cast<std::size_t>(random.Between(256, 16 << 10));
   options.max_inflight_bytes =
       options.max_append_bytes * static_cast<std::size_t>(random.Between(1, 16));

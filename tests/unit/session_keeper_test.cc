@@ -40,7 +40,7 @@ TEST(SessionKeeper, AStampIsAFieldOfTheCommand) {
   command.mutable_put()->set_key("k");
   command.mutable_session()->set_id(7);
   EXPECT_EQ(EncodeStamp(0), "");
-  const Bytes stamped = Bytes::Copy(command.SerializeAsString(), EncodeStamp(0x0102030405060708));
+  const Bytes stamped = Bytes::Copy(command.SerializeAsString() + EncodeStamp(0x0102030405060708));
   command.set_stamp_us(0x0102030405060708);
   EXPECT_EQ(Parse(stamped).SerializeAsString(), command.SerializeAsString());
 }

@@ -102,6 +102,32 @@ TEST_F(DatabaseTest, StartsEmpty) {
   EXPECT_EQ((*got)->at, raft::Position{});
 }
 
+TEST_F(DatabaseTest, AppliesAtOnceUpToTheFirstCommandThatReads) {
+  const std::vector<raft::Entry> entries = {Put(1, "a", "long enough to own memory"),
+                                            Put(2, "b", ""), Cas(3, "a", "new", 1),
+                                            Put(4, "c", "3")};
+  const std::span<const raft::Entry> all = entries;
+  EXPECT_EQ(db_->ApplyAtOnce(all).size(), 2);
+  EXPECT_EQ(db_->applied().index, 2);
+  EXPECT_EQ(Value("b"), "") << "nothing is left of the put before it";
+  EXPECT_TRUE(db_->ApplyAtOnce(all.subspan(2)).empty());
+  EXPECT_EQ(Outcomes({entries[2]}), std::vector{Outcome::kDone});
+  EXPECT_EQ(db_->ApplyAtOnce(all.subspan(3)).size(), 1);
+  ASSERT_TRUE(db_->Flush());
+  Open();
+  EXPECT_EQ(db_->applied().index, 4);
+  EXPECT_EQ(Value("a") + Value("c"), "new3");
+}
+
+TEST_F(DatabaseTest, AppliesOnlySoMuchAtOnce) {
+  std::vector<raft::Entry> entries;
+  for (raft::Index index = 1; index <= 5000; ++index) entries.push_back(Put(index, "k", "v"));
+  const std::size_t applied = db_->ApplyAtOnce(entries).size();
+  EXPECT_GT(applied, 0);
+  EXPECT_LE(applied, 1024);
+  EXPECT_EQ(db_->applied().index, applied);
+}
+
 TEST_F(DatabaseTest, PutsCarryTheIndexOfTheirEntry) {
   const std::string binary("\0\xff\n", 3);
   const auto results =
