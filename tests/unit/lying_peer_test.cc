@@ -43,7 +43,7 @@ class Liar {
   raft::Message Say(const raft::Raft& core) {
     raft::Message message;
     message.from = Coin() ? 1 : 3;
-    message.from_uuid = {message.from, 1};
+    message.from_uuid = {message.from, random_() % 16 == 0 ? 2U : 1U};
     message.to = 2;
     message.term = answers_ || Coin() ? core.term() : Number(core.term());
     message.body = Body(core);
@@ -56,11 +56,37 @@ class Liar {
     const auto term = core.log().TermAt(index);
     return {index, term && random_() % 8 != 0 ? *term : Number(core.term())};
   }
-  std::vector<raft::Entry> Entries(raft::Position after) {
+  std::vector<raft::NodeId> Ids() {
+    std::vector<raft::NodeId> ids(random_() % 4);
+    for (raft::NodeId& id : ids) id = random_() % 5;
+    return ids;
+  }
+  // The one in force, with a field or two changed.
+  raft::Configuration Members(const raft::Raft& core) {
+    raft::Configuration lie = core.configuration();
+    const auto seldom = [this] { return random_() % 8 == 0; };
+    if (seldom()) lie.voters.incoming = Ids();
+    if (seldom()) lie.voters.outgoing = Ids();
+    if (seldom()) lie.learners = Ids();
+    if (seldom()) lie.members.push_back({random_() % 6, {random_() % 5, 1}, "d"});
+    if (seldom() && !lie.members.empty()) lie.members.pop_back();
+    if (seldom() && !lie.members.empty()) lie.members[random_() % lie.members.size()].uuid = {};
+    if (seldom()) lie.retired.push_back({random_() % 4, 1});
+    if (seldom()) lie.incarnation = Number(lie.incarnation);
+    if (seldom()) lie.cluster_id = Number(lie.cluster_id);
+    if (seldom()) lie.feature_version = static_cast<std::uint32_t>(Number(lie.feature_version));
+    if (seldom()) lie.established = Coin();
+    if (seldom()) lie.frozen = Coin();
+    return lie;
+  }
+  std::vector<raft::Entry> Entries(const raft::Raft& core, raft::Position after) {
     std::vector<raft::Entry> entries;
     for (std::uint64_t count = random_() % 4; count > 0; --count) {
       after = {after.index + 1, after.term + (random_() % 8 == 0 ? 1 : 0)};
       entries.push_back({after.term, after.index, raft::EntryKind::kCommand, Bytes::Copy("x")});
+      if (random_() % 8 != 0) continue;
+      entries.back().kind = raft::EntryKind::kConfiguration;
+      entries.back().data = Bytes::Copy(Members(core).Encode());
     }
     return entries;
   }
@@ -81,7 +107,7 @@ class Liar {
                             .commit = Number(core.commit()),
                             .round = round,
                             .anchor = anchor,
-                            .entries = Entries(place),
+                            .entries = Entries(core, place),
                             .begins_history = Coin()};
       case 4: {
         raft::AppendReply reply;
@@ -158,6 +184,9 @@ Lives LiveAmongLiars(bool checked) {
         ++lives.led;
         const Bytes command = Bytes::Copy("own");
         static_cast<void>(core.Propose(now, {&command, 1}));
+        // An operator, who believes what the node says of its members.
+        const raft::MemberChange promote{raft::MemberChange::Kind::kPromote, liar.Number(2) % 6};
+        if (step % 50 == 0) static_cast<void>(core.ChangeMembers(now, {&promote, 1}, false));
       }
       const raft::Ready ready = core.TakeReady(now);
       if (ready.append) core.OnDurable(now, ready.append->token);
@@ -184,6 +213,24 @@ TEST(LyingPeer, NeverEndsTheNode) {
   EXPECT_GT(lives.led, 1000);
   EXPECT_GT(lives.committed, 100);
   EXPECT_GT(lives.installed, 100);
+}
+
+TEST(LyingPeer, VotersAreMembersAndCountOnce) {
+  const raft::Raft core({}, {2, {2, 1}, 7}, ThreeMembers(), std::chrono::hours(1), 1);
+  const auto is_taken = [&core](std::vector<raft::NodeId> voters) {
+    raft::Configuration told = core.configuration();
+    told.voters.incoming = std::move(voters);
+    raft::Append append;
+    append.entries = {{1, 1, raft::EntryKind::kConfiguration, Bytes::Copy(told.Encode())}};
+    raft::Message message;
+    message.term = 1;
+    message.body = append;
+    return Contradiction(core, message) == nullptr;
+  };
+  EXPECT_TRUE(is_taken({1, 3}));
+  EXPECT_FALSE(is_taken({}));
+  EXPECT_FALSE(is_taken({1, 1, 3}));
+  EXPECT_FALSE(is_taken({1, 2, 4}));
 }
 
 TEST(LyingPeer, WouldEndItUnchecked) {
