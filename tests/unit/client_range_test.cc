@@ -1,7 +1,10 @@
-// Whole ranges: scans and deletes of many steps, over lost cursors.
+// Whole ranges: scans and deletes of many steps, over lost cursors; mirrors.
 #include <gtest/gtest.h>
 
 #include <boost/asio/use_future.hpp>
+#include <chrono>
+#include <future>
+#include <memory>
 #include <string>
 #include <utility>
 #include <vector>
@@ -164,6 +167,51 @@ TEST(ClientRange, ForEachMayMakeCallsOfItsOwn) {
     return true;
   }));
   EXPECT_EQ(pages, 10);
+}
+
+// A node that has a and b at index 9, tells that b went and c came, forgets what changed next, and
+// then has only d, at index 20.
+testing::Script Forgetful() {
+  return [scans = std::make_shared<int>(0)](FakeSession& session, const FakeRequest& request) {
+    if (request.type == wire::FrameType::kScan) {
+      const bool first = (*scans)++ == 0;
+      wire::ScanPage page;
+      for (const char key : std::string(first ? "ab" : "d")) page.add_items()->set_key({key});
+      page.set_count(page.items_size());
+      return session.Reply(request, Success(1, first ? 9 : 20), page.SerializeAsString());
+    }
+    wire::WatchRequest asked;
+    ASSERT_TRUE(asked.ParseFromString(request.header));
+    if (asked.from().index() == 10) return session.Refuse(request, wire::COMPACTED);
+    if (asked.from().index() != 9) return;  // nothing changes
+    wire::WatchPage page;
+    *page.mutable_next() = asked.from();
+    page.mutable_next()->set_index(10);
+    for (const char* key : {"b", "c"}) {
+      wire::WatchPage::Change& change = *page.add_changes();
+      change.set_key(key);
+      change.set_index(10);
+      change.set_deleted(change.key() == "b");
+    }
+    session.Reply(request, Success(1, 10), page.SerializeAsString());
+  };
+}
+
+TEST(ClientMirror, ReadsAllAgainWhenChangesAreForgotten) {
+  const FakeNode node({}, Forgetful());
+  std::promise<Mirror*> made;
+  std::promise<void> done;
+  std::vector<std::string> states;
+  Client client(At({node.address()}));
+  const auto note = [&, copy = made.get_future().share()](const std::vector<KeyChange>&) {
+    states.push_back(Keys(copy.get()->Items()));
+    if (states.size() == 3) done.set_value();
+  };
+  Mirror mirror = client.Mirror(Range::Prefix(""), {.on_change = note});
+  made.set_value(&mirror);
+  ASSERT_EQ(done.get_future().wait_for(std::chrono::seconds(20)), std::future_status::ready);
+  EXPECT_EQ(states, (std::vector<std::string>{"ab", "ac", "d"}));
+  EXPECT_EQ(mirror.at().index, 20U);
 }
 
 }  // namespace
