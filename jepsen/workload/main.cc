@@ -2,6 +2,7 @@
 #include <CLI/CLI.hpp>
 #include <csignal>
 #include <cstdio>
+#include <cstdlib>
 #include <exception>
 #include <iostream>
 #include <optional>
@@ -107,6 +108,8 @@ void AddOptions(Syntax app, Arguments& arguments) {
       .Environment("QUORATE_TLS_CERTIFICATE");
   app.Option("--tls-key", settings.tls.key, "").Environment("QUORATE_TLS_KEY");
   app.Option("--tls-name", settings.tls.name, "").Environment("QUORATE_TLS_NAME");
+  app.Option("--user", settings.sign_in.user, "Sign in so, with the secret in QUORATE_SECRET")
+      .Environment("QUORATE_USER");
 }
 
 int Work(Arguments& arguments) {
@@ -131,6 +134,8 @@ int Work(Arguments& arguments) {
   if (!levels) return kExitUsage;
   if (arguments.check) return 0;
   settings.levels = *levels;
+  const char* const secret = std::getenv("QUORATE_SECRET");
+  if (secret != nullptr && !settings.sign_in.user.empty()) settings.sign_in.secret = secret;
   for (const std::string_view one : ListItems(arguments.endpoints)) {
     const auto address = ParseHostPort(one);
     if (!address) {

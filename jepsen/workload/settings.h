@@ -28,6 +28,7 @@ struct Settings {
   std::uint64_t seed = 1;
   std::vector<ReadLevel> levels;
   Tls tls{};
+  SignIn sign_in{};
 };
 
 }  // namespace quorate::workload

@@ -67,6 +67,7 @@ std::unique_ptr<Client> Worker::Connect() {
   options.name = "quorate-workload " + std::to_string(number_);
   options.timeout = run_.settings.timeout;
   options.tls = run_.settings.tls;
+  options.sign_in = run_.settings.sign_in;
   return std::make_unique<Client>(run_.io, options);
 }
 
