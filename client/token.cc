@@ -1,7 +1,7 @@
 #include "quorate/token.h"
 
 #include <charconv>
-#include <cstdio>
+#include <utility>
 #include <vector>
 
 #include "client/errors.h"
@@ -22,12 +22,6 @@ std::uint32_t Check(std::string_view text) {
   return hash;
 }
 
-std::string Hex(std::uint64_t number) {
-  char text[17];
-  const auto end = std::to_chars(text, text + sizeof(text), number, 16);
-  return {text, end.ptr};
-}
-
 tl::unexpected<Error> Wrong(const std::string& what) {
   return tl::make_unexpected(InvalidError("not a session token: " + what));
 }
@@ -41,11 +35,18 @@ bool Parse(std::string_view text, int base, T& out) {
 }  // namespace
 
 std::string ToString(const Token& token) {
-  std::string text = std::string(kPrefix) + Hex(token.cluster_id) + "-" + Hex(token.incarnation) +
-                     "-" + std::to_string(token.term) + "-" + std::to_string(token.index);
-  char check[10];
-  std::snprintf(check, sizeof(check), "-%08x", Check(text));
-  return text + check;
+  std::string text;
+  text.reserve(kMaxTextBytes);
+  text.append(kPrefix);
+  for (const auto& [number, base] : {std::pair(token.cluster_id, 16), std::pair(token.incarnation, 16),
+                                     std::pair(token.term, 10), std::pair(token.index, 10)}) {
+    char digits[20];
+    const char* const end = std::to_chars(digits, digits + sizeof(digits), number, base).ptr;
+    text.append(digits, static_cast<std::size_t>(end - digits)).push_back('-');
+  }
+  const std::uint32_t check = Check({text.data(), text.size() - 1});
+  for (int shift = 28; shift >= 0; shift -= 4) text.push_back("0123456789abcdef"[check >> shift & 15]);
+  return text;
 }
 
 Result<Token> ParseToken(std::string_view text) {

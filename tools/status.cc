@@ -154,7 +154,7 @@ void PrintNotes(const NodeStatus& status) {
     note("33", "the cluster is frozen: it takes no writes until `quorate freeze off`");
   }
   if (status.open_to_all) {
-    note("33", "without TLS, whoever reaches this node may read and write everything");
+    note("33", "open to all: whoever reaches this node may read and write everything");
   }
   if (status.disk.full) note("31", "disk full, no writes are taken: " + status.disk.full_reason);
   if (status.disk.database_full) {

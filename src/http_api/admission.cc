@@ -1,5 +1,7 @@
 #include "src/http_api/admission.h"
 
+#include "json/base64.h"
+
 namespace quorate::http_api {
 namespace {
 
@@ -53,6 +55,22 @@ std::optional<std::string> WhyRefused(const HttpRequest& request, const Admissio
   }
   if (IsForeignPage(request)) return "pages of other origins may not use /v1/";
   return std::nullopt;
+}
+
+std::optional<SignIn> WhoAsks(const HttpRequest& request) {
+  constexpr std::string_view kMember = "*";
+  constexpr std::string_view kNobody = "?";
+  constexpr std::string_view kBasic = "Basic ";
+  const std::string_view told = request.Field("Authorization");
+  if (told.empty()) {
+    if (request.user == kMember) return SignIn{};  // like this node
+    return SignIn{.user = request.user.empty() ? std::string(kNobody) : request.user};
+  }
+  if (!told.starts_with(kBasic) || !request.secure) return std::nullopt;
+  const auto both = DecodeBase64(told.substr(kBasic.size()));
+  const std::size_t colon = both ? both->find(':') : std::string::npos;
+  if (colon == std::string::npos || colon == 0 || colon + 1 == both->size()) return std::nullopt;
+  return SignIn{.user = both->substr(0, colon), .secret = both->substr(colon + 1)};
 }
 
 }  // namespace quorate::http_api

@@ -6,6 +6,7 @@
 #include <set>
 #include <string>
 
+#include "quorate/options.h"
 #include "src/http_api/message.h"
 
 namespace quorate::http_api {
@@ -17,5 +18,7 @@ struct Admission {
 
 // Why not; nothing: it may.
 std::optional<std::string> WhyRefused(const HttpRequest& request, const Admission& admission);
+// As whom the nodes are asked. Nothing: what the request says of that cannot be read.
+std::optional<SignIn> WhoAsks(const HttpRequest& request);
 
 }  // namespace quorate::http_api

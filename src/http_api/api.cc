@@ -3,7 +3,6 @@
 #include <random>
 #include <utility>
 
-#include "json/base64.h"
 #include "src/http_api/routes.h"
 
 namespace quorate {
@@ -86,23 +85,6 @@ Options ClientOptions(const std::string& node, const Tls& tls) {
   return options;
 }
 
-// As whom the nodes are asked. Nothing: what the request says of that cannot be read.
-std::optional<SignIn> WhoAsks(const HttpRequest& request) {
-  constexpr std::string_view kMember = "*";
-  constexpr std::string_view kNobody = "?";
-  constexpr std::string_view kBasic = "Basic ";
-  const std::string_view told = request.Field("Authorization");
-  if (told.empty()) {
-    if (request.user == kMember) return SignIn{};  // like this node
-    return SignIn{.user = request.user.empty() ? std::string(kNobody) : request.user};
-  }
-  if (!told.starts_with(kBasic) || !request.secure) return std::nullopt;
-  const auto both = DecodeBase64(told.substr(kBasic.size()));
-  const std::size_t colon = both ? both->find(':') : std::string::npos;
-  if (colon == std::string::npos || colon == 0 || colon + 1 == both->size()) return std::nullopt;
-  return SignIn{.user = both->substr(0, colon), .secret = both->substr(colon + 1)};
-}
-
 }  // namespace
 }  // namespace http_api
 
@@ -119,33 +101,34 @@ std::optional<HttpReply> HttpApi::Refuse(const HttpRequest& request) const {
   return http_api::Refusal(403, "FORBIDDEN", *why);
 }
 
-void HttpApi::Handle(const HttpRequest& request, const HttpAnswer& answer) {
+void HttpApi::Handle(const HttpRequest& request, HttpAnswer answer) {
   std::string id(request.Field("X-Request-Id").substr(0, http_api::kMostOfAnId));
   if (id.empty()) id = request_ids_.Next();
-  const auto with_id = [answer, id](HttpReply reply) {
+  auto with_id = [answer = std::move(answer), id](HttpReply reply) {
     reply.fields.emplace_back("X-Request-Id", id);
     reply.fields.emplace_back("X-Content-Type-Options", "nosniff");  // values are no scripts
     answer(std::move(reply));
   };
   if (auto refused = Refuse(request)) return with_id(*std::move(refused));
-  const auto who = knows_users_ ? http_api::WhoAsks(request) : SignIn{};
+  auto who = knows_users_ ? http_api::WhoAsks(request) : SignIn{};
   if (!who) {
     return with_id(http_api::Refusal(
         400, "INVALID",
         "Authorization is \"Basic\" and USER:SECRET in base64 (curl --user), over TLS"));
   }
-  const std::shared_ptr<http_api::Cluster> cluster = clusters_->For(*who, request.from.to_string());
-  http_api::Perform({.cluster = cluster,
-                     .request = request,
-                     .key = {},
-                     .parameters = {},
-                     .request_id = id,
-                     .answer = [with_id, cluster, who = *who,
-                                clusters = std::weak_ptr(clusters_)](HttpReply reply) {
-                       const auto all = clusters.lock();
-                       if (reply.status == 403 && !who.secret.empty() && all) all->Forget(who);
-                       with_id(std::move(reply));
-                     }});
+  const std::shared_ptr<http_api::Cluster> cluster = clusters_->For(*who, request.from);
+  http_api::Perform(
+      {.cluster = cluster,
+       .request = request,
+       .key = {},
+       .parameters = {},
+       .request_id = std::move(id),
+       .answer = [with_id = std::move(with_id), cluster, who = *std::move(who), from = request.from,
+                  clusters = std::weak_ptr(clusters_)](HttpReply reply) {
+         const bool in_vain = reply.status == 403 && !who.secret.empty();
+         if (const auto all = in_vain ? clusters.lock() : nullptr) all->Forget(who, from);
+         with_id(std::move(reply));
+       }});
 }
 
 }  // namespace quorate

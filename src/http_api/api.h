@@ -29,7 +29,7 @@ class HttpApi {
   static bool Owns(std::string_view path) { return path == "/v1" || path.starts_with("/v1/"); }
   // Why this caller gets nothing here, whatever it asks for.
   std::optional<HttpReply> Refuse(const HttpRequest& request) const;
-  void Handle(const HttpRequest& request, const HttpAnswer& answer);
+  void Handle(const HttpRequest& request, HttpAnswer answer);
 
  private:
   const std::shared_ptr<http_api::Clusters> clusters_;

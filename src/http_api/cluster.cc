@@ -25,14 +25,14 @@ const Session& Cluster::session() {
   return session_;
 }
 
-std::shared_ptr<Cluster> Clusters::For(const SignIn& who, const std::string& from) {
+std::shared_ptr<Cluster> Clusters::For(const SignIn& who, const boost::asio::ip::address& from) {
   constexpr std::size_t kMost = 256;
-  Kept& kept = by_user_[{who.user, who.secret}];
+  Kept& kept = by_user_[KeyOf(who, from)];
   kept.used = ++calls_;
   if (kept.cluster == nullptr) {
     Options options = options_;
     options.sign_in = who;
-    if (!from.empty()) options.name += " " + from;
+    if (!from.is_unspecified()) options.name.append(" ").append(from.to_string());
     kept.cluster = std::make_shared<Cluster>(loop_, options);
   }
   std::shared_ptr<Cluster> cluster = kept.cluster;

@@ -2,9 +2,11 @@
 #pragma once
 
 #include <boost/asio/io_context.hpp>
+#include <boost/asio/ip/address.hpp>
 #include <map>
 #include <memory>
 #include <string>
+#include <tuple>
 #include <utility>
 
 #include "quorate/client.h"
@@ -41,11 +43,20 @@ class Clusters {
   }
 
   // `from`: the address that it asks from.
-  std::shared_ptr<Cluster> For(const SignIn& who, const std::string& from = {});
+  std::shared_ptr<Cluster> For(const SignIn& who, const boost::asio::ip::address& from = {});
   // It may not do what it wants: others who ask need its place more.
-  void Forget(const SignIn& who) { by_user_.erase({who.user, who.secret}); }
+  void Forget(const SignIn& who, const boost::asio::ip::address& from) {
+    by_user_.erase(KeyOf(who, from));
+  }
 
  private:
+  // A secret is proven for one address only: guesses from another must reach the nodes, which count
+  // them.
+  using Key = std::tuple<std::string, std::string, boost::asio::ip::address>;
+  static Key KeyOf(const SignIn& who, const boost::asio::ip::address& from) {
+    return {who.user, who.secret, who.secret.empty() ? boost::asio::ip::address() : from};
+  }
+
   struct Kept {
     std::shared_ptr<Cluster> cluster;
     std::uint64_t used = 0;  // at which call of For()
@@ -56,7 +67,7 @@ class Clusters {
 
   boost::asio::io_context& loop_;
   const Options options_;
-  std::map<std::pair<std::string, std::string>, Kept> by_user_;  // and secret
+  std::map<Key, Kept> by_user_;
   std::uint64_t calls_ = 0;
 };
 

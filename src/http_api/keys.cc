@@ -60,7 +60,8 @@ struct Written {
 };
 
 HttpReply ReplyTo(const Written& written, const WriteReply& write) {
-  Json json;
+  Json json = Json::object();
+  json.get_ref<Json::object_t&>().reserve(12);  // to grow it copies all that it has
   AddBytes(json, "key", written.key);
   if (written.kind == Change::Kind::kIncrement) json["number"] = write.number;
   // There must be a key to do it to.
@@ -81,24 +82,24 @@ void Write(const Exchange& exchange, Change::Kind kind) {
   WriteOptions options = exchange.write_options();
   const std::chrono::milliseconds ttl = exchange.parameters.ttl.value_or(kStays);
   if (kind == Change::Kind::kPut) options.ttl = ttl;
-  const auto done = [answer = exchange.answer,
-                     written = Written{kind, exchange.key, options.return_previous}](
-                        const Result<WriteReply>& write) {
+  auto done = [answer = exchange.answer,
+               written = Written{kind, exchange.key, options.return_previous}](
+                  const Result<WriteReply>& write) {
     answer(write ? ReplyTo(written, *write) : Refusal(write.error()));
   };
   const std::string_view body = exchange.request.body;
   switch (kind) {
     case Change::Kind::kPut:
-      return exchange.client().AsyncPut(exchange.key, body, options, done);
+      return exchange.client().AsyncPut(exchange.key, body, options, std::move(done));
     case Change::Kind::kAppend:
-      return exchange.client().AsyncAppend(exchange.key, body, options, done);
+      return exchange.client().AsyncAppend(exchange.key, body, options, std::move(done));
     case Change::Kind::kIncrement:
       return exchange.client().AsyncIncrement(exchange.key, *exchange.parameters.incr, options,
-                                              done);
+                                              std::move(done));
     case Change::Kind::kTouch:
-      return exchange.client().AsyncTouch(exchange.key, ttl, options, done);
+      return exchange.client().AsyncTouch(exchange.key, ttl, options, std::move(done));
     default:
-      return exchange.client().AsyncDelete(exchange.key, options, done);
+      return exchange.client().AsyncDelete(exchange.key, options, std::move(done));
   }
 }
 

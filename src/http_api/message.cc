@@ -15,9 +15,9 @@ namespace {
 
 auto IsCalled(std::string_view name) {
   return [name](const auto& field) {
-    return std::equal(
-        name.begin(), name.end(), field.first.begin(), field.first.end(),
-        [](unsigned char a, unsigned char b) { return std::tolower(a) == std::tolower(b); });
+    return std::ranges::equal(name, field.first, [](unsigned char a, unsigned char b) {
+      return a == b || std::tolower(a) == std::tolower(b);
+    });
   };
 }
 

@@ -1,9 +1,11 @@
 #include "src/http_api/outcome.h"
 
-#include <cstdio>
+#include <charconv>
 
 namespace quorate::http_api {
 namespace {
+
+constexpr std::size_t kUsualFields = 12;  // of a reply
 
 // The session is this node's, not the caller's, and the next write has another.
 bool MayBeRepeated(const Error& error) {
@@ -45,8 +47,8 @@ unsigned StatusOf(const Error& error) {
 
 std::string Milliseconds(std::chrono::microseconds time) {
   char text[32];
-  std::snprintf(text, sizeof(text), "%.3f", static_cast<double>(time.count()) / 1000);
-  return text;
+  const double millis = static_cast<double>(time.count()) / 1000;
+  return {text, std::to_chars(text, text + sizeof(text), millis, std::chars_format::fixed, 3).ptr};
 }
 
 }  // namespace
@@ -76,7 +78,7 @@ std::string Line(const Json& json) {
 
 void AddFields(HttpReply& reply, const Certificate& certificate, const Token& token) {
   auto& fields = reply.fields;
-  fields.reserve(fields.size() + 8);
+  fields.reserve(kUsualFields);
   fields.emplace_back("Quorate-Term", std::to_string(certificate.term));
   fields.emplace_back("Quorate-Node", std::to_string(certificate.node));
   fields.emplace_back("Quorate-Applied-Index", std::to_string(certificate.applied_index));

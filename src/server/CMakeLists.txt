@@ -24,7 +24,7 @@ configure_file(page.cc.in ${CMAKE_CURRENT_BINARY_DIR}/page.cc @ONLY)
 # Everything else of `quorated` but main().
 quorate_library(quorate_server
   access_handler.cc answers.cc busiest.cc change_refusal.cc collector.cc collector_url.cc command_line.cc confirmations.cc
-  connection.cc contradiction.cc errors.cc flags.cc gate.cc get_handler.cc greeting.cc
+  connection.cc contradiction.cc errors.cc exposure.cc fair_share.cc flags.cc gate.cc get_handler.cc greeting.cc
   hand_over.cc hello_handler.cc http.cc join.cc lead_handler.cc history.cc links.cc listener.cc logger.cc loop.cc member_list.cc
   members_handler.cc memory_limit.cc metrics.cc monitor.cc multi_get_handler.cc observe_handler.cc operations.cc options.cc
   peer_inbound.cc peer_lane.cc peer_transport.cc quotas.cc read_contract.cc reads.cc recover_alone.cc recovery.cc request_log.cc

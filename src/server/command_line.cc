@@ -116,8 +116,8 @@ void DeclareAddresses(const Declaration& declare, Flags& flags) {
 
 void DeclareTls(const Declaration& declare, Flags& flags) {
   declare.AddSwitch("insecure", flags.insecure,
-                    "With --bootstrap: found a cluster without TLS though other machines can reach "
-                    "it, where whoever does may read and write everything");
+                    "With --bootstrap: found a cluster that asks for no certificates though other "
+                    "machines can reach it, where whoever does may read and write everything");
   declare
       .Add("tls-authority", flags.tls_authority,
            "TLS on all ports: the file with the authority that has signed the certificates of the "

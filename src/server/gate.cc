@@ -31,6 +31,14 @@ bool IsForAdministrators(const Request& request) {
   }
 }
 
+// What waits only for its turn. A watch waits for changes, and others for members or a snapshot. A
+// session's keep-alive is never held back: its locks would go.
+bool Queues(const Request& request) {
+  if (request.operation->kind == Operation::Kind::kSession) return false;
+  return request.type == wire::FrameType::kWrite || request.type == wire::FrameType::kGet ||
+         request.type == wire::FrameType::kMultiGet || request.type == wire::FrameType::kScan;
+}
+
 const wire::User* Find(const Access& access, const std::string& user) {
   const auto found = access.users.find(user);
   return found == access.users.end() ? nullptr : &found->second;
@@ -45,15 +53,29 @@ std::shared_ptr<const Access> Gate::access() const {
 
 std::optional<wire::Error> Gate::Objection(const Request& request) {
   const auto now = access();
-  if (now == nullptr || IsForAll(request)) return std::nullopt;
+  if (now == nullptr) return std::nullopt;
+  if (HasOldSecret(*request.client, *now)) return Denied(request);
+  if (IsForAll(request)) return std::nullopt;
   const std::string& user = request.client->user;
   if (!now->Knows(user)) return Denied(request);
   if (IsForAdministrators(request) && !now->Administers(user)) return Denied(request);
   const wire::User* record = Find(*now, user);
   if (record == nullptr) return std::nullopt;  // a member
-  const std::string& secret = request.client->secret_hash;
-  if (!secret.empty() && secret != record->hash()) return Denied(request);
+  if (Queues(request)) {
+    if (auto over = shares_.Ask(user, request.received)) return over;
+  }
   return quotas_.Take(*record, request.bytes, request.received);
+}
+
+bool Gate::HasOldSecret(const Client& client, const Access& access) {
+  if (client.secret_hash.empty()) return false;
+  const wire::User* record = Find(access, client.user);
+  return record == nullptr || record->hash() != client.secret_hash;
+}
+
+FairShare::Place Gate::Queue(const Request& request) {
+  if (!Queues(request) || access() == nullptr) return {};
+  return shares_.Queue(request.client->user, request.bytes);
 }
 
 std::optional<wire::Error> Gate::Admit(Client& client) {

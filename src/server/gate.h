@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "client/proto/wire.pb.h"
+#include "src/server/fair_share.h"
 #include "src/server/quotas.h"
 #include "src/server/request.h"
 #include "storage/state/access.h"
@@ -26,12 +27,16 @@ class Gate {
 
   // Why it gets nothing, whichever keys it names; nothing: those are still to be judged.
   std::optional<wire::Error> Objection(const Request& request);
+  // Of one that was let in, and has to wait.
+  FairShare::Place Queue(const Request& request);
   // Who has just connected, and counts until it leaves.
   std::optional<wire::Error> Admit(Client& client);
   void Leave(Client& client) { quotas_.Leave(client); }
   // Whether it may hold one more.
   std::optional<wire::Error> TakeWatch(Client& client);
 
+  // What it has signed in with was changed or taken away since.
+  static bool HasOldSecret(const Client& client, const storage::Access& access);
   static wire::Error Denied(const Request& request);
   // What was changed since it was asked last, for the log.
   std::vector<storage::Access::Change> TakeNews();
@@ -39,6 +44,7 @@ class Gate {
  private:
   const Replica& replica_;
   Quotas quotas_;
+  FairShare shares_;
   raft::Index told_ = 0;  // of the last change that TakeNews() has named
 };
 

@@ -34,6 +34,7 @@ constexpr std::size_t kMaxHeldBytes = std::size_t{256} << 20;
 // With all that stands around the pieces of a body; Beast bounds only what is in them.
 constexpr std::size_t kMaxRawBytes = 2 * kMaxBodyBytes;
 constexpr std::size_t kMaxBufferBytes = 64 << 10;
+constexpr std::size_t kShortBytes = 4 << 10;  // of a body that is copied behind its head
 // The rest is for probes and metrics, which are answered at once.
 constexpr std::size_t kMaxUnanswered = HttpServer::kMaxConnections * 9 / 10;
 constexpr std::chrono::seconds kMaxIdle{60};       // until the header of the next request is there
@@ -50,8 +51,8 @@ void AppendField(std::string& head, std::string_view name, std::string_view valu
   head.append(name).append(": ").append(value).append("\r\n");
 }
 
-std::string HeadOf(const HttpReply& reply, bool chunked, bool keep_alive) {
-  std::string head = "HTTP/1.1 " + std::to_string(reply.status) + ' ';
+void AppendHead(std::string& head, const HttpReply& reply, bool chunked, bool keep_alive) {
+  head.append("HTTP/1.1 ").append(std::to_string(reply.status)).push_back(' ');
   head.append(View(http::obsolete_reason(static_cast<http::status>(reply.status)))).append("\r\n");
   if (!reply.content_type.empty()) AppendField(head, "Content-Type", reply.content_type);
   AppendField(head, "Cache-Control", "no-store");
@@ -63,7 +64,7 @@ std::string HeadOf(const HttpReply& reply, bool chunked, bool keep_alive) {
     AppendField(head, "Content-Length", std::to_string(reply.body.size()));
   }
   AppendField(head, "Connection", keep_alive ? "keep-alive" : "close");
-  return head.append("\r\n");
+  head.append("\r\n");
 }
 
 std::string Chunk(std::string_view bytes) {
@@ -261,11 +262,14 @@ class HttpServer::Connection : public std::enable_shared_from_this<Connection> {
     // What is left of a request that was not read to its end would be taken for the next one.
     keep_alive_ = parser_->is_done() && message.keep_alive() && !server_.stopping_ &&
                   (chunked_ || !reply.rest);
-    out_ = HeadOf(reply, chunked_, keep_alive_);
+    out_.clear();
+    AppendHead(out_, reply, chunked_, keep_alive_);
     reply_ = std::move(reply);
     if (head_only) reply_ = {};
     if (chunked_) reply_.body = Chunk(reply_.body);
     Hold(reply_.body.size());
+    // With TLS each of the two would be a record, and a system call.
+    if (reply_.body.size() <= kShortBytes) out_ += std::exchange(reply_.body, {});
     Write();
   }
 
@@ -284,6 +288,7 @@ class HttpServer::Connection : public std::enable_shared_from_this<Connection> {
     SetWaiting(false);
     Hold(0);
     reply_ = {};
+    if (out_.capacity() > 2 * kShortBytes) std::string().swap(out_);
     if (!keep_alive_) return Leave();
     ReadHeader();
   }

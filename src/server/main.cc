@@ -2,6 +2,7 @@
 #include <pthread.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
+#include <sys/stat.h>
 #include <sysexits.h>
 #include <unistd.h>
 
@@ -106,6 +107,7 @@ int main(int argc, char** argv) {
   quorate::TakeStandardFiles();
   // StartAnew() has executed /proc/self/exe, and pgrep(1) would only find an "exe".
   if (argc > 0) prctl(PR_SET_NAME, std::filesystem::path(argv[0]).filename().c_str());
+  umask(umask(0) | S_IRWXO);  // for what libraries make: RocksDB's files, the log file
   std::signal(SIGPIPE, SIG_IGN);
   // The server takes these up as soon as it is there; one that comes earlier must not end it.
   for (const int signal : {SIGHUP, SIGUSR1, SIGUSR2}) std::signal(signal, SIG_IGN);

@@ -29,8 +29,8 @@ std::optional<std::uint64_t> ToNumber(std::string_view text) {
 }  // namespace
 
 wire::NodeStatus Monitor::Status() const {
-  return BuildStatus({in_.replica, in_.transport, in_.service, in_.started, in_.open_to_all},
-                     BootTime());
+  const bool open = IsOpenToAll(in_.exposure, in_.replica.state().access().get());
+  return BuildStatus({in_.replica, in_.transport, in_.service, in_.started, open}, BootTime());
 }
 
 std::string Monitor::MetricsPage() {

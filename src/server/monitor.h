@@ -12,6 +12,7 @@
 #include "client/proto/wire.pb.h"
 #include "raft/types.h"
 #include "src/node/marks.h"
+#include "src/server/exposure.h"
 #include "src/server/history.h"
 
 namespace quorate::server {
@@ -33,7 +34,7 @@ class Monitor {
     const Logger& log;
     const std::map<std::string, std::string>& settings;  // by flag
     raft::Time started{0};
-    bool open_to_all = false;
+    Exposure exposure = Exposure::kClosed;
   };
   explicit Monitor(const Parts& parts) : in_(parts) {}
 

@@ -65,7 +65,9 @@ bool Reads::AnswerAtOnce(const Request& request, const Read& read, Lookup& looku
 
 bool Reads::CheckAllowed(const Request& request, const Lookup& lookup) {
   const auto access = in_.gate.access();
-  if (access == nullptr || lookup.IsAllowed(*access, request.client->user)) return true;
+  if (access == nullptr) return true;
+  const Client& client = *request.client;
+  if (!Gate::HasOldSecret(client, *access) && lookup.IsAllowed(*access, client.user)) return true;
   in_.answers.Refuse(request, Gate::Denied(request));
   return false;
 }

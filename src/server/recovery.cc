@@ -137,9 +137,10 @@ storage::Result<std::unique_ptr<DataDir>> Join(storage::FileSystem& files,
 tl::unexpected<storage::Error> TooOpen() {
   return storage::Fail(
       storage::ErrorCode::kInvalid,
-      "without TLS, whoever reaches this node's ports may read and write everything, and other "
-      "machines can reach them. Give all nodes certificates (`quorate certs create --help`), or "
-      "say --insecure if the network is your own");
+      "whoever reaches this node's ports may read and write everything, and other machines can "
+      "reach them. Give all nodes certificates (`quorate certs create --help`) and found the "
+      "cluster with neither --tls mixed nor --tls-clients any, or say --insecure if the network is "
+      "your own");
 }
 
 storage::Result<std::unique_ptr<DataDir>> OpenDirectory(storage::FileSystem& files,

@@ -90,6 +90,7 @@ Pending& Requests::Wait(Request request) {
   pending->client_bytes = Counted(pending->request.client->in_flight_bytes, bytes);
   pending->client_requests = Counted(pending->request.client->in_flight_requests);
   pending->memory = Counted(memory_.used, bytes);
+  pending->place = gate_.Queue(pending->request);
   return *pending;
 }
 

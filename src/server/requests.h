@@ -7,6 +7,7 @@
 #include <memory>
 
 #include "src/node/read_path.h"
+#include "src/server/fair_share.h"
 #include "src/server/request.h"
 #include "src/server/service_limits.h"
 #include "src/server/slots.h"
@@ -33,6 +34,7 @@ struct Pending {
   Counted client_bytes;
   Counted client_requests;
   Counted memory;
+  FairShare::Place place;
 
   // Of reads (reads.h), and of a snapshot before it is taken.
   Read read;

@@ -109,9 +109,9 @@ storage::Status Server::Bind() {
   const auto reachable = [](const auto& listener) {
     return !listener->bound().address().is_loopback();
   };
-  open_to_all_ =
-      !security_.options().on() && (reachable(listeners_.client) || reachable(listeners_.peer) ||
-                                    (options_.http_api && reachable(listeners_.http)));
+  exposure_ =
+      ExposureOf(security_.options(), reachable(listeners_.peer),
+                 reachable(listeners_.client) || (options_.http_api && reachable(listeners_.http)));
   log_.Info("addresses taken", {{"peers", ToText(listeners_.peer->bound())},
                                 {"clients", ToText(listeners_.client->bound())},
                                 {"http", ToText(listeners_.http->bound())}});
@@ -123,7 +123,7 @@ storage::Status Server::RecoverWhileAnswering() {
   storage::Result<Recovered> recovered;
   bool done = false;
   ServerOptions options = options_;
-  options.insecure = options.insecure || !open_to_all_;
+  options.insecure = options.insecure || exposure_ == Exposure::kClosed;
   std::thread recovery = StartThread("recover", [&] {
     recovered =
         Recover(options, ClusterId(options_.cluster_name, options_.cluster), log_, progress_);
@@ -186,14 +186,14 @@ void Server::Assemble() {
                             traces_.get(), security_},
       options_.service);
   monitor_ = std::make_unique<Monitor>(Monitor::Parts{metrics_, *replica_, *transport_, *service_,
-                                                      log_, settings_, started_, open_to_all_});
+                                                      log_, settings_, started_, exposure_});
 }
 
 storage::Status Server::Run() {
   if (auto started = StartAll(); !started) return started;
-  if (open_to_all_) {
+  if (IsOpenToAll(exposure_, replica_->state().access().get())) {
     log_.Warn("whoever reaches this node's ports may read and write everything",
-              {{"way_out", "certificates: docs/security.md"}});
+              {{"way_out", "certificates for all, or users: docs/security.md"}});
   }
   WatchSignals();
   WatchSignalsThatEndNothing();

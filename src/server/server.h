@@ -75,6 +75,7 @@ class Server final : private Host, private PeerEvents {
   raft::Time Now() override;
   std::uint64_t ClockJumps() override;
   void Send(raft::Message message) override;
+  void SendNow() override { loop_.FlushNow(); }
   void SendSnapshot(raft::NodeId to, SnapshotMessage message) override;
   void Run(Lane lane, std::function<void()> work, std::function<void()> done) override;
   void PumpSoon() override { loop_.PumpSoon(); }
@@ -128,8 +129,8 @@ class Server final : private Host, private PeerEvents {
   boost::asio::steady_timer shutdown_timer_;
   Listeners listeners_;
   StartProgress progress_;
-  bool open_to_all_ = false;  // it has no TLS, and listens on more than loopback
-  Recovered recovered_;       // its log and state machine belong to replica_
+  Exposure exposure_ = Exposure::kClosed;
+  Recovered recovered_;  // its log and state machine belong to replica_
   Metrics metrics_;
   ClientAddresses client_addresses_;
   std::unique_ptr<Replica> replica_;

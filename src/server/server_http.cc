@@ -62,7 +62,7 @@ std::optional<HttpReply> Server::WhyNoBody(const HttpRequest& request) {
 }
 
 void Server::OnHttp(const HttpRequest& request, HttpAnswer answer) {
-  if (HttpApi::Owns(request.path())) return http_api_->Handle(request, answer);
+  if (HttpApi::Owns(request.path())) return http_api_->Handle(request, std::move(answer));
   if (request.method != "GET" && request.method != "HEAD") return answer(OnlyReads());
   boost::asio::post(loop_.io(), [this, path = std::string(request.path()), user = request.user,
                                  answer = std::move(answer)] { answer(Page(path, user)); });

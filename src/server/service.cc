@@ -30,6 +30,8 @@ namespace {
 // While the memory for clients is used up, this much of unread answers is too much.
 constexpr std::size_t kScarceOutputBytes = 64 << 10;
 constexpr raft::Duration kClientUnacknowledged{30'000'000};
+// A new connection keeps its place so long, or many that come at once would push each other out.
+constexpr raft::Duration kTimeToGreet{250'000};
 // As whom a member asks for those whom it does not know.
 constexpr std::string_view kNobody = "?";
 
@@ -83,6 +85,7 @@ class Service::Caller final : public Client,
 
   const raft::Time connected_at = BootTime();
   bool greeted = false;
+  std::list<Caller*>::iterator among_strangers;  // until then
 
  private:
   Service& service_;
@@ -149,7 +152,7 @@ storage::Status Service::Start(std::unique_ptr<Listener> listener) {
   listener_ = std::move(listener);
   return listener_->Start([this](boost::asio::ip::tcp::socket socket) {
     ++in_.metrics.connections_accepted;
-    const bool room = callers_.size() < limits_.max_connections;
+    const bool room = MakeRoom();
     if (room) TuneSocket(socket, kClientUnacknowledged);
     auto connection = std::make_shared<Connection>(
         in_.loop, in_.security.Accept(std::move(socket), Security::Port::kClients),
@@ -158,9 +161,23 @@ storage::Status Service::Start(std::unique_ptr<Listener> listener) {
   });
 }
 
+// Who connects and never finishes a handshake or a hello keeps nobody out.
+bool Service::MakeRoom() {
+  if (callers_.size() < limits_.max_connections) return true;
+  if (strangers_.empty()) return false;
+  Caller& oldest = *strangers_.front();
+  if (BootTime() - oldest.connected_at < kTimeToGreet) return false;
+  ++in_.metrics.refusals[wire::TOO_MANY];
+  const std::shared_ptr<Connection> connection = oldest.connection;
+  OnRefused(oldest, "it has not said hello, and another needs its place (--max-connections)");
+  connection->Close();  // at once: its descriptor is needed
+  return true;
+}
+
 void Service::Accept(std::shared_ptr<Connection> connection) {
   const auto caller = std::make_shared<Caller>(*this);
   callers_.insert(caller);
+  caller->among_strangers = strangers_.insert(strangers_.end(), caller.get());
   caller->connection = std::move(connection);
   caller->connection->ShareBudget(memory_);
   caller->connection->Start(*caller);
@@ -275,6 +292,7 @@ void Service::Welcome(Caller& caller, wire::HelloReply reply, std::uint64_t requ
   Say(reply, request_id, *caller.connection);
   if (refused) return Remove(caller);
   caller.greeted = true;
+  strangers_.erase(caller.among_strangers);
   caller.host = caller.connection->RemoteHost();
   if (in_.log.debugging()) {
     in_.log.Debug("client connected",
@@ -299,6 +317,7 @@ void Service::CloseWith(Caller& caller, const wire::Error& why) {
 
 // Its requests go on, and keep it until they are over.
 void Service::Remove(Caller& caller) {
+  if (!caller.greeted) strangers_.erase(caller.among_strangers);
   caller.cursors.clear();
   handlers_->gate.Leave(caller);
   std::exchange(caller.connection, nullptr)->CloseAfterFlush();

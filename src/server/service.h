@@ -9,6 +9,7 @@
 //   request_log.h            what is known of them afterwards; stages.h busiest.h
 //   operations.h             the table of all that can be asked for
 //   gate.h                   who may ask for what, and for how much; sign_in.h quotas.h
+//                            fair_share.h
 //
 // Every request that is taken up is answered exactly once: by its result, by a refusal, or at its
 // deadline.
@@ -17,6 +18,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <list>
 #include <map>
 #include <memory>
 #include <optional>
@@ -109,6 +111,7 @@ class Service {
   struct Handlers;
 
   void Accept(std::shared_ptr<Connection> connection);
+  bool MakeRoom();
   void OnRefused(Caller& caller, const std::string& why);
   void TurnAway(const std::shared_ptr<Connection>& connection);
   void Greet(Caller& caller, const wire::Frame& frame);
@@ -127,6 +130,7 @@ class Service {
   const std::unique_ptr<Handlers> handlers_;
   std::unique_ptr<Listener> listener_;
   std::set<std::shared_ptr<Caller>> callers_;
+  std::list<Caller*> strangers_;  // those of them that are not greeted yet, the oldest first
 };
 
 }  // namespace quorate::server

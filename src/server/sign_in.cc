@@ -42,7 +42,6 @@ bool SignIn::IsKnown(const wire::User& user, const std::string& secret) const {
 }
 
 void SignIn::Check(const wire::User* user, Attempt attempt, Done done) {
-  if (user != nullptr && IsKnown(*user, attempt.secret)) return done(std::nullopt);
   const raft::Time now = BootTime();
   if (now - wrong_since_ > kMinute || wrong_.size() > kMaxRemembered) {
     wrong_.clear();
@@ -56,6 +55,8 @@ void SignIn::Check(const wire::User* user, Attempt attempt, Done done) {
                                       "minute",
                                       kMaxWrong, attempt.user, attempt.host)));
   }
+  // Only now: else who is shut out could go on guessing, at no cost.
+  if (user != nullptr && IsKnown(*user, attempt.secret)) return done(std::nullopt);
   std::size_t& waiting = waiting_[attempt.host];
   if (waiting >= kMaxAttempts) {
     return done(MakeError(wire::OVERLOADED, "too many sign in from your address just now",

@@ -17,6 +17,10 @@
 namespace quorate::storage {
 namespace {
 
+// Data and backups are nothing for other users of the machine.
+constexpr mode_t kFileMode = 0640;
+constexpr mode_t kDirectoryMode = 0750;
+
 ErrorCode CodeOf(int error) {
   switch (error) {
     case ENOSPC:
@@ -142,7 +146,7 @@ std::string HolderOf(int fd) {
 class PosixFileSystem final : public FileSystem {
  public:
   Result<std::unique_ptr<File>> Open(const std::string& path, OpenMode mode) override {
-    Descriptor fd(::open(path.c_str(), OpenFlags(mode) | O_CLOEXEC, 0644));
+    Descriptor fd(::open(path.c_str(), OpenFlags(mode) | O_CLOEXEC, kFileMode));
     if (!fd.ok()) return FailErrno("open", path);
     return std::make_unique<PosixFile>(std::move(fd), path);
   }
@@ -173,7 +177,7 @@ class PosixFileSystem final : public FileSystem {
   }
 
   Status CreateDirectory(const std::string& path) override {
-    if (::mkdir(path.c_str(), 0755) == 0) return {};
+    if (::mkdir(path.c_str(), kDirectoryMode) == 0) return {};
     struct stat status {};
     if (errno == EEXIST && ::stat(path.c_str(), &status) == 0 && S_ISDIR(status.st_mode)) return {};
     if (errno == EEXIST) errno = ENOTDIR;
@@ -214,7 +218,7 @@ class PosixFileSystem final : public FileSystem {
   }
 
   Result<std::unique_ptr<FileLock>> Lock(const std::string& path) override {
-    Descriptor fd(::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0644));
+    Descriptor fd(::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, kFileMode));
     if (!fd.ok()) return FailErrno("open", path);
     const bool taken = ::flock(fd.get(), LOCK_EX | LOCK_NB) != 0;
     if (taken && errno != EWOULDBLOCK) return FailErrno("lock", path);

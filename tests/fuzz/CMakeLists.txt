@@ -32,6 +32,12 @@ quorate_fuzz(client_frame ROUNDS 200000 LIBRARIES quorate_proto
              SOURCES ${PROJECT_SOURCE_DIR}/client/codec.cc ${PROJECT_SOURCE_DIR}/client/commands.cc
                      ${PROJECT_SOURCE_DIR}/client/result.cc ${PROJECT_SOURCE_DIR}/client/call_trace.cc)
 target_include_directories(fuzz_client_frame PRIVATE ${PROJECT_SOURCE_DIR}/client/include)
+# Not the libraries that these are of: libFuzzer's build would compile all of the client.
+set(STRANGER src/http_api/admission.cc src/http_api/message.cc src/http_api/parameters.cc json/arguments.cc json/base64.cc
+    client/level.cc client/result.cc client/seen.cc client/token.cc client/tls/certificate.cc)
+list(TRANSFORM STRANGER PREPEND ${PROJECT_SOURCE_DIR}/)
+quorate_fuzz(stranger ROUNDS 200000 LIBRARIES quorate_proto Boost::headers OpenSSL::Crypto SOURCES ${STRANGER})
+target_include_directories(fuzz_stranger PRIVATE ${PROJECT_SOURCE_DIR}/client/include)
 quorate_fuzz(peer_frame ROUNDS 200000 LIBRARIES quorate_peer_codec)
 quorate_fuzz(configuration ROUNDS 1000000 LIBRARIES quorate_raft)
 quorate_fuzz(record ROUNDS 500000 LIBRARIES quorate_node)

@@ -3,12 +3,15 @@
 import base64
 import json
 import os
+import pathlib
+import stat
 import subprocess
+import tempfile
 import unittest
 import urllib.error
 import urllib.request
 
-from cluster import Cluster, tls_environment, wait_until
+from cluster import BIN, ROOT, Cluster, tls_environment, tls_flags, wait_until
 from support import OK, REFUSED, ClusterTest
 
 MANAGER, SHOP, BUSY, STRANGER = "manager", "shop", "busy", "client"
@@ -46,6 +49,13 @@ class Access(ClusterTest):
         self.assertIn("DENIED", error.decode())
         return error.decode()
 
+    def new_secret(self, user, roles):
+        """Once all nodes know of it."""
+        secret = self.done(MANAGER, "user", "set", user, "--roles", roles, "--new-secret").splitlines()[-1]
+        for node in self.cluster:
+            self.done(MANAGER, "--node", node.id, "scan", "--count", "--read", "strong")
+        return secret
+
     def test_each_kind_of_request(self):
         self.done(MANAGER, "put", "other", "1")
         self.done(SHOP, "put", "shop/a", "1")
@@ -76,7 +86,7 @@ class Access(ClusterTest):
             wait_until(lambda node=node: f"by={MANAGER} change=\"sets role shop\"" in node.log_text(), 5, node.log_tail)
 
     def test_secrets(self):
-        secret = self.done(MANAGER, "user", "set", "sensor", "--roles", "shop", "--new-secret").splitlines()[-1]
+        secret = self.new_secret("sensor", "shop")
         for _ in range(2):  # the second time it is known
             self.done(STRANGER, "--user", "sensor", "put", "shop/c", "1", QUORATE_SECRET=secret)
         said = self.denied(STRANGER, "--user", "sensor", "get", "shop/c", QUORATE_SECRET="guess")
@@ -88,6 +98,68 @@ class Access(ClusterTest):
             self.assertNotIn(secret, node.log_text())
         found = subprocess.run(["grep", "-rl", secret, self.cluster.directory], capture_output=True, text=True, check=False)
         self.assertEqual(found.stdout, "", "on some disk")
+
+    def test_a_secret_is_shown_nowhere(self):
+        secret = self.new_secret("admin", "operators")
+        with tempfile.TemporaryDirectory() as directory:
+            file, bundle = pathlib.Path(directory, "secret"), pathlib.Path(directory, "bundle")
+            file.write_text(secret + "\r\n", encoding="ascii")
+            self.assertIn("admin", self.done(STRANGER, "--user", "admin", "--secret-file", file, "whoami"))
+            self.of(STRANGER, "--user", "admin", "doctor", "--bundle", bundle, QUORATE_SECRET=secret)
+            self.assertEqual(bundle.stat().st_mode & stat.S_IRWXO, 0)
+            shown = [bundle.read_text("utf-8"), self.done(STRANGER, "--user", "admin", "--print-config", QUORATE_SECRET=secret),
+                     self.http(MANAGER, "/metrics")[1]]
+        for text in shown:
+            self.assertNotIn(secret, text)
+
+    def test_a_partition_test_signs_in(self):
+        secret = self.new_secret("tester", "operators")
+        self.done(MANAGER, "del", "--from", "", "--yes")
+        with tempfile.TemporaryDirectory() as out:
+            command = [ROOT / "jepsen" / "run", "test", "-w", "register", "--time", "1s", "--clients", "2", "--out", out,
+                       "--endpoints", self.cluster.endpoints(1), "--user", "tester", *tls_flags(self.certs, STRANGER)]
+            done = subprocess.run(command, env={**os.environ, "QUORATE_SECRET": secret}, capture_output=True, text=True,
+                                  timeout=60, check=False)
+        self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
+
+    def test_guessing_ends(self):
+        secret = self.new_secret("guessed", "shop")
+        guess = ("--user", "guessed", "--node", "1", "whoami")
+        self.done(STRANGER, *guess, QUORATE_SECRET=secret)  # from now on it is known without hashing it
+
+        def even_the_right_one_is_refused():
+            self.denied(STRANGER, *guess, QUORATE_SECRET="guess")
+            return b"wrong secrets for user guessed" in self.of(STRANGER, *guess, QUORATE_SECRET=secret)[2]
+        wait_until(even_the_right_one_is_refused, 60, "one may guess for ever")
+
+    def test_a_new_secret_ends_what_the_old_one_began(self):
+        secret = self.new_secret("watcher", "shop")
+        command = [BIN / "quorate", "--endpoints", self.cluster.endpoints(), "--user", "watcher", "-v", "watch", "shop/w"]
+        environment = {**os.environ, **tls_environment(self.certs, STRANGER), "QUORATE_SECRET": secret}
+        with subprocess.Popen(command, env=environment, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as watch:
+            try:
+                self.assertIn("watching from", watch.stderr.readline())
+                self.new_secret("watcher", "shop")
+                self.done(MANAGER, "put", "shop/w", "not for the old one")
+                out, error = watch.communicate(timeout=30)
+            finally:
+                watch.kill()
+        self.assertEqual(out, "")
+        self.assertIn("DENIED", error)
+
+    def test_refusals_are_logged(self):
+        def is_logged():  # a node writes only so many such lines a second
+            self.denied(SHOP, "--node", "2", "get", "audited", "--read", "eventual")
+            lines = self.cluster[2].log_text().splitlines()
+            return any(all(word in line for word in ("DENIED", f"user={SHOP}", "audited")) for line in lines)
+        wait_until(is_logged, 10, self.cluster[2].log_tail, interval=0.3)
+
+    def test_other_users_of_the_machine_read_nothing(self):
+        backup = self.cluster.directory / "private.backup"
+        self.done(MANAGER, "backup", backup)
+        found = subprocess.run(["find", backup, self.cluster[1].data_dir, "-perm", "/o=rwx"], capture_output=True, check=False)
+        self.assertEqual(found.stdout, b"")
+        self.assertTrue(backup.is_file() and self.cluster[1].data_dir.is_dir())
 
     def http(self, who, path, method="GET", body=None, **fields):
         """Status and text."""
@@ -110,7 +182,7 @@ class Access(ClusterTest):
         self.assertEqual(self.http(STRANGER, "/v1/keys/shop%2Fd")[0], 403)
         self.assertEqual(self.http(SHOP, "/requests")[0], 403)
         self.assertEqual(self.http(MANAGER, "/requests")[0], 200)
-        secret = self.done(MANAGER, "user", "set", "page", "--roles", "shop", "--new-secret").splitlines()[-1]
+        secret = self.new_secret("page", "shop")
         for given, status in ((secret, 200), ("guess", 403)):
             told = base64.b64encode(f"page:{given}".encode()).decode()
             self.assertEqual(self.http(STRANGER, "/v1/keys/shop%2Fd", Authorization=f"Basic {told}")[0], status)

@@ -58,6 +58,16 @@ class Secure(ClusterTest):
             self.assertEqual(self.expect(OK, "get", "colour", "--node", node.id), b"green")
             self.assertEqual(node.http("/v1/keys/colour"), (200, "green"))
 
+    @unittest.skipUnless(shutil.which("curl"), "no curl here")
+    def test_curl_gets_in_with_tls_1_3_only(self):
+        node = self.cluster[1]
+        curl = ["curl", "-sS", "--noproxy", "*", "-m", "10", "--cacert", self.certs / "authority.crt",
+                "--cert", self.certs / "client.crt", "--key", self.certs / "client.key",
+                f"https://{node.host}:{node.http_port}/v1/keys/by-curl"]
+        subprocess.run([*curl, "-f", "-X", "PUT", "-d", "yes"], check=True, stdout=subprocess.DEVNULL)
+        self.assertEqual(subprocess.check_output(curl), b"yes")
+        self.assertNotEqual(subprocess.run([*curl, "--tls-max", "1.2"], capture_output=True, check=False).returncode, 0)
+
     def test_the_harness_tests_it(self):
         self.expect(OK, "del", "--from", "", "--yes")
         words = ("-w", "register", "--time", "1s", "--out", self.cluster.directory / "test",

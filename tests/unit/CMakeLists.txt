@@ -61,6 +61,7 @@ quorate_test(server_parts_test LIBRARIES quorate_server HEADERS_OF quorate_serve
 quorate_test(http_api_test LIBRARIES quorate_http_api SOURCES http_api_test.cc)
 quorate_test(watches_test LIBRARIES quorate_server HEADERS_OF quorate_server SOURCES watches_test.cc)
 quorate_test(server_links_test LIBRARIES quorate_server HEADERS_OF quorate_server SOURCES server_links_test.cc)
+quorate_test(gate_test LIBRARIES quorate_server HEADERS_OF quorate_server SOURCES gate_test.cc)
 quorate_test(hand_over_test LIBRARIES quorate_server HEADERS_OF quorate_server SOURCES hand_over_test.cc)
 quorate_test(lying_peer_test LIBRARIES quorate_server HEADERS_OF quorate_server SOURCES lying_peer_test.cc)
 quorate_test(greeting_test LIBRARIES quorate_server HEADERS_OF quorate_server SOURCES greeting_test.cc)

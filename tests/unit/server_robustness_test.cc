@@ -240,6 +240,26 @@ TEST_F(ServerRobustness, TooManyConnectionsAreToldSo) {
   EXPECT_TRUE(third.ClosedWithin(seconds(5)));
 }
 
+TEST_F(ServerRobustness, ConnectionsThatNeverSayHelloKeepNobodyOut) {
+  Start([](ServerOptions& options) {
+    options.service.max_connections = 4;
+    options.service.hello_timeout = seconds(3600);
+  });
+  std::this_thread::sleep_for(milliseconds(100));  // those that waited for the leader are gone
+  RawClient early(port());
+  ASSERT_FALSE(early.Hello().has_error());
+  std::vector<std::unique_ptr<RawClient>> silent;
+  for (int i = 0; i < 20; ++i) silent.push_back(std::make_unique<RawClient>(port()));
+  bool greeted = false;
+  for (int attempt = 0; attempt < 50 && !greeted; ++attempt) {
+    std::this_thread::sleep_for(milliseconds(300));  // the time that all have to say hello
+    greeted = RawClient(port()).Hello().cluster_id() != 0;
+  }
+  EXPECT_TRUE(greeted);
+  EXPECT_FALSE(early.Put("early", "value").has_error());
+  EXPECT_TRUE(silent.front()->ClosedWithin(seconds(2)));
+}
+
 TEST_F(ServerRobustness, ASlowReaderHurtsOnlyItself) {
   Start([](ServerOptions& options) {
     options.service.pause_output_bytes = 256 << 10;

@@ -1,5 +1,7 @@
 #include "tools/doctor/bundle.h"
 
+#include <sys/stat.h>
+
 #include <chrono>
 #include <fstream>
 #include <regex>
@@ -58,6 +60,7 @@ ExitCode WriteBundle(Client& client, const std::vector<NodeView>& views, const s
       nodes[i][document] = std::move(value);
     }
   }
+  ::umask(::umask(0) | S_IRWXO);  // it has the names of clients and machines
   std::ofstream file(path);
   file << nodes.dump(1, ' ', false, Json::error_handler_t::replace) << '\n';
   if (file.flush()) return kExitOk;
