@@ -32,6 +32,7 @@ constexpr std::size_t kScarceOutputBytes = 64 << 10;
 constexpr raft::Duration kClientUnacknowledged{30'000'000};
 // A new connection keeps its place so long, or many that come at once would push each other out.
 constexpr raft::Duration kTimeToGreet{250'000};
+constexpr std::size_t kMaxStrangers = 1024;  // OpenSSL holds some 48 KiB for half a handshake
 // As whom a member asks for those whom it does not know.
 constexpr std::string_view kNobody = "?";
 
@@ -163,15 +164,17 @@ storage::Status Service::Start(std::unique_ptr<Listener> listener) {
 
 // Who connects and never finishes a handshake or a hello keeps nobody out.
 bool Service::MakeRoom() {
-  if (callers_.size() < limits_.max_connections) return true;
-  if (strangers_.empty()) return false;
-  Caller& oldest = *strangers_.front();
-  if (BootTime() - oldest.connected_at < kTimeToGreet) return false;
-  ++in_.metrics.refusals[wire::TOO_MANY];
-  const std::shared_ptr<Connection> connection = oldest.connection;
-  OnRefused(oldest, "it has not said hello, and another needs its place (--max-connections)");
-  connection->Close();  // at once: its descriptor is needed
-  return true;
+  const auto full = [this] { return callers_.size() >= limits_.max_connections; };
+  const raft::Time now = BootTime();
+  while (!strangers_.empty() && (full() || strangers_.size() >= kMaxStrangers)) {
+    Caller& oldest = *strangers_.front();
+    if (now - oldest.connected_at < kTimeToGreet) break;
+    ++in_.metrics.refusals[wire::TOO_MANY];
+    const std::shared_ptr<Connection> connection = oldest.connection;
+    OnRefused(oldest, "it has not said hello, and a newer connection needs its place");
+    connection->Close();  // at once: its descriptor is needed
+  }
+  return !full();
 }
 
 void Service::Accept(std::shared_ptr<Connection> connection) {
