@@ -1,0 +1,90 @@
+"""By hand: how soon the lab is up, how soon its headline tells of each kind of fault and what it says then, and every scene.
+
+    PYTHONPATH=jepsen python3 tests/integration/lab_tour.py [DIRECTORY FOR SCREENSHOTS]
+"""
+
+import itertools
+import json
+import statistics
+import sys
+import time
+
+from lab_test import TITLE, Lab, healthy, press, visit, window
+
+SCENES = ("A leader cut off", "Read your own", "A follower that hears", "No answer", "A lock", "One slow disk", "All others lost",
+          "Why")
+WELL = f"{TITLE}.includes('leads and counts')"
+# On the page's own clock: from sending the order to the first change of the headline, and then the headline every 50 ms.
+ORDER = """(() => {{
+  const title = document.getElementById('title'), began = performance.now(), before = title.textContent;
+  const seen = window.seen = {{ after: null, titles: [] }};
+  const observer = new MutationObserver(() => {{ if (title.textContent !== before) seen.after ??= performance.now() - began; }});
+  observer.observe(title, {{ childList: true, characterData: true, subtree: true }});
+  const timer = setInterval(() => seen.titles.push(title.textContent), 50);
+  setTimeout(() => {{ clearInterval(timer); observer.disconnect(); seen.over = true; }}, 4000);
+  fetch('{command}', {{ method: 'POST', headers: {{ 'X-Token': '{token}' }}, body: JSON.stringify({body}) }});
+}})()"""
+
+
+def faults(leader):
+    follower = leader % 3 + 1
+    line = {"from": leader, "to": follower}
+    return [*(("node", {"node": node, "do": do}) for do in ("isolate", "pause", "kill") for node in (follower, leader)),
+            ("link", {**line, "state": "cut", "both": True}), ("link", {**line, "state": "cut"}),
+            ("link", {**line, "state": "slow", "delay_us": 1_000_000, "both": True}),
+            ("machine", {"node": leader, "part": "disk", "state": "slow"}),
+            ("machine", {"node": leader, "part": "clock", "state": "fast"})]
+
+
+def headlines(lab, page, pictures):
+    delays = []
+    for number in range(len(faults(1))):
+        command, body = faults(lab.wait(healthy, lab.order("heal"))["through"])[number]
+        page.wait(WELL)
+        page.run(ORDER.format(command=command, token=lab.token, body=json.dumps(body)))
+        page.wait("window.seen.over")
+        seen = page.run("window.seen")
+        assert seen["after"] is not None, f"the headline says nothing of {body}"
+        delays.append(seen["after"])
+        print(f"{body}: after {seen['after']:.0f} ms")
+        for title, samples in itertools.groupby(seen["titles"]):
+            print(f"  {50 * len(list(samples)):5} ms  {title}")
+        if pictures and number == 1:
+            for eyes in ("deuteranopia", "none"):
+                page.call("Emulation.setEmulatedVisionDeficiency", type=eyes)
+                page.screenshot(f"{pictures}/{eyes}.png")
+    print(f"the headline changes after {statistics.median(delays):.0f} ms at the median, {max(delays):.0f} ms at most")
+
+
+def scenes(lab, page):
+    first = "document.querySelector('#acts button')?.textContent"
+    for scene in SCENES:
+        lab.wait(healthy, lab.order("heal"))
+        began = time.monotonic()
+        press(page, scene)
+        pressed = scene
+        while pressed != "Done":
+            page.wait(f"![undefined, 'Leave', {json.dumps(pressed)}].includes({first}) && !{WELL}")
+            pressed = page.run(first)
+            print(f"  {page.run(TITLE)} [{pressed}]")
+            press(page, pressed[:12].split("'")[0])
+        print(f"{scene}: {time.monotonic() - began:.0f} s")
+
+
+def main(pictures=None):
+    began = time.monotonic()
+    lab = Lab()
+    try:
+        lab.wait(healthy)
+        print(f"all nodes answer all levels after {time.monotonic() - began:.1f} s")
+        with visit(lab) as page:
+            headlines(lab, page, pictures)
+            scenes(lab, page)
+            assert not page.complaints, page.complaints
+    finally:
+        lab.end()
+        window().end()
+
+
+if __name__ == "__main__":
+    main(*sys.argv[1:])
