@@ -140,7 +140,8 @@ void Raft::Meet(Time now, const Message& message) {
   const Member* member = configuration().Find(message.from);
   const bool on_record = member != nullptr && !member->uuid.empty() &&
                          !Broken(options_.control, Control::kReplacedInPlace);
-  if (member == nullptr || on_record) return;
+  // One that has left keeps its directory; if it left before it was met, the first that speaks.
+  if (on_record || (member == nullptr && !it->second.uuid.empty())) return;
   const bool another = !it->second.uuid.empty() && configuration().established &&
                        !Broken(options_.control, Control::kInheritedProgress);
   if (another) it->second = NewPeer(now);
