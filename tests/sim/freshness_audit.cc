@@ -42,11 +42,15 @@ SimTime FreshnessAudit::LargestAge(SimTime elapsed) const {
   return SimTime{shown + shown / 1'000} + kRounding * 3;
 }
 
-void FreshnessAudit::OnAnchor(SimTime now, raft::NodeId node, SimTime at, raft::Index index) {
+void FreshnessAudit::OnAnchor(SimTime now, raft::NodeId node, SimTime at, raft::Index index,
+                             raft::Index applied) {
   constexpr std::size_t kMax = 512;
+  constexpr int kSurelyKept = 250;
   std::vector<Held>& held = held_[node];
   if (held.size() == kMax) held.erase(held.begin(), held.begin() + kMax / 2);
-  held.push_back({now, at, index});
+  const auto waiting = std::count_if(held.begin(), held.end(),
+                                     [applied](const Held& one) { return one.index > applied; });
+  held.push_back({now, at, index, waiting >= kSurelyKept});
 }
 
 // The claim stands for itself, whatever was asked for.
@@ -115,7 +119,7 @@ void FreshnessAudit::OnServed(const AskedRead& asked, const server::Read& read,
 }
 
 bool FreshnessAudit::HeldFor(SimTime now, const Held& held) const {
-  return now - held.since >= kTakeUp;
+  return now - held.since >= kTakeUp && !held.may_be_dropped;
 }
 
 void FreshnessAudit::CheckStale(SimTime now, const AskedRead& asked, const server::Read& read,

@@ -39,7 +39,7 @@ class FreshnessAudit {
     clock_went_back_[node] = true;
   }
   // `node` has learned that everything committed by `at` has an index <= `index`.
-  void OnAnchor(SimTime now, raft::NodeId node, SimTime at, raft::Index index);
+  void OnAnchor(SimTime now, raft::NodeId node, SimTime at, raft::Index index, raft::Index applied);
 
   // An answer with the state at `position`, for which the clock was read at `read_at`.
   void OnServed(const AskedRead& asked, const server::Read& read, const server::Proof& proof,
@@ -57,6 +57,7 @@ class FreshnessAudit {
     SimTime since{0};
     SimTime at{0};
     raft::Index index = 0;
+    bool may_be_dropped = false;  // so many before it were not applied (server::Anchors::Note)
   };
 
   void CheckClaim(const AskedRead& asked, const server::Proof& proof, raft::Index index,

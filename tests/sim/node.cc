@@ -258,7 +258,7 @@ void Node::CheckFreshness() {
   // Within one microsecond of the clock the order of events is not known to the node.
   const SimTime at = FirstMoment(fresh->at) - SimTime{1};
   env_.invariants.OnFreshness(id_, at, fresh->index);
-  env_.audit.OnAnchor(env_.events.now(), id_, at, fresh->index);
+  env_.audit.OnAnchor(env_.events.now(), id_, at, fresh->index, core().applied());
 }
 
 void Node::ScheduleTick() {
