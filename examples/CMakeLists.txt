@@ -3,6 +3,8 @@ foreach(example hello sessions_across_processes sla lock_with_fencing coroutine_
   add_executable(example_${example} ${example}.cc)
   target_link_libraries(example_${example} PRIVATE quorate_client)
 endforeach()
+# GCC takes the frames of Boost's coroutines for freed by the wrong function where it inlines one half only.
+target_compile_options(example_coroutine_pipeline PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-mismatched-new-delete>)
 
 # The program in README.md, as it stands there.
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/README.md)

@@ -22,6 +22,8 @@ quorate_test(member_text_test LIBRARIES quorate_tools HEADERS_OF fake_node SOURC
 quorate_test(import_test LIBRARIES quorate_tools HEADERS_OF fake_node SOURCES import_test.cc)
 quorate_test(inspect_test LIBRARIES memory_file_system quorate_inspection SOURCES inspect_test.cc)
 quorate_test(client_backup_test LIBRARIES memory_file_system quorate_tools SOURCES client_backup_test.cc)
+# GCC 14 sees an error being freed in a tl::expected that holds a value.
+target_compile_options(client_backup_test PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-free-nonheap-object>)
 foreach(test client_cli_test client_cli_commands_test)
   quorate_test(${test}
                LIBRARIES fake_node quorate_node nlohmann_json::nlohmann_json HEADERS_OF fake_node SOURCES ${test}.cc)
