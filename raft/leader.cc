@@ -1,6 +1,8 @@
 // The leader's side of replication: windows, commit, members (Raft 5.3, 5.4; thesis 10.2.1 on
 // writing in parallel).
 #include <algorithm>
+#include <functional>
+#include <utility>
 
 #include "base/assert.h"
 #include "raft/raft.h"
@@ -15,6 +17,11 @@ constexpr std::size_t kProbeBytes = 16 << 10;
 constexpr Index kFewEntries = 1000;
 // So much is worth a message of its own.
 constexpr std::size_t kGatheredBytes = 64 << 10;
+// Likewise for a spare follower, and how many times Options::append_spacing it waits at most.
+constexpr std::size_t kSpareBytes = 256 << 10;
+constexpr int kSpareSpacings = 4;
+// Of entries that everybody has, kept in memory.
+constexpr std::size_t kLeastCachedBytes = 256 << 10;
 // An unacknowledged window is asked about after this many heartbeats: messages may be lost.
 constexpr int kSilentHeartbeats = 5;
 
@@ -70,15 +77,45 @@ void Raft::HandOverAnchor(Time now, NodeId id, Progress& peer) {
   SendHeartbeat(id, peer);
 }
 
+// Those who are ahead of it make a majority with this node. One of them that falters is overtaken
+// with the next append that this one gets, and they change places.
+bool Raft::IsSpare(NodeId id, const Progress& peer) const {
+  const auto& peers = AsLeader()->peers;
+  const auto is_ahead = [&](NodeId other_id) {
+    if (IsSelf(other_id)) return 1;
+    const auto other = peers.find(other_id);
+    if (other == peers.end() || !other->second.TakesEntries()) return -1;
+    return std::pair(other->second.match, id) > std::pair(peer.match, other_id) ? 1 : -1;
+  };
+  return TallyVotes(configuration().voters, std::cref(is_ahead)) == VoteResult::kWon;
+}
+
+// A follower that nobody waits for is woken, and syncs, for many entries at once. For the others
 // Nagle's rule: while its disk is busy with what went before, a follower would only be woken to
 // queue more. Nothing: no entries are held back.
-std::optional<Time> Raft::GathersUntil(const Progress& peer) const {
-  const bool open = peer.state == ProgressState::kReplicate && !peer.disk_full && !peer.fetching &&
-                    peer.inflight_bytes < options_.max_inflight_bytes;
-  const bool few = peer.next <= log_.last() && peer.next >= log_.first_cached() &&
-                   log_.BytesAfter(peer.next - 1) < kGatheredBytes;
-  if (!open || !few || peer.inflight.empty()) return std::nullopt;
+std::optional<Time> Raft::GathersUntil(NodeId id, const Progress& peer) const {
+  const bool open =
+      peer.TakesEntries() && !peer.fetching && peer.inflight_bytes < options_.max_inflight_bytes;
+  if (!open || peer.next > log_.last() || peer.next < log_.first_cached()) return std::nullopt;
+  const std::size_t bytes = log_.BytesAfter(peer.next - 1);
+  if (bytes < kSpareBytes && peer.next > peer.reads_at && IsSpare(id, peer)) {
+    return peer.last_sent + kSpareSpacings * options_.append_spacing;
+  }
+  if (bytes >= kGatheredBytes || peer.inflight.empty()) return std::nullopt;
   return peer.last_sent + options_.append_spacing;
+}
+
+// What no follower lacks is not read again, and memory that is used again soon is still in the
+// processor's caches. A little stays for the followers of a next term. A leader's unapplied entries
+// stay, so that the backlog is counted; a follower can read its own from disk.
+void Raft::EvictEntries() {
+  const Leader* leader = AsLeader();
+  Index used_up = std::min(durable_, applied_);
+  log_.Evict(leader != nullptr ? used_up : durable_, options_.max_cached_bytes);
+  if (leader != nullptr) {
+    for (const auto& [id, peer] : leader->peers) used_up = std::min(used_up, peer.match);
+  }
+  log_.Evict(used_up, kLeastCachedBytes);
 }
 
 void Raft::SendAppends(Time now, NodeId id, Progress& peer) {
@@ -101,7 +138,7 @@ void Raft::SendAppends(Time now, NodeId id, Progress& peer) {
                hold_back ? std::vector<Entry>() : log_.Slice(peer.next, log_.last(), kProbeBytes));
     return;
   }
-  if (hold_back || now < GathersUntil(peer).value_or(now)) return;
+  if (hold_back || now < GathersUntil(id, peer).value_or(now)) return;
   const std::size_t window = peer.disk_full ? kProbeBytes : options_.max_inflight_bytes;
   const std::size_t portion = std::min(window, options_.max_append_bytes);
   const std::size_t burst = peer.inflight_bytes + options_.max_burst_bytes;

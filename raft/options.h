@@ -25,7 +25,7 @@ struct Options {
   // wait no longer than this.
   Duration round_spacing{1'000};
   // Likewise a few entries wait for a follower's answer to those before them, and go together; no
-  // longer than this after those.
+  // longer than this after those. Four times as long for a follower that no majority needs.
   Duration append_spacing{1'000};
 
   // One append message; at least one entry is always sent.

@@ -47,6 +47,7 @@ struct Progress {
   Time state_offered{0};
   bool fetching = false;    // entries are being read from disk for it
   Time last_sent{0};        // of an append
+  Index reads_at = 0;       // reads at that node wait for the entries up to this one
   Time last_heard{0};       // of anything in this term
   std::uint64_t round = 0;  // the highest it acknowledged in this term
   Duration withholds = Duration::max();  // AppendReply: the least that it said of that round
@@ -62,6 +63,7 @@ struct Progress {
   std::deque<Inflight> inflight;
   std::size_t inflight_bytes = 0;
 
+  bool TakesEntries() const { return state == ProgressState::kReplicate && !disk_full; }
   void Sent(Index last, std::size_t bytes);
   // Frees the window up to what is durable: what a follower has received and not synced still fills
   // its memory.

@@ -303,7 +303,7 @@ Time Raft::NextDeadline() const {
     }
     for (const auto& [id, peer] : leader->peers) {
       if (peer.anchor) next = std::min(next, AnchorDue(peer));
-      next = std::min(next, GathersUntil(peer).value_or(next));
+      next = std::min(next, GathersUntil(id, peer).value_or(next));
     }
   }
   for (const auto& [id, read] : forwarded_) next = std::min(next, read.sent + read.patience);
@@ -342,10 +342,7 @@ Ready Raft::TakeReady(Time now) {
   if (state_lost_) ready.apply_to = applied_;
   const SoftState soft{role(), term(), leader()};
   if (soft != reported_) ready.soft = reported_ = soft;
-  // A leader's unapplied entries stay, so that the backlog is counted; a follower can read its own
-  // from disk.
-  log_.Evict(AsLeader() != nullptr ? std::min(durable_, applied_) : durable_,
-             options_.max_cached_bytes);
+  EvictEntries();
   return ready;
 }
 

@@ -411,7 +411,9 @@ class Raft {
     return peer.anchor_handed_over + options_.heartbeat / 2;
   }
   void HandOverAnchor(Time now, NodeId id, Progress& peer);
-  std::optional<Time> GathersUntil(const Progress& peer) const;
+  bool IsSpare(NodeId id, const Progress& peer) const;
+  std::optional<Time> GathersUntil(NodeId id, const Progress& peer) const;
+  void EvictEntries();
   void SendAppends(Time now, NodeId id, Progress& peer);
   void SendAppend(Time now, NodeId id, Progress& peer, std::vector<Entry> entries);
   void LeaveProbe(Time now, Progress& peer, Index verified);

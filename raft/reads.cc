@@ -26,6 +26,9 @@ void Raft::RequestRead(Time now, std::uint64_t id) {
 void Raft::Handle(Time now, NodeId from, const ReadIndexRequest& request) {
   const WaitingRead read{from, request.id, 0, request.lease};
   if (Leader* leader = AsLeader()) {
+    if (const auto peer = leader->peers.find(from); peer != leader->peers.end()) {
+      peer->second.reads_at = log_.last();
+    }
     TakeUpRead(now, *leader, read);
   } else {
     AnswerRead(read, ReadFailure::kLeaderChanged);
