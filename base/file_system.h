@@ -23,6 +23,14 @@ class File {
   virtual Result<std::string> Read(std::uint64_t offset, std::size_t size) const = 0;
   // Writes all of `data`, growing the file if needed. Not durable before Sync().
   virtual Status Write(std::uint64_t offset, std::string_view data) = 0;
+  // Write() for a file that has its size, is filled from front to back and seldom read. Up to a page
+  // behind `data` may become zeros.
+  virtual Status WriteNext(std::uint64_t offset, std::string_view data) {
+    return Write(offset, data);
+  }
+  // Makes an empty file `size` bytes of zeros, and takes the room for them without writing them.
+  // Not durable before Sync(). False: this file system cannot, and nothing was done.
+  virtual Result<bool> Reserve(std::uint64_t /*size*/) { return false; }
   // fdatasync: contents and size. An error is final: never retry, the pages may be gone
   // (fsyncgate).
   virtual Status Sync() = 0;

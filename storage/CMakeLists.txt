@@ -1,6 +1,7 @@
 # Files and the forms that go from one program to another.
 quorate_library(quorate_files
-  files/posix_file_system.cc files/files.cc files/input.cc files/checked_text.cc files/write_in_place.cc files/manifest.cc files/backup.cc)
+  files/posix_file_system.cc files/direct_file.cc files/files.cc files/input.cc files/checked_text.cc files/write_in_place.cc
+  files/manifest.cc files/backup.cc)
 target_link_libraries(quorate_files PUBLIC quorate_raft)
 
 # The write-ahead log.

@@ -3,7 +3,7 @@
 //   files.h                   this file: whole files and directories
 //   checked_text.h            small files that know when they are damaged
 //   manifest.h backup.h       what a snapshot consists of; the same as one file
-//   write_in_place.h posix_file_system.h
+//   write_in_place.h posix_file_system.h direct_file.h
 #pragma once
 
 #include <cstdint>

@@ -6,12 +6,15 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <atomic>
 #include <cerrno>
 #include <cstdio>
 #include <string>
 #include <system_error>
 #include <utility>
 
+#include "base/assert.h"
+#include "storage/files/direct_file.h"
 #include "storage/files/posix_file_system.h"
 
 namespace quorate::storage {
@@ -20,6 +23,8 @@ namespace {
 // Data and backups are nothing for other users of the machine.
 constexpr mode_t kFileMode = 0640;
 constexpr mode_t kDirectoryMode = 0750;
+// Of smaller files there may be too many for a second descriptor each.
+constexpr std::uint64_t kLeastDirectBytes = 4 << 20;
 
 ErrorCode CodeOf(int error) {
   switch (error) {
@@ -65,7 +70,14 @@ class PosixFile final : public File {
   PosixFile(Descriptor fd, std::string path) : fd_(std::move(fd)), path_(std::move(path)) {}
 
   Result<std::string> Read(std::uint64_t offset, std::size_t size) const override {
-    std::string data(size, '\0');
+    std::string data;
+    // A file is not read through the cache while it is written past it (open(2) on O_DIRECT).
+    if (const DirectFile* direct = direct_for_readers_.load(std::memory_order_acquire)) {
+      errno = direct->Read(offset, size, data);
+      if (errno != 0) return FailErrno("read", path_);
+      return data;
+    }
+    data.resize(size);
     std::size_t done = 0;
     while (done < size) {
       const ssize_t n =
@@ -79,7 +91,20 @@ class PosixFile final : public File {
     return data;
   }
 
+  Status WriteNext(std::uint64_t offset, std::string_view data) override {
+    if (!std::exchange(asked_for_direct_, true) && Size().value_or(0) >= kLeastDirectBytes) {
+      direct_ = DirectFile::Reopen(fd_.get());
+      direct_for_readers_.store(direct_.get(), std::memory_order_release);
+    }
+    if (direct_ == nullptr) return Write(offset, data);
+    QUORATE_ASSERT(offset + data.size() <= direct_->size(), "the file has its size");
+    errno = direct_->Write(offset, data);
+    if (errno != 0) return FailErrno("write", path_);
+    return {};
+  }
+
   Status Write(std::uint64_t offset, std::string_view data) override {
+    if (direct_ != nullptr) direct_->ForgetTail();
     while (!data.empty()) {
       const ssize_t n = ::pwrite(fd_.get(), data.data(), data.size(), static_cast<off_t>(offset));
       if (n < 0 && errno == EINTR) continue;
@@ -88,6 +113,14 @@ class PosixFile final : public File {
       data.remove_prefix(static_cast<std::size_t>(n));
     }
     return {};
+  }
+
+  Result<bool> Reserve(std::uint64_t size) override {
+    while (::fallocate(fd_.get(), 0, 0, static_cast<off_t>(size)) != 0) {
+      if (errno == EOPNOTSUPP || errno == ENOSYS) return false;
+      if (errno != EINTR) return FailErrno("reserve room for", path_);
+    }
+    return true;
   }
 
   Status Sync() override {
@@ -104,6 +137,9 @@ class PosixFile final : public File {
  private:
   Descriptor fd_;
   std::string path_;
+  bool asked_for_direct_ = false;
+  std::unique_ptr<DirectFile> direct_;
+  std::atomic<const DirectFile*> direct_for_readers_{nullptr};
 };
 
 // flock() dies with the process, so that a kill -9 leaves nothing to clean up.

@@ -21,7 +21,9 @@ static_assert(kMaxPayloadBytes >= wire::kMaxClientFrameBytes + kEntryHeaderBytes
 // Of a new log's first segment: it is filled with zeros before the node can start. The next one is
 // made beside the work.
 constexpr std::uint64_t kFirstSegmentBytes = 8 << 20;
-constexpr std::uint64_t kCachePageBytes = 4 << 10;
+// A log is busy that grows by more than this and a sixteenth of the zeros written meanwhile.
+constexpr std::uint64_t kLeisureBytes = 64 << 10;
+constexpr std::uint64_t kZerosPerByte = 16;
 
 Status CheckOptions(const LogOptions& options) {
   if (options.segment_bytes >= kMinSegmentBytes && options.segment_bytes <= kMaxSegmentBytes)
@@ -111,7 +113,12 @@ class SegmentedLog final : public Log {
   bool WantsSpare() const override {
     return half_used_.load(std::memory_order_relaxed) && !spare_.Ready();
   }
-  Status PrepareSpare() override { return spare_.Prepare(segment_bytes_); }
+  // Zeros take the disk from a busy log for longer than they save it.
+  Status PrepareSpare() override {
+    return spare_.PrepareAhead([this, before = bytes_written_.load()](std::uint64_t zeros) {
+      return bytes_written_ - before <= kLeisureBytes + zeros / kZerosPerByte;
+    });
+  }
 
   raft::Position CutPoint(raft::Index limit) const override { return live_.CutPoint(limit); }
   std::uint64_t BytesAfter(raft::Index index) const override { return live_.BytesAfter(index); }
@@ -146,7 +153,6 @@ class SegmentedLog final : public Log {
   // Adds one record, whose payload `fill` appends, to the buffer; makes room for it first.
   template <typename Fill>
   Status Add(RecordType type, Reserve reserve, std::size_t payload_bytes, Fill fill);
-  std::size_t Padding() const;
   Status Flush();
   Status RollOver(std::size_t record_bytes);
   Status Restart(const raft::SnapshotMark& mark, const raft::HardState& hard_state);
@@ -248,7 +254,7 @@ Status SegmentedLog::MakeRoom(std::span<const raft::AppendBatch> batches) {
   const auto prepare = [this](std::size_t record_bytes) -> Status {
     const auto capacity = CapacityFor(record_bytes, configurations_.InForce());
     if (!capacity) return Forward(capacity);
-    return spare_.Prepare(*capacity);
+    return spare_.PrepareNow(*capacity);
   };
   std::uint64_t at = Next().offset;
   const auto fits = [this, &at](Reserve reserve, std::size_t bytes) {
@@ -320,24 +326,11 @@ Status SegmentedLog::Add(RecordType type, Reserve reserve, std::size_t payload_b
   return {};
 }
 
-// Zeros to the end of a page that the buffer begins. To write a part of a page that is not in the
-// page cache, as those of a recycled segment seldom are, the kernel first reads it from the disk.
-std::size_t SegmentedLog::Padding() const {
-  const std::uint64_t end = Next().offset;
-  const std::uint64_t page = (end - 1) / kCachePageBytes * kCachePageBytes;
-  if (page < end_.offset) return 0;
-  return std::max(end, std::min(page + kCachePageBytes, current_.capacity)) - end;
-}
-
 Status SegmentedLog::Flush() {
   if (buffer_.empty()) return {};
   // The segment's zeros keep no room for it where a file system writes elsewhere whatever changes.
   // Then it stays in the buffer: what is not synced may be written again.
-  const std::size_t records = buffer_.size();
-  buffer_.append(Padding(), '\0');
-  const Status written = current_.file->Write(end_.offset, buffer_);
-  buffer_.resize(records);
-  QUORATE_RETURN_IF_ERROR(written);
+  QUORATE_RETURN_IF_ERROR(current_.file->WriteNext(end_.offset, buffer_));
   if (Status synced = current_.file->Sync(); !synced) return NotForWantOfSpace(synced);
   bytes_written_ += buffer_.size();
   ++syncs_;
@@ -482,7 +475,8 @@ Status Log::Create(FileSystem& files, const std::string& directory, const LogOpt
   header.last = header.start = start.position;
   header.salt = SaltOf(1, options.salt);
   header.configuration = start.configuration;
-  Result<std::unique_ptr<File>> file = PrepareSegment(files, directory, header.capacity);
+  Result<std::unique_ptr<File>> file =
+      PrepareSegment(files, directory, header.capacity, [](std::uint64_t) { return true; });
   if (!file) return Forward(file);
   const Result<Segment> segment =
       NameSegment(files, directory, std::move(*file), SpareName::kPrepared, 1, header, Place{});

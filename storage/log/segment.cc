@@ -23,8 +23,11 @@ std::string SparePath(const std::string& directory, SpareName name) {
   return directory + (name == SpareName::kPrepared ? "/prepared.tmp" : "/recycled.tmp");
 }
 
-Status FillWithZeros(File& file, std::uint64_t capacity) {
+Status FillWithZeros(File& file, std::uint64_t capacity, const HasLeisure& has_leisure) {
+  const Result<bool> reserved = file.Reserve(capacity);
+  if (!reserved) return Forward(reserved);
   for (std::uint64_t at = 0; at < capacity; at += kZerosBytes) {
+    if (*reserved && !has_leisure(at)) return file.Sync();
     QUORATE_RETURN_IF_ERROR(WriteZeros(file, at, std::min(at + kZerosBytes, capacity)));
     QUORATE_RETURN_IF_ERROR(file.Sync());
   }
@@ -94,7 +97,8 @@ Status WriteZeros(File& file, std::uint64_t begin, std::uint64_t end) {
 }
 
 Result<std::unique_ptr<File>> PrepareSegment(FileSystem& files, const std::string& directory,
-                                             std::uint64_t capacity) {
+                                             std::uint64_t capacity,
+                                             const HasLeisure& has_leisure) {
   QUORATE_RETURN_IF_ERROR(RemoveSpare(files, directory, SpareName::kPrepared));
   // To find out by filling the disk would take the room of whoever else writes there.
   const Result<std::uint64_t> free = files.FreeBytes(directory);
@@ -106,7 +110,7 @@ Result<std::unique_ptr<File>> PrepareSegment(FileSystem& files, const std::strin
   Result<std::unique_ptr<File>> file =
       files.Open(SparePath(directory, SpareName::kPrepared), OpenMode::kCreate);
   if (!file) return file;
-  if (Status filled = FillWithZeros(**file, capacity); !filled) {
+  if (Status filled = FillWithZeros(**file, capacity, has_leisure); !filled) {
     // The first error is the one to report; a leftover is removed before the next attempt anyway.
     (void)RemoveSpare(files, directory, SpareName::kPrepared);
     return Forward(filled);

@@ -9,6 +9,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -64,9 +65,14 @@ Status WriteZeros(File& file, std::uint64_t begin, std::uint64_t end);
 // Temporary names of files that are not, or no longer, part of the log.
 enum class SpareName { kPrepared, kRecycled };
 
-// As SpareName::kPrepared: `capacity` zeros, durable. kNoSpace leaves nothing behind.
+// Whether to go on writing zeros after so many bytes of them.
+using HasLeisure = std::function<bool(std::uint64_t zeros)>;
+
+// As SpareName::kPrepared: `capacity` zeros, durable. A sync into blocks that were written before
+// waits for no journal, so the zeros are written while there is leisure; the rest is only reserved,
+// where the file system can. kNoSpace leaves nothing behind.
 Result<std::unique_ptr<File>> PrepareSegment(FileSystem& files, const std::string& directory,
-                                             std::uint64_t capacity);
+                                             std::uint64_t capacity, const HasLeisure& has_leisure);
 // Gives a spare file its header and its name, durably. kNoSpace: it keeps the name that it had.
 Result<Segment> NameSegment(FileSystem& files, const std::string& directory,
                             std::shared_ptr<File> spare, SpareName name, std::uint32_t sequence,

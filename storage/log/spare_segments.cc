@@ -5,16 +5,36 @@
 
 namespace quorate::storage {
 
-Status SpareSegments::Prepare(std::uint64_t capacity) {
-  const std::lock_guard lock(mutex_);
-  return PrepareLocked(capacity);
+namespace {
+
+bool NoLeisure(std::uint64_t /*zeros*/) {
+  return false;
 }
 
-Status SpareSegments::PrepareLocked(std::uint64_t capacity) {
+}  // namespace
+
+Status SpareSegments::PrepareAhead(const HasLeisure& has_leisure) {
+  const std::lock_guard lock(mutex_);
+  return PrepareLocked(bytes_, [&](std::uint64_t zeros) { return !awaited_ && has_leisure(zeros); });
+}
+
+Status SpareSegments::PrepareNow(std::uint64_t capacity) {
+  const auto lock = LockInAHurry();
+  return PrepareLocked(capacity, NoLeisure);
+}
+
+std::unique_lock<std::mutex> SpareSegments::LockInAHurry() {
+  awaited_ = true;
+  std::unique_lock lock(mutex_);
+  awaited_ = false;
+  return lock;
+}
+
+Status SpareSegments::PrepareLocked(std::uint64_t capacity, const HasLeisure& has_leisure) {
   if (std::max(prepared_.capacity, recycled_.capacity) >= capacity) return {};
   prepared_ = {};
   NoteSizes();
-  Result<std::unique_ptr<File>> file = PrepareSegment(files_, directory_, capacity);
+  Result<std::unique_ptr<File>> file = PrepareSegment(files_, directory_, capacity, has_leisure);
   if (!file) return Forward(file);
   prepared_ = {std::move(*file), capacity};
   NoteSizes();
@@ -39,8 +59,8 @@ Result<bool> SpareSegments::Recycle(Segment segment) {
 
 Result<Segment> SpareSegments::Name(std::uint32_t sequence, SegmentHeader header,
                                     Place previous_end) {
-  const std::lock_guard lock(mutex_);
-  QUORATE_RETURN_IF_ERROR(PrepareLocked(header.capacity));
+  const auto lock = LockInAHurry();
+  QUORATE_RETURN_IF_ERROR(PrepareLocked(header.capacity, NoLeisure));
   const bool again = recycled_.capacity >= header.capacity;
   Spare& next = again ? recycled_ : prepared_;
   header.capacity = next.capacity;

@@ -27,8 +27,12 @@ class SpareSegments {
   std::uint64_t disk_bytes() const { return disk_bytes_; }
   std::uint64_t recycled() const { return recycled_count_; }  // how many Recycle() took in
 
-  // Makes one of at least `capacity` bytes unless there is. kNoSpace leaves none that was prepared.
-  Status Prepare(std::uint64_t capacity);
+  // Makes an ordinary one unless there is one. Its leisure ends when the log's writer waits for it.
+  // kNoSpace leaves none that was prepared.
+  Status PrepareAhead(const HasLeisure& has_leisure);
+  // Likewise one of at least `capacity` bytes, as quickly as can be. For the log's writer, like
+  // Name().
+  Status PrepareNow(std::uint64_t capacity);
   // Takes in the file of a segment that has left the log. False, and nothing done, if there is one
   // already, if a reader still has the file open, if it is not of ordinary size, or if there is no
   // room for another name.
@@ -45,7 +49,8 @@ class SpareSegments {
     std::uint64_t capacity = 0;
   };
 
-  Status PrepareLocked(std::uint64_t capacity);
+  std::unique_lock<std::mutex> LockInAHurry();
+  Status PrepareLocked(std::uint64_t capacity, const HasLeisure& has_leisure);
   void NoteSizes();
 
   FileSystem& files_;
@@ -56,6 +61,7 @@ class SpareSegments {
   Spare prepared_;
   Spare recycled_;
   bool saving_ = false;
+  std::atomic<bool> awaited_{false};  // the writer waits for the mutex
   std::atomic<std::uint64_t> capacity_{0};
   std::atomic<std::uint64_t> disk_bytes_{0};
   std::atomic<std::uint64_t> recycled_count_{0};

@@ -33,6 +33,7 @@ endforeach()
 
 # storage/, src/node/
 quorate_test(storage_log_test LIBRARIES memory_file_system quorate_log SOURCES storage_log_test.cc)
+quorate_test(storage_log_disk_test LIBRARIES quorate_files quorate_log SOURCES storage_log_disk_test.cc)
 quorate_test(storage_log_cut_test LIBRARIES memory_file_system quorate_log SOURCES storage_log_cut_test.cc)
 quorate_test(storage_log_damage_test LIBRARIES memory_file_system quorate_log SOURCES storage_log_damage_test.cc)
 quorate_test(storage_log_crash_test LIBRARIES memory_file_system quorate_log SOURCES storage_log_crash_test.cc)
