@@ -6,6 +6,7 @@
 
 #include "base/text.h"
 #include "json/base64.h"
+#include "json/line.h"
 
 namespace quorate {
 namespace {
@@ -14,13 +15,19 @@ double Milliseconds(std::chrono::microseconds time) {
   return static_cast<double>(time.count()) / 1000;
 }
 
-void AddToken(Json& json, const Token& token) {
-  json["token"] = token ? Json(ToString(token)) : Json();
+template <typename Object>
+void AddToken(Object& json, const Token& token) {
+  if (token) {
+    json["token"] = ToString(token);
+  } else {
+    json["token"] = Json();
+  }
 }
 
 }  // namespace
 
-void AddBytes(Json& json, const std::string& name, std::string_view bytes) {
+template <typename Object>
+void AddBytes(Object& json, const std::string& name, std::string_view bytes) {
   if (FindNotUtf8(bytes) == std::string_view::npos) {
     json[name] = bytes;
   } else {
@@ -28,7 +35,8 @@ void AddBytes(Json& json, const std::string& name, std::string_view bytes) {
   }
 }
 
-void AddCertificate(Json& json, const Certificate& certificate) {
+template <typename Object>
+void AddCertificate(Object& json, const Certificate& certificate) {
   json["term"] = certificate.term;
   json["node"] = certificate.node;
   json["applied_index"] = certificate.applied_index;
@@ -56,11 +64,16 @@ void AddReadReply(Json& json, const ReadReply& reply, const Sla& sla) {
   json["error"] = nullptr;
 }
 
-void AddWriteReply(Json& json, const WriteReply& reply) {
+template <typename Object>
+void AddWritten(Object& json, const WriteReply& reply) {
   json["index"] = reply.revision;
   AddCertificate(json, reply.certificate);
   if (reply.repeated) json["repeated"] = true;
   AddToken(json, reply.token);
+}
+
+void AddWriteReply(Json& json, const WriteReply& reply) {
+  AddWritten(json, reply);
   json["error"] = nullptr;
 }
 
@@ -101,11 +114,12 @@ void AddTtl(Json& json, const std::optional<std::chrono::milliseconds>& ttl) {
   if (ttl) json["ttl_ms"] = ttl->count();
 }
 
-void AddPrevious(Json& json, const WriteReply& reply) {
+template <typename Object>
+void AddPrevious(Object& json, const WriteReply& reply) {
   if (reply.previous) {
     AddBytes(json, "previous", *reply.previous);
   } else {
-    json["previous"] = nullptr;
+    json["previous"] = Json();
   }
   json["previous_index"] = reply.previous_revision;
 }
@@ -162,5 +176,12 @@ void AddOutcome(Json& json, const Transaction& transaction, const TransactionRep
     json["results"].push_back(std::move(one));
   }
 }
+
+template void AddBytes(Json&, const std::string&, std::string_view);
+template void AddBytes(JsonLine&, const std::string&, std::string_view);
+template void AddCertificate(Json&, const Certificate&);
+template void AddWritten(JsonLine&, const WriteReply&);
+template void AddPrevious(Json&, const WriteReply&);
+template void AddPrevious(JsonLine&, const WriteReply&);
 
 }  // namespace quorate

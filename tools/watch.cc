@@ -21,6 +21,8 @@ constexpr std::chrono::milliseconds kNextAttempt{200};
 
 struct WatchArguments {
   std::string prefix;
+  std::string from_key;
+  std::string to;
   std::string from;  // as a token; empty: from now on
   std::string command;
   std::uint64_t limit = 0;
@@ -61,10 +63,10 @@ class Watcher {
   }
 
   ExitCode Run() {
+    const Range range = RangeOf(arguments_.prefix, arguments_.from_key, arguments_.to);
     while (!interrupt_.raised()) {
       WatchOptions options{.from = from_, .previous = arguments_.previous, .node = settings_.node};
-      const Result<ChangePage> page =
-          client_.NextChanges(Range::Prefix(arguments_.prefix), options.Quiet(kQuiet));
+      const Result<ChangePage> page = client_.NextChanges(range, options.Quiet(kQuiet));
       if (!page) {
         if (!Passes(page.error())) return Report(settings_, Json(), page.error());
         std::this_thread::sleep_for(kNextAttempt);
@@ -128,6 +130,8 @@ Command AddWatch(Syntax app) {
   Syntax watch = app.Subcommand("watch", "Print what changes, as it changes");
   watch.Option("prefix,--prefix", arguments->prefix, "Of the keys; empty or left out: all of them")
       .NotInConfig();
+  watch.Option("--from-key", arguments->from_key, "Only keys from this one on").NotInConfig();
+  watch.Option("--to", arguments->to, "Only keys below this one").NotInConfig();
   watch
       .Option("--from", arguments->from,
               "Begin behind this index, or the token that -v prints; else with what comes now")
@@ -151,7 +155,8 @@ Command AddWatch(Syntax app) {
       "whichever node answers. A\nnode remembers the last 64 MiB of changes (--watch-bytes): who "
       "asks for older ones is told so, and\nreads the keys again. --exec gives the change to the "
       "command on stdin, as one line of JSON.\nExamples:\n  quorate watch config/\n  quorate watch "
-      "config/ --from 1093\n  quorate watch config/app --exec 'systemctl reload app'\n  quorate "
+      "config/ --from 1093\n  quorate watch --from-key user/a --to user/n\n  quorate watch "
+      "config/app --exec 'systemctl reload app'\n  quorate "
       "--json watch user/ | jq -r .key");
   return {.syntax = watch, .run = [arguments](const Settings& settings, Interrupt& interrupt) {
             interrupt.SetHandler([] {});

@@ -39,9 +39,10 @@ struct Found {
 // Else why there is none.
 tl::expected<Found, HttpReply> Find(const HttpRequest& request) {
   const std::string_view method = request.method == "HEAD" ? "GET" : request.method;
+  const std::string_view path = request.path();
   std::string allowed;
   for (const Route& route : Routes()) {
-    const auto key = Match(route, request.path());
+    const auto key = Match(route, path);
     if (!key) continue;
     if (route.method == method) return Found{&route, *key};
     allowed.append(allowed.empty() ? "" : ", ").append(route.method);
@@ -75,6 +76,13 @@ void Perform(Exchange exchange) {
   found->route->operation(exchange);
 }
 
+// With the fields that every reply has.
+HttpReply Finished(HttpReply reply, const std::string& request_id) {
+  reply.fields.emplace_back("X-Request-Id", request_id);
+  reply.fields.emplace_back("X-Content-Type-Options", "nosniff");  // values are no scripts
+  return reply;
+}
+
 Options ClientOptions(const std::string& node, const Tls& tls) {
   Options options;
   options.tls = tls;
@@ -104,31 +112,33 @@ std::optional<HttpReply> HttpApi::Refuse(const HttpRequest& request) const {
 void HttpApi::Handle(const HttpRequest& request, HttpAnswer answer) {
   std::string id(request.Field("X-Request-Id").substr(0, http_api::kMostOfAnId));
   if (id.empty()) id = request_ids_.Next();
-  auto with_id = [answer = std::move(answer), id](HttpReply reply) {
-    reply.fields.emplace_back("X-Request-Id", id);
-    reply.fields.emplace_back("X-Content-Type-Options", "nosniff");  // values are no scripts
-    answer(std::move(reply));
-  };
-  if (auto refused = Refuse(request)) return with_id(*std::move(refused));
+  if (auto refused = Refuse(request)) return answer(http_api::Finished(*std::move(refused), id));
   auto who = knows_users_ ? http_api::WhoAsks(request) : SignIn{};
   if (!who) {
-    return with_id(http_api::Refusal(
+    HttpReply refused = http_api::Refusal(
         400, "INVALID",
-        "Authorization is \"Basic\" and USER:SECRET in base64 (curl --user), over TLS"));
+        "Authorization is \"Basic\" and USER:SECRET in base64 (curl --user), over TLS");
+    return answer(http_api::Finished(std::move(refused), id));
   }
-  const std::shared_ptr<http_api::Cluster> cluster = clusters_->For(*who, request.from);
-  http_api::Perform(
-      {.cluster = cluster,
-       .request = request,
-       .key = {},
-       .parameters = {},
-       .request_id = std::move(id),
-       .answer = [with_id = std::move(with_id), cluster, who = *std::move(who), from = request.from,
-                  clusters = std::weak_ptr(clusters_)](HttpReply reply) {
-         const bool in_vain = reply.status == 403 && !who.secret.empty();
-         if (const auto all = in_vain ? clusters.lock() : nullptr) all->Forget(who, from);
-         with_id(std::move(reply));
-       }});
+  std::shared_ptr<http_api::Cluster> cluster = clusters_->For(*who, request.from);
+  if (!who->secret.empty()) {
+    answer = [next = std::move(answer), who = *std::move(who), from = request.from,
+              clusters = std::weak_ptr(clusters_)](HttpReply reply) {
+      const bool in_vain = reply.status == 403;
+      if (const auto all = in_vain ? clusters.lock() : nullptr) all->Forget(who, from);
+      next(std::move(reply));
+    };
+  }
+  // The cluster stays until then.
+  HttpAnswer finish = [answer = std::move(answer), id, cluster](HttpReply reply) {
+    answer(http_api::Finished(std::move(reply), id));
+  };
+  http_api::Perform({.cluster = std::move(cluster),
+                     .request = request,
+                     .key = {},
+                     .parameters = {},
+                     .request_id = std::move(id),
+                     .answer = std::move(finish)});
 }
 
 }  // namespace quorate

@@ -3,14 +3,16 @@
 #include <algorithm>
 #include <iterator>
 
+#include "client/session.h"
+
 namespace quorate::http_api {
 
 const Session& Cluster::session() {
   if (session_.lost()) session_ = {};
-  // A session takes so many writes beyond the oldest one without an answer: a new one now and then,
-  // or one that hangs would hold up all others.
-  constexpr int kMostWrites = 500;
-  if (opening_ || (session_ && ++writes_ < kMostWrites)) return session_;
+  // A session takes only so many writes beyond the oldest one without an answer: a new one when
+  // half of them are used, or one that hangs would hold up all others.
+  constexpr std::size_t kHalf = internal::kMaxPendingWrites / 2;
+  if (opening_ || (session_ && StateOf(session_)->open.size() < kHalf)) return session_;
   opening_ = true;
   // Nothing is attached to it: it may outlive a node that dies.
   client.AsyncOpenSession({.ttl = std::chrono::minutes(10)},
@@ -18,9 +20,7 @@ const Session& Cluster::session() {
                             const auto self = weak.lock();
                             if (self == nullptr) return;
                             self->opening_ = false;
-                            if (!opened) return;
-                            self->session_ = *opened;
-                            self->writes_ = 0;
+                            if (opened) self->session_ = *opened;
                           });
   return session_;
 }

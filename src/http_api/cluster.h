@@ -29,7 +29,6 @@ class Cluster : public std::enable_shared_from_this<Cluster> {
 
  private:
   Session session_;
-  int writes_ = 0;  // in it
   bool opening_ = false;
 };
 

@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "base/quantity.h"
+#include "json/line.h"
 #include "src/http_api/exchange.h"
 
 namespace quorate::http_api {
@@ -60,8 +61,7 @@ struct Written {
 };
 
 HttpReply ReplyTo(const Written& written, const WriteReply& write) {
-  Json json = Json::object();
-  json.get_ref<Json::object_t&>().reserve(12);  // to grow it copies all that it has
+  JsonLine json;
   AddBytes(json, "key", written.key);
   if (written.kind == Change::Kind::kIncrement) json["number"] = write.number;
   // There must be a key to do it to.
@@ -69,10 +69,13 @@ HttpReply ReplyTo(const Written& written, const WriteReply& write) {
       written.kind == Change::Kind::kDelete || written.kind == Change::Kind::kTouch;
   if (needs_key) json["found"] = write.found;
   if (written.return_previous) AddPrevious(json, write);
-  AddWriteReply(json, write);
+  AddWritten(json, write);
   const bool in_vain = needs_key && !write.found;
-  if (in_vain) json["error"] = {{"code", "KEY_NOT_FOUND"}, {"message", "there was no such key"}};
-  HttpReply reply = JsonReply(json, in_vain ? 404 : 200);
+  json["error"] =
+      in_vain ? Json{{"code", "KEY_NOT_FOUND"}, {"message", "there was no such key"}} : Json();
+  HttpReply reply = {.status = in_vain ? 404U : 200U,
+                     .content_type = "application/json",
+                     .body = std::move(json).Finish()};
   AddFields(reply, write);
   if (!needs_key) AddETag(reply, write.revision);
   return reply;

@@ -39,7 +39,7 @@ using HttpPieces = std::function<void(std::function<void(HttpPiece)>)>;
 
 struct HttpReply {
   unsigned status = 200;
-  std::string content_type = "text/plain; charset=utf-8";
+  std::string_view content_type = "text/plain; charset=utf-8";  // a literal
   std::string body{};
   std::vector<std::pair<std::string_view, std::string>> fields{};  // their names are literals
   HttpPieces rest{};  // asked for the next piece whenever one has been sent

@@ -60,6 +60,7 @@ constexpr std::array kParameters = std::to_array<Parameter>({
     {"key", [](auto& out, const auto& text) { return out.keys.push_back(text), std::string(); }},
     {"prefix", [](auto& out, const auto& text) { return out.prefix = text, std::string(); }},
     {"from", [](auto& out, const auto& text) { return out.from = text, std::string(); }},
+    {"from-key", [](auto& out, const auto& text) { return out.from_key = text, std::string(); }},
     {"to", [](auto& out, const auto& text) { return out.to = text, std::string(); }},
     {"yes", [](auto& out, const auto& text) { return ReadSwitch(out.yes, text); }},
     {"limit", [](auto& out,
@@ -113,9 +114,9 @@ std::string ReadParameter(std::string_view word, std::span<const std::string_vie
 
 }  // namespace
 
-Range Parameters::range() const {
+Range Parameters::RangeFrom(const std::optional<std::string>& first) const {
   Range range = Range::Prefix(prefix.value_or(""));
-  if (from && *from > range.first) range.first = *from;
+  if (first && *first > range.first) range.first = *first;
   if (to && !to->empty() && (range.last.empty() || *to < range.last)) range.last = *to;
   return range;
 }

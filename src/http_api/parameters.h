@@ -23,6 +23,7 @@ struct Parameters {
   std::vector<std::string> keys;  // key=, as often as there are keys
   std::optional<std::string> prefix;
   std::optional<std::string> from;
+  std::optional<std::string> from_key;  // of a watch, whose `from` is an index
   std::optional<std::string> to;
   bool yes = false;  // a range without an end is meant
   std::uint64_t limit = 0;
@@ -34,7 +35,9 @@ struct Parameters {
   std::optional<std::chrono::milliseconds> ttl;  // 0: the key stays
 
   quorate::Level level() const { return on_unmet ? read.Else(*on_unmet) : read; }
-  Range range() const;  // where all of prefix, from and to hold
+  // Where all of prefix, `first` and to hold.
+  Range RangeFrom(const std::optional<std::string>& first) const;
+  Range range() const { return RangeFrom(from); }
 };
 
 // Undoes %XX. Nothing: a percent sign has no two digits behind it.

@@ -25,7 +25,10 @@ const std::vector<Route>& Routes() {
         "deadline", "node"},
        GetKeys},
       {"DELETE", "/v1/keys", {"prefix", "from", "to", "yes", "deadline", "node"}, DeleteKeys},
-      {"GET", "/v1/watch", {"key", "prefix", "from", "return-previous", "node"}, Watch},
+      {"GET",
+       "/v1/watch",
+       {"key", "prefix", "from-key", "to", "from", "return-previous", "node"},
+       Watch},
       {"POST", "/v1/txn", {"deadline", "node"}, ExecuteTransaction, /*takes_json=*/true},
       {"GET", "/v1/openapi.json", {}, GetDescription},
   };

@@ -89,8 +89,9 @@ void Watch(const Exchange& exchange) {
   const auto refuse = [&](const std::string& why) {
     exchange.answer(Refusal(400, "INVALID", why));
   };
-  if (asked.keys.size() > 1 || (!asked.keys.empty() && asked.prefix)) {
-    return refuse("a watch is of one key, or of one prefix");
+  const bool of_range = asked.prefix || asked.from_key || asked.to;
+  if (asked.keys.size() > 1 || (!asked.keys.empty() && of_range)) {
+    return refuse("a watch is of one key, or of one prefix or range");
   }
   const std::string_view again = exchange.request.Field("Last-Event-ID");
   std::optional<Token> from;
@@ -99,7 +100,7 @@ void Watch(const Exchange& exchange) {
     if (!parsed) return refuse("from: " + parsed.error());
     from = *parsed;
   }
-  Range range = Range::Prefix(asked.prefix.value_or(""));
+  Range range = asked.RangeFrom(asked.from_key);
   if (!asked.keys.empty()) range = {asked.keys.front(), asked.keys.front() + '\0'};
   std::make_shared<EventStream>(exchange, std::move(range), from)->Begin(exchange.answer);
 }

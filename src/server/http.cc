@@ -6,8 +6,8 @@
 #include <boost/asio/post.hpp>
 #include <boost/asio/write.hpp>
 #include <boost/beast/core/flat_buffer.hpp>
+#include <boost/beast/core/read_size.hpp>
 #include <boost/beast/http/parser.hpp>
-#include <boost/beast/http/read.hpp>
 #include <boost/beast/http/string_body.hpp>
 #include <charconv>
 #include <optional>
@@ -108,10 +108,10 @@ class HttpServer::Connection : public std::enable_shared_from_this<Connection> {
   }
 
   void Start() {
-    if (stream_.ready()) return ReadHeader();
+    if (stream_.ready()) return AwaitRequest();
     Within(kMaxBeginning);
     stream_.AsyncBegin([self = shared_from_this()](const error_code& error) {
-      if (!error) return self->ReadHeader();
+      if (!error) return self->AwaitRequest();
       // Else it was closed here, for taking too long.
       if (self->stream_.socket().is_open()) {
         self->server_.LogRefusal(*self, self->stream_.Explain(error));
@@ -120,17 +120,15 @@ class HttpServer::Connection : public std::enable_shared_from_this<Connection> {
     });
   }
 
-  void ReadHeader() {
-    parser_.emplace();
-    parser_->header_limit(kMaxHeaderBytes);
-    parser_->body_limit(kMaxBodyBytes);
-    stage_ = Stage::kIdle;
+  // Not from here, where the request before may just have been answered, and still be looked at.
+  void AwaitRequest() {
+    stage_ = Stage::kAwaiting;
     Within(kMaxIdle);
-    read_bytes_ = 0;
-    Read();
+    if (buffer_.size() == 0) return Read();
+    asio::post(server_.io_, [self = shared_from_this()] { self->OnRead({}, 0); });
   }
 
-  bool idle() const { return stage_ == Stage::kIdle; }
+  bool idle() const { return stage_ != Stage::kBusy; }
 
   void Close() {
     if (!stream_.socket().is_open()) return;
@@ -141,27 +139,48 @@ class HttpServer::Connection : public std::enable_shared_from_this<Connection> {
   }
 
  private:
-  enum class Stage { kIdle, kBusy };
+  enum class Stage { kAwaiting, kHeader, kBusy };
 
-  // The header, then the body. Counts what it reads: Beast has no limit to headers that come line
-  // by line, nor to what follows a body's pieces.
   void Read() {
-    http::async_read_some(stream_, buffer_, *parser_,
-                          [self = shared_from_this()](const error_code& error, std::size_t bytes) {
-                            self->OnRead(error, bytes);
-                          });
+    const std::size_t room = boost::beast::read_size(buffer_, kMaxBufferBytes);
+    if (room == 0) return Refuse(http::error::buffer_overflow);
+    stream_.async_read_some(buffer_.prepare(room), [self = shared_from_this()](
+                                                       const error_code& error, std::size_t bytes) {
+      self->OnRead(error, bytes);
+    });
   }
 
   void OnRead(const error_code& error, std::size_t bytes) {
     if (!stream_.socket().is_open()) return;
-    if (error) return Refuse(error);
-    const bool in_body = stage_ == Stage::kBusy;
-    read_bytes_ += bytes;
-    if (in_body ? parser_->is_done() : parser_->is_header_done()) {
-      return in_body ? Ask() : OnHeader();
+    if (error) return Close();
+    buffer_.commit(bytes);
+    if (stage_ == Stage::kAwaiting) {
+      parser_.emplace();
+      parser_->header_limit(kMaxHeaderBytes);
+      parser_->body_limit(kMaxBodyBytes);
+      stage_ = Stage::kHeader;
+      read_bytes_ = 0;
     }
-    if (read_bytes_ > (in_body ? kMaxRawBytes : kMaxHeaderBytes)) {
-      return Refuse(in_body ? http::error::body_limit : http::error::header_limit);
+    Parse();
+  }
+
+  // The header, then the body. Counts what it takes: Beast has no limit to headers that come line
+  // by line, nor to what follows a body's pieces.
+  void Parse() {
+    const bool in_body = stage_ == Stage::kBusy;
+    while (buffer_.size() > 0) {
+      error_code error;
+      const std::size_t taken = parser_->put(buffer_.data(), error);
+      buffer_.consume(taken);
+      read_bytes_ += taken;
+      if (error && error != http::error::need_more) return Refuse(error);
+      if (read_bytes_ > (in_body ? kMaxRawBytes : kMaxHeaderBytes)) {
+        return Refuse(in_body ? http::error::body_limit : http::error::header_limit);
+      }
+      if (error) break;
+      if (in_body ? parser_->is_done() : parser_->is_header_done()) {
+        return in_body ? Ask() : OnHeader();
+      }
     }
     Read();
   }
@@ -202,22 +221,17 @@ class HttpServer::Connection : public std::enable_shared_from_this<Connection> {
     Within(kMaxTransfer);
     parser_->eager(true);
     read_bytes_ = 0;
-    if (parser_->get()[http::field::expect].empty()) return Read();
+    if (parser_->get()[http::field::expect].empty()) return Parse();
     static constexpr std::string_view kContinue = "HTTP/1.1 100 Continue\r\n\r\n";
     asio::async_write(stream_, asio::buffer(kContinue),
                       [self = shared_from_this()](const error_code& failed, std::size_t) {
                         if (failed) return self->Close();
-                        self->Read();
+                        self->Parse();
                       });
   }
 
-  // What came is no request, or the connection is gone.
+  // What came is no request.
   void Refuse(const error_code& error) {
-    const bool unreadable = error.category() == make_error_code(http::error::bad_method).category();
-    if (!unreadable || error == http::error::end_of_stream ||
-        error == http::error::partial_message) {
-      return Close();
-    }
     stage_ = Stage::kBusy;
     Answer(WrongRequest(error));
   }
@@ -270,6 +284,16 @@ class HttpServer::Connection : public std::enable_shared_from_this<Connection> {
     Hold(reply_.body.size());
     // With TLS each of the two would be a record, and a system call.
     if (reply_.body.size() <= kShortBytes) out_ += std::exchange(reply_.body, {});
+    if (!reply_.rest && reply_.body.empty()) return WriteAtOnce();
+    Write();
+  }
+
+  // A socket mostly takes a short reply whole, and then nobody need be told that it has.
+  void WriteAtOnce() {
+    error_code found_out_again;
+    const std::size_t sent = stream_.write_some(out_.data(), out_.size(), found_out_again);
+    if (sent == out_.size()) return OnWritten();
+    out_.erase(0, sent);
     Write();
   }
 
@@ -290,7 +314,7 @@ class HttpServer::Connection : public std::enable_shared_from_this<Connection> {
     reply_ = {};
     if (out_.capacity() > 2 * kShortBytes) std::string().swap(out_);
     if (!keep_alive_) return Leave();
-    ReadHeader();
+    AwaitRequest();
   }
 
   void AskForMore() {
@@ -343,7 +367,7 @@ class HttpServer::Connection : public std::enable_shared_from_this<Connection> {
   std::size_t read_bytes_ = 0;  // of the header, or of the body
   bool waiting_ = false;
   Clock::time_point deadline_;
-  Stage stage_ = Stage::kIdle;
+  Stage stage_ = Stage::kAwaiting;
   bool keep_alive_ = false;
   bool chunked_ = false;
 };

@@ -188,6 +188,7 @@ class Database final : public StateMachine {
  private:
   Result<std::vector<Applied>> ApplyBatch(std::span<const raft::Entry> entries);
   std::size_t Write(raft::Position position);
+  std::size_t WriteChanges(raft::Position position);
   void PublishSessions();
   void Remember(const Layer& layer) const;
   void Remember(std::string_view key, std::string_view stored, const Layers::Look& look) const;
@@ -242,7 +243,8 @@ std::vector<Applied> Database::ApplyAtOnce(std::span<const raft::Entry> entries)
     if (!applied) break;
     bytes += applied->result.size();
     results.push_back(std::move(*applied));
-    if (results.size() % kTogether == 0) bytes += Write({entry.index, entry.term});
+    // Nothing here can fail, and no layer is frozen before the end: the rows of sessions can wait.
+    if (results.size() % kTogether == 0) bytes += WriteChanges({entry.index, entry.term});
     if (bytes >= kMaxBytesAtOnce) break;
   }
   if (results.empty()) return results;
@@ -302,6 +304,10 @@ Result<std::vector<Applied>> Database::ApplyBatch(std::span<const raft::Entry> e
 // With the sessions as they are then: a flush may make just this durable. Returns the bytes.
 std::size_t Database::Write(raft::Position position) {
   sessions_.WriteRows(changes_);
+  return WriteChanges(position);
+}
+
+std::size_t Database::WriteChanges(raft::Position position) {
   layers_->Write(changes_.changes(), position);
   const std::size_t bytes = changes_.bytes();
   changes_.Clear();

@@ -48,6 +48,19 @@ class Watch(ClusterTest):
         self.assertEqual([(one["key"], one["deleted"], one.get("value"), one.get("previous")) for one in changes],
                          [("f/n", False, "1", None), ("f/n", False, "2", "1"), ("f/a", True, None, "1")])
 
+    def test_a_range_of_keys(self):
+        first = self.json("put", "r/", "")["index"]
+        for key in "adbc":
+            self.expect(OK, "put", f"r/{key}", "1")
+        out, _ = self.watch("--from-key", "r/b", "--to", "r/d", "--from", str(first), "--limit", "2").communicate(timeout=20)
+        self.assertEqual([json.loads(line)["key"] for line in out.splitlines()], ["r/b", "r/c"])
+        node = self.cluster[1]
+        connection = http.client.HTTPConnection(node.host, node.http_port, timeout=15)
+        self.addCleanup(connection.close)
+        connection.request("GET", f"/v1/watch?from-key=r/b&to=r/d&from={first}")
+        changes = (json.loads(one["data"])["key"] for one in self.events(connection.getresponse()) if one["event"] == "change")
+        self.assertEqual([next(changes), next(changes)], ["r/b", "r/c"])
+
     def test_a_command_for_each_change(self):
         watcher = self.watch("e/", "--exec", "jq -r .value 2>/dev/null || cat", "--limit", "1")
         self.expect(OK, "put", "e/a", "one")

@@ -6,6 +6,7 @@
 #include <set>
 #include <string>
 
+#include "json/line.h"
 #include "src/http_api/admission.h"
 #include "src/http_api/openapi.h"
 #include "src/http_api/outcome.h"
@@ -26,6 +27,26 @@ bool MayAsk(const Fields& fields, const char* from = "127.0.0.1",
   request.from = make_address(from);
   request.fields = fields;
   return !WhyRefused(request, admission);
+}
+
+TEST(JsonLine, HasTheTextOfTheTree) {
+  const auto fill = [](auto& json, std::string_view text) {
+    AddBytes(json, "key", text);
+    json["most"] = ~std::uint64_t{0};
+    json["negative"] = -7;
+    json["zero"] = 0.0;
+    json["part"] = 0.001;
+    json["yes"] = true;
+    json["nothing"] = Json();
+    json["error"] = Json{{"code", "A"}};
+  };
+  for (const char* text : {"", "plain", "a\"b\\c", "line\n\x01\x7f", "gr\xc3\xbcn", "\xff\xfe"}) {
+    Json tree;
+    JsonLine line;
+    fill(tree, text);
+    fill(line, text);
+    EXPECT_EQ(std::move(line).Finish(), Line(tree));
+  }
 }
 
 TEST(Admission, BeyondLoopbackOnlyWhenAllowed) {
