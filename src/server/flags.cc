@@ -140,6 +140,11 @@ void InterpretTuning(const Flags& flags, Checker& check, ServerOptions& options)
   replica.snapshots.leave_free_bytes = options.log.segment_bytes;
   replica.snapshots.rate = *ParseSize(flags.snapshot_rate);
   options.database.memtable_bytes = *ParseSize(flags.memtable_bytes);
+  // Members get the same writes, and would all flush and compact at the same moments: a little
+  // less for most of them keeps one free to answer.
+  const std::uint64_t sixteenths_less = flags.id % 3;
+  options.database.memtable_bytes -= options.database.memtable_bytes / 16 * sixteenths_less;
+  replica.flush_bytes -= replica.flush_bytes / 16 * sixteenths_less;
   options.database.watch_bytes = *ParseSize(flags.watch_bytes);
   options.database.cache_bytes = *ParseSize(flags.cache_bytes);
   options.service.max_in_flight_bytes = *ParseSize(flags.max_in_flight_bytes);
