@@ -2,10 +2,13 @@
 
 #include <openssl/crypto.h>
 #include <openssl/evp.h>
-#include <openssl/rand.h>
+#include <unistd.h>
 
+#include <algorithm>
+#include <cerrno>
 #include <cstdint>
 #include <new>
+#include <system_error>
 
 namespace quorate::tls {
 namespace {
@@ -23,9 +26,15 @@ unsigned char* Raw(std::string& bytes) {
 
 }  // namespace
 
+// The kernel's: OpenSSL takes megabytes when it is first used, which a node without TLS never does.
 std::string RandomBytes(std::size_t count) {
+  constexpr std::size_t kMostAtOnce = 256;
   std::string bytes(count, '\0');
-  if (RAND_bytes(Raw(bytes), static_cast<int>(count)) != 1) throw std::bad_alloc();
+  for (std::size_t at = 0; at < count; at += kMostAtOnce) {
+    if (::getentropy(&bytes[at], std::min(count - at, kMostAtOnce)) != 0) {
+      throw std::system_error(errno, std::generic_category(), "no random bytes");
+    }
+  }
   return bytes;
 }
 
