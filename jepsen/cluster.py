@@ -27,7 +27,7 @@ from processes import BIN, DIE_WITH_PARENT, ROOT, spawn, start_of, undisturbed  
 
 ASKED_FOR = (0, -signal.SIGKILL, -signal.SIGTERM)  # exit codes
 # Of clients: flag -> variable.
-TLS = {f"--tls-{what}": f"QUORATE_TLS_{what.upper()}" for what in ("authority", "certificate", "key", "name")} | {
+CREDENTIALS = {f"--tls-{what}": f"QUORATE_TLS_{what.upper()}" for what in ("authority", "certificate", "key", "name")} | {
     "--user": "QUORATE_USER"}  # its secret is in QUORATE_SECRET
 OWNER = "harness"  # a file that names the process a cluster's directory belongs to
 
@@ -111,7 +111,7 @@ def tls_flags(certs, name):
 def tls_environment(certs, name):
     """The same as variables."""
     flags = tls_flags(certs, name)
-    return {TLS[flag]: value for flag, value in zip(flags[::2], flags[1::2])}
+    return {CREDENTIALS[flag]: value for flag, value in zip(flags[::2], flags[1::2])}
 
 
 class Node:
@@ -271,7 +271,7 @@ class Cluster:
         self.nodes = {i + 1: self.make_node(i + 1, self.directory, ports[3 * i:3 * i + 3], "", flags) for i in range(size)}
         self.at_stop = []  # called, last first, before the nodes are killed
         # Of clients, on top of this process's own: which may have certificates for some other cluster.
-        self.environment = self.operator = dict.fromkeys(TLS.values(), "")  # `operator`: of those who change members
+        self.environment = self.operator = dict.fromkeys(CREDENTIALS.values(), "")  # `operator`: of those who change members
         self.older = None  # the folder with an older release's programs, for tests that mix the two
         self.network = None
         try:

@@ -12,7 +12,7 @@ import traceback
 
 import nemesis
 import quantity
-from cluster import ClusterError, TLS
+from cluster import CREDENTIALS, ClusterError
 from harness import BUG, HarnessError, INTERRUPTED, INVALID, USAGE, controls, database, kill_rounds, plan as plans, recheck, suite, test
 from names import unknown
 from processes import BIN
@@ -122,7 +122,7 @@ def parser_of_all():
     one.add_argument("-n", "--nemesis", help="names and groups, separated by commas; see list; default none, or what brings "
                      "out the --control")
     common(one)
-    for flag, variable in TLS.items():
+    for flag, variable in CREDENTIALS.items():
         one.add_argument(flag, dest=variable, metavar="TEXT", help=f"how to reach --endpoints, as for quorate; also as {variable}")
 
     every = add("test-all", help="many tests", description="Every workload under every -n; a table at the end; the worst exit code.\n\n"
@@ -233,7 +233,7 @@ def do_test(options):
     if options.secure and (options.endpoints or options.database):
         raise HarnessError("--secure makes certificates for nodes of our own, and of quorated: no --endpoints (--tls-authority and "
                            "its like say how to reach them) and no --database", USAGE)
-    told = {variable: value for variable in TLS.values() if (value := getattr(options, variable))}
+    told = {variable: value for variable in CREDENTIALS.values() if (value := getattr(options, variable))}
     if told and not options.endpoints:
         raise HarnessError("--tls-authority and its like say how to reach --endpoints; for nodes of our own: --secure", USAGE)
     os.environ.update(told)  # of all clients

@@ -12,7 +12,7 @@ from typing import Callable
 import nemesis
 import net
 import quantity
-from cluster import TLS
+from cluster import CREDENTIALS
 from harness import HarnessError, NothingLeft, USAGE
 from harness.database import Database
 from names import unknown
@@ -60,7 +60,7 @@ class Plan:
         more = {"--database": self.database and self.database.name, "--endpoints": self.endpoints,
                 "--hold": self.hold and quantity.show(self.hold), "--control": self.control, "--old": self.old}
         if self.endpoints:
-            more |= {flag: os.environ.get(variable) for flag, variable in TLS.items()}
+            more |= {flag: os.environ.get(variable) for flag, variable in CREDENTIALS.items()}
         return [*map(str, words), *(["--secure"] if self.secure else []),
                 *(word for option, value in more.items() if value for word in (option, value))]
 

@@ -1,8 +1,6 @@
 #include "src/server/contradiction.h"
 
 #include <algorithm>
-#include <set>
-#include <vector>
 
 namespace quorate::server {
 namespace {
@@ -18,27 +16,6 @@ bool DeniesCommitted(const raft::Raft& core, const raft::Append& append) {
          });
 }
 
-// No leader makes one without voters, or that counts somebody twice, or who is no member.
-bool IsSound(const raft::Configuration& configuration) {
-  std::set<raft::NodeId> members;
-  for (const raft::Member& member : configuration.members) {
-    if (member.id == raft::kNoNode || !members.insert(member.id).second) return false;
-  }
-  const auto are_members = [&members](const std::vector<raft::NodeId>& ids) {
-    const std::set<raft::NodeId> once(ids.begin(), ids.end());
-    return once.size() == ids.size() && std::ranges::includes(members, once);
-  };
-  const raft::VoterSet& voters = configuration.voters;
-  return !voters.incoming.empty() && are_members(voters.incoming) && are_members(voters.outgoing) &&
-         are_members(configuration.learners);
-}
-
-bool IsUnsound(const raft::Entry& entry) {
-  if (entry.kind != raft::EntryKind::kConfiguration) return false;
-  const auto configuration = raft::Configuration::Decode(entry.data.view());
-  return !configuration || !IsSound(*configuration);
-}
-
 }  // namespace
 
 const char* Contradiction(const raft::Raft& core, const raft::Message& message) {
@@ -50,9 +27,6 @@ const char* Contradiction(const raft::Raft& core, const raft::Message& message) 
   if (leads && rivals) return "it says to lead in the term in which this node leads";
   if (append != nullptr && DeniesCommitted(core, *append)) {
     return "it leads, and denies entries that are committed";
-  }
-  if (append != nullptr && std::ranges::any_of(append->entries, IsUnsound)) {
-    return "it sends a configuration whose voters and learners are not its members, each once";
   }
   const auto* reply = std::get_if<raft::AppendReply>(&message.body);
   if (reply != nullptr && rivals && reply->accepted && reply->verified > core.log().last()) {

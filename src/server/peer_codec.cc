@@ -1,7 +1,9 @@
 #include "src/server/peer_codec.h"
 
 #include <algorithm>
+#include <set>
 #include <utility>
+#include <vector>
 
 #include "raft/configuration.h"
 #include "storage/log/entry_codec.h"
@@ -75,9 +77,24 @@ std::optional<std::vector<raft::Entry>> TakeEntries(std::string_view body, std::
   return entries;
 }
 
+// No leader makes one without voters, or that counts somebody twice, or who is no member.
+bool IsSound(const raft::Configuration& configuration) {
+  std::set<raft::NodeId> members;
+  for (const raft::Member& member : configuration.members) {
+    if (member.id == raft::kNoNode || !members.insert(member.id).second) return false;
+  }
+  const auto are_members = [&members](const std::vector<raft::NodeId>& ids) {
+    const std::set<raft::NodeId> once(ids.begin(), ids.end());
+    return once.size() == ids.size() && std::ranges::includes(members, once);
+  };
+  const raft::VoterSet& voters = configuration.voters;
+  return !voters.incoming.empty() && are_members(voters.incoming) && are_members(voters.outgoing) &&
+         are_members(configuration.learners);
+}
+
 // What the core asserts of an Append is checked here, where it is a peer's bytes: an index before
 // the log has no term, entries follow each other, none is of a later term than its sender's, and
-// configurations decode.
+// configurations are sound.
 std::optional<raft::MessageBody> TakeAppend(const peer::Append& from, raft::Term term,
                                             std::string_view body) {
   auto entries = TakeEntries(body, from.entries());
@@ -95,9 +112,9 @@ std::optional<raft::MessageBody> TakeAppend(const peer::Append& from, raft::Term
     if (entry.index != last.index + 1 || entry.term < last.term || entry.term > term) {
       return std::nullopt;
     }
-    if (entry.kind == raft::EntryKind::kConfiguration &&
-        !raft::Configuration::Decode(entry.data.view())) {
-      return std::nullopt;
+    if (entry.kind == raft::EntryKind::kConfiguration) {
+      const auto configuration = raft::Configuration::Decode(entry.data.view());
+      if (!configuration || !IsSound(*configuration)) return std::nullopt;
     }
     last = {entry.index, entry.term};
   }

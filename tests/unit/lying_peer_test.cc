@@ -225,7 +225,7 @@ TEST(LyingPeer, VotersAreMembersAndCountOnce) {
     raft::Message message;
     message.term = 1;
     message.body = append;
-    return Contradiction(core, message) == nullptr;
+    return Sent(message).has_value();
   };
   EXPECT_TRUE(is_taken({1, 3}));
   EXPECT_FALSE(is_taken({}));
