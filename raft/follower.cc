@@ -43,6 +43,7 @@ void Raft::Handle(Time now, NodeId from, Append& append) {
   }
   Index proven = append.previous.index;
   bool appended = false;
+  if (unwritten_.empty()) unwritten_.reserve(append.entries.size());
   for (Entry& entry : append.entries) {
     const bool held = Holds(log_, commit_, {entry.index, entry.term});
     if (!held && entry.index <= verified_) return;  // no leader takes back what it has proven

@@ -236,6 +236,7 @@ std::variant<Raft::Proposed, ProposeError> Raft::Propose(Time now,
   if (DisksAreFull(now)) return ProposeError::kDiskFull;
   if (log_.BytesAfter(applied_) >= options_.max_backlog_bytes) return ProposeError::kOverloaded;
   const Proposed proposed{log_.last() + 1, term()};
+  if (unwritten_.empty()) unwritten_.reserve(commands.size());
   for (const Bytes& command : commands) {
     AppendToLog({term(), log_.last() + 1, EntryKind::kCommand, command});
   }

@@ -104,7 +104,8 @@ class WriteHandler {
   // Reused, so that a request allocates as little as possible.
   wire::Command command_;
   wire::RequestHeader header_;
-  std::string named_;  // the command with its user's name
+  wire::ReplyHeader done_;  // of a write that was executed
+  std::string named_;       // the command with its user's name
 };
 
 class GetHandler {

@@ -266,7 +266,8 @@ void WriteHandler::Answer(const Request& request, const storage::Applied& applie
   if (applied.repeated) ++in_.metrics.repeated_writes;
   if (done && LeavesAnswersUnread(request, applied)) return;
   const raft::Raft& core = in_.replica.core();
-  wire::ReplyHeader& header = in_.answers.NewHeader();
+  // Not cleared, which would free its certificate: each answer sets the same fields.
+  wire::ReplyHeader& header = done ? done_ : in_.answers.NewHeader();
   header.set_repeated(applied.repeated);
   wire::Certificate& certificate = *header.mutable_certificate();
   certificate.set_node_id(core.id());

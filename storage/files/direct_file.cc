@@ -91,8 +91,9 @@ int DirectFile::Write(std::uint64_t offset, std::string_view data) {
   }
   const Pages pages(PageEnd(end) - begin);
   const std::span<char> bytes = pages.bytes();
-  const auto rest = std::ranges::copy(data, std::ranges::copy(tail_, bytes.begin()).out).out;
-  std::fill(rest, bytes.end(), '\0');
+  std::size_t filled = tail_.copy(bytes.data(), tail_.size());
+  filled += data.copy(bytes.data() + filled, data.size());
+  std::fill_n(bytes.data() + filled, bytes.size() - filled, '\0');
   if (const int error = TransferAll(::pwrite, fd_, bytes, begin)) return error;
   tail_.assign(bytes.data() + (PageBegin(end) - begin), end - PageBegin(end));
   end_ = end;

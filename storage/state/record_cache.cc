@@ -1,7 +1,5 @@
 #include "storage/state/record_cache.h"
 
-#include <sys/mman.h>
-
 #include <algorithm>
 #include <bit>
 #include <cstring>
@@ -98,20 +96,11 @@ class RecordCache::Writing {
   std::atomic<std::uint64_t>& writes_;
 };
 
-RecordCache::Region::Region(std::uint64_t bytes) {
-  if (bytes == 0) return;
-  void* memory = ::mmap(nullptr, bytes, PROT_READ | PROT_WRITE,
-                        MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
-  if (memory == MAP_FAILED) return;  // a cache that keeps nothing
-  // Only advice: large pages save most of what looking up addresses costs.
-  static_cast<void>(::madvise(memory, bytes, MADV_HUGEPAGE));
-  words_ = static_cast<Word*>(memory);
-  size_ = bytes / kWordBytes;
-}
-
-RecordCache::Region::~Region() {
-  if (words_ != nullptr) ::munmap(words_, size_ * kWordBytes);
-}
+// Without memory: a cache that keeps nothing.
+RecordCache::Region::Region(std::uint64_t bytes)
+    : memory_(MapLargePages(bytes)),
+      words_(static_cast<Word*>(memory_.get())),
+      size_(memory_ == nullptr ? 0 : bytes / kWordBytes) {}
 
 // A quarter for the table: enough for records of 64 bytes.
 RecordCache::RecordCache(std::uint64_t bytes)

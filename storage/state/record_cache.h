@@ -7,6 +7,8 @@
 #include <string>
 #include <string_view>
 
+#include "storage/state/large_pages.h"
+
 namespace quorate::storage {
 
 // A get among millions of keys costs RocksDB several microseconds: it waits for memory at each step
@@ -41,9 +43,6 @@ class RecordCache {
   class Region {
    public:
     explicit Region(std::uint64_t bytes);
-    ~Region();
-    Region(const Region&) = delete;
-    Region& operator=(const Region&) = delete;
 
     std::uint64_t size() const { return size_; }  // in words
     const Word* At(std::uint64_t at) const { return words_ + at; }
@@ -56,8 +55,9 @@ class RecordCache {
     }
 
    private:
-    Word* words_ = nullptr;
-    std::uint64_t size_ = 0;
+    LargePages memory_;
+    Word* words_;
+    std::uint64_t size_;
   };
 
   bool KeepsNothing() const { return slots_.size() == 0 || records_.size() == 0; }

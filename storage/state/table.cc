@@ -5,6 +5,7 @@
 #include <cstring>
 #include <iterator>
 #include <new>
+#include <utility>
 
 #include "storage/state/prefetch.h"
 
@@ -12,6 +13,8 @@ namespace quorate::storage {
 namespace {
 
 constexpr std::size_t kBlockBytes = 256 << 10;
+// Of a table that has as much already.
+constexpr std::size_t kLargeBlockBytes = 4 << 20;
 constexpr std::size_t kFirstSlots = 8;
 constexpr std::size_t kAlignment = alignof(std::uint64_t);
 
@@ -117,15 +120,23 @@ void Table::Grow(Part& part) {
   }
 }
 
+void Table::OpenBlock() {
+  LargePages large = bytes_ < kLargeBlockBytes ? LargePages() : MapLargePages(kLargeBlockBytes);
+  if (large != nullptr) {
+    free_ = static_cast<char*>(large_blocks_.emplace_back(std::move(large)).get());
+    left_ = kLargeBlockBytes;
+  } else {
+    free_ = blocks_.emplace_back(std::make_unique_for_overwrite<char[]>(kBlockBytes)).get();
+    left_ = kBlockBytes;
+  }
+}
+
 char* Table::Take(std::size_t bytes) {
   bytes_ += bytes;
-  if (bytes > left_) {
-    const std::size_t size = std::max(bytes, kBlockBytes);
-    blocks_.push_back(std::make_unique_for_overwrite<char[]>(size));
-    if (size > kBlockBytes) return blocks_.back().get();  // the open one goes on
-    free_ = blocks_.back().get();
-    left_ = size;
+  if (bytes > left_ && bytes > kBlockBytes) {  // the open one goes on
+    return blocks_.emplace_back(std::make_unique_for_overwrite<char[]>(bytes)).get();
   }
+  if (bytes > left_) OpenBlock();
   char* const taken = free_;
   free_ += bytes;
   left_ -= bytes;

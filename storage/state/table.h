@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "raft/types.h"
+#include "storage/state/large_pages.h"
 
 namespace quorate::storage {
 
@@ -94,6 +95,7 @@ class Table {
   // Where the key is, or would be.
   static std::size_t Find(const Part& part, std::uint64_t hash, std::string_view key);
   void Grow(Part& part);
+  void OpenBlock();
   char* Take(std::size_t bytes);
   Key* NewKey(std::uint64_t hash, std::string_view key);
   Version* NewVersion(std::size_t size);
@@ -102,6 +104,7 @@ class Table {
   std::vector<const Key*> keys_;
 
   std::vector<std::unique_ptr<char[]>> blocks_;
+  std::vector<LargePages> large_blocks_;
   char* free_ = nullptr;
   std::size_t left_ = 0;
   std::uint64_t bytes_ = 0;
