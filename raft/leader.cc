@@ -115,7 +115,7 @@ void Raft::EvictEntries() {
   if (leader != nullptr) {
     for (const auto& [id, peer] : leader->peers) used_up = std::min(used_up, peer.match);
   }
-  log_.Evict(used_up, kLeastCachedBytes);
+  log_.EvictKeeping(used_up, kLeastCachedBytes);
 }
 
 void Raft::SendAppends(Time now, NodeId id, Progress& peer) {
@@ -127,9 +127,9 @@ void Raft::SendAppends(Time now, NodeId id, Progress& peer) {
   // What a full disk may still take: the first entries of terms, not a backlog. After a restart
   // they may be on this disk only: a follower that lacks one would else never apply the term's
   // first.
-  const bool backlog = peer.next < log_.first_cached()
-                           ? log_.last() + 1 > peer.next + kFewEntries
-                           : log_.BytesAfter(peer.next - 1) > kProbeBytes;
+  const bool many_on_disk =
+      peer.next < log_.first_cached() && log_.last() + 1 > peer.next + kFewEntries;
+  const bool backlog = many_on_disk || log_.BytesAfter(peer.next - 1) > kProbeBytes;
   const bool hold_back = peer.disk_full && backlog;
   if (peer.state == ProgressState::kProbe) {
     if (peer.probe_sent) return;

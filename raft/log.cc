@@ -98,4 +98,11 @@ void Log::Evict(Index limit, std::size_t max_bytes) {
   while (cached_bytes_ > max_bytes && !cache_.empty() && cache_.front().index <= limit) PopFront();
 }
 
+void Log::EvictKeeping(Index limit, std::size_t least_bytes) {
+  while (!cache_.empty() && cache_.front().index <= limit &&
+         cached_bytes_ - cache_.front().ByteSize() >= least_bytes) {
+    PopFront();
+  }
+}
+
 }  // namespace quorate::raft

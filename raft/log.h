@@ -58,6 +58,8 @@ class Log {
   void Reset(Position start);
   // Forgets entries up to `limit` from memory until at most `max_bytes` are held.
   void Evict(Index limit, std::size_t max_bytes);
+  // Likewise as long as at least `least_bytes` are left.
+  void EvictKeeping(Index limit, std::size_t least_bytes);
 
  private:
   void PopFront();

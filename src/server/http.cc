@@ -226,7 +226,7 @@ class HttpServer::Connection : public std::enable_shared_from_this<Connection> {
     asio::async_write(stream_, asio::buffer(kContinue),
                       [self = shared_from_this()](const error_code& failed, std::size_t) {
                         if (failed) return self->Close();
-                        self->Parse();
+                        self->OnRead({}, 0);
                       });
   }
 
