@@ -43,6 +43,7 @@ class Expiry {
     const Operation& write = index_.operation(found->second);
     const bool includes_write = ShownIndex(read) >= ShownIndex(write);
     if (!includes_write || write.ttl_us == kAbsent) return;
+    if (read.result == kNil && ClockWasBent(write.invoked, read.returned)) return;
     ++findings_.Row(kExpiry).checked;
     const auto ttl = static_cast<Time>(write.ttl_us);
     if (read.result == kNil) {
@@ -60,6 +61,14 @@ class Expiry {
     findings_.Violated(kExpiry, {at, found->second}, [&] {
       return Called(history_, read) + " still found what " + Called(history_, write) +
              " had left there for " + Duration(ttl) + ", " + Duration(late) + " after that";
+    });
+  }
+
+  // The one that nodes count time by, which is all that they know of it. Wall clocks excuse
+  // nothing.
+  bool ClockWasBent(Time from, Time to) const {
+    return std::ranges::any_of(history_.faults, [&](const Fault& fault) {
+      return fault.name.starts_with("boot-") && fault.at <= to && fault.until >= from;
     });
   }
 

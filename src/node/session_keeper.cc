@@ -24,7 +24,7 @@ void SessionKeeper::Lead(raft::Term term, std::uint64_t clock_us, raft::Time now
   if (term == term_) return;
   term_ = term;
   base_us_ = clock_us;
-  base_at_ = now;
+  base_at_ = looked_at_ = now;
   next_look_ = now;
   asking_ = more_ = false;
   proposed_ = 0;
@@ -33,7 +33,7 @@ void SessionKeeper::Lead(raft::Term term, std::uint64_t clock_us, raft::Time now
 std::uint64_t SessionKeeper::Stamp(raft::Term term, raft::Time now) const {
   if (term == 0 || term != term_) return 0;
   const bool fast = raft::Broken(control_, raft::Control::kSessionExpiresEarly);
-  return base_us_ + Passed(base_at_, now) * (fast ? 2 : 1);
+  return base_us_ + Passed(base_at_, std::min(now, looked_at_ + kLongestGap)) * (fast ? 2 : 1);
 }
 
 bool SessionKeeper::Look(raft::Term term, const storage::SessionStats& stats, raft::Time now) {
@@ -41,6 +41,8 @@ bool SessionKeeper::Look(raft::Term term, const storage::SessionStats& stats, ra
     next_look_ = raft::Time::max();
     return false;
   }
+  base_at_ += std::max(now - looked_at_ - kLongestGap, raft::Duration(0));
+  looked_at_ = now;
   next_look_ = now + kLookEvery;
   if (asking_ || proposed_ > 0) return false;
   asking_ = stats.deadlines || stats.open + stats.ending > 0;

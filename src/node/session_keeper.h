@@ -33,6 +33,9 @@ class SessionKeeper {
   static constexpr raft::Duration kLookEvery{250'000};
   static constexpr raft::Duration kStampEvery{1'000'000};
   static constexpr raft::Duration kStampForKeysEvery{10'000'000};
+  // Of a longer time between two looks no more counts: the clock may have leapt, or else the
+  // leader stood still, and nobody could renew anything.
+  static constexpr raft::Duration kLongestGap{2'000'000};
   // In one command, which is to stay small.
   static constexpr std::size_t kMaxNamed = 1'000;
 
@@ -63,7 +66,8 @@ class SessionKeeper {
   const raft::Control control_;
   raft::Term term_ = 0;
   std::uint64_t base_us_ = 0;
-  raft::Time base_at_{0};
+  raft::Time base_at_{0};  // later by what did not count
+  raft::Time looked_at_{0};
   raft::Time next_look_ = raft::Time::max();  // until it leads
   bool asking_ = false;                       // who is due
   std::size_t proposed_ = 0;                  // commands whose fate is open

@@ -549,6 +549,13 @@ TEST(Expiry, KeysAreThereUntilTheirTimeIsUpAndNotForLong) {
   Accepts(written().Read("strong", 90'000, 100'999, "1", 1, 1));
   Accepts(written().Read("strong", 90'000, 101'000, "null", 0, 2));
   Rejects(written().Read("strong", 90'000, 100'999, "null", 0, 2), "expiry", "found nothing");
+  const auto missed_under = [&](const std::string& fault) {
+    return written()
+        .Line(R"({"fault":")" + fault + R"(","id":1,"at":20000,"until":30000,"nodes":[1]})")
+        .Read("strong", 90'000, 100'999, "null", 0, 2);
+  };
+  Accepts(missed_under("boot-rate"));
+  Rejects(missed_under("clock-jump"), "expiry", "found nothing");
   Accepts(written().Read("eventual", 9'500, 9'600, "null", 0, 0));
   Accepts(written().Read("strong", 2'000'000, 2'000'100, "1", 1, 2));
   Rejects(written().Read("strong", 2'200'000, 2'200'100, "1", 1, 2), "expiry", "still found");

@@ -35,6 +35,15 @@ TEST(SessionKeeper, StampsOnlyWhileItLeadsAndNeverFast) {
   EXPECT_EQ(keeper.Stamp(5, At(9'000'000)), 2'000'000U) << "no time between leaders counts";
 }
 
+TEST(SessionKeeper, ALeapOfTheClockCountsTwoSecondsAtMost) {
+  SessionKeeper keeper;
+  keeper.Lead(3, 0, At(0));
+  EXPECT_EQ(keeper.Stamp(3, At(60'000'000)), 1'998'000U) << "before the next look";
+  keeper.Look(3, {}, At(60'000'000));
+  EXPECT_EQ(keeper.Stamp(3, At(60'000'000)), 1'998'000U);
+  EXPECT_EQ(keeper.Stamp(3, At(61'000'000)), 2'997'000U) << "it goes on from there";
+}
+
 TEST(SessionKeeper, AStampIsAFieldOfTheCommand) {
   wire::Command command;
   command.mutable_put()->set_key("k");
@@ -84,7 +93,8 @@ TEST(SessionKeeper, ProposesTheEndOfKeysBesideThatOfSessions) {
   SessionKeeper keeper;
   keeper.Lead(2, 0, At(0));
   const storage::SessionStats keys{.clock_us = 0, .deadlines = true};
-  ASSERT_TRUE(keeper.Look(2, keys, At(0)));
+  for (std::int64_t at = 0; at < 9'000'000; at += 1'000'000) keeper.Look(2, {}, At(at));
+  ASSERT_TRUE(keeper.Look(2, keys, At(9'000'000)));
   EXPECT_TRUE(keeper.Propose(2, {}, keys, At(9'000'000)).empty()) << "it writes little for them";
   ASSERT_TRUE(keeper.Look(2, keys, At(10'100'000)));
   const auto silent = keeper.Propose(2, {}, keys, At(10'100'000));
