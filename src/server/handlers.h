@@ -30,6 +30,7 @@
 #include "raft/membership.h"
 #include "src/server/request.h"
 #include "src/server/watches.h"
+#include "storage/state/watch_page.h"
 
 namespace quorate::storage {
 struct Applied;
@@ -256,6 +257,7 @@ class WatchHandler {
 
   const HandlerParts in_;
   Watches held_;
+  storage::LastPage last_page_;
   raft::Index looked_ = 0;  // nobody who is held wants a change up to here
   bool changed_ = false;    // there are later ones, and it is too soon to look
   raft::Time next_look_{0};

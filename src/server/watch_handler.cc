@@ -68,7 +68,7 @@ class WatchHandler::ChangesLookup final : public Lookup {
     told_ = {.next = std::max(watch_.from, at.index)};
     if (!watch_.has_from) return true;
     const storage::WatchedRange range{watch_.first, watch_.last, watch_.previous};
-    told_ = storage::FillPage(state.changes(), range, watch_.from, at.index, page_);
+    told_ = handler_.last_page_.Fill(state.changes(), range, watch_.from, at.index, page_);
     return true;
   }
   void ReadDisk(const std::shared_ptr<const storage::StateMachine>& /*state*/) override {}
@@ -165,15 +165,21 @@ void WatchHandler::OnPass() {
   if (begun < next_look_) return;
   changed_ = false;
   std::vector<Watch> concerned;
+  std::vector<raft::Index> quiet_until;  // for each of them: nothing has changed up to there
   const bool known =
       state.changes().ForEach(looked_, applied, [&](const storage::KeyChange& change) {
         held_.Take(change.key, concerned);
+        quiet_until.resize(concerned.size(), change.index - 1);
         return !held_.empty();
       });
-  if (!known) held_.TakeLate(raft::Time::max(), concerned);  // they are told so
-  const raft::Index before = std::exchange(looked_, applied);
-  for (Watch& watch : concerned) {
-    watch.from = std::max(watch.from, before);  // nothing has changed for it up to there
+  if (!known) {  // they are told so
+    held_.TakeLate(raft::Time::max(), concerned);
+    quiet_until.assign(concerned.size(), looked_);
+  }
+  looked_ = applied;
+  for (std::size_t i = 0; i < concerned.size(); ++i) {
+    Watch& watch = concerned[i];
+    watch.from = std::max(watch.from, quiet_until[i]);
     watch.request.received = begun;
     if (watch.request.client->connection) Ask(std::move(watch), {});
   }

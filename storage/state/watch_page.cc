@@ -77,4 +77,18 @@ WatchedUpTo FillPage(const ChangeLog& changes, const WatchedRange& range, raft::
   return out;
 }
 
+WatchedUpTo LastPage::Fill(const ChangeLog& changes, const WatchedRange& range, raft::Index after,
+                           raft::Index through, wire::WatchPage& page) {
+  const auto asked = std::tie(after, through, range.first, range.last, range.previous);
+  if (asked_ && *asked_ == asked) {
+    page = page_;
+    return told_;
+  }
+  told_ = FillPage(changes, range, after, through, page);
+  asked_.emplace(after, through, range.first, range.last, range.previous);
+  // Made anew: a message keeps the memory of the longest value at each of its places.
+  wire::WatchPage(page).Swap(&page_);
+  return told_;
+}
+
 }  // namespace quorate::storage

@@ -1,7 +1,10 @@
 // What one who watches a range is told at a time.
 #pragma once
 
+#include <optional>
+#include <string>
 #include <string_view>
+#include <tuple>
 
 #include "client/proto/wire.pb.h"
 #include "raft/types.h"
@@ -26,5 +29,19 @@ struct WatchedUpTo {
 // entries, as many as fit.
 WatchedUpTo FillPage(const ChangeLog& changes, const WatchedRange& range, raft::Index after,
                      raft::Index through, wire::WatchPage& page);
+
+// Many watch one range, and are asked for one after the other. If each looked through all changes
+// by itself, whoever fell behind would make the next round longer still. Of one history.
+class LastPage {
+ public:
+  // As FillPage(), which it calls unless the call before this one asked for the same.
+  WatchedUpTo Fill(const ChangeLog& changes, const WatchedRange& range, raft::Index after,
+                   raft::Index through, wire::WatchPage& page);
+
+ private:
+  std::optional<std::tuple<raft::Index, raft::Index, std::string, std::string, bool>> asked_;
+  WatchedUpTo told_;
+  wire::WatchPage page_;
+};
 
 }  // namespace quorate::storage

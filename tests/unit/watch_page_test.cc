@@ -41,6 +41,30 @@ TEST(ChangeLog, TellsEachChangeOfTheRangeInOrder) {
   EXPECT_EQ(Told(some), (Lines{"12 put b"}));
 }
 
+TEST(LastPage, IsGivenAgainOnlyToWhoAsksForTheSame) {
+  ChangeLog log(0, 1 << 20);
+  log.Add({1, "a", "1", "old"});
+  log.Add({2, "b", "2", std::nullopt});
+  LastPage last;
+  const auto told = [&](const ChangeLog& changes, const WatchedRange& range, raft::Index after,
+                        raft::Index through) {
+    wire::WatchPage page;
+    EXPECT_EQ(last.Fill(changes, range, after, through, page).next, through);
+    Lines lines = Told(page);
+    if (page.changes_size() > 0 && page.changes(0).has_previous()) lines.emplace_back("previous");
+    return lines;
+  };
+  const Lines both{"1 put a", "2 put b"};
+  EXPECT_EQ(told(log, {}, 0, 2), both);
+  EXPECT_EQ(told(ChangeLog(0, 1 << 20), {}, 0, 2), both) << "it has not looked";
+  EXPECT_EQ(told(log, {}, 1, 2), Lines{"2 put b"});
+  EXPECT_EQ(told(log, {}, 1, 1), Lines{});
+  EXPECT_EQ(told(log, {"b", "", false}, 0, 2), Lines{"2 put b"});
+  EXPECT_EQ(told(log, {"a", "", false}, 0, 2), both);
+  EXPECT_EQ(told(log, {"a", "b", false}, 0, 2), Lines{"1 put a"});
+  EXPECT_EQ(told(log, {"a", "b", true}, 0, 2), (Lines{"1 put a", "previous"}));
+}
+
 TEST(ChangeLog, SaysWhatItHasForgotten) {
   ChangeLog log(0, 200 << 10);
   const std::string value(60 << 10, 'v');
