@@ -20,7 +20,6 @@ class CallHeap {
 
   void Add(CallPtr call) {
     call->heap_index = calls_.size();
-    wakes_.push_back(call->wake);
     calls_.push_back(std::move(call));
     Up(calls_.size() - 1);
   }
@@ -30,13 +29,12 @@ class CallHeap {
     Swap(at, calls_.size() - 1);
     CallPtr removed = std::move(calls_.back());
     calls_.pop_back();
-    wakes_.pop_back();
     if (at < calls_.size()) Restore(at);
     return removed;
   }
 
   void SetWake(Call& call, TimePoint wake) {
-    call.wake = wakes_[call.heap_index] = wake;
+    call.wake = wake;
     Restore(call.heap_index);
   }
 
@@ -49,7 +47,7 @@ class CallHeap {
   void Up(std::size_t at) {
     while (at > 0) {
       const std::size_t parent = (at - 1) / 2;
-      if (wakes_[parent] <= wakes_[at]) return;
+      if (calls_[parent]->wake <= calls_[at]->wake) return;
       Swap(at, parent);
       at = parent;
     }
@@ -59,7 +57,7 @@ class CallHeap {
     for (;;) {
       std::size_t least = at;
       for (const std::size_t child : {2 * at + 1, 2 * at + 2}) {
-        if (child < calls_.size() && wakes_[child] < wakes_[least]) least = child;
+        if (child < calls_.size() && calls_[child]->wake < calls_[least]->wake) least = child;
       }
       if (least == at) return;
       Swap(at, least);
@@ -69,13 +67,11 @@ class CallHeap {
 
   void Swap(std::size_t a, std::size_t b) {
     std::swap(calls_[a], calls_[b]);
-    std::swap(wakes_[a], wakes_[b]);
     calls_[a]->heap_index = a;
     calls_[b]->heap_index = b;
   }
 
   std::vector<CallPtr> calls_;
-  std::vector<TimePoint> wakes_;  // theirs, side by side: comparing them waits for no memory
 };
 
 }  // namespace quorate::internal
