@@ -13,6 +13,13 @@ Parsed<milliseconds> ParseTtl(const std::string& text) {
   });
 }
 
+Range RangeOf(const std::string& prefix, const std::string& from, const std::string& to) {
+  Range range = Range::Prefix(prefix);
+  if (from > range.first) range.first = from;
+  if (!to.empty() && (range.last.empty() || to < range.last)) range.last = to;
+  return range;
+}
+
 Parsed<Token> ParseWatchFrom(std::string_view text) {
   const std::string whole(text);
   if (const auto index = ParseWhole<std::uint64_t>(whole)) return Token{.index = *index};

@@ -1,3 +1,4 @@
+#include "json/arguments.h"
 #include "tools/delete_range.h"
 
 #include <iostream>

@@ -3,6 +3,7 @@
 #include <memory>
 #include <string>
 
+#include "json/arguments.h"
 #include "tools/command.h"
 #include "tools/output.h"
 #include "tools/read_arguments.h"

@@ -35,13 +35,6 @@ std::string CheckSecretFile(const std::string& path) {
   return secret ? "" : secret.error();
 }
 
-Range RangeOf(const std::string& prefix, const std::string& from, const std::string& to) {
-  Range range = Range::Prefix(prefix);
-  if (from > range.first) range.first = from;
-  if (!to.empty() && (range.last.empty() || to < range.last)) range.last = to;
-  return range;
-}
-
 milliseconds Settings::deadline() const {
   return std::chrono::ceil<milliseconds>(ParseDuration(deadline_text).value_or(microseconds(0)));
 }

@@ -36,9 +36,6 @@ Parsed<std::string> ReadSecret(const std::string& path);
 // The same as a check of an option.
 std::string CheckSecretFile(const std::string& path);
 
-// What --prefix, --from and --to leave together; empty: not given.
-Range RangeOf(const std::string& prefix, const std::string& from, const std::string& to);
-
 void AddGlobalOptions(Syntax app, Settings& settings);
 
 }  // namespace quorate::tools

@@ -114,11 +114,8 @@ std::string ReadParameter(std::string_view word, std::span<const std::string_vie
 
 }  // namespace
 
-Range Parameters::RangeFrom(const std::optional<std::string>& first) const {
-  Range range = Range::Prefix(prefix.value_or(""));
-  if (first && *first > range.first) range.first = *first;
-  if (to && !to->empty() && (range.last.empty() || *to < range.last)) range.last = *to;
-  return range;
+Range Parameters::range() const {
+  return RangeOf(prefix.value_or(""), from.value_or(""), to.value_or(""));
 }
 
 std::optional<std::string> DecodePercent(std::string_view text) {

@@ -35,9 +35,7 @@ struct Parameters {
   std::optional<std::chrono::milliseconds> ttl;  // 0: the key stays
 
   quorate::Level level() const { return on_unmet ? read.Else(*on_unmet) : read; }
-  // Where all of prefix, `first` and to hold.
-  Range RangeFrom(const std::optional<std::string>& first) const;
-  Range range() const { return RangeFrom(from); }
+  Range range() const;  // where all of prefix, from and to hold
 };
 
 // Undoes %XX. Nothing: a percent sign has no two digits behind it.

@@ -100,7 +100,8 @@ void Watch(const Exchange& exchange) {
     if (!parsed) return refuse("from: " + parsed.error());
     from = *parsed;
   }
-  Range range = asked.RangeFrom(asked.from_key);
+  Range range =
+      RangeOf(asked.prefix.value_or(""), asked.from_key.value_or(""), asked.to.value_or(""));
   if (!asked.keys.empty()) range = {asked.keys.front(), asked.keys.front() + '\0'};
   std::make_shared<EventStream>(exchange, std::move(range), from)->Begin(exchange.answer);
 }
