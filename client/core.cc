@@ -246,10 +246,12 @@ void Core::RoutePinned(Call& call, TimePoint now) {
     }
     return Pause(call, node->retry_at);
   }
-  // Nobody has named that node yet: ask all.
+  // Nobody has named that node yet: ask all, and again as long as none answers.
+  const bool again = !nodes_.AnyReady();
   bool waiting = false;
   for (const auto& other : nodes_.nodes()) {
-    if (other->connection == nullptr && other->dial_failures == 0) Dial(*other);
+    const bool due = other->dial_failures == 0 || (again && other->retry_at <= now);
+    if (other->connection == nullptr && due) Dial(*other);
     waiting = waiting || (other->connection != nullptr && !other->connection->ready());
   }
   if (waiting) return Pause(call, now + kFirstPause);

@@ -67,6 +67,16 @@ TEST(ClientOutcome, WhoWaitsForNodesMayComeBeforeThem) {
   EXPECT_TRUE(put.get());
 }
 
+TEST(ClientOutcome, ANodeThatIsAskedForByItsIdIsFoundThoughNoneAnsweredAtFirst) {
+  const std::string address = DeadAddress();
+  Client client(At({address}));
+  EXPECT_EQ(client.Put("k", "v", {.node = 1}).error().code, ErrorCode::kCannotConnect);
+  const auto port = static_cast<std::uint16_t>(std::stoul(address.substr(address.find(':') + 1)));
+  const FakeNode node({.port = port}, KeyValueScript(1));
+  const auto put = client.Put("k", "v", {.timeout = 10s, .node = 1});
+  EXPECT_TRUE(put) << put.error().detail;
+}
+
 TEST(ClientOutcome, AnUnresolvableNameAndABadAddressCannotConnect) {
   Client client(At({"no-such-host.invalid:1", "nonsense", "127.0.0.1:99999"}));
   const auto got = client.Get("k", {.timeout = 1500ms});
