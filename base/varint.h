@@ -2,6 +2,9 @@
 // but the last.
 #pragma once
 
+#include <array>
+#include <concepts>
+#include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -12,6 +15,20 @@ namespace quorate::storage {
 inline void AppendVarint(std::string& out, std::uint64_t value) {
   for (; value >= 0x80; value >>= 7) out.push_back(static_cast<char>(value | 0x80));
   out.push_back(static_cast<char>(value));
+}
+
+// One after the other; `out` grows once.
+template <std::unsigned_integral... Numbers>
+void AppendVarints(std::string& out, Numbers... numbers) {
+  constexpr std::size_t kMostBytes = 10;
+  std::array<char, kMostBytes * sizeof...(numbers)> bytes{};
+  std::size_t size = 0;
+  const auto put = [&](std::uint64_t value) {
+    for (; value >= 0x80; value >>= 7) bytes[size++] = static_cast<char>(value | 0x80);
+    bytes[size++] = static_cast<char>(value);
+  };
+  (put(numbers), ...);
+  out.append(bytes.data(), size);
 }
 
 // Takes one from the front of `in`; nothing if there is no whole one.

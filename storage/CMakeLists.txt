@@ -12,7 +12,7 @@ target_link_libraries(quorate_log PUBLIC quorate_raft PRIVATE quorate_proto)
 
 # What commands do to keys, values and sessions, wherever those are kept.
 quorate_library(quorate_commands
-  state/access.cc state/deadlines.cc state/sessions.cc state/execute_value.cc state/execute_transaction.cc state/execute.cc
+  state/access.cc state/deadlines.cc state/session_answers.cc state/sessions.cc state/execute_value.cc state/execute_transaction.cc state/execute.cc
   state/change_log.cc state/watch_page.cc)
 target_link_libraries(quorate_commands PUBLIC quorate_raft PRIVATE quorate_proto)
 

@@ -48,25 +48,19 @@ std::size_t BytesOf(const SessionAnswer& answer) {
   return answer.result.size() + kAnswerOverhead;
 }
 
-void AppendAnswer(std::string& out, std::uint64_t seq, const SessionAnswer& answer) {
-  AppendVarint(out, seq);
-  AppendVarint(out, answer.executed.index);
-  AppendVarint(out, answer.executed.term);
-  AppendVarint(out, static_cast<std::uint64_t>(answer.outcome) << 1 | (answer.found ? 1 : 0));
-  AppendVarint(out, answer.have);
-  AppendVarint(out, answer.result.size());
-  if (answer.result.size() <= kShortResult) out += answer.result;
+void AppendAnswer(std::string& out, const SessionAnswer& answer) {
+  AppendVarints(out, answer.seq, answer.executed.index, answer.executed.term,
+                static_cast<std::uint64_t>(answer.outcome) << 1 | (answer.found ? 1 : 0),
+                answer.have, answer.result.size());
+  if (!answer.result.empty() && answer.result.size() <= kShortResult) out += answer.result;
 }
 
 std::string EncodeHead(const Session& session) {
   std::string out;
   out.reserve(48 + session.answers.size() * 16);
-  for (const std::uint64_t number :
-       {session.ttl_us, session.deadline_us, session.acked_below, session.last_seq,
-        std::uint64_t{session.ended ? 1U : 0U}, std::uint64_t{session.answers.size()}}) {
-    AppendVarint(out, number);
-  }
-  for (const auto& [seq, answer] : session.answers) AppendAnswer(out, seq, answer);
+  AppendVarints(out, session.ttl_us, session.deadline_us, session.acked_below, session.last_seq,
+                session.ended ? 1U : 0U, session.answers.size());
+  for (const SessionAnswer& answer : session.answers.all()) AppendAnswer(out, answer);
   return out.append(session.user);
 }
 
@@ -86,14 +80,14 @@ bool TakeAnswer(std::string_view& in, Session& session) {
   const auto [seq, index, term, outcome, have, bytes] = numbers;
   if ((outcome >> 1) > static_cast<std::uint64_t>(kLastOutcome)) return false;
   SessionAnswer answer{
-      {index, term}, static_cast<Outcome>(outcome >> 1), outcome % 2 == 1, have, {}};
+      seq, {index, term}, static_cast<Outcome>(outcome >> 1), outcome % 2 == 1, have, {}};
   if (bytes <= kShortResult) {
     if (in.size() < bytes) return false;
     answer.result = in.substr(0, bytes);
     in.remove_prefix(bytes);
   }
   session.answer_bytes += BytesOf(answer);
-  return session.answers.emplace(seq, std::move(answer)).second;
+  return session.answers.Add(std::move(answer));
 }
 
 std::optional<Session> DecodeHead(std::string_view in) {
@@ -162,9 +156,9 @@ bool Sessions::LoadRow(std::string_view name, std::string_view value) {
   const auto seq = TakeOrdered(name);
   const auto session = table_.find(*id);
   if (!seq || !name.empty() || session == table_.end()) return false;
-  const auto answer = session->second.answers.find(*seq);
-  if (answer == session->second.answers.end() || !answer->second.result.empty()) return false;
-  answer->second.result = value;
+  SessionAnswer* const answer = session->second.answers.Find(*seq);
+  if (answer == nullptr || !answer->result.empty()) return false;
+  answer->result = value;
   session->second.answer_bytes += value.size();
   answer_bytes_ += value.size();
   return true;
@@ -223,22 +217,19 @@ void Sessions::Refuse(Applied& applied, Outcome outcome, std::uint64_t have) con
   applied.have = have;
 }
 
-void Sessions::Forget(std::uint64_t id, std::uint64_t seq, const SessionAnswer& answer,
-                      Session& session, KeySpace& rows) {
-  session.answer_bytes -= BytesOf(answer);
-  answer_bytes_ -= BytesOf(answer);
-  if (answer.result.size() > kShortResult) rows.DeleteRow(ResultName(id, seq));
-}
-
 void Sessions::Acknowledge(std::uint64_t id, Session& session, std::uint64_t below,
                            KeySpace& rows) {
   if (below <= session.acked_below) return;
   session.acked_below = below;
-  const auto end = session.answers.lower_bound(below);
-  for (auto it = session.answers.begin(); it != end; ++it) {
-    Forget(id, it->first, it->second, session, rows);
+  std::size_t count = 0;
+  for (const SessionAnswer& answer : session.answers.all()) {
+    if (answer.seq >= below) break;
+    session.answer_bytes -= BytesOf(answer);
+    answer_bytes_ -= BytesOf(answer);
+    if (answer.result.size() > kShortResult) rows.DeleteRow(ResultName(id, answer.seq));
+    ++count;
   }
-  session.answers.erase(session.answers.begin(), end);
+  session.answers.Drop(count);
 }
 
 bool Sessions::TooManyPending(const Session& session, Applied& applied) const {
@@ -269,9 +260,9 @@ bool Sessions::Admit(const wire::SessionRef& ref, KeySpace& rows, Applied& appli
     Refuse(applied, Outcome::kSessionSeqGone, session->acked_below);
     return false;
   }
-  const auto kept = session->answers.find(ref.seq());
-  if (kept != session->answers.end() && !raft::Broken(control_, raft::Control::kNoDedupe)) {
-    const SessionAnswer& answer = kept->second;
+  const SessionAnswer* const kept = session->answers.Find(ref.seq());
+  if (kept != nullptr && !raft::Broken(control_, raft::Control::kNoDedupe)) {
+    const SessionAnswer& answer = *kept;
     applied.repeated = true;
     applied.executed = answer.executed;
     applied.outcome = answer.outcome;
@@ -295,7 +286,7 @@ bool Sessions::Admit(const wire::SessionRef& ref, KeySpace& rows, Applied& appli
 void Sessions::Keep(const wire::SessionRef& ref, KeySpace& rows, const Applied& applied) {
   Session* session = FindOpen(ref.id());
   if (session == nullptr) return;
-  SessionAnswer answer{applied.executed, applied.outcome, applied.found, applied.have,
+  SessionAnswer answer{ref.seq(), applied.executed, applied.outcome, applied.found, applied.have,
                        applied.result};
   session->last_seq = std::max(session->last_seq, ref.seq());
   session->answer_bytes += BytesOf(answer);
@@ -303,7 +294,7 @@ void Sessions::Keep(const wire::SessionRef& ref, KeySpace& rows, const Applied& 
   if (answer.result.size() > kShortResult) {
     rows.PutRow(ResultName(ref.id(), ref.seq()), answer.result);
   }
-  const bool first = session->answers.insert_or_assign(ref.seq(), std::move(answer)).second;
+  const bool first = session->answers.Add(std::move(answer));
   QUORATE_ASSERT(first || raft::Broken(control_, raft::Control::kNoDedupe),
                  "of one session, no seq is executed twice");
 }

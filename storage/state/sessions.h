@@ -3,7 +3,6 @@
 #pragma once
 
 #include <cstdint>
-#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -13,6 +12,7 @@
 #include "client/proto/wire.pb.h"
 #include "raft/controls.h"
 #include "storage/state/key_space.h"
+#include "storage/state/session_answers.h"
 
 namespace quorate::storage {
 
@@ -22,22 +22,13 @@ inline constexpr std::size_t kMaxSessionAnswerBytes = 4 << 20;  // kept for one 
 inline constexpr std::size_t kMaxAllAnswerBytes = 256 << 20;    // kept for all
 inline constexpr std::size_t kMaxEndedKeys = 1'000;  // deleted by one command that ends sessions
 
-// The answer to a command that was executed, until the client has it.
-struct SessionAnswer {
-  raft::Position executed;
-  Outcome outcome = Outcome::kDone;
-  bool found = false;
-  std::uint64_t have = 0;
-  std::string result;
-};
-
 struct Session {
   std::uint64_t ttl_us = 0;
   std::uint64_t deadline_us = 0;  // on the cluster clock
   std::uint64_t acked_below = 0;
   std::uint64_t last_seq = 0;  // the largest executed
   bool ended = false;          // it takes nothing any more; some of its keys may be left
-  std::map<std::uint64_t, SessionAnswer> answers;  // by seq, from acked_below on
+  SessionAnswers answers;  // from acked_below on
   std::size_t answer_bytes = 0;
   std::string user{};  // whose it is; empty: it was opened before there were users
 };
@@ -104,8 +95,6 @@ class Sessions {
   // It has been heard of, and is written with the batch.
   void Touch(std::uint64_t id, Session& session);
   void Acknowledge(std::uint64_t id, Session& session, std::uint64_t below, KeySpace& rows);
-  void Forget(std::uint64_t id, std::uint64_t seq, const SessionAnswer& answer, Session& session,
-              KeySpace& rows);
   bool TooManyPending(const Session& session, Applied& applied) const;
   void Open(const wire::Command& command, Applied& applied);
   void Refuse(Applied& applied, Outcome outcome, std::uint64_t have = 0) const;

@@ -7,8 +7,8 @@
 //   engine.h                    RocksDB, with background_pace.h (how fast it writes), engine_log.h
 //                               (what it says) and quota_files.h (when a quota is used up)
 //   execute.h                   what commands do, to the keys (execute_value.h,
-//                               execute_transaction.h, deadlines.h) and to sessions (sessions.h);
-//                               access.h: who may
+//                               execute_transaction.h, deadlines.h) and to sessions (sessions.h,
+//                               session_answers.h); access.h: who may
 //   key_space.h change_set.h    what they work on: changes that see themselves
 //   change_log.h                what lately changed, for those who watch; change_recorder.h notes it
 //   stored_record.h ordered_number.h record_cache.h published_position.h page_cache.h

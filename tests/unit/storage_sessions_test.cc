@@ -1,5 +1,7 @@
 // Exactly once, and until when: sessions, their answers, the keys attached to them, their clock.
 #include <algorithm>
+#include <map>
+#include <random>
 
 #include "storage/state/sessions.h"
 #include "tests/unit/storage_command_test.h"
@@ -409,6 +411,27 @@ TEST_F(SessionsTest, RowsThatNoVersionWritesAreNotedAsDamage) {
   EXPECT_FALSE(sessions.LoadRow(std::string("session/head/") + std::string(8, '\1'), "\xff"));
   EXPECT_FALSE(sessions.LoadRow(std::string("session/result/") + std::string(16, '\1'), "x"))
       << "of no session";
+}
+
+TEST(SessionAnswers, AreThoseOfAMapInWhateverOrderTheyComeAndGo) {
+  std::mt19937_64 random(1);
+  SessionAnswers answers;
+  std::map<std::uint64_t, std::string> model;
+  for (std::uint64_t step = 0; step < 20'000; ++step) {
+    SessionAnswer answer;
+    answer.seq = step + random() % 40;
+    answer.result = std::string(random() % 30, 'r') + std::to_string(step);
+    const std::uint64_t seq = answer.seq;
+    ASSERT_EQ(answers.Find(seq) != nullptr, model.contains(seq));
+    const bool is_new = model.insert_or_assign(seq, answer.result).second;
+    ASSERT_EQ(answers.Add(std::move(answer)), is_new);
+    const std::size_t gone = random() % 20 == 0 ? random() % (model.size() + 1) : 0;
+    answers.Drop(gone);
+    model.erase(model.begin(), std::next(model.begin(), static_cast<std::ptrdiff_t>(gone)));
+    ASSERT_TRUE(std::ranges::equal(answers.all(), model, [](const auto& kept, const auto& entry) {
+      return kept.seq == entry.first && kept.result == entry.second;
+    }));
+  }
 }
 
 }  // namespace
