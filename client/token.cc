@@ -1,7 +1,6 @@
 #include "quorate/token.h"
 
 #include <charconv>
-#include <utility>
 #include <vector>
 
 #include "client/errors.h"
@@ -35,18 +34,19 @@ bool Parse(std::string_view text, int base, T& out) {
 }  // namespace
 
 std::string ToString(const Token& token) {
-  std::string text;
-  text.reserve(kMaxTextBytes);
-  text.append(kPrefix);
-  for (const auto& [number, base] : {std::pair(token.cluster_id, 16), std::pair(token.incarnation, 16),
-                                     std::pair(token.term, 10), std::pair(token.index, 10)}) {
-    char digits[20];
-    const char* const end = std::to_chars(digits, digits + sizeof(digits), number, base).ptr;
-    text.append(digits, static_cast<std::size_t>(end - digits)).push_back('-');
-  }
-  const std::uint32_t check = Check({text.data(), text.size() - 1});
-  for (int shift = 28; shift >= 0; shift -= 4) text.push_back("0123456789abcdef"[check >> shift & 15]);
-  return text;
+  char text[kMaxTextBytes];
+  char* end = text + kPrefix.copy(text, kPrefix.size());
+  const auto add = [&end](std::uint64_t number, int base) {
+    end = std::to_chars(end, end + (base == 16 ? 16 : 20), number, base).ptr;
+    *end++ = '-';
+  };
+  add(token.cluster_id, 16);
+  add(token.incarnation, 16);
+  add(token.term, 10);
+  add(token.index, 10);
+  const std::uint32_t check = Check({text, end - 1});
+  for (int shift = 28; shift >= 0; shift -= 4) *end++ = "0123456789abcdef"[check >> shift & 15];
+  return {text, end};
 }
 
 Result<Token> ParseToken(std::string_view text) {

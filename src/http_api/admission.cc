@@ -27,7 +27,8 @@ std::string HostOf(std::string_view authority) {
 // still uses that name.
 bool KnowsHost(const std::string& host, const Admission& admission) {
   boost::system::error_code no_address;
-  boost::asio::ip::make_address(host, no_address);
+  boost::asio::ip::make_address_v4(host, no_address);
+  if (no_address) boost::asio::ip::make_address_v6(host, no_address);
   return !no_address || host == "localhost" || admission.host_names.contains(host);
 }
 

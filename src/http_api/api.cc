@@ -76,13 +76,6 @@ void Perform(Exchange exchange) {
   found->route->operation(exchange);
 }
 
-// With the fields that every reply has.
-HttpReply Finished(HttpReply reply, const std::string& request_id) {
-  reply.fields.emplace_back("X-Request-Id", request_id);
-  reply.fields.emplace_back("X-Content-Type-Options", "nosniff");  // values are no scripts
-  return reply;
-}
-
 Options ClientOptions(const std::string& node, const Tls& tls) {
   Options options;
   options.tls = tls;
@@ -112,15 +105,15 @@ std::optional<HttpReply> HttpApi::Refuse(const HttpRequest& request) const {
 void HttpApi::Handle(const HttpRequest& request, HttpAnswer answer) {
   std::string id(request.Field("X-Request-Id").substr(0, http_api::kMostOfAnId));
   if (id.empty()) id = request_ids_.Next();
-  if (auto refused = Refuse(request)) return answer(http_api::Finished(*std::move(refused), id));
+  const auto refuse = [&](HttpReply why) { http_api::Responder(answer, id)(std::move(why)); };
+  if (auto refused = Refuse(request)) return refuse(*std::move(refused));
   auto who = knows_users_ ? http_api::WhoAsks(request) : SignIn{};
   if (!who) {
-    HttpReply refused = http_api::Refusal(
+    return refuse(http_api::Refusal(
         400, "INVALID",
-        "Authorization is \"Basic\" and USER:SECRET in base64 (curl --user), over TLS");
-    return answer(http_api::Finished(std::move(refused), id));
+        "Authorization is \"Basic\" and USER:SECRET in base64 (curl --user), over TLS"));
   }
-  std::shared_ptr<http_api::Cluster> cluster = clusters_->For(*who, request.from);
+  const std::shared_ptr<http_api::Cluster> cluster = clusters_->For(*who, request.from);
   if (!who->secret.empty()) {
     answer = [next = std::move(answer), who = *std::move(who), from = request.from,
               clusters = std::weak_ptr(clusters_)](HttpReply reply) {
@@ -129,16 +122,11 @@ void HttpApi::Handle(const HttpRequest& request, HttpAnswer answer) {
       next(std::move(reply));
     };
   }
-  // The cluster stays until then.
-  HttpAnswer finish = [answer = std::move(answer), id, cluster](HttpReply reply) {
-    answer(http_api::Finished(std::move(reply), id));
-  };
-  http_api::Perform({.cluster = std::move(cluster),
+  http_api::Perform({.cluster = cluster,
                      .request = request,
                      .key = {},
                      .parameters = {},
-                     .request_id = std::move(id),
-                     .answer = std::move(finish)});
+                     .answer = {std::move(answer), std::move(id), cluster}});
 }
 
 }  // namespace quorate

@@ -3,6 +3,7 @@
 
 #include <memory>
 #include <string>
+#include <utility>
 
 #include "quorate/client.h"
 #include "src/http_api/cluster.h"
@@ -12,13 +13,37 @@
 
 namespace quorate::http_api {
 
+// Sends the reply to one request, with the fields that every reply has. Cheap to copy: whatever
+// waits for the cluster has one.
+class Responder {
+ public:
+  // `cluster`, if there is one, stays as long as a copy does.
+  Responder(HttpAnswer send, std::string request_id, std::shared_ptr<Cluster> cluster = nullptr)
+      : state_(std::make_shared<const State>(
+            State{std::move(send), std::move(request_id), std::move(cluster)})) {}
+
+  const std::string& request_id() const { return state_->request_id; }
+  void operator()(HttpReply reply) const {
+    reply.fields.emplace_back("X-Request-Id", state_->request_id);
+    reply.fields.emplace_back("X-Content-Type-Options", "nosniff");  // values are no scripts
+    state_->send(std::move(reply));
+  }
+
+ private:
+  struct State {
+    HttpAnswer send;
+    std::string request_id;
+    std::shared_ptr<Cluster> cluster;
+  };
+  std::shared_ptr<const State> state_;
+};
+
 struct Exchange {
   std::shared_ptr<Cluster> cluster;
   const HttpRequest& request;  // until it is answered
   std::string key;             // behind /v1/keys/
   Parameters parameters;
-  std::string request_id;
-  HttpAnswer answer;
+  Responder answer;
 
   Client& client() const { return cluster->client; }
 
@@ -28,7 +53,7 @@ struct Exchange {
     AnyOptions options;
     options.timeout = parameters.deadline;
     options.node = parameters.node;
-    options.request_id = request_id;
+    options.request_id = answer.request_id();
     options.traceparent = request.Field("traceparent");
     return options;
   }

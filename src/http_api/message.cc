@@ -1,27 +1,26 @@
 #include "src/http_api/message.h"
 
 #include <algorithm>
-#include <cctype>
 
 namespace quorate {
-
-std::string InLowerCase(std::string_view text) {
-  std::string lower(text);
-  for (char& c : lower) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
-  return lower;
-}
-
 namespace {
 
+char Lower(char c) {
+  return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
+}
+
 auto IsCalled(std::string_view name) {
-  return [name](const auto& field) {
-    return std::ranges::equal(name, field.first, [](unsigned char a, unsigned char b) {
-      return a == b || std::tolower(a) == std::tolower(b);
-    });
-  };
+  return
+      [name](const auto& field) { return std::ranges::equal(name, field.first, {}, Lower, Lower); };
 }
 
 }  // namespace
+
+std::string InLowerCase(std::string_view text) {
+  std::string lower(text);
+  for (char& c : lower) c = Lower(c);
+  return lower;
+}
 
 std::string_view HttpRequest::Field(std::string_view name) const {
   const auto found = std::find_if(fields.begin(), fields.end(), IsCalled(name));

@@ -30,7 +30,7 @@ class Scan : public std::enable_shared_from_this<Scan> {
   Scan(const Scan&) = delete;
   Scan& operator=(const Scan&) = delete;
 
-  void Begin(const Range& range, HttpAnswer answer) {
+  void Begin(const Range& range, Responder answer) {
     scanner_->client.AsyncScan(range, options_,
                                [self = shared_from_this(), answer = std::move(answer)](
                                    const Result<ScanPage>& page) { answer(self->First(page)); });

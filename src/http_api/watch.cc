@@ -37,10 +37,10 @@ class EventStream : public std::enable_shared_from_this<EventStream> {
     options_.from = from;
     options_.previous = exchange.parameters.return_previous;
     options_.node = exchange.parameters.node;
-    options_.request_id = exchange.request_id;
+    options_.request_id = exchange.answer.request_id();
   }
 
-  void Begin(HttpAnswer answer) {
+  void Begin(Responder answer) {
     cluster_->client.AsyncNextChanges(
         range_, options_,
         [self = shared_from_this(), answer = std::move(answer)](const Result<ChangePage>& page) {
