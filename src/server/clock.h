@@ -21,6 +21,14 @@ inline raft::Time BootTime() {
   });
 }
 
+// How long the calling thread has had a processor: what others took meanwhile does not count.
+inline raft::Duration ThreadTime() {
+  timespec used{};
+  clock_gettime(CLOCK_THREAD_CPUTIME_ID, &used);
+  return std::chrono::duration_cast<raft::Duration>(std::chrono::seconds(used.tv_sec) +
+                                                    std::chrono::nanoseconds(used.tv_nsec));
+}
+
 // The time of day, since 1970: may be wrong, and may jump. Any thread.
 inline std::chrono::microseconds WallClock() {
   return std::chrono::duration_cast<std::chrono::microseconds>(

@@ -24,7 +24,8 @@ namespace quorate::server {
 namespace {
 
 constexpr std::size_t kMaxWatches = 250'000;
-// After a look nobody is answered for this many times as long as it took.
+// After a look nobody is answered for this many times as long as it took of the processor: a
+// look that was held up by other programs is no reason to be later still.
 constexpr int kRestFactor = 4;
 
 std::optional<wire::Error> Check(const wire::WatchRequest& request) {
@@ -164,6 +165,7 @@ void WatchHandler::OnPass() {
   const raft::Time begun = BootTime();
   if (begun < next_look_) return;
   changed_ = false;
+  const raft::Duration used = ThreadTime();
   std::vector<Watch> concerned;
   std::vector<raft::Index> quiet_until;  // for each of them: nothing has changed up to there
   const bool known =
@@ -183,8 +185,7 @@ void WatchHandler::OnPass() {
     watch.request.received = begun;
     if (watch.request.client->connection) Ask(std::move(watch), {});
   }
-  const raft::Time ended = BootTime();
-  next_look_ = ended + kRestFactor * (ended - begun);
+  next_look_ = BootTime() + kRestFactor * (ThreadTime() - used);
 }
 
 raft::Time WatchHandler::NextDeadline() const {
