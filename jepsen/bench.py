@@ -2,7 +2,8 @@
 """Measures a throw-away three-node cluster, row by row, against what it must reach.
 
 Rows, by name: puts strong eventual one thousand (closed loops that are compared with etcd's), puts64 one-get ycsb-a ycsb-b
-ycsb-c (only shown), idle, restart (1 M keys), catchup (1 GB), soak (--minutes), scale (5 M keys).
+ycsb-c (only shown), idle, restart (1 M keys), catchup (1 GB), soak (--minutes), scale (5 M keys), watch (1,000 watchers,
+and 100,000 idle ones), http (needs wrk, and no --etcd-load).
 
 Clients and servers share the machine, and absolute figures drift: the load rows alternate between the systems, and a ratio is
 the median of the runs' own ratios. "us/op" is the CPU time of all servers, or of the client, divided by the operations.
@@ -11,17 +12,21 @@ the median of the runs' own ratios. "us/op" is the CPU time of all servers, or o
 import argparse
 import json
 import pathlib
+import shutil
 import sys
 
 from cluster import ROOT, ClusterError
 from perf import load_rows
+from perf.http_row import Http
 from perf.state_rows import STATE_ROWS
 from perf.systems import Machine, why_no_etcd
 from perf.verdict import number, print_verdicts
+from perf.watch_row import Watch
 from perf.witness import processor_time, stolen_percent
 
+OWN_ROWS = [*STATE_ROWS, Watch, Http]  # each with a cluster of its own
 LOAD_NAMES = [row.name for row in load_rows.all_rows()]
-STATE_NAMES = [row.name for row in STATE_ROWS]
+STATE_NAMES = [row.name for row in OWN_ROWS]
 DEFAULT_ROWS = ["puts", "strong", "eventual", "one", "thousand", "idle"]
 
 
@@ -107,10 +112,12 @@ def main(arguments):
     options = parse_arguments(arguments)
     skipped = why_no_etcd(options) if options.peers else None
     with_etcd = bool(options.peers) and skipped is None
+    if options.rows == [Http.name] and shutil.which("etcd"):
+        skipped = None
     began = processor_time()
     limits = Machine(options).limits()
     loads = [row for row in load_rows.all_rows() if row.name in options.rows]
-    states = [row(options, progress) for row in STATE_ROWS if row.name in options.rows]
+    states = [row(options, progress) for row in OWN_ROWS if row.name in options.rows]
     if loads:
         load_rows.measure(loads, options, with_etcd, progress)
     for state in states:

@@ -1,6 +1,7 @@
 // bench: how many requests a second, and how long they take.
 #include <algorithm>
 #include <cstdio>
+#include <future>
 #include <iostream>
 #include <memory>
 #include <string>
@@ -13,6 +14,7 @@
 #include "tools/output.h"
 #include "tools/progress.h"
 #include "tools/read_arguments.h"
+#include "tools/watch_load.h"
 #include "tools/workload.h"
 
 namespace quorate::tools {
@@ -27,6 +29,8 @@ struct BenchArguments {
   int threads = 1;
   double rate = 0;
   std::size_t max_in_flight = 10'000;
+  int watchers = 0;
+  int watched_rate = 100;
   std::string duration = "10s";
   std::string warmup = "1s";
   std::string interval = "0s";  // none is reported
@@ -117,6 +121,19 @@ Threads MakeThreads(const Settings& settings, const BenchArguments& arguments,
                  .end = schedule.end}));
   }
   return threads;
+}
+
+// Null: there are none.
+std::unique_ptr<WatchLoad> MakeWatchers(const Settings& settings, const BenchArguments& arguments,
+                                        const Schedule& schedule) {
+  if (arguments.watchers == 0) return nullptr;
+  return std::make_unique<WatchLoad>(WatchPlan{.client = ClientOptions(settings),
+                                               .watchers = arguments.watchers,
+                                               .connections = arguments.connections,
+                                               .rate = arguments.watched_rate,
+                                               .node = settings.node,
+                                               .begin = schedule.begin,
+                                               .end = schedule.end});
 }
 
 double Microseconds(std::uint64_t nanoseconds) {
@@ -300,11 +317,32 @@ void PrintText(const BenchArguments& arguments, const LoadResult& result, double
   if (result.first_error) std::printf("the first error: %s\n", result.first_error->detail.c_str());
 }
 
+Json WatchersJson(const BenchArguments& arguments, const WatchResult& watched) {
+  Json json;
+  json["count"] = arguments.watchers;
+  json["puts"] = watched.puts;
+  json["heard"] = watched.lag.count();
+  json["behind"] = watched.behind;
+  AddQuantiles(json, watched.lag);
+  json["error"] = watched.first_error ? ToJson(*watched.first_error) : Json();
+  return json;
+}
+
+void PrintWatchers(const BenchArguments& arguments, const WatchResult& watched, double seconds) {
+  std::printf("%s watchers of %s puts heard of %s, timed from when each was due\n",
+              Grouped(static_cast<std::uint64_t>(arguments.watchers)).c_str(),
+              Grouped(watched.puts).c_str(), Grouped(watched.lag.count()).c_str());
+  PrintLatencies("heard", watched.lag, std::max(seconds, 1e-3));
+  if (watched.behind > 0) {
+    std::printf("%s of them had not heard of the last put\n", Grouped(watched.behind).c_str());
+  }
+  if (watched.first_error) {
+    std::printf("their first error: %s\n", watched.first_error->detail.c_str());
+  }
+}
+
 LoadResult RunThreads(const Settings& settings, const BenchArguments& arguments,
-                      Interrupt& interrupt, Threads& threads, const Schedule& schedule) {
-  interrupt.SetHandler([&threads] {
-    for (const auto& thread : threads) thread->Stop();
-  });
+                      const Interrupt& interrupt, Threads& threads, const Schedule& schedule) {
   std::vector<std::thread> running;
   running.reserve(threads.size());
   for (const auto& thread : threads) {
@@ -316,7 +354,6 @@ LoadResult RunThreads(const Settings& settings, const BenchArguments& arguments,
     running[i].join();
     result.Merge(threads[i]->result());
   }
-  interrupt.SetHandler(nullptr);
   return result;
 }
 
@@ -329,16 +366,27 @@ ExitCode Bench(const Settings& settings, Interrupt& interrupt, const BenchArgume
   }
   const Schedule schedule = MakeSchedule(arguments);
   Threads threads = MakeThreads(settings, arguments, workload, schedule);
+  const std::unique_ptr<WatchLoad> watchers = MakeWatchers(settings, arguments, schedule);
+  interrupt.SetHandler([&] {
+    for (const auto& thread : threads) thread->Stop();
+    if (watchers) watchers->Stop();
+  });
+  std::future<WatchResult> watching;
+  if (watchers) watching = std::async(std::launch::async, [&] { return watchers->Run(); });
   const LoadResult result = RunThreads(settings, arguments, interrupt, threads, schedule);
+  const WatchResult watched = watchers ? watching.get() : WatchResult();
+  interrupt.SetHandler(nullptr);
   const bool interrupted = interrupt.raised();
   const auto end = interrupted ? std::min(LoadClock::now(), schedule.end) : schedule.end;
   const double seconds = std::max(0.0, Seconds(end - schedule.begin));
   if (settings.json) {
     Json json = ResultJson(arguments, result, seconds, interrupted);
+    if (watchers) json["watchers"] = WatchersJson(arguments, watched);
     json["error"] = result.first_error ? ToJson(*result.first_error) : Json();
     PrintJson(json);
   } else {
     PrintText(arguments, result, seconds, interrupted);
+    if (watchers) PrintWatchers(arguments, watched, seconds);
   }
   std::fflush(stdout);
   if (interrupted) return kExitInterrupted;
@@ -373,6 +421,19 @@ void AddLoadOptions(Syntax bench, BenchArguments& arguments) {
       .Option("--max-in-flight", arguments.max_in_flight,
               "With --rate: beyond that many, what is due is not sent and counts as an error")
       .Between(1, 1'000'000)
+      .ShowDefault();
+}
+
+void AddWatchOptions(Syntax bench, BenchArguments& arguments) {
+  bench
+      .Option("--watchers", arguments.watchers,
+              "Meanwhile so many watch one prefix: how long after a put does each hear of it?")
+      .Between(0, 250'000)
+      .ShowDefault();
+  bench
+      .Option("--watched-rate", arguments.watched_rate,
+              "With --watchers: puts a second to that prefix, beside the workload (0: they idle)")
+      .Between(0, 100'000)
       .ShowDefault();
 }
 
@@ -416,12 +477,15 @@ Command AddBench(Syntax app) {
   auto arguments = std::make_shared<BenchArguments>();
   Syntax bench = app.Subcommand("bench", "Measure throughput and latency");
   AddLoadOptions(bench, *arguments);
+  AddWatchOptions(bench, *arguments);
   AddDataOptions(bench, *arguments);
   AddLevelOptions(bench, arguments->read);
   bench.Footer(
-      "It writes keys named user000000000000 and on (incr and txn: numb000000000000).\nExamples:\n"
+      "It writes keys named user000000000000 and on (incr and txn: numb000000000000);\n"
+      "with --watchers also one below watched/, until it ends.\nExamples:\n"
       "  quorate bench --workload put --clients 256 --connections 8\n"
       "  quorate bench --workload ycsb-b --read bounded:100ms --duration 30s -v\n"
+      "  quorate bench --rate 10000 --watchers 1000\n"
       "  quorate bench --workload get --rate 20000 --json");
   return {.syntax = bench, .run = [arguments](const Settings& settings, Interrupt& interrupt) {
             return Bench(settings, interrupt, *arguments);

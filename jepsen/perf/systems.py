@@ -9,6 +9,7 @@ import shutil
 import subprocess
 import tempfile
 import time
+import urllib.request
 
 from cluster import BIN, DIE_WITH_PARENT, Cluster, ClusterError, free_ports, process_usage, wait_until
 
@@ -151,9 +152,22 @@ class Etcd:
 
     def _works(self):
         try:
-            return self.load("put", 1, 1, 0.2)["ops_per_sec"] > 0
-        except ClusterError:
+            return all(self._ask(port, "kv/put", b'{"key": "AA=="}') for port in self.ports[::2])
+        except OSError:
             return False
+
+    @staticmethod
+    def _ask(port, path, body=b"{}"):
+        direct = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+        with direct.open(f"http://127.0.0.1:{port}/v3/{path}", body, timeout=5) as reply:
+            return json.load(reply)
+
+    def leader_port(self):
+        for port in self.ports[::2]:
+            status = self._ask(port, "maintenance/status")
+            if status.get("leader") == status["header"]["member_id"]:
+                return port
+        raise ClusterError("etcd has no leader")
 
     @property
     def usage(self):

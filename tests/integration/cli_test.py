@@ -159,6 +159,13 @@ class Commands(ClusterTest):
         self.assertGreater(result["ops"], 0)
         self.assertLessEqual(result["p50_us"], result["p999_us"])
 
+    def test_bench_watchers_hear_of_each_put_once(self):
+        watchers = self.json("bench", "--rate", "10", "--keys", "100", "--watchers", "20", "--watched-rate", "50",
+                             "--duration", "500ms", "--warmup", "100ms", timeout=60)["watchers"]
+        self.assertGreater(watchers["puts"], 0)
+        self.assertEqual((watchers["heard"], watchers["behind"], watchers["error"]), (20 * watchers["puts"], 0, None))
+        self.assertEqual(self.expect(OK, "scan", "--prefix", "watched/"), b"")
+
     def test_bench_intervals(self):
         lines = self.expect(OK, "--json", "bench", "--workload", "put", "--clients", "4", "--connections", "2", "--duration", "1s",
                             "--warmup", "0s", "--keys", "100", "--interval", "200ms", timeout=60).splitlines()

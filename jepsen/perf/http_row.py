@@ -1,0 +1,94 @@
+"""The HTTP port under wrk: gets beside the native protocol, puts beside it and beside etcd's JSON gateway."""
+
+import base64
+import contextlib
+import json
+import pathlib
+import re
+import shutil
+import statistics
+import tempfile
+from collections.abc import Callable
+
+from cluster import ClusterError
+from perf.state_rows import Row
+from perf.systems import Etcd, Quorate, run
+from perf.verdict import Verdict, number
+
+CONNECTIONS = 64
+KEYS = 5000  # wrk holds a request for each
+KEY_NAMES = [f"user{i:012}" for i in range(KEYS)]  # as `quorate bench` has them
+
+# The requests are made before the clock starts, so that Lua costs neither side anything.
+SCRIPT = """
+local requests, n = {{}}, 0
+function init()
+  for line in io.lines([[{lines}]]) do
+    local method, path, body = line:match("(%S+) (%S+) (.*)")
+    requests[#requests + 1] = wrk.format(method, path, nil, body ~= "" and body or nil)
+  end
+end
+function request() n = n % #requests + 1; return requests[n] end
+"""
+
+
+def in_base64(text: str) -> str:
+    return base64.b64encode(text.encode()).decode()
+
+
+class Http(Row):
+    name = "http"
+
+    def measure(self, with_etcd: bool) -> None:
+        if shutil.which("wrk") is None:
+            return self.say("SKIPPED: wrk is not installed (Debian: wrk)")
+        with contextlib.ExitStack() as stack:
+            loads = self.loads_of_quorate(stack.enter_context(Quorate(self.options)))
+            if self.options.peers and shutil.which("etcd"):  # wrk is its load generator here
+                loads |= self.loads_of_etcd(stack.enter_context(Etcd(self.options)))
+            for _ in range(self.options.runs):
+                rates = {name: load() for name, load in loads.items()}
+                self.say("a second: " + ", ".join(f"{name} {number(rate)}" for name, rate in rates.items()))
+                for name, rate in rates.items():
+                    self.figures.setdefault(name, []).append(rate)
+
+    def loads_of_quorate(self, system: Quorate) -> dict[str, Callable[[], float]]:
+        system.preload(keys=KEYS)
+        leader = next(node for node in system.cluster if node.id == system.cluster.leader_id())
+        value = "x" * self.options.value_size
+
+        def native(kind: str) -> float:
+            return float(system.load(kind, CONNECTIONS, CONNECTIONS, self.options.seconds, keys=KEYS)["ops_per_sec"])
+
+        return {"native_gets": lambda: native("get strong"),
+                "gets": lambda: self.wrk(leader.http_port, [f"GET /v1/keys/{key} " for key in KEY_NAMES]),
+                "native_puts": lambda: native("put"),
+                "puts": lambda: self.wrk(leader.http_port, [f"PUT /v1/keys/{key} {value}" for key in KEY_NAMES])}
+
+    def loads_of_etcd(self, system: Etcd) -> dict[str, Callable[[], float]]:
+        value = in_base64("x" * self.options.value_size)
+        puts = ["POST /v3/kv/put " + json.dumps({"key": in_base64(key), "value": value}) for key in KEY_NAMES]
+        return {"etcd_puts": lambda: self.wrk(system.leader_port(), puts)}
+
+    def wrk(self, port: int, requests: list[str]) -> float:
+        """Requests a second. Each of `requests` is "METHOD PATH BODY"."""
+        with tempfile.TemporaryDirectory() as directory:
+            lines, script = pathlib.Path(directory, "requests"), pathlib.Path(directory, "script.lua")
+            lines.write_text("\n".join(requests) + "\n")
+            script.write_text(SCRIPT.format(lines=lines))
+            out = run(["wrk", "--threads", 1, "--connections", CONNECTIONS, "--duration", max(1, round(self.options.seconds)),
+                       "--script", script, f"http://127.0.0.1:{port}"])[0]
+        rate = re.search(r"Requests/sec:\s+(\S+)", out)
+        if rate is None or "Non-2xx" in out or "Socket errors" in out:
+            raise ClusterError(f"not all of wrk's requests succeeded:\n{out}")
+        return float(rate[1])
+
+    def ratio(self, name: str, beside: str) -> float | None:
+        if beside not in self.figures:
+            return None
+        return float(statistics.median(a / b for a, b in zip(self.figures[name], self.figures[beside])))
+
+    def verdicts(self) -> list[Verdict]:
+        return [Verdict(self.name, "gets, beside the native protocol's", self.ratio("gets", "native_gets"), 0.5, 0.75),
+                Verdict(self.name, "puts, beside the native protocol's", self.ratio("puts", "native_puts"), None, 0.75),
+                Verdict(self.name, "puts, times those of etcd's JSON gateway", self.ratio("puts", "etcd_puts"), 10, 10)]

@@ -1,0 +1,65 @@
+"""Watchers: how late a thousand of them hear of a put, what they cost those who write, and the memory of idle ones."""
+
+import json
+import pathlib
+import statistics
+from typing import Any
+
+from cluster import ClusterError
+from perf.state_rows import Row
+from perf.systems import Quorate, run
+from perf.verdict import Verdict, number
+
+WATCHERS = 1000
+RATE = 10_000  # of all puts, a second
+WATCHED_RATE = 100  # those among them that are watched
+IDLE_WATCHERS = 100_000
+IDLE_SECONDS = 12  # each is answered, and asked for anew, every five
+
+
+def peak_mib(pid: int) -> float:
+    status = pathlib.Path(f"/proc/{pid}/status").read_text(encoding="ascii")
+    return int(status.split("VmHWM:")[1].split()[0]) / 1024
+
+
+class Watch(Row):
+    name = "watch"
+
+    def measure(self, with_etcd: bool) -> None:
+        with Quorate(self.options) as system:
+            self.measure_idle(system)
+            rounds = [self.one_round(system) for _ in range(self.options.runs)]
+        self.figures |= {name: statistics.median(one[name] for one in rounds) for name in rounds[0]}
+
+    def measure_idle(self, system: Quorate) -> None:
+        node = next(iter(system.cluster))
+        self.bench(system, IDLE_SECONDS, 100, ["--rate", 1, "--watchers", IDLE_WATCHERS, "--watched-rate", 0],
+                   before=["--node", node.id])
+        self.figures["idle_mib"] = peak_mib(node.process.pid)
+        self.say(f"{IDLE_WATCHERS:,} idle watchers at one node: {self.figures['idle_mib']:.0f} MiB")
+
+    def one_round(self, system: Quorate) -> dict[str, float]:
+        seconds = self.options.seconds
+        alone = self.bench(system, seconds, 8, ["--rate", RATE])["ops_per_sec"]
+        both = self.bench(system, seconds, 8,
+                          ["--rate", RATE - WATCHED_RATE, "--watchers", WATCHERS, "--watched-rate", WATCHED_RATE])
+        lag = both["watchers"]
+        rate = both["ops_per_sec"] + lag["puts"] / seconds
+        self.say(f"{WATCHERS:,} watchers: lag p50 {lag['p50_us'] / 1000:.1f} ms, p99 {lag['p99_us'] / 1000:.1f} ms; "
+                 f"{number(rate)} puts a second, {number(alone)} without them")
+        return {"p50_ms": lag["p50_us"] / 1000, "p99_ms": lag["p99_us"] / 1000, "kept_percent": 100 * rate / alone}
+
+    @staticmethod
+    def bench(system: Quorate, seconds: float, connections: int, flags: list[Any], before: list[Any] | None = None) -> Any:
+        program, *words = system.command("put", 1, connections, seconds, warmup=1, flags=flags)
+        result = json.loads(run([program, *(before or []), *words])[0])
+        watchers = result.get("watchers")
+        if watchers and (watchers["behind"] or watchers["error"]):
+            raise ClusterError(f"not all watchers heard of all: {json.dumps(watchers)}")
+        return result
+
+    def verdicts(self) -> list[Verdict]:
+        figures = self.figures
+        return [Verdict(self.name, f"{WATCHERS:,} watchers: p99 of their lag", figures["p99_ms"], 50, 25, True, " ms"),
+                Verdict(self.name, "the rate that puts keep meanwhile", figures["kept_percent"], 80, 95, unit=" %"),
+                Verdict(self.name, f"memory with {IDLE_WATCHERS:,} idle watchers", figures["idle_mib"], 200, 100, True, " MiB")]
