@@ -246,16 +246,20 @@ void Core::RoutePinned(Call& call, TimePoint now) {
     }
     return Pause(call, node->retry_at);
   }
-  // Nobody has named that node yet: ask all, and again as long as none answers.
-  const bool again = !nodes_.AnyReady();
+  // Nobody has named that node yet: ask all.
   bool waiting = false;
   for (const auto& other : nodes_.nodes()) {
-    const bool due = other->dial_failures == 0 || (again && other->retry_at <= now);
-    if (other->connection == nullptr && due) Dial(*other);
+    if (other->connection == nullptr && other->dial_failures == 0) Dial(*other);
     waiting = waiting || (other->connection != nullptr && !other->connection->ready());
   }
   if (waiting) return Pause(call, now + kFirstPause);
-  if (!nodes_.AnyReady()) return NobodyThere(call, now);
+  if (!nodes_.AnyReady()) {
+    NobodyThere(call, now);  // first: it counts the round only while none is being dialled
+    for (const auto& other : nodes_.nodes()) {
+      if (other->connection == nullptr && other->retry_at <= now) Dial(*other);
+    }
+    return;
+  }
   Fail(call, MakeError(ErrorCode::kUnknownNode, ErrorClass::kFinal,
                        call.node != 0
                            ? "no node that answers knows of a node " + std::to_string(call.node)
