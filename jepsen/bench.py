@@ -12,7 +12,6 @@ the median of the runs' own ratios. "us/op" is the CPU time of all servers, or o
 import argparse
 import json
 import pathlib
-import shutil
 import sys
 
 from cluster import ROOT, ClusterError
@@ -110,10 +109,9 @@ def print_report(options, limits, loads, states, verdicts, skipped, stolen):
 def main(arguments):
     """1 if something that must be reached was missed."""
     options = parse_arguments(arguments)
-    skipped = why_no_etcd(options) if options.peers else None
-    with_etcd = bool(options.peers) and skipped is None
-    if options.rows == [Http.name] and shutil.which("etcd"):
-        skipped = None
+    wants_etcd = bool(options.peers) and not set(options.rows) <= {Watch.name, Http.name}  # the latter loads it by itself
+    skipped = why_no_etcd(options) if wants_etcd else None
+    with_etcd = wants_etcd and skipped is None
     began = processor_time()
     limits = Machine(options).limits()
     loads = [row for row in load_rows.all_rows() if row.name in options.rows]

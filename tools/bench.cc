@@ -390,6 +390,7 @@ ExitCode Bench(const Settings& settings, Interrupt& interrupt, const BenchArgume
   }
   std::fflush(stdout);
   if (interrupted) return kExitInterrupted;
+  if (watched.lag.count() == 0 && watched.first_error) return ToExitCode(*watched.first_error);
   return result.ops() == 0 && result.first_error ? ToExitCode(*result.first_error) : kExitOk;
 }
 

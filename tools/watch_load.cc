@@ -73,8 +73,7 @@ void WatchLoad::Tick() {
   if (now >= plan_.end) {
     // Idle watchers too are to show that they were there.
     if (!std::exchange(ending_, true)) Put(LoadClock::time_point());
-    result_.behind = Behind();
-    const bool settled = putting_ == 0 && result_.behind == 0;
+    const bool settled = putting_ == 0 && Behind() == 0;
     if (settled || now >= plan_.end + kMostWaitForWatchers) return End();
   } else if (plan_.rate > 0) {
     const auto interval = LoadClock::duration(std::chrono::seconds(1)) / plan_.rate;
@@ -97,6 +96,7 @@ void WatchLoad::Put(LoadClock::time_point due) {
 }
 
 void WatchLoad::End() {
+  result_.behind = Behind();
   writer_.AsyncDelete(prefix_ + "key", WriteOptions().Timeout(std::chrono::seconds(1)),
                       [this](const Result<WriteReply>& /*else it stays*/) { loop_.stop(); });
 }

@@ -54,7 +54,7 @@ class Http(Row):
 
     def loads_of_quorate(self, system: Quorate) -> dict[str, Callable[[], float]]:
         system.preload(keys=KEYS)
-        leader = next(node for node in system.cluster if node.id == system.cluster.leader_id())
+        leader = system.cluster[system.cluster.leader_id()]
         value = "x" * self.options.value_size
 
         def native(kind: str) -> float:

@@ -22,6 +22,12 @@ def peak_mib(pid: int) -> float:
     return int(status.split("VmHWM:")[1].split()[0]) / 1024
 
 
+def rate_of(result: Any) -> float:
+    """Puts a second, until the slowest was done: an open loop counts all that was due, however late."""
+    puts = result["ops"] + result.get("watchers", {}).get("puts", 0)
+    return float(puts / (result["seconds"] + result["max_us"] / 1e6))
+
+
 class Watch(Row):
     name = "watch"
 
@@ -32,26 +38,28 @@ class Watch(Row):
         self.figures |= {name: statistics.median(one[name] for one in rounds) for name in rounds[0]}
 
     def measure_idle(self, system: Quorate) -> None:
-        node = next(iter(system.cluster))
+        node = system.cluster[system.cluster.leader_id()]
         self.bench(system, IDLE_SECONDS, 100, ["--rate", 1, "--watchers", IDLE_WATCHERS, "--watched-rate", 0],
                    before=["--node", node.id])
         self.figures["idle_mib"] = peak_mib(node.process.pid)
-        self.say(f"{IDLE_WATCHERS:,} idle watchers at one node: {self.figures['idle_mib']:.0f} MiB")
+        self.say(f"{IDLE_WATCHERS:,} idle watchers at one node, woken all at once at the end: "
+                 f"{self.figures['idle_mib']:.0f} MiB at most")
 
     def one_round(self, system: Quorate) -> dict[str, float]:
-        seconds = self.options.seconds
-        alone = self.bench(system, seconds, 8, ["--rate", RATE])["ops_per_sec"]
-        both = self.bench(system, seconds, 8,
-                          ["--rate", RATE - WATCHED_RATE, "--watchers", WATCHERS, "--watched-rate", WATCHED_RATE])
+        watchers = ["--watchers", WATCHERS, "--watched-rate", WATCHED_RATE]
+        loads: list[list[Any]] = [["--rate", RATE], ["--rate", RATE - WATCHED_RATE, *watchers], [], watchers]
+        alone, both, full_alone, full_both = (self.bench(system, self.options.seconds, 8, flags) for flags in loads)
         lag = both["watchers"]
-        rate = both["ops_per_sec"] + lag["puts"] / seconds
         self.say(f"{WATCHERS:,} watchers: lag p50 {lag['p50_us'] / 1000:.1f} ms, p99 {lag['p99_us'] / 1000:.1f} ms; "
-                 f"{number(rate)} puts a second, {number(alone)} without them")
-        return {"p50_ms": lag["p50_us"] / 1000, "p99_ms": lag["p99_us"] / 1000, "kept_percent": 100 * rate / alone}
+                 f"puts a second {number(rate_of(both))}, without them {number(rate_of(alone))}; "
+                 f"at full speed {number(rate_of(full_both))} and {number(rate_of(full_alone))}")
+        return {"p50_ms": lag["p50_us"] / 1000, "p99_ms": lag["p99_us"] / 1000,
+                "kept_percent": 100 * rate_of(both) / rate_of(alone),
+                "kept_at_full_speed_percent": 100 * rate_of(full_both) / rate_of(full_alone)}
 
     @staticmethod
     def bench(system: Quorate, seconds: float, connections: int, flags: list[Any], before: list[Any] | None = None) -> Any:
-        program, *words = system.command("put", 1, connections, seconds, warmup=1, flags=flags)
+        program, *words = system.command("put", 256, connections, seconds, warmup=1, flags=flags)
         result = json.loads(run([program, *(before or []), *words])[0])
         watchers = result.get("watchers")
         if watchers and (watchers["behind"] or watchers["error"]):
@@ -61,5 +69,6 @@ class Watch(Row):
     def verdicts(self) -> list[Verdict]:
         figures = self.figures
         return [Verdict(self.name, f"{WATCHERS:,} watchers: p99 of their lag", figures["p99_ms"], 50, 25, True, " ms"),
-                Verdict(self.name, "the rate that puts keep meanwhile", figures["kept_percent"], 80, 95, unit=" %"),
+                Verdict(self.name, f"what {RATE:,} puts a second keep meanwhile", figures["kept_percent"], 80, 95, unit=" %"),
+                Verdict(self.name, "what puts at full speed keep", figures["kept_at_full_speed_percent"], None, 80, unit=" %"),
                 Verdict(self.name, f"memory with {IDLE_WATCHERS:,} idle watchers", figures["idle_mib"], 200, 100, True, " MiB")]
