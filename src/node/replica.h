@@ -183,7 +183,7 @@ class Replica {
   bool IsFounder() const { return !base_configuration_.members.empty(); }
   // By which clients know the cluster; 0 until its founding is decided.
   std::uint64_t cluster_id() const;
-  // In us. About: a member that has just started may be kStampForKeysEvery behind.
+  // In us. About: a member that has just started may be kStampEvery behind.
   std::uint64_t ClusterClock() const;
   const storage::StateMachine& state() const { return *state_; }
   // For work off the loop: a snapshot may replace the state machine meanwhile.

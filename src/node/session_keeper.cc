@@ -54,9 +54,8 @@ std::vector<Bytes> SessionKeeper::Propose(raft::Term term, const storage::Due& d
   std::vector<Bytes> commands;
   if (term != term_) return commands;  // Lead() has begun anew, or nobody asks any more
   asking_ = false;
-  const raft::Duration every = stats.open + stats.ending > 0 ? kStampEvery : kStampForKeysEvery;
   const bool silent =
-      Stamp(term, now) >= stats.clock_us + static_cast<std::uint64_t>(every.count());
+      Stamp(term, now) >= stats.clock_us + static_cast<std::uint64_t>(kStampEvery.count());
   wire::Command command;
   if (due.keys && !raft::Broken(control_, raft::Control::kKeysNeverExpire)) {
     command.mutable_expire();

@@ -22,8 +22,7 @@ namespace quorate::server {
 // the leader's own CLOCK_BOOTTIME, less what that may be fast by; between leaders it stands still.
 // So between two stamps it never counts more time than has passed, whoever made them: nothing ever
 // ends early. Each change of leader makes it late by the time without one, and by what had passed
-// since the last stamp: at most kStampEvery while sessions are open, kStampForKeysEvery while there
-// are only keys with a time to live.
+// since the last stamp: at most kStampEvery.
 //
 // For the loop's thread. Whether this node leads, and in which term, is asked of the core each
 // time, and passed in: 0 means that it does not lead.
@@ -32,7 +31,6 @@ class SessionKeeper {
   // How often it looks who is due, and the clock is put on record while nobody else does.
   static constexpr raft::Duration kLookEvery{250'000};
   static constexpr raft::Duration kStampEvery{1'000'000};
-  static constexpr raft::Duration kStampForKeysEvery{10'000'000};
   // Of a longer time between two looks no more counts: the clock may have leapt, or else the
   // leader stood still, and nobody could renew anything.
   static constexpr raft::Duration kLongestGap{2'000'000};

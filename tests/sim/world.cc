@@ -405,11 +405,10 @@ void World::EndSessions() {
   }
 }
 
-// Those with a time to live, by the same bound; but while there are no sessions, the clock is put
-// on record less often.
+// Those with a time to live, by the same bound.
 void World::EndKeys() {
   using server::SessionKeeper;
-  const SimTime late = SessionKeeper::kStampForKeysEvery + SessionKeeper::kLookEvery +
+  const SimTime late = SessionKeeper::kStampEvery + SessionKeeper::kLookEvery +
                        plan_.clients.session_ttl / 100 + plan_.raft.election * 10 +
                        plan_.network.delay_max * 8 + plan_.disk.slow_max * 2;
   const auto gone = [this] {

@@ -95,9 +95,10 @@ TEST(SessionKeeper, ProposesTheEndOfKeysBesideThatOfSessions) {
   const storage::SessionStats keys{.clock_us = 0, .deadlines = true};
   for (std::int64_t at = 0; at < 9'000'000; at += 1'000'000) keeper.Look(2, {}, At(at));
   ASSERT_TRUE(keeper.Look(2, keys, At(9'000'000)));
-  EXPECT_TRUE(keeper.Propose(2, {}, keys, At(9'000'000)).empty()) << "it writes little for them";
+  const storage::SessionStats stamped{.clock_us = 8'500'000, .deadlines = true};
+  EXPECT_TRUE(keeper.Propose(2, {}, stamped, At(9'000'000)).empty()) << "it writes little for them";
   ASSERT_TRUE(keeper.Look(2, keys, At(10'100'000)));
-  const auto silent = keeper.Propose(2, {}, keys, At(10'100'000));
+  const auto silent = keeper.Propose(2, {}, stamped, At(10'100'000));
   ASSERT_EQ(silent.size(), 1U);
   EXPECT_TRUE(Parse(silent[0]).has_end_sessions()) << "no key is due";
   keeper.Proposed(/*executed=*/true, keys, At(10'150'000));
