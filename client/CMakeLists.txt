@@ -29,7 +29,7 @@ set(CMAKE_VISIBILITY_INLINES_HIDDEN ON)
 add_subdirectory(proto)
 add_subdirectory(tls)
 add_library(quorate_client STATIC
-  access.cc anchors.cc call_trace.cc cancellation.cc client.cc codec.cc commands.cc connection.cc core.cc door.cc expiry.cc level.cc
+  access.cc administration.cc anchors.cc call_trace.cc cancellation.cc client.cc codec.cc commands.cc connection.cc core.cc door.cc expiry.cc level.cc
   links.cc lock.cc lookup.cc make_call.cc members.cc mirror.cc node_table.cc outcome.cc result.cc security.cc seen.cc session.cc session_calls.cc token.cc
   watch.cc whole_range.cc writes.cc)
 if(AS_ONE_FILE)

@@ -60,6 +60,7 @@ inline constexpr Operation kMoveLeader{.name = "move_leader",
 // An operation answers with what its handler takes.
 using AnyHandler =
     std::variant<Handler<WriteReply>, Handler<TransactionReply>, Handler<DeleteRangeReply>,
+                 Handler<RevokeSessionsReply>,
                  Handler<Session>, Handler<GetReply>, Handler<MultiGetReply>, Handler<ScanPage>,
                  Handler<NodeStatus>, Handler<SnapshotTaken>, Handler<std::string>,
                  Handler<MemberList>, Handler<Leadership>, Handler<ChangePage>, Handler<Access>>;

@@ -37,6 +37,8 @@ template void Submit(const std::shared_ptr<Core>&, CallPtr, Handler<WriteReply>,
                      const Cancellation&);
 template void Submit(const std::shared_ptr<Core>&, CallPtr, Handler<TransactionReply>,
                      const Cancellation&);
+template void Submit(const std::shared_ptr<Core>&, CallPtr, Handler<RevokeSessionsReply>,
+                     const Cancellation&);
 template void Submit(const std::shared_ptr<Core>&, CallPtr, Handler<DeleteRangeReply>,
                      const Cancellation&);
 template void Submit(const std::shared_ptr<Core>&, CallPtr, Handler<Session>, const Cancellation&);
@@ -358,6 +360,15 @@ Result<Access> Client::ReadAccess(const CallOptions& o) {
 
 Result<WriteReply> Client::ChangeAccess(const AccessChange& change, const CallOptions& o) {
   return Wait<WriteReply>(*loop_, core_, MakeChangeAccess(change, o));
+}
+
+Result<RevokeSessionsReply> Client::RevokeSessions(const SessionSelection& selection,
+                                                   const CallOptions& o) {
+  return Wait<RevokeSessionsReply>(*loop_, core_, MakeRevokeSessions(selection, o));
+}
+
+Result<WriteReply> Client::StartVerification(const StateRange& range, const CallOptions& o) {
+  return Wait<WriteReply>(*loop_, core_, MakeStartVerification(range, o));
 }
 
 // What was seen.

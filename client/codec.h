@@ -29,6 +29,7 @@ class Codec {
   bool Take(const Call& call, const wire::Frame& frame, WriteReply& out) const;
   bool Take(const Call& call, const wire::Frame& frame, TransactionReply& out) const;
   bool Take(const Call& call, const wire::Frame& frame, DeleteRangeReply& out) const;
+  bool Take(const Call& call, const wire::Frame& frame, RevokeSessionsReply& out) const;
   bool Take(const Call& call, const wire::Frame& frame, GetReply& out) const;
   bool Take(const Call& call, const wire::Frame& frame, MultiGetReply& out) const;
   bool Take(const Call& call, const wire::Frame& frame, ScanPage& out) const;

@@ -136,7 +136,8 @@ bool Core::Finish(Call& call, const wire::Frame& frame, T& reply) {
   if constexpr (std::is_same_v<T, Leadership>) nodes_.SetLeader(nodes_.FindId(reply.leader));
   if constexpr (std::is_same_v<T, MemberList>) LearnLeader(reply);
   if constexpr (std::is_same_v<T, ChangePage>) FinishWatch(call, reply);
-  if constexpr (std::is_same_v<T, TransactionReply> || std::is_same_v<T, DeleteRangeReply>) {
+  if constexpr (std::is_same_v<T, TransactionReply> || std::is_same_v<T, DeleteRangeReply> ||
+                std::is_same_v<T, RevokeSessionsReply>) {
     FinishWrite(call, reply.write);
   }
   return true;

@@ -21,7 +21,8 @@ inline constexpr NodeId kNoNode = 0;
 //   5  a cluster can be frozen
 //   6  keys have a time to live
 //   7  users and roles
-inline constexpr std::uint32_t kFeatureVersion = 7;
+//   8  replica verification; per-user shares of sessions; revoking sessions
+inline constexpr std::uint32_t kFeatureVersion = 8;
 
 // Time as the node itself measures it: microseconds of CLOCK_BOOTTIME, whose origin means nothing
 // to other nodes. The core never reads a clock; every input carries the time at which it was taken

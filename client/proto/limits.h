@@ -26,6 +26,7 @@ inline constexpr std::size_t kMaxSessions = 10'000;                    // open, 
 inline constexpr std::size_t kMaxSessionPending = 1'024;    // unacknowledged seqs of one session
 inline constexpr std::size_t kMaxAccessBytes = 1 << 20;  // of all users and roles, encoded
 inline constexpr std::size_t kMaxAccessNames = 64;    // roles of one user, grants of one role
+inline constexpr std::size_t kMaxStateNameBytes = kMaxKeyBytes + 64;  // a bound of a Verify range
 inline constexpr std::size_t kMaxSecretBytes = 256;
 inline constexpr std::size_t kMaxPeerFrameBytes = 8 << 20;  // between nodes
 

@@ -19,6 +19,7 @@
 #include <vector>
 
 #include "quorate/access.h"
+#include "quorate/administration.h"
 #include "quorate/cancellation_slot.h"
 #include "quorate/handler.h"
 #include "quorate/lock.h"
@@ -197,6 +198,18 @@ class AsyncCalls {
                          CompletionToken&& token) {
     return Initiate<WriteReply>(MakeChangeAccess(change, o), std::forward<CompletionToken>(token));
   }
+  template <typename CompletionToken>
+  auto AsyncRevokeSessions(const SessionSelection& selection, const CallOptions& o,
+                           CompletionToken&& token) {
+    return Initiate<RevokeSessionsReply>(MakeRevokeSessions(selection, o),
+                                         std::forward<CompletionToken>(token));
+  }
+  template <typename CompletionToken>
+  auto AsyncStartVerification(const StateRange& range, const CallOptions& o,
+                              CompletionToken&& token) {
+    return Initiate<WriteReply>(MakeStartVerification(range, o),
+                                std::forward<CompletionToken>(token));
+  }
 
   // The same without options.
 
@@ -317,6 +330,14 @@ class AsyncCalls {
   auto AsyncChangeAccess(const AccessChange& change, CompletionToken&& token) {
     return AsyncChangeAccess(change, {}, std::forward<CompletionToken>(token));
   }
+  template <typename CompletionToken>
+  auto AsyncRevokeSessions(const SessionSelection& selection, CompletionToken&& token) {
+    return AsyncRevokeSessions(selection, {}, std::forward<CompletionToken>(token));
+  }
+  template <typename CompletionToken>
+  auto AsyncStartVerification(const StateRange& range, CompletionToken&& token) {
+    return AsyncStartVerification(range, {}, std::forward<CompletionToken>(token));
+  }
 
  protected:
   struct IoThread;
@@ -407,6 +428,9 @@ class AsyncCalls {
   static internal::CallPtr MakeMoveLeader(std::uint64_t to, const CallOptions& o);
   static internal::CallPtr MakeReadAccess(const CallOptions& o);
   static internal::CallPtr MakeChangeAccess(const AccessChange& change, const CallOptions& o);
+  static internal::CallPtr MakeRevokeSessions(const SessionSelection& selection,
+                                              const CallOptions& o);
+  static internal::CallPtr MakeStartVerification(const StateRange& range, const CallOptions& o);
 
   // `call`, a CallPtr or a CoursePtr, is complete in itself: a lazy token (use_awaitable) may start
   // it after the arguments are gone.

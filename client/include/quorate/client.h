@@ -9,7 +9,8 @@
 // The other headers: level.h (how fresh a read must be), token.h (what a client has seen),
 // options.h, read.h and write.h (what calls take and answer), certificate.h, session.h (exactly
 // once), lock.h, watch.h, explanation.h (why a read was answered so), status.h (nodes, snapshots),
-// members.h (who takes part), access.h (who may do what), result.h (errors), version.h.
+// members.h (who takes part), access.h (who may do what), administration.h (revoking sessions,
+// verifying replicas), result.h (errors), version.h.
 //
 // Every call also comes as Async... (async_calls.h), with any Asio completion token of signature
 // void(Result<T>): a callback, boost::asio::use_future, boost::asio::use_awaitable. Options may be
@@ -53,6 +54,7 @@
 #include <vector>
 
 #include "quorate/access.h"
+#include "quorate/administration.h"
 #include "quorate/async_calls.h"
 #include "quorate/boost_version.h"
 #include "quorate/level.h"
@@ -189,6 +191,12 @@ class Client : public AsyncCalls {
   Result<Access> ReadAccess(const CallOptions& o = {});
   // Counts from WriteReply::revision on, on all nodes. New secrets take some 50 ms each.
   Result<WriteReply> ChangeAccess(const AccessChange& change, const CallOptions& o = {});
+  // Ends the selected sessions and releases their locks. For administrators.
+  Result<RevokeSessionsReply> RevokeSessions(const SessionSelection& selection,
+                                             const CallOptions& o = {});
+  // Makes every member hash its state as of WriteReply::revision, in the background. Observe() of
+  // "verify/REVISION" returns each member's result. For administrators.
+  Result<WriteReply> StartVerification(const StateRange& range = {}, const CallOptions& o = {});
 
   // What this client has seen. Never wait; from any thread, handlers included.
 
