@@ -132,6 +132,8 @@ class Replica {
     bool keeps = false;  // a session alive, and does nothing else: taken up by a frozen cluster too
   };
   void Write(std::string_view command, WriteKind kind, std::uint64_t ticket);
+  // Proposes a Verify command of the whole state, if this node leads. Nobody is answered.
+  void ProposeVerification();
   // Decides about a read what can be decided at once: true, and read.decision says how. False: give
   // it a ticket and WaitForRead(), which Host::OnRead answers exactly once, by the read's deadline.
   // `now`: host.Now(), read after the request was dequeued. The state is to be read afterwards.

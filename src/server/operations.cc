@@ -63,7 +63,8 @@ bool KnowsEveryField(const wire::Command& command) {
   return KnowsFieldsOf(command, command.session(), command.put(), command.delete_(),
                        command.compare_and_set(), command.increment(), command.append(),
                        command.touch(), transaction, command.delete_range(), command.open_session(),
-                       command.keep_session(), command.close_session(), command.change_access()) &&
+                       command.keep_session(), command.close_session(), command.change_access(),
+                       command.verify(), command.revoke_sessions()) &&
          all(command.change_access().users(), KnowsFields) &&
          all(command.change_access().roles(), KnowsRole) &&
          all(transaction.compare(), KnowsFields) && all(transaction.then(), KnowsOperation) &&
@@ -298,10 +299,34 @@ Objection Check(const wire::SessionRef& session) {
   return std::nullopt;
 }
 
+Objection Check(const wire::Verify& verify) {
+  const std::size_t longest = std::max(verify.first().size(), verify.last().size());
+  return CheckSize("bound of the range", longest, wire::kMaxStateNameBytes);
+}
+
+Objection Check(const wire::RevokeSessions& revoke) {
+  const auto ids = static_cast<std::size_t>(revoke.id_size());
+  if (ids > wire::kMaxSessions) {
+    return MakeError(wire::TOO_LARGE,
+                     fmt::format("{} session ids; the limit is {}", ids, wire::kMaxSessions),
+                     OverLimit{ids, wire::kMaxSessions});
+  }
+  if (ids == 0 && revoke.owner().empty() && !revoke.all()) {
+    return Invalid("no session is selected: give ids, an owner, or all");
+  }
+  return CheckSize("owner's name", revoke.owner().size(), wire::kMaxKeyBytes);
+}
+
+// Older releases cannot reopen a database in which a session has ended after this seq.
+bool HasHighestSeq(const Command& command) {
+  return command.session().seq() == ~std::uint64_t{0};
+}
+
 // Of raft::kFeatureVersion.
 constexpr std::uint32_t kComparesNumbers = 4;
 constexpr std::uint32_t kKeysHaveDeadlines = 6;
 constexpr std::uint32_t kHasUsers = 7;
+constexpr std::uint32_t kVerifiesAndRevokes = 8;
 
 constexpr Operation kOperations[] = {
     {"put", Operation::Kind::kAdds, FrameType::kWrite, Command::kPut,
@@ -340,6 +365,10 @@ constexpr Operation kOperations[] = {
      }},
     {"change_access", Operation::Kind::kRemoves, FrameType::kWrite, Command::kChangeAccess,
      [](const Command& command, std::size_t) { return Check(command.change_access()); }},
+    {"revoke_sessions", Operation::Kind::kSession, FrameType::kWrite, Command::kRevokeSessions,
+     [](const Command& command, std::size_t) { return Check(command.revoke_sessions()); }},
+    {"verify", Operation::Kind::kRemoves, FrameType::kWrite, Command::kVerify,
+     [](const Command& command, std::size_t) { return Check(command.verify()); }},
     {"get", Operation::Kind::kRead, FrameType::kGet},
     {"multi_get", Operation::Kind::kRead, FrameType::kMultiGet},
     {"scan", Operation::Kind::kRead, FrameType::kScan},
@@ -450,12 +479,23 @@ bool SetsDeadline(const Command& command) {
 }
 
 std::uint32_t FeaturesFor(const Command& command) {
+  if (command.has_verify() || command.has_revoke_sessions() || HasHighestSeq(command)) {
+    return kVerifiesAndRevokes;
+  }
   if (command.has_change_access()) return kHasUsers;
   if (SetsDeadline(command)) return kKeysHaveDeadlines;
   const auto& compare = command.transaction().compare();
   const bool numbers = std::any_of(compare.begin(), compare.end(),
                                    [](const wire::Compare& one) { return one.has_number(); });
   return numbers ? kComparesNumbers : 0;
+}
+
+const char* FeatureName(const Command& command) {
+  if (command.has_verify()) return "replicas can be verified";
+  if (command.has_revoke_sessions()) return "sessions can be revoked";
+  if (HasHighestSeq(command)) return "seq 2^64-1 is accepted";
+  if (command.has_change_access()) return "there are users";
+  return SetsDeadline(command) ? "keys have a time to live" : "numbers are compared";
 }
 
 std::optional<wire::Error> CheckCommand(const Command& command, std::size_t encoded_bytes) {

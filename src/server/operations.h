@@ -63,6 +63,8 @@ bool SetsDeadline(const wire::Command& command);
 // state machines of older releases would read past what they do not know, and end up elsewhere. 0:
 // any.
 std::uint32_t FeaturesFor(const wire::Command& command);
+// What FeaturesFor() asks for, as the start of a sentence: "keys have a time to live".
+const char* FeatureName(const wire::Command& command);
 // Reads keep to it as well.
 std::optional<wire::Error> CheckKey(std::string_view key);
 

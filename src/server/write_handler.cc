@@ -22,7 +22,7 @@ Replica::WriteKind KindOf(const wire::Command& command, const Operation& operati
   return {.stamped = command.has_session() || operation.kind == Operation::Kind::kSession ||
                      SetsDeadline(command),
           .adds = operation.kind == Operation::Kind::kAdds,
-          .keeps = command.has_keep_session()};
+          .keeps = command.has_keep_session() || command.has_verify()};
 }
 
 // Of the history that its session was opened in; 0: it has none, or does not say.
@@ -74,9 +74,7 @@ std::optional<wire::Error> CheckFeatures(const wire::Command& command, const raf
                                     "node {} runs an older one, or was not heard of since "
                                     "this node leads: upgrade it, or start it",
                                     oldest);
-  const char* const what = command.has_change_access() ? "there are users"
-                           : SetsDeadline(command)     ? "keys have a time to live"
-                                                       : "numbers are compared";
+  const char* const what = FeatureName(command);
   return MakeError(wire::UNSUPPORTED,
                    fmt::format("{} once every member runs a release that can: {}", what, why));
 }
@@ -159,6 +157,13 @@ wire::Error ErrorOf(const storage::Applied& applied, const Request& request) {
                        OverLimit{number});
     case Outcome::kTooManySessions:
       return TooManySessions(number);
+    case Outcome::kUserSessionLimit:
+      return MakeError(wire::TOO_MANY,
+                       fmt::format("this user holds {} sessions, which is its share of the "
+                                   "cluster's {}; close some, or ask an administrator to run "
+                                   "`quorate session revoke --owner USER`",
+                                   number, wire::kMaxSessions),
+                       OverLimit{number, number});
     case Outcome::kDenied:
       return MakeError(wire::DENIED,
                        "the rights of this user were changed before it was executed: nothing was "

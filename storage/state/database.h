@@ -23,6 +23,8 @@ struct DatabaseOptions {
   std::uint64_t cache_bytes = 64 << 20;
   // Of what lately changed, for those who watch.
   std::uint64_t watch_bytes = 64 << 20;
+  // The rate at which a Verify command reads the state, in bytes per second; 0: unlimited.
+  std::uint64_t verify_rate = 64 << 20;
   rocksdb::Env* env = nullptr;  // for tests that fill the disk; null: the real one. Outlives it
   raft::Control control = raft::Control::kNone;
 };

@@ -32,6 +32,7 @@ namespace quorate::storage {
 
 class ChangeLog;
 struct Access;
+struct StateDigests;
 
 // What is stored beside a value. `mod_index` is the log index of the write that made it: what
 // compare-and-set compares.
@@ -64,8 +65,9 @@ enum class Outcome : std::uint8_t {
   kDenied = 13,           // to the user in whose name it was asked for
   kTooManyUsers = 14,     // or roles: have bytes there would be
   kNoAdministrator = 15,  // would be left
+  kUserSessionLimit = 16,  // have: the sessions that this user holds
 };
-inline constexpr Outcome kLastOutcome = Outcome::kNoAdministrator;
+inline constexpr Outcome kLastOutcome = Outcome::kUserSessionLimit;
 
 // Decides what transactions do, and every node must decide alike: fixed for ever.
 inline constexpr std::size_t kMaxTransactionResultBytes = 1 << 20;
@@ -79,6 +81,8 @@ struct Applied {
   std::uint64_t have = 0;   // a number, as the outcome says
   raft::Position executed;  // of the entry that was executed: of this one, unless it is repeated
   std::string result;       // an encoded wire::WriteResult; empty: nothing to say
+  // Keys and values that the command read or wrote. Local information for scheduling: not stored.
+  std::uint64_t touched_bytes = 0;
 };
 
 // Of a state machine's sessions, and of what else ends by the cluster clock.
@@ -95,6 +99,11 @@ struct SessionStats {
 struct Due {
   std::vector<std::uint64_t> sessions;  // to name in an EndSessions command
   bool keys = false;                    // there is something to do for an Expire command
+};
+
+// The storage engine's background work, for slowing writers down before it falls behind.
+struct EngineLoad {
+  double write_pressure = 0;  // 0: compactions keep up; 1: flushes are about to block
 };
 
 // A value and the position whose state it is: exactly that one, never a mixture.
@@ -159,6 +168,15 @@ class StateMachine {
 
   // What has been applied lately, up to applied() and perhaps beyond. Any thread.
   virtual const ChangeLog& changes() const = 0;
+
+  // The results of recent Verify commands (state_digest.h); null: this state machine does not hash
+  // its state. Any thread.
+  virtual std::shared_ptr<const StateDigests> digests() const { return nullptr; }
+
+  // Cheap enough for every pass of the event loop. Any thread.
+  virtual EngineLoad load() const { return {}; }
+  // Asks for the disk space of deleted and overwritten keys to be freed soon. Does not wait.
+  virtual void ReclaimSpace() {}
 
   // Makes everything applied durable. kNoSpace: try again later.
   virtual Status Flush() = 0;
