@@ -2,6 +2,8 @@
 
 #include <spdlog/fmt/fmt.h>
 
+#include <utility>
+
 #include "src/node/replica.h"
 #include "src/server/errors.h"
 
@@ -9,6 +11,9 @@ namespace quorate::server {
 namespace {
 
 using storage::Access;
+
+// Older members do not know Command.user.
+constexpr std::uint32_t kFeatureVersionOfUsers = 7;
 
 // What everybody may know who gets in at all: who it is, and who the nodes are and how.
 bool IsForAll(const Request& request) {
@@ -44,21 +49,78 @@ const wire::User* Find(const Access& access, const std::string& user) {
   return found == access.users.end() ? nullptr : &found->second;
 }
 
+// A member's log reaches the entry that admitted it, so it holds every older change of access.
+bool IsAdmitted(const raft::Raft& core) {
+  const raft::Member* self = core.configuration().Find(core.id());
+  if (self == nullptr) return false;
+  if (self->uuid.empty()) return core.configuration().IsVoter(core.id());  // a founder
+  return self->uuid == core.self().uuid;
+}
+
 }  // namespace
+
+Gate::Gate(const Replica& replica, PendingAccess pending)
+    : replica_(replica), pending_(std::move(pending)), joining_(!IsAdmitted(replica.core())) {}
+
+void Gate::OnPass() {
+  pending_.Follow(replica_.core().log(), replica_.core().applied());
+}
+
+bool Gate::LacksState() const {
+  if (!pending_.tracking()) return false;
+  const raft::Raft& core = replica_.core();
+  return core.state_lost() || (joining_ && !replica_.reads().CaughtUp(core.applied()));
+}
+
+bool Gate::IsStale(std::string_view user) const {
+  if (user == Access::kMember) return false;
+  if (LacksState()) return true;
+  return !pending_.empty() && pending_.Affects(user, replica_.state().access().get());
+}
+
+wire::Error Gate::Unconfirmed() const {
+  const raft::Raft& core = replica_.core();
+  return MakeError(wire::NOT_CAUGHT_UP,
+                   fmt::format("node {} cannot confirm your current permissions before it has "
+                               "caught up with the cluster; retry, or ask another node",
+                               core.id()),
+                   NotCaughtUp{core.applied(), core.log().last()});
+}
+
+bool Gate::leads() const {
+  return replica_.core().role() == raft::Role::kLeader;
+}
+
+bool Gate::MayHaveUsers() const {
+  if (!pending_.empty() || replica_.state().access() != nullptr) return true;
+  return LacksState() && replica_.core().configuration().feature_version >= kFeatureVersionOfUsers;
+}
 
 std::shared_ptr<const Access> Gate::access() const {
   auto access = replica_.state().access();
   return access != nullptr && access->enforced ? access : nullptr;
 }
 
-std::optional<wire::Error> Gate::Objection(const Request& request) {
-  const auto now = access();
+std::optional<wire::Error> Gate::CheckPermission(const Request& request, const Access* now) const {
+  const std::string& user = request.client->user;
+  const bool diagnoses = IsForAll(request) && request.type != wire::FrameType::kAccess;
+  if (!diagnoses && IsStale(user)) return Unconfirmed();
   if (now == nullptr) return std::nullopt;
   if (HasOldSecret(*request.client, *now)) return Denied(request);
   if (IsForAll(request)) return std::nullopt;
-  const std::string& user = request.client->user;
   if (!now->Knows(user)) return Denied(request);
   if (IsForAdministrators(request) && !now->Administers(user)) return Denied(request);
+  return std::nullopt;
+}
+
+std::optional<wire::Error> Gate::Recheck(const Request& request) const {
+  return CheckPermission(request, access().get());
+}
+
+std::optional<wire::Error> Gate::Objection(const Request& request, const Access* now) {
+  if (auto refusal = CheckPermission(request, now)) return refusal;
+  if (now == nullptr || IsForAll(request)) return std::nullopt;
+  const std::string& user = request.client->user;
   const wire::User* record = Find(*now, user);
   if (record == nullptr) return std::nullopt;  // a member
   if (Queues(request)) {

@@ -5,10 +5,12 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "client/proto/wire.pb.h"
 #include "src/server/fair_share.h"
+#include "src/server/pending_access.h"
 #include "src/server/quotas.h"
 #include "src/server/request.h"
 #include "storage/state/access.h"
@@ -20,13 +22,27 @@ class Replica;
 // For the loop's thread. `replica` must outlive it.
 class Gate {
  public:
-  explicit Gate(const Replica& replica) : replica_(replica) {}
+  Gate(const Replica& replica, PendingAccess pending);
+
+  // After each pass of the replica.
+  void OnPass();
+  // Whether the applied permissions of this user may be outdated: the log holds a change to them,
+  // or the node has not received the cluster's state yet. They must not be used then.
+  bool IsStale(std::string_view user) const;
+  // The retryable error for a client whose permissions this node cannot establish.
+  wire::Error Unconfirmed() const;
+  // Whether users may exist when a command that enters the log now is executed.
+  bool MayHaveUsers() const;
+  bool leads() const;
 
   // Null: none that counts.
   std::shared_ptr<const storage::Access> access() const;
 
   // Why it gets nothing, whichever keys it names; nothing: those are still to be judged.
-  std::optional<wire::Error> Objection(const Request& request);
+  // `now` is what access() returned.
+  std::optional<wire::Error> Objection(const Request& request, const storage::Access* now);
+  // The same without quotas, for a request that has waited and is about to take effect.
+  std::optional<wire::Error> Recheck(const Request& request) const;
   // Of one that was let in, and has to wait.
   FairShare::Place Queue(const Request& request);
   // Who has just connected, and counts until it leaves.
@@ -42,7 +58,13 @@ class Gate {
   std::vector<storage::Access::Change> TakeNews();
 
  private:
+  bool LacksState() const;
+  std::optional<wire::Error> CheckPermission(const Request& request,
+                                             const storage::Access* now) const;
+
   const Replica& replica_;
+  PendingAccess pending_;
+  const bool joining_;  // at the start, its log did not reach its own admission to the cluster
   Quotas quotas_;
   FairShare shares_;
   raft::Index told_ = 0;  // of the last change that TakeNews() has named

@@ -107,6 +107,8 @@ class WriteHandler {
   wire::RequestHeader header_;
   wire::ReplyHeader done_;  // of a write that was executed
   std::string named_;       // the command with its user's name
+  // A change of access was proposed here. It reaches the log only at the end of the pass.
+  bool proposed_access_ = false;
 };
 
 class GetHandler {

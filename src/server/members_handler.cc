@@ -16,6 +16,7 @@
 #include "src/server/change_refusal.h"
 #include "src/server/clock.h"
 #include "src/server/errors.h"
+#include "src/server/gate.h"
 #include "src/server/handlers.h"
 #include "src/server/member_list.h"
 #include "src/server/requests.h"
@@ -143,6 +144,7 @@ bool MembersHandler::Advance(Change& change) {
     const raft::Duration patience = std::min(kPatience, (request.deadline - request.received) / 2);
     const bool is_so = AreSo(change.changes, core.configuration());
     if (busy && !is_so && BootTime() - request.received < patience) return false;
+    if (auto refusal = in_.gate.Recheck(request)) return end(std::move(*refusal));
     if (auto refusal = Begin(change)) return end(std::move(*refusal));
     change.begun = true;
   }

@@ -68,7 +68,7 @@ bool Reads::CheckAllowed(const Request& request, const Lookup& lookup) {
   if (access == nullptr) return true;
   const Client& client = *request.client;
   if (!Gate::HasOldSecret(client, *access) && lookup.IsAllowed(*access, client.user)) return true;
-  in_.answers.Refuse(request, Gate::Denied(request));
+  in_.requests.Deny(request, *access);
   return false;
 }
 

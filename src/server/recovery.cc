@@ -292,6 +292,12 @@ storage::Result<Recovered> Recover(const ServerOptions& given, std::uint64_t clu
   auto evidence = RecoverEvidence(*result.files, *result.directory, RandomUuid().low);
   if (!evidence) return storage::Forward(evidence);
   result.evidence = std::move(*evidence);
+  if (options.tls.on()) {
+    auto pending = PendingAccess::Load(*result.log.log, result.log.recovery.contents,
+                                       result.state->applied().index);
+    if (!pending) return storage::Forward(pending);
+    result.pending_access = std::move(*pending);
+  }
   LogFindings(result.log.recovery, result.state->applied().index, BootTime() - start, log);
   return result;
 }

@@ -15,6 +15,7 @@
 #include "src/server/clock.h"
 #include "src/server/logger.h"
 #include "src/server/options.h"
+#include "src/server/pending_access.h"
 #include "storage/log/log.h"
 #include "storage/state/state_machine.h"
 
@@ -29,6 +30,7 @@ struct Recovered {
   raft::Origin origin;  // of the cluster, if it is still to be founded
   bool state_lost = false;
   Evidence evidence;
+  PendingAccess pending_access;
 };
 
 // What a start is busy with, for those who ask meanwhile. Thread-safe.

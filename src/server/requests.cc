@@ -7,6 +7,7 @@
 
 #include "client/proto/wire.pb.h"
 #include "src/server/answers.h"
+#include "src/server/catch_up.h"
 #include "src/server/connection.h"
 #include "src/server/errors.h"
 #include "src/server/gate.h"
@@ -17,6 +18,8 @@ namespace {
 constexpr std::size_t kMaxNameBytes = 64;
 constexpr std::size_t kMaxTraceBytes = 64;
 constexpr std::size_t kMaxWaiting = 1 << 20;
+// Further denials are sent without a confirmation.
+constexpr std::size_t kMaxWaitingDenials = 16'384;
 // Deadlines are kept to within this; what waits is not looked through more often.
 constexpr raft::Duration kExpirySpacing{5'000};
 // Counted, not timed: after a loop that stood still, what came meanwhile is read first.
@@ -56,7 +59,16 @@ bool Requests::TakeUp(Request& request, const wire::RequestHeader& header) {
     turned_away_ = true;
     return refuse(ShuttingDown());
   }
-  if (auto objection = gate_.Objection(request)) return refuse(std::move(*objection));
+  const auto access = gate_.access();
+  if (auto objection = gate_.Objection(request, access.get())) {
+    const bool needs_leader = request.type == wire::FrameType::kWrite || request.changes;
+    if (objection->code() == wire::NOT_CAUGHT_UP && needs_leader && !gate_.leads()) {
+      return refuse(answers_.NotLeading("this node does not lead"));
+    }
+    if (objection->code() != wire::DENIED) return refuse(std::move(*objection));
+    Deny(request, *access);
+    return false;
+  }
   if (memory_.Full()) {
     answers_.RefuseForMemory(request);
     return false;
@@ -74,6 +86,17 @@ bool Requests::TakeUp(Request& request, const wire::RequestHeader& header) {
         OverLimit{client.in_flight_bytes + request.bytes, limits_.max_in_flight_bytes}));
   }
   return true;
+}
+
+void Requests::Deny(const Request& request, const storage::Access& judged) {
+  if (stopping_ || catch_up_.waiting() >= kMaxWaitingDenials) {
+    return answers_.Refuse(request, Gate::Denied(request));
+  }
+  catch_up_.Then([this, request, index = judged.index](bool caught_up) {
+    const auto now = gate_.access();
+    const bool confirmed = caught_up && now != nullptr && now->index == index;
+    answers_.Refuse(request, confirmed ? Gate::Denied(request) : gate_.Unconfirmed());
+  });
 }
 
 Counted Requests::Hold(std::size_t bytes) {

@@ -15,6 +15,9 @@
 namespace google::protobuf {
 class MessageLite;
 }
+namespace quorate::storage {
+struct Access;
+}
 namespace quorate::wire {
 class RequestHeader;
 }
@@ -22,6 +25,7 @@ class RequestHeader;
 namespace quorate::server {
 
 class Answers;
+class CatchUp;
 class Gate;
 class Lookup;
 struct MemoryBudget;
@@ -53,11 +57,15 @@ class Requests {
  public:
   using Ticket = std::uint64_t;
 
-  Requests(const ServiceLimits& limits, MemoryBudget& memory, Gate& gate, Answers& answers)
-      : limits_(limits), memory_(memory), gate_(gate), answers_(answers) {}
+  Requests(const ServiceLimits& limits, MemoryBudget& memory, Gate& gate, CatchUp& catch_up,
+           Answers& answers)
+      : limits_(limits), memory_(memory), gate_(gate), catch_up_(catch_up), answers_(answers) {}
 
   // Checks what all requests have in common, and sets the deadline. False: refused.
   bool TakeUp(Request& request, const wire::RequestHeader& header);
+  // Refuses a request that `judged` does not allow: with DENIED once the cluster has confirmed that
+  // these permissions are current, otherwise with a retryable error.
+  void Deny(const Request& request, const storage::Access& judged);
   // Keeps it until Release().
   Pending& Wait(Request request);
   // Null: it has been answered, for instance as its deadline had passed.
@@ -88,6 +96,7 @@ class Requests {
   const ServiceLimits& limits_;
   MemoryBudget& memory_;
   Gate& gate_;
+  CatchUp& catch_up_;
   Answers& answers_;
   Slots<Pending> waiting_;
   bool stopping_ = false;

@@ -10,6 +10,7 @@
 #include "client/tls/certificate.h"
 #include "src/node/replica.h"
 #include "src/server/answers.h"
+#include "src/server/catch_up.h"
 #include "src/server/clock.h"
 #include "src/server/connection.h"
 #include "src/server/errors.h"
@@ -54,6 +55,12 @@ wire::Error OverBudget(const MemoryBudget& memory) {
                    OverLimit{memory.used, memory.limit});
 }
 
+const wire::User* FindUser(const storage::Access* access, const std::string& name) {
+  if (access == nullptr) return nullptr;
+  const auto found = access->users.find(name);
+  return found == access->users.end() ? nullptr : &found->second;
+}
+
 void Say(const wire::HelloReply& reply, std::uint64_t request_id, Connection& connection) {
   wire::AppendFrame(connection.Output(), wire::FrameType::kHello, wire::kFlagReply, request_id,
                     reply, std::string_view());
@@ -71,7 +78,7 @@ class Service::Caller final : public Client,
   void Close(const wire::Error& why) override { service_.CloseWith(*this, why); }
 
   void OnFrame(const wire::Frame& frame) override {
-    greeted ? service_.Dispatch(*this, frame) : service_.Greet(*this, frame);
+    greeted ? service_.Receive(*this, frame) : service_.Greet(*this, frame);
   }
   void OnBadFrame(wire::FrameStatus status, std::size_t length) override {
     Close(BadFrame(status, length, greeted));
@@ -82,11 +89,15 @@ class Service::Caller final : public Client,
     service_.Remove(*this);
   }
   void OnRefused(const std::string& why) override { service_.OnRefused(*this, why); }
-  void OnDrained() override { connection->ResumeReading(); }
+  void OnDrained() override {
+    if (!catching_up) connection->ResumeReading();
+  }
 
   const raft::Time connected_at = BootTime();
   bool greeted = false;
   std::list<Caller*>::iterator among_strangers;  // until then
+  bool catching_up = false;  // a request waits for current permissions, and nothing more is read
+  bool has_waited = false;   // for them, since they became outdated
 
  private:
   Service& service_;
@@ -98,9 +109,10 @@ struct Service::Handlers {
              service.in_.traces}),
         answers({log, service.in_.metrics, service.in_.replica, service.in_.addresses,
                  service.limits_, *service.memory_}),
-        gate(service.in_.replica),
+        gate(service.in_.replica, service.in_.pending_access),
+        catch_up(service.in_.loop, service.in_.replica),
         sign_in(service.in_.loop.io()),
-        requests(service.limits_, *service.memory_, gate, answers),
+        requests(service.limits_, *service.memory_, gate, catch_up, answers),
         reads(
             {service.in_.loop, service.in_.replica, service.in_.metrics, gate, requests, answers}),
         parts{service.in_.replica,
@@ -118,6 +130,7 @@ struct Service::Handlers {
   RequestLog log;
   Answers answers;
   Gate gate;
+  CatchUp catch_up;
   SignIn sign_in;
   Requests requests;
   Reads reads;
@@ -258,22 +271,52 @@ void Service::Identify(Caller& caller, const wire::HelloRequest& said, const Ide
   }
   caller.user = said.user();
   caller.connection->PauseReading();
+  CheckSecret(caller, said.secret(), /*caught_up=*/false,
+              [done](Caller& known, std::optional<wire::Error> why_not) {
+                done(known, std::move(why_not));
+                if (known.connection) known.connection->ResumeReading();
+              });
+}
+
+// A node that is behind may not know the user or its latest secret, so it denies nobody before it
+// has caught up.
+void Service::CheckSecret(Caller& caller, const std::string& secret, bool caught_up,
+                          const Identified& done) {
+  const auto refuse = [this, secret, caught_up, done](Caller& refused, const wire::Error& why) {
+    caught_up ? done(refused, why) : RecheckSecret(refused, secret, why, done);
+  };
+  if (handlers_->gate.IsStale(caller.user)) return refuse(caller, handlers_->gate.Unconfirmed());
   const auto access = in_.replica.state().access();
-  const bool known = access != nullptr && access->users.contains(said.user());
-  const wire::User* user = known ? &access->users.find(said.user())->second : nullptr;
-  if (known) caller.secret_hash = user->hash();
+  const wire::User* user = FindUser(access.get(), caller.user);
+  caller.secret_hash = user == nullptr ? "" : user->hash();
   // Of who asks a member's HTTP port, the client's name says where it is.
   handlers_->sign_in.Check(
       user,
-      {.user = said.user(),
-       .secret = said.secret(),
+      {.user = caller.user,
+       .secret = secret,
        .host = caller.by_member ? caller.name : caller.connection->RemoteHost()},
-      [weak = caller.weak_from_this(), done](std::optional<wire::Error> why_not) {
+      [weak = caller.weak_from_this(), done, refuse](std::optional<wire::Error> why_not) {
         const std::shared_ptr<Caller> waited = weak.lock();
         if (waited == nullptr || !waited->connection) return;
+        if (why_not && why_not->code() == wire::DENIED) return refuse(*waited, *why_not);
         done(*waited, std::move(why_not));
-        if (waited->connection) waited->connection->ResumeReading();
       });
+}
+
+// Catches up. A denial stands if the user's secret is still the one that it was based on.
+void Service::RecheckSecret(Caller& caller, const std::string& secret, const wire::Error& denial,
+                            const Identified& done) {
+  handlers_->catch_up.Then([this, weak = caller.weak_from_this(), secret, denial,
+                            done](bool caught_up) {
+    const std::shared_ptr<Caller> waited = weak.lock();
+    if (waited == nullptr || !waited->connection) return;
+    if (!caught_up) return done(*waited, handlers_->gate.Unconfirmed());
+    const auto access = in_.replica.state().access();
+    const wire::User* user = FindUser(access.get(), waited->user);
+    const bool unchanged = waited->secret_hash == (user == nullptr ? "" : user->hash());
+    if (denial.code() == wire::DENIED && unchanged) return done(*waited, denial);
+    CheckSecret(*waited, secret, /*caught_up=*/true, done);
+  });
 }
 
 void Service::Welcome(Caller& caller, wire::HelloReply reply, std::uint64_t request_id) {
@@ -328,6 +371,37 @@ void Service::Remove(Caller& caller) {
 }
 
 // Requests.
+
+// With outdated permissions the gate refuses a request. Usually they are current a moment later, so
+// each connection waits for that once.
+void Service::Receive(Caller& caller, const wire::Frame& frame) {
+  if (!handlers_->gate.IsStale(caller.user)) {
+    caller.has_waited = false;
+    return Dispatch(caller, frame);
+  }
+  const bool diagnoses =
+      frame.type == wire::FrameType::kStatus || frame.type == wire::FrameType::kMembers;
+  if (diagnoses || caller.has_waited || handlers_->requests.stopping()) {
+    return Dispatch(caller, frame);
+  }
+  DispatchAfterCatchUp(caller, frame);
+}
+
+void Service::DispatchAfterCatchUp(Caller& caller, const wire::Frame& frame) {
+  caller.catching_up = true;
+  caller.has_waited = true;
+  caller.connection->PauseReading();
+  handlers_->catch_up.Then(
+      [this, client = caller.shared_from_this(), held = frame, header = std::string(frame.header),
+       body = std::string(frame.body),
+       memory = handlers_->requests.Hold(frame.total_bytes)](bool /*caught_up*/) mutable {
+        client->catching_up = false;
+        held.header = header;
+        held.body = body;
+        if (client->connection) Dispatch(*client, held);
+        if (client->connection) client->connection->ResumeReading();
+      });
+}
 
 void Service::Dispatch(Caller& caller, const wire::Frame& frame) {
   const std::shared_ptr<Caller> client = caller.shared_from_this();  // it may be removed meanwhile
@@ -404,6 +478,7 @@ void Service::OnWrite(std::uint64_t ticket, const WriteResult& result) {
 }
 
 void Service::OnRead(const Read& read) {
+  if (read.ticket == CatchUp::kTicket) return handlers_->catch_up.OnRead(read);
   Pending* pending = handlers_->requests.Find(read.ticket);
   if (pending == nullptr) return;  // the node is shutting down
   pending->in_read_path = false;
@@ -412,6 +487,8 @@ void Service::OnRead(const Read& read) {
 }
 
 void Service::OnPass() {
+  handlers_->gate.OnPass();
+  handlers_->catch_up.OnPass();
   handlers_->members.OnPass();
   handlers_->lead.OnPass();
   handlers_->watch.OnPass();
@@ -471,6 +548,7 @@ void Service::Sweep(raft::Time now) {
 
 void Service::StopAccepting() {
   handlers_->requests.Stop();
+  handlers_->catch_up.Abort();
   handlers_->watch.Stop();
   if (listener_) listener_->Stop();
 }
@@ -482,6 +560,10 @@ void Service::Finish() {
 
 RequestLog& Service::request_log() {
   return handlers_->log;
+}
+
+bool Service::HasStalePermissions(std::string_view user) const {
+  return handlers_->gate.IsStale(user);
 }
 
 Askers Service::AskersOf(std::span<const Read> reads) const {

@@ -10,6 +10,7 @@
 //   operations.h             the table of all that can be asked for
 //   gate.h                   who may ask for what, and for how much; sign_in.h quotas.h
 //                            fair_share.h
+//   pending_access.h         when permissions are outdated; catch_up.h waits for current ones
 //
 // Every request that is taken up is answered exactly once: by its result, by a refusal, or at its
 // deadline.
@@ -30,6 +31,7 @@
 #include "base/result.h"
 #include "raft/types.h"
 #include "src/server/askers.h"
+#include "src/server/pending_access.h"
 #include "src/server/security.h"
 #include "src/server/service_limits.h"
 
@@ -71,6 +73,7 @@ class Service {
     std::function<std::optional<std::string>(std::string_view name)> document;  // of monitor.h
     Traces* traces = nullptr;  // null: nobody collects any
     Security security{};
+    PendingAccess pending_access{};  // found in the log at the start
   };
 
   Service(Surroundings surroundings, const ServiceLimits& limits);
@@ -103,6 +106,8 @@ class Service {
   std::size_t queued_bytes() const;
   const MemoryBudget& memory() const { return *memory_; }
   RequestLog& request_log();
+  // Gate::IsStale().
+  bool HasStalePermissions(std::string_view user) const;
   // Whose reads these are.
   Askers AskersOf(std::span<const Read> reads) const;
 
@@ -117,7 +122,13 @@ class Service {
   void Greet(Caller& caller, const wire::Frame& frame);
   using Identified = std::function<void(Caller&, std::optional<wire::Error> why_not)>;
   void Identify(Caller& caller, const wire::HelloRequest& said, const Identified& done);
+  void CheckSecret(Caller& caller, const std::string& secret, bool caught_up,
+                   const Identified& done);
+  void RecheckSecret(Caller& caller, const std::string& secret, const wire::Error& denial,
+                     const Identified& done);
   void Welcome(Caller& caller, wire::HelloReply reply, std::uint64_t request_id);
+  void Receive(Caller& caller, const wire::Frame& frame);
+  void DispatchAfterCatchUp(Caller& caller, const wire::Frame& frame);
   void Dispatch(Caller& caller, const wire::Frame& frame);
   void PauseIfUnread(const Caller& caller) const;
   void CloseWith(Caller& caller, const wire::Error& why);

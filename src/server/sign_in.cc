@@ -49,7 +49,8 @@ void SignIn::Check(const wire::User* user, Attempt attempt, Done done) {
   }
   const std::string from = attempt.user + " " + attempt.host;
   const auto wrong = wrong_.find(from);
-  if (wrong != wrong_.end() && wrong->second >= kMaxWrong) {
+  const std::string_view stored = user == nullptr ? std::string_view() : user->hash();
+  if (wrong != wrong_.end() && wrong->second.stored == stored && wrong->second.count >= kMaxWrong) {
     return done(MakeError(wire::DENIED,
                           fmt::format("{} wrong secrets for user {} have come from {}: wait for a "
                                       "minute",
@@ -88,7 +89,9 @@ void SignIn::Check(const wire::User* user, Attempt attempt, Done done) {
           known_[name] = {.stored = job->stored, .digest = Digest(job->secret)};
           return done(std::nullopt);
         }
-        ++wrong_[from];
+        Failures& failures = wrong_[from];
+        if (failures.stored != job->stored) failures = {.stored = job->stored};
+        ++failures.count;
         done(MakeError(wire::DENIED, fmt::format("there is no user {} with that secret", name)));
       });
 }

@@ -37,13 +37,19 @@ class SignIn {
     std::string digest;  // of the secret, with a key that only this process has
   };
 
+  // Failures count against one secret: once the node learns of another, they are forgotten.
+  struct Failures {
+    std::string stored;  // the hash that they were compared with; empty: there was no such user
+    int count = 0;
+  };
+
   std::string Digest(const std::string& secret) const;
   bool IsKnown(const wire::User& user, const std::string& secret) const;
 
   boost::asio::io_context& io_;
   const std::string key_;
   std::map<std::string, Known> known_;  // who was right, by name
-  std::map<std::string, int> wrong_;    // attempts since `wrong_since_`, by name and host
+  std::map<std::string, Failures> wrong_;  // since `wrong_since_`, by name and host
   raft::Time wrong_since_{0};
   std::map<std::string, std::size_t> waiting_;  // by host
   std::unique_ptr<Worker> worker_;              // null: nobody has needed it yet

@@ -9,6 +9,7 @@
 #include "src/server/answers.h"
 #include "src/server/clock.h"
 #include "src/server/errors.h"
+#include "src/server/gate.h"
 #include "src/server/handlers.h"
 #include "src/server/reads.h"
 
@@ -74,6 +75,11 @@ std::string SnapshotHandler::HowFarBehind() const {
 }
 
 void SnapshotHandler::Take(const Pending& pending) {
+  // Catching up may have changed the permissions.
+  if (auto refusal = in_.gate.Recheck(pending.request)) {
+    in_.answers.Refuse(pending.request, std::move(*refusal));
+    return in_.requests.Release(pending.ticket);
+  }
   if (in_.replica.snapshots().taking()) {
     in_.answers.Refuse(
         pending.request,

@@ -199,17 +199,20 @@ void WriteHandler::Handle(const wire::Frame& frame, Request request) {
   request.key = KeyStart(FirstKey(command_));
   if (auto error = CheckCommand(command_, frame.body.size())) return refuse(std::move(*error));
   if (auto error = CheckSecure(command_, *request.client)) return refuse(std::move(*error));
+  // Permissions come first: the other refusals describe the cluster's state.
+  if (!in_.requests.TakeUp(request, header_) || !CheckAllowed(request)) return;
   if (command_.has_open_session()) {
     auto error = CheckRoomForSession(in_.replica.state().sessions());
     if (error) return refuse(std::move(*error));
   }
-  if (!in_.requests.TakeUp(request, header_)) return;
   if (auto error = CheckHistory(command_, in_.replica.core())) return refuse(std::move(*error));
   if (auto error = CheckFeatures(command_, in_.replica.core())) return refuse(std::move(*error));
   std::string_view body = frame.body;
-  if (in_.replica.state().access() != nullptr) {
-    if (!CheckAllowed(request)) return;
+  if (proposed_access_ || in_.gate.MayHaveUsers()) {
     body = named_.assign(body).append(EncodeUser(request.client->user));
+  }
+  if (command_.has_change_access() && in_.replica.core().role() == raft::Role::kLeader) {
+    proposed_access_ = true;
   }
   const Replica::WriteKind kind = KindOf(command_, *request.operation);
   in_.replica.Write(body, kind, in_.requests.Wait(std::move(request)).ticket);
@@ -217,10 +220,11 @@ void WriteHandler::Handle(const wire::Frame& frame, Request request) {
 
 // False: refused. It is looked at again where the command is executed.
 bool WriteHandler::CheckAllowed(const Request& request) {
-  command_.set_user(request.client->user);
   const auto access = in_.gate.access();
-  if (access == nullptr || access->Allows(command_)) return true;
-  in_.answers.Refuse(request, Gate::Denied(request));
+  if (access == nullptr) return true;
+  command_.set_user(request.client->user);
+  if (access->Allows(command_)) return true;
+  in_.requests.Deny(request, *access);
   return false;
 }
 
