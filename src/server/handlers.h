@@ -29,6 +29,7 @@
 #include "client/proto/wire.pb.h"
 #include "raft/membership.h"
 #include "src/server/request.h"
+#include "src/server/watch_schedule.h"
 #include "src/server/watches.h"
 #include "storage/state/watch_page.h"
 
@@ -252,17 +253,18 @@ class WatchHandler {
 
  private:
   class ChangesLookup;
-  void Ask(Watch watch, const ReadNeed& need);
+  // `direct`: not as part of a look, see WatchBudget.
+  void Ask(Watch watch, const ReadNeed& need, bool direct);
   void Hold(Watch watch);
-  // Answers at once, even if that is nothing.
-  void SayWhatThereIs(Watch watch, raft::Time now);
+  void Defer(Watch watch);
+  void Resume(Watch watch, raft::Time now, bool direct);
 
   const HandlerParts in_;
   Watches held_;
+  WatchQueue ready_;
+  WatchBudget budget_;
   storage::LastPage last_page_;
-  raft::Index looked_ = 0;  // nobody who is held wants a change up to here
-  bool changed_ = false;    // there are later ones, and it is too soon to look
-  raft::Time next_look_{0};
+  bool changed_ = false;  // applied changes have not been matched with `held_` yet
 };
 
 }  // namespace quorate::server

@@ -145,7 +145,12 @@ bool MembersHandler::Advance(Change& change) {
     const bool is_so = AreSo(change.changes, core.configuration());
     if (busy && !is_so && BootTime() - request.received < patience) return false;
     if (auto refusal = in_.gate.Recheck(request)) return end(std::move(*refusal));
-    if (auto refusal = Begin(change)) return end(std::move(*refusal));
+    if (auto refusal = Begin(change)) {
+      // After an election or a reconnect, followers count as absent until their first reply.
+      const bool may_pass =
+          refusal->because() == wire::NO_QUORUM && BootTime() - request.received < patience;
+      return !may_pass && end(std::move(*refusal));
+    }
     change.begun = true;
   }
   // Whoever leads meanwhile, this node's log says how it ends.
