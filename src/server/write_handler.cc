@@ -21,7 +21,7 @@ namespace {
 Replica::WriteKind KindOf(const wire::Command& command, const Operation& operation) {
   return {.stamped = command.has_session() || operation.kind == Operation::Kind::kSession ||
                      SetsDeadline(command),
-          .adds = operation.kind == Operation::Kind::kAdds,
+          .adds = MayGrowDatabase(command),
           .keeps = command.has_keep_session() || command.has_verify()};
 }
 
