@@ -11,6 +11,7 @@ from dataclasses import dataclass, field
 
 VERSION = 1
 HELLO, WRITE, GET, SCAN, STATUS, MULTI_GET = 1, 2, 3, 4, 5, 8
+SNAPSHOT, MEMBERS, LEAD, OBSERVE, WATCH = 6, 9, 10, 11, 12
 FLAG_REPLY = 1
 FRAME = struct.Struct("<IBBHQI")  # length, version, type, flags, request id, header length
 MAX_KEY_BYTES = 4 << 10

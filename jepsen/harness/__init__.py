@@ -4,6 +4,8 @@
     plan.py          what a test is asked to do, and whether this machine can do it
     test.py          one test: cluster, faults, clients, history
     driver.py        the clients (quorate-workload)
+    all_features/    the workload that uses every feature at once: its clients, model and checkers
+    verification.py  `quorate verify` at the end of a test
     database.py      other databases: nodes by a script, and a program that speaks JSON lines; foreign_clients.py: their clients
     remote.py        a cluster that runs already
     recording.py     what the harness itself adds to the history: faults, links, samples of the nodes

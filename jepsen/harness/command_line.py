@@ -14,6 +14,7 @@ import nemesis
 import quantity
 from cluster import CREDENTIALS, ClusterError
 from harness import BUG, HarnessError, INTERRUPTED, INVALID, USAGE, controls, database, kill_rounds, plan as plans, recheck, suite, test
+from harness.all_features import settings as all_features
 from names import unknown
 from processes import BIN
 from report import serve
@@ -39,6 +40,7 @@ TEST = """Starts nodes, clients and faults of its own, then checks and renders. 
 
   jepsen/run test -w register -n isolate-leader,kill --nodes 5 --read strong,bounded:100ms,eventual --time 60 --rate 2000
   jepsen/run test -w bank -n mix --seed 7                 the same choices as any other run with seed 7
+  jepsen/run test -w all-features --time 60               every feature at once, under kills, partitions and membership changes
   jepsen/run test -w append -n outage,torn-write          (root) power failures: what was not synced is lost
   jepsen/run test -w append -n upgrade,small-logs --old DIR --time 60    beside the nodes of an older release
 
@@ -120,14 +122,14 @@ def parser_of_all():
                      "empty, and all keys in it are deleted at the end")
     one.add_argument("--database", metavar="NAME|DIR", help="test another database: redis, etcd, or your own (jepsen/databases/README.md)")
     one.add_argument("-n", "--nemesis", help="names and groups, separated by commas; see list; default none, or what brings "
-                     "out the --control")
+                     "out the --control, or a mix for all-features")
     common(one)
     for flag, variable in CREDENTIALS.items():
         one.add_argument(flag, dest=variable, metavar="TEXT", help=f"how to reach --endpoints, as for quorate; also as {variable}")
 
     every = add("test-all", help="many tests", description="Every workload under every -n; a table at the end; the worst exit code.\n\n"
                 "  jepsen/run test-all --time 10\n  jepsen/run test-all -w register,bank -n partitions -n kill,pause")
-    every.add_argument("-w", "--workload", help="names, separated by commas; default: all but the control lock-unfenced")
+    every.add_argument("-w", "--workload", help="names, separated by commas; default: all but the control lock-unfenced, and all-features")
     every.add_argument("-n", "--nemesis", action="append", help="a set of nemeses; give it several times; default: each group")
     common(every, seconds=15)
 
@@ -223,9 +225,11 @@ def results(options):
 
 
 def do_test(options):
+    chosen = options.nemesis is not None or options.workload != all_features.NAME
     if options.nemesis is None:
-        options.nemesis = controls.RECIPES.get(options.control, {}).get("nemeses", "none")
-    named = [word.strip() for word in options.nemesis.split(",")]
+        usual = all_features.NEMESES if options.workload == all_features.NAME else "none"
+        options.nemesis = controls.RECIPES.get(options.control, {}).get("nemeses", usual)
+    named = [word.strip() for word in options.nemesis.split(",")] if chosen else []  # what the user did not name may be left out
     if not options.workload and not options.database:
         raise HarnessError("a workload is required: -w register, or another of those that jepsen/run list shows", USAGE)
     if options.endpoints and (options.database or options.control):
@@ -311,7 +315,7 @@ def do_lab(options):
 
 
 def do_list(options):
-    there = {"workloads": {name: entry["help"] for name, entry in plans.workloads().items()},
+    there = {"workloads": {name: entry["help"] for name, entry in plans.workloads().items()} | {all_features.NAME: all_features.HELP},
              "nemeses": {name: kind.help for name, kind in nemesis.REGISTRY.items()},
              "groups of nemeses": {name: " ".join(members) for name, members in nemesis.GROUPS.items()},
              "databases": {name: f"reads: {', '.join(reads)}" for name, reads in database.known().items()}}

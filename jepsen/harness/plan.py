@@ -6,7 +6,7 @@ import os
 import shutil
 import subprocess
 import tempfile
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Callable
 
 import nemesis
@@ -14,6 +14,7 @@ import net
 import quantity
 from cluster import CREDENTIALS
 from harness import HarnessError, NothingLeft, USAGE
+from harness.all_features import settings as all_features
 from harness.database import Database
 from names import unknown
 from processes import BIN
@@ -65,9 +66,21 @@ class Plan:
                 *(word for option, value in more.items() if value for word in (option, value))]
 
     @property
+    def all_features(self):
+        return self.workload == all_features.NAME
+
+    def register_part(self):
+        """What quorate-workload does of this plan: all of it, except for the workload all-features."""
+        if not self.all_features:
+            return self
+        share = all_features.REGISTER_SHARE
+        return replace(self, workload=all_features.REGISTER_WORKLOAD, rate=self.rate * share, clients=math.ceil(self.clients * share))
+
+    @property
     def recovery(self):
         """Seconds that the cluster may take to recover: that depends on what is done to it."""
-        return self.limit or max([nemesis.Nemesis.recovery, *(nemesis.REGISTRY[name].recovery for name in self.nemeses)])
+        least = all_features.RECOVERY if self.all_features else nemesis.Nemesis.recovery
+        return self.limit or max([least, *(nemesis.REGISTRY[name].recovery for name in self.nemeses)])
 
     @property
     def title(self):
@@ -106,7 +119,7 @@ def need_programs(*names):
 
 
 def check_workload(name):
-    known = workloads()
+    known = [*workloads(), all_features.NAME]
     if name not in known:
         raise HarnessError(unknown("workload", name, known), USAGE)
 
@@ -123,7 +136,7 @@ def check_levels(plan):
             if kind not in plan.database.reads:
                 raise HarnessError(unknown("kind of read", kind, plan.database.reads), USAGE)
         return
-    done = subprocess.run([BIN / "quorate-workload", "--check", "--workload", plan.workload, "--read", plan.read],
+    done = subprocess.run([BIN / "quorate-workload", "--check", "--workload", plan.register_part().workload, "--read", plan.read],
                           capture_output=True, text=True, check=False)
     if done.returncode:
         raise HarnessError(f"{done.stderr.strip().partition(': ')[2]}; here a session needs no token", USAGE)
@@ -159,6 +172,8 @@ def check(plan, named):
     check_workload(plan.workload)
     if plan.database and plan.workload != "register":
         raise HarnessError("other databases have the workload register only", USAGE)
+    if plan.all_features and plan.endpoints:
+        raise HarnessError(f"{plan.workload} creates users and restarts nodes, so it cannot run against --endpoints", USAGE)
     check_levels(plan)
     check_network(plan.network)
     check_room(plan.nodes)
@@ -178,6 +193,8 @@ def leave_out(plan, cluster, named):
         plan.nemeses, plan.left_out = [], dict.fromkeys(plan.nemeses, "the nodes are not ours to stop, nor their links to cut")
         return
     reasons = nemesis.unavailable(cluster, plan.nemeses) | (plan.database.cannot(plan.nemeses, plan.network) if plan.database else {})
+    if plan.all_features:
+        reasons |= all_features.unsuitable(plan.nemeses)
     if wanted := [name for name in reasons if name in named]:
         raise HarnessError("; ".join(f"{name}: {reasons[name]}" for name in wanted))
     if reasons and len(reasons) == len(plan.nemeses):

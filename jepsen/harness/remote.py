@@ -20,6 +20,7 @@ class RemoteCluster:
 
     network = None
     environment: dict[str, str] = {}  # clients are told in ours how to reach it
+    operator = environment
 
     def __init__(self, endpoints: str) -> None:
         self._endpoints = endpoints

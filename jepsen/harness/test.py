@@ -14,7 +14,8 @@ from pathlib import Path
 import nemesis
 import net
 from cluster import Cluster, ClusterError
-from harness import HarnessError, INTERRUPTED, outcome, plan as plans
+from harness import HarnessError, INTERRUPTED, outcome, plan as plans, verification
+from harness.all_features import run as all_features, settings as all_features_settings
 from harness.database import DatabaseCluster
 from harness.driver import Driver
 from harness.foreign_clients import ForeignClients
@@ -83,6 +84,7 @@ class Progress:
 def run(plan, out=None, named=(), tell=say):
     """Runs it and judges it; returns (exit code, directory). Ctrl-C or SIGTERM end it early; it is judged all the same, but half a
     test has not passed, and whoever runs many wants to stop: that is INTERRUPTED, whatever was found."""
+    plan.secure |= plan.all_features
     plans.check(plan, named)
     directory = new_directory(plan.title, out)
     recording = Recording(directory / "history.jsonl")
@@ -120,7 +122,8 @@ def _carry_out(plan, directory, recording, named, tell):
         plans.leave_out(plan, cluster, named)
         left_out = [f"left out: {', '.join(name for name, its in plan.left_out.items() if its == why)}: {why}"
                     for why in dict.fromkeys(plan.left_out.values())]
-        for note in left_out:
+        notes = left_out + (all_features.prepare(plan, cluster) if plan.all_features else [])
+        for note in notes:
             tell(note)
         nemesis.prepare(cluster, plan.nemeses)
         outcome.write_repro(directory, plan)
@@ -133,6 +136,8 @@ def _carry_out(plan, directory, recording, named, tell):
         if plan.control:
             node.plant(plan.control)
     events = plan.events or nemesis.schedule(plan.nemeses, plan.seed, plan.seconds, plan.hold)
+    if plan.all_features and plan.nemeses:
+        events = all_features_settings.with_first_crash(events, plan.seed)
     where = plan.endpoints or f"{plan.nodes} nodes, {plan.network}{', TLS' if plan.secure else ''}"
     tell(f"{plan.workload}, {where}, seed {plan.seed}: {len(events)} faults in {plan.seconds:g} s")
     with cluster:
@@ -141,15 +146,30 @@ def _carry_out(plan, directory, recording, named, tell):
             cluster.restrict()
         if plan.endpoints:  # one is enough to find all
             plan.nodes = cluster.size()
-        rows, notes = _watch(plan, cluster, events, recording, tell)
-        return rows, left_out + notes
+        with all_features.Run(plan, cluster, recording) if plan.all_features else contextlib.nullcontext() as features:
+            rows, watched = _watch(plan, cluster, events, recording, tell, features)
+        verified, skipped = _verify(plan, cluster)
+        for note in skipped:
+            tell(note)
+        return rows + verified, notes + watched + skipped
 
 
-def _watch(plan, cluster, events, recording, tell):
+def _verify(plan, cluster):
+    """Ctrl-C ends it, and the history is judged all the same."""
+    try:
+        return verification.conclude(plan, cluster)
+    except KeyboardInterrupt:
+        plan.interrupted = True
+        return verification.conclude(plan, cluster)
+
+
+def _watch(plan, cluster, events, recording, tell, features):
     progress = Progress(plan.seconds)
     header = {"nodes": plan.nodes, "backend": plan.network, "started_unix_us": time.time_ns() // 1000, "args": plan.arguments(),
               "faults": plan.nemeses, "read": plan.read, "control": plan.control, "recovery_us": int(plan.recovery * 1e6),
               "timeout_us": int(plan.timeout * 1e6)}
+    if features:
+        header |= {"workload": plan.workload, "model": "register"}
     if plan.endpoints:
         del header["backend"]
     if plan.database:
@@ -161,6 +181,8 @@ def _watch(plan, cluster, events, recording, tell):
     code = None
     try:
         driver.wait_ready()
+        if features:
+            features.start()
         if cluster.network:
             recording.emit({"links": cluster.network.links(), "at": 0})
         with undisturbed() as interrupts, Stalls(cluster.directory) as stalls, (RemoteSampler if plan.endpoints else Sampler)(cluster, recording):
@@ -174,6 +196,8 @@ def _watch(plan, cluster, events, recording, tell):
     finally:
         driver.kill()
     more = [plan.afterwards(cluster, recording)] if plan.afterwards and code == 0 and not plan.interrupted else []
+    if features and not plan.interrupted:
+        more += features.conclude()
     for number, stall in enumerate(stalls.faults(recording.origin_us), len(events) + 1):
         recording.emit({"fault": "machine-stalled", "id": number, "nodes": sorted(cluster.nodes), **stall})
     if not plan.interrupted and code == 0:
@@ -186,7 +210,7 @@ def _driver(plan, cluster, recording, header, tell):
     if plan.database:
         nodes = ",".join(f"{node.id}={node.endpoint}" for node in cluster)
         return ForeignClients(plan, plan.database, nodes, recording.path, recording.origin_us, header, tell)
-    return Driver(plan, cluster.endpoints(), recording.path, recording.origin_us, header, tell, cluster.environment)
+    return Driver(plan.register_part(), cluster.endpoints(), recording.path, recording.origin_us, header, tell, cluster.environment)
 
 
 def _wait(driver, plan, interrupts):

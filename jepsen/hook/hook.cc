@@ -1,12 +1,14 @@
 // Preloaded into a node under test (LD_PRELOAD), to do what cannot be done from outside, or only by
-// root: bend CLOCK_BOOTTIME, by which nodes time everything, let syncs take longer, and let the
-// process die in the middle of a write.
+// root: bend CLOCK_BOOTTIME, by which nodes time everything, let syncs take longer, pause the apply
+// thread, and let the process die in the middle of a write.
 //
 // The harness says what in a file that both have mapped, named by QUORATE_HOOK.
 // jepsen/nemesis/_hook.py is the other end and has the same layout.
 #include <dlfcn.h>
 #include <fcntl.h>
+#include <pthread.h>
 #include <sys/mman.h>
+#include <sys/prctl.h>
 #include <sys/syscall.h>
 #include <sys/timerfd.h>
 #include <time.h>
@@ -17,6 +19,7 @@
 #include <csignal>
 #include <cstdint>
 #include <cstdlib>
+#include <cstring>
 #include <limits>
 #include <mutex>
 
@@ -35,6 +38,7 @@ struct Orders {
   // Not 0: the next long write is the last, and this decides which part is done.
   std::atomic<std::uint64_t> tear;
   std::atomic<std::int64_t> sync_takes_ns;  // longer than it does
+  std::atomic<std::int64_t> apply_pause_ns;
 };
 
 constexpr std::int64_t kSecond = 1'000'000'000;
@@ -129,6 +133,20 @@ int Sync(int file, const char* how) {
   return Next<int(int)>(how)(file);
 }
 
+// Imitates preemption between two critical sections of the apply thread, before one lock in eight.
+// Other threads return before Given(), whose first call may take locks itself.
+void MaybePauseApply() {
+  thread_local unsigned seed = 1;
+  if (rand_r(&seed) % 8 != 0) return;
+  char name[16] = {};
+  if (prctl(PR_GET_NAME, name) != 0 || std::strcmp(name, "apply") != 0) return;
+  const Orders* orders = Given();
+  const std::int64_t pause = orders == nullptr ? 0 : orders->apply_pause_ns.load();
+  if (pause == 0) return;
+  const timespec time{pause / kSecond, pause % kSecond};
+  syscall(SYS_nanosleep, &time, nullptr);
+}
+
 }  // namespace
 
 extern "C" {
@@ -150,6 +168,13 @@ int clock_gettime(clockid_t clock, timespec* out) noexcept {
 // ns) for a moment that its offset must be taken from, and the timer never fires.
 int timerfd_settime(int timer, int flags, const itimerspec* when, itimerspec* before) noexcept {
   return static_cast<int>(syscall(SYS_timerfd_settime, timer, flags, when, before));
+}
+
+int pthread_mutex_lock(pthread_mutex_t* mutex) noexcept {
+  static std::atomic<int (*)(pthread_mutex_t*)> real{nullptr};  // no guard: that might take a lock
+  if (real == nullptr) real = Next<int(pthread_mutex_t*)>("pthread_mutex_lock");
+  MaybePauseApply();
+  return real.load()(mutex);
 }
 
 int fdatasync(int file) {

@@ -1,5 +1,5 @@
 """The harness's end of quorate-hook.so (jepsen/hook/hook.cc), which nodes have preloaded: bends their CLOCK_BOOTTIME, makes
-their syncs slow, and lets them die in the middle of a write."""
+their syncs slow, pauses their apply threads, and lets them die in the middle of a write."""
 
 import mmap
 import struct
@@ -12,7 +12,8 @@ BEND = struct.Struct("qqd")  # since_ns, shift_ns, rate
 NUMBER = struct.Struct("Q")
 ACTIVE, BENDS, TEAR = 0, 8, 8 + 2 * BEND.size
 SYNC = TEAR + NUMBER.size
-SIZE = SYNC + NUMBER.size
+APPLY = SYNC + NUMBER.size
+SIZE = APPLY + NUMBER.size
 
 
 class Hook:
@@ -39,6 +40,10 @@ class Hook:
     def slow_syncs(self, seconds):
         """Each takes so much longer."""
         NUMBER.pack_into(self._orders, SYNC, int(seconds * 1e9))
+
+    def pause_apply(self, seconds):
+        """The apply thread sleeps for so long before some of the locks that it takes."""
+        NUMBER.pack_into(self._orders, APPLY, int(seconds * 1e9))
 
     def tear(self, seed):
         """The next write of more than one sector is the node's last; `seed`, not 0, decides which of them are done. 0: as you were."""

@@ -57,6 +57,15 @@ class KillAll(_Kill):
         return list(self.cluster)
 
 
+class KillStaggered(KillAll):
+    name = "kill-staggered"
+    help = "kill -9 of all nodes at once; one comes back first, and runs without a majority for a while"
+    hold = (1.0, 2.5)
+
+    def step(self):
+        self.random.choice(self.killed).start()
+
+
 class KillReturning(_Kill):
     name = "kill-returning"
     help = "kill -9 of a node, and again whenever it comes back: with small-logs, while it fetches and installs a snapshot"

@@ -1,6 +1,6 @@
 """Processes that stop for a while and do not know it: SIGSTOP."""
 
-from nemesis import Fault, Nemesis
+from nemesis import Fault, Nemesis, _hook
 
 
 class _Pause(Nemesis):
@@ -42,3 +42,19 @@ class PauseMinority(_Pause):
 
     def victims(self):
         return self.some(self.minority)
+
+
+class ApplyPauses(_hook.Hooked, Nemesis):
+    name = "apply-pauses"
+    help = "for the whole test: apply threads sleep for a millisecond before some locks, which brings out races with flushes"
+    always = True
+    PAUSE = 0.001  # seconds
+
+    def begin(self):
+        for node in self.cluster:
+            node.hook.pause_apply(self.PAUSE)
+        return Fault([], f"apply threads pause for {self.PAUSE * 1000:g} ms before one lock in eight")
+
+    def end(self):
+        for node in self.cluster:
+            node.hook.pause_apply(0)

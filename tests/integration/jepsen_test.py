@@ -18,7 +18,7 @@ from unittest import mock
 import net
 import quantity
 from cluster import wait_until
-from harness import INTERRUPTED, VALID, edn, plan, suite, test
+from harness import INTERRUPTED, VALID, edn, plan, suite, test, verification
 from processes import BIN, ROOT
 from support import ClusterTest
 
@@ -145,6 +145,8 @@ class Jepsen(unittest.TestCase):
                 (("test", "-w", "register", "--read", "soon"), 64, "'soon' is not a level"),
                 (("test", "-w", "register", "--out", self.out.parent), 69, "not empty"),
                 (("test",), 64, "required"),
+                (("test", "-w", "all-features", "--endpoints", "a:1"), 64, "restarts nodes"),
+                (("test", "-w", "all-features", "-n", "boot-jump"), 69, "real time"),
                 (("test", "--database", "none-such"), 64, "there is no database 'none-such'"),
                 (("test", "-w", "register", "--endpoints", "a:1", "--control", "last-contact"), 64, "runs already"),
                 (("test", "-w", "register", "--endpoints", "a:1", "--secure"), 64, "--tls-authority"),
@@ -172,6 +174,46 @@ class Jepsen(unittest.TestCase):
         done = subprocess.run([sys.executable, RUN, "test", "-w", "register", "--out", self.out], capture_output=True, text=True,
                               timeout=PATIENCE, check=False, env={**os.environ, "QUORATE_BIN": str(broken)})
         self.assertEqual((done.returncode, "out of luck" in done.stderr, "Traceback" in done.stderr), (69, True, False), done.stderr)
+
+
+class AllFeatures(unittest.TestCase):
+    """One short run; all_features_checkers_test.py sees each of its checkers fail."""
+
+    @classmethod
+    def setUpClass(cls):
+        directory = tempfile.TemporaryDirectory()
+        cls.addClassCleanup(directory.cleanup)
+        cls.out = Path(directory.name) / "result"
+        cls.code, cls.said = jepsen("test", "-w", "all-features", "-n", "kill-staggered,isolate-leader,apply-pauses", "--time", 12,
+                                    "--seed", 1, "--out", cls.out, timeout=300)
+
+    def test_it_is_valid_and_ends_with_a_verification(self):
+        self.assertEqual(self.code, 0, self.said)
+        rows = {row["name"]: row for row in json.loads((self.out / "results.json").read_text())["checkers"]}
+        for name in ("strong", "answers", "states", "sessions", "locks", "intruder", "users", "restart", "verify"):
+            self.assertGreater(rows[name]["checked"], 0, name)
+        self.assertIn("all-features", (self.out / "report.html").read_text())
+
+
+class Verification(ClusterTest):
+    """What the harness makes of `quorate verify`."""
+
+    size = 1
+
+    def conclude(self, *answers, **asked):
+        done = [subprocess.CompletedProcess([], code, json.dumps(report), "") for code, report in answers]
+        with mock.patch.object(subprocess, "run", side_effect=done), mock.patch.object(verification, "PATIENCE", len(done) * 30 - 30):
+            rows, notes = verification.conclude(plan.Plan("register", **asked), self.cluster)
+        return [(row["valid"], row["detail"]) for row in rows], notes
+
+    def test_a_difference_is_invalid_and_a_missing_member_is_asked_again(self):
+        members = [{"id": 1, "error": None}, {"id": 2, "error": None}]
+        different = 4, {"index": 7, "members": members, "differing_members": [2], "differences": [{"name": "k"}]}
+        incomplete = 5, {"index": 7, "members": [{"id": 2, "error": "no answer"}]}
+        self.assertEqual(self.conclude(incomplete, different), ([(False, "members [2] differ at index 7: k")], []))
+        self.assertEqual(self.conclude(incomplete), ([("unknown", "the members could not be compared: member 2: no answer")], []))
+        self.assertEqual(self.conclude(incomplete, endpoints="theirs"), ([], ["verification was skipped: member 2: no answer"]))
+        self.assertEqual(self.conclude(database="redis"), ([], ["verification was skipped: the database is not Quorate"]))
 
 
 class Suite(unittest.TestCase):

@@ -16,6 +16,7 @@ from datetime import datetime, timezone
 from unittest import mock
 
 import nemesis
+import wire
 from cluster import BIN, ROOT, Cluster, wait_until
 from nemesis import REGISTRY, Event, Runner, schedule
 from nemesis.logs import SMALL_LOGS
@@ -158,6 +159,21 @@ class EveryNemesis(unittest.TestCase):
                 self.assertEqual(len(self.nodes), count)
                 self.assertFalse(any(node.running for node in self.nodes))
                 self.heal()
+
+    def test_kill_staggered(self):
+        self.begin("kill-staggered")
+        self.assertEqual(self.cluster.running(), [])
+        self.assertIsNone(self.nemesis.step())
+        self.assertEqual(len(self.cluster.running()), 1)
+
+    def test_apply_pauses(self):
+        """A thousand range deletes, which unlike plain puts run on the apply thread, take many locks."""
+        self.begin("apply-pauses")
+        with wire.Connection(self.cluster.leader().address, timeout=PATIENCE) as connection:
+            delete = wire.WRITE, wire.encode((1, PATIENCE * 1000)), wire.delete_range_command(b"none", b"none~", 1)
+            begun = time.monotonic()
+            self.assertTrue(all(reply.ok for reply in connection.call_many([delete] * 1000)))
+        self.assertGreater(time.monotonic() - begun, 100 * self.nemesis.PAUSE)
 
     def test_kill_returning(self):
         self.begin("kill-returning", seconds=0.4)

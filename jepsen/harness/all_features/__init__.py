@@ -1,0 +1,10 @@
+"""The workload `all-features`: every feature at once, compared with a model. jepsen/README.md describes what it checks.
+
+    settings.py  what the workload changes in a plan; storage sizes by seed
+    run.py       set-up, the clients' threads, and the final restart
+    clients.py   what the authorized clients do; intruder.py: the client without permissions
+    caller.py    connections, retries and the journal (features.jsonl)
+    messages.py  journal entries to and from the wire format
+    model.py     what commands do to keys
+    checkers.py  the journal against the model
+"""

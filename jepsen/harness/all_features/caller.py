@@ -1,0 +1,178 @@
+"""One client's connections and retries, and the journal that all clients write."""
+
+import json
+import random
+import ssl
+import threading
+import time
+from pathlib import Path
+from typing import Callable
+
+import wire
+from cluster import Node
+from harness.all_features import messages
+from harness.all_features.messages import Json, Request
+from wire import Code
+
+DEADLINE_MS = 2000
+SOCKET_TIMEOUT = 5.0  # seconds
+RETRY_PAUSE = 0.05    # seconds
+
+
+class Abandoned(Exception):
+    """The run has stopped waiting for answers."""
+
+
+class Journal:
+    """The entries of features.jsonl (jepsen/FORMAT.md). Thread-safe."""
+
+    def __init__(self, now_us: Callable[[], int]) -> None:
+        self.now_us = now_us
+        self.acknowledged = 0  # the highest index of an answered write
+        self.abandoned = threading.Event()
+        self._entries: list[Json] = []
+        self._lock = threading.Lock()
+
+    def add(self, entry: Json) -> None:
+        with self._lock:
+            self._entries.append({"returned": self.now_us(), **entry})
+            if entry["f"] == "write":
+                self.acknowledged = max(self.acknowledged, entry.get("index", 0))
+
+    def save(self, path: Path) -> list[Json]:
+        with self._lock:
+            entries = list(self._entries)
+        with open(path, "w", encoding="utf-8") as file:
+            file.writelines(json.dumps(entry, separators=(",", ":")) + "\n" for entry in entries)
+        return entries
+
+
+def tls_context(certs: Path, user: str) -> ssl.SSLContext:
+    context = ssl.create_default_context(cafile=certs / "authority.crt")
+    context.load_cert_chain(certs / f"{user}.crt", certs / f"{user}.key")
+    return context
+
+
+class Connections:
+    """At most one to each node, opened on demand. For one thread."""
+
+    def __init__(self, tls: ssl.SSLContext) -> None:
+        self._tls = tls
+        self._open: dict[int, wire.Connection] = {}
+
+    def call(self, node: Node, requests: list[Request]) -> list[wire.Reply]:
+        """Raises wire.NotSent or wire.Lost."""
+        if node.id not in self._open:
+            self._open[node.id] = wire.Connection(node.address, SOCKET_TIMEOUT, tls=self._tls)
+        try:
+            return self._open[node.id].call_many(requests)
+        except wire.Lost:
+            self._open.pop(node.id).close()
+            raise
+
+    def close(self) -> None:
+        while self._open:
+            self._open.popitem()[1].close()
+
+
+class Caller:
+    """An authorized user. Every DENIED that it receives goes into the journal. For one thread."""
+
+    def __init__(self, user: str, certs: Path, nodes: list[Node], journal: Journal, seed: str) -> None:
+        self.user, self.nodes, self.journal = user, nodes, journal
+        self.chance = random.Random(seed)
+        self.connections = Connections(tls_context(certs, user))
+        self._target = 0  # position in `nodes` of the presumed leader
+
+    def ask(self, node: Node, request: Request) -> wire.Reply | None:
+        """One attempt. None: no answer."""
+        try:
+            return self._call(node, [request])[0]
+        except (wire.NotSent, wire.Lost):
+            return None
+
+    def _call(self, node: Node, requests: list[Request]) -> list[wire.Reply]:
+        try:
+            replies = self.connections.call(node, requests)
+        except wire.NotSent as error:
+            if str(error).startswith(Code.DENIED.name):
+                self._denied(node, str(error))
+            raise
+        if denial := next((reply for reply in replies if reply.code == Code.DENIED), None):
+            self._denied(node, denial.message)
+        return replies
+
+    def _denied(self, node: Node, message: str) -> None:
+        self.journal.add({"f": "denied", "user": self.user, "node": node.id, "message": message})
+
+    def write(self, command: Json, session: int = 0, seq: int = 0) -> Json:
+        return self.write_all([command], session, seq)[0]
+
+    def write_all(self, commands: list[Json], session: int = 0, first_seq: int = 0) -> list[Json]:
+        """Pipelines the commands, and repeats each until the log has answered it. Returns their journal entries. Within a session
+        each is executed once, so no outcome stays unknown."""
+        common = {"f": "write", "user": self.user, "session": session, "invoked": self.journal.now_us(),
+                  "after": self.journal.acknowledged, "uncertain": False}
+        entries = [{**common, "seq": session and first_seq + number, "command": one} for number, one in enumerate(commands)]
+        pending = entries
+        while pending := self._attempt(pending, first_seq):
+            if self.journal.abandoned.wait(RETRY_PAUSE):
+                for entry in pending:
+                    self.journal.add(entry)
+                raise Abandoned
+        return entries
+
+    def _attempt(self, entries: list[Json], acked_below: int) -> list[Json]:
+        """Returns those that are still unanswered."""
+        requests = [messages.write_request(_encoded(entry, acked_below), DEADLINE_MS) for entry in entries]
+        try:
+            for entry, reply in zip(entries, self._call(self.nodes[self._target], requests)):
+                self._note(entry, reply)
+        except (wire.NotSent, wire.Lost) as error:
+            for entry in entries:
+                entry["last_error"] = str(error)
+                entry["uncertain"] |= isinstance(error, wire.Lost)
+        pending = [entry for entry in entries if "answer" not in entry]
+        if pending:
+            self._target = (self._target + 1) % len(self.nodes)
+        return pending
+
+    def _note(self, entry: Json, reply: wire.Reply) -> None:
+        index = reply.certificate.applied_index
+        # Releases without these commands refuse them before the log.
+        unknown_command = entry["command"]["kind"] in ("revoke", "verify") and reply.code in (Code.UNSUPPORTED, Code.INVALID)
+        if (index and reply.code != Code.OVERLOADED) or unknown_command:
+            entry |= {"index": index, "answer": messages.write_answer(reply)}
+            entry.pop("last_error", None)
+            self.journal.add(entry)
+        else:
+            entry["last_error"] = f"{reply.code.name}: {reply.message}"
+            entry["uncertain"] |= reply.code not in wire.NOT_EXECUTED
+
+    def open_session(self, ttl_us: int) -> int:
+        while (entry := self.write({"kind": "open", "ttl_us": ttl_us}))["answer"]["code"] != "OK":
+            if self.journal.abandoned.is_set():
+                raise Abandoned
+            time.sleep(RETRY_PAUSE)
+        return entry["index"]
+
+    def read(self, node: Node, level: wire.Freshness, wanted: Json) -> Json | None:
+        """`wanted`: {"keys": [...]} or {"first": ..., "last": ...}. Returns the journal entry; None: not served."""
+        entry = {"f": "read", "node": node.id, "level": level.name, "after": self.journal.acknowledged, **wanted}
+        reply = self.ask(node, messages.multi_get_request(wanted["keys"], level, DEADLINE_MS) if "keys" in wanted
+                         else messages.scan_request(wanted["first"], wanted["last"], level, DEADLINE_MS))
+        items: Json = {}
+        while reply and reply.ok:
+            entry.setdefault("index", reply.certificate.applied_index)
+            page, cursor = messages.page_items(reply.value)
+            items |= page
+            if not cursor:
+                self.journal.add(entry := {**entry, "items": items})
+                return entry
+            reply = self.ask(node, messages.scan_request("", "", level, DEADLINE_MS, cursor))
+        return None
+
+
+def _encoded(entry: Json, acked_below: int) -> bytes:
+    command = messages.encode_command(entry["command"])
+    return wire.in_session(command, entry["session"], entry["seq"], acked_below) if entry["session"] else command

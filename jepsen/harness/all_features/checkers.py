@@ -1,0 +1,188 @@
+"""Judges a journal (features.jsonl). No check depends on how fast the machine is.
+
+Writes are repeated within sessions until the log answers them, so each has a known index. Replaying them in that order gives the
+state at every index, which every answer, read and watch page must match.
+"""
+
+import collections
+import json
+import math
+from typing import Any, Iterable, Iterator
+
+from harness import outcome
+from harness.all_features.messages import Json, LOCKS
+from harness.all_features.model import Model
+
+LISTED = 3      # violations in a row's detail
+LONGEST = 500   # characters of each
+
+
+def check(entries: list[Json]) -> list[Json]:
+    """Returns rows of results.json."""
+    kinds: dict[str, list[Json]] = collections.defaultdict(list)
+    for entry in entries:
+        kinds[entry["f"]].append(entry)
+    unanswered = [write for write in kinds["write"] if "answer" not in write]
+    # An unanswered write may lie anywhere after what was acknowledged before it: later states are unknown.
+    horizon = min((write["after"] for write in unanswered), default=math.inf)
+    writes = sorted((write for write in kinds["write"] if 0 < write.get("index", 0) <= horizon), key=lambda write: write["index"])
+    reads, pages = ([entry for entry in kinds[kind] if entry["index"] <= horizon] for kind in ("read", "watch"))
+    model, sessions = Model(), Sessions(kinds["write"])
+    locks = [write for write in writes if write["command"].get("key", "").startswith(LOCKS)]
+    compared = [entry for entry in kinds["verify"] if entry["verdict"] in ("identical", "different")]
+    refused = sum(entry["codes"].get("DENIED", 0) for entry in kinds["intruder"])
+    return [  # the first row fills the model
+        _row("answers", _answers(writes, model), len(writes), "writes were answered as the model answers them"),
+        _row("states", _states(reads, model), len(reads), "reads and scans showed the model's state at their index"),
+        _row("watches", _watches(pages, model), len(pages), "pages had each change once, in order", optional=True),
+        _row("sessions", sessions.violations(writes), len(sessions.opened), "sessions ended when they had to, and not before"),
+        _row("locks", _locks(locks, sessions), len(locks), "attempts: no lock had two holders or outlived its session"),
+        _row("intruder", _intrusions(kinds["intrusion"]), refused, "requests were denied, and none succeeded"),
+        _row("users", _denials(kinds["denied"]), len(writes) + len(reads), "requests of authorized users, and none was denied"),
+        _row("replicas", (entry["detail"] for entry in compared if entry["verdict"] == "different"), len(compared),
+             "comparisons during the faults found no difference", optional=True),
+        _row("restart", _ending(kinds["restart"], unanswered), len(kinds["restart"]), "nodes served all data after a restart")]
+
+
+def _row(name: str, violations: Iterable[str], checked: int, success: str, optional: bool = False) -> Json:
+    """`optional`: the run is conclusive even if faults or sizes left nothing to check."""
+    found = list(violations)
+    if found:
+        listed = "; ".join(text[:LONGEST] for text in found[:LISTED])
+        return {**outcome.row(name, False, listed, checked), "violations": len(found)}
+    if not checked and not optional:
+        return outcome.row(name, "unknown", "nothing was checked", 0)
+    return outcome.row(name, True, f"{checked} {success}", checked)
+
+
+def _fits(expected: Any, actual: Any) -> bool:
+    if isinstance(expected, dict):
+        return all(_fits(value, actual[name]) for name, value in expected.items())
+    if isinstance(expected, list):
+        return len(expected) == len(actual) and all(map(_fits, expected, actual))
+    return expected is None or expected == actual
+
+
+def _answers(writes: list[Json], model: Model) -> Iterator[str]:
+    executed: dict[tuple[int, int], Json] = {}
+    for write in writes:
+        command, answer, index = write["command"], write["answer"], write["index"]
+        if not write["session"] or command.get("key", "").startswith(LOCKS) or answer["code"] == "SESSION_EXPIRED":
+            continue
+        original = executed.setdefault((write["session"], write["seq"]), write)
+        if original is not write:
+            if (original["index"], original["answer"]) != (index, answer):
+                yield f"seq {write['seq']} of session {write['session']} has two answers, at {original['index']} and {index}"
+            continue
+        expected = model.apply(command, index, write["invoked"])
+        if not _fits(expected, answer):
+            actual = {name: answer[name] for name in expected}
+            yield f"index {index}: expected {json.dumps(expected)}, got {json.dumps(actual)}, for {json.dumps(command)}"
+    # A repetition is answered with the index of the original, which is older.
+    yield from (f"the write at index {write['index']} was sent after index {write['after']} had been acknowledged"
+                for write in executed.values() if write["index"] <= write["after"])
+
+
+def _states(reads: list[Json], model: Model) -> Iterator[str]:
+    for read in reads:
+        where = f"node {read['node']} at index {read['index']}"
+        if read["level"] == "strong" and read["index"] < read["after"]:
+            yield f"{where} served a strong read after index {read['after']} had been acknowledged"
+        asked = read["keys"] if "keys" in read else model.keys(read["first"], read["last"])
+        for key in sorted({*asked, *read["items"]}):
+            record, shown = model.get(key, read["index"]), read["items"].get(key)
+            expected = [record.value, record.mod_index, record.ttl_us > 0] if record else None
+            expired = record and not shown and record.may_be_gone(read["returned"])
+            if shown != expected and not expired and not key.startswith(LOCKS):
+                yield f"{where} has {json.dumps(shown)} in {key}, expected {json.dumps(expected)}"
+
+
+def _watches(pages: list[Json], model: Model) -> Iterator[str]:
+    for page in pages:
+        where = f"the watch on node {page['node']} from index {page['after']} to {page['index']}"
+        told = [(index, key, value) for index, key, value in page["changes"]]
+        if [change[0] for change in told] != sorted(change[0] for change in told):
+            yield f"{where} reported changes out of order"
+        expected = collections.Counter(change for change in model.changes(page["after"], page["index"])
+                                       if page["first"] <= change[1] < page["last"])
+        yield from (f"{where} missed {json.dumps(change)}" for change in expected - collections.Counter(told))
+        expired = set()
+        for index, key, value in (collections.Counter(told) - expected).elements():
+            record = model.get(key, index)
+            if value is None and record and record.may_be_gone(page["returned"]) and (key, record) not in expired:
+                expired.add((key, record))
+            else:
+                yield f"{where} reported {json.dumps([index, key, value])}, which did not happen"
+
+
+class Sessions:
+    """The earliest time at which each session may have ended, and the index by which it must have."""
+
+    def __init__(self, writes: list[Json]) -> None:
+        self.opened = {write["index"]: write for write in writes if write["command"]["kind"] == "open" and _succeeded(write)}
+        self.may_end_us = {session: write["invoked"] + write["command"]["ttl_us"] for session, write in self.opened.items()}
+        self.ended_by: dict[int, int] = {}
+        self.closed_by: dict[int, int] = {}
+        for write in writes:
+            if write["command"]["kind"] in ("close", "revoke"):
+                self._note_ending(write)
+
+    def _note_ending(self, write: Json) -> None:
+        command, index = write["command"], write.get("index", math.inf)
+        selected = [command["id"]] if "id" in command else [session for session, opening in self.opened.items()
+                                                            if opening["user"] == command["owner"]]
+        for session in selected:
+            if session < index or write["uncertain"]:  # an attempt without an answer may be executed at any later time
+                self.may_end_us[session] = min(self.may_end_us[session], write["invoked"])
+            if session < index and _succeeded(write):
+                self.ended_by[session] = min(index, self.ended_by.get(session, index))
+                if command["kind"] == "close":
+                    self.closed_by[session] = index
+
+    def violations(self, writes: list[Json]) -> Iterator[str]:
+        for write in writes:
+            kind, index = write["command"]["kind"], write["index"]
+            session = write["command"]["id"] if kind in ("keep", "close") else write["session"]
+            if not session:
+                continue
+            expired = write["answer"]["code"] == "SESSION_EXPIRED"
+            if expired and write["returned"] < self.may_end_us[session]:
+                yield f"session {session} was reported as expired at index {index}, although nothing had ended it"
+            if not expired and index > self.ended_by.get(session, math.inf):
+                yield f"session {session} was used at index {index}, although it had ended at {self.ended_by[session]}"
+
+
+def _succeeded(write: Json) -> bool:
+    return "answer" in write and write["answer"]["code"] == "OK"
+
+
+def _locks(attempts: list[Json], sessions: Sessions) -> Iterator[str]:
+    holders: dict[str, Json] = {}
+    for attempt in attempts:
+        key, index = attempt["command"]["key"], attempt["index"]
+        holder = holders.get(key)
+        if _succeeded(attempt):
+            if holder and attempt["returned"] < sessions.may_end_us[holder["session"]]:
+                yield f"{key} was acquired at index {index} while session {holder['session']} held it"
+            holders[key] = attempt
+        elif holder and attempt["answer"]["have"] == holder["index"] and index > sessions.closed_by.get(holder["session"], index):
+            yield f"{key} was still held at index {index}, after session {holder['session']} had been closed"
+
+
+def _intrusions(intrusions: list[Json]) -> Iterator[str]:
+    by_node = collections.defaultdict(list)
+    for entry in intrusions:
+        by_node[entry["node"]].append(f"{entry['request']} at {entry['returned'] / 1e6:.1f} s")
+    return (f"node {node} served a client without permissions: {', '.join(served)}" for node, served in by_node.items())
+
+
+def _denials(denials: list[Json]) -> Iterator[str]:
+    for entry in denials:
+        by = f" by node {entry['node']}" if entry["node"] else ""
+        yield f"user {entry['user']} was denied{by} at {entry['returned'] / 1e6:.1f} s: {entry['message']}"
+
+
+def _ending(restarts: list[Json], unanswered: list[Json]) -> Iterator[str]:
+    yield from (f"node {entry['node']} {entry['problem']}" for entry in restarts if entry["problem"])
+    if unanswered:
+        yield f"{len(unanswered)} writes stayed unanswered after the faults; last error: {unanswered[0]['last_error']}"

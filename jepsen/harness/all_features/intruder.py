@@ -1,0 +1,87 @@
+"""A client with a valid certificate that names no user. None of its requests may succeed."""
+
+import collections
+import threading
+import time
+from pathlib import Path
+
+import wire
+from cluster import Node
+from harness.all_features import messages
+from harness.all_features.caller import Connections, Journal, tls_context
+from harness.all_features.messages import DATA, END, PREFIX, Request
+from wire import encode
+
+USER = "intruder"
+DEADLINE_MS = 30       # short, so that requests keep arriving while a leader is being elected
+EAGER_FOR = 2.5        # seconds after a node has come back
+EAGER_PAUSE, USUAL_PAUSE = 0.015, 0.5  # seconds between two rounds
+DEMOTE, PROMOTE, THAW = 3, 2, 8        # MemberChange.Kind
+
+
+def attempts(node: int) -> dict[str, Request]:
+    """Everything except what any client may ask: a node's status, the member list and its own permissions."""
+    key, header = DATA + "intruder", messages.header(DEADLINE_MS)
+    levels = {"strong": wire.STRONG, "bounded": wire.bounded(60), "eventual": wire.EVENTUAL,
+              "serve": wire.Freshness(on_unmet="serve"), "bounded-serve": wire.bounded(0.001, on_unmet="serve"),
+              "session": wire.session(wire.Token(index=1), on_unmet="serve")}
+    commands: list[messages.Json] = [
+        {"kind": "put", "key": key, "value": "intruder"}, {"kind": "open", "ttl_us": 1_000_000},
+        {"kind": "transaction", "if": [], "then": [{"kind": "get", "key": key}], "else": []},
+        {"kind": "delete_range", "first": key, "last": key + "~", "max_keys": 1},
+        {"kind": "set_user", "name": "spare0", "requests_per_second": 0},
+        {"kind": "verify", "first": ""}, {"kind": "revoke", "owner": "spare0"}]
+    changes = {"demote": encode((1, DEMOTE), (2, node)), "promote": encode((1, PROMOTE), (2, node)), "thaw": encode((1, THAW))}
+    return {**{f"{name} read": (wire.GET, encode((1, header), (2, level.encode())), key.encode())
+               for name, level in levels.items()},
+            **{one["kind"]: messages.write_request(messages.encode_command(one), DEADLINE_MS) for one in commands},
+            **{name: (wire.MEMBERS, encode((1, header), (2, change)), b"") for name, change in changes.items()},
+            "multi-get": messages.multi_get_request([key], levels["serve"], DEADLINE_MS),
+            "scan": messages.scan_request(PREFIX, END, levels["serve"], DEADLINE_MS),
+            "watch": messages.watch_request(PREFIX, END, None, DEADLINE_MS),
+            "backup": (wire.SNAPSHOT, encode((1, DEADLINE_MS), (4, 1)), b""),
+            "observe": (wire.OBSERVE, header, b"history/1"),
+            "leader transfer": (wire.LEAD, encode((1, header)), b"")}
+
+
+class Intruder:
+    """Asks one node, most often right after that node has restarted."""
+
+    def __init__(self, node: Node, certs: Path, journal: Journal) -> None:
+        self._node, self._journal = node, journal
+        self._connections = Connections(tls_context(certs, USER))
+        self._attempts = attempts(node.id)
+        self._codes: collections.Counter[str] = collections.Counter()
+        self._succeeded: set[str] = set()
+
+    def is_denied(self) -> bool:
+        """For the set-up: whether the node enforces permissions yet. A harmless request that is not recorded."""
+        try:
+            return self._connections.call(self._node, [self._attempts["serve read"]])[0].code == wire.Code.DENIED
+        except (wire.NotSent, wire.Lost):
+            return False
+
+    def run(self, stop: threading.Event) -> None:
+        eager_until = 0.0
+        while not stop.wait(EAGER_PAUSE):
+            try:
+                self._round()
+            except (wire.NotSent, wire.Lost):
+                eager_until = time.monotonic() + EAGER_FOR
+            if time.monotonic() > eager_until:
+                self._rest(stop)
+        self._connections.close()
+        self._journal.add({"f": "intruder", "node": self._node.id, "codes": dict(self._codes)})
+
+    def _rest(self, stop: threading.Event) -> None:
+        """Ends early if the node's process does."""
+        process, until = self._node.process, time.monotonic() + USUAL_PAUSE
+        while process.returncode is None and time.monotonic() < until and not stop.wait(0.05):
+            pass
+
+    def _round(self) -> None:
+        for name, reply in zip(self._attempts, self._connections.call(self._node, list(self._attempts.values()))):
+            self._codes[reply.code.name] += 1
+            if reply.ok and name not in self._succeeded:
+                self._succeeded.add(name)
+                self._journal.add({"f": "intrusion", "node": self._node.id, "request": name})

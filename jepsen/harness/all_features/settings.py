@@ -1,0 +1,43 @@
+"""What the workload changes in a test's plan, and the storage sizes that a seed selects."""
+
+import random
+
+from nemesis import Event, REGISTRY
+
+NAME = "all-features"
+HELP = "transactions, range deletes, TTLs, locks, watches, sessions and TLS users at once, with storage sizes chosen by the seed"
+NEMESES = "kill-one,kill-leader,kill-all,kill-staggered,members,replace,transfer,isolate-leader,halves,one-way,apply-pauses"
+REGISTER_WORKLOAD = "mixed"  # of quorate-workload, which runs alongside and covers the read levels and availability
+REGISTER_SHARE = 0.2         # its share of --rate and --clients
+RECOVERY = 20.0              # seconds; the smallest sizes make recovery slow
+# The first crash follows the set-up directly, before any node has flushed the users and roles.
+FIRST_CRASH = 1.5            # seconds that it lasts
+
+KIB, MIB = 1 << 10, 1 << 20
+# The first value is the smallest that quorated allows. Segments of 4 MiB are written with direct I/O.
+SIZES = {"--memtable-bytes": (64 * KIB, 64 * KIB, 128 * KIB, MIB, 64 * MIB),
+         "--cache-bytes": (0, 64 * KIB, MIB, 16 * MIB),
+         "--segment-bytes": (4 * KIB, 32 * KIB, 256 * KIB, 4 * MIB),
+         "--log-retain": (0, 0, 64 * KIB, 16 * MIB),
+         "--watch-bytes": (0, 16 * KIB, MIB, 64 * MIB)}
+LOG_MAX_SEGMENTS = (4, 16, 256)
+
+
+def storage_flags(seed: int, node: int) -> list[str]:
+    chance = random.Random(f"{seed}/sizes/{node}")
+    sizes = {flag: chance.choice(values) for flag, values in SIZES.items()}
+    sizes["--log-max"] = max(sizes["--log-retain"], sizes["--segment-bytes"] * chance.choice(LOG_MAX_SEGMENTS))
+    return [word for flag, size in sizes.items() for word in (flag, f"{size // KIB}KiB")]
+
+
+def unsuitable(nemeses: list[str]) -> dict[str, str]:
+    """{nemesis: why it cannot be combined with this workload}."""
+    reasons = {name: f"{NAME} checks TTLs against real time" for name in nemeses if REGISTRY[name].of == "clock"}
+    return reasons | {name: f"{NAME} chooses the storage sizes itself" for name in nemeses if name == "small-logs"}
+
+
+def with_first_crash(events: list[Event], seed: int) -> list[Event]:
+    """Replaces the node faults that would overlap the first crash."""
+    def overlaps(event: Event) -> bool:
+        return REGISTRY[event.name].of == "node" and not REGISTRY[event.name].always and event.at <= FIRST_CRASH
+    return [Event(0.0, FIRST_CRASH, "kill-staggered", f"{seed}/first"), *(event for event in events if not overlaps(event))]

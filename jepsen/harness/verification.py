@@ -1,0 +1,77 @@
+"""`quorate verify` at the end of a test: all members must hold the same state."""
+
+import json
+import os
+import subprocess
+import time
+from dataclasses import dataclass
+from typing import Any
+
+from harness import outcome
+from harness.plan import Plan
+from processes import BIN
+
+PATIENCE = 30  # seconds in which members may still be recovering from the last fault
+WAIT = 5       # seconds that the first attempt waits for the members' hashes; each further attempt doubles it
+IDENTICAL, DIFFERENT = 0, 4  # exit codes
+
+
+@dataclass
+class Result:
+    verdict: str  # identical | different | incomplete
+    detail: str
+    members: int = 0
+
+
+def run_once(cluster: Any, wait: int) -> Result:
+    command = [str(BIN / "quorate"), "--endpoints", cluster.endpoints(), "--deadline", f"{wait}s", "--json", "verify",
+               "--wait", f"{wait}s"]
+    try:
+        done = subprocess.run(command, capture_output=True, text=True, check=False, timeout=10 * wait + 60,
+                              env={**os.environ, **cluster.operator}, start_new_session=True)
+    except subprocess.TimeoutExpired:
+        return Result("incomplete", "`quorate verify` did not end")
+    return interpret(done.returncode, done.stdout, done.stderr)
+
+
+def interpret(code: int, output: str, complaint: str) -> Result:
+    try:
+        report = json.loads(output)
+    except ValueError:
+        report = {}
+    members = report.get("members", [])
+    if code == IDENTICAL and members:
+        return Result("identical", f"{len(members)} members hold the same state at index {report['index']}", len(members))
+    if code == DIFFERENT and members:
+        names = ", ".join(difference["name"] for difference in report["differences"][:5])
+        detail = f"members {report['differing_members']} differ at index {report['index']}: {names}"
+        return Result("different", detail, len(members))
+    errors = "; ".join(f"member {member['id']}: {member['error']}" for member in members if member["error"])
+    return Result("incomplete", errors or f"exit code {code}: {' '.join((complaint or output).split())[:300]}")
+
+
+def conclude(plan: Plan, cluster: Any) -> tuple[list[dict[str, Any]], list[str]]:
+    """Returns (rows, notes) for results.json: a row, or a note that says why there is none."""
+    if why := _impossible(plan, cluster):
+        return [], [f"verification was skipped: {why}"]
+    # Someone else's cluster may deny it or be too old for it, and a known bug may have broken the nodes.
+    required = not plan.endpoints and not plan.control
+    deadline, wait = time.monotonic() + PATIENCE, WAIT
+    while (result := run_once(cluster, wait)).verdict == "incomplete":
+        if not required:
+            return [], [f"verification was skipped: {result.detail}"]
+        if time.monotonic() > deadline or not all(node.running for node in cluster):
+            return [outcome.row("verify", "unknown", f"the members could not be compared: {result.detail}", 0)], []
+        time.sleep(0.3)
+        wait = min(2 * wait, PATIENCE)
+    return [outcome.row("verify", result.verdict == "identical", result.detail, result.members)], []
+
+
+def _impossible(plan: Plan, cluster: Any) -> str:
+    if plan.database:
+        return "the database is not Quorate"
+    if plan.interrupted:
+        return "the test was interrupted"
+    if any(node.binary.parent != BIN for node in cluster):
+        return "a member runs an older release"
+    return ""

@@ -1,0 +1,105 @@
+"""The checkers of the workload all-features: a small journal is valid, and each one finds the fault that it is for."""
+
+import unittest
+
+from harness.all_features import checkers, settings
+from harness.all_features.messages import DATA, END, EXPIRING, LOCKS, PREFIX
+
+A, B, MORTAL, LOCK = DATA + "a", DATA + "b", EXPIRING + "0", LOCKS + "0"
+HOUR = 3_600_000_000
+PLAIN = {"code": "OK", "have": 0, "found": False, "value": "", "mod_index": 0, "succeeded": False, "results": [], "deleted": 0,
+         "resume": ""}
+
+
+def write(index, command, session=0, seq=0, **answer):
+    """The command at `index` runs at about `index` seconds."""
+    return {"f": "write", "user": "locker", "session": session, "seq": seq, "command": command, "index": index,
+            "after": index - 1, "invoked": index * 10**6, "returned": index * 10**6 + 1, "uncertain": False,
+            "answer": PLAIN | answer}
+
+
+def journal():
+    acquire = {"kind": "cas", "key": LOCK, "value": "", "mod_index": 0, "attach": True}
+    transaction = {"kind": "transaction", "if": [{"key": A, "is": "=", "mod_index": 4}], "else": [],
+                   "then": [{"kind": "increment", "key": B, "by": 2}, {"kind": "get", "key": A}]}
+    return {
+        **{f"open{index}": write(index, {"kind": "open", "ttl_us": HOUR}) for index in (1, 2, 3)},
+        "put": write(4, {"kind": "put", "key": A, "value": "v<70>"}, 1, 1),
+        "repeated": write(4, {"kind": "put", "key": A, "value": "v<70>"}, 1, 1),
+        "transaction": write(5, transaction, 1, 2, succeeded=True, results=[[False, "2", 0], [True, "v<70>", 4]]),
+        "range": write(6, {"kind": "delete_range", "first": A, "last": END, "max_keys": 1}, 1, 3, deleted=1, resume=B),
+        "mortal": write(7, {"kind": "put", "key": MORTAL, "value": "m", "ttl_us": 10**6}, 1, 4),
+        "acquire": write(8, acquire, 2, 1),
+        "busy": write(9, acquire, 3, 1, code="COMPARE_FAILED", have=8),
+        "close": write(10, {"kind": "close", "id": 2}),
+        "next": write(11, acquire, 3, 2),
+        "revoke": write(12, {"kind": "revoke", "id": 3}),
+        "keep": write(13, {"kind": "keep", "id": 3}, code="SESSION_EXPIRED"),
+        "scan": {"f": "read", "node": 2, "level": "strong", "first": PREFIX, "last": END, "after": 9, "index": 9,
+                 "returned": 9 * 10**6, "items": {B: ["2", 5, False], LOCK: ["", 8, False]}},
+        "watch": {"f": "watch", "node": 1, "first": DATA, "last": LOCKS, "after": 4, "index": 9, "returned": 9 * 10**6,
+                  "changes": [[5, B, "2"], [6, A, None], [7, MORTAL, "m"], [9, MORTAL, None]]},
+        "intruder": {"f": "intruder", "node": 1, "codes": {"DENIED": 5}},
+        "verify": {"f": "verify", "verdict": "identical", "detail": ""},
+        "restart": {"f": "restart", "node": 1, "problem": ""}}
+
+
+def verdicts(entries):
+    return {row["name"]: row["valid"] for row in checkers.check(list(entries.values())) if row["valid"] is not True}
+
+
+class Checkers(unittest.TestCase):
+    def test_the_journal_is_valid(self):
+        self.assertEqual(verdicts(journal()), {})
+
+    def test_each_fault_is_found_by_its_checker(self):
+        good = journal()
+        changes, items = good["watch"]["changes"], good["scan"]["items"]
+        for fault, checker, name, fields in (
+                ("a range delete misses a key", "answers", "range", {"answer": PLAIN}),
+                ("the wrong branch", "answers", "transaction", {"answer": PLAIN}),
+                ("executed twice", "answers", "repeated", {"index": 14}),
+                ("ordered against real time", "answers", "mortal", {"after": 8}),
+                ("a deleted key stays on one node", "states", "scan", {"items": items | {A: ["v<70>", 4, False]}}),
+                ("a key is lost", "states", "scan", {"items": {}}),
+                ("a key gains a TTL", "states", "scan", {"items": {B: ["2", 5, True]}}),
+                ("a key expires early", "states", "scan", {"returned": 7_900_000}),
+                ("a stale strong read", "states", "scan", {"after": 10}),
+                ("a missing change", "watches", "watch", {"changes": changes[1:]}),
+                ("a change twice", "watches", "watch", {"changes": changes[:1] + changes}),
+                ("an expiry twice", "watches", "watch", {"changes": changes + changes[-1:]}),
+                ("changes out of order", "watches", "watch", {"changes": changes[::-1]}),
+                ("an early expiry", "watches", "watch", {"returned": 7_900_000}),
+                ("a live session is called expired", "sessions", "busy", {"answer": PLAIN | {"code": "SESSION_EXPIRED"}}),
+                ("a revoked session lives", "sessions", "keep", {"answer": PLAIN}),
+                ("two holders", "locks", "busy", {"answer": PLAIN}),
+                ("a lock outlives its session", "locks", "next", {"answer": good["busy"]["answer"]}),
+                ("an intrusion", "intruder", "new", {"f": "intrusion", "node": 1, "request": "backup", "returned": 1}),
+                ("a denial", "users", "new", {"f": "denied", "node": 1, "user": "writer", "message": "", "returned": 1}),
+                ("replicas differ", "replicas", "verify", {"verdict": "different"}),
+                ("a node does not come back", "restart", "restart", {"problem": "serves no strong read"})):
+            with self.subTest(fault):
+                found = verdicts(good | {name: good.get(name, {}) | fields})
+                self.assertIs(found.get(checker), False, found)
+
+    def test_an_unanswered_write_is_reported_and_later_states_are_not_judged(self):
+        entries = journal()
+        del entries["mortal"]["answer"], entries["mortal"]["index"]
+        entries["mortal"]["last_error"] = "NO_LEADER"
+        self.assertEqual(verdicts(entries), {"restart": False, "states": "unknown", "locks": "unknown"})
+
+    def test_an_intruder_that_was_never_denied_proves_nothing(self):
+        self.assertEqual(verdicts(journal() | {"intruder": {"f": "intruder", "node": 1, "codes": {}}}), {"intruder": "unknown"})
+
+
+class Sizes(unittest.TestCase):
+    def test_twenty_seeds_reach_the_smallest_sizes(self):
+        chosen = [settings.storage_flags(seed, node) for seed in range(1, 21) for node in (1, 2, 3)]
+        pairs = {pair for flags in chosen for pair in zip(flags[::2], flags[1::2])}
+        self.assertLessEqual({("--memtable-bytes", "64KiB"), ("--cache-bytes", "0KiB"), ("--segment-bytes", "4KiB"),
+                              ("--log-retain", "0KiB"), ("--log-max", "16KiB"), ("--watch-bytes", "0KiB")}, pairs)
+        self.assertEqual(chosen[0], settings.storage_flags(1, 1))
+
+
+if __name__ == "__main__":
+    unittest.main()
