@@ -181,6 +181,8 @@ Plan MakePlan(std::uint64_t seed, const ControlCase& control) {
   Plan plan = MakePlan(seed, control.profile);
   plan.raft.control = control.control;
   plan.world_control = control.world_control;
+  // The seed budgets were measured with buffered writes, and kTrustPageCache needs the page cache.
+  plan.disk.direct_writes = plan.disk.reserves = false;
   if (control.profile != Profile::kLeases) plan.raft.lease_reads = false;  // rounds are to be had
   const auto favour = [&plan](Fault fault) {
     plan.faults.weights[static_cast<std::size_t>(fault)] = 10;

@@ -332,6 +332,9 @@ Plan MakePlan(std::uint64_t seed, Profile profile) {
   ChooseLogBounds(plan, random);
   plan.network = ChooseNetwork(random);
   plan.disk = ChooseDisk(random);
+  Random file_system(Mix(seed ^ 0xd12ec7ULL));  // a stream of its own: it shifts no other choice
+  plan.disk.direct_writes = file_system.Chance(0.5);
+  plan.disk.reserves = file_system.Chance(0.5);
   plan.clients = ChooseClients(random);
   plan.faults = ChooseFaults(random);
   plan.crashes = ChooseCrashes(random);
@@ -401,7 +404,8 @@ std::string Describe(const Plan& plan) {
       << " segment=" << plan.segment_bytes << "B retain=" << plan.replica.log_retain_bytes << "B"
       << " torn-snapshots=" << plan.torn_snapshots << " slow-election=" << plan.slow_election
       << " slow-fetch=" << plan.slow_fetch << " lease-reads=" << plan.raft.lease_reads
-      << " page=" << plan.disk.page_bytes << "B faults:";
+      << " page=" << plan.disk.page_bytes << "B direct=" << plan.disk.direct_writes
+      << " reserves=" << plan.disk.reserves << " faults:";
   for (std::size_t i = 0; i < kFaultCount; ++i) {
     if (plan.faults.weights[i] > 0) {
       out << ' ' << ToString(static_cast<Fault>(i)) << '=' << plan.faults.weights[i];

@@ -38,6 +38,10 @@ constexpr Omission kOmissions[] = {
      [](Plan& plan) { plan.raft.lease_reads = false; }},
     {"no-forgetting", [](const Plan& plan) { return plan.disk.forgets_unsynced; },
      [](Plan& plan) { plan.disk.forgets_unsynced = false; }},
+    {"no-direct-writes", [](const Plan& plan) { return plan.disk.direct_writes; },
+     [](Plan& plan) { plan.disk.direct_writes = false; }},
+    {"no-reserving", [](const Plan& plan) { return plan.disk.reserves; },
+     [](Plan& plan) { plan.disk.reserves = false; }},
 };
 
 // A number that a plan can have less of.

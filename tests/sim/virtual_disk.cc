@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/assert.h"
+
 namespace quorate::sim {
 
 using storage::ErrorCode;
@@ -38,6 +40,14 @@ class VirtualLock : public storage::FileLock {
 
 }  // namespace
 
+DiskCounts& DiskCounts::operator+=(const DiskCounts& other) {
+  direct_writes += other.direct_writes;
+  reservations += other.reservations;
+  appends_into_reserved += other.appends_into_reserved;
+  torn_direct_pages += other.torn_direct_pages;
+  return *this;
+}
+
 class VirtualFile : public storage::File {
  public:
   VirtualFile(VirtualDisk& disk, VirtualDisk::InodePtr inode, bool writable)
@@ -46,11 +56,26 @@ class VirtualFile : public storage::File {
   Result<std::string> Read(std::uint64_t offset, std::size_t size) const override {
     disk_.cursor_ += kCallCost;
     if (offset >= inode_->written.size()) return std::string();
+    if (direct_.value_or(false)) return disk_.ReadDirect(*inode_, offset, size);
     return inode_->written.substr(offset, size);
   }
   Status Write(std::uint64_t offset, std::string_view data) override {
     if (!writable_) return Fail(ErrorCode::kInvalid, "write to a file that was opened read-only");
     return disk_.WriteFile(*inode_, offset, data);
+  }
+  // As the real file does, it decides at the first call, and from then on also reads directly.
+  Status WriteNext(std::uint64_t offset, std::string_view data) override {
+    const std::size_t size = inode_->written.size();
+    if (!direct_.has_value()) {
+      direct_ = disk_.plan_.direct_writes && writable_ && size > 0 &&
+                size % VirtualDisk::kBlockBytes == 0;
+    }
+    if (offset + data.size() > inode_->unwritten_from) ++disk_.counts_.appends_into_reserved;
+    return *direct_ ? disk_.WriteDirect(*inode_, offset, data) : Write(offset, data);
+  }
+  Result<bool> Reserve(std::uint64_t size) override {
+    if (!writable_) return Fail(ErrorCode::kInvalid, "reserve in a file that was opened read-only");
+    return disk_.Reserve(*inode_, size);
   }
   Status Sync() override { return disk_.SyncFile(inode_); }
   Result<std::uint64_t> Size() const override { return inode_->written.size(); }
@@ -59,6 +84,7 @@ class VirtualFile : public storage::File {
   VirtualDisk& disk_;
   VirtualDisk::InodePtr inode_;
   bool writable_;
+  std::optional<bool> direct_;
 };
 
 void VirtualDisk::Begin(SimTime now) {
@@ -125,6 +151,7 @@ void VirtualDisk::PutWrite(Inode& file, std::uint64_t offset, std::string_view d
   const std::uint64_t old_size = file.written.size();
   if (old_size < offset + data.size()) file.written.resize(offset + data.size());
   file.written.replace(offset, data.size(), data);
+  file.unwritten_from = std::max<std::uint64_t>(file.unwritten_from, offset + data.size());
   // A hole before the data is part of what changed.
   const std::uint64_t first = std::min<std::uint64_t>(offset, old_size) / plan_.page_bytes;
   const std::uint64_t last = (offset + data.size() - 1) / plan_.page_bytes;
@@ -134,6 +161,60 @@ void VirtualDisk::PutWrite(Inode& file, std::uint64_t offset, std::string_view d
   }
   if (file.written.size() > old_size)
     file.sizes.push_back({sequence_, cursor_, {}, file.written.size()});
+}
+
+// The first block keeps what precedes the data, and the rest of the last one becomes zeros.
+Status VirtualDisk::WriteDirect(Inode& file, std::uint64_t offset, std::string_view data) {
+  QUORATE_ASSERT(offset + data.size() <= file.written.size(), "the file has its size");
+  const std::uint64_t begin = offset / kBlockBytes * kBlockBytes;
+  std::string blocks = ReadDirect(file, begin, offset - begin).append(data);
+  blocks.resize((blocks.size() + kBlockBytes - 1) / kBlockBytes * kBlockBytes);
+  const std::uint64_t before = sequence_;
+  Status written = WriteFile(file, begin, blocks);
+  for (auto page = file.pages.lower_bound(begin / plan_.page_bytes); page != file.pages.end();
+       ++page) {
+    Versions& versions = page->second;
+    if (!versions.empty() && versions.back().sequence > before) versions.back().direct = true;
+  }
+  ++counts_.direct_writes;
+  return written;
+}
+
+std::string VirtualDisk::ReadDirect(const Inode& file, std::uint64_t offset,
+                                    std::size_t size) const {
+  std::string data = file.written.substr(offset, size);
+  const std::uint64_t end = offset + data.size();
+  for (auto page = file.pages.lower_bound(offset / plan_.page_bytes);
+       page != file.pages.end() && page->first * plan_.page_bytes < end; ++page) {
+    const Versions& versions = page->second;
+    const auto kept = std::find_if(versions.rbegin(), versions.rend(),
+                                   [](const Version& version) { return !version.forgotten; });
+    if (kept == versions.rbegin()) continue;  // the page cache and the device agree
+    std::string content =
+        kept == versions.rend() ? PageOf(file.durable, page->first) : kept->content;
+    content.resize(plan_.page_bytes);
+    const std::uint64_t page_begin = page->first * plan_.page_bytes;
+    const std::uint64_t from = std::max(offset, page_begin);
+    const std::uint64_t bytes = std::min<std::uint64_t>(end, page_begin + plan_.page_bytes) - from;
+    data.replace(from - offset, bytes, content, from - page_begin, bytes);
+  }
+  return data;
+}
+
+Result<bool> VirtualDisk::Reserve(Inode& file, std::uint64_t size) {
+  if (!plan_.reserves) return false;
+  QUORATE_ASSERT(file.written.empty(), "only an empty file is reserved");
+  AdvanceForChange();
+  QUORATE_RETURN_IF_ERROR(TakeRoom(size));
+  file.written.resize(size);
+  file.unwritten_from = 0;
+  // In two extents, each of which reaches the journal by itself.
+  for (const std::uint64_t reached : {size / 2, size}) {
+    file.last_write = ++sequence_;
+    file.sizes.push_back({sequence_, cursor_, {}, reached});
+  }
+  ++counts_.reservations;
+  return true;
 }
 
 void VirtualDisk::BeginSync(PendingSync sync) {
@@ -150,7 +231,7 @@ Status VirtualDisk::SyncFile(const InodePtr& file) {
   if (std::exchange(sync_fails_, false)) {
     AdvanceForChange();
     ++failures_;
-    ForgetUnsynced(file);
+    ForgetUnsynced(file, /*direct_too=*/true);
     return Fail(ErrorCode::kIo, "the virtual disk failed a sync");
   }
   file->last_sync = file->last_write;
@@ -159,14 +240,15 @@ Status VirtualDisk::SyncFile(const InodePtr& file) {
   return {};
 }
 
-void VirtualDisk::ForgetUnsynced(const InodePtr& file) {
+void VirtualDisk::ForgetUnsynced(const InodePtr& file, bool direct_too) {
   std::uint64_t covered = 0;
   for (const PendingSync& sync : pending_) {
     if (sync.file == file) covered = sync.covers;
   }
   for (auto& [page, versions] : file->pages) {
-    for (Version& version : versions)
-      version.forgotten = version.forgotten || version.sequence > covered;
+    for (Version& version : versions) {
+      if (version.sequence > covered && (direct_too || !version.direct)) version.forgotten = true;
+    }
   }
   file->last_sync = file->last_write;
 }
@@ -274,7 +356,17 @@ void VirtualDisk::KillProcess(SimTime now) {
   Settle(now);
   UndoAfter(now);
   if (!plan_.forgets_unsynced) return;
-  for (auto& [name, inode] : written_names_) ForgetUnsynced(inode);
+  for (auto& [name, inode] : written_names_) ForgetUnsynced(inode, /*direct_too=*/false);
+}
+
+std::string VirtualDisk::MixSectors(std::string content, const std::string& before) {
+  for (std::size_t at = 0; at < content.size(); at += kSectorBytes) {
+    if (sector_random_.Chance(0.75)) continue;
+    std::string sector = at < before.size() ? before.substr(at, kSectorBytes) : std::string();
+    sector.resize(std::min(kSectorBytes, content.size() - at));
+    content.replace(at, sector.size(), sector);
+  }
+  return content;
 }
 
 void VirtualDisk::TearFile(Inode& file) {
@@ -285,7 +377,16 @@ void VirtualDisk::TearFile(Inode& file) {
   }
   for (const auto& [page, versions] : file.pages) {
     const std::uint64_t choice = random_.Below(versions.size() + 1);
-    if (choice > 0) PutPage(file.durable, page, versions[choice - 1].content);
+    if (choice == 0) continue;
+    const Version& version = versions[choice - 1];
+    if (!version.direct) {
+      PutPage(file.durable, page, version.content);
+      continue;
+    }
+    ++counts_.torn_direct_pages;
+    const std::string before =
+        choice > 1 ? versions[choice - 2].content : PageOf(file.durable, page);
+    PutPage(file.durable, page, MixSectors(version.content, before));
   }
   file.durable.resize(size);
   file.written = file.durable;

@@ -26,6 +26,20 @@ struct DiskPlan {
   // syncs, unless written again: what a failed write-back leaves behind ("opening trusts
   // nothing in the page cache").
   bool forgets_unsynced = false;
+  // File::WriteNext() bypasses the page cache (O_DIRECT) for files that consist of whole blocks.
+  bool direct_writes = false;
+  // File::Reserve() is supported (fallocate).
+  bool reserves = false;
+};
+
+// How often the log's direct and reserved paths were used.
+struct DiskCounts {
+  std::uint64_t direct_writes = 0;
+  std::uint64_t reservations = 0;
+  std::uint64_t appends_into_reserved = 0;  // WriteNext() into space that was never written
+  std::uint64_t torn_direct_pages = 0;      // unsynced when the power failed
+
+  DiskCounts& operator+=(const DiskCounts& other);
 };
 
 // All that a machine finds on its disk when it starts: names and what they hold.
@@ -37,11 +51,20 @@ using DiskImage = std::map<std::string, std::string>;
 // prefix of the unsynced changes of each directory; pages of unsynced data survive in any
 // combination.
 //
+// A direct write covers whole blocks and goes to the device's volatile cache: it survives the
+// process, but not a power cut before the sync, which tears it sector by sector. Direct reads see
+// the device, not pages that only the page cache has. Reserved space reads as zeros and takes room;
+// before the sync a power cut keeps all of it, a part, or none.
+//
 // Every call belongs to some work: Begin(now), calls, End(). Time passes inside the work, not for
 // the rest of the world.
 class VirtualDisk : public storage::FileSystem {
  public:
-  VirtualDisk(const DiskPlan& plan, Random random) : plan_(plan), random_(random) {}
+  static constexpr std::size_t kBlockBytes = 4096;  // the alignment of direct I/O
+  static constexpr std::size_t kSectorBytes = 512;
+
+  VirtualDisk(const DiskPlan& plan, Random random)
+      : plan_(plan), random_(random), sector_random_(Mix(random.Next())) {}
 
   void Begin(SimTime now);
   SimTime End();  // when the work is done
@@ -78,6 +101,8 @@ class VirtualDisk : public storage::FileSystem {
   // nothing if there is no byte.
   std::optional<std::string> Rot();
 
+  const DiskCounts& counts() const { return counts_; }
+
   // Until further notice the first sync of each piece of work takes this much longer.
   void SetExtraDelay(SimTime delay) { extra_delay_ = delay; }
   // When the last sync so far begins, and when it will have taken effect.
@@ -111,6 +136,7 @@ class VirtualDisk : public storage::FileSystem {
     std::string content;     // of a page
     std::uint64_t size = 0;  // of the file
     bool forgotten = false;  // later syncs do not cover it
+    bool direct = false;     // written past the page cache
   };
   // Oldest first; older than the last durable one are dropped.
   using Versions = std::vector<Version>;
@@ -121,6 +147,8 @@ class VirtualDisk : public storage::FileSystem {
     Versions sizes;
     std::uint64_t last_write = 0;  // sequence
     std::uint64_t last_sync = 0;   // sequence of the last write that some sync covers
+    // Where reserved space begins that has never been written.
+    std::uint64_t unwritten_from = UINT64_MAX;
   };
   using InodePtr = std::shared_ptr<Inode>;
   // Sets or clears names; a rename does both at once.
@@ -157,18 +185,26 @@ class VirtualDisk : public storage::FileSystem {
   void DropOrphans();
   storage::Status WriteFile(Inode& file, std::uint64_t offset, std::string_view data);
   void PutWrite(Inode& file, std::uint64_t offset, std::string_view data);
+  storage::Status WriteDirect(Inode& file, std::uint64_t offset, std::string_view data);
+  // What the device holds, once the page cache has written back what it still knows to be dirty.
+  std::string ReadDirect(const Inode& file, std::uint64_t offset, std::size_t size) const;
+  storage::Result<bool> Reserve(Inode& file, std::uint64_t size);
+  // Each sector of the page comes from `content` or from `before`.
+  std::string MixSectors(std::string content, const std::string& before);
   std::uint64_t UsedBytes() const;
   // Of byte number `at` of all durable files; nothing if it is zero and need not be hit.
   std::optional<std::string> FlipBit(std::uint64_t at, bool even_zero);
   // Fails if `bytes` more do not fit.
   storage::Status TakeRoom(std::uint64_t bytes);
   // Later syncs do not cover what is unsynced now and not covered by one under way.
-  void ForgetUnsynced(const InodePtr& file);
+  void ForgetUnsynced(const InodePtr& file, bool direct_too);
   std::string PageOf(const std::string& data, std::uint64_t page) const;
   void PutPage(std::string& data, std::uint64_t page, const std::string& content) const;
 
   DiskPlan plan_;
   Random random_;
+  Random sector_random_;  // a stream of its own, so that direct writes shift no other choice
+  DiskCounts counts_;
   SimTime cursor_{0};  // of the work in progress
   // Of the last change. Work of several lanes runs ahead of the clock by different amounts; changes
   // queue behind each other all the same, so that what came first in the program came first in

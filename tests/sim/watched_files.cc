@@ -42,6 +42,11 @@ class WatchedFile : public File {
   Status Write(std::uint64_t offset, std::string_view data) override {
     return Between(points_, *path_, "write", [&] { return file_->Write(offset, data); });
   }
+  Status WriteNext(std::uint64_t offset, std::string_view data) override {
+    return Between(points_, *path_, "write", [&] { return file_->WriteNext(offset, data); });
+  }
+  // No points of its own: it lies between those of the file's creation and of its write or sync.
+  Result<bool> Reserve(std::uint64_t size) override { return file_->Reserve(size); }
   Status Sync() override {
     return Between(points_, *path_, "sync", [&] { return file_->Sync(); });
   }

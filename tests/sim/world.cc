@@ -493,6 +493,9 @@ Outcome World::Summary() {
   outcome.committed = invariants_.committed();
   outcome.terms = invariants_.highest_term();
   outcome.crash_counts = crash_points_.counts();
+  for (const auto& node : nodes_) {
+    if (node != nullptr) outcome.disks += node->disk().counts();
+  }
   return outcome;
 }
 

@@ -45,6 +45,7 @@ struct Outcome {
   raft::Index committed = 0;
   raft::Term terms = 0;  // the highest term reached
   CrashCounts crash_counts{};
+  DiskCounts disks{};  // of all nodes
 };
 
 class World {
