@@ -1,7 +1,7 @@
 #include "json/replies.h"
 
 #include <algorithm>
-#include <unordered_map>
+#include <map>
 #include <utility>
 
 #include "base/text.h"
@@ -125,7 +125,7 @@ void AddPrevious(Object& json, const WriteReply& reply) {
 }
 
 Json ItemsOf(const std::vector<std::string>& keys, const std::vector<Item>& found) {
-  std::unordered_map<std::string_view, const Item*> by_key;
+  std::map<std::string_view, const Item*> by_key;
   for (const Item& item : found) by_key[item.key] = &item;
   Json items = Json::array();
   for (const std::string& key : keys) {

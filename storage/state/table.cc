@@ -5,8 +5,10 @@
 #include <cstring>
 #include <iterator>
 #include <new>
+#include <random>
 #include <utility>
 
+#include "base/siphash.h"
 #include "storage/state/prefetch.h"
 
 namespace quorate::storage {
@@ -31,7 +33,18 @@ std::uint64_t HeadOf(std::string_view text) {
   return head;
 }
 
+SipKey RandomSipKey() {
+  std::random_device random;
+  std::uniform_int_distribution<std::uint64_t> word;
+  return {word(random), word(random)};
+}
+
 }  // namespace
+
+std::uint64_t Table::Hash(std::string_view key) {
+  static const SipKey kSecret = RandomSipKey();
+  return SipHash(kSecret, key);
+}
 
 std::optional<std::string_view> Table::Version::stored() const {
   if (size == kDeleted) return std::nullopt;
@@ -91,6 +104,7 @@ void Table::Put(std::string_view key, std::uint64_t hash, raft::Index at,
 }
 
 const Table::Version* Table::Get(std::string_view key, raft::Index at) const {
+  if (empty()) return nullptr;
   const std::uint64_t hash = Hash(key);
   const Part& part = parts_[PartOf(hash)];
   if (part.used == 0) return nullptr;

@@ -4,7 +4,6 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
-#include <functional>
 #include <limits>
 #include <memory>
 #include <mutex>
@@ -47,7 +46,8 @@ class Table {
     const Version* At(raft::Index at) const;
   };
 
-  static std::uint64_t Hash(std::string_view key) { return std::hash<std::string_view>()(key); }
+  // Keyed at random for each process, so that clients cannot choose keys that collide.
+  static std::uint64_t Hash(std::string_view key);
   // Before Put(): has the processor fetch what it will look at, where that is in none of its
   // caches. Of several puts, first all the slots, then all the keys.
   void FetchSlot(std::uint64_t hash) const;
