@@ -30,8 +30,9 @@ bool Has(const wire::Grant& grant, Right right) {
 }
 
 bool Covers(std::string_view prefix, std::string_view first, std::string_view last) {
+  if (!first.starts_with(prefix)) return false;
   const std::string end = PrefixEnd(prefix);
-  return first.starts_with(prefix) && (end.empty() || (!last.empty() && last <= end));
+  return end.empty() || (!last.empty() && last <= end);
 }
 
 std::string Name(std::string_view kind, std::string_view name) {
@@ -166,6 +167,8 @@ bool Access::Allows(const wire::Command& command) const {
     case wire::Command::kExpire:
       return true;  // a leader's own
     case wire::Command::kChangeAccess:
+    case wire::Command::kRevokeSessions:
+    case wire::Command::kVerify:
       return Administers(user);
     case wire::Command::kOpenSession:
     case wire::Command::kKeepSession:

@@ -1,5 +1,6 @@
 #include "storage/state/change_set.h"
 
+#include <algorithm>
 #include <set>
 
 #include "storage/state/stored_record.h"
@@ -7,8 +8,9 @@
 namespace quorate::storage {
 namespace {
 
-// A value that was once long does not keep its memory for ever.
-constexpr std::size_t kMostKept = 64 << 10;
+// Clear() keeps this much memory for reuse.
+constexpr std::size_t kMaxKeptChanges = 256;
+constexpr std::size_t kMaxKeptValueBytes = 16 << 10;
 
 }  // namespace
 
@@ -18,7 +20,6 @@ StoredChange& ChangeSet::Add(Family family, std::string_view key) {
   change.family = family;
   change.deleted = false;
   change.key.assign(key);
-  if (change.stored.capacity() > kMostKept) change.stored = {};
   change.stored.clear();
   return change;
 }
@@ -37,6 +38,17 @@ void ChangeSet::PutRow(std::string_view name, std::string_view value) {
 
 void ChangeSet::DeleteRow(std::string_view name) {
   Add(Family::kRows, name).deleted = true;
+}
+
+void ChangeSet::Clear() {
+  if (changes_.size() > kMaxKeptChanges) {
+    changes_.resize(kMaxKeptChanges);
+    changes_.shrink_to_fit();
+  }
+  for (StoredChange& change : std::span(changes_).first(std::min(count_, changes_.size()))) {
+    if (change.stored.capacity() > kMaxKeptValueBytes) std::string().swap(change.stored);
+  }
+  count_ = 0;
 }
 
 std::size_t ChangeSet::bytes() const {

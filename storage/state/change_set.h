@@ -33,7 +33,7 @@ class ChangeSet final : public KeySpace {
   // In the order in which they were made.
   std::span<const StoredChange> changes() const { return {changes_.data(), count_}; }
   std::size_t bytes() const;  // of what is put
-  void Clear() { count_ = 0; }
+  void Clear();
 
  private:
   StoredChange& Add(Family family, std::string_view key);

@@ -1,7 +1,6 @@
 #include "storage/state/database.h"
 
 #include <rocksdb/db.h>
-#include <rocksdb/snapshot.h>
 #include <rocksdb/utilities/checkpoint.h>
 
 #include <atomic>
@@ -13,14 +12,15 @@
 #include "storage/state/change_log.h"
 #include "storage/state/change_recorder.h"
 #include "storage/state/change_set.h"
+#include "storage/state/database_view.h"
 #include "storage/state/engine.h"
 #include "storage/state/execute.h"
 #include "storage/state/flusher.h"
 #include "storage/state/ingest.h"
-#include "storage/state/merged_cursor.h"
 #include "storage/state/page_cache.h"
 #include "storage/state/record_cache.h"
 #include "storage/state/sessions.h"
+#include "storage/state/state_hasher.h"
 #include "storage/state/state_reader.h"
 #include "storage/state/stored_record.h"
 
@@ -39,54 +39,6 @@ constexpr std::size_t kTogether = 16;
 
 // What views may keep in memory.
 constexpr std::uint64_t kMemtablesForViews = 4;
-
-tl::unexpected<Error> FailExpired() {
-  return Fail(ErrorCode::kExpired,
-              "the scan kept too much of what was written since in memory; start it again");
-}
-
-class DatabaseView final : public StateView {
- public:
-  DatabaseView(std::shared_ptr<const Engine> engine, std::shared_ptr<Layers> layers)
-      : engine_(std::move(engine)), view_(std::move(layers), [this] {
-          files_.emplace(engine_->db.get());
-          read_.snapshot = files_->snapshot();
-        }) {}
-
-  raft::Position at() const override { return view_.at(); }
-
-  Result<Page> Scan(std::string_view first, std::string_view last, std::size_t max_items,
-                    std::size_t max_bytes, bool count_only) const override {
-    std::vector<std::shared_ptr<const Layer>> layers = view_.layers();
-    if (layers.empty()) return FailExpired();
-    MergedCursor next(view_, std::move(layers), *engine_, Family::kRecords, read_, first, last);
-    Page page;
-    std::size_t bytes = 0;
-    for (; next.Valid(); next.Next()) {
-      if (page.count >= max_items || (page.count > 0 && bytes >= max_bytes)) {
-        page.next = next.key();
-        break;
-      }
-      ++page.count;
-      bytes += next.key().size() + next.stored().size();
-      if (count_only) continue;
-      std::optional<Record> record = DecodeRecord(next.stored());
-      if (!record) return FailForm();
-      page.items.push_back({std::string(next.key()), std::move(*record)});
-    }
-    QUORATE_RETURN_IF_ERROR(next.status());
-    return page;
-  }
-
-  // Nothing: that needs the disk, and must not wait for it (page_cache.h).
-  Result<std::optional<ReadOutcome>> Get(std::string_view key) const;
-
- private:
-  const std::shared_ptr<const Engine> engine_;
-  std::optional<rocksdb::ManagedSnapshot> files_;
-  rocksdb::ReadOptions read_;
-  const Layers::View view_;
-};
 
 // From `first` to `last`, in order of their names; as they were when it began.
 template <typename Visit>
@@ -113,28 +65,6 @@ Status LoadRows(const Engine& engine, std::string_view first, std::string_view l
                     });
 }
 
-Result<std::optional<ReadOutcome>> DatabaseView::Get(std::string_view key) const {
-  ReadOutcome out;
-  out.at = view_.at();
-  const auto layers = view_.layers();
-  if (layers.empty()) return FailExpired();
-  for (const auto& layer : layers) {
-    const std::lock_guard lock(view_.mutex());
-    const Table::Version* const version = (*layer)[Family::kRecords].Get(key, out.at.index);
-    if (version == nullptr) continue;
-    if (const auto stored = version->stored()) {
-      out.record = DecodeRecord(*stored);
-      if (!out.record) return FailForm();
-    }
-    return out;
-  }
-  rocksdb::PinnableSlice stored;
-  const Result<bool> known = GetFromFiles(*engine_, key, read_, out.record, stored);
-  if (!known) return Forward(known);
-  if (!*known) return std::nullopt;
-  return out;
-}
-
 class Database final : public StateMachine {
  public:
   Database(std::shared_ptr<const Engine> engine, const DatabaseOptions& options,
@@ -152,6 +82,7 @@ class Database final : public StateMachine {
         access_(std::move(access)),
         deadlines_(configuration, options.control),
         configuration_(std::move(configuration)),
+        hasher_(options.verify_rate),
         flusher_(engine_, layers_, options.memtable_bytes, applied,
                  [this](const Layer& layer) { Remember(layer); }) {
     static_cast<void>(deadlines_.Due(0, changes_));  // if it fails, it is asked again
@@ -176,8 +107,11 @@ class Database final : public StateMachine {
   }
   std::shared_ptr<const Access> access() const override { return access_->Get(); }
   const ChangeLog& changes() const override { return change_log_; }
+  std::shared_ptr<const StateDigests> digests() const override { return hasher_.digests(); }
   Due DueAt(std::uint64_t clock_us, std::size_t max_sessions) override;
   Status Flush() override { return flusher_.Flush(); }
+  EngineLoad load() const override { return flusher_.load(); }
+  void ReclaimSpace() override { flusher_.ReclaimSpace(); }
   std::optional<raft::Configuration> configuration() const override {
     const std::lock_guard lock(configuration_mutex_);
     return configuration_;
@@ -189,6 +123,7 @@ class Database final : public StateMachine {
   Result<std::vector<Applied>> ApplyBatch(std::span<const raft::Entry> entries);
   std::size_t Write(raft::Position position);
   std::size_t WriteChanges(raft::Position position);
+  void StartVerification(const wire::Verify& verify, raft::Position position);
   void PublishSessions();
   void Remember(const Layer& layer) const;
   void Remember(std::string_view key, std::string_view stored, const Layers::Look& look) const;
@@ -216,6 +151,7 @@ class Database final : public StateMachine {
   std::atomic<std::uint64_t> late_us_{0};
   mutable std::mutex configuration_mutex_;
   std::optional<raft::Configuration> configuration_;
+  StateHasher hasher_;
   Flusher flusher_;  // last: its thread uses the others
 };
 
@@ -290,6 +226,10 @@ Result<std::vector<Applied>> Database::ApplyBatch(std::span<const raft::Entry> e
       const std::lock_guard lock(configuration_mutex_);
       configuration_ = std::move(decoded);
     }
+    if (entry.kind == raft::EntryKind::kCommand && command_.has_verify() &&
+        results.back().outcome == Outcome::kDone && !results.back().repeated) {
+      StartVerification(command_.verify(), {entry.index, entry.term});
+    }
     const std::size_t written = changes_.bytes();
     const bool enough = bytes + written >= kMaxBatchBytes;
     if (!enough && changes_.changes().size() < kTogether) continue;
@@ -299,6 +239,12 @@ Result<std::vector<Applied>> Database::ApplyBatch(std::span<const raft::Entry> e
   }
   Write({results.back().index, results.back().term});
   return results;
+}
+
+void Database::StartVerification(const wire::Verify& verify, raft::Position position) {
+  Write(position);
+  hasher_.Start(std::make_unique<DatabaseView>(engine_, layers_, Layers::Lifetime::kPinned),
+                verify.first(), verify.last());
 }
 
 // With the sessions as they are then: a flush may make just this durable. Returns the bytes.
@@ -406,6 +352,7 @@ Result<std::unique_ptr<StateMachine>> OpenDatabase(const std::string& path,
   Result<std::optional<raft::Configuration>> configuration = (*engine)->Configuration();
   if (!configuration) return Forward(configuration);
   Sessions sessions(options.control);
+  if (*configuration) sessions.Note(**configuration);
   QUORATE_RETURN_IF_ERROR(LoadRows(**engine, Sessions::RowsBegin(), Sessions::RowsEnd(), sessions));
   auto access = std::make_unique<KeptAccess>();
   QUORATE_RETURN_IF_ERROR(LoadRows(**engine, KeptAccess::kRows, KeptAccess::kRowsEnd, *access));

@@ -1,6 +1,8 @@
 #include "storage/state/execute.h"
 
 #include <optional>
+#include <set>
+#include <string_view>
 #include <utility>
 
 #include "base/assert.h"
@@ -17,6 +19,7 @@ bool IsSessionOperation(const wire::Command& command) {
     case wire::Command::kKeepSession:
     case wire::Command::kCloseSession:
     case wire::Command::kEndSessions:
+    case wire::Command::kRevokeSessions:
       return true;
     default:
       return false;
@@ -37,7 +40,10 @@ Result<Part> Execute(const wire::DeleteRange& command, const Change& change,
     result.set_resume(std::move(keys->back()));
     keys->pop_back();
   }
-  for (const std::string& key : *keys) change.keys.Delete(key);
+  for (const std::string& key : *keys) {
+    change.touched_bytes += key.size();
+    change.keys.Delete(key);
+  }
   result.set_deleted(keys->size());
   return Part{};
 }
@@ -65,6 +71,7 @@ bool IsBlind(const wire::Command& command) {
 Status ExecuteWrite(const wire::Command& command, const Change& change, Applied& applied) {
   if (IsBlind(command)) {
     change.keys.Put(command.put().key(), {.mod_index = applied.index}, command.put().value());
+    change.touched_bytes += command.put().key().size() + command.put().value().size();
     applied.found = true;
     return {};
   }
@@ -90,9 +97,27 @@ std::uint64_t SessionOf(const wire::Command& command) {
 bool MayUseSession(const wire::Command& command, const Access& access, Sessions& sessions) {
   const std::uint64_t id = SessionOf(command);
   if (id == 0) return true;
-  if (access.enforced) return sessions.BelongsTo(id, command.user());
+  if (access.enforced) {
+    return sessions.BelongsTo(id, command.user()) ||
+           (command.has_close_session() && sessions.has_user_rules() &&
+            access.Administers(command.user()));
+  }
   sessions.Claim(id, command.user());
   return true;
+}
+
+Share ShareOf(const wire::Command& command, const Access* access, const Sessions& sessions) {
+  const bool limited = access != nullptr && access->enforced && sessions.has_user_rules() &&
+                       !access->Administers(command.user());
+  return limited ? Share::kLimited : Share::kUnlimited;
+}
+
+void ExecuteAccessChange(const wire::Command& command, KeySpace& rows, const Beside& beside,
+                         Applied& applied) {
+  beside.access.Execute(command, rows, applied);
+  if (applied.outcome != Outcome::kDone) return;
+  const auto& removed = command.change_access().removed_users();
+  beside.sessions.EndSessionsOf({removed.begin(), removed.end()}, rows);
 }
 
 // Since it was taken up, rights may have changed.
@@ -102,10 +127,14 @@ Status ExecuteIfAllowed(const wire::Command& command, const Change& change, cons
     applied.outcome = Outcome::kDenied;
     return {};
   }
-  if (IsSessionOperation(command)) return beside.sessions.Execute(command, change.keys, applied);
+  if (IsSessionOperation(command)) {
+    return beside.sessions.Execute(command, ShareOf(command, access, beside.sessions), change.keys,
+                                   applied);
+  }
+  if (command.has_verify()) return {};  // the database hashes its state after this entry
   if (command.has_expire()) return beside.deadlines.Expire(change.clock_us, change.keys);
   if (!command.has_change_access()) return ExecuteWrite(command, change, applied);
-  beside.access.Execute(command, change.keys, applied);
+  ExecuteAccessChange(command, change.keys, beside, applied);
   return {};
 }
 
@@ -114,7 +143,7 @@ Status ExecuteCommand(const wire::Command& command, KeySpace& keys, const Beside
   Sessions& sessions = beside.sessions;
   if (command.stamp_us() != 0) sessions.AdvanceClock(command.stamp_us());
   const Change change{keys, beside.deadlines, applied.index, command.session().id(),
-                      sessions.clock_us()};
+                      sessions.clock_us(), applied.touched_bytes};
   const std::shared_ptr<const Access> access = beside.access.Get();
   if (access != nullptr && !MayUseSession(command, *access, sessions)) {
     applied.outcome = Outcome::kSessionExpired;
@@ -126,7 +155,8 @@ Status ExecuteCommand(const wire::Command& command, KeySpace& keys, const Beside
     applied.outcome = Outcome::kRejected;
     return {};
   }
-  if (!sessions.Admit(command.session(), keys, applied)) return {};
+  const Share share = ShareOf(command, access.get(), sessions);
+  if (!sessions.Admit(command.session(), share, keys, applied)) return {};
   QUORATE_RETURN_IF_ERROR(ExecuteIfAllowed(command, change, beside, access.get(), applied));
   sessions.Keep(command.session(), keys, applied);
   return {};
@@ -146,8 +176,10 @@ Result<Applied> Execute(const raft::Entry& entry, wire::Command& scratch, KeySpa
                         const Beside& beside) {
   Applied applied = Done(entry);
   if (entry.kind == raft::EntryKind::kConfiguration) {
-    if (const auto now = raft::Configuration::Decode(entry.data.view()))
+    if (const auto now = raft::Configuration::Decode(entry.data.view())) {
       beside.deadlines.Note(*now);
+      beside.sessions.Note(*now);
+    }
   }
   if (entry.kind != raft::EntryKind::kCommand) return applied;
   if (!wire::ParseCommand(entry.data.view(), scratch)) {

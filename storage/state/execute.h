@@ -34,7 +34,7 @@ Result<Applied> Execute(const raft::Entry& entry, wire::Command& scratch, KeySpa
 std::optional<Applied> ExecuteIfBlind(const raft::Entry& entry, wire::Command& scratch,
                                       KeySpace& keys, const Beside& beside);
 
-// Opens, keeps, closes or ends sessions: a command about them, where others may be of one.
+// Opens, keeps, closes, ends or revokes sessions: a command about them, where others may be of one.
 bool IsSessionOperation(const wire::Command& command);
 
 }  // namespace quorate::storage

@@ -107,7 +107,7 @@ Result<Part> Execute(const wire::Operation& operation, const Change& change) {
   if (operation.operation_case() != wire::Operation::kGet) {
     return Part{.outcome = Outcome::kRejected};
   }
-  Result<std::optional<Record>> present = change.keys.Get(operation.get());
+  Result<std::optional<Record>> present = change.Read(operation.get());
   if (!present) return Forward(present);
   Part part{.found = present->has_value()};
   if (*present) {
@@ -124,14 +124,15 @@ Result<Part> Execute(const wire::Transaction& command, const Change& change,
   if (!WellFormed(command)) return Part{.outcome = Outcome::kRejected};
   bool holds = true;
   for (const wire::Compare& compare : command.compare()) {
-    const Result<std::optional<Record>> present = change.keys.Get(compare.key());
+    const Result<std::optional<Record>> present = change.Read(compare.key());
     if (!present) return Forward(present);
     const std::optional<bool> one = Holds(compare, *present);
     if (!one) return Part{.outcome = Outcome::kNotANumber, .have = (*present)->mod_index};
     holds = holds && *one;
   }
   Staged staged(change.keys);
-  const Change inside{staged, change.deadlines, change.index, change.session, change.clock_us};
+  const Change inside{staged, change.deadlines, change.index, change.session, change.clock_us,
+                      change.touched_bytes};
   std::size_t bytes = 0;
   for (const wire::Operation& operation : holds ? command.then() : command.otherwise()) {
     Result<Part> part = Execute(operation, inside);

@@ -25,6 +25,7 @@ void Release(std::string_view key, const std::optional<Record>& present, const C
 
 void Write(std::string_view key, const RecordHead& head, std::string_view value,
            const Change& change) {
+  change.touched_bytes += key.size() + value.size();
   change.keys.Put(key, head, value);
   if (head.owner != 0) change.keys.PutRow(Sessions::AttachedRow(head.owner, key), {});
   if (head.deadline_us != 0) change.deadlines.Add(head.deadline_us, key, change.keys);
@@ -65,7 +66,7 @@ Result<Part> Execute(const wire::Put& command, const Change& change) {
   Part part;
   // Who gives a key another ttl each second does not leave a row behind each time.
   if (command.return_previous() || command.ttl_us() != 0) {
-    Present present = change.keys.Get(command.key());
+    Present present = change.Read(command.key());
     if (!present) return Forward(present);
     Release(command.key(), *present, change);
     part.found = present->has_value();
@@ -76,7 +77,7 @@ Result<Part> Execute(const wire::Put& command, const Change& change) {
 }
 
 Result<Part> Execute(const wire::Delete& command, const Change& change) {
-  Present present = change.keys.Get(command.key());
+  Present present = change.Read(command.key());
   if (!present) return Forward(present);
   if (!*present) return Refused(Outcome::kNotFound);
   Release(command.key(), *present, change);
@@ -91,7 +92,7 @@ Result<Part> Execute(const wire::CompareAndSet& command, const Change& change) {
   if (unfit || command.expect_case() == wire::CompareAndSet::EXPECT_NOT_SET) {
     return Refused(Outcome::kRejected);
   }
-  const Present present = change.keys.Get(command.key());
+  const Present present = change.Read(command.key());
   if (!present) return Forward(present);
   if (!Holds(command, *present)) {
     Part part = Refused(Outcome::kCompareFailed, *present ? (*present)->mod_index : 0);
@@ -104,7 +105,7 @@ Result<Part> Execute(const wire::CompareAndSet& command, const Change& change) {
 }
 
 Result<Part> Execute(const wire::Touch& command, const Change& change) {
-  const Present present = change.keys.Get(command.key());
+  const Present present = change.Read(command.key());
   if (!present) return Forward(present);
   if (!*present) return Refused(Outcome::kNotFound);
   Release(command.key(), *present, change);
@@ -115,7 +116,7 @@ Result<Part> Execute(const wire::Touch& command, const Change& change) {
 }
 
 Result<Part> Execute(const wire::Increment& command, const Change& change) {
-  const Present present = change.keys.Get(command.key());
+  const Present present = change.Read(command.key());
   if (!present) return Forward(present);
   const std::optional<std::int64_t> number = NumberOf(*present);
   if (!number) return Refused(Outcome::kNotANumber, (*present)->mod_index);
@@ -131,7 +132,7 @@ Result<Part> Execute(const wire::Increment& command, const Change& change) {
 
 // The limit decides what a command does, so it is fixed for ever: every node must decide alike.
 Result<Part> Execute(const wire::Append& command, const Change& change) {
-  Present present = change.keys.Get(command.key());
+  Present present = change.Read(command.key());
   if (!present) return Forward(present);
   const bool found = present->has_value();
   std::string value = found ? std::move((*present)->value) : std::string();
@@ -158,6 +159,12 @@ std::optional<Result<Part>> ExecuteOneOf(const Message& message, const Change& c
 }
 
 }  // namespace
+
+Present Change::Read(std::string_view key) const {
+  Present present = keys.Get(key);
+  touched_bytes += key.size() + (present && *present ? (*present)->value.size() : 0);
+  return present;
+}
 
 std::optional<std::int64_t> NumberOf(const std::optional<Record>& record) {
   if (!record) return 0;

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
 
 #include "client/proto/wire.pb.h"
 #include "storage/state/deadlines.h"
@@ -15,9 +16,13 @@ namespace quorate::storage {
 struct Change {
   KeySpace& keys;
   Deadlines& deadlines;
-  raft::Index index = 0;       // of the command: becomes the mod_index of what it writes
-  std::uint64_t session = 0;   // of the command; 0: none
-  std::uint64_t clock_us = 0;  // the cluster clock, as the command finds it
+  raft::Index index = 0;         // of the command: becomes the mod_index of what it writes
+  std::uint64_t session = 0;     // of the command; 0: none
+  std::uint64_t clock_us = 0;    // the cluster clock, as the command finds it
+  std::uint64_t& touched_bytes;  // Applied::touched_bytes
+
+  // keys.Get(), counted in touched_bytes.
+  Result<std::optional<Record>> Read(std::string_view key) const;
 };
 
 // What it did. Only kDone has changed anything.

@@ -87,6 +87,7 @@ std::vector<std::shared_ptr<const Layer>> Layers::EndOldViews() {
   std::uint64_t counted = newest_->number;
   for (auto view = views_.end(); view != views_.begin();) {
     --view;
+    if (view->lifetime == Lifetime::kPinned) continue;
     for (const auto& layer : view->layers) {
       if (layer->number >= counted) continue;
       counted = layer->number;
@@ -99,12 +100,21 @@ std::vector<std::shared_ptr<const Layer>> Layers::EndOldViews() {
   return dropped;
 }
 
-Layers::Look Layers::Hold(std::list<Held>::iterator& held) {
-  const std::lock_guard lock(mutex_);
-  const raft::Position at = applied_.Get();
+std::vector<std::shared_ptr<const Layer>> Layers::NewestFirst() const {
   std::vector<std::shared_ptr<const Layer>> layers{newest_};
   if (frozen_ != nullptr) layers.push_back(frozen_);
-  held = views_.insert(views_.end(), {at, std::move(layers), seen_.insert(at.index)});
+  return layers;
+}
+
+Layers::Stack Layers::Current() const {
+  const std::lock_guard lock(mutex_);
+  return {applied_.Get(), NewestFirst(), &mutex_};
+}
+
+Layers::Look Layers::Hold(std::list<Held>::iterator& held, Lifetime lifetime) {
+  const std::lock_guard lock(mutex_);
+  const raft::Position at = applied_.Get();
+  held = views_.insert(views_.end(), {at, NewestFirst(), seen_.insert(at.index), lifetime});
   return {at, newest_->number};
 }
 

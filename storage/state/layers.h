@@ -11,6 +11,7 @@
 #include <list>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <set>
 #include <span>
 #include <string>
@@ -93,14 +94,28 @@ class Layers {
     return taken_.load(std::memory_order_acquire) < look.newest;
   }
 
+  // The layers of one position, newest first and never empty. Their memory lives as long as this.
+  struct Stack {
+    raft::Position at;
+    std::vector<std::shared_ptr<const Layer>> layers;
+    std::mutex* mutex = nullptr;  // guards the contents of the layers
+  };
+  // For the writing thread, and valid until its next Write(). Unlike a View it cannot expire, so
+  // what a command reads never depends on the timing of flushes.
+  Stack Current() const;
+
+  enum class Lifetime : std::uint8_t { kMayExpire, kPinned };
+
   // The layers as they are now, held still while it lives.
   class View {
    public:
     // `look_below` notes what RocksDB has: again if too much has gone there meanwhile. It may wait.
     template <typename LookBelow>
-    View(std::shared_ptr<Layers> all, LookBelow look_below) : all_(std::move(all)) {
+    View(std::shared_ptr<Layers> all, LookBelow look_below,
+         Lifetime lifetime = Lifetime::kMayExpire)
+        : all_(std::move(all)) {
       while (true) {
-        const Look look = all_->Hold(held_);
+        const Look look = all_->Hold(held_, lifetime);
         look_below();
         if (all_->Unchanged(look)) return;
         all_->LetGo(held_);
@@ -111,12 +126,12 @@ class Layers {
     View& operator=(const View&) = delete;
 
     raft::Position at() const { return held_->at; }
-    // Newest first. None: views end, the oldest first, when they keep too much in memory.
-    std::vector<std::shared_ptr<const Layer>> layers() const {
+    // Nothing: the view has expired. Views expire, oldest first, when they keep too much in memory.
+    std::optional<Stack> stack() const {
       const std::lock_guard lock(all_->mutex_);
-      return held_->layers;
+      if (held_->layers.empty()) return std::nullopt;
+      return Stack{held_->at, held_->layers, &all_->mutex_};
     }
-    std::mutex& mutex() const { return all_->mutex_; }
 
    private:
     const std::shared_ptr<Layers> all_;
@@ -128,9 +143,11 @@ class Layers {
     raft::Position at;
     std::vector<std::shared_ptr<const Layer>> layers;
     std::multiset<raft::Index>::iterator seen;
+    Lifetime lifetime;
   };
 
-  Look Hold(std::list<Held>::iterator& held);
+  std::vector<std::shared_ptr<const Layer>> NewestFirst() const;  // needs mutex_
+  Look Hold(std::list<Held>::iterator& held, Lifetime lifetime);
   void LetGo(std::list<Held>::iterator held);
   void Put(std::span<const StoredChange> changes, raft::Index at, raft::Index seen);
   // Takes the layers of views that keep too much, for the caller to drop.

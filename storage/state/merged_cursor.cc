@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/assert.h"
+
 namespace quorate::storage {
 namespace {
 
@@ -64,14 +66,14 @@ void TableCursor::LookAhead() {
   std::reverse(ahead_.begin(), ahead_.end());
 }
 
-MergedCursor::MergedCursor(const Layers::View& view,
-                           std::vector<std::shared_ptr<const Layer>> layers, const Engine& engine,
-                           Family family, const rocksdb::ReadOptions& read, std::string_view first,
+MergedCursor::MergedCursor(Layers::Stack stack, const Engine& engine, Family family,
+                           const rocksdb::ReadOptions& read, std::string_view first,
                            std::string_view last)
-    : layers_(std::move(layers)), last_(last), bound_(last_) {
+    : layers_(std::move(stack.layers)), last_(last), bound_(last_) {
+  QUORATE_ASSERT(!layers_.empty(), "without its layers a cursor would miss recent writes");
   for (const auto& layer : layers_) {
     tables_.push_back(
-        std::make_unique<TableCursor>((*layer)[family], view.mutex(), view.at().index, first));
+        std::make_unique<TableCursor>((*layer)[family], *stack.mutex, stack.at.index, first));
   }
   rocksdb::ReadOptions bounded = read;
   if (!last.empty()) bounded.iterate_upper_bound = &bound_;

@@ -55,11 +55,9 @@ class TableCursor {
 // Without what was deleted.
 class MergedCursor {
  public:
-  // [first, last), `last` empty: to the end. `view` and what `read` names live longer; `layers`:
-  // those of the view.
-  MergedCursor(const Layers::View& view, std::vector<std::shared_ptr<const Layer>> layers,
-               const Engine& engine, Family family, const rocksdb::ReadOptions& read,
-               std::string_view first, std::string_view last);
+  // [first, last), `last` empty: to the end. The snapshot that `read` names must live longer.
+  MergedCursor(Layers::Stack stack, const Engine& engine, Family family,
+               const rocksdb::ReadOptions& read, std::string_view first, std::string_view last);
 
   bool Valid() const { return valid_; }
   std::string_view key() const;

@@ -130,7 +130,9 @@ Status Sessions::RemoveRow(std::string_view row, KeySpace& keys) {
 
 void Sessions::Clear() {
   table_.clear();
-  open_ = clock_us_ = answer_bytes_ = 0;
+  usage_ = {};
+  open_ = clock_us_ = 0;
+  orphaned_rows_.clear();
   touched_.clear();
   clock_moved_ = false;
 }
@@ -150,17 +152,22 @@ bool Sessions::LoadRow(std::string_view name, std::string_view value) {
     std::optional<Session> session = DecodeHead(value);
     if (!session || !name.empty()) return false;
     open_ += session->ended ? 0 : 1;
-    answer_bytes_ += session->answer_bytes;
+    session->account = usage_.AddSession(session->user, session->answer_bytes);
     return table_.emplace(*id, std::move(*session)).second;
   }
   const auto seq = TakeOrdered(name);
   const auto session = table_.find(*id);
-  if (!seq || !name.empty() || session == table_.end()) return false;
+  if (!seq || !name.empty()) return false;
+  if (session == table_.end()) {
+    // Releases before feature version 8 left the result of seq 2^64-1 when its session ended.
+    orphaned_rows_.push_back(ResultName(*id, *seq));
+    return true;
+  }
   SessionAnswer* const answer = session->second.answers.Find(*seq);
   if (answer == nullptr || !answer->result.empty()) return false;
   answer->result = value;
   session->second.answer_bytes += value.size();
-  answer_bytes_ += value.size();
+  usage_.AddAnswerBytes(session->second.account, value.size());
   return true;
 }
 
@@ -170,6 +177,7 @@ void Sessions::WriteRows(KeySpace& rows) {
     AppendInt(value, clock_us_);
     rows.PutRow(kClockRow, value);
   }
+  for (const std::string& row : std::exchange(orphaned_rows_, {})) rows.DeleteRow(row);
   if (touched_.empty()) return;
   std::sort(touched_.begin(), touched_.end());
   touched_.erase(std::unique(touched_.begin(), touched_.end()), touched_.end());
@@ -221,30 +229,37 @@ void Sessions::Acknowledge(std::uint64_t id, Session& session, std::uint64_t bel
                            KeySpace& rows) {
   if (below <= session.acked_below) return;
   session.acked_below = below;
-  std::size_t count = 0;
-  for (const SessionAnswer& answer : session.answers.all()) {
-    if (answer.seq >= below) break;
-    session.answer_bytes -= BytesOf(answer);
-    answer_bytes_ -= BytesOf(answer);
+  const auto answers = session.answers.all();
+  const auto kept =
+      std::ranges::find_if(answers, [below](const SessionAnswer& one) { return one.seq >= below; });
+  DropAnswers(id, session, static_cast<std::size_t>(kept - answers.begin()), rows);
+}
+
+void Sessions::DropAnswers(std::uint64_t id, Session& session, std::size_t count, KeySpace& rows) {
+  std::size_t bytes = 0;
+  for (const SessionAnswer& answer : session.answers.all().first(count)) {
+    bytes += BytesOf(answer);
     if (answer.result.size() > kShortResult) rows.DeleteRow(ResultName(id, answer.seq));
-    ++count;
   }
+  session.answer_bytes -= bytes;
+  usage_.RemoveAnswerBytes(session.account, bytes);
   session.answers.Drop(count);
 }
 
-bool Sessions::TooManyPending(const Session& session, Applied& applied) const {
+bool Sessions::TooManyPending(const Session& session, Share share, Applied& applied) const {
   if (session.answers.size() >= wire::kMaxSessionPending) {
     Refuse(applied, Outcome::kTooManyPending, session.answers.size());
     return true;
   }
-  if (session.answer_bytes >= kMaxSessionAnswerBytes || answer_bytes_ >= kMaxAllAnswerBytes) {
+  if (session.answer_bytes >= kMaxSessionAnswerBytes ||
+      !usage_.MayKeepAnswer(session.account, share)) {
     Refuse(applied, Outcome::kTooManyPending, session.answer_bytes);
     return true;
   }
   return false;
 }
 
-bool Sessions::Admit(const wire::SessionRef& ref, KeySpace& rows, Applied& applied) {
+bool Sessions::Admit(const wire::SessionRef& ref, Share share, KeySpace& rows, Applied& applied) {
   if (ref.seq() == 0 || ref.acked_below() > ref.seq()) {
     Refuse(applied, Outcome::kRejected);
     return false;
@@ -280,7 +295,7 @@ bool Sessions::Admit(const wire::SessionRef& ref, KeySpace& rows, Applied& appli
     Refuse(applied, Outcome::kOutOfOrder, session->last_seq);
     return false;
   }
-  return !TooManyPending(*session, applied);
+  return !TooManyPending(*session, share, applied);
 }
 
 void Sessions::Keep(const wire::SessionRef& ref, KeySpace& rows, const Applied& applied) {
@@ -290,7 +305,7 @@ void Sessions::Keep(const wire::SessionRef& ref, KeySpace& rows, const Applied& 
                        applied.result};
   session->last_seq = std::max(session->last_seq, ref.seq());
   session->answer_bytes += BytesOf(answer);
-  answer_bytes_ += BytesOf(answer);
+  usage_.AddAnswerBytes(session->account, BytesOf(answer));
   if (answer.result.size() > kShortResult) {
     rows.PutRow(ResultName(ref.id(), ref.seq()), answer.result);
   }
@@ -307,18 +322,23 @@ bool Sessions::BelongsTo(std::uint64_t id, std::string_view user) const {
 void Sessions::Claim(std::uint64_t id, std::string_view user) {
   const auto session = table_.find(id);
   if (session == table_.end() || !session->second.user.empty()) return;
+  usage_.RemoveSession(session->second.account, session->second.answer_bytes);
   session->second.user = user;
+  session->second.account = usage_.AddSession(user, session->second.answer_bytes);
   touched_.push_back(id);
 }
 
 // Open, keep, close, end.
 
-Status Sessions::Execute(const wire::Command& command, KeySpace& keys, Applied& applied) {
+Status Sessions::Execute(const wire::Command& command, Share share, KeySpace& keys,
+                         Applied& applied) {
   std::size_t budget = kMaxEndedKeys;
   switch (command.operation_case()) {
     case wire::Command::kOpenSession:
-      Open(command, applied);
+      Open(command, share, applied);
       return {};
+    case wire::Command::kRevokeSessions:
+      return Revoke(command.revoke_sessions(), keys, applied);
     case wire::Command::kKeepSession: {
       const std::uint64_t id = command.keep_session().id();
       Session* session = FindOpen(id);
@@ -351,7 +371,7 @@ Status Sessions::Execute(const wire::Command& command, KeySpace& keys, Applied& 
   }
 }
 
-void Sessions::Open(const wire::Command& command, Applied& applied) {
+void Sessions::Open(const wire::Command& command, Share share, Applied& applied) {
   const std::uint64_t ttl_us = command.open_session().ttl_us();
   if (ttl_us < wire::kMinSessionTtlUs || ttl_us > wire::kMaxSessionTtlUs) {
     return Refuse(applied, Outcome::kRejected);
@@ -359,22 +379,61 @@ void Sessions::Open(const wire::Command& command, Applied& applied) {
   if (table_.size() >= wire::kMaxSessions) {
     return Refuse(applied, Outcome::kTooManySessions, table_.size());
   }
+  if (share == Share::kLimited && !usage_.MayOpenSession(command.user())) {
+    return Refuse(applied, Outcome::kUserSessionLimit, usage_.SessionsOf(command.user()));
+  }
   Session session;
   session.ttl_us = ttl_us;
   session.user = command.user();
+  session.account = usage_.AddSession(session.user, 0);
   Touch(applied.index, session);
   table_.emplace(applied.index, std::move(session));
   ++open_;
   applied.result = EncodeTtl(ttl_us);
 }
 
+Status Sessions::Revoke(const wire::RevokeSessions& revoke, KeySpace& keys, Applied& applied) {
+  if (!has_user_rules_) {
+    Refuse(applied, Outcome::kRejected);
+    return {};
+  }
+  const std::set<std::uint64_t> named(revoke.id().begin(), revoke.id().end());
+  std::set<std::uint64_t> selected;  // ordered, because the budget may not cover all of them
+  for (const auto& [id, session] : table_) {
+    const bool owned = !revoke.owner().empty() && session.user == revoke.owner();
+    if (!session.ended && (revoke.all() || owned || named.contains(id))) selected.insert(id);
+  }
+  std::size_t budget = kMaxEndedKeys;
+  for (const std::uint64_t id : selected) {
+    if (budget > 0) {
+      QUORATE_RETURN_IF_ERROR(End(id, keys, budget));
+    } else {
+      MarkEnded(id, table_.find(id)->second, keys);
+    }
+  }
+  wire::WriteResult result;
+  result.set_deleted(selected.size());
+  applied.result = result.SerializeAsString();
+  return {};
+}
+
+void Sessions::EndSessionsOf(const std::set<std::string_view>& users, KeySpace& rows) {
+  if (!has_user_rules_ || users.empty()) return;
+  for (auto& [id, session] : table_) {
+    if (!session.user.empty() && users.contains(session.user)) MarkEnded(id, session, rows);
+  }
+}
+
+void Sessions::MarkEnded(std::uint64_t id, Session& session, KeySpace& rows) {
+  if (!std::exchange(session.ended, true)) --open_;
+  session.acked_below = ~std::uint64_t{0};
+  DropAnswers(id, session, session.answers.size(), rows);
+  touched_.push_back(id);
+}
+
 Status Sessions::End(std::uint64_t id, KeySpace& keys, std::size_t& budget) {
   Session& session = table_.find(id)->second;
-  if (!std::exchange(session.ended, true)) {
-    --open_;
-    Acknowledge(id, session, ~std::uint64_t{0}, keys);
-  }
-  touched_.push_back(id);
+  MarkEnded(id, session, keys);
   const Result<std::vector<std::string>> rows =
       keys.RowNames(AttachedRow(id, {}), AttachedRow(id + 1, {}), budget);
   if (!rows) return Forward(rows);
@@ -383,6 +442,7 @@ Status Sessions::End(std::uint64_t id, KeySpace& keys, std::size_t& budget) {
   budget -= rows->size();
   if (!done) return {};
   --budget;  // the session counts as well: many without keys are as much work
+  usage_.RemoveSession(session.account, session.answer_bytes);
   table_.erase(id);
   return {};
 }

@@ -4,22 +4,24 @@
 
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <unordered_map>
 #include <vector>
 
 #include "client/proto/wire.pb.h"
+#include "raft/configuration.h"
 #include "raft/controls.h"
 #include "storage/state/key_space.h"
 #include "storage/state/session_answers.h"
+#include "storage/state/session_usage.h"
 
 namespace quorate::storage {
 
 // These decide what commands do, and every node must decide alike: fixed for ever. kMaxSessions and
 // kMaxSessionPending of the wire contract belong to them.
 inline constexpr std::size_t kMaxSessionAnswerBytes = 4 << 20;  // kept for one session
-inline constexpr std::size_t kMaxAllAnswerBytes = 256 << 20;    // kept for all
 inline constexpr std::size_t kMaxEndedKeys = 1'000;  // deleted by one command that ends sessions
 
 struct Session {
@@ -31,6 +33,7 @@ struct Session {
   SessionAnswers answers;  // from acked_below on
   std::size_t answer_bytes = 0;
   std::string user{};  // whose it is; empty: it was opened before there were users
+  SessionUsage::Account account{};  // of `user`
 };
 
 // In memory as a whole, so that a write of a session reads nothing from the disk. Changes go to
@@ -47,6 +50,13 @@ struct Session {
 class Sessions {
  public:
   explicit Sessions(raft::Control control = raft::Control::kNone) : control_(control) {}
+
+  // Takes the last applied configuration. The rules of feature version 8 (shares per user,
+  // revocation) count from the entry that records that every member knows them.
+  void Note(const raft::Configuration& configuration) {
+    has_user_rules_ = configuration.feature_version >= kUserRulesVersion;
+  }
+  bool has_user_rules() const { return has_user_rules_; }
 
   // Of rows to load, in order of their names: [RowsBegin(), RowsEnd()). All rows of sessions, those
   // of attached keys included: [kAllRows, RowsEnd()).
@@ -70,7 +80,8 @@ class Sessions {
 
   // Whether the command that `ref` names is to be executed. If not, `applied` says why, or has the
   // answer of then. If so, Keep() follows with the answer.
-  bool Admit(const wire::SessionRef& ref, KeySpace& rows, Applied& applied);
+  // `share`: whether the session's user is limited to a share (session_usage.h).
+  bool Admit(const wire::SessionRef& ref, Share share, KeySpace& rows, Applied& applied);
   void Keep(const wire::SessionRef& ref, KeySpace& rows, const Applied& applied);
 
   // Or there is no such session.
@@ -78,8 +89,10 @@ class Sessions {
   // If it was opened before there were users, it is this one's from now on.
   void Claim(std::uint64_t id, std::string_view user);
 
-  // Open, keep, close and end sessions. kCorrupt and others: of reading the key space.
-  Status Execute(const wire::Command& command, KeySpace& keys, Applied& applied);
+  // Open, keep, close, end and revoke sessions. kCorrupt and others: of reading the key space.
+  Status Execute(const wire::Command& command, Share share, KeySpace& keys, Applied& applied);
+  // Ends the sessions of removed users. The leader's next EndSessions deletes their keys.
+  void EndSessionsOf(const std::set<std::string_view>& users, KeySpace& rows);
 
   // The name of the row that attaches a key.
   static std::string AttachedRow(std::uint64_t id, std::string_view key);
@@ -89,14 +102,21 @@ class Sessions {
   static Status RemoveRow(std::string_view row, KeySpace& keys);
 
  private:
+  static constexpr std::uint32_t kUserRulesVersion = 8;  // raft/types.h
+
   using Table = std::unordered_map<std::uint64_t, Session>;
 
   Session* FindOpen(std::uint64_t id);
   // It has been heard of, and is written with the batch.
   void Touch(std::uint64_t id, Session& session);
   void Acknowledge(std::uint64_t id, Session& session, std::uint64_t below, KeySpace& rows);
-  bool TooManyPending(const Session& session, Applied& applied) const;
-  void Open(const wire::Command& command, Applied& applied);
+  // Drops the session's first `count` answers.
+  void DropAnswers(std::uint64_t id, Session& session, std::size_t count, KeySpace& rows);
+  bool TooManyPending(const Session& session, Share share, Applied& applied) const;
+  void Open(const wire::Command& command, Share share, Applied& applied);
+  Status Revoke(const wire::RevokeSessions& revoke, KeySpace& keys, Applied& applied);
+  // The session takes no more commands; its attached keys remain.
+  void MarkEnded(std::uint64_t id, Session& session, KeySpace& rows);
   void Refuse(Applied& applied, Outcome outcome, std::uint64_t have = 0) const;
   // Goes on ending a session; takes what it does from `budget`.
   Status End(std::uint64_t id, KeySpace& keys, std::size_t& budget);
@@ -105,8 +125,10 @@ class Sessions {
   Table table_;
   std::uint64_t open_ = 0;
   std::uint64_t clock_us_ = 0;
-  std::size_t answer_bytes_ = 0;
+  SessionUsage usage_;
+  bool has_user_rules_ = false;
   // Since the last WriteRows().
+  std::vector<std::string> orphaned_rows_;  // found by LoadRow()
   std::vector<std::uint64_t> touched_;
   bool clock_moved_ = false;
 };

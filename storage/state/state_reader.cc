@@ -35,6 +35,7 @@ Result<std::optional<Record>> StateReader::Read(std::string_view key) const {
     rocksdb::PinnableSlice stored;
     const Result<bool> known = GetFromFiles(engine_, key, {}, record, stored);
     if (!known) return Forward(known);
+    if (!*known) return Fail(ErrorCode::kIo, "the database was busy while a command read a key");
   }
   if (!whole) return FailForm();
   return record;
@@ -44,9 +45,8 @@ Result<std::vector<std::string>> StateReader::List(Family family, std::string_vi
                                                    std::string_view last, std::size_t max) const {
   std::vector<std::string> names;
   if (!last.empty() && first >= last) return names;
-  const Layers::View view(layers_,
-                          [] {});  // before RocksDB is asked: what goes there is still here
-  MergedCursor next(view, view.layers(), engine_, family, {}, first, last);
+  // The layers are taken before RocksDB is read, so a flush in between hides nothing.
+  MergedCursor next(layers_->Current(), engine_, family, {}, first, last);
   for (; next.Valid() && names.size() < max; next.Next()) names.emplace_back(next.key());
   QUORATE_RETURN_IF_ERROR(next.status());
   return names;

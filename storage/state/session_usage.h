@@ -1,0 +1,52 @@
+// Counts the sessions and kept answers of each user, and decides whether a user may have more.
+//
+// A limited user may hold at most four times what is still free, and the last hundredth of each
+// limit is reserved for administrators. One user alone can therefore hold 7,920 of the 10,000
+// sessions, and leaves a fifth of whatever it finds to the others. These rules decide what commands
+// do, so they change only with a feature version.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <string>
+#include <string_view>
+
+namespace quorate::storage {
+
+inline constexpr std::size_t kMaxAllAnswerBytes = 256 << 20;  // kept for all sessions
+
+enum class Share : std::uint8_t { kUnlimited, kLimited };
+
+// Not thread-safe: it belongs to the applier.
+class SessionUsage {
+  struct Amounts {
+    std::size_t sessions = 0;
+    std::size_t answer_bytes = 0;
+  };
+  using ByUser = std::map<std::string, Amounts, std::less<>>;
+
+ public:
+  // Valid until the user's last session is removed; it survives a move of the SessionUsage.
+  using Account = ByUser::iterator;
+
+  SessionUsage() = default;
+  SessionUsage(SessionUsage&&) = default;
+  SessionUsage& operator=(SessionUsage&&) = default;
+
+  Account AddSession(std::string_view user, std::size_t answer_bytes);
+  void RemoveSession(Account account, std::size_t answer_bytes);
+  void AddAnswerBytes(Account account, std::size_t bytes);
+  void RemoveAnswerBytes(Account account, std::size_t bytes);
+
+  std::size_t SessionsOf(std::string_view user) const;
+  bool MayOpenSession(std::string_view limited_user) const;
+  bool MayKeepAnswer(Account account, Share share) const;
+
+ private:
+  ByUser by_user_;
+  Amounts total_;
+};
+
+}  // namespace quorate::storage
