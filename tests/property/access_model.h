@@ -1,0 +1,24 @@
+// Users, roles and permissions, written from the manual and without the product's code.
+#pragma once
+
+#include <map>
+#include <string>
+
+#include "client/proto/wire.pb.h"
+#include "storage/state/state_machine.h"
+
+namespace quorate::property {
+
+struct AccessModel {
+  raft::Index index = 0;  // of the last change; 0: there was none
+  bool enforced = false;
+  std::map<std::string, wire::User> users;
+  std::map<std::string, wire::Role> roles;
+
+  bool IsAdministrator(const std::string& user) const;
+  bool Permits(const wire::Command& command) const;
+  // Fills the answer's outcome and have.
+  void Change(const wire::ChangeAccess& change, storage::Applied& answer);
+};
+
+}  // namespace quorate::property

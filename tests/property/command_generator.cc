@@ -1,0 +1,256 @@
+#include "tests/property/command_generator.h"
+
+#include <algorithm>
+#include <iterator>
+#include <limits>
+
+#include "client/proto/limits.h"
+
+namespace quorate::property {
+namespace {
+
+constexpr std::uint64_t kHalf = std::uint64_t{1} << 63;
+constexpr std::uint64_t kAllBits = std::numeric_limits<std::uint64_t>::max();
+constexpr std::uint64_t kSecondUs = 1'000'000;
+
+}  // namespace
+
+raft::Configuration ConfigurationWith(std::uint32_t feature_version) {
+  raft::Configuration configuration;
+  configuration.incarnation = 1;
+  configuration.feature_version = feature_version;
+  configuration.members.push_back({.id = 1, .uuid = {1, 1}, .address = "127.0.0.1:7101"});
+  configuration.voters.incoming = {1};
+  return configuration;
+}
+
+raft::Entry CommandGenerator::Next(raft::Index index) {
+  if (OneIn(200)) return {++term_, index, raft::EntryKind::kNoop, {}};
+  if (model_.feature_version() == 0 || OneIn(60)) {
+    const std::uint32_t version =
+        std::clamp(model_.feature_version() + 1, 5U, raft::kFeatureVersion);
+    return {term_, index, raft::EntryKind::kConfiguration,
+            Bytes::Copy(ConfigurationWith(version).Encode())};
+  }
+  std::string encoded = Command().SerializeAsString();
+  if (OneIn(200)) encoded.resize(Below(encoded.size() + 1));
+  return {term_, index, raft::EntryKind::kCommand, Bytes::Copy(encoded)};
+}
+
+std::uint64_t CommandGenerator::Number(std::uint64_t usual) {
+  return OneIn(8) ? OneOf<std::uint64_t>({0, 1, kHalf, kAllBits}) : usual;
+}
+
+std::string CommandGenerator::Key() {
+  if (!OneIn(8)) return "k" + std::to_string(Below(24));
+  return OneOf<std::string>({"", std::string(1, '\0'), "\xff", "\xff\xff", std::string("k1\0", 3),
+                             std::string(wire::kMaxKeyBytes, 'k'),
+                             std::string(wire::kMaxKeyBytes, '\xff')});
+}
+
+std::string CommandGenerator::Value() {
+  if (OneIn(3)) return std::to_string(static_cast<std::int64_t>(Number(Below(5))));
+  if (OneIn(8)) return OneOf<std::string>({"", "9223372036854775807", "9223372036854775808", "+1"});
+  // The limits of results in a session's row, of the record cache, and of values.
+  const std::size_t size =
+      OneIn(6) ? OneOf<std::size_t>({17 << 10, 300 << 10, 300 << 10, wire::kMaxValueBytes - 1,
+                                     wire::kMaxValueBytes})
+               : OneOf<std::size_t>({1, 8, 59, 60, 64, 65, 200});
+  std::string value(size, static_cast<char>(Below(256)));
+  value[Below(size)] = static_cast<char>(Below(256));
+  return value;
+}
+
+std::string CommandGenerator::User() {
+  return OneOf<std::string>({"*", "*", "*", "alice", "alice", "bob", "bob", "carol", ""});
+}
+
+std::uint64_t CommandGenerator::Ttl() {
+  if (OneIn(10)) return OneOf({wire::kMinKeyTtlUs, wire::kMaxKeyTtlUs, wire::kMaxKeyTtlUs + 1});
+  return Number(Below(3 * kSecondUs));
+}
+
+std::uint64_t CommandGenerator::SessionId() {
+  const auto& sessions = model_.sessions();
+  if (sessions.empty() || OneIn(20)) return Number(Below(1000));
+  return std::next(sessions.begin(), static_cast<std::ptrdiff_t>(Below(sessions.size())))->first;
+}
+
+std::uint64_t CommandGenerator::ModIndex(const std::string& key) {
+  const auto record = model_.keys().find(key);
+  return Number(record == model_.keys().end() ? 0 : record->second.head.mod_index);
+}
+
+wire::Command CommandGenerator::Command() {
+  wire::Command command;
+  if (model_.access().index != 0 || OneIn(10)) command.set_user(User());
+  if (OneIn(6)) {
+    FillSessionOperation(command);
+    if (OneIn(40)) AddSession(command);
+  } else {
+    FillOperation(command);
+    if (OneIn(3)) AddSession(command);
+  }
+  if (OneIn(2)) command.set_stamp_us(OneIn(20) ? 1 : model_.clock_us() + Below(kSecondUs / 10));
+  if (extreme_stamps_ && OneIn(50)) command.set_stamp_us(OneOf({kHalf, kAllBits - 1, kAllBits}));
+  return command;
+}
+
+void CommandGenerator::FillOperation(wire::Command& command) {
+  const std::uint64_t kind = Below(100);
+  if (kind < 50) return FillSingle(command);
+  if (kind < 57) return Fill(*command.mutable_compare_and_set());
+  if (kind < 71) return Fill(*command.mutable_transaction());
+  if (kind < 88) return Fill(*command.mutable_delete_range());
+  if (kind < 92) return Fill(*command.mutable_change_access());
+  if (kind < 98) {
+    command.mutable_expire();
+  } else if (kind < 99) {
+    command.mutable_verify()->set_first(OneIn(2) ? "" : "k" + Key());
+    command.mutable_verify()->set_last(OneIn(2) ? "" : OneOf<std::string>({"k", "r", "s"}) + Key());
+  }  // else the command is empty
+}
+
+void CommandGenerator::FillSessionOperation(wire::Command& command) {
+  const std::uint64_t kind = Below(20);
+  if (kind < 8) {
+    command.mutable_open_session()->set_ttl_us(
+        Number(OneOf({wire::kMinSessionTtlUs, 5 * kSecondUs, wire::kMaxSessionTtlUs,
+                      wire::kMaxSessionTtlUs + 1})));
+  } else if (kind < 11) {
+    command.mutable_keep_session()->set_id(SessionId());
+  } else if (kind < 14) {
+    command.mutable_close_session()->set_id(SessionId());
+  } else if (kind < 19) {
+    wire::EndSessions& end = *command.mutable_end_sessions();
+    for (std::uint64_t left = Below(4); left > 0; --left) end.add_id(SessionId());
+  } else {
+    wire::RevokeSessions& revoke = *command.mutable_revoke_sessions();
+    if (OneIn(2)) revoke.add_id(SessionId());
+    if (OneIn(3)) revoke.set_owner(User());
+    revoke.set_all(OneIn(8));
+  }
+}
+
+template <typename Message>
+void CommandGenerator::FillSingle(Message& message) {
+  const std::uint64_t kind = Below(10);
+  if (kind < 6) {
+    wire::Put& put = *message.mutable_put();
+    put.set_key(Key());
+    put.set_value(Value());
+    put.set_return_previous(OneIn(3));
+    put.set_attach(OneIn(8));
+    if (OneIn(4)) put.set_ttl_us(Ttl());
+  } else if (kind == 6) {
+    message.mutable_delete_()->set_key(Key());
+    message.mutable_delete_()->set_return_previous(OneIn(2));
+  } else if (kind == 7) {
+    message.mutable_increment()->set_key(Key());
+    message.mutable_increment()->set_by(static_cast<std::int64_t>(Number(OneOf({kHalf - 1, 2UL}))));
+  } else if (kind == 8) {
+    message.mutable_append()->set_key(Key());
+    message.mutable_append()->set_value(Value());
+  } else {
+    message.mutable_touch()->set_key(Key());
+    message.mutable_touch()->set_ttl_us(Ttl());
+  }
+}
+
+void CommandGenerator::Fill(wire::CompareAndSet& set) {
+  set.set_key(Key());
+  set.set_value(Value());
+  set.set_attach(OneIn(5));
+  if (OneIn(4)) set.set_ttl_us(Ttl());
+  const auto record = model_.keys().find(set.key());
+  if (OneIn(2)) {
+    set.set_mod_index(ModIndex(set.key()));
+  } else if (!OneIn(10)) {
+    set.set_expected_value(record == model_.keys().end() || OneIn(3) ? Value()
+                                                                     : *record->second.value);
+  }
+}
+
+void CommandGenerator::Fill(wire::Transaction& transaction) {
+  for (std::uint64_t left = Below(3); left > 0; --left) Fill(*transaction.add_compare());
+  const std::uint64_t parts = OneIn(50) ? wire::kMaxTransactionParts : Below(7);
+  for (std::uint64_t i = 0; i < parts; ++i) {
+    wire::Operation& part = OneIn(3) ? *transaction.add_otherwise() : *transaction.add_then();
+    if (OneIn(4) || transaction.ByteSizeLong() > wire::kMaxTransactionBytes) {
+      part.set_get(Key());
+    } else if (!OneIn(200)) {
+      FillSingle(part);
+    }
+  }
+}
+
+void CommandGenerator::Fill(wire::Compare& compare) {
+  compare.set_key(Key());
+  compare.set_relation(static_cast<wire::Compare::Relation>(OneIn(50) ? 4 : Below(4)));
+  const std::uint64_t target = Below(40);
+  if (target < 18) {
+    compare.set_mod_index(ModIndex(compare.key()));
+  } else if (target < 32) {
+    compare.set_value(Value());
+  } else if (target < 39) {
+    compare.set_number(static_cast<std::int64_t>(Number(Below(5))));
+  }
+}
+
+void CommandGenerator::Fill(wire::DeleteRange& range) {
+  range.set_first(Key());
+  range.set_last(OneIn(3) ? "" : Key());
+  const std::uint64_t usual = OneIn(30) ? wire::kMaxDeleteRangeKeys + Below(2) : 1 + Below(2);
+  range.set_max_keys(static_cast<std::uint32_t>(Number(usual)));
+}
+
+void CommandGenerator::Fill(wire::ChangeAccess& change) {
+  const auto user_name = [this] { return OneOf<std::string>({"alice", "bob", "carol"}); };
+  const auto role_name = [this] { return "role" + std::to_string(Below(5)); };
+  if (OneIn(4)) change.set_after(Number(model_.access().index));
+  if (OneIn(4)) change.set_enforced(!OneIn(3));
+  for (std::uint64_t left = Below(3); left > 0; --left) {
+    wire::User& user = *change.add_users();
+    user.set_name(user_name());
+    for (std::uint64_t roles = Below(4); roles > 0; --roles) user.add_roles(role_name());
+    user.set_has_secret(OneIn(2));
+    user.set_salt(std::string(OneOf<std::size_t>({0, 16}), 's'));
+    user.set_hash(std::string(OneOf<std::size_t>({0, 64}), static_cast<char>(Below(256))));
+    user.set_bytes_per_second(Number(0));
+    user.set_requests_per_second(static_cast<std::uint32_t>(Number(0)));
+  }
+  for (std::uint64_t left = Below(3); left > 0; --left) {
+    wire::Role& role = *change.add_roles();
+    role.set_name(role_name());
+    Fill(role);
+  }
+  if (OneIn(4)) change.add_removed_users(OneIn(10) ? "" : user_name());
+  if (OneIn(8)) change.add_removed_roles(role_name());
+}
+
+void CommandGenerator::Fill(wire::Role& role) {
+  role.set_administers(OneIn(3));
+  const bool largest = OneIn(4);
+  for (std::uint64_t left = largest ? wire::kMaxAccessNames : Below(4); left > 0; --left) {
+    wire::Grant& grant = *role.add_grants();
+    grant.set_prefix(largest ? std::string(wire::kMaxKeyBytes, 'k')
+                             : OneOf<std::string>({"", "k", "k1", "\xff"}));
+    grant.set_read(!OneIn(3));
+    grant.set_write(!OneIn(4));
+  }
+}
+
+void CommandGenerator::AddSession(wire::Command& command) {
+  wire::SessionRef& ref = *command.mutable_session();
+  ref.set_id(SessionId());
+  ref.set_seq(Number(1));
+  const auto session = model_.sessions().find(ref.id());
+  if (session == model_.sessions().end()) return;
+  const std::uint64_t last = session->second.last_seq;
+  ref.set_seq(OneIn(10) ? kAllBits : Number(last + 2 - Below(4)));
+  if (OneIn(6)) ref.set_acked_below(Number(ref.seq() - Below(2)));
+  ref.set_ordered(OneIn(8));
+  if (!OneIn(10)) command.set_user(session->second.user);
+}
+
+}  // namespace quorate::property

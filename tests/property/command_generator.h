@@ -1,0 +1,61 @@
+// Random log entries of every kind, with boundary values in every field. It looks at the model so
+// that most commands refer to keys, sessions and users that exist.
+#pragma once
+
+#include <cstdint>
+#include <initializer_list>
+#include <random>
+#include <string>
+
+#include "raft/configuration.h"
+#include "tests/property/state_model.h"
+
+namespace quorate::property {
+
+class CommandGenerator {
+ public:
+  // `model` must outlive the generator.
+  CommandGenerator(std::uint64_t seed, const StateModel& model) : random_(seed), model_(model) {}
+
+  raft::Entry Next(raft::Index index);
+  // From now on stamps may be 2^63 or 2^64-1. The clock never goes back, so this is for the end.
+  void AllowExtremeStamps() { extreme_stamps_ = true; }
+
+ private:
+  std::uint64_t Below(std::uint64_t limit) { return random_() % limit; }
+  bool OneIn(std::uint64_t count) { return Below(count) == 0; }
+  template <typename T>
+  T OneOf(std::initializer_list<T> choices) {
+    return choices.begin()[Below(choices.size())];
+  }
+  // Mostly `usual`, else 0, 1, 2^63 or 2^64-1.
+  std::uint64_t Number(std::uint64_t usual);
+  std::string Key();
+  std::string Value();
+  std::string User();
+  std::uint64_t Ttl();
+  std::uint64_t SessionId();
+  std::uint64_t ModIndex(const std::string& key);
+
+  wire::Command Command();
+  void FillOperation(wire::Command& command);
+  void FillSessionOperation(wire::Command& command);
+  template <typename Message>
+  void FillSingle(Message& message);
+  void Fill(wire::CompareAndSet& set);
+  void Fill(wire::Transaction& transaction);
+  void Fill(wire::Compare& compare);
+  void Fill(wire::DeleteRange& range);
+  void Fill(wire::ChangeAccess& change);
+  void Fill(wire::Role& role);
+  void AddSession(wire::Command& command);
+
+  std::mt19937_64 random_;
+  const StateModel& model_;
+  raft::Term term_ = 1;
+  bool extreme_stamps_ = false;
+};
+
+raft::Configuration ConfigurationWith(std::uint32_t feature_version);
+
+}  // namespace quorate::property

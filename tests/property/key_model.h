@@ -1,0 +1,31 @@
+// What commands do to keys, written from the wire contract and without the product's code.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <string>
+
+#include "client/proto/wire.pb.h"
+#include "storage/state/state_machine.h"
+
+namespace quorate::property {
+
+struct ModelRecord {
+  storage::RecordHead head;
+  std::shared_ptr<const std::string> value;  // shared, so that copying all keys is cheap
+};
+using Keys = std::map<std::string, ModelRecord>;
+
+struct WriteContext {
+  raft::Index index = 0;
+  std::uint64_t session = 0;
+  std::uint64_t clock_us = 0;
+  bool has_ttls = false;  // by the feature version
+};
+
+// Executes a command on keys, and fills the answer's outcome, found, have and result.
+void ExecuteOnKeys(const wire::Command& command, const WriteContext& context, Keys& keys,
+                   storage::Applied& answer);
+
+}  // namespace quorate::property

@@ -1,0 +1,196 @@
+#include "tests/property/state_model.h"
+
+#include <algorithm>
+#include <limits>
+#include <vector>
+
+#include "client/proto/limits.h"
+#include "raft/configuration.h"
+
+namespace quorate::property {
+namespace {
+
+using storage::Applied;
+using storage::Outcome;
+
+constexpr std::uint32_t kTtlVersion = 6;
+constexpr std::uint32_t kRevocationVersion = 8;
+
+void Reject(Applied& answer, Outcome outcome, std::uint64_t have = 0) {
+  answer.outcome = outcome;
+  answer.have = have;
+}
+
+bool ManagesSessions(const wire::Command& command) {
+  return command.has_open_session() || command.has_keep_session() || command.has_close_session() ||
+         command.has_end_sessions() || command.has_revoke_sessions();
+}
+
+std::uint64_t AnswerBytes(const ModelSession& session) {
+  constexpr std::uint64_t kOverhead = 96;
+  std::uint64_t bytes = 0;
+  for (const auto& [seq, answer] : session.answers) bytes += answer.result.size() + kOverhead;
+  return bytes;
+}
+
+}  // namespace
+
+Applied StateModel::Apply(const raft::Entry& entry) {
+  Applied answer;
+  answer.index = entry.index;
+  answer.term = entry.term;
+  answer.executed = {entry.index, entry.term};
+  if (entry.kind == raft::EntryKind::kConfiguration) {
+    feature_version_ = raft::Configuration::Decode(entry.data.view())->feature_version;
+  }
+  if (entry.kind != raft::EntryKind::kCommand) return answer;
+  wire::Command command;
+  if (!command.ParseFromString(std::string(entry.data.view()))) {
+    Reject(answer, Outcome::kRejected);
+    return answer;
+  }
+  clock_us_ = std::max<std::uint64_t>(clock_us_, command.stamp_us());
+  if (!MayUseSession(command)) {
+    Reject(answer, Outcome::kSessionExpired);
+  } else if (command.has_session()) {
+    ExecuteInSession(command, answer);
+  } else {
+    Execute(command, answer);
+  }
+  return answer;
+}
+
+void StateModel::Restore(bool restart_clock) {
+  while (!sessions_.empty()) Erase(sessions_.begin()->first);
+  const auto has_ttl = [](const auto& key) { return key.second.head.deadline_us != 0; };
+  if (restart_clock && std::ranges::none_of(keys_, has_ttl)) clock_us_ = 0;
+}
+
+bool StateModel::MayUseSession(const wire::Command& command) {
+  const std::uint64_t id = command.has_keep_session()    ? command.keep_session().id()
+                           : command.has_close_session() ? command.close_session().id()
+                                                         : command.session().id();
+  if (access_.index == 0 || !sessions_.contains(id)) return true;
+  std::string& owner = sessions_[id].user;
+  if (!access_.enforced && owner.empty()) owner = command.user();
+  return !access_.enforced || owner == command.user() ||
+         (command.has_close_session() && feature_version_ >= kRevocationVersion &&
+          access_.IsAdministrator(command.user()));
+}
+
+void StateModel::ExecuteInSession(const wire::Command& command, Applied& answer) {
+  constexpr std::uint64_t kMaxAnswerBytes = 4 << 20;
+  const wire::SessionRef& ref = command.session();
+  if (ManagesSessions(command) || command.has_expire() || ref.seq() == 0 ||
+      ref.acked_below() > ref.seq()) {
+    return Reject(answer, Outcome::kRejected);
+  }
+  ModelSession* const session = FindOpen(ref.id());
+  if (session == nullptr) return Reject(answer, Outcome::kSessionExpired);
+  Renew(*session);
+  session->acked_below = std::max<std::uint64_t>(session->acked_below, ref.acked_below());
+  auto& answers = session->answers;
+  answers.erase(answers.begin(), answers.lower_bound(session->acked_below));
+  if (ref.seq() < session->acked_below) {
+    return Reject(answer, Outcome::kSessionSeqGone, session->acked_below);
+  }
+  if (answers.contains(ref.seq())) {
+    Applied earlier = answers[ref.seq()];
+    earlier.index = answer.index;
+    earlier.term = answer.term;
+    earlier.repeated = true;
+    answer = earlier;
+    return;
+  }
+  if (ref.ordered() && ref.seq() - 1 != session->last_seq) {
+    return Reject(answer, Outcome::kOutOfOrder, session->last_seq);
+  }
+  if (AnswerBytes(*session) >= kMaxAnswerBytes) {
+    return Reject(answer, Outcome::kTooManyPending, AnswerBytes(*session));
+  }
+  Execute(command, answer);
+  session->last_seq = std::max<std::uint64_t>(session->last_seq, ref.seq());
+  answers[ref.seq()] = answer;
+}
+
+void StateModel::Execute(const wire::Command& command, Applied& answer) {
+  if (!access_.Permits(command)) return Reject(answer, Outcome::kDenied);
+  if (ManagesSessions(command)) return ManageSessions(command, answer);
+  if (command.has_change_access()) return ChangeAccess(command.change_access(), answer);
+  if (command.has_verify()) return;
+  if (command.has_expire()) {
+    std::erase_if(keys_, [this](const auto& key) {
+      return key.second.head.deadline_us != 0 && key.second.head.deadline_us <= clock_us_;
+    });
+    return;
+  }
+  const bool has_ttls = feature_version_ >= kTtlVersion;
+  ExecuteOnKeys(command, {answer.index, command.session().id(), clock_us_, has_ttls}, keys_,
+                answer);
+}
+
+void StateModel::ManageSessions(const wire::Command& command, Applied& answer) {
+  wire::WriteResult result;
+  if (command.has_open_session()) {
+    const std::uint64_t ttl_us = command.open_session().ttl_us();
+    if (ttl_us < wire::kMinSessionTtlUs || ttl_us > wire::kMaxSessionTtlUs) {
+      return Reject(answer, Outcome::kRejected);
+    }
+    Renew(sessions_[answer.index] = {.user = command.user(), .ttl_us = ttl_us});
+    result.set_ttl_us(ttl_us);
+  } else if (command.has_keep_session()) {
+    ModelSession* const session = FindOpen(command.keep_session().id());
+    if (session == nullptr) return Reject(answer, Outcome::kSessionExpired);
+    Renew(*session);
+    result.set_ttl_us(session->ttl_us);
+  } else if (command.has_close_session()) {
+    const std::uint64_t id = command.close_session().id();
+    if (FindOpen(id) == nullptr) return Reject(answer, Outcome::kSessionExpired);
+    Erase(id);
+  } else if (command.has_revoke_sessions()) {
+    if (feature_version_ < kRevocationVersion) return Reject(answer, Outcome::kRejected);
+    result.set_deleted(Revoke(command.revoke_sessions()));
+  }
+  for (const std::uint64_t id : command.end_sessions().id()) {
+    if (FindOpen(id) == nullptr || sessions_[id].deadline_us <= clock_us_) Erase(id);
+  }
+  answer.result = result.SerializeAsString();
+}
+
+void StateModel::ChangeAccess(const wire::ChangeAccess& change, Applied& answer) {
+  access_.Change(change, answer);
+  if (answer.outcome != Outcome::kDone || feature_version_ < kRevocationVersion) return;
+  for (auto& [id, session] : sessions_) {
+    for (const std::string& user : change.removed_users()) {
+      if (!user.empty() && user == session.user) session.ended = true;
+    }
+  }
+}
+
+std::uint64_t StateModel::Revoke(const wire::RevokeSessions& revoke) {
+  std::vector<std::uint64_t> selected;
+  for (const auto& [id, session] : sessions_) {
+    const bool named = std::count(revoke.id().begin(), revoke.id().end(), id) > 0;
+    const bool owned = !session.user.empty() && session.user == revoke.owner();
+    if (!session.ended && (revoke.all() || named || owned)) selected.push_back(id);
+  }
+  for (const std::uint64_t id : selected) Erase(id);
+  return selected.size();
+}
+
+ModelSession* StateModel::FindOpen(std::uint64_t id) {
+  const auto session = sessions_.find(id);
+  return session == sessions_.end() || session->second.ended ? nullptr : &session->second;
+}
+
+void StateModel::Renew(ModelSession& session) const {
+  const std::uint64_t until_the_end = std::numeric_limits<std::uint64_t>::max() - clock_us_;
+  session.deadline_us = clock_us_ + std::min(session.ttl_us, until_the_end);
+}
+
+void StateModel::Erase(std::uint64_t id) {
+  if (sessions_.erase(id) == 0) return;
+  std::erase_if(keys_, [id](const auto& key) { return key.second.head.owner == id; });
+}
+
+}  // namespace quorate::property

@@ -1,0 +1,58 @@
+// The whole replicated state in plain maps: the oracle of the property test.
+//
+// It omits the rules that need thousands of keys or sessions (the work limits of one Expire or
+// EndSessions command, and the session limits), because the generator stays below them. Unit tests
+// cover those.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string>
+
+#include "raft/entry.h"
+#include "tests/property/access_model.h"
+#include "tests/property/key_model.h"
+
+namespace quorate::property {
+
+struct ModelSession {
+  std::string user;
+  std::uint64_t ttl_us = 0;
+  std::uint64_t deadline_us = 0;
+  std::uint64_t acked_below = 0;
+  std::uint64_t last_seq = 0;
+  bool ended = false;  // its keys remain until an EndSessions command names it
+  std::map<std::uint64_t, storage::Applied> answers{};
+};
+
+class StateModel {
+ public:
+  storage::Applied Apply(const raft::Entry& entry);
+  // A restored backup has no sessions. Its clock may restart if no key has a TTL.
+  void Restore(bool restart_clock);
+
+  const Keys& keys() const { return keys_; }
+  const std::map<std::uint64_t, ModelSession>& sessions() const { return sessions_; }
+  const AccessModel& access() const { return access_; }
+  std::uint64_t clock_us() const { return clock_us_; }
+  std::uint32_t feature_version() const { return feature_version_; }
+
+ private:
+  bool MayUseSession(const wire::Command& command);
+  void ExecuteInSession(const wire::Command& command, storage::Applied& answer);
+  void Execute(const wire::Command& command, storage::Applied& answer);
+  void ManageSessions(const wire::Command& command, storage::Applied& answer);
+  void ChangeAccess(const wire::ChangeAccess& change, storage::Applied& answer);
+  std::uint64_t Revoke(const wire::RevokeSessions& revoke);
+  ModelSession* FindOpen(std::uint64_t id);
+  void Renew(ModelSession& session) const;
+  void Erase(std::uint64_t id);
+
+  Keys keys_;
+  std::map<std::uint64_t, ModelSession> sessions_;
+  AccessModel access_;
+  std::uint64_t clock_us_ = 0;
+  std::uint32_t feature_version_ = 0;
+};
+
+}  // namespace quorate::property
