@@ -3,13 +3,16 @@
 #include <memory>
 #include <utility>
 
+#include "client/proto/wire.pb.h"
 #include "src/node/replica.h"
+#include "storage/state/access.h"
 
 namespace quorate::server {
 namespace {
 
 // Of the replica's own commands: no ticket of the host's.
-constexpr std::uint64_t kOwnTicket = ~std::uint64_t{0};
+constexpr std::uint64_t kOwnTicket = Proposal::kNoClient;
+constexpr std::uint64_t kVerificationTicket = kOwnTicket - 1;
 
 }  // namespace
 
@@ -24,11 +27,13 @@ void Replica::NoteOwnTerm(const storage::Applied& last) {
 }
 
 std::uint64_t Replica::ClusterClock() const {
+  if (core_.configuration().frozen) return state_->sessions().clock_us;
   return keeper_.Guess(state_->sessions().clock_us, host_.Now());
 }
 
 void Replica::LookWhoIsDue(raft::Time now) {
-  if (!keeper_.Look(LeadingTerm(), state_->sessions(), now) || shutting_down_) return;
+  const bool frozen = core_.configuration().frozen;
+  if (!keeper_.Look(LeadingTerm(), state_->sessions(), now, frozen) || shutting_down_) return;
   const std::uint64_t clock_us = keeper_.Stamp(LeadingTerm(), now);
   auto due = std::make_shared<storage::Due>();
   ++looks_at_state_;
@@ -54,8 +59,17 @@ void Replica::End(const storage::Due& due) {
   host_.PumpSoon();
 }
 
+void Replica::ProposeVerification() {
+  wire::Command command;
+  command.mutable_verify();
+  command.set_user(std::string(storage::Access::kMember));
+  Write(command.SerializeAsString(), {.adds = false, .keeps = true}, kVerificationTicket);
+}
+
 void Replica::AnswerWrite(std::uint64_t ticket, const WriteResult& result) {
+  if (ticket == kVerificationTicket) return;
   if (ticket != kOwnTicket) return host_.OnWrite(ticket, result);
+  keeper_.NoteDiskFull(result.status == WriteStatus::kDiskFull);
   keeper_.Proposed(result.status == WriteStatus::kApplied, state_->sessions(), host_.Now());
 }
 

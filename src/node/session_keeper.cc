@@ -1,6 +1,7 @@
 #include "src/node/session_keeper.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "base/little_endian.h"
 #include "client/proto/wire.pb.h"
@@ -26,22 +27,27 @@ void SessionKeeper::Lead(raft::Term term, std::uint64_t clock_us, raft::Time now
   base_us_ = clock_us;
   base_at_ = looked_at_ = now;
   next_look_ = now;
-  asking_ = more_ = false;
+  asking_ = more_ = disk_full_ = paused_ = stamp_due_ = false;
   proposed_ = 0;
 }
 
 std::uint64_t SessionKeeper::Stamp(raft::Term term, raft::Time now) const {
   if (term == 0 || term != term_) return 0;
   const bool fast = raft::Broken(control_, raft::Control::kSessionExpiresEarly);
-  return base_us_ + Passed(base_at_, std::min(now, looked_at_ + kLongestGap)) * (fast ? 2 : 1);
+  const raft::Time counted_until = paused_ ? looked_at_ : looked_at_ + kLongestGap;
+  return base_us_ + Passed(base_at_, std::min(now, counted_until)) * (fast ? 2 : 1);
 }
 
-bool SessionKeeper::Look(raft::Term term, const storage::SessionStats& stats, raft::Time now) {
+bool SessionKeeper::Look(raft::Term term, const storage::SessionStats& stats, raft::Time now,
+                         bool frozen) {
   if (term == 0 || term != term_) {
     next_look_ = raft::Time::max();
     return false;
   }
-  base_at_ += std::max(now - looked_at_ - kLongestGap, raft::Duration(0));
+  const raft::Duration counted = paused_ ? raft::Duration(0) : kLongestGap;
+  base_at_ += std::max(now - looked_at_ - counted, raft::Duration(0));
+  stamp_due_ = stamp_due_ || (paused_ && !frozen);
+  paused_ = frozen || disk_full_;
   looked_at_ = now;
   next_look_ = now + kLookEvery;
   if (asking_ || proposed_ > 0) return false;
@@ -55,6 +61,7 @@ std::vector<Bytes> SessionKeeper::Propose(raft::Term term, const storage::Due& d
   if (term != term_) return commands;  // Lead() has begun anew, or nobody asks any more
   asking_ = false;
   const bool silent =
+      std::exchange(stamp_due_, false) ||
       Stamp(term, now) >= stats.clock_us + static_cast<std::uint64_t>(kStampEvery.count());
   wire::Command command;
   if (due.keys && !raft::Broken(control_, raft::Control::kKeysNeverExpire)) {

@@ -22,7 +22,8 @@ namespace quorate::server {
 // the leader's own CLOCK_BOOTTIME, less what that may be fast by; between leaders it stands still.
 // So between two stamps it never counts more time than has passed, whoever made them: nothing ever
 // ends early. Each change of leader makes it late by the time without one, and by what had passed
-// since the last stamp: at most kStampEvery.
+// since the last stamp: at most kStampEvery. The clock also stands still while clients cannot renew
+// anything: while the cluster is frozen, and while full disks keep commands out of the log.
 //
 // For the loop's thread. Whether this node leads, and in which term, is asked of the core each
 // time, and passed in: 0 means that it does not lead.
@@ -47,11 +48,14 @@ class SessionKeeper {
 
   raft::Time NextLook() const { return next_look_; }
   // A look is due: whether to ask the state machine who is due. Put the answer into Propose().
-  bool Look(raft::Term term, const storage::SessionStats& stats, raft::Time now);
+  bool Look(raft::Term term, const storage::SessionStats& stats, raft::Time now,
+            bool frozen = false);
   // The commands to propose; Proposed() must hear what became of each.
   std::vector<Bytes> Propose(raft::Term term, const storage::Due& due,
                              const storage::SessionStats& stats, raft::Time now);
   void Proposed(bool executed, const storage::SessionStats& stats, raft::Time now);
+  // Whether the last of those commands was rejected for lack of disk space.
+  void NoteDiskFull(bool full) { disk_full_ = full; }
 
   // On every member: the state's clock is `clock_us`, and may have moved.
   void Hear(std::uint64_t clock_us, raft::Time now);
@@ -70,6 +74,9 @@ class SessionKeeper {
   bool asking_ = false;                       // who is due
   std::size_t proposed_ = 0;                  // commands whose fate is open
   bool more_ = false;                         // perhaps not all who were due fitted into those
+  bool disk_full_ = false;
+  bool paused_ = false;     // the clock, since the last look
+  bool stamp_due_ = false;  // to learn whether disks have space, or to tell that a pause has ended
   std::uint64_t heard_us_ = ~std::uint64_t{0};  // nothing yet
   raft::Time heard_at_{0};
 };

@@ -35,6 +35,36 @@ TEST(SessionKeeper, StampsOnlyWhileItLeadsAndNeverFast) {
   EXPECT_EQ(keeper.Stamp(5, At(9'000'000)), 2'000'000U) << "no time between leaders counts";
 }
 
+TEST(SessionKeeper, TheClockStandsStillWhileTheClusterIsFrozen) {
+  SessionKeeper keeper;
+  const storage::SessionStats keys{.clock_us = 999'000, .deadlines = true};
+  keeper.Lead(3, 0, At(0));
+  for (std::int64_t at = 1'000'000; at < 60'000'000; at += 250'000) {
+    ASSERT_TRUE(keeper.Look(3, keys, At(at), /*frozen=*/true));
+    EXPECT_TRUE(keeper.Propose(3, {}, keys, At(at)).empty());
+    EXPECT_EQ(keeper.Stamp(3, At(at + 100'000)), 999'000U);
+  }
+  ASSERT_TRUE(keeper.Look(3, keys, At(60'000'000)));
+  EXPECT_EQ(keeper.Propose(3, {}, keys, At(60'000'100)).size(), 1U) << "followers learn of the thaw";
+  EXPECT_EQ(keeper.Stamp(3, At(61'000'000)), 1'998'000U);
+}
+
+TEST(SessionKeeper, TheClockStandsStillWhileDisksAreFull) {
+  SessionKeeper keeper;
+  const storage::SessionStats open{.open = 1};
+  keeper.Lead(3, 0, At(0));
+  const auto try_to_stamp = [&](std::int64_t at, bool disk_full) {
+    ASSERT_TRUE(keeper.Look(3, open, At(at)));
+    ASSERT_EQ(keeper.Propose(3, {}, open, At(at)).size(), 1U);
+    keeper.NoteDiskFull(disk_full);
+    keeper.Proposed(!disk_full, open, At(at));
+  };
+  for (std::int64_t at = 1'500'000; at < 60'000'000; at += 500'000) try_to_stamp(at, true);
+  try_to_stamp(60'000'000, false);
+  try_to_stamp(60'000'000, false);
+  EXPECT_EQ(keeper.Stamp(3, At(61'000'000)), 2'997'000U);
+}
+
 TEST(SessionKeeper, ALeapOfTheClockCountsTwoSecondsAtMost) {
   SessionKeeper keeper;
   keeper.Lead(3, 0, At(0));
