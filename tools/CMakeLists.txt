@@ -2,9 +2,11 @@
 quorate_library(quorate_tools
   access.cc authority.cc backup.cc backup_file.cc bench.cc bulk_writer.cc certs.cc child.cc cluster_id.cc completion.cc delete_range.cc escape.cc
   exit_code.cc explain.cc export.cc freeze.cc get.cc import.cc interrupt.cc leader.cc load.cc lock.cc logs.cc member.cc member_change.cc
-  member_text.cc merged_logs.cc newcomer.cc nodes.cc output.cc progress.cc read_arguments.cc record_writer.cc scan.cc settings.cc status.cc
+  member_text.cc merged_logs.cc newcomer.cc nodes.cc output.cc progress.cc read_arguments.cc record_writer.cc scan.cc session.cc settings.cc status.cc
   status_line.cc trace.cc transaction_text.cc txn.cc views.cc watch.cc watch_load.cc workload.cc writes.cc
   doctor/bundle.cc doctor/diagnosis.cc doctor/doctor.cc doctor/evidence.cc doctor/links.cc doctor/loads.cc doctor/nodes.cc
+  doctor/replicas.cc
+  verify/check.cc verify/digest.cc verify/report.cc verify/verify.cc
   import/consul.cc import/debian.cc import/etcd.cc import/format.cc import/intake.cc import/json.cc import/json_walk.cc
   import/lines.cc import/redis.cc import/report.cc import/rows.cc import/source.cc import/table.cc
   HEADERS <nlohmann/json.hpp> <quorate/client.h>)

@@ -30,6 +30,7 @@ Command AddSnapshot(Syntax app);             // backup.cc
 Command AddBackup(Syntax app);
 Command AddFreeze(Syntax app);      // freeze.cc
 Command AddDoctor(Syntax app);      // doctor/doctor.cc
+Command AddVerify(Syntax app);      // verify/verify.cc
 Command AddTrace(Syntax app);       // trace.cc
 Command AddLogs(Syntax app);        // logs.cc
 Command AddBench(Syntax app);       // bench.cc
@@ -40,5 +41,6 @@ std::vector<Command> AddMember(Syntax app);  // member.cc
 std::vector<Command> AddLeader(Syntax app);  // leader.cc
 std::vector<Command> AddCerts(Syntax app);   // certs.cc
 std::vector<Command> AddAccess(Syntax app);  // access.cc
+std::vector<Command> AddSession(Syntax app);  // session.cc
 
 }  // namespace quorate::tools

@@ -64,10 +64,10 @@ int Main(int argc, char** argv) {
   std::vector<Command> commands = AddWrites(syntax);
   for (const auto add :
        {AddGet, AddTransaction, AddLock, AddScan, AddWatch, AddImport, AddExport, AddStatus, AddDoctor,
-        AddTrace, AddLogs, AddSnapshot, AddBackup, AddFreeze, AddBench, AddCompletion}) {
+        AddVerify, AddTrace, AddLogs, AddSnapshot, AddBackup, AddFreeze, AddBench, AddCompletion}) {
     commands.push_back(add(syntax));
   }
-  for (const auto add : {AddMember, AddLeader, AddCerts, AddAccess}) {
+  for (const auto add : {AddMember, AddLeader, AddCerts, AddAccess, AddSession}) {
     for (Command& command : add(syntax)) commands.push_back(std::move(command));
   }
   const Parsed<Program::Told> told = program.Read(argc, argv);

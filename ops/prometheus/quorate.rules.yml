@@ -43,12 +43,26 @@ groups:
             {{ with printf "count(up{job='%s'})" $labels.job | query }}{{ . | first | value }}{{ end }} nodes answer.
             The end of its log says why it stopped; if it runs, its process stands still or its packets are lost.
           runbook: docs/operations.md#losing-nodes
+      - alert: QuorateReplicaMismatch
+        expr: max by (job) (quorate_differing_replicas) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "The replicas of {{ $labels.job }} hold different data"
+          description: "Reads may depend on the node that serves them. `quorate verify` names the member and explains the repair."
+          runbook: docs/operations.md#verifying-replicas
       - alert: QuorateCertificateEnds
         expr: quorate_certificate_ends_seconds - time() < 14 * 86400
         labels: {severity: warning}
         annotations:
           summary: "The certificate of {{ $labels.instance }} ends in {{ $value | humanizeDuration }}"
           description: "Then nobody new talks to it. Put a new one in its place; the node takes it over without a restart."
+          runbook: docs/security.md#renewing
+      - alert: QuorateAuthorityEnds
+        expr: quorate_authority_ends_seconds - time() < 30 * 86400
+        labels: {severity: warning}
+        annotations:
+          summary: "A CA certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
+          description: "Certificates below it will be rejected. The node's log names it. Replace the CA, or remove it if it is unused."
           runbook: docs/security.md#renewing
       - alert: QuorateLeaderChanges
         expr: max by (job) (increase(quorate_leader_changes_total[10m])) > 3.5

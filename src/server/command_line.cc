@@ -163,6 +163,17 @@ void DeclareDisk(const Declaration& declare, Flags& flags) {
       .Size(64 * kKiB, 64 * kGiB);
 }
 
+void DeclareVerification(const Declaration& declare, Flags& flags) {
+  declare
+      .Add("verify-interval", flags.verify_interval,
+           "Time between the leader's checks that all replicas are identical; 0s: no checks")
+      .Duration(std::chrono::seconds(0), std::chrono::hours(24 * 365));
+  declare
+      .Add("verify-rate", flags.verify_rate,
+           "Bytes per second at which this node hashes its data for such a check")
+      .Size(64 * kKiB, 64 * kGiB);
+}
+
 void DeclareMemory(const Declaration& declare, Flags& flags) {
   declare
       .Add("memtable-bytes", flags.memtable_bytes, "Applied writes kept in memory before a flush")
@@ -241,6 +252,7 @@ void Declare(Syntax syntax, Flags& flags) {
       .OneOf({"on", "off"});
   DeclareDisk(declare, flags);
   DeclareMemory(declare, flags);
+  DeclareVerification(declare, flags);
   declare
       .Add("slow-request", flags.slow_request,
            "Requests that take this long are logged; auto: 20ms, or ten times what is usual")

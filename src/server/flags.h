@@ -53,6 +53,8 @@ struct Flags {
   std::string watch_bytes = "64MiB";
   // With three nodes on one machine, as on a laptop, most of it is still left.
   std::string cache_bytes = DefaultCacheBytes();
+  std::string verify_interval = "1h";
+  std::string verify_rate = "64MiB";
   std::string slow_request = "auto";
   std::string otlp_endpoint;
   double trace_sample = 0.01;

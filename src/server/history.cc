@@ -187,6 +187,13 @@ void History::Note(const Sources& from) {
     const std::chrono::duration<double, std::ratio<86400>> left = ends->time_since_epoch() - wall;
     second["certificate_days"] = left.count();
   }
+  if (const auto ends = from.metrics.authority_ends) {
+    const std::chrono::duration<double, std::ratio<86400>> left = ends->time_since_epoch() - wall;
+    second["authority_days"] = left.count();
+  }
+  if (!from.metrics.differing_peers.empty()) {
+    second["differing_peers"] = from.metrics.differing_peers;
+  }
   if (status.has_age_us()) second["age_ms"] = (status.age_us() + 999) / 1000;
   second["syncs"]["bytes"] = now.log_bytes - before_.log_bytes;
   from.loads.Clear();

@@ -243,7 +243,14 @@ void AddRaft(Families& all, const Metrics& metrics, const wire::NodeStatus& stat
   if (metrics.certificate_ends) {
     const std::chrono::duration<double> ends = metrics.certificate_ends->time_since_epoch();
     Gauge(all, "quorate_certificate_ends_seconds",
-          "When this node's certificate ends, since unix epoch in seconds", ends.count());
+          "When the first certificate in this node's chain expires, since unix epoch in seconds",
+          ends.count());
+  }
+  if (metrics.authority_ends) {
+    const std::chrono::duration<double> ends = metrics.authority_ends->time_since_epoch();
+    Gauge(all, "quorate_authority_ends_seconds",
+          "When the first trusted or intermediate CA expires, since unix epoch in seconds",
+          ends.count());
   }
   if (status.has_age_us()) {
     Gauge(all, "quorate_data_age_seconds",
@@ -357,6 +364,15 @@ void AddSessions(Families& all, const Metrics& metrics, const wire::NodeStatus& 
         number(metrics.expiry_late_us) / kMicrosPerSecond);
 }
 
+void AddVerification(Families& all, const Metrics& metrics) {
+  Gauge(all, "quorate_verified_index",
+        "Log index at which this node last hashed its whole state; 0: not since its start",
+        static_cast<double>(metrics.verified_index));
+  Gauge(all, "quorate_differing_replicas",
+        "Peers whose state differed from this node's at the last check that both completed",
+        static_cast<double>(metrics.differing_peers.size()));
+}
+
 double EntriesIn(const char* directory) {
   std::error_code ignored;
   std::filesystem::directory_iterator entry(directory, ignored);
@@ -412,6 +428,7 @@ std::string FormatMetrics(const Metrics& metrics, const wire::NodeStatus& status
   AddSnapshots(all, status);
   AddRaft(all, metrics, status);
   AddSessions(all, metrics, status);
+  AddVerification(all, metrics);
   AddNetwork(all, metrics, status, peer_queues);
   AddLinks(all, links);
   AddProcess(all, metrics);

@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -80,13 +81,16 @@ struct Metrics {
   std::uint64_t repeated_writes = 0;  // of sessions: answered with what was executed before
   std::uint64_t expired_keys = 0;     // this and the next: as the state machine counts them
   std::uint64_t expiry_late_us = 0;
+  raft::Index verified_index = 0;  // of the last Verify command for which the whole state was hashed
+  std::set<raft::NodeId> differing_peers{};  // at the last check that both have completed
   std::uint64_t leader_changes = 0;
   // Elections that this node has begun: as it heard of no leader, or as the leader asked it to.
   std::uint64_t campaigns_silence = 0;
   std::uint64_t campaigns_asked = 0;
   std::uint64_t connections_accepted = 0;
   // Of the node's own certificate; nothing without TLS.
-  std::optional<std::chrono::system_clock::time_point> certificate_ends{};
+  std::optional<std::chrono::sys_seconds> certificate_ends{};  // tls::Expiries::chain
+  std::optional<std::chrono::sys_seconds> authority_ends{};    // tls::Expiries::authority
   std::uint64_t client_memory_bytes = 0;  // this and the next: as they are, not counted up
   std::uint64_t client_memory_limit_bytes = 0;
 

@@ -10,6 +10,7 @@
 #include "src/server/logger.h"
 #include "src/server/metrics.h"
 #include "src/server/peer_transport.h"
+#include "src/server/replica_verifier.h"
 #include "src/server/service.h"
 #include "src/server/status.h"
 
@@ -60,6 +61,7 @@ std::optional<std::string> Monitor::Document(std::string_view name) const {
   const auto number = ToNumber(which);
   if (kind == "history" && number) return history_.Describe(*number);
   if (kind == "entries" && number) return DescribeEntry(*number);
+  if (kind == "verify" && number) return DescribeVerification(in_.replica, *number);
   return std::nullopt;
 }
 

@@ -44,7 +44,8 @@ class Monitor {
   // document.
   std::optional<std::string> Document(std::string_view name) const;
   static constexpr std::string_view kDocuments =
-      "/status /history /history/SECONDS /requests /requests/ID /entries/INDEX /settings /log";
+      "/status /history /history/SECONDS /requests /requests/ID /entries/INDEX /settings /log "
+      "/verify/INDEX";
 
   // What went to the log's disk together.
   struct Batch {

@@ -48,6 +48,7 @@ struct ServerOptions {
   std::string log_file;  // empty: stderr
 
   bool hand_over_when_slow = true;
+  raft::Duration verify_interval{0};  // between periodic replica checks; zero: none
 
   ReplicaOptions replica;
   storage::LogOptions log;

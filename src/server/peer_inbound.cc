@@ -155,6 +155,9 @@ void PeerInbound::OnPing(const wire::Frame& frame) {
   }
   context.links.OnSpeed(from_, Decode(ping.speed()), BootTime());
   for (const peer::TracedEntry& entry : ping.traced()) context.events.OnPeerTraces(Decode(entry));
+  for (const peer::StateHash& state : ping.state_hashes()) {
+    context.events.OnPeerStateHash(from_, {state.index(), state.hash()});
+  }
   if (connection_->queued_bytes() > kMaxQueuedPongBytes) return;  // it does not read them
   peer::Pong pong;
   *pong.mutable_speed() = Encode(context.speed);

@@ -81,13 +81,14 @@ PeerLane::~PeerLane() {
 }
 
 void PeerLane::SetAddresses(const std::vector<HostPort>& addresses) {
-  const bool same = std::equal(
-      addresses.begin(), addresses.end(), targets_.begin(), targets_.end(),
-      [](const HostPort& address, const auto& target) { return address == target->address; });
-  if (same) return;
+  if (addresses == addresses_) return;
+  addresses_ = addresses;
   targets_.clear();
   for (const HostPort& address : addresses) {
     targets_.push_back(std::make_unique<Target>(address, context_.loop.io()));
+  }
+  if (reached_ && std::ranges::count(addresses, *reached_) == 0) {
+    targets_.push_back(std::make_unique<Target>(*reached_, context_.loop.io()));
   }
   target_ = 0;
 }
@@ -123,13 +124,18 @@ void PeerLane::Ping() {
   peer::Ping ping;
   *ping.mutable_speed() = Encode(context_.speed);
   for (const TracedEntry& entry : context_.traced) *ping.add_traced() = Encode(entry);
+  for (const StateHash& state : context_.state_hashes) {
+    peer::StateHash& out = *ping.add_state_hashes();
+    out.set_index(state.index);
+    out.set_hash(state.hash);
+  }
   wire::AppendFrame(connection_->Output(), wire::FrameType::kPeerPing, 0,
                     context_.links.Ping(peer_, BootTime()), ping, std::string_view());
 }
 
 void PeerLane::Resolve() {
-  const HostPort& address = target().address;
-  target().resolver.Resolve(address, [this, current = Current()](const Resolver::Found& found) {
+  dialled_ = target().address;
+  target().resolver.Resolve(dialled_, [this, current = Current()](const Resolver::Found& found) {
     if (!current() || state_ != State::kDialling) return;
     if (found) return Connect(*found);
     GiveUp("cannot resolve " + target().address.host + ": " + found.error().message);
@@ -201,6 +207,10 @@ void PeerLane::OnHelloReply(const peer::PeerHelloReply& reply) {
   }
   timer_.cancel();
   state_ = State::kOpen;
+  reached_ = dialled_;
+  if (target_ < addresses_.size() && target().address == dialled_) {
+    targets_.resize(addresses_.size());  // drops the fallback
+  }
   peer_features_ = reply.feature_version();
   backoff_ = kFirstBackoff;
   context_.events.OnPeerMet(peer_, reply.client_address());

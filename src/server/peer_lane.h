@@ -5,6 +5,7 @@
 #include <boost/asio/ip/tcp.hpp>
 #include <boost/asio/steady_timer.hpp>
 #include <memory>
+#include <optional>
 #include <random>
 #include <string>
 #include <utility>
@@ -24,7 +25,8 @@ class PeerLane final : private ConnectionEvents {
   ~PeerLane() override;
 
   void Dial();
-  // From the next time it dials.
+  // From the next time it dials. The address that last worked stays as a fallback until a new one
+  // has answered, so that a mistyped `member move` can still be undone.
   void SetAddresses(const std::vector<HostPort>& addresses);
   // The peer has just dialled us, so it is there: do not wait out the back-off.
   void Nudge();
@@ -73,7 +75,10 @@ class PeerLane final : private ConnectionEvents {
   const raft::NodeId peer_;
   const peer::Lane lane_;
   State state_ = State::kWaiting;
-  std::vector<std::unique_ptr<Target>> targets_;
+  std::vector<HostPort> addresses_;
+  HostPort dialled_;
+  std::optional<HostPort> reached_;
+  std::vector<std::unique_ptr<Target>> targets_;  // of `addresses_`, then the fallback
   std::size_t target_ = 0;  // the one that is dialled, or connected
   const std::shared_ptr<std::uint64_t> attempt_ = std::make_shared<std::uint64_t>(0);
   raft::Duration backoff_;

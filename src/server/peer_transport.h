@@ -25,6 +25,7 @@
 #include "src/server/loop.h"
 #include "src/server/peer_codec.h"
 #include "src/server/security.h"
+#include "src/server/state_hash.h"
 
 namespace quorate::server {
 
@@ -57,6 +58,8 @@ class PeerEvents {
   virtual void OnPeerFeatures(raft::NodeId peer, std::uint32_t features) = 0;
   // A peer traces the write of this entry, and asks for this node's part.
   virtual void OnPeerTraces(const TracedEntry& entry) = 0;
+  // One of the peer's latest hashes of its whole state. Each ping repeats them.
+  virtual void OnPeerStateHash(raft::NodeId /*peer*/, const StateHash& /*hash*/) {}
   // Whose reads the peer's raft::ReadIndexRequest `id` is about; before the message itself.
   virtual void OnPeerReads(raft::NodeId peer, std::uint64_t id, Askers askers) = 0;
   virtual KnownMembers Members() const = 0;
@@ -82,6 +85,7 @@ struct PeerContext {
   Speed speed;                        // what this node says of itself
   std::vector<TracedEntry> traced{};  // what the next pings ask about
   Security security{};
+  std::vector<StateHash> state_hashes{};  // sent with every ping
 };
 
 // Of the buffers of a connection to a peer: entries and snapshots come in pieces of up to this.
@@ -106,6 +110,7 @@ class PeerTransport {
   void Sweep(raft::Time now);
   // What pings say of this node from now on.
   void SetSpeed(const Speed& speed) { context_.speed = speed; }
+  void SetStateHashes(const std::vector<StateHash>& hashes) { context_.state_hashes = hashes; }
   const Speed& speed() const { return context_.speed; }
   // Each peer is asked once, with the next ping.
   void AskAbout(std::vector<TracedEntry> traced) { context_.traced = std::move(traced); }

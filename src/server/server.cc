@@ -26,9 +26,6 @@ const std::set<std::string_view> kChangeable = {"hand-over-when-slow", "log-leve
 
 constexpr raft::Duration kSweepEvery{1'000'000};
 constexpr raft::Duration kPingEvery{250'000};
-constexpr raft::Duration kLookEvery{5'000'000};
-constexpr std::chrono::hours kEndsSoon{30 * 24};
-constexpr std::chrono::hours kWarnEvery{24};
 // Graceful shutdown: how long to look for a successor, then for answers; and when to stop being
 // graceful.
 constexpr raft::Duration kHandOver{1'000'000};
@@ -174,6 +171,8 @@ void Server::Assemble() {
                                                std::move(recovered_.evidence.witness), security_);
   slow_leader_ = std::make_unique<SlowLeader>(*replica_, *transport_, log_);
   slow_leader_->Enable(options_.hand_over_when_slow);
+  verifier_ = std::make_unique<ReplicaVerifier>(*replica_, metrics_, log_, options_.verify_interval,
+                                                BootTime());
   if (options_.traces.collector) {
     traces_ = std::make_unique<Traces>(loop_.io(), *options_.traces.collector,
                                        options_.cluster_name, *replica_, metrics_.spans, log_);
@@ -183,7 +182,7 @@ void Server::Assemble() {
       Service::Surroundings{loop_, log_, metrics_, *replica_, client_addresses_,
                             [this] { return monitor_->Status(); },
                             [this](std::string_view name) { return monitor_->Document(name); },
-                            traces_.get(), security_},
+                            traces_.get(), security_, std::move(recovered_.pending_access)},
       options_.service);
   monitor_ = std::make_unique<Monitor>(Monitor::Parts{metrics_, *replica_, *transport_, *service_,
                                                       log_, settings_, started_, exposure_});
@@ -245,6 +244,7 @@ void Server::WatchSignalsThatEndNothing() {
     if (error) return;
     if (signal == SIGHUP) {
       OpenLogAgain();
+      certificates_.Reload();
       ReadSettingsAgain();
     } else {
       log_.Info("this signal does nothing here",
@@ -258,35 +258,6 @@ void Server::OpenLogAgain() {
   if (options_.log_file.empty()) return;
   const auto why = log_.WriteTo(options_.log_file);
   if (why) log_.Error("SIGHUP: the log's file stays the old one", {{"reason", *why}});
-}
-
-// Renewed files are taken over; and one that ends soon is spoken of once a day.
-void Server::WatchCertificate(raft::Time now) {
-  const auto ends = security_.ends();
-  if (!ends || now < next_look_) return;
-  next_look_ = now + kLookEvery;
-  metrics_.certificate_ends = ends;
-  const auto left = *ends - std::chrono::system_clock::now();
-  if (left < kEndsSoon && now >= next_warning_) {
-    next_warning_ = now + kWarnEvery;
-    log_.Warn(left.count() > 0 ? "this node's certificate ends soon: without a new one, nobody "
-                                 "talks to it any more"
-                               : "this node's certificate has expired: nobody talks to it",
-              {{"file", options_.tls.files.certificate}, {"ends", tls::DateText(*ends)}});
-  }
-  const auto looked = std::make_shared<tl::expected<bool, std::string>>();
-  loop_.RunOn(
-      Lane::kPrepare, [this, looked] { *looked = security_.LookAgain(); },
-      [this, looked] {
-        if (!*looked) {
-          log_.Error("the new certificate is not good: the old one stays in use",
-                     {{"reason", looked->error()}});
-        } else if (**looked) {
-          next_warning_ = raft::Time(0);
-          log_.Info("new connections use the new certificate",
-                    {{"ends", tls::DateText(*security_.ends())}});
-        }
-      });
 }
 
 // Off the loop: files may be slow.
@@ -450,6 +421,10 @@ void Server::OnPeerTraces(const TracedEntry& entry) {
   if (batch != nullptr) traces_->NoteSync(entry, {batch->at, batch->took});
 }
 
+void Server::OnPeerStateHash(raft::NodeId peer, const StateHash& hash) {
+  verifier_->OnPeerHash(peer, hash);
+}
+
 void Server::OnPeerReads(raft::NodeId peer, std::uint64_t id, Askers askers) {
   service_->request_log().confirmations().OnAsked(peer, id, std::move(askers), BootTime());
 }
@@ -504,8 +479,10 @@ void Server::OnDeadline(raft::Time now) {
   const raft::Duration late = now - next_sweep_;
   next_sweep_ = now + kSweepEvery;
   service_->Sweep(now);
+  verifier_->Sweep(now);
+  transport_->SetStateHashes(verifier_->hashes());
   monitor_->Sweep(late);
-  WatchCertificate(now);
+  certificates_.Sweep(now);
   if (traces_) {
     traces_->Sweep(now);
     transport_->AskAbout(traces_->TakeEntries());
@@ -541,6 +518,7 @@ raft::NodeId Server::Successor() const {
   raft::Index match = 0;
   for (const auto& [id, progress] : core.progress()) {
     if (!core.configuration().IsVoter(id) || !transport_->Connected(id)) continue;
+    if (progress.state_needed_from != 0) continue;
     if (best != raft::kNoNode && progress.match <= match) continue;
     best = id;
     match = progress.match;

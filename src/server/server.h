@@ -5,6 +5,7 @@
 //   connection.h listener.h      sockets and frames
 //   peer_transport.h             messages between nodes
 //   slow_leader.h                lets a faster node lead
+//   replica_verifier.h           compares this replica's state with the others'
 //   service.h                    what clients ask; it lists the files that answer them; metrics.h
 //   monitor.h http.h             what operators look at: status.h metrics.h history.h
 //   traces.h                     what a collector of traces is told
@@ -22,6 +23,7 @@
 
 #include "src/http_api/api.h"
 #include "src/node/replica.h"
+#include "src/server/certificate_watcher.h"
 #include "src/server/http.h"
 #include "src/server/logger.h"
 #include "src/server/loop.h"
@@ -30,6 +32,7 @@
 #include "src/server/options.h"
 #include "src/server/peer_transport.h"
 #include "src/server/recovery.h"
+#include "src/server/replica_verifier.h"
 #include "src/server/security.h"
 #include "src/server/service.h"
 #include "src/server/slow_leader.h"
@@ -68,7 +71,6 @@ class Server final : private Host, private PeerEvents {
   void WatchSignalsThatEndNothing();
   void ReadSettingsAgain();
   void OpenLogAgain();
-  void WatchCertificate(raft::Time now);
   void TakeOver(const ServerOptions& again);
 
   // Host.
@@ -95,6 +97,7 @@ class Server final : private Host, private PeerEvents {
   void OnPeerMet(raft::NodeId peer, const std::string& client_address) override;
   void OnPeerFeatures(raft::NodeId peer, std::uint32_t features) override;
   void OnPeerTraces(const TracedEntry& entry) override;
+  void OnPeerStateHash(raft::NodeId peer, const StateHash& hash) override;
   void OnPeerReads(raft::NodeId peer, std::uint64_t id, Askers askers) override;
   KnownMembers Members() const override;
   void OnWitnessed(const Witness& witness) override;
@@ -132,10 +135,12 @@ class Server final : private Host, private PeerEvents {
   Exposure exposure_ = Exposure::kClosed;
   Recovered recovered_;  // its log and state machine belong to replica_
   Metrics metrics_;
+  CertificateWatcher certificates_{loop_, log_, security_, metrics_};
   ClientAddresses client_addresses_;
   std::unique_ptr<Replica> replica_;
   std::unique_ptr<PeerTransport> transport_;
   std::unique_ptr<SlowLeader> slow_leader_;
+  std::unique_ptr<ReplicaVerifier> verifier_;
   std::unique_ptr<Traces> traces_;  // null: nobody collects any
   std::unique_ptr<Service> service_;
   std::unique_ptr<Monitor> monitor_;
@@ -146,8 +151,6 @@ class Server final : private Host, private PeerEvents {
   raft::Index followed_ = 0;  // the entry of the configuration that FollowMembers() has seen
   raft::Time next_sweep_{0};
   raft::Time next_ping_{0};
-  raft::Time next_look_{0};     // at the files of --tls-certificate
-  raft::Time next_warning_{0};  // that it ends soon
   Stage stage_ = Stage::kStarting;
   raft::Time shutdown_started_{0};
 };

@@ -25,6 +25,7 @@ tests:
       - {series: 'quorate_data_age_seconds{job="q", instance="b"}', values: '0.05x60 2 0.05x58'}
       - {series: 'quorate_certificate_ends_seconds{job="q", instance="a"}', values: 1728000x120}  # in 20 days
       - {series: 'quorate_disk_free_bytes{job="q", instance="a"}', values: 80e9-1e8x120}
+      - {series: 'quorate_differing_replicas{job="q", instance="a"}', values: 0x120}
       - {series: 'quorate_disk_full{job="q", instance="a"}', values: 0x120}
       - {series: 'quorate_database_full{job="q", instance="a"}', values: 0x120}
       - {series: 'quorate_disk_stuck{job="q", instance="a"}', values: '0x60 1 0x58'}
@@ -37,6 +38,22 @@ tests:
     promql_expr_test:
       - {expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 12m, exp_samples: []}
       - {expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 30m, exp_samples: []}
+
+  - name: one replica differs from the other two
+    interval: 15s
+    input_series:
+      - {series: 'quorate_differing_replicas{job="q", instance="a"}', values: '0x10 1x10'}
+      - {series: 'quorate_differing_replicas{job="q", instance="b"}', values: '0x10 2x10'}
+      - {series: 'quorate_differing_replicas{job="q", instance="c"}', values: '0x10 1x10'}
+    alert_rule_test:
+      - alertname: QuorateReplicaMismatch
+        eval_time: 4m
+        exp_alerts:
+          - exp_labels: {job: q, severity: critical}
+            exp_annotations:
+              summary: The replicas of q hold different data
+              description: Reads may depend on the node that serves them. `quorate verify` names the member and explains the repair.
+              runbook: docs/operations.md#verifying-replicas
 
   - name: a node is down, and the others have no leader
     interval: 15s
@@ -144,6 +161,7 @@ tests:
       - {series: 'quorate_leader_changes_total{job="q", instance="a"}', values: 0+1x160}
       - {series: 'quorate_data_age_seconds{job="q", instance="b"}', values: 4x160}
       - {series: 'quorate_certificate_ends_seconds{job="q", instance="a"}', values: 864000x160}  # in 10 days
+      - {series: 'quorate_authority_ends_seconds{job="q", instance="b"}', values: 1728000x160}  # in 20 days
       - {series: 'quorate_disk_free_bytes{job="q", instance="a"}', values: 20e9-1e8x160}
       - {series: 'quorate_disk_free_bytes{job="q", instance="b"}', values: 1e8x160}
       - {series: 'quorate_disk_full{job="q", instance="b"}', values: 1x160}
@@ -159,6 +177,7 @@ tests:
         eval_time: 40m
         exp_samples:
           - {labels: '{alertname="QuorateCertificateEnds", instance="a"}', value: 1}
+          - {labels: '{alertname="QuorateAuthorityEnds", instance="b"}', value: 1}
           - {labels: '{alertname="QuorateLeaderChanges"}', value: 1}
           - {labels: '{alertname="QuorateOldData", instance="b"}', value: 1}
           - {labels: '{alertname="QuorateDiskNearlyFull", instance="a"}', value: 1}

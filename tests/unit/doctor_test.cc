@@ -101,6 +101,16 @@ class Doctor : public testing::Test {
   std::vector<NodeView> views_;
 };
 
+TEST_F(Doctor, NamesTheReplicaThatDiffersFromBothOthers) {
+  for (const std::uint64_t id : {1, 3}) {
+    Alter(id, 1, [](Json& second) { second["differing_peers"] = Json::array({2U}); });
+  }
+  const Findings found = Diagnose(Histories(views_.begin(), views_.end()));
+  ASSERT_EQ(found.size(), 1U);
+  EXPECT_EQ(found[0].kind, "REPLICA MISMATCH");
+  EXPECT_EQ(found[0].nodes, std::set<std::uint64_t>{2});
+}
+
 TEST_F(Doctor, HasNothingToSayOfAHealthyCluster) {
   EXPECT_EQ(Kinds(), "");
 }

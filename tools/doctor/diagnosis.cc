@@ -7,9 +7,9 @@ namespace quorate::tools::doctor {
 Findings Diagnose(const Histories& nodes) {
   Findings found;
   for (const auto find :
-       {FindNoLeader, FindMissing, FindFullDisks, FindPauses, FindSlowDisks, FindCutLinks,
-        FindSlowLinks, FindLossyLinks, FindLargeRequests, FindHotClients, FindStaleNodes,
-        FindWrongClocks, FindUnrest, FindEndingCertificates}) {
+       {FindReplicaMismatch, FindNoLeader, FindMissing, FindFullDisks, FindPauses, FindSlowDisks,
+        FindCutLinks, FindSlowLinks, FindLossyLinks, FindLargeRequests, FindHotClients,
+        FindStaleNodes, FindWrongClocks, FindUnrest, FindEndingCertificates}) {
     find(nodes, found);
   }
   return found;

@@ -3,6 +3,7 @@
 //   evidence.h     what they have seen
 //   diagnosis.cc   all rules in order
 //   nodes.cc       nodes that are gone, stand still, lag behind; disks
+//   replicas.cc    replicas whose data differs
 //   links.cc       between nodes: slow, lossy, one-way, cut; clocks
 //   loads.cc       clients that take more than their share
 //   doctor.cc      the command, and the bundle for a bug report
@@ -42,6 +43,7 @@ Findings Diagnose(const Histories& nodes);
 
 void FindMissing(const Histories& nodes, Findings& found);
 void FindNoLeader(const Histories& nodes, Findings& found);
+void FindReplicaMismatch(const Histories& nodes, Findings& found);
 void FindFullDisks(const Histories& nodes, Findings& found);
 void FindPauses(const Histories& nodes, Findings& found);
 void FindSlowDisks(const Histories& nodes, Findings& found);

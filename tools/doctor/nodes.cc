@@ -191,7 +191,19 @@ void FindEndingCertificates(const Histories& nodes, Findings& found) {
   constexpr double kSoon = 30;  // days
   for (const NodeHistory& node : nodes) {
     const auto left = node.Now("/certificate_days");
-    if (!left || *left >= kSoon) continue;
+    const auto authority = node.Now("/authority_days");
+    if (authority && *authority < kSoon) {
+      const long days = std::lround(std::floor(*authority));
+      found.push_back(
+          {"CERTIFICATE",
+           NameOf(node) + ": a CA certificate that it relies on " +
+               (days < 0 ? "has expired" : "expires in " + std::to_string(days) + " days"),
+           "the node's log names it; replace the CA (docs/security.md), or remove it from the "
+           "authority file if it is unused",
+           {node.id()}});
+    }
+    // `left` is of the whole chain: if it equals the CA's, renewing the certificate does not help.
+    if (!left || *left >= kSoon || left == authority) continue;
     const long days = std::lround(std::floor(*left));
     found.push_back(
         {"CERTIFICATE",
