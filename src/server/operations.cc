@@ -467,6 +467,31 @@ std::string_view FirstKey(const Command& command) {
   }
 }
 
+// A TTL or an attachment to a session adds an index row.
+bool MayGrowDatabase(const Command& command) {
+  switch (command.operation_case()) {
+    case Command::kTransaction: {
+      const auto grows = [](const wire::Operation& one) {
+        return !one.has_delete_() && !one.has_get() &&
+               !(one.has_touch() && one.touch().ttl_us() == 0);
+      };
+      return std::ranges::any_of(command.transaction().then(), grows) ||
+             std::ranges::any_of(command.transaction().otherwise(), grows);
+    }
+    case Command::kCompareAndSet: {
+      const wire::CompareAndSet& set = command.compare_and_set();
+      return !set.has_expected_value() || set.value().size() > set.expected_value().size() ||
+             set.ttl_us() != 0 || set.attach();
+    }
+    case Command::kTouch:
+      return command.touch().ttl_us() != 0;
+    default: {
+      const Operation* const operation = OperationOf(command);
+      return operation != nullptr && operation->kind == Operation::Kind::kAdds;
+    }
+  }
+}
+
 bool SetsDeadline(const Command& command) {
   const auto sets = [](const wire::Operation& operation) {
     return operation.has_touch() || operation.put().ttl_us() != 0;

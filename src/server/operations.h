@@ -57,6 +57,8 @@ const Operation* OperationOf(const wire::Command& command);
 // alike, whatever its version; here limits are named, and may change. Nothing: it may enter the
 // log; else INVALID, TOO_LARGE or UNSUPPORTED.
 std::optional<wire::Error> CheckCommand(const wire::Command& command, std::size_t encoded_bytes);
+// False if the command cannot add live data, whatever the state is. A full database accepts it.
+bool MayGrowDatabase(const wire::Command& command);
 // It gives a key a time to live, or takes that from it.
 bool SetsDeadline(const wire::Command& command);
 // The feature version (raft/types.h) that every member must have before the log may hold this:
