@@ -26,7 +26,7 @@ enum class WriteStatus {
   kApplied,
   kNotLeader,
   kNotFounded,  // the cluster: not all members have been up together yet
-  kOverloaded,  // the backlog is full (raft::Options::max_backlog_bytes)
+  kOverloaded,  // the backlog is full (raft::Options::max_backlog_bytes, WriteThrottle)
   kDiskFull,    // this node's disk, or those of so many that no quorum is left, have no room
   kFrozen,      // the cluster is: raft::Configuration::frozen
   kSuperseded,  // another leader's entry took its place

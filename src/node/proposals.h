@@ -15,6 +15,9 @@
 namespace quorate::server {
 
 struct Proposal {
+  // The ticket of the replica's own commands.
+  static constexpr std::uint64_t kNoClient = ~std::uint64_t{0};
+
   std::uint64_t ticket = 0;
   bool adds = true;     // Replica::WriteKind
   bool keeps = false;   // likewise
@@ -34,17 +37,24 @@ class Proposals {
 
   const std::vector<Proposal>& all() const { return all_; }
 
+  // Calls `visit` with each proposal and its command, in order.
+  template <typename Visit>
+  void ForEach(const Visit& visit) const {
+    std::string_view rest = bytes_;
+    for (const Proposal& one : all_) {
+      visit(one, rest.substr(0, one.bytes));
+      rest.remove_prefix(one.bytes);
+    }
+  }
+
   // Takes out, and returns, those that do not fit.
   template <typename Fits>
   std::vector<Proposal> KeepOnly(const Fits& fits) {
     std::vector<Proposal> others;
     if (std::ranges::all_of(all_, fits)) return others;
-    const Proposals before = std::exchange(*this, {});
-    std::string_view rest = before.bytes_;
-    for (const Proposal& one : before.all_) {
-      fits(one) ? Add(one, rest.substr(0, one.bytes)) : others.push_back(one);
-      rest.remove_prefix(one.bytes);
-    }
+    std::exchange(*this, {}).ForEach([&](const Proposal& one, std::string_view command) {
+      fits(one) ? Add(one, command) : others.push_back(one);
+    });
     return others;
   }
 

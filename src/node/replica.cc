@@ -166,10 +166,12 @@ void Replica::Pump() {
 }
 
 void Replica::ProposeQueued(raft::Time now) {
-  if (proposals_.all().empty()) return;
+  if (proposals_.all().empty() && throttle_.empty()) return;
   // They wait here: the next leader is a matter of moments, and then they are refused with its
   // name.
   if (core_.HandingOver(now) && !shutting_down_) return;
+  Throttle(now);
+  if (proposals_.all().empty()) return;
   const auto none = [](const Proposal&) { return false; };
   if (shutting_down_) return RefuseUnless(none, WriteStatus::kShuttingDown);
   if (const raft::Term term = LeadingTerm(); term != 0) {
@@ -192,6 +194,18 @@ void Replica::ProposeQueued(raft::Time now) {
   }
   timeline_.Proposed(index - 1, now);
   proposals_.Clear();
+}
+
+// A node that is about to reject all writes holds none back.
+void Replica::Throttle(raft::Time now) {
+  std::uint64_t budget = WriteThrottle::kUnlimited;
+  const double pressure = state_->load().write_pressure;
+  if (pressure > 0 && LeadingTerm() != 0 && !shutting_down_ && !disk_.full()) {
+    budget = WriteThrottle::Budget(pressure, core_.log().BytesAfter(applied_));
+  }
+  for (const Proposal& one : throttle_.Admit(proposals_, budget, now)) {
+    AnswerWrite(one.ticket, {WriteStatus::kOverloaded, {}});
+  }
 }
 
 template <typename Fits>

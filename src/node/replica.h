@@ -17,6 +17,7 @@
 //   freshness.h read_path.h    how fresh an answer must be, and is; reads that wait for it
 //   snapshot.h                 snapshots on both sides, and snapshot_transfer.h their way
 //   proposals.h                writes that wait for the end of the pass
+//   write_throttle.h           writes that wait while the storage engine is behind
 //   host.h                     what a replica needs from its surroundings
 //   timeline.h marks.h         when writes reached each step of their way
 //   witness.h steady_clock.h   what is remembered of other nodes; time that never goes back
@@ -43,6 +44,7 @@
 #include "src/node/session_keeper.h"
 #include "src/node/snapshot_transfer.h"
 #include "src/node/timeline.h"
+#include "src/node/write_throttle.h"
 #include "storage/log/log.h"
 #include "storage/state/state_machine.h"
 
@@ -210,6 +212,7 @@ class Replica {
   struct Look;
 
   void ProposeQueued(raft::Time now);
+  void Throttle(raft::Time now);
   template <typename Fits>
   void RefuseUnless(const Fits& fits, WriteStatus status);
   void CarryOut(raft::Ready ready);
@@ -278,6 +281,7 @@ class Replica {
   SessionKeeper keeper_;
 
   Proposals proposals_;
+  WriteThrottle throttle_;
   std::deque<PendingWrite> pending_writes_;  // in the log, not applied; ordered by term, then index
   Timeline timeline_;
 

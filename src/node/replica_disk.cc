@@ -111,6 +111,7 @@ void Replica::OnLooked(Look& look) {
   const std::uint64_t unflushed = disk_.use().log_bytes_unflushed;
   const bool makes_room = needs_room && unflushed > 0 && disk_.use().free_bytes > unflushed;
   if (unflushed >= options_.flush_bytes || makes_room) FlushState();
+  if (needs_room) state_->ReclaimSpace();
   const bool lacks_spare = disk_.Lacks(DiskRoom::Part::kNextSegment) || log_->WantsSpare();
   if (lacks_spare || InstallsSoon()) PrepareSpare();
   JudgeDisk();

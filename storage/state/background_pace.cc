@@ -44,11 +44,13 @@ void BackgroundPace::Hurry() {
   limiter_->SetBytesPerSecond(kMostBytesPerSecond);
 }
 
-void BackgroundPace::Fit(rocksdb::DB& db) const {
+void BackgroundPace::Fit(rocksdb::DB& db) {
   using Properties = rocksdb::DB::Properties;
+  const std::lock_guard lock(fitting_);
+  new_files_.store(NewFiles(db), std::memory_order_relaxed);
   // Flushes wait from 20 files on.
   const std::int64_t pressed = kLeastBytesPerSecond
-                               << std::clamp<std::int64_t>(NewFiles(db) - kRestingFiles, 0, 7);
+                               << std::clamp<std::int64_t>(new_files() - kRestingFiles, 0, 7);
   const std::int64_t to_compact = Bytes(db, Properties::kEstimatePendingCompactionBytes);
   const std::int64_t to_flush = to_flush_.load(std::memory_order_relaxed);
   limiter_->SetBytesPerSecond(

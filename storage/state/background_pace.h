@@ -11,6 +11,7 @@
 #include <atomic>
 #include <cstdint>
 #include <memory>
+#include <mutex>
 
 namespace quorate::storage {
 
@@ -28,7 +29,9 @@ class BackgroundPace {
   // For the options of the one database that Fit() is told of.
   const std::shared_ptr<rocksdb::RateLimiter>& limiter() const { return limiter_; }
   // After each compaction.
-  void Fit(rocksdb::DB& db) const;
+  void Fit(rocksdb::DB& db);
+  // NewFiles() as of the last Fit(). Takes no lock.
+  std::int64_t new_files() const { return new_files_.load(std::memory_order_relaxed); }
   // So many are to be written out of memory.
   void BeginFlush(rocksdb::DB& db, std::uint64_t bytes);
   // Writes wait until this flush ends.
@@ -36,6 +39,8 @@ class BackgroundPace {
   void EndFlush(rocksdb::DB& db) { BeginFlush(db, 0); }
 
  private:
+  std::mutex fitting_;  // keeps an older count from replacing a newer one
+  std::atomic<std::int64_t> new_files_{0};
   std::atomic<std::int64_t> to_flush_{0};
   std::shared_ptr<rocksdb::RateLimiter> limiter_;
 };

@@ -7,7 +7,7 @@
 #include <rocksdb/table.h>
 #include <rocksdb/utilities/table_properties_collectors.h>
 #include <rocksdb/version.h>
-#include <sys/resource.h>
+#include <sched.h>
 
 #include <algorithm>
 #include <limits>
@@ -17,6 +17,8 @@
 #include "base/little_endian.h"
 #include "storage/state/engine_log.h"
 #include "storage/state/page_cache.h"
+#include "storage/state/reclaim_plan.h"
+#include "storage/state/table_samples.h"
 
 namespace quorate::storage {
 namespace {
@@ -50,13 +52,15 @@ rocksdb::ColumnFamilyOptions FamilyOptions(const DatabaseOptions& options) {
   // Else the room that deleted keys took comes back only when there happens to be a compaction.
   family.table_properties_collector_factories.push_back(
       rocksdb::NewCompactOnDeletionCollectorFactory(kTombstonesAmong, kTombstonesAmong / 2, 0.5));
+  family.table_properties_collector_factories.push_back(NewSampleCollectorFactory());
+  family.num_levels = kLastLevel + 1;
   family.write_buffer_size = 64 << 10;  // a row at each start: Begin()
   family.compression = BestCompression();
   family.level_compaction_dynamic_level_bytes = true;
   // Random puts to millions of keys are mostly compaction: a larger first level, written again half
   // as often, takes a third off its time and its writes, for up to 1 GiB of disk. One of the two
   // alone does not.
-  family.max_bytes_for_level_base = 1 << 30;
+  family.max_bytes_for_level_base = kBaseLevelBytes;
   family.level0_file_num_compaction_trigger = kRestingFiles;
   // The one write at a start must not wait for compactions; flushes do (flusher.h).
   constexpr int kNever = std::numeric_limits<int>::max();
@@ -96,7 +100,8 @@ template <typename Open>
 Result<std::unique_ptr<Engine>> OpenWith(const std::string& path, const DatabaseOptions& options,
                                          Open open) {
   auto engine = std::make_unique<Engine>();
-  const rocksdb::ColumnFamilyOptions family = FamilyOptions(options);
+  rocksdb::ColumnFamilyOptions family = FamilyOptions(options);
+  family.sst_partitioner_factory = engine->splitter;
   std::vector<rocksdb::ColumnFamilyHandle*> handles;
   rocksdb::DB* db = nullptr;
   const rocksdb::Status status =
@@ -134,10 +139,11 @@ tl::unexpected<Error> FailForm() {
   return Fail(ErrorCode::kCorrupt, "the database holds a record of unknown form; check the disk");
 }
 
-// Not so far back that they could not keep up with the writes that make work for them.
+// Not a nice value: writes may come to depend on this thread, and an unprivileged process cannot
+// lower a nice value again.
 void StepBack() {
-  constexpr int kNice = 5;
-  thread_local const int stepped = ::setpriority(PRIO_PROCESS, 0, kNice);
+  const sched_param no_priority{};
+  thread_local const int stepped = ::sched_setscheduler(0, SCHED_BATCH, &no_priority);
   static_cast<void>(stepped);
 }
 
@@ -189,6 +195,7 @@ Result<std::optional<raft::Configuration>> Engine::Configuration() const {
 }
 
 Status Engine::GoOn() const {
+  const std::lock_guard one_at_a_time(going_on_);
   if (!listener->failed()) return {};
   listener->ForgetFailure();
   const auto no_copy = KeepFiles();  // for EnableFileDeletions() ends what others have disabled
@@ -248,6 +255,7 @@ Result<std::unique_ptr<Engine>> OpenEngine(const std::string& path,
                          });
   if (engine) QUORATE_RETURN_IF_ERROR(Begin(**engine));
   if (engine) (*engine)->listener->NoteOpen();
+  if (engine) (*engine)->listener->pace().Fit(*(*engine)->db);
   return engine;
 }
 

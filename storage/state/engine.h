@@ -29,11 +29,14 @@
 #include "storage/state/background_pace.h"
 #include "storage/state/database.h"
 #include "storage/state/layers.h"
+#include "storage/state/table_splitter.h"
 
 namespace quorate::storage {
 
 inline constexpr char kAppliedKey[] = "applied";
 inline constexpr char kConfigurationKey[] = "configuration";
+// RocksDB's max_bytes_for_level_base.
+inline constexpr std::uint64_t kBaseLevelBytes = 1 << 30;
 
 std::string EncodePosition(raft::Position position);
 tl::unexpected<Error> FailRocksDb(const rocksdb::Status& status, std::string_view doing);
@@ -69,6 +72,7 @@ class EngineListener final : public rocksdb::EventListener {
 // open beyond the state machine.
 struct Engine {
   std::shared_ptr<EngineListener> listener = std::make_shared<EngineListener>();
+  std::shared_ptr<TableSplitter> splitter = std::make_shared<TableSplitter>();
   std::unique_ptr<rocksdb::DB> db;
   std::unique_ptr<rocksdb::ColumnFamilyHandle> data;
   std::unique_ptr<rocksdb::ColumnFamilyHandle> meta;
@@ -96,11 +100,12 @@ struct Engine {
   std::unique_lock<std::mutex> KeepFiles() const { return std::unique_lock(keep_files_); }
 
  private:
+  mutable std::mutex going_on_;  // locked before keep_files_
   mutable std::mutex keep_files_;
 };
 
-// Of RocksDB's own threads, and those that work for it: where cores are short, what clients wait
-// for comes first.
+// Marks the calling thread as background work: it does not preempt other threads when it wakes up,
+// but keeps a full share of the CPU.
 void StepBack();
 
 // kCorrupt: damaged.

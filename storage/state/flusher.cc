@@ -2,6 +2,7 @@
 
 #include <pthread.h>
 
+#include <algorithm>
 #include <chrono>
 #include <string>
 #include <utility>
@@ -11,9 +12,8 @@
 namespace quorate::storage {
 namespace {
 
-// RocksDB holds up no files that it takes in, however many it has.
-constexpr int kMostFiles = 20;
 constexpr std::chrono::milliseconds kLookAgain{20};
+constexpr std::chrono::milliseconds kPaceStep{2};
 
 }  // namespace
 
@@ -25,20 +25,60 @@ Flusher::Flusher(std::shared_ptr<const Engine> engine, std::shared_ptr<Layers> l
       layer_bytes_(layer_bytes),
       taken_(std::move(taken)),
       flushed_(flushed),
+      reclaimer_(*engine_, layers_, [this] { StartFlush(); }),
       thread_([this](const std::stop_token& stop) { Run(stop); }) {}
 
 Flusher::~Flusher() = default;
 
+// After an error no compaction runs, so slowing writes down would not help.
+std::int64_t Flusher::Level0Files() const {
+  return engine_->listener->failed() ? 0 : engine_->listener->pace().new_files();
+}
+
+WritePace Flusher::Pace() const {
+  return {layer_bytes_, layers_->unfrozen_bytes(), Level0Files()};
+}
+
+bool Flusher::HasRoom() const {
+  return layers_->unfrozen_bytes() < layer_bytes_ && Level0Files() < kSlowdownFiles;
+}
+
+// Sleeps in short steps, so that the end of a flush or compaction ends the delay.
 Status Flusher::MakeRoom() {
   if (HasRoom()) return {};
+  const std::uint64_t bytes = layers_->unfrozen_bytes();
+  const std::uint64_t added = bytes - (bytes >= bytes_before_batch_ ? bytes_before_batch_ : 0);
+  while (true) {
+    QUORATE_RETURN_IF_ERROR(FreezeIfFull());
+    const WritePace::Seconds left = Pace().Delay(added) - (Clock::now() - batch_start_);
+    if (left.count() <= 0) break;
+    std::this_thread::sleep_for(std::min<WritePace::Seconds>(left, kPaceStep));
+  }
+  batch_start_ = Clock::now();
+  bytes_before_batch_ = layers_->unfrozen_bytes();
+  return {};
+}
+
+// While the previous layer is being flushed, the full one may grow up to its hard limit.
+Status Flusher::FreezeIfFull() {
+  if (layers_->unfrozen_bytes() < layer_bytes_) return {};
+  reclaimer_.NoteFullTable();
   std::unique_lock lock(mutex_);
   while (!layers_->Freeze()) {
     engine_->listener->pace().Hurry();
+    if (last_ && layers_->unfrozen_bytes() < WritePace::HardLimit(layer_bytes_)) return {};
     QUORATE_RETURN_IF_ERROR(TryOnce(lock));
   }
   wanted_ = true;
   changed_.notify_all();
   return {};
+}
+
+void Flusher::StartFlush() {
+  const std::lock_guard lock(mutex_);
+  layers_->Freeze();
+  wanted_ = true;
+  changed_.notify_all();
 }
 
 Status Flusher::Flush() {
@@ -90,8 +130,9 @@ Status Flusher::TakeFrozen(Ingest& ingest, const std::stop_token& stop) {
   return {};
 }
 
+// RocksDB itself never delays an ingested file, however many it has.
 void Flusher::WaitForCompactions(const std::stop_token& stop) const {
-  while (NewFiles(*engine_->db) >= kMostFiles && !engine_->listener->failed() &&
+  while (NewFiles(*engine_->db) >= kMaxFiles && !engine_->listener->failed() &&
          !stop.stop_requested()) {
     std::this_thread::sleep_for(kLookAgain);
   }

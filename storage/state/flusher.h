@@ -1,6 +1,7 @@
 // Brings what was written in memory to RocksDB, beside the work.
 #pragma once
 
+#include <chrono>
 #include <condition_variable>
 #include <cstdint>
 #include <functional>
@@ -13,6 +14,8 @@
 #include "storage/state/engine.h"
 #include "storage/state/layers.h"
 #include "storage/state/published_position.h"
+#include "storage/state/reclaimer.h"
+#include "storage/state/write_pace.h"
 
 namespace quorate::storage {
 
@@ -30,15 +33,25 @@ class Flusher {
   Flusher(const Flusher&) = delete;
   Flusher& operator=(const Flusher&) = delete;
 
-  // Before a batch: begins with an empty layer if this one is full, once the one before has gone.
-  // kNoSpace: it cannot go.
+  // The applier calls this before each batch. Starts a new layer if the current one is full, and
+  // delays the caller while flushes or compactions are behind (write_pace.h). kNoSpace: the
+  // previous layer cannot be flushed.
   Status MakeRoom();
-  bool HasRoom() const { return layers_->unfrozen_bytes() < layer_bytes_; }
+  // True if MakeRoom() would return at once.
+  bool HasRoom() const;
+  EngineLoad load() const { return {.write_pressure = Pace().pressure()}; }
+  void ReclaimSpace() { reclaimer_.NoteShortage(); }
   // What was written before the call is durable on return. kNoSpace: try again later.
   Status Flush();
   raft::Position flushed() const { return flushed_.Get(); }
 
  private:
+  using Clock = std::chrono::steady_clock;
+
+  std::int64_t Level0Files() const;
+  WritePace Pace() const;
+  Status FreezeIfFull();
+  void StartFlush();
   Status TryOnce(std::unique_lock<std::mutex>& lock);
   void Run(const std::stop_token& stop);
   Status TakeFrozen(Ingest& ingest, const std::stop_token& stop);
@@ -49,12 +62,16 @@ class Flusher {
   const std::uint64_t layer_bytes_;
   const std::function<void(const Layer&)> taken_;
   PublishedPosition flushed_;
+  // When MakeRoom() last returned, and the size of the layer then. Used by the applier only.
+  Clock::time_point batch_start_;
+  std::uint64_t bytes_before_batch_ = 0;
 
   std::mutex mutex_;
   std::condition_variable_any changed_;
   bool wanted_ = false;
   std::uint64_t attempts_ = 0;
   Status last_;  // attempt
+  Reclaimer reclaimer_;  // destroyed after thread_ has ended, because it cancels compactions
   std::jthread thread_;
 };
 

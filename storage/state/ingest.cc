@@ -1,6 +1,5 @@
 #include "storage/state/ingest.h"
 
-#include <rocksdb/experimental.h>
 #include <rocksdb/sst_file_writer.h>
 
 #include <mutex>
@@ -35,7 +34,6 @@ Status Ingest::Prepare(const Layer& layer) {
     return Fail(ErrorCode::kNoSpace, "there is no room for a flush of the database");
   }
   files_.clear();
-  deleted_ = {};
   QUORATE_RETURN_IF_ERROR(Write(layer, Family::kRecords));
   return Write(layer, Family::kRows);
 }
@@ -54,7 +52,6 @@ Status Ingest::Write(const Layer& layer, Family family) {
   for (; status.ok() && next.Valid(); next.Next()) {
     const rocksdb::Slice key(next.key());
     status = next.stored() ? file.Put(key, *next.stored()) : file.Delete(key);
-    if (family == Family::kRecords) deleted_.Add(next.key(), !next.stored());
   }
   if (status.ok()) status = file.Finish();  // synced
   if (!status.ok()) return FailRocksDb(status, "writing " + path);
@@ -77,25 +74,6 @@ Status Ingest::Link() {
 void Ingest::LeaveNothing() {
   static_cast<void>(Remove(engine_, Family::kRecords));
   static_cast<void>(Remove(engine_, Family::kRows));
-}
-
-// Where much of what would be written again was deleted. Only a hint: if it fails, the room comes
-// back later.
-void Ingest::GiveBackRoom() {
-  constexpr std::uint64_t kWorthwhile = 4;  // entries written again for each deleted key
-  rocksdb::ColumnFamilyHandle& records = engine_.Of(Family::kRecords);
-  for (const DeletedRanges::Range& range : deleted_.Take()) {
-    const rocksdb::Slice first(range.first);
-    const rocksdb::Slice last(range.last);
-    const rocksdb::Range tables(first, last);
-    rocksdb::TablePropertiesCollection properties;
-    if (!engine_.db->GetPropertiesOfTablesInRange(&records, &tables, 1, &properties).ok()) return;
-    std::uint64_t entries = 0;
-    for (const auto& [name, table] : properties) entries += table->num_entries;
-    if (entries > kWorthwhile * range.deleted) continue;
-    static_cast<void>(
-        rocksdb::experimental::SuggestCompactRange(engine_.db.get(), &records, &first, &last));
-  }
 }
 
 }  // namespace quorate::storage

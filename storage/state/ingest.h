@@ -6,7 +6,6 @@
 #include <vector>
 
 #include "base/result.h"
-#include "storage/state/deleted_ranges.h"
 #include "storage/state/engine.h"
 #include "storage/state/layers.h"
 
@@ -28,11 +27,7 @@ class Ingest {
       taken = Link();
     }
     failed_ = !taken;
-    if (taken) {
-      GiveBackRoom();
-    } else {
-      LeaveNothing();
-    }
+    if (!taken) LeaveNothing();
     return taken;
   }
 
@@ -40,13 +35,11 @@ class Ingest {
   Status Prepare(const Layer& layer);
   Status Write(const Layer& layer, Family family);
   Status Link();
-  void GiveBackRoom();
   void LeaveNothing();
 
   const Engine& engine_;
   std::vector<rocksdb::IngestExternalFileArg> files_;
-  DeletedRanges deleted_;  // of records
-  bool failed_ = false;    // last time
+  bool failed_ = false;  // last time
 };
 
 }  // namespace quorate::storage

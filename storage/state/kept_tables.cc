@@ -5,7 +5,7 @@
 namespace quorate::storage {
 namespace {
 
-thread_local bool keep_tables = false;
+thread_local std::vector<std::string>* kept_tables = nullptr;
 
 class KeptTablesFileSystem final : public rocksdb::FileSystemWrapper {
  public:
@@ -15,7 +15,10 @@ class KeptTablesFileSystem final : public rocksdb::FileSystemWrapper {
 
   rocksdb::IOStatus DeleteFile(const std::string& name, const rocksdb::IOOptions& options,
                                rocksdb::IODebugContext* debug) override {
-    if (keep_tables && name.ends_with(".sst")) return rocksdb::IOStatus::OK();
+    if (kept_tables != nullptr && name.ends_with(".sst")) {
+      kept_tables->push_back(name);
+      return rocksdb::IOStatus::OK();
+    }
     return target()->DeleteFile(name, options, debug);
   }
 };
@@ -23,10 +26,10 @@ class KeptTablesFileSystem final : public rocksdb::FileSystemWrapper {
 }  // namespace
 
 KeepTables::KeepTables() {
-  keep_tables = true;
+  kept_tables = &kept_;
 }
 KeepTables::~KeepTables() {
-  keep_tables = false;
+  kept_tables = nullptr;
 }
 
 std::shared_ptr<rocksdb::FileSystem> WithKeptTables(

@@ -4,6 +4,8 @@
 #include <rocksdb/file_system.h>
 
 #include <memory>
+#include <string>
+#include <vector>
 
 namespace quorate::storage {
 
@@ -16,6 +18,12 @@ class KeepTables {
   ~KeepTables();
   KeepTables(const KeepTables&) = delete;
   KeepTables& operator=(const KeepTables&) = delete;
+
+  // The paths that RocksDB has tried to delete.
+  const std::vector<std::string>& kept() const { return kept_; }
+
+ private:
+  mutable std::vector<std::string> kept_;
 };
 
 std::shared_ptr<rocksdb::FileSystem> WithKeptTables(

@@ -466,6 +466,22 @@ TEST_F(FullDiskTest, ARefusedBatchLeavesNoTraceInSessions) {
   EXPECT_EQ(db_->sessions().clock_us, next);
 }
 
+TEST_F(FullDiskTest, ALateFlushSlowsApplyingDownBeforeItStopsIt) {
+  const auto apply = [&] {
+    const raft::Index index = db_->applied().index + 1;
+    return db_->Apply(std::vector{PutEntry(index, std::to_string(index), std::string(5'000, 'x'))});
+  };
+  files_->SetStuck(true);
+  while (db_->disk_bytes() < (2 << 20) + (128 << 10) && apply()) {
+  }
+  EXPECT_EQ(db_->flushed().index, 0);
+  EXPECT_GT(db_->load().write_pressure, 0.25);
+  EXPECT_LT(db_->load().write_pressure, 1);
+  files_->SetStuck(false);
+  ASSERT_TRUE(db_->Flush());
+  EXPECT_EQ(db_->load().write_pressure, 0);
+}
+
 TEST_F(FullDiskTest, AFlushFailsAndIsDoneAgain) {
   ASSERT_TRUE(db_->Apply(std::vector{Entry(1)}));
   files_->SetFull(true);
