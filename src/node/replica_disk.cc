@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "src/node/replica.h"
+#include "storage/state/access.h"
 
 namespace quorate::server {
 namespace {
@@ -112,6 +113,9 @@ void Replica::OnLooked(Look& look) {
   const bool makes_room = needs_room && unflushed > 0 && disk_.use().free_bytes > unflushed;
   if (unflushed >= options_.flush_bytes || makes_room) FlushState();
   if (needs_room) state_->ReclaimSpace();
+  // Otherwise a node that restarts without a quorum refuses the affected users until it has one.
+  const auto access = state_->access();
+  if (access != nullptr && access->index > disk_.use().flushed && !disk_.full()) FlushState();
   const bool lacks_spare = disk_.Lacks(DiskRoom::Part::kNextSegment) || log_->WantsSpare();
   if (lacks_spare || InstallsSoon()) PrepareSpare();
   JudgeDisk();
