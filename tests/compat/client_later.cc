@@ -58,6 +58,36 @@ void CheckTimeToLive(Client& client) {
   FAILS_FINALLY("ttl", client.Put(key, "1", {.ttl = -1ms}), ErrorCode::kInvalid);
 }
 
+void CheckRevoking(Client& client) {
+  const std::string key = "compat/later/attached";
+  const auto session = client.OpenSession();
+  if (!SUCCEEDS("OpenSession", session)) return;
+  SUCCEEDS("attach", client.Put(key, "1", {.session = *session, .attach = true}));
+  const auto revoked = client.RevokeSessions({.ids = {session->id()}}, {.timeout = 10s});
+  CHECK("RevokeSessions", revoked && revoked->revoked == 1 && revoked->write.revision > 0);
+  const auto got = client.Get(key);
+  CHECK("a revoked session's key goes", got && !got->found);
+  const SessionSelection nobody{.ids = {}, .owner = "nobody", .all = false};
+  const auto none = client.AsyncRevokeSessions(nobody, boost::asio::use_future).get();
+  CHECK("AsyncRevokeSessions", none && none->revoked == 0);
+}
+
+void CheckVerification(Client& client) {
+  const auto whole = client.StartVerification();
+  if (!SUCCEEDS("StartVerification", whole)) return;
+  const std::string node = client.Members().front().address;
+  const std::string document = "verify/" + std::to_string(whole->revision);
+  bool served = false;
+  for (int i = 0; i < 100 && !served; ++i) {
+    std::this_thread::sleep_for(100ms);
+    served = client.Observe(node, document).has_value();
+  }
+  CHECK("the document of a verification", served);
+  const StateRange keys{.first = "kcompat/", .last = "kcompat0"};
+  const auto part = client.AsyncStartVerification(keys, boost::asio::use_future).get();
+  CHECK("AsyncStartVerification", part && part->revision > whole->revision);
+}
+
 }  // namespace
 
 void CheckLater(Client& client) {
@@ -99,4 +129,6 @@ void CheckLater(Client& client) {
   CheckMembers(client);
   CheckObserving(client);
   CheckAccess(client);
+  CheckRevoking(client);
+  CheckVerification(client);
 }

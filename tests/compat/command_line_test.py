@@ -12,6 +12,7 @@ import unittest
 
 from cluster import BIN, Cluster, free_ports
 from support import CANNOT_CONNECT, COMPARE_FAILED, DEADLINE, NOT_FOUND, OK, OTHER, REFUSED, UNKNOWN, USAGE
+from wire import Connection, open_session_command
 
 INTERRUPTED = 130
 
@@ -33,6 +34,7 @@ BENCH = """
 at workload ops ops_per_sec p50_us p90_us p99_us p999_us max_us mean_us errors errors_by_code not_found seconds interrupted
 clients connections threads rate keys value_size seed error
 """
+VERIFY = "verdict index members id address hash entries bytes error differing_members differences"
 METRICS = """
 role leader_changes_total log_sync_duration_seconds peer_lag_entries commit_index applied_index peer_connected ready
 refusals_total disk_full disk_stuck disk_free_bytes database_bytes log_bytes log_first_index log_cuts_total
@@ -326,6 +328,25 @@ class ThreeNodes(Programs):
                 node.resume()
         self.cluster.leader()
         self.cluster.wait_ready()
+
+    def test_verify_and_revoke(self):
+        """Added after release 0.1.0."""
+        self.quorate("put k v")
+        self.quorate("verify --help")
+        self.quorate("verify --wait 20s")
+        report = json.loads(self.quorate("--json verify --wait 20s", fields=VERIFY))
+        self.assertEqual((report["verdict"], report["differing_members"], report["differences"]), ("identical", [], []))
+        self.assertEqual(len({member["hash"] for member in report["members"]}), 1)
+        self.assertRegex(report["members"][0]["hash"], "^[0-9a-f]{16}$")
+
+        self.quorate("session revoke --help")
+        self.quorate("session revoke", USAGE)
+        self.quorate("session revoke --all")
+        with Connection(self.cluster.leader().address, timeout=10) as connection:
+            first, second, _ = (connection.write(open_session_command(600_000_000), 10_000).mod_index for _ in range(3))
+        for selection, count in (("--owner nobody", 0), (f"{first} {second}", 2), (str(first), 0), ("--all", 1)):
+            answer = json.loads(self.quorate(f"--json session revoke {selection}", fields="revoked index error"))
+            self.assertEqual((answer["revoked"], answer["error"]), (count, None), selection)
 
     def test_http(self):
         self.quorate("put k v")

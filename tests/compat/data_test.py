@@ -9,7 +9,7 @@ import tempfile
 import unittest
 
 from cluster import Cluster, wait_until
-from kept import HERE, kept_cluster
+from kept import HERE, check_identical, kept_cluster
 
 
 def field(record, name):
@@ -54,6 +54,7 @@ class Data(unittest.TestCase):
         cluster.wait_ready()
         self.check_contents(cluster, self.records)
         self.assertIn('"sessions":1,', self.quorate(cluster, "--json", "status"))  # whose owner had died
+        check_identical(self, cluster)
         self.quorate(cluster, "put", "new/key", "value")
         self.assertEqual([node.terminate() for node in cluster], [0, 0, 0])
 
@@ -81,6 +82,7 @@ class Data(unittest.TestCase):
         with Cluster(3, flags=["--restore", str(self.directory / "backup")]) as cluster:
             cluster.wait_ready()
             self.check_contents(cluster, [record for record in self.records if "attached" not in record])
+            check_identical(self, cluster)
             self.quorate(cluster, "put", "new/key", "value")
 
 

@@ -1,8 +1,10 @@
 """The nodes whose directories data-*.tar.xz keep: what make_data.py starts to make them, and data_test.py to open them."""
 
 import pathlib
+import time
 
 from cluster import Cluster
+from harness import verification
 
 HERE = pathlib.Path(__file__).parent
 # Made into the cluster's identity by 2ad2723, so no real addresses: the directories open on any ports.
@@ -19,3 +21,11 @@ def kept_cluster(directories):
         node.flags += ["--peer-addr", f"127.0.0.1:{node.peer_port}"]
         node.routes = {other.id: f"127.0.0.1:{other.peer_port}" for other in cluster if other is not node}
     return cluster
+
+
+def check_identical(test, cluster, patience=30):
+    """`quorate verify`, which is refused until the members' new release is on record."""
+    deadline = time.monotonic() + patience
+    while (result := verification.run_once(cluster, wait=10)).verdict == "incomplete" and time.monotonic() < deadline:
+        time.sleep(0.2)
+    test.assertEqual((result.verdict, result.members), ("identical", len(cluster.nodes)), result.detail)
