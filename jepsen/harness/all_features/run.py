@@ -152,9 +152,10 @@ class Run:
     def _await_data(self, node: Node, caller: Caller) -> str:
         """Scans until all locks and short-lived keys are gone. Returns what is wrong, if anything."""
         while True:
-            if damaged := sorted(path.name for path in node.files.glob("damaged*")):
-                return f"could not load its database and set it aside as {damaged[0]}: see node{node.id}.log"
             read = caller.read(node, wire.STRONG, {"first": PREFIX, "last": END})
+            # A snapshot from another member would hide this, and also removes the directory.
+            if (node.files / "damaged").exists() or "the database was damaged" in node.log_text():
+                return f"could not load its database and set it aside: see node{node.id}.log"
             left = [key for key, (_, _, has_ttl) in (read["items"] if read else {}).items()
                     if key.startswith(LOCKS) or (key.startswith(EXPIRING) and has_ttl)]
             if read and not left:
