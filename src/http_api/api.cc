@@ -118,7 +118,7 @@ void HttpApi::Handle(const HttpRequest& request, HttpAnswer answer) {
     answer = [next = std::move(answer), who = *std::move(who), from = request.from,
               clusters = std::weak_ptr(clusters_)](HttpReply reply) {
       const bool in_vain = reply.status == 403;
-      if (const auto all = in_vain ? clusters.lock() : nullptr) all->Forget(who, from);
+      if (const auto all = in_vain ? clusters.lock() : nullptr) all->ForgetUnlessSignedIn(who, from);
       next(std::move(reply));
     };
   }

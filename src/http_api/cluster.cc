@@ -15,12 +15,16 @@ const Session& Cluster::session() {
   if (opening_ || (session_ && StateOf(session_)->open.size() < kHalf)) return session_;
   opening_ = true;
   // Nothing is attached to it: it may outlive a node that dies.
+  // The handler keeps this object alive, so that a session that arrives late is closed with it.
   client.AsyncOpenSession({.ttl = std::chrono::minutes(10)},
-                          [weak = weak_from_this()](const Result<Session>& opened) {
-                            const auto self = weak.lock();
-                            if (self == nullptr) return;
+                          [self = shared_from_this()](Result<Session> opened) {
                             self->opening_ = false;
-                            if (opened) self->session_ = *opened;
+                            if (opened) {
+                              self->session_ = *std::move(opened);
+                            } else if (opened.error().code == ErrorCode::kDenied &&
+                                       self->on_session_denied) {
+                              self->on_session_denied();
+                            }
                           });
   return session_;
 }
@@ -34,10 +38,20 @@ std::shared_ptr<Cluster> Clusters::For(const SignIn& who, const boost::asio::ip:
     options.sign_in = who;
     if (!from.is_unspecified()) options.name.append(" ").append(from.to_string());
     kept.cluster = std::make_shared<Cluster>(loop_, options);
+    if (!who.secret.empty()) {
+      kept.cluster->on_session_denied = [weak = weak_from_this(), who, from] {
+        if (const auto all = weak.lock()) all->ForgetUnlessSignedIn(who, from);
+      };
+    }
   }
   std::shared_ptr<Cluster> cluster = kept.cluster;
   if (by_user_.size() > kMost) ForgetOne();
   return cluster;
+}
+
+void Clusters::ForgetUnlessSignedIn(const SignIn& who, const boost::asio::ip::address& from) {
+  const auto found = by_user_.find(KeyOf(who, from));
+  if (found != by_user_.end() && !found->second.cluster->has_session()) by_user_.erase(found);
 }
 
 // What it is used for goes on, and keeps it until then.

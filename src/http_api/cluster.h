@@ -3,6 +3,7 @@
 
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/ip/address.hpp>
+#include <functional>
 #include <map>
 #include <memory>
 #include <string>
@@ -24,6 +25,11 @@ class Cluster : public std::enable_shared_from_this<Cluster> {
   // the first write need not wait for that.
   const Session& session();
 
+  // It holds a session, or is opening one.
+  bool has_session() const { return opening_ || (session_ && !session_.lost()); }
+
+  // Called when the cluster denies it a session, as after a failed sign-in.
+  std::function<void()> on_session_denied;
   Client client;
   const std::shared_ptr<Scanners> scanners;
 
@@ -34,7 +40,7 @@ class Cluster : public std::enable_shared_from_this<Cluster> {
 
 // One for each who asks, since nodes know a connection's user and not a request's. For the thread
 // that runs the loop.
-class Clusters {
+class Clusters : public std::enable_shared_from_this<Clusters> {
  public:
   Clusters(boost::asio::io_context& loop, Options options)
       : loop_(loop), options_(std::move(options)) {
@@ -43,10 +49,9 @@ class Clusters {
 
   // `from`: the address that it asks from.
   std::shared_ptr<Cluster> For(const SignIn& who, const boost::asio::ip::address& from = {});
-  // It may not do what it wants: others who ask need its place more.
-  void Forget(const SignIn& who, const boost::asio::ip::address& from) {
-    by_user_.erase(KeyOf(who, from));
-  }
+  // After a denial. Drops the client, so that wrong secrets do not displace valid ones. A client
+  // with a session has signed in and stays: otherwise each denied write would open a new session.
+  void ForgetUnlessSignedIn(const SignIn& who, const boost::asio::ip::address& from);
 
  private:
   // A secret is proven for one address only: guesses from another must reach the nodes, which count
