@@ -274,9 +274,32 @@ ExitCode SetRole(const Settings& settings, const RoleArguments& arguments) {
   return Make(settings, {.roles = {role}}, "role " + role.name + " may do " + MayText(role));
 }
 
+// Whether the caller keeps the right to administer once permissions are enforced.
+bool StaysAdministrator(const Access& access) {
+  if (access.asked_by == "*") return true;
+  const auto self = std::find_if(access.users.begin(), access.users.end(),
+                                 [&](const User& one) { return one.name == access.asked_by; });
+  if (self == access.users.end()) return false;
+  return std::any_of(access.roles.begin(), access.roles.end(), [&](const Role& role) {
+    return role.administers && std::count(self->roles.begin(), self->roles.end(), role.name) > 0;
+  });
+}
+
+// `node` has applied the change.
+void WarnIfLockedOut(Client& client, std::uint64_t node) {
+  const auto now = client.ReadAccess({.node = node});
+  if (!now || StaysAdministrator(*now)) return;
+  PrintError("warning: you (" + (now->asked_by.empty() ? "no user" : now->asked_by) +
+             ") no longer administer this cluster. To undo this, run `quorate access off` as an "
+             "administrator or with a member's certificate");
+}
+
 ExitCode Enforce(const Settings& settings, bool on) {
-  return Make(
-      settings, {.enforced = on},
+  Client client(settings.client_options());
+  const auto made = client.ChangeAccess({.enforced = on}, {.node = settings.node});
+  if (made && on) WarnIfLockedOut(client, made->certificate.node);
+  return Tell(
+      settings, made,
       on ? "everybody may do what their roles allow, and no more" : "everybody may do everything");
 }
 
