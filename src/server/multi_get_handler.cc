@@ -56,11 +56,13 @@ class KeysLookup final : public Lookup {
       return access.Allows(user, storage::Right::kRead, key);
     });
   }
+  std::size_t DiskCost() const override { return static_cast<std::size_t>(asked_->keys_size()); }
   // Each key on its own, which is the state of one index if nothing was applied in between.
   bool ReadMemory(const storage::StateMachine& state) override {
     if (asked_->keys_size() > kMaxKeysOnLoop) return false;
     Clear();
     for (const std::string& key : asked_->keys()) {
+      if (bytes_ > wire::kMaxMultiGetBytes) break;
       auto outcome = state.Get(key, storage::StateMachine::Cost::kMemoryOnly);
       if (!outcome) {
         status = tl::make_unexpected(outcome.error());

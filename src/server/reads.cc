@@ -22,6 +22,8 @@ namespace {
 // On the read lane, of all connections, abandoned ones included: deadlines must not make room for
 // more before the lane has caught up.
 constexpr std::size_t kMaxJobs = 65'536;
+// A connection starts no further job while this much of its Lookup::DiskCost() is on the lane.
+constexpr std::size_t kMaxLaneCost = 256;
 
 void NoteStages(Pending& pending) {
   pending.request.stages[Stage::kConfirm] = pending.read.waited_confirm;
@@ -114,8 +116,31 @@ void Reads::ReadDisk(Pending& pending) {
                   OverLimit{jobs_, kMaxJobs}));
     return in_.requests.Release(pending.ticket);
   }
-  pending.awaited = std::make_shared<const bool>(true);
+  ++jobs_;
   pending.on_disk_since = BootTime();
+  LaneShare& share = shares_[pending.request.client.get()];
+  if (share.running_cost < kMaxLaneCost && share.waiting.empty()) return StartJob(pending);
+  share.waiting.push_back(pending.ticket);
+}
+
+void Reads::StartWaitingJobs(const Client* client) {
+  LaneShare& share = shares_[client];
+  while (share.running_cost < kMaxLaneCost && !share.waiting.empty()) {
+    Pending* const pending = in_.requests.Find(share.waiting.front());
+    share.waiting.pop_front();
+    if (pending != nullptr) {
+      StartJob(*pending);
+    } else {
+      --jobs_;  // its deadline has passed
+    }
+  }
+  if (share.running_cost == 0) shares_.erase(client);
+}
+
+void Reads::StartJob(Pending& pending) {
+  const std::size_t cost = pending.lookup->DiskCost();
+  shares_[pending.request.client.get()].running_cost += cost;
+  pending.awaited = std::make_shared<const bool>(true);
   // The lane's thread only borrows the lookup: what that counts and holds is given back here.
   in_.loop.RunOn(
       Lane::kRead,
@@ -125,7 +150,11 @@ void Reads::ReadDisk(Pending& pending) {
         lookup->read_at = BootTime();
         lookup->ReadDisk(state);
       },
-      [this, ticket = pending.ticket, lookup = pending.lookup, job = Counted(jobs_)] {
+      [this, ticket = pending.ticket, lookup = pending.lookup, client = pending.request.client,
+       cost] {
+        --jobs_;
+        shares_[client.get()].running_cost -= cost;
+        StartWaitingJobs(client.get());
         OnReadDisk(ticket, *lookup);
       });
 }

@@ -3,8 +3,11 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
+#include <list>
 #include <memory>
 #include <optional>
+#include <unordered_map>
 #include <utility>
 
 #include "base/result.h"
@@ -37,6 +40,8 @@ class Lookup {
   virtual void Keep() {}
   // Whether the user may read all that it names.
   virtual bool IsAllowed(const storage::Access& access, const std::string& user) const = 0;
+  // The work of ReadDisk(), in lookups of one key.
+  virtual std::size_t DiskCost() const { return 1; }
   // On the loop. False: it needs the disk.
   virtual bool ReadMemory(const storage::StateMachine& state) = 0;
   // On the read lane.
@@ -104,12 +109,20 @@ class Reads {
   bool CheckAllowed(const Request& request, const Lookup& lookup);
   void Answer(const Request& request, const Read& read, Lookup& lookup);
   void ReadDisk(Pending& pending);
+  void StartWaitingJobs(const Client* client);
+  void StartJob(Pending& pending);
   void OnReadDisk(std::uint64_t ticket, Lookup& lookup);
   void Refuse(const Request& request, const Read& read);
   void RefuseUnreadable(const Request& request, const storage::Error& error);
 
   const Parts in_;
   std::size_t jobs_ = 0;  // on the read lane, those included that nobody waits for any more
+  // The lane works in order, so each connection has only a limited cost on it at a time.
+  struct LaneShare {
+    std::size_t running_cost = 0;
+    std::list<std::uint64_t> waiting;  // tickets; they count as jobs
+  };
+  std::unordered_map<const Client*, LaneShare> shares_;
   std::optional<raft::Time> last_confirmed_;  // leadership of this node, by a quorum
 };
 

@@ -75,6 +75,8 @@ class PageLookup final : public Lookup {
   bool IsAllowed(const storage::Access& access, const std::string& user) const override {
     return access.Allows(user, storage::Right::kRead, from_.next, from_.last);
   }
+  // Stepping to the next record is much cheaper than a lookup.
+  std::size_t DiskCost() const override { return 1 + from_.max_items / 8; }
   bool ReadMemory(const storage::StateMachine& /*state*/) override { return false; }
 
   void ReadDisk(const std::shared_ptr<const storage::StateMachine>& state) override {
