@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "src/node/replica.h"
+#include "src/server/clock.h"
 #include "src/server/errors.h"
 
 namespace quorate::server {
@@ -126,7 +127,15 @@ std::optional<wire::Error> Gate::Objection(const Request& request, const Access*
   if (Queues(request)) {
     if (auto over = shares_.Ask(user, request.received)) return over;
   }
-  return quotas_.Take(*record, request.bytes, request.received);
+  // A user that has exceeded its bytes must not lose its locks for that.
+  const bool keeps_session = request.operation->command == wire::Command::kKeepSession;
+  return quotas_.Take(*record, keeps_session ? 0 : request.bytes, request.received);
+}
+
+void Gate::Charge(const std::string& user, std::uint64_t bytes) {
+  const auto now = access();
+  const wire::User* record = now == nullptr ? nullptr : Find(*now, user);
+  if (record != nullptr) quotas_.Charge(*record, bytes, BootTime());
 }
 
 bool Gate::HasOldSecret(const Client& client, const Access& access) {

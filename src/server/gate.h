@@ -43,6 +43,8 @@ class Gate {
   std::optional<wire::Error> Objection(const Request& request, const storage::Access* now);
   // The same without quotas, for a request that has waited and is about to take effect.
   std::optional<wire::Error> Recheck(const Request& request) const;
+  // Counts bytes that a write of this user read or rewrote against its limit.
+  void Charge(const std::string& user, std::uint64_t bytes);
   // Of one that was let in, and has to wait.
   FairShare::Place Queue(const Request& request);
   // Who has just connected, and counts until it leaves.

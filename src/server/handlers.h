@@ -31,6 +31,7 @@
 #include "src/server/request.h"
 #include "src/server/watch_schedule.h"
 #include "src/server/watches.h"
+#include "src/server/write_scheduler.h"
 #include "storage/state/watch_page.h"
 
 namespace quorate::storage {
@@ -94,11 +95,16 @@ class WriteHandler {
   explicit WriteHandler(const HandlerParts& parts) : in_(parts) {}
   void Handle(const wire::Frame& frame, Request request);
   // The replica has executed it, or says why not.
-  void OnWrite(const Pending& pending, const WriteResult& result);
+  void OnWrite(std::uint64_t ticket, const WriteResult& result);
+  // After each pass of the replica: proposes the queued writes whose turn has come.
+  void OnPass();
 
  private:
-  bool CheckAllowed(const Request& request);
-  void Answer(const Request& request, const storage::Applied& applied);
+  void Schedule(Pending& pending, std::string_view encoded, bool by_user);
+  void ProposeQueued();
+  void Propose(const Pending& pending, const wire::Command& command, std::string_view encoded);
+  void Answer(const Pending& pending, const storage::Applied& applied);
+  bool MayShowLength(const Pending& pending, const storage::Applied& applied) const;
   bool LeavesAnswersUnread(const Request& request, const storage::Applied& applied);
   wire::Error NoRoom() const;
 
@@ -110,6 +116,8 @@ class WriteHandler {
   std::string named_;       // the command with its user's name
   // A change of access was proposed here. It reaches the log only at the end of the pass.
   bool proposed_access_ = false;
+  WriteScheduler scheduler_;
+  raft::Term leading_term_ = 0;  // as of the last pass; 0: this node did not lead
 };
 
 class GetHandler {

@@ -19,19 +19,33 @@ wire::Error TooMany(const wire::User& user, const char* what, std::uint64_t limi
 
 }  // namespace
 
-std::optional<wire::Error> Quotas::Take(const wire::User& user, std::size_t bytes, raft::Time now) {
+Quotas::Used& Quotas::Refill(const wire::User& user, raft::Time now) {
   const double requests = user.requests_per_second();
   const auto most_bytes = static_cast<double>(user.bytes_per_second());
-  if (requests == 0 && most_bytes == 0) return std::nullopt;
   Used& left = users_[user.name()];
   const double seconds = std::chrono::duration<double>(now - left.at).count();
   left.at = now;
   left.requests = std::min(requests, left.requests + seconds * requests);
   left.bytes = std::min(most_bytes, left.bytes + seconds * most_bytes);
+  return left;
+}
+
+void Quotas::Charge(const wire::User& user, std::uint64_t bytes, raft::Time now) {
+  const auto most_bytes = static_cast<double>(user.bytes_per_second());
+  if (most_bytes == 0) return;
+  Used& left = Refill(user, now);
+  left.bytes = std::min(left.bytes, std::max(left.bytes - static_cast<double>(bytes), -most_bytes));
+}
+
+std::optional<wire::Error> Quotas::Take(const wire::User& user, std::size_t bytes, raft::Time now) {
+  const double requests = user.requests_per_second();
+  const auto most_bytes = static_cast<double>(user.bytes_per_second());
+  if (requests == 0 && most_bytes == 0) return std::nullopt;
+  Used& left = Refill(user, now);
   if (requests != 0 && left.requests < 1) {
     return TooMany(user, "requests per second", user.requests_per_second());
   }
-  if (most_bytes != 0 && left.bytes <= 0) {
+  if (most_bytes != 0 && bytes != 0 && left.bytes <= 0) {
     return TooMany(user, "bytes per second", user.bytes_per_second());
   }
   if (requests != 0) left.requests -= 1;

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <map>
 #include <optional>
 #include <set>
@@ -18,8 +19,11 @@ class Quotas {
  public:
   // All of them: nothing, or what the user has too many of.
 
-  // Counts a request.
+  // Counts a request. One of 0 bytes is exempt from the limit on bytes.
   std::optional<wire::Error> Take(const wire::User& user, std::size_t bytes, raft::Time now);
+  // Counts bytes that a write turned out to touch. They delay the user by at most one second, so a
+  // transaction of any size still succeeds when it is retried.
+  void Charge(const wire::User& user, std::uint64_t bytes, raft::Time now);
   // Counts a client until it leaves. Those that a member speaks for take up none of the user's
   // connections, but their watches count.
   std::optional<wire::Error> Admit(const wire::User& user, const Client& client);
@@ -35,6 +39,8 @@ class Quotas {
     raft::Time at{0};
     std::set<const Client*> clients;
   };
+
+  Used& Refill(const wire::User& user, raft::Time now);
 
   std::map<std::string, Used> users_;
 };

@@ -85,6 +85,7 @@ class Client {
   bool is_new = true;                      // nothing that it asked for was answered yet
   std::size_t in_flight_bytes = 0;
   std::size_t in_flight_requests = 0;
+  std::size_t queued_writes = 0;  // in the WriteScheduler
   std::size_t scans_running = 0;  // until their jobs are over, even if nobody waits for them
   std::map<std::uint64_t, Cursor> cursors;
 };

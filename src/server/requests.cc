@@ -127,13 +127,21 @@ void Requests::Expire(raft::Time now, const std::function<void(Pending&)>& refus
       return;
     }
     if (pending.in_read_path) return;  // which has the same deadline, and answers
-    pending.lookup ? refuse_read(pending) : RefuseLate(pending.request);
+    pending.lookup ? refuse_read(pending) : RefuseLate(pending);
     Release(ticket);
   });
   next_expiry_ = next == raft::Time::max() ? next : std::max(next, now + kExpirySpacing);
 }
 
-void Requests::RefuseLate(const Request& request) {
+void Requests::RefuseLate(const Pending& pending) {
+  const Request& request = pending.request;
+  if (pending.queued) {
+    return answers_.Refuse(request,
+                           MakeError(wire::OVERLOADED,
+                                     "the deadline passed while the write waited for earlier "
+                                     "writes that read or rewrite values: it was not executed; "
+                                     "send fewer at once, or allow more time"));
+  }
   const char* what = "the deadline passed before the answer was ready";
   if (request.type == wire::FrameType::kWrite) {
     what = "the deadline passed before the write was committed; it may still take effect";
@@ -151,7 +159,8 @@ bool Requests::Drained() {
 
 void Requests::Finish() {
   waiting_.ForEach([&](Ticket ticket, Pending& pending) {
-    const bool open = pending.request.type == wire::FrameType::kWrite || pending.request.changes;
+    const bool proposed = pending.request.type == wire::FrameType::kWrite && !pending.queued;
+    const bool open = proposed || pending.request.changes;
     answers_.Refuse(pending.request,
                     open ? MakeError(wire::DEADLINE,
                                      "this node is shutting down before the outcome is known; what "

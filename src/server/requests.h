@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <functional>
 #include <memory>
+#include <string>
 
 #include "src/node/read_path.h"
 #include "src/server/fair_share.h"
@@ -30,6 +31,11 @@ class Gate;
 class Lookup;
 struct MemoryBudget;
 
+struct QueuedWrite {
+  std::string command;  // encoded
+  Counted of_client;    // Client::queued_writes
+};
+
 // A request that waits for the replica or for a disk. What it counts against limits is given back
 // when it is released.
 struct Pending {
@@ -39,6 +45,13 @@ struct Pending {
   Counted client_requests;
   Counted memory;
   FairShare::Place place;
+
+  // Of a write that waits in the WriteScheduler; null once it was handed to the replica.
+  std::unique_ptr<QueuedWrite> queued;
+  // For redaction.h: the start of a range delete; and Access::index at the time when the user could
+  // read all keys that the write appends to, or 0.
+  std::string range_first;
+  raft::Index readable_at = 0;
 
   // Of reads (reads.h), and of a snapshot before it is taken.
   Read read;
@@ -91,7 +104,7 @@ class Requests {
   void Finish();
 
  private:
-  void RefuseLate(const Request& request);
+  void RefuseLate(const Pending& pending);
 
   const ServiceLimits& limits_;
   MemoryBudget& memory_;

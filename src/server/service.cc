@@ -471,10 +471,7 @@ void Service::PauseIfUnread(const Caller& caller) const {
 }
 
 void Service::OnWrite(std::uint64_t ticket, const WriteResult& result) {
-  Pending* pending = handlers_->requests.Find(ticket);
-  if (pending == nullptr) return;  // its deadline has passed
-  pending->request.index = result.applied.index;
-  handlers_->write.OnWrite(*pending, result);
+  handlers_->write.OnWrite(ticket, result);
 }
 
 void Service::OnRead(const Read& read) {
@@ -489,6 +486,7 @@ void Service::OnRead(const Read& read) {
 void Service::OnPass() {
   handlers_->gate.OnPass();
   handlers_->catch_up.OnPass();
+  handlers_->write.OnPass();
   handlers_->members.OnPass();
   handlers_->lead.OnPass();
   handlers_->watch.OnPass();

@@ -1,9 +1,12 @@
 // Writes are validated once, then carried as the client encoded them.
 #include <spdlog/fmt/fmt.h>
 
+#include <cstdint>
+#include <memory>
 #include <string>
 #include <utility>
 
+#include "base/assert.h"
 #include "client/proto/limits.h"
 #include "client/proto/reuse.h"
 #include "src/node/replica.h"
@@ -13,16 +16,22 @@
 #include "src/server/gate.h"
 #include "src/server/handlers.h"
 #include "src/server/metrics.h"
+#include "src/server/redaction.h"
 #include "src/server/requests.h"
+#include "src/server/write_cost.h"
 
 namespace quorate::server {
 namespace {
+
+// Includes writes whose deadline has passed, until their turn comes.
+constexpr std::size_t kMaxQueuedWrites = 1 << 20;
 
 Replica::WriteKind KindOf(const wire::Command& command, const Operation& operation) {
   return {.stamped = command.has_session() || operation.kind == Operation::Kind::kSession ||
                      SetsDeadline(command),
           .adds = MayGrowDatabase(command),
-          .keeps = command.has_keep_session() || command.has_verify()};
+          .keeps = command.has_keep_session() || command.has_verify() ||
+                   command.has_change_access()};
 }
 
 // Of the history that its session was opened in; 0: it has none, or does not say.
@@ -77,6 +86,23 @@ std::optional<wire::Error> CheckFeatures(const wire::Command& command, const raf
   const char* const what = FeatureName(command);
   return MakeError(wire::UNSUPPORTED,
                    fmt::format("{} once every member runs a release that can: {}", what, why));
+}
+
+std::optional<wire::Error> CheckAtLeader(const wire::Command& command, const raft::Raft& core) {
+  if (auto error = CheckHistory(command, core)) return error;
+  return CheckFeatures(command, core);
+}
+
+// A node's HTTP port sends the requests of many unrelated clients over one connection.
+bool IsHttpGateway(const Client& client) {
+  return client.name == "http" || client.name.starts_with("http ");
+}
+
+WriteScheduler::Owner OwnerOf(const Pending& pending, bool by_user) {
+  const Client& client = *pending.request.client;
+  if (by_user && client.user != storage::Access::kMember) return {.user = client.user};
+  if (IsHttpGateway(client)) return {.user = {}, .client = pending.ticket};
+  return {.user = {}, .client = reinterpret_cast<std::uintptr_t>(&client)};
 }
 
 // To be put behind an encoded command: fields may come in any order.
@@ -200,36 +226,95 @@ void WriteHandler::Handle(const wire::Frame& frame, Request request) {
   if (auto error = CheckCommand(command_, frame.body.size())) return refuse(std::move(*error));
   if (auto error = CheckSecure(command_, *request.client)) return refuse(std::move(*error));
   // Permissions come first: the other refusals describe the cluster's state.
-  if (!in_.requests.TakeUp(request, header_) || !CheckAllowed(request)) return;
+  if (!in_.requests.TakeUp(request, header_)) return;
+  const auto access = in_.gate.access();
+  if (access != nullptr) {
+    command_.set_user(request.client->user);
+    // They are checked again where the command is executed.
+    if (!access->Allows(command_)) return in_.requests.Deny(request, *access);
+  }
   if (command_.has_open_session()) {
     auto error = CheckRoomForSession(in_.replica.state().sessions());
     if (error) return refuse(std::move(*error));
   }
-  if (auto error = CheckHistory(command_, in_.replica.core())) return refuse(std::move(*error));
-  if (auto error = CheckFeatures(command_, in_.replica.core())) return refuse(std::move(*error));
-  std::string_view body = frame.body;
+  if (auto error = CheckAtLeader(command_, in_.replica.core())) return refuse(std::move(*error));
+  if (scheduler_.queued() >= kMaxQueuedWrites && !command_.has_keep_session()) {
+    return refuse(MakeError(wire::OVERLOADED,
+                            "too many writes wait at this node; back off and retry",
+                            OverLimit{scheduler_.queued(), kMaxQueuedWrites}));
+  }
+  Pending& pending = in_.requests.Wait(std::move(request));
+  if (access != nullptr) {
+    if (MayReadAppendedKeys(*access, command_)) pending.readable_at = access->index;
+    if (command_.has_delete_range()) pending.range_first = command_.delete_range().first();
+  }
+  Schedule(pending, frame.body, /*by_user=*/access != nullptr);
+}
+
+// The writes of one connection stay in order, except that nothing delays a keep-alive.
+void WriteHandler::Schedule(Pending& pending, std::string_view encoded, bool by_user) {
+  Client& client = *pending.request.client;
+  const std::uint32_t cost = WorstCaseCost(command_);
+  const bool may_overtake =
+      client.queued_writes == 0 || command_.has_keep_session() || IsHttpGateway(client);
+  if ((cost == 0 && may_overtake) ||
+      scheduler_.Add(OwnerOf(pending, by_user), pending.ticket, cost)) {
+    return Propose(pending, command_, encoded);
+  }
+  pending.queued = std::make_unique<QueuedWrite>(
+      QueuedWrite{.command = std::string(encoded), .of_client = Counted(client.queued_writes)});
+  ProposeQueued();
+}
+
+void WriteHandler::OnPass() {
+  const raft::Raft& core = in_.replica.core();
+  const raft::Term term = core.role() == raft::Role::kLeader ? core.term() : 0;
+  if (std::exchange(leading_term_, term) != term) scheduler_.FinishAll();
+  ProposeQueued();
+}
+
+void WriteHandler::ProposeQueued() {
+  while (const auto ticket = scheduler_.Next()) {
+    Pending* const pending = in_.requests.Find(*ticket);
+    if (pending == nullptr) {  // its deadline has passed
+      scheduler_.Finish(*ticket);
+      continue;
+    }
+    const std::unique_ptr<QueuedWrite> queued = std::move(pending->queued);
+    const bool parsed = wire::ParseCommand(queued->command, command_);
+    QUORATE_ASSERT(parsed, "a queued command was parsed before");
+    // The user's secret or the leader may have changed while the write waited.
+    auto refusal = in_.gate.Recheck(pending->request);
+    if (!refusal) refusal = CheckAtLeader(command_, in_.replica.core());
+    if (!refusal) {
+      Propose(*pending, command_, queued->command);
+      continue;
+    }
+    in_.answers.Refuse(pending->request, std::move(*refusal));
+    in_.requests.Release(*ticket);
+    scheduler_.Finish(*ticket);
+  }
+}
+
+void WriteHandler::Propose(const Pending& pending, const wire::Command& command,
+                           std::string_view encoded) {
   if (proposed_access_ || in_.gate.MayHaveUsers()) {
-    body = named_.assign(body).append(EncodeUser(request.client->user));
+    encoded = named_.assign(encoded).append(EncodeUser(pending.request.client->user));
   }
-  if (command_.has_change_access() && in_.replica.core().role() == raft::Role::kLeader) {
-    proposed_access_ = true;
-  }
-  const Replica::WriteKind kind = KindOf(command_, *request.operation);
-  in_.replica.Write(body, kind, in_.requests.Wait(std::move(request)).ticket);
+  if (command.has_change_access() && in_.gate.leads()) proposed_access_ = true;
+  in_.replica.Write(encoded, KindOf(command, *pending.request.operation), pending.ticket);
 }
 
-// False: refused. It is looked at again where the command is executed.
-bool WriteHandler::CheckAllowed(const Request& request) {
-  const auto access = in_.gate.access();
-  if (access == nullptr) return true;
-  command_.set_user(request.client->user);
-  if (access->Allows(command_)) return true;
-  in_.requests.Deny(request, *access);
-  return false;
-}
-
-void WriteHandler::OnWrite(const Pending& pending, const WriteResult& result) {
-  const Request& request = pending.request;
+void WriteHandler::OnWrite(std::uint64_t ticket, const WriteResult& result) {
+  Pending* const pending = in_.requests.Find(ticket);
+  if (const auto user = scheduler_.Finish(ticket); user && !user->empty()) {
+    const std::uint64_t paid = pending == nullptr ? 0 : pending->request.bytes;
+    const std::uint64_t touched = result.applied.touched_bytes;
+    if (touched > paid) in_.gate.Charge(*user, touched - paid);
+  }
+  if (pending == nullptr) return;  // its deadline has passed
+  Request& request = pending->request;
+  request.index = result.applied.index;
   const auto refuse = [&](wire::Error error) { in_.answers.Refuse(request, std::move(error)); };
   switch (result.status) {
     case WriteStatus::kNotLeader:
@@ -261,15 +346,16 @@ void WriteHandler::OnWrite(const Pending& pending, const WriteResult& result) {
       refuse(ShuttingDown());
       break;
     case WriteStatus::kApplied:
-      Answer(request, result.applied);
+      Answer(*pending, result.applied);
       break;
   }
-  in_.requests.Release(pending.ticket);
+  in_.requests.Release(ticket);
 }
 
 // Refusals have a certificate too: their reason is of the state at that entry, and the client must
 // not go back behind it.
-void WriteHandler::Answer(const Request& request, const storage::Applied& applied) {
+void WriteHandler::Answer(const Pending& pending, const storage::Applied& applied) {
+  const Request& request = pending.request;
   const bool done =
       applied.outcome == storage::Outcome::kDone || applied.outcome == storage::Outcome::kNotFound;
   if (applied.repeated) ++in_.metrics.repeated_writes;
@@ -285,10 +371,27 @@ void WriteHandler::Answer(const Request& request, const storage::Applied& applie
   certificate.set_entry_term(applied.executed.term);
   certificate.set_basis(wire::COMMIT);
   certificate.set_incarnation(core.incarnation());
+  if (applied.outcome == storage::Outcome::kValueTooLarge && !MayShowLength(pending, applied)) {
+    return in_.answers.Refuse(request, ValueTooLargeWithoutLength(), header);
+  }
   if (!done) return in_.answers.Refuse(request, ErrorOf(applied, request), header);
   header.set_mod_index(applied.executed.index);
   header.set_found(applied.found);
-  in_.answers.Send(request, header, applied.result);
+  // A repeated answer may be that of any earlier command with the same seq.
+  const bool may_resume =
+      applied.repeated || request.operation->command == wire::Command::kDeleteRange;
+  const auto access = may_resume ? in_.gate.access() : nullptr;
+  if (access == nullptr) return in_.answers.Send(request, header, applied.result);
+  in_.answers.Send(
+      request, header,
+      WithoutUnreadableResume(*access, request.client->user, applied.result, pending.range_first));
+}
+
+bool WriteHandler::MayShowLength(const Pending& pending, const storage::Applied& applied) const {
+  const auto access = in_.gate.access();
+  if (access == nullptr) return true;
+  if (!applied.repeated && pending.readable_at == access->index) return true;
+  return access->Allows(pending.request.client->user, storage::Right::kRead, "", "");
 }
 
 // A read can be refused when its turn comes; a write has happened, and to deny it would be a lie.
