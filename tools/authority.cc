@@ -41,12 +41,22 @@ std::string Trouble(const std::string& path) {
   return path + ": " + std::strerror(errno);
 }
 
+// A file that replaces another gets its owner and mode, so that a node can still read it. If the
+// owner cannot be set, the file stays private.
+void InheritPermissions(const std::string& path, int descriptor) {
+  struct stat old {};
+  if (::stat(path.c_str(), &old) == 0 && ::fchown(descriptor, old.st_uid, old.st_gid) == 0) {
+    ::fchmod(descriptor, old.st_mode & 0666);
+  }
+}
+
 // The file appears once it is whole. Empty, or what went wrong.
 std::string WritePrivately(const std::string& path, const std::function<bool(std::FILE*)>& write) {
   const std::string unfinished = path + ".tmp";
   ::unlink(unfinished.c_str());
   const int descriptor = ::open(unfinished.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
   if (descriptor < 0) return Trouble(unfinished);
+  InheritPermissions(path, descriptor);
   File file(::fdopen(descriptor, "w"));
   const bool written =
       write(file.get()) && std::fflush(file.get()) == 0 && ::fsync(descriptor) == 0;

@@ -153,8 +153,8 @@ ExitCode Revoke(const CertsArguments& arguments) {
   return kExitOk;
 }
 
-std::int64_t Seconds(std::chrono::system_clock::time_point at) {
-  return std::chrono::system_clock::to_time_t(at);
+std::int64_t Seconds(tls::Date at) {
+  return at.time_since_epoch().count();
 }
 
 Json AsJson(const tls::Certificate& certificate) {
@@ -178,8 +178,7 @@ Json AsJson(const tls::Revocations& list) {
 void Print(const tls::Certificate& certificate) {
   std::string hosts;
   for (const std::string& host : certificate.hosts) hosts += " " + host;
-  const auto left =
-      std::chrono::duration_cast<Days>(certificate.ends - std::chrono::system_clock::now());
+  const auto left = std::chrono::duration_cast<Days>(certificate.ends - tls::Now());
   std::printf("%s%s%s\n  signed by  %s\n  serial     %s\n  valid      %s to %s (%d days left)\n",
               certificate.role ? certificate.role->ToString().c_str() : certificate.subject.c_str(),
               certificate.is_authority ? " (an authority)" : "",
@@ -206,7 +205,7 @@ ExitCode Show(const Settings& settings, const std::string& path) {
     const std::unique_ptr<X509, decltype(&X509_free)> certificate(read, &X509_free);
     const tls::Certificate said = tls::Describe(*certificate);
     settings.json ? PrintJson(AsJson(said)) : Print(said);
-    good = good && said.ends > std::chrono::system_clock::now();
+    good = good && said.ends > tls::Now();
     ++count;
   }
   std::rewind(file.get());

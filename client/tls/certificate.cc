@@ -47,10 +47,10 @@ std::string AddressText(const ASN1_OCTET_STRING* bytes) {
   return text;
 }
 
-std::chrono::system_clock::time_point TimeOf(const ASN1_TIME* time) {
+Date TimeOf(const ASN1_TIME* time) {
   std::tm parts{};
   if (ASN1_TIME_to_tm(time, &parts) != 1) return {};
-  return std::chrono::system_clock::from_time_t(::timegm(&parts));
+  return Date(std::chrono::seconds(::timegm(&parts)));
 }
 
 std::string Joined(const std::vector<std::string>& words) {
@@ -65,6 +65,10 @@ bool Bears(X509& certificate, const std::string& host) {
 }
 
 }  // namespace
+
+Date Now() {
+  return std::chrono::floor<std::chrono::seconds>(std::chrono::system_clock::now());
+}
 
 bool IsName(std::string_view text) {
   return !text.empty() && text.size() <= kMaxNameBytes && std::ranges::all_of(text, [](char c) {
@@ -129,6 +133,7 @@ Certificate Describe(const X509& certificate) {
 
 Revocations Describe(X509_CRL& list) {
   Revocations out{.issuer = Text(X509_CRL_get_issuer(&list)), .entries = {}};
+  if (const ASN1_TIME* next = X509_CRL_get0_nextUpdate(&list)) out.next_update = TimeOf(next);
   const STACK_OF(X509_REVOKED)* const entries = X509_CRL_get_REVOKED(&list);
   for (int i = 0; i < sk_X509_REVOKED_num(entries); ++i) {
     const X509_REVOKED* const entry = sk_X509_REVOKED_value(entries, i);
@@ -181,8 +186,8 @@ std::string WhyNot(const X509* certificate, int verify_error) {
   }
 }
 
-std::string DateText(std::chrono::system_clock::time_point at) {
-  const std::time_t seconds = std::chrono::system_clock::to_time_t(at);
+std::string DateText(Date at) {
+  const std::time_t seconds = at.time_since_epoch().count();
   std::tm parts{};
   ::gmtime_r(&seconds, &parts);
   char text[40];

@@ -12,6 +12,11 @@
 
 namespace quorate::tls {
 
+// In seconds, because system_clock's nanoseconds overflow in 2262 and certificates may be valid
+// until 9999. Compare with Now(): mixing with system_clock::now() converts to nanoseconds.
+using Date = std::chrono::sys_seconds;
+Date Now();
+
 // Who somebody is in a cluster. A URI in the certificate's subjectAltName says it:
 // quorate://CLUSTER/member/ID or quorate://CLUSTER/client/NAME.
 struct Role {
@@ -43,8 +48,8 @@ struct Certificate {
   std::string serial;              // hexadecimal
   std::vector<std::string> hosts;  // names and addresses
   std::optional<Role> role;
-  std::chrono::system_clock::time_point begins;
-  std::chrono::system_clock::time_point ends;
+  Date begins;
+  Date ends;
   bool is_authority = false;
 };
 
@@ -52,10 +57,11 @@ struct Certificate {
 struct Revocations {
   struct Entry {
     std::string serial;
-    std::chrono::system_clock::time_point since;
+    Date since;
   };
   std::string issuer;
   std::vector<Entry> entries;
+  std::optional<Date> next_update{};
 };
 
 Certificate Describe(const X509& certificate);
@@ -65,6 +71,6 @@ std::string WhyNot(X509& certificate, const Whom& whom);
 // The same for what OpenSSL has found, X509_V_ERR_*.
 std::string WhyNot(const X509* certificate, int verify_error);
 // "2026-12-31 23:59 UTC"
-std::string DateText(std::chrono::system_clock::time_point at);
+std::string DateText(Date at);
 
 }  // namespace quorate::tls

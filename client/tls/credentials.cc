@@ -5,6 +5,8 @@
 
 #include <utility>
 
+#include "client/tls/revocation.h"
+
 namespace quorate::tls {
 namespace {
 
@@ -27,18 +29,6 @@ int NoPassword(char*, int, int, void*) {
 }
 
 }  // namespace
-
-int ForgiveLists(int good, X509_STORE_CTX* check) {
-  switch (X509_STORE_CTX_get_error(check)) {
-    case X509_V_ERR_UNABLE_TO_GET_CRL:
-    case X509_V_ERR_CRL_NOT_YET_VALID:
-    case X509_V_ERR_CRL_HAS_EXPIRED:
-      X509_STORE_CTX_set_error(check, X509_V_OK);
-      return 1;
-    default:
-      return good;
-  }
-}
 
 Credentials::Loaded Credentials::Load(const Files& files) {
   const auto fail = [](const std::string& file, const std::string& why) {
@@ -64,16 +54,23 @@ Credentials::Loaded Credentials::Load(const Files& files) {
   }
   X509_STORE* const trusted = SSL_CTX_get_cert_store(context);
   // An authority may itself be signed by one that is not in the file.
-  X509_STORE_set_flags(trusted, X509_V_FLAG_PARTIAL_CHAIN | X509_V_FLAG_CRL_CHECK);
-  X509_STORE_set_verify_cb(trusted, ForgiveLists);
+  X509_STORE_set_flags(trusted, X509_V_FLAG_PARTIAL_CHAIN);
+  X509_STORE_set_verify_cb(trusted, CheckRevocation);
   if (files.certificate.empty()) return made;
   if (SSL_CTX_use_certificate_chain_file(context, files.certificate.c_str()) != 1) {
     return fail(files.certificate, Reason());
   }
+  const X509* const certificate = SSL_CTX_get0_certificate(context);
   if (SSL_CTX_use_PrivateKey_file(context, files.key.c_str(), SSL_FILETYPE_PEM) != 1) {
     return fail(files.key, Reason());
   }
-  made->own_ = Describe(*SSL_CTX_get0_certificate(context));
+  // OpenSSL keeps one certificate and key per key type, so a key of another type loads without an
+  // error, and leaves the context without a current certificate.
+  if (SSL_CTX_check_private_key(context) != 1) {
+    ERR_clear_error();
+    return fail(files.key, "the key does not match the certificate in " + files.certificate);
+  }
+  made->own_ = Describe(*certificate);
   return made;
 }
 
@@ -109,23 +106,45 @@ std::shared_ptr<const Credentials> KeptCredentials::Get() const {
 
 tl::expected<bool, std::string> KeptCredentials::LookAgain() {
   const Stamps now = StampsOf(files_);
+  std::string reported;
   {
     const std::lock_guard lock(mutex_);
-    const bool settled = std::exchange(seen_, now) == now;
-    if (!settled || now == read_) return false;
-    read_ = now;
+    if (std::exchange(seen_, now) != now) {
+      reported_.clear();
+      return false;
+    }
+    reported = reported_;
   }
-  auto loaded = Credentials::Load(files_);
+  auto reloaded = Reload();
+  if (!reloaded && reloaded.error() == reported) return false;
+  return reloaded;
+}
+
+tl::expected<bool, std::string> KeptCredentials::Reload() {
+  const Stamps now = StampsOf(files_);
+  {
+    const std::lock_guard lock(mutex_);
+    seen_ = now;
+    if (now == read_) return false;
+  }
+  auto loaded = LoadReplacement();
+  const std::lock_guard lock(mutex_);
+  reported_ = loaded ? std::string() : loaded.error();
   if (!loaded) return tl::make_unexpected(loaded.error());
+  credentials_ = *std::move(loaded);
+  read_ = now;
+  return true;
+}
+
+Credentials::Loaded KeptCredentials::LoadReplacement() const {
+  auto loaded = Credentials::Load(files_);
   const auto old = Get();
   const auto& own = old->own();
-  if (own && own->role && own->role->member != 0) {
+  if (loaded && own && own->role && own->role->member != 0) {
     const std::string why = (*loaded)->WhyNot(*own->role);
     if (!why.empty()) return tl::make_unexpected(files_.certificate + ": the certificate " + why);
   }
-  const std::lock_guard lock(mutex_);
-  credentials_ = *std::move(loaded);
-  return true;
+  return loaded;
 }
 
 KeptCredentials::Stamps KeptCredentials::StampsOf(const Files& files) {
@@ -134,8 +153,8 @@ KeptCredentials::Stamps KeptCredentials::StampsOf(const Files& files) {
   for (const std::string* file : {&files.authority, &files.certificate, &files.key}) {
     struct stat found {};
     if (!file->empty() && ::stat(file->c_str(), &found) == 0) {
-      stamps[next] = {found.st_ino,
-                      std::int64_t{found.st_mtim.tv_sec} * 1'000'000'000 + found.st_mtim.tv_nsec};
+      stamps[next] = {found.st_ino, found.st_size,
+                      std::int64_t{found.st_ctim.tv_sec} * 1'000'000'000 + found.st_ctim.tv_nsec};
     }
     ++next;
   }

@@ -23,10 +23,6 @@ struct Files {
   std::string key{};
 };
 
-// A callback for OpenSSL's verification. Lists of revoked certificates shut out who is on them and
-// nobody else: an authority need not have one, and what an old one says still holds.
-int ForgiveLists(int good, X509_STORE_CTX* check);
-
 // Never changes. Any thread.
 class Credentials {
  public:
@@ -59,14 +55,18 @@ class KeptCredentials {
 
   std::shared_ptr<const Credentials> Get() const;
   // Reads files that have changed, once they have stayed as they are since the last look: they are
-  // seldom replaced all at once. True: new ones are in force. The error is told once for each
-  // change, and then the old ones stay; also if a member's new one is not good for that member.
+  // seldom replaced all at once. True: new ones are in force. After an error the old ones stay;
+  // also if a member's new one is not good for that member. A failed load is retried with every
+  // look, but the same error is returned only once.
   tl::expected<bool, std::string> LookAgain();
+  // The same without waiting for the files to settle. Always returns the error.
+  tl::expected<bool, std::string> Reload();
 
  private:
   struct Stamp {
     std::uint64_t inode = 0;
-    std::int64_t changed_ns = 0;
+    std::int64_t size = 0;
+    std::int64_t changed_ns = 0;  // ctime: also changes with chmod, chown and `cp -p`
     bool operator==(const Stamp&) const = default;
   };
   using Stamps = std::array<Stamp, 3>;
@@ -74,12 +74,14 @@ class KeptCredentials {
   KeptCredentials(Files files, const Stamps& read, std::shared_ptr<const Credentials> credentials)
       : files_(std::move(files)), credentials_(std::move(credentials)), read_(read), seen_(read) {}
   static Stamps StampsOf(const Files& files);
+  Credentials::Loaded LoadReplacement() const;
 
   const Files files_;
   mutable std::mutex mutex_;
   std::shared_ptr<const Credentials> credentials_;
-  Stamps read_;  // of the files when they were last read
-  Stamps seen_;  // at the last look
+  Stamps read_;           // of the files that `credentials_` came from
+  Stamps seen_;           // at the last look
+  std::string reported_;  // the last error that was returned for `seen_`
 };
 
 }  // namespace quorate::tls

@@ -6,6 +6,8 @@
 #include <array>
 #include <cstring>
 
+#include "client/tls/revocation.h"
+
 namespace quorate::tls {
 namespace {
 
@@ -145,7 +147,7 @@ int Stream::Session::OnCertificate(int good, X509_STORE_CTX* store) {
   Session& session = *static_cast<Session*>(SSL_get_app_data(ssl));
   X509* const certificate = X509_STORE_CTX_get_current_cert(store);
   std::string why;
-  if (ForgiveLists(good, store) != 1) {
+  if (CheckRevocation(good, store) != 1) {
     why = WhyNot(certificate, X509_STORE_CTX_get_error(store));
   } else if (X509_STORE_CTX_get_error_depth(store) == 0) {
     why = WhyNot(*certificate, session.whom);

@@ -89,9 +89,19 @@ tls::Stream Security::Dial(Tcp::socket socket, raft::NodeId member, bool plain) 
                               {.cluster = role_.cluster, .member = member});
 }
 
-std::optional<std::chrono::system_clock::time_point> Security::ends() const {
+std::optional<tls::Date> Security::ends() const {
   if (credentials_ == nullptr) return std::nullopt;
   return credentials_->Get()->own()->ends;
+}
+
+std::optional<tls::Expiries> Security::FindExpiries() const {
+  if (credentials_ == nullptr) return std::nullopt;
+  return tls::FindExpiries(*credentials_->Get());
+}
+
+tl::expected<bool, std::string> Security::Reload() const {
+  if (credentials_ == nullptr) return false;
+  return credentials_->Reload();
 }
 
 tl::expected<bool, std::string> Security::LookAgain() const {

@@ -9,6 +9,7 @@
 #include <string_view>
 
 #include "base/result.h"
+#include "client/tls/expiry.h"
 #include "client/tls/stream.h"
 #include "raft/types.h"
 
@@ -57,9 +58,12 @@ class Security {
   // As certificates name it; empty without TLS.
   const std::string& cluster() const { return role_.cluster; }
   // When this node's certificate ends; nothing without TLS.
-  std::optional<std::chrono::system_clock::time_point> ends() const;
+  std::optional<tls::Date> ends() const;
+  // When its chain, the trusted CAs and their revocation lists expire; nothing without TLS.
+  std::optional<tls::Expiries> FindExpiries() const;
   // Takes over files that have changed: see tls::KeptCredentials. Reads the disk.
   tl::expected<bool, std::string> LookAgain() const;
+  tl::expected<bool, std::string> Reload() const;
 
  private:
   TlsOptions options_;
