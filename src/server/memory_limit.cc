@@ -6,24 +6,55 @@
 #include <fstream>
 #include <iterator>
 #include <limits>
+#include <sstream>
 #include <string>
 
 namespace quorate::server {
+namespace {
 
-std::uint64_t GroupMemoryLimit(const std::filesystem::path& root, const std::string& membership) {
-  constexpr std::string_view kVersion2 = "0::/";
-  std::uint64_t least = std::numeric_limits<std::uint64_t>::max();
-  const std::size_t line = membership.find(kVersion2);
-  if (line == std::string::npos) return least;
-  const std::size_t begin = line + kVersion2.size();
-  std::filesystem::path group = membership.substr(begin, membership.find('\n', begin) - begin);
-  while (true) {
+namespace fs = std::filesystem;
+
+constexpr std::uint64_t kNoLimit = std::numeric_limits<std::uint64_t>::max();
+
+// A container without a cgroup namespace sees the host's path of its group, but only its own
+// subtree is mounted. So leading components are dropped until the group exists.
+fs::path VisibleGroup(const fs::path& mount, std::string group) {
+  std::error_code ignored;
+  while (!group.empty() &&
+         (group.starts_with("../") || group == ".." || !fs::is_directory(mount / group, ignored))) {
+    const std::size_t slash = group.find('/');
+    group.erase(0, slash == std::string::npos ? slash : slash + 1);
+  }
+  return group;
+}
+
+std::uint64_t LowestLimit(const fs::path& mount, const std::string& path, const char* file) {
+  std::uint64_t least = kNoLimit;
+  for (fs::path group = VisibleGroup(mount, fs::path(path).relative_path());;
+       group = group.parent_path()) {
     std::uint64_t limit = 0;
     // "max" is no number: no limit.
-    if (std::ifstream(root / group / "memory.max") >> limit) least = std::min(least, limit);
+    if (std::ifstream(mount / group / file) >> limit) least = std::min(least, limit);
     if (group.empty()) return least;
-    group = group.parent_path();
   }
+}
+
+}  // namespace
+
+std::uint64_t GroupMemoryLimit(const fs::path& root, const std::string& membership) {
+  std::uint64_t least = kNoLimit;
+  std::istringstream lines(membership);
+  // Each line is "hierarchy:controllers:path". That of v2 lists no controllers.
+  for (std::string id, controllers, path; std::getline(lines, id, ':') &&
+                                          std::getline(lines, controllers, ':') &&
+                                          std::getline(lines, path);) {
+    if (controllers.empty()) least = std::min(least, LowestLimit(root, path, "memory.max"));
+    if (("," + controllers + ",").find(",memory,") == std::string::npos) continue;
+    for (const fs::path& mount : {root / "memory", root / controllers}) {
+      least = std::min(least, LowestLimit(mount, path, "memory.limit_in_bytes"));
+    }
+  }
+  return least;
 }
 
 std::uint64_t MemoryLimit() {
@@ -31,11 +62,7 @@ std::uint64_t MemoryLimit() {
                                 static_cast<std::uint64_t>(::sysconf(_SC_PAGESIZE));
   std::ifstream file("/proc/self/cgroup");
   const std::string membership((std::istreambuf_iterator<char>(file)), {});
-  const std::uint64_t version2 = GroupMemoryLimit("/sys/fs/cgroup", membership);
-  std::uint64_t version1 = 0;
-  if (!(std::ifstream("/sys/fs/cgroup/memory/memory.limit_in_bytes") >> version1))
-    version1 = machine;
-  return std::min({machine, version1, version2});
+  return std::min(machine, GroupMemoryLimit("/sys/fs/cgroup", membership));
 }
 
 }  // namespace quorate::server

@@ -7,12 +7,12 @@
 
 namespace quorate::server {
 
-// In bytes: the machine's, or the least that a control group of this process allows (of version 1:
-// its container's).
+// In bytes: the machine's memory, or the lowest limit of this process's control groups.
 std::uint64_t MemoryLimit();
 
-// The least `memory.max` of the group that `membership` (the text of /proc/self/cgroup) names below
-// `root`, and of those that it lies in; the largest number if there is none.
+// The lowest memory limit, of cgroup v1 or v2, of the groups that `membership` (the text of
+// /proc/self/cgroup) names below the mount point `root`, and of their ancestors. The largest number
+// if there is none.
 std::uint64_t GroupMemoryLimit(const std::filesystem::path& root, const std::string& membership);
 
 }  // namespace quorate::server
