@@ -13,6 +13,12 @@ bool Stays(const VoterSet& voters, NodeId id) {
   return std::find(voters.incoming.begin(), voters.incoming.end(), id) != voters.incoming.end();
 }
 
+// A leader without state assumes the same of a peer until that has replied. Otherwise such nodes
+// would transfer leadership to each other in circles.
+bool HasState(const Progress& peer, bool leader_lost_state) {
+  return peer.clock ? peer.state_needed_from == 0 : !leader_lost_state;
+}
+
 }  // namespace
 
 Duration Raft::RandomBelow(Duration limit) {
@@ -203,7 +209,8 @@ void Raft::CheckQuorum(Time now) {
   if (cut_off || stuck) BecomeFollower(now, term(), kNoNode, ReadFailure::kNoQuorum);
 }
 
-// Of the other voters that stay, were heard lately, and take entries if it matters; kNoNode: none.
+// Of the other voters that stay, were heard lately, have their state, and take entries if it
+// matters; kNoNode: none.
 NodeId Raft::LacksLeast(Time now, bool takes_entries) const {
   NodeId best = kNoNode;
   Index match = 0;
@@ -211,7 +218,7 @@ NodeId Raft::LacksLeast(Time now, bool takes_entries) const {
     const bool able = !takes_entries || (!peer.disk_full && peer.state != ProgressState::kSnapshot);
     const bool there =
         Stays(configuration().voters, id) && now - peer.last_heard < options_.election;
-    if (!able || !there || peer.match < match) continue;
+    if (!able || !there || !HasState(peer, state_lost_) || peer.match < match) continue;
     best = id;
     match = peer.match;
   }
@@ -224,7 +231,9 @@ std::optional<ChangeError> Raft::HindersTransfer(Time now, NodeId target) const 
   if (!Stays(configuration().voters, target)) return ChangeError::kNotVoter;
   const Progress& peer = AsLeader()->peers.at(target);
   if (now - peer.last_heard >= options_.election) return ChangeError::kSilent;
-  const bool worse = peer.disk_full && !disk_full_;  // it would hand leadership back at once
+  // It would hand leadership back at once, except to a node without state.
+  const bool worse =
+      !HasState(peer, state_lost_) || (peer.disk_full && !disk_full_ && !state_lost_);
   if (worse || peer.state == ProgressState::kSnapshot) return ChangeError::kBehind;
   return std::nullopt;
 }

@@ -18,7 +18,9 @@ Index Raft::StateNeededFrom() const {
 // Its log may be the newest of all, so it may have to lead; but it can execute nothing.
 void Raft::HandOverWithoutState(Time now) {
   if (!state_lost_ || AsLeader()->transfer_to != kNoNode) return;
-  const NodeId best = LacksLeast(now, /*takes_entries=*/true);
+  NodeId best = LacksLeast(now, /*takes_entries=*/true);
+  // A leader with a full disk at least serves reads.
+  if (best == kNoNode) best = LacksLeast(now, /*takes_entries=*/false);
   if (best != kNoNode) TransferLeadership(now, best);
 }
 
@@ -26,7 +28,7 @@ void Raft::HandOverWithoutState(Time now) {
 void Raft::OfferState(Time now, NodeId id, Progress& peer) {
   if (peer.state_needed_from == 0 || now - peer.last_heard > options_.election) return;
   if (!kept_ || kept_->position.index < peer.state_needed_from) {
-    ready_.wants_snapshot = true;
+    if (!state_lost_) ready_.wants_snapshot = true;
     return;
   }
   if (now - peer.state_offered < options_.heartbeat * kOfferEvery) return;

@@ -19,6 +19,18 @@ bool MayBe(const Member& member, const Uuid& uuid) {
   return member.uuid.empty() || member.uuid == uuid;
 }
 
+bool ChangesAddress(const Configuration& from, const Configuration& to, NodeId id) {
+  const Member* before = from.Find(id);
+  const Member* after = to.Find(id);
+  return before != nullptr && after != nullptr && before->address != after->address;
+}
+
+// Only a change of the voters, or of the address of one, can cost the majority.
+bool AffectsQuorum(const Configuration& from, const Configuration& to) {
+  return to.joint() || std::any_of(to.voters.incoming.begin(), to.voters.incoming.end(),
+                                   [&](NodeId id) { return ChangesAddress(from, to, id); });
+}
+
 }  // namespace
 
 // Whether the member `id` of the configuration in force is this node.
@@ -68,8 +80,13 @@ std::variant<Index, ChangeRefusal> Raft::ChangeMembers(Time now,
     }
   }
   auto& wanted = std::get<Configuration>(next);
-  const NodeId missing = force || !wanted.joint() ? kNoNode : MissingForQuorum(now, wanted);
-  if (missing != kNoNode) return ChangeRefusal{ChangeError::kNoQuorum, missing};
+  const bool guarded = !force && AffectsQuorum(configuration(), wanted);
+  if (const NodeId missing = guarded ? MissingForQuorum(now, wanted) : kNoNode;
+      missing != kNoNode) {
+    // No member is named if the move itself is the only reason.
+    const bool moves = ChangesAddress(configuration(), wanted, missing);
+    return ChangeRefusal{ChangeError::kNoQuorum, moves ? kNoNode : missing};
+  }
   if (Broken(options_.control, Control::kVotersInOneStep) || hasty) wanted = Finished(wanted);
   AppendConfiguration(now, wanted);
   const Index first = log_.last();
@@ -78,18 +95,27 @@ std::variant<Index, ChangeRefusal> Raft::ChangeMembers(Time now,
   return first;
 }
 
-// One of those who would vote and do not answer, if without them there would be no majority.
+// If `next` would have no working majority: a voter that is unavailable, or else one that moves.
+// A voter that moves counts as absent, because it must restart and its new address may be wrong.
+// Only a peer in kReplicate counts as available: a broken connection or a new term ends that state
+// at once, whereas `last_heard` stays recent for an election timeout.
 NodeId Raft::MissingForQuorum(Time now, const Configuration& next) const {
+  if (next.voters.IsSole(self_.id) && IsSelf(self_.id)) return kNoNode;
+  const auto available = [&](NodeId id) {
+    const auto found = AsLeader()->peers.find(id);
+    if (IsSelf(id) || found == AsLeader()->peers.end()) return IsSelf(id);
+    const Progress& peer = found->second;
+    return peer.state == ProgressState::kReplicate && peer.state_needed_from == 0 &&
+           now - peer.last_heard < options_.election;
+  };
   NodeId missing = kNoNode;
-  const auto answers = [&](NodeId id) -> std::uint64_t {
-    const auto peer = AsLeader()->peers.find(id);
-    const bool heard =
-        peer != AsLeader()->peers.end() && now - peer->second.last_heard < options_.election;
-    if (heard || IsSelf(id)) return 1;
-    missing = id;
+  const auto counts = [&](NodeId id) -> std::uint64_t {
+    const bool moves = ChangesAddress(configuration(), next, id);
+    if (!moves && available(id)) return 1;
+    if (!moves || missing == kNoNode) missing = id;
     return 0;
   };
-  return QuorumValue({next.voters.incoming, {}}, answers) == 0 ? missing : kNoNode;
+  return QuorumValue(next.voters, counts) == 0 ? missing : kNoNode;
 }
 
 void Raft::AppendConfiguration(Time now, const Configuration& next) {

@@ -261,7 +261,11 @@ Command AddMove(Syntax member, const Arguments& arguments) {
              "HOST:PORT")
       .Required()
       .NotInConfig();
-  move.Footer("Example:\n  quorate member move 3 10.0.1.3:7101\n" + std::string(kExits));
+  AddForce(move, *arguments, "Even if the other voters that answer now are no majority");
+  move.Footer(
+      "To undo a move, move the member to its old address.\nExample:\n  quorate member move 3 "
+      "10.0.1.3:7101\n" +
+      std::string(kExits));
   return Make(move, arguments, &MemberCommands::Move);
 }
 

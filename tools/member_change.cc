@@ -36,6 +36,7 @@ void MemberChanger::Announce(const std::string& what, const MemberList& now,
   const std::size_t voters = Voters(now);
   Say(settings_, what + ": " + QuorumText(voters) +
                      (voters == voters_then ? ", as before" : " -> " + QuorumText(voters_then)));
+  if (const std::string absent = AbsentVotersText(now); !absent.empty()) Say(settings_, absent);
 }
 
 Result<MemberList> MemberChanger::Make(const MemberChange& change) const {

@@ -43,6 +43,16 @@ std::string QuorumText(std::size_t voters) {
          (spare == 0 ? "none may fail" : "any " + std::to_string(spare) + " may fail");
 }
 
+std::string AbsentVotersText(const MemberList& list) {
+  std::string ids;
+  for (const MemberInfo& member : list.members) {
+    const bool silent = member.heard && *member.heard > std::chrono::seconds(1);
+    if (member.next_role != MemberRole::kVoter || (member.connected && !silent)) continue;
+    ids += (ids.empty() ? "" : ", ") + std::to_string(member.id);
+  }
+  return ids.empty() ? "" : "voters that do not answer now, and count as failed: " + ids;
+}
+
 std::string MemberIds(const MemberList& list) {
   std::string ids;
   for (const MemberInfo& member : list.members) {

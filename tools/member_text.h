@@ -18,6 +18,8 @@ std::size_t Voters(const MemberList& list);
 // "3 voters, any 1 may fail"
 std::string QuorumText(std::size_t voters);
 // "1, 2, 3"
+// Names the voters that do not answer now, which QuorumText() does not account for. Empty: none.
+std::string AbsentVotersText(const MemberList& list);
 std::string MemberIds(const MemberList& list);
 
 Json AsJson(const MemberList& list);

@@ -24,6 +24,12 @@ std::string Ids(const raft::Configuration& configuration) {
 
 wire::Error Behind(raft::NodeId id, const raft::Raft& core) {
   const auto peer = core.progress().find(id);
+  if (peer != core.progress().end() && peer->second.state_needed_from != 0) {
+    return MakeError(wire::NOT_NOW,
+                     fmt::format("member {} has lost its database; try again when it "
+                                 "has installed a snapshot",
+                                 id));
+  }
   const raft::Index match = peer == core.progress().end() ? 0 : peer->second.match;
   const raft::Index last = core.log().last();
   return MakeError(wire::NOT_NOW,
@@ -41,6 +47,21 @@ std::string TooOld(raft::NodeId id, const raft::Raft& core) {
         id);
   }
   return fmt::format("the release of member {} is too old for this change: upgrade it first", id);
+}
+
+std::string NoQuorum(raft::NodeId id, const raft::Raft& core) {
+  if (id == raft::kNoNode) {
+    return "the other voters are no majority without the member that moves: there would be no "
+           "leader and no writes until it runs at the new address; check the address";
+  }
+  const auto peer = core.progress().find(id);
+  const bool recovers =
+      peer != core.progress().end() &&
+      (peer->second.state == raft::ProgressState::kSnapshot || peer->second.state_needed_from != 0);
+  return fmt::format(
+      "member {} {}, and without it this change could leave too few to vote: there would be no "
+      "leader and no writes until it is back; start it and let it catch up, or remove it instead",
+      id, recovers ? "does not answer or is waiting for a snapshot" : "does not answer");
 }
 
 // What may be possible later.
@@ -62,10 +83,7 @@ std::string WhyNotNow(const raft::ChangeRefusal& refusal, const raft::Raft& core
     case ChangeError::kTooOld:
       return TooOld(id, core);
     case ChangeError::kNoQuorum:
-      return fmt::format(
-          "member {} does not answer, and without it too few would be left to vote: there would be "
-          "no leader and no writes until it is back; start it, or remove it instead",
-          id);
+      return NoQuorum(id, core);
     case ChangeError::kSilent:
       return id == raft::kNoNode ? "no other voter answers: nobody could lead in its place"
                                  : fmt::format("member {} does not answer: it could not lead", id);

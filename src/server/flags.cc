@@ -47,7 +47,8 @@ void InterpretRoutes(const Flags& flags, Checker& check, ServerOptions& options)
   options.peer_routes = *ParseMembers(flags.peer_route);
   for (const auto& [id, address] : options.peer_routes) {
     const bool stranger = !options.cluster.empty() && !options.cluster.contains(id);
-    if (id == options.id || (stranger && options.join.empty())) {
+    // After the first start the cluster may have members that --cluster does not name.
+    if (id == options.id || (stranger && flags.bootstrap)) {
       check.Wrong("peer-route",
                   fmt::format("{} is not another member in --cluster {}", id, flags.cluster));
     }
@@ -145,6 +146,8 @@ void InterpretTuning(const Flags& flags, Checker& check, ServerOptions& options)
   const std::uint64_t sixteenths_less = flags.id % 3;
   options.database.memtable_bytes -= options.database.memtable_bytes / 16 * sixteenths_less;
   replica.flush_bytes -= replica.flush_bytes / 16 * sixteenths_less;
+  options.verify_interval = *ParseDuration(flags.verify_interval);
+  options.database.verify_rate = *ParseSize(flags.verify_rate);
   options.database.watch_bytes = *ParseSize(flags.watch_bytes);
   options.database.cache_bytes = *ParseSize(flags.cache_bytes);
   options.service.max_in_flight_bytes = *ParseSize(flags.max_in_flight_bytes);

@@ -46,6 +46,9 @@ std::string NotReady(const Replica& replica, const PeerTransport& transport, raf
     return "no leader is known: an election is under way, or a majority is out of reach";
   }
   if (core.DiskStuck(now)) return "the log's disk has not completed a write for too long";
+  if (core.state_lost() && (core.role() == raft::Role::kLeader || !replica.fetching())) {
+    return "this node has lost its database, and waits for a snapshot from a member that has one";
+  }
   if (core.role() == raft::Role::kLeader) {
     return core.last_confirmed() ? "" : "this node leads and no majority has confirmed it yet";
   }

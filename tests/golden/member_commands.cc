@@ -14,13 +14,14 @@ void Interpreter::Newcomer(const Words& words) {
   cluster_.AddNewcomer(Number(Word(words, 0)));
 }
 
-// members LEADER add=N|promote=N|demote=N|remove=N|renew=N... [force]
+// members LEADER add=N|promote=N|demote=N|remove=N|renew=N|move=N... [force]
 void Interpreter::ChangeMembers(const Words& words) {
   using Kind = raft::MemberChange::Kind;
   static const std::map<std::string, Kind> kKinds = {{"add", Kind::kAdd},
                                                      {"promote", Kind::kPromote},
                                                      {"demote", Kind::kDemote},
                                                      {"remove", Kind::kRemove},
+                                                     {"move", Kind::kMove},
                                                      {"renew", Kind::kRenew}};
   const NodeId leader = Number(Word(words, 0));
   std::vector<raft::MemberChange> changes;
@@ -29,7 +30,8 @@ void Interpreter::ChangeMembers(const Words& words) {
     const auto [kind, id] = SplitAt(words[i], "=");
     if (!kKinds.contains(kind)) throw std::invalid_argument("members: " + kind);
     const raft::Member* member = cluster_.Core(leader).configuration().Find(Number(id));
-    changes.push_back({kKinds.at(kind), Number(id), "node" + id,
+    const bool moves = kind == "move" && member != nullptr;
+    changes.push_back({kKinds.at(kind), Number(id), moves ? member->address + "+" : "node" + id,
                        member == nullptr ? raft::Uuid() : member->uuid});
   }
   const auto changed = cluster_.Core(leader).ChangeMembers(cluster_.now, changes, force);

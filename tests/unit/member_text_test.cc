@@ -36,6 +36,17 @@ TEST(MemberText, CountsWhoVotesOnceTheChangeIsDone) {
   EXPECT_EQ(FindMember(list, 4), nullptr);
 }
 
+TEST(MemberText, NamesVotersThatDoNotAnswer) {
+  MemberList list;
+  list.members = {Changing(1, MemberRole::kVoter, MemberRole::kVoter),
+                  Changing(2, MemberRole::kVoter, MemberRole::kVoter),
+                  Changing(3, MemberRole::kLearner, MemberRole::kLearner)};
+  list.members[0].connected = true;
+  EXPECT_TRUE(AbsentVotersText(list).ends_with(": 2"));
+  list.members[1].connected = true;
+  EXPECT_EQ(AbsentVotersText(list), "");
+}
+
 MemberInfo At(std::uint64_t match, std::uint64_t lag) {
   MemberInfo member;
   member.match = match;
