@@ -24,9 +24,6 @@ namespace quorate::server {
 namespace {
 
 constexpr std::size_t kMaxWatches = 250'000;
-// After a look nobody is answered for this many times as long as it took of the processor: a
-// look that was held up by other programs is no reason to be later still.
-constexpr int kRestFactor = 4;
 
 std::optional<wire::Error> Check(const wire::WatchRequest& request) {
   const std::size_t longest = std::max(request.first().size(), request.last().size());
@@ -39,6 +36,10 @@ std::optional<wire::Error> Check(const wire::WatchRequest& request) {
     return MakeError(wire::INVALID, "the range is empty: `first` is not before `last`");
   }
   return std::nullopt;
+}
+
+std::size_t MemoryOf(const Watch& watch) {
+  return sizeof(Watch) + watch.first.size() + watch.last.size();
 }
 
 wire::Error Forgotten(raft::Index asked, raft::Index known_from) {
@@ -55,11 +56,13 @@ wire::Error Forgotten(raft::Index asked, raft::Index known_from) {
 
 }  // namespace
 
-// Reads what has changed since. If that is nothing, the request is held again.
+// Reads what has changed since. If that is nothing, the request is held again. A direct one is
+// queued instead if the budget for direct answers is used up.
 class WatchHandler::ChangesLookup final : public Lookup {
  public:
-  ChangesLookup(WatchHandler& handler, std::shared_ptr<const Client> client, Watch watch)
-      : handler_(handler), client_(std::move(client)), watch_(std::move(watch)) {}
+  ChangesLookup(WatchHandler& handler, std::shared_ptr<const Client> client, Watch watch,
+                bool direct)
+      : handler_(handler), client_(std::move(client)), watch_(std::move(watch)), direct_(direct) {}
 
   bool IsAllowed(const storage::Access& access, const std::string& user) const override {
     return access.Allows(user, storage::Right::kWatch, watch_.first, watch_.last);
@@ -67,7 +70,10 @@ class WatchHandler::ChangesLookup final : public Lookup {
   bool ReadMemory(const storage::StateMachine& state) override {
     at = state.applied();
     told_ = {.next = std::max(watch_.from, at.index)};
-    if (!watch_.has_from) return true;
+    begun_ = BootTime();
+    const bool searches = watch_.has_from && watch_.from < at.index;
+    deferred_ = direct_ && !handler_.budget_.MayAnswerDirectly(begun_) && searches;
+    if (deferred_ || !watch_.has_from) return true;
     const storage::WatchedRange range{watch_.first, watch_.last, watch_.previous};
     told_ = handler_.last_page_.Fill(state.changes(), range, watch_.from, at.index, page_);
     return true;
@@ -75,6 +81,16 @@ class WatchHandler::ChangesLookup final : public Lookup {
   void ReadDisk(const std::shared_ptr<const storage::StateMachine>& /*state*/) override {}
 
   void Answer(const Request& request, const Read& read, Reads& reads) override {
+    if (deferred_) {
+      watch_.request = request;
+      return handler_.Defer(std::move(watch_));
+    }
+    AnswerOrHold(request, read, reads);
+    if (direct_) handler_.budget_.OnDirectAnswer(BootTime() - begun_);
+  }
+
+ private:
+  void AnswerOrHold(const Request& request, const Read& read, Reads& reads) {
     if (told_.forgotten != 0) {
       return reads.answers().Refuse(request, Forgotten(watch_.from, told_.forgotten));
     }
@@ -99,10 +115,12 @@ class WatchHandler::ChangesLookup final : public Lookup {
     reads.answers().Send(request, header, page_);
   }
 
- private:
   WatchHandler& handler_;
   std::shared_ptr<const Client> client_;  // before the watch, which counts there
   Watch watch_;
+  bool direct_;
+  bool deferred_ = false;
+  raft::Time begun_{0};
   wire::WatchPage page_;
   storage::WatchedUpTo told_;
 };
@@ -120,12 +138,12 @@ void WatchHandler::Handle(const wire::Frame& frame, Request request) {
   if (asked.has_from()) *freshness.mutable_token() = asked.from();
   if (!in_.reads.Parse(request, freshness, need)) return;
   if (!in_.requests.TakeUp(request, asked.header())) return;
-  if (held_.size() >= kMaxWatches) {
+  if (const std::size_t count = held_.size() + ready_.size(); count >= kMaxWatches) {
     return in_.answers.Refuse(
-        request, MakeError(wire::TOO_MANY,
-                           fmt::format("this node holds {} watches, its limit; ask another one",
-                                       held_.size()),
-                           OverLimit{held_.size(), kMaxWatches}));
+        request,
+        MakeError(wire::TOO_MANY,
+                  fmt::format("this node holds {} watches, its limit; ask another one", count),
+                  OverLimit{count, kMaxWatches}));
   }
   Watch watch;
   if (auto objection = in_.gate.TakeWatch(*request.client)) {
@@ -139,80 +157,78 @@ void WatchHandler::Handle(const wire::Frame& frame, Request request) {
   watch.from = asked.from().index();
   watch.previous = asked.previous();
   watch.request = std::move(request);
-  Ask(std::move(watch), need);
+  Ask(std::move(watch), need, /*direct=*/true);
 }
 
-void WatchHandler::Ask(Watch watch, const ReadNeed& need) {
+void WatchHandler::Ask(Watch watch, const ReadNeed& need, bool direct) {
   Request request = std::move(watch.request);
   std::shared_ptr<const Client> client = request.client;
   in_.reads.Start(std::move(request), need,
-                  ChangesLookup(*this, std::move(client), std::move(watch)));
+                  ChangesLookup(*this, std::move(client), std::move(watch), direct));
 }
 
 void WatchHandler::Hold(Watch watch) {
   if (in_.requests.stopping()) return in_.answers.Refuse(watch.request, ShuttingDown());
-  watch.memory = in_.requests.Hold(sizeof(Watch) + watch.first.size() + watch.last.size());
-  if (held_.empty()) looked_ = watch.from;
-  looked_ = std::min(looked_, watch.from);
+  watch.memory = in_.requests.Hold(MemoryOf(watch));
   held_.Add(std::move(watch));
+}
+
+void WatchHandler::Defer(Watch watch) {
+  if (in_.requests.stopping()) return in_.answers.Refuse(watch.request, ShuttingDown());
+  watch.memory = in_.requests.Hold(MemoryOf(watch));
+  ready_.Push(std::move(watch));
 }
 
 void WatchHandler::OnPass() {
   const storage::StateMachine& state = in_.replica.state();
   const raft::Index applied = state.applied().index;
-  changed_ = !held_.empty() && applied > looked_;
-  if (!changed_) return;
+  changed_ = !held_.empty() && applied > held_.matched();
+  if (!changed_ && ready_.empty()) return;
   const raft::Time begun = BootTime();
-  if (begun < next_look_) return;
-  changed_ = false;
+  if (begun < budget_.next_look()) return;
   const raft::Duration used = ThreadTime();
   std::vector<Watch> concerned;
-  std::vector<raft::Index> quiet_until;  // for each of them: nothing has changed up to there
-  const bool known =
-      state.changes().ForEach(looked_, applied, [&](const storage::KeyChange& change) {
-        held_.Take(change.key, concerned);
-        quiet_until.resize(concerned.size(), change.index - 1);
-        return !held_.empty();
-      });
-  if (!known) {  // they are told so
-    held_.TakeLate(raft::Time::max(), concerned);
-    quiet_until.assign(concerned.size(), looked_);
+  changed_ = changed_ && !held_.Match(state.changes(), applied, concerned);
+  for (Watch& watch : concerned) ready_.Push(std::move(watch));
+  raft::Time now = BootTime();
+  for (const raft::Time end = now + WatchBudget::kLook; !ready_.empty() && now < end;) {
+    Resume(ready_.Pop(), now, /*direct=*/false);
+    now = BootTime();
   }
-  looked_ = applied;
-  for (std::size_t i = 0; i < concerned.size(); ++i) {
-    Watch& watch = concerned[i];
-    watch.from = std::max(watch.from, quiet_until[i]);
-    watch.request.received = begun;
-    if (watch.request.client->connection) Ask(std::move(watch), {});
-  }
-  next_look_ = BootTime() + kRestFactor * (ThreadTime() - used);
+  budget_.OnLook(now, ThreadTime() - used, !changed_ && ready_.empty());
 }
 
 raft::Time WatchHandler::NextDeadline() const {
-  return changed_ ? std::min(next_look_, held_.NextDeadline()) : held_.NextDeadline();
+  const bool waiting = changed_ || !ready_.empty();
+  return waiting ? std::min(budget_.next_look(), held_.NextDeadline()) : held_.NextDeadline();
 }
 
 void WatchHandler::OnDeadline(raft::Time now) {
-  if (changed_ && now >= next_look_) OnPass();
+  if (changed_ || !ready_.empty()) OnPass();
   std::vector<Watch> late;
   held_.TakeLate(now, late);
-  for (Watch& watch : late) SayWhatThereIs(std::move(watch), now);
+  for (Watch& watch : late) Resume(std::move(watch), now, /*direct=*/true);
 }
 
-void WatchHandler::SayWhatThereIs(Watch watch, raft::Time now) {
+void WatchHandler::Resume(Watch watch, raft::Time now, bool direct) {
   if (!watch.request.client->connection) return;
-  watch.from = std::max(watch.from, looked_);
   watch.request.received = now;
-  watch.request.deadline = now;
-  Ask(std::move(watch), {});
+  Ask(std::move(watch), {}, direct);
 }
 
 // What a node has seen is forgotten when it ends: so each goes on elsewhere from here, not from
 // where its last answer was.
 void WatchHandler::Stop() {
-  std::vector<Watch> all;
-  held_.TakeLate(raft::Time::max(), all);
-  for (Watch& watch : all) SayWhatThereIs(std::move(watch), BootTime());
+  while (!held_.empty()) {
+    std::vector<Watch> some;
+    held_.TakeLate(raft::Time::max(), some);
+    for (Watch& watch : some) ready_.Push(std::move(watch));
+  }
+  while (!ready_.empty()) {
+    Watch watch = ready_.Pop();
+    watch.request.deadline = BootTime();
+    Resume(std::move(watch), BootTime(), /*direct=*/false);
+  }
 }
 
 }  // namespace quorate::server

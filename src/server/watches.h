@@ -3,7 +3,6 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <functional>
 #include <map>
 #include <set>
 #include <string>
@@ -13,7 +12,9 @@
 #include <vector>
 
 #include "raft/types.h"
+#include "src/server/range_index.h"
 #include "src/server/request.h"
+#include "storage/state/change_log.h"
 
 namespace quorate::server {
 
@@ -30,17 +31,28 @@ struct Watch {
   Counted of_client{};  // among its client's
 };
 
-// For the loop's thread. Adding and finding take as long for one as for a hundred thousand, but for
-// watches whose range is neither a key nor a prefix: each of those is looked at.
+// The held watches. For the loop's thread. The work of each call is limited, however many watches
+// and changes there are.
 class Watches {
  public:
+  // One call takes out at most this many watches.
+  static constexpr std::size_t kMaxTaken = 2'048;
+  // One Match() examines this many changes, and the rest of the entry that it has reached.
+  static constexpr std::size_t kMaxChanges = 8'192;
+
   bool empty() const { return by_number_.empty(); }
   std::size_t size() const { return by_number_.size(); }
+  // Changes up to this index concern none of the watches.
+  raft::Index matched() const { return matched_; }
 
   void Add(Watch watch);
-  // Takes out all whom a change of `key` concerns, and puts them behind `found`.
-  void Take(std::string_view key, std::vector<Watch>& found);
-  // Likewise those whose deadline has passed; all, if `now` is raft::Time::max().
+  // Moves the watches that changes up to `applied` concern to `found`, and advances the `from` of
+  // each to just before its change. A watch whose changes are forgotten counts as concerned.
+  // Returns false if it reached a limit: call it again.
+  bool Match(const storage::ChangeLog& changes, raft::Index applied, std::vector<Watch>& found);
+  // Moves the watches that contain `key` to `found`. Returns false if `found` is full.
+  bool Take(std::string_view key, std::vector<Watch>& found);
+  // Likewise those whose deadline has passed; any, if `now` is raft::Time::max().
   void TakeLate(raft::Time now, std::vector<Watch>& found);
   // The earliest deadline.
   raft::Time NextDeadline() const {
@@ -48,23 +60,24 @@ class Watches {
   }
 
  private:
-  using Number = std::uint64_t;
-  // Not a hash table: there, taking one out takes as long as there are others of the same prefix.
-  using ByPrefix = std::multimap<std::string, Number, std::less<>>;
+  using Number = RangeIndex::Id;
   struct Kept {
     Watch watch;
     std::multimap<raft::Time, Number>::iterator deadline{};
-    ByPrefix::iterator prefix{};  // of those that `others_` does not have
   };
 
+  bool IndexBefore(raft::Index index, std::size_t& allowance);
+  bool TakeForgotten(raft::Index forgotten, std::vector<Watch>& found);
   Watch Remove(Number number);
 
   Number last_ = 0;
+  raft::Index matched_ = 0;
   std::unordered_map<Number, Kept> by_number_;
   std::multimap<raft::Time, Number> deadlines_;
-  ByPrefix by_prefix_;                          // watches of a key, or of a prefix
-  std::map<std::size_t, std::size_t> lengths_;  // of the prefixes: how many have each
-  std::set<Number> others_;
+  RangeIndex ranges_;
+  // Watches that start after `matched_`, by their `from`. They enter `ranges_` when Match() gets
+  // there: otherwise a change would wake a watch again that has just been answered.
+  std::set<std::pair<raft::Index, Number>> ahead_;
 };
 
 }  // namespace quorate::server

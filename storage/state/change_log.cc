@@ -27,7 +27,13 @@ std::uint32_t SizeOf(const std::optional<std::string_view>& text) {
 ChangeLog::ChangeLog(raft::Index start, std::size_t max_bytes, raft::Control control)
     : max_bytes_(max_bytes),
       control_(control),
+      last_entry_(start),
       forgotten_(raft::Broken(control, raft::Control::kWatchGap) ? 0 : start) {}
+
+void ChangeLog::ForgetThrough(raft::Index index) {
+  const std::lock_guard lock(mutex_);
+  forgotten_ = std::max(forgotten_, index);
+}
 
 void ChangeLog::Add(const KeyChange& change) {
   const Head head{change.index, static_cast<std::uint32_t>(change.key.size()), SizeOf(change.value),
@@ -79,7 +85,7 @@ ChangeLog::Block& ChangeLog::Room(std::size_t bytes, raft::Index index) {
   blocks_.push_back(std::move(block));
   while (bytes_ > max_bytes_ && blocks_.size() > 1) {
     bytes_ -= blocks_.front()->size;
-    forgotten_ = blocks_.front()->last.load(std::memory_order_relaxed);
+    forgotten_ = std::max(forgotten_, blocks_.front()->last.load(std::memory_order_relaxed));
     blocks_.pop_front();
   }
   return *newest_;

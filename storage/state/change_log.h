@@ -29,6 +29,13 @@ class ChangeLog {
   // Forgets the oldest when it holds more than `max_bytes`. `start`: the last entry applied before.
   ChangeLog(raft::Index start, std::size_t max_bytes, raft::Control control = raft::Control::kNone);
 
+  // Call before applying each entry. Indexes jump only where a restore or a recovery begins a new
+  // history. Those before the jump belong to the lost one, so they count as forgotten. That
+  // includes the last one that was kept: the restore itself ends sessions and deletes their keys.
+  void BeginEntry(raft::Index index) {
+    if (index > last_entry_ + 1) ForgetThrough(index - 1);
+    last_entry_ = index;
+  }
   // Ascending in `index`.
   void Add(const KeyChange& change);
 
@@ -76,10 +83,12 @@ class ChangeLog {
   // The first block from `number` on that may have changes behind `after`; null: none has.
   std::shared_ptr<const Block> Next(raft::Index after, std::uint64_t number) const;
   Block& Room(std::size_t bytes, raft::Index index);
+  void ForgetThrough(raft::Index index);
 
   const std::size_t max_bytes_;
   const raft::Control control_;
   Block* newest_ = nullptr;  // who adds knows it without the lock
+  raft::Index last_entry_;   // likewise
 
   mutable std::mutex mutex_;
   std::deque<std::shared_ptr<Block>> blocks_;

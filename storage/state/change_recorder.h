@@ -20,6 +20,7 @@ class ChangeRecorder final : public KeySpace {
 
   // What follows is done by the entry at `index`.
   void Begin(raft::Index index) {
+    log_.BeginEntry(index);
     index_ = index;
     read_.clear();
   }
