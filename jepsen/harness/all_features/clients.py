@@ -29,7 +29,7 @@ class Writer:
 
     def step(self) -> None:
         scenarios = (self._single, self._transaction, self._range_delete, self._expiring, self._during_flush, self._boundary)
-        self.chance.choices(scenarios, (40, 30, 8, 14, 4, 4))[0]()
+        self.chance.choices(scenarios, (38, 30, 8, 14, 6, 4))[0]()
 
     def send(self, *commands: Json) -> None:
         if not self._session:
@@ -91,13 +91,13 @@ class Writer:
     def _during_flush(self) -> None:
         """Range deletes of keys that are only in memory, while an oversized memtable is being flushed. A replica that misses one
         then counts in LEFTOVERS, which nothing overwrites."""
-        self.send({"kind": "put", "key": f"{LARGE}{self.chance.randrange(3)}", "value": self._value(600_000)})
+        large = {"kind": "put", "key": f"{LARGE}{self.chance.randrange(3)}", "value": self._value(600_000)}
         keys = [f"{DATA}queue/{self._session}/{number:02}" for number in range(20)]
         puts = [{"kind": "put", "key": key, "value": "item"} for key in keys]
         fill = {"kind": "transaction", "if": [{"key": key, "is": "=", "mod_index": 0} for key in keys], "then": puts,
                 "else": [{"kind": "increment", "key": LEFTOVERS, "by": 1}, *puts]}
         drain = [{"kind": "delete_range", "first": key, "last": key + "~", "max_keys": 1} for key in keys]
-        self.send(*[fill, *drain] * 4)  # the first command starts the flush
+        self.send(large, *[fill, *drain] * 3)  # in one pipeline, so that the flush begins right before the first round
 
     def _boundary(self) -> None:
         """A session with an extreme sequence number and an answer too long for the session's own row. The command is repeated."""

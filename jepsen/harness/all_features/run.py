@@ -113,7 +113,8 @@ class Run:
         """Once all faults are healed. Returns rows of results.json."""
         self._stop.set()
         if self._join(self._threads):
-            self._join([self._thread(self._restart_all)])
+            self._threads = [self._thread(self._restart_all)]
+            self._join(self._threads)
         self._end_threads()
         self._note_register_denials(self._recording.path)
         rows = checkers.check(self._journal.save(self._recording.path.with_name("features.jsonl")))
@@ -129,7 +130,6 @@ class Run:
     def _restart_all(self) -> None:
         """All at once and after a flush, so that each node has to load its own database."""
         operator = self._caller("operator")
-        self._threads.append(threading.current_thread())
         for node in self._cluster:
             operator.ask(node, (wire.SNAPSHOT, messages.header(3000), b""))
         for node in self._cluster:

@@ -32,7 +32,7 @@ def storage_flags(seed: int, node: int) -> list[str]:
 
 def unsuitable(nemeses: list[str]) -> dict[str, str]:
     """{nemesis: why it cannot be combined with this workload}."""
-    reasons = {name: f"{NAME} checks TTLs against real time" for name in nemeses if REGISTRY[name].of == "clock"}
+    reasons = {name: f"{NAME} checks TTLs against real time" for name in nemeses if name.startswith("boot-")}
     return reasons | {name: f"{NAME} chooses the storage sizes itself" for name in nemeses if name == "small-logs"}
 
 
