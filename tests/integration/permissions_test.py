@@ -1,0 +1,148 @@
+"""Permissions after crashes and on new members, and what denied or write-only users can cause."""
+
+import base64
+import http.client
+import json
+import os
+import ssl
+import unittest
+
+from cluster import Cluster, tls_environment, wait_until
+from support import OK, REFUSED
+
+ADMIN, SHOP, GUEST = "operator", "shop", "guest"
+SERVE_ANYWAY = ("--read", "eventual", "--on-unmet", "serve")
+
+
+class SecureCluster(unittest.TestCase):
+    size = 3
+
+    def setUp(self):
+        self.cluster = Cluster(self.size)
+        self.addCleanup(self.cluster.stop)
+        self.certs = self.cluster.secure("--clients", f"client,{SHOP},{GUEST}")
+        self.cluster.__enter__()
+        self.cluster.wait_ready()
+
+    def run_as(self, who, *arguments, **options):
+        environment = {**os.environ, **tls_environment(self.certs, who)}
+        return self.cluster.quorate(*arguments, env=environment, **options)
+
+    def ok(self, who, *arguments, **options):
+        code, out, error = self.run_as(who, *arguments, **options)
+        self.assertEqual(code, OK, f"{who}: quorate {arguments}: {error.decode()}")
+        return out.decode()
+
+    def request(self, who, method, path, body=None, headers=None):
+        """Sends an HTTP request to node 1, and returns the status and the body."""
+        context = ssl.create_default_context(cafile=self.certs / "authority.crt")
+        context.load_cert_chain(self.certs / f"{who}.crt", self.certs / f"{who}.key")
+        node = self.cluster[1]
+        connection = http.client.HTTPSConnection(
+            node.host, node.http_port, timeout=30, context=context)
+        try:
+            connection.request(method, path, body, headers or {})
+            reply = connection.getresponse()
+            return reply.status, reply.read().decode()
+        finally:
+            connection.close()
+
+
+class AfterACrash(SecureCluster):
+    def store_and_flush(self):
+        self.ok(ADMIN, "put", "payroll", "confidential")
+        self.ok(ADMIN, "--node", 1, "get", "payroll")
+        self.ok(ADMIN, "--node", 1, "snapshot")
+
+    def restart_only_node_1(self):
+        for node in self.cluster:
+            node.kill()
+        self.cluster[1].start()
+        wait_until(lambda: self.cluster[1].http("/status")[0] == 200, 30, self.cluster.logs)
+
+    def test_permissions_do_not_fall_back(self):
+        self.store_and_flush()
+        self.cluster.restrict()
+        self.ok(ADMIN, "--node", 1, "get", "payroll")
+        self.restart_only_node_1()
+        backup = ("backup", "--behind-is-fine", self.cluster.directory / "taken")
+        for command in (("get", "payroll", *SERVE_ANYWAY), backup):
+            code, out, _ = self.run_as(GUEST, "--node", 1, "--deadline", "1s", *command, ids=[1])
+            self.assertNotEqual(code, OK, out)
+        self.assertIn(self.request(GUEST, "GET", "/requests")[0], (403, 503))
+        self.ok(GUEST, "member", "list", ids=[1])
+        self.ok("member1", "get", "payroll", *SERVE_ANYWAY, ids=[1])
+
+        self.cluster[2].start()
+        self.cluster[3].start()
+        self.cluster.wait_ready()
+        self.ok("client", "put", "payroll", "changed")
+        code, _, error = self.run_as(GUEST, "member", "remove", 3)
+        self.assertEqual(code, REFUSED)
+        self.assertIn(b"DENIED", error)
+
+    def test_a_cluster_without_users_serves_without_a_quorum(self):
+        self.store_and_flush()
+        self.ok(ADMIN, "put", "unflushed", "1")
+        self.restart_only_node_1()
+        self.assertEqual(self.ok(GUEST, "get", "payroll", *SERVE_ANYWAY, ids=[1]), "confidential")
+        self.assertEqual(self.request(GUEST, "GET", "/requests")[0], 200)
+
+    def test_a_node_that_missed_a_new_user_does_not_deny_it(self):
+        self.cluster.restrict()
+        self.cluster[1].terminate()
+        self.ok(ADMIN, "user", "set", SHOP, "--roles", "clients")
+        made = self.ok(ADMIN, "user", "set", "sensor", "--roles", "clients", "--new-secret")
+        secret = self.cluster.directory / "secret"
+        secret.write_text(made.split()[-1])
+        self.restart_only_node_1()
+        for who, *sign_in in ((SHOP,), (GUEST, "--user", "sensor", "--secret-file", secret)):
+            _, _, error = self.run_as(who, *sign_in, "--deadline", "1s", "get", "k", ids=[1])
+            self.assertIn(b"cannot confirm your current permissions", error)
+
+
+class RestrictedUsers(SecureCluster):
+    size = 1
+
+    def setUp(self):
+        super().setUp()
+        self.cluster.restrict()
+        self.ok(ADMIN, "role", "set", "drop", "--grant", "write:drop/")
+        self.ok(ADMIN, "user", "set", SHOP, "--roles", "drop")
+
+    def test_denied_http_writes_leave_no_sessions(self):
+        made = self.ok(ADMIN, "user", "set", "sensor", "--roles", "drop", "--new-secret")
+        credentials = base64.b64encode(f"sensor:{made.split()[-1]}".encode()).decode()
+        headers = {"Authorization": f"Basic {credentials}"}
+        for _ in range(20):
+            self.assertEqual(self.request(GUEST, "PUT", "/v1/keys/other", "v", headers)[0], 403)
+        self.assertEqual(self.request(GUEST, "PUT", "/v1/keys/drop/k", "v", headers)[0], 200)
+        self.assertLessEqual(self.cluster[1].status()["sessions"], 1)
+
+    def test_a_write_only_user_learns_no_lengths(self):
+        self.ok(ADMIN, "put", "drop/large", "-", stdin=b"x" * 1_048_000)
+        append = ("--json", "append", "drop/large", "y" * 1000)
+        self.assertIn(b"1049000", self.run_as(ADMIN, *append)[1])
+        _, out, error = self.run_as(SHOP, *append)
+        self.assertIn(b"VALUE_TOO_LARGE", out)
+        self.assertNotIn(b"1049000", out + error)
+
+    def test_a_write_only_user_deletes_a_range_in_steps(self):
+        for number in range(5):
+            self.ok(ADMIN, "put", f"drop/{number}", "v")
+        done = json.loads(self.ok(SHOP, "--json", "del", "--prefix", "drop/", "--step", 2))
+        self.assertEqual(done["deleted"], 5)
+
+    def test_a_user_can_be_removed_while_frozen(self):
+        self.ok(ADMIN, "freeze", "on")
+        self.ok(ADMIN, "user", "remove", SHOP)
+
+    def test_access_on_warns_the_caller_that_it_locks_out(self):
+        self.ok(ADMIN, "access", "off")
+        code, _, error = self.run_as(GUEST, "access", "on")
+        self.assertEqual(code, OK)
+        self.assertIn(b"no longer administer", error)
+
+
+if __name__ == "__main__":
+    unittest.main()
