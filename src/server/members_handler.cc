@@ -146,9 +146,10 @@ bool MembersHandler::Advance(Change& change) {
     if (busy && !is_so && BootTime() - request.received < patience) return false;
     if (auto refusal = in_.gate.Recheck(request)) return end(std::move(*refusal));
     if (auto refusal = Begin(change)) {
-      // After an election or a reconnect, followers count as absent until their first reply.
+      // After an election or a reconnect, followers count as absent until their first reply. The
+      // refusal must come before the client abandons the attempt, at a third of its deadline.
       const bool may_pass =
-          refusal->because() == wire::NO_QUORUM && BootTime() - request.received < patience;
+          refusal->because() == wire::NO_QUORUM && BootTime() - request.received < patience / 2;
       return !may_pass && end(std::move(*refusal));
     }
     change.begun = true;
