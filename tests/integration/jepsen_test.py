@@ -146,7 +146,7 @@ class Jepsen(unittest.TestCase):
                 (("test", "-w", "register", "--out", self.out.parent), 69, "not empty"),
                 (("test",), 64, "required"),
                 (("test", "-w", "all-features", "--endpoints", "a:1"), 64, "restarts nodes"),
-                (("test", "-w", "all-features", "-n", "boot-jump"), 69, "real time"),
+                (("test", "-w", "all-features", "-n", "boot-jump", "--out", self.out.parent / "clocks"), 69, "real time"),
                 (("test", "--database", "none-such"), 64, "there is no database 'none-such'"),
                 (("test", "-w", "register", "--endpoints", "a:1", "--control", "last-contact"), 64, "runs already"),
                 (("test", "-w", "register", "--endpoints", "a:1", "--secure"), 64, "--tls-authority"),

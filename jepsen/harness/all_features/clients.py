@@ -94,8 +94,8 @@ class Writer:
         large = {"kind": "put", "key": f"{LARGE}{self.chance.randrange(3)}", "value": self._value(600_000)}
         keys = [f"{DATA}queue/{self._session}/{number:02}" for number in range(20)]
         puts = [{"kind": "put", "key": key, "value": "item"} for key in keys]
-        fill = {"kind": "transaction", "if": [{"key": key, "is": "=", "mod_index": 0} for key in keys], "then": puts,
-                "else": [{"kind": "increment", "key": LEFTOVERS, "by": 1}, *puts]}
+        fill: Json = {"kind": "transaction", "if": [{"key": key, "is": "=", "mod_index": 0} for key in keys], "then": puts,
+                      "else": [{"kind": "increment", "key": LEFTOVERS, "by": 1}, *puts]}
         drain = [{"kind": "delete_range", "first": key, "last": key + "~", "max_keys": 1} for key in keys]
         self.send(large, *[fill, *drain] * 3)  # in one pipeline, so that the flush begins right before the first round
 
