@@ -6,7 +6,7 @@ target_include_directories(compat_client_api PRIVATE ${PROJECT_SOURCE_DIR})
 target_link_libraries(compat_client_api PRIVATE quorate_client)
 
 set(MODULES "PYTHONPATH=${PROJECT_SOURCE_DIR}/jepsen:${PROJECT_SOURCE_DIR}/tests/integration")
-foreach(test client_api command_line data)
+foreach(test client_api command_line data secure_data)
   add_test(NAME compat_${test} COMMAND ${Python3_EXECUTABLE} -u ${CMAKE_CURRENT_SOURCE_DIR}/${test}_test.py -v)
   set_tests_properties(
     compat_${test}

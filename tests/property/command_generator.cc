@@ -12,6 +12,7 @@ namespace {
 constexpr std::uint64_t kHalf = std::uint64_t{1} << 63;
 constexpr std::uint64_t kAllBits = std::numeric_limits<std::uint64_t>::max();
 constexpr std::uint64_t kSecondUs = 1'000'000;
+constexpr raft::Index kBurstEntries = 128;
 
 }  // namespace
 
@@ -32,7 +33,8 @@ raft::Entry CommandGenerator::Next(raft::Index index) {
     return {term_, index, raft::EntryKind::kConfiguration,
             Bytes::Copy(ConfigurationWith(version).Encode())};
   }
-  std::string encoded = Command().SerializeAsString();
+  const bool burst = index / kBurstEntries % 3 == 2;
+  std::string encoded = (burst ? BurstCommand(index) : Command()).SerializeAsString();
   if (OneIn(200)) encoded.resize(Below(encoded.size() + 1));
   return {term_, index, raft::EntryKind::kCommand, Bytes::Copy(encoded)};
 }
@@ -79,6 +81,20 @@ std::uint64_t CommandGenerator::SessionId() {
 std::uint64_t CommandGenerator::ModIndex(const std::string& key) {
   const auto record = model_.keys().find(key);
   return Number(record == model_.keys().end() ? 0 : record->second.head.mod_index);
+}
+
+// A large value starts a flush, and the commands after it list recent keys while that runs.
+wire::Command CommandGenerator::BurstCommand(raft::Index index) {
+  wire::Command command;
+  command.set_user("*");
+  if (index % 16 == 0 || OneIn(3)) {
+    command.mutable_put()->set_key("k" + std::to_string(Below(24)));
+    command.mutable_put()->set_value(std::string(index % 16 == 0 ? 300 << 10 : 1, 'b'));
+  } else {
+    command.mutable_delete_range()->set_first("k" + std::to_string(Below(24)));
+    command.mutable_delete_range()->set_max_keys(1);
+  }
+  return command;
 }
 
 wire::Command CommandGenerator::Command() {

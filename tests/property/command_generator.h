@@ -37,6 +37,7 @@ class CommandGenerator {
   std::uint64_t SessionId();
   std::uint64_t ModIndex(const std::string& key);
 
+  wire::Command BurstCommand(raft::Index index);
   wire::Command Command();
   void FillOperation(wire::Command& command);
   void FillSessionOperation(wire::Command& command);

@@ -2,31 +2,28 @@
 
 #include <pthread.h>
 
-#include <chrono>
-#include <optional>
-#include <random>
-#include <thread>
+#include <utility>
 
 namespace quorate::property {
 namespace {
 
-thread_local std::optional<std::minstd_rand> pause_random;
+thread_local const std::function<void()>* active_pause = nullptr;
 
-void MaybePause() {
-  constexpr unsigned kOneIn = 8;
-  if (pause_random && (*pause_random)() % kOneIn == 0) {
-    std::this_thread::sleep_for(std::chrono::microseconds(300));
-  }
+void Pause() {
+  if (active_pause == nullptr) return;
+  const std::function<void()>* const pause = std::exchange(active_pause, nullptr);
+  (*pause)();
+  active_pause = pause;
 }
 
 }  // namespace
 
-RandomPauses::RandomPauses(std::uint64_t seed) {
-  pause_random.emplace(seed);
+PauseBeforeLocks::PauseBeforeLocks(std::function<void()> pause) : pause_(std::move(pause)) {
+  active_pause = &pause_;
 }
 
-RandomPauses::~RandomPauses() {
-  pause_random.reset();
+PauseBeforeLocks::~PauseBeforeLocks() {
+  active_pause = nullptr;
 }
 
 }  // namespace quorate::property
@@ -35,7 +32,7 @@ RandomPauses::~RandomPauses() {
 // NOLINTBEGIN(bugprone-reserved-identifier)
 extern "C" int __real_pthread_mutex_lock(pthread_mutex_t* mutex);
 extern "C" int __wrap_pthread_mutex_lock(pthread_mutex_t* mutex) {
-  quorate::property::MaybePause();
+  quorate::property::Pause();
   return __real_pthread_mutex_lock(mutex);
 }
 // NOLINTEND(bugprone-reserved-identifier)

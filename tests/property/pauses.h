@@ -1,17 +1,21 @@
-// Widens race windows: a thread that opts in sometimes sleeps before it locks a mutex.
+// Widens race windows: a thread that opts in is interrupted before it locks a mutex.
 #pragma once
 
-#include <cstdint>
+#include <functional>
 
 namespace quorate::property {
 
-// Affects the constructing thread until it is destroyed.
-class RandomPauses {
+// While it lives, the constructing thread calls `pause` before each lock, except from within
+// `pause` itself.
+class PauseBeforeLocks {
  public:
-  explicit RandomPauses(std::uint64_t seed);
-  ~RandomPauses();
-  RandomPauses(const RandomPauses&) = delete;
-  RandomPauses& operator=(const RandomPauses&) = delete;
+  explicit PauseBeforeLocks(std::function<void()> pause);
+  ~PauseBeforeLocks();
+  PauseBeforeLocks(const PauseBeforeLocks&) = delete;
+  PauseBeforeLocks& operator=(const PauseBeforeLocks&) = delete;
+
+ private:
+  const std::function<void()> pause_;
 };
 
 }  // namespace quorate::property

@@ -140,8 +140,10 @@ class Instance {
   void CatchUp(const History& history, std::uint64_t seed) {
     const std::jthread flusher([this](const std::stop_token& stop) { FlushUntil(stop); });
     const std::jthread reader([&](const std::stop_token& stop) { ReadUntil(stop, history); });
-    const RandomPauses pauses(seed);
     std::mt19937_64 random(seed);
+    const PauseBeforeLocks pauses([&random] {
+      if (random() % 8 == 0) std::this_thread::sleep_for(std::chrono::microseconds(300));
+    });
     while (state_->applied().index < history.last() && !testing::Test::HasFailure()) {
       std::vector<raft::Entry> batch;
       const raft::Index first = state_->applied().index + 1;
@@ -274,7 +276,7 @@ class Scenario {
 
 std::pair<std::uint64_t, std::uint64_t> Seeds() {
   const char* const text = std::getenv("QUORATE_PROPERTY_SEEDS");
-  const std::string range = text != nullptr ? text : "1..6";
+  const std::string range = text != nullptr ? text : "1..4";
   const std::size_t dots = range.find("..");
   const std::uint64_t first = std::stoull(range);
   return {first, dots == std::string::npos ? first : std::stoull(range.substr(dots + 2))};

@@ -45,3 +45,4 @@ quorate_test(sim_linearizability_test LIBRARIES quorate_simulated SOURCES linear
 quorate_test(sim_sessions_test LIBRARIES quorate_simulated SOURCES sessions_test.cc)
 quorate_test(sim_shrink_test LIBRARIES quorate_simulated SOURCES shrink_test.cc)
 quorate_test(sim_virtual_disk_test LIBRARIES quorate_simulated SOURCES virtual_disk_test.cc)
+quorate_test(sim_direct_disk_test LIBRARIES quorate_simulated SOURCES direct_disk_test.cc)

@@ -42,6 +42,9 @@ quorate_test(storage_data_dir_test LIBRARIES memory_file_system quorate_node SOU
 quorate_test(storage_database_test LIBRARIES quorate_state quorate_proto SOURCES storage_database_test.cc)
 quorate_test(storage_execute_test LIBRARIES quorate_state quorate_proto SOURCES storage_execute_test.cc)
 quorate_test(storage_sessions_test LIBRARIES quorate_state quorate_proto SOURCES storage_sessions_test.cc)
+quorate_test(storage_session_limits_test LIBRARIES quorate_state quorate_proto RocksDB::rocksdb
+             SOURCES storage_session_limits_test.cc)
+quorate_test(verify_test LIBRARIES quorate_state quorate_proto quorate_tools SOURCES verify_test.cc)
 quorate_test(storage_deadlines_test LIBRARIES quorate_state quorate_proto SOURCES storage_deadlines_test.cc)
 quorate_test(storage_access_test LIBRARIES quorate_state quorate_proto SOURCES storage_access_test.cc)
 quorate_test(storage_manifest_test LIBRARIES quorate_files SOURCES storage_manifest_test.cc)
@@ -62,7 +65,7 @@ set_tests_properties(storage_database_test storage_database_disk_test storage_ta
 # src/
 quorate_test(server_parts_test LIBRARIES quorate_server HEADERS_OF quorate_server SOURCES server_parts_test.cc)
 quorate_test(http_api_test LIBRARIES quorate_http_api SOURCES http_api_test.cc)
-quorate_test(watches_test LIBRARIES quorate_server HEADERS_OF quorate_server SOURCES watches_test.cc)
+quorate_test(watches_test LIBRARIES quorate_server HEADERS_OF quorate_server SOURCES watches_test.cc watch_limits_test.cc memory_limit_test.cc)
 quorate_test(server_links_test LIBRARIES quorate_server HEADERS_OF quorate_server SOURCES server_links_test.cc)
 quorate_test(gate_test LIBRARIES quorate_server HEADERS_OF quorate_server SOURCES gate_test.cc)
 quorate_test(hand_over_test LIBRARIES quorate_server HEADERS_OF quorate_server SOURCES hand_over_test.cc)
@@ -108,3 +111,8 @@ set_tests_properties(check_corpus_test PROPERTIES SKIP_REGULAR_EXPRESSION "no re
 quorate_test(check_cli_test LIBRARIES nlohmann_json::nlohmann_json SOURCES check_cli_test.cc)
 target_compile_definitions(check_cli_test PRIVATE QUORATE_CHECK="$<TARGET_FILE:quorate-check>")
 add_dependencies(check_cli_test quorate-check)
+quorate_test(storage_reclaim_test LIBRARIES quorate_state quorate_proto RocksDB::rocksdb SOURCES storage_reclaim_test.cc)
+quorate_test(write_admission_test LIBRARIES quorate_server HEADERS_OF quorate_server SOURCES write_admission_test.cc)
+quorate_test(tls_files_test LIBRARIES quorate_tools HEADERS_OF fake_node SOURCES tls_files_test.cc)
+quorate_test(pending_access_test LIBRARIES quorate_server HEADERS_OF quorate_server SOURCES pending_access_test.cc)
+quorate_test(write_scheduler_test LIBRARIES quorate_server HEADERS_OF quorate_server SOURCES write_scheduler_test.cc)
