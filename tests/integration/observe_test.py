@@ -122,7 +122,7 @@ class Metrics(ClusterTest):
         self.expect(OK, "put", "k", "v")
         self.expect(OK, "get", "k")
         # secure_test.py asks for what only nodes with a certificate have.
-        asked = [one for one in selectors() if one[0] != "quorate_certificate_ends_seconds"]
+        asked = [one for one in selectors() if one[0] not in ("quorate_certificate_ends_seconds", "quorate_authority_ends_seconds")]
         self.assertGreater(len(asked), 20)
 
         def missing():
