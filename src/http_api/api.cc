@@ -117,8 +117,8 @@ void HttpApi::Handle(const HttpRequest& request, HttpAnswer answer) {
   if (!who->secret.empty()) {
     answer = [next = std::move(answer), who = *std::move(who), from = request.from,
               clusters = std::weak_ptr(clusters_)](HttpReply reply) {
-      const bool in_vain = reply.status == 403;
-      if (const auto all = in_vain ? clusters.lock() : nullptr) all->ForgetUnlessSignedIn(who, from);
+      const auto all = reply.status == 403 ? clusters.lock() : nullptr;
+      if (all != nullptr) all->ForgetUnlessSignedIn(who, from);
       next(std::move(reply));
     };
   }
