@@ -108,7 +108,10 @@ Step FamilyReclaimer::Compact(const KeySpan& span, int first_level, int last_lev
       static_cast<void>(engine_.db->GetEnv()->DeleteFile(path));
     }
   } else if (!obsolete.empty()) {
-    engine_.listener->NoteFailure();  // GoOn() deletes them once that is safe
+    // They must survive closing the database too; RocksDB 9 sees to that itself. GoOn() deletes
+    // them once the manifest is sound.
+    if (ROCKSDB_MAJOR < 9) static_cast<void>(engine_.db->DisableFileDeletions());
+    engine_.listener->NoteFailure();
   }
   static_cast<void>(engine_.GoOn());          // the next flush reports an error that persists
   engine_.listener->pace().Fit(*engine_.db);  // CompactFiles() does not call the listener

@@ -6,6 +6,7 @@
 #include <sys/uio.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <atomic>
 #include <cerrno>
 #include <filesystem>
@@ -17,6 +18,7 @@
 #include "storage/state/database.h"
 #include "storage/state/kept_tables.h"
 #include "storage/state/quota_files.h"
+#include "storage/state/reclaimer.h"
 #include "tests/unit/storage_test_util.h"
 
 namespace {
@@ -382,6 +384,56 @@ TEST_F(DatabaseDiskTest, AListOfTablesThatCannotBeSyncedDoesNotEndTheDatabase) {
     EXPECT_TRUE(at == 10 || at == 20) << at;
     EXPECT_EQ(ValueOf(*db, "k"), std::to_string(at - 1));
   }
+}
+
+// Leaves a closed database with 100 keys, each of which was overwritten once.
+void WriteGarbage(const std::string& path) {
+  const auto db = Open(path);
+  for (raft::Index i = 1; i <= 200; ++i) {
+    const std::string value(1'000, i <= 100 ? 'a' : 'b');
+    ASSERT_TRUE(db->Apply(std::vector{PutEntry(i, std::to_string(i % 100), value)}));
+    ASSERT_TRUE(i % 100 != 0 || db->Flush());
+  }
+}
+
+FamilyReclaimer::Step Reclaim(const Engine& engine) {
+  FamilyReclaimer reclaimer(engine, std::make_shared<Layers>(raft::Position(), 0),
+                            Family::kRecords);
+  return reclaimer.Run({.per_overwritten = 4, .min_garbage = 1}, {});
+}
+
+TEST_F(DatabaseDiskTest, ReclaimingSurvivesAListOfTablesThatCannotBeSynced) {
+  WriteGarbage(root_ / "db");
+  {
+    const auto files = std::make_shared<FailingLists>();
+    const auto env = rocksdb::NewCompositeEnv(files);
+    const auto engine = OpenEngine(root_ / "db", {.env = env.get()}).value();
+    files->FailAfter(0);
+    EXPECT_EQ(Reclaim(*engine), FamilyReclaimer::Step::kFailed);
+  }
+  const auto db = Open(root_ / "db");
+  ASSERT_NE(db, nullptr);
+  EXPECT_EQ(ValueOf(*db, "7"), std::string(1'000, 'b'));
+}
+
+TEST_F(DatabaseDiskTest, ReclaimingThatRunsOutOfSpaceLeavesNoFilesAndSucceedsLater) {
+  WriteGarbage(root_ / "db");
+  const auto files = std::make_shared<FullFiles>();
+  const auto env = rocksdb::NewCompositeEnv(WithKeptTables(WithQuota(files)));
+  const auto engine = OpenEngine(root_ / "db", {.env = env.get()}).value();
+  const auto tables = [&] {
+    return std::ranges::count_if(NamesIn(root_ / "db"),
+                                 [](const std::string& name) { return name.ends_with(".sst"); });
+  };
+  const auto before = tables();
+  files->SetQuota();
+  files->SetFull(true);
+  EXPECT_EQ(Reclaim(*engine), FamilyReclaimer::Step::kFailed);
+  EXPECT_EQ(tables(), before);
+  files->SetFull(false);
+  EXPECT_EQ(Reclaim(*engine), FamilyReclaimer::Step::kCompacted);
+  EXPECT_EQ(tables(), before - 1);
+  EXPECT_FALSE(engine->listener->failed());
 }
 
 class FullDiskTest : public DatabaseDiskTest {
