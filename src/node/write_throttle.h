@@ -58,7 +58,7 @@ class WriteThrottle {
   }
 
  private:
-  static constexpr std::uint64_t kMinBacklog = 32 << 10;
+  static constexpr std::uint64_t kMinBacklog = 8 << 10;
   static constexpr double kMaxBacklog = 4 << 20;
 
   struct Waiting {
