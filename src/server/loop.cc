@@ -7,6 +7,13 @@
 #include "src/server/connection.h"
 
 namespace quorate::server {
+namespace {
+
+// Heartbeats and replies are sent only at the end of a pass, and one handler may take thousands of
+// pipelined requests. So a pass is limited in time as well as in handlers.
+constexpr raft::Duration kMaxPassTime{10'000};
+
+}  // namespace
 
 Loop::Loop() : armed_for_(raft::Time::max()), receive_buffer_(kReceiveBytes) {
   constexpr std::array<const char*, kLanes> kNames = {"log", "apply", "read", "prepare",
@@ -26,8 +33,11 @@ void Loop::Run(Hooks hooks) {
     // Output or a pump may be due from outside a pass, handshakes from the last: then do not block.
     const bool due = pump_wanted_ || !dirty_.empty() || !beginning_.empty();
     int handlers = due ? 0 : static_cast<int>(io_.run_one());
+    const raft::Time end = BootTime() + kMaxPassTime;
     // A handler that stops the loop has destroyed what others, cancelled by that, refer to.
-    while (!stopped_ && handlers < kMaxHandlersPerPass && io_.poll_one() > 0) ++handlers;
+    while (!stopped_ && handlers < kMaxHandlersPerPass && BootTime() < end && io_.poll_one() > 0) {
+      ++handlers;
+    }
     Pass();
   }
   hooks_ = {};
