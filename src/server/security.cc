@@ -89,11 +89,6 @@ tls::Stream Security::Dial(Tcp::socket socket, raft::NodeId member, bool plain) 
                               {.cluster = role_.cluster, .member = member});
 }
 
-std::optional<tls::Date> Security::ends() const {
-  if (credentials_ == nullptr) return std::nullopt;
-  return credentials_->Get()->own()->ends;
-}
-
 std::optional<tls::Expiries> Security::FindExpiries() const {
   if (credentials_ == nullptr) return std::nullopt;
   return tls::FindExpiries(*credentials_->Get());

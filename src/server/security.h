@@ -57,9 +57,7 @@ class Security {
   const TlsOptions& options() const { return options_; }
   // As certificates name it; empty without TLS.
   const std::string& cluster() const { return role_.cluster; }
-  // When this node's certificate ends; nothing without TLS.
-  std::optional<tls::Date> ends() const;
-  // When its chain, the trusted CAs and their revocation lists expire; nothing without TLS.
+  // When this node's chain, the trusted CAs and their lists expire; nothing without TLS.
   std::optional<tls::Expiries> FindExpiries() const;
   // Takes over files that have changed: see tls::KeptCredentials. Reads the disk.
   tl::expected<bool, std::string> LookAgain() const;
