@@ -467,13 +467,13 @@ std::string_view FirstKey(const Command& command) {
   }
 }
 
-// A TTL or an attachment to a session adds an index row.
+// A TTL or an attachment to a session adds an index row. A touch adds at most one for each key, and
+// is accepted because keys that cannot be renewed would expire.
 bool MayGrowDatabase(const Command& command) {
   switch (command.operation_case()) {
     case Command::kTransaction: {
       const auto grows = [](const wire::Operation& one) {
-        return !one.has_delete_() && !one.has_get() &&
-               !(one.has_touch() && one.touch().ttl_us() == 0);
+        return !one.has_delete_() && !one.has_get() && !one.has_touch();
       };
       return std::ranges::any_of(command.transaction().then(), grows) ||
              std::ranges::any_of(command.transaction().otherwise(), grows);
@@ -484,7 +484,7 @@ bool MayGrowDatabase(const Command& command) {
              set.ttl_us() != 0 || set.attach();
     }
     case Command::kTouch:
-      return command.touch().ttl_us() != 0;
+      return false;
     default: {
       const Operation* const operation = OperationOf(command);
       return operation != nullptr && operation->kind == Operation::Kind::kAdds;

@@ -116,3 +116,5 @@ quorate_test(write_admission_test LIBRARIES quorate_server HEADERS_OF quorate_se
 quorate_test(tls_files_test LIBRARIES quorate_tools HEADERS_OF fake_node SOURCES tls_files_test.cc)
 quorate_test(pending_access_test LIBRARIES quorate_server HEADERS_OF quorate_server SOURCES pending_access_test.cc)
 quorate_test(write_scheduler_test LIBRARIES quorate_server HEADERS_OF quorate_server SOURCES write_scheduler_test.cc)
+set_tests_properties(storage_reclaim_test verify_test PROPERTIES ENVIRONMENT
+                     TSAN_OPTIONS=suppressions=${CMAKE_CURRENT_SOURCE_DIR}/rocksdb.supp)

@@ -117,7 +117,7 @@ TEST(MayGrowDatabaseTest, SingleWritesAreJudgedByContent) {
   command.mutable_touch()->set_key("k");
   EXPECT_FALSE(MayGrowDatabase(command));
   command.mutable_touch()->set_ttl_us(1'000'000);
-  EXPECT_TRUE(MayGrowDatabase(command));
+  EXPECT_FALSE(MayGrowDatabase(command)) << "a key that is being renewed must not expire";
   wire::CompareAndSet& set = *command.mutable_compare_and_set();
   set.set_mod_index(0);
   EXPECT_TRUE(MayGrowDatabase(command));
