@@ -16,16 +16,15 @@ const Session& Cluster::session() {
   opening_ = true;
   // Nothing is attached to it: it may outlive a node that dies.
   // The handler keeps this object alive, so that a session that arrives late is closed with it.
-  client.AsyncOpenSession({.ttl = std::chrono::minutes(10)},
-                          [self = shared_from_this()](Result<Session> opened) {
-                            self->opening_ = false;
-                            if (opened) {
-                              self->session_ = *std::move(opened);
-                            } else if (opened.error().code == ErrorCode::kDenied &&
-                                       self->on_session_denied) {
-                              self->on_session_denied();
-                            }
-                          });
+  client.AsyncOpenSession(
+      {.ttl = std::chrono::minutes(10)}, [self = shared_from_this()](Result<Session> opened) {
+        self->opening_ = false;
+        if (opened) {
+          self->session_ = *std::move(opened);
+        } else if (opened.error().code == ErrorCode::kDenied && self->on_session_denied) {
+          self->on_session_denied();
+        }
+      });
   return session_;
 }
 
@@ -51,7 +50,22 @@ std::shared_ptr<Cluster> Clusters::For(const SignIn& who, const boost::asio::ip:
 
 void Clusters::ForgetUnlessSignedIn(const SignIn& who, const boost::asio::ip::address& from) {
   const auto found = by_user_.find(KeyOf(who, from));
-  if (found != by_user_.end() && !found->second.cluster->has_session()) by_user_.erase(found);
+  if (found == by_user_.end()) return;
+  const std::shared_ptr<Cluster> cluster = found->second.cluster;
+  if (!cluster->has_session()) {
+    by_user_.erase(found);
+    return;
+  }
+  // Every signed-in client may read its own permissions, unless its secret has been set anew.
+  cluster->client.AsyncReadAccess([all = weak_from_this(), key = found->first,
+                                   asked = std::weak_ptr(cluster)](const Result<Access>& access) {
+    const auto self = all.lock();
+    if (self == nullptr || access || access.error().code != ErrorCode::kDenied) return;
+    const auto kept = self->by_user_.find(key);
+    if (kept != self->by_user_.end() && kept->second.cluster == asked.lock()) {
+      self->by_user_.erase(kept);
+    }
+  });
 }
 
 // What it is used for goes on, and keeps it until then.

@@ -50,7 +50,8 @@ class Clusters : public std::enable_shared_from_this<Clusters> {
   // `from`: the address that it asks from.
   std::shared_ptr<Cluster> For(const SignIn& who, const boost::asio::ip::address& from = {});
   // After a denial. Drops the client, so that wrong secrets do not displace valid ones. A client
-  // with a session has signed in and stays: otherwise each denied write would open a new session.
+  // with a session stays while its sign-in is valid: otherwise each denied write would open a new
+  // session.
   void ForgetUnlessSignedIn(const SignIn& who, const boost::asio::ip::address& from);
 
  private:

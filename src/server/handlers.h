@@ -28,6 +28,7 @@
 #include "base/result.h"
 #include "client/proto/wire.pb.h"
 #include "raft/membership.h"
+#include "src/server/repeat_detector.h"
 #include "src/server/request.h"
 #include "src/server/watch_schedule.h"
 #include "src/server/watches.h"
@@ -117,6 +118,7 @@ class WriteHandler {
   // A change of access was proposed here. It reaches the log only at the end of the pass.
   bool proposed_access_ = false;
   WriteScheduler scheduler_;
+  RepeatDetector repeats_;
   raft::Term leading_term_ = 0;  // as of the last pass; 0: this node did not lead
 };
 

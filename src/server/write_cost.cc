@@ -7,8 +7,8 @@
 namespace quorate::server {
 namespace {
 
-// A range delete may pass many values, but each of them only once after it was written.
-constexpr std::uint32_t kRangeDeleteCost = 2 * kRewriteCost;
+// A range delete steps over every deleted key in its range until a compaction removes them.
+constexpr std::uint32_t kRangeDeleteCost = 32 * kRewriteCost;
 
 // `message` is a command or an operation of a transaction.
 template <typename Message>

@@ -1,6 +1,7 @@
 // Writes are validated once, then carried as the client encoded them.
 #include <spdlog/fmt/fmt.h>
 
+#include <algorithm>
 #include <cstdint>
 #include <memory>
 #include <string>
@@ -27,11 +28,11 @@ namespace {
 constexpr std::size_t kMaxQueuedWrites = 1 << 20;
 
 Replica::WriteKind KindOf(const wire::Command& command, const Operation& operation) {
-  return {.stamped = command.has_session() || operation.kind == Operation::Kind::kSession ||
-                     SetsDeadline(command),
-          .adds = MayGrowDatabase(command),
-          .keeps = command.has_keep_session() || command.has_verify() ||
-                   command.has_change_access()};
+  return {
+      .stamped = command.has_session() || operation.kind == Operation::Kind::kSession ||
+                 SetsDeadline(command),
+      .adds = MayGrowDatabase(command),
+      .keeps = command.has_keep_session() || command.has_verify() || command.has_change_access()};
 }
 
 // Of the history that its session was opened in; 0: it has none, or does not say.
@@ -244,17 +245,20 @@ void WriteHandler::Handle(const wire::Frame& frame, Request request) {
                             OverLimit{scheduler_.queued(), kMaxQueuedWrites}));
   }
   Pending& pending = in_.requests.Wait(std::move(request));
-  if (access != nullptr) {
-    if (MayReadAppendedKeys(*access, command_)) pending.readable_at = access->index;
-    if (command_.has_delete_range()) pending.range_first = command_.delete_range().first();
+  if (access != nullptr && MayReadAppendedKeys(*access, command_)) {
+    pending.readable_at = access->index;
   }
+  // Also without users, because access control may be turned on before the answer.
+  if (command_.has_delete_range()) pending.range_first = command_.delete_range().first();
   Schedule(pending, frame.body, /*by_user=*/access != nullptr);
 }
 
 // The writes of one connection stay in order, except that nothing delays a keep-alive.
 void WriteHandler::Schedule(Pending& pending, std::string_view encoded, bool by_user) {
   Client& client = *pending.request.client;
-  const std::uint32_t cost = WorstCaseCost(command_);
+  const wire::SessionRef& session = command_.session();
+  const bool repeats = command_.has_session() && repeats_.MayBeRepeat(session.id(), session.seq());
+  const std::uint32_t cost = std::max(WorstCaseCost(command_), repeats ? kRewriteCost : 0);
   const bool may_overtake =
       client.queued_writes == 0 || command_.has_keep_session() || IsHttpGateway(client);
   if ((cost == 0 && may_overtake) ||

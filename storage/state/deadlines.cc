@@ -1,6 +1,7 @@
 #include "storage/state/deadlines.h"
 
 #include <algorithm>
+#include <map>
 #include <vector>
 
 #include "client/proto/limits.h"
@@ -54,6 +55,8 @@ Status Deadlines::Expire(std::uint64_t clock_us, KeySpace& keys) {
   if (!rows) return Forward(rows);
   next_us_ = kNone;
   std::vector<std::string_view> dead;  // deleted later: looking through few changes is quick
+  // A key with a long value may have many outdated rows, so each key is read once.
+  std::map<std::string_view, std::optional<std::uint64_t>> deadline_of;
   std::size_t taken = 0;
   for (; taken < rows->size(); ++taken) {
     std::string_view key = (*rows)[taken];
@@ -62,10 +65,14 @@ Status Deadlines::Expire(std::uint64_t clock_us, KeySpace& keys) {
       next_us_ = deadline_us;
       break;
     }
-    const Result<std::optional<Record>> record = keys.Get(key);
-    if (!record) return Forward(record);
-    const bool due = *record && ((*record)->deadline_us == deadline_us ||
-                                 raft::Broken(control_, raft::Control::kOldDeadlineCounts));
+    const auto [current, first_row] = deadline_of.try_emplace(key);
+    if (first_row) {
+      const Result<std::optional<Record>> record = keys.Get(key);
+      if (!record) return Forward(record);
+      if (*record) current->second = (*record)->deadline_us;
+    }
+    const bool due = current->second && (*current->second == deadline_us ||
+                                         raft::Broken(control_, raft::Control::kOldDeadlineCounts));
     if (!due) continue;
     if (dead.empty()) late_us_ = clock_us - deadline_us;
     dead.push_back(key);

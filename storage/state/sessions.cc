@@ -284,6 +284,7 @@ bool Sessions::Admit(const wire::SessionRef& ref, Share share, KeySpace& rows, A
     applied.found = answer.found;
     applied.have = answer.have;
     applied.result = answer.result;
+    applied.touched_bytes = answer.result.size();
     return false;
   }
   if (raft::Broken(control_, raft::Control::kDedupeByHighestSeq) &&

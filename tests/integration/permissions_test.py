@@ -7,6 +7,7 @@ import os
 import ssl
 import unittest
 
+import wire
 from cluster import Cluster, tls_environment, wait_until
 from support import OK, REFUSED
 
@@ -118,6 +119,32 @@ class RestrictedUsers(SecureCluster):
             self.assertEqual(self.request(GUEST, "PUT", "/v1/keys/other", "v", headers)[0], 403)
         self.assertEqual(self.request(GUEST, "PUT", "/v1/keys/drop/k", "v", headers)[0], 200)
         self.assertLessEqual(self.cluster[1].status()["sessions"], 1)
+
+    def test_an_http_user_recovers_when_its_secret_is_set_again(self):
+        secret = self.cluster.directory / "secret"
+        secret.write_text("the same long secret as before\n")
+        secret.chmod(0o600)
+        credentials = base64.b64encode(b"sensor:the same long secret as before").decode()
+        headers = {"Authorization": f"Basic {credentials}"}
+
+        def put_succeeds():
+            return self.request(GUEST, "PUT", "/v1/keys/drop/k", "v", headers)[0] == 200
+        for _ in range(2):
+            self.ok(ADMIN, "user", "set", "sensor", "--roles", "drop", "--new-secret-file", secret)
+            wait_until(put_succeeds, 10, "a put with the secret")
+            wait_until(lambda: self.cluster[1].status()["sessions"] > 0, 10, "its session")
+
+    def test_a_range_delete_resumes_in_its_range_if_access_control_begins_meanwhile(self):
+        self.ok(ADMIN, "access", "off")
+        context = ssl.create_default_context(cafile=self.certs / "authority.crt")
+        context.load_cert_chain(self.certs / f"{SHOP}.crt", self.certs / f"{SHOP}.key")
+        access_on = wire.encode((17, wire.encode((6, 1))))
+        with wire.Connection(self.cluster[1].address, timeout=10, tls=context) as client:
+            for key in (b"drop/1", b"drop/2"):
+                self.assertTrue(client.put(key, b"v", 9000).ok)
+            commands = (wire.delete_range_command(b"drop/", b"drop0", 1), access_on)
+            deleted, _ = client.call_many([(wire.WRITE, b"", command) for command in commands])
+        self.assertIn(wire.first(wire.decode(deleted.value), 6), (b"drop/", b"drop/2"))
 
     def test_a_write_only_user_learns_no_lengths(self):
         self.ok(ADMIN, "put", "drop/large", "-", stdin=b"x" * 1_048_000)

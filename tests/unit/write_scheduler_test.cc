@@ -8,6 +8,7 @@
 
 #include "client/proto/wire.pb.h"
 #include "src/server/quotas.h"
+#include "src/server/repeat_detector.h"
 
 namespace quorate::server {
 namespace {
@@ -42,6 +43,15 @@ TEST(WriteCost, CountsTheValuesThatACommandCanTouch) {
   transaction.add_otherwise()->mutable_touch();
   transaction.add_otherwise()->mutable_put();
   EXPECT_EQ(WorstCaseCost(command), kReadCost + kRewriteCost);
+}
+
+TEST(RepeatDetector, OnlyRisingSeqsAreCertainlyNew) {
+  RepeatDetector detector;
+  EXPECT_FALSE(detector.MayBeRepeat(7, 2));
+  EXPECT_TRUE(detector.MayBeRepeat(7, 2));
+  EXPECT_TRUE(detector.MayBeRepeat(7, 1));
+  EXPECT_FALSE(detector.MayBeRepeat(7, 3));
+  EXPECT_FALSE(detector.MayBeRepeat(8, 1));
 }
 
 TEST(WriteScheduler, PipelinesSmallTransactions) {
