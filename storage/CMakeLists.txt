@@ -20,6 +20,7 @@ target_link_libraries(quorate_commands PUBLIC quorate_raft PRIVATE quorate_proto
 quorate_library(quorate_state
   state/stored_record.cc state/record_cache.cc state/table.cc state/layers.cc
   state/quota_files.cc state/kept_tables.cc state/page_cache.cc state/engine_log.cc state/background_pace.cc state/engine.cc
-  state/merged_cursor.cc state/state_reader.cc state/change_set.cc state/ingest.cc state/reclaimer.cc state/garbage_survey.cc state/reclaim_plan.cc state/table_samples.cc state/flusher.cc
+  state/merged_cursor.cc state/state_reader.cc state/change_set.cc state/ingest.cc state/flusher.cc
+  state/reclaimer.cc state/garbage_survey.cc state/reclaim_plan.cc state/table_samples.cc
   state/database_view.cc state/state_digest.cc state/state_hasher.cc state/database.cc)
 target_link_libraries(quorate_state PUBLIC quorate_commands PRIVATE quorate_proto RocksDB::rocksdb)

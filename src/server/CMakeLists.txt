@@ -23,14 +23,15 @@ configure_file(page.cc.in ${CMAKE_CURRENT_BINARY_DIR}/page.cc @ONLY)
 
 # Everything else of `quorated` but main().
 quorate_library(quorate_server
-  access_handler.cc catch_up.cc answers.cc busiest.cc change_refusal.cc certificate_watcher.cc collector.cc collector_url.cc command_line.cc confirmations.cc
-  connection.cc contradiction.cc errors.cc exposure.cc fair_share.cc flags.cc gate.cc get_handler.cc greeting.cc
-  hand_over.cc hello_handler.cc http.cc join.cc lead_handler.cc history.cc links.cc listener.cc logger.cc loop.cc member_list.cc
-  members_handler.cc memory_limit.cc metrics.cc monitor.cc multi_get_handler.cc observe_handler.cc operations.cc options.cc pending_access.cc
-  peer_inbound.cc peer_lane.cc peer_transport.cc quotas.cc read_contract.cc reads.cc recover_alone.cc recovery.cc request_log.cc
-  replica_verifier.cc request_spans.cc requests.cc resolver.cc routes.cc scan_handler.cc security.cc server.cc server_http.cc service.cc sign_in.cc slow_leader.cc slowness.cc
-  snapshot_handler.cc span_queue.cc stages.cc status.cc status_handler.cc traces.cc watch_handler.cc watches.cc range_index.cc watch_schedule.cc worker.cc write_scheduler.cc write_cost.cc redaction.cc
-  write_handler.cc
+  access_handler.cc answers.cc busiest.cc catch_up.cc certificate_watcher.cc change_refusal.cc collector.cc collector_url.cc
+  command_line.cc confirmations.cc connection.cc contradiction.cc errors.cc exposure.cc fair_share.cc flags.cc gate.cc
+  get_handler.cc greeting.cc hand_over.cc hello_handler.cc history.cc http.cc join.cc lead_handler.cc links.cc listener.cc
+  logger.cc loop.cc member_list.cc members_handler.cc memory_limit.cc metrics.cc monitor.cc multi_get_handler.cc
+  observe_handler.cc operations.cc options.cc peer_inbound.cc peer_lane.cc peer_transport.cc pending_access.cc quotas.cc
+  range_index.cc read_contract.cc reads.cc recover_alone.cc recovery.cc redaction.cc replica_verifier.cc request_log.cc
+  request_spans.cc requests.cc resolver.cc routes.cc scan_handler.cc security.cc server.cc server_http.cc service.cc sign_in.cc
+  slow_leader.cc slowness.cc snapshot_handler.cc span_queue.cc stages.cc status.cc status_handler.cc traces.cc watch_handler.cc
+  watch_schedule.cc watches.cc worker.cc write_cost.cc write_handler.cc write_scheduler.cc
   ${CMAKE_CURRENT_BINARY_DIR}/page.cc ${OTLP_PB}.cc ${OTLP_PB}.h
   HEADERS <boost/asio/io_context.hpp> <boost/asio/ip/tcp.hpp> <boost/asio/steady_timer.hpp> <boost/asio/write.hpp>
           <client/proto/wire.pb.h> <spdlog/logger.h>)

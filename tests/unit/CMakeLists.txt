@@ -16,6 +16,7 @@ foreach(part call leader members outcome scan token trace level session sla canc
 endforeach()
 quorate_test(client_tools_test LIBRARIES fake_node quorate_tools HEADERS_OF fake_node SOURCES client_tools_test.cc)
 quorate_test(tls_test LIBRARIES quorate_tools HEADERS_OF fake_node SOURCES tls_test.cc)
+quorate_test(tls_files_test LIBRARIES quorate_tools HEADERS_OF fake_node SOURCES tls_files_test.cc)
 quorate_test(doctor_test LIBRARIES quorate_tools HEADERS_OF fake_node SOURCES doctor_test.cc)
 quorate_test(merged_logs_test LIBRARIES quorate_tools HEADERS_OF fake_node SOURCES merged_logs_test.cc)
 quorate_test(member_text_test LIBRARIES quorate_tools HEADERS_OF fake_node SOURCES member_text_test.cc)
@@ -58,16 +59,22 @@ quorate_test(storage_record_cache_test LIBRARIES quorate_state SOURCES storage_r
 quorate_test(storage_table_test LIBRARIES quorate_state SOURCES storage_table_test.cc)
 quorate_test(watch_page_test LIBRARIES quorate_commands quorate_proto SOURCES watch_page_test.cc)
 quorate_test(storage_layers_test LIBRARIES quorate_state quorate_proto SOURCES storage_layers_test.cc)
-set_tests_properties(storage_database_test storage_database_disk_test storage_table_test
+quorate_test(storage_reclaim_test LIBRARIES quorate_state quorate_proto RocksDB::rocksdb SOURCES storage_reclaim_test.cc)
+set_tests_properties(storage_database_test storage_database_disk_test storage_reclaim_test storage_table_test verify_test
                      PROPERTIES ENVIRONMENT
                      TSAN_OPTIONS=suppressions=${CMAKE_CURRENT_SOURCE_DIR}/rocksdb.supp)
 
 # src/
 quorate_test(server_parts_test LIBRARIES quorate_server HEADERS_OF quorate_server SOURCES server_parts_test.cc)
 quorate_test(http_api_test LIBRARIES quorate_http_api SOURCES http_api_test.cc)
-quorate_test(watches_test LIBRARIES quorate_server HEADERS_OF quorate_server SOURCES watches_test.cc watch_limits_test.cc memory_limit_test.cc)
+quorate_test(watches_test LIBRARIES quorate_server HEADERS_OF quorate_server
+             SOURCES watches_test.cc watch_limits_test.cc)
+quorate_test(memory_limit_test LIBRARIES quorate_server SOURCES memory_limit_test.cc)
 quorate_test(server_links_test LIBRARIES quorate_server HEADERS_OF quorate_server SOURCES server_links_test.cc)
 quorate_test(gate_test LIBRARIES quorate_server HEADERS_OF quorate_server SOURCES gate_test.cc)
+quorate_test(write_admission_test LIBRARIES quorate_server HEADERS_OF quorate_server SOURCES write_admission_test.cc)
+quorate_test(pending_access_test LIBRARIES quorate_server HEADERS_OF quorate_server SOURCES pending_access_test.cc)
+quorate_test(write_scheduler_test LIBRARIES quorate_server HEADERS_OF quorate_server SOURCES write_scheduler_test.cc)
 quorate_test(hand_over_test LIBRARIES quorate_server HEADERS_OF quorate_server SOURCES hand_over_test.cc)
 quorate_test(lying_peer_test LIBRARIES quorate_server HEADERS_OF quorate_server SOURCES lying_peer_test.cc)
 quorate_test(greeting_test LIBRARIES quorate_server HEADERS_OF quorate_server SOURCES greeting_test.cc)
@@ -111,10 +118,3 @@ set_tests_properties(check_corpus_test PROPERTIES SKIP_REGULAR_EXPRESSION "no re
 quorate_test(check_cli_test LIBRARIES nlohmann_json::nlohmann_json SOURCES check_cli_test.cc)
 target_compile_definitions(check_cli_test PRIVATE QUORATE_CHECK="$<TARGET_FILE:quorate-check>")
 add_dependencies(check_cli_test quorate-check)
-quorate_test(storage_reclaim_test LIBRARIES quorate_state quorate_proto RocksDB::rocksdb SOURCES storage_reclaim_test.cc)
-quorate_test(write_admission_test LIBRARIES quorate_server HEADERS_OF quorate_server SOURCES write_admission_test.cc)
-quorate_test(tls_files_test LIBRARIES quorate_tools HEADERS_OF fake_node SOURCES tls_files_test.cc)
-quorate_test(pending_access_test LIBRARIES quorate_server HEADERS_OF quorate_server SOURCES pending_access_test.cc)
-quorate_test(write_scheduler_test LIBRARIES quorate_server HEADERS_OF quorate_server SOURCES write_scheduler_test.cc)
-set_tests_properties(storage_reclaim_test verify_test PROPERTIES ENVIRONMENT
-                     TSAN_OPTIONS=suppressions=${CMAKE_CURRENT_SOURCE_DIR}/rocksdb.supp)
