@@ -69,7 +69,7 @@ quorate_test(server_parts_test LIBRARIES quorate_server HEADERS_OF quorate_serve
 quorate_test(http_api_test LIBRARIES quorate_http_api SOURCES http_api_test.cc)
 quorate_test(watches_test LIBRARIES quorate_server HEADERS_OF quorate_server
              SOURCES watches_test.cc watch_limits_test.cc)
-quorate_test(memory_limit_test LIBRARIES quorate_server SOURCES memory_limit_test.cc)
+quorate_test(memory_limit_test LIBRARIES quorate_server HEADERS_OF quorate_server SOURCES memory_limit_test.cc)
 quorate_test(server_links_test LIBRARIES quorate_server HEADERS_OF quorate_server SOURCES server_links_test.cc)
 quorate_test(gate_test LIBRARIES quorate_server HEADERS_OF quorate_server SOURCES gate_test.cc)
 quorate_test(write_admission_test LIBRARIES quorate_server HEADERS_OF quorate_server SOURCES write_admission_test.cc)

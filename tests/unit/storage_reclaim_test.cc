@@ -40,8 +40,8 @@ std::string Noise(std::size_t bytes) {
 // Runs the reclaimer step by step, without its thread.
 class ReclaimTest : public testing::TestWithParam<Family> {
  protected:
-  void Write(const std::string& key, const std::optional<std::string>& value) {
-    const StoredChange change{GetParam(), !value, key, value.value_or("")};
+  void Write(const std::string& key, std::optional<std::string_view> value) {
+    const StoredChange change{GetParam(), !value, key, std::string(value.value_or(""))};
     layers_->Write({&change, 1}, {layers_->applied().index + 1, 1});
   }
   void Put(const std::string& prefix, int begin, int end, std::size_t bytes) {
@@ -212,7 +212,8 @@ TEST_P(ReclaimTest, ContentsStayEqualToAModel) {
       const bool deletes = random() % 2 == 0;
       for (int i = begin; i < end; ++i) {
         const std::string key = Key("k", i);
-        Write(key, deletes ? std::nullopt : std::optional(model[key] = Noise(200)));
+        Write(key,
+              deletes ? std::nullopt : std::optional<std::string_view>(model[key] = Noise(200)));
         if (deletes) model.erase(key);
       }
     }
