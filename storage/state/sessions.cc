@@ -160,6 +160,7 @@ bool Sessions::LoadRow(std::string_view name, std::string_view value) {
   if (!seq || !name.empty()) return false;
   if (session == table_.end()) {
     // Releases before feature version 8 left the result of seq 2^64-1 when its session ended.
+    if (*seq != ~std::uint64_t{0}) return false;
     orphaned_rows_.push_back(ResultName(*id, *seq));
     return true;
   }

@@ -166,7 +166,8 @@ void CommandGenerator::FillSingle(Message& message) {
     message.mutable_increment()->set_by(static_cast<std::int64_t>(Number(OneOf({kHalf - 1, 2UL}))));
   } else if (kind == 8) {
     message.mutable_append()->set_key(Key());
-    message.mutable_append()->set_value(Value());
+    message.mutable_append()->set_value(OneIn(8) ? std::string(wire::kMaxValueBytes, 'a')
+                                                 : Value());
   } else {
     message.mutable_touch()->set_key(Key());
     message.mutable_touch()->set_ttl_us(Ttl());

@@ -296,7 +296,7 @@ TEST(StateProperty, GeneratorReachesEveryCommandAndMostOutcomes) {
   std::set<storage::Outcome> outcomes;
   StateModel model;
   CommandGenerator generator(1, model);
-  for (raft::Index index = 1; index <= 6000; ++index) {
+  for (raft::Index index = 1; index <= 30'000; ++index) {
     const raft::Entry entry = generator.Next(index);
     const storage::Outcome outcome = model.Apply(entry).outcome;
     outcomes.insert(outcome);

@@ -148,7 +148,7 @@ void FavourMistake(const ControlCase& control, Plan& plan) {
   weigh(Fault::kHeal, 8);
   const bool jumps = control.control == Control::kLeaseAfterJump;
   weigh(Fault::kClockBack, jumps ? 12 : 0);
-  if (jumps || control.world_control == WorldControl::kOldVoteClock) weigh(Fault::kPause, 12);
+  if (jumps) weigh(Fault::kPause, 12);
   if (control.control == Control::kVoteAfterStart) {
     weigh(Fault::kKill, 12);
     plan.faults.mean = plan.raft.election / 4;
@@ -158,6 +158,18 @@ void FavourMistake(const ControlCase& control, Plan& plan) {
     weigh(Fault::kPause, 24);
     plan.faults.mean = plan.raft.election * 2;
     plan.faults.pause_max = plan.raft.election * 4;
+  }
+  const bool old_vote_clock = control.world_control == WorldControl::kOldVoteClock;
+  if (old_vote_clock || control.control == Control::kVoteForItself) {
+    // The lease must rest on one follower, and nothing else may end it first.
+    weigh(Fault::kLeaderAndVictim, 24);
+    weigh(Fault::kTransfer, 0);
+    weigh(Fault::kKill, 0);
+  }
+  if (old_vote_clock) {
+    weigh(Fault::kPause, 30);
+    plan.faults.mean = plan.raft.election / 4;
+    plan.clients.write_share = 0.005;
   }
   if (control.world_control == WorldControl::kOldReadClock) {
     weigh(Fault::kPause, 12);
@@ -190,6 +202,9 @@ Plan MakePlan(std::uint64_t seed, const ControlCase& control) {
   if (control.control == Control::kTrustPageCache) {
     plan.disk.forgets_unsynced = true;
     favour(Fault::kSyncError);
+  }
+  if (control.control == Control::kInstallNotAtomic) {
+    plan.faults.weights[static_cast<std::size_t>(Fault::kPowerCut)] = 16;
   }
   if (control.control == Control::kFoundByMajority) favour(Fault::kWipePair);
   if (control.control == Control::kIndexesAgain) favour(Fault::kRestore);
