@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 """Holds new files to .clang-format, .clang-tidy, .flake8 and .mypy.ini. See ./run lint.
 
-New is what git knows here and did not know at BASE; a file that was only moved is not new. Older files were written without
-these rules. Without that commit (a shallow clone, an unpacked archive) nobody can tell new from old, and nothing is checked.
+New is every file that git tracks and that lint_exempt.txt does not list. The listed files were written without these rules.
+Outside a git checkout nothing is checked.
 
 Each tool finds other things in each of its versions. So that one file has one verdict, only the versions of Debian 12 judge.
 """
@@ -19,7 +19,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Callable
 
-BASE = "2ad2723"
+EXEMPT = Path("tools/lint_exempt.txt")
 ROOT = Path(__file__).resolve().parent.parent
 BUILD = ROOT / "build" / "release"
 VERSIONS = {"clang-format-14": "version 14.", "clang-tidy-14": "version 14.", "flake8": "5.0", "mypy": "mypy 1.0"}
@@ -29,16 +29,21 @@ class Skipped(Exception):
     """Something cannot be judged here; the message says why."""
 
 
-def new_files(root: Path = ROOT, base: str = BASE) -> list[Path]:
+def exempt_files(root: Path = ROOT) -> set[Path]:
+    lines = (root / EXEMPT).read_text("utf-8").splitlines()
+    return {Path(line) for line in lines if not line.startswith("#")}
+
+
+def new_files(root: Path = ROOT) -> list[Path]:
     """Relative to `root`."""
-    command = ["git", "diff", "-M", "--diff-filter=A", "--name-only", "-z", base, "--"]
     try:
-        done = subprocess.run(command, cwd=root, capture_output=True, text=True, check=False)
+        done = subprocess.run(["git", "ls-files", "-z"], cwd=root, capture_output=True, text=True, check=False)
     except FileNotFoundError:
-        raise Skipped("no git here: which files are new is not known") from None
+        raise Skipped("git is not installed, so the project's files are not known") from None
     if done.returncode:
-        raise Skipped(f"commit {base} is not here, so which files are new is not known ({done.stderr.strip().splitlines()[0]})")
-    return [Path(name) for name in done.stdout.split("\0") if name]
+        raise Skipped(f"this is not a git checkout ({done.stderr.strip().splitlines()[0]})")
+    tracked = {Path(name) for name in done.stdout.split("\0") if name}
+    return sorted(file for file in tracked - exempt_files(root) if (root / file).is_file())
 
 
 def need(tool: str) -> None:
@@ -169,7 +174,9 @@ def check_code(root: Path, files: list[Path], build: Path = BUILD, jobs: int = o
         return json.dumps([{"name": str(one)} for one in sorted(judged)])
 
     def tidy(judged: set[Path], *what: str | Path) -> str:
-        return findings(root, "clang-tidy-14", "--quiet", "--header-filter=.*", f"--line-filter={only(judged)}", *what)
+        # A file outside the build gets the flags of a nearby one, which may lack the client's headers.
+        return findings(root, "clang-tidy-14", "--quiet", "--header-filter=.*", f"--line-filter={only(judged)}",
+                        f"--extra-arg=-I{root}/client/include", *what)
 
     passed = {unit: build / "lint" / digest(root, read[unit], str(unit), only(read[unit] & new)) for unit in read}
 

@@ -27,6 +27,9 @@ class NewFiles(LintTest):
         except lint.Skipped as reason:
             raise unittest.SkipTest(str(reason)) from None
 
+    def test_every_exempt_file_exists(self):
+        self.assertEqual([file for file in lint.exempt_files() if not (lint.ROOT / file).is_file()], [])
+
     def test_format(self):
         self.need("clang-format-14")
         self.assertEqual(lint.check_format(lint.ROOT, self.files), "")
@@ -62,19 +65,15 @@ class Controls(LintTest):
 
     def test_only_new_files(self):
         self.git("init")
-        self.write("old.py", "old = 1\n" * 20)
-        self.write("moved.py", "moved = 1\n" * 20)
-        self.git("add", "old.py", "moved.py")
-        self.git("commit", "-m", "old")
-        self.git("mv", "moved.py", "elsewhere.py")
-        self.write("old.py", "changed = 1\n" * 20)
-        self.write("new.py", "new = 1\n")
-        self.git("add", "new.py")
-        self.assertEqual(lint.new_files(self.root, "HEAD"), [pathlib.Path("new.py")])
+        (self.root / "tools").mkdir()
+        self.write(lint.EXEMPT, "# a comment\nold.py\n")
+        for name in ("old.py", "new.py", "untracked.py"):
+            self.write(name, "value = 1\n")
+        self.git("add", "old.py", "new.py")
+        self.assertEqual(lint.new_files(self.root), [pathlib.Path("new.py")])
 
-    def test_a_history_that_is_not_there(self):
-        self.git("init")
-        with self.assertRaisesRegex(lint.Skipped, lint.BASE):
+    def test_outside_a_checkout(self):
+        with self.assertRaisesRegex(lint.Skipped, "not a git checkout"):
             lint.new_files(self.root)
 
     def test_bad_format(self):
