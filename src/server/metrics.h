@@ -81,7 +81,8 @@ struct Metrics {
   std::uint64_t repeated_writes = 0;  // of sessions: answered with what was executed before
   std::uint64_t expired_keys = 0;     // this and the next: as the state machine counts them
   std::uint64_t expiry_late_us = 0;
-  raft::Index verified_index = 0;  // of the last Verify command for which the whole state was hashed
+  raft::Index verified_index =
+      0;  // of the last Verify command for which the whole state was hashed
   std::set<raft::NodeId> differing_peers{};  // at the last check that both have completed
   std::uint64_t leader_changes = 0;
   // Elections that this node has begun: as it heard of no leader, or as the leader asked it to.

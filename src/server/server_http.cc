@@ -94,8 +94,9 @@ HttpReply Server::Page(std::string_view path, const std::string& user) {
   const bool for_all = path == "/status";
   if (!for_all && service_->HasStalePermissions(user)) {
     return {.status = 503,
-            .body = "this node cannot confirm your permissions before it has caught up with the "
-                    "cluster; retry, or use a member's certificate\n"};
+            .body =
+                "this node cannot confirm your permissions before it has caught up with the "
+                "cluster; retry, or use a member's certificate\n"};
   }
   if (!for_all && access != nullptr && access->enforced && !access->Administers(user)) {
     return {.status = 403,

@@ -306,17 +306,17 @@ void Service::CheckSecret(Caller& caller, const std::string& secret, bool caught
 // Catches up. A denial stands if the user's secret is still the one that it was based on.
 void Service::RecheckSecret(Caller& caller, const std::string& secret, const wire::Error& denial,
                             const Identified& done) {
-  handlers_->catch_up.Then([this, weak = caller.weak_from_this(), secret, denial,
-                            done](bool caught_up) {
-    const std::shared_ptr<Caller> waited = weak.lock();
-    if (waited == nullptr || !waited->connection) return;
-    if (!caught_up) return done(*waited, handlers_->gate.Unconfirmed());
-    const auto access = in_.replica.state().access();
-    const wire::User* user = FindUser(access.get(), waited->user);
-    const bool unchanged = waited->secret_hash == (user == nullptr ? "" : user->hash());
-    if (denial.code() == wire::DENIED && unchanged) return done(*waited, denial);
-    CheckSecret(*waited, secret, /*caught_up=*/true, done);
-  });
+  handlers_->catch_up.Then(
+      [this, weak = caller.weak_from_this(), secret, denial, done](bool caught_up) {
+        const std::shared_ptr<Caller> waited = weak.lock();
+        if (waited == nullptr || !waited->connection) return;
+        if (!caught_up) return done(*waited, handlers_->gate.Unconfirmed());
+        const auto access = in_.replica.state().access();
+        const wire::User* user = FindUser(access.get(), waited->user);
+        const bool unchanged = waited->secret_hash == (user == nullptr ? "" : user->hash());
+        if (denial.code() == wire::DENIED && unchanged) return done(*waited, denial);
+        CheckSecret(*waited, secret, /*caught_up=*/true, done);
+      });
 }
 
 void Service::Welcome(Caller& caller, wire::HelloReply reply, std::uint64_t request_id) {

@@ -48,7 +48,7 @@ class SignIn {
 
   boost::asio::io_context& io_;
   const std::string key_;
-  std::map<std::string, Known> known_;  // who was right, by name
+  std::map<std::string, Known> known_;     // who was right, by name
   std::map<std::string, Failures> wrong_;  // since `wrong_since_`, by name and host
   raft::Time wrong_since_{0};
   std::map<std::string, std::size_t> waiting_;  // by host

@@ -3,13 +3,13 @@
 // owner and in total. Further writes are queued per owner, and started by weighted fair queuing.
 #pragma once
 
-#include <compare>
 #include <cstddef>
 #include <cstdint>
 #include <list>
 #include <map>
 #include <optional>
 #include <string>
+#include <tuple>
 #include <unordered_map>
 
 #include "src/server/write_cost.h"
@@ -33,7 +33,9 @@ class WriteScheduler {
   struct Owner {
     std::string user;
     std::uint64_t client = 0;
-    friend auto operator<=>(const Owner&, const Owner&) = default;
+    friend bool operator<(const Owner& a, const Owner& b) {
+      return std::tie(a.user, a.client) < std::tie(b.user, b.client);
+    }
   };
 
   // True: the write may enter the log now. False: it is queued, and Next() returns it later.

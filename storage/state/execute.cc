@@ -142,8 +142,12 @@ Status ExecuteCommand(const wire::Command& command, KeySpace& keys, const Beside
                       Applied& applied) {
   Sessions& sessions = beside.sessions;
   if (command.stamp_us() != 0) sessions.AdvanceClock(command.stamp_us());
-  const Change change{keys, beside.deadlines, applied.index, command.session().id(),
-                      sessions.clock_us(), applied.touched_bytes};
+  const Change change{keys,
+                      beside.deadlines,
+                      applied.index,
+                      command.session().id(),
+                      sessions.clock_us(),
+                      applied.touched_bytes};
   const std::shared_ptr<const Access> access = beside.access.Get();
   if (access != nullptr && !MayUseSession(command, *access, sessions)) {
     applied.outcome = Outcome::kSessionExpired;

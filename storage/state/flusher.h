@@ -70,7 +70,7 @@ class Flusher {
   std::condition_variable_any changed_;
   bool wanted_ = false;
   std::uint64_t attempts_ = 0;
-  Status last_;  // attempt
+  Status last_;          // attempt
   Reclaimer reclaimer_;  // destroyed after thread_ has ended, because it cancels compactions
   std::jthread thread_;
 };

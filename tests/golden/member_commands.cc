@@ -17,12 +17,9 @@ void Interpreter::Newcomer(const Words& words) {
 // members LEADER add=N|promote=N|demote=N|remove=N|renew=N|move=N... [force]
 void Interpreter::ChangeMembers(const Words& words) {
   using Kind = raft::MemberChange::Kind;
-  static const std::map<std::string, Kind> kKinds = {{"add", Kind::kAdd},
-                                                     {"promote", Kind::kPromote},
-                                                     {"demote", Kind::kDemote},
-                                                     {"remove", Kind::kRemove},
-                                                     {"move", Kind::kMove},
-                                                     {"renew", Kind::kRenew}};
+  static const std::map<std::string, Kind> kKinds = {
+      {"add", Kind::kAdd},       {"promote", Kind::kPromote}, {"demote", Kind::kDemote},
+      {"remove", Kind::kRemove}, {"move", Kind::kMove},       {"renew", Kind::kRenew}};
   const NodeId leader = Number(Word(words, 0));
   std::vector<raft::MemberChange> changes;
   const bool force = words.back() == "force";

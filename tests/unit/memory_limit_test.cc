@@ -13,7 +13,7 @@ namespace fs = std::filesystem;
 
 class GroupLimits : public testing::Test {
  protected:
-  ~GroupLimits() override { fs::remove_all(root_); }
+  void TearDown() override { fs::remove_all(root_); }
   void Write(const std::string& file, std::uint64_t limit) const {
     fs::create_directories((root_ / file).parent_path());
     std::ofstream(root_ / file) << limit << "\n";

@@ -115,7 +115,7 @@ std::string List(const Issued& authority, const ListOptions& options = {}) {
 class TlsFiles : public testing::Test {
  protected:
   TlsFiles() { fs::create_directories(directory_); }
-  ~TlsFiles() override { fs::remove_all(directory_); }
+  void TearDown() override { fs::remove_all(directory_); }
 
   void Write(const std::string& trusted, const Issued& leaf, const std::string& chain = "") const {
     std::ofstream(files_.authority) << trusted;
