@@ -81,11 +81,13 @@ bool Gate::IsStale(std::string_view user) const {
 
 wire::Error Gate::Unconfirmed() const {
   const raft::Raft& core = replica_.core();
+  // If it has applied its whole log, the node does not know which index it lacks.
+  const raft::Index wanted = core.log().last() > core.applied() ? core.log().last() : 0;
   return MakeError(wire::NOT_CAUGHT_UP,
                    fmt::format("node {} cannot confirm your current permissions before it has "
                                "caught up with the cluster; retry, or ask another node",
                                core.id()),
-                   NotCaughtUp{core.applied(), core.log().last()});
+                   NotCaughtUp{core.applied(), wanted});
 }
 
 bool Gate::leads() const {

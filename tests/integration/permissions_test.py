@@ -82,6 +82,18 @@ class AfterACrash(SecureCluster):
         self.assertEqual(code, REFUSED)
         self.assertIn(b"DENIED", error)
 
+    def test_an_unconfirmed_denial_wants_no_index_that_the_node_has(self):
+        self.cluster.restrict()
+        self.ok(ADMIN, "--node", 1, "scan", "--count")
+        for number in (2, 3):
+            self.cluster[number].kill()
+        context = ssl.create_default_context(cafile=self.certs / "authority.crt")
+        context.load_cert_chain(self.certs / f"{GUEST}.crt", self.certs / f"{GUEST}.key")
+        with wire.Connection(self.cluster[1].address, timeout=20, tls=context) as client:
+            reply = client.get(b"k", "eventual", 9000)
+        self.assertEqual(reply.code, wire.Code.NOT_CAUGHT_UP)
+        self.assertTrue(reply.want == 0 or reply.want > reply.have, reply)
+
     def test_a_cluster_without_users_serves_without_a_quorum(self):
         self.store_and_flush()
         self.ok(ADMIN, "put", "unflushed", "1")
