@@ -38,6 +38,7 @@ class Nemesis:
     needs = ()         # conditions that the network must be able to make
     hold = (1.0, 4.0)  # seconds that it lasts, at the usual pace
     always = False     # lasts for the whole test
+    needs_majority = False  # end() waits for commands that only a working cluster completes
     recovery = 5.0     # seconds after which strong reads must be served again
 
     def __init__(self):

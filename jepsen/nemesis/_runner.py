@@ -121,7 +121,14 @@ class Runner:
         active.next_step = None if again is None else self._seconds() + again
 
     def _end(self, active):
+        if active not in self._active:
+            return
         self._active.remove(active)
+        if active.nemesis.needs_majority and active.next_step is not None:
+            # Its end blocks this thread, so nodes that another fault holds down would never come back.
+            for other in list(self._active):
+                if other.nemesis.of == "node" and not other.nemesis.always and not other.nemesis.needs_majority:
+                    self._end(other)
         try:
             active.nemesis.stop()
         except Exception as error:  # pylint: disable=broad-except

@@ -15,6 +15,7 @@ class Operator(Nemesis):
     """Types one command after the other, each again until it is done. Never waits: other faults go on meanwhile."""
 
     hold = (4.0, 10.0)
+    needs_majority = True
     PATIENCE = 60.0  # seconds that the commands may take once nothing else is broken
     said = b""
 

@@ -430,6 +430,13 @@ class EveryNemesis(unittest.TestCase):
         self.assertEqual({line["fault"] for line in lines if "fault" in line}, {"isolate-leader", "kill-one"})
         self.cluster.wait_ready()
 
+    def test_a_pending_transfer_does_not_wait_for_killed_nodes(self):
+        """Faults of one kind overlap when the runner is late."""
+        with Runner(self.cluster, [Event(0, 0, "transfer", "1"), Event(0, 120, "kill-all", "2")]) as runner:
+            runner.wait()
+        self.assertEqual((runner.errors, runner.ended), ([], []))
+        self.cluster.wait_ready()
+
     def test_a_node_that_ended_by_itself_is_reported(self):
         with Runner(self.cluster, [Event(0, 60, "small-logs", "1")]) as runner:
             self.cluster[2].kill()

@@ -29,7 +29,7 @@ class Writer:
 
     def step(self) -> None:
         scenarios = (self._single, self._transaction, self._range_delete, self._expiring, self._during_flush, self._boundary)
-        self.chance.choices(scenarios, (38, 30, 8, 14, 6, 4))[0]()
+        self.chance.choices(scenarios, (32, 24, 8, 12, 20, 4))[0]()
 
     def send(self, *commands: Json) -> None:
         if not self._session:
