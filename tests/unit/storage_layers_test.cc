@@ -112,7 +112,8 @@ TEST_F(LayersTest, ViewsAndGetsSeeMemoryAndDiskAsOne) {
 }
 
 constexpr char kWriteThere[] = "QUORATE_TEST_WRITES_THERE";
-constexpr char kWrites[] = ".writes";  // a file beside the database: it is open by now
+constexpr char kWrites[] = ".writes";    // a file beside the database: it is open by now
+constexpr char kFlushed[] = ".flushed";  // likewise: a flush has finished
 
 // Only as the process that the next test starts and kills.
 TEST(LayersKillTest, WritesUntilItIsKilled) {
@@ -120,7 +121,10 @@ TEST(LayersKillTest, WritesUntilItIsKilled) {
   if (path == nullptr) return;
   const auto db = Open(path);
   const std::ofstream writes(path + std::string(kWrites));
-  for (raft::Index last = db->applied().index;; last += 50) ApplyTo(*db, last);
+  for (raft::Index last = db->applied().index;; last += 50) {
+    ApplyTo(*db, last);
+    if (db->flushed().index > 0) std::ofstream(path + std::string(kFlushed)).close();
+  }
 }
 
 // At any moment of writing, sorting and taking in.
@@ -137,6 +141,8 @@ TEST_F(LayersTest, AKillLeavesOneStateWhole) {
       ::_exit(1);
     }
     while (!std::filesystem::exists(path + kWrites)) ::usleep(1'000);
+    // On a busy disk no flush may finish within the time that a round leaves.
+    while (round == 15 && !std::filesystem::exists(path + kFlushed)) ::usleep(1'000);
     ::usleep(static_cast<useconds_t>(round * 7'919 % 60'000));
     ::kill(child, SIGKILL);
     int status = 0;
