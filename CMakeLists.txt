@@ -28,12 +28,8 @@ add_library(nghttp2::nghttp2 UNKNOWN IMPORTED)
 set_target_properties(nghttp2::nghttp2 PROPERTIES IMPORTED_LOCATION ${NGHTTP2_LIBRARY}
                                                   INTERFACE_INCLUDE_DIRECTORIES ${NGHTTP2_INCLUDE_DIR})
 
-# Dependencies point one way:
-#   base <- raft <- storage <- src      base <- cli <- src, tools      client <- json <- tools, src/server
-#   client <- jepsen
-# client/proto is linked by storage, src and client.
+# Dependencies point one way. docs/internals/architecture.md shows them, and tests/lint/layers_test.py enforces them.
 add_subdirectory(base)
-add_subdirectory(cli)
 add_subdirectory(raft)
 set(QUORATE_SOURCES ${PROJECT_SOURCE_DIR})
 set(QUORATE_GENERATED ${PROJECT_BINARY_DIR}/generated)
@@ -45,8 +41,6 @@ quorate_compile_as_one(quorate_client <boost/asio/io_context.hpp> <boost/asio/ip
 quorate_compile_as_one(quorate_tls)
 quorate_compile_as_one(quorate_testing)
 quorate_optimize(1 quorate_testing)
-add_subdirectory(json)
-add_subdirectory(diagnosis)
 add_subdirectory(storage)
 add_subdirectory(src)
 target_compile_definitions(quorate_testing INTERFACE $<BUILD_INTERFACE:QUORATED_LOCATION="$<TARGET_FILE:quorated>">)

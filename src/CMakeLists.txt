@@ -1,3 +1,6 @@
+add_subdirectory(flags)
+add_subdirectory(format)
+add_subdirectory(diagnosis)
 add_subdirectory(node)
 add_subdirectory(http_api)
 add_subdirectory(etcd_api)

@@ -26,7 +26,7 @@ target_link_libraries(quorate_commands PUBLIC quorate_raft PRIVATE quorate_proto
 
 # The state machine on RocksDB. No other library depends on RocksDB directly.
 quorate_library(quorate_state
-  state/db/cached_past.cc state/db/change_set.cc state/db/database.cc state/db/database_view.cc state/db/engine.cc state/db/flusher.cc state/db/history_file.cc
+  state/db/cached_past.cc state/db/change_set.cc state/db/database.cc state/db/database_view.cc state/db/engine.cc state/db/flusher.cc state/db/recent_changes_file.cc
   state/db/garbage_estimator.cc state/db/memtable_layers.cc state/db/merged_cursor.cc state/db/reclaim_plan.cc
   state/db/reclaimer.cc state/db/sst_ingester.cc state/db/state_digest.cc state/db/state_hasher.cc state/db/state_reader.cc
   state/db/database_copy.cc state/db/state_applier.cc

@@ -21,7 +21,7 @@ quorate_library(quorate_tools
   verify/check.cc verify/digest.cc verify/report.cc verify/row_names.cc verify/verify.cc
   HEADERS <nlohmann/json.hpp> <quorate/client.h>)
 # quorate_files: the backup file format.
-target_link_libraries(quorate_tools PUBLIC quorate_cli quorate_client quorate_diagnosis quorate_json quorate_files quorate_tls CLI11::CLI11 nlohmann_json::nlohmann_json)
+target_link_libraries(quorate_tools PUBLIC quorate_flags quorate_client quorate_diagnosis quorate_format quorate_files quorate_tls CLI11::CLI11 nlohmann_json::nlohmann_json)
 
 add_executable(quorate main.cc)
 target_link_libraries(quorate PRIVATE quorate_tools)

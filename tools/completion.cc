@@ -1,10 +1,11 @@
 // completion: what a shell needs to complete the command line, made from the command line's own
 // description.
+#include "src/flags/completion.h"
+
 #include <iostream>
 #include <memory>
 #include <string>
 
-#include "cli/completion.h"
 #include "tools/common/command.h"
 
 namespace quorate::tools {

@@ -5,7 +5,7 @@
 
 namespace quorate::tools {
 
-// An Advisor (cli/usage_errors.h).
+// An Advisor (src/flags/usage_errors.h).
 std::string_view AdviseOnForeignUsage(std::string_view command, std::string_view word);
 
 }  // namespace quorate::tools

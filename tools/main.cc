@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "base/standard_files.h"
-#include "cli/program.h"
+#include "src/flags/program.h"
 #include "tools/common/command.h"
 #include "tools/common/output.h"
 #include "tools/foreign_usage.h"

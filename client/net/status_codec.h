@@ -1,5 +1,5 @@
 // Converts a node's status message to the public type. The client uses it for status replies, and
-// json/status.cc uses it for the server's /status document.
+// src/format/status.cc uses it for the server's /status document.
 #pragma once
 
 #include "quorate/status.h"

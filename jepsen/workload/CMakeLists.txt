@@ -6,7 +6,7 @@ quorate_library(quorate_workloads
 target_link_libraries(quorate_workloads PUBLIC quorate_client nlohmann_json::nlohmann_json)
 
 add_executable(quorate-workload main.cc)
-target_link_libraries(quorate-workload PRIVATE quorate_cli quorate_workloads CLI11::CLI11)
+target_link_libraries(quorate-workload PRIVATE quorate_flags quorate_workloads CLI11::CLI11)
 # GCC 12 reports a false mismatch for Boost 1.74's coroutine frames if it inlines only one of operator new and operator delete.
 target_compile_options(quorate_workloads PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-mismatched-new-delete>)
 

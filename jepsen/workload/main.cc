@@ -7,10 +7,10 @@
 #include <iostream>
 #include <optional>
 
-#include "client/common/address.h"
 #include "base/standard_files.h"
-#include "cli/syntax.h"
+#include "client/common/address.h"
 #include "jepsen/workload/run.h"
+#include "src/flags/syntax.h"
 
 namespace quorate::workload {
 namespace {

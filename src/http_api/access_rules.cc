@@ -4,7 +4,7 @@
 
 #include "client/common/parse.h"
 #include "client/types/sign_in.h"
-#include "json/base64.h"
+#include "src/format/base64.h"
 
 namespace quorate::http_api {
 namespace {

@@ -2,7 +2,7 @@
 
 #include <string_view>
 
-#include "json/changes.h"
+#include "src/format/changes.h"
 #include "src/http_api/replies.h"
 
 namespace quorate::http_api {

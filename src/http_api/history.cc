@@ -1,11 +1,11 @@
 // Handlers for the status of history and for the versions of a key.
-#include "json/history.h"
+#include "src/format/history.h"
 
 #include <algorithm>
 #include <limits>
 #include <utility>
 
-#include "json/arguments.h"
+#include "src/format/arguments.h"
 #include "src/http_api/exchange.h"
 
 namespace quorate::http_api {

@@ -5,8 +5,8 @@
 #include <optional>
 #include <set>
 
-#include "json/arguments.h"
-#include "json/base64.h"
+#include "src/format/arguments.h"
+#include "src/format/base64.h"
 
 namespace quorate::http_api {
 namespace {

@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "client/common/quantity.h"
-#include "json/line.h"
+#include "src/format/line.h"
 #include "src/http_api/exchange.h"
 
 namespace quorate::http_api {

@@ -4,8 +4,8 @@
 #include <string>
 #include <utility>
 
-#include "json/arguments.h"
-#include "json/history.h"
+#include "src/format/arguments.h"
+#include "src/format/history.h"
 #include "src/http_api/exchange.h"
 #include "src/http_api/json_body.h"
 

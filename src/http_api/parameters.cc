@@ -4,7 +4,7 @@
 #include <array>
 #include <set>
 
-#include "json/arguments.h"
+#include "src/format/arguments.h"
 #include "src/http_api/message.h"
 
 namespace quorate::http_api {

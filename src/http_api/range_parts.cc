@@ -6,7 +6,7 @@
 #include <utility>
 #include <vector>
 
-#include "json/arguments.h"
+#include "src/format/arguments.h"
 
 namespace quorate::http_api {
 namespace {

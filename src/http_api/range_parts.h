@@ -5,7 +5,7 @@
 //   {"operation": "get", "prefix": "jobs/", "limit": 10, "sort_by": "create_revision"}
 #pragma once
 
-#include "json/transaction.h"
+#include "src/format/transaction.h"
 #include "src/http_api/json_body.h"
 
 namespace quorate::http_api {

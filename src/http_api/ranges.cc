@@ -6,9 +6,9 @@
 #include <utility>
 #include <vector>
 
-#include "json/arguments.h"
-#include "json/line.h"
-#include "json/scan_progress.h"
+#include "src/format/arguments.h"
+#include "src/format/line.h"
+#include "src/format/scan_progress.h"
 #include "src/http_api/exchange.h"
 
 namespace quorate::http_api {

@@ -5,7 +5,7 @@
 #include <string>
 #include <string_view>
 
-#include "json/replies.h"
+#include "src/format/replies.h"
 #include "src/http_api/message.h"
 
 namespace quorate::http_api {

@@ -16,14 +16,14 @@
 //
 // Bytes that are not UTF-8 are passed as "key_base64" and "value_base64". The operation txn has its
 // own "if", "then" and "else", and range_parts.h has the other parts of range transactions.
-#include "json/transaction.h"
+#include "src/format/transaction.h"
 
 #include <optional>
 #include <utility>
 #include <variant>
 #include <vector>
 
-#include "json/input_limits.h"
+#include "src/format/input_limits.h"
 #include "src/http_api/exchange.h"
 #include "src/http_api/json_body.h"
 #include "src/http_api/range_parts.h"

@@ -8,7 +8,7 @@
 #include <utility>
 
 #include "client/types/errors.h"
-#include "json/arguments.h"
+#include "src/format/arguments.h"
 #include "src/http_api/events.h"
 #include "src/http_api/exchange.h"
 #include "src/http_api/watch_hub.h"

@@ -71,7 +71,7 @@ quorate_library(quorate_server
 target_link_libraries(quorate_server
   PUBLIC quorate_etcd_api quorate_http_api quorate_node quorate_peer_codec quorate_proto quorate_tls Boost::headers spdlog::spdlog
          prometheus-cpp::core nghttp2::nghttp2 nlohmann_json::nlohmann_json Threads::Threads
-  PRIVATE quorate_cli quorate_page)
+  PRIVATE quorate_flags quorate_page)
 target_compile_definitions(quorate_server PUBLIC QUORATE_VERSION="${PROJECT_VERSION}")
 
 add_executable(quorated main.cc)

@@ -34,7 +34,7 @@ if(QUORATE_FUZZ)
   set(PARSERS client/net/codec.cc client/net/history_codec.cc client/net/page_codec.cc client/net/status_codec.cc
       client/call/commands.cc client/call/call_trace.cc
       client/types/level.cc client/types/result.cc client/types/seen.cc client/types/sign_in.cc client/types/token.cc
-      client/tls/certificate.cc json/arguments.cc json/base64.cc
+      client/tls/certificate.cc src/format/arguments.cc src/format/base64.cc
       src/http_api/access_rules.cc src/http_api/host_names.cc src/http_api/message.cc src/http_api/parameters.cc)
   list(TRANSFORM PARSERS PREPEND ${PROJECT_SOURCE_DIR}/)
   quorate_library(fuzz_parsers ${PARSERS})
@@ -54,7 +54,7 @@ quorate_fuzz(command ROUNDS 20000 LIBRARIES quorate_commands quorate_proto
              SOURCES ${PROJECT_SOURCE_DIR}/tests/sim/state/model_keys.cc)
 if(QUORATE_FUZZ)
   set(TRANSCODER src/etcd_api/gateway/json_reader.cc src/etcd_api/gateway/json_writer.cc src/etcd_api/gateway/schema.cc
-      json/base64.cc json/escape.cc)
+      src/format/base64.cc src/format/escape.cc)
   list(TRANSFORM TRANSCODER PREPEND ${PROJECT_SOURCE_DIR}/)
   quorate_fuzz(etcd_json LIBRARIES quorate_proto nlohmann_json::nlohmann_json SOURCES ${TRANSCODER})
 else()

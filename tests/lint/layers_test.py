@@ -11,11 +11,14 @@ ROOT = Path(__file__).resolve().parents[2]
 ARCHITECTURE = ROOT / "docs/internals/architecture.md"
 MAX_SOURCES_PER_FOLDER = 40
 SOURCE_SUFFIXES = (".cc", ".h", ".proto", ".py", ".js")
-TOP_LEVEL = "base cli client diagnosis examples jepsen json raft src storage tests tools".split()
+TOP_LEVEL = "base client examples jepsen raft src storage tests tools".split()
 
 COMMON = "client/common"
 WIRE = "client/proto"
 TLS = "client/tls"
+FLAGS = "src/flags"
+FORMAT = "src/format"
+DIAGNOSIS = "src/diagnosis"
 STORAGE = {"storage/files", "storage/log", "storage/state"}
 # The components that each component may include. A file belongs to the longest matching folder. Tests may use everything.
 MAY_USE = {
@@ -23,26 +26,26 @@ MAY_USE = {
     COMMON: set(),
     WIRE: set(),
     TLS: {COMMON},
-    "cli": {COMMON},
+    FLAGS: {COMMON},
     "raft": {"base"},
     "client": {COMMON, WIRE, TLS},
-    "json": {"client", COMMON},
-    "diagnosis": {"json", "client", COMMON},
+    FORMAT: {"client", COMMON},
+    DIAGNOSIS: {FORMAT, "client", COMMON},
     "storage/files": {"base", "raft"},
     "storage/log": {"base", "raft", WIRE},
     "storage/state": {"base", "raft", COMMON, WIRE},
     "src/node": {"base", "raft", *STORAGE, COMMON, WIRE},
-    "src/http_api": {"json", "diagnosis", "client", COMMON},
-    "src/etcd_api": {"base", "src/http_api", "json", "client", COMMON, WIRE, TLS},
-    "src/server": {"base", "cli", "json", "raft", *STORAGE, "src/node", "src/http_api", "src/etcd_api", COMMON, WIRE, TLS},
-    "tools": {"base", "cli", "storage/files", "client", "json", "diagnosis", COMMON, TLS},
+    "src/http_api": {FORMAT, DIAGNOSIS, "client", COMMON},
+    "src/etcd_api": {"base", "src/http_api", FORMAT, "client", COMMON, WIRE, TLS},
+    "src/server": {"base", FLAGS, FORMAT, "raft", *STORAGE, "src/node", "src/http_api", "src/etcd_api", COMMON, WIRE, TLS},
+    "tools": {"base", FLAGS, "storage/files", "client", FORMAT, DIAGNOSIS, COMMON, TLS},
     "tools/bench/peers": {"tools", "src/etcd_api", COMMON},
-    "tools/inspect": {"base", "cli", "raft", *STORAGE, "src/node", "tools", COMMON, WIRE},
+    "tools/inspect": {"base", FLAGS, "raft", *STORAGE, "src/node", "tools", COMMON, WIRE},
     "tools/proxy": {"base", COMMON, WIRE},
     "examples": {"client"},
     "jepsen/check": set(),
     "jepsen/hook": set(),
-    "jepsen/workload": {"base", "cli", "client", COMMON},
+    "jepsen/workload": {"base", FLAGS, "client", COMMON},
 }
 # The subfolders of a component, lowest layer first. A subfolder may include only lower layers. "." is the component's own
 # folder, and folders joined by "|" share a layer.

@@ -29,8 +29,8 @@ def causes():
 def problems(rows, codes):
     listed_codes, findings, metrics, alerts = ({name for row in rows for name in row[column]} for column in range(4))
     rules, tests = RULES.read_text(encoding="utf-8"), read("tests/ops/*.yml")
-    diagnosis, exported = read("diagnosis/*.cc"), read("src/server/metrics/metrics.cc")
-    kinds = set(re.findall(r'"([A-Z]{4}[A-Z ]*|NO[A-Z ]+|TLS [A-Z]+|BAD [A-Z]+)"', read("diagnosis/refusal_rules.cc")))
+    diagnosis, exported = read("src/diagnosis/*.cc"), read("src/server/metrics/metrics.cc")
+    kinds = set(re.findall(r'"([A-Z]{4}[A-Z ]*|NO[A-Z ]+|TLS [A-Z]+|BAD [A-Z]+)"', read("src/diagnosis/refusal_rules.cc")))
     return [
         *(f"no row for {name}" for name in sorted((codes - listed_codes) | (kinds - findings))),
         *(f"no row for cause {name}" for name in causes() if f'quorate_rejections_total{{cause="{name}"}}' not in metrics),

@@ -25,10 +25,10 @@
 #include <vector>
 
 #include "base/standard_files.h"
-#include "cli/help_layout.h"
-#include "cli/syntax.h"
-#include "tools/common/exit_code.h"
+#include "src/flags/help_layout.h"
+#include "src/flags/syntax.h"
 #include "tools/bench/histogram.h"
+#include "tools/common/exit_code.h"
 #include "tools/common/output.h"
 
 namespace quorate::tools {

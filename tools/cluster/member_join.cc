@@ -5,8 +5,8 @@
 #include <thread>
 #include <utility>
 
-#include "diagnosis/node_history.h"
-#include "json/escape.h"
+#include "src/diagnosis/node_history.h"
+#include "src/format/escape.h"
 #include "tools/common/status_line.h"
 
 namespace quorate::tools {

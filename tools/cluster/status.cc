@@ -1,4 +1,6 @@
 // status: every node that can be found, and whether a majority knows a leader.
+#include "src/format/status.h"
+
 #include <unistd.h>
 
 #include <algorithm>
@@ -8,7 +10,6 @@
 #include <string>
 #include <vector>
 
-#include "json/status.h"
 #include "tools/cluster/member_join.h"
 #include "tools/common/command.h"
 #include "tools/common/nodes.h"

@@ -5,7 +5,7 @@
 #include <memory>
 #include <utility>
 
-#include "json/input_limits.h"
+#include "src/format/input_limits.h"
 #include "tools/common/output.h"
 
 namespace quorate::tools {

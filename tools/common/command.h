@@ -16,7 +16,7 @@
 #include <functional>
 #include <vector>
 
-#include "cli/syntax.h"
+#include "src/flags/syntax.h"
 #include "tools/common/exit_code.h"
 #include "tools/common/interrupt.h"
 #include "tools/common/settings.h"

@@ -5,8 +5,8 @@
 #include <string>
 #include <vector>
 
-#include "diagnosis/node_report.h"
 #include "quorate/client.h"
+#include "src/diagnosis/node_report.h"
 #include "tools/common/settings.h"
 
 namespace quorate::tools {

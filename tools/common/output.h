@@ -6,10 +6,10 @@
 #include <string>
 #include <string_view>
 
-#include "json/escape.h"
-#include "json/numbers.h"
-#include "json/replies.h"
 #include "quorate/client.h"
+#include "src/format/escape.h"
+#include "src/format/numbers.h"
+#include "src/format/replies.h"
 #include "tools/common/exit_code.h"
 #include "tools/common/settings.h"
 
@@ -20,7 +20,7 @@ std::string Describe(const Certificate& certificate);
 // The same, and with an SLA which rung was met, and why those before it were not.
 std::string Describe(const ReadReply& reply, const Sla& sla);
 
-// JSON: json/replies.h has what goes into it.
+// JSON: src/format/replies.h has what goes into it.
 
 void PrintJson(const Json& json);
 // Adds the id of the successful request that RequestIds::Latest() selects.

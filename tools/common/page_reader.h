@@ -5,7 +5,7 @@
 #include <future>
 #include <string>
 
-#include "json/scan_progress.h"
+#include "src/format/scan_progress.h"
 #include "tools/common/settings.h"
 
 namespace quorate::tools {

@@ -3,8 +3,8 @@
 
 #include <string>
 
-#include "cli/syntax.h"
 #include "quorate/client.h"
+#include "src/flags/syntax.h"
 #include "tools/common/settings.h"
 
 namespace quorate::tools {

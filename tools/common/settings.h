@@ -8,8 +8,8 @@
 #include <vector>
 
 #include "client/common/quantity.h"
-#include "cli/syntax.h"
 #include "quorate/client.h"
+#include "src/flags/syntax.h"
 #include "tools/common/request_ids.h"
 
 namespace quorate::tools {

@@ -8,8 +8,8 @@
 #include <string>
 #include <vector>
 
-#include "diagnosis/diagnosis.h"
-#include "diagnosis/incidents.h"
+#include "src/diagnosis/diagnosis.h"
+#include "src/diagnosis/incidents.h"
 #include "tools/common/command.h"
 #include "tools/common/node_documents.h"
 #include "tools/common/output.h"

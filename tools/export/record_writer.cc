@@ -5,10 +5,10 @@
 #include <string>
 #include <utility>
 
-#include "cli/text_file.h"
-#include "json/base64.h"
-#include "json/escape.h"
-#include "json/line.h"
+#include "src/flags/text_file.h"
+#include "src/format/base64.h"
+#include "src/format/escape.h"
+#include "src/format/line.h"
 #include "tools/common/output.h"
 #include "tools/export/consul_limits.h"
 #include "tools/export/spreadsheet.h"

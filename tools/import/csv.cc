@@ -3,8 +3,8 @@
 #include <array>
 #include <vector>
 
-#include "json/base64.h"
-#include "json/escape.h"
+#include "src/format/base64.h"
+#include "src/format/escape.h"
 #include "tools/import/csv_reader.h"
 #include "tools/import/format.h"
 #include "tools/import/text.h"

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "json/base64.h"
+#include "src/format/base64.h"
 #include "tools/common/output.h"
 #include "tools/import/text.h"
 

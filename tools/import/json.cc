@@ -6,7 +6,7 @@
 #include <array>
 
 #include "client/common/validation.h"
-#include "json/base64.h"
+#include "src/format/base64.h"
 #include "tools/import/dump_check.h"
 #include "tools/import/text.h"
 

@@ -2,8 +2,8 @@
 #include <algorithm>
 #include <cmath>
 
-#include "json/base64.h"
-#include "json/escape.h"
+#include "src/format/base64.h"
+#include "src/format/escape.h"
 #include "tools/common/settings.h"
 #include "tools/import/json.h"
 

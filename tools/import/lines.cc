@@ -2,7 +2,7 @@
 #include <algorithm>
 
 #include "client/common/validation.h"
-#include "json/escape.h"
+#include "src/format/escape.h"
 #include "tools/import/format.h"
 #include "tools/import/text.h"
 

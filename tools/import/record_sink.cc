@@ -3,8 +3,8 @@
 #include <functional>
 #include <utility>
 
-#include "cli/text_file.h"
-#include "json/escape.h"
+#include "src/flags/text_file.h"
+#include "src/format/escape.h"
 #include "tools/common/output.h"
 
 namespace quorate::tools {

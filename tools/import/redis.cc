@@ -2,7 +2,7 @@
 // single object with {"type": ..., "value": ...} under each key, as other tools write it.
 #include <chrono>
 
-#include "json/base64.h"
+#include "src/format/base64.h"
 #include "tools/common/settings.h"
 #include "tools/import/json.h"
 #include "tools/import/text.h"

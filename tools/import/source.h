@@ -8,7 +8,7 @@
 #include <string>
 #include <string_view>
 
-#include "cli/text_file.h"
+#include "src/flags/text_file.h"
 
 namespace quorate::tools {
 

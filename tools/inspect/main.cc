@@ -8,7 +8,7 @@
 
 #include "base/file_system.h"
 #include "base/standard_files.h"
-#include "cli/help_layout.h"
+#include "src/flags/help_layout.h"
 #include "storage/files/posix_file_system.h"
 #include "tools/inspect/directory_report.h"
 #include "tools/inspect/log_report.h"

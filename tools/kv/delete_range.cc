@@ -1,9 +1,9 @@
-#include "json/arguments.h"
 #include "tools/kv/delete_range.h"
 
 #include <iostream>
 #include <utility>
 
+#include "src/format/arguments.h"
 #include "tools/common/output.h"
 #include "tools/common/progress.h"
 

@@ -1,5 +1,5 @@
 // quorate history: switches history on and off, and shows its status and the versions of a key.
-#include "json/history.h"
+#include "src/format/history.h"
 
 #include <unistd.h>
 
@@ -9,8 +9,8 @@
 #include <string>
 #include <vector>
 
-#include "json/arguments.h"
-#include "json/input_limits.h"
+#include "src/format/arguments.h"
+#include "src/format/input_limits.h"
 #include "tools/common/nodes.h"
 #include "tools/common/read_arguments.h"
 #include "tools/kv/writes.h"

@@ -8,8 +8,8 @@
 #include <string>
 #include <vector>
 
-#include "json/arguments.h"
-#include "json/history.h"
+#include "src/format/arguments.h"
+#include "src/format/history.h"
 #include "tools/common/read_arguments.h"
 #include "tools/kv/writes.h"
 

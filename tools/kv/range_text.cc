@@ -6,7 +6,7 @@
 #include <optional>
 #include <utility>
 
-#include "json/arguments.h"
+#include "src/format/arguments.h"
 
 namespace quorate::tools {
 namespace {

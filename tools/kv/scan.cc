@@ -5,8 +5,8 @@
 #include <string>
 #include <utility>
 
-#include "json/arguments.h"
-#include "json/line.h"
+#include "src/format/arguments.h"
+#include "src/format/line.h"
 #include "tools/common/command.h"
 #include "tools/common/output.h"
 #include "tools/common/page_reader.h"

@@ -6,8 +6,8 @@
 #include <utility>
 #include <vector>
 
-#include "json/input_limits.h"
-#include "json/arguments.h"
+#include "src/format/arguments.h"
+#include "src/format/input_limits.h"
 #include "tools/common/output.h"
 #include "tools/common/settings.h"
 #include "tools/kv/range_text.h"

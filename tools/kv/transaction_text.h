@@ -22,7 +22,7 @@
 #include <string>
 #include <string_view>
 
-#include "json/transaction.h"
+#include "src/format/transaction.h"
 
 namespace quorate::tools {
 

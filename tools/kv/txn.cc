@@ -10,7 +10,7 @@
 #include <type_traits>
 #include <variant>
 
-#include "cli/text_file.h"
+#include "src/flags/text_file.h"
 #include "tools/kv/transaction_text.h"
 #include "tools/kv/writes.h"
 

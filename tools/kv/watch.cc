@@ -10,8 +10,8 @@
 
 #include "client/common/parse.h"
 #include "client/common/quantity.h"
-#include "json/arguments.h"
-#include "json/changes.h"
+#include "src/format/arguments.h"
+#include "src/format/changes.h"
 #include "tools/common/command.h"
 #include "tools/common/output.h"
 #include "tools/kv/change_command.h"

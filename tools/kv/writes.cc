@@ -11,7 +11,7 @@
 #include <optional>
 #include <string>
 
-#include "json/arguments.h"
+#include "src/format/arguments.h"
 #include "tools/kv/delete_range.h"
 
 namespace quorate::tools {

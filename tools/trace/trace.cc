@@ -9,7 +9,7 @@
 #include <utility>
 #include <vector>
 
-#include "json/request_groups.h"
+#include "src/format/request_groups.h"
 #include "tools/common/command.h"
 #include "tools/common/node_documents.h"
 #include "tools/common/output.h"

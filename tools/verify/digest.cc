@@ -9,7 +9,7 @@
 #include <tuple>
 #include <utility>
 
-#include "json/base64.h"
+#include "src/format/base64.h"
 
 namespace quorate::tools::verify {
 namespace {

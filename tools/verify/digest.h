@@ -8,8 +8,8 @@
 #include <string>
 #include <vector>
 
-#include "json/replies.h"
 #include "quorate/administration.h"
+#include "src/format/replies.h"
 
 namespace quorate::tools::verify {
 

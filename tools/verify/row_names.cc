@@ -5,7 +5,7 @@
 #include <cstddef>
 #include <cstdint>
 
-#include "json/escape.h"
+#include "src/format/escape.h"
 
 namespace quorate::tools::verify {
 namespace {

@@ -6,7 +6,7 @@
 #include <system_error>
 
 #include "client/tls/password.h"
-#include "json/base64.h"
+#include "src/format/base64.h"
 
 namespace quorate::etcd_api {
 namespace {

@@ -3,8 +3,8 @@
 #include <cstddef>
 #include <string_view>
 
-#include "json/escape.h"
 #include "src/etcd_api/gateway/json_writer.h"
+#include "src/format/escape.h"
 
 namespace quorate::etcd_api::gateway {
 namespace {

@@ -11,7 +11,7 @@
 #include <utility>
 #include <vector>
 
-#include "json/base64.h"
+#include "src/format/base64.h"
 
 namespace quorate::etcd_api::gateway {
 namespace {

@@ -7,8 +7,8 @@
 #include <cstdint>
 #include <optional>
 
-#include "json/base64.h"
-#include "json/escape.h"
+#include "src/format/base64.h"
+#include "src/format/escape.h"
 
 namespace quorate::etcd_api::gateway {
 namespace {

@@ -12,8 +12,8 @@
 #include <string>
 #include <vector>
 
-#include "diagnosis/node_report.h"
 #include "quorate/client.h"
+#include "src/diagnosis/node_report.h"
 
 namespace quorate::http_api {
 

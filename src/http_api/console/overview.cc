@@ -6,10 +6,10 @@
 #include <tuple>
 #include <utility>
 
-#include "diagnosis/diagnosis.h"
-#include "diagnosis/incidents.h"
-#include "json/request_groups.h"
-#include "json/status.h"
+#include "src/diagnosis/diagnosis.h"
+#include "src/diagnosis/incidents.h"
+#include "src/format/request_groups.h"
+#include "src/format/status.h"
 #include "src/http_api/replies.h"
 
 namespace quorate::http_api {

@@ -4,9 +4,9 @@
 #include <iostream>
 #include <utility>
 
-#include "cli/program.h"
 #include "client/common/address.h"
 #include "client/common/route.h"
+#include "src/flags/program.h"
 #include "src/http_api/host_names.h"
 #include "src/server/config/dev_mode.h"
 #include "src/server/config/flags.h"

@@ -4,7 +4,7 @@
 
 #include <utility>
 
-#include "cli/environment.h"
+#include "src/flags/environment.h"
 
 namespace quorate::server {
 namespace {

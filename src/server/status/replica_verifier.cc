@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
-#include "json/base64.h"
+#include "src/format/base64.h"
 #include "src/node/replica.h"
 #include "src/server/metrics/metrics.h"
 #include "src/server/util/logger.h"

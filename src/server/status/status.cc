@@ -2,14 +2,14 @@
 
 #include <spdlog/fmt/fmt.h>
 
-#include "json/status.h"
 #include "raft/format.h"
+#include "src/format/status.h"
 #include "src/node/replica.h"
 #include "src/server/leader_transfer/preferred_leader_policy.h"
-#include "src/server/protocol/history_status_codec.h"
-#include "src/server/protocol/member_list.h"
 #include "src/server/peer/etcd_urls.h"
 #include "src/server/peer/peer_transport.h"
+#include "src/server/protocol/history_status_codec.h"
+#include "src/server/protocol/member_list.h"
 #include "src/server/service/service.h"
 
 namespace quorate::server {

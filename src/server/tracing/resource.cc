@@ -4,9 +4,9 @@
 #include <string_view>
 #include <utility>
 
-#include "cli/environment.h"
 #include "client/common/address.h"
 #include "client/common/utf8.h"
+#include "src/flags/environment.h"
 #include "src/http_api/parameters.h"
 #include "src/server/tracing/request_spans.h"
 #include "src/server/util/logger.h"

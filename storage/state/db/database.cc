@@ -13,7 +13,7 @@
 #include "storage/state/db/database_view.h"
 #include "storage/state/db/engine.h"
 #include "storage/state/db/flusher.h"
-#include "storage/state/db/history_file.h"
+#include "storage/state/db/recent_changes_file.h"
 #include "storage/state/db/state_applier.h"
 #include "storage/state/db/state_hasher.h"
 #include "storage/state/db/state_reader.h"
@@ -56,7 +56,7 @@ class Database final : public StateMachine {
         }),
         flusher_(engine_, layers_, options.memtable_bytes, applied, change_log_,
                  [this](const Layer& layer) { CacheLayer(layer); }) {
-    ReadHistoryFile(*engine_, applied.index, change_log_);
+    ReadRecentChangesFile(*engine_, applied.index, change_log_);
   }
   Status Load() { return applier_.Load(); }
 

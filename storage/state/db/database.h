@@ -9,7 +9,7 @@
 //   database_view.h merged_cursor.h  consistent views and scans of the memtables and RocksDB
 //   cached_past.h                    reads past versions from memory, without a view
 //   flusher.h sst_ingester.h         flushing memtables to RocksDB
-//   history_file.h                   the recent changes that each flush saves for watchers
+//   recent_changes_file.h            the recent changes that each flush saves for watchers
 //   reclaimer.h                      compactions that free disk space, with garbage_estimator.h and
 //                                    reclaim_plan.h
 //   state_hasher.h state_digest.h    hashing the state for Verify commands

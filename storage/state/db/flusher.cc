@@ -7,7 +7,7 @@
 #include <string>
 #include <utility>
 
-#include "storage/state/db/history_file.h"
+#include "storage/state/db/recent_changes_file.h"
 #include "storage/state/db/sst_ingester.h"
 
 namespace quorate::storage {
@@ -125,7 +125,7 @@ Status Flusher::IngestFrozen(SstIngester& ingester, const std::stop_token& stop)
   BackgroundRateLimiter& limiter = engine_->listener->pace();
   limiter.BeginFlush(*engine_->db, layer->bytes());
   Status status = ingester.IngestLayer(*layer, [&] {
-    WriteHistoryFile(*engine_, history_, layer->last.index);
+    WriteRecentChangesFile(*engine_, history_, layer->last.index);
     layers_->BeginIngest();
   });
   limiter.EndFlush(*engine_->db);

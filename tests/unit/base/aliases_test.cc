@@ -1,5 +1,5 @@
 // Aliases of flags, configuration keys and environment variables.
-#include "cli/aliases.h"
+#include "src/flags/aliases.h"
 
 #include <gtest/gtest.h>
 #include <unistd.h>
@@ -8,8 +8,8 @@
 #include <cstdlib>
 #include <fstream>
 
-#include "cli/environment.h"
-#include "cli/program.h"
+#include "src/flags/environment.h"
+#include "src/flags/program.h"
 
 namespace quorate::aliases_test {
 namespace {

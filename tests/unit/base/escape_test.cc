@@ -1,5 +1,5 @@
 // Escaping works on many bytes at a time, and must not depend on where in the text a byte is.
-#include "json/escape.h"
+#include "src/format/escape.h"
 
 #include <gtest/gtest.h>
 
@@ -9,8 +9,8 @@
 #include <vector>
 
 #include "client/common/utf8.h"
-#include "json/base64.h"
-#include "json/line.h"
+#include "src/format/base64.h"
+#include "src/format/line.h"
 
 namespace quorate::escape_test {
 namespace {

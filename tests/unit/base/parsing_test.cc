@@ -3,12 +3,12 @@
 
 #include <random>
 
-#include "cli/configuration.h"
-#include "cli/environment.h"
-#include "cli/text_file.h"
 #include "client/common/address.h"
 #include "client/common/quantity.h"
 #include "quorate/client.h"
+#include "src/flags/configuration.h"
+#include "src/flags/environment.h"
+#include "src/flags/text_file.h"
 
 namespace quorate::parsing_test {
 namespace {

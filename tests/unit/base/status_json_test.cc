@@ -3,7 +3,7 @@
 
 #include "client/net/status_codec.h"
 #include "client/proto/wire.pb.h"
-#include "json/status.h"
+#include "src/format/status.h"
 
 namespace quorate::status_json_test {
 namespace {

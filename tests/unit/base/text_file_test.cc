@@ -1,5 +1,5 @@
 // Decoding of text files, and detection of files that are not text.
-#include "cli/text_file.h"
+#include "src/flags/text_file.h"
 
 #include <gtest/gtest.h>
 

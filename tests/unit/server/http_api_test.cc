@@ -7,7 +7,7 @@
 #include <string>
 
 #include "client/common/denial.h"
-#include "json/line.h"
+#include "src/format/line.h"
 #include "src/http_api/access_rules.h"
 #include "src/http_api/openapi.h"
 #include "src/http_api/parameters.h"

@@ -9,13 +9,13 @@
 #include <nlohmann/json.hpp>
 #include <sstream>
 
-#include "cli/environment.h"
+#include "src/flags/environment.h"
 #include "src/server/config/command_line.h"
-#include "src/server/util/logger.h"
 #include "src/server/config/memory_limit.h"
-#include "src/server/metrics/metrics.h"
 #include "src/server/config/options.h"
+#include "src/server/metrics/metrics.h"
 #include "src/server/peer/peer_codec.h"
+#include "src/server/util/logger.h"
 #include "src/server/util/slots.h"
 
 namespace quorate::server::server_parts_test {

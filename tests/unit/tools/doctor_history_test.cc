@@ -1,7 +1,7 @@
 // Tests the rules of `quorate doctor` for the history of keys.
 #include <gtest/gtest.h>
 
-#include "diagnosis/diagnosis.h"
+#include "src/diagnosis/diagnosis.h"
 
 namespace quorate::diagnosis::doctor_history_test {
 namespace {

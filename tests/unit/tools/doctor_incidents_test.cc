@@ -1,7 +1,7 @@
 // Tests the rules for restarts, stalls, isolation, advice and ended incidents.
 #include <gtest/gtest.h>
 
-#include "diagnosis/incidents.h"
+#include "src/diagnosis/incidents.h"
 
 namespace quorate::diagnosis::doctor_incidents_test {
 namespace {

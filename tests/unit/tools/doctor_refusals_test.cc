@@ -1,7 +1,7 @@
 // Tests the rules of `quorate doctor` for rejected requests and members.
 #include <gtest/gtest.h>
 
-#include "diagnosis/diagnosis.h"
+#include "src/diagnosis/diagnosis.h"
 
 namespace quorate::diagnosis::doctor_refusals_test {
 namespace {

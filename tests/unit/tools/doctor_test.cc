@@ -1,7 +1,7 @@
 // Tests the rules of `quorate doctor` on synthetic node histories.
 #include <gtest/gtest.h>
 
-#include "diagnosis/diagnosis.h"
+#include "src/diagnosis/diagnosis.h"
 #include "tools/doctor/bundle.h"
 
 namespace quorate::diagnosis::doctor_test {

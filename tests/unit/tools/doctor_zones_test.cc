@@ -1,7 +1,7 @@
 // Tests the rules of `quorate doctor` for zones, priorities and wide-area links.
 #include <gtest/gtest.h>
 
-#include "diagnosis/diagnosis.h"
+#include "src/diagnosis/diagnosis.h"
 
 namespace quorate::diagnosis::doctor_zones_test {
 namespace {

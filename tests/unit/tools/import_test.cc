@@ -8,7 +8,7 @@
 #include <utility>
 #include <vector>
 
-#include "json/escape.h"
+#include "src/format/escape.h"
 #include "tests/unit/tools/import_reading.h"
 #include "tools/import/format.h"
 

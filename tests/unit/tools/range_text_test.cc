@@ -6,8 +6,8 @@
 #include <variant>
 
 #include "client/proto/limits.h"
-#include "json/input_limits.h"
-#include "json/scan_progress.h"
+#include "src/format/input_limits.h"
+#include "src/format/scan_progress.h"
 #include "tools/kv/transaction_text.h"
 #include "tools/verify/row_names.h"
 

@@ -9,7 +9,7 @@ from typing import Iterator
 from .cpp_source import SourceError
 from .markdown import code, fenced, full_stop, prose, sentence, table
 
-DESCRIPTION_COLUMN = 30  # cli/help_layout.cc
+DESCRIPTION_COLUMN = 30  # src/flags/help_layout.cc
 SECTIONS = ("Positionals:", "Options:", "Subcommands:")
 MACHINE_DEPENDENT_DEFAULTS = {"--cache-bytes"}  # The description explains the default.
 

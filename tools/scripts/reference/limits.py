@@ -182,7 +182,7 @@ SECTIONS = {
               "Flow control stops the client"),
     ],
     "Files that programs read": [
-        Limit("Configuration file", "cli/program.cc", "kMaxFileBytes", size, "The program does not start"),
+        Limit("Configuration file", "src/flags/program.cc", "kMaxFileBytes", size, "The program does not start"),
         Limit("Line of an import", "tools/import/source.h", "kMaxLineBytes", size, "The import reports an error"),
         Limit("Row of a CSV import", "tools/import/csv_reader.h", "kMaxRowBytes", size, "The import reports an error"),
         Limit("Columns of a CSV import", "tools/import/csv_reader.h", "kMaxCells", count, "The import reports an error"),

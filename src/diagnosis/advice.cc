@@ -1,0 +1,75 @@
+// Completes the advice once all findings are known, so that it names only commands that can
+// succeed.
+#include <algorithm>
+
+#include "src/diagnosis/diagnosis.h"
+
+namespace quorate::diagnosis {
+namespace {
+
+constexpr double kResponsiveMs = 1000;
+
+// Whether `node` is connected to `peer`, hears from it and gets answers to its pings.
+bool IsInTouch(const NodeHistory& node, std::uint64_t peer) {
+  const Json* link = node.LinkTo(peer);
+  const PeerStatus* status = node.PeerStatusOf(peer);
+  return link != nullptr && (status == nullptr || status->connected) &&
+         NumberAt(*link, "/heard_ms").value_or(kResponsiveMs) < kResponsiveMs &&
+         NumberAt(*link, "/answered_ms").value_or(0) < kResponsiveMs;
+}
+
+bool IsCaughtUp(const NodeHistory& leader, const NodeHistory& node) {
+  const PeerStatus* progress = leader.PeerStatusOf(node.id());
+  const bool replicating =
+      progress == nullptr || (progress->state != "probe" && progress->state != "snapshot");
+  return replicating && !node.JustStarted(kWarmUpSeconds) &&
+         NumberAt(*node.samples().back().json, "/age_ms").value_or(kResponsiveMs) < kResponsiveMs;
+}
+
+// Whether a finding other than `except` makes the node a poor leader.
+bool IsAtFault(const Findings& findings, const Finding& except, std::uint64_t node) {
+  return std::ranges::any_of(findings, [&](const Finding& finding) {
+    return &finding != &except && finding.nodes.contains(node) && finding.kind != "ZONE MAJORITY";
+  });
+}
+
+// Returns 0 if no voter can take over from `leader` and keep the leadership.
+std::uint64_t ChooseNewLeader(const Histories& nodes, const Findings& findings,
+                              const Finding& reason, const NodeHistory& leader) {
+  const NodeStatus* current = leader.status();
+  for (const NodeHistory& node : nodes) {
+    const NodeStatus* status = node.status();
+    if (status == nullptr || node.id() == leader.id() || !IsVoter(nodes, node)) continue;
+    const bool reachable = IsInTouch(node, leader.id()) && IsInTouch(leader, node.id());
+    if (reachable && IsCaughtUp(leader, node) && !IsAtFault(findings, reason, node.id()) &&
+        status->leader_priority >= current->leader_priority) {
+      return node.id();
+    }
+  }
+  return 0;
+}
+
+bool NeedsQuorum(const std::string& advice) {
+  return std::ranges::any_of(
+      std::initializer_list<const char*>{"`quorate member", "`quorate leader", "`quorate freeze",
+                                         "`quorate verify"},
+      [&](const char* command) { return advice.find(command) != std::string::npos; });
+}
+
+}  // namespace
+
+void CompleteAdvice(const Histories& nodes, Findings& findings) {
+  const bool no_leader = std::ranges::find(findings, "NO LEADER", &Finding::kind) != findings.end();
+  for (Finding& finding : findings) {
+    if (no_leader && finding.kind != "NO LEADER" && NeedsQuorum(finding.advice)) {
+      finding.advice.insert(0, "restore a majority first. Once there is a leader, ");
+    }
+    const auto slow = std::ranges::find(nodes, finding.slow_node, &NodeHistory::id);
+    if (slow == nodes.end() || !slow->is_leader()) continue;
+    if (const std::uint64_t target = ChooseNewLeader(nodes, findings, finding, *slow)) {
+      finding.advice.insert(0, "run `quorate leader move " + std::to_string(target) + "`, then ");
+    }
+  }
+}
+
+}  // namespace quorate::diagnosis

@@ -1,0 +1,24 @@
+// Problems of the last ten minutes that have ended.
+#pragma once
+
+#include <cstdint>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "src/diagnosis/diagnosis.h"
+
+namespace quorate::diagnosis {
+
+struct Incident {
+  std::string kind;               // "OUTAGE"
+  std::string description;        // what happened, without the times below
+  std::set<std::uint64_t> nodes;  // the nodes at fault, if they are known
+  Milliseconds ended_ago{0};      // how long before the histories were taken it ended
+  Milliseconds duration{0};       // 0 if it is unknown, or if the incident is a single event
+};
+
+// The most recent incident comes first.
+std::vector<Incident> EndedIncidents(const Histories& nodes);
+
+}  // namespace quorate::diagnosis

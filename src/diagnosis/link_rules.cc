@@ -1,0 +1,234 @@
+// Rules for lossy links between nodes, and for clock skew.
+#include <algorithm>
+#include <cmath>
+#include <map>
+
+#include "src/diagnosis/diagnosis.h"
+#include "src/diagnosis/events.h"
+
+namespace quorate::diagnosis {
+namespace {
+
+constexpr std::size_t kPingTimeoutSeconds = 7;  // a ping is counted as lost within this time
+constexpr std::size_t kLossWindow = 30;         // seconds
+constexpr std::size_t kBurstGapSeconds = 2;
+constexpr int kMinPartialLossSeconds = 3;
+// TCP retransmits a lost packet after 200 ms or more, which shows as a round trip this long.
+constexpr double kRetransmitDelayUs = 150'000;
+constexpr double kMinRetransmits = 3;
+// With a slower median, occasional delays are attributed to a busy node.
+constexpr double kFastRoundTripUs = 2000;
+constexpr std::size_t kSlowestWindowSeconds = 10;  // the period that each "slowest_us" covers
+constexpr double kClockSkewUs = 500'000;
+
+// The increase of a link counter during the second that lies `back` seconds in the past.
+double CounterIncrease(const std::vector<const Json*>& seconds, std::size_t back,
+                       std::uint64_t peer, const char* count) {
+  if (back + 2 > seconds.size()) return 0;
+  const auto at = [&](std::size_t second) {
+    const Json* link = FindPeer(*seconds[seconds.size() - second], peer);
+    return link == nullptr ? std::nullopt : NumberAt(*link, count);
+  };
+  const auto now = at(back + 1);
+  const auto before = at(back + 2);
+  return now && before ? std::max(*now - *before, 0.0) : 0;
+}
+
+// Unanswered pings. A single outage, such as a restart, loses all pings for a few seconds. A lossy
+// link repeatedly loses some of them.
+struct PingLosses {
+  double pings = 0;
+  double lost = 0;
+  int bursts = 0;   // separate periods of loss
+  int partial = 0;  // seconds in which at most half of the pings were lost
+};
+
+// The latest seconds in which a lost ping cannot be due to the node's start or to a stall.
+std::size_t UndisturbedSeconds(const NodeHistory& node) {
+  constexpr double kWindowMs = 1000.0 * (kLossWindow + kPingTimeoutSeconds);
+  std::size_t seconds = node.samples().size();
+  for (const Stall& stall : StallsOf(node, {kWindowMs, 0})) {
+    if (stall.period.length() < kLongStallMs) continue;
+    seconds = std::min(seconds, static_cast<std::size_t>(stall.period.ended / 1000));
+  }
+  return std::min(seconds - std::min(seconds, kPingTimeoutSeconds), kLossWindow);
+}
+
+PingLosses CountPingLosses(const NodeHistory& node, std::uint64_t peer, std::size_t window) {
+  PingLosses losses;
+  const std::vector<const Json*> seconds = node.Last(kLossWindow + 1);
+  std::size_t quiet = kBurstGapSeconds;  // consecutive seconds without a loss
+  for (std::size_t back = 0; back < window; ++back) {
+    const double lost = CounterIncrease(seconds, back, peer, "/lost_pings");
+    const double pings = CounterIncrease(seconds, back, peer, "/pings");
+    losses.pings += pings;
+    losses.lost += lost;
+    if (lost > 0 && quiet >= kBurstGapSeconds) ++losses.bursts;
+    if (lost > 0 && lost <= pings / 2) ++losses.partial;
+    quiet = lost > 0 ? 0 : quiet + 1;
+  }
+  if (losses.pings == 0) losses.pings = kLossWindow;  // early releases do not count them
+  return losses;
+}
+
+bool IsLossy(const PingLosses& losses) {
+  return losses.bursts >= 2 || losses.partial >= kMinPartialLossSeconds;
+}
+
+// The packets that TCP retransmitted within the loss window. Early releases do not count them.
+double CountRetransmits(const NodeHistory& node, std::uint64_t peer) {
+  const std::vector<const Json*> seconds = node.Last(kLossWindow + 1);
+  double packets = 0;
+  for (std::size_t back = 0; back < kLossWindow; ++back) {
+    packets += CounterIncrease(seconds, back, peer, "/resent_packets");
+  }
+  return packets;
+}
+
+// Whether most pings are fast, but some are repeatedly delayed by retransmissions.
+bool HasRetransmitDelays(const NodeHistory& node, std::uint64_t peer) {
+  // Without retransmissions, the delays come from a busy node.
+  if (node.LinkTo(peer)->contains("resent_packets") &&
+      CountRetransmits(node, peer) < kMinRetransmits) {
+    return false;
+  }
+  int windows = 0;
+  const std::vector<const Json*> seconds = node.Last(kLossWindow);
+  for (std::size_t back = 1; back <= seconds.size(); back += kSlowestWindowSeconds) {
+    const Json* link = FindPeer(*seconds[seconds.size() - back], peer);
+    if (link == nullptr) continue;
+    const double slowest = NumberAt(*link, "/slowest_us").value_or(0);
+    const double typical = NumberAt(*link, "/round_trip_us").value_or(slowest);
+    if (slowest >= kRetransmitDelayUs && typical <= kFastRoundTripUs) ++windows;
+  }
+  return windows >= 2;
+}
+
+// Whether a finding explains the lost pings of the link.
+bool IsCut(const Findings& findings, const NodeHistory& a, const NodeHistory& b) {
+  return std::ranges::any_of(findings, [&](const Finding& finding) {
+    const std::size_t ends = finding.nodes.count(a.id()) + finding.nodes.count(b.id());
+    if (finding.kind == "ISOLATED") return ends > 0;
+    return ends == 2 &&
+           (finding.kind == "NO LINK" || finding.kind == "ONE-WAY" || finding.kind == "PARTITION");
+  });
+}
+
+// The offset of the node's clock in microseconds, by the peer that measured it.
+std::map<std::uint64_t, double> ClockOffsetsOf(const Histories& nodes, const NodeHistory& node) {
+  std::map<std::uint64_t, double> offsets;
+  for (const NodeHistory& other : nodes) {
+    const Json* link = other.id() == node.id() ? nullptr : other.LinkTo(node.id());
+    if (link == nullptr) continue;
+    const auto offset = NumberAt(*link, "/clock_us");
+    // A measurement may be wrong by half of its round trip.
+    const bool precise = NumberAt(*link, "/quickest_us").value_or(0) < kClockSkewUs;
+    if (offset && precise) offsets[other.id()] = *offset;
+  }
+  return offsets;
+}
+
+// Whether the node's wall clock has moved against its monotonic clock during its history.
+bool ClockJumped(const NodeHistory& node) {
+  if (!node.has_history()) return false;
+  const auto present = [](const Sample& sample) {
+    return NumberAt(*sample.json, "/at_ms").value_or(-sample.ago) + sample.ago;
+  };
+  const double drift = static_cast<double>(node.samples().size());  // delays are rounded down
+  const double jump = present(node.samples().back()) - present(node.samples().front());
+  return std::abs(jump) - drift >= kClockSkewUs / 1000;
+}
+
+// Whether the node measured a clock that matches its own, perhaps of a peer that is down now.
+bool MatchesAnotherClock(const Histories& nodes, const NodeHistory& node) {
+  return std::ranges::any_of(nodes, [&](const NodeHistory& peer) {
+    const Json* link = node.LinkTo(peer.id());
+    return link != nullptr &&
+           std::abs(NumberAt(*link, "/clock_us").value_or(kClockSkewUs)) < kClockSkewUs;
+  });
+}
+
+Finding DescribeClock(const std::set<std::uint64_t>& ids, double offset) {
+  const std::string amount = FormatMsOrSeconds(Microseconds(std::abs(offset)));
+  const std::string how = amount + (ids.size() > 1 ? " apart" : offset > 0 ? " ahead" : " behind");
+  const std::string clocks = (ids.size() > 1 ? "the clocks of " : "the clock of ") + NameNodes(ids);
+  return {.kind = "CLOCK",
+          .description = (ids.size() > 1 ? clocks + " are " : NameNodes(ids) + " is ") + how,
+          .advice = std::string("fix NTP on ") + (ids.size() > 1 ? "these hosts" : "that host") +
+                    ". Consistency is not affected, but log timestamps are skewed: use `quorate "
+                    "logs` to merge the logs in order",
+          .nodes = ids,
+          .summary = clocks + (ids.size() > 1 ? " were " : " was ") + how};
+}
+
+}  // namespace
+
+void FindLossyLinks(const Histories& nodes, Findings& findings) {
+  bool any_clean_link = false;  // delays on every link mean that the nodes are busy
+  ForEachPair(nodes, [&](const NodeHistory& a, const NodeHistory& b) {
+    any_clean_link =
+        any_clean_link || (!HasRetransmitDelays(a, b.id()) && !HasRetransmitDelays(b, a.id()));
+  });
+  std::string names;
+  std::set<std::uint64_t> ends;
+  PingLosses total;
+  ForEachPair(nodes, [&](const NodeHistory& a, const NodeHistory& b) {
+    if (IsCut(findings, a, b)) return;
+    const std::size_t window = std::min(UndisturbedSeconds(a), UndisturbedSeconds(b));
+    const PingLosses there = CountPingLosses(a, b.id(), window);
+    const PingLosses back = CountPingLosses(b, a.id(), window);
+    const bool undisturbed = window + kPingTimeoutSeconds >= kLossWindow &&
+                             !HasFindingFor(findings, a.id(), {"STOOD STILL"}) &&
+                             !HasFindingFor(findings, b.id(), {"STOOD STILL"});
+    if (IsLossy(there) || IsLossy(back)) {
+      total.lost += there.lost + back.lost;
+      total.pings += there.pings + back.pings;
+    } else if (!any_clean_link || !undisturbed ||
+               (!HasRetransmitDelays(a, b.id()) && !HasRetransmitDelays(b, a.id()))) {
+      return;
+    }
+    names += (names.empty() ? "" : ", ") + std::to_string(a.id()) + " - " + std::to_string(b.id());
+    ends.insert({a.id(), b.id()});
+  });
+  if (ends.empty()) return;
+  findings.push_back(
+      {"LOSSY LINK",
+       names + ": " +
+           (total.lost > 0
+                ? std::to_string(std::lround(total.lost)) + " of " +
+                      std::to_string(std::lround(total.pings)) +
+                      " pings were lost in the last 30 seconds"
+                : "latency is normally low, but TCP retransmissions delay some messages"),
+       "check the network between these hosts for errors and dropped packets (mtr, ethtool -S)",
+       ends, names + ": packets were lost"});
+}
+
+// A node's clock is wrong if it differs from the clocks of all peers that measured it. A single
+// peer may be the wrong one itself.
+void FindClockSkew(const Histories& nodes, Findings& findings) {
+  std::vector<const NodeHistory*> undecided;
+  for (const NodeHistory& node : nodes) {
+    std::vector<double> seen;
+    for (const auto& [peer, offset] : ClockOffsetsOf(nodes, node)) seen.push_back(offset);
+    const bool skewed = !seen.empty() && std::ranges::all_of(seen, [](double offset) {
+      return std::abs(offset) >= kClockSkewUs;
+    });
+    if (!skewed) continue;
+    if (seen.size() > 1 || ClockJumped(node)) {
+      findings.push_back(DescribeClock({node.id()}, Quantile(seen, 0.5).value_or(0)));
+    } else {
+      undecided.push_back(&node);
+    }
+  }
+  for (const NodeHistory* node : undecided) {
+    const auto [peer, offset] = *ClockOffsetsOf(nodes, *node).begin();
+    const auto other = std::ranges::find(nodes, peer, &NodeHistory::id);
+    if (HasFindingFor(findings, peer, {"CLOCK"}) || ClockJumped(*other)) continue;
+    if (MatchesAnotherClock(nodes, *node)) continue;
+    std::set<std::uint64_t> suspects = {node->id()};
+    if (!MatchesAnotherClock(nodes, *other)) suspects.insert(peer);
+    findings.push_back(DescribeClock(suspects, offset));
+  }
+}
+
+}  // namespace quorate::diagnosis

@@ -1,0 +1,47 @@
+#include "src/format/scan_progress.h"
+
+#include <cstddef>
+#include <string>
+#include <utility>
+
+namespace quorate {
+namespace {
+
+// A range bound may not be longer than a key, so the longest keys cannot be extended by a byte.
+std::string RangeBoundAfter(const std::string& key) {
+  constexpr std::size_t kMaxBoundBytes = 4 << 10;
+  if (key.size() < kMaxBoundBytes) return key + '\0';
+  const Range extensions = Range::Prefix(key);
+  return extensions.last.empty() ? key + '\0' : extensions.last;
+}
+
+}  // namespace
+
+ScanProgress::ScanProgress(Range range, ScanOptions options)
+    : range_(std::move(range)), options_(std::move(options)) {}
+
+ScanOptions ScanProgress::options() const {
+  ScanOptions options = options_;
+  if (options.limit != 0) options.limit -= count_;
+  return options;
+}
+
+void ScanProgress::Advance(ScanPage& page) {
+  if (options_.limit != 0 && page.items.size() > options_.limit - count_) {
+    page.items.resize(options_.limit - count_);
+  }
+  count_ += options_.count_only ? page.count : page.items.size();
+  if (page.items.empty()) return;
+  range_.first = RangeBoundAfter(page.items.back().key);
+  resumes_ = 0;
+}
+
+bool ScanProgress::Resume() {
+  constexpr int kMaxResumes = 3;
+  if (!options_.level.as_of || ++resumes_ > kMaxResumes) return false;
+  // Pages without items do not show where they end, so the count starts again.
+  if (options_.count_only) count_ = 0;
+  return true;
+}
+
+}  // namespace quorate

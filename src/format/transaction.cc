@@ -1,0 +1,193 @@
+#include "src/format/transaction.h"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include "src/format/input_limits.h"
+
+namespace quorate {
+namespace {
+
+tl::unexpected<std::string> NotInRangeTransaction(std::string_view part) {
+  return tl::make_unexpected(
+      std::string(part) +
+      " is not available in a range transaction, which has only put, del, get and txn, and "
+      "compares values as bytes. Ranges, nesting, most options and values over 1 MiB need one");
+}
+
+Parsed<RangeCompare> ToRangePart(AnyCompare any) {
+  if (auto* range = std::get_if<RangeCompare>(&any)) return std::move(*range);
+  auto& compare = std::get<Compare>(any);
+  if (const auto* revision = std::get_if<std::uint64_t>(&compare.with)) {
+    return RangeCompare::Revision(std::move(compare.key), compare.relation, *revision);
+  }
+  if (auto* value = std::get_if<std::string>(&compare.with)) {
+    return RangeCompare::Value(std::move(compare.key), compare.relation, std::move(*value));
+  }
+  return NotInRangeTransaction("the comparison 'number'");
+}
+
+Parsed<RangeOperation> ToRangePart(AnyOperation any) {
+  if (auto* range = std::get_if<RangeOperation>(&any)) return std::move(*range);
+  auto& change = std::get<Change>(any);
+  switch (change.kind) {
+    case Change::Kind::kPut:
+      return RangeOperation(RangePut{.key = std::move(change.key),
+                                     .value = std::move(change.value),
+                                     .lease = change.lease,
+                                     .ttl = change.ttl});
+    case Change::Kind::kDelete:
+      return RangeOperation(RangeDelete{.keys = std::move(change.key)});
+    case Change::Kind::kGet:
+      return RangeOperation(RangeRead{.keys = std::move(change.key)});
+    default:
+      return NotInRangeTransaction("the operation " + Quoted(NameOf(change.kind)));
+  }
+}
+
+template <typename Any, typename Part>
+Parsed<void> MoveAsRangeParts(std::vector<Any>& from, std::vector<Part>& to) {
+  for (Any& any : from) {
+    Parsed<Part> part = ToRangePart(std::move(any));
+    if (!part) return tl::make_unexpected(std::move(part.error()));
+    to.push_back(*std::move(part));
+  }
+  return {};
+}
+
+template <typename Part, typename Any>
+std::vector<Part> MoveAsPlainParts(std::vector<Any>& from) {
+  std::vector<Part> parts;
+  parts.reserve(from.size());
+  for (Any& any : from) parts.push_back(std::get<Part>(std::move(any)));
+  return parts;
+}
+
+bool IsPlainCompare(const AnyCompare& any) {
+  return std::holds_alternative<Compare>(any);
+}
+
+bool IsPlainOperation(const AnyOperation& any) {
+  const auto* change = std::get_if<Change>(&any);
+  return change != nullptr &&
+         (change->kind != Change::Kind::kPut || change->value.size() <= input_limits::kMaxPutBytes);
+}
+
+// Results.
+
+Json RangeItemsToJson(const std::vector<Item>& items, bool keys_only) {
+  Json array = Json::array();
+  for (const Item& item : items) AddScanItem(array.emplace_back(), item, keys_only);
+  return array;
+}
+
+Json StartResult(std::string_view operation, const KeyOrRange& keys, bool found) {
+  Json json;
+  json["operation"] = operation;
+  if (!keys.last) AddBytes(json, "key", keys.first);
+  json["found"] = found;
+  return json;
+}
+
+Json ResultToJson(const RangePut& put, const RangeResult& result) {
+  Json json = StartResult("put", put.key, result.count > 0);
+  if (put.return_previous) json["previous_items"] = RangeItemsToJson(result.items, false);
+  return json;
+}
+
+Json ResultToJson(const RangeDelete& del, const RangeResult& result) {
+  Json json = StartResult("del", del.keys, result.count > 0);
+  json["deleted"] = result.count;
+  if (del.return_previous) json["previous_items"] = RangeItemsToJson(result.items, false);
+  return json;
+}
+
+// The get of one key has the fields that it has in a Transaction.
+Json ResultToJson(const RangeRead& read, const RangeResult& result) {
+  const bool found = read.count_only ? result.count > 0 : !result.items.empty();
+  Json json = StartResult("get", read.keys, found);
+  if (read.keys.last || read.count_only) json["count"] = result.count;
+  if (read.count_only) return json;
+  if (read.keys.last) {
+    json["more"] = result.more;
+    json["items"] = RangeItemsToJson(result.items, read.keys_only);
+  } else {
+    AddScanItem(json, found ? result.items.front() : Item{.key = read.keys.first}, read.keys_only);
+  }
+  return json;
+}
+
+void AddBranchResults(Json& json, const RangeTransaction& transaction, bool succeeded,
+                      const std::vector<RangeResult>& results);
+
+// NOLINTBEGIN(misc-no-recursion): the parsers limit the depth
+Json ResultToJson(const NestedTransaction& nested, const RangeResult& result) {
+  Json json;
+  json["operation"] = "txn";
+  AddBranchResults(json, nested.get(), result.succeeded, result.results);
+  return json;
+}
+
+void AddBranchResults(Json& json, const RangeTransaction& transaction, bool succeeded,
+                      const std::vector<RangeResult>& results) {
+  const auto& branch = succeeded ? transaction.then : transaction.otherwise;
+  Json array = Json::array();
+  for (std::size_t i = 0; i < std::min(branch.size(), results.size()); ++i) {
+    array.push_back(
+        std::visit([&](const auto& step) { return ResultToJson(step, results[i]); }, branch[i]));
+  }
+  json["succeeded"] = succeeded;
+  json["results"] = std::move(array);
+}
+// NOLINTEND(misc-no-recursion)
+
+}  // namespace
+
+Parsed<RangeTransaction> ToRangeTransaction(TransactionParts parts) {
+  RangeTransaction transaction;
+  Parsed<void> moved = MoveAsRangeParts(parts.when, transaction.when);
+  if (moved) moved = MoveAsRangeParts(parts.then, transaction.then);
+  if (moved) moved = MoveAsRangeParts(parts.otherwise, transaction.otherwise);
+  if (!moved) return tl::make_unexpected(std::move(moved.error()));
+  return transaction;
+}
+
+Parsed<AnyTransaction> ChooseTransaction(TransactionParts parts, bool range) {
+  if (!range && std::ranges::all_of(parts.when, IsPlainCompare) &&
+      std::ranges::all_of(parts.then, IsPlainOperation) &&
+      std::ranges::all_of(parts.otherwise, IsPlainOperation)) {
+    return AnyTransaction(Transaction{.when = MoveAsPlainParts<Compare>(parts.when),
+                                      .then = MoveAsPlainParts<Change>(parts.then),
+                                      .otherwise = MoveAsPlainParts<Change>(parts.otherwise)});
+  }
+  Parsed<RangeTransaction> transaction = ToRangeTransaction(std::move(parts));
+  if (!transaction) return tl::make_unexpected(std::move(transaction.error()));
+  return AnyTransaction(*std::move(transaction));
+}
+
+AnyOperation SimplestPut(RangePut put) {
+  if (put.return_previous || put.keep_value || put.keep_lease) {
+    return RangeOperation(std::move(put));
+  }
+  Change change = Change::Put(std::move(put.key), std::move(put.value));
+  change.Ttl(put.ttl).Lease(put.lease);
+  return change;
+}
+
+Parsed<SortBy> ParseSortBy(std::string_view text) {
+  if (text == "key") return SortBy::kKey;
+  if (text == "value") return SortBy::kValue;
+  if (text == "index") return SortBy::kRevision;
+  if (text == "version") return SortBy::kVersion;
+  if (text == "create-revision" || text == "create_revision") return SortBy::kCreateRevision;
+  return tl::make_unexpected(Quoted(text) +
+                             " is not one of key, value, index, version and create-revision");
+}
+
+void AddTransactionResults(Json& json, const RangeTransaction& transaction,
+                           const RangeTransactionReply& reply) {
+  AddBranchResults(json, transaction, reply.succeeded, reply.results);
+}
+
+}  // namespace quorate
