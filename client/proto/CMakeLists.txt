@@ -1,14 +1,22 @@
 # The wire protocol: messages, framing and limits. The client, the server and storage (to decode commands) link it.
-# protobuf_generate() would drop the folder from "client/proto/wire.pb.h" with Debian 12's CMake.
-set(WIRE_PB ${QUORATE_GENERATED}/client/proto/wire.pb)
-file(MAKE_DIRECTORY ${QUORATE_GENERATED})
+# The schema's files import each other by their bare names. protobuf_generate() would drop the folder from
+# "client/proto/wire.pb.h" with Debian 12's CMake.
+set(WIRE_SCHEMA wire wire_access wire_cluster wire_commands wire_connection wire_errors wire_headers wire_reads)
+set(WIRE_GENERATED ${QUORATE_GENERATED}/client/proto)
+foreach(name IN LISTS WIRE_SCHEMA)
+  list(APPEND WIRE_PROTOS ${CMAKE_CURRENT_SOURCE_DIR}/${name}.proto)
+  list(APPEND WIRE_PB ${WIRE_GENERATED}/${name}.pb.cc ${WIRE_GENERATED}/${name}.pb.h)
+endforeach()
+file(MAKE_DIRECTORY ${WIRE_GENERATED})
 add_custom_command(
-  OUTPUT ${WIRE_PB}.cc ${WIRE_PB}.h
-  COMMAND protobuf::protoc --proto_path=${QUORATE_SOURCES}
-          --cpp_out=${QUORATE_GENERATED} ${QUORATE_SOURCES}/client/proto/wire.proto
-  DEPENDS wire.proto
+  OUTPUT ${WIRE_PB}
+  COMMAND protobuf::protoc --proto_path=${CMAKE_CURRENT_SOURCE_DIR} --cpp_out=${WIRE_GENERATED} ${WIRE_PROTOS}
+  DEPENDS ${WIRE_PROTOS}
   VERBATIM)
-add_library(quorate_proto STATIC frame.cc trace_context.cc ${WIRE_PB}.cc ${WIRE_PB}.h)
+add_library(quorate_proto STATIC frame.cc trace_context.cc ${WIRE_PB})
+# In one file, the parser of a message can inline the parsers of its fields.
+set_target_properties(quorate_proto PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 0)
+set_source_files_properties(frame.cc trace_context.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 target_compile_features(quorate_proto PUBLIC cxx_std_20)
 target_include_directories(quorate_proto PUBLIC $<BUILD_INTERFACE:${QUORATE_SOURCES}>)
 target_include_directories(quorate_proto SYSTEM PUBLIC $<BUILD_INTERFACE:${QUORATE_GENERATED}>)

@@ -17,7 +17,7 @@ def table():
 
 
 def error_codes():
-    sent = re.search(r"(?s)enum Code \{(.*?)\n\}", read("client/proto/wire.proto"))[1]
+    sent = re.search(r"(?s)enum Code \{(.*?)\n\}", read("client/proto/wire_errors.proto"))[1]
     documented = re.findall(r"(?m)^\| `(\w+)` \| \d+ \| `", read("docs/reference/errors.md"))  # includes the client's own
     return {*re.findall(r"(?m)^ +(\w+) = \d+;", sent), *documented} - {"OK"}
 

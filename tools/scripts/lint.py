@@ -86,7 +86,7 @@ def check_types(root: Path, files: list[Path]) -> str:
 
 # ---- clang-tidy: slow, so what has passed is remembered ----
 
-INCLUDED = re.compile(r'^#include "([^"]+)"', re.MULTILINE)
+INCLUDED = re.compile(r'^(?:#include|import(?: public)?) "([^"]+)"', re.MULTILINE)
 
 
 def sources(root: Path, file: Path) -> set[Path]:

@@ -13,8 +13,8 @@ namespace quorate {
 
 struct Explanation;  // quorate/explanation.h
 
-// Codes below 1000 are the nodes' own (client/proto/wire.proto); those from 1000 on are found by
-// this library.
+// Codes below 1000 are the nodes' own (client/proto/wire_errors.proto); those from 1000 on are
+// found by this library.
 enum class ErrorCode : std::uint16_t {
   // Certainly not executed.
   kNotLeader = 1,
