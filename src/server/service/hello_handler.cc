@@ -17,6 +17,8 @@ namespace {
 constexpr std::size_t kMaxClientNameBytes = 128;
 
 static_assert(wire::kGuardKeyVersion == raft::feature::kGuardedWrites);
+static_assert(wire::kOpeningVersion == raft::feature::kOpeningWrites);
+static_assert(wire::kHistoryVersion == raft::feature::kHistory);
 
 std::optional<std::uint64_t> ConfirmationMicros(const Replica& replica) {
   const raft::Duration time = replica.confirmation_time();
