@@ -23,14 +23,6 @@ using Versions = std::map<std::string, std::pair<raft::Index, std::string>>;
 
 class SmallStateMachine {
  public:
-  SmallStateMachine() {
-    raft::Configuration configuration;
-    configuration.feature_version = raft::kFeatureVersion;
-    sessions_.Note(configuration);
-    deadlines_.OnConfiguration(configuration);
-    leases_.OnConfiguration(configuration);
-  }
-
   raft::Index applied() const { return states_.size() - 1; }
 
   void Apply(std::string_view encoded) {
@@ -39,7 +31,7 @@ class SmallStateMachine {
     recorder_.BeginEntry(entry.index);
     const storage::Result<storage::Applied> answer =
         storage::Execute(entry, storage::ParseEntry(entry, command), recorder_,
-                         {sessions_, deadlines_, access_, history_, leases_});
+                         {sessions_, deadlines_, access_, history_, leases_, features_});
     QUORATE_ASSERT(answer && recorder_.status(), "no command makes the state unreadable");
     sessions_.WriteRows(keys_);
     history_.WriteRows(keys_);
@@ -76,6 +68,7 @@ class SmallStateMachine {
   storage::AccessStore access_;
   storage::History history_;
   storage::Leases leases_;
+  storage::Features features_{raft::kFeatureVersion};
   storage::ChangeLog changes_{0, 4 << 10};
   storage::ChangeRecorder recorder_{keys_, changes_, history_};
   std::vector<Versions> states_{1};  // by index

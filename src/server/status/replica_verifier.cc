@@ -16,8 +16,6 @@ namespace {
 
 using storage::StateDigest;
 
-constexpr std::uint32_t kVerifiesReplicas = 8;  // raft::kFeatureVersion
-
 std::string HashText(std::uint64_t hash) {
   return fmt::format("{:016x}", hash);
 }
@@ -65,7 +63,7 @@ void ReplicaVerifier::Sweep(raft::Time now) {
   if (interval_.count() == 0 || now < next_check_) return;
   const raft::Raft& core = replica_.core();
   if (core.role() != raft::Role::kLeader) return;
-  if (core.configuration().feature_version < kVerifiesReplicas) return;
+  if (core.configuration().feature_version < raft::feature::kReplicaVerification) return;
   replica_.ProposeVerification();
   next_check_ = now + interval_;
 }

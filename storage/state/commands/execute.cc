@@ -131,7 +131,7 @@ bool MayCompact(const wire::Command& command, const AccessPolicy* access, const 
 Outcome AdmitHistoryFeature(const wire::Command& command, const Beside& beside,
                             const AccessPolicy* access) {
   // Older members see a command without an operation, and every node must answer as they do.
-  if (!beside.leases.enabled()) {
+  if (!beside.features.Has(raft::feature::kHistory)) {
     return access != nullptr && access->enforced ? Outcome::kDenied : Outcome::kRejected;
   }
   if (command.has_session() && (command.has_maintain_history() || command.has_expire_leases())) {
@@ -168,15 +168,17 @@ Status ExecuteHistoryFeature(const wire::Command& command, const MutationContext
 }
 
 // Older releases skip the unknown field, so it counts only once every member knows it.
-bool IsOpening(const wire::Command& command, const Sessions& sessions) {
-  return command.has_opening() && sessions.has_openings();
+bool IsOpening(const wire::Command& command, Features features) {
+  return command.has_opening() && features.Has(raft::feature::kOpeningWrites);
 }
 
 // Returns 0 if the command has no session.
-std::uint64_t SessionOf(const wire::Command& command, const Sessions& sessions) {
-  if (IsOpening(command, sessions)) return sessions.tokens().SessionOf(command.opening().token());
+std::uint64_t SessionOf(const wire::Command& command, Features features, const Sessions& sessions) {
+  if (IsOpening(command, features)) return sessions.tokens().SessionOf(command.opening().token());
   const std::string& token = command.close_session().token();
-  if (!token.empty() && sessions.has_openings()) return sessions.tokens().SessionOf(token);
+  if (!token.empty() && features.Has(raft::feature::kOpeningWrites)) {
+    return sessions.tokens().SessionOf(token);
+  }
   if (command.has_keep_session()) return command.keep_session().id();
   if (command.has_close_session()) return command.close_session().id();
   return command.session().id();
@@ -185,20 +187,22 @@ std::uint64_t SessionOf(const wire::Command& command, const Sessions& sessions) 
 // Only its owner may use a session, because session ids are easy to guess, cached responses can be
 // requested again, and closing a session deletes keys. Until access control is enforced, a session
 // without an owner is claimed by the first user who uses it.
-bool MayUseSession(const wire::Command& command, const AccessPolicy& access, Sessions& sessions) {
-  const std::uint64_t id = SessionOf(command, sessions);
+bool MayUseSession(const wire::Command& command, const AccessPolicy& access, Features features,
+                   Sessions& sessions) {
+  const std::uint64_t id = SessionOf(command, features, sessions);
   if (id == 0) return true;
   if (access.enforced) {
     return sessions.BelongsTo(id, command.user()) ||
-           (command.has_close_session() && sessions.has_user_rules() &&
+           (command.has_close_session() && features.Has(raft::feature::kSessionShares) &&
             access.IsAdmin(command.user()));
   }
   sessions.Claim(id, command.user());
   return true;
 }
 
-Share ShareOf(const wire::Command& command, const AccessPolicy* access, const Sessions& sessions) {
-  const bool limited = access != nullptr && access->enforced && sessions.has_user_rules() &&
+Share ShareOf(const wire::Command& command, const AccessPolicy* access, Features features) {
+  const bool limited = access != nullptr && access->enforced &&
+                       features.Has(raft::feature::kSessionShares) &&
                        !access->IsAdmin(command.user());
   return limited ? Share::kLimited : Share::kUnlimited;
 }
@@ -208,7 +212,7 @@ void ExecuteAccessChange(const wire::Command& command, KeySpace& rows, const Bes
   beside.access.Execute(command, rows, applied);
   if (applied.outcome != Outcome::kDone) return;
   const auto& removed = command.change_access().removed_users();
-  beside.sessions.EndSessionsOf({removed.begin(), removed.end()}, rows);
+  beside.sessions.EndSessionsOf({removed.begin(), removed.end()}, beside.features, rows);
 }
 
 // Permissions are checked again here, because they may have changed since the request was admitted.
@@ -224,7 +228,8 @@ Status ExecuteIfAllowed(const wire::Command& command, const MutationContext& con
     return {};
   }
   if (IsSessionOperation(command)) {
-    return beside.sessions.Execute(command, ShareOf(command, access, beside.sessions), context.keys,
+    return beside.sessions.Execute(command, context.features,
+                                   ShareOf(command, access, context.features), context.keys,
                                    applied);
   }
   if (command.has_verify()) return {};  // the database hashes its state after this entry
@@ -235,8 +240,8 @@ Status ExecuteIfAllowed(const wire::Command& command, const MutationContext& con
 }
 
 // Older releases skip the unknown field, so a guard key counts only once every member knows it.
-bool IsGuarded(const wire::Command& command, const Sessions& sessions) {
-  return !command.session().guard_key().empty() && sessions.checks_guards();
+bool IsGuarded(const wire::Command& command, Features features) {
+  return !command.session().guard_key().empty() && features.Has(raft::feature::kGuardedWrites);
 }
 
 // The outcome does not show whether the guard key is absent or belongs to another session.
@@ -272,7 +277,7 @@ Status ExecuteOpening(const wire::Command& command, MutationContext context, Ses
     applied.outcome = Outcome::kSessionExpired;
     return {};
   }
-  const Share share = ShareOf(command, access, sessions);
+  const Share share = ShareOf(command, access, context.features);
   wire::SessionRef first;
   first.set_seq(1);
   first.set_id(sessions.tokens().SessionOf(token));
@@ -300,11 +305,11 @@ Status ExecuteOpening(const wire::Command& command, MutationContext context, Ses
 Status ExecuteOnce(const wire::Command& command, const MutationContext& context,
                    const Beside& beside, const AccessPolicy* access, Applied& applied) {
   Sessions& sessions = beside.sessions;
-  if (access != nullptr && !MayUseSession(command, *access, sessions)) {
+  if (access != nullptr && !MayUseSession(command, *access, context.features, sessions)) {
     applied.outcome = Outcome::kSessionExpired;
     return {};
   }
-  if (IsOpening(command, sessions)) {
+  if (IsOpening(command, context.features)) {
     return ExecuteOpening(command, context, sessions, access, applied);
   }
   if (!command.has_session()) return ExecuteIfAllowed(command, context, beside, access, applied);
@@ -312,9 +317,9 @@ Status ExecuteOnce(const wire::Command& command, const MutationContext& context,
     applied.outcome = Outcome::kRejected;
     return {};
   }
-  const Share share = ShareOf(command, access, sessions);
+  const Share share = ShareOf(command, access, context.features);
   if (!sessions.Admit(command.session(), share, context.keys, applied)) return {};
-  QUORATE_RETURN_IF_ERROR(IsGuarded(command, sessions)
+  QUORATE_RETURN_IF_ERROR(IsGuarded(command, context.features)
                               ? ExecuteGuarded(command, context, beside, access, applied)
                               : ExecuteIfAllowed(command, context, beside, access, applied));
   sessions.Keep(command.session(), context.keys, applied);
@@ -331,7 +336,7 @@ Status ExecuteCommand(const wire::Command& command, KeySpace& keys, const Beside
                                 .ttl_expiry = beside.deadlines,
                                 .leases = leases,
                                 .visits = visits,
-                                .has_leases = beside.leases.enabled(),
+                                .features = beside.features,
                                 .index = applied.index,
                                 .session = command.session().id(),
                                 .clock_us = beside.sessions.clock_us(),
@@ -362,9 +367,7 @@ Result<Applied> Execute(const raft::Entry& entry, const wire::Command* command, 
   Applied applied = NewApplied(entry);
   if (entry.kind == raft::EntryKind::kConfiguration) {
     if (const auto now = raft::Configuration::Decode(entry.data.view())) {
-      beside.deadlines.OnConfiguration(*now);
-      beside.sessions.Note(*now);
-      beside.leases.OnConfiguration(*now);
+      beside.features = Features(now->feature_version);
     }
   }
   if (entry.kind != raft::EntryKind::kCommand) return applied;

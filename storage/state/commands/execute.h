@@ -1,6 +1,7 @@
 // Deterministic execution of log entries against a KeySpace. Reading order of this folder:
 //
 //   execute.h                     this file: dispatch, exactly-once execution, range deletes
+//   features.h                    the feature version, which decides what a command does
 //   execute_value.h               put, delete, compare-and-set, increment, append and touch
 //   execute_transaction.h         transactions
 //   execute_range_transaction.h   range transactions, built from the parts in ../ranges/
@@ -21,6 +22,7 @@
 #include "client/proto/wire.pb.h"
 #include "raft/entry.h"
 #include "storage/state/commands/access_control.h"
+#include "storage/state/commands/features.h"
 #include "storage/state/commands/leases.h"
 #include "storage/state/commands/ttl_expiry.h"
 #include "storage/state/history/history.h"
@@ -36,6 +38,7 @@ struct Beside {
   AccessStore& access;
   History& history;
   Leases& leases;
+  Features& features;  // Execute() updates it at a configuration entry
 };
 
 // Parses the entry's command into `scratch`, whose memory is reused. Returns null if the entry is

@@ -85,10 +85,9 @@ Checked<> RangeExecution::Run(const wire::RangePut& put, wire::RangeOperationRes
   std::optional<Record>& previous = *found;
   if (!previous && (put.keep_value() || put.keep_lease())) return Refuse(Outcome::kKeyNotFound);
   QUORATE_RETURN_IF_ERROR(context_.leases.CheckAttach(put.lease()));
-  const RecordHead head{
-      .mod_index = context_.index,
-      .deadline_us = context_.ttl_expiry.DeadlineFor(context_.clock_us, put.ttl_us()),
-      .lease = previous && put.keep_lease() ? previous->lease : put.lease()};
+  const RecordHead head{.mod_index = context_.index,
+                        .deadline_us = context_.DeadlineFor(put.ttl_us()),
+                        .lease = previous && put.keep_lease() ? previous->lease : put.lease()};
   result.set_count(previous ? 1 : 0);
   if (previous && put.return_previous()) {
     QUORATE_RETURN_IF_ERROR(AddItem(put.key(), *previous, result));

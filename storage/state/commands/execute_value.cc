@@ -31,7 +31,7 @@ template <typename Message>
 RecordHead HeadOf(const Message& command, const MutationContext& context) {
   return {.mod_index = context.index,
           .owner = command.attach() ? context.session : 0,
-          .deadline_us = context.ttl_expiry.DeadlineFor(context.clock_us, command.ttl_us()),
+          .deadline_us = context.DeadlineFor(command.ttl_us()),
           .lease = context.LeaseOf(command)};
 }
 
@@ -116,7 +116,7 @@ Result<OperationOutcome> Execute(const wire::Touch& command, const MutationConte
   if (!*current) return FailedWith(Outcome::kNotFound);
   RemoveIndexRows(command.key(), *current, context);
   RecordHead head = **current;
-  head.deadline_us = context.ttl_expiry.DeadlineFor(context.clock_us, command.ttl_us());
+  head.deadline_us = context.DeadlineFor(command.ttl_us());
   context.Write(command.key(), head, (*current)->value);
   return OperationOutcome{.found = true};
 }

@@ -7,6 +7,7 @@
 #include <string_view>
 
 #include "client/proto/wire.pb.h"
+#include "storage/state/commands/features.h"
 #include "storage/state/commands/lease_access.h"
 #include "storage/state/commands/ttl_expiry.h"
 #include "storage/state/key_space.h"
@@ -19,7 +20,7 @@ struct MutationContext {
   TtlExpiry& ttl_expiry;
   LeaseAccess& leases;           // sees the state before the command
   VisitBudget& visits;           // shared with `leases`
-  bool has_leases = false;       // Leases::enabled()
+  Features features;             // at the command's log index
   raft::Index index = 0;         // the command's log index, the mod_index of its writes
   std::uint64_t session = 0;     // the command's session, or 0
   std::uint64_t clock_us = 0;    // the cluster clock when the command is executed
@@ -34,11 +35,15 @@ struct MutationContext {
   // Older releases skip the unknown field, so a put's lease counts only once every member knows it.
   template <typename Message>
   std::uint64_t LeaseOf(const Message& put) const {
-    return has_leases ? put.lease() : 0;
+    return features.Has(raft::feature::kHistory) ? put.lease() : 0;
+  }
+  // The deadline of a key that this command gives `ttl_us`, or 0 if the key does not expire.
+  std::uint64_t DeadlineFor(std::uint64_t ttl_us) const {
+    return TtlExpiry::DeadlineFor(features, clock_us, ttl_us);
   }
   // The same command, working on `other` instead of `keys`.
   MutationContext With(KeySpace& other) const {
-    return {other, ttl_expiry, leases, visits, has_leases, index, session, clock_us, touched_bytes};
+    return {other, ttl_expiry, leases, visits, features, index, session, clock_us, touched_bytes};
   }
 };
 

@@ -7,12 +7,10 @@
 #pragma once
 
 #include <cstdint>
-#include <optional>
 #include <string_view>
 #include <vector>
 
 #include "client/proto/wire.pb.h"
-#include "raft/configuration.h"
 #include "storage/state/commands/lease_rows.h"
 #include "storage/state/key_space.h"
 #include "storage/state/ranges/refusal.h"
@@ -28,17 +26,8 @@ class Leases {
  public:
   static constexpr std::string_view kRowPrefix = "lease/";
 
-  // `configuration` is the last applied one. Call Load() next, unless the state is empty.
-  explicit Leases(const std::optional<raft::Configuration>& configuration = {}) {
-    if (configuration) OnConfiguration(*configuration);
-  }
+  // Must be called first, unless the state is empty.
   Status Load(const ReadableState& state);
-
-  void OnConfiguration(const raft::Configuration& configuration) {
-    enabled_ = configuration.feature_version >= raft::feature::kHistory;
-  }
-  // True once every member supports leases, and therefore range transactions and history.
-  bool enabled() const { return enabled_; }
 
   std::uint64_t live() const { return count_ - ending_; }
   std::uint64_t ending() const { return ending_; }  // ended, with keys that are not deleted yet
@@ -64,7 +53,6 @@ class Leases {
   void Store(const Lease& lease, KeySpace& rows);
   void WriteCount(KeySpace& rows) const;
 
-  bool enabled_ = false;
   std::uint64_t count_ = 0;  // live and ending
   std::uint64_t ending_ = 0;
   std::uint64_t expired_ = 0;

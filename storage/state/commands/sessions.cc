@@ -336,8 +336,8 @@ void Sessions::Claim(std::uint64_t id, std::string_view user) {
 
 // Open, keep, close, end.
 
-Status Sessions::Execute(const wire::Command& command, Share share, KeySpace& keys,
-                         Applied& applied) {
+Status Sessions::Execute(const wire::Command& command, Features features, Share share,
+                         KeySpace& keys, Applied& applied) {
   std::size_t budget = kMaxEndedKeys;
   switch (command.operation_case()) {
     case wire::Command::kOpenSession: {
@@ -346,7 +346,7 @@ Status Sessions::Execute(const wire::Command& command, Share share, KeySpace& ke
       return {};
     }
     case wire::Command::kRevokeSessions:
-      return Revoke(command.revoke_sessions(), keys, applied);
+      return Revoke(command.revoke_sessions(), features, keys, applied);
     case wire::Command::kKeepSession: {
       const std::uint64_t id = command.keep_session().id();
       Session* session = FindOpen(id);
@@ -361,7 +361,9 @@ Status Sessions::Execute(const wire::Command& command, Share share, KeySpace& ke
     case wire::Command::kCloseSession: {
       const std::string& token = command.close_session().token();
       const std::uint64_t id = command.close_session().id();
-      if (has_openings_ && !token.empty()) return CloseByToken(token, id != 0, keys, applied);
+      if (features.Has(raft::feature::kOpeningWrites) && !token.empty()) {
+        return CloseByToken(token, id != 0, keys, applied);
+      }
       if (FindOpen(id) != nullptr) return Close(id, keys);
       Refuse(applied, Outcome::kSessionExpired);
       return {};
@@ -429,8 +431,9 @@ Status Sessions::CloseByToken(std::string_view token, bool was_open, KeySpace& k
   return {};
 }
 
-Status Sessions::Revoke(const wire::RevokeSessions& revoke, KeySpace& keys, Applied& applied) {
-  if (!has_user_rules_) {
+Status Sessions::Revoke(const wire::RevokeSessions& revoke, Features features, KeySpace& keys,
+                        Applied& applied) {
+  if (!features.Has(raft::feature::kSessionShares)) {
     Refuse(applied, Outcome::kRejected);
     return {};
   }
@@ -454,8 +457,9 @@ Status Sessions::Revoke(const wire::RevokeSessions& revoke, KeySpace& keys, Appl
   return {};
 }
 
-void Sessions::EndSessionsOf(const std::set<std::string_view>& users, KeySpace& rows) {
-  if (!has_user_rules_ || users.empty()) return;
+void Sessions::EndSessionsOf(const std::set<std::string_view>& users, Features features,
+                             KeySpace& rows) {
+  if (!features.Has(raft::feature::kSessionShares) || users.empty()) return;
   for (auto& [id, session] : table_) {
     if (!session.user.empty() && users.contains(session.user)) MarkEnded(id, session, rows);
   }

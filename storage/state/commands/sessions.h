@@ -11,8 +11,8 @@
 #include <vector>
 
 #include "client/proto/wire.pb.h"
-#include "raft/configuration.h"
 #include "storage/state/key_space.h"
+#include "storage/state/commands/features.h"
 #include "storage/state/commands/opening_tokens.h"
 #include "storage/state/commands/session_responses.h"
 #include "storage/state/commands/session_usage.h"
@@ -50,17 +50,6 @@ struct Session {
 // IDs and SEQs are as in ordered_number.h. Not thread-safe: the applier's.
 class Sessions {
  public:
-  // Takes the last applied configuration. The rules of feature version 8 (shares per user,
-  // revocation), 9 (guard keys) and 10 (opening writes) count from the entry that records that
-  // every member knows them.
-  void Note(const raft::Configuration& configuration) {
-    has_user_rules_ = configuration.feature_version >= raft::feature::kSessionShares;
-    checks_guards_ = configuration.feature_version >= raft::feature::kGuardedWrites;
-    has_openings_ = configuration.feature_version >= raft::feature::kOpeningWrites;
-  }
-  bool has_user_rules() const { return has_user_rules_; }
-  bool checks_guards() const { return checks_guards_; }
-  bool has_openings() const { return has_openings_; }
   const OpeningTokens& tokens() const { return tokens_; }
 
   // Of rows to load, in order of their names: [RowsBegin(), RowsEnd()). All rows of sessions, those
@@ -101,9 +90,10 @@ class Sessions {
   void Claim(std::uint64_t id, std::string_view user);
 
   // Open, keep, close, end and revoke sessions. kCorrupt and others: of reading the key space.
-  Status Execute(const wire::Command& command, Share share, KeySpace& keys, Applied& applied);
+  Status Execute(const wire::Command& command, Features features, Share share, KeySpace& keys,
+                 Applied& applied);
   // Ends the sessions of removed users. The leader's next EndSessions deletes their keys.
-  void EndSessionsOf(const std::set<std::string_view>& users, KeySpace& rows);
+  void EndSessionsOf(const std::set<std::string_view>& users, Features features, KeySpace& rows);
 
   // The name of the row that attaches a key.
   static std::string AttachedRow(std::uint64_t id, std::string_view key);
@@ -124,7 +114,8 @@ class Sessions {
   bool TooManyPending(const Session& session, Share share, Applied& applied) const;
   bool Open(std::uint64_t ttl_us, const std::string& user, Share share, Applied& applied);
   Status CloseByToken(std::string_view token, bool was_open, KeySpace& keys, Applied& applied);
-  Status Revoke(const wire::RevokeSessions& revoke, KeySpace& keys, Applied& applied);
+  Status Revoke(const wire::RevokeSessions& revoke, Features features, KeySpace& keys,
+                Applied& applied);
   // The session takes no more commands; its attached keys remain.
   void MarkEnded(std::uint64_t id, Session& session, KeySpace& rows);
   void Refuse(Applied& applied, Outcome outcome, std::uint64_t have = 0) const;
@@ -136,9 +127,6 @@ class Sessions {
   std::uint64_t clock_us_ = 0;
   SessionUsage usage_;
   OpeningTokens tokens_;
-  bool has_user_rules_ = false;
-  bool checks_guards_ = false;
-  bool has_openings_ = false;
   // Since the last WriteRows().
   std::vector<std::string> orphaned_rows_;  // found by LoadRow()
   std::vector<std::uint64_t> touched_;

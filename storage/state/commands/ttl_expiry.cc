@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <map>
+#include <optional>
 #include <vector>
 
 #include "client/proto/limits.h"
@@ -27,8 +28,10 @@ std::uint64_t ConsumeDeadline(std::string_view& row) {
 
 }  // namespace
 
-std::uint64_t TtlExpiry::DeadlineFor(std::uint64_t clock_us, std::uint64_t ttl_us) const {
-  return ttl_us == 0 || !enabled_ ? 0 : clock_us + std::min(ttl_us, wire::kMaxKeyTtlUs);
+std::uint64_t TtlExpiry::DeadlineFor(Features features, std::uint64_t clock_us,
+                                     std::uint64_t ttl_us) {
+  if (ttl_us == 0 || !features.Has(raft::feature::kKeyTtl)) return 0;
+  return clock_us + std::min(ttl_us, wire::kMaxKeyTtlUs);
 }
 
 void TtlExpiry::Add(std::uint64_t deadline_us, std::string_view key, KeySpace& keys) {

@@ -6,12 +6,10 @@
 #pragma once
 
 #include <cstdint>
-#include <optional>
 #include <string>
 #include <string_view>
 
-#include "raft/configuration.h"
-#include "raft/types.h"
+#include "storage/state/commands/features.h"
 #include "storage/state/key_space.h"
 
 namespace quorate::storage {
@@ -32,19 +30,11 @@ class TtlExpiry {
   static constexpr std::string_view kRowPrefix = "deadline/";
   static constexpr std::uint64_t kNoDeadline = ~std::uint64_t{0};
 
-  // `configuration` is the last applied one. Its feature version decides whether TTLs are enabled.
-  explicit TtlExpiry(const std::optional<raft::Configuration>& configuration = {}) {
-    if (configuration) OnConfiguration(*configuration);
-  }
-  void OnConfiguration(const raft::Configuration& configuration) {
-    enabled_ = configuration.feature_version >= raft::feature::kKeyTtl;
-  }
-
   // Returns the deadline of a key that gets `ttl_us` at `clock_us`, or 0 if the key does not
   // expire. Every node must decide alike, so two rules can never change. A TTL is capped at
   // kMaxKeyTtlUs. TTLs are ignored until all members support them, because a leader of the first
   // release accepts such writes.
-  std::uint64_t DeadlineFor(std::uint64_t clock_us, std::uint64_t ttl_us) const;
+  static std::uint64_t DeadlineFor(Features features, std::uint64_t clock_us, std::uint64_t ttl_us);
 
   // Add and remove the index row only. The caller writes the record.
   void Add(std::uint64_t deadline_us, std::string_view key, KeySpace& keys);
@@ -64,7 +54,6 @@ class TtlExpiry {
   std::uint64_t lag_us() const { return lag_us_; }
 
  private:
-  bool enabled_ = false;
   std::uint64_t next_deadline_us_ = 0;
   std::uint64_t expired_keys_ = 0;
   std::uint64_t lag_us_ = 0;

@@ -47,10 +47,8 @@ StateApplier::StateApplier(const StateReader& reader, MemtableLayers& layers, Ch
       layers_(layers),
       on_verify_(std::move(on_verify)),
       changes_(reader),
-      ttl_expiry_(configuration),
-      leases_(configuration),
+      features_(configuration),
       recorder_(changes_, change_log, history_) {
-  if (configuration) sessions_.Note(*configuration);
   configuration_ = std::move(configuration);
 }
 
@@ -155,8 +153,8 @@ Result<std::vector<Applied>> StateApplier::ApplyBatch(std::span<const raft::Entr
 
 Result<Applied> StateApplier::ApplyEntry(const raft::Entry& entry, const wire::Command* command) {
   recorder_.BeginEntry(entry.index);
-  Result<Applied> applied =
-      Execute(entry, command, recorder_, {sessions_, ttl_expiry_, access_, history_, leases_});
+  Result<Applied> applied = Execute(
+      entry, command, recorder_, {sessions_, ttl_expiry_, access_, history_, leases_, features_});
   changes_.DropPreloaded();
   if (!recorder_.status()) return Forward(recorder_.status());
   if (!applied) return applied;

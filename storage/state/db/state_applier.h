@@ -64,6 +64,7 @@ class StateApplier {
   TtlExpiry ttl_expiry_;
   History history_;
   Leases leases_;
+  Features features_;
   ChangeRecorder recorder_;
 
   mutable Mutex published_mutex_;

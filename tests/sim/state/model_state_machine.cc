@@ -30,8 +30,7 @@ ModelStateMachine::ModelStateMachine(Surroundings surroundings, std::string dire
       directory_(std::move(directory)),
       state_(std::move(stored.state)),
       changes_(state_.at.index, kWatchBytes),
-      deadlines_(state_.configuration),
-      leases_(state_.configuration),
+      features_(state_.configuration),
       generation_(stored.generation),
       flushed_(std::make_shared<const ModelState>(state_)) {
   for (auto row = state_.rows.lower_bound(storage::Sessions::RowsBegin()); row != state_.rows.end();
@@ -72,7 +71,7 @@ Applied ModelStateMachine::ApplyOne(const raft::Entry& entry, storage::ChangeRec
   QUORATE_ASSERT(entry.index > state_.at.index, "entries are applied in order, each once");
   keys.BeginEntry(entry.index);
   auto executed = storage::Execute(entry, storage::ParseEntry(entry, command_), keys,
-                                   {sessions_, deadlines_, access_, history_, leases_});
+                                   {sessions_, deadlines_, access_, history_, leases_, features_});
   QUORATE_ASSERT(executed && keys.status(), "a map never fails to answer");
   Applied applied = std::move(*executed);
   if (entry.kind == raft::EntryKind::kConfiguration) {

@@ -61,16 +61,11 @@ struct MapKeys final : KeySpace {
 
 class CommandStepsTest : public testing::Test {
  protected:
-  CommandStepsTest() {
-    configuration_.feature_version = raft::feature::kHistory;
-    deadlines_.OnConfiguration(configuration_);
-    leases_.OnConfiguration(configuration_);
-  }
-
   Applied Apply(const wire::Command& command) {
     keys_.deleted = 0;
     const raft::Entry entry{1, ++index_, raft::EntryKind::kCommand, {}};
-    return Execute(entry, &command, keys_, {sessions_, deadlines_, access_, history_, leases_})
+    return Execute(entry, &command, keys_,
+                   {sessions_, deadlines_, access_, history_, leases_, features_})
         .value();
   }
   // Stores a record of `bytes` bytes, including its key, that is attached to the lease.
@@ -79,7 +74,6 @@ class CommandStepsTest : public testing::Test {
     keys_.PutRow(lease_rows::Key(lease, key), {});
   }
 
-  raft::Configuration configuration_;
   MapKeys keys_;
   raft::Index index_ = 0;
   Sessions sessions_;
@@ -87,6 +81,7 @@ class CommandStepsTest : public testing::Test {
   AccessStore access_;
   History history_;
   Leases leases_;
+  Features features_{raft::feature::kHistory};
 };
 
 TEST_F(CommandStepsTest, ARangeDeleteResumesAfterAFullStep) {
@@ -143,7 +138,7 @@ TEST_F(CommandStepsTest, ALeaseIsSplitOnlyIfItExceedsTheVisitedBytesAlone) {
   EXPECT_EQ(keys_.deleted, 1);
   Apply(command);
   EXPECT_EQ(keys_.deleted, wire::kMaxVisitedBytes >> 20);
-  leases_ = Leases(configuration_);
+  leases_ = Leases();
   ASSERT_TRUE(leases_.Load(keys_));
   EXPECT_EQ(leases_.ending(), 1);
   EXPECT_EQ(leases_.live(), 1);
