@@ -38,6 +38,7 @@ quorate_library(quorate_server
   etcd/etcd_port.cc etcd/etcd_server.cc
   auth/authenticator.cc auth/authorizer.cc auth/catch_up.cc auth/certificate_authentication.cc
   auth/fair_share.cc auth/password_authenticator.cc auth/pending_access.cc auth/quotas.cc auth/redaction.cc
+  clients/client_acceptor.cc clients/client_connection.cc clients/client_registry.cc clients/connection_log.cc
   config/command_line.cc config/dev_mode.cc config/flags.cc config/memory_limit.cc config/options.cc
   http/http_connection.cc http/http_router.cc http/http_server.cc http/overview_feed.cc http/reply_format.cc http/request_parser.cc
   http2/grpc_call.cc http2/grpc_format.cc http2/header_block.cc http2/http2_connection.cc http2/plain_request.cc
@@ -57,6 +58,7 @@ quorate_library(quorate_server
   rpc/read_executor.cc rpc/request_tracker.cc rpc/responder.cc rpc/write_cost.cc rpc/write_scheduler.cc
   service/access_handler.cc service/get_handler.cc service/hello_handler.cc service/leader_transfer_handler.cc
   service/members_handler.cc service/multi_get_handler.cc service/observe_handler.cc service/scan_handler.cc
+  service/client_handshake.cc service/request_dispatcher.cc
   service/service.cc service/snapshot_handler.cc service/status_handler.cc service/watch_handler.cc service/write_handler.cc
   startup/force_new_cluster.cc startup/join.cc startup/listeners.cc startup/peer_routes.cc startup/recovery.cc
   startup/join_responder.cc status/restart_log.cc status/stall_meter.cc

@@ -1,7 +1,10 @@
 // src/server/service: serves the client protocol (client/proto/wire.proto).
 //
-//   service.h                   accepts connections, and dispatches each request to its handler
-//   hello_handler.h             the handshake
+//   service.h                   connects the parts below with clients/ and the replica
+//   components.h                constructs the handlers
+//   client_handshake.h          takes a new connection through its hello and authentication
+//   request_dispatcher.h        passes each request to its handler
+//   hello_handler.h             the contents of hellos and pings
 //   write_handler.h             writes and sessions
 //   get_handler.h               one key
 //   multi_get_handler.h         several keys at one index
@@ -24,11 +27,9 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
-#include <list>
 #include <map>
 #include <memory>
 #include <optional>
-#include <set>
 #include <span>
 #include <string>
 #include <string_view>
@@ -36,30 +37,31 @@
 #include "base/result.h"
 #include "raft/types.h"
 #include "src/server/auth/pending_access.h"
-#include "src/server/metrics/rejections.h"
 #include "src/server/net/transport_security.h"
 #include "src/server/peer/read_origins.h"
 #include "src/server/protocol/service_limits.h"
 
 namespace quorate::wire {
-class Error;
-class HelloReply;
 class NodeStatus;
-struct Frame;
 }  // namespace quorate::wire
 
 namespace quorate::server {
 
-class Connection;
+class ClientAcceptor;
+class ClientHandshake;
+class ClientRegistry;
+class ConnectionLog;
 class Listener;
 class Logger;
 class Loop;
 class Replica;
+class RequestDispatcher;
 class RequestLog;
 class Tracer;
 struct MemoryBudget;
 struct Metrics;
 struct Read;
+struct ServiceComponents;
 struct WriteResult;
 
 // The known client address of each member. The Server owns the map, and the peer transport learns
@@ -117,7 +119,7 @@ class Service {
   // Rejects the remaining requests, and closes each connection once its replies are written.
   void Finish();
 
-  std::size_t connections() const { return clients_.size(); }
+  std::size_t connections() const;
   std::size_t queued_bytes() const;
   const MemoryBudget& memory() const { return *memory_; }
   RequestLog& request_log();
@@ -127,32 +129,17 @@ class Service {
   ReadOrigins OriginsOf(std::span<const Read> reads) const;
 
  private:
-  class ClientConnection;
-  struct Components;
-
-  void Accept(std::shared_ptr<Connection> connection);
-  bool EvictStalledHandshakes();
-  void OnRefused(ClientConnection& client, RejectionCause cause, const std::string& reason);
-  void RejectConnection(const std::shared_ptr<Connection>& connection);
-  void OnHello(ClientConnection& client, const wire::Frame& frame);
-  void FinishHandshake(ClientConnection& client, wire::HelloReply reply, std::uint64_t request_id);
-  void Receive(ClientConnection& client, const wire::Frame& frame);
-  void AnswerPing(ClientConnection& client, const wire::Frame& frame);
-  void DispatchAfterCatchUp(ClientConnection& client, const wire::Frame& frame);
-  void Dispatch(ClientConnection& client, const wire::Frame& frame);
-  void PauseIfUnread(const ClientConnection& client) const;
-  void CloseWith(ClientConnection& client, const wire::Error& reason);
-  void Remove(ClientConnection& client);
-  const char* DisconnectReason(const ClientConnection& client, raft::Time now) const;
+  class RoutedClient;
 
   const Deps deps_;
   ServiceLimits limits_;
   const std::shared_ptr<MemoryBudget> memory_;  // connections may briefly outlive the service
-  const std::unique_ptr<Components> components_;
-  std::unique_ptr<Listener> listener_;
-  std::set<std::shared_ptr<ClientConnection>> clients_;
-  // The clients that have not completed their hello, oldest first.
-  std::list<ClientConnection*> handshaking_;
+  const std::unique_ptr<ServiceComponents> components_;
+  const std::unique_ptr<ConnectionLog> warnings_;
+  const std::unique_ptr<ClientRegistry> clients_;
+  const std::unique_ptr<ClientHandshake> handshake_;
+  const std::unique_ptr<RequestDispatcher> dispatcher_;
+  const std::unique_ptr<ClientAcceptor> acceptor_;
 };
 
 }  // namespace quorate::server

@@ -116,6 +116,9 @@ void Logger::Info(std::string_view message, Fields fields) const {
 void Logger::Warn(std::string_view message, Fields fields) const {
   Log(spdlog::level::warn, message, fields);
 }
+void Logger::Warn(std::string_view message, std::span<const Field> fields) const {
+  Log(spdlog::level::warn, message, fields);
+}
 void Logger::Error(std::string_view message, Fields fields) const {
   Log(spdlog::level::err, message, fields);
 }
@@ -131,7 +134,8 @@ void Logger::Flush() const {
   }
 }
 
-void Logger::Log(spdlog::level::level_enum level, std::string_view message, Fields fields) const {
+void Logger::Log(spdlog::level::level_enum level, std::string_view message,
+                 std::span<const Field> fields) const {
   if (!logger_->should_log(level)) return;
   const std::string time = Timestamp(spdlog::log_clock::now());
   const auto name = spdlog::level::to_string_view(level);

@@ -10,6 +10,7 @@
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <variant>
@@ -75,12 +76,14 @@ class Logger {
   void Debug(std::string_view message, Fields fields = {}) const;
   void Info(std::string_view message, Fields fields = {}) const;
   void Warn(std::string_view message, Fields fields = {}) const;
+  void Warn(std::string_view message, std::span<const Field> fields) const;
   void Error(std::string_view message, Fields fields = {}) const;
   // Waits until what was logged is written: before the process ends.
   void Flush() const;
 
  private:
-  void Log(spdlog::level::level_enum level, std::string_view message, Fields fields) const;
+  void Log(spdlog::level::level_enum level, std::string_view message,
+           std::span<const Field> fields) const;
   void WriteTo(spdlog::sink_ptr target);
 
   std::atomic<LogFormat> format_;

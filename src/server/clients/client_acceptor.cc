@@ -1,0 +1,67 @@
+#include "src/server/clients/client_acceptor.h"
+
+#include <spdlog/fmt/fmt.h>
+
+#include "client/proto/frame.h"
+#include "client/proto/wire.pb.h"
+#include "src/server/clients/client_registry.h"
+#include "src/server/clients/connection_log.h"
+#include "src/server/metrics/metrics.h"
+#include "src/server/net/connection.h"
+#include "src/server/net/loop.h"
+#include "src/server/net/transport_security.h"
+#include "src/server/protocol/errors.h"
+#include "src/server/protocol/service_limits.h"
+
+namespace quorate::server {
+namespace {
+
+constexpr raft::Duration kClientAckTimeout{30'000'000};
+
+}  // namespace
+
+storage::Status ClientAcceptor::Start(std::unique_ptr<Listener> listener) {
+  listener_ = std::move(listener);
+  return listener_->Start([this](boost::asio::ip::tcp::socket socket) {
+    ++deps_.metrics.connections_accepted;
+    const bool has_capacity = deps_.clients.EvictStalledHandshakes();
+    if (has_capacity) TuneSocket(socket, kClientAckTimeout);
+    auto connection = std::make_shared<Connection>(
+        deps_.loop, deps_.security.Accept(std::move(socket), TransportSecurity::Port::kClients),
+        wire::kMaxClientFrameBytes);
+    has_capacity ? Accept(std::move(connection)) : Reject(*connection);
+  });
+}
+
+void ClientAcceptor::Stop() {
+  if (listener_) listener_->Stop();
+}
+
+void ClientAcceptor::Accept(std::shared_ptr<Connection> connection) {
+  const std::shared_ptr<ClientConnection> client = deps_.make_client();
+  deps_.clients.Add(client);
+  client->connection = std::move(connection);
+  client->connection->ShareBudget(deps_.memory);
+  client->connection->Start(*client);
+}
+
+void ClientAcceptor::Reject(Connection& connection) {
+  ++deps_.metrics.refusals[wire::TOO_MANY];
+  deps_.metrics.rejections.Count(RejectionCause::kConnections,
+                                 "the node has reached its limit of client connections");
+  const bool logged = deps_.warnings.Warn("client connection rejected: too many connections", {},
+                                          {{"limit", deps_.limits.max_connections}});
+  // A flood of connections is closed without replies, because each reply keeps a socket open.
+  if (!logged) return;
+  wire::HelloReply reply;
+  *reply.mutable_error() =
+      MakeError(wire::TOO_MANY, wire::CAUSE_CONNECTION_LIMIT,
+                fmt::format("this node has reached its limit of {} client connections "
+                            "(--max-connections). Try another node",
+                            deps_.limits.max_connections),
+                OverLimit{deps_.clients.all().size(), deps_.limits.max_connections});
+  SendHelloReply(reply, 0, connection);
+  connection.CloseAfterFlush();
+}
+
+}  // namespace quorate::server

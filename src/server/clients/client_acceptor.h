@@ -1,0 +1,50 @@
+// Accepts connections on the client port, and rejects those above --max-connections.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <utility>
+
+#include "base/result.h"
+#include "src/server/net/listener.h"
+
+namespace quorate::server {
+
+class ClientConnection;
+class ClientRegistry;
+class Connection;
+class ConnectionLog;
+class Loop;
+class TransportSecurity;
+struct MemoryBudget;
+struct Metrics;
+struct ServiceLimits;
+
+// For the event loop's thread.
+class ClientAcceptor {
+ public:
+  struct Deps {
+    Loop& loop;
+    ConnectionLog& warnings;
+    Metrics& metrics;
+    const ServiceLimits& limits;
+    const TransportSecurity& security;
+    std::shared_ptr<MemoryBudget> memory;
+    ClientRegistry& clients;
+    // Creates the object that receives the events of a new connection.
+    std::function<std::shared_ptr<ClientConnection>()> make_client;
+  };
+  explicit ClientAcceptor(Deps deps) : deps_(std::move(deps)) {}
+
+  storage::Status Start(std::unique_ptr<Listener> listener);
+  void Stop();
+
+ private:
+  void Accept(std::shared_ptr<Connection> connection);
+  void Reject(Connection& connection);
+
+  const Deps deps_;
+  std::unique_ptr<Listener> listener_;
+};
+
+}  // namespace quorate::server

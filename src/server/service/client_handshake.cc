@@ -1,0 +1,75 @@
+#include "src/server/service/client_handshake.h"
+
+#include <optional>
+#include <utility>
+
+#include "src/server/auth/authenticator.h"
+#include "src/server/auth/authorizer.h"
+#include "src/server/clients/client_registry.h"
+#include "src/server/clients/connection_log.h"
+#include "src/server/metrics/metrics.h"
+#include "src/server/net/transport_security.h"
+#include "src/server/protocol/errors.h"
+#include "src/server/service/hello_handler.h"
+
+namespace quorate::server {
+
+void ClientHandshake::OnHello(ClientConnection& client, const wire::Frame& frame) {
+  wire::HelloRequest hello;
+  wire::HelloReply reply;
+  const tls::Stream& stream = client.connection->stream();
+  if (const auto valid = deps_.security.ValidateEncryption(stream); !valid) {
+    *reply.mutable_error() = MakeError(wire::UNSUPPORTED, wire::CAUSE_TLS, valid.error());
+  } else {
+    reply = deps_.hello.Handle(frame, client, hello);
+  }
+  if (reply.has_error()) return Finish(client, std::move(reply), frame.request_id);
+  if (hello.probe()) {
+    SendHelloReply(reply, frame.request_id, *client.connection);
+    return deps_.clients.Remove(client);
+  }
+  deps_.authenticator.Authenticate(client.shared_from_this(), hello,
+                                   [this, &client, reply = std::move(reply), id = frame.request_id](
+                                       Validation<wire::Error> authenticated) mutable {
+                                     if (!authenticated)
+                                       *reply.mutable_error() = std::move(authenticated.error());
+                                     Finish(client, std::move(reply), id);
+                                   });
+}
+
+void ClientHandshake::Finish(ClientConnection& client, wire::HelloReply reply,
+                             std::uint64_t request_id) {
+  if (!reply.has_error()) {
+    if (auto admitted = deps_.authorizer.AdmitClient(client); !admitted) {
+      *reply.mutable_error() = std::move(admitted.error());
+    }
+  }
+  const bool rejected = reply.has_error();
+  if (rejected) {
+    deps_.metrics.CountRejection(reply.error());
+    deps_.warnings.Warn("client handshake rejected", {.remote = client.connection.get()},
+                        {{"reason", reply.error().message()}});
+  }
+  // The members may have changed while the password was checked.
+  if (!rejected) deps_.hello.DescribeMembers(reply);
+  SendHelloReply(reply, request_id, *client.connection);
+  if (rejected) return deps_.clients.Remove(client);
+  deps_.clients.MarkHelloDone(client);
+  client.host = client.connection->RemoteHost();
+  if (deps_.log.debugging()) {
+    deps_.log.Debug("client connected",
+                    {{"client", client.name}, {"remote", client.connection->RemoteAddress()}});
+  }
+}
+
+void ClientHandshake::AnnounceMembers() {
+  const std::optional<wire::HelloReply> notice = deps_.hello.TakeMemberNotice();
+  if (!notice) return;
+  for (const auto& client : deps_.clients.all()) {
+    if (client->hello_done && client->wants_member_notices) {
+      SendHelloReply(*notice, 0, *client->connection);
+    }
+  }
+}
+
+}  // namespace quorate::server

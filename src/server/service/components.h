@@ -1,0 +1,79 @@
+// Constructs the request handlers and the machinery that they share.
+#pragma once
+
+#include "src/server/auth/authenticator.h"
+#include "src/server/auth/authorizer.h"
+#include "src/server/auth/catch_up.h"
+#include "src/server/net/loop.h"
+#include "src/server/rpc/read_executor.h"
+#include "src/server/rpc/request_tracker.h"
+#include "src/server/rpc/responder.h"
+#include "src/server/service/access_handler.h"
+#include "src/server/service/get_handler.h"
+#include "src/server/service/hello_handler.h"
+#include "src/server/service/history_handler.h"
+#include "src/server/service/leader_transfer_handler.h"
+#include "src/server/service/lease_handler.h"
+#include "src/server/service/members_handler.h"
+#include "src/server/service/multi_get_handler.h"
+#include "src/server/service/observe_handler.h"
+#include "src/server/service/scan_handler.h"
+#include "src/server/service/service.h"
+#include "src/server/service/snapshot_handler.h"
+#include "src/server/service/status_handler.h"
+#include "src/server/service/watch_handler.h"
+#include "src/server/service/write_handler.h"
+#include "src/server/tracing/request_log.h"
+
+namespace quorate::server {
+
+// The members are in dependency order.
+struct ServiceComponents {
+  ServiceComponents(const Service::Deps& deps, const ServiceLimits& limits, MemoryBudget& memory)
+      : log({deps.log, deps.metrics, deps.replica, limits, deps.traces}),
+        responder({log, deps.metrics, deps.replica, deps.addresses, limits, memory}),
+        authorizer(deps.replica, deps.pending_access),
+        catch_up(deps.loop, deps.replica),
+        authenticator({deps.loop.io(), deps.replica, authorizer, catch_up}),
+        requests(limits, memory, authorizer, catch_up, responder),
+        reads({deps.loop, deps.replica, deps.metrics, authorizer, requests, responder}),
+        hello({deps.replica, limits, deps.addresses, requests, responder}),
+        write({deps.replica, deps.metrics, limits, authorizer, requests, responder}),
+        get({requests, responder, reads}),
+        multi_get({requests, responder, reads}),
+        scan({limits, requests, responder, reads}),
+        history({requests, responder, reads}),
+        leases({deps.replica, requests, responder, reads}),
+        snapshot({deps.replica, authorizer, requests, responder, reads}),
+        status({requests, responder, deps.status}),
+        observe({requests, responder, deps.document, deps.document_names}),
+        members({deps.replica, authorizer, deps.addresses, requests, responder, deps.status}),
+        leader_transfer({deps.replica, requests, responder}),
+        watch({deps.replica, authorizer, requests, responder, reads}),
+        access({deps.replica, authorizer, requests, responder}) {}
+
+  RequestLog log;
+  Responder responder;
+  Authorizer authorizer;
+  CatchUp catch_up;
+  Authenticator authenticator;
+  RequestTracker requests;
+  ReadExecutor reads;
+
+  HelloHandler hello;
+  WriteHandler write;
+  GetHandler get;
+  MultiGetHandler multi_get;
+  ScanHandler scan;
+  HistoryHandler history;
+  LeaseHandler leases;
+  SnapshotHandler snapshot;
+  StatusHandler status;
+  ObserveHandler observe;
+  MembersHandler members;
+  LeaderTransferHandler leader_transfer;
+  WatchHandler watch;
+  AccessHandler access;
+};
+
+}  // namespace quorate::server

@@ -1,0 +1,133 @@
+#include "src/server/service/request_dispatcher.h"
+
+#include <spdlog/fmt/fmt.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "src/server/clients/client_connection.h"
+#include "src/server/protocol/errors.h"
+#include "src/server/service/components.h"
+#include "src/server/util/clock.h"
+
+namespace quorate::server {
+namespace {
+
+// The limit on a client's unread replies while the memory budget for clients is exhausted.
+constexpr std::size_t kScarceOutputBytes = 64 << 10;
+
+}  // namespace
+
+// The Authorizer rejects a request if the permissions are outdated. They are usually current a
+// moment later, so each connection waits for that once.
+void RequestDispatcher::Receive(ClientConnection& client, const wire::Frame& frame) {
+  if (frame.type == wire::FrameType::kPing) return AnswerPing(client, frame);
+  if (!components_.authorizer.IsStale(client.user)) {
+    client.has_waited = false;
+    return Dispatch(client, frame);
+  }
+  const bool is_diagnostic =
+      frame.type == wire::FrameType::kStatus || frame.type == wire::FrameType::kMembers;
+  if (is_diagnostic || client.has_waited || components_.requests.stopping()) {
+    return Dispatch(client, frame);
+  }
+  DispatchAfterCatchUp(client, frame);
+}
+
+void RequestDispatcher::AnswerPing(ClientConnection& client, const wire::Frame& frame) {
+  const std::shared_ptr<ClientConnection> shared = client.shared_from_this();
+  wire::AppendFrame(client.connection->Output(), wire::FrameType::kPing, wire::kFlagReply,
+                    frame.request_id, components_.hello.HandlePing(), std::string_view());
+  PauseIfUnread(*shared);
+}
+
+void RequestDispatcher::DispatchAfterCatchUp(ClientConnection& client, const wire::Frame& frame) {
+  client.catching_up = true;
+  client.has_waited = true;
+  client.connection->PauseReading();
+  components_.catch_up.Then(
+      [this, shared = client.shared_from_this(), held = frame, header = std::string(frame.header),
+       body = std::string(frame.body),
+       memory = components_.requests.ReserveMemory(frame.total_bytes)](bool /*caught_up*/) mutable {
+        shared->catching_up = false;
+        held.header = header;
+        held.body = body;
+        if (shared->connection) Dispatch(*shared, held);
+        if (shared->connection) shared->connection->ResumeReading();
+      });
+}
+
+void RequestDispatcher::Dispatch(ClientConnection& client, const wire::Frame& frame) {
+  // A handler may remove the client.
+  const std::shared_ptr<ClientConnection> shared = client.shared_from_this();
+  const raft::Time now = BootTime();
+  Request request;
+  request.client = shared;
+  request.frame_id = frame.request_id;
+  request.type = frame.type;
+  request.operation = &OperationOf(frame.type);
+  request.received = now;
+  request.deadline = now + limits_.default_deadline;
+  request.bytes = frame.total_bytes;
+  switch (frame.type) {
+    case wire::FrameType::kWrite:
+      components_.write.Handle(frame, std::move(request));
+      break;
+    case wire::FrameType::kGet:
+      components_.get.Handle(frame, std::move(request));
+      break;
+    case wire::FrameType::kMultiGet:
+      components_.multi_get.Handle(frame, std::move(request));
+      break;
+    case wire::FrameType::kScan:
+      components_.scan.Handle(frame, std::move(request));
+      break;
+    case wire::FrameType::kHistory:
+      components_.history.Handle(frame, std::move(request));
+      break;
+    case wire::FrameType::kLeases:
+      components_.leases.Handle(frame, std::move(request));
+      break;
+    case wire::FrameType::kStatus:
+      components_.status.Handle(frame, std::move(request));
+      break;
+    case wire::FrameType::kObserve:
+      components_.observe.Handle(frame, std::move(request));
+      break;
+    case wire::FrameType::kSnapshot:
+      components_.snapshot.Handle(frame, std::move(request));
+      break;
+    case wire::FrameType::kSnapshotRead:
+      components_.snapshot.HandleRead(frame, std::move(request));
+      break;
+    case wire::FrameType::kMembers:
+      components_.members.Handle(frame, std::move(request));
+      break;
+    case wire::FrameType::kLead:
+      components_.leader_transfer.Handle(frame, std::move(request));
+      break;
+    case wire::FrameType::kWatch:
+      components_.watch.Handle(frame, std::move(request));
+      break;
+    case wire::FrameType::kAccess:
+      components_.access.Handle(frame, std::move(request));
+      break;
+    default:
+      components_.responder.Reject(
+          request, MakeError(wire::UNSUPPORTED, fmt::format("unknown frame type {}",
+                                                            static_cast<unsigned>(frame.type))));
+  }
+  if (shared->connection) PauseIfUnread(*shared);
+}
+
+// Backpressure: the node stops reading from a client that does not read its replies.
+void RequestDispatcher::PauseIfUnread(const ClientConnection& client) const {
+  const std::size_t limit = memory_.Full()
+                                ? std::min(kScarceOutputBytes, limits_.pause_output_bytes)
+                                : limits_.pause_output_bytes;
+  if (client.connection->queued_bytes() <= limit) return;
+  client.connection->FlushNow();
+  if (client.connection->queued_bytes() > limit) client.connection->PauseReading();
+}
+
+}  // namespace quorate::server
