@@ -242,7 +242,13 @@ bool AccessPolicy::Allows(const wire::Command& command) const {
                     command.delete_range().last());
     case wire::Command::kTransaction:
       break;
-    default:
+    case wire::Command::kPut:
+    case wire::Command::kDelete:
+    case wire::Command::kCompareAndSet:
+    case wire::Command::kIncrement:
+    case wire::Command::kAppend:
+    case wire::Command::kTouch:
+    case wire::Command::OPERATION_NOT_SET:
       return AllowsOperation(user, command);
   }
   if (command.has_opening() && !HasUser(user)) return false;

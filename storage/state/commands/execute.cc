@@ -4,6 +4,7 @@
 
 #include <array>
 #include <cstddef>
+#include <cstdint>
 #include <optional>
 #include <set>
 #include <string_view>
@@ -17,21 +18,45 @@
 #include "storage/state/commands/execute_value.h"
 
 namespace quorate::storage {
+namespace {
 
-bool IsSessionOperation(const wire::Command& command) {
+// The operations that have admission rules of their own.
+enum class OperationGroup : std::uint8_t { kSessions, kHistoryFeature, kOther };
+
+// The switches over the operation have no default, so that the compiler reports a missing one.
+OperationGroup GroupOf(const wire::Command& command) {
   switch (command.operation_case()) {
     case wire::Command::kOpenSession:
     case wire::Command::kKeepSession:
     case wire::Command::kCloseSession:
     case wire::Command::kEndSessions:
     case wire::Command::kRevokeSessions:
-      return true;
-    default:
-      return false;
+      return OperationGroup::kSessions;
+    case wire::Command::kRangeTransaction:
+    case wire::Command::kChangeHistory:
+    case wire::Command::kCompactHistory:
+    case wire::Command::kMaintainHistory:
+    case wire::Command::kGrantLease:
+    case wire::Command::kKeepLease:
+    case wire::Command::kRevokeLease:
+    case wire::Command::kExpireLeases:
+      return OperationGroup::kHistoryFeature;
+    case wire::Command::kPut:
+    case wire::Command::kDelete:
+    case wire::Command::kCompareAndSet:
+    case wire::Command::kIncrement:
+    case wire::Command::kAppend:
+    case wire::Command::kTouch:
+    case wire::Command::kTransaction:
+    case wire::Command::kDeleteRange:
+    case wire::Command::kExpire:
+    case wire::Command::kChangeAccess:
+    case wire::Command::kVerify:
+    case wire::Command::OPERATION_NOT_SET:
+      break;
   }
+  return OperationGroup::kOther;
 }
-
-namespace {
 
 Result<OperationOutcome> Execute(const wire::DeleteRange& command, const MutationContext& context,
                                  wire::WriteResult& result) {
@@ -104,22 +129,6 @@ Status ExecuteWrite(const wire::Command& command, const MutationContext& context
       applied, [&](wire::WriteResult& result) { return Execute(command, context, result); });
 }
 
-bool NeedsHistoryFeature(const wire::Command& command) {
-  switch (command.operation_case()) {
-    case wire::Command::kRangeTransaction:
-    case wire::Command::kChangeHistory:
-    case wire::Command::kCompactHistory:
-    case wire::Command::kMaintainHistory:
-    case wire::Command::kGrantLease:
-    case wire::Command::kKeepLease:
-    case wire::Command::kRevokeLease:
-    case wire::Command::kExpireLeases:
-      return true;
-    default:
-      return false;
-  }
-}
-
 // A compaction affects the readers of every key under the prefix.
 bool MayCompact(const wire::Command& command, const AccessPolicy* access, const History& history) {
   const std::string& prefix = history.status().prefix;
@@ -127,7 +136,7 @@ bool MayCompact(const wire::Command& command, const AccessPolicy* access, const 
          access->Allows(command.user(), Permission::kWrite, prefix, PrefixEnd(prefix));
 }
 
-// Returns kDone if a command that NeedsHistoryFeature() may be executed.
+// Returns kDone if a command of OperationGroup::kHistoryFeature may be executed.
 Outcome AdmitHistoryFeature(const wire::Command& command, const Beside& beside,
                             const AccessPolicy* access) {
   // Older members see a command without an operation, and every node must answer as they do.
@@ -141,30 +150,6 @@ Outcome AdmitHistoryFeature(const wire::Command& command, const Beside& beside,
       (access == nullptr || access->Allows(command)) &&
       (!command.has_compact_history() || MayCompact(command, access, beside.history));
   return allowed ? Outcome::kDone : Outcome::kDenied;
-}
-
-Status ExecuteHistoryFeature(const wire::Command& command, const MutationContext& context,
-                             const Beside& beside, Applied& applied) {
-  switch (command.operation_case()) {
-    case wire::Command::kChangeHistory:
-      beside.history.Change(command.change_history(), context.keys, applied);
-      return {};
-    case wire::Command::kCompactHistory:
-      beside.history.Compact(command.compact_history(), context.keys, applied);
-      return {};
-    case wire::Command::kMaintainHistory:
-      return beside.history.Maintain(context.clock_us, context.keys);
-    case wire::Command::kRangeTransaction:
-      return ExecuteWithResult(applied, [&](wire::WriteResult& result) {
-        return ToOperationOutcome(ExecuteRangeTransaction(command.range_transaction(), context,
-                                                          beside.history.status(),
-                                                          *result.mutable_range_transaction()));
-      });
-    default:
-      return ExecuteWithResult(applied, [&](wire::WriteResult& result) {
-        return ToOperationOutcome(beside.leases.Execute(command, context, result));
-      });
-  }
 }
 
 // Older releases skip the unknown field, so it counts only once every member knows it.
@@ -215,28 +200,70 @@ void ExecuteAccessChange(const wire::Command& command, KeySpace& rows, const Bes
   beside.sessions.EndSessionsOf({removed.begin(), removed.end()}, beside.features, rows);
 }
 
+Status Dispatch(const wire::Command& command, const MutationContext& context, const Beside& beside,
+                const AccessPolicy* access, Applied& applied) {
+  switch (command.operation_case()) {
+    case wire::Command::kPut:
+    case wire::Command::kDelete:
+    case wire::Command::kCompareAndSet:
+    case wire::Command::kIncrement:
+    case wire::Command::kAppend:
+    case wire::Command::kTouch:
+    case wire::Command::kTransaction:
+    case wire::Command::kDeleteRange:
+    case wire::Command::OPERATION_NOT_SET:  // also an unknown operation; ExecuteWrite() rejects it
+      break;
+    case wire::Command::kOpenSession:
+    case wire::Command::kKeepSession:
+    case wire::Command::kCloseSession:
+    case wire::Command::kEndSessions:
+    case wire::Command::kRevokeSessions:
+      return beside.sessions.Execute(command, context.features,
+                                     ShareOf(command, access, context.features), context.keys,
+                                     applied);
+    case wire::Command::kVerify:
+      return {};  // the database hashes its state after this entry
+    case wire::Command::kExpire:
+      return beside.deadlines.Expire(context.clock_us, context.keys);
+    case wire::Command::kChangeAccess:
+      ExecuteAccessChange(command, context.keys, beside, applied);
+      return {};
+    case wire::Command::kChangeHistory:
+      beside.history.Change(command.change_history(), context.keys, applied);
+      return {};
+    case wire::Command::kCompactHistory:
+      beside.history.Compact(command.compact_history(), context.keys, applied);
+      return {};
+    case wire::Command::kMaintainHistory:
+      return beside.history.Maintain(context.clock_us, context.keys);
+    case wire::Command::kRangeTransaction:
+      return ExecuteWithResult(applied, [&](wire::WriteResult& result) {
+        return ToOperationOutcome(ExecuteRangeTransaction(command.range_transaction(), context,
+                                                          beside.history.status(),
+                                                          *result.mutable_range_transaction()));
+      });
+    case wire::Command::kGrantLease:
+    case wire::Command::kKeepLease:
+    case wire::Command::kRevokeLease:
+    case wire::Command::kExpireLeases:
+      return ExecuteWithResult(applied, [&](wire::WriteResult& result) {
+        return ToOperationOutcome(beside.leases.Execute(command, context, result));
+      });
+  }
+  return ExecuteWrite(command, context, applied);
+}
+
 // Permissions are checked again here, because they may have changed since the request was admitted.
 Status ExecuteIfAllowed(const wire::Command& command, const MutationContext& context,
                         const Beside& beside, const AccessPolicy* access, Applied& applied) {
-  if (NeedsHistoryFeature(command)) {
+  if (GroupOf(command) == OperationGroup::kHistoryFeature) {
     applied.outcome = AdmitHistoryFeature(command, beside, access);
     if (applied.outcome != Outcome::kDone) return {};
-    return ExecuteHistoryFeature(command, context, beside, applied);
-  }
-  if (access != nullptr && !access->Allows(command)) {
+  } else if (access != nullptr && !access->Allows(command)) {
     applied.outcome = Outcome::kDenied;
     return {};
   }
-  if (IsSessionOperation(command)) {
-    return beside.sessions.Execute(command, context.features,
-                                   ShareOf(command, access, context.features), context.keys,
-                                   applied);
-  }
-  if (command.has_verify()) return {};  // the database hashes its state after this entry
-  if (command.has_expire()) return beside.deadlines.Expire(context.clock_us, context.keys);
-  if (!command.has_change_access()) return ExecuteWrite(command, context, applied);
-  ExecuteAccessChange(command, context.keys, beside, applied);
-  return {};
+  return Dispatch(command, context, beside, access, applied);
 }
 
 // Older releases skip the unknown field, so a guard key counts only once every member knows it.
@@ -355,6 +382,10 @@ Applied NewApplied(const raft::Entry& entry) {
 }
 
 }  // namespace
+
+bool IsSessionOperation(const wire::Command& command) {
+  return GroupOf(command) == OperationGroup::kSessions;
+}
 
 const wire::Command* ParseEntry(const raft::Entry& entry, wire::Command& scratch) {
   const bool parsed =
