@@ -11,6 +11,9 @@ enum class WireType : std::uint8_t { kVarint = 0, kFixed64 = 1, kBytes = 2, kFix
 constexpr WireType WireTypeOf(std::uint64_t tag) {
   return static_cast<WireType>(tag & 7);
 }
+constexpr std::uint64_t FieldNumberOf(std::uint64_t tag) {
+  return tag >> 3;
+}
 constexpr std::uint64_t VarintTag(std::uint64_t field) {
   return field << 3 | static_cast<std::uint64_t>(WireType::kVarint);
 }

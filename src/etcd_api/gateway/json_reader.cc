@@ -1,9 +1,6 @@
 #include "src/etcd_api/gateway/json_reader.h"
 
-#include <google/protobuf/io/coded_stream.h>
-
 #include <algorithm>
-#include <array>
 #include <cstdint>
 #include <iterator>
 #include <nlohmann/json.hpp>
@@ -11,17 +8,11 @@
 #include <utility>
 #include <vector>
 
+#include "base/varint.h"
 #include "src/format/base64.h"
 
 namespace quorate::etcd_api::gateway {
 namespace {
-
-void AppendVarint(std::string& out, std::uint64_t value) {
-  std::array<std::uint8_t, 10> bytes{};
-  auto* const end =
-      google::protobuf::io::CodedOutputStream::WriteVarint64ToArray(value, bytes.data());
-  out.append(bytes.data(), end);
-}
 
 // Accepts both alphabets, with or without padding. Like etcd, it ignores line breaks and the unused
 // bits of the last digit.
@@ -193,8 +184,8 @@ class MessageEncoder {
 
   // Zeros are encoded too, since they select a member of a oneof.
   bool Add(std::uint64_t value) {
-    AppendVarint(Top().encoded, Top().field->tag());
-    AppendVarint(Top().encoded, value);
+    storage::AppendVarint(Top().encoded, Top().field->tag());
+    storage::AppendVarint(Top().encoded, value);
     return true;
   }
   bool AddBytes(std::string_view bytes) {

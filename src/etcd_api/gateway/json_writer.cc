@@ -1,12 +1,11 @@
 #include "src/etcd_api/gateway/json_writer.h"
 
-#include <google/protobuf/io/coded_stream.h>
-
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
 
+#include "client/proto/field_cursor.h"
 #include "src/format/base64.h"
 #include "src/format/escape.h"
 
@@ -18,33 +17,13 @@ struct WireValue {
   std::string_view bytes{};
 };
 
-// Finds the values of one field, wherever they are in a message.
-class FieldScanner {
- public:
-  FieldScanner(const Field& field, std::string_view message)
-      : tag_(field.tag()),
-        message_(message),
-        input_(reinterpret_cast<const std::uint8_t*>(message.data()),
-               static_cast<int>(message.size())) {}
-
-  std::optional<WireValue> Next() {
-    while (const std::uint32_t tag = input_.ReadTag()) {
-      WireValue value;
-      if (!input_.ReadVarint64(&value.number)) break;
-      if ((tag & 7) == kLengthWireType) {
-        value.bytes = message_.substr(input_.CurrentPosition(), value.number);
-        if (!input_.Skip(static_cast<int>(value.bytes.size()))) break;
-      }
-      if (tag == tag_) return value;
-    }
-    return std::nullopt;
+// Returns the next value of one field, wherever it is in the message.
+std::optional<WireValue> NextValue(wire::FieldCursor& cursor, const Field& field) {
+  while (cursor.Next()) {
+    if (cursor.tag() == field.tag()) return WireValue{cursor.number(), cursor.bytes()};
   }
-
- private:
-  const std::uint32_t tag_;
-  const std::string_view message_;
-  google::protobuf::io::CodedInputStream input_;
-};
+  return std::nullopt;
+}
 
 void AppendQuoted(std::string& out, std::string_view plain) {
   out.append(1, '"').append(plain).append(1, '"');
@@ -83,9 +62,9 @@ void AppendFieldName(std::string& out, const Field& field) {
 }
 
 void AppendRepeatedField(std::string& out, const Field& field, std::string_view message) {
-  FieldScanner scanner(field, message);
+  wire::FieldCursor cursor(message);
   bool empty = true;
-  while (const std::optional<WireValue> value = scanner.Next()) {
+  while (const std::optional<WireValue> value = NextValue(cursor, field)) {
     if (empty) AppendFieldName(out, field);
     out += empty ? '[' : ',';
     AppendValue(out, field, *value);
@@ -95,10 +74,10 @@ void AppendRepeatedField(std::string& out, const Field& field, std::string_view 
 }
 
 void AppendSingularField(std::string& out, const Field& field, std::string_view message) {
-  FieldScanner scanner(field, message);
+  wire::FieldCursor cursor(message);
   WireValue last;
   bool omitted = true;
-  while (const std::optional<WireValue> value = scanner.Next()) {
+  while (const std::optional<WireValue> value = NextValue(cursor, field)) {
     last = *value;
     omitted = last.number == 0 && field.kind != FieldKind::kMessage;
   }

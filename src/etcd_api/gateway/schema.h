@@ -6,13 +6,11 @@
 #include <string_view>
 #include <vector>
 
+#include "client/proto/field_tags.h"
+
 namespace quorate::etcd_api::gateway {
 
 enum class FieldKind : std::uint8_t { kBool, kInt64, kUint64, kEnum, kString, kBytes, kMessage };
-
-// The low three bits of a Protobuf tag.
-inline constexpr std::uint32_t kVarintWireType = 0;
-inline constexpr std::uint32_t kLengthWireType = 2;
 
 struct EnumValue {
   std::string_view name;
@@ -31,8 +29,8 @@ struct Field {
   const std::vector<EnumValue>* values = nullptr;  // for kEnum
 
   bool has_length() const { return kind >= FieldKind::kString; }
-  std::uint32_t tag() const {
-    return number << 3 | (has_length() ? kLengthWireType : kVarintWireType);
+  std::uint64_t tag() const {
+    return has_length() ? wire::BytesTag(number) : wire::VarintTag(number);
   }
 };
 

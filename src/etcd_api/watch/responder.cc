@@ -1,26 +1,21 @@
 #include "src/etcd_api/watch/responder.h"
 
-#include <google/protobuf/io/coded_stream.h>
-
 #include <algorithm>
-#include <array>
 #include <string>
 
+#include "base/varint.h"
+#include "client/proto/field_tags.h"
 #include "src/etcd_api/watch/change_window.h"
 
 namespace quorate::etcd_api::watch {
 namespace {
 
-// A length-delimited field begins with this byte, and a length of at most five bytes.
-constexpr std::uint8_t kEventTag = (pb::WatchResponse::kEventsFieldNumber << 3) | 2;
+// An event's field begins with a tag of one byte, and a length of at most five bytes.
 constexpr std::size_t kMaxEventHeadBytes = 6;
 
 void AppendEventField(std::string_view event, std::string& message) {
-  std::array<std::uint8_t, kMaxEventHeadBytes> head{kEventTag};
-  const std::uint8_t* const end = google::protobuf::io::CodedOutputStream::WriteVarint32ToArray(
-      static_cast<std::uint32_t>(event.size()), &head[1]);
-  message.append(reinterpret_cast<const char*>(head.data()),
-                 static_cast<std::size_t>(end - head.data()));
+  storage::AppendVarints(message, wire::BytesTag(pb::WatchResponse::kEventsFieldNumber),
+                         event.size());
   message.append(event);
 }
 

@@ -1,13 +1,11 @@
 #include "src/server/auth/pending_access.h"
 
-#include <google/protobuf/io/coded_stream.h>
-#include <google/protobuf/wire_format_lite.h>
-
 #include <algorithm>
 #include <cstdint>
 #include <limits>
 #include <utility>
 
+#include "client/proto/field_cursor.h"
 #include "client/proto/wire.pb.h"
 #include "storage/log/log.h"
 #include "storage/state/commands/access_control.h"
@@ -17,18 +15,16 @@ namespace {
 
 constexpr std::size_t kLoadBatchBytes = 4 << 20;
 
-// Skips over the top-level fields, which is much cheaper than parsing every command.
-bool HasChangeAccessField(std::string_view command) {
-  using google::protobuf::internal::WireFormatLite;
-  google::protobuf::io::CodedInputStream input(
-      reinterpret_cast<const std::uint8_t*>(command.data()), static_cast<int>(command.size()));
-  while (const std::uint32_t tag = input.ReadTag()) {
-    if (WireFormatLite::GetTagFieldNumber(tag) == wire::Command::kChangeAccessFieldNumber) {
-      return true;
-    }
-    if (!WireFormatLite::SkipField(&input, tag)) break;
+// Skips over the top-level fields, which is much cheaper than parsing every command. A command that
+// the cursor cannot read may still be valid, so it counts as a possible change.
+bool MayChangeAccess(std::string_view command) {
+  wire::FieldCursor field(command);
+  while (field.Next()) {
+    // Protobuf's parser ignores the bits of a tag beyond the first 32.
+    const auto tag = static_cast<std::uint32_t>(field.tag());
+    if (wire::FieldNumberOf(tag) == wire::Command::kChangeAccessFieldNumber) return true;
   }
-  return false;
+  return !field.intact();
 }
 
 }  // namespace
@@ -64,9 +60,11 @@ void PendingAccess::Update(const raft::Log& log, raft::Index applied) {
 
 void PendingAccess::Record(const raft::Entry& entry) {
   const std::string_view data = entry.data.view();
-  if (entry.kind != raft::EntryKind::kCommand || !HasChangeAccessField(data)) return;
+  if (entry.kind != raft::EntryKind::kCommand || !MayChangeAccess(data)) return;
   wire::Command command;
+  // The state machine rejects a command that does not parse.
   if (!command.ParseFromArray(data.data(), static_cast<int>(data.size()))) return;
+  if (!command.has_change_access()) return;
   const wire::ChangeAccess& requested = command.change_access();
   Change change{.term = entry.term, .affects_all_users = requested.has_enforced()};
   for (const wire::User& user : requested.users()) change.users.insert(user.name());

@@ -3,7 +3,7 @@
 #include <cstdint>
 #include <optional>
 
-#include "base/varint.h"
+#include "client/proto/field_cursor.h"
 #include "client/proto/field_tags.h"
 #include "storage/state/commands/execute_value.h"
 #include "storage/state/ranges/range_shape.h"
@@ -75,36 +75,38 @@ struct EncodedField {
   std::string_view bytes;
 };
 
-EncodedField TakeField(std::string_view& in) {
-  const std::uint64_t tag = TakeVarint(in).value_or(0);
-  const std::uint64_t size = TakeVarint(in).value_or(0);
-  if (wire::WireTypeOf(tag) != wire::WireType::kBytes || size > in.size()) return {};
-  const EncodedField field{tag / 8, in.substr(0, size)};
-  in.remove_prefix(size);
-  return field;
+EncodedField NextField(wire::FieldCursor& cursor) {
+  if (!cursor.Next() || wire::WireTypeOf(cursor.tag()) != wire::WireType::kBytes) return {};
+  return {wire::FieldNumberOf(cursor.tag()), cursor.bytes()};
+}
+
+EncodedField FirstField(std::string_view message) {
+  wire::FieldCursor cursor(message);
+  return NextField(cursor);
 }
 
 // The key is the first field of a comparison and of every single-key write.
 void GuessKey(std::string_view message, std::vector<std::string_view>& keys) {
-  const EncodedField key = TakeField(message);
+  const EncodedField key = FirstField(message);
   if (key.number == 1) keys.push_back(key.bytes);
 }
 
 void GuessKeyOfPut(std::string_view put, const HistoryStatus& history,
                    std::vector<std::string_view>& keys) {
   if (!history.enabled) return;
-  const EncodedField key = TakeField(put);
+  const EncodedField key = FirstField(put);
   if (key.number == 1 && history.Covers(key.bytes)) keys.push_back(key.bytes);
 }
 
 void GuessKeysOfTransaction(std::string_view parts, const HistoryStatus& history,
                             std::vector<std::string_view>& keys) {
-  for (EncodedField part = TakeField(parts); part.number != 0; part = TakeField(parts)) {
+  wire::FieldCursor cursor(parts);
+  for (EncodedField part = NextField(cursor); part.number != 0; part = NextField(cursor)) {
     if (part.number == wire::Transaction::kCompareFieldNumber) {
       GuessKey(part.bytes, keys);
       continue;
     }
-    const EncodedField operation = TakeField(part.bytes);
+    const EncodedField operation = FirstField(part.bytes);
     if (operation.number == wire::Operation::kGetFieldNumber) {
       keys.push_back(operation.bytes);
     } else if (operation.number == wire::Operation::kPutFieldNumber) {
@@ -117,13 +119,14 @@ void GuessKeysOfTransaction(std::string_view parts, const HistoryStatus& history
 
 // A range is the first field of a comparison, a delete and a read. Nested parts are left out.
 void GuessKeysOfRangeTransaction(std::string_view parts, std::vector<std::string_view>& keys) {
-  for (EncodedField part = TakeField(parts); part.number != 0; part = TakeField(parts)) {
-    EncodedField inner = TakeField(part.bytes);
+  wire::FieldCursor cursor(parts);
+  for (EncodedField part = NextField(cursor); part.number != 0; part = NextField(cursor)) {
+    const EncodedField inner = FirstField(part.bytes);
     if (part.number == wire::RangeTransaction::kCompareFieldNumber ||
         inner.number == wire::RangeOperation::kPutFieldNumber) {
       GuessKey(inner.bytes, keys);
     } else if (inner.number != wire::RangeOperation::kTransactionFieldNumber) {
-      GuessKey(TakeField(inner.bytes).bytes, keys);
+      GuessKey(FirstField(inner.bytes).bytes, keys);
     }
   }
 }
@@ -148,9 +151,10 @@ bool ListReadKeys(const wire::Command& command, const HistoryStatus& history,
 
 void GuessReadKeys(std::string_view encoded, const HistoryStatus& history,
                    std::vector<std::string_view>& keys) {
-  EncodedField operation = TakeField(encoded);
+  wire::FieldCursor cursor(encoded);
+  EncodedField operation = NextField(cursor);
   // Fields are encoded in the order of their numbers, so the session precedes the later operations.
-  if (operation.number == wire::Command::kSessionFieldNumber) operation = TakeField(encoded);
+  if (operation.number == wire::Command::kSessionFieldNumber) operation = NextField(cursor);
   if (operation.number == wire::Command::kPutFieldNumber) {
     GuessKeyOfPut(operation.bytes, history, keys);
   } else if (operation.number == wire::Command::kTransactionFieldNumber) {

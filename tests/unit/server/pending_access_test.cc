@@ -81,6 +81,18 @@ TEST_F(PendingAccessTest, FollowsAReplacedTail) {
   EXPECT_TRUE(Affects("other"));
 }
 
+TEST_F(PendingAccessTest, ParsesACommandThatTheFieldCursorCannotRead) {
+  const std::string group = "\xa3\x06\xa4\x06";  // an empty group in the unknown field 100
+  const std::string change = RemoveUser("shop");
+  Append(1, group);
+  Append(1, change.substr(0, change.size() - 1));
+  EXPECT_FALSE(Affects("shop"));
+  EXPECT_TRUE(pending_.empty());
+  Append(1, group + change);
+  EXPECT_TRUE(Affects("shop"));
+  EXPECT_FALSE(Affects("other"));
+}
+
 TEST(PasswordLockout, EndsWhenTheNodeLearnsTheUser) {
   boost::asio::io_context io;
   const auto work = boost::asio::make_work_guard(io);
