@@ -1,8 +1,5 @@
-// The follower's side of ReadIndex: it asks the leader for the index that a batch of reads must
-// wait for, and repeats the request because messages may be lost.
-//
-// Every attempt has its own id, and leaves after all reads of its batch were accepted. An answer to
-// any attempt therefore completes that batch, and no other one (etcd #20418).
+#include "raft/forwarded_reads.h"
+
 #include <algorithm>
 
 #include "raft/injected_bugs.h"
@@ -10,67 +7,118 @@
 
 namespace quorate::raft {
 
-void Raft::ForwardRead(Time now, std::uint64_t id) {
-  if (leader() == kNoNode) return ready_.reads.push_back({id, ReadFailure::kNoLeader});
-  if (forwarded_.size() >= options_.max_forwarded_reads) {
-    return ready_.reads.push_back({id, ReadFailure::kOverloaded});
-  }
-  ForwardedRead& read = forwarded_.emplace_back();
-  read.read = id;
-  read.requested = now;
-  read.first_poll = RequestPoll();
-  read.patience = std::max(options_.read_retry, 2 * round_trip_.smallest());
-  SendReadAttempt(now, read);
+ReadIndexRequest ForwardedReads::Add(ClockReading now, std::uint64_t id, std::uint64_t first_poll,
+                                     Duration round_trip) {
+  Read& read = reads_.emplace_back();
+  read.id = id;
+  read.requested = now.at;
+  read.first_poll = first_poll;
+  read.patience = std::max(options_.read_retry, 2 * round_trip);
+  return StartAttempt(now, read);
 }
 
-void Raft::SendReadAttempt(Time now, ForwardedRead& read) {
-  read.attempts.push_back({next_read_id_++, Clock(now)});
-  QUORATE_INJECTED_BUG(kReusedReadId) read.attempts = {{read.attempts.front().id, Clock(now)}};
+ReadIndexRequest ForwardedReads::StartAttempt(ClockReading now, Read& read) {
+  read.attempts.push_back({next_attempt_id_++, now});
+  QUORATE_INJECTED_BUG(kReusedReadId) read.attempts = {{read.attempts.front().id, now}};
   QUORATE_INJECTED_BUG(kLateAnswerForgotten) {
     read.attempts = {read.attempts.back()};
     read.patience = options_.read_retry;
   }
-  read.last_sent = now;
-  Send(leader(), ReadIndexRequest{.id = read.attempts.back().id, .lease = true, .read = read.read});
+  read.last_sent = now.at;
+  return {.id = read.attempts.back().id, .lease = true, .read = read.id};
+}
+
+// Each attempt waits twice as long as the previous one, which bounds their number.
+std::vector<ReadIndexRequest> ForwardedReads::Retry(ClockReading now) {
+  std::vector<ReadIndexRequest> requests;
+  for (Read& read : reads_) {
+    if (now.at < read.last_sent + read.patience) continue;
+    read.patience *= 2;
+    requests.push_back(StartAttempt(now, read));
+  }
+  return requests;
 }
 
 // A read fails if the leader is heard but does not answer. The time that a healthy answer needs
 // does not count toward the election timeout.
-Time Raft::FailsAt(const ForwardedRead& read) const {
-  return read.requested + options_.election + 2 * round_trip_.smallest();
+Time ForwardedReads::ExpiresAt(const Read& read, Duration round_trip) const {
+  return read.requested + options_.election + 2 * round_trip;
 }
 
-// Each attempt waits twice as long as the previous one, which bounds their number.
-void Raft::RetryForwardedReads(Time now) {
-  const auto failed = [&](const ForwardedRead& read) { return now >= FailsAt(read); };
-  for (ForwardedRead& read : forwarded_) {
-    if (failed(read)) {
-      ready_.reads.push_back({read.read, ReadFailure::kLeaderChanged});
-    } else if (now >= read.last_sent + read.patience) {
-      read.patience *= 2;
-      SendReadAttempt(now, read);
-    }
+Time ForwardedReads::Deadline(Duration round_trip) const {
+  Time next = Time::max();
+  for (const Read& read : reads_) {
+    next = std::min({next, read.last_sent + read.patience, ExpiresAt(read, round_trip)});
   }
-  std::erase_if(forwarded_, failed);
+  return next;
 }
 
-void Raft::Handle(Time now, NodeId from, const ReadIndexReply& reply) {
-  if (from != leader()) return;
-  for (auto read = forwarded_.begin(); read != forwarded_.end(); ++read) {
+void ForwardedReads::RestartTimers(Time now) {
+  for (Read& read : reads_) read.requested = read.last_sent = now;
+}
+
+std::optional<ForwardedReads::Answered> ForwardedReads::TakeAnswered(std::uint64_t attempt_id) {
+  for (auto read = reads_.begin(); read != reads_.end(); ++read) {
     auto attempt = std::find_if(read->attempts.begin(), read->attempts.end(),
-                                [&](const ReadAttempt& sent) { return sent.id == reply.id; });
+                                [&](const Attempt& sent) { return sent.id == attempt_id; });
     QUORATE_INJECTED_BUG(kAnswerOfOtherBatch) attempt = read->attempts.begin();
     if (attempt == read->attempts.end()) continue;
-    FinishForwardedRead(now, read->read, attempt->sent, reply);
-    forwarded_.erase(read);
-    return;
+    const Answered answered{read->id, attempt->sent};
+    reads_.erase(read);
+    return answered;
   }
+  return std::nullopt;
+}
+
+std::vector<std::uint64_t> ForwardedReads::TakeConfirmedBy(std::uint64_t poll) {
+  std::vector<std::uint64_t> ids;
+  while (!reads_.empty() && reads_.front().first_poll <= poll) {
+    ids.push_back(reads_.front().id);
+    reads_.pop_front();
+  }
+  return ids;
+}
+
+std::vector<std::uint64_t> ForwardedReads::TakeExpired(Time now, Duration round_trip) {
+  const auto expired = [&](const Read& read) { return now >= ExpiresAt(read, round_trip); };
+  std::vector<std::uint64_t> ids;
+  for (const Read& read : reads_) {
+    if (expired(read)) ids.push_back(read.id);
+  }
+  std::erase_if(reads_, expired);
+  return ids;
+}
+
+std::vector<std::uint64_t> ForwardedReads::TakeAll() {
+  std::vector<std::uint64_t> ids;
+  ids.reserve(reads_.size());
+  for (const Read& read : reads_) ids.push_back(read.id);
+  reads_.clear();
+  return ids;
+}
+
+// ---- The core's side: messages, results and anchors ----
+
+void Raft::ForwardRead(Time now, std::uint64_t id) {
+  if (leader() == kNoNode) return ready_.reads.push_back({id, ReadFailure::kNoLeader});
+  if (forwarded_.full()) return ready_.reads.push_back({id, ReadFailure::kOverloaded});
+  Send(leader(), forwarded_.Add(Clock(now), id, RequestPoll(), round_trip_.smallest()));
+}
+
+void Raft::RetryForwardedReads(Time now) {
+  for (const std::uint64_t id : forwarded_.TakeExpired(now, round_trip_.smallest())) {
+    ready_.reads.push_back({id, ReadFailure::kLeaderChanged});
+  }
+  for (const ReadIndexRequest& request : forwarded_.Retry(Clock(now))) Send(leader(), request);
 }
 
 // The answer is also an anchor: everything committed when its request left has at most this index.
 // That does not apply under a lease, because an anchor trusts one clock and a lease trusts all.
-void Raft::FinishForwardedRead(Time now, std::uint64_t id, ClockReading sent,
-                               const ReadIndexReply& reply) {
+void Raft::Handle(Time now, NodeId from, const ReadIndexReply& reply) {
+  if (from != leader()) return;
+  const std::optional<ForwardedReads::Answered> answered = forwarded_.TakeAnswered(reply.id);
+  if (!answered) return;
+  const auto [id, sent] = *answered;
   if (!reply.granted) return ready_.reads.push_back({id, ReadFailure::kLeaderChanged, 0, true});
   if (sent.clock_id == clock_id_) round_trip_.Note(sent.at, now);
   if (!reply.lease) Adopt(Anchor{reply.index, sent.at, sent.clock_id});

@@ -1,5 +1,5 @@
 // Polls confirm reads with the nearest majority of voters, without a round of the leader. The proof
-// is in docs/internals/consistency-proofs.md, and polling.cc connects these classes to the core.
+// is in docs/internals/consistency-proofs.md, and polls.cc also connects them to the core.
 #pragma once
 
 #include <cstddef>

@@ -39,7 +39,7 @@ Raft::Raft(Options options, Self self, InitialState initial, Time now, std::uint
       role_(Follower{}),
       state_lost_(initial.state_lost),
       clock_id_(self.boot_id),
-      next_read_id_(self.boot_id) {
+      forwarded_(options_, self.boot_id) {
   QUORATE_ASSERT(self_.id != kNoNode, "a node has an id");
   QUORATE_ASSERT(applied_ <= log_.last(), "the state machine is never ahead of its own log");
   configurations_.insert(configurations_.begin(), {0, std::move(initial.base_configuration)});
@@ -321,10 +321,7 @@ Time Raft::NextDeadline() const {
       next = std::min(next, GathersUntil(id, peer).value_or(next));
     }
   }
-  for (const ForwardedRead& read : forwarded_) {
-    next = std::min({next, read.last_sent + read.patience, FailsAt(read)});
-  }
-  return next;
+  return std::min(next, forwarded_.Deadline(round_trip_.smallest()));
 }
 
 void Raft::IssueBatch(Time now, Ready& ready) {

@@ -7,6 +7,7 @@
 //   log.h                          entries in memory, and the terms of all the others
 //   progress.h                     what the leader knows about one follower
 //   rounds.h                       linearizable reads and anchors
+//   forwarded_reads.h              linearizable reads that wait for a leader elsewhere
 //   polls.h                        linearizable reads from the nearest majority
 //   membership.h                   membership changes, as pure functions
 //   raft.h                         this file: one group on one node
@@ -18,7 +19,7 @@
 //     reads.cc             ReadIndex and anchors on the leader
 //     forwarded_reads.cc   ReadIndex on followers
 //     notices.cc           announcing commits and anchors between heartbeats
-//     polling.cc           polls on both sides
+//     polls.cc             polls on both sides
 //     lease.cc             leader leases: reads without a round
 //     snapshots.cc         followers that need entries before the log's start
 //     bootstrap.cc         the first election of a new or restored cluster
@@ -44,6 +45,7 @@
 #include <vector>
 
 #include "raft/configuration.h"
+#include "raft/forwarded_reads.h"
 #include "raft/log.h"
 #include "raft/membership.h"
 #include "raft/message.h"
@@ -343,19 +345,6 @@ class Raft {
     Index last = 0;         // the log's last index at issue, lowered if the tail is cut afterwards
     Time waiting_since{0};  // its issue, or the end of the sync before it
   };
-  struct ReadAttempt {
-    std::uint64_t id = 0;  // of its ReadIndexRequest
-    ClockReading sent;
-  };
-  // A read of this node that a leader elsewhere must answer.
-  struct ForwardedRead {
-    std::uint64_t read = 0;
-    Time requested{0};
-    Time last_sent{0};
-    Duration patience{0};  // before the next attempt
-    std::vector<ReadAttempt> attempts;
-    std::uint64_t first_poll = 0;  // this poll or any later one confirms it too
-  };
 
   // raft.cc
   void Send(NodeId to, MessageBody body);
@@ -415,7 +404,7 @@ class Raft {
   void MaybeSendTimeoutNow();
   void Handle(Time now, NodeId from, const TimeoutNow& request);
 
-  // polling.cc
+  // polls.cc
   bool MayPoll() const;
   std::optional<PollAnswer> OwnPollAnswer() const;
   void Handle(Time now, NodeId from, const Poll& poll);
@@ -424,7 +413,6 @@ class Raft {
   void RunPolls(Time now);
   void StartPoll(Time now);
   void ConfirmPolls();
-  void CompletePolledReads(std::uint64_t poll);
   void StopPolls();
   Time PollDeadline() const;
 
@@ -513,12 +501,8 @@ class Raft {
 
   // forwarded_reads.cc
   void ForwardRead(Time now, std::uint64_t id);
-  void SendReadAttempt(Time now, ForwardedRead& read);
-  Time FailsAt(const ForwardedRead& read) const;
   void RetryForwardedReads(Time now);
   void Handle(Time now, NodeId from, const ReadIndexReply& reply);
-  void FinishForwardedRead(Time now, std::uint64_t id, ClockReading sent,
-                           const ReadIndexReply& reply);
 
   const Options options_;
   const Self self_;
@@ -571,8 +555,7 @@ class Raft {
 
   std::optional<Anchor> anchor_;
   std::uint64_t clock_id_;  // a new one when the clock goes back, or the process starts
-  std::uint64_t next_read_id_;
-  std::deque<ForwardedRead> forwarded_;  // oldest first
+  ForwardedReads forwarded_;
   RoundTrip round_trip_;  // of a confirmation through this term's leader, which may be this node
 
   Polls polls_;

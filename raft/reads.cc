@@ -197,10 +197,9 @@ void Raft::FailReads(ReadFailure failure) {
     leader->rounds.waiting.clear();
     leader->rounds.in_flight.clear();
   }
-  for (const ForwardedRead& read : forwarded_) {
-    ready_.reads.push_back({read.read, ReadFailure::kLeaderChanged, 0, true});
+  for (const std::uint64_t id : forwarded_.TakeAll()) {
+    ready_.reads.push_back({id, ReadFailure::kLeaderChanged, 0, true});
   }
-  forwarded_.clear();
 }
 
 }  // namespace quorate::raft

@@ -57,7 +57,7 @@ void Raft::NoteTime(Time now) {
 // happened, so timers may fire late but never early.
 void Raft::RestartTimers(Time now) {
   for (Outstanding& batch : outstanding_) batch.waiting_since = now;
-  for (ForwardedRead& read : forwarded_) read.requested = read.last_sent = now;
+  forwarded_.RestartTimers(now);
   WithholdVotesAfterStart(now);
   handed_over_.reset();
   ResetElectionTimer(now);
