@@ -46,7 +46,9 @@ quorate_library(quorate_server
   leader_transfer/leader_transfer_policy.cc leader_transfer/slow_leader_monitor.cc
   leader_transfer/preferred_leader_monitor.cc leader_transfer/preferred_leader_policy.cc
   lifecycle/certificate_watcher.cc lifecycle/config_reloader.cc lifecycle/shutdown_sequence.cc lifecycle/signal_handler.cc
-  metrics/heavy_hitters.cc metrics/metrics.cc metrics/rejections.cc metrics/slow_request_detector.cc
+  metrics/family_builder.cc metrics/gateway_families.cc metrics/network_families.cc metrics/process_families.cc
+  metrics/raft_families.cc metrics/request_families.cc metrics/state_families.cc metrics/storage_families.cc
+  metrics/heavy_hitters.cc metrics/metrics_page.cc metrics/rejections.cc metrics/slow_request_detector.cc
   net/connection.cc net/exposure.cc net/listener.cc net/loop.cc net/resolver.cc net/transport_security.cc
   peer/handshake.cc peer/message_validation.cc peer/peer_inbound.cc peer/peer_lane.cc peer/peer_prober.cc
   peer/etcd_urls.cc peer/peer_transport.cc

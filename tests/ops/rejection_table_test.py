@@ -29,7 +29,7 @@ def causes():
 def problems(rows, codes):
     listed_codes, findings, metrics, alerts = ({name for row in rows for name in row[column]} for column in range(4))
     rules, tests = RULES.read_text(encoding="utf-8"), read("tests/ops/*.yml")
-    diagnosis, exported = read("src/diagnosis/*.cc"), read("src/server/metrics/metrics.cc")
+    diagnosis, exported = read("src/diagnosis/*.cc"), read("src/server/metrics/*_families.cc")
     kinds = set(re.findall(r'"([A-Z]{4}[A-Z ]*|NO[A-Z ]+|TLS [A-Z]+|BAD [A-Z]+)"', read("src/diagnosis/refusal_rules.cc")))
     return [
         *(f"no row for {name}" for name in sorted((codes - listed_codes) | (kinds - findings))),

@@ -1,6 +1,10 @@
 // src/server/metrics has the node's counters and statistics. Reading order:
 //
-//   metrics.h                this file: counters, histograms and the /metrics page
+//   metrics.h                this file: the counters that the node updates
+//   histogram.h              histograms with exponential buckets
+//   metrics_page.h           renders the /metrics page
+//   family_builder.h         builds Prometheus families, and explains how to add a metric
+//   *_families.h             the names, labels and help texts of the metrics, by subject
 //   rejections.h             the causes of rejected requests
 //   slow_request_detector.h  decides which requests count as slow
 //   heavy_hitters.h          finds the busiest clients and keys
@@ -9,13 +13,11 @@
 #pragma once
 
 #include <array>
-#include <bit>
 #include <chrono>
 #include <cstdint>
 #include <map>
 #include <optional>
 #include <set>
-#include <string>
 #include <vector>
 
 #include "client/proto/wire.pb.h"
@@ -23,33 +25,12 @@
 #include "src/etcd_api/rpc/call_counters.h"
 #include "src/http_api/load.h"
 #include "src/node/read/read_path.h"
+#include "src/server/metrics/histogram.h"
 #include "src/server/metrics/rejections.h"
-#include "src/server/peer/peer_prober.h"
 #include "src/server/protocol/operations.h"
 #include "src/server/protocol/stages.h"
 
 namespace quorate::server {
-
-// Exponential buckets: bucket i counts values in (lowest * 2^(i-1), lowest * 2^i].
-template <std::uint64_t lowest, std::size_t buckets>
-struct Histogram {
-  static constexpr std::size_t kBuckets = buckets;
-
-  void Observe(std::uint64_t value) {
-    const std::size_t bucket =
-        value <= lowest ? 0 : static_cast<std::size_t>(std::bit_width((value - 1) / lowest));
-    ++counts[bucket < buckets ? bucket : buckets];
-    sum += value;
-  }
-  static constexpr std::uint64_t UpperBound(std::size_t bucket) { return lowest << bucket; }
-
-  std::array<std::uint64_t, buckets + 1> counts{};  // the last is the overflow bucket
-  std::uint64_t sum = 0;
-};
-
-using LatencyHistogram = Histogram<50, 21>;  // 50 us to 52 s, in microseconds
-using EntriesHistogram = Histogram<1, 15>;   // 1 to 16,384
-using BytesHistogram = Histogram<256, 17>;   // 256 B to 16 MiB
 
 enum class Outcome : std::uint8_t { kDone, kTimedOut, kRejected };
 inline constexpr std::size_t kOutcomes = 3;
@@ -154,10 +135,5 @@ struct Metrics {
 
 // Bytes waiting to be sent to each peer.
 using PeerQueues = std::map<raft::NodeId, std::uint64_t>;
-
-// Renders /metrics in the Prometheus text format. The arguments after `metrics` describe the node's
-// current state.
-std::string FormatMetrics(const Metrics& metrics, const wire::NodeStatus& status,
-                          const PeerQueues& peer_queues, const PeerProber& links = {});
 
 }  // namespace quorate::server

@@ -7,6 +7,7 @@
 
 #include "src/node/replica.h"
 #include "src/server/metrics/metrics.h"
+#include "src/server/metrics/metrics_page.h"
 #include "src/server/net/connection.h"
 #include "src/server/peer/peer_transport.h"
 #include "src/server/service/service.h"

@@ -14,6 +14,7 @@
 #include "src/server/config/memory_limit.h"
 #include "src/server/config/options.h"
 #include "src/server/metrics/metrics.h"
+#include "src/server/metrics/metrics_page.h"
 #include "src/server/peer/peer_codec.h"
 #include "src/server/util/logger.h"
 #include "src/server/util/slots.h"

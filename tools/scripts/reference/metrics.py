@@ -3,19 +3,19 @@
 import dataclasses
 import re
 
-from .cpp_source import STRING, SourceError, read, string_value
+from .cpp_source import ROOT, STRING, SourceError, read, string_value
 from .markdown import code, prose, table
 
-SOURCE = "src/server/metrics/metrics.cc"
+SOURCES = "src/server/metrics/*_families.cc"
 DEFINITION = re.compile(rf'(?:(\w+) =\s*)?\b(Family|Gauge|Counter)\(\s*all,\s*"(\w+)",\s*({STRING}),\s*(?:MetricType::(\w+))?')
 LABEL = re.compile(r'\{"(\w+)", ')
-# The section of the metrics that each function defines.
-SECTIONS = {"AddRequests": "Requests", "AddStages": "Requests", "AddSpans": "Traces", "AddReads": "Reads",
+# The section of the metrics that each function defines, in the order of the page.
+SECTIONS = {"AddRequests": "Requests", "AddRejections": "Requests", "AddStages": "Requests",
+            "AddMembership": "Raft and node state", "AddPlacement": "Raft and node state", "AddRaft": "Raft and node state",
+            "AddHttp": "Other", "AddEtcdCalls": "etcd API", "AddEtcd": "etcd API", "AddSpans": "Traces", "AddReads": "Reads",
             "AddStorage": "Log and database", "AddDisk": "Log and database", "AddSnapshots": "Snapshots",
-            "AddRaft": "Raft and node state", "AddNetwork": "Connections and peers", "AddLinks": "Connections and peers",
-            "AddPlacement": "Raft and node state", "AddMembership": "Raft and node state", "AddRejections": "Requests",
-            "AddSessions": "Sessions and TTL", "AddVerification": "Replica verification", "AddProcess": "Process",
-            "AddHistory": "History and leases", "AddEtcdCalls": "etcd API", "AddEtcd": "etcd API"}
+            "AddNetwork": "Connections and peers", "AddLinks": "Connections and peers", "AddSessions": "Sessions and TTL",
+            "AddHistory": "History and leases", "AddVerification": "Replica verification", "AddProcess": "Process"}
 
 
 @dataclasses.dataclass
@@ -30,19 +30,22 @@ class Metric:
 def labels_of(definition: re.Match[str], function: str) -> list[str]:
     """Finds the labels in the statements that add samples to the metric."""
     variable = definition[1]
-    uses = re.findall(rf"Add\w+\({variable},[^;]*", function) if variable else [function[definition.end():].split(";")[0]]
+    uses = re.findall(rf"Add\w+\(\s*{variable},[^;]*", function) if variable else [function[definition.end():].split(";")[0]]
     if any(use.endswith("labels)") for use in uses):
         uses += re.findall(r"const Labels labels[^;]*", function)
     return list(dict.fromkeys(label for use in uses for label in LABEL.findall(use)))
 
 
 def all_metrics() -> list[Metric]:
-    source = read(SOURCE)
-    metrics = [Metric(SECTIONS.get(name, "Other"), found[3], (found[5] or found[2]).lower(), labels_of(found, function),
+    source = "\n".join(read(str(path.relative_to(ROOT))) for path in sorted(ROOT.glob(SOURCES)))
+    functions = dict(re.findall(r"(?ms)^void (\w+)(.*?)^\}", source))
+    if unmatched := {name for name, function in functions.items() if DEFINITION.search(function)} ^ SECTIONS.keys():
+        raise SourceError(f"{SOURCES}: SECTIONS and the source disagree about {', '.join(sorted(unmatched))}")
+    metrics = [Metric(section, found[3], (found[5] or found[2]).lower(), labels_of(found, functions[name]),
                       string_value(found[4]))
-               for name, function in re.findall(r"(?ms)^void (\w+)(.*?)^\}", source) for found in DEFINITION.finditer(function)]
+               for name, section in SECTIONS.items() for found in DEFINITION.finditer(functions[name])]
     if missed := set(re.findall(r'"((?:quorate|process)_\w+)"', source)) - {metric.name for metric in metrics}:
-        raise SourceError(f"{SOURCE}: define {', '.join(sorted(missed))} with Family(), Gauge() or Counter() and literal strings")
+        raise SourceError(f"{SOURCES}: define {', '.join(sorted(missed))} with Family(), Gauge() or Counter() and literals")
     return metrics
 
 

@@ -1,0 +1,45 @@
+#include "src/server/metrics/metrics_page.h"
+
+#include <prometheus/text_serializer.h>
+
+#include <iterator>
+#include <vector>
+
+#include "src/server/metrics/gateway_families.h"
+#include "src/server/metrics/network_families.h"
+#include "src/server/metrics/process_families.h"
+#include "src/server/metrics/raft_families.h"
+#include "src/server/metrics/request_families.h"
+#include "src/server/metrics/state_families.h"
+#include "src/server/metrics/storage_families.h"
+
+namespace quorate::server {
+
+std::string FormatMetrics(const Metrics& metrics, const wire::NodeStatus& status,
+                          const PeerQueues& peer_queues, const PeerProber& links) {
+  families::Families all;
+  families::AddRequests(all, metrics);
+  families::AddRejections(all, metrics, status);
+  families::AddStages(all, metrics);
+  families::AddSpans(all, metrics);
+  families::AddReads(all, metrics);
+  families::AddStorage(all, metrics);
+  families::AddDisk(all, status);
+  families::AddSnapshots(all, status);
+  families::AddRaft(all, metrics, status);
+  families::AddMembership(all, metrics, status, links);
+  families::AddPlacement(all, metrics, status);
+  families::AddSessions(all, metrics, status);
+  families::AddHistory(all, metrics, status);
+  families::AddVerification(all, metrics);
+  families::AddNetwork(all, metrics, status, peer_queues);
+  families::AddHttp(all, metrics.http);
+  families::AddEtcd(all, metrics.etcd);
+  families::AddLinks(all, links);
+  families::AddProcess(all, metrics);
+  const std::vector<prometheus::MetricFamily> page(std::make_move_iterator(all.begin()),
+                                                   std::make_move_iterator(all.end()));
+  return prometheus::TextSerializer().Serialize(page);
+}
+
+}  // namespace quorate::server

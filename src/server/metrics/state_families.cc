@@ -1,0 +1,67 @@
+#include "src/server/metrics/state_families.h"
+
+#include <algorithm>
+
+namespace quorate::server::families {
+
+void AddSessions(Families& all, const Metrics& metrics, const wire::NodeStatus& status) {
+  Gauge(all, "quorate_sessions", "Number of open sessions in the cluster, as applied on this node",
+        AsDouble(status.sessions()));
+  Gauge(all, "quorate_cluster_clock_seconds",
+        "Cluster clock in seconds, as of the last applied timestamp. Sessions and keys expire by "
+        "this clock",
+        AsDouble(status.cluster_clock_us()) / kMicrosPerSecond);
+  Counter(all, "quorate_repeated_writes_total",
+          "Retried session writes that were deduplicated and answered with the result of an "
+          "earlier attempt",
+          AsDouble(metrics.deduplicated_writes));
+  Counter(all, "quorate_expired_keys_total", "Keys deleted because their TTL expired",
+          AsDouble(metrics.expired_keys));
+  Gauge(all, "quorate_expiry_late_seconds",
+        "Delay in seconds between the earliest TTL deadline in the most recent batch of expired "
+        "keys and their deletion",
+        AsDouble(metrics.expiry_late_us) / kMicrosPerSecond);
+}
+
+void AddHistory(Families& all, const Metrics& metrics, const wire::NodeStatus& status) {
+  const wire::HistoryStatus& history = status.history();
+  Gauge(all, "quorate_history_enabled", "1 if history is on, otherwise 0",
+        history.enabled() ? 1 : 0);
+  Gauge(all, "quorate_history_floor_index",
+        "Lowest log index that can be read from the history, or 0 if history was never on",
+        AsDouble(history.floor()));
+  Gauge(all, "quorate_history_removed_index",
+        "Log index below which all changes have been removed from the history",
+        AsDouble(history.removed_below()));
+  Gauge(all, "quorate_history_removal_backlog_entries",
+        "Number of log indexes below the floor whose changes may still await removal",
+        AsDouble(history.floor() - std::min(history.floor(), history.removed_below())));
+  Gauge(all, "quorate_history_changes",
+        "Number of changes in the history, including those that await removal",
+        AsDouble(history.changes()));
+  Gauge(all, "quorate_history_bytes", "Size of the history in bytes, before compression",
+        AsDouble(history.bytes()));
+  Gauge(all, "quorate_history_max_bytes",
+        "Size limit of the history in bytes, or 0 if there is no limit",
+        AsDouble(history.max_bytes()));
+  Gauge(all, "quorate_history_retention_seconds",
+        "Configured retention of the history in seconds, or 0 if there is no time limit",
+        AsDouble(history.retention_us()) / kMicrosPerSecond);
+  Gauge(all, "quorate_leases", "Number of leases in the cluster, as applied on this node",
+        AsDouble(status.leases()));
+  Counter(all, "quorate_expired_leases_total", "Leases that ended because their TTL expired",
+          AsDouble(metrics.expired_leases));
+}
+
+void AddVerification(Families& all, const Metrics& metrics) {
+  Gauge(all, "quorate_verified_index",
+        "Log index at which this node last hashed its state for replica verification, or 0 if it "
+        "has not done so since it started",
+        static_cast<double>(metrics.verified_index));
+  Gauge(all, "quorate_differing_replicas",
+        "Number of peers whose state differed from this node's in the last replica verification "
+        "that both completed",
+        static_cast<double>(metrics.differing_peers.size()));
+}
+
+}  // namespace quorate::server::families
