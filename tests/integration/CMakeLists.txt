@@ -4,12 +4,28 @@ add_executable(tamper-database ../support/tamper_database.cc)
 target_link_libraries(tamper-database PRIVATE quorate_state RocksDB::rocksdb)
 quorate_optimize(0 tamper-database)
 
-foreach(test cli http watch secure access inspect startup bad_input observe trace page kill member snapshot disk backup survivor network nemesis schedule freshness session
-             examples report report_browser recheck jepsen all_features_checkers verify recovery permissions other_systems lab)
-  quorate_python_test(integration_${test} ${test}_test.py)
+# SUBJECT/NAME_test.py becomes the ctest test integration_NAME. For these files, the name is application_NAME.
+set(application_tests
+    cli/bench cli/dev cli/history_cli cli/import
+    cluster/zones
+    diagnosis/rejections diagnosis/restarts
+    harness/lab_page harness/regions harness/transact_workload harness/verdict harness/workload
+    http/history_http http/httpapi http/httpserver http/openapi
+    kv/bank_example kv/core kv/durable_watch kv/locks kv/past_reads kv/polls kv/retention kv/routing kv/transfers kv/watch)
+
+file(GLOB scripts CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} */*_test.py)
+list(REMOVE_ITEM scripts diagnosis/doctor_test.py)  # Its two classes are separate tests.
+foreach(script IN LISTS scripts)
+  string(REGEX REPLACE "_test\\.py$" "" test ${script})
+  cmake_path(GET test FILENAME name)
+  if(test IN_LIST application_tests)
+    quorate_python_test(application_${name} ${script})
+  else()
+    quorate_python_test(integration_${name} ${script})
+  endif()
 endforeach()
-quorate_python_test(integration_doctor doctor_test.py Faults)
-quorate_python_test(integration_doctor_healthy doctor_test.py Healthy)
+quorate_python_test(integration_doctor diagnosis/doctor_test.py Faults)
+quorate_python_test(integration_doctor_healthy diagnosis/doctor_test.py Healthy)
 
 # It measures frames.
 set_tests_properties(integration_report_browser PROPERTIES RUN_SERIAL TRUE)

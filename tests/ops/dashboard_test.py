@@ -1,4 +1,7 @@
-"""The Grafana dashboard imports without editing, and its queries work. tests/integration/observe_test.py checks its metrics."""
+"""The Grafana dashboard imports without editing, and its queries work.
+
+tests/integration/diagnosis/observe_test.py checks its metrics.
+"""
 
 import json
 import re
@@ -6,9 +9,9 @@ import tempfile
 import unittest
 from pathlib import Path
 
-import rules_test
+from ops_support import ROOT, PromtoolTest
 
-TEXT = (rules_test.ROOT / "ops/grafana/quorate.json").read_text(encoding="utf-8")
+TEXT = (ROOT / "ops/grafana/quorate.json").read_text(encoding="utf-8")
 DASHBOARD = json.loads(TEXT)
 PANELS = [panel for panel in DASHBOARD["panels"] if panel["type"] != "row"]
 QUERIES = [*DASHBOARD["annotations"]["list"], *(target for panel in PANELS for target in panel["targets"])]
@@ -36,9 +39,7 @@ class Import(unittest.TestCase):
             self.assertNotRegex(query["expr"], r'\b(quorate_\w+|up)\b(?!\{job="\$job")')
 
 
-class Queries(unittest.TestCase):
-    promtool = rules_test.Rules.promtool
-
+class Queries(PromtoolTest):
     def test_the_top_row_shows_current_values(self):
         """With a range query, these panels would keep their last value during an outage."""
         for panel in PANELS:

@@ -1,12 +1,10 @@
-"""Tests the Prometheus rules with promtool. tests/integration/observe_test.py checks that their metrics exist."""
+"""Tests the Prometheus rules with promtool. tests/integration/diagnosis/observe_test.py checks that their metrics exist."""
 
 import re
-import subprocess
 import unittest
 from pathlib import Path
 
-ROOT = Path(__file__).parents[2]
-RULES = ROOT / "ops/prometheus/quorate.rules.yml"
+from ops_support import ROOT, RULES, PromtoolTest
 
 
 def anchors(page: Path) -> set[str]:
@@ -15,15 +13,7 @@ def anchors(page: Path) -> set[str]:
     return {re.sub(r"[^\w\- ]", "", heading.lower()).replace(" ", "-") for heading in headings}
 
 
-class Rules(unittest.TestCase):
-    def promtool(self, *arguments: str | Path) -> None:
-        found = subprocess.run([ROOT / "tools/scripts/debian_prometheus.sh", "promtool"],
-                               capture_output=True, text=True, check=False)
-        if found.returncode != 0:
-            self.skipTest(f"SKIPPED: {found.stderr.strip()}")
-        ran = subprocess.run([found.stdout.strip(), *arguments], capture_output=True, text=True, check=False)
-        self.assertEqual(ran.returncode, 0, ran.stdout + ran.stderr)
-
+class Rules(PromtoolTest):
     def test_are_well_formed(self) -> None:
         self.promtool("check", "rules", RULES)
 

@@ -23,7 +23,7 @@ sys.path[:0] = [str(ROOT / "jepsen"), str(ROOT / "tests" / "integration")]
 import browser  # type: ignore[import]  # noqa: E402
 from cluster import BIN, Cluster  # noqa: E402
 from harness import INVALID, USAGE, HarnessError, plan  # noqa: E402
-from lab_test import Lab, answers, box, healthy  # type: ignore[import]  # noqa: E402
+from lab_support import Lab, answers, box, healthy  # type: ignore[import]  # noqa: E402
 
 WIDTH = 1280
 LAB_HEIGHT = 720

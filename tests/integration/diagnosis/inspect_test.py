@@ -6,7 +6,7 @@ import subprocess
 import unittest
 
 from cluster import BIN
-from session_test import open_session
+from session_support import open_session
 from support import OK, ClusterTest
 
 DAMAGED, USAGE = 1, 2

@@ -1,7 +1,9 @@
 #!/usr/bin/env python3
 """The lab under many times its own load, with its page open: what its memory, its page and its judge make of that.
 
-tests/integration/lab_soak.py [SECONDS] [OPERATIONS A SECOND]     one line a minute; 3600 s and 2000 by default"""
+    PYTHONPATH=jepsen:tests/integration python3 tests/integration/harness/lab_soak.py [SECONDS] [OPERATIONS A SECOND]
+
+It prints one line a minute. The defaults are 3600 s and 2000 operations a second."""
 
 import json
 import os

@@ -1,6 +1,6 @@
 """By hand: how soon the lab is up, how soon its headline tells of each kind of fault and what it says then, and every scene.
 
-    PYTHONPATH=jepsen python3 tests/integration/lab_tour.py [DIRECTORY FOR SCREENSHOTS]
+    PYTHONPATH=jepsen:tests/integration python3 tests/integration/harness/lab_tour.py [DIRECTORY FOR SCREENSHOTS]
 """
 
 import itertools
@@ -10,7 +10,7 @@ import sys
 import time
 
 from lab.reader import LEVELS
-from lab_test import TITLE, Lab, card, healthy, press, visit, window
+from lab_support import TITLE, Lab, card, healthy, press, visit, window
 
 TEXT = "document.getElementById('text').textContent"
 WELL = f"{TITLE}.includes('increments a counter')"

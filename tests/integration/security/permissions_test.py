@@ -1,52 +1,16 @@
 """Permissions after crashes and on new members, and what denied or write-only users can cause."""
 
 import base64
-import http.client
 import json
-import os
 import ssl
 import unittest
 
 import wire
-from cluster import Cluster, tls_environment, wait_until
+from cluster import wait_until
+from security_support import ADMIN, GUEST, SHOP, SecureCluster
 from support import OK, REFUSED
 
-ADMIN, SHOP, GUEST = "operator", "shop", "guest"
 SERVE_ANYWAY = ("--read", "eventual", "--on-unmet", "serve")
-
-
-class SecureCluster(unittest.TestCase):
-    size = 3
-
-    def setUp(self):
-        self.cluster = Cluster(self.size)
-        self.addCleanup(self.cluster.stop)
-        self.certs = self.cluster.secure("--clients", f"client,{SHOP},{GUEST}")
-        self.cluster.__enter__()
-        self.cluster.wait_ready()
-
-    def run_as(self, who, *arguments, **options):
-        environment = {**os.environ, **tls_environment(self.certs, who)}
-        return self.cluster.quorate(*arguments, env=environment, **options)
-
-    def ok(self, who, *arguments, **options):
-        code, out, error = self.run_as(who, *arguments, **options)
-        self.assertEqual(code, OK, f"{who}: quorate {arguments}: {error.decode()}")
-        return out.decode()
-
-    def request(self, who, method, path, body=None, headers=None):
-        """Sends an HTTP request to node 1, and returns the status and the body."""
-        context = ssl.create_default_context(cafile=self.certs / "authority.crt")
-        context.load_cert_chain(self.certs / f"{who}.crt", self.certs / f"{who}.key")
-        node = self.cluster[1]
-        connection = http.client.HTTPSConnection(
-            node.host, node.http_port, timeout=30, context=context)
-        try:
-            connection.request(method, path, body, headers or {})
-            reply = connection.getresponse()
-            return reply.status, reply.read().decode()
-        finally:
-            connection.close()
 
 
 class AfterACrash(SecureCluster):

@@ -1,7 +1,6 @@
 """What a node says of itself: metrics, health, status, logs."""
 
 import json
-import pathlib
 import re
 import signal
 import tempfile
@@ -10,30 +9,11 @@ import unittest
 
 import wire
 from cluster import wait_until
+from metrics_support import parse_metrics, selectors
 from support import OK, ClusterTest
 from wire import Connection
 
 NAME = re.compile(r"[a-z][a-z0-9_]*")
-SAMPLE = re.compile(r'([a-zA-Z_:][a-zA-Z0-9_:]*)(?:\{(.*)\})? (\S+)')
-
-
-def parse_metrics(text):
-    """(name -> type, name -> help, [(name, labels, value)]). Raises on a line that is none of these."""
-    types, helps, samples = {}, {}, []
-    for line in text.splitlines():
-        if line.startswith("# TYPE "):
-            _, _, name, kind = line.split(" ")
-            types[name] = kind
-        elif line.startswith("# HELP "):
-            _, _, name, words = line.split(" ", 3)
-            helps[name] = words
-        elif line:
-            match = SAMPLE.fullmatch(line)
-            if not match:
-                raise ValueError(f"not a sample: {line}")
-            labels = dict(re.findall(r'(\w+)="((?:[^"\\]|\\.)*)"', match[2] or ""))
-            samples.append((match[1], labels, float(match[3])))
-    return types, helps, samples
 
 
 def family(name, types):
@@ -41,15 +21,6 @@ def family(name, types):
         if name.endswith(suffix) and types.get(name.removesuffix(suffix)) == "histogram":
             return name.removesuffix(suffix)
     return name
-
-
-def selectors():
-    """(name, {label: values}) of every metric that the rules and the dashboard in ops/ ask for."""
-    ops = pathlib.Path(__file__).parents[2] / "ops"
-    rules = re.sub(r"(?m)^ *#.*$", "", (ops / "prometheus/quorate.rules.yml").read_text(encoding="utf-8"))
-    for text in (rules, *(path.read_text(encoding="utf-8").replace('\\"', '"') for path in ops.glob("grafana/*.json"))):
-        for name, labels in re.findall(r"(?<![:\w])((?:quorate|process)_\w+)(?:\{(.*?)\})?", text):
-            yield name, {label: values.split("|") for label, values in re.findall(r'(\w+)=~?"([^"$]+)"', labels)}
 
 
 class Metrics(ClusterTest):

@@ -18,7 +18,7 @@ from pathlib import Path
 from cluster import Cluster, free_ports, wait_until
 from support import OK, ClusterTest
 
-DEPLOYMENT = Path(__file__).parents[2] / "docs" / "operations" / "deployment.md"
+DEPLOYMENT = Path(__file__).parents[3] / "docs" / "operations" / "deployment.md"
 EVENT_SOURCE = {"Accept": "text/event-stream"}
 TIMEOUT = 30
 

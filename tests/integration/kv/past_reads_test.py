@@ -5,7 +5,7 @@ import unittest
 
 import history_wire as h
 from cluster import Cluster, wait_until
-from rejections_test import total
+from metrics_support import total
 from wire import Code, Token, decode, delete_command, first
 
 

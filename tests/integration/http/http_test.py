@@ -18,7 +18,7 @@ from cluster import Cluster, wait_until
 from net import namespaces
 from support import OK, ClusterTest
 
-ROOT = Path(__file__).parents[2]
+ROOT = Path(__file__).parents[3]
 MANUAL = ROOT / "docs" / "guides" / "http-api.md"
 
 

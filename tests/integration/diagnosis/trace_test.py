@@ -8,7 +8,7 @@ import unittest
 import wire
 from cluster import BIN, wait_until
 from collector import Collector
-from observe_test import parse_metrics
+from metrics_support import parse_metrics
 from support import OK, USAGE, ClusterTest
 from wire import Connection
 

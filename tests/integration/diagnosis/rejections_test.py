@@ -6,21 +6,13 @@ import socket
 import subprocess
 import unittest
 
-import observe_test
 from cluster import BIN, Cluster, free_ports, wait_until
+from metrics_support import samples_of, selectors, total
 from wire import Connection, NotSent
 
 # These gauges are measurements or need TLS. A value of 0 would be wrong, and no rule applies increase() to them.
 MEASUREMENTS = {"quorate_certificate_ends_seconds", "quorate_authority_ends_seconds", "quorate_data_age_seconds",
                 "quorate_peer_round_trip_seconds", "quorate_peer_last_contact_seconds", "quorate_peer_clock_offset_seconds"}
-
-
-def samples_of(node):
-    return observe_test.parse_metrics(node.http("/metrics", timeout=20)[1])[2]
-
-
-def total(node, name, **labels):
-    return sum(value for sample, have, value in samples_of(node) if sample == name and labels.items() <= have.items())
 
 
 def missing_series(selectors, samples):
@@ -57,7 +49,7 @@ class Rejections(unittest.TestCase):
         cluster = self.cluster(2)
         cluster.serve_etcd()  # The series of the etcd port exist only while it is on.
         samples = samples_of(self.start(cluster)[1])
-        self.assertEqual(missing_series(observe_test.selectors(), samples), [])
+        self.assertEqual(missing_series(selectors(), samples), [])
         stages = "quorate_request_stage_seconds_count"
         self.assertEqual({(labels["outcome"], labels["stage"]): value for name, labels, value in samples
                           if name == stages and labels["operation"] == "put"},

@@ -8,7 +8,7 @@ import tempfile
 import unittest
 
 from cluster import BIN, tls_environment, wait_until
-from permissions_test import ADMIN, SHOP, SecureCluster
+from security_support import ADMIN, SHOP, SecureCluster
 from support import COMPARE_FAILED, INTERRUPTED, OK, REFUSED, USAGE, ClusterTest
 
 HOLD = ("--", "sh", "-c", "echo held; cat")

@@ -25,7 +25,7 @@ class Examples(ClusterTest):
 
     def test_the_same_over_http(self):
         node = self.cluster[1]
-        program = pathlib.Path(__file__).parents[2] / "examples" / "over_http.py"
+        program = pathlib.Path(__file__).parents[3] / "examples" / "over_http.py"
         result = subprocess.run([sys.executable, program, f"http://{node.host}:{node.http_port}"], capture_output=True, text=True,
                                 timeout=60)
         self.assertEqual(result.returncode, 0, result.stderr)

@@ -3,7 +3,7 @@
 import json
 import unittest
 
-from openapi_test import DescribedApi
+from openapi_support import DescribedApi
 from support import OK
 
 

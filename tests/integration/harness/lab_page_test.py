@@ -1,5 +1,5 @@
 """The lab's page as a newcomer uses it, with real clicks in headless Chromium. Set QUORATE_SCREENSHOTS to a directory to keep
-a picture of each layout. tests/integration/lab_tour.py plays all eight scenes, which takes much longer."""
+a picture of each layout. tests/integration/harness/lab_tour.py plays all eight scenes, which takes much longer."""
 
 import os
 import tempfile
@@ -10,7 +10,7 @@ import browser
 from lab import replay
 from lab.reader import LEVELS
 from lab.stream import Stream
-from lab_test import TITLE, Lab, box, card, healthy, mark, press, window
+from lab_support import TITLE, Lab, box, card, healthy, mark, press, window
 
 SAID = "document.getElementById('said').textContent"
 LAYOUTS = ((1280, 720, "light"), (920, 600, "dark"), (700, 900, "light"), (360, 800, "dark"))

@@ -4,7 +4,7 @@ import os
 import unittest
 
 from cluster import wait_until
-from session_test import TTL, read, write
+from session_support import TTL, read, write
 from support import ClusterTest
 from wire import Code, encode, in_session, increment_command, open_session_command, put_command, transaction_command
 

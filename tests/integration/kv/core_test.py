@@ -6,7 +6,7 @@ import unittest
 
 import wire
 from cluster import BIN, free_ports, wait_until
-from session_test import open_session, read, write
+from session_support import open_session, read, write
 from support import OK, ClusterTest
 from wire import Code, delete_command, in_session, increment_command, put_command
 
