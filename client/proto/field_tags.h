@@ -17,6 +17,9 @@ constexpr std::uint64_t FieldNumberOf(std::uint64_t tag) {
 constexpr std::uint64_t VarintTag(std::uint64_t field) {
   return field << 3 | static_cast<std::uint64_t>(WireType::kVarint);
 }
+constexpr std::uint64_t Fixed64Tag(std::uint64_t field) {
+  return field << 3 | static_cast<std::uint64_t>(WireType::kFixed64);
+}
 constexpr std::uint64_t BytesTag(std::uint64_t field) {
   return field << 3 | static_cast<std::uint64_t>(WireType::kBytes);
 }
