@@ -27,6 +27,8 @@ if(QUORATE_FUZZ)
 endif()
 
 add_compile_options(-Wall -Wextra -Wpedantic -Wshadow)
+# A switch without a default lists every case, so that a new command cannot be half added.
+add_compile_options(-Werror=switch)
 # Off by default, because a new compiler or library brings new warnings, which must not stop a user's build.
 option(QUORATE_WERROR "Treat compiler warnings as errors" $ENV{QUORATE_WERROR})
 if(QUORATE_WERROR)

@@ -17,15 +17,16 @@ std::string DescribeUnknownOutcome(const Call& call) {
 }
 
 Error NoUsableNodeError(const NodeTable& nodes) {
-  const ErrorCode code = nodes.WorstCode();
+  const Breakage& worst = nodes.WorstTrouble();
   const std::string prefix =
-      code == ErrorCode::kCannotConnect ? "cannot connect: " : "no usable node: ";
-  return TroubleError(code, prefix + nodes.Troubles());
+      worst.code == ErrorCode::kCannotConnect ? "cannot connect: " : "no usable node: ";
+  return TroubleError(worst.code, worst.cause, prefix + nodes.Troubles());
 }
 
 Error NoAnswerError(const Call& call, const NodeTable& nodes) {
   if (call.route.refusal) return *call.route.refusal;
-  return TroubleError(nodes.WorstCode(), "no node answered: " + nodes.Troubles());
+  const Breakage& worst = nodes.WorstTrouble();
+  return TroubleError(worst.code, worst.cause, "no node answered: " + nodes.Troubles());
 }
 
 Error SlaStepTimeoutError(const Call& call) {

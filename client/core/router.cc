@@ -191,13 +191,14 @@ void Router::RoutePinned(Call& call, TimePoint now) {
     return FallBackOrFail(call, NoAnswerError(call, nodes_), now);
   }
   if (node->connection != nullptr || node->retry_at <= now) return RouteTo(call, *node, now);
-  const Breakage& cause = node->trouble;
-  const RetryDecision decision = policy_.OnPinnedNodeDown(call.route.retry, cause.code);
+  const Breakage& trouble = node->trouble;
+  const RetryDecision decision = policy_.OnPinnedNodeDown(call.route.retry, trouble.code);
   if (decision.action == RetryDecision::Action::kWait) {
     return scheduler_.WakeAt(call, node->retry_at);
   }
-  completer_.Fail(call, TroubleError(cause.code, "cannot connect to " + Name(*node) + ": " +
-                                                     node->address + " " + cause.text));
+  completer_.Fail(call, TroubleError(trouble.code, trouble.cause,
+                                     "cannot connect to " + Name(*node) + ": " + node->address +
+                                         " " + trouble.text));
 }
 
 // No handshake has named the call's node yet, so this dials all known nodes.
@@ -487,7 +488,9 @@ const Node* Router::LearnFromRefusal(Node& node, const Error& refusal, TimePoint
     default:
       break;
   }
-  node.trouble = {.code = refusal.code, .text = "rejected the request: " + refusal.detail};
+  node.trouble = {.code = refusal.code,
+                  .text = "rejected the request: " + refusal.detail,
+                  .cause = refusal.cause};
   return nullptr;
 }
 

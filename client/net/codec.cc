@@ -6,6 +6,7 @@
 #include <utility>
 #include <variant>
 
+#include "client/net/error_cause.h"
 #include "client/net/connection.h"
 #include "client/net/page_codec.h"
 #include "client/net/status_codec.h"
@@ -532,6 +533,7 @@ Error ToError(const wire::Error& from, bool is_write) {
       from.code() > 0 && from.code() < static_cast<int>(ErrorCode::kCannotConnect);
   error.code = sensible ? static_cast<ErrorCode>(from.code()) : ErrorCode::kInternal;
   error.error_class = ClassOf(error.code, is_write);
+  error.cause = DecodeCause(from);
   error.detail = from.message();
   error.leader = {.node = from.leader().node_id(), .address = from.leader().client_address()};
   error.have = from.have();

@@ -160,6 +160,7 @@ void Connection::Greet() {
   hello.set_protocol(wire::kProtocolVersion);
   hello.set_cluster_id(settings_.cluster_id);
   hello.set_member_notices(true);
+  hello.set_gateway(settings_.gateway);
   hello.set_client(settings_.client_name.substr(0, kMaxClientNameBytes));
   // A node that does not speak TLS gets no secret.
   if (stream_.secure() && !probe()) {
@@ -182,7 +183,7 @@ bool Connection::TakeHello(const wire::Frame& frame) {
   }
   if (hello.has_error()) {
     const Error error = ToError(hello.error(), false);
-    Break(error.code, error.detail);
+    Break(error.code, error.detail, error.cause);
     return false;
   }
   if (const std::optional<Breakage> refused = owner_.OnHello(*this, hello)) {
@@ -437,10 +438,10 @@ void Connection::MakeRoom(std::size_t needed) {
 
 // The end.
 
-void Connection::Break(ErrorCode code, std::string text) {
+void Connection::Break(ErrorCode code, std::string text, ErrorCause cause) {
   if (state_ == State::kBroken) return;
   CloseSocket();
-  owner_.OnBroken(*this, Breakage{.code = code, .text = std::move(text)});
+  owner_.OnBroken(*this, Breakage{.code = code, .text = std::move(text), .cause = cause});
 }
 
 void Connection::Shutdown() {

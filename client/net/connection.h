@@ -24,6 +24,7 @@ namespace quorate::internal {
 struct Breakage {
   ErrorCode code = ErrorCode::kCannotConnect;
   std::string text;
+  ErrorCause cause = ErrorCause::kNone;
 };
 
 // The result of a handshake or a ping.
@@ -74,6 +75,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
     std::uint64_t serial = 0;  // unique within the client
     std::uint64_t cluster_id = 0;
     std::string client_name;
+    bool gateway = false;
     SignIn sign_in;
     std::chrono::milliseconds dial_timeout{0};
     const TlsDialer* security = nullptr;  // lives as long as the owner
@@ -159,7 +161,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   void MakeRoom(std::size_t needed);
   void ScheduleFlush();
   void FlushRest(std::size_t written);
-  void Break(ErrorCode code, std::string text);
+  void Break(ErrorCode code, std::string text, ErrorCause cause = ErrorCause::kNone);
   void CloseSocket();
 
   boost::asio::io_context& loop_;

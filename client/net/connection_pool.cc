@@ -93,6 +93,7 @@ void ConnectionPool::Dial(Node& node, Connection::Purpose purpose) {
                                                         .serial = next_serial_++,
                                                         .cluster_id = options_.cluster_id,
                                                         .client_name = options_.name,
+                                                        .gateway = options_.gateway,
                                                         .sign_in = options_.sign_in,
                                                         .dial_timeout = options_.dial_timeout,
                                                         .security = &tls_,

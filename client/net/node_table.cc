@@ -245,16 +245,17 @@ std::string NodeTable::Troubles() const {
   return all;
 }
 
-ErrorCode NodeTable::WorstCode() const {
+const Breakage& NodeTable::WorstTrouble() const {
+  static const Breakage kUnreachable;
   for (const auto& node : nodes_) {
     // The address of a former member may now belong to anything, such as another cluster.
     if (node->former) continue;
     if (node->trouble.code != ErrorCode::kCannotConnect &&
         node->trouble.code != ErrorCode::kConnectionLost && !node->trouble.text.empty()) {
-      return node->trouble.code;
+      return node->trouble;
     }
   }
-  return ErrorCode::kCannotConnect;
+  return kUnreachable;
 }
 
 }  // namespace quorate::internal

@@ -109,7 +109,8 @@ class NodeTable {
   std::string Troubles() const;
   // What stops all nodes; kCannotConnect unless one of them says something more telling (another
   // cluster).
-  ErrorCode WorstCode() const;
+  ErrorCode WorstCode() const { return WorstTrouble().code; }
+  const Breakage& WorstTrouble() const;
 
  private:
   Node* Rotate(const Node* after, TimePoint now, std::uint64_t avoid, bool suspects);

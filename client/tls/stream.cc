@@ -82,6 +82,13 @@ const char* DescribeCertificateAlert(int reason) {
   }
 }
 
+bool IsAboutCertificate(int reason) {
+  return DescribeCertificateAlert(reason) != nullptr ||
+         reason == SSL_AD_REASON_OFFSET + SSL_AD_CERTIFICATE_REQUIRED ||
+         reason == SSL_R_PEER_DID_NOT_RETURN_A_CERTIFICATE ||
+         reason == SSL_R_CERTIFICATE_VERIFY_FAILED;
+}
+
 std::string DescribeSslReason(int reason) {
   if (const char* alert = DescribeCertificateAlert(reason)) {
     return std::string("the peer rejected the local certificate: ") + alert;
@@ -132,6 +139,7 @@ struct Stream::Session {
   int reason = 0;                  // OpenSSL's reason code for the failure
   bool low_water_raised = false;   // SO_RCVLOWAT is not 1
   std::string failure;
+  bool rejected = false;  // see Stream::rejected()
   std::optional<Certificate> peer_certificate;
 };
 
@@ -163,6 +171,7 @@ int Stream::Session::OnCertificate(int preverified, X509_STORE_CTX* store) {
   X509* const certificate = X509_STORE_CTX_get_current_cert(store);
   const auto reject = [&session](const std::string& problem) {
     session.failure = "its certificate " + problem;
+    session.rejected = true;
     return 0;
   };
   if (RevocationCallback(preverified, store) != 1) {
@@ -188,6 +197,7 @@ error_code Stream::Session::ToErrorCode(int result) {
     default:
       reason = ERR_GET_REASON(ERR_peek_error());
       if (failure.empty()) failure = DescribeSslReason(reason);
+      if (IsAboutCertificate(reason)) rejected = true;
       return kBroken;
   }
 }
@@ -281,6 +291,7 @@ Stream::HandshakeStatus Stream::ContinueHandshake() {
     if (peer_is_plaintext_) session_->failure += ": check that it is using TLS";
   } else if (peer_is_plaintext_) {
     session_->failure = "the peer is not using TLS";
+    session_->rejected = true;
   }
   return HandshakeStatus::kFailed;
 }
@@ -368,6 +379,10 @@ void Stream::Close() {
   error_code ignored;
   socket_.close(ignored);
   if (session_ != nullptr) session_->ssl.reset();  // the descriptor may soon be reused
+}
+
+bool Stream::rejected() const {
+  return session_ != nullptr && session_->rejected;
 }
 
 std::string Stream::DescribeError(const error_code& error) const {

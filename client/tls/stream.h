@@ -103,6 +103,9 @@ class Stream {
   std::string DescribeError(const error_code& error) const;
   // True if the handshake failed because the other side does not seem to use TLS.
   bool peer_is_plaintext() const { return peer_is_plaintext_; }
+  // True if either side rejected a certificate, or the other side answered without TLS. A
+  // connection that merely broke was not rejected.
+  bool rejected() const;
 
   // The stream interface of Asio and Beast. `handler` must be a callable, not another completion
   // token.

@@ -50,9 +50,12 @@ inline std::string DescribeCurrentException() {
 }
 
 // Nobody could be asked. Another cluster's nodes will not become this one's.
-inline Error TroubleError(ErrorCode code, std::string detail) {
+inline Error TroubleError(ErrorCode code, ErrorCause cause, std::string detail) {
   const bool final = code == ErrorCode::kWrongCluster;
-  return MakeError(code, final ? ErrorClass::kFinal : ErrorClass::kNotExecuted, std::move(detail));
+  Error error =
+      MakeError(code, final ? ErrorClass::kFinal : ErrorClass::kNotExecuted, std::move(detail));
+  error.cause = cause;
+  return error;
 }
 
 // The command went through the log and had this outcome, the same however often it is asked.

@@ -38,6 +38,7 @@ struct Finding {
   std::set<std::uint64_t> nodes;  // the affected nodes
   std::string summary{};          // describes it after it has ended. If empty, `description` does.
   std::uint64_t slow_node = 0;    // a node that should give up the leadership if it has it
+  std::string address{};          // the client address of a node that cannot be reached
 };
 
 using Findings = std::vector<Finding>;

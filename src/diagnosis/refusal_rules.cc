@@ -131,6 +131,7 @@ struct FailedHandshake {
   std::uint64_t from = 0;
   const PeerStatus* to = nullptr;
   bool other_cluster = false;
+  bool wrong_directory = false;
   std::string reason;
 };
 
@@ -142,10 +143,12 @@ std::vector<FailedHandshake> FailedHandshakes(const Histories& nodes) {
       const std::string reason = TextField(node.LinkTo(peer.id), "rejection");
       if (peer.connected || reason.empty()) continue;
       const bool other_cluster = node.LinkTo(peer.id)->contains("other_cluster");
+      const bool wrong_directory = node.LinkTo(peer.id)->contains("wrong_directory");
       const bool lasts = HeldFor(node, kRejectedHandshakeSeconds, [&](const Json& sample) {
         return !TextField(FindPeer(sample, peer.id), "rejection").empty();
       });
-      if (other_cluster || lasts) failures.push_back({node.id(), &peer, other_cluster, reason});
+      if (!other_cluster && !lasts) continue;
+      failures.push_back({node.id(), &peer, other_cluster, wrong_directory, reason});
     }
   }
   return failures;
@@ -161,8 +164,7 @@ Finding DescribeHandshake(const FailedHandshake& failure, std::uint64_t suspect)
                                            : ". If the address is wrong, run `quorate member "
                                              "remove " +
                                                  id + "`, which does not affect that node";
-  if (!failure.other_cluster && failure.to->met &&
-      failure.reason.find("data directory") != std::string::npos) {
+  if (failure.wrong_directory && failure.to->met) {
     return {"PEER REJECTED",
             description,
             "start node " + culprit +
@@ -359,11 +361,10 @@ void FindNodesThatRejectDoctor(const Histories& nodes, Findings& findings) {
   for (const NodeHistory& node : nodes) {
     if (node.status() != nullptr) continue;
     const Error& error = node.report().status.error();
-    const bool full = error.detail.find("(--max-connections)") != std::string::npos;
+    const bool full = error.cause == ErrorCause::kConnectionLimit;
     if (!full && error.code != ErrorCode::kWrongCluster) continue;
     std::erase_if(findings, [&](const Finding& finding) {
-      return finding.kind == "DOWN" &&
-             finding.description.find(" at " + node.address() + " ") != std::string::npos;
+      return finding.kind == "DOWN" && finding.address == node.address();
     });
     const auto limit =
         std::ranges::find(kRejectionRules, std::string_view("connections"), &RejectionRule::cause);

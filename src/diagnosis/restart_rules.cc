@@ -272,6 +272,7 @@ void FindUnreachableNodes(const Histories& nodes, Findings& findings) {
                            : "check the end of the node's log for the reason it stopped, then "
                              "start it",
                     {node.id()}};
+    finding.address = node.address();
     if (const auto peers = PeersInContact(nodes, node); !peers.empty()) {
       finding.description += "; it is running, and in contact with " + NameNodes(peers);
       finding.advice = "check the node's client address, and the network from this host to it";

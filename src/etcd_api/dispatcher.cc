@@ -34,6 +34,7 @@ bool IgnoresToken(std::string_view method) {
 
 Options PoolOptions(Options options) {
   options.name = "etcd";
+  options.gateway = true;
   // A client serves many callers, and one caller's reads say nothing about what another has seen.
   options.session_guarantees = false;
   return options;

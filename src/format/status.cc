@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "client/net/status_codec.h"
+#include "client/proto/frame.h"
 #include "src/format/history.h"
 #include "src/format/replies.h"
 
@@ -98,8 +99,7 @@ class StatusWriter {
 
   void AddHistoryAndLeases() {
     if (status_.history) AddHistoryStatus(json_["history"], *status_.history);
-    constexpr std::uint32_t kLeaseFeatureVersion = 11;
-    if (status_.feature_version >= kLeaseFeatureVersion) json_["leases"] = status_.leases;
+    if (status_.feature_version >= wire::kHistoryVersion) json_["leases"] = status_.leases;
   }
 
   void AddEtcdUrl() {

@@ -77,6 +77,7 @@ Options ClientOptions(const std::string& node, const Tls& tls,
   options.endpoints = {node};
   options.routes = routes;
   options.name = "http";
+  options.gateway = true;
   // The client serves many callers, and one caller's reads say nothing about what another has seen.
   // Callers get session guarantees by passing their own tokens.
   options.session_guarantees = false;

@@ -3,8 +3,6 @@
 #include <charconv>
 #include <utility>
 
-#include "client/common/denial.h"
-
 namespace quorate::http_api {
 namespace {
 
@@ -72,7 +70,7 @@ HttpReply ErrorReply(const Error& error) {
   Json json;
   json["error"] = ToJson(error);
   HttpReply reply = JsonReply(json, StatusOf(error));
-  if (reply.status == 403 && IsAuthenticationFailure(error.detail)) {
+  if (reply.status == 403 && error.unauthenticated()) {
     reply.status = 401;
     AddChallenge(reply);
   } else if (IsRetryable(error)) {

@@ -123,7 +123,8 @@ void Replica::CheckDisk(raft::Time now) {
 }
 
 void Replica::Write(std::string_view command, WriteKind kind, std::uint64_t ticket) {
-  writes_.Add({ticket, kind.adds, kind.keeps}, command, kind.stamped ? expiry_.EncodedStamp() : "");
+  writes_.Add({ticket, kind.adds, kind.accepted_when_frozen}, command,
+              kind.stamped ? expiry_.EncodedStamp() : "");
   host_.PumpSoon();
 }
 
@@ -131,7 +132,8 @@ void Replica::ProposeVerification() {
   wire::Command command;
   command.mutable_verify();
   command.set_user(std::string(storage::AccessPolicy::kPeerUser));
-  Write(command.SerializeAsString(), {.adds = false, .keeps = true}, WritePath::kUnansweredTicket);
+  Write(command.SerializeAsString(), {.adds = false, .accepted_when_frozen = true},
+        WritePath::kUnansweredTicket);
 }
 
 void Replica::WaitForRead(Read read) {

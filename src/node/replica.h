@@ -115,7 +115,7 @@ class Replica final : private Applier::Listener,
   struct WriteKind {
     bool stamped = false;
     bool adds = true;    // to the database; else it is taken up however large that is
-    bool keeps = false;  // a session alive, and does nothing else: taken up by a frozen cluster too
+    bool accepted_when_frozen = false;  // it also bypasses the limit on the write backlog
   };
   void Write(std::string_view command, WriteKind kind, std::uint64_t ticket);
   // Proposes a Verify command of the whole state, if this node leads. Nobody is answered.

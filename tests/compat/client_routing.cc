@@ -1,4 +1,5 @@
-// The address map of 0.4.0. Compiling this file is the test.
+// The address map of 0.4.0, and the gateway option and the error causes of 0.7.0. Compiling this
+// file is the test.
 #include "quorate/options.h"
 
 namespace quorate::compat_routing {
@@ -7,6 +8,31 @@ Options UseRoutes() {
   Options options{.routes = {{"db1:7001", "127.0.0.1:17001"}}};
   const std::map<std::string, std::string> routes = options.routes;
   return options.Routes(routes);
+}
+
+Options UseGateway() {
+  Options options{.gateway = true};
+  return options.Gateway().Gateway(options.gateway);
+}
+
+bool UseCauses(const Error& error) {
+  using enum ErrorCause;
+  constexpr ErrorCause kAll[] = {kNone,
+                                 kAuthenticationRequired,
+                                 kAuthenticationFailed,
+                                 kPasswordRequired,
+                                 kTls,
+                                 kFeatureVersion,
+                                 kUserQuota,
+                                 kConnectionLimit,
+                                 kSessionLimit,
+                                 kLeaseLimit,
+                                 kWatchLimit,
+                                 kScanLimit,
+                                 kBelowFloor,
+                                 kAlreadyCompacted,
+                                 kDuplicateKey};
+  return error.unauthenticated() || error.cause == kAll[0];
 }
 
 }  // namespace quorate::compat_routing

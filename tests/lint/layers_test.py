@@ -29,7 +29,7 @@ MAY_USE = {
     FLAGS: {COMMON},
     "raft": {"base"},
     "client": {COMMON, WIRE, TLS},
-    FORMAT: {"client", COMMON},
+    FORMAT: {"client", COMMON, WIRE},
     DIAGNOSIS: {FORMAT, "client", COMMON},
     "storage/files": {"base", "raft"},
     "storage/log": {"base", "raft", WIRE},

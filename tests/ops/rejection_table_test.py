@@ -52,13 +52,12 @@ class Table(unittest.TestCase):
                          ["no finding UNHEARD", "no metric quorate_x", "no tested alert QuorateX"])
         self.assertIn("no row for FROZEN", problems(table()[1:], error_codes()))
 
-    def test_the_phrases_that_identify_causes_occur_in_error_messages(self):
-        messages = read("src/server/auth/*.cc", "src/server/protocol/*.cc", "src/server/rpc/*.cc", "src/server/service/*.cc",
-                        "src/server/net/transport_security.*")
-        joined = re.sub(r'"\s+"', "", messages)
-        phrases = re.findall(r'Mentions\(error, "(.+?)"\)', read("src/server/metrics/rejections.cc"))
-        self.assertGreater(len(phrases), 5)
-        self.assertEqual([phrase for phrase in phrases if phrase not in joined], [])
+    def test_every_cause_of_the_protocol_is_set_somewhere(self):
+        sources = read("src/server/auth/*.cc", "src/server/protocol/*.cc", "src/server/rpc/*.cc", "src/server/service/*.cc",
+                       "storage/state/ranges/*.cc")
+        declared = re.findall(r"(?m)^ +(CAUSE_\w+) = [1-9]", read("client/proto/wire_errors.proto"))
+        self.assertGreater(len(declared), 5)
+        self.assertEqual([cause for cause in declared if f"wire::{cause}" not in sources], [])
 
 
 if __name__ == "__main__":

@@ -147,6 +147,9 @@ struct Options {
   // Maps an endpoint, or an address that a node advertises, to the host:port to dial instead, such
   // as that of a proxy or a tunnel. TLS still verifies the host of the original address.
   std::map<std::string, std::string> routes{};
+  // The client forwards the requests of unrelated callers, as a proxy does. Nodes then schedule each
+  // write separately, so a write may overtake earlier ones that are still outstanding.
+  bool gateway = false;
 
   Options& Endpoints(std::vector<std::string> value) { return endpoints = std::move(value), *this; }
   Options& ClusterId(std::uint64_t value) { return cluster_id = value, *this; }
@@ -166,6 +169,7 @@ struct Options {
   Options& Routes(std::map<std::string, std::string> value) {
     return routes = std::move(value), *this;
   }
+  Options& Gateway(bool value = true) { return gateway = value, *this; }
 };
 
 // What calls without options of their own take: status, snapshots, members, session operations.

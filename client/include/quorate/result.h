@@ -82,6 +82,26 @@ enum class ErrorClass : std::uint8_t {
 
 std::string_view ToString(ErrorClass error_class);
 
+// Distinguishes errors that share a code but need different remedies. Use it instead of the text of
+// Error::detail, which may change.
+enum class ErrorCause : std::uint8_t {
+  kNone = 0,                    // the code says everything, or the node is older than 0.7.0
+  kAuthenticationRequired = 1,  // kDenied: the caller has not identified itself as a user
+  kAuthenticationFailed = 2,    // kDenied: a wrong or outdated password or token
+  kPasswordRequired = 3,        // kDenied: a user name without a password
+  kTls = 4,                     // kUnsupported, kProtocol: only one side uses TLS
+  kFeatureVersion = 5,          // kUnsupported: a member runs an older release
+  kUserQuota = 6,               // kOverloaded, kTooMany: a limit of this user
+  kConnectionLimit = 7,         // kTooMany: of the node
+  kSessionLimit = 8,            // kTooMany: of the cluster
+  kLeaseLimit = 9,              // kTooMany: of the cluster
+  kWatchLimit = 10,             // kTooMany: of the node
+  kScanLimit = 11,              // kTooMany: of the connection
+  kBelowFloor = 12,             // kCompacted: the revision is below the history floor
+  kAlreadyCompacted = 13,       // kCompacted: CompactHistory() would lower the floor
+  kDuplicateKey = 14,           // kInvalid: a range transaction writes a key twice
+};
+
 struct LeaderHint {
   std::uint64_t node = 0;  // 0: unknown
   std::string address;     // for clients, host:port; empty if unknown
@@ -104,9 +124,15 @@ struct Error {
   std::shared_ptr<const Explanation> explanation{};  // if it was asked for
   // The request's name in the nodes' logs, and for `quorate trace`.
   std::string request_id{};
+  ErrorCause cause = ErrorCause::kNone;
 
   // Whether a write may have taken effect in spite of this error. Never true of reads.
   bool maybe_applied() const { return error_class == ErrorClass::kUnknown; }
+  // Whether the caller was denied for its credentials, and not for a missing permission.
+  bool unauthenticated() const {
+    return cause == ErrorCause::kAuthenticationRequired ||
+           cause == ErrorCause::kAuthenticationFailed;
+  }
 };
 
 // One line for people and logs: "NO_LEADER: no leader is known; ... [request d0egz-1]".

@@ -60,8 +60,7 @@ void WritingTxn::OnRejected(const Error& error) {
       std::exchange(defer_, Defer::kEverything) != Defer::kEverything) {
     return Start();
   }
-  if (error.code == ErrorCode::kInvalid &&
-      error.detail.find("duplicate key") != std::string::npos) {
+  if (error.cause == ErrorCause::kDuplicateKey) {
     return exchange_->Fail(
         EtcdError(Code::kInvalidArgument, "duplicate key given in txn request", error.detail));
   }

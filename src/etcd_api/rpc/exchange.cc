@@ -5,7 +5,6 @@
 #include <string_view>
 #include <utility>
 
-#include "client/common/denial.h"
 #include "src/http_api/access_rules.h"
 #include "src/http_api/replies.h"
 
@@ -67,12 +66,12 @@ void Exchange::Fail(const Status& status) const {
 
 void Exchange::Fail(const Error& error) const {
   const bool denied = error.code == ErrorCode::kDenied && !error.maybe_applied();
-  if (!denied || !IsAuthenticationFailure(error.detail)) return Fail(ToStatus(error));
+  if (!denied || !error.unauthenticated()) return Fail(ToStatus(error));
   if (user->on_denied) user->on_denied();
   const HttpRequest& request = call->request();
   if (http_api::HasBasicAuthorization(request)) return Fail(WrongPasswordStatus(ToString(error)));
   // As in etcd, a certificate identifies its holder even if no user has that name.
-  if (!request.user.empty() && error.detail.find(kAuthenticationRequired) != std::string::npos) {
+  if (!request.user.empty() && error.cause == ErrorCause::kAuthenticationRequired) {
     return Fail(EtcdError(Code::kPermissionDenied, "permission denied", ToString(error)));
   }
   Fail(ToStatus(error));

@@ -3,18 +3,17 @@
 #include <array>
 #include <cstddef>
 
-#include "client/common/denial.h"
 #include "quorate/result.h"
 
 namespace quorate::etcd_api {
 namespace {
 
 // On the first two errors, clients call Authenticate and repeat the request.
-Status DenialStatus(std::string_view denial) {
-  if (denial.find(kAuthenticationRequired) != std::string_view::npos) {
+Status DenialStatus(ErrorCause cause) {
+  if (cause == ErrorCause::kAuthenticationRequired) {
     return EtcdError(Code::kInvalidArgument, "user name is empty");
   }
-  if (IsAuthenticationFailure(denial)) return InvalidTokenStatus();
+  if (cause == ErrorCause::kAuthenticationFailed) return InvalidTokenStatus();
   return EtcdError(Code::kPermissionDenied, "permission denied");
 }
 
@@ -64,7 +63,7 @@ Status StatusWithoutDetail(const Error& error) {
     case kWrongCluster:
       return EtcdError(Code::kFailedPrecondition, "cluster ID mismatch");
     case kDenied:
-      return DenialStatus(error.detail);
+      return DenialStatus(error.cause);
     case kNotNow:
     case kFrozen:
     case kUnknownNode:

@@ -25,8 +25,9 @@ void ExpiryDriver::ProposeExpiry(const storage::Due& due) {
       deps_.writes.LeadingTerm(), frozen() ? storage::Due() : due, sessions(), deps_.host.Now());
   if (commands.empty()) return;
   for (const Bytes& command : commands) {
-    deps_.writes.Add({.ticket = Proposal::kNoClient, .adds_data = false, .is_keep_alive = frozen()},
-                     command.view());
+    deps_.writes.Add(
+        {.ticket = Proposal::kNoClient, .adds_data = false, .accepted_when_frozen = frozen()},
+        command.view());
   }
   deps_.host.PumpSoon();
 }

@@ -20,9 +20,9 @@ struct Proposal {
   static constexpr std::uint64_t kNoClient = ~std::uint64_t{0};
 
   std::uint64_t ticket = 0;
-  bool adds_data = true;       // Replica::WriteKind::adds
-  bool is_keep_alive = false;  // Replica::WriteKind::keeps
-  raft::Term term = 0;         // the term that this node led on arrival, or 0
+  bool adds_data = true;              // Replica::WriteKind::adds
+  bool accepted_when_frozen = false;  // as in Replica::WriteKind
+  raft::Term term = 0;                // the term that this node led on arrival, or 0
   std::size_t bytes = 0;
 };
 

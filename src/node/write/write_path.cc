@@ -50,7 +50,8 @@ void WritePath::ProposeQueued(raft::Time now) {
       RejectUnless([](const Proposal& one) { return !one.adds_data; }, WriteStatus::kDiskFull);
     }
     if (core.configuration().frozen) {
-      RejectUnless([](const Proposal& one) { return one.is_keep_alive; }, WriteStatus::kFrozen);
+      RejectUnless([](const Proposal& one) { return one.accepted_when_frozen; },
+                   WriteStatus::kFrozen);
     }
   }
   const auto result = core.Propose(now, proposals_.Commands());

@@ -40,7 +40,7 @@ class WriteThrottle {
   std::vector<Proposal> Admit(Proposals& proposals, std::uint64_t budget, raft::Time now) {
     if (budget == kUnlimited && queue_.empty()) return {};
     std::exchange(proposals, {}).ForEach([&](const Proposal& one, std::string_view command) {
-      if (one.is_keep_alive || one.ticket == Proposal::kNoClient) {
+      if (one.accepted_when_frozen || one.ticket == Proposal::kNoClient) {
         proposals.Add(one, command);
       } else {
         queue_.push_back({one, std::string(command), now});

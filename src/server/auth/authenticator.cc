@@ -34,10 +34,11 @@ Validation<wire::Error> ValidateHelloPassword(const Client& client, const std::s
 Validation<wire::Error> ValidateTokenKey(const wire::User* user, const std::string& name,
                                          const std::string& key) {
   if (user != nullptr && tls::ConstantTimeEquals(TokenKeyOf(*user), key)) return {};
-  return tl::make_unexpected(MakeError(
-      wire::DENIED, fmt::format("{} for user {}: the password was changed or the user was deleted "
-                                "after the token was issued",
-                                kAuthenticationFailed, name)));
+  return tl::make_unexpected(
+      MakeError(wire::DENIED, wire::CAUSE_AUTHENTICATION_FAILED,
+                fmt::format("{} for user {}: the password was changed or the user was deleted "
+                            "after the token was issued",
+                            kAuthenticationFailed, name)));
 }
 
 }  // namespace

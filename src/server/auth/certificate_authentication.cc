@@ -14,7 +14,8 @@ void AuthenticateByCertificate(Client& client, const wire::HelloRequest& hello) 
 
 Validation<wire::Error> AuthenticateViaMember(Client& client, const std::string& user) {
   if (!client.via_member) {
-    return tl::make_unexpected(MakeError(wire::DENIED, "a user name requires a password"));
+    return tl::make_unexpected(
+        MakeError(wire::DENIED, wire::CAUSE_PASSWORD_REQUIRED, "a user name requires a password"));
   }
   client.user = user == kAnonymousViaMember ? "" : user;
   return {};

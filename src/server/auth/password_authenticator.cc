@@ -52,7 +52,7 @@ void PasswordAuthenticator::Authenticate(const wire::User* user, Attempt attempt
   if (failed != failures_.end() && failed->second.stored_hash == stored_hash &&
       failed->second.count >= kMaxFailures) {
     return done(tl::make_unexpected(MakeError(
-        wire::DENIED,
+        wire::DENIED, wire::CAUSE_AUTHENTICATION_FAILED,
         fmt::format("{}: {} failed authentication attempts for user {} from {}. Retry in a minute",
                     kAuthenticationFailed, kMaxFailures, attempt.user, attempt.host))));
   }
@@ -94,8 +94,9 @@ void PasswordAuthenticator::Authenticate(const wire::User* user, Attempt attempt
         if (failures.stored_hash != job->stored_hash) failures = {.stored_hash = job->stored_hash};
         ++failures.count;
         done(tl::make_unexpected(
-            MakeError(wire::DENIED, fmt::format("{} for user {}: unknown user or wrong password",
-                                                kAuthenticationFailed, name))));
+            MakeError(wire::DENIED, wire::CAUSE_AUTHENTICATION_FAILED,
+                      fmt::format("{} for user {}: unknown user or wrong password",
+                                  kAuthenticationFailed, name))));
       });
 }
 

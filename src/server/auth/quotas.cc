@@ -11,7 +11,7 @@ namespace {
 
 wire::Error QuotaExceeded(const wire::User& user, const char* what, std::uint64_t limit) {
   return MakeError(
-      wire::OVERLOADED,
+      wire::OVERLOADED, wire::CAUSE_USER_QUOTA,
       fmt::format("user {} exceeds its rate limit on this node ({} {}). Back off and retry",
                   user.name(), limit, what),
       OverLimit{limit, limit});

@@ -1,33 +1,13 @@
 #include "src/server/metrics/rejections.h"
 
-#include "client/common/denial.h"
-
 namespace quorate::server {
 namespace {
 
-// The phrases contain spaces, which user names cannot contain.
-bool Mentions(const wire::Error& error, std::string_view phrase) {
-  return error.message().find(phrase) != std::string::npos;
-}
-
-RejectionCause CauseOfTooMany(const wire::Error& error) {
-  if (Mentions(error, "this user has")) return RejectionCause::kQuota;
-  if (Mentions(error, " sessions are open")) return RejectionCause::kSessions;
-  if (Mentions(error, " leases, which is the limit")) return RejectionCause::kLeases;
-  if (Mentions(error, " watches.")) return RejectionCause::kWatches;
-  if (Mentions(error, " scans are open")) return RejectionCause::kScans;
-  return RejectionCause::kInvalid;  // users and roles that are too large
-}
-
-}  // namespace
-
-std::optional<RejectionCause> CauseOf(const wire::Error& error) {
+std::optional<RejectionCause> CauseOfCode(wire::Code code) {
   using enum RejectionCause;
-  switch (error.code()) {
+  switch (code) {
     case wire::OVERLOADED:
-      return Mentions(error, "exceeds its rate limit") ? kQuota : kOverload;
-    case wire::TOO_MANY:
-      return CauseOfTooMany(error);
+      return kOverload;
     case wire::NO_LEADER:
     case wire::NO_QUORUM:
       return kNoQuorum;
@@ -35,20 +15,11 @@ std::optional<RejectionCause> CauseOf(const wire::Error& error) {
     case wire::NOT_CAUGHT_UP:
     case wire::CLOCK_JUMP:
       return kStale;
-    case wire::UNSUPPORTED:
-      if (Mentions(error, "requires a release")) return kUpgrade;
-      return Mentions(error, "requires TLS") ? kTls : kInvalid;
-    case wire::PROTOCOL:
-      return Mentions(error, "TLS handshake") ? kTls : kInvalid;
     case wire::INTERNAL:
       return kInternal;
     case wire::DENIED:
-      if (Mentions(error, "requires a password")) return kAuthentication;
-      return IsAuthenticationFailure(error.message()) ? kAuthentication : kPermission;
+      return kPermission;
     case wire::COMPACTED:
-      if (Mentions(error, "is already compacted")) return std::nullopt;
-      if (Mentions(error, "the floor of the history")) return kCompacted;  // a durable watch
-      return Mentions(error, "below the history floor") ? kCompacted : kExpired;
     case wire::CURSOR_EXPIRED:
     case wire::SNAPSHOT_GONE:
     case wire::SESSION_EXPIRED:
@@ -59,11 +30,48 @@ std::optional<RejectionCause> CauseOf(const wire::Error& error) {
       return kWrongCluster;
     case wire::INVALID:
     case wire::TOO_LARGE:
+    case wire::TOO_MANY:  // users and roles that are too large
+    case wire::UNSUPPORTED:
+    case wire::PROTOCOL:
     case wire::SESSION_SEQ_GONE:
     case wire::OUT_OF_ORDER:
       return kInvalid;
     default:
       return std::nullopt;
+  }
+}
+
+}  // namespace
+
+std::optional<RejectionCause> CauseOf(const wire::Error& error) {
+  using enum RejectionCause;
+  switch (error.cause()) {
+    case wire::CAUSE_AUTHENTICATION_REQUIRED:
+    case wire::CAUSE_AUTHENTICATION_FAILED:
+    case wire::CAUSE_PASSWORD_REQUIRED:
+      return kAuthentication;
+    case wire::CAUSE_TLS:
+      return kTls;
+    case wire::CAUSE_FEATURE_VERSION:
+      return kUpgrade;
+    case wire::CAUSE_USER_QUOTA:
+      return kQuota;
+    case wire::CAUSE_CONNECTION_LIMIT:
+      return kConnections;
+    case wire::CAUSE_SESSION_LIMIT:
+      return kSessions;
+    case wire::CAUSE_LEASE_LIMIT:
+      return kLeases;
+    case wire::CAUSE_WATCH_LIMIT:
+      return kWatches;
+    case wire::CAUSE_SCAN_LIMIT:
+      return kScans;
+    case wire::CAUSE_BELOW_FLOOR:
+      return kCompacted;
+    case wire::CAUSE_ALREADY_COMPACTED:
+      return std::nullopt;
+    default:
+      return CauseOfCode(error.code());
   }
 }
 

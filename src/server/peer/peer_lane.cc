@@ -53,7 +53,10 @@ constexpr const char* kNotPeerProtocol = "the remote end does not use the peer p
 LinkRejection RejectionOf(const peer::PeerHelloReply& reply, const PeerIdentity& self) {
   const bool other_cluster = reply.refusal() == peer::WRONG_CLUSTER;
   if (!other_cluster || reply.cluster_id() == self.cluster_id) {
-    return {reply.message(), other_cluster};
+    const bool wrong_directory = reply.refusal() == peer::REPLACED ||
+                                 reply.refusal() == peer::ROLLED_BACK ||
+                                 reply.refusal() == peer::NOT_A_MEMBER;
+    return {reply.message(), other_cluster, wrong_directory};
   }
   const bool waiting = raft::Uuid{reply.uuid_high(), reply.uuid_low()}.empty();
   return {waiting ? "the node at this address is waiting to join another cluster"
@@ -62,10 +65,8 @@ LinkRejection RejectionOf(const peer::PeerHelloReply& reply, const PeerIdentity&
 }
 
 // A TLS failure is a rejection, unless the connection only broke during the handshake.
-LinkRejection TlsRejectionOf(const std::string& failure) {
-  const bool rejected = failure.find("certificate") != std::string::npos ||
-                        failure.find("not using TLS") != std::string::npos;
-  return {rejected ? failure : "", false};
+LinkRejection TlsRejectionOf(const Connection* connection, const std::string& failure) {
+  return {connection != nullptr && connection->stream().rejected() ? failure : ""};
 }
 
 }  // namespace
@@ -229,7 +230,7 @@ void PeerLane::OnHelloReply(const peer::PeerHelloReply& reply) {
   }
   if (const auto valid = ValidateHelloReply(peer_, reply, context_.events.Members()); !valid) {
     backoff_ = kMaxBackoff;
-    return GiveUp(valid.error(), {valid.error()});
+    return GiveUp(valid.error(), {.reason = valid.error(), .wrong_directory = true});
   }
   timer_.cancel();
   state_ = State::kOpen;
@@ -261,13 +262,13 @@ void PeerLane::OnBadFrame(wire::FrameStatus, std::size_t) {
 }
 
 void PeerLane::OnClosed(const std::string& reason) {
-  GiveUp(reason, TlsRejectionOf(reason));
+  GiveUp(reason, TlsRejectionOf(connection_.get(), reason));
 }
 
 // With plaintext allowed, a member that does not use TLS yet is redialled at once without TLS.
 void PeerLane::OnRefused(const std::string& reason) {
   plain_ = context_.security.may_dial_plaintext() && connection_->stream().peer_is_plaintext();
-  if (!plain_) return GiveUp(reason, TlsRejectionOf(reason));
+  if (!plain_) return GiveUp(reason, TlsRejectionOf(connection_.get(), reason));
   std::exchange(connection_, nullptr)->Close();
   Dial();
 }

@@ -23,6 +23,7 @@ struct NodeLatency {
 struct LinkRejection {
   std::string reason{};  // empty if the last attempt succeeded or had no answer
   bool other_cluster = false;
+  bool wrong_directory = false;  // one side does not use the data directory that is on record
 };
 
 // The link to one peer, as seen from this node. A recent `last_heard` without a recent `last_pong`

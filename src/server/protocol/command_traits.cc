@@ -82,36 +82,49 @@ std::string_view FirstKey(const wire::Command& command) {
       return FirstKey(command.transaction());
     case wire::Command::kRangeTransaction:
       return FirstKey(command.range_transaction());
-    default:
-      return {};
+    case wire::Command::kOpenSession:
+    case wire::Command::kKeepSession:
+    case wire::Command::kCloseSession:
+    case wire::Command::kChangeAccess:
+    case wire::Command::kRevokeSessions:
+    case wire::Command::kVerify:
+    case wire::Command::kChangeHistory:
+    case wire::Command::kCompactHistory:
+    case wire::Command::kGrantLease:
+    case wire::Command::kKeepLease:
+    case wire::Command::kRevokeLease:
+    case wire::Command::kEndSessions:
+    case wire::Command::kExpire:
+    case wire::Command::kMaintainHistory:
+    case wire::Command::kExpireLeases:
+    case wire::Command::OPERATION_NOT_SET:
+      break;
   }
+  return {};
 }
 
 // A TTL, a lease or a session adds an index row. A touch in a transaction is exempt for the
 // same reason as a single touch (see operations.cc).
 bool MayGrowDatabase(const wire::Command& command) {
-  switch (command.operation_case()) {
-    case wire::Command::kTransaction: {
-      const auto grows = [](const wire::Operation& entry) {
-        return !entry.has_delete_() && !entry.has_get() && !entry.has_touch();
-      };
-      return std::ranges::any_of(command.transaction().then(), grows) ||
-             std::ranges::any_of(command.transaction().otherwise(), grows);
-    }
-    case wire::Command::kRangeTransaction:
-      return !storage::AllParts(
-          command.range_transaction(), [](const wire::RangeCompare&) { return true; },
-          [](const wire::RangeOperation& operation) { return !operation.has_put(); });
-    case wire::Command::kCompareAndSet: {
-      const wire::CompareAndSet& set = command.compare_and_set();
-      return !set.has_expected_value() || set.value().size() > set.expected_value().size() ||
-             set.ttl_us() != 0 || set.attach() || set.lease() != 0;
-    }
-    default: {
-      const Operation* const operation = OperationOf(command);
-      return operation != nullptr && operation->kind == Operation::Kind::kGrowingWrite;
-    }
+  if (command.has_transaction()) {
+    const auto grows = [](const wire::Operation& entry) {
+      return !entry.has_delete_() && !entry.has_get() && !entry.has_touch();
+    };
+    return std::ranges::any_of(command.transaction().then(), grows) ||
+           std::ranges::any_of(command.transaction().otherwise(), grows);
   }
+  if (command.has_range_transaction()) {
+    return !storage::AllParts(
+        command.range_transaction(), [](const wire::RangeCompare&) { return true; },
+        [](const wire::RangeOperation& operation) { return !operation.has_put(); });
+  }
+  if (command.has_compare_and_set()) {
+    const wire::CompareAndSet& set = command.compare_and_set();
+    return !set.has_expected_value() || set.value().size() > set.expected_value().size() ||
+           set.ttl_us() != 0 || set.attach() || set.lease() != 0;
+  }
+  const Operation* const operation = OperationOf(command);
+  return operation != nullptr && operation->kind == Operation::Kind::kGrowingWrite;
 }
 
 bool ChangesTtl(const wire::Command& command) {
@@ -126,19 +139,9 @@ bool AttachesLease(const wire::Command& command) {
 }
 
 bool NeedsStamp(const wire::Command& command) {
-  switch (command.operation_case()) {
-    case wire::Command::kOpenSession:
-    case wire::Command::kKeepSession:
-    case wire::Command::kCloseSession:
-    case wire::Command::kRevokeSessions:
-    case wire::Command::kRangeTransaction:
-    case wire::Command::kGrantLease:
-    case wire::Command::kKeepLease:
-    case wire::Command::kRevokeLease:
-      return true;
-    default:
-      return command.has_session() || command.has_opening() || ChangesTtl(command);
-  }
+  const Operation* const operation = OperationOf(command);
+  return (operation != nullptr && operation->needs_stamp) || command.has_session() ||
+         command.has_opening() || ChangesTtl(command);
 }
 
 bool IsKeepAlive(const wire::Command& command) {

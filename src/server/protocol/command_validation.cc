@@ -294,7 +294,7 @@ Validation<wire::Error> Validate(const wire::RangeTransaction& transaction) {
   if (valid) return {};
   const storage::ShapeError& error = valid.error();
   return tl::make_unexpected(
-      MakeError(error.code, error.message, OverLimit{error.size, error.limit}));
+      MakeError(error.code, error.cause, error.message, OverLimit{error.size, error.limit}));
 }
 
 Validation<wire::Error> Validate(const wire::ChangeHistory& change) {
@@ -379,10 +379,11 @@ Validation<wire::Error> ValidateOperation(const Command& command, std::size_t en
       return Invalid("only the leader can expire leases. Revoke the lease instead");
     case Command::kMaintainHistory:
       return Invalid("only the leader can remove old versions. Compact the history instead");
-    default:
-      return tl::make_unexpected(MakeError(
-          wire::UNSUPPORTED, "the command is empty, or its type is unknown to this version"));
+    case Command::OPERATION_NOT_SET:
+      break;
   }
+  return tl::make_unexpected(
+      MakeError(wire::UNSUPPORTED, "the command is empty, or its type is unknown to this version"));
 }
 
 }  // namespace
@@ -395,13 +396,13 @@ Validation<wire::Error> ValidateKey(std::string_view key) {
   return ValidateSize("key", key.size(), wire::kMaxKeyBytes);
 }
 
-Validation<wire::Error> ValidateCommand(const Command& command, std::size_t encoded_bytes) {
-  if (!KnowsEveryField(command)) {
+Validation<wire::Error> ValidateCommand(const Command& command, std::string_view encoded) {
+  if (!KnowsEveryField(command, encoded)) {
     return tl::make_unexpected(MakeError(wire::UNSUPPORTED,
                                          "the command has a field that is unknown to this version: "
                                          "omit it, or upgrade every node first"));
   }
-  if (auto valid = ValidateOperation(command, encoded_bytes); !valid) return valid;
+  if (auto valid = ValidateOperation(command, encoded.size()); !valid) return valid;
   if (command.stamp_us() != 0) return Invalid("stamp_us is set by the leader, not by clients");
   if (!command.user().empty()) return Invalid("user is set by nodes, not by clients");
   if (command.has_opening()) return ValidateOpening(command);

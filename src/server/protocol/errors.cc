@@ -39,6 +39,13 @@ wire::Error MakeError(wire::Code code, std::string message, const ErrorDetails& 
   return error;
 }
 
+wire::Error MakeError(wire::Code code, wire::Cause cause, std::string message,
+                      const ErrorDetails& details) {
+  wire::Error error = MakeError(code, std::move(message), details);
+  error.set_cause(cause);
+  return error;
+}
+
 wire::Error ShuttingDown() {
   return MakeError(wire::SHUTTING_DOWN, "this node is shutting down. Use another node");
 }

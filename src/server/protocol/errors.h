@@ -9,6 +9,7 @@
 
 namespace quorate::wire {
 class Error;
+enum Cause : int;
 enum Code : int;
 }  // namespace quorate::wire
 
@@ -49,6 +50,8 @@ using ErrorDetails = std::variant<std::monostate, OverLimit, NotCaughtUp, Histor
 
 // `message` tells a person what is wrong and what to do.
 wire::Error MakeError(wire::Code code, std::string message, const ErrorDetails& details = {});
+wire::Error MakeError(wire::Code code, wire::Cause cause, std::string message,
+                      const ErrorDetails& details = {});
 
 // Errors that several places return.
 wire::Error ShuttingDown();

@@ -70,9 +70,10 @@ Validation<wire::Error> ValidateFeatureVersion(const wire::Command& command,
   if (active >= raft::kFeatureVersion) return {};
   const RequiredFeature required = RequiredFeatureOf(command);
   if (active >= required.version) return {};
-  return tl::make_unexpected(MakeError(
-      wire::UNSUPPORTED, fmt::format("{} requires a release that supports it on every member: {}",
-                                     required.name, MissingFeatureReason(core, required.version))));
+  return tl::make_unexpected(
+      MakeError(wire::UNSUPPORTED, wire::CAUSE_FEATURE_VERSION,
+                fmt::format("{} requires a release that supports it on every member: {}",
+                            required.name, MissingFeatureReason(core, required.version))));
 }
 
 }  // namespace

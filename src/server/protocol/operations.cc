@@ -5,57 +5,102 @@
 
 #include "client/proto/frame.h"
 #include "client/proto/wire.pb.h"
+#include "raft/types.h"
 
 namespace quorate::server {
 namespace {
 
+using wire::Command;
 using wire::FrameType;
+using enum Operation::Kind;
+namespace feature = raft::feature;
+
+enum class Stamp : bool { kNone, kNeeded };
+enum class Frozen : bool { kRejects, kAccepts };
+
+// No rule has a default, so a row that omits one does not compile.
+constexpr Operation WriteRow(const char* name, Command::OperationCase command, Operation::Kind kind,
+                             RequiredFeature required, Stamp stamp, Frozen frozen) {
+  return {name,
+          kind,
+          FrameType::kWrite,
+          command,
+          required,
+          stamp == Stamp::kNeeded,
+          frozen == Frozen::kAccepts};
+}
+
+constexpr Operation RequestRow(const char* name, FrameType frame, Operation::Kind kind) {
+  return {name, kind, frame, -1, kAnyVersion, false, false};
+}
 
 constexpr Operation kOperations[] = {
-    {"put", Operation::Kind::kGrowingWrite, FrameType::kWrite, wire::Command::kPut},
-    {"delete", Operation::Kind::kNonGrowingWrite, FrameType::kWrite, wire::Command::kDelete},
-    {"cas", Operation::Kind::kGrowingWrite, FrameType::kWrite, wire::Command::kCompareAndSet},
-    {"increment", Operation::Kind::kGrowingWrite, FrameType::kWrite, wire::Command::kIncrement},
-    {"append", Operation::Kind::kGrowingWrite, FrameType::kWrite, wire::Command::kAppend},
+    WriteRow("put", Command::kPut, kGrowingWrite, kAnyVersion, Stamp::kNone, Frozen::kRejects),
+    WriteRow("delete", Command::kDelete, kNonGrowingWrite, kAnyVersion, Stamp::kNone,
+             Frozen::kRejects),
+    WriteRow("cas", Command::kCompareAndSet, kGrowingWrite, kAnyVersion, Stamp::kNone,
+             Frozen::kRejects),
+    WriteRow("increment", Command::kIncrement, kGrowingWrite, kAnyVersion, Stamp::kNone,
+             Frozen::kRejects),
+    WriteRow("append", Command::kAppend, kGrowingWrite, kAnyVersion, Stamp::kNone,
+             Frozen::kRejects),
     // A touch adds at most one index row per key. A full database accepts it, because keys that
     // cannot be renewed would expire.
-    {"touch", Operation::Kind::kNonGrowingWrite, FrameType::kWrite, wire::Command::kTouch},
-    {"transaction", Operation::Kind::kGrowingWrite, FrameType::kWrite, wire::Command::kTransaction},
-    {"delete_range", Operation::Kind::kNonGrowingWrite, FrameType::kWrite,
-     wire::Command::kDeleteRange},
-    {"open_session", Operation::Kind::kSession, FrameType::kWrite, wire::Command::kOpenSession},
-    {"keep_session", Operation::Kind::kSession, FrameType::kWrite, wire::Command::kKeepSession},
-    {"close_session", Operation::Kind::kSession, FrameType::kWrite, wire::Command::kCloseSession},
-    {"change_access", Operation::Kind::kNonGrowingWrite, FrameType::kWrite,
-     wire::Command::kChangeAccess},
-    {"revoke_sessions", Operation::Kind::kSession, FrameType::kWrite,
-     wire::Command::kRevokeSessions},
-    {"verify", Operation::Kind::kNonGrowingWrite, FrameType::kWrite, wire::Command::kVerify},
-    {"range_transaction", Operation::Kind::kGrowingWrite, FrameType::kWrite,
-     wire::Command::kRangeTransaction},
+    WriteRow("touch", Command::kTouch, kNonGrowingWrite, {feature::kKeyTtl, "a key TTL"},
+             Stamp::kNeeded, Frozen::kRejects),
+    WriteRow("transaction", Command::kTransaction, kGrowingWrite, kAnyVersion, Stamp::kNone,
+             Frozen::kRejects),
+    WriteRow("delete_range", Command::kDeleteRange, kNonGrowingWrite, kAnyVersion, Stamp::kNone,
+             Frozen::kRejects),
+    WriteRow("open_session", Command::kOpenSession, kSession, kAnyVersion, Stamp::kNeeded,
+             Frozen::kRejects),
+    WriteRow("keep_session", Command::kKeepSession, kSession, kAnyVersion, Stamp::kNeeded,
+             Frozen::kAccepts),
+    WriteRow("close_session", Command::kCloseSession, kSession, kAnyVersion, Stamp::kNeeded,
+             Frozen::kRejects),
+    WriteRow("change_access", Command::kChangeAccess, kNonGrowingWrite,
+             {feature::kAccessControl, "access control"}, Stamp::kNone, Frozen::kAccepts),
+    WriteRow("revoke_sessions", Command::kRevokeSessions, kSession,
+             {feature::kSessionShares, "session revocation"}, Stamp::kNeeded, Frozen::kRejects),
+    WriteRow("verify", Command::kVerify, kNonGrowingWrite,
+             {feature::kReplicaVerification, "replica verification"}, Stamp::kNone,
+             Frozen::kAccepts),
+    WriteRow("range_transaction", Command::kRangeTransaction, kGrowingWrite,
+             {feature::kHistory, "a range transaction"}, Stamp::kNeeded, Frozen::kRejects),
     // A shorter retention is one way to shrink a full database.
-    {"change_history", Operation::Kind::kNonGrowingWrite, FrameType::kWrite,
-     wire::Command::kChangeHistory},
-    {"compact_history", Operation::Kind::kNonGrowingWrite, FrameType::kWrite,
-     wire::Command::kCompactHistory},
-    {"grant_lease", Operation::Kind::kGrowingWrite, FrameType::kWrite, wire::Command::kGrantLease},
-    {"keep_lease", Operation::Kind::kNonGrowingWrite, FrameType::kWrite, wire::Command::kKeepLease},
-    {"revoke_lease", Operation::Kind::kNonGrowingWrite, FrameType::kWrite,
-     wire::Command::kRevokeLease},
-    {"get", Operation::Kind::kRead, FrameType::kGet},
-    {"multi_get", Operation::Kind::kRead, FrameType::kMultiGet},
-    {"scan", Operation::Kind::kRead, FrameType::kScan},
-    {"watch", Operation::Kind::kRead, FrameType::kWatch},
-    {"history", Operation::Kind::kRead, FrameType::kHistory},
-    {"leases", Operation::Kind::kRead, FrameType::kLeases},
-    {"status", Operation::Kind::kOther, FrameType::kStatus},
-    {"observe", Operation::Kind::kOther, FrameType::kObserve},
-    {"snapshot", Operation::Kind::kOther, FrameType::kSnapshot},
-    {"snapshot_read", Operation::Kind::kOther, FrameType::kSnapshotRead},
-    {"members", Operation::Kind::kOther, FrameType::kMembers},
-    {"lead", Operation::Kind::kOther, FrameType::kLead},
-    {"access", Operation::Kind::kOther, FrameType::kAccess},
+    WriteRow("change_history", Command::kChangeHistory, kNonGrowingWrite,
+             {feature::kHistory, "history"}, Stamp::kNone, Frozen::kRejects),
+    WriteRow("compact_history", Command::kCompactHistory, kNonGrowingWrite,
+             {feature::kHistory, "history"}, Stamp::kNone, Frozen::kRejects),
+    WriteRow("grant_lease", Command::kGrantLease, kGrowingWrite, {feature::kHistory, "a lease"},
+             Stamp::kNeeded, Frozen::kRejects),
+    WriteRow("keep_lease", Command::kKeepLease, kNonGrowingWrite, {feature::kHistory, "a lease"},
+             Stamp::kNeeded, Frozen::kAccepts),
+    WriteRow("revoke_lease", Command::kRevokeLease, kNonGrowingWrite,
+             {feature::kHistory, "a lease"}, Stamp::kNeeded, Frozen::kRejects),
+    RequestRow("get", FrameType::kGet, kRead),
+    RequestRow("multi_get", FrameType::kMultiGet, kRead),
+    RequestRow("scan", FrameType::kScan, kRead),
+    RequestRow("watch", FrameType::kWatch, kRead),
+    RequestRow("history", FrameType::kHistory, kRead),
+    RequestRow("leases", FrameType::kLeases, kRead),
+    RequestRow("status", FrameType::kStatus, kOther),
+    RequestRow("observe", FrameType::kObserve, kOther),
+    RequestRow("snapshot", FrameType::kSnapshot, kOther),
+    RequestRow("snapshot_read", FrameType::kSnapshotRead, kOther),
+    RequestRow("members", FrameType::kMembers, kOther),
+    RequestRow("lead", FrameType::kLead, kOther),
+    RequestRow("access", FrameType::kAccess, kOther),
 };
+
+template <Command::OperationCase kCommand>
+const Operation* RowOf() {
+  constexpr const Operation* kRow =
+      std::find_if(std::begin(kOperations), std::end(kOperations),
+                   [](const Operation& row) { return row.command == kCommand; });
+  static_assert(kRow != std::end(kOperations), "this command needs a row in kOperations");
+  return kRow;
+}
 
 }  // namespace
 
@@ -96,12 +141,56 @@ const Operation& OperationOf(FrameType frame) {
   return found != std::end(kOperations) ? *found : OperationOf(FrameType::kGet);
 }
 
-const Operation* OperationOf(const wire::Command& command) {
-  const int number = command.operation_case();
-  const auto* found =
-      std::find_if(std::begin(kOperations), std::end(kOperations),
-                   [number](const Operation& entry) { return entry.command == number; });
-  return found != std::end(kOperations) ? found : nullptr;
+const Operation* OperationOf(const Command& command) {
+  switch (command.operation_case()) {
+    case Command::kPut:
+      return RowOf<Command::kPut>();
+    case Command::kDelete:
+      return RowOf<Command::kDelete>();
+    case Command::kCompareAndSet:
+      return RowOf<Command::kCompareAndSet>();
+    case Command::kIncrement:
+      return RowOf<Command::kIncrement>();
+    case Command::kAppend:
+      return RowOf<Command::kAppend>();
+    case Command::kTouch:
+      return RowOf<Command::kTouch>();
+    case Command::kTransaction:
+      return RowOf<Command::kTransaction>();
+    case Command::kDeleteRange:
+      return RowOf<Command::kDeleteRange>();
+    case Command::kOpenSession:
+      return RowOf<Command::kOpenSession>();
+    case Command::kKeepSession:
+      return RowOf<Command::kKeepSession>();
+    case Command::kCloseSession:
+      return RowOf<Command::kCloseSession>();
+    case Command::kChangeAccess:
+      return RowOf<Command::kChangeAccess>();
+    case Command::kRevokeSessions:
+      return RowOf<Command::kRevokeSessions>();
+    case Command::kVerify:
+      return RowOf<Command::kVerify>();
+    case Command::kRangeTransaction:
+      return RowOf<Command::kRangeTransaction>();
+    case Command::kChangeHistory:
+      return RowOf<Command::kChangeHistory>();
+    case Command::kCompactHistory:
+      return RowOf<Command::kCompactHistory>();
+    case Command::kGrantLease:
+      return RowOf<Command::kGrantLease>();
+    case Command::kKeepLease:
+      return RowOf<Command::kKeepLease>();
+    case Command::kRevokeLease:
+      return RowOf<Command::kRevokeLease>();
+    case Command::kEndSessions:
+    case Command::kExpire:
+    case Command::kMaintainHistory:
+    case Command::kExpireLeases:
+    case Command::OPERATION_NOT_SET:
+      break;
+  }
+  return nullptr;
 }
 
 }  // namespace quorate::server

@@ -35,6 +35,14 @@ enum class Level : std::uint8_t { kStrong, kBounded, kSession, kEventual, kAsOf,
 inline constexpr std::size_t kLevels = 7;
 const char* ToString(Level level);
 
+// The feature version (raft/types.h) that every member needs before a command may enter the log.
+// The state machine of an older release would ignore unknown fields and diverge.
+struct RequiredFeature {
+  std::uint32_t version;  // 0 if any version will do
+  const char* name;       // for error messages, such as "a key TTL"
+};
+inline constexpr RequiredFeature kAnyVersion{0, ""};
+
 struct Operation {
   enum class Kind : std::uint8_t {
     kGrowingWrite,     // a write that may add data to the database
@@ -47,7 +55,12 @@ struct Operation {
   const char* name;  // in metrics and logs
   Kind kind;
   wire::FrameType frame;
-  int command = -1;  // wire::Command::OperationCase, for writes
+
+  // The remaining fields concern writes. A field of the command, such as a TTL, may add to them.
+  int command;  // wire::Command::OperationCase
+  RequiredFeature feature;
+  bool needs_stamp;           // its effect depends on the cluster clock
+  bool accepted_when_frozen;  // it also bypasses the limit on the write backlog
 
   // Whether this operation can have that level.
   bool Supports(Level level) const;

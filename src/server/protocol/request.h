@@ -62,6 +62,7 @@ class Client {
   // The user's password hash at the time of authentication. Empty if no password was used.
   std::string password_hash;
   bool via_member = false;  // a member's HTTP gateway acts for the user
+  bool is_gateway = false;  // it carries the requests of unrelated callers
   bool wants_member_notices = false;
   std::size_t watches = 0;  // held for this client
   bool is_new = true;       // no request has been answered yet

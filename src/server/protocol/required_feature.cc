@@ -22,35 +22,29 @@ bool HasInclusiveComparison(const Command& command) {
   });
 }
 
-// Returns null if the command needs none of the features that came with history.
-const char* HistoryFeatureOf(const Command& command) {
-  if (command.has_range_transaction()) return "a range transaction";
-  if (command.has_change_history() || command.has_compact_history()) return "history";
-  const bool manages_lease =
-      command.has_grant_lease() || command.has_keep_lease() || command.has_revoke_lease();
-  return manages_lease || AttachesLease(command) ? "a lease" : nullptr;
+// The checks are in descending order of their versions.
+RequiredFeature FeatureOfFields(const Command& command) {
+  namespace feature = raft::feature;
+  if (AttachesLease(command)) return {feature::kHistory, "a lease"};
+  if (command.has_opening() || !command.close_session().token().empty()) {
+    return {feature::kOpeningWrites, "an opening token"};
+  }
+  if (HasInclusiveComparison(command)) return {feature::kInclusiveComparisons, "<= or >="};
+  if (HasHighestSeq(command)) return {feature::kSessionShares, "seq 2^64-1"};
+  if (ChangesTtl(command)) return {feature::kKeyTtl, "a key TTL"};
+  if (std::ranges::any_of(command.transaction().compare(), &wire::Compare::has_number)) {
+    return {feature::kNumberComparisons, "a numeric comparison"};
+  }
+  return kAnyVersion;
 }
 
 }  // namespace
 
 RequiredFeature RequiredFeatureOf(const Command& command) {
-  namespace feature = raft::feature;
-  if (const char* name = HistoryFeatureOf(command)) return {feature::kHistory, name};
-  if (command.has_opening() || !command.close_session().token().empty()) {
-    return {feature::kOpeningWrites, "an opening token"};
-  }
-  if (HasInclusiveComparison(command)) return {feature::kInclusiveComparisons, "<= or >="};
-  if (command.has_verify()) return {feature::kReplicaVerification, "replica verification"};
-  if (command.has_revoke_sessions()) return {feature::kSessionShares, "session revocation"};
-  if (HasHighestSeq(command)) return {feature::kSessionShares, "seq 2^64-1"};
-  if (command.has_change_access()) return {feature::kAccessControl, "access control"};
-  if (ChangesTtl(command)) return {feature::kKeyTtl, "a key TTL"};
-  const auto& compares = command.transaction().compare();
-  const auto has_number = [](const wire::Compare& compare) { return compare.has_number(); };
-  if (std::any_of(compares.begin(), compares.end(), has_number)) {
-    return {feature::kNumberComparisons, "a numeric comparison"};
-  }
-  return {};
+  const Operation* const operation = OperationOf(command);
+  const RequiredFeature of_fields = FeatureOfFields(command);
+  if (operation == nullptr || operation->feature.version < of_fields.version) return of_fields;
+  return operation->feature;
 }
 
 }  // namespace quorate::server

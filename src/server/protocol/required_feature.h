@@ -1,17 +1,10 @@
-// The feature version (raft/types.h) that every member needs before a command may enter the log.
-// The state machine of an older release would ignore unknown fields and diverge.
+// Finds the feature version that a command needs, from its operation and its fields.
 #pragma once
 
-#include <cstdint>
-
 #include "client/proto/wire.pb.h"
+#include "src/server/protocol/operations.h"
 
 namespace quorate::server {
-
-struct RequiredFeature {
-  std::uint32_t version = 0;  // 0 if any version will do
-  const char* name = "";      // for error messages, such as "a key TTL"
-};
 
 // Returns the newest feature that the command uses. A guard key needs no version, because all
 // members ignore it until its feature is active.

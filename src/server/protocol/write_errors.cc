@@ -64,18 +64,18 @@ wire::Error WriteDeniedError(const Request& request) {
 }
 
 wire::Error TooManyLeases(std::uint64_t limit) {
-  return MakeError(
-      wire::TOO_MANY,
-      fmt::format("{} {} leases, which is the limit. Revoke some, or let more keys "
-                  "share each lease",
-                  limit < wire::kMaxLeases ? "this user has" : "the cluster has", limit),
-      OverLimit{limit, limit});
+  const bool of_user = limit < wire::kMaxLeases;
+  return MakeError(wire::TOO_MANY, of_user ? wire::CAUSE_USER_QUOTA : wire::CAUSE_LEASE_LIMIT,
+                   fmt::format("{} {} leases, which is the limit. Revoke some, or let more keys "
+                               "share each lease",
+                               of_user ? "this user has" : "the cluster has", limit),
+                   OverLimit{limit, limit});
 }
 
 wire::Error BelowFloorError(raft::Index floor, const Request& request) {
   const bool compacts = request.operation->command == wire::Command::kCompactHistory;
   return MakeError(
-      wire::COMPACTED,
+      wire::COMPACTED, compacts ? wire::CAUSE_ALREADY_COMPACTED : wire::CAUSE_BELOW_FLOOR,
       compacts ? fmt::format("the history is already compacted up to index {}", floor)
                : fmt::format("the transaction names an index below the history floor, which is {}. "
                              "No changes were made: start again from a newer index",
@@ -112,7 +112,7 @@ wire::Error SessionError(const storage::Applied& applied, const Request& request
       return TooManySessions(number);
     case Outcome::kUserSessionLimit:
       return MakeError(
-          wire::TOO_MANY,
+          wire::TOO_MANY, wire::CAUSE_USER_QUOTA,
           fmt::format("this user has {} sessions, which is its share of the cluster's {}. Close "
                       "some, or ask an administrator to run `quorate session revoke --owner USER`",
                       number, wire::kMaxSessions),
@@ -127,7 +127,7 @@ wire::Error SessionError(const storage::Applied& applied, const Request& request
 }  // namespace
 
 wire::Error TooManySessions(std::uint64_t open) {
-  return MakeError(wire::TOO_MANY,
+  return MakeError(wire::TOO_MANY, wire::CAUSE_SESSION_LIMIT,
                    fmt::format("{} sessions are open in this cluster, and the limit is {}. Close "
                                "some, or wait for them to expire",
                                open, wire::kMaxSessions),

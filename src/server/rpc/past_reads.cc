@@ -19,7 +19,7 @@ Validation<wire::Error> ValidatePastRead(const storage::HistoryStatus& history, 
   if (auto valid = ValidateCovered(history, covered); !valid) return valid;
   if (index >= history.floor) return {};
   return tl::make_unexpected(MakeError(
-      wire::COMPACTED,
+      wire::COMPACTED, wire::CAUSE_BELOW_FLOOR,
       fmt::format("index {} is below the history floor, which is {}. Read as of a newer index. "
                   "`quorate history status` shows the retention",
                   index, history.floor),

@@ -93,9 +93,26 @@ std::uint32_t CostWithoutGuard(const wire::Command& command,
       return CostOfTransaction(command.transaction(), history);
     case wire::Command::kRangeTransaction:
       return CostOfRangeTransaction(command.range_transaction(), history);
-    default:
+    case wire::Command::kPut:
+    case wire::Command::kDelete:
+    case wire::Command::kIncrement:
+    case wire::Command::kAppend:
+    case wire::Command::kTouch:
       return CostOfOne(command, history);
+    case wire::Command::kCloseSession:
+    case wire::Command::kChangeAccess:
+    case wire::Command::kRevokeSessions:
+    case wire::Command::kVerify:
+    case wire::Command::kChangeHistory:
+    case wire::Command::kCompactHistory:
+    case wire::Command::kEndSessions:
+    case wire::Command::kExpire:
+    case wire::Command::kMaintainHistory:
+    case wire::Command::kExpireLeases:
+    case wire::Command::OPERATION_NOT_SET:
+      break;
   }
+  return kReadCost;
 }
 
 }  // namespace

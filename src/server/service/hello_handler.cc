@@ -33,6 +33,7 @@ wire::HelloReply HelloHandler::Handle(const wire::Frame& frame, Client& client,
   wire::HelloReply reply;
   if (auto valid = ParseHello(frame, request); valid) {
     client.name = request.client();
+    client.is_gateway = request.gateway();
     client.wants_member_notices = request.member_notices();
   } else {
     *reply.mutable_error() = std::move(valid.error());

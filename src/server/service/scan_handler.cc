@@ -269,7 +269,7 @@ Validation<wire::Error> ScanHandler::ValidateScanLimits(const Client& client,
   const bool full = opens_cursor && open >= deps_.limits.max_cursors;
   if (!full && client.scans_running < kMaxRunningScans) return {};
   return tl::make_unexpected(
-      MakeError(wire::TOO_MANY,
+      MakeError(wire::TOO_MANY, wire::CAUSE_SCAN_LIMIT,
                 fmt::format("{} scans are open on this connection, and the limits are {} cursors "
                             "and {} concurrent pages. Finish a scan first",
                             open, deps_.limits.max_cursors, kMaxRunningScans),

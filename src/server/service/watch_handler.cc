@@ -61,7 +61,7 @@ wire::Error WatchCompactedError(raft::Index requested, const storage::WatchProgr
   const char* const limit =
       progress.below_floor ? "the floor of the history is" : "this node only has the changes after";
   wire::Error error = MakeError(
-      wire::COMPACTED,
+      wire::COMPACTED, progress.below_floor ? wire::CAUSE_BELOW_FLOOR : wire::CAUSE_NONE,
       fmt::format("the changes after index {} have been compacted, and {} index {}. Read the range "
                   "again, and watch from the index of that read",
                   requested, limit, progress.compacted_through));
@@ -210,7 +210,7 @@ void WatchHandler::Handle(const wire::Frame& frame, Request request) {
     return deps_.responder.Reject(
         request,
         MakeError(
-            wire::TOO_MANY,
+            wire::TOO_MANY, wire::CAUSE_WATCH_LIMIT,
             fmt::format("this node has reached its limit of {} watches. Use another node", count),
             OverLimit{count, kMaxWatches}));
   }

@@ -36,8 +36,7 @@ constexpr std::size_t kShortResultBytes = 16 << 10;
 Replica::WriteKind KindOf(const wire::Command& command) {
   return {.stamped = NeedsStamp(command),
           .adds = MayGrowDatabase(command),
-          .keeps = command.has_keep_session() || command.has_keep_lease() || command.has_verify() ||
-                   command.has_change_access()};
+          .accepted_when_frozen = OperationOf(command)->accepted_when_frozen};
 }
 
 // The state machine enforces this limit. The check here only saves a log entry.
@@ -60,16 +59,10 @@ bool ReduceToOpenSession(wire::Command& command, const raft::Raft& core) {
   return true;
 }
 
-// A node's HTTP and etcd ports send the requests of many unrelated clients over one connection.
-bool IsGateway(const Client& client) {
-  const std::string_view port = std::string_view(client.name).substr(0, client.name.find(' '));
-  return port == "http" || port == "etcd";
-}
-
 WriteScheduler::Owner OwnerOf(const PendingRequest& pending, bool by_user) {
   const Client& client = *pending.request.client;
   if (by_user && client.user != storage::AccessPolicy::kPeerUser) return {.user = client.user};
-  if (IsGateway(client)) return {.user = {}, .client = pending.ticket};
+  if (client.is_gateway) return {.user = {}, .client = pending.ticket};
   return {.user = {}, .client = reinterpret_cast<std::uintptr_t>(&client)};
 }
 
@@ -103,7 +96,7 @@ void WriteHandler::Handle(const wire::Frame& frame, Request request) {
   if (const Operation* operation = OperationOf(command_)) request.operation = operation;
   request.seq = command_.session().seq();
   request.key = KeyPrefix(FirstKey(command_));
-  if (auto valid = ValidateCommand(command_, frame.body.size()); !valid) {
+  if (auto valid = ValidateCommand(command_, frame.body); !valid) {
     return reject(std::move(valid.error()));
   }
   if (auto valid = ValidateAccessChangeUsesTls(command_, *request.client); !valid) {
@@ -157,7 +150,7 @@ void WriteHandler::Schedule(PendingRequest& pending, std::string_view encoded, b
           : command_.has_session() && retries_.MayBeRetry(session.id(), session.seq());
   const std::uint32_t cost =
       std::max(WorstCaseCost(command_, history_), may_be_retry ? kRewriteCost : 0);
-  const bool may_overtake = client.queued_writes == 0 || IsKeepAlive(command_) || IsGateway(client);
+  const bool may_overtake = client.queued_writes == 0 || IsKeepAlive(command_) || client.is_gateway;
   if ((cost == 0 && may_overtake) ||
       scheduler_.Add(OwnerOf(pending, by_user), pending.ticket, cost)) {
     return Propose(pending, command_, encoded);

@@ -159,6 +159,7 @@ Json PeerStatsJson(const wire::NodeStatus& status, const PeerProber& prober, raf
       if (link.clean_restarts != 0) json["clean_restarts"] = link.clean_restarts;
       if (!link.rejection.reason.empty()) json["rejection"] = link.rejection.reason;
       if (link.rejection.other_cluster) json["other_cluster"] = true;
+      if (link.rejection.wrong_directory) json["wrong_directory"] = true;
     }
     peers.push_back(std::move(json));
   }

@@ -28,6 +28,7 @@ struct ShapeError {
   std::string message;              // contains no keys or values
   std::uint64_t size = 0;           // these two are set with TOO_LARGE
   std::uint64_t limit = 0;
+  wire::Cause cause = wire::CAUSE_NONE;
 };
 
 // Checks sizes, nesting, options, and that no path through the branches writes a key twice. The

@@ -8,8 +8,10 @@
 namespace quorate::etcd_api::error_table_test {
 
 Status Translate(ErrorCode code, ErrorClass error_class = ErrorClass::kFinal,
-                 const std::string& detail = "why") {
-  return ToStatus(internal::MakeError(code, error_class, detail));
+                 ErrorCause cause = ErrorCause::kNone) {
+  Error error = internal::MakeError(code, error_class, "why");
+  error.cause = cause;
+  return ToStatus(error);
 }
 
 TEST(ErrorTable, UsesTheTextsThatClientsCompare) {
@@ -42,7 +44,7 @@ TEST(ErrorTable, UsesTheTextsThatClientsCompare) {
 TEST(ErrorTable, NoErrorMakesAClientRepeatAWriteThatMayHaveBeenApplied) {
   for (int number = 0; number < 1100; ++number) {
     const auto code = static_cast<ErrorCode>(number);
-    const Status unknown = Translate(code, ErrorClass::kUnknown, "authentication failed");
+    const Status unknown = Translate(code, ErrorClass::kUnknown, ErrorCause::kAuthenticationFailed);
     EXPECT_EQ(unknown.code, Code::kUnavailable) << number;
     EXPECT_EQ(unknown.message, "etcdserver: request timed out") << number;
     const Code known = Translate(code).code;
@@ -52,10 +54,12 @@ TEST(ErrorTable, NoErrorMakesAClientRepeatAWriteThatMayHaveBeenApplied) {
 }
 
 TEST(ErrorTable, AsksClientsToAuthenticate) {
-  EXPECT_EQ(Translate(ErrorCode::kDenied, ErrorClass::kFinal, "authentication required").message,
+  EXPECT_EQ(Translate(ErrorCode::kDenied, ErrorClass::kFinal, ErrorCause::kAuthenticationRequired)
+                .message,
             "etcdserver: user name is empty");
-  EXPECT_EQ(Translate(ErrorCode::kDenied, ErrorClass::kFinal, "authentication failed").message,
-            "etcdserver: invalid auth token");
+  EXPECT_EQ(
+      Translate(ErrorCode::kDenied, ErrorClass::kFinal, ErrorCause::kAuthenticationFailed).message,
+      "etcdserver: invalid auth token");
 }
 
 }  // namespace quorate::etcd_api::error_table_test

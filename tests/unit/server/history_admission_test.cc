@@ -15,7 +15,7 @@ namespace quorate::server::history_admission_test {
 namespace {
 
 wire::Code CodeOf(const wire::Command& command) {
-  const auto valid = ValidateCommand(command, command.ByteSizeLong());
+  const auto valid = ValidateCommand(command, command.SerializeAsString());
   return valid ? wire::OK : valid.error().code();
 }
 

@@ -6,7 +6,6 @@
 #include <set>
 #include <string>
 
-#include "client/common/denial.h"
 #include "src/format/line.h"
 #include "src/http_api/access_rules.h"
 #include "src/http_api/openapi.h"
@@ -125,7 +124,7 @@ TEST(Outcome, OnlyWhatMayHaveHappenedIsA504AndOnlyWhatDidNotIsToBeTriedAgain) {
 TEST(Challenge, IsNotSentWithoutTls) {
   Error error;
   error.code = ErrorCode::kDenied;
-  error.detail = kAuthenticationRequired;
+  error.cause = ErrorCause::kAuthenticationRequired;
   HttpReply reply = ErrorReply(error);
   EXPECT_EQ(reply.status, 401U);
   WithoutChallenge([&reply](HttpReply sent) { reply = std::move(sent); })(reply);

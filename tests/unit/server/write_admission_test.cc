@@ -38,9 +38,9 @@ TEST(GuardKeyTest, ItHasTheLimitOfAKeyAndDoesNotCountAsPartOfATransaction) {
   ASSERT_EQ(command.ByteSizeLong(), wire::kMaxTransactionBytes);
   std::string& guard = *command.mutable_session()->mutable_guard_key();
   guard.assign(wire::kMaxKeyBytes, 'g');
-  EXPECT_TRUE(ValidateCommand(command, command.ByteSizeLong()));
+  EXPECT_TRUE(ValidateCommand(command, command.SerializeAsString()));
   guard.push_back('g');
-  EXPECT_EQ(ValidateCommand(command, command.ByteSizeLong()).error().code(), wire::TOO_LARGE);
+  EXPECT_EQ(ValidateCommand(command, command.SerializeAsString()).error().code(), wire::TOO_LARGE);
 }
 
 TEST(WritePaceTest, NothingIsDelayedWhileTheEngineKeepsUp) {
@@ -78,7 +78,7 @@ TEST(WriteThrottleTest, WritesWaitInOrderWhileKeepAlivesAndOwnCommandsPass) {
   proposals.Add({.ticket = 1}, "first put");
   proposals.Add({.ticket = 2}, "second put");
   proposals.Add({.ticket = 3, .adds_data = false}, "delete");
-  proposals.Add({.ticket = 4, .adds_data = false, .is_keep_alive = true}, "keep-alive");
+  proposals.Add({.ticket = 4, .adds_data = false, .accepted_when_frozen = true}, "keep-alive");
   proposals.Add({.ticket = Proposal::kNoClient, .adds_data = false}, "expire");
   EXPECT_TRUE(throttle.Admit(proposals, 0, raft::Time(0)).empty());
   EXPECT_EQ(TicketsOf(proposals.all()), (Tickets{4, Proposal::kNoClient}));

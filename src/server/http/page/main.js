@@ -59,7 +59,7 @@ async function fetchOverview(path) {
       return self.reachable ? result : `This node cannot use its own client port: ${self.error}`;
     }
     const reason = (await response.text()).trim().slice(0, 300);
-    return reason.startsWith("not serving") ? `This node is ${reason}` : `This node answered with status ${response.status}: ${reason}`;
+    return response.status === 503 ? `This node is unavailable: ${reason}` : `This node answered with status ${response.status}: ${reason}`;
   } catch {
     return "This node is not responding. Open the console of another member";
   }
