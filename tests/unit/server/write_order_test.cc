@@ -1,7 +1,7 @@
 // Only a client that declares itself a gateway has its writes reordered.
 #include "tests/unit/server/server_test_util.h"
 
-namespace quorate::server::gateway_test {
+namespace quorate::server::write_order_test {
 
 class Gateway : public SingleServerTest {
  protected:
@@ -37,4 +37,4 @@ TEST_F(Gateway, IsDeclaredInTheHandshakeAndNotByTheName) {
   EXPECT_TRUE(PutOvertakesDeletes("proxy", true));
 }
 
-}  // namespace quorate::server::gateway_test
+}  // namespace quorate::server::write_order_test
