@@ -228,6 +228,10 @@ Script KeyValueScript(std::uint64_t node) {
       header.set_mod_index(state->index);
       if (command.has_put()) {
         state->values[command.put().key()] = {command.put().value(), state->index};
+      } else if (command.has_transaction()) {
+        for (const wire::Operation& one : command.transaction().then()) {
+          if (one.has_put()) state->values[one.put().key()] = {one.put().value(), state->index};
+        }
       } else {
         header.set_found(state->values.erase(command.delete_().key()) > 0);
       }

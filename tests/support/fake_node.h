@@ -117,7 +117,8 @@ wire::Hint MakeHint(std::uint64_t id, const std::string& address);
 // A successful reply's header, from node `node` at `index`.
 wire::ReplyHeader Success(std::uint64_t node, std::uint64_t index);
 
-// A script that behaves: writes and reads one map.
+// A script that serves gets, puts and deletes from one map. Of a transaction it stores the puts of
+// `then`, without evaluating comparisons, which is enough for the batches of BulkWriter.
 Script KeyValueScript(std::uint64_t node);
 
 }  // namespace quorate::testing

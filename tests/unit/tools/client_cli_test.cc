@@ -453,6 +453,17 @@ TEST_F(Cli, BenchReportsWhatItDid) {
   EXPECT_LE(ops, 201);
 }
 
+// The workload has no puts and no warmup, so only the preload's batches can create the keys.
+TEST_F(Cli, BenchFindsEveryPreloadedKey) {
+  const FakeNode node({}, KeyValueScript(1));
+  const Output output = Run(
+      node.address(), "--json bench --workload get --keys 500 --duration 300ms --warmup 0s");
+  EXPECT_EQ(output.code, 0) << output.err;
+  const auto json = nlohmann::json::parse(output.out);
+  EXPECT_GT(json.at("ops"), 0);
+  EXPECT_EQ(json.at("not_found"), 0);
+}
+
 TEST_F(Cli, AnOpenLoopCountsWhatItCouldNotSend) {
   const FakeNode silent({}, [](FakeSession&, const FakeRequest&) {});
   const Output output =
