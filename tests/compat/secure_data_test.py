@@ -1,4 +1,4 @@
-"""Directories and backups of commit 21fcfb9 open whole: keys, TTLs, users and roles, through each node, with TLS."""
+"""Directories and backups of 21fcfb9 and 40d7a68 open intact: keys, TTLs, users and roles, through each node, with TLS."""
 
 import json
 import os
@@ -9,7 +9,7 @@ import tempfile
 import unittest
 
 from cluster import Cluster, tls_environment
-from kept import HERE, check_history_can_be_enabled, check_identical, kept_cluster
+from kept import HERE, check_history_can_be_enabled, check_identical, kept_cluster, stable_output
 
 KEY_FIELDS = ("key", "key_base64", "value", "value_base64", "index")
 
@@ -24,7 +24,9 @@ class SecureData(unittest.TestCase):
         self.addCleanup(shutil.rmtree, self.directory, ignore_errors=True)
         with tarfile.open(HERE / f"{self.name}.tar.xz") as archive:
             archive.extractall(self.directory)
-        *self.keys, self.users, self.roles = map(json.loads, (HERE / f"{self.name}.json").read_text("utf-8").splitlines())
+        lines = (HERE / f"{self.name}.json").read_text("utf-8").splitlines()
+        *self.keys, self.users, self.roles = (json.loads(line) for line in lines if line.startswith(("{", "[")))
+        self.leased = [line for line in lines if not line.startswith(("{", "["))]  # from `lease show 42 --keys`
 
     def start(self, cluster, bootstrap=False):
         self.addCleanup(cluster.stop)
@@ -68,6 +70,47 @@ class SecureData(unittest.TestCase):
 
 class SecureDataOfKilledNodes(SecureData):
     name = "data-21fcfb9-killed"
+
+
+class SecureDataWithHistory(SecureData):
+    """Killed nodes with history for shop/. A put with lease 42 and a range transaction follow the last snapshot."""
+
+    name = "data-40d7a68-killed"
+    transaction_index = 60  # It deleted shop/gone and changed shop/cart.
+
+    def text(self, cluster, *arguments):
+        code, out, err = cluster.quorate("--deadline", "10s", *arguments)
+        self.assertEqual(code, 0, f"{arguments}: {err.decode()}")
+        return out.decode()
+
+    def check_lease(self, cluster):
+        self.assertEqual(len(self.leased), 2)
+        for node in cluster:
+            shown = self.text(cluster, "--node", node.id, "lease", "show", 42, "--keys").splitlines()
+            self.assertEqual([line for line in shown if "shop/" in line], self.leased, f"through node {node.id}")
+        self.assertEqual(stable_output(cluster, "lease", "revoke", 42)[0]["deleted"], 2)
+        check_identical(self, cluster)
+
+    def test_directories(self):
+        cluster = self.start(kept_cluster(self.directory))
+        self.check(cluster)
+        for node in cluster:
+            versions = "".join(self.text(cluster, "--node", node.id, "history", "show", key)
+                               for key in ("shop/cart", "shop/gone"))
+            self.assertEqual(versions, (HERE / f"{self.name}.past").read_text("utf-8"), f"through node {node.id}")
+            for index, expected in ((self.transaction_index - 1, ["empty", "a"]), (self.transaction_index, ["paid", None])):
+                records = self.ask(cluster, "--node", node.id, "scan", "shop/", "--read", f"as-of:{index}")
+                values = {record["key"]: record["value"] for record in records}
+                self.assertEqual([values.get("shop/cart"), values.get("shop/gone")], expected, f"node {node.id}, index {index}")
+        self.check_lease(cluster)
+
+    def test_backup(self):
+        """A restore keeps the lease, and discards past versions."""
+        cluster = self.start(Cluster(3, flags=["--restore", str(self.directory / "backup")]), bootstrap=True)
+        self.check(cluster)
+        past_read = ("get", "shop/gone", "--read", f"as-of:{self.transaction_index - 1}")
+        self.assertIn(b"COMPACTED", cluster.quorate("--deadline", "10s", *past_read)[2])
+        self.check_lease(cluster)
 
 
 if __name__ == "__main__":
