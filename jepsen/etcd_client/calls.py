@@ -6,10 +6,11 @@ import urllib.parse
 from collections.abc import Mapping
 from typing import Any
 
-from etcd_client import messages
+import proto_schema
 from etcd_client.http2 import Connection
-from etcd_client.messages import Message
+from proto_schema import Message
 
+SCHEMA = proto_schema.load("src/etcd_api/proto/etcd.proto")
 SERVICES = {
     "etcdserverpb.KV": "Range Put DeleteRange Txn Compact",
     "etcdserverpb.Watch": "Watch",
@@ -46,7 +47,7 @@ class Stream:
         return self._state.headers
 
     def send(self, last: bool = False, **fields: Any) -> None:
-        message = messages.encode(f"{self._name}Request", fields) if fields else b""
+        message = SCHEMA.encode(f"{self._name}Request", fields) if fields else b""
         self.send_bytes(struct.pack(">BI", 0, len(message)) + message, last)
 
     def send_bytes(self, data: bytes, last: bool = False) -> None:
@@ -68,7 +69,7 @@ class Stream:
             raise EOFError("the call has ended")
         message = bytes(self._state.data[5:end])
         del self._state.data[:end]
-        return messages.decode(f"{self._name}Response", message)
+        return SCHEMA.decode(f"{self._name}Response", message)
 
     def finish(self) -> None:
         """Waits for the end of the call, and raises GrpcError unless its status is OK."""

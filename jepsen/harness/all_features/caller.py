@@ -160,7 +160,7 @@ class Caller:
     def feature_version(self) -> int:
         """The version in effect, or 0 if the node that was asked does not answer."""
         reply = self.call_once(self.chance.choice(self.nodes), (wire.STATUS, messages.header(1000), b""))
-        return wire.first(wire.decode(reply.value), 40) if reply and reply.ok else 0
+        return messages.SCHEMA.decode("NodeStatus", reply.value).feature_version if reply and reply.ok else 0
 
     def past_index(self) -> int:
         """A committed index, at times one that is no longer retained."""

@@ -10,13 +10,11 @@ from cluster import Node
 from harness.all_features import messages
 from harness.all_features.caller import Connections, Journal, tls_context
 from harness.all_features.messages import DATA, END, PREFIX, Request
-from wire import encode
 
 USER = "intruder"
 DEADLINE_MS = 30       # short, so that requests keep arriving while a leader is being elected
 EAGER_FOR = 2.5        # seconds after a node has come back
 EAGER_PAUSE, USUAL_PAUSE = 0.015, 0.5  # seconds between two rounds
-DEMOTE, PROMOTE, THAW = 3, 2, 8        # MemberChange.Kind
 
 
 def attempts(node: int) -> dict[str, Request]:
@@ -31,17 +29,17 @@ def attempts(node: int) -> dict[str, Request]:
         {"kind": "delete_range", "first": key, "last": key + "~", "max_keys": 1},
         {"kind": "set_user", "name": "spare0", "requests_per_second": 0},
         {"kind": "verify", "first": ""}, {"kind": "revoke", "owner": "spare0"}]
-    changes = {"demote": encode((1, DEMOTE), (2, node)), "promote": encode((1, PROMOTE), (2, node)), "thaw": encode((1, THAW))}
-    return {**{f"{name} read": (wire.GET, encode((1, header), (2, level.encode())), key.encode())
-               for name, level in levels.items()},
+    changes = {"demote": dict(kind="DEMOTE", id=node), "promote": dict(kind="PROMOTE", id=node), "thaw": dict(kind="THAW")}
+    return {**{f"{name} read": messages.get_request(key, level, DEADLINE_MS) for name, level in levels.items()},
             **{one["kind"]: messages.write_request(messages.encode_command(one), DEADLINE_MS) for one in commands},
-            **{name: (wire.MEMBERS, encode((1, header), (2, change)), b"") for name, change in changes.items()},
+            **{name: (wire.MEMBERS, messages.request_header("MembersRequest", DEADLINE_MS, changes=[change]), b"")
+               for name, change in changes.items()},
             "multi-get": messages.multi_get_request([key], levels["serve"], DEADLINE_MS),
             "scan": messages.scan_request(PREFIX, END, levels["serve"], DEADLINE_MS),
             "watch": messages.watch_request(PREFIX, END, None, DEADLINE_MS),
-            "backup": (wire.SNAPSHOT, encode((1, DEADLINE_MS), (4, 1)), b""),
+            "backup": (wire.SNAPSHOT, messages.header(DEADLINE_MS, behind_is_fine=True), b""),
             "observe": (wire.OBSERVE, header, b"history/1"),
-            "leader transfer": (wire.LEAD, encode((1, header)), b"")}
+            "leader transfer": (wire.LEAD, messages.request_header("LeadRequest", DEADLINE_MS), b"")}
 
 
 def history_attempts(index: int) -> dict[str, Request]:

@@ -4,10 +4,12 @@ Long values consist mostly of padding. The journal and the model write a run of 
 """
 
 import re
+from collections.abc import Callable
 from typing import Any
 
+import proto_schema
 import wire
-from wire import decode, encode, first
+from proto_schema import Message
 
 Json = dict[str, Any]
 Request = tuple[int, bytes, bytes]  # frame type, header, body
@@ -23,14 +25,11 @@ END = "features0"
 LONG_TTL_US = 3_600_000_000_000  # outlasts any run
 RETENTION_US = 3_000_000         # the shortest that a run sets
 
-RELATIONS = {"=": 0, "!=": 1, "<": 2, ">": 3}
-COMMAND_FIELDS = {"put": 1, "delete": 2, "cas": 3, "increment": 4, "append": 5, "transaction": 6, "delete_range": 7, "open": 8,
-                  "keep": 9, "close": 10, "touch": 12, "set_user": 17, "verify": 18, "revoke": 19,
-                  "range_transaction": 21, "change_history": 22, "compact": 23, "grant_lease": 25, "keep_lease": 26,
-                  "revoke_lease": 27}
-OPERATION_FIELDS = {"put": 1, "delete": 2, "increment": 3, "append": 4, "get": 5, "touch": 6}
-RANGE_OPERATION_FIELDS = {"put": 1, "delete": 2, "read": 3, "range_transaction": 4}
-TARGET_FIELDS = {"mod_index": 3, "create_index": 4, "version": 5, "lease": 6, "value": 7, "count": 8, "unchanged_since": 9}
+SCHEMA = proto_schema.load("client/proto/wire.proto")
+RELATIONS = {"=": "EQUAL", "!=": "NOT_EQUAL", "<": "LESS", ">": "GREATER"}
+# The kinds whose name in the journal differs from their field in Command.
+COMMAND_FIELDS = {"cas": "compare_and_set", "open": "open_session", "keep": "keep_session", "close": "close_session",
+                  "set_user": "change_access", "revoke": "revoke_sessions", "compact": "compact_history"}
 SORT_FIELDS = ("key", "version", "create_index", "mod_index", "value")
 
 
@@ -43,76 +42,84 @@ def abbreviate(data: bytes) -> str:
 
 
 def encode_command(command: Json) -> bytes:
-    return encode((COMMAND_FIELDS[command["kind"]], _body(command)))
+    return SCHEMA.encode("Command", {COMMAND_FIELDS.get(command["kind"], command["kind"]): _body(command)})
 
 
-def _body(command: Json) -> bytes:
-    key, value = command.get("key", "").encode(), expand(command.get("value", ""))
-    previous, ttl_us, lease = int(command.get("previous", 0)), command.get("ttl_us", 0), command.get("lease") or None
-    fields: dict[str, Any] = {
-        "put": lambda: ((1, key), (2, value), (3, previous), (5, ttl_us), (6, lease)),
-        "delete": lambda: ((1, key), (2, previous)),
-        "cas": lambda: ((1, key), (2, value), (3, command["mod_index"]), (5, int(command.get("attach", 0))), (7, lease)),
-        "increment": lambda: ((1, key), (2, wire.zigzag(command["by"]))),
-        "append": lambda: ((1, key), (2, value)),
-        "touch": lambda: ((1, key), (2, ttl_us)),
-        "transaction": lambda: (*((1, _comparison(one)) for one in command["if"]),
-                                *((2, _operation(one)) for one in command["then"]),
-                                *((3, _operation(one)) for one in command["else"])),
-        "delete_range": lambda: ((1, command["first"].encode()), (2, command["last"].encode()), (3, command["max_keys"])),
-        "open": lambda: ((1, ttl_us),),
-        "keep": lambda: ((1, command["id"]),),
-        "close": lambda: ((1, command["id"]),),
-        "set_user": lambda: ((2, encode((1, command["name"].encode()), (6, command["requests_per_second"]))),),
-        "verify": lambda: ((1, command["first"].encode()),),
-        "revoke": lambda: ((1, command.get("id")), (2, command.get("owner", "").encode())),
-        "range_transaction": lambda: (*((1, _range_comparison(one)) for one in command["if"]),
-                                      *((2, _range_operation(one)) for one in command["then"]),
-                                      *((3, _range_operation(one)) for one in command["else"])),
-        "change_history": lambda: ((1, HISTORY.encode()), (3, command["retention_us"])) if command["enable"] else ((2, 1),),
-        "compact": lambda: ((1, command["past"]),),
-        "grant_lease": lambda: ((1, lease), (2, ttl_us)),
-        "keep_lease": lambda: ((1, lease),),
-        "revoke_lease": lambda: ((1, lease),)}
-    return encode(*fields[command["kind"]]())
+def _body(command: Json) -> Json:
+    key, value = command.get("key", ""), expand(command.get("value", ""))
+    previous, ttl_us, lease = command.get("previous", False), command.get("ttl_us", 0), command.get("lease") or None
+    bodies: dict[str, Callable[[], Json]] = {
+        "put": lambda: dict(key=key, value=value, return_previous=previous, ttl_us=ttl_us, lease=lease),
+        "delete": lambda: dict(key=key, return_previous=previous),
+        "cas": lambda: dict(key=key, value=value, mod_index=command["mod_index"], attach=command.get("attach", False),
+                            lease=lease),
+        "increment": lambda: dict(key=key, by=command["by"]),
+        "append": lambda: dict(key=key, value=value),
+        "touch": lambda: dict(key=key, ttl_us=ttl_us),
+        "transaction": lambda: _transaction(command, _comparison, _operation),
+        "delete_range": lambda: dict(first=command["first"], last=command["last"], max_keys=command["max_keys"]),
+        "open": lambda: dict(ttl_us=ttl_us),
+        "keep": lambda: dict(id=command["id"]),
+        "close": lambda: dict(id=command["id"]),
+        "set_user": lambda: dict(users=[dict(name=command["name"], requests_per_second=command["requests_per_second"])]),
+        "verify": lambda: dict(first=command["first"]),
+        "revoke": lambda: dict(id=None if command.get("id") is None else [command["id"]], owner=command.get("owner", "")),
+        "range_transaction": lambda: _transaction(command, _range_comparison, _range_operation),
+        "change_history": lambda: (dict(enable=HISTORY, retention_us=command["retention_us"]) if command["enable"] else
+                                   dict(disable=True)),
+        "compact": lambda: dict(index=command["past"]),
+        "grant_lease": lambda: dict(id=lease, ttl_us=ttl_us),
+        "keep_lease": lambda: dict(id=lease),
+        "revoke_lease": lambda: dict(id=lease)}
+    return bodies[command["kind"]]()
 
 
-def _operation(operation: Json) -> bytes:
-    body = operation["key"].encode() if operation["kind"] == "get" else _body(operation)
-    return encode((OPERATION_FIELDS[operation["kind"]], body))
+def _transaction(command: Json, comparison: Callable[[Json], Json], operation: Callable[[Json], Json]) -> Json:
+    return dict(compare=map(comparison, command["if"]), then=map(operation, command["then"]),
+                otherwise=map(operation, command["else"]))
 
 
-def _comparison(comparison: Json) -> bytes:
-    target = ((3, comparison["mod_index"]) if "mod_index" in comparison else
-              (4, expand(comparison["value"])) if "value" in comparison else (5, wire.zigzag(comparison["number"])))
-    return encode((1, comparison["key"].encode()), (2, RELATIONS[comparison["is"]]), target)
+def _operation(operation: Json) -> Json:
+    return {operation["kind"]: operation["key"] if operation["kind"] == "get" else _body(operation)}
 
 
-def _range(part: Json) -> bytes:
-    return encode((1, part["first"].encode()), (2, part["last"].encode() if "last" in part else None))
+def _comparison(comparison: Json) -> Json:
+    target = next(name for name in SCHEMA.oneof("Compare", "target") if name in comparison)
+    return {"key": comparison["key"], **_condition(comparison["is"], target, comparison[target])}
 
 
-def _range_comparison(comparison: Json) -> bytes:
-    target, operand = comparison["target"], comparison["operand"]
-    return encode((1, _range(comparison)), (2, RELATIONS[comparison["is"]]),
-                  (TARGET_FIELDS[target], expand(operand) if target == "value" else operand))
+def _condition(relation: str, target: str, operand: Any) -> Json:
+    return {"relation": RELATIONS[relation], target: expand(operand) if target == "value" else operand}
 
 
-def _range_operation(part: Json) -> bytes:
-    bodies: dict[str, Any] = {
-        "put": lambda: encode((1, part["first"].encode()), (2, expand(part.get("value", ""))), (3, part["previous"]),
-                              (4, part.get("lease")), (5, part.get("ttl_us")), (6, part.get("keep") == "value"),
-                              (7, part.get("keep") == "lease")),
-        "delete": lambda: encode((1, _range(part)), (2, part["previous"])),
-        "read": lambda: encode((1, _range(part)), (2, part["limit"]), (3, part["keys_only"]), (4, part["count_only"]),
-                               (5, SORT_FIELDS.index(part["sort_by"])), (6, part["descending"]), (7, part["min_mod_index"]),
-                               (10, part["max_create_index"]), (11, part["as_of"])),
-        "range_transaction": lambda: _body(part)}
-    return encode((RANGE_OPERATION_FIELDS[part["kind"]], bodies[part["kind"]]()))
+def _range(part: Json) -> Json:
+    return dict(first=part["first"], last=part.get("last"))
 
 
-def header(deadline_ms: int) -> bytes:
-    return encode((1, deadline_ms))
+def _range_comparison(comparison: Json) -> Json:
+    return {"range": _range(comparison), **_condition(comparison["is"], comparison["target"], comparison["operand"])}
+
+
+def _range_operation(part: Json) -> Json:
+    if part["kind"] == "put":
+        return {"put": dict(key=part["first"], value=expand(part.get("value", "")), return_previous=part["previous"],
+                            lease=part.get("lease"), ttl_us=part.get("ttl_us"), keep_value=part.get("keep") == "value",
+                            keep_lease=part.get("keep") == "lease")}
+    if part["kind"] == "delete":
+        return {"delete": dict(range=_range(part), return_previous=part["previous"])}
+    if part["kind"] == "read":
+        options = ("limit", "keys_only", "count_only", "descending", "min_mod_index", "max_create_index", "as_of")
+        return {"read": dict(range=_range(part), sort_by=part["sort_by"].upper(), **{name: part[name] for name in options})}
+    return {"transaction": _body(part)}
+
+
+def header(deadline_ms: int, **fields: Any) -> bytes:
+    return SCHEMA.encode("RequestHeader", dict(deadline_ms=deadline_ms, **fields))
+
+
+def request_header(kind: str, deadline_ms: int, **fields: Any) -> bytes:
+    """Encodes a request message that contains a RequestHeader."""
+    return SCHEMA.encode(kind, dict(header=header(deadline_ms), **fields))
 
 
 def write_request(command: bytes, deadline_ms: int) -> Request:
@@ -120,88 +127,91 @@ def write_request(command: bytes, deadline_ms: int) -> Request:
 
 
 def scan_request(start: str, end: str, level: wire.Freshness, deadline_ms: int, cursor: int = 0) -> Request:
-    fields = ((7, cursor),) if cursor else ((2, level.encode()), (3, start.encode()), (4, end.encode()))
-    return wire.SCAN, encode((1, header(deadline_ms)), *fields), b""
+    fields: Json = dict(cursor=cursor) if cursor else dict(freshness=level.encode(), first=start, last=end)
+    return wire.SCAN, request_header("ScanRequest", deadline_ms, **fields), b""
 
 
 def multi_get_request(keys: list[str], level: wire.Freshness, deadline_ms: int) -> Request:
-    return wire.MULTI_GET, encode((1, header(deadline_ms)), (2, level.encode()), *((3, key.encode()) for key in keys)), b""
+    return wire.MULTI_GET, request_header("MultiGetRequest", deadline_ms, freshness=level.encode(), keys=keys), b""
 
 
 def get_request(key: str, level: wire.Freshness, deadline_ms: int) -> Request:
-    return wire.GET, encode((1, header(deadline_ms)), (2, level.encode())), key.encode()
+    return wire.GET, request_header("GetRequest", deadline_ms, freshness=level.encode()), key.encode()
 
 
 def versions_request(key: str, level: wire.Freshness, deadline_ms: int) -> Request:
-    return wire.HISTORY, encode((1, header(deadline_ms)), (2, level.encode()), (3, key.encode())), b""
+    return wire.HISTORY, request_header("HistoryRequest", deadline_ms, freshness=level.encode(), key=key), b""
 
 
 def lease_request(lease: int, level: wire.Freshness, deadline_ms: int) -> Request:
     """One lease with its keys, or all leases if `lease` is 0."""
-    return wire.LEASES, encode((1, header(deadline_ms)), (2, level.encode()), (3, lease), (5, lease != 0)), b""
+    return wire.LEASES, request_header("LeaseRequest", deadline_ms, freshness=level.encode(), id=lease, with_keys=lease != 0), b""
 
 
 def watch_request(start: str, end: str, after: wire.Token | None, deadline_ms: int, previous: bool = False) -> Request:
-    fields = (1, header(deadline_ms)), (2, after.encode() if after else None), (3, start.encode()), (4, end.encode())
-    return wire.WATCH, encode(*fields, (5, previous)), b""
+    fields = {"from": after.encode() if after else None, "first": start, "last": end, "previous": previous}
+    return wire.WATCH, request_header("WatchRequest", deadline_ms, **fields), b""
 
 
 def write_answer(reply: wire.Reply) -> Json:
-    result = reply.result
-    parts = [[bool(first(part, 1)), abbreviate(first(part, 2, b"")), first(part, 3)] for part in map(decode, result.get(4, []))]
+    result = SCHEMA.decode("WriteResult", reply.value)
+    parts = [[part.found, abbreviate(part.value), part.mod_index] for part in result.results]
     code = reply.because if reply.because == wire.Code.LOCK_LOST else reply.code
-    return {"code": code.name, "have": reply.have, "found": reply.found, "value": abbreviate(first(result, 1, b"")),
-            "mod_index": first(result, 2), "succeeded": bool(first(result, 3)), "results": parts, "deleted": first(result, 5),
-            "resume": first(result, 6, b"").decode(), "ttl_us": first(result, 7), "lease": first(result, 9),
-            "floor": first(result, 10), "ranges": _range_results(first(result, 8, b"")) if 8 in result else []}
+    return {"code": code.name, "have": reply.have, "found": reply.found, "value": abbreviate(result.value),
+            "mod_index": result.value_mod_index, "succeeded": result.succeeded, "results": parts, "deleted": result.deleted,
+            "resume": result.resume.decode(), "ttl_us": result.ttl_us, "lease": result.lease, "floor": result.floor,
+            "ranges": _range_results(result.range_transaction)}
 
 
-def _range_results(data: bytes) -> list[Any]:
+def _range_results(result: Message | None) -> list[Any]:
     """As range_model.py describes them."""
-    fields = decode(data)
-    return [bool(first(fields, 1)),
-            [[[_item(item) for item in map(decode, part.get(1, []))], first(part, 2), bool(first(part, 3)),
-              _range_results(first(part, 4)) if 4 in part else []] for part in map(decode, fields.get(2, []))]]
+    if result is None:
+        return []
+    return [result.succeeded, [[[_item(item) for item in part.field("items")], part.count, part.more,
+                                _range_results(part.transaction)] for part in result.results]]
 
 
-def _item(item: Any) -> list[Any]:
-    """[key, value, mod_index, create_index, version, lease]."""
-    return [first(item, 1, b"").decode(), abbreviate(first(item, 2, b"")), *(first(item, field) for field in (3, 6, 7, 8))]
+def _item(item: Message) -> list[Any]:
+    return [item.key.decode(), abbreviate(item.value), item.mod_index, *_metadata(item)]
 
 
-def page_items(page: bytes) -> tuple[Json, Json, int]:
+def _metadata(record: Message | None) -> list[int]:
+    return [record.create_index, record.version, record.lease] if record else [0, 0, 0]
+
+
+def _value(change: Message) -> str | None:
+    return None if change.deleted else abbreviate(change.value)
+
+
+def page_items(data: bytes) -> tuple[Json, Json, int]:
     """{key: [value, mod_index, whether it has a TTL]}, {key: [create_index, version, lease]}, and the cursor of the next page."""
-    fields, items, metadata = decode(page), {}, {}
-    for item in map(decode, fields.get(1, [])):
+    page, items, metadata = SCHEMA.decode("ScanPage", data), {}, {}
+    for item in page.field("items"):
         key, value, mod_index, *rest = _item(item)
-        items[key], metadata[key] = [value, mod_index, 4 in item], rest
-    return items, metadata, first(fields, 3)
+        items[key], metadata[key] = [value, mod_index, "ttl_us" in item], rest
+    return items, metadata, page.cursor
 
 
-def page_versions(page: bytes) -> Json:
+def page_versions(data: bytes) -> Json:
     """Each version is [index, value or None, create_index, version, lease]."""
-    fields = decode(page)
-    versions = [[first(change, 2), None if first(change, 3) else abbreviate(first(change, 4, b"")),
-                 *(first(decode(first(change, 6, b"")), field) for field in (2, 3, 4))]
-                for change in map(decode, fields.get(2, []))]
-    return {"floor": first(decode(first(fields, 1, b"")), 3), "versions": versions, "more": bool(first(fields, 3))}
+    page = SCHEMA.decode("HistoryPage", data)
+    versions = [[change.index, _value(change), *_metadata(change.record)] for change in page.versions]
+    return {"floor": page.status.floor if page.status else 0, "versions": versions, "more": page.more}
 
 
-def page_leases(page: bytes) -> Json:
+def page_leases(data: bytes) -> Json:
     """Each lease is [id, ttl_us]."""
-    fields = decode(page)
-    return {"leases": [[first(lease, 1), first(lease, 2)] for lease in map(decode, fields.get(1, []))],
-            "keys": [key.decode() for key in fields.get(2, [])], "more": bool(first(fields, 3))}
+    page = SCHEMA.decode("LeasePage", data)
+    return {"leases": [[lease.id, lease.ttl_us] for lease in page.leases], "keys": [key.decode() for key in page.field("keys")],
+            "more": page.next_id != 0}
 
 
-def page_previous(page: bytes) -> list[str | None]:
+def page_previous(data: bytes) -> list[str | None]:
     """The previous value of each change in a watch page."""
-    return [abbreviate(first(change, 5)) if 5 in change else None for change in map(decode, decode(page).get(1, []))]
+    return [abbreviate(change.previous) if "previous" in change else None for change in SCHEMA.decode("WatchPage", data).changes]
 
 
-def page_changes(page: bytes) -> tuple[list[list[Any]], int]:
+def page_changes(data: bytes) -> tuple[list[list[Any]], int]:
     """[index, key, value or None] of each change, and the index up to which they are complete."""
-    fields = decode(page)
-    changes = [[first(change, 2), first(change, 1, b"").decode(), None if first(change, 3) else abbreviate(first(change, 4, b""))]
-               for change in map(decode, fields.get(1, []))]
-    return changes, first(decode(first(fields, 2, b"")), 4)
+    page = SCHEMA.decode("WatchPage", data)
+    return [[change.index, change.key.decode(), _value(change)] for change in page.changes], page.next.index if page.next else 0
