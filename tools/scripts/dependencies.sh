@@ -21,6 +21,9 @@ has_cmake() {
   [[ $(cmake --version 2>/dev/null) =~ ([0-9]+)\.([0-9]+) ]] && ((BASH_REMATCH[1] * 100 + BASH_REMATCH[2] >= 325))
 }
 
+# The same programs as in tests/integration/browser.py.
+has_browser() { has chromium || has chromium-browser || has google-chrome; }
+
 # The compiler's own search path, or the usual one without a compiler, and the prefixes that CMake is told to search.
 include_directories() {
   local prefix prefixes

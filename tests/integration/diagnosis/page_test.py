@@ -15,12 +15,12 @@ import browser
 from cluster import Cluster, wait_until
 from net import namespaces
 from support import OK, OTHER, ClusterTest
+from web_support import needs_browser
 
 ATTACK = "<img src=x onerror=alert(1)>"  # short: nodes keep the beginnings of keys
 REVERSING = "a\u202eb</table><script>"
 MAX_BYTES = 40 << 10
 TIMEOUT = 60
-needs_browser = unittest.skipUnless(browser.find(), "SKIPPED: needs Chromium (apt-get install chromium)")
 
 
 def get(node, path, headers=None):

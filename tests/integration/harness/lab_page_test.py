@@ -6,11 +6,11 @@ import tempfile
 import unittest
 from pathlib import Path
 
-import browser
 from lab import replay
 from lab.reader import LEVELS
 from lab.stream import Stream
 from lab_support import TITLE, Lab, box, card, healthy, mark, press, window
+from web_support import needs_browser
 
 SAID = "document.getElementById('said').textContent"
 LAYOUTS = ((1280, 720, "light"), (920, 600, "dark"), (700, 900, "light"), (360, 800, "dark"))
@@ -77,7 +77,7 @@ def recording_with_unsampled_violation():
     return replay.render(stream.all())
 
 
-@unittest.skipUnless(browser.find(), "SKIPPED: needs Chromium (apt-get install chromium)")
+@needs_browser
 class Replay(unittest.TestCase):
     def assert_shows_violation(self, page):
         page.wait(f"{TITLE}.startsWith('Node 2 answered 466,')")
@@ -101,7 +101,7 @@ class Replay(unittest.TestCase):
         self.assertEqual(page.complaints, [])
 
 
-@unittest.skipUnless(browser.find(), "SKIPPED: needs Chromium (apt-get install chromium)")
+@needs_browser
 class Newcomer(unittest.TestCase):
     @classmethod
     def setUpClass(cls):

@@ -28,6 +28,7 @@ from lab.stream import Stream
 from lab_support import PATIENCE, TITLE, Lab, answers, box, card, healthy, mark, press, visit, window
 from net import OK, Condition
 from processes import ROOT
+from web_support import needs_browser
 
 CUT = Condition("cut")
 WHEN = "parseFloat(document.getElementById('when').textContent)"  # seconds; NaN: now
@@ -152,7 +153,7 @@ class LabTest(unittest.TestCase):
         frame = self.lab.wait(lambda _: True, self.lab.order("heal"))
         self.assertEqual({state for _, _, state, _ in frame["links"]}, {"ok"})
 
-    @unittest.skipUnless(browser.find(), "SKIPPED: needs Chromium (apt-get install chromium)")
+    @needs_browser
     def test_lines_are_cut_slowed_down_and_healed_by_hand(self):
         with visit(self.lab) as page:
             follower = self.leader % 3 + 1
@@ -194,7 +195,7 @@ class LabTest(unittest.TestCase):
             self.assertTrue(all(url.startswith((self.lab.address, "about:", "data:")) for url in page.requests), page.requests)
             self.assertEqual(page.complaints, [])
 
-    @unittest.skipUnless(browser.find(), "SKIPPED: needs Chromium (apt-get install chromium)")
+    @needs_browser
     def test_looking_back(self):
         with visit(self.lab) as page:
             follower = self.leader % 3 + 1
@@ -250,7 +251,7 @@ class LabTest(unittest.TestCase):
         self.assertLess(answer["yours"], answer["theirs"])
         self.assertEqual((answer["fenced"], answer["unfenced"]), ("theirs", "yours"))
 
-    @unittest.skipUnless(browser.find(), "SKIPPED: needs Chromium (apt-get install chromium)")
+    @needs_browser
     def test_a_scene(self):
         with visit(self.lab) as page:
             for name in ("Read your writes", "The old number", "Cut node", "Heal it", "Done"):

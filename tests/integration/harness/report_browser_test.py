@@ -12,6 +12,7 @@ from pathlib import Path
 import browser
 from report import sample
 from report.render import render
+from web_support import needs_browser
 
 FRAME_MS = 100  # what feels immediate
 FIRST_DRAWING_MS = 5000
@@ -23,7 +24,7 @@ COLOUR_BLINDNESS = {  # in linear RGB, after Machado, Oliveira and Fernandes
 ATTACK = "</script><script>alert(1)</script><img src=x onerror=alert(1)>"
 
 
-@unittest.skipUnless(browser.find(), "SKIPPED: needs Chromium (apt-get install chromium)")
+@needs_browser
 class BrowserTest(unittest.TestCase):
     seconds, rate = 20, 500
 

@@ -6,7 +6,6 @@ import json
 import os
 import re
 import resource
-import shutil
 import signal
 import socket
 import ssl
@@ -17,6 +16,7 @@ from pathlib import Path
 
 from cluster import Cluster, free_ports, wait_until
 from support import OK, ClusterTest
+from web_support import NGINX, needs_nginx
 
 DEPLOYMENT = Path(__file__).parents[3] / "docs" / "operations" / "deployment.md"
 EVENT_SOURCE = {"Accept": "text/event-stream"}
@@ -286,7 +286,7 @@ class Secure(HttpTest, ClusterTest):
         self.assertEqual([get(password, f"127.0.3.{n}").status for n in (2, 1, 3)], [401, 404, 404])
 
 
-@unittest.skipUnless(shutil.which("nginx"), "SKIPPED: needs nginx")
+@needs_nginx
 class BehindNginx(HttpTest):
     def start_nginx(self, cluster, servers):
         """`servers` is the content of the http block, with "listen 80". Returns the port that is used instead."""
@@ -295,7 +295,7 @@ class BehindNginx(HttpTest):
         servers = servers.replace("listen 80;", f"listen 127.0.0.1:{port};")
         (cluster.directory / "nginx.conf").write_text(
             f"daemon off; master_process off; pid nginx.pid; events {{}} http {{ access_log off; {temporary}\n{servers}\n}}")
-        nginx = subprocess.Popen(["nginx", "-e", "nginx.log", "-p", cluster.directory, "-c", "nginx.conf"])
+        nginx = subprocess.Popen([NGINX, "-e", "nginx.log", "-p", cluster.directory, "-c", "nginx.conf"])
         self.addCleanup(nginx.wait)
         self.addCleanup(nginx.kill)
         wait_until((cluster.directory / "nginx.pid").exists, TIMEOUT, "nginx did not start")
