@@ -3,7 +3,7 @@
 import re
 import unittest
 
-from rules_test import ROOT, RULES
+from ops_support import ROOT, RULES
 
 
 def read(*patterns):

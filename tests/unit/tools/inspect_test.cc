@@ -1,5 +1,5 @@
 // What quorate-inspect says of backups and of a snapshot on its way in; the rest is tested on a
-// real node's directory (tests/integration/inspect_test.py).
+// real node's directory (tests/integration/diagnosis/inspect_test.py).
 #include <gtest/gtest.h>
 
 #include "base/crc32c.h"
