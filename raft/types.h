@@ -29,8 +29,9 @@ inline constexpr std::uint32_t kInclusiveComparisons = 9;  // <= and >= in trans
 inline constexpr std::uint32_t kPolls = 10;                // reads confirmed by the nearest majority
 inline constexpr std::uint32_t kOpeningWrites = 10;  // a session opens together with its first write
 inline constexpr std::uint32_t kHistory = 11;  // history, range transactions and leases
+inline constexpr std::uint32_t kBoundedWork = 12;  // lease ownership, and less work for one command
 }  // namespace feature
-inline constexpr std::uint32_t kFeatureVersion = 11;
+inline constexpr std::uint32_t kFeatureVersion = 12;
 
 // Time as the node itself measures it: microseconds of CLOCK_BOOTTIME, whose origin means nothing
 // to other nodes. The core never reads a clock; every input carries the time at which it was taken

@@ -1,6 +1,7 @@
 add_subdirectory(flags)
 add_subdirectory(format)
 add_subdirectory(diagnosis)
+add_subdirectory(memory)
 add_subdirectory(node)
 add_subdirectory(http_api)
 add_subdirectory(etcd_api)

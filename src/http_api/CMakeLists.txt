@@ -9,4 +9,4 @@ quorate_library(quorate_http_api
   console/collector.cc console/overview.cc
   ${CMAKE_CURRENT_BINARY_DIR}/openapi.cc
   HEADERS <nlohmann/json.hpp> <quorate/client.h>)
-target_link_libraries(quorate_http_api PUBLIC quorate_base quorate_client quorate_diagnosis quorate_format)
+target_link_libraries(quorate_http_api PUBLIC quorate_base quorate_client quorate_diagnosis quorate_format quorate_memory)

@@ -54,6 +54,8 @@ Server::Server(const ServerOptions& options, TransportSecurity security, Logger&
       log_(log),
       security_(std::move(security)),
       started_(BootTime()),
+      pools_{std::make_shared<memory::Pool>(options.memory.clients, options.memory.native_clients),
+             std::make_shared<memory::Pool>(options.memory.reserve)},
       http_(
           [this](const HttpRequest& request, HttpReplyCallback respond) {
             ServeHttp(request, std::move(respond));

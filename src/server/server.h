@@ -20,6 +20,7 @@
 #include <string>
 
 #include "src/etcd_api/dev_history.h"
+#include "src/memory/pool.h"
 #include "src/node/replica.h"
 #include "src/server/config/options.h"
 #include "src/server/etcd/etcd_port.h"
@@ -114,6 +115,7 @@ class Server final : private Host {
   Logger& log_;
   const TransportSecurity security_;
   const raft::Time started_;
+  const memory::Pools pools_;
   Loop loop_;
   SignalHandler signals_{loop_.io(), log_};
   StartupProgress progress_;

@@ -19,6 +19,7 @@ TLS = "client/tls"
 FLAGS = "src/flags"
 FORMAT = "src/format"
 DIAGNOSIS = "src/diagnosis"
+MEMORY = "src/memory"
 STORAGE = {"storage/files", "storage/log", "storage/state"}
 # The components that each component may include. A file belongs to the longest matching folder. Tests may use everything.
 MAY_USE = {
@@ -27,6 +28,7 @@ MAY_USE = {
     WIRE: set(),
     TLS: {COMMON},
     FLAGS: {COMMON},
+    MEMORY: {COMMON},
     "raft": {"base"},
     "client": {COMMON, WIRE, TLS},
     FORMAT: {"client", COMMON, WIRE},
@@ -35,9 +37,9 @@ MAY_USE = {
     "storage/log": {"base", "raft", WIRE},
     "storage/state": {"base", "raft", COMMON, WIRE},
     "src/node": {"base", "raft", *STORAGE, COMMON, WIRE},
-    "src/http_api": {FORMAT, DIAGNOSIS, "client", COMMON},
-    "src/etcd_api": {"base", "src/http_api", FORMAT, "client", COMMON, WIRE, TLS},
-    "src/server": {"base", FLAGS, FORMAT, "raft", *STORAGE, "src/node", "src/http_api", "src/etcd_api", COMMON, WIRE, TLS},
+    "src/http_api": {MEMORY, FORMAT, DIAGNOSIS, "client", COMMON},
+    "src/etcd_api": {"base", MEMORY, "src/http_api", FORMAT, "client", COMMON, WIRE, TLS},
+    "src/server": {"base", MEMORY, FLAGS, FORMAT, "raft", *STORAGE, "src/node", "src/http_api", "src/etcd_api", COMMON, WIRE, TLS},
     "tools": {"base", FLAGS, "storage/files", "client", FORMAT, DIAGNOSIS, COMMON, TLS},
     "tools/bench/peers": {"tools", "src/etcd_api", COMMON},
     "tools/inspect": {"base", FLAGS, "raft", *STORAGE, "src/node", "tools", COMMON, WIRE},

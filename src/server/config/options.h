@@ -20,6 +20,7 @@
 #include "client/common/address.h"
 #include "raft/types.h"
 #include "src/etcd_api/serializable_level.h"
+#include "src/memory/plan.h"
 #include "src/node/replica.h"
 #include "src/server/net/transport_security.h"
 #include "src/server/peer/etcd_urls.h"
@@ -79,6 +80,7 @@ struct ServerOptions {
   bool transfer_leader_when_slow = true;
   raft::Duration verify_interval{0};  // time between replica checks, or zero to disable them
 
+  memory::Plan memory = memory::MakePlan({}, std::uint64_t{8} << 30);
   ReplicaOptions replica;
   storage::LogOptions log;
   storage::DatabaseOptions database;

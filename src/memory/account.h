@@ -1,0 +1,110 @@
+// Charges memory to a connection and its user, and decides whether they may take more.
+//
+// The rule is a dynamic threshold, as in the shared buffers of network switches: a holder may grow
+// only while it holds less than a multiple of what remains free. The threshold falls as the pool
+// fills, so the largest holder reaches it first, and no holder can take everything.
+#pragma once
+
+#include <cstddef>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "src/memory/pool.h"
+
+namespace quorate::memory {
+
+// The memory of one connection. An account and its charges belong to one thread.
+class Account {
+ public:
+  // A holder of at most this much may use the whole pool.
+  static constexpr std::size_t kSmallConnectionBytes = 64 << 10;
+  static constexpr std::size_t kSmallUserBytes = 1 << 20;
+  // The multiples of the free memory that one holder may have.
+  static constexpr std::size_t kConnectionFactor = 2;
+  static constexpr std::size_t kUserFactor = 3;
+
+  Account(std::shared_ptr<Pool> pool, Port port) : pool_(std::move(pool)), port_(port) {}
+  Account(const Account&) = delete;
+  Account& operator=(const Account&) = delete;
+
+  // Moves all charges to this user. The name is empty unless access control is on and identifies
+  // the caller, because unrelated clients may otherwise share a name.
+  void SetUser(std::string_view user) {
+    if (user != user_name_) ChangeUser(user);
+  }
+
+  // Whether the connection may take `bytes` more. Ask before allocating, and then create a Charge.
+  bool HasRoom(std::size_t bytes) const;
+  // Memory is scarce, and this connection or its user is above the threshold. The port should
+  // take back what it can, from its largest account first, and ask again after each.
+  bool MustShrink() const;
+
+  std::size_t held() const { return held_; }
+  const Pool& pool() const { return *pool_; }
+  Port port() const { return port_; }
+
+ private:
+  friend class Charge;
+
+  // The shared counters change in steps, because atomic operations are slow.
+  static constexpr std::size_t kStepBytes = 2 << 10;
+
+  void Change(std::size_t released, std::size_t added) {
+    held_ = held_ - released + added;
+    if (held_ > reported_ || held_ == 0 || reported_ - held_ > 2 * kStepBytes) Report();
+  }
+  void Report();
+  void ChangeUser(std::string_view user);
+  std::size_t held_by_user() const;
+  bool IsSmall(std::size_t bytes) const;
+  bool IsBelowThreshold(std::size_t free) const;
+
+  const std::shared_ptr<Pool> pool_;
+  const Port port_;
+  std::string user_name_;
+  std::shared_ptr<Pool::Counter> user_;  // null without a user
+  std::size_t held_ = 0;
+  std::size_t reported_ = 0;  // to the shared counters; at least held_
+};
+
+// Counts bytes in an account until it is destroyed. It never fails: see Account::HasRoom(). A copy
+// counts the bytes again. A charge without an account counts nothing.
+class Charge {
+ public:
+  Charge() = default;
+  explicit Charge(std::shared_ptr<Account> account, std::size_t bytes = 0)
+      : account_(std::move(account)) {
+    Resize(bytes);
+  }
+  Charge(const Charge& other) : Charge(other.account_, other.bytes_) {}
+  Charge(Charge&& other) noexcept
+      : account_(std::move(other.account_)), bytes_(std::exchange(other.bytes_, 0)) {}
+  Charge& operator=(Charge other) noexcept {
+    std::swap(account_, other.account_);
+    std::swap(bytes_, other.bytes_);
+    return *this;
+  }
+  ~Charge() { Resize(0); }
+
+  void Resize(std::size_t bytes) {
+    if (account_ != nullptr && bytes != bytes_) account_->Change(bytes_, bytes);
+    bytes_ = bytes;
+  }
+  // Grows only if the account has room.
+  [[nodiscard]] bool TryResize(std::size_t bytes) {
+    if (bytes > bytes_ && account_ != nullptr && !account_->HasRoom(bytes - bytes_)) return false;
+    Resize(bytes);
+    return true;
+  }
+
+  std::size_t bytes() const { return bytes_; }
+  const std::shared_ptr<Account>& account() const { return account_; }
+
+ private:
+  std::shared_ptr<Account> account_;
+  std::size_t bytes_ = 0;
+};
+
+}  // namespace quorate::memory

@@ -1,0 +1,41 @@
+#include "src/memory/pool.h"
+
+#include <algorithm>
+
+namespace quorate::memory {
+namespace {
+
+std::size_t Remainder(std::size_t limit, std::size_t used) {
+  return limit - std::min(limit, used);
+}
+
+}  // namespace
+
+Pool::Pool(std::size_t limit, std::size_t native_limit)
+    : limit_(limit), native_limit_(std::min(limit, native_limit)) {}
+
+std::size_t Pool::used() const {
+  return used(Port::kNative) + used(Port::kHttp) + used(Port::kEtcd);
+}
+
+std::size_t Pool::Available(Port port) const {
+  return std::min(Remainder(limit_, used()), Remainder(limit(port), used(port)));
+}
+
+std::size_t Pool::AvailableToLarge(Port port) const {
+  return std::min(Remainder(limit_ / 8 * 7, used()), Remainder(limit(port) / 8 * 7, used(port)));
+}
+
+std::shared_ptr<Pool::Counter> Pool::CounterOf(std::string_view user) {
+  const MutexLock lock(mutex_);
+  if (users_.size() > 2 * users_after_sweep_) {
+    std::erase_if(users_, [](const auto& entry) { return entry.second.expired(); });
+    users_after_sweep_ = users_.size();
+  }
+  std::weak_ptr<Counter>& known = users_[std::string(user)];
+  std::shared_ptr<Counter> counter = known.lock();
+  if (counter == nullptr) known = counter = std::make_shared<Counter>(0);
+  return counter;
+}
+
+}  // namespace quorate::memory

@@ -1,0 +1,62 @@
+// The memory for the requests and replies of all ports.
+#pragma once
+
+#include <array>
+#include <atomic>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include "client/common/mutex.h"
+
+namespace quorate::memory {
+
+enum class Port : std::uint8_t { kNative, kHttp, kEtcd };
+inline constexpr std::size_t kPorts = 3;
+
+// Counts the bytes that accounts (account.h) hold. Thread-safe.
+class Pool {
+ public:
+  using Counter = std::atomic<std::size_t>;
+
+  // `native_limit` is a further limit for the native port alone.
+  explicit Pool(std::size_t limit, std::size_t native_limit = SIZE_MAX);
+
+  std::size_t limit(Port port) const { return port == Port::kNative ? native_limit_ : limit_; }
+  std::size_t used() const;
+  std::size_t used(Port port) const { return counter(port).load(std::memory_order_relaxed); }
+
+  // The bytes that a small holder on this port may still take.
+  std::size_t Available(Port port) const;
+  // The same for a large holder, which cannot use the last eighth of the pool.
+  std::size_t AvailableToLarge(Port port) const;
+  // Large holders have taken almost all that they may. The port should now close stalled ones.
+  bool IsScarce(Port port) const { return AvailableToLarge(port) < limit(port) / 8; }
+
+ private:
+  friend class Account;
+
+  Counter& counter(Port port) const { return used_[static_cast<std::size_t>(port)]; }
+  // All accounts of a user share one counter, which lives as long as they do.
+  std::shared_ptr<Counter> CounterOf(std::string_view user);
+
+  const std::size_t limit_;
+  const std::size_t native_limit_;
+  mutable std::array<Counter, kPorts> used_{};
+  Mutex mutex_;
+  std::map<std::string, std::weak_ptr<Counter>, std::less<>> users_ QUORATE_GUARDED_BY(mutex_);
+  std::size_t users_after_sweep_ QUORATE_GUARDED_BY(mutex_) = 0;
+};
+
+// A node's pools. Keep-alives, health checks and administration may use the reserve when `clients`
+// has no room for them.
+struct Pools {
+  std::shared_ptr<Pool> clients;
+  std::shared_ptr<Pool> reserve;
+};
+
+}  // namespace quorate::memory
