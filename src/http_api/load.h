@@ -5,6 +5,10 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <memory>
+
+#include "src/memory/account.h"
+#include "src/memory/pool.h"
 
 namespace quorate {
 
@@ -18,7 +22,12 @@ struct HttpLoad {
 
   bool events_full() const { return event_bytes >= kMaxEventBytes; }
   void CountRejection(Limit limit) { ++rejections[static_cast<std::size_t>(limit)]; }
+  std::shared_ptr<memory::Account> NewAccount() const {
+    return std::make_shared<memory::Account>(pools.clients, port);
+  }
 
+  memory::Pools pools{};
+  memory::Port port = memory::Port::kHttp;
   std::size_t max_streams = 0;
   // Limits the clients that ClientPool keeps, and separately the WatchHubs. Each of them has its
   // own connections to the nodes.

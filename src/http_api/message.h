@@ -10,6 +10,8 @@
 #include <utility>
 #include <vector>
 
+#include "src/memory/account.h"
+
 namespace quorate {
 
 std::string ToLowerCase(std::string_view text);
@@ -24,7 +26,8 @@ struct HttpRequest {
   // The user in the client certificate (storage/state/commands/access_control.h). Empty without a
   // certificate.
   std::string user;
-  bool secure = false;  // arrived over TLS
+  bool secure = false;                         // arrived over TLS
+  std::shared_ptr<memory::Account> account{};  // the memory of the request's connection
   // The handler of a long-running request may set this. The server calls it, on its own thread, if
   // the client leaves before the reply has begun. After that, it releases the reply's chunk source.
   mutable std::function<void()> on_abandoned{};

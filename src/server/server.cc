@@ -62,8 +62,9 @@ Server::Server(const ServerOptions& options, TransportSecurity security, Logger&
           },
           [this](const HttpRequest& request) { return http_router_->ValidateBodyAllowed(request); },
           log),
-      etcd_(options.etcd.enabled() ? std::make_unique<EtcdPort>(options_, log, loop_.io(), metrics_)
-                                   : nullptr) {}
+      etcd_(options.etcd.enabled()
+                ? std::make_unique<EtcdPort>(options_, log, loop_.io(), metrics_, pools_)
+                : nullptr) {}
 
 // The other threads stop before any field is destroyed. The HTTP thread uses the router, and the
 // workers use the replica's log and state machine.
@@ -81,6 +82,7 @@ storage::Status Server::Bind() {
 }
 
 storage::Status Server::StartHttp() {
+  http_.load().pools = pools_;
   http_.load().max_clients = MaxApiClients(options_);
   http_.load().max_streams = options_.max_http_streams;
   http_router_ = std::make_unique<HttpRouter>(HttpRouter::Deps{options_, security_, loop_.io(),

@@ -129,7 +129,8 @@ std::string Step(unsigned type, unsigned flags = 0, unsigned stream = 0,
 }  // namespace
 
 void RunOne(std::string_view input) {
-  HttpLoad load;
+  HttpLoad load{.pools = {std::make_shared<memory::Pool>(512 << 20),
+                          std::make_shared<memory::Pool>(8 << 20)}};
   {
     Peer peer(load);
     bool open = true;

@@ -64,6 +64,7 @@ void JsonCall::CopyMetadata(const HttpRequest& http) {
   request_.remote_address = http.remote_address;
   request_.user = http.user;
   request_.secure = http.secure;
+  request_.account = http.account;
 }
 
 // Requests.

@@ -11,6 +11,7 @@
 
 #include "src/etcd_api/rpc/status.h"
 #include "src/http_api/message.h"
+#include "src/memory/account.h"
 
 namespace quorate::etcd_api {
 
@@ -46,6 +47,9 @@ class Call {
   // is valid as long as the Call exists. Its body is not.
   virtual const HttpRequest& request() const = 0;
   virtual std::optional<Clock::time_point> deadline() const = 0;
+  // The account of the call's connection, which is never null. The transport charges the queued
+  // responses to it, and a service charges whatever else it holds for the call.
+  const std::shared_ptr<memory::Account>& memory() const { return request().account; }
 
   // Starts the delivery of request messages, possibly before it returns. The Call owns the listener
   // until the call ends, so the listener may own the Call.

@@ -21,6 +21,8 @@ struct Node {
   // Connects to the cluster as this node. Its only endpoint is this node's client port.
   Options client_options;
   Level serializable = kEventual;  // the level of `serializable` reads
+  // For memory that belongs to no connection. A call has its own account: Call::memory().
+  memory::Pools pools{};
 };
 
 }  // namespace quorate::etcd_api

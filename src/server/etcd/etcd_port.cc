@@ -8,16 +8,17 @@
 namespace quorate::server {
 
 EtcdPort::EtcdPort(const ServerOptions& options, const Logger& log, boost::asio::io_context& loop,
-                   Metrics& metrics)
+                   Metrics& metrics, const memory::Pools& pools)
     : options_(options.etcd),
       loop_(loop),
       metrics_(metrics),
-      server_(options_.max_connections, log) {
+      server_(options_.max_connections, pools, log) {
   node_ = std::make_unique<etcd_api::Node>(etcd_api::Node{.loop = server_.io(),
                                                           .id = options.id,
                                                           .term = [this] { return term_.load(); },
                                                           .client_options = {},
-                                                          .serializable = options_.serializable});
+                                                          .serializable = options_.serializable,
+                                                          .pools = pools});
   metrics_.etcd = {.max_connections = options_.max_connections};
 }
 

@@ -22,7 +22,7 @@ class EtcdPort {
  public:
   // The arguments must outlive the port. `loop` is the event loop's context.
   EtcdPort(const ServerOptions& options, const Logger& log, boost::asio::io_context& loop,
-           Metrics& metrics);
+           Metrics& metrics, const memory::Pools& pools);
   ~EtcdPort();
 
   // The context on which the listener must be bound.

@@ -16,11 +16,13 @@ namespace quorate::server {
 // HttpServer accepts the connections and serves HTTP/1.1. It hands over those that use HTTP/2.
 class EtcdServer::Impl final : public Http2Handler {
  public:
-  Impl(std::size_t max_connections, const Logger& log)
+  Impl(std::size_t max_connections, const memory::Pools& pools, const Logger& log)
       : http([this](const HttpRequest& request,
                     HttpReplyCallback respond) { Serve(request, std::move(respond)); },
              [this](const HttpRequest& request) { return ValidateCaller(request); }, log,
              Profile(max_connections)) {
+    http.load().pools = pools;
+    http.load().port = memory::Port::kEtcd;
     http.load().max_streams = kHttp2MaxStreams;
   }
 
@@ -61,8 +63,8 @@ class EtcdServer::Impl final : public Http2Handler {
   }
 };
 
-EtcdServer::EtcdServer(std::size_t max_connections, const Logger& log)
-    : impl_(std::make_unique<Impl>(max_connections, log)) {}
+EtcdServer::EtcdServer(std::size_t max_connections, const memory::Pools& pools, const Logger& log)
+    : impl_(std::make_unique<Impl>(max_connections, pools, log)) {}
 
 EtcdServer::~EtcdServer() {
   Stop();

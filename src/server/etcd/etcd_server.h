@@ -20,7 +20,7 @@ namespace quorate::server {
 // Runs on its own thread.
 class EtcdServer {
  public:
-  EtcdServer(std::size_t max_connections, const Logger& log);
+  EtcdServer(std::size_t max_connections, const memory::Pools& pools, const Logger& log);
   ~EtcdServer();
 
   // The port's context. Objects that use it must be destroyed after Stop() and before the server.

@@ -42,6 +42,7 @@ HttpConnection::HttpConnection(boost::asio::io_context& io, Owner& owner,
       stream_(std::move(stream)),
       may_be_http2_(profile.http2 != nullptr),
       parser_(profile.max_body_bytes) {
+  request_.account = load.NewAccount();
   error_code ignored;
   request_.remote_address = stream_.socket().remote_endpoint(ignored).address();
   stream_.socket().set_option(boost::asio::ip::tcp::no_delay(true), ignored);

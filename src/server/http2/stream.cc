@@ -42,6 +42,7 @@ Http2Stream::Http2Stream(Http2Context& context, std::int32_t id, HeaderBlock hea
       in_connection_(*live_streams_),
       in_port_(context.load.streams) {
   headers_.Describe(request_);
+  request_.account = context.account;
   context_.socket.DescribeCaller(request_);
   UpdateHeldBytes();
 }

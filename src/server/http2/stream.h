@@ -48,6 +48,7 @@ struct Http2Context {
   Http2Handler& handler;
   Http2Socket& socket;
   HttpLoad& load;
+  const std::shared_ptr<memory::Account> account = load.NewAccount();
   nghttp2_session* session = nullptr;
   std::deque<std::shared_ptr<Http2Stream>> ready{};  // waiting for Run()
   std::vector<nghttp2_nv> fields{};                  // of the next header block that is submitted

@@ -18,6 +18,8 @@ class FakeCall final : public Call {
  public:
   explicit FakeCall(std::string method = "/test/Method") : method_(std::move(method)) {
     http.remote_address = boost::asio::ip::address_v4::loopback();
+    http.account = std::make_shared<memory::Account>(std::make_shared<memory::Pool>(1 << 30),
+                                                     memory::Port::kEtcd);
   }
 
   // The client's side.

@@ -101,7 +101,8 @@ class Http2 : public ::testing::Test, public http2_frames::Surroundings {
   }
   std::string StatusOf(std::size_t id) { return received_[id].fields["grpc-status"]; }
 
-  HttpLoad load_;
+  HttpLoad load_{.pools = {std::make_shared<memory::Pool>(512 << 20),
+                           std::make_shared<memory::Pool>(8 << 20)}};
   std::map<std::size_t, Received> received_;
   bool goaway_ = false;
   std::vector<std::shared_ptr<Call>> calls_;
