@@ -8,6 +8,7 @@
 
 #include "quorate/level.h"
 #include "quorate/options.h"
+#include "src/memory/pool.h"
 
 namespace quorate::etcd_api {
 
