@@ -274,6 +274,20 @@ TEST(ClientOutcome, ARefusalByHelloIsPassedOn) {
   EXPECT_NE(put.error().detail.find("1000 connections"), std::string::npos);
 }
 
+TEST(ClientOutcome, ARejectedHandshakeKeepsItsCause) {
+  wire::Error denied;
+  denied.set_code(wire::DENIED);
+  denied.set_cause(wire::CAUSE_PASSWORD_REQUIRED);
+  const FakeNode node({.hello_error = denied}, nullptr);
+  Client client(At({node.address()}));
+  const auto put = client.Put("k", "v");
+  ASSERT_FALSE(put);
+  EXPECT_EQ(put.error().cause, ErrorCause::kPasswordRequired);
+  const auto get = client.Get("k");
+  ASSERT_FALSE(get);
+  EXPECT_EQ(get.error().cause, ErrorCause::kPasswordRequired);
+}
+
 TEST(ClientOutcome, OverloadIsRetriedFinalErrorsAreNot) {
   std::atomic<int> refusals{3};
   FakeNode node({}, nullptr);
