@@ -151,6 +151,7 @@ struct Call {
   std::string endpoint;    // pinned to this address; empty: not pinned
   std::uint64_t node = 0;  // pinned to this node id; 0: not pinned
   std::string request_id;
+  std::uint64_t caller = 0;          // WriteOptions::caller
   std::unique_ptr<CallTrace> trace;  // null: not traced
   std::chrono::milliseconds timeout{0};
   std::chrono::milliseconds delay{0};  // before the first attempt; part of `timeout`

@@ -25,6 +25,7 @@ void FillHeader(wire::RequestHeader& header, const Call& call, std::uint32_t dea
                         std::min(call.request_id.size(), wire::kMaxRequestIdBytes));
   const auto* snapshot = std::get_if<SnapshotRequest>(&call.request);
   header.set_behind_is_fine(snapshot != nullptr && snapshot->behind_is_fine);
+  header.set_caller(call.caller);
   header.clear_traceparent();
   if (call.trace != nullptr) header.set_traceparent(call.trace->traceparent());
 }

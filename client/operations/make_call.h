@@ -42,6 +42,7 @@ CallPtr NewCall(const Operation& operation, const AnyOptions& o) {
   call->timeout = o.timeout;
   call->node = o.node;
   call->request_id = o.request_id;
+  if constexpr (requires { o.caller; }) call->caller = o.caller;
   call->trace = MakeCallTrace(o.traceparent);
   call->cancellation = o.cancellation.state();
   return call;

@@ -61,6 +61,7 @@ struct Exchange {
     options.node = parameters.node;
     options.request_id = respond.request_id();
     options.traceparent = request.Header("traceparent");
+    if constexpr (requires { options.caller; }) options.caller = request.caller();
     return options;
   }
   ReadOptions read_options() const {

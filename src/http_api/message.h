@@ -3,6 +3,7 @@
 
 #include <boost/asio/ip/address.hpp>
 #include <cstddef>
+#include <cstdint>
 #include <functional>
 #include <memory>
 #include <string>
@@ -32,6 +33,8 @@ struct HttpRequest {
   // the client leaves before the reply has begun. After that, it releases the reply's chunk source.
   mutable std::function<void()> on_abandoned{};
 
+  // Tells the open connections apart, for WriteOptions::caller.
+  std::uint64_t caller() const { return reinterpret_cast<std::uintptr_t>(account.get()); }
   std::string_view path() const { return target.substr(0, target.find('?')); }
   // Header names are case-insensitive. Returns the first match, or an empty view if there is none.
   std::string_view Header(std::string_view name) const;

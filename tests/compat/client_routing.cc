@@ -1,6 +1,7 @@
 // The address map of 0.4.0, and the gateway option and the error causes of 0.7.0. Compiling this
 // file is the test.
 #include "quorate/options.h"
+#include "quorate/write.h"
 
 namespace quorate::compat_routing {
 
@@ -8,6 +9,11 @@ Options UseRoutes() {
   Options options{.routes = {{"db1:7001", "127.0.0.1:17001"}}};
   const std::map<std::string, std::string> routes = options.routes;
   return options.Routes(routes);
+}
+
+WriteOptions UseCaller() {
+  WriteOptions options{.caller = 1};
+  return options.Caller(options.caller);
 }
 
 Options UseGateway() {

@@ -40,6 +40,9 @@ struct WriteOptions {
   // Put, CompareAndSet: attaches the key to this lease, which excludes `attach` and `ttl`.
   // GrantLease: the id to grant; 0: the cluster chooses one.
   std::uint64_t lease = 0;
+  // With Options::gateway: any number that tells the gateway's callers apart. When the leader
+  // queues writes, the callers take turns.
+  std::uint64_t caller = 0;
 
   WriteOptions& Timeout(std::chrono::milliseconds value) { return timeout = value, *this; }
   WriteOptions& Session(const quorate::Session& value) { return session = value, *this; }
@@ -53,6 +56,7 @@ struct WriteOptions {
   WriteOptions& Traceparent(std::string_view value) { return traceparent = value, *this; }
   WriteOptions& Ttl(std::chrono::milliseconds value) { return ttl = value, *this; }
   WriteOptions& Lease(std::uint64_t value) { return lease = value, *this; }
+  WriteOptions& Caller(std::uint64_t value) { return caller = value, *this; }
 };
 
 struct WriteReply {

@@ -37,6 +37,7 @@ struct Exchange {
     options.timeout = Timeout();
     options.request_id = request_id;
     options.traceparent = call->request().Header("traceparent");
+    if constexpr (requires { options.caller; }) options.caller = call->request().caller();
     return options;
   }
 
