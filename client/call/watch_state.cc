@@ -33,6 +33,7 @@ WatchState::WatchState(const WatchOptions& options)
       max_age_(std::clamp(options.max_age, kMinWatchTime, kMaxWatchTime)),
       first_index_(options.from ? options.from->index : 0),
       answer_at_(options.answer_at),
+      on_part_(options.on_part),
       from_(options.from) {}
 
 milliseconds WatchState::PollInterval() const {
@@ -97,6 +98,7 @@ void WatchState::ForgetParts() {
 
 void WatchState::AddPart(WatchReply reply) {
   JoinPrevious(reply.page);
+  if (on_part_) on_part_(reply.page.changes);
   std::ranges::move(reply.page.changes, std::back_inserter(parts_));
   previous_only_ = std::move(reply.previous_only);
   position_ = reply.position;

@@ -88,6 +88,7 @@ class WatchState {
   const std::chrono::milliseconds max_age_;
   const std::uint64_t first_index_;  // of the caller's position
   const std::uint64_t answer_at_;
+  const decltype(WatchOptions::on_part) on_part_;
   bool prefers_reload_ = false;
 
   std::optional<Token> from_;

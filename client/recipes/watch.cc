@@ -41,6 +41,7 @@ internal::CallPtr AsyncCalls::MakeNextChanges(const Range& range, const WatchOpt
                                           .Node(o.node)
                                           .RequestId(o.request_id)
                                           .Cancellation(o.cancellation));
+  call->caller = o.caller;
   Require(*call, internal::ValidateRange(range));
   call->request =
       internal::WatchRequest{.range = range, .previous = o.previous, .state = std::move(state)};

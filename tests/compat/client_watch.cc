@@ -1,7 +1,8 @@
-// The watch options and fields of 0.3.0 and 0.5.0. This file only has to compile.
+// The watch options and fields of 0.3.0, 0.5.0 and 0.7.0. This file only has to compile.
 #include <chrono>
 #include <string>
 #include <type_traits>
+#include <vector>
 
 #include "quorate/watch.h"
 
@@ -20,6 +21,12 @@ static_assert(std::is_same_v<decltype(quorate::ChangePage::trouble), std::string
   const quorate::RecordMeta record = change.record.value_or(quorate::RecordMeta{});
   watch.AnswerAt(record.revision).answer_at = record.create_revision;
   return change.previous_record == record && record.version != record.lease;
+}
+
+[[maybe_unused]] void SetGatewayOptions(quorate::WatchOptions& watch, quorate::ReadOptions& read,
+                                        quorate::ScanOptions& scan) {
+  watch.caller = read.caller = scan.caller = 1;
+  watch.on_part = [](const std::vector<quorate::KeyChange>& /*part*/) {};
 }
 
 }  // namespace

@@ -28,6 +28,7 @@ struct ReadOptions {
   std::optional<bool> session_guarantees{};
   bool explain = false;       // the reply or the error has an Explanation
   std::string traceparent{};  // as in CallOptions
+  std::uint64_t caller = 0;   // as in WriteOptions; the callers take turns on a node's disk
 
   ReadOptions& Level(const quorate::Level& value) { return level = value, *this; }
   ReadOptions& Sla(const quorate::Sla& value) { return sla = value, *this; }
@@ -125,6 +126,7 @@ struct ScanOptions {
   // Scan() opens no cursor, and sets ScanPage::resume instead. Nodes before 0.6.0 ignore it, and so
   // do ForEach() and ScanAll().
   bool single_page = false;
+  std::uint64_t caller = 0;  // as in ReadOptions
 
   ScanOptions& Level(const quorate::Level& value) { return level = value, *this; }
   ScanOptions& PageItems(std::uint32_t value) { return page_items = value, *this; }

@@ -78,6 +78,11 @@ struct WatchOptions {
   // changed. Pages with earlier changes may precede it, so check ChangePage::next. Use the revision
   // of a strong read to learn when the watch has caught up.
   std::uint64_t answer_at = 0;
+  std::uint64_t caller = 0;  // as in ReadOptions
+  // A large write arrives in parts, which the client collects into one page. This is called on the
+  // client's loop with each part but the last, so that the program can count the memory and cancel
+  // the watch. It must not throw or block.
+  std::function<void(const std::vector<KeyChange>& part)> on_part{};
 
   WatchOptions& From(const Token& value) { return from = value, *this; }
   WatchOptions& Previous(bool value = true) { return previous = value, *this; }
