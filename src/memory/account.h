@@ -19,7 +19,7 @@ namespace quorate::memory {
 class Account {
  public:
   // A holder of at most this much may use the whole pool.
-  static constexpr std::size_t kSmallConnectionBytes = 64 << 10;
+  static constexpr std::size_t kSmallConnectionBytes = 128 << 10;
   static constexpr std::size_t kSmallUserBytes = 1 << 20;
   // The multiples of the free memory that one holder may have.
   static constexpr std::size_t kConnectionFactor = 2;
@@ -42,6 +42,7 @@ class Account {
   bool MustShrink() const;
 
   std::size_t held() const { return held_; }
+  bool has_user() const { return user_ != nullptr; }
   const Pool& pool() const { return *pool_; }
   Port port() const { return port_; }
 

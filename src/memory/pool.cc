@@ -15,7 +15,7 @@ Pool::Pool(std::size_t limit, std::size_t native_limit)
     : limit_(limit), native_limit_(std::min(limit, native_limit)) {}
 
 std::size_t Pool::used() const {
-  return used(Port::kNative) + used(Port::kHttp) + used(Port::kEtcd);
+  return used(Port::kNative) + used(Port::kHttp) + used(Port::kEtcd) + used(Port::kSockets);
 }
 
 std::size_t Pool::Available(Port port) const {

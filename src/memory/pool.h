@@ -15,8 +15,9 @@
 
 namespace quorate::memory {
 
-enum class Port : std::uint8_t { kNative, kHttp, kEtcd };
-inline constexpr std::size_t kPorts = 3;
+// kSockets is the fixed cost of the native port's connections, which `native_limit` leaves out.
+enum class Port : std::uint8_t { kNative, kHttp, kEtcd, kSockets };
+inline constexpr std::size_t kPorts = 4;
 
 // Counts the bytes that accounts (account.h) hold. Thread-safe.
 class Pool {

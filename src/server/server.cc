@@ -168,7 +168,8 @@ void Server::CreateComponents() {
       Service::Deps{loop_, log_, metrics_, *replica_, client_addresses_,
                     [this] { return monitor_->Status(); }, document, tracer_.get(), security_,
                     std::move(recovered_.pending_access), Monitor::kDocuments},
-      options_.service);
+      options_.service, pools_);
+  metrics_.memory_budget = options_.memory.budget;
   read_index_log_ = &service_->request_log().read_index_log();
   peer_dispatcher_ = std::make_unique<PeerDispatcher>(
       PeerDispatcher::Deps{loop_, *replica_, *recovered_.directory, *verifier_, *read_index_log_,

@@ -20,6 +20,10 @@ constexpr raft::Duration kClientAckTimeout{30'000'000};
 
 }  // namespace
 
+ClientAcceptor::ClientAcceptor(Deps deps)
+    : deps_(std::move(deps)),
+      sockets_(std::make_shared<memory::Account>(deps_.pools.clients, memory::Port::kSockets)) {}
+
 storage::Status ClientAcceptor::Start(std::unique_ptr<Listener> listener) {
   listener_ = std::move(listener);
   return listener_->Start([this](boost::asio::ip::tcp::socket socket) {
@@ -41,7 +45,10 @@ void ClientAcceptor::Accept(std::shared_ptr<Connection> connection) {
   const std::shared_ptr<ClientConnection> client = deps_.make_client();
   deps_.clients.Add(client);
   client->connection = std::move(connection);
-  client->connection->ShareBudget(deps_.memory);
+  client->memory = std::make_shared<memory::Account>(deps_.pools.clients, memory::Port::kNative);
+  client->reserve = std::make_shared<memory::Account>(deps_.pools.reserve, memory::Port::kNative);
+  client->socket_memory = memory::Charge(sockets_, deps_.clients.socket_bytes());
+  client->connection->ChargeTo(client->memory);
   client->connection->Start(*client);
 }
 
@@ -50,16 +57,19 @@ void ClientAcceptor::Reject(Connection& connection) {
   deps_.metrics.rejections.Count(RejectionCause::kConnections,
                                  "the node has reached its limit of client connections");
   const bool logged = deps_.warnings.Warn("client connection rejected: too many connections", {},
-                                          {{"limit", deps_.limits.max_connections}});
+                                          {{"limit", deps_.clients.max_connections()}});
   // A flood of connections is closed without replies, because each reply keeps a socket open.
   if (!logged) return;
+  const bool limited_by_memory = deps_.clients.max_connections() < deps_.limits.max_connections;
   wire::HelloReply reply;
-  *reply.mutable_error() =
-      MakeError(wire::TOO_MANY, wire::CAUSE_CONNECTION_LIMIT,
-                fmt::format("this node has reached its limit of {} client connections "
-                            "(--max-connections). Try another node",
-                            deps_.limits.max_connections),
-                OverLimit{deps_.clients.all().size(), deps_.limits.max_connections});
+  *reply.mutable_error() = MakeError(
+      wire::TOO_MANY, wire::CAUSE_CONNECTION_LIMIT,
+      fmt::format("this node has reached its limit of {} client connections "
+                  "(--max-connections). {}",
+                  deps_.clients.max_connections(),
+                  limited_by_memory ? "Raise --memory, which lowers it, or try another node"
+                                    : "Try another node"),
+      OverLimit{deps_.clients.all().size(), deps_.clients.max_connections()});
   SendHelloReply(reply, 0, connection);
   connection.CloseAfterFlush();
 }

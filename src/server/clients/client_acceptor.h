@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/result.h"
+#include "src/memory/account.h"
 #include "src/server/net/listener.h"
 
 namespace quorate::server {
@@ -16,7 +17,6 @@ class Connection;
 class ConnectionLog;
 class Loop;
 class TransportSecurity;
-struct MemoryBudget;
 struct Metrics;
 struct ServiceLimits;
 
@@ -29,12 +29,12 @@ class ClientAcceptor {
     Metrics& metrics;
     const ServiceLimits& limits;
     const TransportSecurity& security;
-    std::shared_ptr<MemoryBudget> memory;
+    const memory::Pools& pools;
     ClientRegistry& clients;
     // Creates the object that receives the events of a new connection.
     std::function<std::shared_ptr<ClientConnection>()> make_client;
   };
-  explicit ClientAcceptor(Deps deps) : deps_(std::move(deps)) {}
+  explicit ClientAcceptor(Deps deps);
 
   storage::Status Start(std::unique_ptr<Listener> listener);
   void Stop();
@@ -44,6 +44,7 @@ class ClientAcceptor {
   void Reject(Connection& connection);
 
   const Deps deps_;
+  const std::shared_ptr<memory::Account> sockets_;
   std::unique_ptr<Listener> listener_;
 };
 

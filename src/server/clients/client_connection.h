@@ -3,6 +3,7 @@
 //   client_connection.h  this file: the state of one connection
 //   client_acceptor.h    accepts connections, or rejects them at the limit
 //   client_registry.h    owns the open connections, and closes them
+//   memory_reclaimer.h   closes those that hold too much memory
 //   connection_log.h     rate-limited warnings about rejected and closed connections
 //
 // src/server/service handles the frames that arrive on them.
@@ -26,6 +27,7 @@ class ClientConnection : public Client,
                          public std::enable_shared_from_this<ClientConnection> {
  public:
   const raft::Time connected_at = BootTime();
+  memory::Charge socket_memory;
   bool hello_done = false;
   std::list<ClientConnection*>::iterator handshaking_position;  // valid until hello_done
   bool catching_up = false;  // reading is paused while a request waits for current permissions

@@ -1,10 +1,12 @@
 #include "src/server/clients/client_registry.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "src/server/auth/authorizer.h"
 #include "src/server/clients/connection_log.h"
 #include "src/server/metrics/metrics.h"
+#include "src/server/protocol/errors.h"
 #include "src/server/protocol/service_limits.h"
 
 namespace quorate::server {
@@ -14,6 +16,10 @@ namespace {
 // each other.
 constexpr raft::Duration kHelloGracePeriod{250'000};
 constexpr std::size_t kMaxHandshakes = 1024;  // OpenSSL holds about 48 KiB per open handshake
+constexpr std::size_t kPlainSocketBytes = 2 << 10;
+constexpr std::size_t kTlsSocketBytes = 16 << 10;
+// The last sixteenth of the connections is for users who have at most this many.
+constexpr std::ptrdiff_t kFewConnections = 16;
 
 }  // namespace
 
@@ -30,6 +36,8 @@ void ClientRegistry::MarkHelloDone(ClientConnection& client) {
 void ClientRegistry::Remove(ClientConnection& client) {
   if (!client.hello_done) handshaking_.erase(client.handshaking_position);
   client.cursors.clear();
+  client.socket_memory = {};
+  if (client.watches > 0) orphaned_watches_ = true;
   deps_.authorizer.ReleaseClient(client);
   std::exchange(client.connection, nullptr)->CloseAfterFlush();
   clients_.erase(client.shared_from_this());
@@ -50,6 +58,35 @@ void ClientRegistry::CloseWith(ClientConnection& client, const wire::Error& reas
   Remove(client);
 }
 
+void ClientRegistry::Evict(ClientConnection& client, const wire::Error& reason) {
+  const std::shared_ptr<Connection> connection = client.connection;
+  CloseWith(client, reason);
+  connection->FlushNow();
+  if (connection->queued_bytes() > 0) connection->Close();
+}
+
+std::size_t ClientRegistry::socket_bytes() const {
+  return deps_.uses_tls ? kTlsSocketBytes : kPlainSocketBytes;
+}
+
+std::size_t ClientRegistry::max_connections() const {
+  return std::min(deps_.limits.max_connections,
+                  deps_.memory.limit(memory::Port::kSockets) / 2 / socket_bytes());
+}
+
+Validation<wire::Error> ClientRegistry::ValidateShare(const ClientConnection& client) const {
+  const std::size_t shared = max_connections() - max_connections() / 16;
+  if (clients_.size() <= shared || deps_.authorizer.enforced_access() == nullptr) return {};
+  const auto own = std::ranges::count_if(
+      clients_, [&](const auto& other) { return other->hello_done && other->user == client.user; });
+  if (own < kFewConnections) return {};
+  return tl::make_unexpected(
+      MakeError(wire::TOO_MANY, wire::CAUSE_CONNECTION_LIMIT,
+                "this node keeps its last free connections (--max-connections) for users who have "
+                "few. Close some, or try another node",
+                OverLimit{clients_.size(), shared}));
+}
+
 void ClientRegistry::Reject(ClientConnection& client, RejectionCause cause,
                             const std::string& reason) {
   deps_.metrics.rejections.Count(cause, reason);
@@ -59,7 +96,7 @@ void ClientRegistry::Reject(ClientConnection& client, RejectionCause cause,
 }
 
 bool ClientRegistry::EvictStalledHandshakes() {
-  const auto full = [this] { return clients_.size() >= deps_.limits.max_connections; };
+  const auto full = [this] { return clients_.size() >= max_connections(); };
   const raft::Time now = BootTime();
   while (!handshaking_.empty() && (full() || handshaking_.size() >= kMaxHandshakes)) {
     ClientConnection& oldest = *handshaking_.front();
@@ -83,7 +120,8 @@ const char* ClientRegistry::DisconnectReason(const ClientConnection& client, raf
     return "incomplete request timed out";
   }
   // When memory is scarce, a client that reads nothing is disconnected however little is queued.
-  const std::size_t threshold = deps_.memory.Full() ? 0 : deps_.limits.pause_output_bytes;
+  const std::size_t threshold =
+      deps_.memory.IsScarce(memory::Port::kNative) ? 0 : deps_.limits.pause_output_bytes;
   const auto blocked = connection.blocked_since();
   if (connection.queued_bytes() > threshold && blocked &&
       now - *blocked > deps_.limits.stalled_timeout) {
@@ -98,6 +136,7 @@ void ClientRegistry::Sweep(raft::Time now) {
     std::erase_if(client.cursors, [&](const auto& cursor) {
       return now - cursor.second.last_used > deps_.limits.cursor_idle;
     });
+    client.connection->ReleaseBuffers();
     const char* reason = DisconnectReason(client, now);
     if (reason == nullptr) continue;
     if (client.hello_done) {

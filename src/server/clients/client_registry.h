@@ -6,7 +6,9 @@
 #include <memory>
 #include <set>
 #include <string>
+#include <utility>
 
+#include "client/common/validation.h"
 #include "raft/types.h"
 #include "src/server/clients/client_connection.h"
 #include "src/server/metrics/rejections.h"
@@ -25,7 +27,8 @@ class ClientRegistry {
     ConnectionLog& warnings;
     Metrics& metrics;
     const ServiceLimits& limits;
-    const MemoryBudget& memory;
+    const memory::Pool& memory;
+    bool uses_tls;
     Authorizer& authorizer;
   };
   explicit ClientRegistry(const Deps& deps) : deps_(deps) {}
@@ -39,17 +42,27 @@ class ClientRegistry {
   void RemoveAll();
   // Counts and logs the reason, sends it to the client, and removes the client.
   void CloseWith(ClientConnection& client, const wire::Error& reason);
+  // The same, but drops the unsent replies if the client does not take them at once.
+  void Evict(ClientConnection& client, const wire::Error& reason);
   // The same for a connection that cannot receive a reply yet.
   void Reject(ClientConnection& client, RejectionCause cause, const std::string& reason);
 
   // Evicts connections that do not finish their TLS handshake or hello, so that they cannot lock
   // out other clients. Returns whether another connection fits.
   bool EvictStalledHandshakes();
-  // Closes silent and stalled connections, and drops idle cursors.
+  // With access control, a user who has many connections cannot take the last free ones.
+  Validation<wire::Error> ValidateShare(const ClientConnection& client) const;
+  // Closes silent and stalled connections, and drops idle cursors and buffers.
   void Sweep(raft::Time now);
 
   const std::set<std::shared_ptr<ClientConnection>>& all() const { return clients_; }
   std::size_t queued_bytes() const;
+  // The memory of an idle connection.
+  std::size_t socket_bytes() const;
+  // --max-connections, or less if that many would take half of the memory for clients.
+  std::size_t max_connections() const;
+  // Whether a client with watches was removed since the last call.
+  bool TakeOrphanedWatches() { return std::exchange(orphaned_watches_, false); }
 
  private:
   const char* DisconnectReason(const ClientConnection& client, raft::Time now) const;
@@ -58,6 +71,7 @@ class ClientRegistry {
   std::set<std::shared_ptr<ClientConnection>> clients_;
   // The clients that have not completed their hello, oldest first.
   std::list<ClientConnection*> handshaking_;
+  bool orphaned_watches_ = false;
 };
 
 }  // namespace quorate::server

@@ -281,22 +281,35 @@ void DeclareVerification(const Declaration& declare, Flags& flags) {
       .Size(64 * kKiB, 64 * kGiB);
 }
 
+// Declares a size that follows from the memory budget unless it is set.
+void AddMemorySize(const Declaration& declare, const std::string& flag, std::string& value,
+                   std::uint64_t min, std::uint64_t max, const std::string& help) {
+  const auto read = [min, max](const std::string& text) -> Parsed<std::string> {
+    if (text == kAutomatic) return text;
+    return ParseSize(text, min, max).map(FormatSize);
+  };
+  declare.Add(flag, value, help)
+      .Transform(read, "SIZE:" + FormatSize(min) + ".." + FormatSize(max) + "|auto");
+}
+
 void DeclareMemory(const Declaration& declare, Flags& flags) {
-  declare
-      .Add("memtable-bytes", flags.memtable_bytes,
-           "Buffer up to this many bytes of applied writes in memory before flushing them to the "
-           "database files")
-      .Size(64 * kKiB, 16 * kGiB);
-  declare
-      .Add("watch-bytes", flags.watch_bytes,
-           "Keep this many bytes of recent changes in memory for watches. A watch that needs older "
-           "changes fails with COMPACTED, unless its keys have history")
-      .Size(0, 64 * kGiB);
-  declare
-      .Add("cache-bytes", flags.cache_bytes,
-           "Cache recently read or written records in up to this much memory, allocated on demand. "
-           "The default is one eighth of the machine's or container's memory, up to 4GiB")
-      .Size(0, 512 * kGiB);
+  AddMemorySize(
+      declare, "memory", flags.memory, memory::kMinBudgetBytes, 4096 * kGiB,
+      "Keep this node within this much memory, including its caches and the requests and "
+      "replies of all ports. 'auto' is three quarters of the machine's or container's memory");
+  AddMemorySize(
+      declare, "memtable-bytes", flags.memtable_bytes, 64 * kKiB, 16 * kGiB,
+      "Buffer up to this many bytes of applied writes in memory before flushing them to the "
+      "database files. 'auto' follows --memory, up to 64MiB");
+  AddMemorySize(
+      declare, "watch-bytes", flags.watch_bytes, 0, 64 * kGiB,
+      "Keep this many bytes of recent changes in memory for watches. A watch that needs older "
+      "changes fails with COMPACTED, unless its keys have history. 'auto' follows --memory, up to "
+      "64MiB");
+  AddMemorySize(
+      declare, "cache-bytes", flags.cache_bytes, 0, 512 * kGiB,
+      "Cache recently read or written records in up to this much memory, allocated on demand. "
+      "'auto' follows --memory");
   declare
       .Add("max-connections", flags.max_connections,
            "Limit the number of client connections. Further connections are rejected with "
@@ -313,11 +326,11 @@ void DeclareMemory(const Declaration& declare, Flags& flags) {
           "Limit the number of event streams (/v1/watch). Further streams are rejected with status "
           "503. Other HTTP requests have a separate limit")
       .Between(1, 1'000'000);
-  declare
-      .Add("max-client-bytes", flags.max_client_bytes,
-           "Limit the memory for partial requests, requests in flight and unsent responses, across "
-           "all clients. Further requests are rejected with OVERLOADED")
-      .Size(16 * kMiB, 1024 * kGiB);
+  AddMemorySize(
+      declare, "max-client-bytes", flags.max_client_bytes, 16 * kMiB, 1024 * kGiB,
+      "Limit the memory for the requests, watches and unsent responses of the client port. The "
+      "largest holders are rejected first, with OVERLOADED. 'auto' is the part of --memory that "
+      "all ports share");
 }
 
 Parsed<std::string> ReadSlowRequest(const std::string& text) {

@@ -8,12 +8,10 @@
 #include "client/common/validation.h"
 #include "raft/membership.h"
 #include "src/http_api/host_names.h"
-#include "src/server/config/memory_limit.h"
+#include "src/server/config/memory_flags.h"
 
 namespace quorate::server {
 namespace {
-
-constexpr std::uint64_t kMaxCacheBytes = std::uint64_t{4} << 30;  // limits only the default
 
 // Keeps the first error, prefixed with the source of the flag.
 class FlagErrors {
@@ -179,7 +177,8 @@ void ConvertTuningFlags(const Flags& flags, FlagErrors& errors, ServerOptions& o
   replica.max_database_bytes = *ParseSize(flags.max_database_bytes);
   replica.snapshots.leave_free_bytes = options.log.segment_bytes;
   replica.snapshots.rate = *ParseSize(flags.snapshot_rate);
-  options.database.memtable_bytes = *ParseSize(flags.memtable_bytes);
+  if (const auto valid = ApplyMemoryFlags(flags, options); !valid)
+    errors.Add("memory", valid.error());
   // All members apply the same writes, so they would flush and compact at the same time. Slightly
   // different thresholds keep one of them responsive.
   const std::uint64_t sixteenths_less = flags.id % 3;
@@ -187,10 +186,7 @@ void ConvertTuningFlags(const Flags& flags, FlagErrors& errors, ServerOptions& o
   replica.flush_bytes -= replica.flush_bytes / 16 * sixteenths_less;
   options.verify_interval = *ParseDuration(flags.verify_interval);
   options.database.verify_rate = *ParseSize(flags.verify_rate);
-  options.database.watch_bytes = *ParseSize(flags.watch_bytes);
-  options.database.cache_bytes = *ParseSize(flags.cache_bytes);
   options.service.max_in_flight_bytes = *ParseSize(flags.max_in_flight_bytes);
-  options.service.max_client_bytes = *ParseSize(flags.max_client_bytes);
   if (flags.slow_request != kAutomatic) {
     options.service.slow_request = *ParseDuration(flags.slow_request);
   }
@@ -213,10 +209,6 @@ void ConvertLoggingFlags(const Flags& flags, ServerOptions& options) {
 }
 
 }  // namespace
-
-std::string DefaultCacheBytes() {
-  return FormatSize(std::min(MemoryLimit() / 8, kMaxCacheBytes) >> 20 << 20);
-}
 
 Parsed<ServerOptions> BuildOptions(const Flags& flags,
                                    const std::function<std::string(const std::string&)>& source) {

@@ -10,10 +10,7 @@
 
 namespace quorate::server {
 
-// Returns an eighth of the memory limit, at most 4GiB.
-std::string DefaultCacheBytes();
-
-inline constexpr std::string_view kAutomatic = "auto";  // a value of --slow-request
+inline constexpr std::string_view kAutomatic = "auto";  // a value of --slow-request and of sizes
 
 // The value of each flag, initialised to its default. The command line parser has already checked
 // the syntax of durations, sizes and addresses.
@@ -59,10 +56,10 @@ struct Flags {
   std::string min_free_bytes = "128MiB";
   std::string max_database_bytes = "0";
   std::string snapshot_rate = "32MiB";
-  std::string memtable_bytes = "64MiB";
-  std::string watch_bytes = "64MiB";
-  // The default leaves most memory free even with three nodes on one machine, such as a laptop.
-  std::string cache_bytes = DefaultCacheBytes();
+  std::string memory = "auto";
+  std::string memtable_bytes = "auto";
+  std::string watch_bytes = "auto";
+  std::string cache_bytes = "auto";
   std::string verify_interval = "1h";
   std::string verify_rate = "64MiB";
   std::string slow_request = "auto";
@@ -72,7 +69,7 @@ struct Flags {
   std::size_t max_http_streams = 10'000;
   std::size_t max_etcd_connections = 10'000;
   std::string max_in_flight_bytes = "16MiB";
-  std::string max_client_bytes = "256MiB";
+  std::string max_client_bytes = "auto";
 };
 
 // Converts the flags and validates the rules that span several of them. `source` maps a flag name

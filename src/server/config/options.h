@@ -5,7 +5,7 @@
 //   command_line.h   declares the flags and reads their three sources
 //   flags.h          the raw flag values, their defaults, and the checks across flags
 //   dev_mode.h       the defaults of --dev
-//   memory_limit.h   the memory available to this process, for the default cache size
+//   memory_flags.h   divides --memory, whose default follows from memory_limit.h
 #pragma once
 
 #include <spdlog/common.h>

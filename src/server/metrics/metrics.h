@@ -18,6 +18,7 @@
 #include <map>
 #include <optional>
 #include <set>
+#include <string>
 #include <vector>
 
 #include "client/proto/wire.pb.h"
@@ -96,7 +97,9 @@ struct Metrics {
   // When the node's certificate chain and the first CA expire. Empty without TLS.
   std::optional<std::chrono::sys_seconds> certificate_expiry{};  // tls::Expiries::chain
   std::optional<std::chrono::sys_seconds> ca_expiry{};           // tls::Expiries::ca
-  // Both are gauges.
+  // These four are gauges.
+  std::uint64_t memory_budget = 0;
+  std::map<std::string, std::uint64_t> memory_use;  // by purpose
   std::uint64_t client_memory_bytes = 0;
   std::uint64_t client_memory_limit_bytes = 0;
   // Both are copied from the Raft core.

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "src/server/metrics/gateway_families.h"
+#include "src/server/metrics/memory_families.h"
 #include "src/server/metrics/network_families.h"
 #include "src/server/metrics/process_families.h"
 #include "src/server/metrics/raft_families.h"
@@ -37,6 +38,7 @@ std::string FormatMetrics(const Metrics& metrics, const wire::NodeStatus& status
   families::AddEtcd(all, metrics.etcd);
   families::AddLinks(all, links);
   families::AddProcess(all, metrics);
+  families::AddMemory(all, metrics);
   const std::vector<prometheus::MetricFamily> page(std::make_move_iterator(all.begin()),
                                                    std::make_move_iterator(all.end()));
   return prometheus::TextSerializer().Serialize(page);

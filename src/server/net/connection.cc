@@ -19,7 +19,7 @@ namespace {
 
 // What has been written is cleared away once there is so much of it.
 constexpr std::size_t kClearAwayBytes = 32 << 10;
-constexpr std::size_t kSmallFrameBytes = 64 << 10;  // arrives even if the budget is full
+constexpr std::size_t kSmallFrameBytes = 4 << 10;  // arrives even if the account has no room
 constexpr std::chrono::seconds kLingerTime{2};
 
 using Tcp = boost::asio::ip::tcp;
@@ -111,6 +111,7 @@ Connection::Written Connection::WriteSome() {
   }
   EmptyBuffer(output_, keep_capacity_);
   written_ = 0;
+  backlog_since_.reset();
   return Written::kAll;
 }
 
@@ -121,10 +122,24 @@ void Connection::FlushNow() {
 }
 
 void Connection::Account() {
-  if (!budget_) return;
-  const std::size_t held = partial_.size() + queued_bytes();
-  budget_->used += held;
-  budget_->used -= std::exchange(accounted_, held);
+  if (!charge_.account()) return;
+  // Capacity that was never written to is not resident.
+  const auto resident = [this](const std::string& buffer) -> std::size_t {
+    if (buffer.capacity() <= std::string().capacity()) return 0;
+    return std::min(buffer.capacity(), buffer.size() + keep_capacity_);
+  };
+  charge_.Resize(std::max(resident(partial_), reserved_frame_) + resident(output_));
+}
+
+void Connection::ReleaseBuffers() {
+  if (partial_.empty()) EmptyBuffer(partial_, 0);
+  if (output_.empty()) EmptyBuffer(output_, 0);
+  Account();
+}
+
+std::optional<raft::Time> Connection::transferring_since() const {
+  if (backlog_since_ || reserved_frame_ == 0 || paused_) return backlog_since_;
+  return frame_since_;
 }
 
 void Connection::Flush() {
@@ -136,6 +151,7 @@ void Connection::Flush() {
     case Written::kBlocked:
       if (write_armed_) return;
       last_progress_ = BootTime();  // the wait begins here, however long nothing was said before
+      if (!backlog_since_) backlog_since_ = last_progress_;
       return ArmWrite();
     case Written::kBroken:
       return Fail(stream_.DescribeError(error_));
@@ -181,7 +197,11 @@ void Connection::OnReadable() {
   }
   // One receive per turn: a connection that always has more waits for the others.
   boost::system::error_code error;
-  const std::size_t received = stream_.read_some(buffer.data(), buffer.size(), error);
+  // What is received but not handled stays in memory, so a client without room gets short turns.
+  const bool has_room =
+      !charge_.account() || discarding_ >= buffer.size() || charge_.account()->HasRoom(buffer.size());
+  const std::size_t received =
+      stream_.read_some(buffer.data(), has_room ? buffer.size() : kSmallFrameBytes, error);
   if (error && error != boost::asio::error::would_block) return Fail(stream_.DescribeError(error));
   Consume({buffer.data(), received});
   if (!paused_ || state_ != State::kOpen) ArmRead();
@@ -194,13 +214,37 @@ void Connection::ResumeReading() {
 }
 
 void Connection::Consume(std::string_view received) {
-  TakeUp(received);
+  const std::size_t discarded = std::min(discarding_, received.size());
+  discarding_ -= discarded;
+  TakeUp(received.substr(discarded));
   Account();
   if (state_ != State::kOpen || !has_part()) return;
   last_received_ = BootTime();
-  if (paused_ || partial_.size() <= kSmallFrameBytes || !budget_ || !budget_->Full()) return;
-  paused_ = true;
-  events_->OnOverBudget();
+  if (!paused_ && reserved_frame_ == 0 && charge_.account()) ReserveFrame();
+}
+
+// Reserves the memory for the rest of a large frame, or else rejects the frame.
+void Connection::ReserveFrame() {
+  if (partial_.size() <= kSmallFrameBytes) return;
+  wire::Frame frame;
+  std::size_t needed = 0;
+  if (wire::ParseFrame(partial_, max_frame_bytes_, frame, needed) != wire::FrameStatus::kIncomplete) return;
+  if (charge_.account()->HasRoom(needed - partial_.size())) {
+    reserved_frame_ = needed;
+    frame_since_ = last_received_;
+    return Account();
+  }
+  // A copy of the prefix with the lengths of an empty frame yields the type and the request ID.
+  std::string prefix = partial_.substr(0, wire::kFrameHeaderBytes);
+  const std::uint32_t length = wire::kFrameHeaderBytes - sizeof length;
+  std::memcpy(prefix.data(), &length, sizeof length);
+  std::fill(prefix.end() - sizeof length, prefix.end(), '\0');
+  std::size_t ignored = 0;
+  wire::ParseFrame(prefix, max_frame_bytes_, frame, ignored);
+  discarding_ = needed - partial_.size();
+  std::string().swap(partial_);
+  Account();
+  events_->OnOverBudget(frame);
 }
 
 void Connection::TakeUp(std::string_view received) {
@@ -237,6 +281,7 @@ std::size_t Connection::TakeFrames(std::string_view data) {
       break;
     }
     taken += frame.total_bytes;
+    if (std::exchange(reserved_frame_, 0) != 0) Account();  // the request is charged instead
     events_->OnFrame(frame);
   }
   return taken;
@@ -250,6 +295,7 @@ void Connection::Close() {
   std::string().swap(partial_);
   std::string().swap(output_);
   written_ = 0;
+  reserved_frame_ = 0;
   Account();
 }
 
@@ -259,6 +305,7 @@ void Connection::CloseAfterFlush() {
   events_ = nullptr;
   paused_ = false;
   std::string().swap(partial_);
+  reserved_frame_ = 0;
   auto timer = std::make_shared<boost::asio::steady_timer>(loop_.io(), kLingerTime);
   timer->async_wait(
       [self = shared_from_this(), timer](const boost::system::error_code&) { self->Close(); });

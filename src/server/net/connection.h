@@ -12,18 +12,11 @@
 #include "client/proto/frame.h"
 #include "client/tls/stream.h"
 #include "raft/types.h"
+#include "src/memory/account.h"
 
 namespace quorate::server {
 
 class Loop;
-
-// What connections hold in memory together: frames that are not complete yet, and output that the
-// other side has not taken. Their owner adds what else it holds for them.
-struct MemoryBudget {
-  std::size_t used = 0;
-  std::size_t limit = 0;
-  bool Full() const { return used >= limit; }
-};
 
 // What a connection tells its owner. A call may Close() the connection.
 class ConnectionEvents {
@@ -34,8 +27,9 @@ class ConnectionEvents {
   // Bytes that are no frame; nothing more is read. `length`: what the length field said, 0 if
   // unknown.
   virtual void OnBadFrame(wire::FrameStatus status, std::size_t length) = 0;
-  // A large frame has begun to arrive and the budget is full; nothing more is read.
-  virtual void OnOverBudget() {}
+  // The account has no room for a frame that has begun to arrive, so the frame is discarded.
+  // `frame` has only its type and request ID.
+  virtual void OnOverBudget(const wire::Frame& /*frame*/) {}
   // The other side closed, or the connection broke. Not called for the owner's own Close().
   virtual void OnClosed(const std::string& why) = 0;
   // One side does not take the other's certificate, or their TLS does not go together.
@@ -51,8 +45,10 @@ class Connection : public std::enable_shared_from_this<Connection> {
   // open.
   Connection(Loop& loop, tls::Stream stream, std::size_t max_frame_bytes);
 
-  // Before Start(). Not counted by default.
-  void ShareBudget(std::shared_ptr<MemoryBudget> budget) { budget_ = std::move(budget); }
+  // Before Start(). Charges incomplete frames and unsent output, which by default are not counted.
+  void ChargeTo(std::shared_ptr<memory::Account> account) { charge_ = memory::Charge(std::move(account)); }
+  // Frees the buffers that are kept for reuse.
+  void ReleaseBuffers();
   // Before Start(). A buffer that grew beyond this is given back when it is empty: where large
   // frames are the rule, the pages of each would have to be mapped anew.
   void KeepBuffers(std::size_t bytes) { keep_capacity_ = bytes; }
@@ -93,6 +89,8 @@ class Connection : public std::enable_shared_from_this<Connection> {
     if (!has_part() || paused_) return std::nullopt;
     return last_received_;
   }
+  // Since when output has been waiting without a break, or a large frame has been arriving.
+  std::optional<raft::Time> transferring_since() const;
   // Who is at the other end.
   const tls::Stream& stream() const { return stream_; }
   // How many packets the kernel has had to send again.
@@ -108,7 +106,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
 
   enum class Written { kAll, kBlocked, kBroken };
 
-  bool has_part() const { return !partial_.empty() || stream_.has_partial_record(); }
+  bool has_part() const { return !partial_.empty() || discarding_ > 0 || stream_.has_partial_record(); }
   Written WriteSome();
   void BeginWhen(boost::asio::ip::tcp::socket::wait_type possible);
   void Refuse();
@@ -116,6 +114,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   void ArmWrite();
   void OnReadable();
   void Consume(std::string_view received);
+  void ReserveFrame();
   void TakeUp(std::string_view received);
   std::size_t TakeFrames(std::string_view data);
   void FinishLastWords();
@@ -137,8 +136,11 @@ class Connection : public std::enable_shared_from_this<Connection> {
   boost::system::error_code error_;  // why nothing more could be written
   raft::Time last_progress_{0};
   raft::Time last_received_{0};  // while has_part()
-  std::shared_ptr<MemoryBudget> budget_;
-  std::size_t accounted_ = 0;  // of budget_->used
+  memory::Charge charge_;
+  std::size_t reserved_frame_ = 0;  // the full size of the large frame in partial_
+  std::size_t discarding_ = 0;      // the bytes that are left of a rejected frame
+  raft::Time frame_since_{0};       // while reserved_frame_ is set
+  std::optional<raft::Time> backlog_since_;
 };
 
 // TCP_NODELAY, keepalive, and an end to a link whose packets vanish after `unacknowledged`.

@@ -41,6 +41,8 @@ class TransportSecurity {
   // or if other members would reject it.
   static storage::Result<TransportSecurity> Open(const TlsOptions& options, raft::NodeId id);
 
+  bool enabled() const { return credentials_ != nullptr; }
+
   // Wraps an accepted socket. The TLS handshake rejects bad certificates before the stream can be
   // read, but it lets plaintext through: the caller must also use one of the validators below.
   tls::Stream Accept(boost::asio::ip::tcp::socket socket, Port port) const;

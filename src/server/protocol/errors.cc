@@ -55,6 +55,20 @@ wire::Error MalformedFrame() {
                    "malformed frame: the data does not follow the Quorate protocol");
 }
 
+wire::Error OutOfMemory(const memory::Account& account) {
+  const std::size_t limit = account.pool().limit(account.port());
+  const std::size_t used = limit - account.pool().Available(account.port());
+  return MakeError(
+      wire::OVERLOADED,
+      fmt::format(
+          "this connection or its user has reached its share of the node's memory for clients. The "
+          "connection holds {} bytes and all clients {}, of {} (--memory, --max-client-bytes). "
+          "Read "
+          "pending responses, hold fewer watches, or back off and retry",
+          account.held(), used, limit),
+      OverLimit{used, limit});
+}
+
 wire::Error HistoryIsOff() {
   return MakeError(wire::INVALID,
                    "history is off, so the cluster keeps no past versions. Run `quorate history on "

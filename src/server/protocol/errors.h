@@ -6,6 +6,7 @@
 #include <variant>
 
 #include "raft/types.h"
+#include "src/memory/account.h"
 
 namespace quorate::wire {
 class Error;
@@ -56,6 +57,7 @@ wire::Error MakeError(wire::Code code, wire::Cause cause, std::string message,
 // Errors that several places return.
 wire::Error ShuttingDown();
 wire::Error MalformedFrame();  // also for a header that does not parse
+wire::Error OutOfMemory(const memory::Account& account);
 wire::Error HistoryIsOff();
 wire::Error OutsideHistoryPrefix();
 wire::Error LeaseNotFound(std::uint64_t id);

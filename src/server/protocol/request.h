@@ -14,6 +14,7 @@
 #include "client/proto/frame.h"
 #include "client/proto/trace_context.h"
 #include "raft/types.h"
+#include "src/memory/account.h"
 #include "src/node/read/read_path.h"
 #include "src/server/protocol/operations.h"
 #include "src/server/protocol/scoped_count.h"
@@ -56,16 +57,21 @@ class Client {
   virtual void Close(const wire::Error& why) = 0;
 
   std::shared_ptr<Connection> connection;  // null after a disconnect
-  std::string name;                        // from the client's hello
-  std::string host;                        // the remote host
-  std::string user;                        // the authenticated user, or empty if anonymous
+  // All memory that the node holds for this client is charged to `memory`. A keep-alive or an
+  // administrative request that does not fit there is charged to `reserve`.
+  std::shared_ptr<memory::Account> memory;
+  std::shared_ptr<memory::Account> reserve;
+  std::string name;  // from the client's hello
+  std::string host;  // the remote host
+  std::string user;  // the authenticated user, or empty if anonymous
   // The user's password hash at the time of authentication. Empty if no password was used.
   std::string password_hash;
   bool via_member = false;  // a member's HTTP gateway acts for the user
   bool is_gateway = false;  // it carries the requests of unrelated callers
   bool wants_member_notices = false;
   std::size_t watches = 0;  // held for this client
-  bool is_new = true;       // no request has been answered yet
+  std::size_t watch_bytes = 0;
+  bool is_new = true;  // no request has been answered yet
   std::size_t in_flight_bytes = 0;
   std::size_t in_flight_requests = 0;
   std::size_t queued_writes = 0;  // in the WriteScheduler
@@ -99,6 +105,7 @@ struct Request {
   raft::Time received{0};
   raft::Time deadline{0};
   std::size_t bytes = 0;
+  bool uses_reserve = false;  // see Client::reserve
   bool explain = false;
   std::size_t scanned_bytes = 0;  // read by earlier pages of the same scan
   // The request changes the members or the leader. Such a change continues after the deadline.

@@ -13,8 +13,6 @@ struct ServiceLimits {
   // Limits on the unanswered requests of one connection.
   std::size_t max_in_flight_bytes = 16 << 20;
   std::size_t max_in_flight_requests = 65'536;
-  // The total for all connections: incomplete frames, unanswered requests and unread replies.
-  std::size_t max_client_bytes = 256 << 20;
   // Limits on the replies that a client has not read. Above the first, the node stops reading from
   // the connection. Above the second, it rejects reads.
   std::size_t pause_output_bytes = 4 << 20;

@@ -9,15 +9,17 @@
 #include "client/proto/wire.pb.h"
 #include "src/server/auth/authorizer.h"
 #include "src/server/auth/catch_up.h"
-#include "src/server/net/connection.h"
 #include "src/server/protocol/errors.h"
+#include "src/server/rpc/request_memory.h"
 #include "src/server/rpc/responder.h"
 
 namespace quorate::server {
 namespace {
 
 constexpr std::size_t kMaxTraceBytes = 64;
-constexpr std::size_t kMaxWaiting = 1 << 20;
+// While the node has this many requests, each connection may have only a few.
+constexpr std::size_t kManyWaiting = 1 << 20;
+constexpr std::size_t kFewRequests = 16;
 // Further denials are sent without a confirmation.
 constexpr std::size_t kMaxWaitingDenials = 16'384;
 // The precision of deadlines. The waiting requests are not scanned more often than this.
@@ -72,23 +74,30 @@ bool RequestTracker::Admit(Request& request, const wire::RequestHeader& header) 
     Deny(request, *access);
     return false;
   }
-  if (memory_.Full()) {
-    responder_.RejectForMemory(request);
-    return false;
+  ChargeToUser(*request.client, access.get());
+  if (!HasRoomFor(*request.client, RequestBytes(request))) {
+    request.uses_reserve = MayUseReserve(request, access.get());
+    if (!request.uses_reserve) return reject(OutOfMemory(*request.client->memory));
   }
-  const Client& client = *request.client;
-  if (client.in_flight_bytes + request.bytes > limits_.max_in_flight_bytes ||
-      client.in_flight_requests >= limits_.max_in_flight_requests ||
-      waiting_.size() >= kMaxWaiting) {
-    return reject(
-        MakeError(wire::OVERLOADED,
-                  fmt::format("{} requests of {} bytes are in flight on this connection, and the "
-                              "limits are {} requests and {} bytes. Wait for responses",
-                              client.in_flight_requests, client.in_flight_bytes,
-                              limits_.max_in_flight_requests, limits_.max_in_flight_bytes),
-                  OverLimit{client.in_flight_bytes + request.bytes, limits_.max_in_flight_bytes}));
-  }
+  if (auto valid = ValidateInFlight(request); !valid) return reject(std::move(valid.error()));
   return true;
+}
+
+Validation<wire::Error> RequestTracker::ValidateInFlight(const Request& request) const {
+  const Client& client = *request.client;
+  const std::size_t max_requests =
+      waiting_.size() < kManyWaiting ? limits_.max_in_flight_requests : kFewRequests;
+  if (client.in_flight_bytes + request.bytes <= limits_.max_in_flight_bytes &&
+      client.in_flight_requests < max_requests) {
+    return {};
+  }
+  return tl::make_unexpected(
+      MakeError(wire::OVERLOADED,
+                fmt::format("{} requests of {} bytes are in flight on this connection, and the "
+                            "limits are {} requests and {} bytes. Wait for responses",
+                            client.in_flight_requests, client.in_flight_bytes, max_requests,
+                            limits_.max_in_flight_bytes),
+                OverLimit{client.in_flight_bytes + request.bytes, limits_.max_in_flight_bytes}));
 }
 
 void RequestTracker::Deny(const Request& request, const storage::AccessPolicy& access) {
@@ -103,10 +112,6 @@ void RequestTracker::Deny(const Request& request, const storage::AccessPolicy& a
   });
 }
 
-ScopedCount RequestTracker::ReserveMemory(std::size_t bytes) {
-  return ScopedCount(memory_.used, bytes);
-}
-
 PendingRequest& RequestTracker::Track(Request request) {
   const auto [ticket, pending] = waiting_.Add();
   // Expire() scans all requests, so short deadlines must not make it run more often.
@@ -116,7 +121,7 @@ PendingRequest& RequestTracker::Track(Request request) {
   const std::size_t bytes = pending->request.bytes;
   pending->client_bytes = ScopedCount(pending->request.client->in_flight_bytes, bytes);
   pending->client_requests = ScopedCount(pending->request.client->in_flight_requests);
-  pending->memory = ScopedCount(memory_.used, bytes);
+  pending->memory = ChargeFor(pending->request);
   pending->share = authorizer_.ReserveShare(pending->request);
   return *pending;
 }

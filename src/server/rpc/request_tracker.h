@@ -1,6 +1,7 @@
 // src/server/rpc: the parts of request processing that the handlers in service/ share.
 //
 //   request_tracker.h   admits requests, tracks those that wait, and enforces deadlines
+//   request_memory.h    decides which account pays for a request
 //   responder.h         sends replies and errors
 //   read_executor.h     runs reads in memory or on the read worker
 //   past_reads.h        the checks and views for reads of keys that have history
@@ -37,7 +38,6 @@ class Responder;
 class CatchUp;
 class Authorizer;
 class Lookup;
-struct MemoryBudget;
 
 struct QueuedWrite {
   std::string command;       // encoded
@@ -51,7 +51,7 @@ struct PendingRequest {
   Request request;
   ScopedCount client_bytes;
   ScopedCount client_requests;
-  ScopedCount memory;
+  memory::Charge memory;
   FairShare::Reservation share;
 
   // Set while a write waits in the WriteScheduler, and null once it was passed to the replica.
@@ -80,13 +80,9 @@ class RequestTracker {
  public:
   using Ticket = std::uint64_t;
 
-  RequestTracker(const ServiceLimits& limits, MemoryBudget& memory, Authorizer& authorizer,
-                 CatchUp& catch_up, Responder& responder)
-      : limits_(limits),
-        memory_(memory),
-        authorizer_(authorizer),
-        catch_up_(catch_up),
-        responder_(responder) {}
+  RequestTracker(const ServiceLimits& limits, Authorizer& authorizer, CatchUp& catch_up,
+                 Responder& responder)
+      : limits_(limits), authorizer_(authorizer), catch_up_(catch_up), responder_(responder) {}
 
   // Sets the deadline and runs the checks common to all requests: shutdown, authorization and
   // limits. If one fails, rejects the request and returns false.
@@ -101,8 +97,8 @@ class RequestTracker {
   // Call it once the request has been answered.
   void Release(Ticket ticket) { waiting_.Free(ticket); }
 
-  // Counts memory that is held elsewhere for a client, until the result is destroyed.
-  ScopedCount ReserveMemory(std::size_t bytes);
+  // Call it once a second. Frees the memory that a past burst of requests has left.
+  void Sweep() { waiting_.Shrink(); }
 
   // Returns the time at which Expire() is due.
   raft::Time NextDeadline() const { return next_expiry_; }
@@ -121,10 +117,10 @@ class RequestTracker {
   void Finish();
 
  private:
+  Validation<wire::Error> ValidateInFlight(const Request& request) const;
   void RejectExpired(const PendingRequest& pending);
 
   const ServiceLimits& limits_;
-  MemoryBudget& memory_;
   Authorizer& authorizer_;
   CatchUp& catch_up_;
   Responder& responder_;

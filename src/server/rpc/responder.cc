@@ -8,9 +8,16 @@
 #include "src/server/metrics/metrics.h"
 #include "src/server/net/connection.h"
 #include "src/server/protocol/errors.h"
+#include "src/server/rpc/request_memory.h"
 #include "src/server/tracing/request_log.h"
 
 namespace quorate::server {
+namespace {
+
+constexpr std::size_t kSmallReplyBytes = 4 << 10;  // is sent even if the account has no room
+constexpr std::size_t kTypicalPageBytes = 512 << 10;
+
+}  // namespace
 
 wire::ReplyHeader& Responder::NewHeader() {
   header_.Clear();
@@ -19,12 +26,12 @@ wire::ReplyHeader& Responder::NewHeader() {
 
 void Responder::Send(const Request& request, const wire::ReplyHeader& header,
                      std::string_view body) {
-  SendFrame(request, header, body);
+  if (AdmitBody(request, body.size())) SendFrame(request, header, body);
 }
 
 void Responder::Send(const Request& request, const wire::ReplyHeader& header,
                      const google::protobuf::MessageLite& body) {
-  SendFrame(request, header, body);
+  if (AdmitBody(request, body.ByteSizeLong())) SendFrame(request, header, body);
 }
 
 template <typename Body>
@@ -48,18 +55,35 @@ void Responder::Reject(const Request& request, wire::Error error, wire::ReplyHea
 }
 
 void Responder::RejectForMemory(const Request& request) {
-  Reject(request, MakeError(wire::OVERLOADED,
-                            fmt::format("this node holds {} bytes for its clients, and the limit "
-                                        "(--max-client-bytes) is {}. Back off and retry",
-                                        deps_.memory.used, deps_.memory.limit),
-                            OverLimit{deps_.memory.used, deps_.memory.limit}));
+  Reject(request, OutOfMemory(*request.client->memory));
+}
+
+bool Responder::AdmitBody(const Request& request, std::size_t bytes) {
+  Client& client = *request.client;
+  if (bytes <= kSmallReplyBytes || client.connection == nullptr || HasRoomFor(client, bytes))
+    return true;
+  client.connection->FlushNow();
+  if (HasRoomFor(client, bytes)) return true;
+  // A scan has moved its cursor, and AdmitLargeReply() has admitted it.
+  if (request.type == wire::FrameType::kScan) return true;
+  if (request.operation->kind == Operation::Kind::kOther && client.reserve->HasRoom(bytes))
+    return true;
+  if (request.type != wire::FrameType::kWrite) {
+    RejectForMemory(request);
+    return false;
+  }
+  const bool reads_replies = client.connection->queued_bytes() == 0;
+  if (reads_replies && bytes <= client.memory->pool().Available(memory::Port::kNative)) return true;
+  client.Close(OutOfMemory(*client.memory));
+  return true;  // the request is still recorded
 }
 
 bool Responder::AdmitLargeReply(const Request& request) {
   Connection* connection = request.client->connection.get();
   if (connection == nullptr) return false;
   if (connection->queued_bytes() > deps_.limits.pause_output_bytes) connection->FlushNow();
-  if (deps_.memory.Full()) {
+  const std::size_t bytes = request.type == wire::FrameType::kScan ? kTypicalPageBytes : 0;
+  if (!request.uses_reserve && !HasRoomFor(*request.client, bytes)) {
     RejectForMemory(request);
     return false;
   }

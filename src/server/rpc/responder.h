@@ -14,7 +14,6 @@
 
 namespace quorate::server {
 
-struct MemoryBudget;
 struct Metrics;
 class Replica;
 class RequestLog;
@@ -28,12 +27,13 @@ class Responder {
     const Replica& replica;
     const std::map<raft::NodeId, std::string>& addresses;  // known client addresses of members
     const ServiceLimits& limits;
-    const MemoryBudget& memory;
   };
   explicit Responder(const Deps& deps) : deps_(deps) {}
 
   // Returns an empty header. Every call reuses the same object, to avoid allocations.
   wire::ReplyHeader& NewHeader();
+  // If the client has no room for a large body, a read is rejected instead. A write has already
+  // been executed, so its connection is closed.
   void Send(const Request& request, const wire::ReplyHeader& header, std::string_view body = {});
   void Send(const Request& request, const wire::ReplyHeader& header,
             const google::protobuf::MessageLite& body);
@@ -53,6 +53,7 @@ class Responder {
   wire::Error NotLeaderError(const std::string& what) const;
 
  private:
+  bool AdmitBody(const Request& request, std::size_t bytes);
   template <typename Body>
   void SendFrame(const Request& request, const wire::ReplyHeader& header, const Body& body);
 

@@ -10,6 +10,7 @@
 #include "src/server/metrics/metrics.h"
 #include "src/server/net/transport_security.h"
 #include "src/server/protocol/errors.h"
+#include "src/server/rpc/request_memory.h"
 #include "src/server/service/hello_handler.h"
 
 namespace quorate::server {
@@ -40,9 +41,9 @@ void ClientHandshake::OnHello(ClientConnection& client, const wire::Frame& frame
 void ClientHandshake::Finish(ClientConnection& client, wire::HelloReply reply,
                              std::uint64_t request_id) {
   if (!reply.has_error()) {
-    if (auto admitted = deps_.authorizer.AdmitClient(client); !admitted) {
-      *reply.mutable_error() = std::move(admitted.error());
-    }
+    auto admitted = deps_.clients.ValidateShare(client);
+    if (admitted) admitted = deps_.authorizer.AdmitClient(client);
+    if (!admitted) *reply.mutable_error() = std::move(admitted.error());
   }
   const bool rejected = reply.has_error();
   if (rejected) {
@@ -55,6 +56,7 @@ void ClientHandshake::Finish(ClientConnection& client, wire::HelloReply reply,
   SendHelloReply(reply, request_id, *client.connection);
   if (rejected) return deps_.clients.Remove(client);
   deps_.clients.MarkHelloDone(client);
+  ChargeToUser(client, deps_.authorizer.enforced_access().get());
   client.host = client.connection->RemoteHost();
   if (deps_.log.debugging()) {
     deps_.log.Debug("client connected",

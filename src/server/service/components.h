@@ -29,13 +29,13 @@ namespace quorate::server {
 
 // The members are in dependency order.
 struct ServiceComponents {
-  ServiceComponents(const Service::Deps& deps, const ServiceLimits& limits, MemoryBudget& memory)
+  ServiceComponents(const Service::Deps& deps, const ServiceLimits& limits)
       : log({deps.log, deps.metrics, deps.replica, limits, deps.traces}),
-        responder({log, deps.metrics, deps.replica, deps.addresses, limits, memory}),
+        responder({log, deps.metrics, deps.replica, deps.addresses, limits}),
         authorizer(deps.replica, deps.pending_access),
         catch_up(deps.loop, deps.replica),
         authenticator({deps.loop.io(), deps.replica, authorizer, catch_up}),
-        requests(limits, memory, authorizer, catch_up, responder),
+        requests(limits, authorizer, catch_up, responder),
         reads({deps.loop, deps.replica, deps.metrics, authorizer, requests, responder}),
         hello({deps.replica, limits, deps.addresses, requests, responder}),
         write({deps.replica, deps.metrics, limits, authorizer, requests, responder}),

@@ -13,8 +13,8 @@
 namespace quorate::server {
 namespace {
 
-// The limit on a client's unread replies while the memory budget for clients is exhausted.
-constexpr std::size_t kScarceOutputBytes = 64 << 10;
+// The limit on a client's unread replies while its account has no room for more.
+constexpr std::size_t kScarceOutputBytes = 4 << 10;
 
 }  // namespace
 
@@ -48,7 +48,7 @@ void RequestDispatcher::DispatchAfterCatchUp(ClientConnection& client, const wir
   components_.catch_up.Then(
       [this, shared = client.shared_from_this(), held = frame, header = std::string(frame.header),
        body = std::string(frame.body),
-       memory = components_.requests.ReserveMemory(frame.total_bytes)](bool /*caught_up*/) mutable {
+       charge = memory::Charge(client.memory, frame.total_bytes)](bool /*caught_up*/) mutable {
         shared->catching_up = false;
         held.header = header;
         held.body = body;
@@ -57,18 +57,30 @@ void RequestDispatcher::DispatchAfterCatchUp(ClientConnection& client, const wir
       });
 }
 
-void RequestDispatcher::Dispatch(ClientConnection& client, const wire::Frame& frame) {
-  // A handler may remove the client.
-  const std::shared_ptr<ClientConnection> shared = client.shared_from_this();
-  const raft::Time now = BootTime();
+Request RequestDispatcher::NewRequest(std::shared_ptr<Client> client,
+                                      const wire::Frame& frame) const {
   Request request;
-  request.client = shared;
+  request.client = std::move(client);
   request.frame_id = frame.request_id;
   request.type = frame.type;
   request.operation = &OperationOf(frame.type);
-  request.received = now;
-  request.deadline = now + limits_.default_deadline;
+  request.received = BootTime();
+  request.deadline = request.received + limits_.default_deadline;
   request.bytes = frame.total_bytes;
+  return request;
+}
+
+void RequestDispatcher::RejectForMemory(ClientConnection& client, const wire::Frame& frame) {
+  Request request = NewRequest(client.shared_from_this(), frame);
+  if (frame.type == wire::FrameType::kWrite) request.level = Level::kCommit;
+  components_.responder.RejectForMemory(request);
+  if (client.connection) PauseIfUnread(client);
+}
+
+void RequestDispatcher::Dispatch(ClientConnection& client, const wire::Frame& frame) {
+  // A handler may remove the client.
+  const std::shared_ptr<ClientConnection> shared = client.shared_from_this();
+  Request request = NewRequest(shared, frame);
   switch (frame.type) {
     case wire::FrameType::kWrite:
       components_.write.Handle(frame, std::move(request));
@@ -122,9 +134,9 @@ void RequestDispatcher::Dispatch(ClientConnection& client, const wire::Frame& fr
 
 // Backpressure: the node stops reading from a client that does not read its replies.
 void RequestDispatcher::PauseIfUnread(const ClientConnection& client) const {
-  const std::size_t limit = memory_.Full()
-                                ? std::min(kScarceOutputBytes, limits_.pause_output_bytes)
-                                : limits_.pause_output_bytes;
+  const std::size_t scarce = std::min(kScarceOutputBytes, limits_.pause_output_bytes);
+  if (client.connection->queued_bytes() <= scarce) return;
+  const std::size_t limit = client.memory->HasRoom(scarce) ? limits_.pause_output_bytes : scarce;
   if (client.connection->queued_bytes() <= limit) return;
   client.connection->FlushNow();
   if (client.connection->queued_bytes() > limit) client.connection->PauseReading();

@@ -2,26 +2,30 @@
 // their replies.
 #pragma once
 
+#include <memory>
+
 #include "client/proto/frame.h"
+#include "src/server/protocol/request.h"
 
 namespace quorate::server {
 
 class ClientConnection;
-struct MemoryBudget;
 struct ServiceComponents;
 struct ServiceLimits;
 
 // For the event loop's thread.
 class RequestDispatcher {
  public:
-  RequestDispatcher(ServiceComponents& components, const ServiceLimits& limits,
-                    const MemoryBudget& memory)
-      : components_(components), limits_(limits), memory_(memory) {}
+  RequestDispatcher(ServiceComponents& components, const ServiceLimits& limits)
+      : components_(components), limits_(limits) {}
 
   // May remove the client.
   void Receive(ClientConnection& client, const wire::Frame& frame);
+  // Answers a frame that the connection has discarded.
+  void RejectForMemory(ClientConnection& client, const wire::Frame& frame);
 
  private:
+  Request NewRequest(std::shared_ptr<Client> client, const wire::Frame& frame) const;
   void AnswerPing(ClientConnection& client, const wire::Frame& frame);
   void DispatchAfterCatchUp(ClientConnection& client, const wire::Frame& frame);
   void Dispatch(ClientConnection& client, const wire::Frame& frame);
@@ -29,7 +33,6 @@ class RequestDispatcher {
 
   ServiceComponents& components_;
   const ServiceLimits& limits_;
-  const MemoryBudget& memory_;
 };
 
 }  // namespace quorate::server

@@ -11,6 +11,7 @@
 #include "src/server/clients/client_acceptor.h"
 #include "src/server/clients/client_registry.h"
 #include "src/server/clients/connection_log.h"
+#include "src/server/clients/memory_reclaimer.h"
 #include "src/server/protocol/errors.h"
 #include "src/server/service/client_handshake.h"
 #include "src/server/service/components.h"
@@ -31,15 +32,6 @@ wire::Error BadFrameError(wire::FrameStatus status, std::size_t length, bool hel
       OverLimit{length, wire::kMaxClientFrameBytes});
 }
 
-wire::Error OverBudgetError(const MemoryBudget& memory) {
-  return MakeError(
-      wire::OVERLOADED,
-      fmt::format("this node holds {} bytes for its clients, and the limit (--max-client-bytes) is "
-                  "{}, so large requests are rejected. Back off and reconnect",
-                  memory.used, memory.limit),
-      OverLimit{memory.used, memory.limit});
-}
-
 }  // namespace
 
 // Routes the events of one connection to the parts of the Service.
@@ -56,7 +48,9 @@ class Service::RoutedClient final : public ClientConnection {
   void OnBadFrame(wire::FrameStatus status, std::size_t length) override {
     Close(BadFrameError(status, length, hello_done));
   }
-  void OnOverBudget() override { Close(OverBudgetError(service_.memory())); }
+  void OnOverBudget(const wire::Frame& frame) override {
+    hello_done ? service_.dispatcher_->RejectForMemory(*this, frame) : Close(OutOfMemory(*memory));
+  }
   void OnClosed(const std::string& reason) override {
     service_.deps_.log.Debug("client disconnected", {{"client", name}, {"reason", reason}});
     service_.clients_->Remove(*this);
@@ -72,21 +66,22 @@ class Service::RoutedClient final : public ClientConnection {
   Service& service_;
 };
 
-Service::Service(Deps deps, const ServiceLimits& limits)
+Service::Service(Deps deps, const ServiceLimits& limits, memory::Pools pools)
     : deps_(std::move(deps)),
       limits_(limits),
-      memory_(std::make_shared<MemoryBudget>(
-          MemoryBudget{.used = 0, .limit = limits.max_client_bytes})),
-      components_(std::make_unique<ServiceComponents>(deps_, limits_, *memory_)),
+      pools_(std::move(pools)),
+      components_(std::make_unique<ServiceComponents>(deps_, limits_)),
       warnings_(std::make_unique<ConnectionLog>(deps_.log, components_->log.rejection_log_limit())),
-      clients_(std::make_unique<ClientRegistry>(ClientRegistry::Deps{
-          *warnings_, deps_.metrics, limits_, *memory_, components_->authorizer})),
+      clients_(std::make_unique<ClientRegistry>(
+          ClientRegistry::Deps{*warnings_, deps_.metrics, limits_, *pools_.clients,
+                               deps_.security.enabled(), components_->authorizer})),
+      reclaimer_(std::make_unique<MemoryReclaimer>(*pools_.clients, *clients_)),
       handshake_(std::make_unique<ClientHandshake>(ClientHandshake::Deps{
           deps_.log, *warnings_, deps_.metrics, deps_.security, components_->hello,
           components_->authenticator, components_->authorizer, *clients_})),
-      dispatcher_(std::make_unique<RequestDispatcher>(*components_, limits_, *memory_)),
+      dispatcher_(std::make_unique<RequestDispatcher>(*components_, limits_)),
       acceptor_(std::make_unique<ClientAcceptor>(ClientAcceptor::Deps{
-          deps_.loop, *warnings_, deps_.metrics, limits_, deps_.security, memory_, *clients_,
+          deps_.loop, *warnings_, deps_.metrics, limits_, deps_.security, pools_, *clients_,
           [this] { return std::make_shared<RoutedClient>(*this); }})) {}
 
 Service::~Service() {
@@ -126,6 +121,8 @@ void Service::OnPass() {
   components_->members.OnPass();
   components_->leader_transfer.OnPass();
   components_->watch.OnPass();
+  // Finding the watches of closed connections takes long, so it normally waits for the sweep.
+  if (reclaimer_->OnPass() && clients_->TakeOrphanedWatches()) components_->watch.DropOrphans();
 }
 
 raft::Time Service::NextDeadline() const {
@@ -145,7 +142,10 @@ void Service::Sweep(raft::Time now) {
                    {{"index", change.index}, {"by", change.user}, {"change", change.description}});
   }
   components_->reads.Sweep();
+  components_->requests.Sweep();
   clients_->Sweep(now);
+  reclaimer_->OnPass();
+  if (clients_->TakeOrphanedWatches()) components_->watch.DropOrphans();
 }
 
 void Service::StopAccepting() {

@@ -36,6 +36,7 @@
 
 #include "base/result.h"
 #include "raft/types.h"
+#include "src/memory/pool.h"
 #include "src/server/auth/pending_access.h"
 #include "src/server/net/transport_security.h"
 #include "src/server/peer/read_origins.h"
@@ -57,8 +58,8 @@ class Loop;
 class Replica;
 class RequestDispatcher;
 class RequestLog;
+class MemoryReclaimer;
 class Tracer;
-struct MemoryBudget;
 struct Metrics;
 struct Read;
 struct ServiceComponents;
@@ -86,12 +87,11 @@ class Service {
     std::string_view document_names;  // the names that `document` accepts, for error messages
   };
 
-  Service(Deps deps, const ServiceLimits& limits);
+  Service(Deps deps, const ServiceLimits& limits, memory::Pools pools);
   ~Service();
 
   storage::Status Start(std::unique_ptr<Listener> listener);
 
-  // A change of max_client_bytes has no effect.
   void SetLimits(const ServiceLimits& limits) { limits_ = limits; }
 
   // The Server forwards these results from the replica.
@@ -121,7 +121,7 @@ class Service {
 
   std::size_t connections() const;
   std::size_t queued_bytes() const;
-  const MemoryBudget& memory() const { return *memory_; }
+  const memory::Pools& pools() const { return pools_; }
   RequestLog& request_log();
   // See Authorizer::IsStale().
   bool HasStalePermissions(std::string_view user) const;
@@ -133,10 +133,11 @@ class Service {
 
   const Deps deps_;
   ServiceLimits limits_;
-  const std::shared_ptr<MemoryBudget> memory_;  // connections may briefly outlive the service
+  const memory::Pools pools_;
   const std::unique_ptr<ServiceComponents> components_;
   const std::unique_ptr<ConnectionLog> warnings_;
   const std::unique_ptr<ClientRegistry> clients_;
+  const std::unique_ptr<MemoryReclaimer> reclaimer_;
   const std::unique_ptr<ClientHandshake> handshake_;
   const std::unique_ptr<RequestDispatcher> dispatcher_;
   const std::unique_ptr<ClientAcceptor> acceptor_;

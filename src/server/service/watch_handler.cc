@@ -47,8 +47,12 @@ Validation<wire::Error> ValidateWatch(const wire::WatchRequest& request) {
   return {};
 }
 
-std::size_t MemoryOf(const Watch& watch) {
-  return sizeof(Watch) + watch.first.size() + watch.last.size();
+// The charge lasts until the watch is answered.
+void ChargeWatch(Watch& watch) {
+  constexpr std::size_t kIndexBytes = 320;  // in the WatchSet
+  const std::size_t bytes = sizeof(Watch) + kIndexBytes + watch.first.size() + watch.last.size();
+  watch.memory = memory::Charge(watch.request.client->memory, bytes);
+  watch.client_bytes = ScopedCount(watch.request.client->watch_bytes, bytes);
 }
 
 storage::WatchedRange WatchedRangeOf(const Watch& watch) {
@@ -232,6 +236,7 @@ void WatchHandler::Handle(const wire::Frame& frame, Request request) {
   watch.allow_split = watch_request.allow_split();
   watch.answer_at = watch_request.answer_at();
   watch.request = std::move(request);
+  ChargeWatch(watch);
   StartRead(std::move(watch), need, Source::kDirect);
 }
 
@@ -244,13 +249,11 @@ void WatchHandler::StartRead(Watch watch, const ReadNeed& need, Source source) {
 
 void WatchHandler::Hold(Watch watch) {
   if (deps_.requests.stopping()) return deps_.responder.Reject(watch.request, ShuttingDown());
-  watch.memory = deps_.requests.ReserveMemory(MemoryOf(watch));
   held_.Add(std::move(watch));
 }
 
 void WatchHandler::Enqueue(Watch watch, WatchQueue& queue) {
   if (deps_.requests.stopping()) return deps_.responder.Reject(watch.request, ShuttingDown());
-  watch.memory = deps_.requests.ReserveMemory(MemoryOf(watch));
   queue.Push(std::move(watch));
 }
 

@@ -43,6 +43,7 @@ class WatchHandler {
   void OnPass();
   raft::Time NextDeadline() const;
   void OnDeadline(raft::Time now);
+  void DropOrphans() { held_.DropOrphans(); }
   // Replies to all watches. Call it after RequestTracker::Stop().
   void Stop();
 

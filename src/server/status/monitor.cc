@@ -21,6 +21,21 @@
 namespace quorate::server {
 namespace {
 
+void SampleMemory(const memory::Pools& pools, Metrics& metrics) {
+  using memory::Port;
+  const memory::Pool& clients = *pools.clients;
+  metrics.client_memory_bytes = clients.used(Port::kNative);
+  metrics.client_memory_limit_bytes = clients.limit(Port::kNative);
+  auto& use = metrics.memory_use;
+  use["native_clients"] = clients.used(Port::kNative) + clients.used(Port::kSockets);
+  use["http_clients"] = clients.used(Port::kHttp);
+  use["etcd_clients"] = clients.used(Port::kEtcd);
+  use["reserve"] = pools.reserve->used();
+}
+
+}  // namespace
+namespace {
+
 constexpr std::size_t kDefaultSeconds = 60;
 constexpr auto kReplace = nlohmann::json::error_handler_t::replace;
 
@@ -47,8 +62,7 @@ std::string Monitor::MetricsPage(const HttpLoad& http) {
     if (member.id == deps_.replica.core().id()) continue;
     queues[member.id] = deps_.transport.QueuedBytes(member.id);
   }
-  deps_.metrics.client_memory_bytes = deps_.service.memory().used;
-  deps_.metrics.client_memory_limit_bytes = deps_.service.memory().limit;
+  SampleMemory(deps_.service.pools(), deps_.metrics);
   const storage::SessionStats sessions = deps_.replica.state().sessions();
   deps_.metrics.expired_leases = sessions.expired_leases;
   deps_.metrics.expired_keys = sessions.expired_keys;

@@ -2,7 +2,9 @@
 // generation.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <utility>
 #include <vector>
@@ -18,7 +20,7 @@ class Slots {
   std::pair<Ticket, T*> Add() {
     if (free_.empty()) {
       free_.push_back(static_cast<std::uint32_t>(slots_.size()));
-      slots_.emplace_back();
+      slots_.emplace_back().generation = first_generation_;
     }
     const std::uint32_t number = free_.back();
     free_.pop_back();
@@ -42,6 +44,17 @@ class Slots {
     slots_[number].value.reset();
   }
 
+  // Frees the unused slots at the end, if many are unused. New entries then take the lowest slots.
+  void Shrink() {
+    if (free_.size() < kKeptSlots) return;
+    for (; slots_.size() > kKeptSlots / 2 && !slots_.back().value; slots_.pop_back()) {
+      first_generation_ = std::max(first_generation_, slots_.back().generation);
+    }
+    slots_.shrink_to_fit();
+    std::erase_if(free_, [this](std::uint32_t number) { return number >= slots_.size(); });
+    std::ranges::sort(free_, std::greater());
+  }
+
   std::size_t size() const { return slots_.size() - free_.size(); }
 
   // `visit(ticket, value)`; it may free the entry it is given, and add none.
@@ -54,6 +67,8 @@ class Slots {
   }
 
  private:
+  static constexpr std::size_t kKeptSlots = 4096;
+
   struct Slot {
     std::optional<T> value;  // nothing: it is free
     std::uint32_t generation = 1;
@@ -65,6 +80,7 @@ class Slots {
 
   std::vector<Slot> slots_;
   std::vector<std::uint32_t> free_;
+  std::uint32_t first_generation_ = 1;  // of a new slot: above those of all tickets of freed ones
 };
 
 }  // namespace quorate::server

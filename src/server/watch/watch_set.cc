@@ -95,6 +95,13 @@ bool WatchSet::Match(const storage::ChangeLog& changes, raft::Index applied,
   return done >= applied;
 }
 
+void WatchSet::DropOrphans() {
+  for (auto next = by_id_.begin(); next != by_id_.end();) {
+    const auto& [id, entry] = *next++;
+    if (entry.watch.request.client->connection == nullptr) Remove(id);
+  }
+}
+
 void WatchSet::TakeExpired(raft::Time now, std::vector<Watch>& found) {
   while (!deadlines_.empty() && deadlines_.begin()->first <= now && found.size() < kMaxTaken) {
     found.push_back(Remove(deadlines_.begin()->second));

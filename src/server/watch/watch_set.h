@@ -34,7 +34,8 @@ struct Watch {
   bool previous = false;  // the reply includes the previous values
   raft::Index from = 0;   // only changes after this index count
   raft::Time since{0};    // when the request arrived
-  ScopedCount memory{};
+  memory::Charge memory{};
+  ScopedCount client_bytes{};                        // counts in Client::watch_bytes
   ScopedCount client_count{};                        // counts in Client::watches
   std::optional<storage::SkippedChanges> partial{};  // as in storage::WatchedRange
   bool allow_split = false;                          // likewise
@@ -66,6 +67,8 @@ class WatchSet {
   // Moves the watches whose deadline has passed to `found`. With raft::Time::max(), every watch
   // qualifies.
   void TakeExpired(raft::Time now, std::vector<Watch>& found);
+  // Discards the watches of closed connections. Unlike the other calls, it visits all watches.
+  void DropOrphans();
   raft::Time NextDeadline() const {
     return deadlines_.empty() ? raft::Time::max() : deadlines_.begin()->first;
   }

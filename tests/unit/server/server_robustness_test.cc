@@ -183,7 +183,7 @@ TEST_F(ServerRobustness, HalfARequestIsNotHeldForEver) {
 TEST_F(ServerRobustness, ManyHalfRequestsDoNotTakeAllMemory) {
   constexpr std::size_t kLimit = 4 << 20;
   Start([](ServerOptions& options) {
-    options.service.max_client_bytes = kLimit;
+    options.memory.native_clients = kLimit;
     options.service.partial_frame_timeout = seconds(2);
   });
   RawClient bystander(port());

@@ -15,7 +15,8 @@ SECTIONS = {"AddRequests": "Requests", "AddRejections": "Requests", "AddStages":
             "AddHttp": "Other", "AddEtcdCalls": "etcd API", "AddEtcd": "etcd API", "AddSpans": "Traces", "AddReads": "Reads",
             "AddStorage": "Log and database", "AddDisk": "Log and database", "AddSnapshots": "Snapshots",
             "AddNetwork": "Connections and peers", "AddLinks": "Connections and peers", "AddSessions": "Sessions and TTL",
-            "AddHistory": "History and leases", "AddVerification": "Replica verification", "AddProcess": "Process"}
+            "AddHistory": "History and leases", "AddVerification": "Replica verification", "AddProcess": "Process",
+            "AddMemory": "Process"}
 
 
 @dataclasses.dataclass

@@ -1,0 +1,40 @@
+#include "src/server/config/memory_flags.h"
+
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "src/memory/plan.h"
+#include "src/server/config/memory_limit.h"
+
+namespace quorate::server {
+namespace {
+
+std::optional<std::uint64_t> SizeUnlessAutomatic(const std::string& text) {
+  if (text == kAutomatic) return std::nullopt;
+  return *ParseSize(text);
+}
+
+}  // namespace
+
+Validation<> ApplyMemoryFlags(const Flags& flags, ServerOptions& options) {
+  const memory::Plan plan =
+      memory::MakePlan({.budget = SizeUnlessAutomatic(flags.memory),
+                        .record_cache = SizeUnlessAutomatic(flags.cache_bytes),
+                        .memtable = SizeUnlessAutomatic(flags.memtable_bytes),
+                        .recent_changes = SizeUnlessAutomatic(flags.watch_bytes),
+                        .native_clients = SizeUnlessAutomatic(flags.max_client_bytes)},
+                       MemoryLimit());
+  options.memory = plan;
+  options.database.memtable_bytes = plan.memtable;
+  options.database.watch_bytes = plan.recent_changes;
+  options.database.cache_bytes = plan.record_cache;
+  if (plan.total() <= plan.budget) return {};
+  const std::uint64_t missing_mebibytes = ((plan.total() - plan.budget) >> 20) + 1;
+  return tl::make_unexpected(
+      "'" + flags.memory + "' is " + std::to_string(missing_mebibytes) +
+      "MiB too small for --cache-bytes, --memtable-bytes, --watch-bytes and --max-client-bytes. "
+      "Raise it, or lower or omit those");
+}
+
+}  // namespace quorate::server

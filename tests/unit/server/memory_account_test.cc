@@ -1,0 +1,92 @@
+#include <gtest/gtest.h>
+
+#include <memory>
+#include <string_view>
+#include <vector>
+
+#include "src/memory/account.h"
+#include "src/memory/plan.h"
+
+namespace quorate::memory::memory_account_test {
+
+constexpr std::size_t kMebibyte = 1 << 20;
+
+class MemoryAccount : public ::testing::Test {
+ protected:
+  std::shared_ptr<Account> Open(std::string_view user = "", Port port = Port::kNative) const {
+    auto account = std::make_shared<Account>(pool_, port);
+    account->SetUser(user);
+    return account;
+  }
+  static Charge Fill(const std::shared_ptr<Account>& account) {
+    Charge charge(account);
+    while (charge.TryResize(charge.bytes() + 4096)) {
+    }
+    return charge;
+  }
+
+  std::shared_ptr<Pool> pool_ = std::make_shared<Pool>(64 * kMebibyte);
+};
+
+TEST_F(MemoryAccount, TheLargestHolderIsRejectedFirst) {
+  const Charge hog = Fill(Open());
+  EXPECT_GT(hog.bytes(), 32 * kMebibyte);
+  EXPECT_TRUE(Open("", Port::kEtcd)->HasRoom(16 * kMebibyte));
+  EXPECT_FALSE(hog.account()->MustShrink());
+}
+
+TEST_F(MemoryAccount, AUserGainsNothingFromMoreConnectionsOrPorts) {
+  std::vector<Charge> hogs(100);
+  for (std::size_t i = 0; i < hogs.size(); ++i) {
+    hogs[i] = Fill(Open("hog", i % 2 == 0 ? Port::kHttp : Port::kNative));
+  }
+  EXPECT_LE(pool_->used(), 43 * kMebibyte);
+  EXPECT_TRUE(Open("other")->HasRoom(12 * kMebibyte));
+}
+
+TEST_F(MemoryAccount, SmallHoldersOutlastManyLargeOnes) {
+  std::vector<Charge> hogs(20);
+  for (Charge& hog : hogs) hog = Fill(Open());
+  const Charge small(Open(), 1000);
+  EXPECT_TRUE(small.account()->HasRoom(100'000));
+  EXPECT_FALSE(small.account()->MustShrink());
+  EXPECT_TRUE(hogs.front().account()->MustShrink());
+  hogs.front() = {};
+  EXPECT_FALSE(hogs[1].account()->MustShrink());
+}
+
+TEST_F(MemoryAccount, NeverExceedsThePoolAndReturnsEverything) {
+  std::vector<Charge> holders(2'000);
+  for (Charge& holder : holders) holder = Fill(Open());
+  EXPECT_LE(pool_->used(), 64 * kMebibyte);
+  holders.front().account()->SetUser("late");
+  holders.push_back(holders.front());
+  holders.clear();
+  EXPECT_EQ(pool_->used(), 0U);
+  EXPECT_TRUE(Open("late")->HasRoom(50 * kMebibyte));
+}
+
+TEST_F(MemoryAccount, TheNativeLimitLeavesTheOtherPortsAlone) {
+  pool_ = std::make_shared<Pool>(64 * kMebibyte, 8 * kMebibyte);
+  EXPECT_FALSE(Open()->HasRoom(8 * kMebibyte));
+  EXPECT_TRUE(Open("", Port::kHttp)->HasRoom(32 * kMebibyte));
+}
+
+TEST(MemoryPlan, FitsEveryBudget) {
+  for (std::uint64_t budget = kMinBudgetBytes; budget < kMebibyte << 20; budget += budget / 7) {
+    const Plan plan = MakePlan({.budget = budget}, 0);
+    EXPECT_EQ(plan.budget, budget);
+    EXPECT_LE(plan.total(), budget);
+  }
+}
+
+TEST(MemoryPlan, TheDefaultFollowsTheMachineAndMakesRoomForSizeFlags) {
+  EXPECT_EQ(MakePlan({}, 8192 * kMebibyte).budget, 6144 * kMebibyte);
+  const Plan large_cache = MakePlan({.record_cache = 900 * kMebibyte}, 1024 * kMebibyte);
+  EXPECT_EQ(large_cache.record_cache, 900 * kMebibyte);
+  EXPECT_EQ(large_cache.budget, large_cache.total());
+  const Plan both = MakePlan({.budget = 1024 * kMebibyte, .record_cache = 900 * kMebibyte}, 0);
+  EXPECT_GT(both.total(), both.budget);
+}
+
+}  // namespace quorate::memory::memory_account_test

@@ -1,0 +1,91 @@
+// A connection that takes all the memory that it can does not harm the others.
+#include "client/proto/limits.h"
+#include "tests/unit/server/server_test_util.h"
+
+namespace quorate::server::server_memory_test {
+
+class ServerMemory : public SingleServerTest {
+ protected:
+  void SetUp() override {
+    Start([](ServerOptions& options) { options.memory.native_clients = 8 << 20; });
+    bystander_ = Connect();
+  }
+  std::unique_ptr<RawClient> Connect() const {
+    auto client = std::make_unique<RawClient>(port());
+    EXPECT_FALSE(client->Hello().has_error());
+    return client;
+  }
+  // Opens idle watches until the node rejects one or closes the connection. Returns their number.
+  std::size_t FillWithWatches(RawClient& client) const {
+    wire::WatchRequest watch;
+    watch.mutable_header()->set_deadline_ms(60'000);
+    watch.mutable_from()->set_index(bystander_->Put("now", "").mod_index());
+    watch.set_first("w" + std::string(4'000, 'x'));
+    watch.set_last(watch.first() + 'y');
+    for (std::size_t held = 0; held < 10'000; ++held) {
+      client.Send(wire::FrameType::kWatch, 1'000'000 + held, watch);
+      client.Send(wire::FrameType::kPing, 1, wire::RequestHeader());
+      const auto answer = client.Receive();
+      if (answer && answer->type == wire::FrameType::kPing) continue;
+      if (answer) {
+        EXPECT_EQ(answer->Header<wire::ReplyHeader>().error().code(), wire::OVERLOADED);
+        client.Receive();
+      }
+      return held;
+    }
+    ADD_FAILURE() << "the node holds 80 MB of watches";
+    return 0;
+  }
+  // The node takes memory back in the background.
+  bool EventuallyAccepts(std::size_t value_bytes) const {
+    for (int i = 0; i < 200; ++i) {
+      if (!bystander_->Put("large", std::string(value_bytes, 'v')).has_error()) return true;
+      std::this_thread::sleep_for(milliseconds(50));
+    }
+    return false;
+  }
+
+  std::unique_ptr<RawClient> bystander_;
+};
+
+TEST_F(ServerMemory, IdleWatchesStopOnlyTheirOwnConnection) {
+  const auto hog = Connect();
+  wire::Command command;
+  command.mutable_open_session()->set_ttl_us(wire::kMaxSessionTtlUs);
+  const auto write = [&] {
+    return hog->Call(wire::FrameType::kWrite, wire::RequestHeader(), command.SerializeAsString());
+  };
+  const std::uint64_t session = write().mod_index();
+  EXPECT_GT(FillWithWatches(*hog), 100U);
+  EXPECT_FALSE(bystander_->Put("large", std::string(wire::kMaxValueBytes, 'v')).has_error());
+
+  // A large frame or reply is rejected, and the connection stays usable.
+  EXPECT_EQ(hog->Put("own", std::string(wire::kMaxValueBytes, 'v')).error().code(),
+            wire::OVERLOADED);
+  EXPECT_EQ(hog->Get("large").error().code(), wire::OVERLOADED);
+  command.mutable_keep_session()->set_id(session);
+  EXPECT_FALSE(write().has_error());
+  EXPECT_FALSE(bystander_->Get("own").found());
+}
+
+TEST_F(ServerMemory, ManyHoldersOfWatchesAreEvictedLargestFirst) {
+  std::vector<std::unique_ptr<RawClient>> hogs(4);
+  for (auto& hog : hogs) {
+    hog = Connect();
+    FillWithWatches(*hog);
+  }
+  EXPECT_TRUE(hogs.front()->ClosedWithin(seconds(10)));
+  EXPECT_TRUE(EventuallyAccepts(256 << 10));
+}
+
+TEST_F(ServerMemory, TheWatchesOfAClosedConnectionAreFreed) {
+  const std::size_t first = FillWithWatches(*Connect());
+  std::size_t later = 0;
+  for (int i = 0; i < 10 && later < first * 9 / 10; ++i) {
+    std::this_thread::sleep_for(milliseconds(1'200));
+    later = FillWithWatches(*Connect());
+  }
+  EXPECT_GE(later, first * 9 / 10);
+}
+
+}  // namespace quorate::server::server_memory_test
