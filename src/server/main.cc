@@ -16,6 +16,7 @@
 #include "base/standard_files.h"
 #include "client/common/scratch_directory.h"
 #include "client/proto/protobuf_log.h"
+#include "src/memory/heap_trimmer.h"
 #include "src/server/config/command_line.h"
 #include "src/server/config/dev_mode.h"
 #include "src/server/http/http_limits.h"
@@ -141,6 +142,7 @@ int Serve(ServerOptions options, int argc, char** argv, std::size_t files) {
     options.data_dir = scratch->path() + "/data";
     options.on_serving = [&] { PrintBanner(DevModeBanner(options), options.log_format, log); };
   }
+  const quorate::memory::HeapTrimmer trimmer(options.memory.budget);
   auto server = Server::Open(options, log);
   if (!server) return fail(server.error());
   const auto ended = (*server)->Run();

@@ -1,0 +1,76 @@
+#include "src/memory/heap_trimmer.h"
+
+#include <malloc.h>
+#include <pthread.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <chrono>
+#include <condition_variable>
+#include <fstream>
+#include <mutex>
+
+namespace quorate::memory {
+namespace {
+
+// Returns 0 if it is unknown.
+std::uint64_t ResidentBytes() {
+  std::uint64_t mapped_pages = 0;
+  std::uint64_t resident_pages = 0;
+  std::ifstream("/proc/self/statm") >> mapped_pages >> resident_pages;
+  return resident_pages * static_cast<std::uint64_t>(::sysconf(_SC_PAGESIZE));
+}
+
+// About the time in which the process could fill `headroom` with new pages.
+std::chrono::milliseconds TimeToFill(std::uint64_t headroom) {
+  constexpr std::uint64_t kBytesPerMillisecond = 2 << 20;
+  return std::chrono::milliseconds(
+      std::clamp<std::uint64_t>(headroom / kBytesPerMillisecond, 10, 1'000));
+}
+
+// By default, glibc raises its threshold for separate mappings up to 32 MiB, and keeps twice that
+// at the top of each arena, where trimming does not reach. Only a large budget can afford this.
+void LimitArenaSlack([[maybe_unused]] std::uint64_t budget) {
+#ifdef __GLIBC__
+  constexpr std::uint64_t kLargeBudgetBytes = std::uint64_t{4} << 30;
+  if (budget >= kLargeBudgetBytes) return;
+  const auto threshold = static_cast<int>(budget / 512);
+  ::mallopt(M_MMAP_THRESHOLD, threshold);
+  ::mallopt(M_TRIM_THRESHOLD, 2 * threshold);
+#endif
+}
+
+void ReleaseFreePages() {
+#ifdef __GLIBC__
+  ::malloc_trim(0);
+#endif
+}
+
+}  // namespace
+
+HeapTrimmer::HeapTrimmer(std::uint64_t budget) : budget_(budget) {
+  LimitArenaSlack(budget);
+  thread_ = std::jthread([this](const std::stop_token& stop) { Run(stop); });
+}
+
+// Pages that are released and needed again cost page faults, so a process that has stopped growing
+// is left alone.
+void HeapTrimmer::Run(const std::stop_token& stop) const {
+  ::pthread_setname_np(::pthread_self(), "trim");
+  std::mutex mutex;
+  std::unique_lock lock(mutex);
+  std::condition_variable_any stopped;
+  std::uint64_t lowest = 0;  // resident memory since the last trim
+  while (!stop.stop_requested()) {
+    std::uint64_t resident = ResidentBytes();
+    if (resident > std::max(budget_ / 2, lowest + budget_ / 32)) {
+      ReleaseFreePages();
+      lowest = resident = ResidentBytes();
+    }
+    lowest = std::min(lowest, resident);
+    const std::uint64_t headroom = budget_ - std::min(budget_, resident);
+    stopped.wait_for(lock, stop, TimeToFill(headroom / 4), [] { return false; });
+  }
+}
+
+}  // namespace quorate::memory
