@@ -9,7 +9,7 @@ Rows with millions of keys: big-scan (time, memory and concurrent gets at --reco
 Scenario rows: idle, restart (1 M keys), catchup (1 GB), soak (--minutes), scale (5 M keys), watch (1,000 watchers, and
   100,000 idle ones), http (needs wrk).
 History rows: history-puts (inside and outside the prefix, also on --baseline and etcd), as-of (a key with 10,000 later
-  versions), history-soak (whether disk and memory level off within --minutes).
+  versions), history-soak (whether disk and memory level off within --minutes, and memory stays within a budget of 512 MiB).
 etcd API rows, which "etcd-api" selects: etcd-puts, etcd-gets, etcd-list (50,000 records in pages), etcd-watch (1,000 watchers).
 "published" selects the rows of the table in docs/reference/benchmarks.md.
 

@@ -12,6 +12,7 @@ from typing import Any
 import wire
 from cluster import ClusterError, wait_until
 from perf import rounds
+from perf.command import peak_mib
 from perf.peers import Etcd
 from perf.rounds import Figures, Results
 from perf.state_rows import Row, Steady
@@ -169,12 +170,13 @@ class HistorySoak(Row):
     name = "history-soak"
     SAMPLES = 180
     LEVEL = 1.1
+    BUDGET_MIB = 512  # small enough for the caches to fill early in the run
     FIGURES = {"disk_mib": "disk", "resident_mib": "resident memory", "history_mib": "stored history"}
 
     def measure(self, with_etcd: bool) -> None:
         options = self.options
         seconds, retention = 60 * options.minutes, f"{options.history_retention:g}s"
-        with Quorate(options) as system:
+        with Quorate(options, flags=("--memory", f"{self.BUDGET_MIB}MiB")) as system:
             system.cluster.administer("history", "on", "--retention", retention, "--max-bytes", "unlimited", "--yes")
             self.progress(f"{self.name}: {options.history_rate:,} puts per second for {options.minutes:g} minutes")
             load, began, samples = Steady(system, options.history_rate, seconds), time.monotonic(), []
@@ -183,7 +185,9 @@ class HistorySoak(Row):
                 time.sleep(max(0.0, began + seconds * taken / count - time.monotonic()))
                 samples.append({"seconds": round(time.monotonic() - began, 1), **self.sample(system)})
             load.wait()
+            peak = max(peak_mib(node.process.pid) for node in system.cluster)
         self.figures = {"minutes": options.minutes, "retention_s": options.history_retention, "samples": samples,
+                        "budget_mib": self.BUDGET_MIB, "peak_resident_mib": round(peak, 2),
                         "offered_per_sec": options.history_rate, **{name: load.total[name] for name in ("ops_per_sec", "errors")}}
         self.say(f"{load.total['ops_per_sec']:,.0f} puts per second, {load.total['errors']} errors, retention {retention}")
         for figure, title in self.FIGURES.items():
@@ -204,6 +208,8 @@ class HistorySoak(Row):
             _, middle, last = thirds(self.figures["samples"], figure)
             growth = last / middle if middle else None
             found.append(target(self.name, f"{title}: last third / middle third", growth, self.LEVEL, at_most=True))
+        found.append(target(self.name, "peak resident memory", self.figures["peak_resident_mib"], self.BUDGET_MIB, at_most=True,
+                            unit=" MiB"))
         return found
 
 

@@ -65,15 +65,18 @@ class EtcdApi(unittest.TestCase):
 
 
 class Soak(unittest.TestCase):
-    def missed(self, disk, ops_per_sec=100):
+    def missed(self, disk, ops_per_sec=100, peak_mib=60):
         row = HistorySoak(None, print)
-        row.figures = {"ops_per_sec": ops_per_sec, "offered_per_sec": 100,
+        row.figures = {"ops_per_sec": ops_per_sec, "offered_per_sec": 100, "peak_resident_mib": peak_mib,
                        "samples": [{"disk_mib": size, "resident_mib": 50, "history_mib": 5} for size in disk]}
         return [verdict.what.split()[0] for verdict in row.verdicts() if verdict.missed]
 
     def test_a_sawtooth_levels_off_and_steady_growth_does_not(self):
         self.assertEqual(self.missed([10, 50, 100, 200, 100, 200]), [])
         self.assertEqual(self.missed([100, 120, 140, 160, 180, 200]), ["disk:"])
+
+    def test_a_level_above_the_budget_does_not_pass(self):
+        self.assertEqual(self.missed([100] * 6, peak_mib=HistorySoak.BUDGET_MIB + 1), ["peak"])
 
     def test_a_stalled_load_does_not_pass(self):
         self.assertEqual(self.missed([100] * 6, ops_per_sec=50), ["share"])
