@@ -11,7 +11,13 @@ constexpr std::uint64_t kMaxDefaultCacheBytes = 4096 * kMiB;
 // Larger memtables and buffers bring no measurable gain.
 constexpr std::uint64_t kMaxBufferBytes = 64 * kMiB;
 constexpr std::uint64_t kMinClientBytes = 32 * kMiB;
-constexpr std::uint64_t kFixedRuntimeBytes = 160 * kMiB;
+// Mostly for one command, which may replace 64 MiB of records. With history, the memtable then
+// holds up to twice that, and watchers need the old values too.
+constexpr std::uint64_t kFixedRuntimeBytes = 192 * kMiB;
+// A small budget has little to spare for a cache, which gets a quarter of what exceeds this size.
+constexpr std::uint64_t kBytesBeforeCache = 352 * kMiB;
+// More than the limits of the state machine allow sessions to use.
+constexpr std::uint64_t kMaxSessionBytes = 320 * kMiB;
 
 std::uint64_t WholeMebibytes(std::uint64_t bytes) {
   return bytes / kMiB * kMiB;
@@ -19,15 +25,15 @@ std::uint64_t WholeMebibytes(std::uint64_t bytes) {
 
 }  // namespace
 
-// Two memtables grow to 125% when flushes lag. Scans retain up to four more, and a replica check
-// two.
+// Two memtables grow to 125% when flushes lag. Scans retain up to four more, and replica checks
+// three.
 std::uint64_t Plan::memtables() const {
-  return memtable * 17 / 2;
+  return memtable * 19 / 2;
 }
 
 std::uint64_t Plan::total() const {
-  return record_cache + block_cache + memtables() + recent_changes + replication + clients +
-         reserve + runtime;
+  return record_cache + block_cache + memtables() + recent_changes + replication + sessions +
+         clients + reserve + runtime;
 }
 
 Plan MakePlan(const Sizes& sizes, std::uint64_t available) {
@@ -36,7 +42,8 @@ Plan MakePlan(const Sizes& sizes, std::uint64_t available) {
   const auto buffer = [budget](std::uint64_t divisor) {
     return std::min(WholeMebibytes(budget / divisor), kMaxBufferBytes);
   };
-  const std::uint64_t cache = WholeMebibytes(budget / 6);
+  const std::uint64_t cache =
+      WholeMebibytes(std::min(budget / 6, (budget - std::min(budget, kBytesBeforeCache)) / 4));
   Plan plan;
   plan.record_cache =
       sizes.record_cache.value_or(sizes.budget ? cache : std::min(cache, kMaxDefaultCacheBytes));
@@ -44,6 +51,7 @@ Plan MakePlan(const Sizes& sizes, std::uint64_t available) {
   plan.memtable = sizes.memtable.value_or(buffer(64));
   plan.recent_changes = sizes.recent_changes.value_or(buffer(32));
   plan.replication = buffer(16);
+  plan.sessions = std::min(WholeMebibytes(budget / 32), kMaxSessionBytes);
   plan.reserve = buffer(64);
   plan.runtime = kFixedRuntimeBytes + WholeMebibytes(budget / 16);
 

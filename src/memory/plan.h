@@ -1,8 +1,9 @@
 // src/memory: a node's memory budget (--memory). Reading order:
 //
-//   plan.h     this file: divides the budget between purposes
-//   pool.h     the part for the requests and replies of all ports
-//   account.h  one connection's share of that part
+//   plan.h          this file: divides the budget between purposes
+//   pool.h          the part for the requests and replies of all ports
+//   account.h       one connection's share of that part
+//   heap_trimmer.h  returns freed memory to the kernel
 #pragma once
 
 #include <cstdint>
@@ -29,6 +30,7 @@ struct Plan {
   std::uint64_t memtable = 0;        // the size of one
   std::uint64_t recent_changes = 0;  // for watches
   std::uint64_t replication = 0;     // log entries that are not yet replicated and applied
+  std::uint64_t sessions = 0;        // and their cached responses
   std::uint64_t clients = 0;
   std::uint64_t native_clients = 0;  // the part of `clients` that the native port may use
   std::uint64_t reserve = 0;         // for keep-alives, health checks and administration

@@ -53,7 +53,7 @@ quorate_library(quorate_server
   peer/handshake.cc peer/message_validation.cc peer/peer_inbound.cc peer/peer_lane.cc peer/peer_prober.cc
   peer/etcd_urls.cc peer/peer_transport.cc
   protocol/errors.cc protocol/member_list.cc protocol/membership_errors.cc protocol/operations.cc protocol/read_consistency.cc
-  protocol/required_feature.cc protocol/scan_page_writer.cc
+  protocol/required_feature.cc protocol/scan_page_writer.cc protocol/session_memory.cc
   protocol/stages.cc protocol/command_traits.cc protocol/command_validation.cc protocol/known_fields.cc
   protocol/leader_validation.cc protocol/write_errors.cc
   rpc/past_reads.cc rpc/record_lookup.cc service/history_handler.cc service/lease_handler.cc

@@ -1,8 +1,10 @@
 // What commands work on: the keys, and the state's own rows beside them.
 #pragma once
 
+#include <cstddef>
 #include <string_view>
 
+#include "base/bytes.h"
 #include "storage/state/readable_state.h"
 #include "storage/state/state_machine.h"
 
@@ -26,6 +28,10 @@ class KeySpace : public ReadableState {
   // True once the current entry has copied wire::kMaxVisitedBytes of replaced records into history.
   // A command that deletes in steps then leaves the remaining keys to its next step.
   virtual bool StepIsFull() const { return false; }
+  // While an entry writes very much, values of kMinSharedBytes or more are stored in shared buffers.
+  // Returns that copy of `value` if it is the last such value that was written, or else nothing.
+  static constexpr std::size_t kMinSharedBytes = 8 << 10;
+  virtual Bytes FindShared(std::string_view /*value*/) const { return {}; }
 
   // db/engine.h lists the kinds of rows.
   virtual void PutRow(std::string_view name, std::string_view value) = 0;

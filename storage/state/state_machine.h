@@ -96,6 +96,7 @@ struct SessionStats {
   std::uint64_t leases = 0;         // that have not ended
   std::uint64_t ending_leases = 0;  // ended, and their keys are not all gone yet
   std::uint64_t expired_leases = 0;  // since it was opened
+  std::uint64_t memory_bytes = 0;   // of the sessions and their cached responses
   bool history_pending = false;     // History::pending()
   bool history_backlog = false;     // History::backlog()
 };
@@ -111,6 +112,14 @@ struct Due {
 // The storage engine's background work, for slowing writers down before it falls behind.
 struct EngineLoad {
   double write_pressure = 0;  // 0: compactions keep up; 1: flushes are about to block
+};
+
+// The bytes that the state machine holds in memory now. SessionStats has those of sessions.
+struct MemoryUse {
+  std::uint64_t record_cache = 0;
+  std::uint64_t block_cache = 0;
+  std::uint64_t memtables = 0;  // including flushed ones that are kept for views or for reuse
+  std::uint64_t recent_changes = 0;
 };
 
 // A value and the position whose state it is: exactly that one, never a mixture.
@@ -208,6 +217,8 @@ class StateMachine {
 
   // Cheap enough for every pass of the event loop. Any thread.
   virtual EngineLoad load() const { return {}; }
+  // Any thread.
+  virtual MemoryUse memory() const { return {}; }
   // Asks for the disk space of deleted and overwritten keys to be freed soon. Does not wait.
   virtual void ReclaimSpace() {}
 

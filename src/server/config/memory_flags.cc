@@ -29,6 +29,13 @@ Validation<> ApplyMemoryFlags(const Flags& flags, ServerOptions& options) {
   options.database.memtable_bytes = plan.memtable;
   options.database.watch_bytes = plan.recent_changes;
   options.database.cache_bytes = plan.record_cache;
+  options.database.block_cache_bytes = plan.block_cache;
+  options.service.max_session_bytes = plan.sessions;
+  // The backlog and the cached entries overlap, and the client pool also pays for the backlog. That
+  // leaves room for the entries in flight to followers.
+  options.replica.raft.max_backlog_bytes = plan.replication;
+  options.replica.raft.max_cached_bytes = plan.replication / 4;
+  options.replica.raft.max_inflight_bytes = plan.replication / 8;
   if (plan.total() <= plan.budget) return {};
   const std::uint64_t missing_mebibytes = ((plan.total() - plan.budget) >> 20) + 1;
   return tl::make_unexpected(

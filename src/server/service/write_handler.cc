@@ -21,6 +21,7 @@
 #include "src/server/protocol/command_validation.h"
 #include "src/server/protocol/errors.h"
 #include "src/server/protocol/leader_validation.h"
+#include "src/server/protocol/session_memory.h"
 #include "src/server/protocol/write_errors.h"
 #include "src/server/rpc/request_tracker.h"
 #include "src/server/rpc/responder.h"
@@ -120,6 +121,12 @@ void WriteHandler::Handle(const wire::Frame& frame, Request request) {
   // An opening write may be a retry, which needs no further session.
   if (command_.has_open_session()) {
     if (auto valid = ValidateSessionCount(deps_.replica.state().sessions()); !valid) {
+      return reject(std::move(valid.error()));
+    }
+  }
+  if (ExceedsGuaranteedWindow(command_.session()) && leading_term_ != 0) {
+    const std::uint64_t used = deps_.replica.state().sessions().memory_bytes;
+    if (auto valid = ValidateSessionMemory(used, deps_.limits.max_session_bytes); !valid) {
       return reject(std::move(valid.error()));
     }
   }

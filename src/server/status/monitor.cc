@@ -33,8 +33,17 @@ void SampleMemory(const memory::Pools& pools, Metrics& metrics) {
   use["reserve"] = pools.reserve->used();
 }
 
-}  // namespace
-namespace {
+void SampleMemory(const Replica& replica, const PeerQueues& queues, Metrics& metrics) {
+  const storage::MemoryUse state = replica.state().memory();
+  auto& use = metrics.memory_use;
+  use["record_cache"] = state.record_cache;
+  use["block_cache"] = state.block_cache;
+  use["memtables"] = state.memtables;
+  use["recent_changes"] = state.recent_changes;
+  use["sessions"] = replica.state().sessions().memory_bytes;
+  use["replication"] = replica.core().log().cached_bytes();
+  for (const auto& [peer, bytes] : queues) use["replication"] += bytes;
+}
 
 constexpr std::size_t kDefaultSeconds = 60;
 constexpr auto kReplace = nlohmann::json::error_handler_t::replace;
@@ -63,6 +72,7 @@ std::string Monitor::MetricsPage(const HttpLoad& http) {
     queues[member.id] = deps_.transport.QueuedBytes(member.id);
   }
   SampleMemory(deps_.service.pools(), deps_.metrics);
+  SampleMemory(deps_.replica, queues, deps_.metrics);
   const storage::SessionStats sessions = deps_.replica.state().sessions();
   deps_.metrics.expired_leases = sessions.expired_leases;
   deps_.metrics.expired_keys = sessions.expired_keys;

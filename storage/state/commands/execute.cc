@@ -310,7 +310,7 @@ Status ExecuteOpening(const wire::Command& command, MutationContext context, Ses
   first.set_id(sessions.tokens().SessionOf(token));
   if (first.id() != 0) {
     // Seq 1 is either cached or acknowledged, so it is never admitted again.
-    sessions.Admit(first, share, context.keys, applied);
+    QUORATE_RETURN_IF_ERROR(sessions.Admit(first, share, context.keys, applied));
     return {};
   }
   if (access != nullptr && !access->Allows(command)) {
@@ -320,9 +320,9 @@ Status ExecuteOpening(const wire::Command& command, MutationContext context, Ses
   if (!sessions.OpenWithToken(command, share, context.keys, applied)) return {};
   context.session = applied.index;
   first.set_id(applied.index);
-  if (sessions.Admit(first, share, context.keys, applied)) {
-    QUORATE_RETURN_IF_ERROR(ExecuteWrite(command, context, applied));
-  }
+  const Result<bool> admitted = sessions.Admit(first, share, context.keys, applied);
+  if (!admitted) return Forward(admitted);
+  if (*admitted) QUORATE_RETURN_IF_ERROR(ExecuteWrite(command, context, applied));
   if (applied.outcome != Outcome::kDone) return sessions.Close(applied.index, context.keys);
   sessions.Keep(first, context.keys, applied);
   return {};
@@ -345,7 +345,9 @@ Status ExecuteOnce(const wire::Command& command, const MutationContext& context,
     return {};
   }
   const Share share = ShareOf(command, access, context.features);
-  if (!sessions.Admit(command.session(), share, context.keys, applied)) return {};
+  const Result<bool> admitted = sessions.Admit(command.session(), share, context.keys, applied);
+  if (!admitted) return Forward(admitted);
+  if (!*admitted) return {};
   QUORATE_RETURN_IF_ERROR(IsGuarded(command, context.features)
                               ? ExecuteGuarded(command, context, beside, access, applied)
                               : ExecuteIfAllowed(command, context, beside, access, applied));

@@ -33,7 +33,7 @@ class RangeExecution {
         reader_(state_, context.index - 1, history, context.visits) {}
 
   Checked<> Run(const wire::RangeTransaction& transaction, wire::RangeTransactionResult& result);
-  void Commit() const;
+  void Commit();
 
  private:
   Checked<bool> AllHold(const wire::RangeTransaction& transaction) const;
@@ -162,17 +162,15 @@ Checked<> RangeExecution::AddItem(std::string key, Record record,
 }
 
 // Watchers see the changes in this order.
-void RangeExecution::Commit() const {
-  for (const auto* staged : staged_.in_order()) {
-    const std::string& key = staged->first;
-    const StagedWrite& write = staged->second;
+void RangeExecution::Commit() {
+  staged_.Consume([this](const std::string& key, const StagedWrite& write) {
     if (write.previous) context_.RemoveIndexRows(key, *write.previous);
     if (write.head) {
       context_.Write(key, *write.head, write.value());
     } else if (write.previous) {
       context_.keys.DeleteRecord(key, *write.previous, write.previous->value);
     }
-  }
+  });
 }
 
 }  // namespace

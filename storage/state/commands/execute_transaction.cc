@@ -43,10 +43,11 @@ class Staged final : public KeySpace {
     rows_[name] = std::nullopt;
   }
 
-  void Commit() const {
-    for (const auto& [key, record] : records_) {
+  void Commit() {
+    for (auto& [key, record] : records_) {
       if (record) {
         keys_.Put(key, *record, record->value);
+        record.reset();  // frees the value, which `keys_` has copied
       } else {
         keys_.Delete(key);
       }

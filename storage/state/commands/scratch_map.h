@@ -35,6 +35,8 @@ class ScratchMap {
   // In order of the names.
   auto begin() const { return map_.begin(); }
   auto end() const { return map_.end(); }
+  auto begin() { return map_.begin(); }
+  auto end() { return map_.end(); }
 
  private:
   std::array<std::byte, 2048> first_block_;

@@ -16,6 +16,13 @@ SessionResponse* SessionResponses::Find(std::uint64_t seq) {
   return position != responses_.end() && position->seq == seq ? &*position : nullptr;
 }
 
+bool SessionResponses::HasLongResult(std::uint64_t seq) const {
+  const std::span<const SessionResponse> kept = all();
+  if (kept.empty() || kept.back().seq < seq) return false;
+  const auto found = std::ranges::lower_bound(kept, seq, {}, &SessionResponse::seq);
+  return found->seq == seq && found->long_bytes != 0;
+}
+
 bool SessionResponses::Add(SessionResponse response) {
   if (SessionResponse* const same = Find(response.seq)) {
     *same = std::move(response);

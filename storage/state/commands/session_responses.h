@@ -18,8 +18,9 @@ struct SessionResponse {
   raft::Position executed;
   Outcome outcome = Outcome::kDone;
   bool found = false;
+  std::uint32_t long_bytes = 0;  // the size of a long result, which is kept only in a row
   std::uint64_t have = 0;
-  std::string result;
+  std::string result;  // a short result
 };
 
 // Responses in order of seq. They are contiguous in memory because each write batch encodes all of
@@ -28,6 +29,7 @@ struct SessionResponse {
 class SessionResponses {
  public:
   std::span<const SessionResponse> all() const { return std::span(responses_).subspan(dropped_); }
+  bool HasLongResult(std::uint64_t seq) const;
   std::size_t size() const { return responses_.size() - dropped_; }
   // Returns null if there is no such response. The pointer is valid until the next change.
   SessionResponse* Find(std::uint64_t seq);

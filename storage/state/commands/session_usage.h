@@ -43,6 +43,7 @@ class SessionUsage {
   void AddResponseBytes(Account account, std::size_t bytes);
   void RemoveResponseBytes(Account account, std::size_t bytes);
 
+  std::size_t response_bytes() const { return total_.response_bytes; }
   std::size_t SessionsOf(std::string_view user) const;
   bool MayOpenSession(std::string_view limited_user) const;
   bool MayCacheResponse(Account account, Share share) const;

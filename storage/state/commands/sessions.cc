@@ -10,6 +10,7 @@
 #include "client/proto/limits.h"
 #include "raft/injected_bugs.h"
 #include "storage/state/ordered_number.h"
+#include "storage/state/stored_record.h"
 
 namespace quorate::storage {
 namespace {
@@ -46,14 +47,14 @@ std::uint64_t SaturatingAdd(std::uint64_t a, std::uint64_t b) {
 }
 
 std::size_t BytesOf(const SessionResponse& answer) {
-  return answer.result.size() + kAnswerOverhead;
+  return answer.result.size() + answer.long_bytes + kAnswerOverhead;
 }
 
 void AppendAnswer(std::string& out, const SessionResponse& answer) {
   AppendVarints(out, answer.seq, answer.executed.index, answer.executed.term,
                 static_cast<std::uint64_t>(answer.outcome) << 1 | (answer.found ? 1 : 0),
-                answer.have, answer.result.size());
-  if (!answer.result.empty() && answer.result.size() <= kShortResult) out += answer.result;
+                answer.have, answer.result.size() + answer.long_bytes);
+  if (!answer.result.empty()) out += answer.result;
 }
 
 std::string EncodeHead(const Session& session) {
@@ -81,7 +82,7 @@ bool TakeAnswer(std::string_view& in, Session& session) {
   const auto [seq, index, term, outcome, have, bytes] = numbers;
   if ((outcome >> 1) > static_cast<std::uint64_t>(kLastOutcome)) return false;
   SessionResponse answer{
-      seq, {index, term}, static_cast<Outcome>(outcome >> 1), outcome % 2 == 1, have, {}};
+      seq, {index, term}, static_cast<Outcome>(outcome >> 1), outcome % 2 == 1, 0, have, {}};
   if (bytes <= kShortResult) {
     if (in.size() < bytes) return false;
     answer.result = in.substr(0, bytes);
@@ -132,6 +133,7 @@ Status Sessions::RemoveRow(std::string_view row, KeySpace& keys) {
 void Sessions::Clear() {
   table_.clear();
   usage_ = {};
+  long_result_bytes_ = 0;
   tokens_ = {};
   open_ = clock_us_ = 0;
   orphaned_rows_.clear();
@@ -167,8 +169,9 @@ bool Sessions::LoadRow(std::string_view name, std::string_view value) {
     return true;
   }
   SessionResponse* const answer = session->second.answers.Find(*seq);
-  if (answer == nullptr || !answer->result.empty()) return false;
-  answer->result = value;
+  if (answer == nullptr || !answer->result.empty() || answer->long_bytes != 0) return false;
+  answer->long_bytes = static_cast<std::uint32_t>(value.size());
+  long_result_bytes_ += value.size();
   session->second.answer_bytes += value.size();
   usage_.AddResponseBytes(session->second.account, value.size());
   return true;
@@ -193,6 +196,14 @@ void Sessions::WriteRows(KeySpace& rows) {
     }
   }
   touched_.clear();
+}
+
+SessionStats Sessions::stats() const {
+  return {.open = open_,
+          .ending = table_.size() - open_,
+          .clock_us = clock_us_,
+          .memory_bytes = table_.size() * sizeof(Table::value_type) + usage_.response_bytes() -
+                          long_result_bytes_};
 }
 
 std::vector<std::uint64_t> Sessions::Due(std::uint64_t clock_us, std::size_t max) const {
@@ -242,7 +253,8 @@ void Sessions::DropAnswers(std::uint64_t id, Session& session, std::size_t count
   std::size_t bytes = 0;
   for (const SessionResponse& answer : session.answers.all().first(count)) {
     bytes += BytesOf(answer);
-    if (answer.result.size() > kShortResult) rows.DeleteRow(ResultName(id, answer.seq));
+    long_result_bytes_ -= answer.long_bytes;
+    if (answer.long_bytes != 0) rows.DeleteRow(ResultName(id, answer.seq));
   }
   session.answer_bytes -= bytes;
   usage_.RemoveResponseBytes(session.account, bytes);
@@ -262,7 +274,18 @@ bool Sessions::TooManyPending(const Session& session, Share share, Applied& appl
   return false;
 }
 
-bool Sessions::Admit(const wire::SessionRef& ref, Share share, KeySpace& rows, Applied& applied) {
+bool Sessions::RepeatsLongResult(const wire::Command& command) const {
+  if (long_result_bytes_ == 0) return false;
+  const auto is_long = [this](std::uint64_t id, std::uint64_t seq) {
+    const auto session = table_.find(id);
+    return session != table_.end() && session->second.answers.HasLongResult(seq);
+  };
+  return (command.has_opening() && is_long(tokens_.SessionOf(command.opening().token()), 1)) ||
+         (command.has_session() && is_long(command.session().id(), command.session().seq()));
+}
+
+Result<bool> Sessions::Admit(const wire::SessionRef& ref, Share share, KeySpace& rows,
+                             Applied& applied) {
   if (ref.seq() == 0 || ref.acked_below() > ref.seq()) {
     Refuse(applied, Outcome::kRejected);
     return false;
@@ -288,7 +311,13 @@ bool Sessions::Admit(const wire::SessionRef& ref, Share share, KeySpace& rows, A
     applied.found = answer.found;
     applied.have = answer.have;
     applied.result = answer.result;
-    applied.touched_bytes = answer.result.size();
+    if (answer.long_bytes != 0) {
+      Result<std::optional<std::string>> row = rows.GetRow(ResultName(ref.id(), ref.seq()));
+      if (!row) return Forward(row);
+      if (!*row) return FailForm();
+      applied.result = std::move(**row);
+    }
+    applied.touched_bytes = applied.result.size();
     return false;
   }
   QUORATE_INJECTED_BUG(kDedupeByHighestSeq) {
@@ -307,14 +336,18 @@ bool Sessions::Admit(const wire::SessionRef& ref, Share share, KeySpace& rows, A
 void Sessions::Keep(const wire::SessionRef& ref, KeySpace& rows, const Applied& applied) {
   Session* session = FindOpen(ref.id());
   if (session == nullptr) return;
-  SessionResponse answer{ref.seq(), applied.executed, applied.outcome, applied.found, applied.have,
-                       applied.result};
+  SessionResponse answer{ref.seq(), applied.executed, applied.outcome, applied.found, 0, applied.have,
+                         {}};
+  if (applied.result.size() > kShortResult) {
+    answer.long_bytes = static_cast<std::uint32_t>(applied.result.size());
+    long_result_bytes_ += answer.long_bytes;
+    rows.PutRow(ResultName(ref.id(), ref.seq()), applied.result);
+  } else {
+    answer.result = applied.result;
+  }
   session->last_seq = std::max(session->last_seq, ref.seq());
   session->answer_bytes += BytesOf(answer);
   usage_.AddResponseBytes(session->account, BytesOf(answer));
-  if (answer.result.size() > kShortResult) {
-    rows.PutRow(ResultName(ref.id(), ref.seq()), answer.result);
-  }
   const bool first = session->answers.Add(std::move(answer));
   QUORATE_INJECTED_BUG(kNoDedupe) return;
   QUORATE_ASSERT(first, "of one session, no seq is executed twice");

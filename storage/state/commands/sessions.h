@@ -36,7 +36,7 @@ struct Session {
   SessionUsage::Account account{};  // of `user`
 };
 
-// In memory as a whole, so that a write of a session reads nothing from the disk. Changes go to
+// In memory except for long results, so that only a retry may read from the disk. Changes go to
 // rows of the key space, in the batch that holds what else the commands did; a session's row once
 // in a batch, by WriteRows(). A batch that could not be written: Clear(), and load the rows again.
 //
@@ -63,9 +63,7 @@ class Sessions {
   bool LoadRow(std::string_view name, std::string_view value);
   void WriteRows(KeySpace& rows);
 
-  SessionStats stats() const {
-    return {.open = open_, .ending = table_.size() - open_, .clock_us = clock_us_};
-  }
+  SessionStats stats() const;
   std::uint64_t clock_us() const { return clock_us_; }
   std::vector<std::uint64_t> Due(std::uint64_t clock_us, std::size_t max) const;
 
@@ -75,8 +73,10 @@ class Sessions {
   // Whether the command that `ref` names is to be executed. If not, `applied` says why, or has the
   // answer of then. If so, Keep() follows with the answer.
   // `share`: whether the session's user is limited to a share (session_usage.h).
-  bool Admit(const wire::SessionRef& ref, Share share, KeySpace& rows, Applied& applied);
+  Result<bool> Admit(const wire::SessionRef& ref, Share share, KeySpace& rows, Applied& applied);
   void Keep(const wire::SessionRef& ref, KeySpace& rows, const Applied& applied);
+  // True if Admit() may have to read the row of a long result for this command.
+  bool RepeatsLongResult(const wire::Command& command) const;
 
   // Opens the session of an opening write whose token no session has. If it returns false,
   // `applied` has the reason.
@@ -126,6 +126,7 @@ class Sessions {
   std::uint64_t open_ = 0;
   std::uint64_t clock_us_ = 0;
   SessionUsage usage_;
+  std::size_t long_result_bytes_ = 0;  // the part of usage_ that is not in memory
   OpeningTokens tokens_;
   // Since the last WriteRows().
   std::vector<std::string> orphaned_rows_;  // found by LoadRow()

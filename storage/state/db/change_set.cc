@@ -1,6 +1,7 @@
 #include "storage/state/db/change_set.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "storage/state/env/page_cache.h"
 #include "storage/state/overlay_cursor.h"
@@ -14,10 +15,18 @@ constexpr std::size_t kMaxKeptChanges = 256;
 constexpr std::size_t kMaxKeptValueBytes = 16 << 10;
 // A read searches up to this many buffered changes linearly.
 constexpr std::size_t kMaxUnsortedChanges = 256;
+// Only commands that write many keys reach this size.
+constexpr std::size_t kMaxBufferBytes = 4 << 20;
 
 }  // namespace
 
 StoredChange& ChangeSet::Add(Family family, std::string_view key) {
+  if (buffer_bytes_ > kMaxBufferBytes && overflow_sink_) {
+    overflow_sink_(changes());
+    EmptyBuffer();
+    overflowed_ = true;
+  }
+  buffer_bytes_ += sizeof(StoredChange) + key.size();
   if (count_ == changes_.size()) changes_.emplace_back();
   StoredChange& change = changes_[count_++];
   change.family = family;
@@ -27,9 +36,24 @@ StoredChange& ChangeSet::Add(Family family, std::string_view key) {
   return change;
 }
 
+void ChangeSet::FinishPut(StoredChange& change) {
+  bytes_ += change.stored.size();
+  buffer_bytes_ += change.stored.size();
+  if (!overflowed_ || change.stored.size() < kMinSharedBytes) return;
+  change.shared = Bytes::Copy(change.stored);
+  last_shared_ = change.shared;
+}
+
+Bytes ChangeSet::FindShared(std::string_view value) const {
+  const std::string_view stored = last_shared_.view();
+  if (!stored.ends_with(value)) return {};
+  return last_shared_.Share(stored.substr(stored.size() - value.size()));
+}
+
 void ChangeSet::Put(std::string_view key, const RecordHead& head, std::string_view value) {
-  bytes_ +=
-      Add(Family::kRecords, key).stored.append(RecordPrefix(head).view()).append(value).size();
+  StoredChange& change = Add(Family::kRecords, key);
+  change.stored.append(RecordPrefix(head).view()).append(value);
+  FinishPut(change);
 }
 
 void ChangeSet::Delete(std::string_view key) {
@@ -38,7 +62,9 @@ void ChangeSet::Delete(std::string_view key) {
 }
 
 void ChangeSet::PutRow(std::string_view name, std::string_view value) {
-  bytes_ += Add(Family::kRows, name).stored.append(value).size();
+  StoredChange& change = Add(Family::kRows, name);
+  change.stored.append(value);
+  FinishPut(change);
 }
 
 void ChangeSet::DeleteRow(std::string_view name) {
@@ -48,18 +74,25 @@ void ChangeSet::DeleteRow(std::string_view name) {
 
 void ChangeSet::Clear() {
   DropPreloaded();
+  EmptyBuffer();
+  bytes_ = 0;
+  if (std::exchange(overflowed_, false)) last_shared_ = {};
+}
+
+void ChangeSet::EmptyBuffer() {
   if (changes_.size() > kMaxKeptChanges) {
     changes_.resize(kMaxKeptChanges);
     changes_.shrink_to_fit();
   }
   for (StoredChange& change : std::span(changes_).first(std::min(count_, changes_.size()))) {
     if (change.stored.capacity() > kMaxKeptValueBytes) std::string().swap(change.stored);
+    if (overflowed_) change.shared = {};
   }
   for (SortedChanges& sorted : sorted_) {
     if (sorted.covered > 0) sorted = {};
   }
   count_ = 0;
-  bytes_ = 0;
+  buffer_bytes_ = 0;
 }
 
 const ChangeSet::SortedChanges& ChangeSet::Sorted(Family family) const {

@@ -31,6 +31,12 @@ class ChangeSet final : public KeySpace {
   void Delete(std::string_view key) override;
   void PutRow(std::string_view name, std::string_view value) override;
   void DeleteRow(std::string_view name) override;
+  Bytes FindShared(std::string_view value) const override;
+
+  // While a sink is set, a buffer that exceeds a few MiB is passed to it and emptied. The sink must
+  // add the changes to the state. Requires that no key is preloaded.
+  using Sink = std::function<void(std::span<const StoredChange>)>;
+  void SetOverflowSink(Sink sink) { overflow_sink_ = std::move(sink); }
 
   // Reads `key` if that needs no disk access, so that Get() can neither wait nor fail for it.
   // Returns the size of the value, or nullopt if the key was not loaded. The text of `key` must
@@ -40,7 +46,8 @@ class ChangeSet final : public KeySpace {
 
   // The buffered changes, oldest first.
   std::span<const StoredChange> changes() const { return {changes_.data(), count_}; }
-  std::size_t bytes() const { return bytes_; }  // of the stored values and the deleted names
+  // The size of the stored values and the deleted names, including those that have overflowed.
+  std::size_t bytes() const { return bytes_; }
   void Clear();
 
  private:
@@ -52,6 +59,8 @@ class ChangeSet final : public KeySpace {
   };
 
   StoredChange& Add(Family family, std::string_view key);
+  void FinishPut(StoredChange& change);
+  void EmptyBuffer();
   const SortedChanges& Sorted(Family family) const;
   // Returns null if the name has no buffered change.
   const StoredChange* FindChange(Family family, std::string_view name) const;
@@ -60,6 +69,10 @@ class ChangeSet final : public KeySpace {
   std::vector<StoredChange> changes_;  // elements from count_ on are kept to reuse their memory
   std::size_t count_ = 0;
   std::size_t bytes_ = 0;
+  std::size_t buffer_bytes_ = 0;  // the memory of changes()
+  Sink overflow_sink_;
+  bool overflowed_ = false;
+  Bytes last_shared_;
   mutable std::array<SortedChanges, 2> sorted_;  // by family
   std::vector<std::pair<std::string_view, std::optional<Record>>> preloaded_;
 };

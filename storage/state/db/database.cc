@@ -3,6 +3,7 @@
 #include <rocksdb/db.h>
 #include <rocksdb/utilities/checkpoint.h>
 
+#include <algorithm>
 #include <limits>
 #include <mutex>
 #include <utility>
@@ -19,6 +20,7 @@
 #include "storage/state/db/state_reader.h"
 #include "storage/state/env/page_cache.h"
 #include "storage/state/env/read_ahead.h"
+#include "storage/state/memory/block_pool.h"
 #include "storage/state/memory/record_cache.h"
 #include "storage/state/stored_record.h"
 #include "storage/state/watch/change_log.h"
@@ -31,8 +33,12 @@ namespace {
 // A longer record enters the record cache only when it is read, because the copy is expensive.
 constexpr std::size_t kMaxCachedOnFlush = 32 << 10;
 
-// Views may retain flushed layers up to this multiple of the memtable size.
+// Scans and replica checks may retain flushed layers up to these multiples of the memtable size.
+// src/memory/plan.cc counts on them.
 constexpr std::uint64_t kMemtablesForViews = 4;
+constexpr std::uint64_t kMemtablesForChecks = 3;
+// One batch may overfill a tiny memtable many times.
+constexpr std::uint64_t kMinBytesForChecks = 16 << 20;
 // A database of up to this multiple of the record cache is assumed to fit in the page cache. With
 // the default size of the record cache, that is at most a quarter of the memory.
 constexpr std::uint64_t kCachesForReadAhead = 2;
@@ -43,19 +49,23 @@ class Database final : public StateMachine {
            raft::Position applied, std::optional<raft::Configuration> configuration)
       : options_(options),
         engine_(std::move(engine)),
-        layers_(
-            std::make_shared<MemtableLayers>(applied, kMemtablesForViews * options.memtable_bytes)),
+        layers_(std::make_shared<MemtableLayers>(
+            applied, kMemtablesForViews * options.memtable_bytes,
+            std::max(kMemtablesForChecks * options.memtable_bytes, kMinBytesForChecks))),
         cache_(options.cache_bytes),
         reader_(*engine_, layers_, cache_),
         change_log_(applied.index, options.watch_bytes),
-        applier_(reader_, *layers_, change_log_, std::move(configuration),
-                 [this](const wire::Verify& verify) { StartVerification(verify); }),
+        applier_(
+            reader_, *layers_, change_log_, std::move(configuration),
+            [this](const wire::Verify& verify) { StartVerification(verify); },
+            [this] { flusher_.WaitForFrozenLayer(); }),
         hasher_(options.verify_rate),
         read_ahead_([this] {
           return Database::disk_bytes() <= kCachesForReadAhead * options_.cache_bytes;
         }),
         flusher_(engine_, layers_, options.memtable_bytes, applied, change_log_,
                  [this](const Layer& layer) { CacheLayer(layer); }) {
+    BlockPool::Shared().SetCapacity(ApplyThrottle::HardLimit(options.memtable_bytes));
     ReadRecentChangesFile(*engine_, applied.index, change_log_);
   }
   Status Load() { return applier_.Load(); }
@@ -83,6 +93,7 @@ class Database final : public StateMachine {
   }
   Status Flush() override { return flusher_.Flush(); }
   EngineLoad load() const override { return flusher_.load(); }
+  MemoryUse memory() const override;
   void ReclaimSpace() override { flusher_.ReclaimSpace(); }
   std::optional<raft::Configuration> configuration() const override {
     return applier_.configuration();
@@ -129,7 +140,7 @@ std::vector<Applied> Database::ApplyAtOnce(std::span<const raft::Entry> entries)
 }
 
 void Database::StartVerification(const wire::Verify& verify) {
-  hasher_.Start(std::make_unique<DatabaseView>(engine_, layers_, MemtableLayers::Lifetime::kPinned),
+  hasher_.Start(std::make_unique<DatabaseView>(engine_, layers_, MemtableLayers::Lifetime::kCheck),
                 verify.first(), verify.last());
 }
 
@@ -144,7 +155,8 @@ Result<std::optional<ReadOutcome>> Database::Get(std::string_view key, Cost cost
     out.record = DecodeRecord(*stored);
     well_formed = out.record.has_value();
   };
-  const bool in_layers = layers_->Find(Family::kRecords, key, read_point, decode);
+  const bool in_layers =
+      layers_->Find(Family::kRecords, key, MemtableLayers::Reader::kOther, read_point, decode);
   out.at = read_point.at;
   std::string cached;
   if (!in_layers && cache_.Get(key, cached)) {
@@ -195,6 +207,13 @@ void Database::CacheLayer(const Layer& layer) const {
       cache_.Remove(key->text());
     }
   }
+}
+
+MemoryUse Database::memory() const {
+  return {.record_cache = cache_.bytes(),
+          .block_cache = engine_->block_cache->GetUsage(),
+          .memtables = layers_->bytes() + layers_->retained_bytes() + BlockPool::Shared().bytes(),
+          .recent_changes = change_log_.bytes()};
 }
 
 std::uint64_t Database::disk_bytes() const {

@@ -33,8 +33,10 @@ namespace quorate::storage {
 struct DatabaseOptions {
   // What is written in memory until it goes to the disk at once. While that goes on, as much again.
   std::uint64_t memtable_bytes = 64 << 20;
-  // Of records lately read or written; the database's files have an eighth as much, or 64 MiB.
+  // Of records lately read or written.
   std::uint64_t cache_bytes = 64 << 20;
+  // RocksDB's cache of blocks, indexes and filters. It is never larger than the record cache.
+  std::uint64_t block_cache_bytes = 64 << 20;
   // Of what lately changed, for those who watch.
   std::uint64_t watch_bytes = 64 << 20;
   // The rate at which a Verify command reads the state, in bytes per second; 0: unlimited.

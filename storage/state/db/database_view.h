@@ -19,11 +19,11 @@
 
 namespace quorate::storage {
 
-// Thread-safe. Reads fail with kExpired once an expiring view has lost its layers.
+// Thread-safe. Reads fail with kExpired once the view has lost its layers.
 class DatabaseView final : public StateView {
  public:
   DatabaseView(std::shared_ptr<const Engine> engine, std::shared_ptr<MemtableLayers> layers,
-               MemtableLayers::Lifetime lifetime = MemtableLayers::Lifetime::kMayExpire);
+               MemtableLayers::Lifetime lifetime = MemtableLayers::Lifetime::kScan);
 
   raft::Position at() const override { return view_.at(); }
   Result<std::optional<Record>> Get(std::string_view key) const override;

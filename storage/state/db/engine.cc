@@ -24,9 +24,8 @@ namespace quorate::storage {
 namespace {
 
 constexpr char kMetaFamily[] = "meta";
-// Or an eighth of what records may take, if that is more: for indexes, filters and what scans read
-// again.
-constexpr std::uint64_t kBlockCacheBytes = 64 << 20;
+// Below this size of the block cache, table indexes are stored in a smaller and slower form.
+constexpr std::uint64_t kSmallBlockCacheBytes = 64 << 20;
 // A file in which half of so many neighbours, or of all, are deletions is compacted.
 constexpr std::size_t kTombstonesAmong = 32 << 10;
 
@@ -37,13 +36,14 @@ rocksdb::CompressionType BestCompression() {
   return rocksdb::kNoCompression;
 }
 
-rocksdb::ColumnFamilyOptions FamilyOptions(const DatabaseOptions& options) {
+rocksdb::ColumnFamilyOptions FamilyOptions(const std::shared_ptr<rocksdb::Cache>& block_cache) {
   rocksdb::BlockBasedTableOptions table;
   // Indexes and filters count against the cache too: memory stays bounded however many keys there
   // are.
-  table.block_cache = rocksdb::NewLRUCache(
-      std::min(options.cache_bytes, std::max(kBlockCacheBytes, options.cache_bytes / 8)),
-      /*num_shard_bits=*/2);
+  table.block_cache = block_cache;
+  // Long keys with a common prefix make an index as large as its table, unless the prefix is stored
+  // once for several entries. Indexes of level 0 stay in the cache even if it is full.
+  if (block_cache->GetCapacity() < kSmallBlockCacheBytes) table.index_block_restart_interval = 16;
   table.cache_index_and_filter_blocks = true;
   table.pin_l0_filter_and_index_blocks_in_cache = true;
   table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(10));
@@ -110,7 +110,9 @@ template <typename Open>
 Result<std::unique_ptr<Engine>> OpenWith(const std::string& path, const DatabaseOptions& options,
                                          Open open) {
   auto engine = std::make_unique<Engine>();
-  rocksdb::ColumnFamilyOptions family = FamilyOptions(options);
+  engine->block_cache = rocksdb::NewLRUCache(std::min(options.cache_bytes, options.block_cache_bytes),
+                                             /*num_shard_bits=*/2);
+  rocksdb::ColumnFamilyOptions family = FamilyOptions(engine->block_cache);
   family.sst_partitioner_factory = engine->splitter;
   std::vector<rocksdb::ColumnFamilyHandle*> handles;
   OpenedDb db = nullptr;

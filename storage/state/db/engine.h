@@ -15,6 +15,7 @@
 // RocksDB's own log is off. Earlier releases wrote through its memtables, and kept a row "changed".
 #pragma once
 
+#include <rocksdb/cache.h>
 #include <rocksdb/db.h>
 #include <rocksdb/listener.h>
 
@@ -74,6 +75,7 @@ class EngineListener final : public rocksdb::EventListener {
 struct Engine {
   std::shared_ptr<EngineListener> listener = std::make_shared<EngineListener>();
   std::shared_ptr<TableSplitter> splitter = std::make_shared<TableSplitter>();
+  std::shared_ptr<rocksdb::Cache> block_cache;
   std::unique_ptr<rocksdb::DB> db;
   std::unique_ptr<rocksdb::ColumnFamilyHandle> data;
   std::unique_ptr<rocksdb::ColumnFamilyHandle> meta;

@@ -76,6 +76,14 @@ Status Flusher::FreezeIfFull() {
   return {};
 }
 
+// It polls, because mutex_ must not be locked during a batch.
+void Flusher::WaitForFrozenLayer() {
+  while (layers_->frozen() != nullptr && !last_attempt_failed_) {
+    engine_->listener->pace().Boost();
+    std::this_thread::sleep_for(kThrottleStep);
+  }
+}
+
 void Flusher::StartFlush() {
   const MutexLock lock(mutex_);
   layers_->Freeze();
@@ -87,6 +95,9 @@ Status Flusher::Flush() {
   const raft::Position target = layers_->applied();
   const MutexLock lock(mutex_);
   while (flushed().index < target.index) {
+    if (layers_->has_abandoned_entry()) {
+      return Fail(ErrorCode::kIo, "cannot flush the database after a command has failed");
+    }
     layers_->Freeze();
     QUORATE_RETURN_IF_ERROR(FlushOnce());
   }
@@ -111,6 +122,7 @@ void Flusher::Run(const std::stop_token& stop) {
     flush_requested_ = false;
     mutex_.unlock();
     Status status = IngestFrozen(ingester, stop);
+    last_attempt_failed_ = !status;
     mutex_.lock();
     last_status_ = std::move(status);
     ++attempts_;

@@ -2,6 +2,7 @@
 // applier.
 #pragma once
 
+#include <atomic>
 #include <chrono>
 #include <condition_variable>
 #include <cstdint>
@@ -42,6 +43,9 @@ class Flusher {
   Status WaitForCapacity();
   // True if WaitForCapacity() would return at once.
   bool HasCapacity() const;
+  // Returns when no layer is frozen, or when its flush has failed. The applier may call it during a
+  // batch.
+  void WaitForFrozenLayer();
   EngineLoad load() const { return {.write_pressure = Throttle().pressure()}; }
   void ReclaimSpace() { reclaimer_.OnLowDiskSpace(); }
   // Makes all earlier writes durable. After kNoSpace the caller may retry later.
@@ -67,6 +71,7 @@ class Flusher {
   const ChangeLog& history_;
   const std::function<void(const Layer&)> on_ingested_;
   PublishedPosition flushed_;
+  std::atomic<bool> last_attempt_failed_{false};
   // When WaitForCapacity() last returned, and the size of the layer then. Used by the applier only.
   Clock::time_point batch_start_;
   std::uint64_t bytes_before_batch_ = 0;

@@ -13,14 +13,41 @@ namespace {
 // The number of keys whose memory is prefetched together.
 constexpr std::size_t kPrefetchBatch = 16;
 
+// Returns the size of the layers whose number is below `counted`, and lowers that. Called for views
+// from newest to oldest, it counts each layer once, because an older view never has a layer that is
+// newer than all layers of a newer view.
+std::uint64_t CountOlderLayers(const std::vector<std::shared_ptr<const Layer>>& newest_first,
+                               std::uint64_t& counted) {
+  std::uint64_t bytes = 0;
+  for (const auto& layer : newest_first) {
+    if (layer->number >= counted) continue;
+    counted = layer->number;
+    bytes += layer->bytes();
+  }
+  return bytes;
+}
+
 }  // namespace
 
-MemtableLayers::MemtableLayers(raft::Position applied, std::uint64_t max_retained_bytes)
-    : max_retained_bytes_(max_retained_bytes), applied_(applied) {}
+MemtableLayers::MemtableLayers(raft::Position applied, std::uint64_t max_retained_bytes,
+                               std::uint64_t max_checked_bytes)
+    : max_retained_bytes_(max_retained_bytes),
+      max_checked_bytes_(max_checked_bytes),
+      applied_(applied) {}
 
 std::uint64_t MemtableLayers::bytes() const {
   const MutexLock lock(mutex_);
   return active_->bytes() + (frozen_ ? frozen_->bytes() : 0);
+}
+
+std::uint64_t MemtableLayers::retained_bytes() const {
+  const MutexLock lock(mutex_);
+  std::uint64_t retained = 0;
+  std::uint64_t counted = (frozen_ ? *frozen_ : *active_).number;
+  for (auto view = views_.rbegin(); view != views_.rend(); ++view) {
+    retained += CountOlderLayers(view->layers, counted);
+  }
+  return retained;
 }
 
 std::uint64_t MemtableLayers::active_bytes() const {
@@ -30,16 +57,38 @@ std::uint64_t MemtableLayers::active_bytes() const {
 
 void MemtableLayers::Write(std::span<const StoredChange> changes, raft::Position position) {
   const MutexLock lock(mutex_);
-  const raft::Index newest_view = view_indexes_.empty() ? 0 : *view_indexes_.rbegin();
-  for (; !changes.empty(); changes = changes.subspan(std::min(kPrefetchBatch, changes.size()))) {
-    Put(changes.first(std::min(kPrefetchBatch, changes.size())), position.index, newest_view);
-  }
+  Put(changes, position.index, view_indexes_.empty() ? 0 : *view_indexes_.rbegin());
+  written_ahead_ = false;
   applied_.Set(position);
 }
 
-// Cache misses dominate the cost of a put, so the memory of all changes is prefetched first.
+// Readers are still at the applied position, so its versions are kept as if it had a view.
+void MemtableLayers::WriteAhead(std::span<const StoredChange> changes, raft::Index index) {
+  const MutexLock lock(mutex_);
+  Put(changes, index, applied_.Get().index);
+  written_ahead_ = true;
+}
+
+void MemtableLayers::AbandonEntry() {
+  const MutexLock lock(mutex_);
+  abandoned_ = written_ahead_;
+}
+
+bool MemtableLayers::has_abandoned_entry() const {
+  const MutexLock lock(mutex_);
+  return abandoned_;
+}
+
 void MemtableLayers::Put(std::span<const StoredChange> changes, raft::Index at,
                          raft::Index newest_view) {
+  for (; !changes.empty(); changes = changes.subspan(std::min(kPrefetchBatch, changes.size()))) {
+    PutGroup(changes.first(std::min(kPrefetchBatch, changes.size())), at, newest_view);
+  }
+}
+
+// Cache misses dominate the cost of a put, so the memory of all changes is prefetched first.
+void MemtableLayers::PutGroup(std::span<const StoredChange> changes, raft::Index at,
+                              raft::Index newest_view) {
   std::array<std::uint64_t, kPrefetchBatch> hashes{};
   for (std::size_t i = 0; i < changes.size(); ++i) {
     hashes.at(i) = Memtable::Hash(changes[i].key);
@@ -51,6 +100,10 @@ void MemtableLayers::Put(std::span<const StoredChange> changes, raft::Index at,
   }
   for (std::size_t i = 0; i < changes.size(); ++i) {
     const StoredChange& change = changes[i];
+    if (!change.shared.empty()) {
+      (*active_)[change.family].PutShared(change.key, hashes.at(i), at, change.shared, newest_view);
+      continue;
+    }
     const auto stored =
         change.deleted ? std::nullopt : std::optional<std::string_view>(change.stored);
     (*active_)[change.family].Put(change.key, hashes.at(i), at, stored, newest_view);
@@ -75,9 +128,10 @@ void MemtableLayers::PrefetchRecords(std::span<const std::string_view> keys,
 }
 
 bool MemtableLayers::Freeze() {
+  if (frozen() != nullptr) return false;
   const MutexLock batch(batch_mutex_);
   const MutexLock lock(mutex_);
-  if (frozen_ != nullptr) return false;
+  if (frozen_ != nullptr || abandoned_) return false;
   active_->last = applied_.Get();
   (*active_)[Family::kRows].Put(kAppliedKey, active_->last.index, EncodePosition(active_->last), 0);
   frozen_ = std::exchange(active_, std::make_shared<Layer>(active_->number + 1));
@@ -93,30 +147,23 @@ void MemtableLayers::DropFrozen() {
   // Freeing a layer is slow, so `dropped` is destroyed after the lock is released.
   std::vector<std::shared_ptr<const Layer>> dropped;
   const MutexLock lock(mutex_);
-  const std::shared_ptr<const Layer> frozen = std::exchange(frozen_, nullptr);
-  dropped = ExpireOldViews();
-  dropped.push_back(frozen);
+  dropped.push_back(std::exchange(frozen_, nullptr));
+  ExpireOldViews(Lifetime::kScan, max_retained_bytes_, dropped);
+  ExpireOldViews(Lifetime::kCheck, max_checked_bytes_, dropped);
 }
 
-// Visits the views from newest to oldest and counts each layer once. That works because an older
-// view never has a layer that is newer than all layers of a newer view.
-std::vector<std::shared_ptr<const Layer>> MemtableLayers::ExpireOldViews() {
-  std::vector<std::shared_ptr<const Layer>> dropped;
+void MemtableLayers::ExpireOldViews(Lifetime kind, std::uint64_t max_bytes,
+                                    std::vector<std::shared_ptr<const Layer>>& dropped) {
   std::uint64_t retained = 0;
   std::uint64_t counted = active_->number;
   for (auto view = views_.end(); view != views_.begin();) {
     --view;
-    if (view->lifetime == Lifetime::kPinned) continue;
-    for (const auto& layer : view->layers) {
-      if (layer->number >= counted) continue;
-      counted = layer->number;
-      retained += layer->bytes();
-    }
-    if (retained <= max_retained_bytes_) continue;
+    if (view->lifetime != kind) continue;
+    retained += CountOlderLayers(view->layers, counted);
+    if (retained <= max_bytes) continue;
     std::move(view->layers.begin(), view->layers.end(), std::back_inserter(dropped));
     view->layers.clear();
   }
-  return dropped;
 }
 
 std::vector<std::shared_ptr<const Layer>> MemtableLayers::NewestFirst() const {

@@ -18,6 +18,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/bytes.h"
 #include "client/common/mutex.h"
 #include "raft/types.h"
 #include "storage/state/db/published_position.h"
@@ -32,6 +33,7 @@ struct StoredChange {
   bool deleted = false;
   std::string key;
   std::string stored;
+  Bytes shared{};  // empty, or a copy of `stored` that the memtable keeps instead of its own
 };
 
 // One memtable for each family. A layer is immutable once it is frozen.
@@ -55,19 +57,30 @@ class MemtableLayers {
   struct ViewState;
 
  public:
-  // `max_retained_bytes` limits the memory of flushed layers that only views keep alive.
-  MemtableLayers(raft::Position applied, std::uint64_t max_retained_bytes);
+  // The limits apply to the memory of flushed layers that only views keep alive. Views for replica
+  // checks have a limit of their own, so that scans cannot end them.
+  MemtableLayers(raft::Position applied, std::uint64_t max_retained_bytes,
+                 std::uint64_t max_checked_bytes = 0);
 
   raft::Position applied() const { return applied_.Get(); }
   std::uint64_t bytes() const;
+  // The memory of flushed layers that views keep alive.
+  std::uint64_t retained_bytes() const;
 
   // The writer holds this mutex from the first change of a batch to the last, so that a layer is
   // frozen only between batches.
   Mutex& batch_mutex() { return batch_mutex_; }
   // Makes the changes and the new position visible atomically.
   void Write(std::span<const StoredChange> changes, raft::Position position);
+  // Adds some changes of the entry at `index`, which only the writer sees until the next Write().
+  void WriteAhead(std::span<const StoredChange> changes, raft::Index index);
+  // Reports that the current entry has failed. If it has written ahead, the active layer holds a
+  // part of it and must never reach the disk.
+  void AbandonEntry();
+  bool has_abandoned_entry() const;
 
-  // Freezes the active layer. Returns false if another layer is still frozen.
+  // Freezes the active layer. Returns false if it has an abandoned entry, or if another layer is
+  // still frozen. In the latter case it does not wait for the batch.
   bool Freeze() QUORATE_EXCLUDES(batch_mutex_);
   std::shared_ptr<const Layer> frozen() const;
   // Called before and after RocksDB ingests the frozen layer, respectively.
@@ -81,15 +94,18 @@ class MemtableLayers {
     raft::Position at;
     std::uint64_t active_layer = 0;
   };
+  enum class Reader : std::uint8_t { kWriter, kOther };
   // Returns true if a layer has the key, after calling `found` under the lock with the stored
   // value, or with nullopt for a tombstone. Always sets `read_point`.
   template <typename Found>
-  bool Find(Family family, std::string_view key, ReadPoint& read_point, Found found) const {
+  bool Find(Family family, std::string_view key, Reader reader, ReadPoint& read_point,
+            Found found) const {
     const MutexLock lock(mutex_);
     read_point = {applied_.Get(), active_->number};
+    const raft::Index at = reader == Reader::kWriter ? Memtable::kNewest : read_point.at.index;
     for (const Layer* layer : {static_cast<const Layer*>(active_.get()), frozen_.get()}) {
       if (layer == nullptr) continue;
-      if (const Memtable::Version* version = (*layer)[family].Get(key)) {
+      if (const Memtable::Version* version = (*layer)[family].Get(key, at)) {
         found(version->stored());
         return true;
       }
@@ -112,7 +128,7 @@ class MemtableLayers {
   // what a command reads never depends on the timing of flushes.
   Stack Current() const;
 
-  enum class Lifetime : std::uint8_t { kMayExpire, kPinned };
+  enum class Lifetime : std::uint8_t { kScan, kCheck };
 
   // A snapshot of the layers. The versions that it sees are not overwritten while it exists.
   class View {
@@ -121,7 +137,7 @@ class MemtableLayers {
     // the view's active layer began to be ingested in the meantime.
     template <typename SnapshotRocksDb>
     View(std::shared_ptr<MemtableLayers> owner, SnapshotRocksDb snapshot_rocksdb,
-         Lifetime lifetime = Lifetime::kMayExpire)
+         Lifetime lifetime = Lifetime::kScan)
         : owner_(std::move(owner)) {
       while (true) {
         const ReadPoint read_point = owner_->RegisterView(state_, lifetime);
@@ -135,8 +151,8 @@ class MemtableLayers {
     View& operator=(const View&) = delete;
 
     raft::Position at() const { return state_->at; }
-    // Returns nullopt if the view has expired. Views that are not pinned expire, oldest first, when
-    // they retain more than `max_retained_bytes`.
+    // Returns nullopt if the view has expired. Views expire, oldest first, when those of their
+    // kind retain more than their limit.
     std::optional<Stack> stack() const {
       const MutexLock lock(owner_->mutex_);
       if (state_->layers.empty()) return std::nullopt;
@@ -161,13 +177,19 @@ class MemtableLayers {
   void UnregisterView(std::list<ViewState>::iterator state);
   void Put(std::span<const StoredChange> changes, raft::Index at, raft::Index newest_view)
       QUORATE_REQUIRES(mutex_);
-  // Expires the views that retain too much memory. Returns their layers, for the caller to free
-  // after it has released the lock.
-  std::vector<std::shared_ptr<const Layer>> ExpireOldViews() QUORATE_REQUIRES(mutex_);
+  void PutGroup(std::span<const StoredChange> changes, raft::Index at, raft::Index newest_view)
+      QUORATE_REQUIRES(mutex_);
+  // Expires the views that retain too much memory. Moves their layers to `dropped`, for the caller
+  // to free after it has released the lock.
+  void ExpireOldViews(Lifetime kind, std::uint64_t max_bytes,
+                      std::vector<std::shared_ptr<const Layer>>& dropped) QUORATE_REQUIRES(mutex_);
 
   Mutex batch_mutex_;  // locked before mutex_
   mutable Mutex mutex_;
   const std::uint64_t max_retained_bytes_;
+  const std::uint64_t max_checked_bytes_;
+  bool written_ahead_ QUORATE_GUARDED_BY(mutex_) = false;
+  bool abandoned_ QUORATE_GUARDED_BY(mutex_) = false;
   std::shared_ptr<Layer> active_ QUORATE_GUARDED_BY(mutex_) = std::make_shared<Layer>(1);
   std::shared_ptr<const Layer> frozen_ QUORATE_GUARDED_BY(mutex_);
   std::list<ViewState> views_ QUORATE_GUARDED_BY(mutex_);  // oldest first

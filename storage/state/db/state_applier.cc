@@ -42,10 +42,12 @@ Status LoadRows(const ReadableState& state, std::string_view first, std::string_
 }  // namespace
 
 StateApplier::StateApplier(const StateReader& reader, MemtableLayers& layers, ChangeLog& change_log,
-                           std::optional<raft::Configuration> configuration, OnVerify on_verify)
+                           std::optional<raft::Configuration> configuration, OnVerify on_verify,
+                           OnLargeWrite on_large_write)
     : reader_(reader),
       layers_(layers),
       on_verify_(std::move(on_verify)),
+      on_large_write_(std::move(on_large_write)),
       changes_(reader),
       features_(configuration),
       recorder_(changes_, change_log, history_) {
@@ -135,7 +137,8 @@ Result<std::vector<Applied>> StateApplier::ApplyBatch(std::span<const raft::Entr
       bytes += changes_.bytes();
       Write(last);
     }
-    Result<Applied> applied = ApplyEntry(entry, command);
+    Result<Applied> applied =
+        preloaded ? ApplyEntry(entry, command) : ApplyUnboundedEntry(entry, command);
     QUORATE_ASSERT(applied || !preloaded, "a command whose reads are preloaded cannot fail");
     if (!applied) return Forward(applied);
     last = {entry.index, entry.term};
@@ -172,6 +175,19 @@ Result<Applied> StateApplier::ApplyEntry(const raft::Entry& entry, const wire::C
   return applied;
 }
 
+// The changes of a large command go to the memtable in parts, so that they are in memory only once.
+Result<Applied> StateApplier::ApplyUnboundedEntry(const raft::Entry& entry,
+                                                  const wire::Command* command) {
+  changes_.SetOverflowSink([this, index = entry.index](std::span<const StoredChange> changes) {
+    on_large_write_();
+    layers_.WriteAhead(changes, index);
+  });
+  Result<Applied> applied = ApplyEntry(entry, command);
+  changes_.SetOverflowSink(nullptr);
+  if (!applied) layers_.AbandonEntry();
+  return applied;
+}
+
 // CPU cache misses dominate the cost of a read, so those of the next entries are overlapped.
 void StateApplier::PrefetchReads(std::span<const raft::Entry> entries) {
   read_keys_.clear();
@@ -185,6 +201,7 @@ void StateApplier::PrefetchReads(std::span<const raft::Entry> entries) {
 // Returns nullopt if that needs the disk or exceeds kMaxBytesAtOnce.
 std::optional<std::size_t> StateApplier::PreloadReads(const wire::Command& command,
                                                       std::size_t encoded_bytes) {
+  if (sessions_.RepeatsLongResult(command)) return std::nullopt;
   read_keys_.clear();
   if (!ListReadKeys(command, history_.status(), read_keys_)) return std::nullopt;
   std::size_t bytes = 0;

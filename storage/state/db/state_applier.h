@@ -25,10 +25,13 @@ class StateApplier {
  public:
   // Called for each Verify command, when the layers hold exactly the state after it.
   using OnVerify = std::function<void(const wire::Verify&)>;
+  // Called before a command that writes very much adds to the memtable. It may block.
+  using OnLargeWrite = std::function<void()>;
 
   // `configuration` is the last applied one. The references must outlive this object.
   StateApplier(const StateReader& reader, MemtableLayers& layers, ChangeLog& change_log,
-               std::optional<raft::Configuration> configuration, OnVerify on_verify);
+               std::optional<raft::Configuration> configuration, OnVerify on_verify,
+               OnLargeWrite on_large_write);
   // Must be called first.
   Status Load();
 
@@ -47,6 +50,7 @@ class StateApplier {
   Result<std::vector<Applied>> ApplyBatch(std::span<const raft::Entry> entries,
                                           StateMachine::Cost cost);
   Result<Applied> ApplyEntry(const raft::Entry& entry, const wire::Command* command);
+  Result<Applied> ApplyUnboundedEntry(const raft::Entry& entry, const wire::Command* command);
   void PrefetchReads(std::span<const raft::Entry> entries);
   std::optional<std::size_t> PreloadReads(const wire::Command& command, std::size_t encoded_bytes);
   void Write(raft::Position position);
@@ -56,6 +60,7 @@ class StateApplier {
   const StateReader& reader_;
   MemtableLayers& layers_;
   const OnVerify on_verify_;
+  const OnLargeWrite on_large_write_;
   ChangeSet changes_;                        // a member so that its memory is reused
   wire::Command command_;                    // also reused
   std::vector<std::string_view> read_keys_;  // also reused

@@ -53,6 +53,9 @@ class StateHasher::Check {
     const std::uint64_t until = cost() + kStepBytes;
     Result<bool> done = Read(kKeyEntry, Family::kRecords, until);
     if (done && *done) done = Read(kRowEntry, Family::kRows, until);
+    if (!done && done.error().code == ErrorCode::kExpired) {
+      return Failed(builder_.digest(), "it kept too much memory in use while writes continued");
+    }
     if (!done) return Failed(builder_.digest(), done.error().message);
     StateDigest digest = *done ? builder_.digest() : request_;
     digest.entries = builder_.digest().entries;

@@ -1,5 +1,7 @@
 #include "storage/state/db/state_reader.h"
 
+#include <utility>
+
 #include "storage/state/db/merged_cursor.h"
 #include "storage/state/stored_record.h"
 
@@ -54,7 +56,7 @@ Result<std::optional<Record>> StateReader::Get(std::string_view key) const {
   };
   MemtableLayers::ReadPoint read_point;
   std::string cached;
-  if (layers_->Find(Family::kRecords, key, read_point, decode)) {
+  if (layers_->Find(Family::kRecords, key, MemtableLayers::Reader::kWriter, read_point, decode)) {
     // `decode` has set the record.
   } else if (cache_.Get(key, cached)) {
     decode(cached);
@@ -73,7 +75,9 @@ Result<std::optional<std::string>> StateReader::GetRow(std::string_view name) co
   std::optional<std::string> value;
   MemtableLayers::ReadPoint read_point;
   const auto copy = [&](std::optional<std::string_view> stored) { value = stored; };
-  if (layers_->Find(Family::kRows, name, read_point, copy)) return value;
+  if (layers_->Find(Family::kRows, name, MemtableLayers::Reader::kWriter, read_point, copy)) {
+    return value;
+  }
   return GetRowFromRocksDb(engine_, name, {});
 }
 
@@ -82,7 +86,9 @@ Result<std::unique_ptr<Cursor>> StateReader::NewCursor(Family family, std::strin
                                                        std::string_view last) const {
   // Commands mostly list rows in order to delete them, so their blocks are not needed again.
   const auto read = family == Family::kRows ? CachedReadOptions() : rocksdb::ReadOptions();
-  return std::make_unique<MergedCursor>(layers_->Current(), engine_, family, read, first, last);
+  MemtableLayers::Stack stack = layers_->Current();
+  stack.at.index = Memtable::kNewest;  // including what the current entry has written ahead
+  return std::make_unique<MergedCursor>(std::move(stack), engine_, family, read, first, last);
 }
 
 }  // namespace quorate::storage

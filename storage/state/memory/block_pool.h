@@ -17,12 +17,21 @@ namespace quorate::storage {
 class BlockPool {
  public:
   static constexpr std::size_t kBlockBytes = 4 << 20;
-  static constexpr std::size_t kMaxBlocks = 20;  // a default memtable at its hard limit
 
   // The pool of this process, which is never destroyed.
   static BlockPool& Shared() {
     static auto* const pool = new BlockPool;
     return *pool;
+  }
+
+  // Blocks that are returned while the pool holds `bytes` are unmapped.
+  void SetCapacity(std::size_t bytes) {
+    const MutexLock lock(mutex_);
+    max_blocks_ = (bytes + kBlockBytes / 2) / kBlockBytes;
+  }
+  std::size_t bytes() {
+    const MutexLock lock(mutex_);
+    return blocks_.size() * kBlockBytes;
   }
 
   // Returns a block with arbitrary contents, or null if no memory can be mapped.
@@ -38,12 +47,13 @@ class BlockPool {
   void Return(HugePages block) {
     if (::madvise(block.get(), kBlockBytes, MADV_FREE) != 0) return;
     const MutexLock lock(mutex_);
-    if (blocks_.size() < kMaxBlocks) blocks_.push_back(std::move(block));
+    if (blocks_.size() < max_blocks_) blocks_.push_back(std::move(block));
   }
 
  private:
   Mutex mutex_;
   std::vector<HugePages> blocks_ QUORATE_GUARDED_BY(mutex_);
+  std::size_t max_blocks_ QUORATE_GUARDED_BY(mutex_) = 0;
 };
 
 }  // namespace quorate::storage

@@ -96,7 +96,9 @@ std::uint64_t Memtable::Hash(std::string_view key) {
 
 std::optional<std::string_view> Memtable::Version::stored() const {
   if (size == kDeleted) return std::nullopt;
-  return std::string_view(reinterpret_cast<const char*>(this + 1), size);
+  const char* data = reinterpret_cast<const char*>(this + 1);
+  if (capacity == 0) std::memcpy(&data, this + 1, sizeof(data));
+  return std::string_view(data, size);
 }
 
 std::string_view Memtable::Key::text() const {
@@ -128,8 +130,8 @@ void Memtable::PrefetchKey(std::uint64_t hash, std::size_t bytes) const {
   if (const Key* const key = shard.slots[at].key) key->PrefetchData(bytes);
 }
 
-void Memtable::Put(std::string_view key, std::uint64_t hash, raft::Index at,
-                   std::optional<std::string_view> stored, raft::Index newest_view) {
+Memtable::Version& Memtable::WritableVersion(std::string_view key, std::uint64_t hash,
+                                             std::size_t size, raft::Index newest_view) {
   Shard& shard = shards_[ShardOf(hash)];
   if (2 * (shard.used + 1) > shard.slots.size()) Grow(shard);
   Slot& slot = shard.slots[FindSlot(shard, hash, key)];
@@ -137,7 +139,6 @@ void Memtable::Put(std::string_view key, std::uint64_t hash, raft::Index at,
     slot = {hash, NewKey(hash, key)};
     ++shard.used;
   }
-  const std::size_t size = stored ? stored->size() : 0;
   Version* version = slot.key->newest;
   const bool in_view = version != nullptr && version->at <= newest_view;
   if (version == nullptr || in_view || version->capacity < size) {
@@ -146,9 +147,27 @@ void Memtable::Put(std::string_view key, std::uint64_t hash, raft::Index at,
     version->older = older;
     slot.key->newest = version;
   }
-  version->at = at;
-  version->size = stored ? static_cast<std::uint32_t>(size) : Version::kDeleted;
-  if (size > 0) std::memcpy(version + 1, stored->data(), size);
+  return *version;
+}
+
+void Memtable::Put(std::string_view key, std::uint64_t hash, raft::Index at,
+                   std::optional<std::string_view> stored, raft::Index newest_view) {
+  const std::string_view value = stored.value_or(std::string_view());
+  Version& version = WritableVersion(key, hash, value.size(), newest_view);
+  version.at = at;
+  version.size = stored ? static_cast<std::uint32_t>(value.size()) : Version::kDeleted;
+  if (!value.empty()) std::memcpy(&version + 1, value.data(), value.size());
+}
+
+void Memtable::PutShared(std::string_view key, std::uint64_t hash, raft::Index at,
+                         const Bytes& stored, raft::Index newest_view) {
+  const char* const data = shared_values_.emplace_back(stored).view().data();
+  bytes_ += stored.size();
+  Version& version = WritableVersion(key, hash, sizeof(data), newest_view);
+  version.at = at;
+  version.size = static_cast<std::uint32_t>(stored.size());
+  version.capacity = 0;
+  std::memcpy(static_cast<void*>(&version + 1), &data, sizeof(data));
 }
 
 const Memtable::Version* Memtable::Get(std::string_view key, raft::Index at) const {

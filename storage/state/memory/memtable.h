@@ -17,6 +17,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/bytes.h"
 #include "client/common/mutex.h"
 #include "raft/types.h"
 #include "storage/state/memory/huge_pages.h"
@@ -33,7 +34,7 @@ class Memtable {
  public:
   static constexpr raft::Index kNewest = std::numeric_limits<raft::Index>::max();
 
-  // The value's bytes follow this header in memory.
+  // The value's bytes follow this header in memory. If `capacity` is 0, their address does.
   struct Version {
     Version* older;
     raft::Index at;      // the log index of the write
@@ -75,6 +76,9 @@ class Memtable {
            raft::Index newest_view) {
     Put(key, Hash(key), at, stored, newest_view);
   }
+  // Like Put(), but keeps a reference to `stored` instead of a copy.
+  void PutShared(std::string_view key, std::uint64_t hash, raft::Index at, const Bytes& stored,
+                 raft::Index newest_view);
   // Returns null if this table has no version of the key at index `at`.
   const Version* Get(std::string_view key, raft::Index at = kNewest) const;
 
@@ -118,6 +122,9 @@ class Memtable {
   // Returns the slot that holds the key, or the empty slot where it belongs.
   static std::size_t FindSlot(const Shard& shard, std::uint64_t hash, std::string_view key);
   void Grow(Shard& shard);
+  // Returns the key's newest version, which no view sees and which has space for `size` bytes.
+  Version& WritableVersion(std::string_view key, std::uint64_t hash, std::size_t size,
+                           raft::Index newest_view);
   // Returns false, and changes nothing, if that would move more than `max_keys` keys.
   bool SortNewKeys(Mutex& mutex, std::size_t max_keys) const QUORATE_REQUIRES(sort_mutex_);
   void OpenBlock();
@@ -131,6 +138,7 @@ class Memtable {
   // The arena for keys and versions. Its memory is freed only with the table.
   std::vector<std::unique_ptr<char[]>> blocks_;
   std::vector<HugePages> huge_blocks_;
+  std::vector<Bytes> shared_values_;
   char* free_ = nullptr;
   std::size_t free_bytes_ = 0;
   std::uint64_t bytes_ = 0;

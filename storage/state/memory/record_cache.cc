@@ -115,6 +115,10 @@ bool RecordCache::Get(std::string_view key, std::string& value) const {
          writes_.load(std::memory_order_relaxed) == before;
 }
 
+std::uint64_t RecordCache::bytes() const {
+  return (used_words_ + buckets_ * kSlotsInBucket) * kWordBytes;
+}
+
 void RecordCache::FetchSlot(std::string_view key) const {
   if (KeepsNothing()) return;
   Prefetch(slots_.At(BucketOf(std::hash<std::string_view>()(key), buckets_) * kSlotsInBucket));
@@ -209,6 +213,7 @@ std::uint64_t RecordCache::TakeRoom(std::uint64_t words) {
   while (oldest_ < end_ && oldest_ < next_ + words) ForgetOldest();
   const std::uint64_t at = next_;
   next_ += words;
+  if (next_ > used_words_) used_words_.store(next_, std::memory_order_relaxed);
   return at;
 }
 

@@ -30,6 +30,9 @@ class RecordCache {
   void FetchSlot(std::string_view key) const;
   void FetchRecord(std::string_view key, std::size_t value_bytes) const;
 
+  // The memory in use. Any thread.
+  std::uint64_t bytes() const;
+
   // One thread at a time.
   void Put(std::string_view key, std::string_view value);
   void Remove(std::string_view key);
@@ -75,6 +78,7 @@ class RecordCache {
   std::uint64_t next_ = 0;    // where the next one goes
   std::uint64_t oldest_ = 0;  // the first that is left of the last lap
   std::uint64_t end_ = 0;     // where that lap ended
+  std::atomic<std::uint64_t> used_words_{0};  // the highest `next_` so far
 
   // The hash table: buckets of eight slots, a line of the processor's cache each, that are split
   // one after the other as records come (Litwin's linear hashing), so that none ever waits for all.

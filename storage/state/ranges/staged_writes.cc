@@ -10,7 +10,7 @@ namespace quorate::storage {
 bool StagedWrites::Add(std::string_view key, StagedWrite write) {
   const auto added = writes_.emplace_hint(writes_.end(), key, std::move(write));
   if (writes_.size() == in_order_.size()) return false;
-  in_order_.push_back(&*added);
+  in_order_.push_back(added);
   return true;
 }
 

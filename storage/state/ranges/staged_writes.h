@@ -6,6 +6,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "client/proto/wire.pb.h"
@@ -36,12 +37,19 @@ class StagedWrites {
                     const std::function<void(std::string_view key, const RecordHead& head,
                                              std::string_view value)>& visit) const;
 
-  // In the order of the calls to Add().
-  const std::vector<const Map::value_type*>& in_order() const { return in_order_; }
+  // Visits the writes in the order of the calls to Add(). Each is freed after its visit, so that a
+  // large transaction is not in memory twice.
+  template <typename Visit>
+  void Consume(const Visit& visit) {
+    for (const Map::iterator write : std::exchange(in_order_, {})) {
+      visit(write->first, write->second);
+      writes_.erase(write);
+    }
+  }
 
  private:
   Map writes_;
-  std::vector<const Map::value_type*> in_order_;
+  std::vector<Map::iterator> in_order_;
 };
 
 }  // namespace quorate::storage

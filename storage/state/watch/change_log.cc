@@ -10,6 +10,8 @@ namespace {
 
 // Blocks are small, so that the linear search within one is fast.
 constexpr std::size_t kBlockBytes = 64 << 10;
+// A block ends when it refers to this many bytes of shared values, which are only freed together.
+constexpr std::size_t kMaxBlockCharge = 1 << 20;
 constexpr std::uint32_t kAbsent = ~std::uint32_t{0};
 
 // Precedes the metadata that is present, the key, the value and the previous value.
@@ -20,6 +22,9 @@ struct ChangeHeader {
   std::uint32_t previous;  // kAbsent if it is unknown
   bool has_record;
   bool has_previous_record;
+  // The address of a shared value is stored instead of its bytes.
+  bool value_is_shared;
+  bool previous_is_shared;
 };
 
 std::uint32_t SizeOf(const std::optional<std::string_view>& text) {
@@ -28,6 +33,12 @@ std::uint32_t SizeOf(const std::optional<std::string_view>& text) {
 
 std::size_t SizeOf(const std::optional<RecordMeta>& record) {
   return record ? sizeof(RecordMeta) : 0;
+}
+
+// Returns the bytes that the block stores for a value. They may be those of `address`.
+std::string_view InBlock(const std::optional<std::string_view>& text, const char* const& address) {
+  if (address != nullptr) return {reinterpret_cast<const char*>(&address), sizeof(address)};
+  return text.value_or(std::string_view());
 }
 
 }  // namespace
@@ -50,15 +61,19 @@ void ChangeLog::CompactThrough(raft::Index index) {
   compacted_through_ = std::max(compacted_through_, index);
 }
 
-void ChangeLog::Add(const KeyChange& change) {
+void ChangeLog::Add(const KeyChange& change, const SharedValues& shared) {
+  const char* const value_address = shared.value.view().data();
+  const char* const previous_address = shared.previous.view().data();
   const ChangeHeader header{change.index,
                             static_cast<std::uint32_t>(change.key.size()),
                             SizeOf(change.value),
                             SizeOf(change.previous),
                             change.record.has_value(),
-                            change.previous_record.has_value()};
-  const std::string_view value = change.value.value_or(std::string_view());
-  const std::string_view previous = change.previous.value_or(std::string_view());
+                            change.previous_record.has_value(),
+                            value_address != nullptr,
+                            previous_address != nullptr};
+  const std::string_view value = InBlock(change.value, value_address);
+  const std::string_view previous = InBlock(change.previous, previous_address);
   const std::size_t bytes = sizeof(header) + SizeOf(change.record) +
                             SizeOf(change.previous_record) + change.key.size() + value.size() +
                             previous.size();
@@ -77,6 +92,14 @@ void ChangeLog::Add(const KeyChange& change) {
   }
   block.last_index.store(change.index, std::memory_order_release);
   block.used.store(used + bytes, std::memory_order_release);
+  if (header.value_is_shared || header.previous_is_shared) KeepShared(shared, change.index);
+}
+
+void ChangeLog::KeepShared(const SharedValues& shared, raft::Index index) {
+  newest_->shared.insert(newest_->shared.end(), {shared.value, shared.previous});
+  const bool same_buffer = shared.value.view().data() == shared.previous.view().data();
+  const MutexLock lock(mutex_);
+  Charge(shared.value.size() + (same_buffer ? 0 : shared.previous.size()), index);
 }
 
 KeyChange ChangeLog::Block::Read(std::size_t& at) const {
@@ -84,7 +107,12 @@ KeyChange ChangeLog::Block::Read(std::size_t& at) const {
     std::memcpy(&fixed, bytes.get() + at, sizeof(fixed));
     at += sizeof(fixed);
   };
-  const auto take = [&](std::uint32_t length) {
+  const auto take = [&](std::uint32_t length, bool is_shared) {
+    if (is_shared) {
+      const char* address = nullptr;
+      take_fixed(address);
+      return std::string_view(address, length);
+    }
     const std::string_view text(bytes.get() + at, length);
     at += length;
     return text;
@@ -95,14 +123,16 @@ KeyChange ChangeLog::Block::Read(std::size_t& at) const {
   change.index = header.index;
   if (header.has_record) take_fixed(change.record.emplace());
   if (header.has_previous_record) take_fixed(change.previous_record.emplace());
-  change.key = take(header.key);
-  if (header.value != kAbsent) change.value = take(header.value);
-  if (header.previous != kAbsent) change.previous = take(header.previous);
+  change.key = take(header.key, /*is_shared=*/false);
+  if (header.value != kAbsent) change.value = take(header.value, header.value_is_shared);
+  if (header.previous != kAbsent) {
+    change.previous = take(header.previous, header.previous_is_shared);
+  }
   return change;
 }
 
 ChangeLog::Block& ChangeLog::BlockWithSpace(std::size_t bytes, raft::Index index) {
-  if (newest_ != nullptr &&
+  if (newest_ != nullptr && newest_->charged < kMaxBlockCharge &&
       newest_->size - newest_->used.load(std::memory_order_relaxed) >= bytes) {
     return *newest_;
   }
@@ -110,15 +140,20 @@ ChangeLog::Block& ChangeLog::BlockWithSpace(std::size_t bytes, raft::Index index
   // Readers search by last_index, and may see the block before its first change is added.
   block->last_index.store(index, std::memory_order_relaxed);
   newest_ = block.get();
-  if (newest_entry_.index != index) newest_entry_ = {.index = index};
-  newest_entry_.bytes += block->size;
-  if (newest_entry_.bytes > std::max(max_bytes_ / 2, kBlockBytes)) exempt_entry_ = newest_entry_;
   const MutexLock lock(mutex_);
   ++last_number_;
-  bytes_ += block->size;
   blocks_.push_back(std::move(block));
-  Trim(index);
+  Charge(newest_->size, index);
   return *newest_;
+}
+
+void ChangeLog::Charge(std::size_t bytes, raft::Index index) {
+  if (newest_entry_.index != index) newest_entry_ = {.index = index};
+  newest_entry_.bytes += bytes;
+  if (newest_entry_.bytes > std::max(max_bytes_ / 2, kBlockBytes)) exempt_entry_ = newest_entry_;
+  newest_->charged += bytes;
+  bytes_ += bytes;
+  Trim(index);
 }
 
 void ChangeLog::Trim(raft::Index index) {
@@ -126,7 +161,7 @@ void ChangeLog::Trim(raft::Index index) {
     if (exempt_entry_.index <= compacted_through_) exempt_entry_ = {};
     const raft::Index oldest = blocks_.front()->last_index.load(std::memory_order_relaxed);
     if (bytes_ <= max_bytes_ + exempt_entry_.bytes || oldest == index) return;
-    bytes_ -= blocks_.front()->size;
+    bytes_ -= blocks_.front()->charged;
     compacted_through_ = std::max(compacted_through_, oldest);
     blocks_.pop_front();
   }
@@ -138,7 +173,7 @@ raft::Index ChangeLog::StartOfTail(raft::Index through, std::size_t max_bytes) c
   for (std::size_t left = blocks_.size(); left > 0; --left) {
     const Block& block = *blocks_[left - 1];
     const raft::Index last = block.last_index.load(std::memory_order_acquire);
-    if (last <= through) bytes += block.size;
+    if (last <= through) bytes += block.charged;
     if (bytes > max_bytes) return std::max(last, compacted_through_);
   }
   return compacted_through_;

@@ -17,7 +17,9 @@
 #include <optional>
 #include <span>
 #include <string_view>
+#include <vector>
 
+#include "base/bytes.h"
 #include "client/common/mutex.h"
 #include "raft/types.h"
 #include "storage/state/record.h"
@@ -49,6 +51,12 @@ struct KeyChange {
   std::optional<RecordMeta> previous_record{};
 };
 
+// Copies of a change's values that the log keeps instead of making its own. Each may be empty.
+struct SharedValues {
+  Bytes value{};
+  Bytes previous{};
+};
+
 // The log is kept in memory, and starts empty after a snapshot install. The applier thread adds
 // changes, and any thread may read concurrently.
 class ChangeLog {
@@ -70,7 +78,13 @@ class ChangeLog {
     last_entry_ = index;
   }
   // Changes must be added in order of their index.
-  void Add(const KeyChange& change);
+  void Add(const KeyChange& change, const SharedValues& shared = {});
+
+  // The memory in use.
+  std::size_t bytes() const {
+    const MutexLock lock(mutex_);
+    return bytes_;
+  }
 
   // The log is complete for all entries after this index.
   raft::Index compacted_through() const {
@@ -115,11 +129,16 @@ class ChangeLog {
     const std::unique_ptr<char[]> bytes;
     std::atomic<std::size_t> used{0};
     std::atomic<raft::Index> last_index{0};  // of its newest change
+    std::vector<Bytes> shared;  // the values that changes refer to; only the applier uses it
+    std::size_t charged = 0;    // `size` plus those values; written under the log's lock
   };
 
   // Returns the first block from `number` on that may have changes after index `after`, or null.
   std::shared_ptr<const Block> NextBlock(raft::Index after, std::uint64_t number) const;
   Block& BlockWithSpace(std::size_t bytes, raft::Index index);
+  // Counts more memory for the newest block, to which the entry at `index` is being added.
+  void Charge(std::size_t bytes, raft::Index index) QUORATE_REQUIRES(mutex_);
+  void KeepShared(const SharedValues& shared, raft::Index index);
   void CompactThrough(raft::Index index);
   // Drops the oldest blocks beyond the budget, but no part of the entry at `index`.
   void Trim(raft::Index index) QUORATE_REQUIRES(mutex_);

@@ -13,6 +13,10 @@ namespace {
 // Outside the history prefix, longer previous values are not recorded, because they would displace
 // too many changes from the log. Under it, they are read again.
 constexpr std::size_t kMaxKnownValueBytes = 64 << 10;
+// An entry keeps this many bytes of the records that it reads. The others are read again if they
+// change. Outside the history prefix, that needs the mark kReadAgain, which is no valid record.
+constexpr std::size_t kMaxKnownBytes = 4 << 20;
+constexpr std::string_view kReadAgain = "\xff";
 
 }  // namespace
 
@@ -21,6 +25,11 @@ Result<std::optional<Record>> ChangeRecorder::Get(std::string_view key) const {
   if (!found) return found;
   const std::optional<Record>& record = *found;
   if (record && record->value.size() <= kMaxKnownValueBytes) {
+    known_bytes_ += key.size() + record->value.size();
+    if (known_bytes_ > kMaxKnownBytes) {
+      if (!history_.Covers(key)) known_[key] = kReadAgain;
+      return found;
+    }
     const RecordPrefix prefix(*record);
     std::pmr::string& stored = known_[key];
     stored.reserve(prefix.view().size() + record->value.size());
@@ -35,8 +44,9 @@ void ChangeRecorder::Put(std::string_view key, const RecordHead& head, std::stri
   // A record with an older mod_index only got a new TTL, which is no change.
   if (head.mod_index != index_) return keys_.Put(key, head, value);
   if (history_.Covers(key)) return PutCovered(key, head, value);
-  log_.Add({index_, key, value, KnownValue(key)});
+  const KeyChange change{index_, key, value, KnownValue(key)};
   keys_.Put(key, NextVersion(head, nullptr), value);
+  log_.Add(change, {.value = SharedCopy(value)});
 }
 
 void ChangeRecorder::PutCovered(std::string_view key, const RecordHead& head,
@@ -46,9 +56,16 @@ void ChangeRecorder::PutCovered(std::string_view key, const RecordHead& head,
   const RecordHead counted = NextVersion(head, previous);
   KeyChange change{index_, key, value, std::nullopt, WatchedMeta(&counted), WatchedMeta(previous)};
   if (replaced) change.previous = replaced->value;
-  log_.Add(change);
-  history_.AddChange(key, previous, change.previous.value_or(""), keys_);
+  const std::string_view previous_value = change.previous.value_or("");
+  history_.AddChange(key, previous, previous_value, keys_);
+  SharedValues shared{.previous = SharedCopy(previous_value)};
   keys_.Put(key, counted, value);
+  shared.value = SharedCopy(value);
+  // After an append, or a put that keeps the value, the log needs only one of the two buffers.
+  if (!shared.previous.empty() && shared.value.view().starts_with(previous_value)) {
+    shared.previous = shared.value.Share(shared.value.view().substr(0, previous_value.size()));
+  }
+  log_.Add(change, shared);
 }
 
 void ChangeRecorder::Delete(std::string_view key) {
@@ -63,13 +80,15 @@ void ChangeRecorder::Delete(std::string_view key) {
 void ChangeRecorder::DeleteRecord(std::string_view key, const RecordHead& head,
                                   std::string_view value) {
   KeyChange change{index_, key, std::nullopt, value};
+  SharedValues shared;
   if (history_.Covers(key)) {
     change.previous_record = WatchedMeta(&head);
     history_.AddChange(key, &head, value, keys_);
+    shared.previous = SharedCopy(value);
   } else if (value.size() > kMaxKnownValueBytes) {
     change.previous.reset();
   }
-  log_.Add(change);
+  log_.Add(change, shared);
   keys_.Delete(key);
 }
 
@@ -77,15 +96,22 @@ bool ChangeRecorder::StepIsFull() const {
   return history_.entry_bytes() >= wire::kMaxVisitedBytes;
 }
 
-std::optional<std::string_view> ChangeRecorder::KnownValue(std::string_view key) const {
+std::optional<std::string_view> ChangeRecorder::KnownValue(std::string_view key) {
   const std::pmr::string* const stored = known_.Find(key);
   if (stored == nullptr) return std::nullopt;
+  if (*stored == kReadAgain) {
+    std::optional<Record> record = ReadReplaced(key);
+    if (!record) return std::nullopt;
+    reread_value_ = std::move(record->value);
+    return reread_value_;
+  }
   std::string_view value = *stored;
   return TakeRecordHead(value) ? std::optional(value) : std::nullopt;
 }
 
 std::optional<Record> ChangeRecorder::ReadReplaced(std::string_view key) {
-  if (const std::pmr::string* const stored = known_.Find(key)) return DecodeRecord(*stored);
+  const std::pmr::string* const stored = known_.Find(key);
+  if (stored != nullptr && *stored != kReadAgain) return DecodeRecord(*stored);
   QUORATE_INJECTED_BUG(kBlindPutUnderPrefix) return std::nullopt;
   Result<std::optional<Record>> found = keys_.Get(key);
   if (found) return std::move(*found);

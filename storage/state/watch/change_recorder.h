@@ -26,6 +26,7 @@ class ChangeRecorder final : public KeySpace {
     history_.BeginEntry(index, keys_);
     index_ = index;
     known_.Clear();
+    known_bytes_ = 0;
   }
   // A write under the prefix reads the record that it replaces. If such a read has failed, this is
   // its error, and the entry's changes must be discarded.
@@ -48,7 +49,11 @@ class ChangeRecorder final : public KeySpace {
   void DeleteRow(std::string_view name) override { keys_.DeleteRow(name); }
 
  private:
-  std::optional<std::string_view> KnownValue(std::string_view key) const;
+  // The result is valid until the next call.
+  std::optional<std::string_view> KnownValue(std::string_view key);
+  Bytes SharedCopy(std::string_view value) const {
+    return value.size() < kMinSharedBytes ? Bytes() : keys_.FindShared(value);
+  }
   std::optional<Record> ReadReplaced(std::string_view key);
   void PutCovered(std::string_view key, const RecordHead& head, std::string_view value);
 
@@ -59,6 +64,8 @@ class ChangeRecorder final : public KeySpace {
   Status status_;
   // The encoded records that the current entry has read. An absent key has an empty one.
   mutable ScratchMap<std::pmr::string> known_;
+  mutable std::size_t known_bytes_ = 0;
+  std::string reread_value_;
 };
 
 }  // namespace quorate::storage

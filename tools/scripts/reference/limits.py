@@ -106,7 +106,10 @@ SECTIONS = {
         Limit("Scan pages in progress on a connection", SCAN, "kMaxRunningScans", count, "`TOO_MANY`"),
         Limit("Idle time of a scan", SERVICE, "cursor_idle", microseconds, "`CURSOR_EXPIRED`"),
         Limit("Watches", "src/server/service/watch_handler.cc", "kMaxWatches", count, "`TOO_MANY`"),
-        Limit("Writes in the log that are not yet applied", "raft/options.h", "max_backlog_bytes", size, "`OVERLOADED`"),
+        Limit("Writes in the log that are not yet applied (at most 1/16 of `--memory`)", "raft/options.h",
+              "max_backlog_bytes", size, "`OVERLOADED`"),
+        Limit("Unacknowledged writes of a session while cached replies fill 1/32 of `--memory`",
+              "src/server/protocol/session_memory.h", "kGuaranteedSessionWindow", count, "`OVERLOADED`"),
     ],
     "HTTP, per node": [
         Limit("Event streams (`--max-http-streams`)", "src/server/config/flags.h", "max_http_streams", count, "Status 503"),
