@@ -1,7 +1,5 @@
 #include "src/http_api/client_pool.h"
 
-#include <algorithm>
-
 namespace quorate::http_api {
 namespace {
 
@@ -11,8 +9,9 @@ constexpr std::chrono::minutes kGuessMemory{1};  // as long as a lockout at the 
 constexpr std::size_t kMaxGuessRecords = 10'000;
 // Further addresses also share the client, except after a wrong guess.
 constexpr std::size_t kMaxAddressesPerUser = 4'096;
-constexpr std::size_t kMaxVerifications = 256;
-constexpr std::ptrdiff_t kMaxVerificationsPerAddress = 32;
+constexpr std::size_t kMaxVerifications = 512;
+constexpr std::size_t kMaxVerificationsPerAddress = 128;
+constexpr std::size_t kMaxVerificationsPerUser = 16;  // from one address
 
 }  // namespace
 
@@ -46,9 +45,17 @@ bool ClientPool::HasRoomFor(const SignIn& credentials, const Address& from) cons
   const auto found = by_user_.find(key);
   if (found != by_user_.end() && found->second.addresses.contains(from)) return true;
   if (verifying_.contains({key, from})) return true;
-  const auto is_from = [&from](const auto& attempt) { return attempt.first.second == from; };
-  return verifying_.size() < kMaxVerifications &&
-         std::ranges::count_if(verifying_, is_from) < kMaxVerificationsPerAddress;
+  std::size_t of_address = 0;
+  std::size_t of_user = 0;
+  for (const auto& [attempt, client] : verifying_) {
+    if (attempt.second != from) continue;
+    ++of_address;
+    if (std::get<0>(attempt.first) == credentials.user) ++of_user;
+  }
+  // A flood can fill only half of the places, except with one attempt from each address.
+  const std::size_t places = of_address == 0 ? kMaxVerifications : kMaxVerifications / 2;
+  return verifying_.size() < places && of_address < kMaxVerificationsPerAddress &&
+         of_user < kMaxVerificationsPerUser;
 }
 
 ClientPool::Key ClientPool::KeyOf(const SignIn& credentials) {

@@ -37,7 +37,8 @@ quorate_library(quorate_server
   peer_dispatcher.cc server.cc
   etcd/etcd_port.cc etcd/etcd_server.cc
   auth/authenticator.cc auth/authorizer.cc auth/catch_up.cc auth/certificate_authentication.cc
-  auth/fair_share.cc auth/password_authenticator.cc auth/pending_access.cc auth/quotas.cc auth/redaction.cc
+  auth/fair_share.cc auth/guess_limiter.cc auth/password_authenticator.cc auth/password_checker.cc
+  auth/pending_access.cc auth/quotas.cc auth/redaction.cc
   clients/client_acceptor.cc clients/client_connection.cc clients/client_registry.cc clients/memory_reclaimer.cc clients/connection_log.cc
   config/command_line.cc config/dev_mode.cc config/flags.cc config/memory_flags.cc config/memory_limit.cc config/options.cc
   http/http_connection.cc http/http_router.cc http/http_server.cc http/overview_feed.cc http/reply_format.cc http/request_parser.cc

@@ -118,7 +118,8 @@ class Users(EtcdTest):
         guesses = []
 
         def is_locked_out():
-            guesses.append(self.grpc_error(WRONG_PASSWORD[0], client.call, "Authenticate", name="carl", password="guess"))
+            guess = f"guess{len(guesses)}"
+            guesses.append(self.grpc_error(WRONG_PASSWORD[0], client.call, "Authenticate", name="carl", password=guess))
             return "failed authentication attempts" in guesses[-1].metadata["quorate-error"]
         wait_until(is_locked_out, 60, self.cluster.logs)
         self.assertGreaterEqual(len(guesses), 10)  # Each of them counted once.

@@ -3,6 +3,8 @@
 //   authenticator.h                establishes the user of a new connection, by one of:
 //   certificate_authentication.h     a client certificate, or a member that acts for a user
 //   password_authenticator.h         a user name and a password
+//     password_checker.h               hashes passwords, the least suspicious first
+//     guess_limiter.h                  locks out hosts that keep guessing
 //   authorizer.h                   checks each request against the user's permissions and limits
 //   quotas.h, fair_share.h         per-user rate limits, and each user's share of the queue
 //   pending_access.h               detects that the applied permissions may be outdated

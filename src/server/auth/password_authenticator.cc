@@ -2,7 +2,7 @@
 
 #include <spdlog/fmt/fmt.h>
 
-#include <boost/asio/post.hpp>
+#include <cstddef>
 #include <utility>
 
 #include "client/common/denial.h"
@@ -14,10 +14,24 @@ namespace quorate::server {
 namespace {
 
 constexpr std::size_t kKeyBytes = 32;
-constexpr std::size_t kMaxConcurrentAttempts = 8;  // per host
-constexpr int kMaxFailures = 10;                   // per user and host, within kFailureWindow
-constexpr raft::Duration kFailureWindow{60'000'000};
-constexpr std::size_t kMaxFailureRecords = 10'000;
+
+wire::Error LockedOutError(const std::string& user, const std::string& host) {
+  return MakeError(
+      wire::DENIED, wire::CAUSE_AUTHENTICATION_FAILED,
+      fmt::format("{}: {} failed authentication attempts for user {} from {}. Retry in a minute",
+                  kAuthenticationFailed, GuessLimiter::kMaxGuesses, user, host));
+}
+
+wire::Error WrongPasswordError(const std::string& user) {
+  return MakeError(
+      wire::DENIED, wire::CAUSE_AUTHENTICATION_FAILED,
+      fmt::format("{} for user {}: unknown user or wrong password", kAuthenticationFailed, user));
+}
+
+wire::Error TooManyPasswordsError() {
+  return MakeError(wire::OVERLOADED,
+                   "too many concurrent authentication attempts. Back off and retry");
+}
 
 }  // namespace
 
@@ -26,78 +40,64 @@ std::string TokenKeyOf(const wire::User& user) {
 }
 
 PasswordAuthenticator::PasswordAuthenticator(boost::asio::io_context& io)
-    : io_(io), key_(tls::RandomBytes(kKeyBytes)) {}
+    : key_(tls::RandomBytes(kKeyBytes)), checker_(io) {}
 
-// The cache holds a cheap digest, because hashing the password of every connection would cost more
-// than serving its requests.
-std::string PasswordAuthenticator::Digest(const std::string& password) const {
-  return tls::Hmac(key_, password);
+// Passwords are remembered by this digest, because hashing the password of every connection would
+// cost more than serving its requests. Its key never leaves the process.
+std::string PasswordAuthenticator::Digest(const std::string& user, std::string_view stored_hash,
+                                          std::string_view text) const {
+  const std::string salt = user + " " + std::string(stored_hash);
+  return tls::Hmac(tls::Hmac(key_, salt), text);
 }
 
-bool PasswordAuthenticator::IsCached(const wire::User& user, const std::string& password) const {
-  const auto cached = cache_.find(user.name());
-  return cached != cache_.end() && cached->second.stored_hash == user.hash() &&
-         tls::ConstantTimeEquals(cached->second.digest, Digest(password));
+bool PasswordAuthenticator::IsVerified(const std::string& user, const std::string& digest) const {
+  const auto found = verified_.find(user);
+  return found != verified_.end() && tls::ConstantTimeEquals(found->second, digest);
 }
 
 void PasswordAuthenticator::Authenticate(const wire::User* user, Attempt attempt, Done done) {
   const raft::Time now = BootTime();
-  if (now - failures_since_ > kFailureWindow || failures_.size() > kMaxFailureRecords) {
-    failures_.clear();
-    failures_since_ = now;
+  const wire::User& stored = user != nullptr ? *user : wire::User::default_instance();
+  GuessLimiter& limiter = stored.hash().empty() ? invented_users_ : real_users_;
+  const GuessLimiter::Guess guess{
+      .source = Digest(attempt.user, stored.hash(), attempt.host),
+      .password = Digest(attempt.user, stored.hash(), attempt.password)};
+  // The lockout comes first. Otherwise a locked-out host could keep guessing at no cost.
+  if (limiter.IsLockedOut(guess, now)) {
+    return done(tl::make_unexpected(LockedOutError(attempt.user, attempt.host)));
   }
-  const std::string user_and_host = attempt.user + " " + attempt.host;
-  const auto failed = failures_.find(user_and_host);
-  const std::string_view stored_hash = user == nullptr ? std::string_view() : user->hash();
-  if (failed != failures_.end() && failed->second.stored_hash == stored_hash &&
-      failed->second.count >= kMaxFailures) {
-    return done(tl::make_unexpected(MakeError(
-        wire::DENIED, wire::CAUSE_AUTHENTICATION_FAILED,
-        fmt::format("{}: {} failed authentication attempts for user {} from {}. Retry in a minute",
-                    kAuthenticationFailed, kMaxFailures, attempt.user, attempt.host))));
+  if (IsVerified(attempt.user, guess.password)) {
+    limiter.Refund(guess);
+    return done({});
   }
-  // The cache comes after the lockout. Otherwise a locked-out host could keep guessing at no cost.
-  if (user != nullptr && IsCached(*user, attempt.password)) return done({});
-  std::size_t& waiting = waiting_[attempt.host];
-  if (waiting >= kMaxConcurrentAttempts) {
-    return done(tl::make_unexpected(
-        MakeError(wire::OVERLOADED, "too many concurrent authentication attempts from your address",
-                  OverLimit{waiting, kMaxConcurrentAttempts})));
+  if (limiter.IsKnownWrong(guess)) {
+    return done(tl::make_unexpected(WrongPasswordError(attempt.user)));
   }
-  if (worker_ == nullptr) {
-    worker_ = std::make_unique<Worker>("sign in", [this](std::function<void()> finished) {
-      boost::asio::post(io_, std::move(finished));
-    });
-  }
-  ++waiting;
-  struct Job {
-    std::string salt;
-    std::string stored_hash;
-    std::string password;
-    bool matches = false;
+  // The guess counts even if it is never hashed, because it has failed to match a verified
+  // password.
+  const std::size_t guesses = limiter.Count(guess, now);
+  auto report = [this, &limiter, guess, name = attempt.user,
+                 done = std::move(done)](PasswordChecker::Verdict verdict) {
+    switch (verdict) {
+      case PasswordChecker::Verdict::kRight:
+        verified_[name] = guess.password;
+        limiter.Refund(guess);
+        return done({});
+      case PasswordChecker::Verdict::kWrong:
+        limiter.RememberWrong(guess);
+        return done(tl::make_unexpected(WrongPasswordError(name)));
+      case PasswordChecker::Verdict::kOverloaded:
+        return done(tl::make_unexpected(TooManyPasswordsError()));
+    }
   };
-  const auto job = std::make_shared<Job>();
-  if (user != nullptr) *job = {.salt = user->salt(), .stored_hash = user->hash(), .password = {}};
-  job->password = std::move(attempt.password);
-  worker_->Run(
-      [job] {
-        const std::string hash = tls::HashPassword(job->password, job->salt);
-        job->matches = !hash.empty() && tls::ConstantTimeEquals(hash, job->stored_hash);
-      },
-      [this, job, user_and_host, name = attempt.user, host = attempt.host, done = std::move(done)] {
-        if (--waiting_[host] == 0) waiting_.erase(host);
-        if (job->matches) {
-          cache_[name] = {.stored_hash = job->stored_hash, .digest = Digest(job->password)};
-          return done({});
-        }
-        Failures& failures = failures_[user_and_host];
-        if (failures.stored_hash != job->stored_hash) failures = {.stored_hash = job->stored_hash};
-        ++failures.count;
-        done(tl::make_unexpected(
-            MakeError(wire::DENIED, wire::CAUSE_AUTHENTICATION_FAILED,
-                      fmt::format("{} for user {}: unknown user or wrong password",
-                                  kAuthenticationFailed, name))));
-      });
+  checker_.Check({.user = std::move(attempt.user),
+                  .host = std::move(attempt.host),
+                  .password = std::move(attempt.password),
+                  .digest = guess.password,
+                  .salt = stored.salt(),
+                  .stored_hash = stored.hash(),
+                  .guesses = guesses},
+                 std::move(report));
 }
 
 }  // namespace quorate::server

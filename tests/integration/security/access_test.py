@@ -137,7 +137,7 @@ class Access(ClusterTest):
         self.done(STRANGER, *guess, QUORATE_SECRET=secret)  # from now on it is known without hashing it
 
         def even_the_right_one_is_refused():
-            self.denied(STRANGER, *guess, QUORATE_SECRET="guess")
+            self.denied(STRANGER, *guess, QUORATE_SECRET=os.urandom(8).hex())
             return b"failed authentication attempts for user guessed" in self.of(STRANGER, *guess, QUORATE_SECRET=secret)[2]
         wait_until(even_the_right_one_is_refused, 60, "one may guess for ever")
 

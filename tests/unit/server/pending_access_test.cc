@@ -1,11 +1,13 @@
-// Permissions that a node must not use yet, and replies to users who may not read.
+// Permissions that a node must not use yet, passwords, and replies to users who may not read.
 #include "src/server/auth/pending_access.h"
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <boost/asio/executor_work_guard.hpp>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "client/tls/password.h"
 #include "src/server/auth/password_authenticator.h"
@@ -93,26 +95,118 @@ TEST_F(PendingAccessTest, ParsesACommandThatTheFieldCursorCannotRead) {
   EXPECT_FALSE(Affects("other"));
 }
 
-TEST(PasswordLockout, EndsWhenTheNodeLearnsTheUser) {
-  boost::asio::io_context io;
-  const auto work = boost::asio::make_work_guard(io);
-  PasswordAuthenticator passwords(io);
-  const auto check = [&](const wire::User* user) {
-    std::optional<std::string> outcome;
-    passwords.Authenticate(user, {.user = "sensor", .password = "right", .host = "here"},
-                           [&](const Validation<wire::Error>& result) {
-                             outcome = result ? "accepted" : result.error().message();
-                           });
-    while (!outcome) io.run_one();
-    return outcome.value_or("");
+class Passwords : public ::testing::Test {
+ protected:
+  Passwords() {
+    user_.set_salt("0123456789abcdef");
+    user_.set_hash(tls::HashPassword("right", user_.salt()));
+  }
+
+  // Users whose name starts with "real" exist. The outcome is appended to `outcomes_`.
+  void Start(const std::string& name, const std::string& password, const std::string& host) {
+    passwords_.Authenticate(name.starts_with("real") || all_exist_ ? &user_ : nullptr,
+                            {.user = name, .password = password, .host = host},
+                            [this](const Validation<wire::Error>& result) {
+                              outcomes_.push_back(result ? "accepted" : result.error().message());
+                            });
+  }
+  void AwaitOutcomes(std::size_t count) {
+    while (outcomes_.size() < count) io_.run_one();
+  }
+  // Returns the outcome that arrives next.
+  std::string Try(const std::string& name, const std::string& password,
+                  const std::string& host = "here") {
+    outcomes_.clear();
+    Start(name, password, host);
+    AwaitOutcomes(1);
+    return outcomes_.front();
+  }
+  static bool IsLockout(const std::string& outcome) {
+    return outcome.ends_with("Retry in a minute");
+  }
+
+  boost::asio::io_context io_;
+  boost::asio::executor_work_guard<boost::asio::io_context::executor_type> work_{
+      io_.get_executor()};
+  wire::User user_;
+  bool all_exist_ = false;
+  std::vector<std::string> outcomes_;
+  PasswordAuthenticator passwords_{io_};
+};
+
+TEST_F(Passwords, ALockoutEndsWhenTheNodeLearnsTheUser) {
+  for (int i = 0; i < 10; ++i) Start("sensor", "guess" + std::to_string(i), "here");
+  EXPECT_TRUE(IsLockout(Try("sensor", "right")));
+  all_exist_ = true;
+  outcomes_.clear();
+  Start("sensor", "right", "here");
+  while (std::ranges::count(outcomes_, "accepted") == 0) {
+    ASSERT_TRUE(std::ranges::none_of(outcomes_, IsLockout));
+    io_.run_one();
+  }
+}
+
+TEST_F(Passwords, RepeatedPasswordsLockNobodyOut) {
+  for (int i = 0; i < 60; ++i) Start("real", "old" + std::to_string(i % 3), "here");
+  AwaitOutcomes(60);
+  for (int i = 0; i < 60; ++i) Start("real", "old" + std::to_string(i % 3), "here");
+  ASSERT_EQ(outcomes_.size(), 120U) << "a password that is known to be wrong is not hashed again";
+  EXPECT_EQ(std::ranges::count(outcomes_, outcomes_.front()), 120);
+  EXPECT_TRUE(outcomes_.front().ends_with("wrong password"));
+  EXPECT_EQ(Try("real", "right"), "accepted");
+}
+
+TEST_F(Passwords, AWrongPasswordMayBecomeRight) {
+  EXPECT_NE(Try("real", "next"), "accepted");
+  EXPECT_EQ(Try("real", "right"), "accepted");
+  user_.set_hash(tls::HashPassword("next", user_.salt()));
+  EXPECT_EQ(Try("real", "next"), "accepted");
+  EXPECT_NE(Try("real", "right"), "accepted");
+}
+
+TEST_F(Passwords, GuessesCountBeforeTheyAreHashed) {
+  EXPECT_EQ(Try("real", "right"), "accepted");
+  for (int i = 0; i < 10; ++i) Start("real", "guess" + std::to_string(i), "here");
+  for (int i = 0; i < 10'000; ++i) Start("invented" + std::to_string(i), "guess", "here");
+  EXPECT_TRUE(IsLockout(Try("real", "right")));
+  EXPECT_EQ(Try("real", "right", "elsewhere"), "accepted");
+}
+
+TEST_F(Passwords, ARightPasswordOvertakesAFlood) {
+  for (int i = 0; i < 300; ++i) {
+    const std::string number = std::to_string(i);
+    Start("invented" + number, "guess", "here");
+    Start("real" + std::to_string(i / 10), "guess" + number, "here");
+    Start("real-target", "guess" + number, "host" + number);
+  }
+  outcomes_.clear();  // of the attempts that did not fit into the queue
+  Start("real-bystander", "right", "here");
+  // The order shows the counted work: each hash of a wrong password leads to one such outcome.
+  const auto is_hashed = [](const std::string& outcome) {
+    return outcome.find("for user real") != std::string::npos;
   };
-  for (int i = 0; i < 10; ++i) check(nullptr);
-  EXPECT_NE(check(nullptr).find("Retry in a minute"), std::string::npos);
-  wire::User user;
-  user.set_name("sensor");
-  user.set_salt("0123456789abcdef");
-  user.set_hash(tls::HashPassword("right", user.salt()));
-  EXPECT_EQ(check(&user), "accepted");
+  while (std::ranges::count(outcomes_, "accepted") == 0) {
+    ASSERT_LE(std::ranges::count_if(outcomes_, is_hashed), 1);
+    io_.run_one();
+  }
+}
+
+TEST(GuessLimiterTest, AWindowEndsButAWrongPasswordThatIsRepeatedStaysKnown) {
+  GuessLimiter limiter;
+  const GuessLimiter::Guess stale{"here", "old"};
+  const raft::Time start{1};
+  limiter.RememberWrong(stale);
+  for (int i = 0; i < 10; ++i) limiter.Count({"here", std::to_string(i)}, start);
+  EXPECT_TRUE(limiter.IsLockedOut({"here", "new"}, start + GuessLimiter::kWindow / 2));
+  EXPECT_FALSE(limiter.IsLockedOut({"here", "9"}, start));
+  EXPECT_FALSE(limiter.IsLockedOut({"here", "new"}, start + GuessLimiter::kWindow));
+  EXPECT_EQ(limiter.Count({"here", "new"}, start + GuessLimiter::kWindow), 1U);
+  for (int i = 0; i < 10'000; ++i) {
+    limiter.RememberWrong({"here", std::to_string(i)});
+    if (i % 1'000 == 0) limiter.IsKnownWrong(stale);
+  }
+  EXPECT_TRUE(limiter.IsKnownWrong(stale));
+  EXPECT_FALSE(limiter.IsKnownWrong({"here", "0"})) << "the memory is bounded";
 }
 
 TEST(Redaction, ResumeNamesOnlyReadableKeys) {
