@@ -92,14 +92,15 @@ std::vector<NodeReport> AskAfterBootstrap(Client& client, const Settings& settin
     bool usable = false;
     for (NodeReport& report : reports) {
       if (!report.status || (settings.node != 0 && report.id != settings.node)) continue;
-      const bool early = report.status->cluster_id == 0 && !report.status->not_ready_reason.empty();
+      const bool early = report.status->cluster_id == 0;
       (early ? waiting : usable) = true;
       if (!early) continue;
       Error error;
       error.code = ErrorCode::kNoLeader;
       error.error_class = ErrorClass::kNotExecuted;
-      error.detail = "node " + std::to_string(report.id) +
-                     " is not ready: " + report.status->not_ready_reason;
+      const std::string& reason = report.status->not_ready_reason;
+      error.detail = "node " + std::to_string(report.id) + " is not ready: " +
+                     (reason.empty() ? "it does not know its cluster yet" : reason);
       report.status = tl::make_unexpected(std::move(error));
     }
     if (usable || !waiting || std::chrono::steady_clock::now() >= deadline) return reports;

@@ -282,6 +282,7 @@ class SnapshotKeeper {
     if (request.type == wire::FrameType::kStatus) {
       wire::NodeStatus status;
       status.set_id(node_);
+      status.set_cluster_id(42);
       status.set_leader(node_);
       status.set_disk_full(true);
       status.set_disk_full_reason("5 bytes are free");
@@ -376,6 +377,22 @@ TEST_F(Cli, ANodeThatIsBehindIsBackedUpOnlyIfThatIsWanted) {
   EXPECT_EQ(Run(node.address(), "backup --behind-is-fine " + Path("b")).code, 0);
   EXPECT_EQ(Slurp("b"), keeper.backup());
   EXPECT_EQ(Run(node.address(), "snapshot").code, 0) << "it is not to be kept";
+}
+
+// Without the deadline, the client would wait an hour for the node, and Run() would end it.
+TEST_F(Cli, ABackupEndsAtItsDeadlineWhileTheNodeDoesNotKnowItsCluster) {
+  const FakeNode node({.cluster_id = 0}, [](FakeSession& session, const FakeRequest& request) {
+    wire::NodeStatus status;
+    status.set_id(1);
+    status.set_ready(true);
+    session.Reply(request, Success(1, 0), status.SerializeAsString());
+  });
+  for (const std::string& command :
+       {"backup " + Path("b"), "--node 1 backup " + Path("b"), std::string("snapshot")}) {
+    const Output output = Run(node.address(), "--deadline 300ms " + command);
+    EXPECT_EQ(output.code, 5) << output.err;
+    EXPECT_NE(output.err.find("does not know its cluster"), std::string::npos) << output.err;
+  }
 }
 
 TEST_F(Cli, ABackupThatMayNotGrowSoLargeLeavesNothing) {
