@@ -56,7 +56,7 @@ quorate_library(quorate_server
   protocol/errors.cc protocol/member_list.cc protocol/membership_errors.cc protocol/operations.cc protocol/read_consistency.cc
   protocol/required_feature.cc protocol/scan_page_writer.cc protocol/session_memory.cc
   protocol/stages.cc protocol/command_traits.cc protocol/command_validation.cc protocol/known_fields.cc
-  protocol/leader_validation.cc protocol/write_errors.cc
+  protocol/database_growth.cc protocol/leader_validation.cc protocol/write_errors.cc
   rpc/past_reads.cc rpc/record_lookup.cc service/history_handler.cc service/lease_handler.cc
   rpc/read_executor.cc rpc/request_memory.cc rpc/request_tracker.cc rpc/responder.cc rpc/write_cost.cc rpc/write_scheduler.cc
   service/access_handler.cc service/get_handler.cc service/hello_handler.cc service/leader_transfer_handler.cc

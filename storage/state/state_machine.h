@@ -99,6 +99,7 @@ struct SessionStats {
   std::uint64_t memory_bytes = 0;   // of the sessions and their cached responses
   bool history_pending = false;     // History::pending()
   bool history_backlog = false;     // History::backlog()
+  std::uint64_t response_bytes = 0;  // the cached responses of all sessions
 };
 
 // What has come to its end, for the leader to say so in the log.

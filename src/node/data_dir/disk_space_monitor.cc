@@ -11,6 +11,9 @@ DiskSpaceMonitor::DiskSpaceMonitor(const Limits& limits, std::string log_path, c
 void DiskSpaceMonitor::FinishCheck(DiskUsage usage) {
   usage.full_reason = std::move(usage_.full_reason);
   usage_ = std::move(usage);
+  if (!database_full_ || usage_.database_bytes < smallest_while_full_) {
+    smallest_while_full_ = usage_.database_bytes;
+  }
   for (ConsumerState& state : consumers_) state.retry = true;
 }
 
@@ -82,6 +85,11 @@ void DiskSpaceMonitor::UpdateDatabaseFull() {
   if (!too_large) return deps_.reporter.Info("database size is below the limit again");
   deps_.reporter.Warn(NoSpaceReason() +
                       ": while this node is the leader, it rejects writes that add data");
+}
+
+// The minimum exceeds the longest response, so a client that waits for each one is not rejected.
+std::uint64_t DiskSpaceMonitor::DatabaseReserveBytes() const {
+  return std::max<std::uint64_t>(limits_.max_database_bytes / 16, 2 << 20);
 }
 
 std::string DiskSpaceMonitor::NoSpaceReason() const {

@@ -74,6 +74,10 @@ class DiskSpaceMonitor {
   bool full() const { return !usage_.full_reason.empty(); }
   // True from when the database exceeds its limit until it is a sixteenth below the limit again.
   bool database_full() const { return database_full_; }
+  // The space that a full database grants to the side effects of the writes that it still accepts.
+  std::uint64_t DatabaseReserveBytes() const;
+  // The growth of a full database above its smallest size since it became full.
+  std::uint64_t GrowthWhileFull() const { return usage_.database_bytes - smallest_while_full_; }
   // Explains a WriteStatus::kDiskFull.
   std::string NoSpaceReason() const;
   // With fewer free bytes than this, the disk counts as full.
@@ -95,6 +99,7 @@ class DiskSpaceMonitor {
   std::uint64_t written_since_check_ = 0;
   DiskUsage usage_;
   bool database_full_ = false;
+  std::uint64_t smallest_while_full_ = 0;  // the current size if the database is not full
   std::array<ConsumerState, 3> consumers_;
   std::optional<raft::Time> space_available_since_;  // set only while full()
 };

@@ -103,30 +103,6 @@ std::string_view FirstKey(const wire::Command& command) {
   return {};
 }
 
-// A TTL, a lease or a session adds an index row. A touch in a transaction is exempt for the
-// same reason as a single touch (see operations.cc).
-bool MayGrowDatabase(const wire::Command& command) {
-  if (command.has_transaction()) {
-    const auto grows = [](const wire::Operation& entry) {
-      return !entry.has_delete_() && !entry.has_get() && !entry.has_touch();
-    };
-    return std::ranges::any_of(command.transaction().then(), grows) ||
-           std::ranges::any_of(command.transaction().otherwise(), grows);
-  }
-  if (command.has_range_transaction()) {
-    return !storage::AllParts(
-        command.range_transaction(), [](const wire::RangeCompare&) { return true; },
-        [](const wire::RangeOperation& operation) { return !operation.has_put(); });
-  }
-  if (command.has_compare_and_set()) {
-    const wire::CompareAndSet& set = command.compare_and_set();
-    return !set.has_expected_value() || set.value().size() > set.expected_value().size() ||
-           set.ttl_us() != 0 || set.attach() || set.lease() != 0;
-  }
-  const Operation* const operation = OperationOf(command);
-  return operation != nullptr && operation->kind == Operation::Kind::kGrowingWrite;
-}
-
 bool ChangesTtl(const wire::Command& command) {
   return command.compare_and_set().ttl_us() != 0 || AnyWrite(command, [](const auto& write) {
            return write.has_touch() || write.put().ttl_us() != 0;

@@ -9,8 +9,6 @@ class Command;
 
 namespace quorate::server {
 
-// False if the command cannot add live data, whatever the state is. A full database accepts it.
-bool MayGrowDatabase(const wire::Command& command);
 // Whether a single write or a Transaction sets or clears the TTL of a key.
 bool ChangesTtl(const wire::Command& command);
 // Whether a single write or a Transaction attaches a key to a lease.

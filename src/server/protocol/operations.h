@@ -5,6 +5,7 @@
 //   command_validation.h  the checks of a command on any node, with the help of known_fields.h
 //   leader_validation.h   the checks that only the leader can make
 //   command_traits.h      the properties of a command that decide how it is admitted
+//   database_growth.h     the commands that a full database rejects
 //   request.h             a request and the client that sent it
 //   service_limits.h      limits and timeouts for clients
 //   errors.h              error replies

@@ -19,6 +19,7 @@
 #include "src/server/net/connection.h"
 #include "src/server/protocol/command_traits.h"
 #include "src/server/protocol/command_validation.h"
+#include "src/server/protocol/database_growth.h"
 #include "src/server/protocol/errors.h"
 #include "src/server/protocol/leader_validation.h"
 #include "src/server/protocol/session_memory.h"
@@ -34,9 +35,18 @@ namespace {
 constexpr std::size_t kMaxQueuedWrites = 1 << 20;
 constexpr std::size_t kShortResultBytes = 16 << 10;
 
-Replica::WriteKind KindOf(const wire::Command& command) {
+ReserveUse ReserveUseOf(const Replica& replica) {
+  const DiskSpaceMonitor& disk = replica.disk();
+  if (!disk.database_full()) return {};
+  return {.reserve_bytes = disk.DatabaseReserveBytes(),
+          .grown_bytes = disk.GrowthWhileFull(),
+          .response_bytes = replica.state().sessions().response_bytes};
+}
+
+Replica::WriteKind KindOf(const wire::Command& command, const storage::HistoryStatus& history,
+                          const Replica& replica) {
   return {.stamped = NeedsStamp(command),
-          .adds = MayGrowDatabase(command),
+          .adds = MayGrowDatabase(command, history, ReserveUseOf(replica)),
           .accepted_when_frozen = OperationOf(command)->accepted_when_frozen};
 }
 
@@ -204,7 +214,7 @@ void WriteHandler::Propose(const PendingRequest& pending, const wire::Command& c
     encoded = command_with_user_.assign(encoded).append(EncodeUser(pending.request.client->user));
   }
   if (command.has_change_access() && deps_.authorizer.is_leader()) proposed_access_ = true;
-  deps_.replica.Write(encoded, KindOf(command), pending.ticket);
+  deps_.replica.Write(encoded, KindOf(command, history_, deps_.replica), pending.ticket);
 }
 
 void WriteHandler::OnWrite(std::uint64_t ticket, const WriteResult& result) {

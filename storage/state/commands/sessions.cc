@@ -203,7 +203,8 @@ SessionStats Sessions::stats() const {
           .ending = table_.size() - open_,
           .clock_us = clock_us_,
           .memory_bytes = table_.size() * sizeof(Table::value_type) + usage_.response_bytes() -
-                          long_result_bytes_};
+                          long_result_bytes_,
+          .response_bytes = usage_.response_bytes()};
 }
 
 std::vector<std::uint64_t> Sessions::Due(std::uint64_t clock_us, std::size_t max) const {

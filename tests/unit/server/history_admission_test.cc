@@ -7,6 +7,7 @@
 #include "src/server/metrics/rejections.h"
 #include "src/server/protocol/command_traits.h"
 #include "src/server/protocol/command_validation.h"
+#include "src/server/protocol/database_growth.h"
 #include "src/server/protocol/required_feature.h"
 #include "src/server/protocol/write_errors.h"
 #include "src/server/rpc/write_cost.h"

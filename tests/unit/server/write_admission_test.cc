@@ -10,6 +10,7 @@
 #include "src/node/write/write_throttle.h"
 #include "src/server/protocol/command_traits.h"
 #include "src/server/protocol/command_validation.h"
+#include "src/server/protocol/database_growth.h"
 #include "src/server/protocol/operations.h"
 #include "storage/state/env/apply_throttle.h"
 
@@ -145,6 +146,59 @@ TEST(MayGrowDatabaseTest, SingleWritesAreJudgedByContent) {
   EXPECT_FALSE(MayGrowDatabase(command));
   set.set_value("longer");
   EXPECT_TRUE(MayGrowDatabase(command));
+}
+
+TEST(MayGrowDatabaseTest, ACompareAndSetNeedsTheReserveAndNoHistory) {
+  wire::Command command;
+  command.mutable_compare_and_set()->set_key("h/k");
+  command.mutable_compare_and_set()->set_expected_value("old");
+  EXPECT_TRUE(MayGrowDatabase(command, {.enabled = true, .prefix = "h/"}));
+  EXPECT_FALSE(MayGrowDatabase(command, {.enabled = true, .prefix = "other/"}));
+  EXPECT_FALSE(MayGrowDatabase(command, {}, {.reserve_bytes = 100, .grown_bytes = 100}));
+  EXPECT_TRUE(MayGrowDatabase(command, {}, {.reserve_bytes = 100, .grown_bytes = 101}));
+}
+
+// How many unacknowledged copies of the command one session may have, up to 1,000.
+std::uint64_t CopiesInASession(wire::Command command, std::uint64_t response_bytes) {
+  for (std::uint64_t copies = 0; copies < 1'000; ++copies) {
+    command.mutable_session()->set_seq(copies + 1);
+    if (MayGrowDatabase(command, {}, {.reserve_bytes = 100, .response_bytes = response_bytes})) {
+      return copies;
+    }
+  }
+  return 1'000;
+}
+
+TEST(MayGrowDatabaseTest, CachedValuesNeedTheReserve) {
+  std::vector<wire::Command> commands(6);
+  commands[0].mutable_delete_()->set_return_previous(true);
+  commands[1].mutable_transaction()->add_otherwise()->set_get("k");
+  commands[2].mutable_transaction()->add_then()->mutable_delete_()->set_return_previous(true);
+  commands[3].mutable_range_transaction()->add_then()->mutable_read();
+  commands[4].mutable_range_transaction()->add_then()->mutable_delete_()->set_return_previous(true);
+  commands[5].mutable_range_transaction()->add_then()->mutable_transaction();
+  const ReserveUse used_up{.reserve_bytes = 100, .response_bytes = 101};
+  for (wire::Command& command : commands) {
+    EXPECT_EQ(CopiesInASession(command, 100), 1'000U);
+    EXPECT_EQ(CopiesInASession(command, 101), 0U);
+    EXPECT_FALSE(MayGrowDatabase(command, {}, used_up)) << "only a session stores the response";
+    command.mutable_opening();
+    EXPECT_TRUE(MayGrowDatabase(command, {}, used_up));
+  }
+}
+
+TEST(MayGrowDatabaseTest, ASessionCanAlwaysDeleteAndRenew) {
+  wire::Command command;
+  command.mutable_touch();
+  EXPECT_EQ(CopiesInASession(command, 800), 1'000U);
+  EXPECT_EQ(CopiesInASession(command, 801), 64U);
+  command.mutable_transaction()->add_then()->mutable_touch();
+  EXPECT_EQ(CopiesInASession(command, 101), 32U);
+  command.mutable_delete_range();
+  EXPECT_EQ(CopiesInASession(command, 101), 1U);
+  command.mutable_session()->set_seq(7);
+  command.mutable_session()->set_acked_below(7);
+  EXPECT_FALSE(MayGrowDatabase(command, {}, {.response_bytes = 1 << 30}));
 }
 
 }  // namespace
