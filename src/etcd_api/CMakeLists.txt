@@ -12,7 +12,8 @@ include(gateway/schema.cmake)
 quorate_list_proto_fields(${CMAKE_CURRENT_SOURCE_DIR}/proto/etcd.proto ${QUORATE_GENERATED}/src/etcd_api/gateway/schema.inc)
 
 quorate_library(quorate_etcd_api
-  api.cc counted_call.cc dev_history.cc dispatcher.cc node_monitor.cc probes.cc serializable_level.cc unimplemented.cc
+  api.cc call_plan.cc counted_call.cc dev_history.cc dispatcher.cc node_monitor.cc probes.cc queued_call.cc
+  serializable_level.cc unimplemented.cc
   auth/callers.cc auth/service.cc auth/token.cc
   cluster/maintenance.cc cluster/member_list.cc cluster/service.cc
   concurrency/contender.cc concurrency/observe.cc concurrency/queue.cc concurrency/service.cc

@@ -1,10 +1,14 @@
 #include "src/etcd_api/api.h"
 
+#include <boost/asio/post.hpp>
+#include <optional>
 #include <string>
 #include <utility>
 
+#include "src/etcd_api/call_plan.h"
 #include "src/etcd_api/dispatcher.h"
 #include "src/etcd_api/gateway/gateway.h"
+#include "src/etcd_api/gateway/routes.h"
 #include "src/http_api/replies.h"
 
 namespace quorate {
@@ -44,7 +48,8 @@ EtcdApi::EtcdApi(const etcd_api::Node& node, http_api::AccessRules access_rules,
                  std::size_t max_clients, etcd_api::CallCounters& counters)
     : node_(node),
       access_rules_(std::move(access_rules)),
-      dispatcher_(std::make_unique<etcd_api::Dispatcher>(node, max_clients, counters)) {}
+      dispatcher_(std::make_unique<etcd_api::Dispatcher>(node, max_clients, counters,
+                                                         access_rules_.has_users)) {}
 
 EtcdApi::~EtcdApi() = default;
 
@@ -69,6 +74,13 @@ bool EtcdApi::IsLongRunning(const HttpRequest& request) {
   return etcd_api::IsLongRunningPath(request.path());
 }
 
+bool EtcdApi::IsUrgent(const HttpRequest& request) {
+  const std::string_view path = request.path();
+  const etcd_api::gateway::Route* route = etcd_api::gateway::FindRoute(path);
+  return etcd_api::Probes::Owns(path) ||
+         etcd_api::IsUrgentMethod(route != nullptr ? route->method : path);
+}
+
 void EtcdApi::Handle(const HttpRequest& request, HttpReplyCallback respond) {
   if (auto valid = ValidateCaller(request); !valid) return respond(std::move(valid.error()));
   if (etcd_api::Probes::Owns(request.path())) {
@@ -79,6 +91,27 @@ void EtcdApi::Handle(const HttpRequest& request, HttpReplyCallback respond) {
         404, etcd_api::Code::kNotFound,
         "unknown path. This port serves /v3/, /version and /health. Metrics are on the HTTP port"));
   }
+  // A long-running request may be abandoned, and is then no longer valid.
+  const bool takes_turn =
+      request.body.size() > http_api::kMaxSmallWeight && !IsLongRunning(request);
+  takes_turn ? ServeLargeJson(request, std::move(respond)) : ServeJson(request, std::move(respond));
+}
+
+// Many bodies may be complete at the same moment. Each turn lasts until the other handlers that are
+// ready have run, so those wait for the conversion of one body at most.
+void EtcdApi::ServeLargeJson(const HttpRequest& request, HttpReplyCallback respond) {
+  using http_api::FairQueue;
+  auto serve = [this, &request, respond = std::move(respond)](std::optional<FairQueue::Turn> turn) {
+    ServeJson(request, respond);
+    boost::asio::post(node_.loop, [turn = std::move(turn)] {});
+  };
+  dispatcher_->lanes()
+      .queue(http_api::Lane::kParse)
+      ->Wait(request.sender(), {request.body.size(), false}, FairQueue::Clock::time_point::max(),
+             std::move(serve));
+}
+
+void EtcdApi::ServeJson(const HttpRequest& request, HttpReplyCallback respond) {
   etcd_api::ServeJson(node_.loop, request, std::move(respond),
                       [this](const std::shared_ptr<etcd_api::Call>& call) { Start(call); });
 }

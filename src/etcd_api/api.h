@@ -5,6 +5,7 @@
 //   proto/           etcd's messages
 //   rpc/             calls, errors, the key space and the table of methods
 //   dispatcher.h     admits a call and starts its method (counted_call.h)
+//   queued_call.h    reserves a request's memory, and waits for its turn (call_plan.h)
 //   node_monitor.h   the history prefix, and whether this node can serve calls
 //   auth/            the caller's user, and the tokens of Authenticate
 //   kv/, watch/, lease/, cluster/, concurrency/   the services
@@ -46,10 +47,15 @@ class EtcdApi {
   Validation<HttpReply> ValidateCaller(const HttpRequest& request) const;
   // True if the reply may stay open indefinitely, as that of a watch or a lock does.
   static bool IsLongRunning(const HttpRequest& request);
+  // True if the request, gRPC or not, may use the memory reserve.
+  static bool IsUrgent(const HttpRequest& request);
   // Serves every HTTP/1.1 request of the port: the JSON API, /version, /health and unknown paths.
   void Handle(const HttpRequest& request, HttpReplyCallback respond);
 
  private:
+  void ServeJson(const HttpRequest& request, HttpReplyCallback respond);
+  void ServeLargeJson(const HttpRequest& request, HttpReplyCallback respond);
+
   const etcd_api::Node& node_;
   const http_api::AccessRules access_rules_;
   const std::unique_ptr<etcd_api::Dispatcher> dispatcher_;

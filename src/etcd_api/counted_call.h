@@ -33,8 +33,8 @@ class CountedCall final : public Call {
     call_->AddHeader(name, std::move(value));
   }
   void Send(std::string message) override { call_->Send(std::move(message)); }
+  void SendPieces(Pieces pieces) override { call_->SendPieces(std::move(pieces)); }
   bool writable() const override { return call_->writable(); }
-  bool memory_is_scarce() const override { return call_->memory_is_scarce(); }
   bool ended() const override { return call_->ended(); }
 
  private:

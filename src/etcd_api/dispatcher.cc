@@ -9,6 +9,7 @@
 #include "src/etcd_api/concurrency/service.h"
 #include "src/etcd_api/kv/service.h"
 #include "src/etcd_api/lease/service.h"
+#include "src/etcd_api/queued_call.h"
 #include "src/etcd_api/unimplemented.h"
 #include "src/etcd_api/watch/service.h"
 #include "src/http_api/access_rules.h"
@@ -20,6 +21,10 @@ bool IsLongRunningMethod(std::string_view method) {
   return method == "/etcdserverpb.Watch/Watch" || method == "/etcdserverpb.Lease/LeaseKeepAlive" ||
          method == "/v3lockpb.Lock/Lock" || method == "/v3electionpb.Election/Campaign" ||
          method == "/v3electionpb.Election/Observe";
+}
+
+bool IsWatchingMethod(std::string_view method) {
+  return method.ends_with("/Watch") || method.ends_with("/Observe");
 }
 
 // `hasleader` also ends these streams after their start. A watch applies its own bound.
@@ -54,17 +59,20 @@ Validation<Status> ParseReadLevel(const HttpRequest& request, std::optional<Leve
 
 }  // namespace
 
-Dispatcher::Dispatcher(const Node& node, std::size_t max_clients, CallCounters& counters)
+Dispatcher::Dispatcher(const Node& node, std::size_t max_clients, CallCounters& counters,
+                       std::shared_ptr<const std::atomic<bool>> has_users)
     : node_(node),
       counters_(counters),
-      pool_limits_{.max_clients = max_clients},
+      has_users_(std::move(has_users)),
+      pool_limits_{.pools = node.pools, .port = memory::Port::kEtcd, .max_clients = max_clients},
       clients_(std::make_shared<http_api::ClientPool>(node.loop, PoolOptions(node.client_options),
                                                       pool_limits_)),
       own_(clients_->Get({}, {})),
       monitor_(node, own_->client, [this] { SweepStreams(); }),
       callers_(node, own_->client),
       probes_(node, own_->client, monitor_),
-      request_ids_(std::random_device()()) {
+      request_ids_(std::random_device()()),
+      lanes_(node.loop) {
   AddKvMethods(node, methods_);
   AddWatchMethods(node, counters, methods_);
   AddLeaseMethods(node, methods_);
@@ -134,16 +142,21 @@ void Dispatcher::StartMethod(const Pending& pending, const Callers::Identity& id
   const auto& [method, call, exchange] = pending;
   if (call->ended()) return;
   if (!identity) return call->Finish(identity.error());
-  const auto& from = call->request().remote_address;
-  if (!clients_->HasRoomFor(*identity, from)) return call->Finish(TooManyPasswordsStatus());
-  exchange->user = clients_->Get(*identity, from);
+  exchange->user = clients_->Get(*identity, call->request().remote_address);
+  if (exchange->user == nullptr) return call->Finish(TooManyPasswordsStatus());
+  if (!IgnoresToken(method->name)) {
+    const bool is_identified = *has_users_ && exchange->user->is_verified();
+    call->request().ChargeTo(is_identified ? std::string_view(identity->user) : "");
+  }
   if (exchange->keys && IsLongRunningMethod(method->name)) {
     streams_.push_back(
         {.call = call,
          .keys = exchange->keys,
          .ends_without_leader = exchange->requires_leader && EndsWithoutLeader(method->name)});
   }
-  call->SetListener(method->start(exchange));
+  if (IsWatchingMethod(method->name)) exchange->user = exchange->user->For(http_api::Lane::kWatch);
+  const bool streams = IsWatchingMethod(method->name) || method->name.ends_with("/LeaseKeepAlive");
+  call->SetListener(streams ? method->start(exchange) : StartInTurn(*method, exchange, lanes_));
 }
 
 void Dispatcher::SweepStreams() {

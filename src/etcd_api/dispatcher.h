@@ -1,7 +1,9 @@
 // Admits a call and starts its method. A call passes three steps: its metadata is parsed, the node
-// must be able to serve it, and its user is established. Normally none of them waits.
+// must be able to serve it, and its user is established. Normally none of them waits. A call with
+// one request then takes its turn (queued_call.h).
 #pragma once
 
+#include <atomic>
 #include <cstddef>
 #include <memory>
 #include <optional>
@@ -17,16 +19,20 @@
 #include "src/etcd_api/rpc/method_table.h"
 #include "src/http_api/client_pool.h"
 #include "src/http_api/load.h"
+#include "src/http_api/sharing/lanes.h"
 
 namespace quorate::etcd_api {
 
 class Dispatcher {
  public:
-  Dispatcher(const Node& node, std::size_t max_clients, CallCounters& counters);
+  // `has_users` is as in http_api::AccessRules.
+  Dispatcher(const Node& node, std::size_t max_clients, CallCounters& counters,
+             std::shared_ptr<const std::atomic<bool>> has_users);
 
   void Start(const std::shared_ptr<Call>& call);
   void Reject(const std::shared_ptr<Call>& call, const Status& status);
   Probes& probes() { return probes_; }
+  const http_api::Lanes& lanes() const { return lanes_; }
 
  private:
   struct Pending {
@@ -49,6 +55,7 @@ class Dispatcher {
 
   const Node& node_;
   CallCounters& counters_;
+  const std::shared_ptr<const std::atomic<bool>> has_users_;
   HttpLoad pool_limits_;
   const std::shared_ptr<http_api::ClientPool> clients_;
   const std::shared_ptr<http_api::UserClient> own_;
@@ -58,6 +65,7 @@ class Dispatcher {
   MethodTable methods_;
   internal::RequestIdGenerator request_ids_;
   std::vector<Stream> streams_;
+  const http_api::Lanes lanes_;
 };
 
 }  // namespace quorate::etcd_api

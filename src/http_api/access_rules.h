@@ -2,6 +2,8 @@
 // --http-api. Cross-origin requests from browsers are always rejected.
 #pragma once
 
+#include <atomic>
+#include <memory>
 #include <optional>
 #include <set>
 #include <string>
@@ -17,6 +19,9 @@ struct AccessRules {
   bool allow_remote = false;
   std::set<std::string> host_names;  // this node's names, in lower case
   CertificateNames certificate_names{};
+  // Whether access control is on. The node updates it once a second. It only decides whether the
+  // connections of a user share their limits, and never what a caller may do.
+  std::shared_ptr<std::atomic<bool>> has_users = std::make_shared<std::atomic<bool>>(false);
 };
 
 // Whether callers from this address may reach the cluster through this node.

@@ -53,7 +53,7 @@ tl::expected<RouteMatch, HttpReply> FindRoute(const HttpRequest& request) {
   return tl::make_unexpected(std::move(reply));
 }
 
-void Dispatch(Exchange exchange) {
+void Dispatch(Exchange exchange, const Lanes& lanes, HttpLoad& load) {
   const HttpRequest& request = exchange.request;
   auto found = FindRoute(request);
   if (!found) return exchange.respond(std::move(found.error()));
@@ -67,7 +67,7 @@ void Dispatch(Exchange exchange) {
         400, "INVALID", "the key has a % that is not followed by two hexadecimal digits"));
   exchange.parameters = *std::move(parameters);
   exchange.key = *std::move(key);
-  Serve(*found->route, exchange);
+  AdmitAndServe(*found->route, std::move(exchange), lanes, load);
 }
 
 Options ClientOptions(const std::string& node, const Tls& tls,
@@ -90,7 +90,9 @@ Options ClientOptions(const std::string& node, const Tls& tls,
 HttpApi::HttpApi(boost::asio::io_context& loop, const std::string& node,
                  http_api::AccessRules access_rules, HttpLoad& load, const Tls& tls,
                  const std::map<std::string, std::string>& routes)
-    : clients_(std::make_shared<http_api::ClientPool>(
+    : load_(load),
+      lanes_(loop),
+      clients_(std::make_shared<http_api::ClientPool>(
           loop, http_api::ClientOptions(node, tls, routes), load)),
       tls_enabled_(!tls.authority.empty()),
       access_rules_(std::move(access_rules)),
@@ -100,6 +102,14 @@ Validation<HttpReply> HttpApi::ValidateCaller(const HttpRequest& request) const 
   const auto valid = http_api::ValidateAccess(request, access_rules_);
   if (valid) return {};
   return tl::make_unexpected(http_api::ErrorReply(403, "FORBIDDEN", valid.error()));
+}
+
+void HttpApi::ChargeToUser(const HttpRequest& request) const {
+  if (!*access_rules_.has_users) return;
+  const std::optional<SignIn> credentials = http_api::CredentialsOf(request);
+  if (credentials && clients_->IsVerified(*credentials, request.remote_address)) {
+    request.ChargeTo(credentials->user);
+  }
 }
 
 void HttpApi::Handle(const HttpRequest& request, HttpReplyCallback respond) {
@@ -112,6 +122,12 @@ void HttpApi::Handle(const HttpRequest& request, HttpReplyCallback respond) {
   if (tls_enabled_ && !request.secure) respond = http_api::WithoutChallenge(std::move(respond));
   const std::shared_ptr<http_api::UserClient> user_client =
       clients_->Get(*credentials, request.remote_address);
+  if (user_client == nullptr) {
+    load_.CountRejection(HttpLoad::Limit::kRequests);
+    return reject(http_api::OverloadedReply("too many passwords are being verified. Retry later"));
+  }
+  const bool is_identified = *access_rules_.has_users && user_client->is_verified();
+  request.ChargeTo(is_identified ? std::string_view(user_client->name()) : "");
   if (!credentials->secret.empty()) {
     respond = [next = std::move(respond), credentials = *std::move(credentials),
                weak_pool = std::weak_ptr(clients_)](HttpReply reply) {
@@ -124,7 +140,8 @@ void HttpApi::Handle(const HttpRequest& request, HttpReplyCallback respond) {
                       .request = request,
                       .key = {},
                       .parameters = {},
-                      .respond = {std::move(respond), std::move(id), user_client}});
+                      .respond = {std::move(respond), std::move(id), user_client}},
+                     lanes_, load_);
 }
 
 }  // namespace quorate

@@ -7,6 +7,7 @@
 //   routes.h, parameters.h  paths and query parameters, which openapi.json documents
 //   preconditions.h         conditional headers, and the headers that writes reject
 //   exchange.h              one request in progress, and the handlers that serve it
+//   sharing/                how the connections of a port take turns (admission.cc for /v1/)
 //   json_body.h             JSON request bodies (range_parts.h: those of range transactions)
 //   client_pool.h           one user_client.h for each user (scanner_pool.h for scans)
 //   watch_hub.h, events.h   the changes for event streams, and their format
@@ -25,6 +26,7 @@
 #include "src/http_api/exchange.h"
 #include "src/http_api/load.h"
 #include "src/http_api/message.h"
+#include "src/http_api/sharing/lanes.h"
 
 namespace quorate {
 
@@ -40,15 +42,24 @@ class HttpApi {
   static bool Owns(std::string_view path) { return path == "/v1" || path.starts_with("/v1/"); }
   // True if the reply, unless it is an error, continues until the client leaves.
   static bool IsEventStream(const HttpRequest& request) { return request.path() == "/v1/watch"; }
+  // True for a request that may use the memory reserve: a keep-alive, a probe or the metrics.
+  static bool IsUrgent(const HttpRequest& request) {
+    return !Owns(request.path()) ||
+           (request.method == "PATCH" && request.path().starts_with("/v1/leases/"));
+  }
   // The options with which this node connects to the members as itself.
   const Options& client_options() const { return clients_->options(); }
   const http_api::AccessRules& access_rules() const { return access_rules_; }
   // Applies the AccessRules. The error is the 403 reply. Handle() also does this, but a server can
   // call it earlier to avoid reading the body.
   Validation<HttpReply> ValidateCaller(const HttpRequest& request) const;
+  // Charges the connection to the request's user, if that is known without asking the cluster.
+  void ChargeToUser(const HttpRequest& request) const;
   void Handle(const HttpRequest& request, HttpReplyCallback respond);
 
  private:
+  HttpLoad& load_;
+  const http_api::Lanes lanes_;
   const std::shared_ptr<http_api::ClientPool> clients_;
   const bool tls_enabled_;  // without TLS, requests carry no user
   const http_api::AccessRules access_rules_;

@@ -19,7 +19,10 @@ ClientPool::ClientPool(boost::asio::io_context& loop, Options options, HttpLoad&
     : loop_(loop),
       options_(std::move(options)),
       load_(load),
-      own_(std::make_shared<UserClient>(loop, options_, load, UserClient::Lifetime::kPooled)),
+      memory_(load.NewAccount()),
+      temporary_memory_(load.NewAccount()),
+      own_(std::make_shared<UserClient>(loop, options_, load, memory_,
+                                        UserClient::Lifetime::kPooled)),
       sweep_timer_(loop) {}
 
 std::shared_ptr<UserClient> ClientPool::Get(const SignIn& credentials, const Address& from) {
@@ -29,6 +32,7 @@ std::shared_ptr<UserClient> ClientPool::Get(const SignIn& credentials, const Add
     if (entry != nullptr) return entry->user_client;
     return MakeClient(credentials, credentials.user, UserClient::Lifetime::kTemporary);
   }
+  if (!HasRoomFor(credentials, from)) return nullptr;
   const auto found = by_user_.find(KeyOf(credentials));
   if (found == by_user_.end() || !Admit(found->second, credentials.user, from)) {
     return Verify(credentials, from);
@@ -37,14 +41,17 @@ std::shared_ptr<UserClient> ClientPool::Get(const SignIn& credentials, const Add
   return found->second.user_client;
 }
 
+bool ClientPool::IsVerified(const SignIn& credentials, const Address& from) const {
+  if (credentials.secret.empty()) return true;
+  const auto found = by_user_.find(KeyOf(credentials));
+  return found != by_user_.end() && found->second.addresses.contains(from);
+}
+
 // A password that only other addresses have presented gets no exemption, which would confirm a
 // guess without counting it.
 bool ClientPool::HasRoomFor(const SignIn& credentials, const Address& from) const {
-  if (credentials.secret.empty() || verifying_.empty()) return true;
-  const Key key = KeyOf(credentials);
-  const auto found = by_user_.find(key);
-  if (found != by_user_.end() && found->second.addresses.contains(from)) return true;
-  if (verifying_.contains({key, from})) return true;
+  if (verifying_.empty() || IsVerified(credentials, from)) return true;
+  if (verifying_.contains({KeyOf(credentials), from})) return true;
   std::size_t of_address = 0;
   std::size_t of_user = 0;
   for (const auto& [attempt, client] : verifying_) {
@@ -52,6 +59,7 @@ bool ClientPool::HasRoomFor(const SignIn& credentials, const Address& from) cons
     ++of_address;
     if (std::get<0>(attempt.first) == credentials.user) ++of_user;
   }
+  if (of_user > 0 && !temporary_memory_.HasRoom()) return false;
   // A flood can fill only half of the places, except with one attempt from each address.
   const std::size_t places = of_address == 0 ? kMaxVerifications : kMaxVerifications / 2;
   return verifying_.size() < places && of_address < kMaxVerificationsPerAddress &&
@@ -69,7 +77,9 @@ std::shared_ptr<UserClient> ClientPool::MakeClient(const SignIn& credentials,
   Options options = options_;
   options.sign_in = credentials;
   options.name.append(" ").append(label);
-  return std::make_shared<UserClient>(loop_, options, load_, lifetime);
+  const bool pooled = lifetime == UserClient::Lifetime::kPooled;
+  return std::make_shared<UserClient>(loop_, options, load_, pooled ? memory_ : temporary_memory_,
+                                      lifetime);
 }
 
 // Returns null if the pool is full. Evicting a client instead would make every request a miss as
@@ -80,7 +90,7 @@ ClientPool::Entry* ClientPool::FindOrAdd(const SignIn& credentials) {
     found->second.used = true;
     return &found->second;
   }
-  if (by_user_.size() >= load_.max_clients) return nullptr;
+  if (by_user_.size() >= load_.max_clients || !memory_.HasRoom()) return nullptr;
   ScheduleSweep();
   Entry& entry = by_user_[std::move(key)];
   // Nodes count failed passwords by client name. With a unique name, a client whose password has

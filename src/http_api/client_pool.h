@@ -16,6 +16,7 @@
 
 #include "quorate/client.h"
 #include "src/http_api/load.h"
+#include "src/http_api/sharing/client_memory.h"
 #include "src/http_api/user_client.h"
 
 namespace quorate::http_api {
@@ -33,10 +34,11 @@ class ClientPool : public std::enable_shared_from_this<ClientPool> {
 
   const Options& options() const { return options_; }
   // `from` is the caller's address. While the pool is full, further users get temporary clients.
+  // Returns null if a password would have to be verified while too many others are being verified.
+  // Each of them has a connection of its own.
   std::shared_ptr<UserClient> Get(const SignIn& credentials, const boost::asio::ip::address& from);
-  // False if Get() would have to verify a password while too many others are being verified. Each
-  // of them has a connection of its own.
-  bool HasRoomFor(const SignIn& credentials, const boost::asio::ip::address& from) const;
+  // True if the credentials need no password, or if the nodes have accepted it from this address.
+  bool IsVerified(const SignIn& credentials, const boost::asio::ip::address& from) const;
   // Called after a denied request. Evicts the client if its password is no longer valid.
   void EvictUnlessAuthenticated(const SignIn& credentials);
 
@@ -57,6 +59,7 @@ class ClientPool : public std::enable_shared_from_this<ClientPool> {
   };
 
   static Key KeyOf(const SignIn& credentials);
+  bool HasRoomFor(const SignIn& credentials, const Address& from) const;
   std::shared_ptr<UserClient> MakeClient(const SignIn& credentials, const std::string& label,
                                          UserClient::Lifetime lifetime);
   Entry* FindOrAdd(const SignIn& credentials);
@@ -68,6 +71,8 @@ class ClientPool : public std::enable_shared_from_this<ClientPool> {
   boost::asio::io_context& loop_;
   const Options options_;
   HttpLoad& load_;
+  const ClientMemory memory_;
+  const ClientMemory temporary_memory_;  // apart, so that wrong passwords do not fill the pool
   // The node's own client is never evicted. It holds certificates that may no longer be in the
   // files.
   const std::shared_ptr<UserClient> own_;

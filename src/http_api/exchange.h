@@ -12,6 +12,7 @@
 #include "src/http_api/parameters.h"
 #include "src/http_api/preconditions.h"
 #include "src/http_api/replies.h"
+#include "src/http_api/sharing/fair_queue.h"
 
 namespace quorate::http_api {
 
@@ -22,11 +23,16 @@ class Responder {
   // `user_client`, which may be null, is kept alive as long as any copy exists.
   Responder(HttpReplyCallback send, std::string request_id,
             std::shared_ptr<UserClient> user_client = nullptr)
-      : state_(std::make_shared<const State>(
+      : state_(std::make_shared<State>(
             State{std::move(send), std::move(request_id), std::move(user_client)})) {}
 
   const std::string& request_id() const { return state_->request_id; }
+  // These two keep their arguments until the reply is sent.
+  void Hold(FairQueue::Turn turn) const { state_->turn = std::move(turn); }
+  void Hold(memory::Charge charge) const { state_->charge = std::move(charge); }
   void operator()(HttpReply reply) const {
+    state_->charge = {};
+    state_->turn.EndWithReply(reply.body.size());
     reply.headers.emplace_back("X-Request-Id", state_->request_id);
     reply.headers.emplace_back("X-Content-Type-Options",
                                // A browser must not run a stored value as a script.
@@ -39,8 +45,10 @@ class Responder {
     HttpReplyCallback send;
     std::string request_id;
     std::shared_ptr<UserClient> user_client;
+    FairQueue::Turn turn{};
+    memory::Charge charge{};
   };
-  std::shared_ptr<const State> state_;
+  std::shared_ptr<State> state_;
 };
 
 struct Exchange {

@@ -11,13 +11,18 @@
 namespace quorate::http_api {
 namespace {
 
-// A SAX handler that stops at a duplicate field, of which the parser would silently keep the last.
+// Far more than the largest valid transaction has. A tree of a million values would take tens of
+// megabytes, and stall the port.
+constexpr std::size_t kMaxJsonValues = 65'536;
+
+// A SAX handler that stops at a duplicate field, of which the parser would silently keep the last,
+// or after too many values.
 // The parser dictates the method names. A parser callback would take quadratic time.
-class DuplicateFieldDetector {
+class BodyChecker {
  public:
   bool start_object(std::size_t) {
     names_.emplace_back();
-    return true;
+    return CountValue();
   }
   bool key(std::string& name) {
     if (!names_.back().insert(name).second) found_ = name;
@@ -27,22 +32,26 @@ class DuplicateFieldDetector {
     names_.pop_back();
     return true;
   }
-  static bool null() { return true; }
-  static bool boolean(bool) { return true; }
-  static bool number_integer(std::int64_t) { return true; }
-  static bool number_unsigned(std::uint64_t) { return true; }
-  static bool number_float(double, const std::string&) { return true; }
-  static bool string(std::string&) { return true; }
+  bool null() { return CountValue(); }
+  bool boolean(bool) { return CountValue(); }
+  bool number_integer(std::int64_t) { return CountValue(); }
+  bool number_unsigned(std::uint64_t) { return CountValue(); }
+  bool number_float(double, const std::string&) { return CountValue(); }
+  bool string(std::string&) { return CountValue(); }
   static bool binary(Input::binary_t&) { return true; }
-  static bool start_array(std::size_t) { return true; }
+  bool start_array(std::size_t) { return CountValue(); }
   static bool end_array() { return true; }
   static bool parse_error(std::size_t, const std::string&, const Input::exception&) {
     return false;
   }
 
   const std::optional<std::string>& found() const { return found_; }
+  bool too_large() const { return values_ > kMaxJsonValues; }
 
  private:
+  bool CountValue() { return ++values_ <= kMaxJsonValues; }
+
+  std::size_t values_ = 0;
   std::vector<std::set<std::string>> names_;
   std::optional<std::string> found_;
 };
@@ -54,13 +63,17 @@ tl::unexpected<std::string> ParseFailure(std::string what) {
 }
 
 Parsed<Input> ParseBody(std::string_view text) {
-  Input body = Input::parse(text, nullptr, /*allow_exceptions=*/false);
-  if (!body.is_object()) return ParseFailure("the body must be a JSON object");
-  DuplicateFieldDetector duplicates;
-  Input::sax_parse(text, &duplicates);
-  if (const auto& name = duplicates.found()) {
+  BodyChecker checker;
+  Input::sax_parse(text, &checker);
+  if (checker.too_large()) {
+    return ParseFailure("the body has more than " + std::to_string(kMaxJsonValues) +
+                        " JSON values");
+  }
+  if (const auto& name = checker.found()) {
     return ParseFailure("an object contains the field " + Quoted(*name) + " twice");
   }
+  Input body = Input::parse(text, nullptr, /*allow_exceptions=*/false);
+  if (!body.is_object()) return ParseFailure("the body must be a JSON object");
   return Parsed<Input>(tl::in_place, std::move(body));
 }
 

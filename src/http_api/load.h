@@ -13,22 +13,22 @@
 namespace quorate {
 
 struct HttpLoad {
-  // The memory for events that their readers have not received yet. An event that several streams
-  // share counts once.
-  static constexpr std::size_t kMaxEventBytes = std::size_t{128} << 20;
-
   enum class Limit : std::uint8_t { kConnections, kRequests, kStreams, kMemory };
   static constexpr std::array kLimitNames = {"connections", "requests", "streams", "memory"};
 
-  bool events_full() const { return event_bytes >= kMaxEventBytes; }
   void CountRejection(Limit limit) { ++rejections[static_cast<std::size_t>(limit)]; }
   std::shared_ptr<memory::Account> NewAccount() const {
     return std::make_shared<memory::Account>(pools.clients, port);
+  }
+  // For keep-alives, health checks and administration, if their connection's account has no room.
+  std::shared_ptr<memory::Account> NewReserveAccount() const {
+    return std::make_shared<memory::Account>(pools.reserve, port);
   }
 
   memory::Pools pools{};
   memory::Port port = memory::Port::kHttp;
   std::size_t max_streams = 0;
+  std::size_t stream_limit = 0;  // `max_streams`, or fewer if the memory is too small for them
   // Limits the clients that ClientPool keeps, and separately the WatchHubs. Each of them has its
   // own connections to the nodes.
   std::size_t max_clients = 0;
@@ -37,8 +37,9 @@ struct HttpLoad {
   std::size_t requests = 0;  // in flight, without event streams
   std::size_t streams = 0;
   std::size_t watch_hubs = 0;
-  std::size_t body_bytes = 0;  // of requests and replies, without events
-  std::size_t event_bytes = 0;
+  // These two are only for metrics. The accounts limit the memory.
+  std::size_t body_bytes = 0;   // of requests and replies, without events
+  std::size_t event_bytes = 0;  // an event that several streams share counts once
 
   std::array<std::uint64_t, kLimitNames.size()> rejections{};
   std::uint64_t stalled_streams = 0;  // closed because their readers had stopped reading

@@ -23,6 +23,11 @@ std::string ToLowerCase(std::string_view text) {
   return lower;
 }
 
+void HttpRequest::ChargeTo(std::string_view name) const {
+  account->SetUser(name);
+  if (usage->user != name) usage->user = name;
+}
+
 std::string_view HttpRequest::Header(std::string_view name) const {
   const auto found = std::find_if(headers.begin(), headers.end(), HasHeaderName(name));
   return found == headers.end() ? std::string_view() : found->second;

@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "src/http_api/sharing/connection_usage.h"
 #include "src/memory/account.h"
 
 namespace quorate {
@@ -29,10 +30,14 @@ struct HttpRequest {
   std::string user;
   bool secure = false;                         // arrived over TLS
   std::shared_ptr<memory::Account> account{};  // the memory of the request's connection
+  std::shared_ptr<ConnectionUsage> usage{};
   // The handler of a long-running request may set this. The server calls it, on its own thread, if
   // the client leaves before the reply has begun. After that, it releases the reply's chunk source.
   mutable std::function<void()> on_abandoned{};
 
+  // Charges the connection to this user. The name is as in memory::Account::SetUser().
+  void ChargeTo(std::string_view name) const;
+  Sender sender() const { return {account, usage}; }
   // Tells the open connections apart, for WriteOptions::caller.
   std::uint64_t caller() const { return reinterpret_cast<std::uintptr_t>(account.get()); }
   std::string_view path() const { return target.substr(0, target.find('?')); }

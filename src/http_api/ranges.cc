@@ -1,11 +1,15 @@
 // Handlers for several keys. A read returns one line of JSON per key.
 #include <algorithm>
+#include <boost/asio/steady_timer.hpp>
+#include <chrono>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "client/types/errors.h"
 #include "src/format/arguments.h"
 #include "src/format/line.h"
 #include "src/format/scan_progress.h"
@@ -15,6 +19,14 @@ namespace quorate::http_api {
 namespace {
 
 constexpr const char* kNdjson = "application/x-ndjson";
+// A scan polls for the memory for its next page, for 7 s at most.
+constexpr std::chrono::milliseconds kScanMemoryPollInterval{100};
+constexpr int kMaxScanMemoryPolls = 70;
+
+tl::unexpected<Error> ScanOverloaded(std::string detail) {
+  return tl::make_unexpected(
+      internal::MakeError(ErrorCode::kOverloaded, ErrorClass::kNotExecuted, std::move(detail)));
+}
 
 // The last line of a complete reply, if the caller asks for it. `next` is the first key that the
 // limit excluded.
@@ -51,16 +63,17 @@ ScanOptions ScanOptionsOf(const Exchange& exchange) {
 class Scan : public std::enable_shared_from_this<Scan> {
  public:
   explicit Scan(const Exchange& exchange)
-      : scanner_(exchange.user_client->scanners->Acquire()),
+      : scanners_(exchange.user_client->scanners),
+        scanner_(scanners_->Acquire()),
+        account_(exchange.request.account),
+        memory_timer_(exchange.user_client->loop()),
         progress_(exchange.parameters.range(), ScanOptionsOf(exchange)),
         keys_only_(exchange.parameters.keys_only),
         count_only_(exchange.parameters.count),
         end_marker_(exchange.parameters.end_marker),
         limit_(exchange.parameters.limit) {}
 
-  ~Scan() {
-    if (cursor_) ++scanner_->abandoned_scans;
-  }
+  ~Scan() { ReleaseScanner(); }
   Scan(const Scan&) = delete;
   Scan& operator=(const Scan&) = delete;
 
@@ -74,6 +87,12 @@ class Scan : public std::enable_shared_from_this<Scan> {
   HttpReply First(Result<ScanPage>& page) {
     if (!page) return ErrorReply(page.error());
     HttpChunk chunk = Take(page);
+    if (chunk.then == HttpChunk::Then::kMore && !scanners_->AdmitLongScan(*scanner_)) {
+      HttpReply reply = ErrorReply(
+          429, "OVERLOADED", "too many range reads are in progress on this node: retry later");
+      reply.headers.emplace_back("Retry-After", "1");
+      return reply;
+    }
     HttpReply reply{.content_type = kNdjson, .body = std::move(chunk.bytes)};
     AddHeaders(reply, *page);
     if (chunk.then == HttpChunk::Then::kMore) {
@@ -82,7 +101,32 @@ class Scan : public std::enable_shared_from_this<Scan> {
     return reply;
   }
 
+  void ReleaseScanner() {
+    if (scanner_ != nullptr && cursor_) ++scanner_->abandoned_scans;
+    scanner_ = nullptr;
+  }
+
+  void Fail(const std::function<void(HttpChunk)>& next, Result<ScanPage> error) {
+    next(Take(error));
+  }
+
+  void AwaitMemory(std::function<void(HttpChunk)> next) {
+    if (++memory_polls_ > kMaxScanMemoryPolls) {
+      return Fail(next, ScanOverloaded("the memory for clients is full (--memory): retry later"));
+    }
+    memory_timer_.expires_after(kScanMemoryPollInterval);
+    memory_timer_.async_wait([self = shared_from_this(), next = std::move(next)](
+                                 const boost::system::error_code& /*error*/) { self->Next(next); });
+  }
+
   void Next(std::function<void(HttpChunk)> next) {
+    if (scanner_ == nullptr) {
+      return Fail(next, ScanOverloaded("the reply was read too slowly, while other range reads "
+                                       "needed its place: retry"));
+    }
+    if (!account_->HasRoom(2 * chunk_bytes_)) return AwaitMemory(std::move(next));  // pages double
+    memory_polls_ = 0;
+    scanner_->evict = nullptr;
     scanner_->client.AsyncScanNext(
         cursor_, progress_.options(),
         [self = shared_from_this(), next = std::move(next)](Result<ScanPage> page) {
@@ -106,6 +150,11 @@ class Scan : public std::enable_shared_from_this<Scan> {
     if (chunk.then == HttpChunk::Then::kMore && chunk.bytes.ends_with(kLineEnd)) {
       chunk.bytes.resize(chunk.bytes.size() - kLineEnd.size());
       held_back_ = kLineEnd;
+    }
+    chunk_bytes_ = chunk.bytes.size();
+    if (chunk.then == HttpChunk::Then::kMore) {
+      scanner_->waits_since = Scanner::Clock::now();
+      scanner_->evict = [this] { ReleaseScanner(); };
     }
     return chunk;
   }
@@ -142,7 +191,12 @@ class Scan : public std::enable_shared_from_this<Scan> {
 
   static constexpr std::string_view kLineEnd = "}\n";
 
-  const std::shared_ptr<Scanner> scanner_;
+  const std::shared_ptr<ScannerPool> scanners_;
+  std::shared_ptr<Scanner> scanner_;  // null after an eviction
+  const std::shared_ptr<memory::Account> account_;
+  boost::asio::steady_timer memory_timer_;
+  int memory_polls_ = 0;
+  std::size_t chunk_bytes_ = 0;  // of the last page
   ScanProgress progress_;
   const bool keys_only_;
   const bool count_only_;
@@ -181,12 +235,6 @@ void GetKeys(const Exchange& exchange) {
     return exchange.respond(ErrorReply(400, "INVALID", "count cannot be combined with limit"));
   }
   if (!parameters.keys.empty()) return GetListedKeys(exchange);
-  if (!exchange.user_client->scanners->HasCapacity()) {
-    HttpReply reply = ErrorReply(429, "OVERLOADED",
-                                 "too many range reads are in progress on this node: retry later");
-    reply.headers.emplace_back("Retry-After", "1");
-    return exchange.respond(std::move(reply));
-  }
   if (!exchange.parameters.sla.empty()) {
     return exchange.respond(
         ErrorReply(400, "INVALID", "sla applies only to named keys, not to a range"));

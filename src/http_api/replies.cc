@@ -66,6 +66,12 @@ HttpReply ErrorReply(unsigned status, std::string_view code, const std::string& 
   return JsonReply(json, status);
 }
 
+HttpReply OverloadedReply(const std::string& reason) {
+  HttpReply reply = ErrorReply(503, "OVERLOADED", reason);
+  reply.headers.emplace_back("Retry-After", "1");
+  return reply;
+}
+
 HttpReply ErrorReply(const Error& error) {
   Json json;
   json["error"] = ToJson(error);

@@ -14,8 +14,10 @@ inline constexpr std::string_view kChallenge = "WWW-Authenticate";
 
 // The body is {"error": {"code": ..., "message": ...}}.
 HttpReply ErrorReply(unsigned status, std::string_view code, const std::string& message);
-// The same format with all details of `error`. Status 504 means that a write may have taken effect.
-// A Retry-After header means that it did not, and that a retry may succeed.
+// Status 503, for a request that a limit of the port has rejected.
+HttpReply OverloadedReply(const std::string& reason);
+// The format of ErrorReply() with all details of `error`. Status 504 means that a write may have
+// taken effect. A Retry-After header means that it did not, and that a retry may succeed.
 HttpReply ErrorReply(const Error& error);
 // Asks for a user name and password, as every reply with status 401 must.
 void AddChallenge(HttpReply& reply);

@@ -1,6 +1,7 @@
 #include "src/http_api/user_client.h"
 
 #include <algorithm>
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -16,16 +17,39 @@ std::uint32_t WatchQuotaOf(const Access& access) {
   return access.enforced && user != access.users.end() ? user->limits.watches : 0;
 }
 
+// The position in UserClient::lane_clients_.
+std::optional<std::size_t> LaneClientIndex(Lane lane) {
+  if (lane == Lane::kLookup || lane == Lane::kList) return 0;
+  if (lane == Lane::kBulk) return 1;
+  if (lane == Lane::kWatch) return 2;
+  if (lane == Lane::kLocal) return 3;
+  return std::nullopt;
+}
+
 }  // namespace
 
 UserClient::UserClient(boost::asio::io_context& loop, const Options& options, HttpLoad& load,
-                       Lifetime lifetime)
+                       const ClientMemory& memory, Lifetime lifetime)
     : client(loop, options),
-      scanners(std::make_shared<ScannerPool>(loop, options)),
+      scanners(std::make_shared<ScannerPool>(loop, options, memory)),
       loop_(loop),
       options_(options),
       load_(load),
+      memory_(memory),
+      charge_(memory.ChargeClient()),
       lifetime_(lifetime) {}
+
+std::shared_ptr<UserClient> UserClient::For(Lane lane) {
+  const std::optional<std::size_t> index = LaneClientIndex(lane);
+  if (!index || lifetime_ == Lifetime::kTemporary || serves_one_lane_) return shared_from_this();
+  std::shared_ptr<UserClient>& other = lane_clients_.at(*index);
+  if (other == nullptr) {
+    other = std::make_shared<UserClient>(loop_, options_, load_, memory_, lifetime_);
+    other->on_denied = on_denied;
+    other->serves_one_lane_ = true;
+  }
+  return other;
+}
 
 const Session& UserClient::session() {
   if (session_.lost()) session_ = {};
@@ -71,6 +95,13 @@ void UserClient::FindWatchHub(std::function<void(Result<std::shared_ptr<WatchHub
 // counting it as soon as it closes.
 Result<std::shared_ptr<WatchHub>> UserClient::HubFor(std::uint32_t watch_quota) {
   if (auto shared = shared_hub_.lock(); shared != nullptr && watch_quota == 0) return shared;
+  if (watch_quota != 0 && *event_streams > 1 && !memory_.HasSpareRoom()) {
+    load_.CountRejection(HttpLoad::Limit::kMemory);
+    return tl::make_unexpected(internal::MakeError(
+        ErrorCode::kTooMany, ErrorClass::kNotExecuted,
+        "this node has no memory for a further connection to the cluster. Use another node, or "
+        "raise --memory"));
+  }
   if (load_.watch_hubs >= load_.max_clients) {
     load_.CountRejection(HttpLoad::Limit::kStreams);
     return tl::make_unexpected(internal::MakeError(
@@ -79,7 +110,7 @@ Result<std::shared_ptr<WatchHub>> UserClient::HubFor(std::uint32_t watch_quota) 
             " connections to the cluster. Use another node, or raise --max-connections",
         load_.watch_hubs, load_.max_clients));
   }
-  auto hub = std::make_shared<WatchHub>(loop_, options_, load_, watch_quota);
+  auto hub = std::make_shared<WatchHub>(loop_, options_, load_, memory_, watch_quota);
   if (watch_quota == 0) shared_hub_ = hub;
   return hub;
 }

@@ -2,7 +2,9 @@
 // ordinary users of the client library.
 #pragma once
 
+#include <array>
 #include <boost/asio/io_context.hpp>
+#include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -11,6 +13,8 @@
 #include "quorate/client.h"
 #include "src/http_api/load.h"
 #include "src/http_api/scanner_pool.h"
+#include "src/http_api/sharing/client_memory.h"
+#include "src/http_api/sharing/lanes.h"
 #include "src/http_api/watch_hub.h"
 
 namespace quorate::http_api {
@@ -22,7 +26,12 @@ class UserClient : public std::enable_shared_from_this<UserClient> {
   enum class Lifetime : std::uint8_t { kTemporary, kPooled };
 
   UserClient(boost::asio::io_context& loop, const Options& options, HttpLoad& load,
-             Lifetime lifetime);
+             const ClientMemory& memory, Lifetime lifetime);
+
+  // The client for the calls of a lane. It is this one for small calls, and otherwise one with its
+  // own connections and session. A temporary client serves all lanes, so that its password is
+  // checked only once.
+  std::shared_ptr<UserClient> For(Lane lane);
 
   // The session that lets a write be retried after a lost reply and still execute only once. It is
   // opened in the background and is empty until then, so the first write does not wait for it.
@@ -39,11 +48,16 @@ class UserClient : public std::enable_shared_from_this<UserClient> {
   boost::asio::io_context& loop() const { return loop_; }
   // Empty if the client connects as a member.
   const std::string& name() const { return options_.sign_in.user; }
+  // The nodes have accepted the user's password, or it needs none.
+  bool is_verified() const {
+    return lifetime_ == Lifetime::kPooled || options_.sign_in.secret.empty();
+  }
 
   // Called when the cluster denies the user, for example after a password change.
   std::function<void()> on_denied;
   Client client;
   const std::shared_ptr<ScannerPool> scanners;
+  const std::shared_ptr<std::size_t> event_streams = std::make_shared<std::size_t>();
 
  private:
   Result<std::shared_ptr<WatchHub>> HubFor(std::uint32_t watch_quota);
@@ -51,7 +65,11 @@ class UserClient : public std::enable_shared_from_this<UserClient> {
   boost::asio::io_context& loop_;
   const Options options_;
   HttpLoad& load_;
+  const ClientMemory memory_;
+  const memory::Charge charge_;
   const Lifetime lifetime_;
+  std::array<std::shared_ptr<UserClient>, 4> lane_clients_;  // created on first use
+  bool serves_one_lane_ = false;
   std::weak_ptr<WatchHub> shared_hub_;  // owned by its streams
   std::weak_ptr<UserClient> successor_;
   Session session_;

@@ -1,6 +1,7 @@
 // The handler for watches, which streams changes as server-sent events.
 #include <boost/asio/steady_timer.hpp>
 #include <chrono>
+#include <cstddef>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -45,6 +46,8 @@ class EventStream : public std::enable_shared_from_this<EventStream> {
  public:
   EventStream(const Exchange& exchange, Range range, const std::optional<Token>& from)
       : user_client_(exchange.user_client),
+        streams_of_user_(user_client_->event_streams),
+        account_(exchange.request.account),
         range_(std::move(range)),
         is_event_source_(IsEventSource(exchange.request)),
         respond_(exchange.respond),
@@ -56,7 +59,11 @@ class EventStream : public std::enable_shared_from_this<EventStream> {
     options_.node = exchange.parameters.node;
     options_.request_id = exchange.respond.request_id();
     options_.max_age = exchange.parameters.max_age;
+    ++*streams_of_user_;
   }
+  ~EventStream() { --*streams_of_user_; }
+  EventStream(const EventStream&) = delete;
+  EventStream& operator=(const EventStream&) = delete;
 
   void Begin() {
     AwaitSilence();
@@ -78,7 +85,7 @@ class EventStream : public std::enable_shared_from_this<EventStream> {
   void Fetch() {
     fetching_ = true;
     if (hub_ == nullptr) return user_client_->FindWatchHub(IfAlive(&EventStream::OnHub));
-    hub_->Next(range_, options_, IfAlive(&EventStream::OnBatch));
+    hub_->Next(range_, options_, {account_, IfAlive(&EventStream::OnBatch)});
   }
 
   void OnHub(const Result<std::shared_ptr<WatchHub>>& hub) {
@@ -177,6 +184,8 @@ class EventStream : public std::enable_shared_from_this<EventStream> {
   }
 
   std::shared_ptr<UserClient> user_client_;  // until the hub is known
+  const std::shared_ptr<std::size_t> streams_of_user_;
+  const std::shared_ptr<memory::Account> account_;
   std::shared_ptr<WatchHub> hub_;
   const Range range_;
   WatchOptions options_;

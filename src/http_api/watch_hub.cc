@@ -1,5 +1,6 @@
 #include "src/http_api/watch_hub.h"
 
+#include <algorithm>
 #include <boost/asio/post.hpp>
 #include <utility>
 
@@ -11,16 +12,23 @@ namespace {
 
 // Other requests get their turn after this many streams have been served.
 constexpr int kDeliveriesPerTurn = 64;
-// A page up to this size is copied for each stream, even while the memory for events is full.
+// A page up to this size is copied for each stream, even while memory is scarce.
 constexpr std::size_t kSmallPageBytes = 4 << 10;
 
-bool IsSmall(const ChangePage& page) {
+std::size_t PageBytes(const ChangePage& page) {
   std::size_t bytes = 0;
   for (const KeyChange& change : page.changes) {
     bytes += sizeof(change) + change.key.size() + change.value.size();
     if (change.previous) bytes += change.previous->size();
   }
-  return bytes <= kSmallPageBytes;
+  return bytes;
+}
+
+std::shared_ptr<memory::Account> AccountWithRoom(const std::vector<WatchHub::Reader>& readers,
+                                                 std::size_t bytes) {
+  const auto found = std::ranges::find_if(
+      readers, [bytes](const WatchHub::Reader& reader) { return reader.account->HasRoom(bytes); });
+  return found == readers.end() ? nullptr : found->account;
 }
 
 // Pages with the same identity have the same change events, because a log index and a key determine
@@ -39,12 +47,16 @@ std::string IdentityOf(const ChangePage& page) {
 // The change events of a large page. They count in `total` for as long as they exist.
 class WatchHub::LargeEvents {
  public:
-  LargeEvents(std::string identity, const ChangePage& page, std::size_t& total)
-      : identity_(std::move(identity)), text_(ChangeEvents(page)), total_(total) {
+  LargeEvents(std::string identity, std::string text, std::shared_ptr<memory::Account> account,
+              std::size_t& total)
+      : identity_(std::move(identity)),
+        text_(std::move(text)),
+        charge_(std::move(account), identity_.size() + text_.size()),
+        total_(total) {
     text_.shrink_to_fit();
-    total_ += identity_.size() + text_.size();
+    total_ += charge_.bytes();
   }
-  ~LargeEvents() { total_ -= identity_.size() + text_.size(); }
+  ~LargeEvents() { total_ -= charge_.bytes(); }
   LargeEvents(const LargeEvents&) = delete;
   LargeEvents& operator=(const LargeEvents&) = delete;
 
@@ -54,12 +66,17 @@ class WatchHub::LargeEvents {
  private:
   const std::string identity_;
   std::string text_;
+  const memory::Charge charge_;
   std::size_t& total_;
 };
 
 WatchHub::WatchHub(boost::asio::io_context& loop, const Options& options, HttpLoad& load,
-                   std::uint32_t quota)
-    : loop_(loop), load_(load), quota_(quota), client_(loop, options) {
+                   const ClientMemory& memory, std::uint32_t quota)
+    : loop_(loop),
+      load_(load),
+      charge_(memory.ChargeClient()),
+      quota_(quota),
+      client_(loop, options) {
   ++load_.watch_hubs;
 }
 
@@ -67,20 +84,20 @@ WatchHub::~WatchHub() {
   --load_.watch_hubs;
 }
 
-void WatchHub::Next(const Range& range, const WatchOptions& options, Callback done) {
+void WatchHub::Next(const Range& range, const WatchOptions& options, Reader reader) {
   // A request that is already in flight may start earlier than now, so it cannot be shared.
   if (!options.from) {
     return client_.AsyncNextChanges(
         range, options,
-        [weak = weak_from_this(), done = std::move(done)](const Result<ChangePage>& page) {
-          if (const auto self = weak.lock()) self->Enqueue(page, {done});
+        [weak = weak_from_this(), reader = std::move(reader)](const Result<ChangePage>& page) {
+          if (const auto self = weak.lock()) self->Enqueue(page, {reader});
         });
   }
   const Token& from = *options.from;
   const auto [request, is_new] = waiting_.try_emplace(
       Key(from.index, from.term, from.incarnation, from.cluster_id, options.previous, options.node,
           options.quiet.count(), options.max_age.count(), range.first, range.last));
-  request->second.push_back(std::move(done));
+  request->second.push_back(std::move(reader));
   if (!is_new) return;
   client_.AsyncNextChanges(
       range, options, [weak = weak_from_this(), entry = request](const Result<ChangePage>& page) {
@@ -94,42 +111,47 @@ bool WatchHub::IsOverQuota(const Error& error) const {
 }
 
 // A page that does not fit is dropped. Its streams keep their position and ask for it again.
-Result<EventBatch> WatchHub::Format(const Result<ChangePage>& page) {
+Result<EventBatch> WatchHub::Format(const Result<ChangePage>& page,
+                                    const std::vector<Reader>& readers) {
   if (!page) return tl::make_unexpected(page.error());
   EventBatch batch{.chunk = {}, .next = page->next, .certificate = page->certificate};
-  if (IsSmall(*page)) {
+  if (PageBytes(*page) <= kSmallPageBytes) {
     batch.chunk.bytes = ChangeEvents(*page) + CompleteEvent(*page);
     return batch;
   }
-  batch.chunk = {.bytes = CompleteEvent(*page), .shared = FormatLarge(*page)};
+  batch.chunk = {.bytes = CompleteEvent(*page), .shared = FormatLarge(*page, readers)};
   if (batch.chunk.shared != nullptr) return batch;
-  return tl::make_unexpected(
-      internal::MakeError(ErrorCode::kOverloaded, ErrorClass::kNotExecuted,
-                          "this node holds too many events that other readers have not received",
-                          load_.event_bytes, HttpLoad::kMaxEventBytes));
+  return tl::make_unexpected(internal::MakeError(
+      ErrorCode::kOverloaded, ErrorClass::kNotExecuted,
+      "this node holds too many events that other readers have not received (--memory)"));
 }
 
-// Returns null if the events would need more memory while it is full.
-std::shared_ptr<const std::string> WatchHub::FormatLarge(const ChangePage& page) {
+// Returns null if no reader has room for the events.
+std::shared_ptr<const std::string> WatchHub::FormatLarge(const ChangePage& page,
+                                                         const std::vector<Reader>& readers) {
   std::string identity = IdentityOf(page);
   std::shared_ptr<const LargeEvents> events = last_large_.lock();
   if (events == nullptr || events->identity() != identity) {
-    if (load_.events_full()) return nullptr;
-    events = std::make_shared<LargeEvents>(std::move(identity), page, load_.event_bytes);
+    if (AccountWithRoom(readers, PageBytes(page)) == nullptr) return nullptr;
+    std::string text = ChangeEvents(page);  // up to six times as large, because of escapes
+    auto account = AccountWithRoom(readers, identity.size() + text.size());
+    if (account == nullptr) return nullptr;
+    events = std::make_shared<LargeEvents>(std::move(identity), std::move(text), std::move(account),
+                                           load_.event_bytes);
     last_large_ = events;
   }
   return {events, &events->text()};
 }
 
-void WatchHub::Enqueue(const Result<ChangePage>& page, std::vector<Callback> waiting) {
-  deliveries_.push_back({Format(page), std::move(waiting)});
+void WatchHub::Enqueue(const Result<ChangePage>& page, std::vector<Reader> waiting) {
+  deliveries_.push_back({Format(page, waiting), std::move(waiting)});
   if (deliveries_.size() == 1) DeliverSome();
 }
 
 void WatchHub::DeliverSome() {
   for (int served = 0; served < kDeliveriesPerTurn && !deliveries_.empty(); ++served) {
     Delivery& delivery = deliveries_.front();
-    delivery.waiting.back()(delivery.batch);
+    delivery.waiting.back().done(delivery.batch);
     delivery.waiting.pop_back();
     if (delivery.waiting.empty()) deliveries_.pop_front();
   }

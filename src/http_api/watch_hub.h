@@ -15,6 +15,7 @@
 #include "quorate/client.h"
 #include "src/http_api/load.h"
 #include "src/http_api/message.h"
+#include "src/http_api/sharing/client_memory.h"
 
 namespace quorate::http_api {
 
@@ -30,17 +31,21 @@ struct EventBatch {
 class WatchHub : public std::enable_shared_from_this<WatchHub> {
  public:
   using Callback = std::function<void(const Result<EventBatch>&)>;
+  struct Reader {
+    std::shared_ptr<memory::Account> account;
+    Callback done;
+  };
 
   // `quota` is the user's limit on watches, or 0 if there is none.
   WatchHub(boost::asio::io_context& loop, const Options& options, HttpLoad& load,
-           std::uint32_t quota);
+           const ClientMemory& memory, std::uint32_t quota);
   ~WatchHub();
   WatchHub(const WatchHub&) = delete;
   WatchHub& operator=(const WatchHub&) = delete;
 
-  // Like Client::AsyncNextChanges(). A large page fails with kOverloaded while the memory for
-  // events is full. `done` is not called if the hub is destroyed first.
-  void Next(const Range& range, const WatchOptions& options, Callback done);
+  // Like Client::AsyncNextChanges(). A large page is charged to one of its readers, and fails with
+  // kOverloaded if none has room. `done` is not called if the hub is destroyed first.
+  void Next(const Range& range, const WatchOptions& options, Reader reader);
   // True if a node rejected a watch because of the user's quota.
   bool IsOverQuota(const Error& error) const;
 
@@ -51,18 +56,20 @@ class WatchHub : public std::enable_shared_from_this<WatchHub> {
   class LargeEvents;
   struct Delivery {
     Result<EventBatch> batch;
-    std::vector<Callback> waiting;
+    std::vector<Reader> waiting;
   };
 
-  Result<EventBatch> Format(const Result<ChangePage>& page);
-  std::shared_ptr<const std::string> FormatLarge(const ChangePage& page);
-  void Enqueue(const Result<ChangePage>& page, std::vector<Callback> waiting);
+  Result<EventBatch> Format(const Result<ChangePage>& page, const std::vector<Reader>& readers);
+  std::shared_ptr<const std::string> FormatLarge(const ChangePage& page,
+                                                 const std::vector<Reader>& readers);
+  void Enqueue(const Result<ChangePage>& page, std::vector<Reader> waiting);
   void DeliverSome();
 
   boost::asio::io_context& loop_;
   HttpLoad& load_;
+  const memory::Charge charge_;
   const std::uint32_t quota_;
-  std::map<Key, std::vector<Callback>> waiting_;  // one entry for each request in flight
+  std::map<Key, std::vector<Reader>> waiting_;  // one entry for each request in flight
   std::deque<Delivery> deliveries_;
   // Streams with other ranges or positions often receive the same changes.
   std::weak_ptr<const LargeEvents> last_large_;

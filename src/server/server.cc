@@ -310,6 +310,8 @@ void Server::Sweep(raft::Time now) {
   transport_->SetStateHashes(verifier_->hashes());
   monitor_->Sweep(loop_delay, stall_meter_.Take());
   MarkRunning();
+  const auto access = replica_->state().access();
+  *http_router_->access_rules().has_users = access != nullptr && access->enforced;
   // The next sample of the history includes the HTTP port's counters, which have another thread.
   boost::asio::post(http_.io(), [this] {
     boost::asio::post(loop_.io(), [this, load = http_.load()] { metrics_.http = load; });

@@ -37,10 +37,8 @@ void CheckPassword(http_api::ClientPool& clients, const ExchangePtr& exchange,
   if (credentials.secret.empty() || !internal::IsWellFormed(credentials)) {
     return exchange->Fail(WrongPasswordStatus("no user can have this name and password"));
   }
-  if (!clients.HasRoomFor(credentials, request.remote_address)) {
-    return exchange->Fail(TooManyPasswordsStatus());
-  }
   const auto user = clients.Get(credentials, request.remote_address);
+  if (user == nullptr) return exchange->Fail(TooManyPasswordsStatus());
   auto options = exchange->options<CallOptions>();
   options.node = exchange->node.id;  // an older member would send no key
   user->client.AsyncReadAccess(options, [exchange, user](const Result<Access>& access) {

@@ -52,6 +52,7 @@ void Contender::OnEnqueued(const Result<RangeTransactionReply>& reply) {
     if (interrupted && !ended() && ++failed_writes_ < kMaxEnqueueAttempts) return Enqueue();
     return FailQueueCall(*exchange(), error);
   }
+  exchange()->turn.End();
   const Item* existing = reply->succeeded ? nullptr : &reply->results.at(0).items.at(0);
   const bool first = reply->results.at(1).items.at(0).key == native_key_;
   create_revision_ = existing != nullptr ? existing->create_revision : reply->write.revision;
@@ -105,11 +106,12 @@ void Contender::AwaitDeletion(const std::string& key, const Token& position) {
     }
     return true;
   };
-  exchange()->client().AsyncWatch(Range{key, key + '\0'}, key_remains, WatchFrom(position),
-                                  [this, self = shared_from_this()](const Result<Token>& end) {
-                                    polls_ = !end && end.error().code == ErrorCode::kDenied;
-                                    end || polls_ ? CheckQueue() : OnWaitFailed(end.error());
-                                  });
+  exchange()->watch_client().AsyncWatch(
+      Range{key, key + '\0'}, key_remains, WatchFrom(position),
+      [this, self = shared_from_this()](const Result<Token>& end) {
+        polls_ = !end && end.error().code == ErrorCode::kDenied;
+        end || polls_ ? CheckQueue() : OnWaitFailed(end.error());
+      });
 }
 
 void Contender::OnWaitFailed(const Error& error) {

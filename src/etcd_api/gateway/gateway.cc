@@ -94,8 +94,12 @@ void Serve(boost::asio::io_context& loop, const HttpRequest& request, HttpReplyC
   }
   Requests requests = ReadRequests(*route, request.body);
   if (!requests) return respond(ErrorReply(requests.error()));
-  const auto call =
-      std::make_shared<JsonCall>(loop, *route, request, std::move(*requests), std::move(respond));
+  memory::Charge charge(request.account);
+  if (!charge.TryResize(SizeOf(*requests) + requests->size() * sizeof(std::string))) {
+    return respond(ErrorReply(NoMemoryStatus()));
+  }
+  const auto call = std::make_shared<JsonCall>(loop, *route, request, std::move(*requests),
+                                               std::move(charge), std::move(respond));
   if (timeout) call->SetDeadline(Call::Clock::now() + *timeout);
   if (route->long_running) {
     request.on_abandoned = [weak = std::weak_ptr(call)] {

@@ -10,6 +10,8 @@ namespace quorate::etcd_api::gateway {
 namespace {
 
 constexpr std::string_view kMetadataPrefix = "grpc-metadata-";
+constexpr std::string_view kResultPrefix = R"({"result":)";
+constexpr std::string_view kResultSuffix = "}\n";
 // Other connections are served after this many requests of one body.
 constexpr std::size_t kRequestsPerTurn = 64;
 
@@ -30,12 +32,14 @@ class JsonCall::ChunkSource {
 };
 
 JsonCall::JsonCall(boost::asio::io_context& loop, const Route& route, const HttpRequest& http,
-                   std::vector<std::string> requests, HttpReplyCallback respond)
+                   std::vector<std::string> requests, memory::Charge request_memory,
+                   HttpReplyCallback respond)
     : loop_(loop),
       route_(route),
       response_type_(FindMessageType(std::string(route.messages) + "Response")),
       deadline_timer_(loop),
       requests_(std::move(requests)),
+      request_memory_(std::move(request_memory)),
       respond_(std::move(respond)) {
   CopyMetadata(http);
 }
@@ -65,6 +69,7 @@ void JsonCall::CopyMetadata(const HttpRequest& http) {
   request_.user = http.user;
   request_.secure = http.secure;
   request_.account = http.account;
+  request_.usage = http.usage;
 }
 
 // Requests.
@@ -90,6 +95,7 @@ void JsonCall::DeliverRequests() {
     const std::size_t index = delivered_++;
     if (index == requests_.size()) return listener->OnEndOfRequests();
     const std::string message = std::move(requests_[index]);
+    request_memory_.Resize(request_memory_.bytes() - message.size());
     listener->OnMessage(message);
   }
 }
@@ -128,14 +134,38 @@ void JsonCall::AddHeader(std::string_view name, std::string value) {
 
 void JsonCall::Send(std::string message) {
   if (ended_ || response_type_ == nullptr) return;
-  const bool streams = route_.streaming != Streaming::kNone;
-  std::string json = streams ? R"({"result":)" : "";
+  if (message.size() > JsonSteps::kStepBytes) {
+    Pieces pieces;
+    pieces.push_back(std::move(message));
+    return SendPieces(std::move(pieces));
+  }
+  std::string json(streams() ? kResultPrefix : "");
   json.reserve(message.size() / 2 * 3 + 256);
   AppendJsonMessage(json, *response_type_, message);
-  if (!streams) return body_.swap(json);
+  if (!streams()) return body_.swap(json);
+  json += kResultSuffix;
+  SendLine(std::move(json), nullptr);
+}
+
+// The request may have taken effect, so a lack of memory must look like an unknown outcome.
+void JsonCall::SendPieces(Pieces pieces) {
+  if (ended_ || response_type_ == nullptr) return;
+  const std::size_t bytes = SizeOf(pieces);
+  if (bytes <= JsonSteps::kStepBytes) return Call::SendPieces(std::move(pieces));
+  if (!memory()->HasRoom(bytes)) {
+    NotifyCancelled();
+    return Finish(
+        {Code::kUnavailable,
+         "the response was dropped, because clients have not read earlier responses (--memory)"});
+  }
+  SendLine(std::string(streams() ? kResultPrefix : ""),
+           std::make_unique<JsonSteps>(*response_type_, std::move(pieces)));
+}
+
+void JsonCall::SendLine(std::string text, std::unique_ptr<JsonSteps> rest) {
   const auto self = shared_from_this();
-  json += "}\n";
-  Queue(std::move(json));
+  Queue(std::move(text), std::move(rest));
+  if (!streams()) return;  // the status is not known yet
   if (respond_) BeginStream({.content_type = kJsonContentType});
   Flush();
 }
@@ -146,8 +176,9 @@ void JsonCall::Finish(const Status& status) {
   deadline_timer_.cancel();
   // The listener may be the caller, so it is released later.
   if (listener_) boost::asio::post(loop_, [listener = std::move(listener_)] {});
-  if (route_.streaming == Streaming::kNone) {
+  if (!streams()) {
     if (!status.ok()) return Respond(ErrorReply(status));
+    if (!lines_.empty()) return BeginStream({.content_type = kJsonContentType});
     return Respond({.content_type = kJsonContentType, .body = std::move(body_)});
   }
   if (!status.ok()) Queue(ErrorLine(status));
@@ -168,9 +199,10 @@ void JsonCall::BeginStream(HttpReply head) {
   Respond(std::move(head));
 }
 
-void JsonCall::Queue(std::string line) {
-  queued_bytes_ += line.size();
-  lines_.push_back(std::move(line));
+void JsonCall::Queue(std::string text, std::unique_ptr<JsonSteps> rest) {
+  const std::size_t bytes = text.size() + (rest != nullptr ? rest->held_bytes() : 0);
+  queued_bytes_ += bytes;
+  lines_.push_back({std::move(text), std::move(rest), bytes, memory::Charge(memory(), bytes)});
 }
 
 void JsonCall::OnChunkWanted(ChunkSink sink) {
@@ -186,17 +218,47 @@ void JsonCall::OnChunkWanted(ChunkSink sink) {
   Flush();
 }
 
-// Some clients parse each chunk separately, so a chunk is exactly one line.
+// Some clients parse each chunk of a stream separately, so a chunk is exactly one line. Any other
+// response is sent step by step.
 void JsonCall::Flush() {
-  if (!sink_ || (lines_.empty() && !ended_)) return;
+  if (!sink_ || flush_posted_ || (lines_.empty() && !ended_)) return;
   HttpChunk chunk;
   if (!lines_.empty()) {
-    chunk.bytes = std::move(lines_.front());
-    lines_.pop_front();
-    writing_bytes_ = chunk.bytes.size();
+    Line& line = lines_.front();
+    if (!Convert(line)) {
+      const ChunkSink sink = std::exchange(sink_, nullptr);
+      Abandon();
+      return sink({.then = HttpChunk::Then::kAbort});
+    }
+    if (line.rest != nullptr && streams()) return FlushLater();
+    chunk.bytes = std::exchange(line.text, {});
+    if (line.rest == nullptr) {
+      writing_bytes_ = line.queued_bytes;
+      lines_.pop_front();
+    }
   }
   if (ended_ && lines_.empty()) chunk.then = HttpChunk::Then::kEnd;
   std::exchange(sink_, nullptr)(std::move(chunk));
+}
+
+void JsonCall::FlushLater() {
+  flush_posted_ = true;
+  boost::asio::post(loop_, [self = shared_from_this()] {
+    self->flush_posted_ = false;
+    self->Flush();
+  });
+}
+
+// Does one step. Returns false if the line has no memory to grow.
+bool JsonCall::Convert(Line& line) const {
+  if (line.rest == nullptr) return true;
+  line.rest->Append(line.text);
+  const std::size_t kept_text = streams() ? line.text.capacity() : 0;
+  if (!line.charge.TryResize(kept_text + line.rest->held_bytes())) return false;
+  if (!line.rest->done()) return true;
+  line.rest = nullptr;
+  if (streams()) line.text += kResultSuffix;
+  return true;
 }
 
 }  // namespace quorate::etcd_api::gateway

@@ -13,6 +13,7 @@
 #include <utility>
 #include <vector>
 
+#include "src/etcd_api/gateway/json_writer.h"
 #include "src/etcd_api/gateway/routes.h"
 #include "src/etcd_api/gateway/schema.h"
 #include "src/etcd_api/rpc/call.h"
@@ -24,9 +25,10 @@ inline constexpr std::size_t kMaxQueuedLineBytes = 64 << 10;
 
 class JsonCall final : public Call, public std::enable_shared_from_this<JsonCall> {
  public:
-  // `requests` are Protobuf messages.
+  // `requests` are Protobuf messages, and `request_memory` is their charge.
   JsonCall(boost::asio::io_context& loop, const Route& route, const HttpRequest& http,
-           std::vector<std::string> requests, HttpReplyCallback respond);
+           std::vector<std::string> requests, memory::Charge request_memory,
+           HttpReplyCallback respond);
 
   void SetDeadline(Clock::time_point deadline);
   // Cancels the call because its client has disconnected.
@@ -39,6 +41,7 @@ class JsonCall final : public Call, public std::enable_shared_from_this<JsonCall
   void PauseReading(bool paused) override;
   void AddHeader(std::string_view name, std::string value) override;
   void Send(std::string message) override;
+  void SendPieces(Pieces pieces) override;
   void Finish(const Status& status) override;
   bool writable() const override { return queued_bytes_ < kMaxQueuedLineBytes; }
   bool ended() const override { return ended_; }
@@ -46,6 +49,13 @@ class JsonCall final : public Call, public std::enable_shared_from_this<JsonCall
  private:
   class ChunkSource;
   using ChunkSink = std::function<void(HttpChunk)>;
+  // A line of a stream, or the large response of another method.
+  struct Line {
+    std::string text;
+    std::unique_ptr<JsonSteps> rest;  // is converted when the connection asks for it
+    std::size_t queued_bytes = 0;
+    memory::Charge charge;
+  };
 
   void CopyMetadata(const HttpRequest& http);
   void DeliverRequests();
@@ -53,9 +63,13 @@ class JsonCall final : public Call, public std::enable_shared_from_this<JsonCall
   void NotifyCancelled();
   void Respond(HttpReply reply);
   void BeginStream(HttpReply head);
-  void Queue(std::string line);
+  bool streams() const { return route_.streaming != Streaming::kNone; }
+  void Queue(std::string text, std::unique_ptr<JsonSteps> rest = nullptr);
+  void SendLine(std::string text, std::unique_ptr<JsonSteps> rest);
   void OnChunkWanted(ChunkSink sink);
   void Flush();
+  void FlushLater();
+  bool Convert(Line& line) const;
 
   boost::asio::io_context& loop_;
   const Route& route_;
@@ -68,14 +82,16 @@ class JsonCall final : public Call, public std::enable_shared_from_this<JsonCall
   bool ended_ = false;
 
   std::vector<std::string> requests_;
+  memory::Charge request_memory_;
   std::size_t delivered_ = 0;  // the end of the requests counts as one more
   bool paused_ = false;
 
   HttpReplyCallback respond_;  // empty after the reply has begun
   std::vector<std::pair<std::string_view, std::string>> headers_;
-  std::string body_;               // of a method with one response
-  std::deque<std::string> lines_;  // of a stream
-  std::size_t queued_bytes_ = 0;   // includes the chunk that is being written
+  std::string body_;  // of a method with one small response
+  std::deque<Line> lines_;
+  bool flush_posted_ = false;
+  std::size_t queued_bytes_ = 0;  // includes the chunk that is being written
   std::size_t writing_bytes_ = 0;
   ChunkSink sink_;  // set while the connection waits for a chunk
 };

@@ -4,7 +4,9 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <utility>
 
+#include "base/varint.h"
 #include "client/proto/field_cursor.h"
 #include "src/format/base64.h"
 #include "src/format/escape.h"
@@ -95,6 +97,62 @@ void AppendJsonMessage(std::string& out, const MessageType& type, std::string_vi
                    : AppendSingularField(out, field, message);
   }
   out += '}';
+}
+
+JsonSteps::JsonSteps(const MessageType& type, Pieces message)
+    : pieces_(std::move(message)), held_bytes_(SizeOf(pieces_)), open_{{&type, held_bytes_}} {}
+
+void JsonSteps::Append(std::string& out) {
+  const std::size_t enough = out.size() + kStepBytes;
+  if (position_ == 0) out += '{';
+  while (!open_.empty() && out.size() < enough) {
+    const OpenMessage& message = open_.back();
+    if (position_ < message.end) {
+      AppendNextField(out);
+    } else {
+      out += message.last != nullptr && message.last->repeated ? "]}" : "}";
+      open_.pop_back();
+    }
+  }
+}
+
+// The unread part of the current piece. The message must not have ended.
+std::string_view JsonSteps::Rest() {
+  for (; offset_ == pieces_.at(piece_).size(); ++piece_, offset_ = 0) {
+    held_bytes_ -= offset_;
+    std::string().swap(pieces_.at(piece_));
+  }
+  return std::string_view(pieces_.at(piece_)).substr(offset_);
+}
+
+// A nested message that is large, or continues in the next piece, stays open.
+void JsonSteps::AppendNextField(std::string& out) {
+  std::string_view rest = Rest();
+  const std::size_t before = rest.size();
+  const std::uint64_t tag = storage::TakeVarint(rest).value_or(0);
+  WireValue value{.number = storage::TakeVarint(rest).value_or(0)};
+  OpenMessage& message = open_.back();
+  const auto field = std::ranges::find(message.type->fields, tag, &Field::tag);
+  const bool known = field != message.type->fields.end();
+  const bool is_message = known && field->kind == FieldKind::kMessage;
+  const bool stays_open = is_message && value.number > std::min(rest.size(), kStepBytes);
+  if (wire::WireTypeOf(tag) == wire::WireType::kBytes && !stays_open) {
+    value.bytes = rest.substr(0, value.number);
+  }
+  const std::size_t consumed = before - rest.size() + value.bytes.size();
+  offset_ += consumed;
+  position_ += consumed;
+  if (!known || (value.number == 0 && !is_message && !field->repeated)) return;
+
+  const Field* const last = std::exchange(message.last, &*field);
+  if (last != nullptr) out += last->repeated && last != &*field ? "]," : ",";
+  if (last != &*field) {
+    AppendQuoted(out, field->name);
+    out += field->repeated ? ":[" : ":";
+  }
+  if (!stays_open) return AppendValue(out, *field, value);
+  out += '{';
+  open_.push_back({field->message, position_ + value.number});
 }
 
 void AppendJsonString(std::string& out, std::string_view text) {

@@ -1,42 +1,32 @@
 #include "src/etcd_api/kv/list_memory.h"
 
-#include <iterator>
+#include <algorithm>
 
 namespace quorate::etcd_api::kv {
 
-bool ListMemory::IsActive(std::uint64_t turn) const {
-  return turns_.size() <= kActiveTurns || turn < *std::next(turns_.begin(), kActiveTurns);
-}
-
-ListMemory::Share::~Share() {
-  memory_.total_ -= bytes_;
-  memory_.turns_.erase(turn_);
-}
-
-ListMemory::Verdict ListMemory::Share::Judge() const {
-  if (!large()) {
-    return bytes_ == 0 || memory_.total_ <= kFullBytes ? Verdict::kGrow : Verdict::kRelease;
-  }
-  const bool scarce = memory_.total_ > kScarceBytes;
-  if (!memory_.IsActive(turn_)) return scarce || released_ ? Verdict::kRelease : Verdict::kGrow;
-  return scarce && turn_ != *memory_.turns_.begin() ? Verdict::kWait : Verdict::kGrow;
-}
-
-void ListMemory::Share::Resize(std::size_t bytes) {
-  memory_.total_ = memory_.total_ - bytes_ + bytes;
+bool ListMemory::TryResize(std::size_t bytes) {
+  if (!charge_.TryResize(std::max(bytes, reserved_))) return false;
   bytes_ = bytes;
-  if (!large() && (bytes >= kLargeBytes || released_)) TakeLastTurn();
+  return true;
 }
 
-void ListMemory::Share::Release(std::size_t bytes) {
-  released_ = true;
-  Resize(bytes);
+// An account admits a single step up to all free memory. The margin keeps a large response below
+// the threshold that it would reach page by page.
+bool ListMemory::TryRestart(std::size_t bytes) {
+  const bool large = bytes >= kLargeBytes;
+  const std::size_t margin = large ? bytes / memory::Account::kConnectionFactor : 0;
+  if ((large && restarted_) || !charge_.account()->HasRoom(bytes - bytes_ + margin)) return false;
+  if (large) restarted_ = owns_restart_ = true;
+  reserved_ = bytes;
+  charge_.Resize(bytes);
+  return true;
 }
 
-void ListMemory::Share::TakeLastTurn() {
-  memory_.turns_.erase(turn_);
-  turn_ = ++memory_.last_turn_;
-  memory_.turns_.insert(turn_);
+void ListMemory::Settle(std::size_t bytes) {
+  if (std::exchange(owns_restart_, false)) restarted_ = false;
+  reserved_ = 0;
+  bytes_ = bytes;
+  charge_.Resize(bytes);
 }
 
 }  // namespace quorate::etcd_api::kv

@@ -1,58 +1,45 @@
-// Bounds the memory of all responses that are being collected. When it is scarce, large responses
-// take turns. The oldest one always grows, the next few wait, and the others start again later.
+// The memory of one response that is being collected from pages.
+//
+// A response that cannot grow releases its records, so that the others can complete. It starts
+// again when there is room for as much as it had reached. Large responses do so one at a time,
+// because they would otherwise displace each other for ever. None of them waits for a reader
+// meanwhile.
 #pragma once
 
 #include <cstddef>
-#include <cstdint>
-#include <set>
+#include <memory>
+#include <utility>
+
+#include "src/memory/account.h"
 
 namespace quorate::etcd_api::kv {
 
 class ListMemory {
  public:
-  // A response takes a turn from this size on.
   static constexpr std::size_t kLargeBytes = std::size_t{2} << 20;
-  // Above this total, the turns apply.
-  static constexpr std::size_t kScarceBytes = std::size_t{64} << 20;
-  // Above this total, every response that needs a second page takes a turn.
-  static constexpr std::size_t kFullBytes = std::size_t{256} << 20;
-  // The responses with the first turns keep their records.
-  static constexpr std::size_t kActiveTurns = 4;
 
-  enum class Verdict : std::uint8_t { kGrow, kWait, kRelease };
+  // `restarted` is shared by all responses, and must outlive them. It is true while a large one is
+  // being collected again.
+  ListMemory(std::shared_ptr<memory::Account> account, bool& restarted)
+      : charge_(std::move(account)), restarted_(restarted) {}
+  ListMemory(ListMemory&&) = delete;
+  ~ListMemory() { Settle(0); }
 
-  // The memory of one response. The ListMemory must outlive it.
-  class Share {
-   public:
-    explicit Share(ListMemory& memory) : memory_(memory) {}
-    Share(Share&&) = delete;
-    ~Share();
+  // Returns false, and changes nothing, if the account has no room.
+  [[nodiscard]] bool TryResize(std::size_t bytes);
+  // Reserves `bytes` for another attempt.
+  [[nodiscard]] bool TryRestart(std::size_t bytes);
+  // Ends an attempt, of which `bytes` remain.
+  void Settle(std::size_t bytes);
 
-    // Whether the response may take another page now.
-    Verdict Judge() const;
-    void Resize(std::size_t bytes);
-    // The response has shrunk to `bytes`. It grows again when it has one of the first turns.
-    void Release(std::size_t bytes);
-    void TakeLastTurn();
-
-    std::size_t bytes() const { return bytes_; }
-    bool large() const { return turn_ != 0; }
-
-   private:
-    ListMemory& memory_;
-    std::size_t bytes_ = 0;
-    std::uint64_t turn_ = 0;
-    bool released_ = false;
-  };
-
-  std::size_t total() const { return total_; }
+  std::size_t bytes() const { return bytes_; }
 
  private:
-  bool IsActive(std::uint64_t turn) const;
-
-  std::size_t total_ = 0;
-  std::uint64_t last_turn_ = 0;
-  std::set<std::uint64_t> turns_;
+  memory::Charge charge_;
+  bool& restarted_;
+  bool owns_restart_ = false;
+  std::size_t bytes_ = 0;
+  std::size_t reserved_ = 0;
 };
 
 }  // namespace quorate::etcd_api::kv

@@ -8,14 +8,29 @@ void PageQueue::Read(Page page) {
   const http_api::UserClient* const user = page.exchange->user.get();
   Lane& lane = lanes_[user];
   if (lane.scanner == nullptr) lane.scanner = user->scanners->Acquire();
-  lane.waiting.push_back(std::move(page));
+  const auto [pages, is_new] = lane.waiting.try_emplace(page.exchange->call->request().usage.get());
+  if (is_new) lane.turns.push_back(pages->first);
+  pages->second.push_back(std::move(page));
   StartWaiting(user);
+}
+
+PageQueue::Page PageQueue::TakeNext(Lane& lane) {
+  const auto pages = lane.waiting.find(lane.turns.front());
+  lane.turns.pop_front();
+  Page page = std::move(pages->second.front());
+  pages->second.pop_front();
+  if (pages->second.empty()) {
+    lane.waiting.erase(pages);
+  } else {
+    lane.turns.push_back(pages->first);
+  }
+  return page;
 }
 
 void PageQueue::StartWaiting(const http_api::UserClient* user) {
   Lane& lane = lanes_.at(user);
-  for (; lane.running < running_per_user_ && !lane.waiting.empty(); lane.waiting.pop_front()) {
-    Page& page = lane.waiting.front();
+  while (lane.running < running_per_user_ && !lane.turns.empty()) {
+    Page page = TakeNext(lane);
     if (page.exchange->call->ended()) continue;
     ++lane.running;
     lane.scanner->client.AsyncScan(page.range, page.options,

@@ -1,5 +1,6 @@
 // Reads scan pages on a connection of their own, so that they do not delay the user's small calls.
-// A node runs only a few pages per connection at once. The others wait here, in order of arrival.
+// A node runs only a few pages per connection at once. The others wait here, and the port's
+// connections take turns.
 #pragma once
 
 #include <cstddef>
@@ -29,10 +30,12 @@ class PageQueue : public std::enable_shared_from_this<PageQueue> {
  private:
   struct Lane {
     std::shared_ptr<http_api::Scanner> scanner;
-    std::deque<Page> waiting;
+    std::map<const ConnectionUsage*, std::deque<Page>> waiting;
+    std::deque<const ConnectionUsage*> turns;  // the keys of `waiting`
     std::size_t running = 0;
   };
 
+  static Page TakeNext(Lane& lane);
   void StartWaiting(const http_api::UserClient* user);
 
   const std::size_t running_per_user_;

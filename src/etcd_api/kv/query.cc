@@ -131,44 +131,66 @@ std::uint64_t Collector::wanted() const {
   if (read.count_only) return 0;
   if (query_.candidates != 0) return query_.candidates - std::min(query_.candidates, count());
   if (read.limit == 0 || !IsInKeyOrder(query_)) return kUnlimited;
-  if (IsFiltered(query_)) return result_.more ? 0 : kUnlimited;
-  return read.limit - result_.items.size();
+  if (IsFiltered(query_)) return left_out_ ? 0 : kUnlimited;
+  return read.limit - items_.size();
 }
 
 void Collector::Add(Item item) {
   const bool candidate = wanted() != 0 && PassesFilters(query_, item);
-  ++result_.count;
+  ++count_;
   if (!candidate) return;
   if (!NeedsValues(query_)) std::string().swap(item.value);
-  std::vector<Item>& items = result_.items;
-  if (query_.read.limit == 0 || items.size() < query_.read.limit) {
-    bytes_ += BytesOf(item);
-    items.push_back(std::move(item));
-    return;
-  }
   const ItemOrder order{query_.read};
-  if (!std::exchange(result_.more, true)) std::make_heap(items.begin(), items.end(), order);
-  if (!order(item, items.front())) return;
-  std::pop_heap(items.begin(), items.end(), order);
-  bytes_ = bytes_ - BytesOf(items.back()) + BytesOf(item);
-  std::swap(items.back(), item);
-  std::push_heap(items.begin(), items.end(), order);
+  if (query_.read.limit != 0 && items_.size() == query_.read.limit) {
+    left_out_ = true;
+    if (IsInKeyOrder(query_) || !order(item, items_.front())) return;
+    std::pop_heap(items_.begin(), items_.end(), order);
+    bytes_ -= BytesOf(items_.back());
+    items_.pop_back();
+  }
+  bytes_ += BytesOf(item);
+  items_.push_back(std::move(item));
+  if (!IsInKeyOrder(query_)) std::push_heap(items_.begin(), items_.end(), order);
 }
 
 void Collector::Clear() {
-  result_ = {};
+  items_.clear();
+  count_ = 0;
+  left_out_ = false;
   bytes_ = 0;
 }
 
-RangeResult Collector::Finish() && {
-  std::vector<Item>& items = result_.items;
-  if (result_.more || !IsInKeyOrder(query_))
-    std::sort(items.begin(), items.end(), ItemOrder{query_.read});
-  if (!IsFiltered(query_) && !query_.read.count_only) result_.more = result_.count > items.size();
-  if (query_.read.keys_only) {
-    for (Item& item : items) item.value.clear();
+bool Collector::Sort(std::size_t records) {
+  if (IsInKeyOrder(query_)) return true;
+  for (; records > 0 && sorted_ < items_.size(); --records) {
+    const auto heap_end = items_.end() - static_cast<std::ptrdiff_t>(sorted_++);
+    std::pop_heap(items_.begin(), heap_end, ItemOrder{query_.read});
   }
-  return std::move(result_);
+  return sorted_ >= items_.size();
+}
+
+RangeResult Collector::Summary() const {
+  const bool by_count = !IsFiltered(query_) && !query_.read.count_only;
+  return {.count = count_, .more = by_count ? count_ > items_.size() : left_out_};
+}
+
+std::vector<Item> Collector::Take(std::size_t bytes) {
+  std::vector<Item> taken;
+  taken.reserve(std::min(items_.size(), bytes / kRecordOverhead + 1));
+  for (const std::size_t before = bytes_; !items_.empty() && before - bytes_ < bytes;) {
+    bytes_ -= BytesOf(items_.front());
+    taken.push_back(std::move(items_.front()));
+    items_.pop_front();
+    if (query_.read.keys_only) std::string().swap(taken.back().value);
+  }
+  return taken;
+}
+
+RangeResult Collector::Finish() && {
+  Sort(items_.size());
+  RangeResult result = Summary();
+  result.items = Take(bytes_);
+  return result;
 }
 
 }  // namespace quorate::etcd_api::kv

@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <vector>
 
@@ -41,18 +42,33 @@ class Collector {
   // The records must come in the order of their keys.
   void Add(Item item);
   // Counts keys that follow, once wanted() is 0.
-  void Skip(std::uint64_t keys) { result_.count += keys; }
+  void Skip(std::uint64_t keys) { count_ += keys; }
   void Clear();
+
+  // The methods below are for the time after the last Add(). Each step is bounded by its argument.
+
+  // Returns true once the records are in the order of the result.
+  bool Sort(std::size_t records);
+  // The result without its items.
+  RangeResult Summary() const;
+  const std::deque<Item>& items() const { return items_; }
+  // Removes about `bytes` of the first sorted records.
+  std::vector<Item> Take(std::size_t bytes);
+  // Does all of the above in one step.
   RangeResult Finish() &&;
 
   // The most records that can still affect the items of the result.
   std::uint64_t wanted() const;
-  std::uint64_t count() const { return result_.count; }
+  std::uint64_t count() const { return count_; }
   std::size_t bytes() const { return bytes_; }
 
  private:
   const Query& query_;
-  RangeResult result_;  // once `more` is set, the items are a heap with the last one on top
+  // Unless the result is in key order, the unsorted ones are a heap with the last one on top.
+  std::deque<Item> items_;
+  std::size_t sorted_ = 0;  // at the end of `items_`
+  std::uint64_t count_ = 0;
+  bool left_out_ = false;  // a candidate did not fit into the limit
   std::size_t bytes_ = 0;
 };
 

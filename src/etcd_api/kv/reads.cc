@@ -181,7 +181,7 @@ void ReadOnlyTxn::Continue() {
   }
   const ReadReply& proof = view_->proof;
   if (proof.certificate.node != 0) exchange_->AddCertificate(proof.certificate, proof.position());
-  Reply(*exchange_, form_, current_, response_);
+  Reply(*view_, form_, current_, response_);
 }
 
 // Looks for a record that violates the comparison.
@@ -205,14 +205,16 @@ void ReadOnlyTxn::Read(const pb::RangeRequest& request, pb::ResponseOp& response
   if (part.revision > current_) return exchange_->Fail(FutureRevisionStatus(current_));
   if (named_revision && part.revision < floor_) return exchange_->Fail(CompactedStatus(floor_));
   response.mutable_response_range();
-  Execute(view_, std::move(query), {part},
-          [self = shared_from_this(), &response, named_revision](Result<RangeResult> result) {
-            if (!result) return self->OnError(result.error(), named_revision);
-            self->current_ = std::max(self->current_, self->view_->revision);
-            FillResponse(std::move(*result), *self->exchange_->keys, response);
-            SetRevision(self->current_, response);
-            self->Continue();
-          });
+  Execute(
+      view_, std::move(query), {part},
+      [self = shared_from_this(), &response, named_revision](Result<RangeResult> result) {
+        if (!result) return self->OnError(result.error(), named_revision);
+        self->current_ = std::max(self->current_, self->view_->revision);
+        FillResponse(std::move(*result), *self->exchange_->keys, response);
+        SetRevision(self->current_, response);
+        self->Continue();
+      },
+      &response);
 }
 
 void ReadOnlyTxn::OnError(const Error& error, bool named_revision) {

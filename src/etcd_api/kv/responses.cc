@@ -1,8 +1,12 @@
 #include "src/etcd_api/kv/responses.h"
 
+#include <iterator>
 #include <string>
 #include <utility>
 #include <vector>
+
+#include "base/varint.h"
+#include "client/proto/field_tags.h"
 
 namespace quorate::etcd_api::kv {
 namespace {
@@ -13,10 +17,51 @@ void MoveItems(std::vector<Item>& items, const KeySpace& keys,
   for (Item& item : items) keys.ToKeyValue(std::move(item), *to.Add());
 }
 
-template <typename Response>
-void ReplyWithHeader(const Exchange& exchange, std::uint64_t revision, Response& response) {
-  exchange.SetHeader(revision, *response.mutable_header());
-  exchange.Reply(response);
+// The operation must not be a transaction.
+const google::protobuf::MessageLite& BodyOf(const pb::ResponseOp& operation) {
+  if (operation.has_response_range()) return operation.response_range();
+  if (operation.has_response_delete_range()) return operation.response_delete_range();
+  return operation.response_put();
+}
+
+pb::ResponseHeader& HeaderOf(pb::ResponseOp& operation) {
+  if (operation.has_response_range()) return *operation.mutable_response_range()->mutable_header();
+  if (operation.has_response_put()) return *operation.mutable_response_put()->mutable_header();
+  return *operation.mutable_response_delete_range()->mutable_header();
+}
+
+void AppendPieces(Pieces from, Pieces& to) {
+  to.insert(to.end(), std::move_iterator(from.begin()), std::move_iterator(from.end()));
+}
+
+Pieces AsField(int number, Pieces message) {
+  Pieces field(1);
+  storage::AppendVarints(field.front(), wire::BytesTag(static_cast<std::uint32_t>(number)),
+                         SizeOf(message));
+  AppendPieces(std::move(message), field);
+  return field;
+}
+
+Pieces EncodeBody(const pb::ResponseOp& operation, View& view) {
+  Pieces pieces = {BodyOf(operation).SerializeAsString()};
+  AppendPieces(std::move(view.encoded[&operation]), pieces);
+  return pieces;
+}
+
+// NOLINTNEXTLINE(misc-no-recursion): the validation of the request limits the depth
+Pieces EncodeTxn(const pb::TxnResponse& response, View& view) {
+  pb::TxnResponse head;
+  *head.mutable_header() = response.header();
+  head.set_succeeded(response.succeeded());
+  Pieces pieces = {head.SerializeAsString()};
+  for (const pb::ResponseOp& operation : response.responses()) {
+    Pieces body = operation.has_response_txn() ? EncodeTxn(operation.response_txn(), view)
+                                               : EncodeBody(operation, view);
+    AppendPieces(AsField(pb::TxnResponse::kResponsesFieldNumber,
+                         AsField(operation.response_case(), std::move(body))),
+                 pieces);
+  }
+  return pieces;
 }
 
 }  // namespace
@@ -38,6 +83,15 @@ void FillResponse(RangeResult result, const KeySpace& keys, pb::ResponseOp& resp
   }
 }
 
+std::string EncodeRecords(std::vector<Item> items, const KeySpace& keys,
+                          const pb::ResponseOp& response) {
+  pb::ResponseOp part;
+  if (response.has_response_range()) part.mutable_response_range();
+  if (response.has_response_delete_range()) part.mutable_response_delete_range();
+  FillResponse({.items = std::move(items)}, keys, part);
+  return BodyOf(part).SerializeAsString();
+}
+
 void SetRevision(std::uint64_t revision, pb::ResponseOp& response) {
   const auto number = static_cast<std::int64_t>(revision);
   if (response.has_response_range()) {
@@ -51,16 +105,17 @@ void SetRevision(std::uint64_t revision, pb::ResponseOp& response) {
   }
 }
 
-void Reply(const Exchange& exchange, Form form, std::uint64_t revision, pb::TxnResponse& response) {
-  if (form == Form::kTxn) return ReplyWithHeader(exchange, revision, response);
-  pb::ResponseOp& only = *response.mutable_responses(0);
-  if (only.has_response_range()) {
-    ReplyWithHeader(exchange, revision, *only.mutable_response_range());
-  } else if (only.has_response_put()) {
-    ReplyWithHeader(exchange, revision, *only.mutable_response_put());
-  } else {
-    ReplyWithHeader(exchange, revision, *only.mutable_response_delete_range());
+void Reply(View& view, Form form, std::uint64_t revision, pb::TxnResponse& response) {
+  const Exchange& exchange = *view.exchange;
+  view.memory.Settle(0);  // the transport charges the response
+  if (form == Form::kTxn) {
+    exchange.SetHeader(revision, *response.mutable_header());
+    return view.encoded.empty() ? exchange.Reply(response)
+                                : exchange.Reply(EncodeTxn(response, view));
   }
+  pb::ResponseOp& only = *response.mutable_responses(0);
+  exchange.SetHeader(revision, HeaderOf(only));
+  view.encoded.empty() ? exchange.Reply(BodyOf(only)) : exchange.Reply(EncodeBody(only, view));
 }
 
 Status CompactedStatus(std::uint64_t floor) {

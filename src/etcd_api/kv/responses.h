@@ -2,8 +2,11 @@
 #pragma once
 
 #include <cstdint>
+#include <string>
+#include <vector>
 
 #include "quorate/range_transaction.h"
+#include "src/etcd_api/kv/view.h"
 #include "src/etcd_api/rpc/exchange.h"
 
 namespace quorate::etcd_api::kv {
@@ -13,10 +16,14 @@ enum class Form : std::uint8_t { kTxn, kOnlyOperation };
 
 // `response` must already be that of a range, a put or a delete.
 void FillResponse(RangeResult result, const KeySpace& keys, pb::ResponseOp& response);
+// Returns the fields that FillResponse() would add to `response` for these items.
+std::string EncodeRecords(std::vector<Item> items, const KeySpace& keys,
+                          const pb::ResponseOp& response);
 // As in etcd, the header of an operation has no other field, and that of a nested Txn has none.
 void SetRevision(std::uint64_t revision, pb::ResponseOp& response);
 
-void Reply(const Exchange& exchange, Form form, std::uint64_t revision, pb::TxnResponse& response);
+// Adds the view's encoded records, and releases its memory.
+void Reply(View& view, Form form, std::uint64_t revision, pb::TxnResponse& response);
 
 Status CompactedStatus(std::uint64_t floor);
 Status FutureRevisionStatus(std::uint64_t current);

@@ -4,8 +4,8 @@
 //   selection.h      the native form of a key or a range
 //   comparison.h     comparisons, evaluated here or translated for a transaction
 //   query.h          what a Range asks for, and the collector that filters, sorts and limits
-//   page_queue.h     takes turns between the scans of one user
-//   list_memory.h    bounds the memory of the responses that are being collected
+//   page_queue.h     takes turns between the scans of a user's connections
+//   list_memory.h    the memory of a response that is being collected
 //   count_cache.h    remembers how many keys a paged list has left
 //   view.h           one state of the store, and the execution of queries on it
 //   responses.h      turns results into etcd's messages

@@ -8,6 +8,8 @@
 #include <optional>
 #include <string>
 
+#include "client/types/errors.h"
+#include "src/etcd_api/kv/responses.h"
 #include "src/etcd_api/kv/selection.h"
 
 namespace quorate::etcd_api::kv {
@@ -18,17 +20,21 @@ constexpr std::uint64_t kFirstPageItems = 500;
 constexpr std::uint64_t kLaterPageItems = 100'000;
 constexpr std::uint64_t kMinCheckpointKeys = 500;
 constexpr std::size_t kMaxCheckpoints = 1'024;
-constexpr std::chrono::milliseconds kMemoryPollInterval{20};
+constexpr std::chrono::milliseconds kMemoryPollInterval{50};
+// A larger response is sorted and encoded in steps, between which other calls are served.
+constexpr std::size_t kPieceBytes = 256 << 10;
+constexpr std::size_t kRecordsSortedPerStep = 2'048;
 
 class Execution : public std::enable_shared_from_this<Execution> {
  public:
   Execution(ViewPtr view, Query query, std::vector<Part> parts,
-            std::function<void(Result<RangeResult>)> done)
+            std::function<void(Result<RangeResult>)> done, const pb::ResponseOp* response)
       : view_(std::move(view)),
         exchange_(*view_->exchange),
         query_(std::move(query)),
         all_parts_(std::move(parts)),
         done_(std::move(done)),
+        response_(response),
         earlier_bytes_(view_->memory.bytes()) {}
 
   void Continue();
@@ -41,16 +47,19 @@ class Execution : public std::enable_shared_from_this<Execution> {
     std::uint64_t keys_before = 0;
   };
 
-  bool AdmitMemory();
+  void FailAsTooLarge();
   void StartOver();
+  void AwaitMemory(std::size_t bytes, Call::Clock::time_point deadline);
   void Get(const Part& part);
   void OnGet(Result<GetReply>& reply);
   std::uint64_t PageItems(bool first_page) const;
   void Scan(const Part& part, const std::string& last);
   void OnPage(ScanPage& page);
   void UseKnownCounts(const Range& range);
-  void RememberCounts(const Range& range, const RangeResult& result);
+  void RememberCounts(const Range& range);
   void Finish();
+  void EncodePiece();
+  void Post(void (Execution::*step)());
 
   bool TakesCheckpoints() const {
     return query_.read.limit != 0 && !query_.read.count_only &&
@@ -70,66 +79,58 @@ class Execution : public std::enable_shared_from_this<Execution> {
   std::vector<Part> parts_ =
       all_parts_;  // the first key of the current part advances with each page
   const std::function<void(Result<RangeResult>)> done_;
+  const pb::ResponseOp* const response_;
   const std::size_t earlier_bytes_;
   Collector collector_{query_};
   std::size_t part_ = 0;
   std::size_t pages_ = 0;
   std::vector<Checkpoint> checkpoints_;
   std::uint64_t tail_count_ = 0;  // of the keys that UseKnownCounts() has cut off
+  RangeResult summary_;
 };
 
 void Execution::Continue() {
   if (exchange_.call->ended()) return;
-  view_->memory.Resize(earlier_bytes_ + collector_.bytes());
-  if (view_->memory.bytes() > kMaxResponseMessageBytes) {
-    return exchange_.Fail(
-        OwnError(Code::kResourceExhausted, "the response would exceed " +
-                                               std::to_string(kMaxResponseMessageBytes >> 20) +
-                                               " MiB: set a limit, and read the range in pages"));
+  const std::size_t bytes = earlier_bytes_ + collector_.bytes();
+  if (bytes > exchange_.MaxResponseBytes()) return FailAsTooLarge();
+  if (!view_->memory.TryResize(bytes)) {
+    StartOver();
+    return AwaitMemory(bytes, Call::Clock::now() + exchange_.Timeout());
   }
   while (part_ < parts_.size() && SelectsNothing(parts_[part_].keys)) ++part_;
   if (part_ == parts_.size()) return Finish();
-  if (collector_.wanted() != 0 && !AdmitMemory()) return;
   const Part& part = parts_[part_];
   const std::optional<std::string>& last = part.keys.last;
   last ? Scan(part, *last) : Get(part);
 }
 
-// A call is not writable while its connection has too many unsent responses. It then gives up
-// its turn, so that a slow reader does not hold up the others.
-bool Execution::AdmitMemory() {
-  using Verdict = ListMemory::Verdict;
-  ListMemory::Share& memory = view_->memory;
-  const bool blocked = memory.large() && !exchange_.call->writable();
-  if (blocked) memory.TakeLastTurn();
-  const Verdict verdict = blocked ? Verdict::kRelease : memory.Judge();
-  if (verdict == Verdict::kGrow && !(memory.large() && exchange_.call->memory_is_scarce())) {
-    return true;
-  }
-  if (verdict == Verdict::kRelease) StartOver();
-  // The results of a transaction's earlier operations cannot be released.
-  if (verdict == Verdict::kRelease && earlier_bytes_ != 0 &&
-      view_->lists->memory.total() > 2 * ListMemory::kFullBytes) {
-    done_(tl::make_unexpected(
-        Error{.code = ErrorCode::kOverloaded,
-              .error_class = ErrorClass::kNotExecuted,
-              .detail = "this node is collecting too many large responses. Back off and retry",
-              .leader = {}}));
-    return false;
-  }
-  auto timer =
-      std::make_shared<boost::asio::steady_timer>(exchange_.node.loop, kMemoryPollInterval);
-  timer->async_wait([self = shared_from_this(), timer](auto /*error*/) { self->Continue(); });
-  return false;
+void Execution::FailAsTooLarge() {
+  const Status status = exchange_.ResponseTooLargeStatus();
+  if (!view_->changed_keys) return exchange_.Fail(status);
+  done_(tl::make_unexpected(
+      internal::MakeError(ErrorCode::kTooLarge, ErrorClass::kFinal, status.message)));
 }
 
+// The results of a transaction's earlier operations cannot be released.
 void Execution::StartOver() {
   collector_.Clear();
   parts_ = all_parts_;
   part_ = 0;
   checkpoints_.clear();
   tail_count_ = 0;
-  view_->memory.Release(earlier_bytes_);
+  view_->memory.Settle(earlier_bytes_);
+}
+
+void Execution::AwaitMemory(std::size_t bytes, Call::Clock::time_point deadline) {
+  auto timer =
+      std::make_shared<boost::asio::steady_timer>(exchange_.node.loop, kMemoryPollInterval);
+  timer->async_wait([this, self = shared_from_this(), timer, bytes, deadline](auto /*error*/) {
+    if (exchange_.call->ended()) return;
+    if (view_->memory.TryRestart(bytes)) return Continue();
+    if (Call::Clock::now() + kMemoryPollInterval < deadline) return AwaitMemory(bytes, deadline);
+    done_(tl::make_unexpected(internal::MakeError(ErrorCode::kOverloaded, ErrorClass::kNotExecuted,
+                                                  NoMemoryStatus().detail)));
+  });
 }
 
 void Execution::Get(const Part& part) {
@@ -205,23 +206,40 @@ void Execution::UseKnownCounts(const Range& range) {
   }
 }
 
-void Execution::RememberCounts(const Range& range, const RangeResult& result) {
+void Execution::RememberCounts(const Range& range) {
   const auto remember = [&](const std::string& first, std::uint64_t keys_before) {
     view_->lists->counts.Add(RevisionOf(parts_.front()), {first, range.last},
-                             result.count - keys_before);
+                             summary_.count - keys_before);
   };
   remember(range.first, 0);
   for (const Checkpoint& checkpoint : checkpoints_)
     remember(checkpoint.key, checkpoint.keys_before);
   if (ListsAllKeysInOrder(query_))
-    remember(BoundAfter(result.items.back().key), result.items.size());
+    remember(BoundAfter(collector_.items().back().key), collector_.items().size());
 }
 
 void Execution::Finish() {
+  if (!collector_.Sort(kRecordsSortedPerStep)) return Post(&Execution::Finish);
   collector_.Skip(tail_count_);
-  RangeResult result = std::move(collector_).Finish();
-  if (const auto range = result.more ? OnlyRange() : std::nullopt) RememberCounts(*range, result);
-  done_(std::move(result));
+  summary_ = collector_.Summary();
+  if (const auto range = summary_.more ? OnlyRange() : std::nullopt) RememberCounts(*range);
+  ListMemory& memory = view_->memory;
+  memory.Settle(response_ != nullptr ? memory.bytes() : earlier_bytes_);
+  if (response_ != nullptr && memory.bytes() > kPieceBytes) return EncodePiece();
+  done_(std::move(collector_).Finish());
+}
+
+// A piece is smaller than the records that it replaces.
+void Execution::EncodePiece() {
+  view_->encoded[response_].push_back(
+      EncodeRecords(collector_.Take(kPieceBytes), *exchange_.keys, *response_));
+  collector_.items().empty() ? done_(summary_) : Post(&Execution::EncodePiece);
+}
+
+void Execution::Post(void (Execution::*step)()) {
+  boost::asio::post(exchange_.node.loop, [self = shared_from_this(), step] {
+    if (!self->exchange_.call->ended()) std::invoke(step, *self);
+  });
 }
 
 void Execution::RecordProof(const ReadReply& reply) {
@@ -243,11 +261,11 @@ std::optional<Range> Execution::OnlyRange() const {
 }  // namespace
 
 void Execute(ViewPtr view, Query query, std::vector<Part> parts,
-             std::function<void(Result<RangeResult>)> done) {
+             std::function<void(Result<RangeResult>)> done, const pb::ResponseOp* response) {
   boost::asio::io_context& loop = view->exchange->node.loop;
   boost::asio::post(loop, [execution = std::make_shared<Execution>(
-                               std::move(view), std::move(query), std::move(parts),
-                               std::move(done))] { execution->Continue(); });
+                               std::move(view), std::move(query), std::move(parts), std::move(done),
+                               response)] { execution->Continue(); });
 }
 
 Item ToItem(std::string key, GetReply& reply) {

@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <utility>
 #include <vector>
@@ -24,7 +25,7 @@ struct Lists {
   // The first page of a list is small, and does not wait for the later pages of other lists.
   const std::shared_ptr<PageQueue> first_pages = std::make_shared<PageQueue>(7);
   const std::shared_ptr<PageQueue> later_pages = std::make_shared<PageQueue>(2);
-  ListMemory memory;
+  bool restarted = false;  // for ListMemory
   CountCache counts;
   OwnWrites own_writes;
 };
@@ -32,11 +33,16 @@ using ListsPtr = std::shared_ptr<Lists>;
 
 struct View {
   View(ExchangePtr call, ListsPtr shared)
-      : exchange(std::move(call)), lists(std::move(shared)), memory(lists->memory) {}
+      : exchange(std::move(call)),
+        lists(std::move(shared)),
+        memory(exchange->call->memory(), lists->restarted) {}
 
   const ExchangePtr exchange;
   const ListsPtr lists;
-  ListMemory::Share memory;  // of the results of all queries so far
+  ListMemory memory;  // of the results of all queries so far
+  // The records of large results, as fields of their responses.
+  std::map<const pb::ResponseOp*, Pieces> encoded;
+  bool changed_keys = false;  // so every error must report an unknown outcome
   // If 0, the first page is read from this node's current state, and sets it.
   std::uint64_t revision = 0;
   std::uint64_t get_node = 0;  // serves single keys. Ranges are always read at this node
@@ -52,8 +58,11 @@ struct Part {
 
 // Executes the query on `parts`, which are disjoint and in the order of their keys. `done` runs
 // later, or never if the call has ended or the response is too large, which ends it.
+//
+// If the result is for `response`, its items may go into View::encoded instead.
 void Execute(ViewPtr view, Query query, std::vector<Part> parts,
-             std::function<void(Result<RangeResult>)> done);
+             std::function<void(Result<RangeResult>)> done,
+             const pb::ResponseOp* response = nullptr);
 
 // The reply must have found the key.
 Item ToItem(std::string key, GetReply& reply);

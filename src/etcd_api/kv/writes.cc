@@ -75,21 +75,24 @@ void WritingTxn::OnExecuted(RangeTransactionReply reply) {
   view_->proof.certificate = reply.write.certificate;
   view_->proof.token = reply.write.token;
   outcome_ = std::make_unique<TxnOutcome>(request_, *exchange_->keys, defer_, std::move(reply));
+  view_->changed_keys = outcome_->changed_keys();
   ReadDeferred(0);
 }
 
 void WritingTxn::ReadDeferred(std::size_t position) {
   if (position == outcome_->deferred().size()) {
     exchange_->AddCertificate(view_->proof.certificate, view_->proof.token);
-    return Reply(*exchange_, form_, outcome_->revision(), outcome_->response());
+    return Reply(*view_, form_, outcome_->revision(), outcome_->response());
   }
   const TxnOutcome::Deferred& operation = outcome_->deferred()[position];
-  Execute(view_, operation.query, outcome_->PartsOf(operation),
-          [self = shared_from_this(), &operation, position](Result<RangeResult> result) {
-            if (!result) return self->OnReadFailed(result.error());
-            FillResponse(std::move(*result), *self->exchange_->keys, *operation.response);
-            self->ReadDeferred(position + 1);
-          });
+  Execute(
+      view_, operation.query, outcome_->PartsOf(operation),
+      [self = shared_from_this(), &operation, position](Result<RangeResult> result) {
+        if (!result) return self->OnReadFailed(result.error());
+        FillResponse(std::move(*result), *self->exchange_->keys, *operation.response);
+        self->ReadDeferred(position + 1);
+      },
+      operation.response);
 }
 
 // After a change, the error must be one that tells clients that the outcome is unknown.

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <cstddef>
 #include <cstdint>
 #include <deque>
 #include <string>
@@ -13,12 +14,21 @@
 namespace quorate::etcd_api::lease_service {
 namespace {
 
+// The memory of one keep-alive in flight. That of the stream includes the first.
+constexpr std::size_t kRenewalBytes = 1 << 10;
+
 // Responses keep the order of the requests, as in etcd. The client library repeats a keep-alive
 // until its timeout, so the stream survives a change of leader. The dispatcher applies `hasleader`.
 class KeepAliveStream final : public Call::Listener,
                               public std::enable_shared_from_this<KeepAliveStream> {
  public:
-  explicit KeepAliveStream(ExchangePtr exchange) : exchange_(std::move(exchange)) {}
+  explicit KeepAliveStream(ExchangePtr exchange)
+      : exchange_(std::move(exchange)),
+        usage_(exchange_->call->request().usage),
+        memory_(exchange_->call->memory()) {}
+  ~KeepAliveStream() override { usage_->keep_alives -= renewals_.size(); }
+  KeepAliveStream(const KeepAliveStream&) = delete;
+  KeepAliveStream& operator=(const KeepAliveStream&) = delete;
 
   void OnMessage(std::string_view message) override {
     pb::LeaseKeepAliveRequest request;
@@ -26,6 +36,7 @@ class KeepAliveStream final : public Call::Listener,
       return exchange_->Fail(
           Status{Code::kInternal, "the request is not a valid Protobuf message"});
     }
+    ++usage_->keep_alives;
     Renew(renewals_.emplace_back(Renewal{request.id()}));
     Advance();
   }
@@ -75,6 +86,7 @@ class KeepAliveStream final : public Call::Listener,
     Call& call = *exchange_->call;
     for (; !renewals_.empty() && renewals_.front().done; renewals_.pop_front()) {
       const Renewal& renewal = renewals_.front();
+      --usage_->keep_alives;
       revision_ = std::max(revision_, renewal.revision);
       pb::LeaseKeepAliveResponse response;
       exchange_->SetHeader(revision_, *response.mutable_header());
@@ -83,10 +95,14 @@ class KeepAliveStream final : public Call::Listener,
       call.Send(response.SerializeAsString());
     }
     if (requests_ended_ && renewals_.empty()) return call.Finish({});
-    call.PauseReading(renewals_.size() >= kMaxKeepAlivesInFlight || !call.writable());
+    const bool has_room = memory_.TryResize(renewals_.size() * kRenewalBytes) &&
+                          usage_->keep_alives < kMaxKeepAlivesInFlight;
+    call.PauseReading((!renewals_.empty() && !has_room) || !call.writable());
   }
 
   const ExchangePtr exchange_;
+  const std::shared_ptr<ConnectionUsage> usage_;
+  memory::Charge memory_;
   std::deque<Renewal> renewals_;  // handlers refer to the elements that are not done
   std::uint64_t revision_ = 0;    // of the last response
   bool requests_ended_ = false;

@@ -9,7 +9,8 @@
 
 namespace quorate::etcd_api::lease_service {
 
-// A stream renews this many leases at once, and reads further requests as those complete.
+// A connection renews this many leases at once, or one for each of its streams. It reads further
+// requests as those complete.
 inline constexpr std::size_t kMaxKeepAlivesInFlight = 256;
 
 std::shared_ptr<Call::Listener> StartKeepAlive(ExchangePtr exchange);

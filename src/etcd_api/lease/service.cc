@@ -55,12 +55,39 @@ ReadOptions LeaseReadOptions(const Exchange& exchange) {
   return exchange.options<ReadOptions>().Level(exchange.requested_level.value_or(kStrong));
 }
 
-template <typename Response>
-void ReplyToRead(const Exchange& exchange, const ReadReply& read, Response& response) {
-  exchange.SetHeader(read.certificate.applied_index, *response.mutable_header());
-  exchange.AddCertificate(read.certificate, read.token);
-  exchange.Reply(response);
-}
+// A response whose last field is a list, which is encoded page by page.
+class PagedResponse {
+ public:
+  explicit PagedResponse(const ExchangePtr& exchange)
+      : exchange_(exchange), memory_(exchange->call->memory()) {}
+
+  // `page` has only elements of the list. Returns false if it has ended the call instead.
+  bool Add(const google::protobuf::MessageLite& page) {
+    const std::size_t bytes = memory_.bytes() + page.ByteSizeLong();
+    const bool too_large = bytes > exchange_->MaxResponseBytes();
+    if (too_large || !memory_.TryResize(bytes)) {
+      exchange_->Fail(too_large ? exchange_->ResponseTooLargeStatus() : NoMemoryStatus());
+      return false;
+    }
+    pieces_.push_back(page.SerializeAsString());
+    return true;
+  }
+
+  // `rest` has the other fields.
+  template <typename Response>
+  void Reply(const ReadReply& read, Response& rest) {
+    exchange_->SetHeader(read.certificate.applied_index, *rest.mutable_header());
+    exchange_->AddCertificate(read.certificate, read.token);
+    pieces_.insert(pieces_.begin(), rest.SerializeAsString());
+    memory_.Resize(0);
+    exchange_->Reply(std::move(pieces_));
+  }
+
+ private:
+  const ExchangePtr exchange_;
+  memory::Charge memory_;
+  Pieces pieces_;
+};
 
 // Reads a lease and, page by page, those of its keys that are in the key space.
 class TimeToLive : public std::enable_shared_from_this<TimeToLive> {
@@ -82,31 +109,23 @@ class TimeToLive : public std::enable_shared_from_this<TimeToLive> {
   }
 
  private:
-  // An upper bound on the encoding of a key, without its bytes.
-  static constexpr std::size_t kKeyOverhead = 4;
-
   void OnPage(const Result<LeaseDetails>& page) {
     if (exchange_->call->ended()) return;
     if (!page && page.error().code == ErrorCode::kLeaseNotFound) return ReplyUnknown();
     if (!page) return exchange_->Fail(page.error());
     const KeySpace& keys = *exchange_->keys;
+    pb::LeaseTimeToLiveResponse part;
     for (const std::string& key : page->keys) {
-      if (!key.starts_with(keys.prefix())) continue;
-      response_.add_keys(std::string(keys.ToEtcd(key)));
-      key_bytes_ += key.size() + kKeyOverhead;
+      if (key.starts_with(keys.prefix())) part.add_keys(std::string(keys.ToEtcd(key)));
     }
-    if (key_bytes_ > kMaxResponseMessageBytes) {
-      return exchange_->Fail(
-          OwnError(Code::kResourceExhausted, "the keys of the lease do not fit into one response"));
-    }
+    if (!keys_.Add(part)) return;
     if (!page->next.empty() && page->next.starts_with(keys.prefix())) return Read(page->next);
     response_.set_ttl(std::chrono::floor<seconds>(page->lease.remaining).count());
     response_.set_grantedttl(std::chrono::floor<seconds>(page->lease.ttl).count());
-    ReplyToRead(*exchange_, *page, response_);
+    keys_.Reply(*page, response_);
   }
 
   void ReplyUnknown() {
-    response_.clear_keys();
     response_.set_ttl(-1);
     ReadLocalRevision(exchange_, [self = shared_from_this()](std::uint64_t revision) {
       self->exchange_->SetHeader(revision, *self->response_.mutable_header());
@@ -117,20 +136,23 @@ class TimeToLive : public std::enable_shared_from_this<TimeToLive> {
   const ExchangePtr exchange_;
   const bool with_keys_;
   pb::LeaseTimeToLiveResponse response_;
-  std::size_t key_bytes_ = 0;
+  PagedResponse keys_{exchange_};
 };
 
 void ListLeases(const ExchangePtr& exchange, std::uint64_t after,
-                const std::shared_ptr<pb::LeaseLeasesResponse>& response) {
+                const std::shared_ptr<PagedResponse>& response) {
   exchange->client().AsyncListLeases(
       after, LeaseReadOptions(*exchange), [exchange, response](const Result<LeasePage>& page) {
         if (exchange->call->ended()) return;
         if (!page) return exchange->Fail(page.error());
+        pb::LeaseLeasesResponse part;
         for (const LeaseInfo& info : page->leases) {
-          response->add_leases()->set_id(static_cast<std::int64_t>(info.id));
+          part.add_leases()->set_id(static_cast<std::int64_t>(info.id));
         }
+        if (!response->Add(part)) return;
         if (page->next != 0) return ListLeases(exchange, page->next, response);
-        ReplyToRead(*exchange, *page, *response);
+        part.Clear();
+        response->Reply(*page, part);
       });
 }
 
@@ -150,7 +172,8 @@ void AddLeaseMethods(const Node& /*node*/, MethodTable& table) {
   table.AddUnary<pb::LeaseLeasesRequest>(
       "/etcdserverpb.Lease/LeaseLeases",
       [](const ExchangePtr& exchange, pb::LeaseLeasesRequest& /*request*/) {
-        lease_service::ListLeases(exchange, 0, std::make_shared<pb::LeaseLeasesResponse>());
+        lease_service::ListLeases(exchange, 0,
+                                  std::make_shared<lease_service::PagedResponse>(exchange));
       });
 }
 

@@ -8,7 +8,9 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 
+#include "src/etcd_api/rpc/pieces.h"
 #include "src/etcd_api/rpc/status.h"
 #include "src/http_api/message.h"
 #include "src/memory/account.h"
@@ -63,13 +65,16 @@ class Call {
   virtual void AddHeader(std::string_view name, std::string value) = 0;
   // Queues one serialized response message, even if writable() is false.
   virtual void Send(std::string message) = 0;
+  virtual void SendPieces(Pieces pieces) {
+    std::string message;
+    for (std::string& piece : pieces) message += std::exchange(piece, {});
+    Send(std::move(message));
+  }
   // Ends the call after the queued messages.
   virtual void Finish(const Status& status) = 0;
 
   // False while so much is queued that a stream should wait for Listener::OnWritable().
   virtual bool writable() const = 0;
-  // True while the port holds so many unsent bytes that it might drop a large response.
-  virtual bool memory_is_scarce() const { return false; }
   // True after Finish() or a cancellation.
   virtual bool ended() const = 0;
 };

@@ -50,17 +50,37 @@ void Exchange::AddCertificate(const Certificate& certificate, const Token& token
   }
 }
 
+// One connection can have a little more than half of the pool.
+std::size_t Exchange::MaxResponseBytes() const {
+  const memory::Account& account = *call->memory();
+  return std::min(kMaxResponseMessageBytes, account.pool().limit(account.port()) / 2);
+}
+
+Status Exchange::ResponseTooLargeStatus() const {
+  const std::size_t limit = MaxResponseBytes();
+  const bool by_memory = limit < kMaxResponseMessageBytes;
+  return OwnError(Code::kResourceExhausted,
+                  "the response would exceed " + std::to_string(limit >> 20) + " MiB" +
+                      (by_memory ? ", the most that this node's --memory allows" : "") +
+                      ": set a limit, and read the range in pages");
+}
+
 void Exchange::Reply(const google::protobuf::MessageLite& response) const {
-  if (call->ended()) return;
-  if (response.ByteSizeLong() > kMaxResponseMessageBytes) {
-    return Fail(OwnError(Code::kResourceExhausted,
-                         "the response exceeds the limit of 256 MiB. Request fewer keys"));
-  }
-  call->Send(response.SerializeAsString());
+  if (call->ended()) return turn.End();
+  std::string message = response.SerializeAsString();
+  turn.EndWithReply(message.size());
+  call->Send(std::move(message));
+  call->Finish({});
+}
+
+void Exchange::Reply(Pieces response) const {
+  turn.EndWithReply(SizeOf(response));
+  call->SendPieces(std::move(response));
   call->Finish({});
 }
 
 void Exchange::Fail(const Status& status) const {
+  turn.End();
   call->Finish(status);
 }
 

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <chrono>
+#include <cstddef>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -12,6 +13,7 @@
 #include "src/etcd_api/rpc/call.h"
 #include "src/etcd_api/rpc/key_space.h"
 #include "src/etcd_api/rpc/node.h"
+#include "src/http_api/sharing/fair_queue.h"
 #include "src/http_api/user_client.h"
 
 namespace quorate::etcd_api {
@@ -25,8 +27,18 @@ struct Exchange {
   std::string request_id;
   std::optional<Level> requested_level{};  // from the metadata `quorate-read`
   bool requires_leader = false;            // from the metadata `hasleader`
+  // These three are set when a call with one request gets its turn (queued_call.h).
+  std::shared_ptr<http_api::UserClient> lane_client{};
+  mutable http_api::FairQueue::Turn turn{};  // a call that goes on to wait ends it early
+  memory::Charge request_copies{};
 
-  Client& client() const { return user->client; }
+  Client& client() const { return (lane_client != nullptr ? lane_client : user)->client; }
+  // The client for reads that wait for changes.
+  Client& watch_client() const { return user->For(http_api::Lane::kWatch)->client; }
+
+  // The size of the largest response, which the memory for clients may limit.
+  std::size_t MaxResponseBytes() const;
+  Status ResponseTooLargeStatus() const;
 
   // For one native call: almost the time until the deadline, within the port's own limit.
   std::chrono::milliseconds Timeout() const;
@@ -47,6 +59,7 @@ struct Exchange {
 
   // Each of these ends the call.
   void Reply(const google::protobuf::MessageLite& response) const;
+  void Reply(Pieces response) const;
   void Fail(const Status& status) const;
   void Fail(const Error& error) const;
 };

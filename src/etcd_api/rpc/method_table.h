@@ -22,7 +22,7 @@ struct Method {
   std::string_view name{};  // set by MethodTable::Add()
 };
 
-// Passes the only request of a call to a handler.
+// Passes the only request of a call to a handler. The dispatcher delivers exactly one.
 template <typename Request>
 class UnaryListener final : public Call::Listener {
  public:
@@ -32,7 +32,6 @@ class UnaryListener final : public Call::Listener {
       : exchange_(std::move(exchange)), handler_(handler) {}
 
   void OnMessage(std::string_view message) override {
-    if (std::exchange(received_, true)) return;
     Request request;
     if (request.ParseFromArray(message.data(), static_cast<int>(message.size()))) {
       handler_(exchange_, request);
@@ -40,14 +39,10 @@ class UnaryListener final : public Call::Listener {
       exchange_->Fail(Status{Code::kInternal, "the request is not a valid Protobuf message"});
     }
   }
-  void OnEndOfRequests() override {
-    if (!received_) exchange_->Fail(Status{Code::kInternal, "the call has no request message"});
-  }
 
  private:
   const ExchangePtr exchange_;
   const Handler& handler_;  // owned by the MethodTable
-  bool received_ = false;
 };
 
 class MethodTable {

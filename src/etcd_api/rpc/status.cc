@@ -118,6 +118,11 @@ Status NoLeaderStatus(std::string detail) {
   return EtcdError(Code::kUnavailable, "no leader", std::move(detail));
 }
 
+Status NoMemoryStatus() {
+  return EtcdError(Code::kResourceExhausted, "too many requests",
+                   "the memory for requests and responses is full (--memory). Back off and retry");
+}
+
 Status InvalidTokenStatus(std::string detail) {
   return EtcdError(Code::kUnauthenticated, "invalid auth token", std::move(detail));
 }

@@ -31,6 +31,7 @@ class EtcdServer::Impl final : public Http2Handler {
     return method.ends_with("/Watch") || method.ends_with("/LeaseKeepAlive") ||
            method.ends_with("/Observe");
   }
+  bool IsUrgent(const HttpRequest& request) const override { return EtcdApi::IsUrgent(request); }
   Validation<HttpReply> ValidateCaller(const HttpRequest& request) const override {
     return api->ValidateCaller(request);
   }
@@ -54,7 +55,8 @@ class EtcdServer::Impl final : public Http2Handler {
             .port = TransportSecurity::Port::kEtcd,
             .max_connections = max_connections,
             .max_body_bytes = kHttp2MaxBodyBytes,
-            .max_buffered_bytes = kHttp2MaxBufferedBytes,
+            .connection_bytes = kHttp2ConnectionBytes,
+            .is_urgent = EtcdApi::IsUrgent,
             .is_long_running = EtcdApi::IsLongRunning,
             .http2 = [this](PortConnection::Port& port, tls::Stream stream, std::string input) {
               return std::make_shared<Http2Connection>(http.io(), port, *this, http.load(),

@@ -4,6 +4,7 @@
 #include <netinet/tcp.h>
 #include <sys/socket.h>
 
+#include <algorithm>
 #include <array>
 #include <boost/asio/dispatch.hpp>
 #include <boost/asio/post.hpp>
@@ -41,8 +42,10 @@ HttpConnection::HttpConnection(boost::asio::io_context& io, Owner& owner,
       load_(load),
       stream_(std::move(stream)),
       may_be_http2_(profile.http2 != nullptr),
+      account_(load.NewAccount()),
       parser_(profile.max_body_bytes) {
-  request_.account = load.NewAccount();
+  request_.account = account_;
+  request_.usage = std::make_shared<ConnectionUsage>();
   error_code ignored;
   request_.remote_address = stream_.socket().remote_endpoint(ignored).address();
   stream_.socket().set_option(boost::asio::ip::tcp::no_delay(true), ignored);
@@ -64,15 +67,21 @@ void HttpConnection::Start() {
   });
 }
 
-// While unsent events fill their memory, all streams wait for large events. Stalled readers are
-// then disconnected early, which frees that memory.
 void HttpConnection::Sweep(Clock::time_point now) {
-  if (is_event_stream() && load_.events_full()) {
-    now += kHttpTransferTimeout - kHttpScarceStreamTimeout;
-  }
   if (deadline_ >= now) return;
   if (kind_ != Kind::kShort) ++load_.stalled_streams;
   Close();
+}
+
+void HttpConnection::CloseIfStalled(Clock::time_point now) {
+  if (!stream_.socket().is_open() || now - waits_since_.value_or(now) < kHttpScarceTimeout) return;
+  if (kind_ != Kind::kShort) ++load_.stalled_streams;
+  Close();
+}
+
+// Events are charged to only one of their readers.
+std::size_t HttpConnection::held_bytes() const {
+  return std::max(account_->held(), body_ != nullptr ? body_->size() : 0);
 }
 
 void HttpConnection::Drain() {
@@ -84,6 +93,8 @@ void HttpConnection::Close() {
   stream_.Close();
   in_flight_ = {};
   buffered_ = {};
+  request_memory_ = {};
+  output_memory_ = {};
   next_chunk_ = nullptr;
   if (const auto abandon = std::exchange(request_.on_abandoned, nullptr)) abandon();
   owner_.OnClosed(*this);
@@ -95,6 +106,8 @@ void HttpConnection::Close() {
 // read, or by a posted handler if it is large or if a pipelined request is waiting.
 void HttpConnection::AwaitRequest() {
   kind_ = Kind::kShort;
+  request_memory_ = {};
+  request_.account = account_;
   SetStage(Stage::kIdle);
   SetTimeout(kHttpIdleTimeout);
   if (!parser_.has_input() && parser_.parsed_bytes() <= kHttpShortBytes) return Read();
@@ -128,7 +141,9 @@ void HttpConnection::Parse() {
   auto progress = parser_.Parse(request_);
   if (progress && *progress == HttpRequestParser::Progress::kNeedsInput) {
     if (starts_request) SetStage(Stage::kIncomplete);
-    return Read();
+    if (!waits_since_) waits_since_ = Clock::now();
+    if (stage() == Stage::kIncomplete) return ReserveRequest() ? Read() : Close();
+    return ReserveRequest() ? Read() : SendReply(owner_.RejectForMemory(*this));
   }
   SetStage(Stage::kBusy);
   if (!progress) return SendReply(std::move(progress.error()));
@@ -136,12 +151,12 @@ void HttpConnection::Parse() {
 }
 
 void HttpConnection::OnHeader() {
-  const std::uint64_t body_bytes = parser_.done() ? 0 : parser_.max_body_bytes();
-  if (auto valid = owner_.ValidateHeader(*this, body_bytes); !valid) {
+  if (auto valid = owner_.ValidateHeader(*this, !parser_.done()); !valid) {
     return SendReply(std::move(valid.error()));
   }
   if (parser_.done()) return Dispatch();
-  buffered_ = ScopedCount(load_.body_bytes, body_bytes);
+  if (!ReserveRequest()) return SendReply(owner_.RejectForMemory(*this));
+  buffered_ = ScopedCount(load_.body_bytes, request_memory_.bytes());
   SetTimeout(kHttpTransferTimeout);
   if (!parser_.expects_continue()) return Parse();
   static constexpr std::string_view kContinue = "HTTP/1.1 100 Continue\r\n\r\n";
@@ -149,6 +164,29 @@ void HttpConnection::OnHeader() {
                            [self = shared_from_this()](const error_code& error, std::size_t) {
                              error ? self->Close() : self->Parse();
                            });
+}
+
+bool HttpConnection::ReserveRequest() {
+  return Reserve(request_memory_, kHttpRequestBytes + parser_.memory_bytes());
+}
+
+// A short body is part of the request's memory.
+bool HttpConnection::ReserveOutput(std::size_t bytes) {
+  return bytes <= kHttpShortBytes || Reserve(output_memory_, bytes);
+}
+
+// An urgent request moves to the reserve if it must. Until the end of a header, `request_` still
+// describes the previous request.
+bool HttpConnection::Reserve(memory::Charge& charge, std::size_t bytes) {
+  if (charge.account() == nullptr) charge = memory::Charge(request_.account);
+  if (charge.TryResize(bytes)) return true;
+  if (request_.account != account_ || stage() != Stage::kBusy || !profile_.is_urgent(request_)) {
+    return false;
+  }
+  request_.account = load_.NewReserveAccount();
+  request_.account->SetUser(request_.usage->user);
+  charge = memory::Charge(request_.account);
+  return charge.TryResize(bytes);
 }
 
 HttpConnection::Kind HttpConnection::Classify() const {
@@ -159,6 +197,8 @@ HttpConnection::Kind HttpConnection::Classify() const {
 }
 
 void HttpConnection::Dispatch() {
+  waits_since_.reset();
+  if (!ReserveRequest()) return SendReply(owner_.RejectForMemory(*this));
   kind_ = Classify();
   buffered_ = ScopedCount(load_.body_bytes, request_.body.size());
   if (auto valid = owner_.ValidateCapacity(*this); !valid) {
@@ -179,6 +219,11 @@ void HttpConnection::Dispatch() {
 void HttpConnection::SendReply(HttpReply reply) {
   if (!stream_.socket().is_open()) return;
   request_.on_abandoned = nullptr;
+  if (!ReserveOutput(reply.body.capacity())) {
+    // A write may have taken effect, so a lack of memory must not look like a rejection.
+    reply = owner_.RejectForMemory(*this);
+    if (request_.method != "GET" && !parser_.is_head()) return Close();
+  }
   const bool streamed = reply.next_chunk != nullptr;
   chunked_ = streamed && parser_.accepts_chunks();
   keep_alive_ =
@@ -196,6 +241,10 @@ void HttpConnection::SendReply(HttpReply reply) {
 
 void HttpConnection::SendChunk(HttpChunk chunk) {
   if (!stream_.socket().is_open()) return;
+  if (!ReserveOutput(chunk.bytes.capacity())) {
+    load_.CountRejection(HttpLoad::Limit::kMemory);
+    return Close();
+  }
   SetBody(std::move(chunk.bytes), std::move(chunk.shared));
   if (chunk.then != HttpChunk::Then::kMore) next_chunk_ = nullptr;
   if (chunk.then == HttpChunk::Then::kAbort) keep_alive_ = false;
@@ -206,8 +255,7 @@ void HttpConnection::SendChunk(HttpChunk chunk) {
   Write();
 }
 
-// Adds `shared`, which may be null, and then `bytes` to the output. Events do not count as bodies,
-// because they have their own limit.
+// Adds `shared`, which may be null, and then `bytes` to the output. Events have their own metric.
 void HttpConnection::SetBody(std::string bytes, std::shared_ptr<const std::string> shared) {
   buffered_ = ScopedCount(load_.body_bytes, is_event_stream() ? 0 : bytes.size());
   const std::size_t size = bytes.size() + (shared != nullptr ? shared->size() : 0);
@@ -239,6 +287,7 @@ void HttpConnection::Write() {
       boost::asio::buffer(tail_)};
   const auto on_progress = [this](const error_code& error, std::size_t) -> std::size_t {
     if (kind_ != Kind::kShort) SetTimeout(kHttpTransferTimeout);
+    waits_since_ = Clock::now();
     return error ? 0 : kHttpMaxWriteBytes;
   };
   boost::asio::async_write(stream_, parts, on_progress,
@@ -254,6 +303,8 @@ void HttpConnection::OnWritten() {
   body_ = nullptr;
   tail_.clear();
   buffered_ = {};
+  output_memory_ = {};
+  waits_since_.reset();
   if (next_chunk_) return RequestNextChunk();
   in_flight_ = {};
   keep_alive_ ? AwaitRequest() : LingeringClose();

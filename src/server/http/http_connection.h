@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -29,9 +30,11 @@ class HttpConnection final : public PortConnection,
  public:
   class Owner : public Port {
    public:
-    // Called after the header. `body_bytes` is 0 without a body. An error is sent as the reply.
+    // Called after the header. An error is sent as the reply.
     virtual Validation<HttpReply> ValidateHeader(const HttpConnection& connection,
-                                                 std::uint64_t body_bytes) = 0;
+                                                 bool has_body) = 0;
+    // Returns the reply for a request, or for the reply to a read, that the memory has no room for.
+    virtual HttpReply RejectForMemory(const HttpConnection& connection) = 0;
     // Called for a complete request, before Serve(). An error is sent as the reply.
     virtual Validation<HttpReply> ValidateCapacity(const HttpConnection& connection) = 0;
     virtual void Serve(const HttpRequest& request, HttpReplyCallback respond) = 0;
@@ -47,9 +50,12 @@ class HttpConnection final : public PortConnection,
 
   void Start() override;
   void Sweep(Clock::time_point now) override;
+  void CloseIfStalled(Clock::time_point now) override;
   void Drain() override;
   void Close() override;
 
+  const memory::Account& account() const override { return *account_; }
+  std::size_t held_bytes() const override;
   const tls::Stream& stream() const { return stream_; }
   const HttpRequest& request() const { return request_; }
   // True if the current request asks for an event stream.
@@ -66,6 +72,9 @@ class HttpConnection final : public PortConnection,
   void DetectVersion();
   void Parse();
   void OnHeader();
+  bool ReserveRequest();
+  bool Reserve(memory::Charge& charge, std::size_t bytes);
+  bool ReserveOutput(std::size_t bytes);
   Kind Classify() const;
   void Dispatch();
 
@@ -90,7 +99,12 @@ class HttpConnection final : public PortConnection,
   HttpLoad& load_;
   tls::Stream stream_;
   Clock::time_point deadline_;  // when Sweep() closes the connection
+  // While the connection waits for the rest of a request, or for the client to read.
+  std::optional<Clock::time_point> waits_since_;
   bool may_be_http2_;
+  const std::shared_ptr<memory::Account> account_;
+  memory::Charge request_memory_;
+  memory::Charge output_memory_;
 
   HttpRequestParser parser_;
   HttpRequest request_;

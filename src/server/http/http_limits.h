@@ -11,8 +11,8 @@ namespace quorate::server {
 
 // The port accepts this many connections in addition to its limit on event streams.
 inline constexpr std::size_t kHttpSpareConnections = 1'000;
-// Requests to /v1/ in flight, without event streams. The remaining spare connections are reserved
-// for probes and metrics, which are answered immediately.
+// Requests to /v1/ in flight, without event streams. They may also use half of the unused places
+// for streams. The remaining spare connections are reserved for probes and metrics.
 inline constexpr std::size_t kHttpMaxRequests = 900;
 // Connections in a TLS handshake or in the middle of a header. They hold more memory than idle
 // ones.
@@ -24,8 +24,13 @@ inline constexpr int kHttpMaxUnsentSocketBytes = 128 << 10;
 // Enough for the longest key, fully percent-encoded.
 inline constexpr std::uint32_t kHttpMaxHeaderBytes = 16 << 10;
 inline constexpr std::uint64_t kHttpMaxBodyBytes = wire::kMaxClientFrameBytes;
-// The total of all request and reply bodies, without events.
-inline constexpr std::size_t kHttpMaxBufferedBytes = std::size_t{256} << 20;
+
+// The memory of an idle connection, and what TLS adds to it. The connections of one port may take a
+// third of the memory for clients.
+inline constexpr std::size_t kHttpConnectionBytes = 8 << 10;
+inline constexpr std::size_t kHttpTlsBytes = 20 << 10;
+// The memory of a request in progress, without its header and body. It includes a short reply.
+inline constexpr std::size_t kHttpRequestBytes = 6 << 10;
 
 inline constexpr std::chrono::seconds kHttpHandshakeTimeout{10};
 inline constexpr std::chrono::seconds kHttpIdleTimeout{60};  // until a request's header is complete
@@ -33,7 +38,8 @@ inline constexpr std::chrono::seconds kHttpIdleTimeout{60};  // until a request'
 inline constexpr std::chrono::seconds kHttpTransferTimeout{30};
 // How long a connection waits for the client to close, after its last reply.
 inline constexpr std::chrono::seconds kHttpLingerTimeout{2};
-// Replaces kHttpTransferTimeout for event streams while the memory for unsent events is full.
-inline constexpr std::chrono::seconds kHttpScarceStreamTimeout{2};
+// While memory or connections are scarce, a client counts as stalled if it has accepted no output,
+// or has not completed a request, for this long.
+inline constexpr std::chrono::seconds kHttpScarceTimeout{2};
 
 }  // namespace quorate::server

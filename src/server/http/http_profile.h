@@ -9,6 +9,7 @@
 #include <string>
 
 #include "client/tls/stream.h"
+#include "src/http_api/api.h"
 #include "src/http_api/message.h"
 #include "src/server/http/http_limits.h"
 #include "src/server/http/port_connection.h"
@@ -28,7 +29,9 @@ struct HttpProfile {
   // from HttpLoad::max_streams and kHttpMaxRequests.
   std::optional<std::size_t> max_connections{};
   std::uint64_t max_body_bytes = kHttpMaxBodyBytes;
-  std::size_t max_buffered_bytes = kHttpMaxBufferedBytes;
+  std::size_t connection_bytes = kHttpConnectionBytes;
+  // Selects the requests that may use the memory reserve.
+  bool (*is_urgent)(const HttpRequest&) = HttpApi::IsUrgent;
 
   // If set, it selects the requests whose reply may begin late and stay open indefinitely. They are
   // abandoned when the client closes its side. Otherwise the port has the event streams of /v1/.

@@ -119,6 +119,7 @@ void HttpRouter::OnServing(Node node) {
 
 Validation<HttpReply> HttpRouter::ValidateBodyAllowed(const HttpRequest& request) const {
   if (!HttpApi::Owns(request.path())) return tl::make_unexpected(OnlyGetAndHeadReply());
+  api_.ChargeToUser(request);
   return api_.ValidateCaller(request);
 }
 

@@ -2,8 +2,11 @@
 
 #include <spdlog/fmt/fmt.h>
 
+#include <algorithm>
 #include <boost/asio/post.hpp>
 #include <chrono>
+#include <functional>
+#include <utility>
 #include <vector>
 
 #include "src/http_api/api.h"
@@ -18,11 +21,21 @@ namespace {
 constexpr std::chrono::milliseconds kHttpStopTimeout{500};
 constexpr std::chrono::seconds kHttpSweepInterval{1};
 
+// Many equal holders stop growing just below the threshold of their accounts. What they leave free
+// would then never suffice for a larger reply.
+bool HoldsTooMuch(const PortConnection& connection) {
+  const memory::Account& account = connection.account();
+  const std::size_t free = account.pool().AvailableToLarge(account.port());
+  return account.MustShrink() ||
+         connection.held_bytes() > std::max(memory::Account::kSmallConnectionBytes, free / 8);
+}
+
 }  // namespace
 
 storage::Status HttpServer::Start(std::unique_ptr<Listener> listener,
                                   const TransportSecurity& security) {
   security_ = security;
+  SetLimits();
   listener_ = std::move(listener);
   auto started =
       listener_->Start([this](boost::asio::ip::tcp::socket socket) { Accept(std::move(socket)); });
@@ -51,11 +64,23 @@ void HttpServer::Stop() {
 
 // Connections.
 
+void HttpServer::SetLimits() {
+  account_ = load_.NewAccount();
+  reserve_account_ = load_.NewReserveAccount();
+  connection_bytes_ =
+      profile_.connection_bytes + (security_.options().enabled() ? kHttpTlsBytes : 0);
+  const std::size_t affordable = account_->pool().limit(load_.port) / 3 / connection_bytes_;
+  connection_limit_ = std::min(
+      affordable, profile_.max_connections.value_or(load_.max_streams + kHttpSpareConnections));
+  const std::size_t spare = std::min(kHttpSpareConnections, affordable / 2);
+  load_.stream_limit = std::min(load_.max_streams, affordable - spare);
+  request_limit_ = spare * kHttpMaxRequests / kHttpSpareConnections;
+}
+
 // At the limit, the connection that has been idle longest is closed, so that idle clients cannot
 // lock out others, especially probes.
 void HttpServer::Accept(boost::asio::ip::tcp::socket socket) {
-  const bool full = load_.connections >=
-                    profile_.max_connections.value_or(load_.max_streams + kHttpSpareConnections);
+  const bool full = load_.connections >= connection_limit_;
   if (full && !CloseOldest(Stage::kIdle) && !CloseOldest(Stage::kIncomplete)) {
     load_.CountRejection(HttpLoad::Limit::kConnections);
     return;  // dropping the socket closes it
@@ -65,6 +90,8 @@ void HttpServer::Accept(boost::asio::ip::tcp::socket socket) {
       io_, owner, profile_, load_, security_.Accept(std::move(socket), profile_.port));
   PortConnection::List& list = connections(connection->stage());
   connection->position = list.insert(list.end(), connection);
+  const bool has_room = account_->pool().Available(load_.port) >= connection_bytes_;
+  connection->overhead = memory::Charge(has_room ? account_ : reserve_account_, connection_bytes_);
   ++load_.connections;
   connection->Start();
 }
@@ -83,6 +110,7 @@ void HttpServer::OnHttp2(HttpConnection& connection, tls::Stream stream, std::st
   Owner& owner = *this;
   const auto successor = profile_.http2(owner, std::move(stream), std::move(input));
   successor->position = connection.position;  // both are idle
+  successor->overhead = std::move(connection.overhead);
   *successor->position = successor;
   successor->Start();
 }
@@ -111,10 +139,29 @@ void HttpServer::ForEachConnection(const std::function<void(PortConnection&)>& v
 void HttpServer::Sweep() {
   const auto now = PortConnection::Clock::now();
   ForEachConnection([now](PortConnection& connection) { connection.Sweep(now); });
+  if (load_.requests >= request_limit_ || load_.connections >= connection_limit_) {
+    ForEachConnection([now](PortConnection& connection) { connection.CloseIfStalled(now); });
+  }
+  ReclaimMemory(now);
   sweep_timer_.expires_after(kHttpSweepInterval);
   sweep_timer_.async_wait([this](const boost::system::error_code& error) {
     if (!error && !stopping_) Sweep();
   });
+}
+
+// Closes stalled connections, the largest first, while memory is scarce.
+void HttpServer::ReclaimMemory(PortConnection::Clock::time_point now) {
+  const memory::Pool& pool = account_->pool();
+  if (!pool.IsScarce(load_.port)) return;
+  std::vector<std::pair<std::size_t, std::shared_ptr<PortConnection>>> holders;
+  for (const auto& list : connections_) {
+    for (const auto& connection : list) holders.emplace_back(connection->held_bytes(), connection);
+  }
+  std::ranges::sort(holders, std::greater());
+  for (const auto& [bytes, connection] : holders) {
+    if (!pool.IsScarce(load_.port)) return;
+    if (HoldsTooMuch(*connection)) connection->CloseIfStalled(now);
+  }
 }
 
 // Requests.
@@ -126,45 +173,37 @@ Validation<const char*> HttpServer::ValidateAccess(const tls::Stream& stream,
   return valid;
 }
 
-Validation<HttpReply> HttpServer::ValidateHeader(const HttpConnection& connection,
-                                                 std::uint64_t body_bytes) {
+Validation<HttpReply> HttpServer::ValidateHeader(const HttpConnection& connection, bool has_body) {
   const HttpRequest& request = connection.request();
   if (auto valid = ValidateAccess(connection.stream(), request); !valid) {
     return tl::make_unexpected(http_api::ErrorReply(403, "FORBIDDEN", valid.error()));
   }
-  if (body_bytes == 0) return {};
-  if (auto allowed = validate_body_(request); !allowed) return allowed;
-  if (load_.body_bytes + body_bytes <= profile_.max_buffered_bytes) return {};
+  return has_body ? validate_body_(request) : Validation<HttpReply>();
+}
+
+HttpReply HttpServer::RejectForMemory(const HttpConnection& connection) {
   return RejectOverLimit(connection, HttpLoad::Limit::kMemory,
-                         "this node is receiving too many request bodies");
+                         "this node holds too many requests and unread responses (--memory). "
+                         "Retry later")
+      .value();
 }
 
 Validation<HttpReply> HttpServer::ValidateCapacity(const HttpConnection& connection) {
-  if (profile_.max_connections) {  // probes use GET, and have short replies
-    return connection.request().method == "GET" ? Validation<HttpReply>()
-                                                : ValidateMemory(connection);
-  }
+  if (profile_.max_connections) return {};
   if (connection.is_event_stream()) {
-    if (load_.streams < load_.max_streams) return {};
-    return RejectOverLimit(connection, HttpLoad::Limit::kStreams,
-                           fmt::format("this node has reached its limit of {} event streams "
-                                       "(--max-http-streams). Use another node",
-                                       load_.max_streams));
-  }
-  if (!HttpApi::Owns(connection.request().path())) return {};
-  if (load_.requests >= kHttpMaxRequests) {
+    if (load_.streams < load_.stream_limit) return {};
+    const bool by_memory = load_.stream_limit < load_.max_streams;
     return RejectOverLimit(
-        connection, HttpLoad::Limit::kRequests,
-        fmt::format("this node has reached its limit of {} HTTP requests in flight. Retry later",
-                    kHttpMaxRequests));
+        connection, HttpLoad::Limit::kStreams,
+        fmt::format("this node has reached its limit of {} event streams ({}). Use another node",
+                    load_.stream_limit, by_memory ? "--memory" : "--max-http-streams"));
   }
-  return ValidateMemory(connection);
-}
-
-Validation<HttpReply> HttpServer::ValidateMemory(const HttpConnection& connection) {
-  if (load_.body_bytes <= profile_.max_buffered_bytes) return {};
-  return RejectOverLimit(connection, HttpLoad::Limit::kMemory,
-                         "this node has too many responses that clients have not read");
+  const std::size_t limit = request_limit_ + (load_.stream_limit - load_.streams) / 2;
+  if (load_.requests < limit || profile_.is_urgent(connection.request())) return {};
+  return RejectOverLimit(
+      connection, HttpLoad::Limit::kRequests,
+      fmt::format("this node has reached its limit of {} HTTP requests in flight. Retry later",
+                  limit));
 }
 
 void HttpServer::Serve(const HttpRequest& request, HttpReplyCallback respond) {
@@ -176,9 +215,7 @@ tl::unexpected<HttpReply> HttpServer::RejectOverLimit(const HttpConnection& conn
                                                       const std::string& reason) {
   load_.CountRejection(limit);
   LogRejection(connection.request(), reason);
-  HttpReply reply = http_api::ErrorReply(503, "OVERLOADED", reason);
-  reply.headers.emplace_back("Retry-After", "1");
-  return tl::make_unexpected(std::move(reply));
+  return tl::make_unexpected(http_api::OverloadedReply(reason));
 }
 
 void HttpServer::LogRejection(const HttpRequest& request, const std::string& reason) {

@@ -61,8 +61,8 @@ class HttpServer final : private HttpConnection::Owner {
 
   Validation<const char*> ValidateAccess(const tls::Stream& stream,
                                          const HttpRequest& request) override;
-  Validation<HttpReply> ValidateHeader(const HttpConnection& connection,
-                                       std::uint64_t body_bytes) override;
+  Validation<HttpReply> ValidateHeader(const HttpConnection& connection, bool has_body) override;
+  HttpReply RejectForMemory(const HttpConnection& connection) override;
   Validation<HttpReply> ValidateCapacity(const HttpConnection& connection) override;
   void Serve(const HttpRequest& request, HttpReplyCallback respond) override;
   void OnStageChanged(PortConnection& connection, Stage before) override;
@@ -74,11 +74,12 @@ class HttpServer final : private HttpConnection::Owner {
   PortConnection::List& connections(Stage stage) {
     return connections_[static_cast<std::size_t>(stage)];
   }
+  void SetLimits();
   void Accept(boost::asio::ip::tcp::socket socket);
   bool CloseOldest(Stage stage);
   void ForEachConnection(const std::function<void(PortConnection&)>& visit);
   void Sweep();
-  Validation<HttpReply> ValidateMemory(const HttpConnection& connection);
+  void ReclaimMemory(PortConnection::Clock::time_point now);
   tl::unexpected<HttpReply> RejectOverLimit(const HttpConnection& connection, HttpLoad::Limit limit,
                                             const std::string& reason);
   void LogRejection(const HttpRequest& request, const std::string& reason);
@@ -93,6 +94,12 @@ class HttpServer final : private HttpConnection::Owner {
   boost::asio::steady_timer sweep_timer_{io_};
   std::unique_ptr<Listener> listener_;
   TransportSecurity security_;
+  std::size_t connection_bytes_ = 0;
+  std::size_t connection_limit_ = 0;
+  std::size_t request_limit_ = 0;  // while all places for streams are in use
+  // These two hold the overhead of the connections.
+  std::shared_ptr<memory::Account> account_;
+  std::shared_ptr<memory::Account> reserve_account_;
   // By stage, each in the order in which they entered it.
   std::array<PortConnection::List, PortConnection::kStages> connections_;
   bool stopping_ = false;

@@ -11,6 +11,7 @@
 #include "client/common/validation.h"
 #include "client/tls/stream.h"
 #include "src/http_api/message.h"
+#include "src/memory/account.h"
 
 namespace quorate::server {
 
@@ -43,13 +44,19 @@ class PortConnection {
   virtual void Start() = 0;
   // Called about once a second, to enforce timeouts.
   virtual void Sweep(Clock::time_point now) = 0;
+  // Closes the connection, or those of its streams, that wait for a stalled client.
+  virtual void CloseIfStalled(Clock::time_point now) = 0;
   // The server is stopping. Short requests in progress may still be answered.
   virtual void Drain() = 0;
   virtual void Close() = 0;
 
+  virtual const memory::Account& account() const = 0;
+  // Also counts the memory that the connection shares with others.
+  virtual std::size_t held_bytes() const { return account().held(); }
   Stage stage() const { return stage_; }
 
   List::iterator position{};  // in the port's list
+  memory::Charge overhead;    // of the idle connection, which the port's own account holds
 
  protected:
   Port& port() const { return port_; }

@@ -5,6 +5,7 @@
 #include <boost/beast/core/read_size.hpp>
 #include <boost/beast/http/parser.hpp>
 #include <boost/beast/http/string_body.hpp>
+#include <iterator>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -217,8 +218,17 @@ std::size_t HttpRequestParser::parsed_bytes() const {
   return state_->parsed_bytes;
 }
 
-std::uint64_t HttpRequestParser::max_body_bytes() const {
-  return state_->parser().content_length().value_or(state_->body_limit);
+std::size_t HttpRequestParser::memory_bytes() const {
+  constexpr std::size_t kFieldBytes = 128;
+  const State::Parser& parser = state_->parser();
+  const BeastRequest& message = parser.get();
+  const auto fields = static_cast<std::size_t>(std::distance(message.begin(), message.end()));
+  const std::size_t declared = state_->valid_header ? parser.content_length().value_or(0) : 0;
+  const std::size_t body = std::max(declared, message.body().capacity());
+  const std::size_t header = std::min<std::size_t>(state_->parsed_bytes, kHttpMaxHeaderBytes);
+  // The target is parsed into parameters, which a handler copies.
+  return state_->input.capacity() + header + 3 * message.target().size() + fields * kFieldBytes +
+         body;
 }
 
 // An HTTP/1.0 client would take the interim reply for the final one.

@@ -41,8 +41,9 @@ class HttpRequestParser {
   // True if all of it has been parsed, which for a request without a body is at kHeaderDone.
   bool done() const;
   std::size_t parsed_bytes() const;
-  // The Content-Length, or the largest allowed size for a chunked body.
-  std::uint64_t max_body_bytes() const;
+  // An estimate of the memory that the request needs by now, which includes its whole
+  // Content-Length.
+  std::size_t memory_bytes() const;
   bool expects_continue() const;
   bool is_head() const;
   bool accepts_chunks() const;

@@ -17,8 +17,7 @@ etcd_api::Status GrpcDeadlineExceeded() {
 
 void GrpcCall::Advance() {
   if (!ended() && input_overflowed()) {
-    Cancel(etcd_api::EtcdError(etcd_api::Code::kResourceExhausted, "too many requests",
-                               "the memory for requests and responses of the etcd port is full"));
+    Cancel(etcd_api::NoMemoryStatus());
   }
   if (!ended() && state_ == State::kNew) Start();
   if (listener_ != nullptr) {
@@ -150,15 +149,28 @@ void GrpcCall::SendHeaders() {
 }
 
 // The request may have taken effect, so a lack of memory must look like an unknown outcome.
-void GrpcCall::Send(std::string message) {
-  if (ended()) return;
-  if (!AdmitBytes(message.size())) {
-    return Cancel({etcd_api::Code::kUnavailable,
-                   "the response was dropped, because clients have not read earlier responses"});
+bool GrpcCall::BeginMessage(std::size_t bytes) {
+  if (ended()) return false;
+  if (!AdmitBytes(bytes)) {
+    Cancel(
+        {etcd_api::Code::kUnavailable,
+         "the response was dropped, because clients have not read earlier responses (--memory)"});
+    return false;
   }
   SendHeaders();
-  QueueOutput(GrpcPrefix{.length = static_cast<std::uint32_t>(message.size())}.Encode());
+  QueueOutput(GrpcPrefix{.length = static_cast<std::uint32_t>(bytes)}.Encode());
+  return true;
+}
+
+void GrpcCall::Send(std::string message) {
+  if (!BeginMessage(message.size())) return;
   QueueOutput(std::move(message));
+  if (!HasRoomForOutput()) was_unwritable_ = true;
+}
+
+void GrpcCall::SendPieces(etcd_api::Pieces pieces) {
+  if (!BeginMessage(etcd_api::SizeOf(pieces))) return;
+  for (std::string& piece : pieces) QueueOutput(std::move(piece));
   if (!HasRoomForOutput()) was_unwritable_ = true;
 }
 

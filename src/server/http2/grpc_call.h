@@ -1,6 +1,7 @@
 // A gRPC call on an HTTP/2 stream.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -29,11 +30,11 @@ class GrpcCall final : public Http2Stream, public etcd_api::Call {
   void PauseReading(bool paused) override;
   // Metadata that is added after the response headers have been sent goes into the trailers.
   void AddHeader(std::string_view name, std::string value) override;
-  // Cancels the call if the memory for unsent responses is full.
+  // These two cancel the call if its account has no room for the message.
   void Send(std::string message) override;
+  void SendPieces(etcd_api::Pieces pieces) override;
   void Finish(const etcd_api::Status& status) override;
   bool writable() const override;
-  bool memory_is_scarce() const override { return context().memory_is_scarce(); }
   bool ended() const override { return state_ >= State::kFinished || closed(); }
 
  private:
@@ -50,6 +51,7 @@ class GrpcCall final : public Http2Stream, public etcd_api::Call {
   bool DeliverMessage();
   void RejectCompressedMessage();
   void SendHeaders();
+  bool BeginMessage(std::size_t bytes);
   // Ends the call on the transport's behalf.
   void Cancel(const etcd_api::Status& status);
 

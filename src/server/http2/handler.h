@@ -20,6 +20,8 @@ class Http2Handler {
   // True for a gRPC method with a stream of responses. Its response headers do not wait for the
   // first message, and a shutdown does not wait for its end.
   virtual bool IsStreamingMethod(std::string_view method) const = 0;
+  // True if the request may use the memory reserve.
+  virtual bool IsUrgent(const HttpRequest& /*request*/) const { return false; }
 
   // The rest is for requests that are not gRPC.
 

@@ -38,20 +38,35 @@ void Http2Connection::Start() {
 // An idle connection has no timeout, since gRPC clients keep theirs. TCP detects a vanished client.
 void Http2Connection::Sweep(Clock::time_point now) {
   if (!stream_.socket().is_open()) return;
-  const auto timeout = session_.memory_is_scarce() ? kHttp2ScarceTimeout : kHttpTransferTimeout;
-  const bool stalled = write_wait_.Observe(!writable_, now) >= timeout;
+  const bool stalled = write_wait_.Observe(!writable_, now) >= kHttpTransferTimeout;
   if (stalled) ++load_.stalled_streams;
   if (stalled || linger_wait_.Observe(lingering_, now) >= kHttpLingerTimeout ||
       !session_.Sweep(now)) {
     return Close();
   }
   if (output_.empty()) output_.shrink_to_fit();
+  ChargeBuffers();
+  if (session_.has_work()) Wake();  // other connections have freed memory
+}
+
+void Http2Connection::CloseIfStalled(Clock::time_point now) {
+  if (!stream_.socket().is_open()) return;
+  if (write_wait_.Observe(!writable_, now) < kHttpScarceTimeout) {
+    return session_.ResetStalledStreams(now);
+  }
+  ++load_.stalled_streams;
+  Close();
+}
+
+void Http2Connection::ChargeBuffers() {
+  buffers_.Resize(output_.capacity() + session_.unsent_frame_bytes());
 }
 
 void Http2Connection::Close() {
   if (!stream_.socket().is_open()) return;
   stream_.Close();
   unsent_ = {};
+  buffers_ = {};
   session_.Close();
   port().OnClosed(*this);
 }
@@ -87,6 +102,7 @@ void Http2Connection::Turn() {
     stream_.ShutdownSend();
     lingering_ = true;
   }
+  ChargeBuffers();
   SetStage(session_.has_streams() || !writable_ ? Stage::kBusy : Stage::kIdle);
   turn_pending_ = false;
   if (session_.has_work() || (readable_ && session_.wants_input()) ||

@@ -28,8 +28,10 @@ class Http2Connection final : public PortConnection,
 
   void Start() override;
   void Sweep(Clock::time_point now) override;
+  void CloseIfStalled(Clock::time_point now) override;
   void Drain() override { session_.Drain(); }
   void Close() override;
+  const memory::Account& account() const override { return *session_.account(); }
 
  private:
   void DescribeCaller(HttpRequest& request) const override;
@@ -37,6 +39,7 @@ class Http2Connection final : public PortConnection,
   void Wake() override;
 
   void Turn();
+  void ChargeBuffers();
   // Both return false if the connection has broken.
   bool Read();
   bool Write();
@@ -61,6 +64,7 @@ class Http2Connection final : public PortConnection,
   ConditionStopwatch linger_wait_;
 
   Http2Session session_;
+  memory::Charge buffers_{session_.account()};
 };
 
 }  // namespace quorate::server

@@ -52,7 +52,7 @@ void PlainRequest::Start() {
 
 void PlainRequest::ReadBody() {
   if (input_overflowed()) {
-    return Reject(503, "OVERLOADED", "this node is receiving too many request bodies");
+    return Reject(503, "OVERLOADED", "this node is receiving too many request bodies (--memory)");
   }
   if (input().size() > kHttp2MaxBodyBytes) {
     return Reject(413, "TOO_LARGE",
@@ -62,6 +62,7 @@ void PlainRequest::ReadBody() {
   body_ = input();
   body_bytes_ = ScopedCount(context().load.body_bytes, body_.size());
   DiscardInput();
+  body_memory_ = memory::Charge(http_request().account, body_.size());  // replaces the input
   http_request().body = body_;
   state_ = State::kServing;
   context().handler.Serve(

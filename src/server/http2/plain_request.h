@@ -37,6 +37,7 @@ class PlainRequest final : public Http2Stream {
   State state_ = State::kNew;
   std::string body_;  // stays valid for the handler after the stream has closed
   ScopedCount body_bytes_;
+  memory::Charge body_memory_;
   HttpChunkSource next_chunk_;
   bool awaits_chunk_ = false;
 };

@@ -1,5 +1,6 @@
 #include "src/server/http2/session.h"
 
+#include <algorithm>
 #include <array>
 #include <new>
 #include <utility>
@@ -21,6 +22,8 @@ namespace quorate::server {
 namespace {
 
 constexpr std::size_t kHttp2StreamsPerRun = 512;
+constexpr std::size_t kHttp2BytesPerRun = 1 << 20;
+constexpr std::size_t kHttp2FrameBytes = 256;
 constexpr std::size_t kHttp2MaxUnsentFrames = 1'000;
 constexpr std::uint64_t kHttp2MaxResetsPerSecond = 100'000;
 
@@ -132,10 +135,12 @@ bool Http2Session::Receive(std::string_view input) {
 }
 
 void Http2Session::RunStreams() {
+  context_.handled_bytes = 0;
   for (std::size_t runs = 0; runs < kHttp2StreamsPerRun && !context_.ready.empty(); ++runs) {
     const std::shared_ptr<Http2Stream> stream = std::move(context_.ready.front());
     context_.ready.pop_front();
     stream->Run();
+    if (context_.handled_bytes >= kHttp2BytesPerRun) break;
   }
   if (context_.was_congested && !context_.is_congested()) {
     context_.was_congested = false;
@@ -159,6 +164,10 @@ bool Http2Session::Sweep(Http2Stream::TimePoint now) {
   return block_wait_.Observe(block_stream_ != 0, now) < kHttpTransferTimeout;
 }
 
+void Http2Session::ResetStalledStreams(Http2Stream::TimePoint now) {
+  for (const auto& [id, stream] : streams_) stream->ResetIfStalled(now);
+}
+
 void Http2Session::Drain() {
   if (context_.session == nullptr) return;
   draining_ = true;
@@ -172,6 +181,11 @@ void Http2Session::Drain() {
 bool Http2Session::wants_input() const {
   return context_.session == nullptr ||
          nghttp2_session_get_outbound_queue_size(context_.session) < kHttp2MaxUnsentFrames;
+}
+
+std::size_t Http2Session::unsent_frame_bytes() const {
+  if (context_.session == nullptr) return 0;
+  return nghttp2_session_get_outbound_queue_size(context_.session) * kHttp2FrameBytes;
 }
 
 bool Http2Session::has_work() const {
@@ -232,16 +246,24 @@ bool Http2Session::AdmitStream() {
   // processed, so the client would repeat their writes.
   if (draining_) return false;
   const std::size_t live = *context_.live_streams;
-  const bool port_is_full = context_.load.streams >= kHttp2MaxStreams;
-  if (live >= (port_is_full ? kHttp2ReservedStreams : 2 * kHttp2MaxStreamsPerConnection)) {
-    context_.load.CountRejection(HttpLoad::Limit::kStreams);
-    return false;
+  const std::size_t free = kHttp2MaxStreams - std::min(kHttp2MaxStreams, context_.load.streams);
+  if (live < std::clamp(2 * free, kHttp2ReservedStreams, 2 * kHttp2MaxStreamsPerConnection)) {
+    return true;
   }
-  if (block_.size() > kHttp2ReservedStreamBytes && !context_.has_memory()) {
-    context_.load.CountRejection(HttpLoad::Limit::kMemory);
-    return false;
+  context_.load.CountRejection(HttpLoad::Limit::kStreams);
+  return false;
+}
+
+std::shared_ptr<memory::Account> Http2Session::AccountForStream() {
+  const std::size_t bytes = Http2Stream::MemoryFor(block_.size());
+  if (context_.account->HasRoom(bytes)) return context_.account;
+  HttpRequest request;
+  block_.Describe(request);
+  if (context_.handler.IsUrgent(request) && context_.ReserveAccount()->HasRoom(bytes)) {
+    return context_.reserve_account;
   }
-  return true;
+  context_.load.CountRejection(HttpLoad::Limit::kMemory);
+  return nullptr;
 }
 
 void Http2Session::OpenStream(std::int32_t id) {
@@ -249,7 +271,8 @@ void Http2Session::OpenStream(std::int32_t id) {
     nghttp2_submit_rst_stream(context_.session, NGHTTP2_FLAG_NONE, id, NGHTTP2_PROTOCOL_ERROR);
     return;
   }
-  if (!AdmitStream()) {
+  std::shared_ptr<memory::Account> account = AdmitStream() ? AccountForStream() : nullptr;
+  if (account == nullptr) {
     nghttp2_submit_rst_stream(context_.session, NGHTTP2_FLAG_NONE, id, NGHTTP2_REFUSED_STREAM);
     return;
   }
@@ -258,9 +281,9 @@ void Http2Session::OpenStream(std::int32_t id) {
   nghttp2_session_change_extpri_stream_priority(context_.session, id, &priority, 1);
   std::shared_ptr<Http2Stream>& stream = streams_[id];
   if (block_is_post_ && block_is_grpc_) {
-    stream = std::make_shared<GrpcCall>(context_, id, block_);
+    stream = std::make_shared<GrpcCall>(context_, id, block_, std::move(account));
   } else {
-    stream = std::make_shared<PlainRequest>(context_, id, block_);
+    stream = std::make_shared<PlainRequest>(context_, id, block_, std::move(account));
   }
   stream->Schedule();
 }

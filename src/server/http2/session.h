@@ -42,6 +42,8 @@ class Http2Session {
   bool Produce(std::string& output, std::size_t limit);
   // Enforces timeouts. Call it about once a second.
   bool Sweep(Http2Stream::TimePoint now);
+  // Resets the streams that wait for a stalled client. Call it after Sweep().
+  void ResetStalledStreams(Http2Stream::TimePoint now);
   // Sends GOAWAY, and ends the streams that would not end by themselves.
   void Drain();
   // Cancels all streams. The session then has no input, output or work.
@@ -55,7 +57,9 @@ class Http2Session {
   bool has_streams() const { return !streams_.empty(); }
   // True if the connection has ended by the rules of the protocol.
   bool finished() const;
-  bool memory_is_scarce() const { return context_.memory_is_scarce(); }
+  const std::shared_ptr<memory::Account>& account() const { return context_.account; }
+  // The memory of the control frames that wait to be sent.
+  std::size_t unsent_frame_bytes() const;
 
  private:
   struct Callbacks;
@@ -66,6 +70,8 @@ class Http2Session {
   void OnFrameSent(const nghttp2_frame& frame) const;
   void OnStreamClosed(std::int32_t id);
   bool AdmitStream();
+  // Returns null if no account has room for the stream that `block_` opens.
+  std::shared_ptr<memory::Account> AccountForStream();
   void OpenStream(std::int32_t id);
 
   Http2Context context_;

@@ -20,29 +20,35 @@ std::uint8_t* FieldBytes(std::string_view text) {
 
 }  // namespace
 
-bool Http2Context::has_memory() const {
-  return held_bytes < kHttp2MaxBufferedBytesPerConnection &&
-         load.body_bytes < kHttp2MaxBufferedBytes;
+const std::shared_ptr<memory::Account>& Http2Context::ReserveAccount() {
+  if (reserve_account == nullptr) reserve_account = load.NewReserveAccount();
+  reserve_account->SetUser(usage->user);
+  return reserve_account;
 }
 
-bool Http2Context::memory_is_scarce() const {
-  return held_bytes >= kHttp2MaxBufferedBytesPerConnection / 2 ||
-         load.body_bytes >= kHttp2MaxBufferedBytes / 2;
-}
-
+// The streams wait while a further large message might be dropped.
 bool Http2Context::is_congested() const {
-  return queued_bytes >= kHttp2MaxBufferedBytesPerConnection / 2;
+  const std::size_t unsent = usage->unsent_bytes;
+  return unsent >= kHttp2MaxQueuedBytesPerConnection ||
+         (unsent >= kHttp2MaxQueuedBytes && !account->HasRoom(ConnectionUsage::kMaxReplyBytes));
 }
 
-Http2Stream::Http2Stream(Http2Context& context, std::int32_t id, HeaderBlock headers)
+std::size_t Http2Stream::MemoryFor(std::size_t held_bytes) {
+  return kHttp2StreamBytes + std::max(held_bytes, kHttp2ReservedStreamBytes);
+}
+
+Http2Stream::Http2Stream(Http2Context& context, std::int32_t id, HeaderBlock headers,
+                         std::shared_ptr<memory::Account> account)
     : context_(context),
       id_(id),
       headers_(std::move(headers)),
       live_streams_(context.live_streams),
       in_connection_(*live_streams_),
-      in_port_(context.load.streams) {
+      in_port_(context.load.streams),
+      memory_(std::move(account)) {
   headers_.Describe(request_);
-  request_.account = context.account;
+  request_.account = memory_.account();
+  request_.usage = context.usage;
   context_.socket.DescribeCaller(request_);
   UpdateHeldBytes();
 }
@@ -54,7 +60,7 @@ void Http2Stream::OnClosed() {
   output_.clear();
   output_index_ = 0;
   ending_ = Ending::kMoreOutput;
-  context_.queued_bytes -= std::exchange(queued_bytes_, 0);
+  context_.usage->unsent_bytes -= std::exchange(queued_bytes_, 0);
   closed_ = true;
   UpdateHeldBytes();
 }
@@ -73,14 +79,20 @@ void Http2Stream::Run() {
 void Http2Stream::Sweep(TimePoint now) {
   if (closed_) return;
   if (input_wait_.Observe(awaits_input(), now) >= kHttpTransferTimeout) return OnInputTimeout();
-  auto timeout =
+  const auto timeout =
       ending_ == Ending::kEndOfStream ? kHttpTransferTimeout : kHttp2StalledStreamTimeout;
-  if (context_.memory_is_scarce()) timeout = kHttp2ScarceTimeout;
-  const bool has_output = queued_bytes_ > 0 || ending_ != Ending::kMoreOutput;
-  if (output_wait_.Observe(has_output, now) >= timeout) {
+  if (output_wait_.Observe(has_output(), now) >= timeout) {
     ++context_.load.stalled_streams;
     Reset(NGHTTP2_INTERNAL_ERROR);  // etcd's clients resume a watch after this code
   }
+}
+
+void Http2Stream::ResetIfStalled(TimePoint now) {
+  if (closed_) return;
+  if (input_wait_.Observe(awaits_input(), now) >= kHttpScarceTimeout) return OnInputTimeout();
+  if (output_wait_.Observe(has_output(), now) < kHttpScarceTimeout) return;
+  ++context_.load.stalled_streams;
+  Reset(NGHTTP2_INTERNAL_ERROR);
 }
 
 void Http2Stream::Reset(std::uint32_t error_code) {
@@ -92,16 +104,24 @@ void Http2Stream::Reset(std::uint32_t error_code) {
 // Memory.
 
 bool Http2Stream::AdmitBytes(std::size_t bytes) {
-  if (held_bytes_ + bytes <= kHttp2ReservedStreamBytes || context_.has_memory()) return true;
+  const std::size_t needed = MemoryFor(held_bytes_ + bytes);
+  if (memory_.TryResize(std::max(needed, memory_.bytes()))) return true;
+  if (memory_.account() == context_.account && context_.handler.IsUrgent(request_) &&
+      context_.ReserveAccount()->HasRoom(needed)) {
+    memory_ = memory::Charge(context_.reserve_account, needed);
+    return true;
+  }
   context_.load.CountRejection(HttpLoad::Limit::kMemory);
   return false;
 }
 
+// A closed stream keeps its headers until the handler releases it.
 void Http2Stream::UpdateHeldBytes() {
-  const std::size_t held = closed_ ? 0 : headers_.size() + input_.size() + queued_bytes_;
-  const std::size_t before = std::exchange(held_bytes_, held);
-  context_.held_bytes = context_.held_bytes - before + held;
-  context_.load.body_bytes = context_.load.body_bytes - before + held;
+  const std::size_t held = headers_.size() + input_.capacity() + queued_bytes_;
+  memory_.Resize(MemoryFor(held));
+  std::size_t& total = context_.load.body_bytes;
+  total -= std::exchange(held_bytes_, closed_ ? 0 : held);
+  total += held_bytes_;
 }
 
 // Input.
@@ -109,7 +129,8 @@ void Http2Stream::UpdateHeldBytes() {
 void Http2Stream::OnData(std::string_view data) {
   unacknowledged_bytes_ += data.size();
   if (discards_input_) return Schedule();
-  if (AdmitBytes(data.size())) {
+  const bool fits = input_.size() + data.size() <= input_.capacity();
+  if (fits || AdmitBytes(std::max(data.size(), input_.capacity()))) {  // a string doubles
     input_.append(data);
     UpdateHeldBytes();
   } else {
@@ -126,6 +147,7 @@ void Http2Stream::OnEndOfInput() {
 
 void Http2Stream::ConsumeInput(std::size_t bytes) {
   input_start_ += bytes;
+  context_.handled_bytes += bytes;
   input_wait_.Reset();
 }
 
@@ -181,7 +203,8 @@ void Http2Stream::SubmitTrailers() {
 void Http2Stream::QueueOutput(std::string bytes) {
   if (bytes.empty()) return;
   queued_bytes_ += QueuedSize(bytes);
-  context_.queued_bytes += QueuedSize(bytes);
+  context_.usage->unsent_bytes += QueuedSize(bytes);
+  context_.handled_bytes += bytes.size();
   output_.reserve(2);  // a gRPC message and its prefix
   output_.push_back(std::move(bytes));
   UpdateHeldBytes();
@@ -204,7 +227,7 @@ void Http2Stream::ResumeOutput() {
 }
 
 bool Http2Stream::HasRoomForOutput() const {
-  const bool congested = context_.is_congested();
+  const bool congested = context_.is_congested() && !context_.handler.IsUrgent(request_);
   if (queued_bytes_ < kHttp2MaxQueuedBytes && !congested) return true;
   if (congested) context_.was_congested = true;
   awaits_room_ = true;
@@ -250,7 +273,7 @@ std::size_t Http2Stream::CopyOutput(std::uint8_t* to, std::size_t size) {
     output_offset_ += bytes;
     if (output_offset_ < first.size()) break;
     queued_bytes_ -= QueuedSize(first);
-    context_.queued_bytes -= QueuedSize(first);
+    context_.usage->unsent_bytes -= QueuedSize(first);
     std::string().swap(first);
     ++output_index_;
     output_offset_ = 0;

@@ -40,21 +40,22 @@ class Http2Socket {
 
 // The state that the streams of one session share.
 struct Http2Context {
-  bool has_memory() const;
-  bool memory_is_scarce() const;
-  // True while the connection has so much unsent output that none of its streams is writable.
+  // The connection's account in the reserve, for urgent streams.
+  const std::shared_ptr<memory::Account>& ReserveAccount();
+  // True while the connection has so much unsent output that only urgent streams are writable.
   bool is_congested() const;
 
   Http2Handler& handler;
   Http2Socket& socket;
   HttpLoad& load;
   const std::shared_ptr<memory::Account> account = load.NewAccount();
+  const std::shared_ptr<ConnectionUsage> usage = std::make_shared<ConnectionUsage>();
+  std::shared_ptr<memory::Account> reserve_account{};
   nghttp2_session* session = nullptr;
   std::deque<std::shared_ptr<Http2Stream>> ready{};  // waiting for Run()
   std::vector<nghttp2_nv> fields{};                  // of the next header block that is submitted
-  std::size_t held_bytes = 0;
-  std::size_t queued_bytes = 0;  // the part of `held_bytes` that is output
-  bool was_congested = false;    // a stream waits for the end of the congestion
+  std::size_t handled_bytes = 0;  // the messages that streams have consumed and queued so far
+  bool was_congested = false;     // a stream waits for the end of the congestion
   // A closed stream counts until the handler has released it, so that a client cannot start
   // unlimited work by resetting its streams.
   std::shared_ptr<std::size_t> live_streams = std::make_shared<std::size_t>();
@@ -67,7 +68,11 @@ class Http2Stream : public std::enable_shared_from_this<Http2Stream> {
  public:
   using TimePoint = std::chrono::steady_clock::time_point;
 
-  Http2Stream(Http2Context& context, std::int32_t id, HeaderBlock headers);
+  // The memory of a stream whose headers and messages have this size.
+  static std::size_t MemoryFor(std::size_t held_bytes);
+
+  Http2Stream(Http2Context& context, std::int32_t id, HeaderBlock headers,
+              std::shared_ptr<memory::Account> account);
   virtual ~Http2Stream() = default;
   Http2Stream(const Http2Stream&) = delete;
   Http2Stream& operator=(const Http2Stream&) = delete;
@@ -82,6 +87,8 @@ class Http2Stream : public std::enable_shared_from_this<Http2Stream> {
 
   void Run();
   virtual void Sweep(TimePoint now);
+  // Resets the stream if it waits for a stalled client.
+  void ResetIfStalled(TimePoint now);
   // The server is stopping.
   virtual void Drain() = 0;
 
@@ -133,6 +140,7 @@ class Http2Stream : public std::enable_shared_from_this<Http2Stream> {
   std::size_t CopyOutput(std::uint8_t* to, std::size_t size);
   void ResumeOutput();
   void UpdateHeldBytes();
+  bool has_output() const { return queued_bytes_ > 0 || ending_ != Ending::kMoreOutput; }
 
   Http2Context& context_;
   const std::int32_t id_;
@@ -142,6 +150,7 @@ class Http2Stream : public std::enable_shared_from_this<Http2Stream> {
   const ScopedCount in_connection_;
   const ScopedCount in_port_;
   std::size_t held_bytes_ = 0;
+  memory::Charge memory_;
   bool scheduled_ = false;
   bool closed_ = false;
 

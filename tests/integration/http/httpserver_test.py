@@ -67,6 +67,20 @@ class HttpTest(unittest.TestCase):
         next(stream)
         return stream
 
+    def stalled_get(self, target):
+        """Returns a socket that has read only the start of a successful reply."""
+        peer = socket.socket()
+        self.addCleanup(peer.close)
+        peer.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4096)
+        peer.settimeout(TIMEOUT)
+        peer.connect(("127.0.0.1", self.port))
+        peer.sendall(f"GET {target} HTTP/1.1\r\nHost: localhost\r\n\r\n".encode())
+        self.assertIn(b" 200 ", peer.recv(4096))
+        return peer
+
+    def raw_watch(self, query):
+        return self.stalled_get(f"/v1/watch?{query}")
+
     def start(self, cluster):
         self.addCleanup(cluster.stop)
         cluster.__enter__()
@@ -83,16 +97,6 @@ class ManyStreams(HttpTest, ClusterTest):
         self.node = self.cluster[1]
         self.port = self.node.http_port
         wait_until(lambda: metric(self.node, "http_streams") == 0, TIMEOUT, "streams are still open")
-
-    def raw_watch(self, query):
-        peer = socket.socket()
-        self.addCleanup(peer.close)
-        peer.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4096)
-        peer.settimeout(TIMEOUT)
-        peer.connect(("127.0.0.1", self.port))
-        peer.sendall(f"GET /v1/watch?{query} HTTP/1.1\r\nHost: localhost\r\n\r\n".encode())
-        self.assertIn(b" 200 ", peer.recv(4096))
-        return peer
 
     def test_streams_have_their_own_limit(self):
         streams = [self.watch(self.port, "key=flag") for _ in range(self.LIMIT)]
@@ -124,17 +128,6 @@ class ManyStreams(HttpTest, ClusterTest):
             peer.close()
         wait_until(lambda: metric(self.node, "http_stream_queued_bytes") == 0, TIMEOUT, "events are still queued")
 
-    def test_stuck_readers_of_different_events_are_disconnected_when_memory_is_full(self):
-        value = b"\x01" * 1_000_000  # six times as long in JSON
-        for n in range(23):
-            self.raw_watch(f"key=full{n}")
-            self.assertEqual(self.send(self.port, f"/v1/keys/full{n}?deadline=20s", "PUT", value).status, 200)
-        healthy = self.watch(self.port, "key=full")
-        self.assertEqual(self.send(self.port, "/v1/keys/full?deadline=20s", "PUT", value).status, 200)
-        self.assertEqual(next_change(healthy)["value"], value.decode())
-        self.assertLess(metric(self.node, "http_stream_queued_bytes"), 140 << 20)
-        wait_until(lambda: metric(self.node, "http_streams_stalled_total") > 0, TIMEOUT, "no reader was disconnected")
-
     def test_a_reader_may_shut_down_its_sending_side(self):
         peer = self.raw_watch("key=half")
         peer.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))  # so that the node notices the close
@@ -153,6 +146,52 @@ class ManyStreams(HttpTest, ClusterTest):
         rest = [next(stream) for _ in range(3)]
         self.assertEqual([name for name, _ in rest], ["change", "change", "complete"])
         self.assertEqual({len(data["value"]) for data in (first, rest[0][1], rest[1][1])}, {900_001})
+
+
+class SmallBudget(HttpTest, ClusterTest):
+    size = 1
+    flags = ("--memory", "512MiB")
+
+    def setUp(self):
+        self.node = self.cluster[1]
+        self.port = self.node.http_port
+
+    def test_stuck_readers_of_different_events_are_disconnected_when_memory_is_full(self):
+        value = b"\x01" * 1_000_000  # six times as long in JSON
+        for n in range(14):
+            self.raw_watch(f"key=full{n}")
+            self.assertEqual(self.send(self.port, f"/v1/keys/full{n}?deadline=20s", "PUT", value).status, 200)
+        healthy = self.watch(self.port, "key=full")
+        self.assertEqual(self.send(self.port, "/v1/keys/full?deadline=20s", "PUT", value).status, 200)
+        self.assertEqual(next_change(healthy)["value"], value.decode())
+        self.assertLess(metric(self.node, "http_stream_queued_bytes"), 90 << 20)
+        wait_until(lambda: metric(self.node, "http_streams_stalled_total") > 0, TIMEOUT, "no reader was disconnected")
+
+    def test_stalled_range_reads_make_room_for_others(self):
+        for n in range(600):
+            self.assertEqual(self.send(self.port, f"/v1/keys/row{n}?deadline=20s", "PUT", "v" * 1000).status, 200)
+        rows = b"x" * 100_000
+        for n in range(60):  # more than the socket buffers hold
+            self.assertEqual(self.send(self.port, f"/v1/keys/wide{n}?deadline=20s", "PUT", rows).status, 200)
+        for _ in range(64):
+            self.stalled_get("/v1/keys?prefix=wide&deadline=20s")
+        self.assertEqual(self.send(self.port, "/v1/keys?prefix=row1").read().count(b"\n"), 111)
+        wait_until(lambda: self.send(self.port, "/v1/keys?prefix=row").read().count(b"\n") == 600, 10, "no room was made")
+
+    def test_unfinished_bodies_leave_room_for_small_requests(self):
+        for _ in range(100):
+            peer = socket.create_connection(("127.0.0.1", self.port), TIMEOUT)
+            self.addCleanup(peer.close)
+            peer.sendall(b"PUT /v1/keys/k HTTP/1.1\r\nHost: localhost\r\nContent-Length: 1000000\r\n\r\n")
+        self.assertIn(b"--memory", peer.recv(4096))
+        self.assertEqual(self.send(self.port, "/v1/keys/small", "PUT", "v").status, 200)
+        self.assertEqual(self.send(self.port, "/v1/keys/small").read(), b"v")
+        self.assertGreater(metric(self.node, 'http_rejections_total{limit="memory"}'), 0)
+
+    def test_a_body_of_many_json_values_is_not_parsed(self):
+        reply = self.send(self.port, "/v1/txn", "POST", json.dumps({"if": [0] * 70_000}), {"Content-Type": "application/json"})
+        self.assertEqual(reply.status, 400)
+        self.assertIn(b"JSON values", reply.read())
 
 
 class Failures(HttpTest):

@@ -30,10 +30,12 @@ class CallAdmission : public ::testing::Test {
 
   CallCounters counters_;
   boost::asio::io_context loop_;
-  Node node_{.loop = loop_,
-             .id = 1,
-             .term = [] { return 1; },
-             .client_options = {.endpoints = {testing::DeadAddress()}}};
+  Node node_{
+      .loop = loop_,
+      .id = 1,
+      .term = [] { return 1; },
+      .client_options = {.endpoints = {testing::DeadAddress()}},
+      .pools = {std::make_shared<memory::Pool>(64 << 20), std::make_shared<memory::Pool>(1 << 20)}};
   EtcdApi api_{node_, {}, 4, counters_};
 };
 

@@ -20,6 +20,7 @@ class FakeCall final : public Call {
     http.remote_address = boost::asio::ip::address_v4::loopback();
     http.account = std::make_shared<memory::Account>(std::make_shared<memory::Pool>(1 << 30),
                                                      memory::Port::kEtcd);
+    http.usage = std::make_shared<ConnectionUsage>();
   }
 
   // The client's side.

@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
@@ -151,6 +152,7 @@ struct Recorder : Call::Listener {
 
 struct GatewayCall : ::testing::Test {
   void Post(std::string_view path, std::string_view body) {
+    http.account = std::make_shared<memory::Account>(pool, memory::Port::kEtcd);
     http.method = "POST";
     http.target = path;
     http.body = body;
@@ -170,6 +172,7 @@ struct GatewayCall : ::testing::Test {
   }
 
   boost::asio::io_context loop;
+  std::shared_ptr<memory::Pool> pool = std::make_shared<memory::Pool>(64 << 20);
   HttpRequest http;
   HttpReply reply{.status = 0};
   std::shared_ptr<Call> call;
@@ -213,6 +216,40 @@ TEST_F(GatewayCall, StreamsOneLinePerChunkWithBackPressure) {
                         "\n");
   EXPECT_EQ(last.then, HttpChunk::Then::kEnd);
   EXPECT_EQ(reply.status, 200U);
+}
+
+TEST_F(GatewayCall, ConvertsALargeResponseAsTheClientReadsIt) {
+  pb::TxnResponse response;
+  response.set_succeeded(true);
+  response.add_responses()->mutable_response_put();
+  pb::RangeResponse& range = *response.add_responses()->mutable_response_range();
+  for (int i = 0; i < 1'000; ++i) range.add_kvs()->set_value(std::string(1'000, 'v'));
+  range.set_count(1'000);
+  response.add_responses()->mutable_response_txn();
+  Post("/v3/kv/txn", "");
+  call->Send(response.SerializeAsString());
+  call->Finish({});
+  EXPECT_GT(pool->used(), 1'000'000U);
+  std::string json = reply.body;
+  for (HttpChunk chunk; chunk.then == HttpChunk::Then::kMore; json += chunk.bytes) {
+    chunk = NextChunk();
+    ASSERT_LT(chunk.bytes.size(), 2 * JsonSteps::kStepBytes);
+  }
+  EXPECT_EQ(json, Write("TxnResponse", response.SerializeAsString()));
+  EXPECT_LT(pool->used(), 10'000U);
+}
+
+TEST_F(GatewayCall, ConvertsALargeLineInStepsAndSendsItWhole) {
+  pb::WatchResponse response;
+  for (int i = 0; i < 500; ++i)
+    response.add_events()->mutable_kv()->set_key(std::string(1'000, 'k'));
+  Post("/v3/watch", "{}");
+  call->Send(response.SerializeAsString());
+  HttpChunk chunk;
+  reply.next_chunk([&](HttpChunk sent) { chunk = std::move(sent); });
+  EXPECT_GE(loop.poll(), 4U);
+  EXPECT_EQ(chunk.bytes,
+            ObjectWith("result", Write("WatchResponse", response.SerializeAsString())) + "\n");
 }
 
 TEST_F(GatewayCall, GivesAnEarlyStreamErrorItsHttpStatus) {

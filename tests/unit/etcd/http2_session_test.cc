@@ -10,6 +10,7 @@
 #include "src/server/http2/grpc_format.h"
 #include "src/server/http2/http2_limits.h"
 #include "src/server/http2/session.h"
+#include "src/server/protocol/scoped_count.h"
 #include "tests/support/http2_frames.h"
 
 namespace quorate::server::http2_session_test {
@@ -58,6 +59,8 @@ class Http2 : public ::testing::Test, public http2_frames::Surroundings {
     respond_ = std::move(respond);
   }
 
+  bool IsUrgent(const HttpRequest& request) const override { return request.target == "/urgent"; }
+
   void Feed(const std::string& input = {}) {
     ASSERT_TRUE(session_.Receive(input));
     while (session_.has_work() || session_.has_output()) {
@@ -99,11 +102,15 @@ class Http2 : public ::testing::Test, public http2_frames::Surroundings {
     Feed();
     return open;
   }
+  memory::Charge FillPool() const {
+    return memory::Charge(load_.NewAccount(), load_.pools.clients->Available(load_.port));
+  }
   std::string StatusOf(std::size_t id) { return received_[id].fields["grpc-status"]; }
 
   HttpLoad load_{.pools = {std::make_shared<memory::Pool>(512 << 20),
                            std::make_shared<memory::Pool>(8 << 20)}};
   std::map<std::size_t, Received> received_;
+  Call::Clock::time_point now_ = Call::Clock::now();
   bool goaway_ = false;
   std::vector<std::shared_ptr<Call>> calls_;
   const HttpRequest* request_ = nullptr;
@@ -139,7 +146,6 @@ class Http2 : public ::testing::Test, public http2_frames::Surroundings {
   }
 
   nghttp2_hd_inflater* inflater_ = nullptr;
-  Call::Clock::time_point now_ = Call::Clock::now();
 };
 
 TEST(GrpcText, IsAValidAndShortFieldValue) {
@@ -264,22 +270,29 @@ TEST_F(Http2, EnforcesTimeouts) {
   EXPECT_FALSE(Elapse(30));
 }
 
-TEST_F(Http2, StalledStreamsEndEarlyWhileMemoryIsScarce) {
-  Open(Headers(1, "/stream"));
+TEST_F(Http2, ResetsOnlyStalledStreamsToReclaimMemory) {
+  const auto quiet = Open(Headers(1, "/stream"));
+  Open(Headers(3, "/stream"));
   call().Send(std::string(2 * kDefaultWindow, 'x'));
   Feed();
-  const ScopedCount others(load_.body_bytes, kHttp2MaxBufferedBytes / 2);
-  EXPECT_TRUE(Elapse(5));
-  EXPECT_EQ(received_[1].reset, NGHTTP2_INTERNAL_ERROR);
+  EXPECT_GT(session_.account()->held(), 2 * kDefaultWindow);
+  EXPECT_TRUE(Elapse(2));
+  session_.ResetStalledStreams(now_);
+  Feed();
+  EXPECT_EQ(received_[3].reset, NGHTTP2_INTERNAL_ERROR);
+  EXPECT_EQ(quiet->events, "");
   EXPECT_EQ(load_.stalled_streams, 1U);
+  EXPECT_LT(session_.account()->held(), kDefaultWindow);
 }
 
-TEST_F(Http2, OnlySmallCallsWorkWhileMemoryIsFull) {
-  const ScopedCount others(load_.body_bytes, kHttp2MaxBufferedBytes);
+TEST_F(Http2, OnlySmallOpenCallsWorkWhileMemoryIsFull) {
+  Feed(Headers(1));
+  const auto recorder = Open(Headers(3));
+  const memory::Charge others = FillPool();
   const std::string large(kHttp2ReservedStreamBytes, 'x');
-  Feed(Headers(1) + Data(1, GrpcMessage(large), true));
+  Feed(Data(1, GrpcMessage(large), true) + Data(3, GrpcMessage("small"), true) + Headers(5));
   EXPECT_EQ(StatusOf(1), "8");
-  const auto recorder = Open(Headers(3) + Data(3, GrpcMessage("small"), true));
+  EXPECT_EQ(received_[5].reset, NGHTTP2_REFUSED_STREAM);
   call().Send("small");
   call().Send(large);
   EXPECT_EQ(recorder->events, "small,end,");
@@ -287,6 +300,26 @@ TEST_F(Http2, OnlySmallCallsWorkWhileMemoryIsFull) {
   EXPECT_EQ(recorder->events, "small,end,cancelled,");
   EXPECT_EQ(received_[3].data, GrpcMessage("small"));
   EXPECT_EQ(StatusOf(3), "14");
+}
+
+TEST_F(Http2, UrgentCallsUseTheReserveWhileMemoryIsFull) {
+  const auto earlier = Open(Headers(1, "/urgent"));
+  const memory::Charge others = FillPool();
+  const auto later = Open(Headers(3, "/urgent"));
+  const std::string large(4 * kHttp2ReservedStreamBytes, 'x');
+  Feed(Data(1, GrpcMessage(large)) + Data(3, GrpcMessage(large)));
+  EXPECT_EQ(earlier->events, large + ",");
+  EXPECT_EQ(later->events, large + ",");
+  EXPECT_GT(load_.pools.reserve->used(), 0U);
+}
+
+TEST_F(Http2, FreesTheSentPiecesOfAMessage) {
+  Open(Headers(1));
+  call().SendPieces(etcd_api::Pieces(100, std::string(1'000, 'x')));
+  EXPECT_GT(session_.account()->held(), 100'000U);
+  Feed();
+  EXPECT_EQ(received_[1].data, GrpcMessage(std::string(100'000, 'x')).substr(0, kDefaultWindow));
+  EXPECT_LT(session_.account()->held(), 50'000U);
 }
 
 TEST_F(Http2, LimitsHeaders) {

@@ -3,8 +3,8 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <deque>
 #include <limits>
+#include <memory>
 #include <string>
 #include <utility>
 #include <variant>
@@ -116,29 +116,39 @@ TEST(KvWritePlan, ADeferredReadSeesOnlyTheWritesBeforeIt) {
             "p/a..p/b@8 p/d..p/e@8 p/e..@9 p/e..p/z@8 ");
 }
 
-TEST(KvListMemory, LargeResponsesTakeTurnsWhenMemoryIsScarce) {
-  using Verdict = ListMemory::Verdict;
-  ListMemory memory;
-  ListMemory::Share small(memory);
-  small.Resize(1);
-  std::deque<ListMemory::Share> large;
-  for (std::size_t i = 0; i <= ListMemory::kActiveTurns; ++i) {
-    large.emplace_back(memory).Resize(ListMemory::kLargeBytes);
-  }
-  EXPECT_EQ(large.back().Judge(), Verdict::kGrow);
-  large[0].Resize(ListMemory::kScarceBytes);
-  EXPECT_EQ(large[0].Judge(), Verdict::kGrow);
-  EXPECT_EQ(large[1].Judge(), Verdict::kWait);
-  EXPECT_EQ(large.back().Judge(), Verdict::kRelease);
-  EXPECT_EQ(small.Judge(), Verdict::kGrow);
-  large[0].Resize(ListMemory::kFullBytes);
-  EXPECT_EQ(small.Judge(), Verdict::kRelease);
+TEST(KvListMemory, LargeResponsesStartAgainOneAtATime) {
+  constexpr std::size_t kMiB = 1 << 20;
+  const auto pool = std::make_shared<memory::Pool>(64 * kMiB);
+  const auto account = [&] { return std::make_shared<memory::Account>(pool, memory::Port::kEtcd); };
+  bool restarted = false;
+  ListMemory first(account(), restarted);
+  ListMemory second(account(), restarted);
+  ListMemory small(account(), restarted);
+  EXPECT_TRUE(first.TryResize(36 * kMiB));
+  EXPECT_FALSE(first.TryResize(40 * kMiB));
+  EXPECT_FALSE(second.TryRestart(16 * kMiB));
+  first.Settle(0);
+  EXPECT_TRUE(second.TryRestart(16 * kMiB));
+  EXPECT_TRUE(second.TryResize(kMiB));
+  EXPECT_EQ(pool->used(), 16 * kMiB);
+  EXPECT_FALSE(first.TryRestart(4 * kMiB));
+  EXPECT_TRUE(small.TryRestart(kMiB));
+  second.Settle(kMiB);
+  EXPECT_TRUE(first.TryRestart(4 * kMiB));
+}
 
-  large.back().Release(0);
-  large[0].Resize(1);
-  EXPECT_EQ(large.back().Judge(), Verdict::kRelease);
-  large.pop_front();
-  EXPECT_EQ(large.back().Judge(), Verdict::kGrow);
+TEST(KvCollector, SortsAndReleasesItsRecordsInSteps) {
+  const Query query{.read = {.descending = true}};
+  Collector collector(query);
+  for (char key = 'a'; key <= 'j'; ++key) collector.Add({.key = std::string(1, key)});
+  EXPECT_FALSE(collector.Sort(6));
+  EXPECT_TRUE(collector.Sort(6));
+  std::string keys;
+  while (collector.bytes() > 0) {
+    for (const Item& item : collector.Take(4 * Collector::kRecordOverhead)) keys += item.key;
+    keys += ' ';
+  }
+  EXPECT_EQ(keys, "jihg fedc ba ");
 }
 
 TEST(KvCountCache, FindsTheLongestTailAndForgetsTheOldest) {

@@ -10,6 +10,7 @@ SERVICE = "src/server/protocol/service_limits.h"
 SCAN = "src/server/service/scan_handler.cc"
 HTTP = "src/server/http/http_limits.h"
 HTTP2 = "src/server/http2/http2_limits.h"
+LANES = "src/http_api/sharing/lanes.h"
 CLOSES = "The connection closes"
 
 
@@ -113,16 +114,19 @@ SECTIONS = {
     ],
     "HTTP, per node": [
         Limit("Event streams (`--max-http-streams`)", "src/server/config/flags.h", "max_http_streams", count, "Status 503"),
-        Limit("Other requests in flight", HTTP, "kHttpMaxRequests", count, "Status 503"),
+        Limit("Other requests in flight, plus half of the unused streams", HTTP, "kHttpMaxRequests", count, "Status 503"),
         Limit("Connections in addition to the limit on streams", HTTP, "kHttpSpareConnections", count,
               "The longest idle connection closes"),
-        Limit("Memory for unsent events", "src/http_api/load.h", "kMaxEventBytes", size,
-              "Large events wait, and stalled streams close"),
-        Limit("Memory for other bodies", HTTP, "kHttpMaxBufferedBytes", size, "Status 503"),
+        Limit("Time in which a client stalls while memory or connections are scarce", HTTP, "kHttpScarceTimeout",
+              seconds, CLOSES),
+        Limit("Requests and expected replies of one kind in flight", LANES, "kLaneBytes",
+              size, "Requests take turns, or status 503"),
+        Limit("Values in a JSON body", "src/http_api/json_body.cc", "kMaxJsonValues", count, "Status 400"),
         Limit("Header size", HTTP, "kHttpMaxHeaderBytes", size, "Status 413"),
         Limit("Body size", WIRE, "kMaxClientFrameBytes", size, "Status 413"),
         Limit("ETags in `If-Match` or `If-None-Match`", "src/http_api/preconditions.h", "kMaxETags", count, "Status 400"),
-        Limit("Concurrent range reads", "src/http_api/scanner_pool.h", "kMaxInUse", count, "Status 429"),
+        Limit("Concurrent range reads of several pages, per user", "src/http_api/scanner_pool.h", "kMaxLongScans", count,
+              "A stalled one ends, or status 429"),
         Limit("Requests that wait for `/cluster`", "src/server/http/overview_feed.h", "kMaxWaitingViewers", count, "Status 503"),
         Limit("Time between two requests", HTTP, "kHttpIdleTimeout", seconds, CLOSES),
         Limit("Time to transfer a body", HTTP, "kHttpTransferTimeout", seconds, CLOSES),
@@ -145,7 +149,7 @@ SECTIONS = {
         Limit("Connections (`--max-etcd-connections`)", "src/server/config/flags.h", "max_etcd_connections", count,
               "The longest idle connection closes, or else the new one"),
         Limit("HTTP/2 streams of one connection", HTTP2, "kHttp2MaxStreamsPerConnection", count, "The client waits"),
-        Limit("HTTP/2 streams in all", HTTP2, "kHttp2MaxStreams", count, "`REFUSED_STREAM`, except for four per connection"),
+        Limit("HTTP/2 streams in all", HTTP2, "kHttp2MaxStreams", count, "`REFUSED_STREAM`, except for 32 per connection"),
         Limit("Headers of a request", HTTP, "kHttpMaxHeaderBytes", size, "The stream is reset. HTTP/1.1: status 413"),
         Limit("gRPC request message", "src/etcd_api/rpc/call.h", "kMaxRequestMessageBytes", size, "`RESOURCE_EXHAUSTED`"),
         Limit("Different passwords being verified", "src/http_api/client_pool.cc", "kMaxVerifications", count,
@@ -155,20 +159,17 @@ SECTIONS = {
         Limit("Those from one address", "src/http_api/client_pool.cc", "kMaxVerificationsPerAddress", count,
               "`RESOURCE_EXHAUSTED`"),
         Limit("Body of a JSON request", HTTP2, "kHttp2MaxBodyBytes", size, "Status 413"),
-        Limit("Memory for requests and unsent responses", HTTP2, "kHttp2MaxBufferedBytes", size,
-              "Calls above 4 KiB fail: `RESOURCE_EXHAUSTED` for a request, `UNAVAILABLE` for a response"),
-        Limit("That memory for one HTTP/2 connection", HTTP2, "kHttp2MaxBufferedBytesPerConnection", size, "The same"),
+        Limit("Requests and expected responses of one kind in flight", LANES, "kLaneBytes", size, "Calls take turns"),
+        Limit("Those of one connection", LANES, "kConnectionBytes", size, "Its further calls wait"),
         Limit("Time to send a request message or body", HTTP, "kHttpTransferTimeout", seconds, "The call fails"),
         Limit("Time in which a socket accepts no output", HTTP, "kHttpTransferTimeout", seconds, CLOSES),
         Limit("Time in which a stream accepts no output", HTTP2, "kHttp2StalledStreamTimeout", seconds, "The stream is reset"),
-        Limit("Both times while half of that memory is used", HTTP2, "kHttp2ScarceTimeout", seconds, "The same"),
+        Limit("These times for a large holder while memory is scarce", HTTP, "kHttpScarceTimeout", seconds, "The same"),
     ],
     "Ranges and transactions of the etcd API": [
         Limit("Length of one list of a Txn", "src/etcd_api/kv/validation.cc", "kMaxListLength", count, "`INVALID_ARGUMENT`"),
         Limit("Response, with 128 bytes added for each record", "src/etcd_api/rpc/call.h", "kMaxResponseMessageBytes", size,
-              "`RESOURCE_EXHAUSTED`"),
-        Limit("Responses that a node is collecting", "src/etcd_api/kv/list_memory.h", "kScarceBytes", size,
-              "Responses above 2 MiB complete one at a time"),
+              "`RESOURCE_EXHAUSTED`, also above half of the memory for clients"),
         Limit("Attempts at a read that compactions overtake", "src/etcd_api/kv/reads.cc", "kMaxReadAttempts", count,
               "`UNAVAILABLE`"),
     ],
@@ -178,7 +179,7 @@ SECTIONS = {
         Limit("Requests in that body", "src/etcd_api/gateway/gateway.cc", "kMaxStreamRequests", count, "Status 400"),
         Limit("Unsent lines of a JSON stream", "src/etcd_api/gateway/json_call.h", "kMaxQueuedLineBytes", size,
               "Further responses wait"),
-        Limit("Keep-alives in progress on one stream", "src/etcd_api/lease/keep_alive.h", "kMaxKeepAlivesInFlight", count,
+        Limit("Keep-alives in progress on one connection", "src/etcd_api/lease/keep_alive.h", "kMaxKeepAlivesInFlight", count,
               "Further requests wait"),
     ],
     "Watches of the etcd API": [

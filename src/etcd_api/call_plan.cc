@@ -1,0 +1,142 @@
+#include "src/etcd_api/call_plan.h"
+
+#include <cstdint>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "client/proto/field_cursor.h"
+#include "client/proto/limits.h"
+#include "src/etcd_api/proto/etcd.pb.h"
+
+namespace quorate::etcd_api {
+namespace {
+
+using http_api::Lane;
+
+// The weight and the memory of one comparison or operation.
+constexpr std::size_t kTxnPartBytes = 1 << 10;
+// The memory of a call includes the copies of a request up to this size.
+constexpr std::size_t kFreeRequestBytes = 512;
+
+struct RequestShape {
+  std::size_t parts = 0;
+  bool writes = false;
+  bool has_range = false;
+  bool returns_values = false;
+  bool serializable = false;
+};
+
+// True if the message has this field, with a value that is not zero or empty.
+bool HasField(std::string_view message, int number) {
+  wire::FieldCursor cursor(message);
+  while (cursor.Next()) {
+    if (std::cmp_equal(cursor.tag() >> 3, number) && cursor.number() != 0) return true;
+  }
+  return false;
+}
+
+// `kind` is a field number of RequestOp.
+void AddToShape(std::uint64_t kind, std::string_view request, RequestShape& shape) {
+  if (kind == pb::RequestOp::kRequestRangeFieldNumber) {
+    shape.returns_values = true;
+    shape.has_range |= HasField(request, pb::RangeRequest::kRangeEndFieldNumber);
+  } else if (kind == pb::RequestOp::kRequestPutFieldNumber) {
+    shape.writes = true;
+    shape.returns_values |= HasField(request, pb::PutRequest::kPrevKvFieldNumber);
+  } else if (kind == pb::RequestOp::kRequestDeleteRangeFieldNumber) {
+    shape.writes = true;
+    shape.returns_values |= HasField(request, pb::DeleteRangeRequest::kPrevKvFieldNumber);
+    shape.has_range |= HasField(request, pb::DeleteRangeRequest::kRangeEndFieldNumber);
+  }
+}
+
+// The cursor keeps the bytes of an earlier field at a number.
+std::string_view MessageAt(const wire::FieldCursor& cursor) {
+  return wire::WireTypeOf(cursor.tag()) == wire::WireType::kBytes ? cursor.bytes() : "";
+}
+
+// Stops counting above the limit of parts.
+RequestShape ShapeOfTxn(std::string_view request) {
+  RequestShape shape;
+  std::vector<std::string_view> transactions = {request};
+  while (!transactions.empty()) {
+    wire::FieldCursor part(transactions.back());
+    transactions.pop_back();
+    while (shape.parts <= wire::kMaxRangeTransactionParts && part.Next()) {
+      ++shape.parts;
+      if (part.tag() == wire::BytesTag(pb::TxnRequest::kCompareFieldNumber)) {
+        shape.has_range |= HasField(MessageAt(part), pb::Compare::kRangeEndFieldNumber);
+        continue;
+      }
+      wire::FieldCursor operation(MessageAt(part));
+      for (std::size_t fields = 0; operation.Next(); ++fields) {
+        if (fields > 0 && ++shape.parts > wire::kMaxRangeTransactionParts) break;
+        if (operation.tag() == wire::BytesTag(pb::RequestOp::kRequestTxnFieldNumber)) {
+          transactions.push_back(operation.bytes());
+        }
+        AddToShape(operation.tag() >> 3, MessageAt(operation), shape);
+      }
+    }
+  }
+  // Comparisons without writes are evaluated here, on the values.
+  shape.returns_values |= !shape.writes;
+  return shape;
+}
+
+RequestShape ShapeOf(std::string_view method, std::string_view request) {
+  RequestShape shape;
+  const std::string_view name = method.substr(method.rfind('/') + 1);
+  if (name == "Put") {
+    AddToShape(pb::RequestOp::kRequestPutFieldNumber, request, shape);
+  } else if (name == "Range") {
+    AddToShape(pb::RequestOp::kRequestRangeFieldNumber, request, shape);
+    shape.serializable = HasField(request, pb::RangeRequest::kSerializableFieldNumber);
+  } else if (name == "DeleteRange") {
+    AddToShape(pb::RequestOp::kRequestDeleteRangeFieldNumber, request, shape);
+  } else if (name == "Txn") {
+    shape = ShapeOfTxn(request);
+  } else if (name == "Lock" || name == "Campaign" || name == "LeaseRevoke" || name == "Compact") {
+    shape.writes = shape.has_range = true;
+  } else if (name == "LeaseTimeToLive") {
+    shape.has_range = HasField(request, pb::LeaseTimeToLiveRequest::kKeysFieldNumber);
+  } else {
+    shape.has_range = name == "LeaseLeases" || name == "Leader";
+  }
+  return shape;
+}
+
+http_api::CallPlan LaneOf(const RequestShape& shape, std::size_t request_bytes) {
+  const std::size_t weight = request_bytes + shape.parts * kTxnPartBytes;
+  if (shape.has_range && !shape.writes) return {Lane::kList, {weight, false}};
+  if (shape.has_range) {
+    return {Lane::kBulk, {weight + http_api::kRangeWeight, shape.returns_values}};
+  }
+  if (weight > http_api::kMaxSmallWeight) return {Lane::kBulk, {weight, shape.returns_values}};
+  if (shape.serializable) return {Lane::kLocal, {weight, true}};
+  return {shape.returns_values ? Lane::kLookup : Lane::kSmall, {weight, shape.returns_values}};
+}
+
+}  // namespace
+
+bool IsUrgentMethod(std::string_view method) {
+  return method == "/etcdserverpb.Lease/LeaseKeepAlive" || method.starts_with("/grpc.health.") ||
+         method.starts_with("/etcdserverpb.Maintenance/") ||
+         method.starts_with("/etcdserverpb.Cluster/") || method.starts_with("/etcdserverpb.Auth/");
+}
+
+tl::expected<RequestPlan, Status> PlanRequest(std::string_view method, std::string_view request) {
+  const RequestShape shape = ShapeOf(method, request);
+  if (shape.parts > wire::kMaxRangeTransactionParts) {
+    return tl::make_unexpected(
+        EtcdError(Code::kInvalidArgument, "too many operations in txn request",
+                  "a transaction is limited to " + std::to_string(wire::kMaxRangeTransactionParts) +
+                      " comparisons and operations, including nested ones"));
+  }
+  const std::size_t copies =
+      request.size() > kFreeRequestBytes ? http_api::kRequestCopies * request.size() : 0;
+  return RequestPlan{IsUrgentMethod(method) ? http_api::CallPlan() : LaneOf(shape, request.size()),
+                     copies + shape.parts * kTxnPartBytes / 2};
+}
+
+}  // namespace quorate::etcd_api

@@ -1,0 +1,25 @@
+// Judges from an encoded request how much it may burden the cluster and the port.
+#pragma once
+
+#include <cstddef>
+#include <string_view>
+#include <tl/expected.hpp>
+
+#include "src/etcd_api/rpc/status.h"
+#include "src/http_api/sharing/lanes.h"
+
+namespace quorate::etcd_api {
+
+struct RequestPlan : http_api::CallPlan {
+  std::size_t memory_bytes = 0;  // of the request's copies, while the call lasts
+};
+
+// True for the methods that may use the memory reserve, and are never queued: keep-alives, health
+// checks and administration.
+bool IsUrgentMethod(std::string_view method);
+
+// `method` has one request. A Txn with far too many parts is rejected here, because parsing it
+// would take long and need much memory. The services find all other errors.
+tl::expected<RequestPlan, Status> PlanRequest(std::string_view method, std::string_view request);
+
+}  // namespace quorate::etcd_api

@@ -1,0 +1,34 @@
+// What one connection of the HTTP port or the etcd port uses, apart from its memory account.
+#pragma once
+
+#include <algorithm>
+#include <cstddef>
+#include <memory>
+#include <string>
+
+#include "src/memory/account.h"
+
+namespace quorate {
+
+struct ConnectionUsage {
+  // A read may return a value of any size, so a new connection starts with few reads at once.
+  static constexpr std::size_t kFirstReplyBytes = 512 << 10;
+  static constexpr std::size_t kMaxReplyBytes = 2 << 20;
+
+  void RecordReply(std::size_t bytes) {
+    expected_reply_bytes = std::clamp(bytes, expected_reply_bytes / 2, kMaxReplyBytes);
+  }
+
+  std::string user;  // empty unless access control identifies the caller
+  std::size_t expected_reply_bytes = kFirstReplyBytes;
+  std::size_t unsent_bytes = 0;  // of all HTTP/2 streams
+  std::size_t keep_alives = 0;   // of etcd leases, in flight
+};
+
+// The connection that a call came from.
+struct Sender {
+  const std::shared_ptr<memory::Account>& account;
+  const std::shared_ptr<ConnectionUsage>& usage;
+};
+
+}  // namespace quorate

@@ -1,0 +1,203 @@
+#include "src/http_api/sharing/fair_queue.h"
+
+#include <algorithm>
+#include <boost/asio/post.hpp>
+#include <utility>
+#include <vector>
+
+namespace quorate::http_api {
+namespace {
+
+constexpr std::chrono::milliseconds kQueueTickInterval{250};
+// Other handlers run after calls of this weight have started.
+constexpr std::size_t kWeightPerHandler = 1 << 20;
+// A connection with less unsent output always gets one call at a time.
+constexpr std::size_t kSmallBacklogBytes = 256 << 10;
+// A smaller reply is not worth a reservation.
+constexpr std::size_t kMinReservedReplyBytes = 16 << 10;
+
+}  // namespace
+
+FairQueue::Turn& FairQueue::Turn::operator=(Turn&& other) noexcept {
+  End();
+  queue_ = std::move(other.queue_);
+  usage_ = std::move(other.usage_);
+  place_ = other.place_;
+  reply_ = std::move(other.reply_);
+  return *this;
+}
+
+void FairQueue::Turn::End() {
+  const std::shared_ptr<ConnectionUsage> usage = std::exchange(usage_, nullptr);
+  if (usage == nullptr) return;
+  reply_ = {};
+  if (const auto queue = queue_.lock()) queue->Release(usage.get(), place_);
+}
+
+void FairQueue::Turn::EndWithReply(std::size_t bytes) {
+  if (usage_ != nullptr && place_.returns_values) usage_->RecordReply(bytes);
+  End();
+}
+
+std::optional<FairQueue::Turn> FairQueue::TryStart(const Sender& sender, const Demand& demand) {
+  if (!ready_.empty() || running_.weight >= limits_.total) return std::nullopt;
+  Flow& flow = FlowOf(sender);
+  if (flow.waiting.empty() && MayRun(flow, demand)) return Run(flow, demand);
+  Update(flow);
+  return std::nullopt;
+}
+
+void FairQueue::Wait(const Sender& sender, const Demand& demand, Clock::time_point expires,
+                     Start start) {
+  Flow& flow = FlowOf(sender);
+  flow.waiting.push_back({demand, expires, std::move(start)});
+  Update(flow);
+  StartSoon();
+  ScheduleTick();
+}
+
+FairQueue::Flow& FairQueue::FlowOf(const Sender& sender) {
+  const auto [entry, is_new] = flows_.try_emplace(sender.usage.get());
+  Flow& flow = entry->second;
+  if (is_new) {
+    flow.account = sender.account;
+    flow.usage = sender.usage;
+    flow.running.epoch = ++last_epoch_;
+  }
+  return flow;
+}
+
+std::size_t FairQueue::WeightOf(const Flow& flow, const Demand& demand) const {
+  const std::size_t reply = demand.returns_values ? flow.usage->expected_reply_bytes : 0;
+  return std::max(demand.weight + reply, limits_.min_weight);
+}
+
+// A connection without room for a further reply waits until it has read the earlier ones.
+bool FairQueue::MayRun(const Flow& flow, const Demand& demand) const {
+  if (flow.running.weight >= limits_.per_connection) return false;
+  if (!demand.returns_values) return true;
+  if (flow.running.weight == 0 && flow.usage->unsent_bytes < kSmallBacklogBytes) return true;
+  return flow.account->HasRoom(flow.usage->expected_reply_bytes);
+}
+
+// While memory is scarce, a reservation that is only a guess would crowd out the connection's other
+// calls. The transport then admits the reply by its real size.
+FairQueue::Turn FairQueue::Run(Flow& flow, const Demand& demand) {
+  Turn turn;
+  turn.queue_ = weak_from_this();
+  turn.usage_ = flow.usage;
+  turn.place_ = {WeightOf(flow, demand), running_.epoch, flow.running.epoch, demand.returns_values};
+  for (Running* running : {&running_, &flow.running}) {
+    running->weight += turn.place_.weight;
+    running->progressed = true;
+  }
+  const std::size_t reply = demand.returns_values ? flow.usage->expected_reply_bytes : 0;
+  const memory::Account& account = *flow.account;
+  if (reply >= kMinReservedReplyBytes && !account.pool().IsScarce(account.port()) &&
+      account.HasRoom(reply)) {
+    turn.reply_ = memory::Charge(flow.account, reply);
+  }
+  return turn;
+}
+
+void FairQueue::Release(const ConnectionUsage* usage, const Turn::Place& place) {
+  const auto release = [&place](Running& running, std::uint64_t epoch) {
+    running.progressed = true;
+    if (running.epoch == epoch) running.weight -= place.weight;
+  };
+  release(running_, place.queue_epoch);
+  if (const auto found = flows_.find(usage); found != flows_.end()) {
+    release(found->second.running, place.flow_epoch);
+    Update(found->second);
+  }
+  StartSoon();
+}
+
+// Marks the flow as ready, or erases it if it has no calls. The connections of one user together
+// advance about as fast as one.
+void FairQueue::Update(Flow& flow) {
+  if (flow.ready) return;
+  if (flow.waiting.empty()) {
+    if (flow.running.weight == 0) flows_.erase(flow.usage.get());
+    return;
+  }
+  const Demand& demand = flow.waiting.front().demand;
+  if (!MayRun(flow, demand)) return;
+  flow.user = flow.usage->user;
+  const std::size_t rivals = flow.user.empty() ? 1 : ++ready_by_user_[flow.user];
+  flow.finish_time = std::max(flow.finish_time, virtual_time_) + rivals * WeightOf(flow, demand);
+  flow.ready = true;
+  ready_.emplace(flow.finish_time, &flow);
+}
+
+FairQueue::Flow& FairQueue::TakeFirstReady() {
+  Flow& flow = *ready_.begin()->second;
+  ready_.erase(ready_.begin());
+  flow.ready = false;
+  if (!flow.user.empty() && --ready_by_user_[flow.user] == 0) ready_by_user_.erase(flow.user);
+  return flow;
+}
+
+void FairQueue::StartSoon() {
+  if (ready_.empty() || running_.weight >= limits_.total) return;
+  if (std::exchange(start_posted_, true)) return;
+  boost::asio::post(loop_, [weak = weak_from_this()] {
+    if (const auto self = weak.lock()) self->StartWaiting();
+  });
+}
+
+void FairQueue::StartWaiting() {
+  std::size_t started = 0;
+  while (started < kWeightPerHandler && !ready_.empty() && running_.weight < limits_.total) {
+    Flow& flow = TakeFirstReady();
+    if (flow.waiting.empty()) {  // its calls have expired
+      Update(flow);
+      continue;
+    }
+    const Waiter waiter = std::move(flow.waiting.front());
+    flow.waiting.pop_front();
+    Turn turn = Run(flow, waiter.demand);
+    started += turn.place_.weight;
+    virtual_time_ += turn.place_.weight / (ready_.size() + 1);
+    Update(flow);
+    waiter.start(std::move(turn));
+  }
+  start_posted_ = false;
+  StartSoon();
+}
+
+void FairQueue::Tick(Clock::time_point now) {
+  ForgetIfStuck(running_);
+  std::vector<Start> expired;
+  bool calls_wait = false;
+  for (auto next = flows_.begin(); next != flows_.end();) {
+    Flow& flow = (next++)->second;
+    ForgetIfStuck(flow.running);
+    for (Waiter& waiter : flow.waiting) {
+      if (waiter.expires <= now) expired.push_back(std::move(waiter.start));
+    }
+    flow.waiting.remove_if([now](const Waiter& waiter) { return waiter.expires <= now; });
+    calls_wait = calls_wait || !flow.waiting.empty();
+    Update(flow);
+  }
+  if (calls_wait) ScheduleTick();
+  StartSoon();
+  for (const Start& start : expired) start(std::nullopt);
+}
+
+void FairQueue::ForgetIfStuck(Running& running) {
+  if (!std::exchange(running.progressed, false)) running = {.epoch = ++last_epoch_};
+}
+
+void FairQueue::ScheduleTick() {
+  if (std::exchange(tick_scheduled_, true)) return;
+  timer_.expires_after(kQueueTickInterval);
+  timer_.async_wait([weak = weak_from_this()](const boost::system::error_code& error) {
+    const auto self = weak.lock();
+    if (error || self == nullptr) return;
+    self->tick_scheduled_ = false;
+    self->Tick(Clock::now());
+  });
+}
+
+}  // namespace quorate::http_api

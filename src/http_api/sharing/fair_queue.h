@@ -1,0 +1,132 @@
+// Limits the calls that a port has in flight to the cluster, and lets its connections take turns.
+//
+// A call has a weight in bytes, which stands for its request, its expected reply and its work.
+// Calls that do not fit wait here, and start by weighted fair queuing. A light call thus overtakes
+// the heavy calls of other connections, and then waits behind a bounded amount of their work.
+#pragma once
+
+#include <boost/asio/io_context.hpp>
+#include <boost/asio/steady_timer.hpp>
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <list>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <unordered_map>
+
+#include "src/http_api/sharing/connection_usage.h"
+#include "src/memory/account.h"
+
+namespace quorate::http_api {
+
+// Used only on the thread that runs `loop`.
+class FairQueue : public std::enable_shared_from_this<FairQueue> {
+ public:
+  using Clock = std::chrono::steady_clock;
+
+  // The last call that starts may exceed the first two.
+  struct Limits {
+    std::size_t total = 0;
+    std::size_t per_connection = 0;
+    std::size_t min_weight = 0;
+  };
+  struct Demand {
+    std::size_t weight = 0;
+    bool returns_values = false;  // the connection's expected reply adds to the weight
+  };
+
+  // The place of one running call. It may outlive the queue.
+  class Turn {
+   public:
+    Turn() = default;
+    Turn(Turn&&) = default;
+    Turn& operator=(Turn&& other) noexcept;
+    ~Turn() { End(); }
+
+    void End();
+    // Also tells the queue what to expect of the connection's next calls.
+    void EndWithReply(std::size_t bytes);
+
+   private:
+    friend class FairQueue;
+
+    struct Place {
+      std::size_t weight = 0;
+      std::uint64_t queue_epoch = 0;
+      std::uint64_t flow_epoch = 0;
+      bool returns_values = false;
+    };
+
+    std::weak_ptr<FairQueue> queue_;
+    std::shared_ptr<ConnectionUsage> usage_;  // null after End()
+    Place place_;
+    memory::Charge reply_;
+  };
+  // The argument is empty if the call has waited too long.
+  using Start = std::function<void(std::optional<Turn>)>;
+
+  FairQueue(boost::asio::io_context& loop, const Limits& limits)
+      : loop_(loop), limits_(limits), timer_(loop) {}
+
+  // Returns nullopt if the call must Wait().
+  std::optional<Turn> TryStart(const Sender& sender, const Demand& demand);
+  // `start` is called later, unless the queue is destroyed first.
+  void Wait(const Sender& sender, const Demand& demand, Clock::time_point expires, Start start);
+
+  // Ends expired waits, and stops counting calls that are stuck. Without a quorum, those would
+  // block the reads that need none. The queue calls this four times a second while calls wait.
+  void Tick(Clock::time_point now);
+
+ private:
+  struct Waiter {
+    Demand demand;
+    Clock::time_point expires;
+    Start start;
+  };
+  struct Running {
+    std::size_t weight = 0;
+    std::uint64_t epoch = 0;  // turns of earlier epochs do not count
+    bool progressed = false;  // a call has started or ended since the last Tick()
+  };
+  // The calls of one connection.
+  struct Flow {
+    std::shared_ptr<memory::Account> account;
+    std::shared_ptr<ConnectionUsage> usage;
+    Running running{};
+    std::list<Waiter> waiting{};
+    std::uint64_t finish_time = 0;  // virtual, of the last call that became ready
+    bool ready = false;             // it is in `ready_`
+    std::string user{};             // under which it counts in `ready_by_user_`
+  };
+
+  Flow& FlowOf(const Sender& sender);
+  std::size_t WeightOf(const Flow& flow, const Demand& demand) const;
+  bool MayRun(const Flow& flow, const Demand& demand) const;
+  Turn Run(Flow& flow, const Demand& demand);
+  void Release(const ConnectionUsage* usage, const Turn::Place& place);
+  void Update(Flow& flow);
+  Flow& TakeFirstReady();
+  void StartSoon();
+  void StartWaiting();
+  void ForgetIfStuck(Running& running);
+  void ScheduleTick();
+
+  boost::asio::io_context& loop_;
+  const Limits limits_;
+  Running running_;
+  std::uint64_t last_epoch_ = 0;
+  std::unordered_map<const ConnectionUsage*, Flow> flows_;  // with running or waiting calls
+  // The flows whose first call waits only for the total limit, by virtual finish time.
+  std::multimap<std::uint64_t, Flow*> ready_;
+  std::map<std::string, std::size_t> ready_by_user_;
+  std::uint64_t virtual_time_ = 0;  // the weight that each ready flow would have received so far
+  bool start_posted_ = false;
+  boost::asio::steady_timer timer_;
+  bool tick_scheduled_ = false;
+};
+
+}  // namespace quorate::http_api

@@ -1,0 +1,90 @@
+#!/usr/bin/env python3
+"""The etcd port within a small memory budget, beside clients that send much or stop reading."""
+
+import json
+import unittest
+
+from etcd_client import GrpcError, b64
+from etcd_support import EtcdTest
+
+RESOURCE_EXHAUSTED = 8
+VALUE = b"v" * 1_000_000
+
+
+def first(count):
+    return {"key": "big/", "range_end": f"big/{count:02}"}
+
+
+class SmallBudget(EtcdTest):
+    flags = ("--memory", "384MiB")
+
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        test = cls()
+        client = test.grpc()
+        for number in range(30):
+            client.call("Put", key=f"big/{number:02}", value=VALUE)
+        test.doCleanups()
+
+    def check_small_calls(self, client):
+        lease = client.call("LeaseGrant", TTL=600).ID
+        client.call("Put", key="small", value="1", lease=lease)
+        self.assertEqual(client.call("Range", key="small").count, 1)
+        client.call("Unlock", key=client.call("Lock", name="door", lease=lease).key)
+        keep_alive = client.stream("LeaseKeepAlive")
+        keep_alive.send(ID=lease)
+        self.assertEqual(keep_alive.receive().TTL, 600)
+
+    def test_a_response_that_can_never_fit_names_the_flag(self):
+        self.assertIn("--memory", self.grpc_error(RESOURCE_EXHAUSTED, self.grpc().call, "Range", **first(30)).message)
+
+    def test_unread_lists_do_not_block_a_smaller_one(self):
+        for _ in range(2):
+            stalled = self.grpc(window=65_535)
+            call = stalled.start("Range", **first(8))
+            stalled.connection.wait(lambda: call._state.data, 30)
+        self.assertEqual(len(self.grpc().call("Range", **first(4)).kvs), 4)
+
+    def test_lists_that_displace_each_other_all_complete(self):
+        request = {**first(12), "keys_only": True, "sort_target": "VALUE"}
+        for call in [self.grpc().start("Range", **request) for _ in range(6)]:
+            self.assertEqual(len(call.result().kvs), 12)
+
+    def test_a_client_that_stops_reading_is_slowed(self):
+        stalled = self.grpc(window=65_535)
+        for _ in range(2_000):
+            stalled.start("Range", key="big/00")
+        self.check_small_calls(self.grpc())
+        self.assertEqual(self.grpc().call("Range", key="big/01").kvs[0].value, VALUE)
+
+    def test_excess_writes_are_rejected_before_they_are_executed(self):
+        greedy = self.grpc()
+        calls = [greedy.start("Put", key=f"many/{number}", value=VALUE[:500_000]) for number in range(60)]
+        self.check_small_calls(self.grpc())
+        written = 0
+        for call in calls:
+            try:
+                call.result()
+                written += 1
+            except GrpcError as error:
+                self.assertEqual(error.code, RESOURCE_EXHAUSTED)
+        self.assertEqual(greedy.call("Range", key="many/", range_end="many0", count_only=True).count, written)
+
+    def test_a_large_transaction_has_the_same_response_in_json(self):
+        def request(encode):
+            def read(**keys):
+                return {"request_range": {name: encode(key) for name, key in keys.items()}}
+
+            return {"success": [read(key="absent"), {"request_txn": {"success": [read(**first(2)), read(key="big/02")]}}]}
+
+        nested = self.grpc().call("Txn", **request(str)).responses[1].response_txn
+        self.assertEqual([[kv.value for kv in one.response_range.kvs] for one in nested.responses], [[VALUE] * 2, [VALUE]])
+        status, _, body = self.gateway().request("/v3/kv/txn", json.dumps(request(b64)).encode())
+        results = [one["response_range"] for one in json.loads(body)["responses"][1]["response_txn"]["responses"]]
+        self.assertEqual((status, [one["count"] for one in results]), (200, ["2", "1"]))
+        self.assertTrue([kv["value"] for one in results for kv in one["kvs"]] == [b64(VALUE)] * 3)
+
+
+if __name__ == "__main__":
+    unittest.main()

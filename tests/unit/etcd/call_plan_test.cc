@@ -1,0 +1,44 @@
+// The lanes that requests are assigned to.
+#include "src/etcd_api/call_plan.h"
+
+#include <gtest/gtest.h>
+
+#include <string>
+
+#include "src/etcd_api/proto/etcd.pb.h"
+
+namespace quorate::etcd_api::call_plan_test {
+
+using http_api::Lane;
+
+Lane LaneOf(const std::string& name, const google::protobuf::MessageLite& request) {
+  return PlanRequest("/etcdserverpb.KV/" + name, request.SerializeAsString()).value().lane;
+}
+
+TEST(CallPlan, KeepsSmallWritesApartFromLargeMessages) {
+  pb::PutRequest put;
+  EXPECT_EQ(LaneOf("Put", put), Lane::kSmall);
+  put.set_prev_kv(true);
+  EXPECT_EQ(LaneOf("Put", put), Lane::kLookup);
+  put.set_value(std::string(http_api::kMaxSmallWeight, 'v'));
+  EXPECT_EQ(LaneOf("Put", put), Lane::kBulk);
+  pb::RangeRequest range;
+  EXPECT_EQ(LaneOf("Range", range), Lane::kLookup);
+  range.set_serializable(true);
+  EXPECT_EQ(LaneOf("Range", range), Lane::kLocal);
+  range.set_range_end("z");
+  EXPECT_EQ(LaneOf("Range", range), Lane::kList);
+}
+
+TEST(CallPlan, LooksIntoNestedTransactions) {
+  pb::TxnRequest txn;
+  pb::TxnRequest& nested = *txn.add_failure()->mutable_request_txn();
+  nested.add_compare()->set_range_end("z");
+  EXPECT_EQ(LaneOf("Txn", txn), Lane::kList);
+  nested.add_success()->mutable_request_put();
+  EXPECT_EQ(LaneOf("Txn", txn), Lane::kBulk);
+  for (int i = 0; i < 4'096; ++i) nested.add_failure();
+  EXPECT_FALSE(PlanRequest("/etcdserverpb.KV/Txn", txn.SerializeAsString()));
+}
+
+}  // namespace quorate::etcd_api::call_plan_test

@@ -1,0 +1,112 @@
+// The order in which the connections of a port start their calls.
+#include "src/http_api/sharing/fair_queue.h"
+
+#include <gtest/gtest.h>
+
+#include <chrono>
+#include <cstddef>
+#include <deque>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "src/http_api/message.h"
+
+namespace quorate::http_api::fair_queue_test {
+
+constexpr std::size_t kMiB = 1 << 20;
+
+class FairQueueTest : public ::testing::Test {
+ protected:
+  HttpRequest Connect(const std::string& user = "") const {
+    HttpRequest request;
+    request.account = std::make_shared<memory::Account>(pool_, memory::Port::kHttp);
+    request.usage = std::make_shared<ConnectionUsage>();
+    request.ChargeTo(user);
+    return request;
+  }
+  // `name` appears in `started_` when the call starts, or "-" when it expires.
+  void Send(const HttpRequest& from, char name, FairQueue::Demand demand = {kMiB, false}) {
+    const auto start = [this, name](std::optional<FairQueue::Turn> turn) {
+      started_ += turn ? name : '-';
+      if (turn) turns_.push_back(*std::move(turn));
+    };
+    auto turn = queue_->TryStart(from.sender(), demand);
+    turn ? start(std::move(turn))
+         : queue_->Wait(from.sender(), demand, now_ + std::chrono::hours(1), start);
+  }
+  // Runs the posted start, and never the queue's timer.
+  void Run() {
+    loop_.restart();
+    loop_.poll_one();
+  }
+  void EndOldest() {
+    turns_.pop_front();
+    Run();
+  }
+
+  const FairQueue::Clock::time_point now_ = FairQueue::Clock::now();
+  boost::asio::io_context loop_;
+  const std::shared_ptr<memory::Pool> pool_ = std::make_shared<memory::Pool>(64 * kMiB);
+  const std::shared_ptr<FairQueue> queue_ =
+      std::make_shared<FairQueue>(loop_, FairQueue::Limits{4 * kMiB, 2 * kMiB, 1});
+  std::string started_;
+  std::deque<FairQueue::Turn> turns_;
+};
+
+TEST_F(FairQueueTest, OneConnectionCannotFillIt) {
+  const HttpRequest greedy = Connect();
+  for (int i = 0; i < 1'000; ++i) Send(greedy, 'g');
+  Send(Connect(), 'b');
+  EXPECT_EQ(started_, "ggb");
+}
+
+TEST_F(FairQueueTest, ALightCallOvertakesTheHeavyCallsOfManyConnections) {
+  for (int i = 0; i < 100; ++i) Send(Connect(), 'g');
+  EndOldest();
+  Send(Connect(), 'b', {100, false});
+  EndOldest();
+  EXPECT_TRUE(started_.starts_with("gggggb")) << started_;
+}
+
+TEST_F(FairQueueTest, TheConnectionsOfAUserShareTheirTurns) {
+  for (int i = 0; i < 100; ++i) Send(Connect("greedy"), 'g');
+  Send(Connect("bystander"), 'b');
+  EndOldest();
+  EndOldest();
+  EXPECT_EQ(started_, "gggggb");
+}
+
+TEST_F(FairQueueTest, ExpectsRepliesLikeTheEarlierOnes) {
+  const HttpRequest reader = Connect();
+  Send(reader, 'r', {0, true});
+  turns_.back().EndWithReply(kMiB);
+  for (int i = 0; i < 10; ++i) Send(reader, 'r', {0, true});
+  EXPECT_EQ(started_, "rrr");
+  EXPECT_EQ(reader.account->held(), 2 * kMiB);
+}
+
+TEST_F(FairQueueTest, AConnectionWaitsUntilItHasReadItsReplies) {
+  const HttpRequest reader = Connect();
+  memory::Charge unsent(reader.account, reader.usage->unsent_bytes = 40 * kMiB);
+  Send(reader, 'r', {0, true});
+  EXPECT_EQ(started_, "");
+  unsent.Resize(reader.usage->unsent_bytes = 0);
+  queue_->Tick(now_);
+  Run();
+  EXPECT_EQ(started_, "r");
+}
+
+TEST_F(FairQueueTest, StuckCallsStopCountingAndWaitsExpire) {
+  for (int i = 0; i < 6; ++i) Send(Connect(), 'c');
+  queue_->Tick(now_);
+  EXPECT_EQ(started_, "cccc");
+  queue_->Tick(now_);
+  Run();
+  EXPECT_EQ(started_, "ccccc");
+  queue_->Tick(now_ + std::chrono::hours(1));
+  EXPECT_EQ(started_, "ccccc-");
+}
+
+}  // namespace quorate::http_api::fair_queue_test
