@@ -20,6 +20,7 @@ quorate_library(quorate_commands
   state/ranges/range_compare.cc state/ranges/range_reader.cc state/ranges/range_selector.cc state/ranges/range_shape.cc
   state/ranges/gap_skipping_state.cc state/ranges/staged_writes.cc
   state/history/history.cc state/history/history_rows.cc state/history/read_history.cc
+  state/commands/lease_rights.cc state/counting_state.cc
   state/readable_state.cc state/stored_record.cc state/watch/change_recorder.cc
   state/watch/change_log.cc state/watch/page_builder.cc state/watch/saved_changes.cc state/watch/watch_page.cc)
 target_link_libraries(quorate_commands PUBLIC quorate_raft PRIVATE quorate_proto)

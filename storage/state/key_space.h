@@ -28,6 +28,8 @@ class KeySpace : public ReadableState {
   // True once the current entry has copied wire::kMaxVisitedBytes of replaced records into history.
   // A command that deletes in steps then leaves the remaining keys to its next step.
   virtual bool StepIsFull() const { return false; }
+  // What the current entry has read and written so far, if this key space counts it.
+  virtual Work work() const { return {}; }
   // While an entry writes very much, values of kMinSharedBytes or more are stored in shared buffers.
   // Returns that copy of `value` if it is the last such value that was written, or else nothing.
   static constexpr std::size_t kMinSharedBytes = 8 << 10;

@@ -4,6 +4,7 @@
 //   record.h          a key's value and metadata; stored_record.h encodes them
 //   readable_state.h  the interface through which commands and views read
 //   key_space.h       the interface through which commands write
+//   work.h            the work of a command and its limits; counting_state.h counts it
 //   history/          past versions of the keys under one prefix (history.h)
 //   ranges/           the parts of range transactions that change no state (range_shape.h)
 //   commands/         command execution, sessions, leases, TTL expiry and access control (execute.h)
@@ -29,6 +30,7 @@
 #include "storage/state/history_status.h"
 #include "storage/state/readable_state.h"
 #include "storage/state/record.h"
+#include "storage/state/work.h"
 
 namespace quorate::storage {
 
@@ -81,8 +83,8 @@ struct Applied {
   std::uint64_t have = 0;   // a number, as the outcome says
   raft::Position executed;  // of the entry that was executed: of this one, unless it is repeated
   std::string result;       // an encoded wire::WriteResult; empty: nothing to say
-  // Keys and values that the command read or wrote. Local information for scheduling: not stored.
-  std::uint64_t touched_bytes = 0;
+  // What the command read and wrote, whatever its outcome. For scheduling and quotas: not stored.
+  Work work{};
 };
 
 // Of a state machine's sessions, and of what else ends by the cluster clock.
@@ -192,6 +194,10 @@ class StateMachine {
   virtual std::optional<ReadOutcome> TryGetReplaced(std::string_view /*key*/,
                                                     raft::Index /*index*/) const {
     return std::nullopt;
+  }
+  // Reads an internal row, and fails instead of waiting for the disk. Any thread.
+  virtual Result<std::optional<std::string>> TryGetRow(std::string_view name) const {
+    return View()->GetRow(name);
   }
   // A hint that Get() will soon be called for these keys. Never waits for the disk. Any thread.
   virtual void Prefetch(std::span<const std::string_view> /*keys*/) const {}

@@ -230,8 +230,11 @@ wire::LeasePage ReadLeases(const storage::StateMachine& state, const std::string
   wire::LeasePage all;
   while (true) {
     wire::LeasePage page;
-    const auto outcome = storage::ReadLeasePage(
-        *state.View(), {request, access.get(), user, state.sessions().clock_us}, page);
+    const auto outcome =
+        storage::ReadLeasePage(*state.View(),
+                               {request, access.get(), user, state.sessions().clock_us,
+                                storage::Features(state.configuration())},
+                               page);
     if (!outcome && outcome.error().code == storage::ErrorCode::kExpired) continue;
     EXPECT_TRUE(outcome);
     if (request.after_key().empty()) all.mutable_leases()->MergeFrom(page.leases());

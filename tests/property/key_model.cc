@@ -70,12 +70,16 @@ class Executor {
     if (range.max_keys() == 0 || range.max_keys() > wire::kMaxDeleteRangeKeys) {
       return {.outcome = Outcome::kRejected};
     }
+    constexpr std::size_t kStepBytes = 8 << 20;
+    std::size_t bytes = 0;
     auto next = keys_.lower_bound(range.first());
     while (next != keys_.end() && (range.last().empty() || next->first < range.last())) {
-      if (result.deleted() == range.max_keys()) {
+      if (result.deleted() == range.max_keys() ||
+          (context_.has_bounded_work && bytes >= kStepBytes)) {
         result.set_resume(next->first);
         break;
       }
+      bytes += next->first.size() + next->second.value->size();
       next = keys_.erase(next);
       result.set_deleted(result.deleted() + 1);
     }
@@ -194,7 +198,7 @@ class Executor {
   }
   template <typename Message>
   Effect CheckAttach(const Message& message) const {
-    const Outcome outcome = context_.CheckAttach(LeaseOf(message));
+    const Outcome outcome = context_.CheckAttach(LeaseOf(message), message.key());
     return {.outcome = outcome, .have = outcome == Outcome::kLeaseNotFound ? message.lease() : 0};
   }
   template <typename Message>

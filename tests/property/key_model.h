@@ -15,14 +15,15 @@ struct WriteContext {
   raft::Index index = 0;
   std::uint64_t session = 0;
   std::uint64_t clock_us = 0;
-  bool has_ttls = false;  // these two depend on the feature version
+  bool has_ttls = false;  // these three depend on the feature version
   bool has_leases = false;
+  bool has_bounded_work = false;
   const HistoryModel& history;
   const LeaseModel& leases;
   LeaseUser user;  // with the keys before the command
 
-  storage::Outcome CheckAttach(std::uint64_t lease) const {
-    return lease == 0 ? storage::Outcome::kDone : leases.CheckUse(lease, user);
+  storage::Outcome CheckAttach(std::uint64_t lease, const std::string& key) const {
+    return lease == 0 ? storage::Outcome::kDone : leases.CheckAttach(lease, key, user);
   }
 };
 

@@ -1,6 +1,7 @@
 #include "tests/property/lease_model.h"
 
 #include <algorithm>
+#include <vector>
 
 #include "client/proto/limits.h"
 
@@ -8,23 +9,86 @@ namespace quorate::property {
 
 using storage::Outcome;
 
+namespace {
+
+bool WritesKey(const AccessModel& access, const std::string& user, const std::string& key) {
+  wire::KeyRange range;
+  range.set_first(key);
+  return access.May(user, /*write=*/true, range);
+}
+
+// One key for each set of keys that the grants can tell apart.
+std::vector<std::string> RepresentativeKeys(const AccessModel& access) {
+  std::vector<std::string> keys(1);
+  for (const auto& [name, role] : access.roles) {
+    for (const wire::Grant& grant : role.grants()) keys.push_back(grant.prefix());
+  }
+  return keys;
+}
+
+}  // namespace
+
 bool LeaseModel::Owns(std::uint64_t id, const LeaseUser& user) const {
   return leases_.contains(id) && !user.name.empty() && leases_.at(id).owner == user.name;
 }
 
+const std::string* LeaseModel::OwnerOf(std::uint64_t id, const AccessModel& access) const {
+  const std::string& owner = leases_.at(id).owner;
+  const bool exists = owner == "*" || access.users.contains(owner);
+  return owners_count_ && access.enforced && exists ? &owner : nullptr;
+}
+
+bool LeaseModel::WritesAllKeys(std::uint64_t id, const LeaseUser& user) const {
+  return std::ranges::all_of(user.keys, [&](const auto& key) {
+    return key.second.head.lease != id || WritesKey(user.access, user.name, key.first);
+  });
+}
+
 Outcome LeaseModel::CheckUse(std::uint64_t id, const LeaseUser& user) const {
-  return Owns(id, user) ? Outcome::kDone : CheckRevoke(id, user);
+  if (!leases_.contains(id)) return Outcome::kLeaseNotFound;
+  if (Owns(id, user) || user.access.IsAdministrator(user.name)) return Outcome::kDone;
+  if (!user.access.MayWriteSomething(user.name)) return Outcome::kDenied;
+  if (const std::string* const owner = OwnerOf(id, user.access)) {
+    bool shares = false;
+    bool covers = true;
+    for (const std::string& key : RepresentativeKeys(user.access)) {
+      if (!WritesKey(user.access, *owner, key)) continue;
+      const bool writes = WritesKey(user.access, user.name, key);
+      shares = shares || writes;
+      covers = covers && writes;
+    }
+    if (shares && covers) return Outcome::kDone;
+    const auto is_attached = [id](const auto& key) { return key.second.head.lease == id; };
+    if (!shares || std::ranges::none_of(user.keys, is_attached)) return Outcome::kDenied;
+  }
+  return WritesAllKeys(id, user) ? Outcome::kDone : Outcome::kDenied;
+}
+
+// The owner can let the lease expire, and must not delete a key in that way that it may not write.
+Outcome LeaseModel::CheckAttach(std::uint64_t id, const std::string& key,
+                                const LeaseUser& user) const {
+  if (const Outcome use = CheckUse(id, user); use != Outcome::kDone) return use;
+  const std::string* const owner = OwnerOf(id, user.access);
+  return owner == nullptr || WritesKey(user.access, *owner, key) ? Outcome::kDone
+                                                                 : Outcome::kDenied;
 }
 
 Outcome LeaseModel::CheckRevoke(std::uint64_t id, const LeaseUser& user) const {
-  if (!leases_.contains(id)) return Outcome::kLeaseNotFound;
-  if (!Owns(id, user) && !user.access.MayWriteSomething(user.name)) return Outcome::kDenied;
-  const bool writes_all = std::ranges::all_of(user.keys, [&](const auto& key) {
-    wire::KeyRange range;
-    range.set_first(key.first);
-    return key.second.head.lease != id || user.access.May(user.name, /*write=*/true, range);
-  });
-  return writes_all ? Outcome::kDone : Outcome::kDenied;
+  if (const Outcome use = CheckUse(id, user); use != Outcome::kDone) return use;
+  return WritesAllKeys(id, user) ? Outcome::kDone : Outcome::kDenied;
+}
+
+// A taken id is followed by the next one, or from feature version 12 on by SplitMix64's numbers.
+std::uint64_t LeaseModel::GenerateId(raft::Index index, std::uint64_t clock_us) const {
+  constexpr std::uint64_t kFirst = std::uint64_t{1} << 62;
+  std::uint64_t id = kFirst + index;
+  for (std::uint64_t draw = 1; leases_.contains(id); ++draw) {
+    std::uint64_t z = (index << 32) + clock_us + draw * 0x9e3779b97f4a7c15;
+    z = (z ^ (z >> 30)) * 0xbf58476d1ce4e5b9;
+    z = (z ^ (z >> 27)) * 0x94d049bb133111eb;
+    id = owners_count_ ? kFirst + (z ^ (z >> 31)) / 4 : id + 1;
+  }
+  return id;
 }
 
 void LeaseModel::Execute(const wire::Command& command, const AccessModel& access,
@@ -66,8 +130,7 @@ void LeaseModel::Grant(const wire::Command& command, std::uint64_t clock_us,
     answer.have = id;
     return;
   }
-  if (id == 0) id = (std::uint64_t{1} << 62) + answer.index;
-  while (leases_.contains(id)) ++id;
+  if (id == 0) id = GenerateId(answer.index, clock_us);
   leases_[id] = {ttl_us, clock_us + ttl_us, command.user()};
   wire::WriteResult result;
   result.set_lease(id);

@@ -153,7 +153,8 @@ class RangeExecutor {
     const auto old = before_.find(put.key());
     const bool found = old != before_.end();
     if (!found && (put.keep_value() || put.keep_lease())) throw Refused{Outcome::kKeyNotFound};
-    if (const Outcome attach = context_.CheckAttach(put.lease()); attach != Outcome::kDone) {
+    if (const Outcome attach = context_.CheckAttach(put.lease(), put.key());
+        attach != Outcome::kDone) {
       throw Refused{attach, attach == Outcome::kLeaseNotFound ? put.lease() : 0};
     }
     result.set_count(found ? 1 : 0);
@@ -205,7 +206,11 @@ class RangeExecutor {
     std::vector<KeyAndRecord> records;
     for (const auto& [key, record] : keys) {
       if (!InRange(range, key)) continue;
-      records.emplace_back(key, record);
+      storage::RecordHead& head = records.emplace_back(key, record).second.head;
+      if (context_.has_bounded_work && !context_.history.Covers(key)) {
+        head.create_index = head.mod_index;
+        head.version = 1;
+      }
       visited_bytes_ += key.size() + record.value->size();
     }
     visited_keys_ += records.size();

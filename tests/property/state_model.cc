@@ -19,6 +19,7 @@ constexpr std::uint32_t kRevocationVersion = 8;
 constexpr std::uint32_t kGuardVersion = 9;
 constexpr std::uint32_t kOpeningVersion = 10;
 constexpr std::uint32_t kHistoryVersion = 11;
+constexpr std::uint32_t kBoundedWorkVersion = 12;
 constexpr std::size_t kTokenBytes = 16;
 
 void Reject(Applied& answer, Outcome outcome, std::uint64_t have = 0) {
@@ -58,6 +59,7 @@ Applied StateModel::Answer(const raft::Entry& entry) {
   answer.executed = {entry.index, entry.term};
   if (entry.kind == raft::EntryKind::kConfiguration) {
     feature_version_ = raft::Configuration::Decode(entry.data.view())->feature_version;
+    leases_.set_feature_version(feature_version_);
   }
   if (entry.kind != raft::EntryKind::kCommand) return answer;
   wire::Command command;
@@ -224,6 +226,7 @@ WriteContext StateModel::ContextOf(const wire::Command& command, raft::Index ind
           .clock_us = clock_us_,
           .has_ttls = feature_version_ >= kTtlVersion,
           .has_leases = feature_version_ >= kHistoryVersion,
+          .has_bounded_work = feature_version_ >= kBoundedWorkVersion,
           .history = history_,
           .leases = leases_,
           .user = {command.user(), access_, keys_}};

@@ -46,7 +46,8 @@ class LeaseLookup final : public Lookup {
         .request = request_,
         .access = access != nullptr && access->enforced ? access.get() : nullptr,
         .user = user_,
-        .clock_us = std::max(clock_us_, state->sessions().clock_us)};
+        .clock_us = std::max(clock_us_, state->sessions().clock_us),
+        .features = storage::Features(state->configuration())};
     const auto outcome = storage::ReadLeasePage(*view, query, page_);
     if (outcome) {
       outcome_ = *outcome;

@@ -2,13 +2,16 @@
 
 #include <google/protobuf/arena.h>
 
+#include <algorithm>
 #include <array>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <set>
+#include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "base/bytes.h"
 #include "client/proto/limits.h"
@@ -63,16 +66,25 @@ Result<OperationOutcome> Execute(const wire::DeleteRange& command, const Mutatio
   if (command.max_keys() == 0 || command.max_keys() > wire::kMaxDeleteRangeKeys) {
     return OperationOutcome{.outcome = Outcome::kRejected};
   }
-  Result<std::vector<std::string>> keys =
-      context.keys.Keys(command.first(), command.last(), command.max_keys() + std::size_t{1});
-  if (!keys) return Forward(keys);
+  std::vector<std::pair<std::string, RecordHead>> records;
+  StepBudget step = context.NewStep();
+  const auto add = [&](std::string_view key, const RecordHead& head, std::string_view value) {
+    if (records.size() == command.max_keys() || !step.has_bytes_left()) {
+      result.set_resume(std::string(key));
+      return false;
+    }
+    step.SpendBytes(key.size() + value.size());
+    records.emplace_back(key, head);
+    return true;
+  };
+  QUORATE_RETURN_IF_ERROR(context.keys.ForEach(command.first(), command.last(), add));
   std::size_t deleted = 0;
-  for (std::string& key : *keys) {
-    if (deleted == command.max_keys() || context.keys.StepIsFull()) {
+  for (auto& [key, head] : records) {
+    if (context.keys.StepIsFull()) {
       result.set_resume(std::move(key));
       break;
     }
-    context.touched_bytes += key.size();
+    if (context.features.Has(raft::feature::kBoundedWork)) context.RemoveIndexRows(key, head);
     context.keys.Delete(key);
     ++deleted;
   }
@@ -120,8 +132,8 @@ bool IsBlind(const wire::Command& command, const MutationContext& context) {
 Status ExecuteWrite(const wire::Command& command, const MutationContext& context,
                     Applied& applied) {
   if (IsBlind(command, context)) {
+    if (context.has_leases) QUORATE_RETURN_IF_ERROR(context.DetachFromLease(command.put().key()));
     context.keys.Put(command.put().key(), {.mod_index = applied.index}, command.put().value());
-    context.touched_bytes += command.put().key().size() + command.put().value().size();
     applied.found = true;
     return {};
   }
@@ -219,12 +231,13 @@ Status Dispatch(const wire::Command& command, const MutationContext& context, co
     case wire::Command::kEndSessions:
     case wire::Command::kRevokeSessions:
       return beside.sessions.Execute(command, context.features,
-                                     ShareOf(command, access, context.features), context.keys,
-                                     applied);
+                                     ShareOf(command, access, context.features), context.NewStep(),
+                                     context.keys, applied);
     case wire::Command::kVerify:
       return {};  // the database hashes its state after this entry
     case wire::Command::kExpire:
-      return beside.deadlines.Expire(context.clock_us, context.keys);
+      return beside.deadlines.Expire(context.clock_us, context.features, context.NewStep(),
+                                     context.keys);
     case wire::Command::kChangeAccess:
       ExecuteAccessChange(command, context.keys, beside, applied);
       return {};
@@ -282,7 +295,6 @@ Status ExecuteGuarded(const wire::Command& command, const MutationContext& conte
   const Result<std::optional<Record>> found = context.keys.Get(session.guard_key());
   if (!found) return Forward(found);
   const std::optional<Record>& guard = *found;
-  if (guard) context.touched_bytes += session.guard_key().size() + guard->value.size();
   if (guard && guard->owner == session.id()) {
     return ExecuteIfAllowed(command, context, beside, access, applied);
   }
@@ -323,7 +335,9 @@ Status ExecuteOpening(const wire::Command& command, MutationContext context, Ses
   const Result<bool> admitted = sessions.Admit(first, share, context.keys, applied);
   if (!admitted) return Forward(admitted);
   if (*admitted) QUORATE_RETURN_IF_ERROR(ExecuteWrite(command, context, applied));
-  if (applied.outcome != Outcome::kDone) return sessions.Close(applied.index, context.keys);
+  if (applied.outcome != Outcome::kDone) {
+    return sessions.Close(applied.index, context.NewStep(), context.keys);
+  }
   sessions.Keep(first, context.keys, applied);
   return {};
 }
@@ -359,19 +373,27 @@ Status ExecuteCommand(const wire::Command& command, KeySpace& keys, const Beside
                       Applied& applied) {
   if (command.stamp_us() != 0) beside.sessions.AdvanceClock(command.stamp_us());
   const std::shared_ptr<const AccessPolicy> access = beside.access.Get();
-  VisitBudget visits;
-  LeaseAccess leases(keys, access.get(), command.user(), visits);
+  VisitBudget visits(beside.limits);
+  LeaseAccess leases(keys, {access.get(), command.user(), beside.features}, visits);
+  std::uint64_t copied_bytes = 0;
   const MutationContext context{.keys = keys,
                                 .ttl_expiry = beside.deadlines,
                                 .leases = leases,
                                 .visits = visits,
+                                .limits = beside.limits,
                                 .features = beside.features,
                                 .index = applied.index,
                                 .session = command.session().id(),
                                 .clock_us = beside.sessions.clock_us(),
-                                .touched_bytes = applied.touched_bytes};
+                                .history = beside.history.status(),
+                                .has_leases = !beside.leases.empty(),
+                                .copied_bytes = copied_bytes};
   QUORATE_RETURN_IF_ERROR(ExecuteOnce(command, context, beside, access.get(), applied));
-  applied.touched_bytes += visits.bytes();
+  const Work counted = keys.work();
+  // A range transaction also visits its own staged writes.
+  const std::uint64_t read = std::max<std::uint64_t>(counted.bytes_read, visits.bytes());
+  applied.work.Read(counted.rows_read, read + copied_bytes);
+  applied.work.Write(counted.rows_written, counted.bytes_written);
   return {};
 }
 

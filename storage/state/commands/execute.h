@@ -6,6 +6,7 @@
 //   execute_transaction.h         transactions
 //   execute_range_transaction.h   range transactions, built from the parts in ../ranges/
 //   read_keys.h                   the keys that a command reads, to load them in advance
+//   step_budget.h                 the limits of commands that delete keys in steps
 //   ttl_expiry.h                  expiry of keys that have a time to live
 //   sessions.h                    sessions and the cluster clock
 //   opening_tokens.h              the tokens of writes that open their session
@@ -13,7 +14,8 @@
 //   session_usage.h               per-user limits on sessions
 //   leases.h                      grant, keep-alive, revocation and expiry of leases
 //   lease_rows.h                  the rows that store leases
-//   lease_access.h                who may use a lease
+//   lease_rights.h                who may use a lease, as far as its owner decides that
+//   lease_access.h                who may use a lease, as far as its keys decide that
 //   lease_page.h                  lists leases and their keys
 //   access_control.h              users, roles and permissions
 //   scratch_map.h                 a map for the short-lived data of one command
@@ -39,6 +41,7 @@ struct Beside {
   History& history;
   Leases& leases;
   Features& features;  // Execute() updates it at a configuration entry
+  const WorkLimits& limits = kWorkLimits;
 };
 
 // Parses the entry's command into `scratch`, whose memory is reused. Returns null if the entry is

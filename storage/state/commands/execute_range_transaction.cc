@@ -30,7 +30,8 @@ class RangeExecution {
       : context_(context),
         history_(history),
         state_(context.keys),
-        reader_(state_, context.index - 1, history, context.visits) {}
+        reader_(state_, context.index - 1, history, context.visits,
+                context.features.Has(raft::feature::kBoundedWork)) {}
 
   Checked<> Run(const wire::RangeTransaction& transaction, wire::RangeTransactionResult& result);
   void Commit();
@@ -84,7 +85,7 @@ Checked<> RangeExecution::Run(const wire::RangePut& put, wire::RangeOperationRes
   if (!found) return Forward(found);
   std::optional<Record>& previous = *found;
   if (!previous && (put.keep_value() || put.keep_lease())) return Refuse(Outcome::kKeyNotFound);
-  QUORATE_RETURN_IF_ERROR(context_.leases.CheckAttach(put.lease()));
+  QUORATE_RETURN_IF_ERROR(context_.leases.CheckAttach(put.lease(), put.key()));
   const RecordHead head{.mod_index = context_.index,
                         .deadline_us = context_.DeadlineFor(put.ttl_us()),
                         .lease = previous && put.keep_lease() ? previous->lease : put.lease()};

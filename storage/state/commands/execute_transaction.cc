@@ -16,11 +16,12 @@ namespace {
 // What the operations of one transaction have done so far: the keys see it when all of it is done.
 class Staged final : public KeySpace {
  public:
-  explicit Staged(KeySpace& keys) : keys_(keys) {}
+  Staged(KeySpace& keys, std::uint64_t& copied_bytes) : keys_(keys), copied_bytes_(copied_bytes) {}
 
   Result<std::optional<Record>> Get(std::string_view key) const override {
     const std::optional<Record>* const staged = records_.Find(key);
     if (staged == nullptr) return keys_.Get(key);
+    if (*staged) copied_bytes_ += (*staged)->value.size();
     return *staged;
   }
   Result<std::optional<std::string>> GetRow(std::string_view) const override {
@@ -63,6 +64,7 @@ class Staged final : public KeySpace {
 
  private:
   KeySpace& keys_;
+  std::uint64_t& copied_bytes_;
   ScratchMap<std::optional<Record>> records_;
   ScratchMap<std::optional<std::string>> rows_;
 };
@@ -95,7 +97,7 @@ Result<OperationOutcome> Execute(const wire::Operation& operation, const Mutatio
   if (operation.operation_case() != wire::Operation::kGet) {
     return OperationOutcome{.outcome = Outcome::kRejected};
   }
-  Result<std::optional<Record>> present = change.Read(operation.get());
+  Result<std::optional<Record>> present = change.keys.Get(operation.get());
   if (!present) return Forward(present);
   OperationOutcome part{.found = present->has_value()};
   if (*present) {
@@ -112,13 +114,13 @@ Result<OperationOutcome> Execute(const wire::Transaction& command, const Mutatio
   if (!WellFormed(command)) return OperationOutcome{.outcome = Outcome::kRejected};
   bool holds = true;
   for (const wire::Compare& compare : command.compare()) {
-    const Result<std::optional<Record>> present = change.Read(compare.key());
+    const Result<std::optional<Record>> present = change.keys.Get(compare.key());
     if (!present) return Forward(present);
     const std::optional<bool> one = Holds(compare, *present);
     if (!one) return OperationOutcome{.outcome = Outcome::kNotANumber, .have = (*present)->mod_index};
     holds = holds && *one;
   }
-  Staged staged(change.keys);
+  Staged staged(change.keys, change.copied_bytes);
   const MutationContext inside = change.With(staged);
   std::size_t bytes = 0;
   for (const wire::Operation& operation : holds ? command.then() : command.otherwise()) {

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "client/proto/limits.h"
+#include "raft/injected_bugs.h"
 #include "storage/state/commands/sessions.h"
 
 namespace quorate::storage {
@@ -62,23 +63,25 @@ bool ComparisonHolds(const wire::CompareAndSet& command, const std::optional<Rec
 Result<OperationOutcome> Execute(const wire::Put& command, const MutationContext& context) {
   if (!HasValidLifetime(command, context)) return FailedWith(Outcome::kRejected);
   const std::uint64_t lease = context.LeaseOf(command);
-  if (const Checked<> usable = context.leases.CheckAttach(lease); !usable) {
+  if (const Checked<> usable = context.leases.CheckAttach(lease, command.key()); !usable) {
     return ToOperationOutcome(usable);
   }
   OperationOutcome result;
   if (ReadsOldRecord(command) || lease != 0) {
-    RecordLookup current = context.Read(command.key());
+    RecordLookup current = context.keys.Get(command.key());
     if (!current) return Forward(current);
     RemoveIndexRows(command.key(), *current, context);
     result.found = current->has_value();
     if (command.return_previous()) TakePrevious(*current, result);
+  } else {
+    QUORATE_RETURN_IF_ERROR(context.DetachFromLease(command.key()));
   }
   context.Write(command.key(), HeadOf(command, context), command.value());
   return result;
 }
 
 Result<OperationOutcome> Execute(const wire::Delete& command, const MutationContext& context) {
-  RecordLookup current = context.Read(command.key());
+  RecordLookup current = context.keys.Get(command.key());
   if (!current) return Forward(current);
   if (!*current) return FailedWith(Outcome::kNotFound);
   RemoveIndexRows(command.key(), *current, context);
@@ -94,7 +97,7 @@ Result<OperationOutcome> Execute(const wire::CompareAndSet& command,
       command.expect_case() == wire::CompareAndSet::EXPECT_NOT_SET) {
     return FailedWith(Outcome::kRejected);
   }
-  const RecordLookup current = context.Read(command.key());
+  const RecordLookup current = context.keys.Get(command.key());
   if (!current) return Forward(current);
   if (!ComparisonHolds(command, *current)) {
     OperationOutcome result =
@@ -102,7 +105,8 @@ Result<OperationOutcome> Execute(const wire::CompareAndSet& command,
     result.found = current->has_value();
     return result;
   }
-  if (const Checked<> usable = context.leases.CheckAttach(context.LeaseOf(command)); !usable) {
+  if (const Checked<> usable = context.leases.CheckAttach(context.LeaseOf(command), command.key());
+      !usable) {
     return ToOperationOutcome(usable);
   }
   RemoveIndexRows(command.key(), *current, context);
@@ -111,7 +115,7 @@ Result<OperationOutcome> Execute(const wire::CompareAndSet& command,
 }
 
 Result<OperationOutcome> Execute(const wire::Touch& command, const MutationContext& context) {
-  const RecordLookup current = context.Read(command.key());
+  const RecordLookup current = context.keys.Get(command.key());
   if (!current) return Forward(current);
   if (!*current) return FailedWith(Outcome::kNotFound);
   RemoveIndexRows(command.key(), *current, context);
@@ -122,7 +126,7 @@ Result<OperationOutcome> Execute(const wire::Touch& command, const MutationConte
 }
 
 Result<OperationOutcome> Execute(const wire::Increment& command, const MutationContext& context) {
-  const RecordLookup current = context.Read(command.key());
+  const RecordLookup current = context.keys.Get(command.key());
   if (!current) return Forward(current);
   const std::optional<std::int64_t> number = NumericValue(*current);
   if (!number) return FailedWith(Outcome::kNotANumber, (*current)->mod_index);
@@ -138,7 +142,7 @@ Result<OperationOutcome> Execute(const wire::Increment& command, const MutationC
 
 // Every node must decide alike, so the limit kMaxValueBytes can never change here.
 Result<OperationOutcome> Execute(const wire::Append& command, const MutationContext& context) {
-  RecordLookup current = context.Read(command.key());
+  RecordLookup current = context.keys.Get(command.key());
   if (!current) return Forward(current);
   const bool found = current->has_value();
   std::string value = found ? std::move((*current)->value) : std::string();
@@ -167,15 +171,18 @@ std::optional<Result<OperationOutcome>> ExecuteOneOf(const Message& message,
 
 }  // namespace
 
-RecordLookup MutationContext::Read(std::string_view key) const {
-  RecordLookup current = keys.Get(key);
-  touched_bytes += key.size() + (current && *current ? (*current)->value.size() : 0);
-  return current;
+Status MutationContext::DetachFromLease(std::string_view key) const {
+  if (!has_leases || !features.Has(raft::feature::kBoundedWork) || !history.Covers(key)) return {};
+  QUORATE_INJECTED_BUG(kBlindPutUnderPrefix) return {};
+  const RecordLookup found = keys.Get(key);
+  if (!found) return Forward(found);
+  const std::optional<Record>& record = *found;
+  if (record && record->lease != 0) keys.DeleteRow(lease_rows::Key(record->lease, key));
+  return {};
 }
 
 void MutationContext::Write(std::string_view key, const RecordHead& head,
                             std::string_view value) const {
-  touched_bytes += key.size() + value.size();
   keys.Put(key, head, value);
   if (head.owner != 0) keys.PutRow(Sessions::AttachedRow(head.owner, key), {});
   if (head.deadline_us != 0) ttl_expiry.Add(head.deadline_us, key, keys);

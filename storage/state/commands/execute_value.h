@@ -9,6 +9,7 @@
 #include "client/proto/wire.pb.h"
 #include "storage/state/commands/features.h"
 #include "storage/state/commands/lease_access.h"
+#include "storage/state/commands/step_budget.h"
 #include "storage/state/commands/ttl_expiry.h"
 #include "storage/state/key_space.h"
 
@@ -18,16 +19,20 @@ namespace quorate::storage {
 struct MutationContext {
   KeySpace& keys;
   TtlExpiry& ttl_expiry;
-  LeaseAccess& leases;           // sees the state before the command
-  VisitBudget& visits;           // shared with `leases`
-  Features features;             // at the command's log index
-  raft::Index index = 0;         // the command's log index, the mod_index of its writes
-  std::uint64_t session = 0;     // the command's session, or 0
-  std::uint64_t clock_us = 0;    // the cluster clock when the command is executed
-  std::uint64_t& touched_bytes;  // Applied::touched_bytes
+  LeaseAccess& leases;  // sees the state before the command
+  VisitBudget& visits;  // shared with `leases`
+  const WorkLimits& limits;
+  Features features;           // at the command's log index
+  raft::Index index = 0;       // the command's log index, the mod_index of its writes
+  std::uint64_t session = 0;   // the command's session, or 0
+  std::uint64_t clock_us = 0;  // the cluster clock when the command is executed
+  const HistoryStatus& history;
+  bool has_leases = false;      // any lease exists
+  std::uint64_t& copied_bytes;  // of values that never reach the key space, which counts the rest
 
-  // Calls keys.Get() and adds the bytes read to touched_bytes.
-  Result<std::optional<Record>> Read(std::string_view key) const;
+  // Removes the key's row in its lease before a put that need not read the record. It does so only
+  // if the key has history, where the record is read anyway.
+  Status DetachFromLease(std::string_view key) const;
   // Writes a record, and the rows that index it by session, deadline and lease.
   void Write(std::string_view key, const RecordHead& head, std::string_view value) const;
   // Removes those rows of a record that is about to be replaced or deleted.
@@ -41,9 +46,11 @@ struct MutationContext {
   std::uint64_t DeadlineFor(std::uint64_t ttl_us) const {
     return TtlExpiry::DeadlineFor(features, clock_us, ttl_us);
   }
+  StepBudget NewStep() const { return {features, limits}; }
   // The same command, working on `other` instead of `keys`.
   MutationContext With(KeySpace& other) const {
-    return {other, ttl_expiry, leases, visits, features, index, session, clock_us, touched_bytes};
+    return {other, ttl_expiry, leases,   visits,  limits,     features,
+            index, session,    clock_us, history, has_leases, copied_bytes};
   }
 };
 

@@ -1,7 +1,5 @@
 #include "storage/state/commands/lease_access.h"
 
-#include <algorithm>
-#include <iterator>
 #include <memory>
 #include <string>
 #include <utility>
@@ -9,10 +7,6 @@
 #include "base/bytes.h"
 
 namespace quorate::storage {
-
-bool LeaseAccess::restricted() const {
-  return access_ != nullptr && access_->enforced && !access_->IsAdmin(user_);
-}
 
 Checked<Lease> LeaseAccess::FindLive(std::uint64_t id) const {
   Result<std::optional<Lease>> found = lease_rows::Find(state_, id);
@@ -30,58 +24,74 @@ Checked<Lease> LeaseAccess::FindToUse(std::uint64_t id) {
 
 Checked<Lease> LeaseAccess::FindToRevoke(std::uint64_t id) {
   Checked<Lease> lease = FindLive(id);
-  if (lease) QUORATE_RETURN_IF_ERROR(CheckWritesAllKeys(*lease));
+  if (lease && restricted()) {
+    QUORATE_RETURN_IF_ERROR(CheckWritesAllKeys(*lease, rights_.UseOf(lease->owner)));
+  }
   return lease;
 }
 
 Checked<> LeaseAccess::CheckUse(const Lease& lease) {
-  return Owns(lease) ? Checked<>() : CheckWritesAllKeys(lease);
+  const LeaseUse use = rights_.UseOf(lease.owner);
+  return use == LeaseUse::kAlways ? Checked<>() : CheckWritesAllKeys(lease, use);
 }
 
-Checked<> LeaseAccess::CheckAttach(std::uint64_t id) {
-  if (id == 0 || attachable_.contains(id)) return {};
-  QUORATE_RETURN_IF_ERROR(FindToUse(id));
-  attachable_.insert(id);
+Checked<> LeaseAccess::CheckAttach(std::uint64_t id, std::string_view key) {
+  if (id == 0) return {};
+  auto usable = usable_owners_.find(id);
+  if (usable == usable_owners_.end()) {
+    Checked<Lease> lease = FindToUse(id);
+    if (!lease) return Forward(lease);
+    usable = usable_owners_.emplace(id, std::move(lease->owner)).first;
+  }
+  if (!rights_.MayHoldKey(usable->second, key)) return Refuse(Outcome::kDenied);
   return {};
 }
 
 // One seek skips all keys under a granted prefix, so the work does not grow with their number.
-Checked<> LeaseAccess::CheckWritesAllKeys(const Lease& lease) {
-  if (!restricted()) return {};
-  if (!writable_) writable_ = access_->GrantedPrefixes(user_, Permission::kWrite);
-  const std::vector<std::string_view>& prefixes = *writable_;
-  if (prefixes.empty() && !Owns(lease)) return Refuse(Outcome::kDenied);
+Checked<> LeaseAccess::CheckWritesAllKeys(const Lease& lease, LeaseUse use) {
+  if (use == LeaseUse::kNever) return Refuse(Outcome::kDenied);
+  bool needs_key = use == LeaseUse::kIfHasKeysAllWritable;
   const Result<std::unique_ptr<Cursor>> opened = lease_rows::KeysFrom(state_, lease.id, {});
   if (!opened) return Forward(opened);
   Cursor& rows = **opened;
   while (rows.Valid()) {
     const std::string_view key = lease_rows::KeyAt(rows);
-    const auto above = std::upper_bound(prefixes.begin(), prefixes.end(), key);
-    if (above != prefixes.begin() && key.starts_with(*std::prev(above))) {
+    const std::optional<std::string_view> granted = FindPrefixOf(key, rights_.Writable());
+    if (granted && !needs_key) {
       budget_.Spend(key.size());
-      const std::string end = PrefixEnd(*std::prev(above));
+      const std::string end = PrefixEnd(*granted);
       if (end.empty()) break;
       rows.Seek(lease_rows::Key(lease.id, end));
     } else {
       const Result<std::optional<RecordHead>> head = ReadAttached(state_, lease.id, key, budget_);
       if (!head) return Forward(head);
-      if (head->has_value()) return Refuse(Outcome::kDenied);
+      if (head->has_value() && !granted) return Refuse(Outcome::kDenied);
+      needs_key = needs_key && !head->has_value();
       rows.Next();
     }
     QUORATE_RETURN_IF_ERROR(budget_.Check());
   }
   QUORATE_RETURN_IF_ERROR(rows.status());
+  if (needs_key) return Refuse(Outcome::kDenied);
   return {};
+}
+
+Result<AttachedRecord> ReadAttached(const ReadableState& state, std::uint64_t id,
+                                    std::string_view key) {
+  const Result<std::optional<Record>> found = state.Get(key);
+  if (!found) return Forward(found);
+  const std::optional<Record>& record = *found;
+  AttachedRecord read{std::nullopt, key.size() + (record ? record->value.size() : 0)};
+  if (record && record->lease == id) read.head = *record;
+  return read;
 }
 
 Result<std::optional<RecordHead>> ReadAttached(const ReadableState& state, std::uint64_t id,
                                                std::string_view key, VisitBudget& budget) {
-  const Result<std::optional<Record>> found = state.Get(key);
-  if (!found) return Forward(found);
-  const std::optional<Record>& record = *found;
-  budget.Spend(key.size() + (record ? record->value.size() : 0));
-  if (!record || record->lease != id) return std::nullopt;
-  return std::optional<RecordHead>(*record);
+  const Result<AttachedRecord> read = ReadAttached(state, id, key);
+  if (!read) return Forward(read);
+  budget.Spend(read->bytes);
+  return read->head;
 }
 
 }  // namespace quorate::storage

@@ -1,17 +1,18 @@
 // Finds leases on behalf of a user, and applies the permission rules that depend on their keys.
 //
-// Revoking a lease deletes its keys, so it needs write permission on all of them. Any other use
-// needs the same, unless the user is the lease's owner. A user without any write permission can use
-// only their own leases.
+// lease_rights.h says when a user may use a lease. Revoking it deletes its keys, so that also needs
+// write permission on all of them, even for the owner.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
+#include <map>
 #include <optional>
-#include <set>
+#include <string>
 #include <string_view>
-#include <vector>
+#include <utility>
 
-#include "storage/state/commands/access_control.h"
+#include "storage/state/commands/lease_rights.h"
 #include "storage/state/commands/lease_rows.h"
 #include "storage/state/ranges/visit_budget.h"
 
@@ -21,35 +22,35 @@ namespace quorate::storage {
 // kTooMuchVisited.
 class LeaseAccess {
  public:
-  // A null `access` allows everything.
-  LeaseAccess(const ReadableState& state, const AccessPolicy* access, std::string_view user,
-              VisitBudget& budget)
-      : state_(state), access_(access), user_(user), budget_(budget) {}
+  LeaseAccess(const ReadableState& state, LeaseRights rights, VisitBudget& budget)
+      : state_(state), rights_(std::move(rights)), budget_(budget) {}
 
-  // False for administrators, and while access control is off.
-  bool restricted() const;
+  bool restricted() const { return rights_.restricted(); }
 
   Checked<Lease> FindToUse(std::uint64_t id);
   Checked<Lease> FindToRevoke(std::uint64_t id);
   Checked<> CheckUse(const Lease& lease);
-  // Like FindToUse(), but checks each lease only once. An id of 0 means no lease, and passes.
-  Checked<> CheckAttach(std::uint64_t id);
+  // Checks each lease only once, but every key. An id of 0 means no lease, and passes.
+  Checked<> CheckAttach(std::uint64_t id, std::string_view key);
 
  private:
   Checked<Lease> FindLive(std::uint64_t id) const;
-  bool Owns(const Lease& lease) const { return !user_.empty() && lease.owner == user_; }
-  Checked<> CheckWritesAllKeys(const Lease& lease);
+  Checked<> CheckWritesAllKeys(const Lease& lease, LeaseUse use);
 
   const ReadableState& state_;
-  const AccessPolicy* const access_;
-  const std::string_view user_;
+  LeaseRights rights_;
   VisitBudget& budget_;
-  std::optional<std::vector<std::string_view>> writable_;  // prefixes, listed when first needed
-  std::set<std::uint64_t> attachable_;
+  std::map<std::uint64_t, std::string> usable_owners_;  // by the id of a lease that has passed
 };
 
-// Reads the record that a row of the lease names, and counts it. Returns its head if it is still
-// attached to that lease. The caller checks the budget.
+// The record that a row of a lease names.
+struct AttachedRecord {
+  std::optional<RecordHead> head;  // nullopt if the key is no longer attached to that lease
+  std::size_t bytes = 0;           // of the key and the value that were read
+};
+Result<AttachedRecord> ReadAttached(const ReadableState& state, std::uint64_t id,
+                                    std::string_view key);
+// Also counts the record, and returns its head. The caller checks the budget.
 Result<std::optional<RecordHead>> ReadAttached(const ReadableState& state, std::uint64_t id,
                                                std::string_view key, VisitBudget& budget);
 

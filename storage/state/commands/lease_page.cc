@@ -37,7 +37,7 @@ Status ListLeases(const ReadableState& state, const LeaseQuery& query, wire::Lea
   if (!opened) return Forward(opened);
   Cursor& heads = **opened;
   VisitBudget examined;
-  LeaseAccess access(state, query.access, query.user, examined);
+  LeaseAccess access(state, {query.access, query.user, query.features}, examined);
   for (; heads.Valid() && !FillsLeasePage(examined); heads.Next()) {
     const Result<Lease> lease = lease_rows::HeadAt(heads);
     if (!lease) return Forward(lease);
@@ -81,7 +81,7 @@ Status ListLeaseKeys(const ReadableState& state, const wire::LeaseRequest& reque
 Checked<> DescribeLease(const ReadableState& state, const LeaseQuery& query,
                         wire::LeasePage& page) {
   VisitBudget budget;
-  LeaseAccess access(state, query.access, query.user, budget);
+  LeaseAccess access(state, {query.access, query.user, query.features}, budget);
   const Checked<Lease> lease = access.FindToUse(query.request.id());
   if (!lease) return Forward(lease);
   AddLease(*lease, query.clock_us, page);

@@ -6,6 +6,7 @@
 
 #include "client/proto/wire.pb.h"
 #include "storage/state/commands/access_control.h"
+#include "storage/state/commands/features.h"
 #include "storage/state/readable_state.h"
 
 namespace quorate::storage {
@@ -15,6 +16,7 @@ struct LeaseQuery {
   const AccessPolicy* access = nullptr;  // null: everything is allowed
   std::string_view user{};
   std::uint64_t clock_us = 0;  // the cluster clock, for remaining_us
+  Features features{};
 };
 
 // Fills `page` with the leases and keys that the user may see. Returns kDone, or for a request with

@@ -19,22 +19,6 @@ std::string Numbered(std::string_view prefix, std::uint64_t number) {
   return name;
 }
 
-Result<Lease> DecodeLease(std::uint64_t id, std::string_view stored) {
-  Lease lease{.id = id};
-  std::uint64_t ended = 0;
-  std::uint64_t owner_bytes = 0;
-  for (std::uint64_t* const field : {&lease.ttl_us, &lease.deadline_us, &ended, &owner_bytes}) {
-    const std::optional<std::uint64_t> number = TakeVarint(stored);
-    if (!number) return FailForm();
-    *field = *number;
-  }
-  if (owner_bytes > stored.size()) return FailForm();
-  lease.ended = ended != 0;
-  lease.owner = stored.substr(0, owner_bytes);
-  lease.next_key = stored.substr(owner_bytes);
-  return lease;
-}
-
 }  // namespace
 
 std::string Due(std::uint64_t deadline_us, std::uint64_t id) {
@@ -59,12 +43,28 @@ std::string Encode(const Lease& lease) {
   return stored.append(lease.owner).append(lease.next_key);
 }
 
+Result<Lease> Decode(std::uint64_t id, std::string_view stored) {
+  Lease lease{.id = id};
+  std::uint64_t ended = 0;
+  std::uint64_t owner_bytes = 0;
+  for (std::uint64_t* const field : {&lease.ttl_us, &lease.deadline_us, &ended, &owner_bytes}) {
+    const std::optional<std::uint64_t> number = TakeVarint(stored);
+    if (!number) return FailForm();
+    *field = *number;
+  }
+  if (owner_bytes > stored.size()) return FailForm();
+  lease.ended = ended != 0;
+  lease.owner = stored.substr(0, owner_bytes);
+  lease.next_key = stored.substr(owner_bytes);
+  return lease;
+}
+
 Result<std::optional<Lease>> Find(const ReadableState& state, std::uint64_t id) {
   const Result<std::optional<std::string>> row = state.GetRow(Head(id));
   if (!row) return Forward(row);
   const std::optional<std::string>& stored = *row;
   if (!stored) return std::nullopt;
-  return DecodeLease(id, *stored);
+  return Decode(id, *stored);
 }
 
 Result<std::unique_ptr<Cursor>> DueFrom(const ReadableState& state, std::uint64_t deadline_us) {
@@ -83,7 +83,7 @@ Result<std::unique_ptr<Cursor>> HeadsFrom(const ReadableState& state, std::uint6
 
 Result<Lease> HeadAt(const Cursor& cursor) {
   std::string_view name = cursor.key().substr(kLeaseHeadRows.size());
-  return DecodeLease(ConsumeOrdered(name).value_or(0), cursor.stored());
+  return Decode(ConsumeOrdered(name).value_or(0), cursor.stored());
 }
 
 Result<std::unique_ptr<Cursor>> KeysFrom(const ReadableState& state, std::uint64_t id,

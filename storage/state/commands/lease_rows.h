@@ -7,8 +7,9 @@
 //   lease/key/ID KEY         empty; the key was attached to the lease and may still be
 //   lease/owner/USER         varint: the leases that the user has granted
 //
-// Numbers in names are encoded as in ordered_number.h. A put without a lease and a DeleteRange do
-// not read the old record, so they leave its row behind. The lease in the record is authoritative.
+// Numbers in names are encoded as in ordered_number.h. A plain put of a key without history does
+// not read the old record, so it leaves a stale row behind. The lease in the record is
+// authoritative.
 #pragma once
 
 #include <cstdint>
@@ -40,6 +41,7 @@ std::string Key(std::uint64_t id, std::string_view key);
 std::string Owner(std::string_view user);
 
 std::string Encode(const Lease& lease);
+Result<Lease> Decode(std::uint64_t id, std::string_view stored);
 // Also returns a lease that has ended.
 Result<std::optional<Lease>> Find(const ReadableState& state, std::uint64_t id);
 

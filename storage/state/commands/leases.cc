@@ -30,13 +30,13 @@ struct LeaseRemoval {
 
 namespace {
 
-// These decide what commands do, so they can never change.
+// This decides what commands do, so it can never change.
 constexpr std::uint64_t kFirstGeneratedLeaseId = std::uint64_t{1} << 62;
-constexpr std::size_t kMaxExpiredLeases = 1'000;  // by one command
 
 constexpr std::uint64_t kNoLeaseDeadline = std::numeric_limits<std::uint64_t>::max();
 
-// Returns the first free id from `first` on, unless more than wire::kMaxVisitedKeys are taken.
+// Before raft::feature::kBoundedWork: returns the first free id from `first` on, unless more than
+// wire::kMaxVisitedKeys are taken.
 Checked<std::uint64_t> FindFreeLeaseId(const ReadableState& state, std::uint64_t first) {
   const Result<std::unique_ptr<Cursor>> opened = lease_rows::HeadsFrom(state, first);
   if (!opened) return Forward(opened);
@@ -49,12 +49,30 @@ Checked<std::uint64_t> FindFreeLeaseId(const ReadableState& state, std::uint64_t
   return id;
 }
 
+// The ids come from SplitMix64. Its seed includes the clock, so that a user cannot take them all in
+// advance. They stay below 2^63, because etcd's ids are signed.
+Checked<std::uint64_t> ProbeLeaseIds(const MutationContext& context) {
+  std::uint64_t seed = (context.index << 32) + context.clock_us;
+  std::uint64_t id = 0;
+  for (std::uint64_t probe = 0; probe < kMaxLeaseIdProbes; ++probe) {
+    seed += 0x9e3779b97f4a7c15;
+    std::uint64_t bits = (seed ^ (seed >> 30)) * 0xbf58476d1ce4e5b9;
+    bits = (bits ^ (bits >> 27)) * 0x94d049bb133111eb;
+    id = kFirstGeneratedLeaseId | ((bits ^ (bits >> 31)) >> 2);
+    const Result<std::optional<Lease>> existing = lease_rows::Find(context.keys, id);
+    if (!existing) return Forward(existing);
+    if (!existing->has_value()) return id;
+  }
+  return Refuse(Outcome::kLeaseExists, id);
+}
+
 Checked<std::uint64_t> ChooseLeaseId(std::uint64_t requested, const MutationContext& context) {
   const std::uint64_t id = requested != 0 ? requested : kFirstGeneratedLeaseId + context.index;
   const Result<std::optional<Lease>> existing = lease_rows::Find(context.keys, id);
   if (!existing) return Forward(existing);
   if (!existing->has_value()) return id;
   if (requested != 0) return Refuse(Outcome::kLeaseExists, id);
+  if (context.features.Has(raft::feature::kBoundedWork)) return ProbeLeaseIds(context);
   return FindFreeLeaseId(context.keys, id);
 }
 
@@ -78,22 +96,32 @@ void WriteOwnedLeases(std::string_view owner, std::uint64_t count, KeySpace& row
   rows.PutRow(lease_rows::Owner(owner), stored);
 }
 
-Result<LeaseRemoval> PlanRemoval(Lease lease, const ReadableState& state, VisitBudget& budget) {
-  const auto opened = lease_rows::KeysFrom(state, lease.id, lease.next_key);
+// Leaves the keys to a later step, in which they may all fit.
+void KeepOnlyStaleRows(LeaseRemoval& removal) {
+  const auto is_attached = [](const LeaseRemoval::Row& row) { return row.head.has_value(); };
+  const auto first = std::ranges::find_if(removal.rows, is_attached);
+  if (first != removal.rows.end()) removal.next_key = first->key;
+  std::erase_if(removal.rows, is_attached);
+}
+
+Result<LeaseRemoval> PlanRemoval(Lease lease, const MutationContext& context, VisitBudget& budget) {
+  const auto opened = lease_rows::KeysFrom(context.keys, lease.id, lease.next_key);
   if (!opened) return Forward(opened);
   LeaseRemoval removal{std::move(lease)};
   Cursor& rows = **opened;
   for (; rows.Valid(); rows.Next()) {
     const std::string_view key = lease_rows::KeyAt(rows);
-    const auto head = ReadAttached(state, removal.lease.id, key, budget);
-    if (!head) return Forward(head);
-    if (!budget.Check()) {
+    const Result<AttachedRecord> read = ReadAttached(context.keys, removal.lease.id, key);
+    if (!read) return Forward(read);
+    const bool outdated = !read->head && context.features.Has(raft::feature::kBoundedWork);
+    if (!(outdated ? budget.SpendOutdated(1, read->bytes) : budget.Spend(read->bytes))) {
       removal.next_key = key;
       break;
     }
-    removal.rows.push_back({std::string(key), *head});
+    removal.rows.push_back({std::string(key), read->head});
   }
   QUORATE_RETURN_IF_ERROR(rows.status());
+  if (budget.too_many_outdated()) KeepOnlyStaleRows(removal);
   return removal;
 }
 
@@ -189,10 +217,9 @@ Checked<> Leases::Revoke(std::uint64_t id, const MutationContext& context,
                          wire::WriteResult& result) {
   Checked<Lease> lease = context.leases.FindToRevoke(id);
   if (!lease) return Forward(lease);
-  VisitBudget budget;
-  const Result<LeaseRemoval> removal = PlanRemoval(std::move(*lease), context.keys, budget);
+  VisitBudget budget(context.limits);
+  const Result<LeaseRemoval> removal = PlanRemoval(std::move(*lease), context, budget);
   if (!removal) return Forward(removal);
-  context.touched_bytes += budget.bytes();
   result.set_deleted(DeleteLeasedKeys(*removal, context));
   QUORATE_RETURN_IF_ERROR(End(*removal, context));
   WriteCount(context.keys);
@@ -206,14 +233,14 @@ Result<std::vector<LeaseRemoval>> Leases::PlanExpiry(const MutationContext& cont
   if (!opened) return Forward(opened);
   Cursor& rows = **opened;
   std::vector<LeaseRemoval> removals;
-  for (; rows.Valid() && removals.size() < kMaxExpiredLeases; rows.Next()) {
+  for (; rows.Valid() && removals.size() < context.limits.step_keys; rows.Next()) {
     const lease_rows::DueLease due = lease_rows::DueAt(rows);
     if (due.deadline_us > context.clock_us || !context.visits.Check()) break;
     Result<std::optional<Lease>> found = lease_rows::Find(context.keys, due.id);
     if (!found) return Forward(found);
     std::optional<Lease>& lease = *found;
     if (!lease) return FailForm();
-    Result<LeaseRemoval> removal = PlanRemoval(std::move(*lease), context.keys, context.visits);
+    Result<LeaseRemoval> removal = PlanRemoval(std::move(*lease), context, context.visits);
     if (!removal) return Forward(removal);
     if (removal->next_key && !removals.empty()) break;
     removals.push_back(std::move(*removal));

@@ -2,7 +2,8 @@
 //
 // A lease lives until a RevokeLease or ExpireLeases command ends it, so a keep-alive that arrives
 // after the deadline but before that command still renews it. Its keys are deleted at one index if
-// they fit the visit limits, and otherwise in further steps. Until the last step, the lease is not
+// they fit the visit limits, and otherwise in further steps. If it has too many stale
+// rows (lease_rows.h), earlier steps remove only those. Until the last step, the lease is not
 // found, but its id is taken and it counts towards the limits.
 #pragma once
 
@@ -16,6 +17,9 @@
 #include "storage/state/ranges/refusal.h"
 
 namespace quorate::storage {
+
+// The ids that a grant tries after its first choice, from raft::feature::kBoundedWork on.
+inline constexpr std::uint64_t kMaxLeaseIdProbes = 8;
 
 struct LeaseRemoval;
 struct MutationContext;

@@ -117,17 +117,19 @@ std::string Sessions::AttachedRow(std::uint64_t id, std::string_view key) {
   return Name(kAttached, id).append(key);
 }
 
-Status Sessions::RemoveRow(std::string_view row, KeySpace& keys) {
+Result<std::size_t> Sessions::RemoveRow(std::string_view row, KeySpace& keys) {
+  std::size_t bytes = 0;
   if (row.starts_with(kAttached)) {
     std::string_view key = row.substr(kAttached.size());
     if (const auto id = ConsumeOrdered(key)) {
       const Result<std::optional<Record>> record = keys.Get(key);
       if (!record) return Forward(record);
+      bytes = key.size() + (*record ? (*record)->value.size() : 0);
       if (*record && (*record)->owner == *id) keys.Delete(key);
     }
   }
   keys.DeleteRow(row);
-  return {};
+  return bytes;
 }
 
 void Sessions::Clear() {
@@ -318,7 +320,6 @@ Result<bool> Sessions::Admit(const wire::SessionRef& ref, Share share, KeySpace&
       if (!*row) return FailForm();
       applied.result = std::move(**row);
     }
-    applied.touched_bytes = applied.result.size();
     return false;
   }
   QUORATE_INJECTED_BUG(kDedupeByHighestSeq) {
@@ -371,8 +372,7 @@ void Sessions::Claim(std::uint64_t id, std::string_view user) {
 // Open, keep, close, end.
 
 Status Sessions::Execute(const wire::Command& command, Features features, Share share,
-                         KeySpace& keys, Applied& applied) {
-  std::size_t budget = kMaxEndedKeys;
+                         StepBudget step, KeySpace& keys, Applied& applied) {
   switch (command.operation_case()) {
     case wire::Command::kOpenSession: {
       const std::uint64_t ttl_us = command.open_session().ttl_us();
@@ -380,7 +380,7 @@ Status Sessions::Execute(const wire::Command& command, Features features, Share 
       return {};
     }
     case wire::Command::kRevokeSessions:
-      return Revoke(command.revoke_sessions(), features, keys, applied);
+      return Revoke(command.revoke_sessions(), features, step, keys, applied);
     case wire::Command::kKeepSession: {
       const std::uint64_t id = command.keep_session().id();
       Session* session = FindOpen(id);
@@ -396,21 +396,14 @@ Status Sessions::Execute(const wire::Command& command, Features features, Share 
       const std::string& token = command.close_session().token();
       const std::uint64_t id = command.close_session().id();
       if (features.Has(raft::feature::kOpeningWrites) && !token.empty()) {
-        return CloseByToken(token, id != 0, keys, applied);
+        return CloseByToken(token, id != 0, step, keys, applied);
       }
-      if (FindOpen(id) != nullptr) return Close(id, keys);
+      if (FindOpen(id) != nullptr) return Close(id, step, keys);
       Refuse(applied, Outcome::kSessionExpired);
       return {};
     }
     case wire::Command::kEndSessions:
-      for (const std::uint64_t id : command.end_sessions().id()) {
-        const auto it = table_.find(id);
-        if (it == table_.end()) continue;
-        if (!it->second.ended && it->second.deadline_us > clock_us_) continue;  // kept meanwhile
-        QUORATE_RETURN_IF_ERROR(End(id, keys, budget));
-        if (budget == 0) break;
-      }
-      return {};
+      return EndDue(command.end_sessions(), features, step, keys);
     default:
       Refuse(applied, Outcome::kRejected);
       return {};
@@ -447,26 +440,42 @@ bool Sessions::OpenWithToken(const wire::Command& command, Share share, KeySpace
   return true;
 }
 
-Status Sessions::Close(std::uint64_t id, KeySpace& keys) {
-  std::size_t budget = kMaxEndedKeys;
-  return End(id, keys, budget);
+Status Sessions::Close(std::uint64_t id, StepBudget step, KeySpace& keys) {
+  return End(id, keys, step);
 }
 
-Status Sessions::CloseByToken(std::string_view token, bool was_open, KeySpace& keys,
-                              Applied& applied) {
+Status Sessions::EndDue(const wire::EndSessions& due, Features features, StepBudget step,
+                        KeySpace& keys) {
+  const auto has_row = [](const SessionResponse& one) { return one.long_bytes != 0; };
+  for (const std::uint64_t id : due.id()) {
+    const auto it = table_.find(id);
+    if (it == table_.end()) continue;
+    if (!it->second.ended && it->second.deadline_us > clock_us_) continue;  // kept meanwhile
+    const auto result_rows = std::ranges::count_if(it->second.answers.all(), has_row);
+    QUORATE_RETURN_IF_ERROR(End(id, keys, step));
+    if (features.Has(raft::feature::kBoundedWork)) {
+      step.SpendKeys(static_cast<std::size_t>(result_rows));
+    }
+    if (step.keys_left() == 0) break;
+  }
+  return {};
+}
+
+Status Sessions::CloseByToken(std::string_view token, bool was_open, StepBudget step,
+                              KeySpace& keys, Applied& applied) {
   if (token.size() != wire::kOpeningTokenBytes) {
     Refuse(applied, Outcome::kRejected);
     return {};
   }
   tokens_.Cancel(token, applied.index, keys);
   const std::uint64_t id = tokens_.SessionOf(token);
-  if (FindOpen(id) != nullptr) return Close(id, keys);
+  if (FindOpen(id) != nullptr) return Close(id, step, keys);
   if (was_open) Refuse(applied, Outcome::kSessionExpired);
   return {};
 }
 
-Status Sessions::Revoke(const wire::RevokeSessions& revoke, Features features, KeySpace& keys,
-                        Applied& applied) {
+Status Sessions::Revoke(const wire::RevokeSessions& revoke, Features features, StepBudget step,
+                        KeySpace& keys, Applied& applied) {
   if (!features.Has(raft::feature::kSessionShares)) {
     Refuse(applied, Outcome::kRejected);
     return {};
@@ -477,10 +486,9 @@ Status Sessions::Revoke(const wire::RevokeSessions& revoke, Features features, K
     const bool owned = !revoke.owner().empty() && session.user == revoke.owner();
     if (!session.ended && (revoke.all() || owned || named.contains(id))) selected.insert(id);
   }
-  std::size_t budget = kMaxEndedKeys;
   for (const std::uint64_t id : selected) {
-    if (budget > 0) {
-      QUORATE_RETURN_IF_ERROR(End(id, keys, budget));
+    if (step.keys_left() > 0) {
+      QUORATE_RETURN_IF_ERROR(End(id, keys, step));
     } else {
       MarkEnded(id, table_.find(id)->second, keys);
     }
@@ -506,23 +514,24 @@ void Sessions::MarkEnded(std::uint64_t id, Session& session, KeySpace& rows) {
   touched_.push_back(id);
 }
 
-Status Sessions::End(std::uint64_t id, KeySpace& keys, std::size_t& budget) {
+Status Sessions::End(std::uint64_t id, KeySpace& keys, StepBudget& step) {
   Session& session = table_.find(id)->second;
   MarkEnded(id, session, keys);
   const Result<std::vector<std::string>> rows =
-      keys.RowNames(AttachedRow(id, {}), AttachedRow(id + 1, {}), budget);
+      keys.RowNames(AttachedRow(id, {}), AttachedRow(id + 1, {}), step.keys_left());
   if (!rows) return Forward(rows);
   for (const std::string& row : *rows) {
-    if (keys.StepIsFull()) {
-      budget = 0;
+    if (keys.StepIsFull() || !step.has_bytes_left()) {
+      step.SpendKeys(step.keys_left());
       return {};
     }
-    QUORATE_RETURN_IF_ERROR(RemoveRow(row, keys));
+    const Result<std::size_t> bytes = RemoveRow(row, keys);
+    if (!bytes) return Forward(bytes);
+    step.SpendBytes(*bytes);
   }
-  const bool done = rows->size() < budget;
-  budget -= rows->size();
-  if (!done) return {};
-  --budget;  // the session counts as well: many without keys are as much work
+  step.SpendKeys(rows->size());
+  if (step.keys_left() == 0) return {};
+  step.SpendKeys(1);  // the session counts as well: many without keys are as much work
   usage_.RemoveSession(session.account, session.answer_bytes);
   table_.erase(id);
   tokens_.Remove(id, keys);

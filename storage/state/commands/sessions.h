@@ -16,13 +16,14 @@
 #include "storage/state/commands/opening_tokens.h"
 #include "storage/state/commands/session_responses.h"
 #include "storage/state/commands/session_usage.h"
+#include "storage/state/commands/step_budget.h"
 
 namespace quorate::storage {
 
 // These decide what commands do, and every node must decide alike: fixed for ever. kMaxSessions and
 // kMaxSessionPending of the wire contract belong to them.
 inline constexpr std::size_t kMaxSessionAnswerBytes = 4 << 20;  // kept for one session
-inline constexpr std::size_t kMaxEndedKeys = 1'000;  // deleted by one command that ends sessions
+inline constexpr std::size_t kMaxEndedKeys = kMaxStepKeys;  // deleted by one command that ends sessions
 
 struct Session {
   std::uint64_t ttl_us = 0;
@@ -82,7 +83,7 @@ class Sessions {
   // `applied` has the reason.
   bool OpenWithToken(const wire::Command& command, Share share, KeySpace& rows, Applied& applied);
   // Ends a session that exists.
-  Status Close(std::uint64_t id, KeySpace& keys);
+  Status Close(std::uint64_t id, StepBudget step, KeySpace& keys);
 
   // Or there is no such session.
   bool BelongsTo(std::uint64_t id, std::string_view user) const;
@@ -90,8 +91,8 @@ class Sessions {
   void Claim(std::uint64_t id, std::string_view user);
 
   // Open, keep, close, end and revoke sessions. kCorrupt and others: of reading the key space.
-  Status Execute(const wire::Command& command, Features features, Share share, KeySpace& keys,
-                 Applied& applied);
+  Status Execute(const wire::Command& command, Features features, Share share, StepBudget step,
+                 KeySpace& keys, Applied& applied);
   // Ends the sessions of removed users. The leader's next EndSessions deletes their keys.
   void EndSessionsOf(const std::set<std::string_view>& users, Features features, KeySpace& rows);
 
@@ -99,8 +100,8 @@ class Sessions {
   static std::string AttachedRow(std::uint64_t id, std::string_view key);
   // Deletes a row, and the key that it attached if that is still the session's: a put by others
   // writes the key's owner and reads nothing, so it leaves the row behind. The record has the last
-  // word.
-  static Status RemoveRow(std::string_view row, KeySpace& keys);
+  // word. Returns the size of the key and the value that it read.
+  static Result<std::size_t> RemoveRow(std::string_view row, KeySpace& keys);
 
  private:
   using Table = std::unordered_map<std::uint64_t, Session>;
@@ -113,14 +114,16 @@ class Sessions {
   void DropAnswers(std::uint64_t id, Session& session, std::size_t count, KeySpace& rows);
   bool TooManyPending(const Session& session, Share share, Applied& applied) const;
   bool Open(std::uint64_t ttl_us, const std::string& user, Share share, Applied& applied);
-  Status CloseByToken(std::string_view token, bool was_open, KeySpace& keys, Applied& applied);
-  Status Revoke(const wire::RevokeSessions& revoke, Features features, KeySpace& keys,
-                Applied& applied);
+  Status CloseByToken(std::string_view token, bool was_open, StepBudget step, KeySpace& keys,
+                      Applied& applied);
+  Status Revoke(const wire::RevokeSessions& revoke, Features features, StepBudget step,
+                KeySpace& keys, Applied& applied);
+  Status EndDue(const wire::EndSessions& due, Features features, StepBudget step, KeySpace& keys);
   // The session takes no more commands; its attached keys remain.
   void MarkEnded(std::uint64_t id, Session& session, KeySpace& rows);
   void Refuse(Applied& applied, Outcome outcome, std::uint64_t have = 0) const;
-  // Goes on ending a session; takes what it does from `budget`.
-  Status End(std::uint64_t id, KeySpace& keys, std::size_t& budget);
+  // Goes on ending a session; takes what it does from `step`.
+  Status End(std::uint64_t id, KeySpace& keys, StepBudget& step);
 
   Table table_;
   std::uint64_t open_ = 0;

@@ -7,10 +7,14 @@
 
 #include "client/proto/limits.h"
 #include "raft/injected_bugs.h"
+#include "storage/state/commands/lease_rows.h"
+#include "storage/state/commands/sessions.h"
 #include "storage/state/ordered_number.h"
 
 namespace quorate::storage {
 namespace {
+
+static_assert(kMaxStepKeys == wire::kMaxExpiredKeys);
 
 constexpr std::string_view kDeadlineRowsEnd = "deadline0";
 
@@ -24,6 +28,23 @@ std::string DeadlineRow(std::uint64_t deadline_us, std::string_view key) {
 std::uint64_t ConsumeDeadline(std::string_view& row) {
   row.remove_prefix(TtlExpiry::kRowPrefix.size());
   return ConsumeOrdered(row).value_or(0);
+}
+
+Result<std::optional<RecordHead>> ReadExpiringHead(std::string_view key, const KeySpace& keys,
+                                                   StepBudget& step) {
+  const Result<std::optional<Record>> found = keys.Get(key);
+  if (!found) return Forward(found);
+  const std::optional<Record>& record = *found;
+  step.SpendBytes(key.size() + (record ? record->value.size() : 0));
+  return record ? std::optional<RecordHead>(*record) : std::nullopt;
+}
+
+void DeleteExpiredKey(std::string_view key, const RecordHead& head, Features features,
+                      KeySpace& keys) {
+  keys.Delete(key);
+  if (!features.Has(raft::feature::kBoundedWork)) return;
+  if (head.owner != 0) keys.DeleteRow(Sessions::AttachedRow(head.owner, key));
+  if (head.lease != 0) keys.DeleteRow(lease_rows::Key(head.lease, key));
 }
 
 }  // namespace
@@ -54,35 +75,39 @@ Result<bool> TtlExpiry::HasDueKeys(std::uint64_t clock_us, KeySpace& keys) {
   return next_deadline_us_ <= clock_us;
 }
 
-Status TtlExpiry::Expire(std::uint64_t clock_us, KeySpace& keys) {
+Status TtlExpiry::Expire(std::uint64_t clock_us, Features features, StepBudget step,
+                         KeySpace& keys) {
   // One extra row is read to learn the next deadline.
-  auto rows = keys.RowNames(DeadlineRow(next_deadline_us_, {}), kDeadlineRowsEnd,
-                            wire::kMaxExpiredKeys + 1);
+  auto rows =
+      keys.RowNames(DeadlineRow(next_deadline_us_, {}), kDeadlineRowsEnd, step.keys_left() + 1);
   if (!rows) return Forward(rows);
   next_deadline_us_ = kNoDeadline;
   std::size_t expired = 0;
   // A key with a long value may have many outdated rows, so each key is read once.
-  std::map<std::string_view, std::optional<std::uint64_t>> deadline_of;
+  std::map<std::string_view, std::optional<RecordHead>> heads;
   std::size_t processed = 0;
   for (; processed < rows->size(); ++processed) {
     std::string_view key = (*rows)[processed];
     const std::uint64_t deadline_us = ConsumeDeadline(key);
-    if (deadline_us > clock_us || processed == wire::kMaxExpiredKeys || keys.StepIsFull()) {
+    const bool full = processed == step.keys_left() || !step.has_bytes_left() || keys.StepIsFull();
+    if (deadline_us > clock_us || full) {
       next_deadline_us_ = deadline_us;
       break;
     }
-    const auto [current, first_row] = deadline_of.try_emplace(key);
+    const auto [current, first_row] = heads.try_emplace(key);
+    std::optional<RecordHead>& head = current->second;
     if (first_row) {
-      const Result<std::optional<Record>> record = keys.Get(key);
-      if (!record) return Forward(record);
-      if (*record) current->second = (*record)->deadline_us;
+      const Result<std::optional<RecordHead>> read = ReadExpiringHead(key, keys, step);
+      if (!read) return Forward(read);
+      head = *read;
     }
-    bool due = current->second == deadline_us;
-    QUORATE_INJECTED_BUG(kOldDeadlineCounts) due = current->second.has_value();
+    if (!head) continue;
+    bool due = head->deadline_us == deadline_us;
+    QUORATE_INJECTED_BUG(kOldDeadlineCounts) due = true;
     if (!due) continue;
     if (expired++ == 0) lag_us_ = clock_us - deadline_us;
-    keys.Delete(key);
-    current->second.reset();
+    DeleteExpiredKey(key, *head, features, keys);
+    head.reset();
   }
   for (std::size_t i = 0; i < processed; ++i) keys.DeleteRow((*rows)[i]);
   expired_keys_ += expired;

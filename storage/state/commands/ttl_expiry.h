@@ -10,6 +10,7 @@
 #include <string_view>
 
 #include "storage/state/commands/features.h"
+#include "storage/state/commands/step_budget.h"
 #include "storage/state/key_space.h"
 
 namespace quorate::storage {
@@ -45,9 +46,8 @@ class TtlExpiry {
   std::uint64_t next_deadline_us() const { return next_deadline_us_; }
   // True if Expire() has work to do. Reads the index only if next_deadline_us() has been reached.
   Result<bool> HasDueKeys(std::uint64_t clock_us, KeySpace& keys);
-  // Deletes the keys that are due, earliest deadline first. One call processes at most
-  // kMaxExpiredKeys rows, a limit that can never change, and stops when the step is full.
-  Status Expire(std::uint64_t clock_us, KeySpace& keys);
+  // Deletes the keys that are due, earliest deadline first, until the step is full.
+  Status Expire(std::uint64_t clock_us, Features features, StepBudget step, KeySpace& keys);
   // The number of keys that this instance has deleted.
   std::uint64_t expired_keys() const { return expired_keys_; }
   // How long after its deadline the first key of the latest deletion was deleted.

@@ -79,6 +79,10 @@ class Database final : public StateMachine {
                                             raft::Index index) const override {
     return TryReadReplaced(*layers_, *engine_, key, index);
   }
+  Result<std::optional<std::string>> TryGetRow(std::string_view name) const override {
+    NoWaiting memory_only;
+    return reader_.GetRow(name);
+  }
   void Prefetch(std::span<const std::string_view> keys) const override { reader_.Prefetch(keys); }
   std::unique_ptr<StateView> View() const override {
     return std::make_unique<DatabaseView>(engine_, layers_);

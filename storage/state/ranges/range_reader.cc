@@ -1,6 +1,10 @@
 #include "storage/state/ranges/range_reader.h"
 
+#include <algorithm>
+#include <cstdint>
 #include <utility>
+
+#include "storage/state/counting_state.h"
 
 namespace quorate::storage {
 namespace {
@@ -11,12 +15,20 @@ bool IsInverted(const wire::KeyRange& range) {
 
 }  // namespace
 
+// A record keeps the version that it had when history was switched off, but it no longer counts.
+bool RangeReader::HasOutdatedVersion(std::string_view key, const RecordHead& head) const {
+  return bounded_work_ && head.version > 1 && !history_.Covers(key);
+}
+
 Checked<std::optional<Record>> RangeReader::Get(std::string_view key) const {
   Result<std::optional<Record>> found = state_.Get(key);
   if (!found) return Forward(found);
   std::optional<Record>& record = *found;
   budget_.Spend(key.size() + (record ? record->value.size() : 0));
   QUORATE_RETURN_IF_ERROR(budget_.Check());
+  if (record && HasOutdatedVersion(key, *record)) {
+    static_cast<RecordHead&>(*record) = NextVersion(*record, nullptr);
+  }
   return std::move(record);
 }
 
@@ -30,7 +42,8 @@ Checked<> RangeReader::ForEach(const wire::KeyRange& range,
   }
   if (IsInverted(range)) return {};
   const auto counted = [&](std::string_view key, const RecordHead& head, std::string_view value) {
-    return budget_.Spend(key.size() + value.size()) && visit(key, head, value);
+    if (!budget_.Spend(key.size() + value.size())) return false;
+    return visit(key, HasOutdatedVersion(key, head) ? NextVersion(head, nullptr) : head, value);
   };
   QUORATE_RETURN_IF_ERROR(state_.ForEach(range.first(), range.last(), counted));
   return budget_.Check();
@@ -63,12 +76,25 @@ Checked<> RangeReader::ForEachAsOf(const wire::KeyRange& range, raft::Index inde
     visit({range.first(), record, record ? record->value : std::string_view(), past->changed});
     return {};
   }
-  if (IsInverted(range)) return {};
-  const auto counted = [&](const PastKey& past) {
-    return budget_.Spend(past.key.size() + past.value.size() + past.skipped_bytes) && visit(past);
+  return IsInverted(range) ? Checked<>() : ScanAsOf(range, index, visit);
+}
+
+// The scan also passes versions that it does not report, and these may be far larger. The rows on
+// which storage::ForEachAsOf() stops therefore decide what commands do.
+Checked<> RangeReader::ScanAsOf(const wire::KeyRange& range, raft::Index index,
+                                const std::function<bool(const PastKey&)>& visit) const {
+  Work scanned;
+  const auto spend_passed = [&](std::uint64_t reported) {
+    const std::uint64_t read = std::exchange(scanned.bytes_read, 0);
+    return !bounded_work_ || budget_.SpendOutdated(0, read - std::min(read, reported));
   };
-  QUORATE_RETURN_IF_ERROR(
-      storage::ForEachAsOf(state_, range.first(), range.last(), index, counted));
+  const auto counted = [&](const PastKey& past) {
+    const std::size_t bytes = past.key.size() + past.value.size() + past.skipped_bytes;
+    return budget_.Spend(bytes) && spend_passed(bytes) && visit(past);
+  };
+  QUORATE_RETURN_IF_ERROR(storage::ForEachAsOf(CountingState(state_, scanned), range.first(),
+                                               range.last(), index, counted));
+  spend_passed(0);
   return budget_.Check();
 }
 

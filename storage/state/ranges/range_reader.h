@@ -17,10 +17,15 @@ namespace quorate::storage {
 // stop. A range whose `last` is not after `first` is empty.
 class RangeReader {
  public:
-  // `state` is the state at `index`, and `history` is its status.
+  // `state` is the state at `index`, and `history` is its status. `bounded_work` says that the
+  // cluster has raft::feature::kBoundedWork.
   RangeReader(const ReadableState& state, raft::Index index, const HistoryStatus& history,
-              VisitBudget& budget)
-      : state_(state), index_(index), history_(history), budget_(budget) {}
+              VisitBudget& budget, bool bounded_work)
+      : state_(state),
+        index_(index),
+        history_(history),
+        budget_(budget),
+        bounded_work_(bounded_work) {}
 
   Checked<std::optional<Record>> Get(std::string_view key) const;
   Checked<> ForEach(const wire::KeyRange& range, const ReadableState::Visitor& visit) const;
@@ -37,11 +42,15 @@ class RangeReader {
 
  private:
   Checked<PastRecord> GetAsOf(std::string_view key, raft::Index index) const;
+  Checked<> ScanAsOf(const wire::KeyRange& range, raft::Index index,
+                     const std::function<bool(const PastKey&)>& visit) const;
+  bool HasOutdatedVersion(std::string_view key, const RecordHead& head) const;
 
   const ReadableState& state_;
   const raft::Index index_;
   const HistoryStatus& history_;
   VisitBudget& budget_;
+  const bool bounded_work_;
 };
 
 }  // namespace quorate::storage

@@ -9,6 +9,7 @@
 #include <string_view>
 
 #include "storage/state/commands/scratch_map.h"
+#include "storage/state/counting_state.h"
 #include "storage/state/history/history.h"
 #include "storage/state/key_space.h"
 #include "storage/state/watch/change_log.h"
@@ -27,6 +28,7 @@ class ChangeRecorder final : public KeySpace {
     index_ = index;
     known_.Clear();
     known_bytes_ = 0;
+    keys_.ResetWork();
   }
   // A write under the prefix reads the record that it replaces. If such a read has failed, this is
   // its error, and the entry's changes must be discarded.
@@ -45,6 +47,7 @@ class ChangeRecorder final : public KeySpace {
   void Delete(std::string_view key) override;
   void DeleteRecord(std::string_view key, const RecordHead& head, std::string_view value) override;
   bool StepIsFull() const override;
+  Work work() const override { return keys_.work(); }
   void PutRow(std::string_view name, std::string_view value) override { keys_.PutRow(name, value); }
   void DeleteRow(std::string_view name) override { keys_.DeleteRow(name); }
 
@@ -57,7 +60,7 @@ class ChangeRecorder final : public KeySpace {
   std::optional<Record> ReadReplaced(std::string_view key);
   void PutCovered(std::string_view key, const RecordHead& head, std::string_view value);
 
-  KeySpace& keys_;
+  CountingKeySpace keys_;
   ChangeLog& log_;
   History& history_;
   raft::Index index_ = 0;

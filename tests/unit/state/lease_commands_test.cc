@@ -304,5 +304,78 @@ TEST_F(LeaseCommandTest, UsersSeeOnlyLeasesThatTheyMayUseAndKeysThatTheyMayRead)
   EXPECT_EQ(Read(request, "root"), Outcome::kLeaseNotFound);
 }
 
+// The rules of feature version 12. tests/property/work_property_test.cc covers the visit limits.
+class BoundedLeaseTest : public LeaseCommandTest {
+ protected:
+  void SetUp() override {
+    LeaseCommandTest::SetUp();
+    SetFeatureVersion(raft::feature::kBoundedWork);
+  }
+};
+
+TEST_F(BoundedLeaseTest, AnEmptyLeaseIsOnlyForUsersWhoMayWriteAllThatItsOwnerMay) {
+  Must(AccessOnCommand());
+  Must(By("a", GrantCommand(1)));
+  Must(By("root", GrantCommand(2)));
+  for (const std::uint64_t id : {1U, 2U}) {
+    for (const wire::Command& use : {KeepCommand(id), RevokeCommand(id), LeasedPut("b", id)}) {
+      EXPECT_EQ(OutcomeOf(By("b", use)), Outcome::kDenied);
+    }
+  }
+  Must(By("blind", LeasedPut("a/1", 1)));
+  Must(By("root", LeasedPut("b/1", 2)));
+  Must(By("b", LeasedPut("b/2", 2)));
+  Must(By("b", KeepCommand(2)));
+  Must(By("b", RevokeCommand(2)));
+}
+
+TEST_F(BoundedLeaseTest, HoldsOnlyKeysThatItsOwnerMayWrite) {
+  Must(AccessOnCommand());
+  Must(By("b", GrantCommand(1)));
+  Must(By("both", LeasedPut("b", 1)));
+  for (const char* user : {"a", "both", "root"}) {
+    EXPECT_EQ(OutcomeOf(By(user, LeasedPut("a", 1))), Outcome::kDenied);
+    EXPECT_EQ(OutcomeOf(By(user, Do({PutOp("b2", "", 1), PutOp("a", "", 1)}))), Outcome::kDenied);
+  }
+  Must(By("b", RevokeCommand(1)));
+}
+
+TEST_F(BoundedLeaseTest, AGrantDoesNotWalkOverTakenIds) {
+  const std::uint64_t first = (std::uint64_t{1} << 62) + db_->applied().index + 51;
+  for (std::uint64_t i = 0; i < 50; ++i) Must(GrantCommand(first + i));
+  const Applied granted = Apply(GrantCommand(0));
+  EXPECT_EQ(ResultOf(granted).lease() >> 62, 1);
+  EXPECT_EQ(granted.work.rows_read, 2);
+}
+
+TEST_F(BoundedLeaseTest, WritesThatReadTheRecordRemoveItsRow) {
+  Must(HistoryOnCommand("h"));
+  Must(GrantCommand(1));
+  Must(Do({PutOp("h1", "", 1), PutOp("h2", "", 1), PutOp("range", "", 1), PutOp("ttl", "", 1)}));
+  Must(PutCommand("h1", "v"));
+  wire::Command command;
+  command.mutable_transaction()->add_then()->mutable_put()->set_key("h2");
+  Must(command);
+  command.mutable_delete_range()->set_first("range");
+  command.mutable_delete_range()->set_max_keys(1);
+  Must(command);
+  Must(TouchCommand("ttl", kSecond));
+  Must(ExpireKeysAt(kSecond));
+  EXPECT_EQ(CountRows("lease/key/"), 0);
+}
+
+TEST_F(BoundedLeaseTest, AKeyComparesAsVersionOneAfterHistoryIsSwitchedOff) {
+  Must(HistoryOnCommand(""));
+  Must(PutCommand("k", "1"));
+  const raft::Index written = Must(PutCommand("k", "2"));
+  wire::Command off;
+  off.mutable_change_history()->set_disable(true);
+  Must(off);
+  EXPECT_TRUE(Holds(Compared(Key("k"), &wire::RangeCompare::set_version, 1)));
+  EXPECT_TRUE(Holds(Compared(Under("k"), &wire::RangeCompare::set_create_index, written)));
+  SetFeatureVersion(raft::feature::kHistory);
+  EXPECT_TRUE(Holds(Compared(Key("k"), &wire::RangeCompare::set_version, 2)));
+}
+
 }  // namespace
 }  // namespace quorate::storage::range_commands::lease_commands_test

@@ -104,7 +104,7 @@ TEST_F(GuardTest, TheKeyNeedsReadPermission) {
   const wire::Command put = PutCommand("shop/k", "v");
   const Applied present = as_shop(Guarded(session, 1, put, "secret"));
   EXPECT_EQ(present.outcome, Outcome::kDenied);
-  EXPECT_EQ(present.touched_bytes, 0U);
+  EXPECT_EQ(present.work.bytes_read, 0U);
   EXPECT_EQ(as_shop(Guarded(session, 2, put, "absent")).outcome, Outcome::kDenied);
   EXPECT_EQ(as_shop(Guarded(session, 3, put, "shop/lock")).outcome, Outcome::kLockLost);
 }
