@@ -123,7 +123,7 @@ void Replica::CheckDisk(raft::Time now) {
 }
 
 void Replica::Write(std::string_view command, WriteKind kind, std::uint64_t ticket) {
-  writes_.Add({ticket, kind.adds, kind.accepted_when_frozen}, command,
+  writes_.Add({ticket, kind.adds, kind.accepted_when_frozen, kind.may_overtake}, command,
               kind.stamped ? expiry_.EncodedStamp() : "");
   host_.PumpSoon();
 }

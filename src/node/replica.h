@@ -116,6 +116,7 @@ class Replica final : private Applier::Listener,
     bool stamped = false;
     bool adds = true;    // to the database; else it is taken up however large that is
     bool accepted_when_frozen = false;  // it also bypasses the limit on the write backlog
+    bool may_overtake = false;          // it bypasses the WriteThrottle, as expiry does
   };
   void Write(std::string_view command, WriteKind kind, std::uint64_t ticket);
   // Proposes a Verify command of the whole state, if this node leads. Nobody is answered.

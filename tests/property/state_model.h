@@ -2,7 +2,7 @@
 //
 // It omits the rules that need thousands of keys or sessions (the work limits of one step of
 // expiry or removal, and the limits on sessions and leases), because the generator stays below
-// them. Unit tests cover those.
+// them. work_property_test.cc and unit tests cover those.
 //
 // This folder compares the real state machine with this model under random commands. Reading order:
 //
@@ -15,6 +15,8 @@
 //   command_generator.h      the random commands; generator_test.cc checks what they reach
 //   state_property_test.cc   the comparison, with history_checks.h
 //   flush_race_test.cc       a flush at each lock of the applier, by means of pauses.h
+//   work_property_test.cc    declared against counted work, and what users can do to others' leases
+//   checked_machine.h        the checks of that test; burst_generator.h makes its commands
 #pragma once
 
 #include <cstdint>

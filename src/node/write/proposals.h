@@ -22,6 +22,7 @@ struct Proposal {
   std::uint64_t ticket = 0;
   bool adds_data = true;              // Replica::WriteKind::adds
   bool accepted_when_frozen = false;  // as in Replica::WriteKind
+  bool may_overtake = false;          // likewise
   raft::Term term = 0;                // the term that this node led on arrival, or 0
   std::size_t bytes = 0;
 };

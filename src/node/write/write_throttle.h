@@ -16,8 +16,8 @@
 namespace quorate::server {
 
 // Keeps the unapplied part of the log short by queueing client writes in front of it, in order.
-// Keep-alives and the leader's own commands bypass the queue, so they and strong reads wait only
-// for that short backlog. Not thread-safe.
+// Keep-alives, touches and the leader's own commands bypass the queue, so they and strong reads
+// wait only for that short backlog. Not thread-safe.
 class WriteThrottle {
  public:
   static constexpr std::uint64_t kUnlimited = std::numeric_limits<std::uint64_t>::max();
@@ -40,7 +40,7 @@ class WriteThrottle {
   std::vector<Proposal> Admit(Proposals& proposals, std::uint64_t budget, raft::Time now) {
     if (budget == kUnlimited && queue_.empty()) return {};
     std::exchange(proposals, {}).ForEach([&](const Proposal& one, std::string_view command) {
-      if (one.accepted_when_frozen || one.ticket == Proposal::kNoClient) {
+      if (one.accepted_when_frozen || one.may_overtake || one.ticket == Proposal::kNoClient) {
         proposals.Add(one, command);
       } else {
         queue_.push_back({one, std::string(command), now});

@@ -74,8 +74,9 @@ class Client {
   bool is_new = true;  // no request has been answered yet
   std::size_t in_flight_bytes = 0;
   std::size_t in_flight_requests = 0;
-  std::size_t queued_writes = 0;  // in the WriteScheduler
-  std::size_t scans_running = 0;  // includes abandoned scans until their disk jobs end
+  std::size_t ordered_writes = 0;  // pending writes other than keep-alives
+  std::size_t queued_writes = 0;   // in the WriteScheduler
+  std::size_t scans_running = 0;   // includes abandoned scans until their disk jobs end
   std::map<std::uint64_t, Cursor> cursors;
 };
 

@@ -8,7 +8,7 @@
 //   record_lookup.h     reads single keys, at the current or an earlier index
 //   write_scheduler.h   decides when costly writes enter the log, with the help of
 //   write_cost.h          an upper bound for the cost of a command
-//   retry_detector.h      the detection of retried session writes
+//   session_tracker.h     what earlier writes of a session add to that cost
 #pragma once
 
 #include <cstddef>
@@ -56,6 +56,8 @@ struct PendingRequest {
 
   // Set while a write waits in the WriteScheduler, and null once it was passed to the replica.
   std::unique_ptr<QueuedWrite> queued;
+  ScopedCount client_writes;  // counts in Client::ordered_writes
+  bool may_overtake = false;  // Replica::WriteKind::may_overtake
   // These two are for auth/redaction.h. `range_first` is the start of a range delete. `readable_at`
   // is the AccessPolicy::index at which the user could read all keys that the write appends to, or
   // 0.

@@ -1,27 +1,71 @@
 // An upper bound for the work of a command. A short command can read or rewrite many values of the
-// maximum size, and their real sizes are known only when it is executed.
+// maximum size, and their real sizes are known only when it is executed. The bound holds from
+// raft::feature::kBoundedWork on, whatever the command's outcome, and
+// tests/property/work_property_test.cc checks it against the work that the state machine counts.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
+#include <functional>
+#include <limits>
+#include <optional>
+#include <string>
+#include <string_view>
 
+#include "base/result.h"
+#include "client/proto/limits.h"
 #include "storage/state/history_status.h"
+#include "storage/state/work.h"
 
 namespace quorate::wire {
+class CloseSession;
 class Command;
+}  // namespace quorate::wire
+
+namespace quorate::storage {
+struct AccessPolicy;
 }
 
 namespace quorate::server {
 
-// The costs of one operation on a value of the maximum size.
-inline constexpr std::uint32_t kReadCost = 1;
-// Replacing a value that has history copies it. Unlike a rewrite, that cannot be repeated without
-// sending another large value.
-inline constexpr std::uint32_t kHistoryCopyCost = 3;
-inline constexpr std::uint32_t kRewriteCost = 6;
+// What is known about the session of a command (session_tracker.h).
+struct SessionFacts {
+  static constexpr std::uint64_t kUnknown = std::numeric_limits<std::uint64_t>::max();
 
-// 0 if the work is proportional to the size of the command itself, as for a plain put of a key
-// without history.
-std::uint32_t WorstCaseCost(const wire::Command& command,
-                            const storage::HistoryStatus& history = {});
+  bool may_be_retry = false;
+  std::uint64_t acknowledged = 0;          // responses that the command may remove
+  std::uint64_t attached_keys = kUnknown;  // that a close may delete
+};
+
+// Tests scale these down together with the state.
+struct CostLimits {
+  storage::WorkLimits work{};
+  std::size_t key_bytes = wire::kMaxKeyBytes;
+  std::size_t value_bytes = wire::kMaxStoredValueBytes;
+  std::size_t session_responses = wire::kMaxSessionPending;
+};
+inline constexpr CostLimits kCostLimits;
+
+// What the leader knows besides the command itself.
+struct CostFacts {
+  const storage::HistoryStatus& history;
+  SessionFacts session{};
+  bool checks_lease_keys = false;  // the result of MayCheckLeaseKeys()
+  const CostLimits& limits = kCostLimits;
+};
+
+storage::Work WorstCaseWork(const wire::Command& command, const CostFacts& facts);
+
+// Work as one number. Reading a row costs 1, and so does each KiB that is read. Writing costs four
+// times as much.
+constexpr std::uint64_t CostOf(const storage::Work& work) {
+  return work.rows_read + work.bytes_read / 1024 + 4 * work.rows_written + work.bytes_written / 256;
+}
+
+// Returns true if the permission of the command's user to use a lease may depend on the lease's
+// keys. If `get_row` fails, that is assumed.
+using RowReader = std::function<storage::Result<std::optional<std::string>>(std::string_view name)>;
+bool MayCheckLeaseKeys(const wire::Command& command, const storage::AccessPolicy& access,
+                       const RowReader& get_row);
 
 }  // namespace quorate::server

@@ -3,48 +3,87 @@
 #include <algorithm>
 
 namespace quorate::server {
+namespace {
 
-bool WriteScheduler::Add(const Owner& owner, Ticket ticket, std::uint32_t cost) {
-  const auto queue = queues_.try_emplace(owner).first;
-  const bool first = ready_.empty() && queue->second.writes.empty();
-  if (first && FitsOwner(queue->second, cost) && FitsTotal(queue->second, cost)) {
-    Start(queue, {ticket, cost});
+constexpr auto kLargeClass = static_cast<std::size_t>(WriteClass::kLarge);
+
+}  // namespace
+
+WriteClass WriteScheduler::ClassOf(std::uint64_t cost, bool renews) {
+  if (cost > kMaxSmallCost) return WriteClass::kLarge;
+  return renews ? WriteClass::kRenewal : WriteClass::kSmall;
+}
+
+bool WriteScheduler::Add(const Sender& sender, Ticket ticket, std::uint64_t cost, WriteClass type) {
+  const auto number = static_cast<std::size_t>(type);
+  const Write write{ticket, std::min(cost, kLimits.at(number)), number};
+  const auto [queue, added] = queues_.try_emplace(sender);
+  Queue& state = queue->second;
+  if (added && !sender.user.empty()) {
+    state.user = &users_[sender.user];
+    ++state.user->queues;
+  }
+  const bool has_turn =
+      classes_.at(number).ready.empty() || (state.running == 0 && number != kLargeClass);
+  if (state.writes.empty() && has_turn && !MustRest(state, write) && Fits(state, write)) {
+    Start(queue, write);
     return true;
   }
-  queue->second.writes.push_back({ticket, cost});
+  state.writes.push_back(write);
   ++queued_;
-  MarkIfReady(queue);
+  Update(queue);
   return false;
 }
 
 std::optional<WriteScheduler::Ticket> WriteScheduler::Next() {
-  if (ready_.empty()) return std::nullopt;
-  const auto queue = ready_.begin()->second;
-  const Write write = queue->second.writes.front();
-  // No write overtakes one that does not fit, which would otherwise starve.
-  if (!FitsTotal(queue->second, write.cost)) return std::nullopt;
-  virtual_time_ += static_cast<double>(write.cost) / static_cast<double>(ready_.size());
-  ready_.erase(ready_.begin());
-  queue->second.ready = false;
-  queue->second.writes.pop_front();
-  --queued_;
-  Start(queue, write);
-  MarkIfReady(queue);
-  return write.ticket;
+  for (Class& one : classes_) {
+    if (one.ready.empty()) continue;
+    const auto [turn, queue] = *one.ready.begin();
+    const Write write = queue->second.writes.front();
+    // No queued write overtakes one that does not fit, which would otherwise starve.
+    if (!Fits(queue->second, write)) continue;
+    one.virtual_time = std::max(one.virtual_time, turn) + write.cost / one.ready.size();
+    one.ready.erase(one.ready.begin());
+    queue->second.ready = false;
+    queue->second.writes.pop_front();
+    --queued_;
+    Start(queue, write);
+    Update(queue);
+    return write.ticket;
+  }
+  return std::nullopt;
 }
 
-std::optional<std::string> WriteScheduler::Finish(Ticket ticket) {
+void WriteScheduler::SetTime(raft::Time now) {
+  now_ = now;
+  while (!resting_.empty() && resting_.begin()->first <= now) {
+    const Queues::iterator queue = resting_.extract(resting_.begin()).mapped();
+    --queue->second.rests;
+    Update(queue);
+  }
+}
+
+std::optional<std::string> WriteScheduler::Finish(Ticket ticket, std::uint64_t counted_cost) {
+  if (counted_cost >= kCautionCost) cautious_until_ = now_ + kCautionTime;
   if (running_.empty()) return std::nullopt;
   const auto found = running_.find(ticket);
   if (found == running_.end()) return std::nullopt;
-  const auto [queue, cost] = found->second;
+  const auto [queue, write, since] = found->second;
   running_.erase(found);
-  running_cost_ -= cost;
-  queue->second.running_cost -= cost;
-  --queue->second.running;
+  classes_.at(write.type).running_cost -= write.cost;
+  Queue& state = queue->second;
+  --state.running;
+  if (counted_cost >= kRestCost) {
+    resting_.emplace(now_ + std::min(now_ - since, kMaxRest), queue);
+    ++state.rests;
+  }
+  if (state.ready && MustRest(state, state.writes.front())) {
+    std::erase_if(classes_.at(kLargeClass).ready,
+                  [&state](const auto& entry) { return &entry.second->second == &state; });
+    state.ready = false;
+  }
   std::optional<std::string> user = queue->first.user;
-  MarkIfReady(queue);
-  if (queue->second.running == 0 && queue->second.writes.empty()) queues_.erase(queue);
+  Update(queue);
   return user;
 }
 
@@ -52,29 +91,44 @@ void WriteScheduler::FinishAll() {
   while (!running_.empty()) Finish(running_.begin()->first);
 }
 
-bool WriteScheduler::FitsOwner(const Queue& queue, std::uint32_t cost) {
-  return queue.running == 0 || queue.running_cost + cost <= kOwnerLimit;
+std::uint64_t WriteScheduler::ChargeFor(const Write& write) const {
+  const bool discounted = now_ >= cautious_until_ && write.cost <= kMaxDiscountedCost;
+  return discounted ? write.cost / kDiscount : write.cost;
 }
 
-bool WriteScheduler::FitsTotal(const Queue& queue, std::uint32_t cost) const {
-  const bool small = queue.running == 0 && cost <= kSmallCost;
-  return cost == 0 || running_.empty() ||
-         running_cost_ + cost <= (small ? kSmallTotalLimit : kTotalLimit);
+bool WriteScheduler::Fits(const Queue& queue, const Write& write) const {
+  const std::uint64_t limit = kLimits.at(write.type);
+  const std::uint64_t extra = queue.running == 0 && write.type != kLargeClass ? limit / 2 : 0;
+  return classes_.at(write.type).running_cost + ChargeFor(write) <= limit + extra;
+}
+
+bool WriteScheduler::MustRest(const Queue& queue, const Write& write) {
+  return queue.rests > 0 && write.type == kLargeClass;
 }
 
 void WriteScheduler::Start(Queues::iterator queue, Write write) {
-  running_.emplace(write.ticket, Running{queue, write.cost});
-  running_cost_ += write.cost;
-  queue->second.running_cost += write.cost;
+  write.cost = ChargeFor(write);
+  running_.emplace(write.ticket, Running{queue, write, now_});
+  classes_.at(write.type).running_cost += write.cost;
   ++queue->second.running;
 }
 
-void WriteScheduler::MarkIfReady(Queues::iterator queue) {
+void WriteScheduler::Update(Queues::iterator queue) {
   Queue& state = queue->second;
-  if (state.ready || state.writes.empty() || !FitsOwner(state, state.writes.front().cost)) return;
-  state.finish_time = std::max(state.finish_time, virtual_time_) + state.writes.front().cost;
+  if (state.writes.empty()) {
+    if (state.running > 0 || state.rests > 0) return;
+    if (state.user != nullptr && --state.user->queues == 0) users_.erase(queue->first.user);
+    queues_.erase(queue);
+    return;
+  }
+  const Write& write = state.writes.front();
+  if (state.ready || MustRest(state, write)) return;
+  Class& type = classes_.at(write.type);
+  std::uint64_t& next = (state.user != nullptr ? state.user->turns : state.turns).at(write.type);
+  const std::uint64_t turn = std::max(next, type.virtual_time);
+  next = turn + write.cost;
+  type.ready.emplace(turn, queue);
   state.ready = true;
-  ready_.emplace(state.finish_time, queue);
 }
 
 }  // namespace quorate::server

@@ -1,51 +1,75 @@
 // Decides when writes enter the log. Entries are applied in order, so every write waits for all
-// entries before it. The scheduler bounds the worst-case cost (write_cost.h) of those entries, per
-// owner and in total. Further writes are queued per owner, and started by weighted fair queuing.
+// entries before it. The scheduler bounds the worst-case cost (write_cost.h) of those entries.
+//
+// Renewals, small writes and large writes have separate limits, so none of them waits in a queue
+// for writes of another class. Within a class, users take turns by cost (start-time fair queuing),
+// and so do the connections of one user.
 #pragma once
 
+#include <array>
+#include <chrono>
+#include <compare>
 #include <cstddef>
 #include <cstdint>
 #include <list>
 #include <map>
 #include <optional>
 #include <string>
-#include <tuple>
 #include <unordered_map>
 
-#include "src/server/rpc/write_cost.h"
+#include "raft/types.h"
 
 namespace quorate::server {
+
+enum class WriteClass : std::uint8_t { kRenewal, kSmall, kLarge };
 
 // For the event loop's thread.
 class WriteScheduler {
  public:
   using Ticket = std::uint64_t;
 
-  // The total cost that may be in the log. A single write always fits.
-  static constexpr std::uint32_t kOwnerLimit = 192 * kRewriteCost;
-  static constexpr std::uint32_t kTotalLimit = 240 * kRewriteCost;
-  // An owner with nothing in the log may start a small write up to a higher total, so that it does
-  // not wait for the owners that fill the log.
-  static constexpr std::uint32_t kSmallCost = 4 * kRewriteCost;
-  static constexpr std::uint32_t kSmallTotalLimit = 2 * kTotalLimit;
+  static constexpr std::uint64_t kMaxSmallCost = 32'000;
+  // By class, the cost that may be in the log. A single write always fits. A sender with nothing in
+  // the log may add a renewal or a small write up to one and a half times the limit.
+  static constexpr std::array<std::uint64_t, 3> kLimits = {128'000, 320'000, 384'000};
 
-  // A user, or an anonymous client.
-  struct Owner {
-    std::string user;
-    std::uint64_t client = 0;
-    friend bool operator<(const Owner& a, const Owner& b) {
-      return std::tie(a.user, a.client) < std::tie(b.user, b.client);
-    }
+  // Most values are far below the maximum size. Costs up to kMaxDiscountedCost are therefore
+  // divided by kDiscount, except for kCautionTime after a write whose counted cost reached
+  // kCautionCost.
+  static constexpr std::uint64_t kDiscount = 6;
+  static constexpr std::uint64_t kMaxDiscountedCost = 256'000;
+  static constexpr std::uint64_t kCautionCost = 1'000;
+  static constexpr raft::Duration kCautionTime = std::chrono::minutes(1);
+
+  // After a write whose counted cost reached kRestCost, the sender's next large write waits for as
+  // long as that one took, up to kMaxRest. Others get several turns meanwhile, and flushes catch
+  // up.
+  static constexpr std::uint64_t kRestCost = 256'000;
+  static constexpr raft::Duration kMaxRest = std::chrono::seconds(1);
+
+  // The writes of one sender start in order.
+  struct Sender {
+    std::uint64_t connection = 0;
+    std::uint64_t caller = 0;  // of a gateway
+    // Writes that may overtake others have a sender for each class.
+    std::optional<WriteClass> unordered{};
+    std::string user{};  // empty: the sender takes turns on its own
+    friend auto operator<=>(const Sender&, const Sender&) = default;
   };
+
+  // `renews` is true for a keep-alive or a single touch.
+  static WriteClass ClassOf(std::uint64_t cost, bool renews);
 
   // Returns true if the write may enter the log now. Otherwise it is queued, and Next() returns it
   // later.
-  bool Add(const Owner& owner, Ticket ticket, std::uint32_t cost);
+  bool Add(const Sender& sender, Ticket ticket, std::uint64_t cost, WriteClass type);
   // Returns a queued write that may enter the log now.
   std::optional<Ticket> Next();
+  // Ends the rests and the caution whose time is over. Call it before Next().
+  void SetTime(raft::Time now);
   // Records that a started write was executed, rejected or dropped. Returns its user, if the ticket
-  // is known.
-  std::optional<std::string> Finish(Ticket ticket);
+  // is known. Call SetTime() first if `counted_cost` reaches kCautionCost.
+  std::optional<std::string> Finish(Ticket ticket, std::uint64_t counted_cost = 0);
   // Finishes all started writes. After a change of leader their outcome may never be reported.
   void FinishAll();
 
@@ -54,33 +78,51 @@ class WriteScheduler {
  private:
   struct Write {
     Ticket ticket = 0;
-    std::uint32_t cost = 0;
+    std::uint64_t cost = 0;
+    std::size_t type = 0;  // a WriteClass
+  };
+  using Turns = std::array<std::uint64_t, 3>;  // by class, the virtual time of the next turn
+  struct User {
+    Turns turns{};
+    std::size_t queues = 0;
   };
   struct Queue {
     std::list<Write> writes;
     std::size_t running = 0;
-    std::uint32_t running_cost = 0;
-    double finish_time = 0;  // virtual, of the last write that became ready
-    bool ready = false;      // it is in ready_
+    std::size_t rests = 0;  // its entries in resting_
+    bool ready = false;     // it is in Class::ready
+    User* user = nullptr;
+    Turns turns{};  // used if there is no user
   };
-  using Queues = std::map<Owner, Queue>;
+  using Queues = std::map<Sender, Queue>;
+  struct Class {
+    // Queues whose first write waits only for this class's limit, by the virtual time of their
+    // turn.
+    std::multimap<std::uint64_t, Queues::iterator> ready;
+    std::uint64_t running_cost = 0;
+    std::uint64_t virtual_time = 0;
+  };
   struct Running {
     Queues::iterator queue;
-    std::uint32_t cost = 0;
+    Write write;  // with the cost that was charged
+    raft::Time since;
   };
 
-  static bool FitsOwner(const Queue& queue, std::uint32_t cost);
-  bool FitsTotal(const Queue& queue, std::uint32_t cost) const;
+  std::uint64_t ChargeFor(const Write& write) const;
+  bool Fits(const Queue& queue, const Write& write) const;
+  static bool MustRest(const Queue& queue, const Write& write);
   void Start(Queues::iterator queue, Write write);
-  void MarkIfReady(Queues::iterator queue);
+  // Lets the queue's first write wait for its turn, or removes a queue that is no longer needed.
+  void Update(Queues::iterator queue);
 
-  Queues queues_;  // of owners with queued or running writes
-  // Queues whose first write waits only for the total limit, by virtual finish time.
-  std::multimap<double, Queues::iterator> ready_;
+  Queues queues_;  // of senders that rest, or have queued or running writes
+  std::map<std::string, User> users_;
+  std::array<Class, 3> classes_;
   std::unordered_map<Ticket, Running> running_;
-  std::uint32_t running_cost_ = 0;
+  std::multimap<raft::Time, Queues::iterator> resting_;  // by the end of the rest
   std::size_t queued_ = 0;
-  double virtual_time_ = 0;  // the cost that each ready owner would have received so far
+  raft::Time now_{0};
+  raft::Time cautious_until_{0};
 };
 
 }  // namespace quorate::server

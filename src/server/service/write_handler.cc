@@ -5,11 +5,11 @@
 #include <algorithm>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 
 #include "base/assert.h"
-#include "client/common/fnv.h"
 #include "client/proto/limits.h"
 #include "client/proto/message_reuse.h"
 #include "src/node/replica.h"
@@ -27,6 +27,7 @@
 #include "src/server/rpc/request_tracker.h"
 #include "src/server/rpc/responder.h"
 #include "src/server/rpc/write_cost.h"
+#include "src/server/util/clock.h"
 
 namespace quorate::server {
 namespace {
@@ -34,6 +35,13 @@ namespace {
 // Includes writes whose deadline has passed, until their turn comes.
 constexpr std::size_t kMaxQueuedWrites = 1 << 20;
 constexpr std::size_t kShortResultBytes = 16 << 10;
+// What every log entry costs, in the unit of CostOf().
+constexpr std::uint64_t kEntryCost = 8;
+// A put up to this cost is not scheduled. Its work is proportional to its size, so the limits on
+// pending requests bound it.
+constexpr std::uint64_t kMaxUnscheduledCost = 64;
+// A write that moves no more than this is charged only for its request, so keep-alives are free.
+constexpr std::uint64_t kMaxUnchargedBytes = 1 << 10;
 
 ReserveUse ReserveUseOf(const Replica& replica) {
   const DiskSpaceMonitor& disk = replica.disk();
@@ -68,13 +76,6 @@ bool ReduceToOpenSession(wire::Command& command, const raft::Raft& core) {
   command.Clear();
   command.mutable_open_session()->set_ttl_us(ttl_us);
   return true;
-}
-
-WriteScheduler::Owner OwnerOf(const PendingRequest& pending, bool by_user) {
-  const Client& client = *pending.request.client;
-  if (by_user && client.user != storage::AccessPolicy::kPeerUser) return {.user = client.user};
-  if (client.is_gateway) return {.user = {}, .client = pending.ticket};
-  return {.user = {}, .client = reinterpret_cast<std::uintptr_t>(&client)};
 }
 
 // The result is appended to an encoded command. Protobuf fields may come in any order.
@@ -154,24 +155,42 @@ void WriteHandler::Handle(const wire::Frame& frame, Request request) {
   }
   // This is needed even without users, because access control may be turned on before the reply.
   if (command_.has_delete_range()) pending.range_first = command_.delete_range().first();
-  Schedule(pending, reduced.empty() ? frame.body : reduced, /*by_user=*/access != nullptr);
+  Schedule(pending, reduced.empty() ? frame.body : reduced, access.get());
 }
 
-// The writes of one connection stay in order, except that nothing delays a keep-alive.
-void WriteHandler::Schedule(PendingRequest& pending, std::string_view encoded, bool by_user) {
+std::uint64_t WriteHandler::DeclaredCost(const PendingRequest& pending, std::size_t encoded_bytes,
+                                         const storage::AccessPolicy* access) {
+  CostFacts facts{.history = history_, .session = sessions_.OnAdmitted(command_, pending.ticket)};
+  if (access != nullptr && (!command_.has_put() || command_.put().lease() != 0)) {
+    facts.checks_lease_keys = MayCheckLeaseKeys(command_, *access, [this](std::string_view name) {
+      return deps_.replica.state().TryGetRow(name);
+    });
+  }
+  storage::Work work = WorstCaseWork(command_, facts);
+  work.Write(0, 2 * encoded_bytes);  // to the log and to the followers
+  return kEntryCost + CostOf(work);
+}
+
+// The writes of one connection stay in order, except for keep-alives and those of a gateway.
+void WriteHandler::Schedule(PendingRequest& pending, std::string_view encoded,
+                            const storage::AccessPolicy* access) {
   Client& client = *pending.request.client;
-  const wire::SessionRef& session = command_.session();
-  const bool may_be_retry =
-      command_.has_opening()
-          ? retries_.MayBeRetry(Fnv1a64(command_.opening().token()), 1)
-          : command_.has_session() && retries_.MayBeRetry(session.id(), session.seq());
-  const std::uint32_t cost =
-      std::max(WorstCaseCost(command_, history_), may_be_retry ? kRewriteCost : 0);
-  const bool may_overtake = client.queued_writes == 0 || IsKeepAlive(command_) || client.is_gateway;
-  if ((cost == 0 && may_overtake) ||
-      scheduler_.Add(OwnerOf(pending, by_user), pending.ticket, cost)) {
+  const std::uint64_t cost = DeclaredCost(pending, encoded.size(), access);
+  const bool keep_alive = IsKeepAlive(command_);
+  pending.may_overtake = command_.has_touch() && (client.is_gateway || client.ordered_writes == 0);
+  if (!keep_alive) pending.client_writes = ScopedCount(client.ordered_writes);
+  if (command_.has_put() && cost <= kMaxUnscheduledCost &&
+      (client.queued_writes == 0 || client.is_gateway)) {
     return Propose(pending, command_, encoded);
   }
+  const WriteClass type = WriteScheduler::ClassOf(cost, keep_alive || command_.has_touch());
+  WriteScheduler::Sender sender{.connection = reinterpret_cast<std::uintptr_t>(&client)};
+  if (client.is_gateway) sender.caller = header_.caller();
+  if (client.is_gateway || keep_alive) sender.unordered = type;
+  if (access != nullptr && client.user != storage::AccessPolicy::kPeerUser)
+    sender.user = client.user;
+  if (scheduler_.Add(sender, pending.ticket, cost, type))
+    return Propose(pending, command_, encoded);
   pending.queued = std::make_unique<QueuedWrite>(QueuedWrite{
       .command = std::string(encoded), .client_count = ScopedCount(client.queued_writes)});
   ProposeQueued();
@@ -180,7 +199,11 @@ void WriteHandler::Schedule(PendingRequest& pending, std::string_view encoded, b
 void WriteHandler::OnPass() {
   const raft::Raft& core = deps_.replica.core();
   const raft::Term term = core.role() == raft::Role::kLeader ? core.term() : 0;
-  if (std::exchange(leading_term_, term) != term) scheduler_.FinishAll();
+  if (std::exchange(leading_term_, term) != term) {
+    scheduler_.FinishAll();
+    sessions_.Clear();
+  }
+  scheduler_.SetTime(BootTime());
   if (term != 0) history_ = deps_.replica.state().history();
   ProposeQueued();
 }
@@ -190,6 +213,7 @@ void WriteHandler::ProposeQueued() {
     PendingRequest* const pending = deps_.requests.Find(*ticket);
     if (pending == nullptr) {  // its deadline has passed
       scheduler_.Finish(*ticket);
+      sessions_.OnFinished(*ticket, nullptr);
       continue;
     }
     const std::unique_ptr<QueuedWrite> queued = std::move(pending->queued);
@@ -205,6 +229,7 @@ void WriteHandler::ProposeQueued() {
     deps_.responder.Reject(pending->request, std::move(valid.error()));
     deps_.requests.Release(*ticket);
     scheduler_.Finish(*ticket);
+    sessions_.OnFinished(*ticket, nullptr);
   }
 }
 
@@ -214,16 +239,27 @@ void WriteHandler::Propose(const PendingRequest& pending, const wire::Command& c
     encoded = command_with_user_.assign(encoded).append(EncodeUser(pending.request.client->user));
   }
   if (command.has_change_access() && deps_.authorizer.is_leader()) proposed_access_ = true;
-  deps_.replica.Write(encoded, KindOf(command, history_, deps_.replica), pending.ticket);
+  Replica::WriteKind kind = KindOf(command, history_, deps_.replica);
+  kind.may_overtake = pending.may_overtake;
+  deps_.replica.Write(encoded, kind, pending.ticket);
+}
+
+// The scheduler and the user's quota see the work that the state machine has counted.
+void WriteHandler::Account(std::uint64_t ticket, const PendingRequest* pending,
+                           const WriteResult& result) {
+  const storage::Work& work = result.applied.work;
+  sessions_.OnFinished(ticket, result.status == WriteStatus::kApplied ? &result.applied : nullptr);
+  if (CostOf(work) >= WriteScheduler::kCautionCost) scheduler_.SetTime(BootTime());
+  const std::optional<std::string> user = scheduler_.Finish(ticket, CostOf(work));
+  if (!user || user->empty()) return;
+  const std::uint64_t paid = pending == nullptr ? 0 : pending->request.bytes;
+  const std::uint64_t bytes = work.bytes_read + work.bytes_written;
+  if (bytes > std::max(paid, kMaxUnchargedBytes)) deps_.authorizer.Charge(*user, bytes - paid);
 }
 
 void WriteHandler::OnWrite(std::uint64_t ticket, const WriteResult& result) {
   PendingRequest* const pending = deps_.requests.Find(ticket);
-  if (const auto user = scheduler_.Finish(ticket); user && !user->empty()) {
-    const std::uint64_t paid = pending == nullptr ? 0 : pending->request.bytes;
-    const std::uint64_t touched = result.applied.touched_bytes;
-    if (touched > paid) deps_.authorizer.Charge(*user, touched - paid);
-  }
+  Account(ticket, pending, result);
   if (pending == nullptr) return;  // its deadline has passed
   Request& request = pending->request;
   request.index = result.applied.index;

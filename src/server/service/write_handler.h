@@ -3,6 +3,7 @@
 // node only appends its own fields, such as the user.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -11,13 +12,14 @@
 #include "client/proto/wire.pb.h"
 #include "raft/types.h"
 #include "src/server/protocol/request.h"
-#include "src/server/rpc/retry_detector.h"
+#include "src/server/rpc/session_tracker.h"
 #include "src/server/rpc/write_scheduler.h"
 #include "storage/state/history_status.h"
 
 namespace quorate::storage {
+struct AccessPolicy;
 struct Applied;
-}
+}  // namespace quorate::storage
 
 namespace quorate::server {
 
@@ -50,7 +52,12 @@ class WriteHandler {
   void OnPass();
 
  private:
-  void Schedule(PendingRequest& pending, std::string_view encoded, bool by_user);
+  // `access` is null while access control is off.
+  void Schedule(PendingRequest& pending, std::string_view encoded,
+                const storage::AccessPolicy* access);
+  std::uint64_t DeclaredCost(const PendingRequest& pending, std::size_t encoded_bytes,
+                             const storage::AccessPolicy* access);
+  void Account(std::uint64_t ticket, const PendingRequest* pending, const WriteResult& result);
   void ProposeQueued();
   void Propose(const PendingRequest& pending, const wire::Command& command,
                std::string_view encoded);
@@ -69,7 +76,7 @@ class WriteHandler {
   // the end of the pass, when it reaches the log.
   bool proposed_access_ = false;
   WriteScheduler scheduler_;
-  RetryDetector retries_;
+  SessionTracker sessions_;
   raft::Term leading_term_ = 0;     // as of the last pass, or 0 if this node did not lead
   storage::HistoryStatus history_;  // as of the last pass in which this node led
 };

@@ -104,7 +104,6 @@ TEST(HistoryAdmission, AKeepAliveInASessionKeepsItsPlace) {
   wire::Command command;
   command.mutable_keep_lease();
   EXPECT_TRUE(IsKeepAlive(command));
-  EXPECT_EQ(WorstCaseCost(command), 0U);
   command.mutable_session();
   EXPECT_FALSE(IsKeepAlive(command));
 }
@@ -112,17 +111,19 @@ TEST(HistoryAdmission, AKeepAliveInASessionKeepsItsPlace) {
 TEST(HistoryAdmission, CostsFollowThePrefixAndTheRanges) {
   const storage::HistoryStatus history{.enabled = true, .prefix = "h/"};
   wire::Command command;
+  const auto work = [&] { return WorstCaseWork(command, {history}); };
   command.mutable_put()->set_key("other");
-  EXPECT_EQ(WorstCaseCost(command, history), 0U);
+  EXPECT_EQ(work().rows_read, 0U);
   command.mutable_put()->set_key("h/k");
-  EXPECT_EQ(WorstCaseCost(command, history), kHistoryCopyCost);
+  EXPECT_GT(work().bytes_written, wire::kMaxStoredValueBytes);
   wire::KeyRange& range = *NestedOperation(command).mutable_read()->mutable_range();
-  EXPECT_EQ(WorstCaseCost(command, history), kReadCost);
+  EXPECT_LT(work().rows_read, 10U);
   range.set_last("");
-  EXPECT_EQ(WorstCaseCost(command, history), 192U);
+  EXPECT_GT(work().rows_read, wire::kMaxVisitedKeys);
+  EXPECT_EQ(work().rows_written, 0U);
   for (int i = 0; i < 9; ++i)
     NestedOperation(command).mutable_delete_()->mutable_range()->set_last("");
-  EXPECT_EQ(WorstCaseCost(command, history), 384U);
+  EXPECT_LT(work().rows_written, 6 * wire::kMaxVisitedKeys);
 }
 
 TEST(HistoryAdmission, ErrorsAreCountedUnderTheirCause) {

@@ -3,23 +3,25 @@
 
 #include <gtest/gtest.h>
 
-#include <deque>
+#include <chrono>
 #include <vector>
 
 #include "client/proto/wire.pb.h"
 #include "src/server/auth/quotas.h"
-#include "src/server/rpc/retry_detector.h"
+#include "src/server/rpc/session_tracker.h"
 
 namespace quorate::server::write_scheduler_test {
 namespace {
 
 using Tickets = std::vector<WriteScheduler::Ticket>;
 
-constexpr std::uint32_t kHeavy = 128 * kRewriteCost;
+using Sender = WriteScheduler::Sender;
+using enum WriteClass;
+using std::chrono::milliseconds;
 
-WriteScheduler::Owner Anonymous(std::uint64_t number) {
-  return {.user = {}, .client = number};
-}
+constexpr std::uint64_t kHeavy = 1'000'000;
+constexpr std::uint64_t kRewrite = 8'000;
+constexpr raft::Time kStart = std::chrono::hours(1);
 
 Tickets StartAll(WriteScheduler& scheduler) {
   Tickets started;
@@ -27,51 +29,80 @@ Tickets StartAll(WriteScheduler& scheduler) {
   return started;
 }
 
-TEST(WriteCost, CountsTheValuesThatACommandCanTouch) {
-  wire::Command command;
-  command.mutable_put()->set_key("k");
-  EXPECT_EQ(WorstCaseCost(command), 0);
-  command.mutable_put()->set_return_previous(true);
-  EXPECT_EQ(WorstCaseCost(command), kReadCost);
-  command.mutable_append();
-  EXPECT_EQ(WorstCaseCost(command), kRewriteCost);
-  command.mutable_keep_session();
-  EXPECT_EQ(WorstCaseCost(command), 0);
-  wire::Transaction& transaction = *command.mutable_transaction();
-  transaction.add_compare();
-  transaction.add_then()->mutable_delete_();
-  transaction.add_otherwise()->mutable_touch();
-  transaction.add_otherwise()->mutable_put();
-  EXPECT_EQ(WorstCaseCost(command), kReadCost + kRewriteCost);
-  command.mutable_put();
-  command.mutable_session()->set_guard_key("lock");
-  EXPECT_EQ(WorstCaseCost(command), kReadCost);
+// Adds writes of one sender until one is queued. Returns how many have started.
+std::uint64_t Fill(WriteScheduler& scheduler, const Sender& sender, std::uint64_t first_ticket) {
+  std::uint64_t started = 0;
+  while (scheduler.Add(sender, first_ticket + started, kRewrite, kSmall)) ++started;
+  return started;
 }
 
-TEST(RetryDetector, OnlyRisingSeqsAreCertainlyNew) {
-  RetryDetector detector;
-  EXPECT_FALSE(detector.MayBeRetry(7, 2));
-  EXPECT_TRUE(detector.MayBeRetry(7, 2));
-  EXPECT_TRUE(detector.MayBeRetry(7, 1));
-  EXPECT_FALSE(detector.MayBeRetry(7, 3));
-  EXPECT_FALSE(detector.MayBeRetry(8, 1));
+WriteClass ClassOf(const wire::Command& command, const SessionFacts& session = {}) {
+  return WriteScheduler::ClassOf(CostOf(WorstCaseWork(command, {{}, session})), false);
+}
+
+TEST(WriteCost, EveryWriteOfOneKeyIsSmall) {
+  const storage::HistoryStatus history{.enabled = true};
+  wire::Command command;
+  command.mutable_session()->set_guard_key("lock");
+  command.mutable_put()->set_return_previous(true);
+  EXPECT_LE(CostOf(WorstCaseWork(command, {history})), WriteScheduler::kMaxSmallCost);
+  command.mutable_append();
+  EXPECT_LE(CostOf(WorstCaseWork(command, {history})), WriteScheduler::kMaxSmallCost);
+  command.mutable_revoke_lease();
+  EXPECT_EQ(ClassOf(command), kLarge);
+}
+
+TEST(SessionTracker, OnlyRisingSeqsAreCertainlyNew) {
+  SessionTracker tracker;
+  const auto admit = [&](std::uint64_t id, std::uint64_t seq, std::uint64_t acked_below = 0) {
+    wire::Command command;
+    command.mutable_session()->set_id(id);
+    command.mutable_session()->set_seq(seq);
+    command.mutable_session()->set_acked_below(acked_below);
+    return tracker.OnAdmitted(command, 1);
+  };
+  EXPECT_FALSE(admit(7, 2).may_be_retry);
+  EXPECT_TRUE(admit(7, 2).may_be_retry);
+  EXPECT_TRUE(admit(7, 1).may_be_retry);
+  EXPECT_FALSE(admit(7, 3).may_be_retry);
+  EXPECT_FALSE(admit(8, 1).may_be_retry);
+  EXPECT_EQ(admit(7, 4, 3).acknowledged, 3);
+  EXPECT_EQ(admit(7, 5, 4).acknowledged, 1);
+}
+
+TEST(SessionTracker, ACloseIsSmallOnlyIfThisLeaderSawAllWritesOfTheSession) {
+  SessionTracker tracker;
+  wire::Command opening;
+  opening.mutable_opening()->set_token("token");
+  opening.mutable_transaction()->add_then()->mutable_put()->set_attach(true);
+  tracker.OnAdmitted(opening, 1);
+  storage::Applied applied;
+  applied.index = 7;
+  tracker.OnFinished(1, &applied);
+  wire::Command close;
+  close.mutable_close_session()->set_id(7);
+  close.mutable_close_session()->set_token("another");
+  EXPECT_EQ(ClassOf(close, tracker.OnAdmitted(close, 2)), kLarge);
+  close.mutable_close_session()->set_token("token");
+  EXPECT_EQ(ClassOf(close, tracker.OnAdmitted(close, 3)), kSmall);
+  tracker.Clear();
+  EXPECT_EQ(ClassOf(close, tracker.OnAdmitted(close, 4)), kLarge);
 }
 
 TEST(WriteScheduler, PipelinesSmallTransactions) {
   WriteScheduler scheduler;
   for (std::uint64_t ticket = 1; ticket <= 1000; ++ticket) {
-    ASSERT_TRUE(scheduler.Add(Anonymous(1), ticket, kReadCost));
+    ASSERT_TRUE(scheduler.Add({1}, ticket, 1'600, kSmall));
   }
 }
 
-TEST(WriteScheduler, RunsHeavyWritesOfOneOwnerOneByOneInOrder) {
+TEST(WriteScheduler, RunsHeavyWritesOneByOneAndKeepsTheOrderOfASender) {
   WriteScheduler scheduler;
-  const WriteScheduler::Owner shop{.user = "shop"};
-  EXPECT_TRUE(scheduler.Add(shop, 1, kHeavy));
-  EXPECT_FALSE(scheduler.Add(shop, 2, kHeavy));
-  EXPECT_FALSE(scheduler.Add(shop, 3, 0));
-  EXPECT_FALSE(scheduler.Add(shop, 4, kHeavy));
-  EXPECT_TRUE(scheduler.Add(Anonymous(1), 5, kReadCost));
+  const Sender shop{.user = "shop"};
+  EXPECT_TRUE(scheduler.Add(shop, 1, kHeavy, kLarge));
+  EXPECT_FALSE(scheduler.Add(shop, 2, kHeavy, kLarge));
+  EXPECT_FALSE(scheduler.Add(shop, 3, 10, kRenewal));
+  EXPECT_FALSE(scheduler.Add(shop, 4, kHeavy, kLarge));
   EXPECT_EQ(StartAll(scheduler), Tickets{});
   EXPECT_EQ(scheduler.Finish(1), "shop");
   EXPECT_EQ(StartAll(scheduler), (Tickets{2, 3}));
@@ -81,31 +112,76 @@ TEST(WriteScheduler, RunsHeavyWritesOfOneOwnerOneByOneInOrder) {
   EXPECT_FALSE(scheduler.Finish(2));
 }
 
-TEST(WriteScheduler, ASmallWriteOvertakesManyHeavyConnections) {
+TEST(WriteScheduler, ATouchDoesNotWaitForOtherConnectionsOfItsUser) {
   WriteScheduler scheduler;
-  for (std::uint64_t i = 1; i <= 60; ++i) EXPECT_EQ(scheduler.Add(Anonymous(i), i, kHeavy), i == 1);
-  scheduler.Finish(1);
-  EXPECT_EQ(StartAll(scheduler), Tickets{2});
-  scheduler.Add(Anonymous(100), 100, 10 * kRewriteCost);
+  for (std::uint64_t i = 1; i <= 200; ++i) {
+    const Sender sender{.connection = i, .user = "shop"};
+    scheduler.Add(sender, i, i % 2 == 0 ? kHeavy : WriteScheduler::kMaxSmallCost,
+                  i % 2 == 0 ? kLarge : kSmall);
+  }
+  EXPECT_TRUE(scheduler.Add({.connection = 201, .user = "shop"}, 201, kRewrite, kRenewal));
+}
+
+TEST(WriteScheduler, AUserGetsOneTurnHoweverManyConnectionsItHas) {
+  WriteScheduler scheduler;
+  for (std::uint64_t i = 1; i <= 60; ++i) {
+    EXPECT_EQ(scheduler.Add({.connection = i, .user = "guest"}, i, kHeavy, kLarge), i == 1);
+  }
+  for (std::uint64_t i = 1; i < 50; ++i) {
+    scheduler.Finish(i);
+    ASSERT_EQ(StartAll(scheduler), Tickets{i + 1});
+  }
+  EXPECT_FALSE(scheduler.Add({.user = "shop"}, 100, kHeavy, kLarge));
+  scheduler.Finish(50);
   EXPECT_EQ(StartAll(scheduler), Tickets{100});
 }
 
-TEST(WriteScheduler, AHeavyWriteIsNotStarvedBySmallOnes) {
-  constexpr std::uint64_t kHeavyTicket = 1'000'000;
+TEST(WriteScheduler, TheCallersOfAGatewayTakeTurns) {
   WriteScheduler scheduler;
-  std::deque<std::uint64_t> log;
-  for (std::uint64_t ticket = 1; ticket <= 10'000; ++ticket) {
-    if (scheduler.Add(Anonymous(ticket % 4), ticket, kRewriteCost)) log.push_back(ticket);
+  for (std::uint64_t ticket = 1; ticket <= 1000; ++ticket) {
+    scheduler.Add({.connection = 1, .caller = 1}, ticket, kRewrite, kSmall);
   }
-  EXPECT_FALSE(scheduler.Add(Anonymous(9), kHeavyTicket, kHeavy));
-  int before = 0;
-  for (; !log.empty() && log.front() != kHeavyTicket; ++before) {
-    scheduler.Finish(log.front());
-    log.pop_front();
-    for (const std::uint64_t ticket : StartAll(scheduler)) log.push_back(ticket);
+  EXPECT_GT(scheduler.queued(), 0);
+  EXPECT_TRUE(scheduler.Add({.connection = 1, .caller = 2}, 1001, kRewrite, kSmall));
+}
+
+TEST(WriteScheduler, ABackloggedSenderIsNotStarvedByNewOnes) {
+  WriteScheduler scheduler;
+  for (std::uint64_t ticket = 1; ticket <= 3; ++ticket) scheduler.Add({1}, ticket, kHeavy, kLarge);
+  std::uint64_t running = 1;
+  for (std::uint64_t ticket = 10; running != 3; ++ticket) {
+    ASSERT_LT(ticket, 20);
+    scheduler.Add({ticket}, ticket, kHeavy, kLarge);
+    scheduler.Finish(running);
+    running = StartAll(scheduler).at(0);
   }
-  EXPECT_LT(before, 1000);
-  EXPECT_FALSE(log.empty());
+}
+
+TEST(WriteScheduler, ChargesTheFullCostAfterLargeWork) {
+  WriteScheduler scheduler;
+  scheduler.SetTime(kStart);
+  scheduler.Finish(0, WriteScheduler::kCautionCost);
+  EXPECT_EQ(Fill(scheduler, {1}, 1), WriteScheduler::kLimits[1] / kRewrite);
+  scheduler.SetTime(kStart + WriteScheduler::kCautionTime);
+  scheduler.FinishAll();
+  EXPECT_EQ(StartAll(scheduler).size(), 1);
+  EXPECT_GT(Fill(scheduler, {1}, 1000), 200);
+}
+
+TEST(WriteScheduler, ASenderRestsAfterAVeryLargeWrite) {
+  WriteScheduler scheduler;
+  scheduler.SetTime(kStart);
+  EXPECT_TRUE(scheduler.Add({1}, 1, kHeavy, kLarge));
+  EXPECT_FALSE(scheduler.Add({1}, 2, kHeavy, kLarge));
+  scheduler.SetTime(kStart + milliseconds(300));
+  scheduler.Finish(1, WriteScheduler::kRestCost);
+  EXPECT_EQ(StartAll(scheduler), Tickets{});
+  EXPECT_TRUE(scheduler.Add({2}, 3, kHeavy, kLarge));
+  scheduler.Finish(3);
+  scheduler.SetTime(kStart + milliseconds(599));
+  EXPECT_EQ(StartAll(scheduler), Tickets{});
+  scheduler.SetTime(kStart + milliseconds(600));
+  EXPECT_EQ(StartAll(scheduler), Tickets{2});
 }
 
 TEST(TouchedBytes, DelayAUserByAtMostOneSecondButNotItsKeepAlives) {

@@ -1,0 +1,49 @@
+// Executes commands on a state in memory, and compares the work of each with its declared bound.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string>
+
+#include "src/server/rpc/session_tracker.h"
+#include "src/server/rpc/write_cost.h"
+#include "storage/state/commands/execute.h"
+#include "storage/state/watch/change_recorder.h"
+#include "tests/sim/state/model_keys.h"
+
+namespace quorate::property {
+
+// The first example of each kind of violation.
+using Findings = std::map<std::string, std::string>;
+
+class CheckedMachine {
+ public:
+  explicit CheckedMachine(const server::CostLimits& limits) : limits_(limits) {}
+
+  // A violation is recorded as "work of N", where N is the operation's field in wire::Command.
+  storage::Applied Apply(const raft::Entry& entry, Findings& findings);
+
+  const sim::ModelState& state() const { return state_; }
+  storage::SessionStats sessions() const { return sessions_.stats(); }
+  const storage::Leases& leases() const { return leases_; }
+
+ private:
+  storage::Work Declare(const wire::Command& command, raft::Index index);
+
+  const server::CostLimits limits_;
+  server::SessionTracker tracker_;
+  sim::ModelState state_;
+  sim::ModelKeys keys_{state_};
+  storage::Sessions sessions_;
+  storage::TtlExpiry deadlines_;
+  storage::AccessStore access_;
+  storage::History history_;
+  storage::Leases leases_;
+  storage::Features features_;
+  storage::ChangeLog changes_{0, 4 << 10};
+  storage::ChangeRecorder recorder_{keys_, changes_, history_};
+};
+
+std::string WorkFinding(wire::Command::OperationCase operation);
+
+}  // namespace quorate::property
