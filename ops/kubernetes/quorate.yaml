@@ -70,7 +70,7 @@ spec:
             capabilities: {drop: [ALL]}
           resources:
             requests: {cpu: "1", memory: 2Gi}
-            limits: {memory: 2Gi}  # the record cache takes an eighth of this
+            limits: {memory: 2Gi}  # the default of --memory is three quarters of this
           env:
             - name: MEMBERS
               valueFrom:

@@ -243,7 +243,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Client buffers on {{ $labels.instance }} are nearly full"
-          description: "{{ $value | humanizePercentage }} of --max-client-bytes is in use. At 100%, requests fail with OVERLOADED."
+          description: "{{ $value | humanizePercentage }} of the memory for clients is in use. The largest holders get OVERLOADED."
           runbook: docs/operations/troubleshooting.md#overload-and-rejected-requests
       - alert: QuorateOldData
         expr: min_over_time(quorate_data_age_seconds[1m]) > 1 and on (job) sum by (job) (quorate_role{role="leader"}) > 0

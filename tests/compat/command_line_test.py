@@ -77,7 +77,7 @@ def settings(node):
             "election-timeout": "1s", "segment-bytes": "4MiB", "log-retain": "8MiB", "log-max": "16MiB",
             "min-free-bytes": "1MiB", "max-database-bytes": "1GiB", "snapshot-rate": "64MiB", "memtable-bytes": "8MiB",
             "cache-bytes": "8MiB", "max-connections": "100", "max-in-flight-bytes": "4MiB", "max-client-bytes": "16MiB",
-            "slow-request": "2s"}
+            "slow-request": "2s", "memory": "1GiB"}
 
 
 def as_flags(node):

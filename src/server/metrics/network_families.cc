@@ -28,7 +28,7 @@ void AddNetwork(Families& all, const Metrics& metrics, const wire::NodeStatus& s
         AsDouble(status.bytes_queued()));
   Gauge(
       all, "quorate_client_memory_bytes",
-      "Memory held for clients in bytes: partial requests, requests in flight and unsent responses",
+      "Memory held for the client port in bytes: requests, watches and unsent responses",
       AsDouble(metrics.client_memory_bytes));
   Gauge(all, "quorate_client_memory_limit_bytes",
         "Limit on the memory held for clients in bytes (--max-client-bytes), above which requests "

@@ -329,7 +329,9 @@ TEST_F(ServerRobustness, HttpAnswersAndRefuses) {
   EXPECT_NE(metrics.find("HTTP/1.1 200"), std::string::npos);
   EXPECT_NE(metrics.find("# TYPE quorate_request_duration_seconds histogram"), std::string::npos);
   EXPECT_NE(metrics.find("quorate_role{role=\"leader\"} 1"), std::string::npos);
-  EXPECT_NE(metrics.find("quorate_client_memory_limit_bytes 268435456"), std::string::npos);
+  EXPECT_NE(metrics.find("quorate_client_memory_limit_bytes " +
+                         std::to_string(nodes_[0].memory.native_clients) + "\n"),
+            std::string::npos);
   EXPECT_NE(get("/healthz").find("200"), std::string::npos);
   EXPECT_NE(get("/readyz").find("ready"), std::string::npos);
   EXPECT_NE(get("/status").find("\"role\":\"leader\""), std::string::npos);

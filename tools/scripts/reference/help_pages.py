@@ -11,7 +11,6 @@ from .markdown import code, fenced, full_stop, prose, sentence, table
 
 DESCRIPTION_COLUMN = 30  # src/flags/help_layout.cc
 SECTIONS = ("Positionals:", "Options:", "Subcommands:")
-MACHINE_DEPENDENT_DEFAULTS = {"--cache-bytes"}  # The description explains the default.
 
 
 @dataclasses.dataclass
@@ -100,8 +99,6 @@ def parse_option(entry: Entry) -> Option:
     # "ID=HOST:PORT" is a type, and not a type with a default.
     split = re.fullmatch(r"(.*?)=(?![A-Z]{2})(.*)", rest)
     kind, default = (split[1], split[2]) if split else (rest, "")
-    if entry.names[0] in MACHINE_DEPENDENT_DEFAULTS:
-        default = ""
     return Option(entry.names, kind, default, variable[1] if variable else "", description)
 
 
