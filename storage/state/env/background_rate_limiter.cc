@@ -15,7 +15,7 @@ constexpr std::int64_t kSecondsToFlush = 1;
 // A short refill period keeps bursts small.
 constexpr std::int64_t kRefillUs = 10'000;
 
-std::int64_t Bytes(rocksdb::DB& db, const std::string& property) {
+std::int64_t ReadProperty(rocksdb::DB& db, const std::string& property) {
   std::uint64_t bytes = 0;
   db.GetAggregatedIntProperty(property, &bytes);
   return static_cast<std::int64_t>(bytes);
@@ -51,7 +51,7 @@ void BackgroundRateLimiter::Adjust(rocksdb::DB& db) {
   // The rate doubles with each extra level-0 file, because flushes block at kMaxFiles (20).
   const std::int64_t level0_rate = kMinBytesPerSecond << std::clamp<std::int64_t>(
                                        level0_files() - kLevel0CompactionTrigger, 0, 7);
-  const std::int64_t to_compact = Bytes(db, Properties::kEstimatePendingCompactionBytes);
+  const std::int64_t to_compact = ReadProperty(db, Properties::kEstimatePendingCompactionBytes);
   const std::int64_t to_flush = flush_bytes_.load(std::memory_order_relaxed);
   limiter_->SetBytesPerSecond(
       std::min(std::max({level0_rate, to_compact / kSecondsToCatchUp, to_flush / kSecondsToFlush}),
