@@ -14,6 +14,7 @@
 #include "src/server/util/worker.h"
 #include "storage/files/checksummed_text.h"
 #include "storage/files/files.h"
+#include "storage/state/commands/access_control.h"
 
 namespace quorate::server {
 namespace {
