@@ -11,6 +11,9 @@ void AddSessions(Families& all, const Metrics& metrics, const wire::NodeStatus& 
         "Cluster clock in seconds, as of the last applied timestamp. Sessions and keys expire by "
         "this clock",
         AsDouble(status.cluster_clock_us()) / kMicrosPerSecond);
+  Counter(all, "quorate_write_rows_total",
+          "Database rows read or written by the client writes that this node handled as the leader",
+          AsDouble(metrics.write_rows));
   Counter(all, "quorate_repeated_writes_total",
           "Retried session writes that were deduplicated and answered with the result of an "
           "earlier attempt",

@@ -248,6 +248,7 @@ void WriteHandler::Propose(const PendingRequest& pending, const wire::Command& c
 void WriteHandler::Account(std::uint64_t ticket, const PendingRequest* pending,
                            const WriteResult& result) {
   const storage::Work& work = result.applied.work;
+  deps_.metrics.write_rows += work.rows_read + work.rows_written;
   sessions_.OnFinished(ticket, result.status == WriteStatus::kApplied ? &result.applied : nullptr);
   if (CostOf(work) >= WriteScheduler::kCautionCost) scheduler_.SetTime(BootTime());
   const std::optional<std::string> user = scheduler_.Finish(ticket, CostOf(work));
