@@ -6,6 +6,7 @@ import errno
 import json
 import os
 import random
+import re
 import sys
 import tempfile
 import traceback
@@ -16,6 +17,7 @@ from cluster import CREDENTIALS, ClusterError
 from harness import BUG, HarnessError, INTERRUPTED, INVALID, USAGE, controls, database, kill_rounds, plan as plans, recheck, suite, test
 from harness.all_features import settings as all_features
 from harness.etcd import settings as etcd
+from harness.neighbours import settings as neighbours
 from names import unknown
 from net import NetworkError, profile
 from processes import BIN
@@ -47,6 +49,7 @@ Ctrl-C stops the test early, heals the faults and still checks the history.
   jepsen/run test -w bank -n mix --seed 7                 repeat the random choices of seed 7
   jepsen/run test -w transact -n partitions,kill,pause    check Transact for serializability, including phantoms
   jepsen/run test -w all-features --time 60               use every feature under kills, partitions and membership changes
+  jepsen/run test -w neighbours --secure --time 60        check that one user's bursts do not harm other users
   jepsen/run test -w etcd-watch -n partitions,kill        test watches through the etcd port
   jepsen/run test -w watch -n partitions --hold 15s --time 40    keep partitions long enough to expose a stuck watcher
   jepsen/run test -w lock -n replace-all --time 30        replace every member while the clients keep running
@@ -96,6 +99,22 @@ def round_trips(text):
         return profile.parse(text)
     except ValueError as error:
         raise argparse.ArgumentTypeError(str(error)) from None
+
+
+def mebibytes(text):
+    match = re.fullmatch(r"([1-9]\d*)(MiB|GiB)", text)
+    if not match:
+        raise argparse.ArgumentTypeError(f"'{text}' is not a size such as 512MiB or 2GiB")
+    return int(match[1]) << (10 if match[2] == "GiB" else 0)
+
+
+def neighbour_options(parser):
+    group = parser.add_argument_group("options of the workload neighbours")
+    group.add_argument("--bursts", default="", metavar="NAMES", help="send these comma-separated bursts once each and then stop. "
+                       "A name may contain * (see list, default: the seed chooses)")
+    group.add_argument("--memory", type=mebibytes, default=neighbours.Options.memory_mib, metavar="SIZE",
+                       help="give each node this memory budget, and check it (default: %(default)sMiB)")
+    group.add_argument("--untimed", action="store_true", help="do not check latency, for a busy machine")
 
 
 def profiled(parser, default=None):
@@ -148,12 +167,13 @@ def parser_of_all():
     one.add_argument("-n", "--nemesis", help="inject these comma-separated nemeses or groups (see list). The default is none, the faults that "
                      "expose the --control bug, or a mix for all-features")
     common(one)
+    neighbour_options(one)
     for flag, variable in CREDENTIALS.items():
         one.add_argument(flag, dest=variable, metavar="TEXT", help=f"connect to --endpoints with this option of quorate (or set {variable})")
 
     every = add("test-all", help="run many tests", description="Run every workload under every -n, print a summary and exit with the worst exit code.\n\n"
                 "  jepsen/run test-all --time 10\n  jepsen/run test-all -w register,bank -n partitions -n kill,pause")
-    every.add_argument("-w", "--workload", help="run these comma-separated workloads (default: all except lock-unfenced, all-features and etcd-*)")
+    every.add_argument("-w", "--workload", help="run these comma-separated workloads (default: all except lock-unfenced, all-features, neighbours and etcd-*)")
     every.add_argument("-n", "--nemesis", action="append", help="add a set of nemeses (repeatable, default: each group)")
     common(every, seconds=15)
 
@@ -286,6 +306,9 @@ def do_test(options):
     if other and options.read == plans.LEVELS:
         options.read = other.reads[0]
     plan = plan_from(options, workload=options.workload or "register", nemeses=plans.parse_nemeses(options.nemesis), database=other, endpoints=options.endpoints)
+    plan.neighbour_options = neighbours.Options(options.bursts, options.memory, options.untimed)
+    if options.untimed:
+        plan.timeout = plan.limit = neighbours.UNTIMED_TIMEOUT
     if other and not options.clients:
         plan.clients = database.CLIENTS
     if plan.endpoints:
@@ -360,7 +383,9 @@ def do_regions(options):
 
 
 def do_list(options):
-    there = {"workloads": {name: entry["help"] for name, entry in (plans.workloads() | etcd.WORKLOADS).items()} | {all_features.NAME: all_features.HELP},
+    there = {"workloads": {name: entry["help"] for name, entry in (plans.workloads() | etcd.WORKLOADS).items()}
+             | {all_features.NAME: all_features.HELP, neighbours.NAME: neighbours.HELP},
+             "bursts (-w neighbours)": neighbours.describe_bursts(),
              "nemeses": {name: kind.help for name, kind in nemesis.REGISTRY.items()},
              "groups of nemeses": {name: " ".join(members) for name, members in nemesis.GROUPS.items()},
              "databases": {name: f"reads: {', '.join(reads)}" for name, reads in database.known().items()}}

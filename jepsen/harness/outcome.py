@@ -53,13 +53,15 @@ def judge(directory, rows=(), notes=(), say=print, limit=None):
 def shown(summary, rows):
     """The checker's table without its histograms, and our own rows."""
     lines = [line for line in summary.splitlines()[1:] if "<=" not in line and "per bucket" not in line]
-    return "\n".join(lines + [f"  {row['name']:<16} {WORDS[CODES[row['valid']]]:<8} {row['detail']}" for row in rows])
+    return "\n".join(lines + [f"  {row['name']:<16} {WORDS[CODES[row['valid']]]:<8} {row['detail']}" for row in rows]
+                     + [f"  {one['checker']}: {one['sentence']}" for row in rows for one in row.get("listed", [])[1:]])
 
 
 def amend(path, rows, notes):
     """What the harness saw counts as much as what the checkers found. Returns the exit code of all together."""
     results = json.loads(path.read_text(encoding="utf-8"))
-    results["checkers"] += [{**row, "by": "harness"} for row in rows]
+    results["checkers"] += [{name: value for name, value in row.items() if name != "listed"} | {"by": "harness"} for row in rows]
+    results["violations"] = [*results.get("violations", []), *(one for row in rows for one in row.get("listed", []))]
     results["notes"] = [*results.get("notes", []), *notes]
     verdicts = [results["valid"], *(row["valid"] for row in rows)]
     results["valid"] = False if False in verdicts else "unknown" if "unknown" in verdicts else True

@@ -17,13 +17,15 @@ from harness import HarnessError, NothingLeft, USAGE
 from harness.all_features import settings as all_features
 from harness.database import Database
 from harness.etcd import settings as etcd
+from harness.neighbours import settings as neighbours
 from names import unknown
 from net.profile import Placement, Profile
 from processes import BIN
 
 PROGRAMS = ("quorated", "quorate-proxy", "quorate-workload", "quorate-check")
 LEVELS = "strong,bounded:200ms,session,eventual"
-HISTORY_PREFIXES = {"transact": "txn/"} | dict.fromkeys(etcd.WORKLOADS, etcd.HISTORY_PREFIX)  # the workloads that need history
+# The workloads that need history.
+HISTORY_PREFIXES = {"transact": "txn/", neighbours.NAME: neighbours.HISTORY_PREFIX} | dict.fromkeys(etcd.WORKLOADS, etcd.HISTORY_PREFIX)
 RETRY_ROUND_TRIPS = 4  # of a request that must connect, follow a redirect and wait for a majority; an election takes as many
 
 
@@ -55,6 +57,7 @@ class Plan:
     keep: bool = False                           # the nodes' data, too
     afterwards: Callable = None                  # (cluster, recording) -> a checker's row, when the clients are done and all is healed
     profile: Profile | None = None               # regions for the nodes and clients, with steady delays between them
+    neighbour_options: neighbours.Options = neighbours.Options()
 
     def arguments(self):
         """The command that runs the same again."""
@@ -69,11 +72,16 @@ class Plan:
         if self.endpoints:
             more |= {flag: os.environ.get(variable) for flag, variable in CREDENTIALS.items()}
         return [*map(str, words), *(["--secure"] if self.secure else []),
+                *(self.neighbour_options.arguments() if self.neighbours else []),
                 *(word for option, value in more.items() if value for word in (option, value))]
 
     @property
     def all_features(self):
         return self.workload == all_features.NAME
+
+    @property
+    def neighbours(self):
+        return self.workload == neighbours.NAME
 
     @property
     def etcd(self):
@@ -95,11 +103,12 @@ class Plan:
         return bool(self.control) and self.control in client_controls()
 
     def register_part(self):
-        """What quorate-workload does of this plan: all of it, except for the workload all-features."""
-        if not self.all_features:
+        """What quorate-workload does of this plan: all of it, except for the workloads all-features and neighbours."""
+        if not self.all_features and not self.neighbours:
             return self
-        share = all_features.REGISTER_SHARE
-        return replace(self, workload=all_features.REGISTER_WORKLOAD, rate=self.rate * share, clients=math.ceil(self.clients * share))
+        main = all_features if self.all_features else neighbours
+        share = main.REGISTER_SHARE
+        return replace(self, workload=main.REGISTER_WORKLOAD, rate=self.rate * share, clients=math.ceil(self.clients * share))
 
     @property
     def recovery(self):
@@ -155,7 +164,7 @@ def need_programs(*names):
 
 
 def check_workload(name):
-    known = [*workloads(), all_features.NAME, *etcd.WORKLOADS]
+    known = [*workloads(), all_features.NAME, neighbours.NAME, *etcd.WORKLOADS]
     if name not in known:
         raise HarnessError(unknown("workload", name, known), USAGE)
 
@@ -179,8 +188,8 @@ def check_spares(plan):
     compatible = ("replace-all", *nemesis.GROUPS["kill"], *nemesis.GROUPS["pause"])
     if others := [name for name in plan.nemeses if nemesis.REGISTRY[name].of == "node" and name not in compatible]:
         raise HarnessError(f"replace-all cannot be combined with {', '.join(others)}: run them in separate tests", USAGE)
-    if plan.all_features or plan.database or plan.endpoints:
-        raise HarnessError("replace-all cannot be combined with all-features, --database or --endpoints", USAGE)
+    if plan.all_features or plan.neighbours or plan.database or plan.endpoints:
+        raise HarnessError("replace-all cannot be combined with all-features, neighbours, --database or --endpoints", USAGE)
 
 
 def check_levels(plan):
@@ -230,7 +239,12 @@ def check(plan, named):
         raise HarnessError("other databases support only the register workload", USAGE)
     if plan.all_features and plan.endpoints:
         raise HarnessError(f"{plan.workload} creates users and restarts nodes, so it cannot run against --endpoints", USAGE)
-    if plan.etcd and (plan.endpoints or plan.profile):
+    if plan.neighbours:
+        need_programs("quorate-bystander")
+        neighbours.choose_bursts(plan.neighbour_options.bursts, plan.seed, plan.secure)
+    elif plan.neighbour_options != neighbours.Options():
+        raise HarnessError("--bursts, --memory and --untimed need -w neighbours", USAGE)
+    if (plan.etcd or plan.neighbours) and (plan.endpoints or plan.profile):
         raise HarnessError(f"{plan.workload} cannot be combined with --endpoints or --profile", USAGE)
     if plan.profile and (plan.endpoints or plan.database or plan.network != "proxy"):
         raise HarnessError("--profile needs the proxy network, and cannot be combined with --endpoints or --database", USAGE)
@@ -259,6 +273,8 @@ def leave_out(plan, cluster, named):
         reasons |= all_features.unsuitable(plan.nemeses)
     if plan.etcd:
         reasons |= etcd.unsuitable(plan.workload, plan.nemeses)
+    if plan.neighbours:
+        reasons |= neighbours.unsuitable(plan.nemeses)
     if plan.workload in HISTORY_PREFIXES and "upgrade" in plan.nemeses:
         reasons["upgrade"] = f"{plan.workload} needs history, which rules out older releases"
     if wanted := [name for name in reasons if name in named]:

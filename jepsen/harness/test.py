@@ -21,6 +21,7 @@ from harness.database_driver import DatabaseDriver
 from harness.driver import Driver
 from harness.etcd import settings as etcd_settings
 from harness.etcd.driver import EtcdDriver
+from harness.neighbours import run as neighbours
 from harness.recording import Recording, Sampler, Stalls
 from harness.remote import RemoteCluster, RemoteSampler
 from processes import INTERRUPTS, ROOT, undisturbed
@@ -108,10 +109,17 @@ def run(plan, out=None, named=(), tell=say):
 def _cluster(plan):
     if plan.endpoints:
         return RemoteCluster(plan.endpoints)
+    if plan.neighbours and not plan.nemeses and plan.network == "proxy":  # the proxy would only take CPU from the nodes
+        return Cluster(plan.nodes, plan.flags, plan.keep)
     network = net.make(plan.network, seed=plan.seed, placement=plan.placement)
     if plan.database:
         return DatabaseCluster(plan.database, plan.nodes, plan.keep, network)
     return Cluster(plan.nodes, plan.flags, plan.keep, network=network, spares=plan.spares)
+
+
+def _own_clients(plan):
+    """The module of a workload whose clients run beside quorate-workload, or None."""
+    return all_features if plan.all_features else neighbours if plan.neighbours else None
 
 
 def _carry_out(plan, directory, recording, named, tell):
@@ -127,7 +135,7 @@ def _carry_out(plan, directory, recording, named, tell):
         plans.leave_out(plan, cluster, named)
         left_out = [f"left out: {', '.join(name for name, its in plan.left_out.items() if its == why)}: {why}"
                     for why in dict.fromkeys(plan.left_out.values())]
-        notes = left_out + (all_features.prepare(plan, cluster) if plan.all_features else [])
+        notes = left_out + (_own_clients(plan).prepare(plan, cluster) if _own_clients(plan) else [])
         for note in notes:
             tell(note)
         nemesis.prepare(cluster, plan.nemeses)
@@ -154,10 +162,11 @@ def _carry_out(plan, directory, recording, named, tell):
         if plan.secure:
             cluster.restrict()
         if plan.workload in plans.HISTORY_PREFIXES and not plan.endpoints:
-            cluster.enable_history(plans.HISTORY_PREFIXES[plan.workload], etcd_settings.RETENTION if plan.etcd else HISTORY_RETENTION)
+            retention = etcd_settings.RETENTION if plan.etcd else neighbours.RETENTION if plan.neighbours else HISTORY_RETENTION
+            cluster.enable_history(plans.HISTORY_PREFIXES[plan.workload], retention)
         if plan.endpoints:  # one is enough to find all
             plan.nodes = cluster.size()
-        with all_features.Run(plan, cluster, recording) if plan.all_features else contextlib.nullcontext() as features:
+        with _own_clients(plan).Run(plan, cluster, recording) if _own_clients(plan) else contextlib.nullcontext() as features:
             rows, watched = _watch(plan, cluster, events, recording, tell, features)
         verified, skipped = _verify(plan, cluster)
         for note in skipped:
@@ -201,7 +210,7 @@ def _watch(plan, cluster, events, recording, tell, features):
         with undisturbed() as interrupts, Stalls(cluster.directory) as stalls, (RemoteSampler if plan.endpoints else Sampler)(cluster, recording):
             try:
                 with runner:  # heals on the way out
-                    _wait(driver, plan, interrupts)
+                    _wait(driver, plan, interrupts, features.is_finished if plan.neighbours else lambda: False)
             finally:
                 code = driver.finish(3 * plan.timeout)
             plan.interrupted = bool(interrupts)
@@ -231,10 +240,10 @@ def _driver(plan, cluster, recording, header, tell):
                   cluster.network.client_routes.values() if plan.profile else ())
 
 
-def _wait(driver, plan, interrupts):
+def _wait(driver, plan, interrupts, is_finished):
     """Until the clients are done, are late beyond hope (finish() does what can be done), or somebody has had enough."""
     deadline = time.monotonic() + plan.seconds + 60
-    while not driver.wait(0.2) and time.monotonic() < deadline:
+    while not driver.wait(0.2) and time.monotonic() < deadline and not is_finished():
         if interrupts:
             say("interrupted: healing faults, stopping clients and checking the history ...")
             return

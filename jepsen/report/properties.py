@@ -96,6 +96,12 @@ OTHERS = (
     Property("Authorized access", "users", "requests", "No authorized request is denied"),
     Property("Replica agreement during faults", "replicas", "comparisons", "Members hold the same state at the same index"),
     Property("Recovery after a restart", "restart", "nodes", "Every node serves all data after the final restart"),
+    # The workload neighbours.
+    Property("Isolation from neighbours", "losses", "checks", "Bystanders keep their locks, leases, keys, events and writes"),
+    Property("Service despite neighbours", "calls", "calls", "No call of a bystander fails while the cluster is healthy"),
+    Property("Latency despite neighbours", "latency", "waits", "No call or watch event of a bystander exceeds the time limit"),
+    Property("Bounded work", "work", "bursts", "Requests that should be cheap visit few database rows"),
+    Property("Memory budget", "memory", "samples", "The resident memory of each node stays within --memory"),
 )
 
 

@@ -15,5 +15,9 @@ add_executable(quorate-latency latency.cc)
 target_link_libraries(quorate-latency PRIVATE quorate_client)
 target_include_directories(quorate-latency PRIVATE ${PROJECT_SOURCE_DIR})
 
+# The application that the workload `neighbours` must not harm.
+add_executable(quorate-bystander bystander.cc)
+target_link_libraries(quorate-bystander PRIVATE quorate_client nlohmann_json::nlohmann_json)
+
 quorate_optimize(1 quorate_workloads)
-quorate_optimize(g quorate-workload)
+quorate_optimize(g quorate-workload quorate-bystander)

@@ -32,7 +32,7 @@ set_tests_properties(integration_report_browser PROPERTIES RUN_SERIAL TRUE)
 # These write at full speed. One of them at a time leaves enough of the CPU and the disk to the other tests.
 # The last two need that most, because their TLS handshakes have short deadlines.
 set_tests_properties(integration_disk integration_doctor_healthy integration_kill integration_large_commands integration_snapshot
-                     integration_permissions integration_secure
+                     integration_neighbours integration_permissions integration_secure
                      PROPERTIES RESOURCE_LOCK full_load COST 100)
 # The longest start first.
 set_tests_properties(integration_doctor PROPERTIES COST 200)

@@ -1,0 +1,84 @@
+"""The workload's users, prefixes and limits, and what it changes in a test's plan."""
+
+import fnmatch
+import random
+from dataclasses import dataclass
+
+from harness import HarnessError, USAGE
+from names import unknown
+
+NAME = "neighbours"
+HELP = "one user sends bursts of every operation at the limits, and two others must lose nothing and never wait long"
+REGISTER_WORKLOAD = "register"  # of quorate-workload, which runs alongside for the usual checkers
+REGISTER_SHARE = 0.1            # its share of --rate and --clients
+FULL_RATE = 500                 # a lower --rate scales the bursts down
+
+MIB = 1 << 20
+HISTORY_PREFIX = "etcd/"
+SHOP, SENSOR = "shop", "sensor"    # the bystanders, on the native port and on the etcd port
+GUEST, LODGER = "guest", "lodger"  # the neighbour, and its second user
+DEVICE = "device"                  # a certificate that is no user, for clients with a password
+
+SETTLE = 2.0          # seconds for which the cluster must have been healthy
+BURST_SECONDS = 5.0   # longer than the bystanders' TTL
+UNTIMED_TIMEOUT = 30  # seconds
+
+PORTS = ("native", "http", "etcd", "json")  # The last is the JSON API of the etcd port.
+KINDS_PER_PORT = {"operations": "every operation once, in its most expensive forms",
+                  "flood": "three operations, repeated as fast as they are answered",
+                  "slow-readers": "large replies that are read slowly",
+                  "stalled-readers": "large replies that are never read",
+                  "idle-watches": "many watches of keys that do not change",
+                  "lagging-watches": "watches that start before a large delete, and are never read",
+                  "partial-requests": "large requests that are never completed",
+                  "old-password": "logins with each user's previous password (needs --secure)"}
+NATIVE_KINDS = {"predicted-ids": "leases with the IDs that the cluster may choose next, and then grants without an ID",
+                "lease-churn": "every lease request for another user's lease that once had many keys",
+                "listed-ids": "every lease request for each lease that can be listed or guessed"}
+BURSTS = (*(f"{port}-{kind}" for kind in KINDS_PER_PORT for port in PORTS), *(f"native-{kind}" for kind in NATIVE_KINDS))
+
+
+@dataclass(frozen=True)
+class Options:
+    """The options of `jepsen/run test` that only this workload has."""
+
+    bursts: str = ""  # comma-separated names or patterns. Empty: the seed chooses
+    memory_mib: int = 512
+    untimed: bool = False
+
+    @property
+    def ttl(self) -> int:
+        """Of all that the bystanders hold, in seconds."""
+        return 8 if self.untimed else 3
+
+    def arguments(self) -> list[str]:
+        return [*(["--bursts", self.bursts] if self.bursts else []), "--memory", f"{self.memory_mib}MiB",
+                *(["--untimed"] if self.untimed else [])]
+
+
+def password(user: str, old: bool = False) -> str:
+    return f"{'old' if old else 'current'}-password-of-{user}"
+
+
+def describe_bursts() -> dict[str, str]:
+    return {name: (KINDS_PER_PORT | NATIVE_KINDS)[name.partition("-")[2]] for name in BURSTS}
+
+
+def choose_bursts(patterns: str, seed: int, access_control: bool) -> list[str]:
+    """Returns the bursts in order. Without patterns, that is all of them, starting with every native operation."""
+    possible = [name for name in BURSTS if access_control or not name.endswith("old-password")]
+    if not patterns:
+        return [possible[0], *random.Random(f"{seed}/bursts").sample(possible[1:], len(possible) - 1)]
+    chosen = []
+    for pattern in patterns.split(","):
+        if not fnmatch.filter(BURSTS, pattern):
+            raise HarnessError(unknown("burst", pattern, BURSTS), USAGE)
+        if not fnmatch.filter(possible, pattern):
+            raise HarnessError(f"the burst {pattern} needs access control: pass --secure", USAGE)
+        chosen += fnmatch.filter(possible, pattern)
+    return chosen
+
+
+def unsuitable(nemeses: list[str]) -> dict[str, str]:
+    """Returns {nemesis: why it cannot be combined with this workload}."""
+    return {name: f"{NAME} checks TTLs against real time" for name in nemeses if name.startswith("boot-")}
