@@ -125,8 +125,10 @@ class PastReader {
   void CheckWatch(const storage::ChangeLog& memory, raft::Index after, std::size_t limit) const {
     const raft::Index through = std::min(at_, after + 30);
     const storage::ChangeLog forgotten(at_, 0);
-    const storage::PageLimits limits{
-        .page_bytes = limit, .entry_bytes = limit, .scanned_changes = limit};
+    const storage::PageLimits limits{.page_bytes = limit,
+                                     .entry_bytes = limit,
+                                     .scanned_changes = limit,
+                                     .scanned_before_search = after % 4};
     Lines events = Watch(forgotten, after, through, limits);
     EXPECT_EQ(events, Watch(memory, after, through, limits)) << "the rows differ from the memory";
     Lines expected;

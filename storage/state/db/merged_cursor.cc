@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "storage/state/db/limited_iterator.h"
 #include "storage/state/memory/prefetch.h"
 
 namespace quorate::storage {
@@ -96,7 +97,7 @@ MergedCursor::MergedCursor(MemtableLayers::Stack stack, const Engine& engine, Fa
   }
   rocksdb::ReadOptions bounded = read;
   if (!last.empty()) bounded.iterate_upper_bound = &upper_bound_;
-  rocksdb_.reset(engine.db->NewIterator(bounded, &engine.Of(family)));
+  rocksdb_ = NewLimitedIterator(engine, family, bounded);
   rocksdb_->Seek(rocksdb::Slice(first));
   LoadRocksDbRecord();
   FindNextLive();
@@ -138,6 +139,8 @@ void MergedCursor::FindNextLive() {
       stored_ = *stored;
       return;
     }
+    valid_ = MaySkipTombstone(*rocksdb_, key_);
+    if (!valid_) return;
     SkipCurrentKey();
   }
 }

@@ -1,11 +1,13 @@
 #include "storage/state/history/read_history.h"
 
+#include <iterator>
 #include <limits>
 #include <memory>
 #include <string>
 #include <utility>
 
 #include "storage/state/history/history_rows.h"
+#include "storage/state/skip_limit.h"
 #include "storage/state/stored_record.h"
 
 namespace quorate::storage {
@@ -15,6 +17,11 @@ namespace {
 constexpr raft::Index kAfterAllEntries = std::numeric_limits<raft::Index>::max();
 // A seek costs about as much as this many steps.
 constexpr int kStepsBeforeSeek = 4;
+// Reading this many bytes costs about as much as a step.
+constexpr std::size_t kBytesPerStep = 1 << 10;
+constexpr std::size_t kMaxChangedEntries = 512;
+// The search within an entry ends this close to its target.
+constexpr std::uint32_t kSearchPrecision = 64;
 
 // Iterates over past rows and decodes them. A malformed row ends it with an error.
 class PastRows {
@@ -24,6 +31,12 @@ class PastRows {
     Result<std::unique_ptr<Cursor>> cursor = state.NewCursor(Family::kRows, first_row, last_row);
     if (!cursor) return Forward(cursor);
     return PastRows(std::move(*cursor));
+  }
+  // The rows of the keys in [first, last), from the row of `first` at `index` on.
+  static Result<PastRows> OfRange(const ReadableState& state, std::string_view first,
+                                  std::string_view last, raft::Index index) {
+    return Open(state, PastRow(first, index),
+                last.empty() ? std::string(kPastRowsEnd) : PastRow(last, 0));
   }
   // The rows of one key, from `index` on.
   static Result<PastRows> OfKey(const ReadableState& state, std::string_view key,
@@ -36,6 +49,8 @@ class PastRows {
   bool IsAt(std::string_view key) const { return Valid() && key_ == key; }
   const std::string& key() const { return key_; }
   raft::Index index() const { return index_; }
+  // The cost of all moves so far.
+  std::size_t steps() const { return steps_; }
   // The record that the entry at index() replaced. The head is nullopt if there was none.
   const std::optional<RecordHead>& head() const { return head_; }
   std::string_view value() const { return value_; }
@@ -55,6 +70,7 @@ class PastRows {
         cursor_->Next();
       } else {
         cursor_->Seek(PastRow(key, index));
+        steps_ += kStepsBeforeSeek;
       }
       Decode();
     }
@@ -68,6 +84,7 @@ class PastRows {
     const std::optional<raft::Index> index = ParsePastRow(cursor_->key(), key_);
     index_ = index.value_or(0);
     value_ = cursor_->stored();
+    steps_ += 1 + (key_.size() + value_.size()) / kBytesPerStep;
     const bool absent = value_.empty();
     head_ = absent ? std::nullopt : TakeRecordHead(value_);
     malformed_ = !index || (!absent && !head_);
@@ -75,6 +92,7 @@ class PastRows {
 
   std::unique_ptr<Cursor> cursor_;
   bool malformed_ = false;
+  std::size_t steps_ = 0;
   std::string key_;
   raft::Index index_ = 0;
   std::optional<RecordHead> head_;
@@ -89,6 +107,43 @@ Result<PastRecord> ReplacedAfter(const ReadableState& state, std::string_view ke
   QUORATE_RETURN_IF_ERROR(past->status());
   if (!past->Valid()) return PastRecord{};
   return PastRecord{past->record(), true};
+}
+
+void AddChangedKey(raft::Index index, const std::string& key, ChangedEntries& found) {
+  ChangedEntries::Entry& entry = found.entries[index];
+  if (entry.count++ == 0) entry.key = key;
+  if (found.entries.size() <= kMaxChangedEntries) return;
+  const auto newest = std::prev(found.entries.end());
+  found.through = newest->first - 1;
+  found.entries.erase(newest);
+}
+
+// Whether the change exists, and has a key below `bound`.
+Result<bool> ChangesKeyBelow(const ReadableState& state, ChangePosition at,
+                             std::string_view bound) {
+  const std::string name = ChangeRow(at.index, at.number);
+  const Result<std::optional<std::string>> found = state.GetRow(name);
+  if (!found) return Forward(found);
+  const std::optional<std::string>& row = *found;
+  if (!row) return false;
+  const std::optional<StoredChangeRow> change = ParseChangeRow(name, *row);
+  if (!change) return FailForm();
+  return change->key < bound;
+}
+
+// Searches as if the entry's keys were sorted. The stride doubles until it overshoots.
+Result<std::uint32_t> GuessStartInEntry(const ReadableState& state, raft::Index index,
+                                        std::string_view first) {
+  std::uint32_t start = 0;
+  bool growing = true;
+  for (std::uint32_t stride = kSearchPrecision; stride >= kSearchPrecision;) {
+    const Result<bool> below = ChangesKeyBelow(state, {index, start + stride}, first);
+    if (!below) return Forward(below);
+    if (*below) start += stride;
+    growing = growing && *below;
+    stride = growing ? 2 * stride : stride / 2;
+  }
+  return start;
 }
 
 }  // namespace
@@ -123,9 +178,7 @@ Status ForEachAsOf(const ReadableState& state, std::string_view first, std::stri
   const Result<std::unique_ptr<Cursor>> opened = state.NewCursor(Family::kRecords, first, last);
   if (!opened) return Forward(opened);
   Cursor& records = **opened;
-  Result<PastRows> past =
-      PastRows::Open(state, PastRow(first, index + 1),
-                     last.empty() ? std::string(kPastRowsEnd) : PastRow(last, 0));
+  Result<PastRows> past = PastRows::OfRange(state, first, last, index + 1);
   if (!past) return Forward(past);
   std::string key;
   while (records.Valid() || past->Valid()) {
@@ -190,6 +243,45 @@ Status ForEachChange(const ReadableState& state, ChangePosition from,
     if (!visit({change->index, change->number}, change->key)) break;
   }
   return cursor.status();
+}
+
+Result<std::optional<ChangedEntries>> FindChangedEntries(const ReadableState& state,
+                                                         std::string_view first,
+                                                         std::string_view last, raft::Index after,
+                                                         raft::Index through,
+                                                         std::size_t max_steps) {
+  const SkipLimit removed_rows(max_steps);
+  Result<PastRows> past = PastRows::OfRange(state, first, last, after + 1);
+  if (!past) return Forward(past);
+  ChangedEntries found{.entries = {}, .through = through};
+  for (std::string key; past->Valid(); past->SkipBelow(key, kAfterAllEntries)) {
+    if (past->steps() > max_steps) return std::nullopt;
+    key = past->key();
+    past->SkipBelow(key, after + 1);
+    for (; past->IsAt(key) && past->index() <= found.through; past->Next()) {
+      if (past->steps() > max_steps) return std::nullopt;
+      AddChangedKey(past->index(), key, found);
+    }
+  }
+  QUORATE_RETURN_IF_ERROR(past->status());
+  if (removed_rows.stop(Family::kRows)) return std::nullopt;
+  return found;
+}
+
+// The guess is right if all changes of the range follow it closely.
+Result<std::uint32_t> FindStartInEntry(const ReadableState& state, raft::Index index,
+                                       std::string_view first, std::string_view last,
+                                       std::uint32_t count) {
+  Result<std::uint32_t> guess = GuessStartInEntry(state, index, first);
+  if (!guess || *guess == 0) return guess;
+  const std::uint32_t end = *guess + kSearchPrecision + count;
+  const auto visit = [&](ChangePosition at, std::string_view key) {
+    if (at.index != index || at.number >= end) return false;
+    if (key >= first && (last.empty() || key < last)) --count;
+    return count > 0;
+  };
+  QUORATE_RETURN_IF_ERROR(ForEachChange(state, {index, *guess}, visit));
+  return count == 0 ? *guess : 0;
 }
 
 Result<ChangedRecords> ReadChange(const ReadableState& state, raft::Index index,

@@ -7,7 +7,9 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <optional>
+#include <string>
 #include <string_view>
 
 #include "storage/state/history_status.h"
@@ -63,6 +65,29 @@ struct ChangePosition {
 // skipping a change is cheap.
 Status ForEachChange(const ReadableState& state, ChangePosition from,
                      const std::function<bool(ChangePosition at, std::string_view key)>& visit);
+
+// The entries that changed a key range.
+struct ChangedEntries {
+  struct Entry {
+    std::string key;          // the lowest key of the range that it changed
+    std::uint32_t count = 0;  // of such keys
+  };
+  std::map<raft::Index, Entry> entries;
+  raft::Index through = 0;  // later entries are left out
+};
+// Finds the first 512 entries in (after, through] that changed a key of [first, last). The cost
+// depends on the keys of the range, and not on the changes of other keys. Returns nullopt if it
+// exceeds that of about `max_steps` small rows.
+Result<std::optional<ChangedEntries>> FindChangedEntries(const ReadableState& state,
+                                                         std::string_view first,
+                                                         std::string_view last, raft::Index after,
+                                                         raft::Index through,
+                                                         std::size_t max_steps);
+// Returns a number that follows none of the `count` changes which the entry at `index` made in
+// [first, last). In a large entry with sorted keys, such as a range delete, it is near the first.
+Result<std::uint32_t> FindStartInEntry(const ReadableState& state, raft::Index index,
+                                       std::string_view first, std::string_view last,
+                                       std::uint32_t count);
 
 struct ChangedRecords {
   std::optional<Record> previous;  // nullopt if the key was absent

@@ -7,6 +7,8 @@
 //   saved_changes.h     encodes the log's newest part, which survives a restart
 //   watch_page.h        builds one response for a watcher, from the log or from history rows
 //   page_builder.h      decides what a page holds, whatever the source of the changes
+//   change_index.h      finds the changes of a narrow range in the log
+//   history_page.h      finds the changes in the history rows, in order or by key
 #pragma once
 
 #include <atomic>
@@ -117,6 +119,8 @@ class ChangeLog {
   }
 
  private:
+  friend class ChangeIndex;
+
   // An append-only buffer of encoded changes. Readers need no lock for the first `used` bytes.
   struct Block {
     Block(std::uint64_t block_number, std::size_t capacity)

@@ -64,6 +64,13 @@ PageBuilder::PageBuilder(const WatchedRange& range, const PageLimits& limits, ra
   page_.set_skipped(skip_.count);
 }
 
+WatchProgress PageBuilder::progress() const {
+  WatchProgress progress = progress_;
+  progress.scanned = scanned_;
+  progress.bytes = page_bytes_;
+  return progress;
+}
+
 bool PageBuilder::IsFull() const {
   return page_bytes_ >= limits_.page_bytes || scanned_ >= limits_.scanned_changes ||
          read_bytes_ >= limits_.read_bytes;
@@ -80,7 +87,7 @@ PageBuilder::Step PageBuilder::Offer(raft::Index index, std::string_view key) {
     entry_bytes_ = 0;
   }
   ++scanned_;
-  if (key < range_.first || (!range_.last.empty() && key >= range_.last)) return Step::kSkip;
+  if (!range_.Contains(key)) return Step::kSkip;
   if (entry_ == skip_.entry && skip_.count > 0) {
     --skip_.count;
     return Step::kSkip;

@@ -24,12 +24,28 @@ class PageBuilder {
   Step Offer(raft::Index index, std::string_view key);
   // Returns false if the page has ended. The change then belongs to the next page.
   bool Add(const KeyChange& change);
+  // Offers the change, and adds it if the page needs it. Returns false if the page has ended.
+  bool Take(const KeyChange& change) {
+    const Step step = Offer(change.index, change.key);
+    return step == Step::kAdd ? Add(change) : step == Step::kSkip;
+  }
   // Counts the records of one change that were read from the database.
   void CountRead(std::size_t bytes);
+  // Counts changes that the source has examined without offering them.
+  void CountScanned(std::size_t changes) { scanned_ += changes; }
 
-  const WatchProgress& progress() const { return progress_; }
+  const WatchedRange& range() const { return range_; }
+  std::size_t scanned() const { return scanned_; }
+  // So few of the changes were in the range that a search by key is likely to be faster.
+  bool IsSparse() const {
+    return scanned_ >= limits_.scanned_before_search &&
+           scanned_ >= kSparseRatio * static_cast<std::size_t>(page_.changes_size());
+  }
+  WatchProgress progress() const;
 
  private:
+  static constexpr std::size_t kSparseRatio = 8;
+
   bool IsFull() const;
   bool WantsPrevious(const KeyChange& change) const;
   void AddPreviousOnly(const KeyChange& change);

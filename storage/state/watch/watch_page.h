@@ -14,6 +14,7 @@
 #include "client/proto/limits.h"
 #include "client/proto/wire.pb.h"
 #include "raft/types.h"
+#include "storage/state/watch/change_index.h"
 #include "storage/state/watch/change_log.h"
 
 namespace quorate::storage {
@@ -38,6 +39,8 @@ struct WatchedRange {
   // With `partial`: the watcher accepts a change's two values in two pages. Otherwise a previous
   // value that does not fit is omitted.
   bool allow_split = false;
+
+  bool Contains(std::string_view key) const { return key >= first && (last.empty() || key < last); }
 };
 
 // The defaults fill at most one frame. A page makes progress with any limits.
@@ -50,6 +53,8 @@ struct PageLimits {
   // A page ends once the records that it has read from history rows reach this size. A small record
   // counts as 16 KiB.
   std::size_t read_bytes = 8 << 20;
+  // After this many changes, a page that holds few of them looks for the others by key.
+  std::size_t scanned_before_search = 32;
 };
 
 struct WatchProgress {
@@ -61,12 +66,16 @@ struct WatchProgress {
   // For a partial page from history rows: the number of the entry's first change that remains.
   std::uint32_t position = 0;
   bool below_floor = false;  // `compacted_through` is the history's floor
+  std::size_t scanned = 0;   // the changes that were examined, inside or outside the range
+  std::size_t bytes = 0;     // about the encoded size of the page
 };
 
 // Fills `page` with the changes of the key range in the index range (after, through]. The page
-// holds as many whole entries as fit, or else a part of the first one. Thread-safe.
+// holds as many whole entries as fit, or else a part of the first one. With an `index`, it skips
+// most changes of other keys. Without one, it is thread-safe.
 WatchProgress FillPage(const ChangeLog& changes, const WatchedRange& range, raft::Index after,
-                       raft::Index through, wire::WatchPage& page, const PageLimits& limits = {});
+                       raft::Index through, wire::WatchPage& page, const PageLimits& limits = {},
+                       ChangeIndex* index = nullptr);
 
 // Like FillPage(), but reads the history rows of `state` if the log has forgotten the changes and
 // the range has history. `through` must not exceed the index of `state`. May wait for the disk.
@@ -91,6 +100,7 @@ class WatchPageCache {
   std::optional<Request> request_;
   WatchProgress progress_;
   wire::WatchPage page_;
+  ChangeIndex index_;
 };
 
 }  // namespace quorate::storage

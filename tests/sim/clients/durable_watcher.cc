@@ -79,8 +79,10 @@ storage::WatchProgress DurableWatcher::Ask(const Node& node, wire::WatchPage& pa
                                         random_.Chance(0.5) ? position_ : 0};
   const storage::WatchedRange range{prefix_, last, true, skipped, true};
   const std::size_t bytes = std::size_t{16} << random_.Below(10);
-  const storage::PageLimits limits{
-      .page_bytes = bytes, .entry_bytes = bytes, .scanned_changes = 1 + random_.Below(100)};
+  const storage::PageLimits limits{.page_bytes = bytes,
+                                   .entry_bytes = bytes,
+                                   .scanned_changes = 1 + random_.Below(100),
+                                   .scanned_before_search = at_ % 16};
   return storage::FillDurablePage(memory, state, range, at_, applied, page, limits).value();
 }
 

@@ -1,11 +1,14 @@
 // Pages of changes for keys that have history, from memory and from the history rows.
 #include <gtest/gtest.h>
 
+#include <algorithm>
+#include <cstdint>
 #include <optional>
 #include <random>
 #include <string>
 #include <vector>
 
+#include "storage/state/metered_state.h"
 #include "storage/state/watch/saved_changes.h"
 #include "storage/state/watch/watch_page.h"
 #include "tests/unit/state/storage_command_test.h"
@@ -32,6 +35,8 @@ struct Watcher {
   int pages = 0;
   SkippedChanges skip{};
   std::string previous{};
+  ReadWork work{};
+  std::vector<std::uint32_t> positions{};  // of the partial pages
 
   WatchProgress Poll(const ChangeLog& log, const StateView& view) {
     ++pages;
@@ -39,11 +44,13 @@ struct Watcher {
     wire::WatchPage page;
     const WatchedRange range{first, last, true, skip, allow_split};
     const WatchProgress progress =
-        FillDurablePage(log, view, range, at, view.at().index, page, limits).value();
+        FillDurablePage(log, MeteredState(view, work), range, at, view.at().index, page, limits)
+            .value();
     if (progress.compacted_through != 0) return progress;
     EXPECT_LT(page.ByteSizeLong(), wire::kMaxClientFrameBytes - wire::kMaxHeaderBytes);
     for (const wire::WatchPage::Change& change : page.changes()) Take(change);
     skip.position = progress.position;
+    if (page.partial()) positions.push_back(progress.position);
     if (!page.partial()) skip = {};
     at = progress.next;
     return progress;
@@ -195,6 +202,61 @@ TEST_F(DurablePage, ANarrowWatchAdvancesInBoundedPages) {
   Watcher watcher{.at = 3, .first = "h/q", .limits = {.scanned_changes = 10}};
   EXPECT_EQ(PollRows(watcher).next, 13U);
   EXPECT_EQ(CatchUp(watcher, Source::kRows).lines, Lines{"h/quiet  > v@34/34/v1"});
+}
+
+TEST_F(DurablePage, AQuietWatchDoesNotReadTheChangesOfOtherKeys) {
+  Lines busy;
+  for (int i = 0; i < 100; ++i) busy.push_back("h/" + std::to_string(i) + "/busy");
+  for (int round = 0; round < 50; ++round) PutAll(busy, "v");
+  PutAll({"h/5/quiet/b", "h/5/busy", "h/5/quiet/a"}, "v");
+  const Watcher key = CatchUp({3, "h/5/quiet/a", std::string("h/5/quiet/a") + '\0'}, Source::kRows);
+  EXPECT_EQ(key.lines, Lines{"h/5/quiet/a  > v@54/54/v1"});
+  EXPECT_LT(key.work.rows, 50U);
+  const Watcher prefix = CatchUp({3, "h/5/quiet/", "h/5/quiet0"}, Source::kRows);
+  EXPECT_EQ(prefix.lines, (Lines{"h/5/quiet/b  > v@54/54/v1", "h/5/quiet/a  > v@54/54/v1"}));
+  EXPECT_LT(prefix.work.rows, 50U);
+}
+
+TEST_F(DurablePage, ANarrowWatchFindsItsPartOfALargeDelete) {
+  Lines keys;
+  for (int i = 1000; i < 4000; ++i) keys.push_back("h/" + std::to_string(i));
+  const raft::Index before = PutAll(keys, "v");
+  DeleteAll("h/", "h0");
+  const Watcher watcher = CatchUp({before, "h/3500", "h/3503"}, Source::kRows);
+  EXPECT_EQ(watcher.lines,
+            (Lines{"h/3500 v@4/4/v1 > ", "h/3501 v@4/4/v1 > ", "h/3502 v@4/4/v1 > "}));
+  EXPECT_LT(watcher.work.rows, 250U);
+}
+
+// Entries are sorted, shuffled or sorted in two halves, and one key has more versions than a search
+// returns.
+TEST_F(DurablePage, ASearchByKeyGivesTheChangesAndPositionsOfAScan) {
+  std::mt19937 random(1);
+  Lines keys;
+  for (int i = 100; i < 500; ++i) keys.push_back("h/" + std::to_string(i));
+  PutAll(keys, std::string(60, 'a'));
+  std::rotate(keys.begin(), keys.begin() + 205, keys.end());
+  PutAll(keys, std::string(60, 'b'));
+  std::shuffle(keys.begin(), keys.end(), random);
+  PutAll(keys, std::string(60, 'c'));
+  DeleteAll("h/", "h0");
+  Lines others(keys.begin(), keys.begin() + 9);
+  for (std::string& key : others) key.insert(2, "other");
+  others.emplace_back("h/305");
+  for (int i = 0; i < 520; ++i) PutAll(others, "d");
+  for (const Watcher& plain : {Watcher{3, "h/305", "h/306"}, Watcher{3, "h/30", "h/31"},
+                               Watcher{3, "h/42", "h/43"}, Watcher{3, "h/1", "h/2"}}) {
+    for (const std::size_t entry_bytes : {PageLimits().entry_bytes, std::size_t{200}}) {
+      Watcher scanning = plain;
+      scanning.limits = {.entry_bytes = entry_bytes, .scanned_before_search = SIZE_MAX};
+      Watcher searching = plain;
+      searching.limits = {.entry_bytes = entry_bytes, .scanned_before_search = 1};
+      scanning = CatchUp(scanning, Source::kRows);
+      searching = CatchUp(searching, Source::kRows);
+      EXPECT_EQ(searching.lines, scanning.lines) << plain.first;
+      EXPECT_EQ(searching.positions, scanning.positions) << plain.first;
+    }
+  }
 }
 
 TEST_F(DurablePage, CompactedOnlyIfNeitherSourceHasTheChanges) {

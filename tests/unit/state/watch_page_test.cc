@@ -66,6 +66,53 @@ TEST(WatchPageCache, ReusesAPageOnlyForTheSameRequest) {
   EXPECT_EQ(told(log, {"a", "b", true}, 0, 2), (Lines{"1 put a", "previous"}));
 }
 
+// Every thousandth entry also changes two quiet keys, which sort between the busy ones.
+void AddBusyChanges(ChangeLog& log, const std::string& quiet) {
+  for (raft::Index index = 1; index <= 15'000; ++index) {
+    if (index % 1000 == 0) log.Add({index, quiet + "b", "", std::nullopt});
+    log.Add({index, std::to_string(index % 10) + "/busy", "value", std::nullopt});
+    if (index % 1000 == 0) log.Add({index, quiet + "a", std::nullopt, std::nullopt});
+  }
+}
+
+TEST(ChangeIndex, SkipsTheChangesOfOtherKeys) {
+  ChangeIndex index;
+  for (const std::string quiet : {"5/quiet/", "7/quiet/"}) {  // the second log replaces the first
+    ChangeLog log(0, 64 << 20);
+    AddBusyChanges(log, quiet);
+    const std::string last = quiet + "z";
+    wire::WatchPage scanned;
+    wire::WatchPage searched;
+    for (const raft::Index after : {0, 999, 1000, 7777}) {
+      EXPECT_EQ(FillPage(log, {quiet, last}, after, 14'500, scanned).next, 14'500U);
+      EXPECT_EQ(FillPage(log, {quiet, last}, after, 14'500, searched, {}, &index).next, 14'500U);
+      EXPECT_EQ(Told(searched), Told(scanned));
+    }
+    // Only the first and the newest block are read in full.
+    EXPECT_LT(FillPage(log, {quiet, last}, 0, 15'000, searched, {}, &index).scanned, 3'500U);
+    EXPECT_EQ(searched.changes_size(), 30);
+  }
+}
+
+TEST(ChangeIndex, APageStillEndsAtItsLimit) {
+  ChangeLog log(0, 64 << 20);
+  AddBusyChanges(log, "5/quiet/");
+  wire::WatchPage page;
+  FillPage(log, {"5/q", "5/r"}, 0, 15'000, page);
+  const Lines expected = Told(page);
+  ChangeIndex index;
+  Lines lines;
+  for (raft::Index at = 0; at < 15'000;) {
+    const WatchProgress progress =
+        FillPage(log, {"5/q", "5/r"}, at, 15'000, page, {.scanned_changes = 2'000}, &index);
+    ASSERT_GT(progress.next, at);
+    EXPECT_LT(progress.scanned, 4'000U);
+    for (const std::string& line : Told(page)) lines.push_back(line);
+    at = progress.next;
+  }
+  EXPECT_EQ(lines, expected);
+}
+
 TEST(ChangeLog, ReportsCompactedHistory) {
   ChangeLog log(0, 200 << 10);
   const std::string value(60 << 10, 'v');

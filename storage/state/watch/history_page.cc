@@ -1,0 +1,149 @@
+#include "storage/state/watch/history_page.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string_view>
+#include <utility>
+
+#include "raft/injected_bugs.h"
+#include "storage/state/history/read_history.h"
+#include "storage/state/watch/page_builder.h"
+
+namespace quorate::storage {
+namespace {
+
+// A search by key may cost as much as the scan has so far. If that is not enough, it is repeated
+// when the scan has grown by this factor. A page thus costs a small multiple of the cheaper way.
+constexpr std::size_t kSearchGrowth = 8;
+constexpr std::size_t kMinSearchSteps = 32;
+
+// One attempt to fill the page.
+class RowPage {
+ public:
+  RowPage(const ReadableState& state, const WatchedRange& range, raft::Index through,
+          wire::WatchPage& page, const PageLimits& limits)
+      : state_(state), page_(page), through_(through), builder_(range, limits, through, page) {}
+
+  // Abandons the page and returns the entries of the range, if a search by key has found them.
+  Result<std::optional<ChangedEntries>> Scan(raft::Index after) {
+    const WatchedRange& range = builder_.range();
+    last_ = {.index = after + 1};
+    if (range.partial && range.partial->entry == last_.index)
+      last_.number = range.partial->position;
+    // The rest of an entry is only scanned, because its position says where it continues.
+    const bool resumes = last_.number != 0;
+    if (resumes) builder_.OmitSkipped();
+    ChangePosition from = last_;
+    for (std::size_t search_at = 0;; search_at = kSearchGrowth * builder_.scanned() + 1) {
+      bool searches = false;
+      const auto visit = [&](ChangePosition at, std::string_view key) {
+        if (at.index > through_) return false;
+        from = at;
+        searches = !resumes && builder_.scanned() >= search_at && builder_.IsSparse();
+        return !searches && Offer(at, key);
+      };
+      QUORATE_RETURN_IF_ERROR(ForEachChange(state_, from, visit));
+      if (!searches) return std::nullopt;
+      auto found = FindChangedEntries(state_, range.first, range.last, after, through_,
+                                      std::max(builder_.scanned(), kMinSearchSteps));
+      if (!found || found->has_value()) return found;
+    }
+  }
+
+  Status Read(const ChangedEntries& found) {
+    for (const auto& [index, entry] : found.entries) {
+      QUORATE_RETURN_IF_ERROR(entry.count == 1 ? ReadOnlyChange(index, entry.key)
+                                               : ReadInOrder(index, entry.count));
+      if (ended_) break;
+    }
+    return {};
+  }
+
+  Result<WatchProgress> Finish() const {
+    if (!status_) return Forward(status_);
+    WatchProgress progress = builder_.progress();
+    if (page_.partial()) progress.position = last_.number;
+    QUORATE_INJECTED_BUG(kEarlyProgress) {
+      if (!page_.partial()) progress.next = through_;
+    }
+    return progress;
+  }
+
+ private:
+  // The number of the change matters only if the page ends within it.
+  Status ReadOnlyChange(raft::Index index, std::string_view key) {
+    if (Offer({.index = index}, key) || !page_.partial()) return {};
+    return ForEachChange(state_, last_, [&](ChangePosition at, std::string_view changed) {
+      last_ = at;
+      return changed != key;
+    });
+  }
+
+  // Only the change rows have the order within an entry.
+  Status ReadInOrder(raft::Index index, std::uint32_t count) {
+    const WatchedRange& range = builder_.range();
+    const auto start = FindStartInEntry(state_, index, range.first, range.last, count);
+    if (!start) return Forward(start);
+    return ForEachChange(state_, {index, *start}, [&](ChangePosition at, std::string_view key) {
+      return at.index == index && Offer(at, key) && (!range.Contains(key) || --count > 0);
+    });
+  }
+
+  // Returns false if the page has ended.
+  bool Offer(ChangePosition at, std::string_view key) {
+    last_ = at;
+    const PageBuilder::Step step = builder_.Offer(at.index, key);
+    ended_ =
+        step == PageBuilder::Step::kAdd ? !Add(at.index, key) : step == PageBuilder::Step::kStop;
+    return !ended_;
+  }
+
+  bool Add(raft::Index index, std::string_view key) {
+    const Result<ChangedRecords> found = ReadChange(state_, index, key);
+    if (!found) {
+      status_ = Forward(found);
+      return false;
+    }
+    const ChangedRecords& records = *found;
+    KeyChange change;
+    change.index = index;
+    change.key = key;
+    if (records.current) {
+      change.value = records.current->value;
+      change.record = WatchedMeta(&*records.current);
+    }
+    if (records.previous) {
+      change.previous = records.previous->value;
+      change.previous_record = WatchedMeta(&*records.previous);
+    }
+    builder_.CountRead(change.value.value_or("").size() + change.previous.value_or("").size());
+    return builder_.Add(change);
+  }
+
+  const ReadableState& state_;
+  wire::WatchPage& page_;
+  const raft::Index through_;
+  PageBuilder builder_;
+  ChangePosition last_;  // of the last offer
+  bool ended_ = false;
+  Status status_;
+};
+
+}  // namespace
+
+Result<WatchProgress> FillPageFromRows(const ReadableState& state, const WatchedRange& range,
+                                       raft::Index after, raft::Index through,
+                                       wire::WatchPage& page, const PageLimits& limits) {
+  RowPage scanned(state, range, std::max(after, through), page, limits);
+  const Result<std::optional<ChangedEntries>> searched = scanned.Scan(after);
+  if (!searched) return Forward(searched);
+  const std::optional<ChangedEntries>& found = *searched;
+  if (!found) return scanned.Finish();
+  RowPage by_key(state, range, found->through, page, limits);
+  QUORATE_RETURN_IF_ERROR(by_key.Read(*found));
+  return by_key.Finish();
+}
+
+}  // namespace quorate::storage

@@ -1,0 +1,70 @@
+// Cursors count the deleted keys that they step over, and stop at a limit.
+#include "storage/state/skip_limit.h"
+
+#include <gtest/gtest.h>
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "tests/unit/state/storage_command_test.h"
+
+namespace quorate::storage::skip_limit_test {
+namespace {
+
+constexpr std::size_t kLimit = 50;
+
+class DeletedKeys : public CommandTest {
+ protected:
+  // Deletes all keys but the last ones and a few between.
+  void SetUp() override {
+    CommandTest::SetUp();
+    std::vector<wire::Command> puts;
+    std::vector<wire::Command> deletes;
+    for (int i = 1000; i < 2000; ++i) {
+      const std::string key = std::to_string(i);
+      puts.push_back(PutCommand(key, "v"));
+      if (i == 1300 || (i > 1700 && i % 20 == 19)) {
+        kept_.push_back(key);
+      } else {
+        deletes.push_back(DeleteCommand(key));
+      }
+    }
+    ApplyAll(puts);
+    ASSERT_TRUE(db_->Flush());
+    ApplyAll(deletes);
+  }
+
+  void ExpectBoundedSteps() {
+    const auto view = db_->View();
+    const SkipLimit total(SkipLimit::kOnlyCount);
+    std::vector<std::string> keys;
+    for (std::optional<std::string> first = ""; first;) {
+      const SkipLimit limit(kLimit);
+      const std::optional<std::string>& stop = limit.stop(Family::kRecords);
+      const std::vector<std::string> found = view->Keys(*first, "", SIZE_MAX).value();
+      for (const std::string& key : found) {
+        if (!stop || key < *stop) keys.push_back(key);
+      }
+      ASSERT_NE(stop, first);
+      EXPECT_LE(limit.skipped(), 2 * kLimit);
+      first = stop;
+    }
+    EXPECT_EQ(keys, kept_);
+    EXPECT_GE(total.skipped(), 1000 - kept_.size());
+  }
+
+  std::vector<std::string> kept_;
+};
+
+TEST_F(DeletedKeys, InTheMemtable) {
+  ExpectBoundedSteps();
+}
+
+TEST_F(DeletedKeys, InFiles) {
+  ASSERT_TRUE(db_->Flush());
+  ExpectBoundedSteps();
+}
+
+}  // namespace
+}  // namespace quorate::storage::skip_limit_test
