@@ -58,7 +58,7 @@ quorate_library(quorate_server
   protocol/stages.cc protocol/command_traits.cc protocol/command_validation.cc protocol/known_fields.cc
   protocol/database_growth.cc protocol/leader_validation.cc protocol/write_errors.cc
   rpc/past_reads.cc rpc/record_lookup.cc service/history_handler.cc service/lease_handler.cc
-  rpc/read_executor.cc rpc/request_memory.cc rpc/request_tracker.cc rpc/responder.cc rpc/session_tracker.cc
+  rpc/read_executor.cc rpc/read_scheduler.cc rpc/request_memory.cc rpc/request_tracker.cc rpc/responder.cc rpc/session_tracker.cc
   rpc/write_cost.cc rpc/write_scheduler.cc
   service/access_handler.cc service/get_handler.cc service/hello_handler.cc service/leader_transfer_handler.cc
   service/members_handler.cc service/multi_get_handler.cc service/observe_handler.cc service/scan_handler.cc

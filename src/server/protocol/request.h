@@ -77,6 +77,7 @@ class Client {
   std::size_t ordered_writes = 0;  // pending writes other than keep-alives
   std::size_t queued_writes = 0;   // in the WriteScheduler
   std::size_t scans_running = 0;   // includes abandoned scans until their disk jobs end
+  std::size_t record_bytes = 0;    // about the largest record that it has lately read from the disk
   std::map<std::uint64_t, Cursor> cursors;
 };
 
@@ -107,6 +108,7 @@ struct Request {
   raft::Time deadline{0};
   std::size_t bytes = 0;
   bool uses_reserve = false;  // see Client::reserve
+  std::uint64_t caller = 0;   // wire::RequestHeader::caller
   bool explain = false;
   std::size_t scanned_bytes = 0;  // read by earlier pages of the same scan
   // The request changes the members or the leader. Such a change continues after the deadline.

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <array>
 #include <span>
+#include <utility>
 
 #include "base/assert.h"
 #include "client/proto/limits.h"
@@ -15,18 +16,18 @@
 #include "src/server/net/loop.h"
 #include "src/server/protocol/errors.h"
 #include "src/server/protocol/read_consistency.h"
+#include "src/server/rpc/request_memory.h"
 #include "src/server/rpc/responder.h"
 #include "src/server/util/clock.h"
+#include "storage/state/skip_limit.h"
 
 namespace quorate::server {
 namespace {
 
-// The limit on disk jobs of all connections. Abandoned jobs count, so that expired deadlines do not
-// admit more work before the read worker has caught up.
-constexpr std::size_t kMaxJobs = 65'536;
-// A connection starts no further job while its jobs on the read worker have this
-// Lookup::DiskCost().
-constexpr std::size_t kMaxCostPerClient = 256;
+// The memory that is reserved for each unit of Lookup::DiskCost().
+constexpr std::size_t kReservedBytesPerCost = 32 << 10;
+// A job gets this much even if its client has no room, so that small reads always succeed.
+constexpr std::size_t kMinReservedBytes = 16 << 10;
 // The limit on records that are prefetched in one pass, so that they stay in the CPU's cache.
 constexpr std::size_t kMaxPrefetches = 256;
 
@@ -35,7 +36,28 @@ void RecordReadStages(PendingRequest& pending) {
   pending.request.stages[Stage::kApply] = pending.read.waited_apply;
 }
 
+ReadScheduler::Source SourceOf(const PendingRequest& pending) {
+  using Kind = ReadScheduler::Kind;
+  Kind kind = pending.lookup->SingleKey().empty() ? Kind::kPage : Kind::kKey;
+  if (pending.request.type == wire::FrameType::kWatch) kind = Kind::kWatch;
+  return {kind, ReadTurnOf(pending.request)};
+}
+
 }  // namespace
+
+// Only this job can exceed its reservation, and only until it ends.
+void Lookup::RunJob(const std::shared_ptr<const storage::StateMachine>& state,
+                    std::size_t reserved) {
+  if (!unfinished) read_at = BootTime();
+  const storage::SkipLimit deleted(storage::SkipLimit::kOnlyCount);
+  ReadDisk(state);
+  work.rows += deleted.skipped();
+  result_bytes_ = std::max(result_bytes_, ResultBytes());
+  dropped_ = status && result_bytes_ > reserved;
+  if (!dropped_) return;
+  DropResult();
+  unfinished = false;
+}
 
 bool ReadExecutor::Parse(Request& request, const wire::Freshness& freshness, ReadNeed& need) {
   request.explain = freshness.explain();
@@ -67,13 +89,21 @@ bool ReadExecutor::TryReplyFromMemory(const Request& request, const Read& read, 
   }
   if (!deps_.responder.AdmitLargeReply(request)) return true;
   lookup.read_at = read.judged;
-  if (!lookup.ReadMemory(deps_.replica.state())) return false;
+  const bool answered = lookup.ReadMemory(deps_.replica.state());
+  ChargeQuota(*request.client, request.bytes, lookup);
+  if (!answered) return false;
   if (!lookup.status) {
     RejectUnreadable(request, lookup.status.error());
   } else {
     Reply(request, read, lookup);
   }
   return true;
+}
+
+// `paid` is the size of the request, which its admission has counted.
+void ReadExecutor::ChargeQuota(const Client& client, std::size_t paid, Lookup& lookup) {
+  const std::uint64_t bytes = QuotaBytesOf(std::exchange(lookup.work, {}));
+  if (bytes > paid && client.memory->has_user()) deps_.authorizer.Charge(client.user, bytes - paid);
 }
 
 bool ReadExecutor::AuthorizeKeys(const Request& request, const Lookup& lookup) {
@@ -135,62 +165,79 @@ void ReadExecutor::OnRead(PendingRequest& pending) {
 }
 
 void ReadExecutor::ReadDisk(PendingRequest& pending) {
-  if (jobs_ >= kMaxJobs) {
-    deps_.responder.Reject(
-        pending.request,
-        MakeError(
-            wire::OVERLOADED,
-            fmt::format(
-                "{} reads are waiting for this node's disk, which is the limit. Back off and retry",
-                jobs_),
-            OverLimit{jobs_, kMaxJobs}));
-    return deps_.requests.Release(pending.ticket);
-  }
-  ++jobs_;
   pending.on_disk_since = BootTime();
-  WorkerShare& share = shares_[pending.request.client.get()];
-  if (share.running_cost < kMaxCostPerClient && share.waiting.empty()) return StartJob(pending);
-  share.waiting.push_back(pending.ticket);
+  if (scheduler_.MayStartAtOnce()) return StartJob(pending);
+  const ReadScheduler::Source source = SourceOf(pending);
+  if (scheduler_.Admits(source)) return scheduler_.Push(source, pending.ticket);
+  const std::size_t waiting = scheduler_.waiting();
+  deps_.responder.Reject(
+      pending.request,
+      MakeError(
+          wire::OVERLOADED,
+          fmt::format(
+              "{} reads are waiting for this node's disk, which is the limit. Back off and retry",
+              waiting),
+          OverLimit{waiting, ReadScheduler::kMaxWaiting}));
+  deps_.requests.Release(pending.ticket);
 }
 
-void ReadExecutor::StartWaitingJobs(const Client* client) {
-  WorkerShare& share = shares_[client];
-  while (share.running_cost < kMaxCostPerClient && !share.waiting.empty()) {
-    PendingRequest* const pending = deps_.requests.Find(share.waiting.front());
-    share.waiting.pop_front();
-    if (pending != nullptr) {
-      StartJob(*pending);
-    } else {
-      --jobs_;  // its deadline has passed
-    }
+void ReadExecutor::StartWaitingJobs() {
+  while (const std::optional<std::uint64_t> ticket = scheduler_.Pop()) {
+    // It is gone if its deadline has passed.
+    if (PendingRequest* const pending = deps_.requests.Find(*ticket)) StartJob(*pending);
   }
-  if (share.running_cost == 0) shares_.erase(client);
+}
+
+// Returns false if the client has no room for a result whose size an earlier job has shown.
+bool ReadExecutor::Reserve(Client& client, Lookup& lookup) {
+  const std::size_t held = lookup.memory_.bytes();
+  std::size_t likely = lookup.DiskCost() * kReservedBytesPerCost;
+  if (!lookup.SingleKey().empty()) likely = std::max(likely, 2 * client.record_bytes);
+  const std::size_t needed = std::max(lookup.result_bytes_, kMinReservedBytes);
+  std::size_t bytes = std::max(needed, std::min(likely, wire::kMaxClientFrameBytes));
+  if (!HasRoomFor(client, bytes - held)) {
+    if (lookup.dropped_ && !HasRoomFor(client, needed)) return false;
+    bytes = needed;
+  }
+  lookup.memory_ = memory::Charge(client.memory, bytes);
+  return true;
 }
 
 void ReadExecutor::StartJob(PendingRequest& pending) {
-  const std::size_t cost = pending.lookup->DiskCost();
-  shares_[pending.request.client.get()].running_cost += cost;
+  const Request& request = pending.request;
+  if (request.client->connection == nullptr) return deps_.requests.Release(pending.ticket);
+  if (!Reserve(*request.client, *pending.lookup)) {
+    deps_.responder.RejectForMemory(request);
+    return deps_.requests.Release(pending.ticket);
+  }
+  const std::size_t reserved = pending.lookup->memory_.bytes();
+  // The limit on the running cost therefore also limits the reserved memory.
+  const std::size_t cost = std::max(pending.lookup->DiskCost(), reserved / kReservedBytesPerCost);
+  scheduler_.OnStarted(cost);
   pending.awaited = std::make_shared<const bool>(true);
   // The worker only borrows the lookup, so that its counts and references are released on the event
   // loop's thread.
   deps_.loop.RunOn(
       WorkerQueue::kRead,
       [lookup = pending.lookup.get(), awaited = std::weak_ptr(pending.awaited),
-       state = deps_.replica.shared_state()] {
-        if (awaited.expired()) return;
-        lookup->read_at = BootTime();
-        lookup->ReadDisk(state);
+       state = deps_.replica.shared_state(), reserved] {
+        if (!awaited.expired()) lookup->RunJob(state, reserved);
       },
-      [this, ticket = pending.ticket, lookup = pending.lookup, client = pending.request.client,
-       cost] {
-        --jobs_;
-        shares_[client.get()].running_cost -= cost;
-        StartWaitingJobs(client.get());
+      [this, ticket = pending.ticket, lookup = pending.lookup, client = request.client,
+       source = SourceOf(pending), paid = request.bytes, cost] {
+        scheduler_.OnFinished(source, cost, lookup->work);
+        ChargeQuota(*client, paid, *lookup);
+        if (source.kind == ReadScheduler::Kind::kKey) {
+          client->record_bytes = std::max(lookup->result_bytes_, client->record_bytes / 8 * 7);
+        }
         OnReadDisk(ticket, *lookup);
+        StartWaitingJobs();
       });
 }
 
 void ReadExecutor::OnReadDisk(std::uint64_t ticket, Lookup& lookup) {
+  // A finished result is sent or discarded at once, and the reply is charged instead.
+  lookup.memory_.Resize(lookup.unfinished ? lookup.result_bytes_ : 0);
   PendingRequest* pending = deps_.requests.Find(ticket);
   if (pending == nullptr) return;  // its deadline has passed
   const Request& request = pending->request;
@@ -199,9 +246,12 @@ void ReadExecutor::OnReadDisk(std::uint64_t ticket, Lookup& lookup) {
     RejectExpired(*pending);
   } else if (!lookup.status) {
     RejectUnreadable(request, lookup.status.error());
+  } else if (lookup.dropped_ || lookup.unfinished) {
+    return ReadDisk(*pending);
   } else if (deps_.responder.AdmitLargeReply(request)) {
     // The result may have become older than the staleness bound while the worker was reading.
     if (!deps_.replica.DecideAgain(pending->read, lookup.at.index, lookup.read_at)) {
+      lookup.DropResult();
       return SubmitToReadPath(*pending);
     }
     if (pending->read.refused()) {

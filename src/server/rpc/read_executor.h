@@ -5,17 +5,18 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <list>
 #include <memory>
 #include <optional>
 #include <string_view>
-#include <unordered_map>
 #include <utility>
 #include <vector>
 
 #include "base/result.h"
 #include "raft/types.h"
+#include "src/memory/account.h"
+#include "src/server/rpc/read_scheduler.h"
 #include "src/server/rpc/request_tracker.h"
+#include "storage/state/metered_state.h"
 
 namespace quorate::storage {
 class StateMachine;
@@ -36,8 +37,9 @@ class ReadExecutor;
 class Replica;
 struct Metrics;
 
-// A lookup may run more than once, if the disk was so slow that the result exceeds the request's
-// staleness bound. All methods except ReadDisk() run on the event loop's thread.
+// A lookup may run more than once: if the disk was so slow that the result exceeds the request's
+// staleness bound, or if the result exceeds the memory that was reserved for it. The methods run on
+// the event loop's thread unless they say otherwise.
 class Lookup {
  public:
   virtual ~Lookup() = default;
@@ -48,18 +50,36 @@ class Lookup {
   virtual bool IsAllowed(const storage::AccessPolicy& access, const std::string& user) const = 0;
   // The key of a single-key lookup, and otherwise empty.
   virtual std::string_view SingleKey() const { return {}; }
-  // The cost of ReadDisk(), in units of single-key lookups.
+  // The estimated cost of ReadDisk(), in units of single-key lookups. It limits the jobs on the
+  // worker, and decides how much memory is reserved. The user pays for `work` instead.
   virtual std::size_t DiskCost() const { return 1; }
   // Returns false if the lookup needs the disk.
   virtual bool ReadMemory(const storage::StateMachine& state) = 0;
-  // Runs on the read worker.
+  // The read worker calls these three. ReadDisk() does a bounded amount of work.
   virtual void ReadDisk(const std::shared_ptr<const storage::StateMachine>& state) = 0;
+  virtual std::size_t ResultBytes() const = 0;  // the memory of what it has read
+  virtual void DropResult() = 0;                // frees that memory
   // Replies to the request. It is called after ReadMemory() or ReadDisk(), if `status` is OK.
   virtual void Reply(const Request& request, const Read& read, ReadExecutor& reads) = 0;
 
   storage::Status status;
-  raft::Time read_at{0};  // the state was read after this moment
-  raft::Position at;      // the exact position of the state that was read
+  raft::Time read_at{0};    // the state was read after this moment
+  raft::Position at;        // the exact position of the state that was read
+  storage::ReadWork work;   // ReadMemory() and ReadDisk() add what they visit
+  bool unfinished = false;  // ReadDisk() must be called again, and continues with the same state
+
+ protected:
+  // The memory of a Protobuf message for one record, besides its key and values.
+  static constexpr std::size_t kMessageBytesPerRecord = 256;
+
+ private:
+  friend class ReadExecutor;
+
+  void RunJob(const std::shared_ptr<const storage::StateMachine>& state, std::size_t reserved);
+
+  memory::Charge memory_;
+  std::size_t result_bytes_ = 0;  // the most of any job
+  bool dropped_ = false;          // the last job exceeded its reservation
 };
 
 // For the event loop's thread. The dependencies must outlive it.
@@ -69,7 +89,7 @@ class ReadExecutor {
     Loop& loop;
     Replica& replica;
     Metrics& metrics;
-    const Authorizer& authorizer;
+    Authorizer& authorizer;
     RequestTracker& requests;
     Responder& responder;
   };
@@ -124,21 +144,17 @@ class ReadExecutor {
   // Returns false if it has denied the request.
   bool AuthorizeKeys(const Request& request, const Lookup& lookup);
   void Reply(const Request& request, const Read& read, Lookup& lookup);
+  void ChargeQuota(const Client& client, std::size_t paid, Lookup& lookup);
   void ReadDisk(PendingRequest& pending);
-  void StartWaitingJobs(const Client* client);
+  void StartWaitingJobs();
   void StartJob(PendingRequest& pending);
+  static bool Reserve(Client& client, Lookup& lookup);
   void OnReadDisk(std::uint64_t ticket, Lookup& lookup);
   void Reject(const Request& request, const Read& read);
   void RejectUnreadable(const Request& request, const storage::Error& error);
 
   const Deps deps_;
-  std::size_t jobs_ = 0;  // disk jobs of all clients, including abandoned ones
-  // The read worker runs jobs in order, so the cost that each connection may have on it is limited.
-  struct WorkerShare {
-    std::size_t running_cost = 0;
-    std::list<std::uint64_t> waiting;  // tickets, which also count in `jobs_`
-  };
-  std::unordered_map<const Client*, WorkerShare> shares_;
+  ReadScheduler scheduler_;
   std::vector<std::uint64_t> to_prefetch_;    // tickets
   std::optional<raft::Time> last_confirmed_;  // when a quorum last confirmed this leader
 };

@@ -24,12 +24,14 @@ bool RecordLookup::ReadWithoutView(const storage::StateMachine& state, std::stri
   if (!Succeeded(outcome)) return false;
   std::optional<storage::ReadOutcome>& found = *outcome;
   if (!found) return false;
+  CountRecord(key, found->record);
   const raft::Index unchanged_since = found->record ? found->record->mod_index : found->at.index;
   if (reads_past() && unchanged_since > as_of_) {
     expects_changes_ = true;
     if (found->record) discarded_bytes_ += found->record->value.size();
     found = state.TryGetReplaced(key, as_of_);
     if (!found) return false;
+    CountRecord(key, found->record);
   }
   // The status may be newer than the record, so only a view decides that a read must fail.
   const storage::HistoryStatus history = state.history();
@@ -39,6 +41,11 @@ bool RecordLookup::ReadWithoutView(const storage::StateMachine& state, std::stri
   record = std::move(found->record);
   if (record) KeepReportedHead(*record, covered);
   return true;
+}
+
+void RecordLookup::CountRecord(std::string_view key, const std::optional<storage::Record>& record) {
+  ++work.lookups;
+  work.AddRow(key.size() + (record ? record->value.size() : 0));
 }
 
 bool RecordLookup::OpenView(const std::shared_ptr<const storage::StateMachine>& state) {
@@ -51,8 +58,9 @@ bool RecordLookup::OpenView(const std::shared_ptr<const storage::StateMachine>& 
 
 bool RecordLookup::ReadFromView(std::string_view key, std::optional<storage::Record>& record) {
   const bool covered = view_->history.Covers(key);
+  const storage::MeteredState state(*view_->view, work);
   if (!reads_past()) {
-    auto current = view_->view->Get(key);
+    auto current = state.Get(key);
     if (!Succeeded(current)) return false;
     record = std::move(*current);
     if (record) KeepReportedHead(*record, covered);
@@ -62,8 +70,8 @@ bool RecordLookup::ReadFromView(std::string_view key, std::optional<storage::Rec
     rejection_ = std::make_unique<wire::Error>(std::move(valid.error()));
     return false;
   }
-  auto past = expects_changes_ ? storage::GetChangedAsOf(*view_->view, key, as_of_)
-                               : storage::GetAsOf(*view_->view, key, as_of_);
+  auto past = expects_changes_ ? storage::GetChangedAsOf(state, key, as_of_)
+                               : storage::GetAsOf(state, key, as_of_);
   if (!Succeeded(past)) return false;
   expects_changes_ = expects_changes_ || past->changed;
   record = std::move(past->record);

@@ -38,6 +38,8 @@ class RecordLookup : public Lookup {
     return result.has_value();
   }
 
+  void CountRecord(std::string_view key, const std::optional<storage::Record>& record);
+
   raft::Index as_of_;
   // A key was newer than the index. Further current records are then not read in advance, because
   // nothing limits the size of those that are of no use.

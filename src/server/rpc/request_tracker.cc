@@ -51,6 +51,7 @@ bool RequestTracker::Admit(Request& request, const wire::RequestHeader& header) 
                                         wire::kMaxRequestIdBytes)));
   }
   request.request_id = header.request_id();
+  request.caller = header.caller();
   // The W3C standard treats a malformed traceparent as absent.
   if (!header.traceparent().empty()) ParseTraceparent(header.traceparent(), request.trace);
   if (header.deadline_ms() != 0) {

@@ -4,6 +4,7 @@
 //   request_memory.h    decides which account pays for a request
 //   responder.h         sends replies and errors
 //   read_executor.h     runs reads in memory or on the read worker
+//   read_scheduler.h    shares the read worker between users
 //   past_reads.h        the checks and views for reads of keys that have history
 //   record_lookup.h     reads single keys, at the current or an earlier index
 //   write_scheduler.h   decides when costly writes enter the log, with the help of

@@ -42,6 +42,8 @@ class KeyLookup final : public RecordLookup {
         ReadWithoutView(*state, key_, storage::StateMachine::Cost::kMayReadDisk, record_);
     QUORATE_ASSERT(read || failed(), "a read that may use the disk has an answer");
   }
+  std::size_t ResultBytes() const override { return record_ ? record_->value.size() : 0; }
+  void DropResult() override { record_.reset(); }
 
   void Reply(const Request& request, const Read& read, ReadExecutor& reads) override {
     if (RejectIfUnavailable(request, reads)) return;

@@ -71,8 +71,14 @@ class VersionsLookup final : public Lookup {
     const storage::StateView& view = *(*shared)->view;
     at = view.at();
     history_ = (*shared)->history;
-    if (!key_.empty() && history_.Covers(key_)) status = ReadVersions(view);
+    if (!key_.empty() && history_.Covers(key_))
+      status = ReadVersions(storage::MeteredState(view, work));
   }
+  std::size_t ResultBytes() const override {
+    return page_.ByteSizeLong() +
+           static_cast<std::size_t>(page_.versions_size()) * kMessageBytesPerRecord;
+  }
+  void DropResult() override { wire::HistoryPage().Swap(&page_); }
 
   void Reply(const Request& request, const Read& read, ReadExecutor& reads) override {
     if (auto valid = ValidateCovered(history_, key_.empty() || history_.Covers(key_)); !valid) {
@@ -85,7 +91,7 @@ class VersionsLookup final : public Lookup {
   }
 
  private:
-  storage::Status ReadVersions(const storage::StateView& view) {
+  storage::Status ReadVersions(const storage::ReadableState& view) {
     std::size_t bytes = 0;
     return storage::ForEachVersion(
         view, key_, history_.floor, after_, [&](const storage::KeyVersion& version) {

@@ -48,13 +48,18 @@ class LeaseLookup final : public Lookup {
         .user = user_,
         .clock_us = std::max(clock_us_, state->sessions().clock_us),
         .features = storage::Features(state->configuration())};
-    const auto outcome = storage::ReadLeasePage(*view, query, page_);
+    const auto outcome = storage::ReadLeasePage(storage::MeteredState(*view, work), query, page_);
     if (outcome) {
       outcome_ = *outcome;
     } else {
       status = storage::Forward(outcome);
     }
   }
+  std::size_t ResultBytes() const override {
+    const int records = page_.leases_size() + page_.keys_size();
+    return page_.ByteSizeLong() + static_cast<std::size_t>(records) * kMessageBytesPerRecord;
+  }
+  void DropResult() override { wire::LeasePage().Swap(&page_); }
 
   void Reply(const Request& request, const Read& read, ReadExecutor& reads) override {
     if (outcome_ == storage::Outcome::kDenied) {

@@ -83,10 +83,12 @@ class KeysLookup final : public RecordLookup {
     std::optional<storage::Record> record;
     for (const std::string& key : multi_get_->keys()) {
       const raft::Position previous = at;
-      if (!ReadWithoutView(state, key, storage::StateMachine::Cost::kMemoryOnly, record)) {
+      const bool found =
+          ReadWithoutView(state, key, storage::StateMachine::Cost::kMemoryOnly, record);
+      if (!found || (!reads_past() && &key != &multi_get_->keys(0) && at != previous)) {
+        DropResult();  // or it would wait for the disk with the request
         return failed();
       }
-      if (!reads_past() && &key != &multi_get_->keys(0) && at != previous) return false;
       if (!Add(key, record)) break;
     }
     return true;
@@ -100,6 +102,10 @@ class KeysLookup final : public RecordLookup {
       if (!ReadFromView(key, record) || !Add(key, record)) return;
     }
   }
+  std::size_t ResultBytes() const override {
+    return bytes_ + static_cast<std::size_t>(page_.items_size()) * kMessageBytesPerRecord;
+  }
+  void DropResult() override { wire::ScanPage().Swap(&page_); }
 
   void Reply(const Request& request, const Read& read, ReadExecutor& reads) override {
     if (RejectIfUnavailable(request, reads)) return;

@@ -7,6 +7,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
 
 #include "client/proto/limits.h"
@@ -18,7 +19,9 @@
 #include "src/server/rpc/responder.h"
 #include "src/server/util/clock.h"
 #include "storage/state/commands/access_control.h"
+#include "storage/state/history/history_rows.h"
 #include "storage/state/history/read_history.h"
+#include "storage/state/skip_limit.h"
 #include "storage/state/state_machine.h"
 
 namespace quorate::server {
@@ -44,6 +47,9 @@ constexpr std::size_t kMaxAbsentPerPage = 2'048;
 constexpr std::size_t kMaxSkippedBytes = 4 << 20;
 // Limits the work for a page that sends only keys or a count.
 constexpr std::size_t kMaxReadBytes = 1 << 20;
+// A job steps over this many deleted keys. Its page then continues in another job, because clients
+// take an empty first page of the current state for an empty range.
+constexpr std::size_t kMaxDeletedPerJob = 16'384;
 constexpr std::size_t kMaxRunningScans = 8;  // per connection
 
 Cursor FirstPage(const wire::ScanRequest& scan, raft::Index as_of) {
@@ -68,6 +74,9 @@ struct EncodedPage {
   std::uint64_t count = 0;
   std::size_t read_bytes = 0;       // of keys and values, sent or not
   std::optional<std::string> next;  // the first key of the next page
+  std::size_t absent = 0;           // these two are for a past state
+  std::size_t skipped_bytes = 0;
+  std::optional<std::string> paused_at;  // where the next job continues this page
 };
 
 // Adds a record unless the page is full. Returns whether another one may follow.
@@ -95,29 +104,60 @@ bool AddToPage(const Cursor& from, std::string_view key, const storage::RecordHe
 
 storage::Status ReadCurrentPage(const storage::StateView& view,
                                 const storage::HistoryStatus& history, const Cursor& from,
-                                EncodedPage& page) {
-  return view.ForEach(
-      from.next, from.last,
-      [&](std::string_view key, const storage::RecordHead& head, std::string_view value) {
-        return AddToPage(from, key, ReportedHead(head, history.Covers(key)), value, page);
-      });
+                                std::string_view first, EncodedPage& page,
+                                storage::ReadWork& work) {
+  const storage::SkipLimit limit(kMaxDeletedPerJob);
+  const std::optional<std::string>& stop = limit.stop(storage::Family::kRecords);
+  bool open = true;
+  ++work.lookups;
+  const auto visit = [&](std::string_view key, const storage::RecordHead& head,
+                         std::string_view value) {
+    if (stop && key >= *stop) return false;
+    work.AddRow(key.size() + value.size());
+    open = AddToPage(from, key, ReportedHead(head, history.Covers(key)), value, page);
+    return open;
+  };
+  QUORATE_RETURN_IF_ERROR(view.ForEach(first, from.last, visit));
+  if (open) page.paused_at = stop;
+  return {};
 }
 
-storage::Status ReadPastPage(const storage::StateView& view, const Cursor& from,
-                             EncodedPage& page) {
-  std::size_t absent = 0;
-  std::size_t skipped_bytes = 0;
+// Returns the first key whose record or past rows may be incomplete.
+std::optional<std::string> PastStopOf(const storage::SkipLimit& limit) {
+  const std::optional<std::string>& record = limit.stop(storage::Family::kRecords);
+  const std::optional<std::string>& row = limit.stop(storage::Family::kRows);
+  if (!row) return record;
+  std::string key;
+  storage::ParsePastRow(*row, key);
+  return record ? std::min(*record, key) : key;
+}
+
+bool AddPastKey(const Cursor& from, const storage::PastKey& past, EncodedPage& page) {
+  if (page.absent == kMaxAbsentPerPage || page.skipped_bytes >= kMaxSkippedBytes) {
+    page.next = past.key;
+    return false;
+  }
+  page.skipped_bytes += past.skipped_bytes;
+  if (past.head) return AddToPage(from, past.key, *past.head, past.value, page);
+  ++page.absent;
+  return true;
+}
+
+storage::Status ReadPastPage(const storage::ReadableState& view, const Cursor& from,
+                             std::string_view first, EncodedPage& page) {
+  const storage::SkipLimit limit(kMaxDeletedPerJob);
+  std::string unvisited(first);  // a cursor may stop among the later rows of a visited key
+  bool open = true;
   const auto visit = [&](const storage::PastKey& past) {
-    if (absent == kMaxAbsentPerPage || skipped_bytes >= kMaxSkippedBytes) {
-      page.next = past.key;
-      return false;
-    }
-    skipped_bytes += past.skipped_bytes;
-    if (past.head) return AddToPage(from, past.key, *past.head, past.value, page);
-    ++absent;
-    return true;
+    if (const auto stop = PastStopOf(limit); stop && past.key >= *stop) return false;
+    unvisited.assign(past.key).push_back('\0');
+    open = AddPastKey(from, past, page);
+    return open;
   };
-  return storage::ForEachAsOf(view, from.next, from.last, from.as_of, visit);
+  QUORATE_RETURN_IF_ERROR(storage::ForEachAsOf(view, first, from.last, from.as_of, visit));
+  if (const auto stop = PastStopOf(limit); stop && open)
+    page.paused_at = std::max(*stop, unvisited);
+  return {};
 }
 
 std::size_t NextPageItems(const Cursor& from, const EncodedPage& page) {
@@ -158,18 +198,15 @@ class PageLookup final : public Lookup {
   bool ReadMemory(const storage::StateMachine& /*state*/) override { return false; }
 
   void ReadDisk(const std::shared_ptr<const storage::StateMachine>& state) override {
-    view_ = from_.view;
-    if (!view_) {
-      // The view keeps its state machine alive, so that the files stay while it is in use.
-      std::shared_ptr<storage::StateView> view = state->View();
-      view_ = {view.get(), [view, state](storage::StateView*) {}};
-    }
-    at = view_->at();
-    page_ = {};
-    if (cursor_id_ == 0) page_.max_bytes = kMaxSinglePageBytes;
-    status =
-        from_.as_of == 0 ? ReadCurrentPage(*view_, state->history(), from_, page_) : ReadPast();
+    if (!unfinished) BeginPage(state);
+    const std::string first = std::exchange(page_.paused_at, std::nullopt).value_or(from_.next);
+    status = from_.as_of == 0 ? ReadCurrentPage(*view_, state->history(), from_, first, page_, work)
+                              : ReadPast(first);
+    unfinished = page_.paused_at.has_value();
   }
+  std::size_t ResultBytes() const override { return page_.items.bytes(); }
+  // Assigning an empty page would keep the buffer.
+  void DropResult() override { const EncodedPage dropped = std::move(page_); }
 
   void Reply(const Request& request, const Read& read, ReadExecutor& reads) override {
     if (!available_) return reads.Reject(request, std::move(available_.error()));
@@ -198,12 +235,25 @@ class PageLookup final : public Lookup {
   }
 
  private:
+  void BeginPage(const std::shared_ptr<const storage::StateMachine>& state) {
+    view_ = from_.view;
+    if (!view_) {
+      // The view keeps its state machine alive, so that the files stay while it is in use.
+      std::shared_ptr<storage::StateView> view = state->View();
+      view_ = {view.get(), [view, state](storage::StateView*) {}};
+    }
+    at = view_->at();
+    page_ = {};
+    if (cursor_id_ == 0) page_.max_bytes = kMaxSinglePageBytes;
+  }
+
   // The floor is that of the view, so a compaction does not end a scan that has a cursor.
-  storage::Status ReadPast() {
+  storage::Status ReadPast(std::string_view first) {
     const auto history = storage::ReadHistoryStatus(*view_);
     if (!history) return storage::Forward(history);
     available_ = ValidatePastRead(*history, history->Covers(from_.next, from_.last), from_.as_of);
-    return available_ ? ReadPastPage(*view_, from_, page_) : storage::Status();
+    if (!available_) return {};
+    return ReadPastPage(storage::MeteredState(*view_, work), from_, first, page_);
   }
 
   std::shared_ptr<Client> client_;

@@ -31,6 +31,8 @@ constexpr raft::Duration kHistoryReadTime = std::chrono::seconds(10);
 // A watch that has queued for history rows this long after its deadline gets an empty page. Its
 // client would soon give up on the request, and pages for such requests would crowd out all others.
 constexpr raft::Duration kMaxHistoryDelay = std::chrono::seconds(1);
+// The Lookup::DiskCost() of a page from history rows.
+constexpr std::size_t kHistoryPageCost = 64;
 
 Validation<wire::Error> ValidateWatch(const wire::WatchRequest& request) {
   const std::size_t longest = std::max(request.first().size(), request.last().size());
@@ -91,15 +93,14 @@ class WatchHandler::ChangesLookup final : public Lookup {
         client_(request.client),
         watch_(std::move(watch)),
         hold_until_(request.deadline),
-        source_(source) {
-    if (source_ != Source::kHistory) return;
-    history_read_ = std::make_shared<const bool>(true);
-    handler_.history_read_ = history_read_;
-  }
+        source_(source),
+        history_read_(source == Source::kHistory ? handler.history_reads_ : nullptr) {}
 
   bool IsAllowed(const storage::AccessPolicy& access, const std::string& user) const override {
     return access.Allows(user, storage::Permission::kWatch, watch_.first, watch_.last);
   }
+
+  std::size_t DiskCost() const override { return kHistoryPageCost; }
 
   bool ReadMemory(const storage::StateMachine& state) override {
     if (source_ == Source::kHistory) return false;
@@ -116,6 +117,8 @@ class WatchHandler::ChangesLookup final : public Lookup {
     }
     progress_ = handler_.last_page_.Fill(state.changes(), WatchedRangeOf(watch_), watch_.from,
                                          at.index, page_);
+    work.rows += progress_.scanned;
+    work.bytes += progress_.bytes;
     if (progress_.compacted_through != 0) queue_ = &handler_.behind_;
     return true;
   }
@@ -123,14 +126,20 @@ class WatchHandler::ChangesLookup final : public Lookup {
   void ReadDisk(const std::shared_ptr<const storage::StateMachine>& state) override {
     const std::unique_ptr<storage::StateView> view = state->View();
     at = view->at();
-    const auto progress = storage::FillDurablePage(state->changes(), *view, WatchedRangeOf(watch_),
-                                                   watch_.from, at.index, page_);
+    const auto progress =
+        storage::FillDurablePage(state->changes(), storage::MeteredState(*view, work),
+                                 WatchedRangeOf(watch_), watch_.from, at.index, page_);
     if (progress) {
       progress_ = *progress;
     } else {
       status = tl::make_unexpected(progress.error());
     }
   }
+  std::size_t ResultBytes() const override {
+    return progress_.bytes +
+           static_cast<std::size_t>(page_.changes_size()) * kMessageBytesPerRecord;
+  }
+  void DropResult() override { wire::WatchPage().Swap(&page_); }
 
   void Reply(const Request& request, const Read& read, ReadExecutor& reads) override {
     if (queue_ != nullptr) return handler_.Enqueue(TakeWatch(request), *queue_);
@@ -284,7 +293,7 @@ raft::Time WatchHandler::NextDeadline() const {
 
 void WatchHandler::OnDeadline(raft::Time now) {
   if (changed_ || !ready_.empty()) OnPass();
-  if (MayReadHistory()) ReadHistory(now);
+  for (int i = 0; i < kMaxHistoryReads && MayReadHistory(); ++i) ReadHistory(now);
   std::vector<Watch> expired;
   held_.TakeExpired(now, expired);
   for (Watch& watch : expired) Resume(std::move(watch), now, Source::kDirect);

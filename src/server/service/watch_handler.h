@@ -2,8 +2,8 @@
 // then gets a reply and sends the next request. The node therefore buffers nothing for a slow
 // client, which only has a position in the state machine's ChangeLog.
 //
-// Changes that the ChangeLog has forgotten come from the history rows. The read worker builds one
-// such page at a time, so other reads wait for at most one page however many watchers catch up.
+// Changes that the ChangeLog has forgotten come from the history rows. Only a few such requests
+// are passed to the ReadExecutor at a time. The others wait here, where they can get an empty page.
 #pragma once
 
 #include <cstdint>
@@ -50,6 +50,8 @@ class WatchHandler {
  private:
   class ChangesLookup;
 
+  static constexpr int kMaxHistoryReads = 16;
+
   // How one attempt to answer a watch finds its changes.
   enum class Source : std::uint8_t {
     kDirect,   // in memory, outside a batch (see WatchBudget)
@@ -62,14 +64,17 @@ class WatchHandler {
   void Hold(Watch watch);
   void Enqueue(Watch watch, WatchQueue& queue);
   void Resume(Watch watch, raft::Time now, Source source);
-  bool MayReadHistory() const { return !behind_.empty() && history_read_.expired(); }
+  bool MayReadHistory() const {
+    return !behind_.empty() && history_reads_.use_count() <= kMaxHistoryReads;
+  }
   void ReadHistory(raft::Time now);
 
   const Deps deps_;
   WatchSet held_;
   WatchQueue ready_;
-  WatchQueue behind_;                       // these need the history rows
-  std::weak_ptr<const bool> history_read_;  // expires with the lookup that reads them
+  WatchQueue behind_;  // these need the history rows
+  // Each lookup that reads them shares this, and may outlive the handler.
+  const std::shared_ptr<const bool> history_reads_ = std::make_shared<const bool>(true);
   WatchBudget budget_;
   storage::WatchPageCache last_page_;
   bool changed_ = false;  // applied changes have not been matched with `held_` yet

@@ -17,25 +17,8 @@ constexpr raft::Duration kDirectPerWindow{4'000};
 }  // namespace
 
 void WatchQueue::Push(Watch watch) {
-  const Client* const client = watch.request.client.get();
-  std::deque<Watch>& queue = by_client_[client];
-  if (queue.empty()) turns_.push_back(client);
-  queue.push_back(std::move(watch));
-  ++size_;
-}
-
-Watch WatchQueue::Pop() {
-  const auto queue = by_client_.find(turns_.front());
-  turns_.pop_front();
-  Watch watch = std::move(queue->second.front());
-  queue->second.pop_front();
-  --size_;
-  if (queue->second.empty()) {
-    by_client_.erase(queue);
-  } else {
-    turns_.push_back(queue->first);
-  }
-  return watch;
+  const ReadTurn turn = ReadTurnOf(watch.request);
+  queue_.Push(std::move(watch), turn.owner, turn.caller);
 }
 
 void WatchBudget::OnBatch(raft::Time now, raft::Duration used, bool finished) {

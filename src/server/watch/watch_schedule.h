@@ -3,29 +3,27 @@
 #pragma once
 
 #include <cstddef>
-#include <deque>
-#include <unordered_map>
 
 #include "raft/types.h"
+#include "src/server/protocol/read_turn.h"
+#include "src/server/util/fair_queue.h"
 #include "src/server/watch/watch_set.h"
 
 namespace quorate::server {
 
-// Watches that are ready to be answered. Connections take turns, so that one with many watches
-// does not delay the others.
+// Watches that are ready to be answered. Users take turns, and so do the connections of each, so
+// that one with many watches does not delay the others.
 class WatchQueue {
  public:
-  bool empty() const { return size_ == 0; }
-  std::size_t size() const { return size_; }
+  bool empty() const { return queue_.empty(); }
+  std::size_t size() const { return queue_.size(); }
 
   void Push(Watch watch);
   // The queue must not be empty.
-  Watch Pop();
+  Watch Pop() { return queue_.Pop(); }
 
  private:
-  std::unordered_map<const Client*, std::deque<Watch>> by_client_;
-  std::deque<const Client*> turns_;
-  std::size_t size_ = 0;
+  FairQueue<ReadTurn::Owner, FairQueue<ReadTurn::Caller, Fifo<Watch>, 1>, 1> queue_;
 };
 
 // Limits the event loop's time for watches. A batch matches new changes and answers queued watches.

@@ -139,6 +139,10 @@ class Client(wire.Connection):
             records |= page.records
         return records
 
+    def start_watch(self, begin, end, index):
+        """Does not wait for the reply."""
+        self._send([(wire.WATCH, encode((1, HEADER), (2, Token(index=index).encode()), (3, begin), (4, end)), b"")])
+
     def history(self, key=b"", level=STRONG, after=0, max_versions=0):
         return self.call(HISTORY, encode((1, HEADER), (2, level), (3, key), (4, after), (5, max_versions)))
 

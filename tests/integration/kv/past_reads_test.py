@@ -125,6 +125,22 @@ class OneNode(NodesTest):
             client.commit(h.transaction(h.put_operation(b"h/d%d" % number, values[b"h/b"])))
         self.assertEqual([list(page.records) for page in client.pages(b"h/c", b"h0", h.as_of(index))], [[b"h/c"], []])
 
+    def test_a_page_continues_over_more_deleted_keys_than_one_job_skips(self):
+        client, large = self.client, b"v" * 500_000  # more than the memory that is reserved for a page of one key
+        for batch in range(10):
+            client.commit(h.transaction(*(h.put_operation(b"h/%d/%04d" % (batch, n)) for n in range(2000))))
+        client.commit(h.put(b"h/last", large))
+        level = h.as_of(client.commit(h.transaction(h.delete_operation(b"h/0", b"h/a"))))
+        for restarted in (False, True):  # the deletions are in the memtable, and then in files
+            if restarted:
+                self.nodes[1].terminate()
+                self.nodes[1].start()
+                self.nodes.wait_ready()
+                client = self.connect(self.nodes[1])
+            self.assertEqual(list(next(client.pages(b"h/", b"h0", max_items=1)).records), [b"h/last"])
+            self.assertEqual(list(client.scan(b"h/", b"h0", level)), [b"h/last"])
+            self.assertEqual(client.read(b"h/last").body, large)
+
     def test_leases_expire_and_can_be_kept_alive_in_a_frozen_cluster(self):
         client = self.client
         client.commit(h.grant(7))
@@ -199,6 +215,26 @@ class Permissions(NodesTest):
         self.assertEqual(user.floor(), admin.floor())
         user.commit(h.grant(2))
         self.assertEqual((user.lease_ids(), admin.lease_ids()), ([2], [1, 2]))
+
+    def test_reads_count_what_they_visit_against_the_quota(self):
+        cluster = self.cluster(1)
+        certs = cluster.secure()
+        self.start(cluster)
+        admin = self.enable(cluster, tls=cluster[1].tls)
+        admin.commit(h.transaction(*(h.put_operation(b"deleted/%d" % n) for n in range(4000))))
+        admin.commit(h.transaction(h.delete_operation(b"deleted/", b"deleted0")))
+        level = h.as_of(admin.commit(h.put(b"other", b"")))
+        admin.commit(h.put(b"h/later", b"v" * 200_000))
+        cluster.restrict()
+        cluster.administer("user", "set", "client", "--roles", "clients", "--limits", "bytes=50KiB")
+        context = ssl.create_default_context(cafile=certs / "authority.crt")
+        context.load_cert_chain(certs / "client.crt", certs / "client.key")
+        user = self.connect(cluster[1], context)
+        # The first two return nothing. All requests together are too small to reach the quota.
+        for read in (lambda: next(user.pages(b"deleted/", b"deleted0")), lambda: next(user.pages(b"h/", b"h0", level)),
+                     lambda: user.read_keys([b"h/later"]), lambda: user.history(b"h/later")):
+            wait_until(lambda: user.read(b"other").code == Code.OK, 20, "the quota does not recover")
+            self.assertIn(Code.OVERLOADED, [read().code for _ in range(10)])
 
 
 class ThreeNodes(NodesTest):
