@@ -1,11 +1,13 @@
 """Benchmarks the etcd API. Quorate and etcd get the same load from the same gRPC client, and both keep every revision."""
 
 import contextlib
+import time
 from argparse import Namespace
 from dataclasses import dataclass
 from typing import Any
 
 from cluster import ClusterError
+from etcd_client import GrpcClient
 from perf import rounds
 from perf.peers import PEER_LOAD, Etcd
 from perf.rounds import Figures, Results
@@ -143,4 +145,68 @@ class EtcdWatch(EtcdRow):
         """The watched keys are created by the load."""
 
 
-ETCD_ROWS = [EtcdPuts, EtcdGets, EtcdList, EtcdWatch]
+class EtcdResume(Row):
+    """Each watch has a quiet key, and resumes from before the changes of the busy keys between them.
+
+    Quorate reads the changes from memory at first, and from its history rows after a restart. etcd always reads its database.
+    """
+
+    name = "etcd-resume"
+    figures: dict[str, Results]
+
+    def measure(self, with_etcd: bool) -> None:
+        with contextlib.ExitStack() as stack:
+            systems = [stack.enter_context(EtcdPort(self.options))]
+            systems[0].cluster.enable_history("")
+            if with_etcd:
+                systems.append(stack.enter_context(Etcd(self.options)))
+            starts = [self.write_changes(system) for system in systems]
+            for case in ("from memory", "after a restart"):
+                if case == "after a restart":
+                    systems[0].restart(systems[0].name)
+                results = self.figures.setdefault(case, {system.name: [] for system in systems})
+                for done in range(self.options.runs):
+                    self.progress(f"run {done + 1} of {self.options.runs}: {self.name}, {case}")
+                    for system, start in zip(systems, starts):
+                        results[system.name].append(self.resume(system, start))
+                for name in results:
+                    self.say(f"{case}, {name}: {number(rounds.median(results, name, 'seconds'))} s, "
+                             f"server CPU {number(rounds.median(results, name, 'server_cpu_s'))} s")
+
+    @staticmethod
+    def connect(system: Any) -> Any:
+        return contextlib.closing(GrpcClient(("127.0.0.1", system.ports_from_leader()[0])))
+
+    def write_changes(self, system: Any) -> int:
+        """Returns the first revision. The last changes are those of the watched keys."""
+        watches, batch = self.size(10_000), 100
+        keys = [f"host/{n % watches:05}/status" for n in range(10 * watches)] + [f"host/{n:05}/config" for n in range(watches)]
+        puts = [{"request_put": {"key": key, "value": "v" * 100}} for key in keys]
+        with self.connect(system) as client:
+            replies = [client.call("Txn", success=puts[at:at + batch]) for at in range(0, len(puts), batch)]
+        return int(replies[0].header.revision)
+
+    def resume(self, system: Any, start: int) -> Figures:
+        watches = self.size(10_000)
+        system.usage.pause()
+        with self.connect(system) as client:
+            cpu, began, stream = system.usage.cpu(), time.monotonic(), client.stream("Watch")
+            for n in range(watches):
+                stream.send(create_request={"key": f"host/{n:05}/config", "start_revision": start, "watch_id": n + 1})
+            waiting = set(range(watches))
+            while waiting:
+                response = stream.receive(120)
+                n = response.watch_id - 1
+                if response.created and not response.canceled:
+                    continue
+                if n not in waiting or [event.kv.key for event in response.events] != [b"host/%05d/config" % n]:
+                    raise ClusterError(f"{system.name} sent a wrong response to a resumed watch: {response}")
+                waiting.remove(n)
+            return {"seconds": time.monotonic() - began, "server_cpu_s": system.usage.cpu() - cpu}
+
+    def verdicts(self) -> list[Verdict]:
+        return [target(self.name, f"{case}: time / etcd", rounds.ratio(results, "quorate", "etcd", "seconds"), 2, at_most=True)
+                for case, results in self.figures.items()]
+
+
+ETCD_ROWS = [EtcdPuts, EtcdGets, EtcdList, EtcdWatch, EtcdResume]
