@@ -25,6 +25,6 @@ quorate_library(quorate_etcd_api
   lease/keep_alive.cc lease/revision.cc lease/service.cc
   rpc/call_counters.cc rpc/exchange.cc rpc/key_space.cc rpc/status.cc
   watch/change_window.cc watch/delivery.cc watch/feed.cc watch/hub.cc watch/native_source.cc watch/registry.cc
-  watch/responder.cc watch/service.cc watch/stream.cc
+  watch/fetcher.cc watch/page_memory.cc watch/responder.cc watch/service.cc watch/stream.cc
   HEADERS <quorate/client.h> <src/etcd_api/proto/etcd.pb.h>)
 target_link_libraries(quorate_etcd_api PUBLIC quorate_etcd_proto quorate_http_api PRIVATE quorate_tls)

@@ -6,6 +6,7 @@ import unittest
 from cluster import wait_until
 from etcd_client import GrpcError, prefix_end
 from etcd_support import EtcdTest
+from kv import history_wire
 
 DENIED = "rpc error: code = PermissionDenied desc = etcdserver: permission denied"
 
@@ -139,6 +140,23 @@ class Permissions(WatchTest):
         self.assertEqual((response.watch_id, response.canceled, response.cancel_reason), (1, True, DENIED))
         allowed = put(writer, "a/public")
         self.assertEqual(revisions(until_progress(stream)[0]), [allowed])
+
+
+class SharedQuota(WatchTest):
+    tls = True
+
+    def test_a_watch_ends_with_a_reason_while_native_clients_hold_the_quota(self):
+        self.cluster.certify("--clients", "anna")
+        self.cluster.administer("role", "set", "shop", "--grant", "watch:a/")
+        self.cluster.administer("user", "set", "anna", "--roles", "shop", "--limits", "watches=1")
+        self.cluster.restrict()
+        native = history_wire.Client(self.cluster[1], self.tls_context("anna", "h2"))
+        self.addCleanup(native.close)
+        native.start_watch(b"a/native", b"a/nativf", put(self.grpc(), "other"))
+        native.history()  # the node has then received the watch
+        response = self.watch(self.grpc(user="anna"), **under("a/")).receive()
+        self.assertTrue(response.canceled)
+        self.assertEqual(response.cancel_reason, "other clients of user anna hold its quota of 1 watches")
 
 
 if __name__ == "__main__":

@@ -9,6 +9,14 @@ namespace {
 // Among more changes than this, a watch looks its keys up.
 constexpr std::size_t kMaxScannedChanges = 128;
 
+// Besides the key and the values: an Entry, the fields of its event, and its place in the index.
+constexpr std::size_t kBytesPerChange = sizeof(KeyChange) + 160;
+
+std::size_t MemoryOfChange(const KeyChange& change) {
+  const std::size_t previous = change.previous ? change.key.size() + change.previous->size() : 0;
+  return kBytesPerChange + 2 * change.key.size() + change.value.size() + previous;
+}
+
 bool Selects(const Interest& interest, const KeyChange& change) {
   const Range& range = interest.range;
   return (change.deleted ? interest.deletes : interest.puts) && change.key >= range.first &&
@@ -31,21 +39,27 @@ bool Contains(const Range& outer, const Range& inner) {
   return outer.last.empty() || (!inner.last.empty() && inner.last <= outer.last);
 }
 
+std::size_t MemoryOf(const std::vector<KeyChange>& changes) {
+  std::size_t bytes = 0;
+  for (const KeyChange& change : changes) bytes += MemoryOfChange(change);
+  return bytes;
+}
+
 void ChangeWindow::Append(ChangePage page) {
   for (KeyChange& change : page.changes) {
     if (change.revision <= through_) continue;
-    const std::size_t bytes = sizeof(Entry) + 2 * change.key.size() + change.value.size() +
-                              (change.previous ? change.previous->size() : 0);
+    const std::size_t bytes = MemoryOfChange(change);
     entries_.push_back({.change = std::move(change), .bytes = bytes});
-    bytes_ += bytes;
+    memory_.Resize(memory_.bytes() + bytes);
   }
   through_ = std::max(through_, page.next.index);
 }
 
 void ChangeWindow::Trim(std::size_t bytes) {
-  while (!entries_.empty() && (bytes_ > bytes || entries_.front().change.revision == after_)) {
+  while (!entries_.empty() &&
+         (memory_.bytes() > bytes || entries_.front().change.revision == after_)) {
     after_ = entries_.front().change.revision;
-    bytes_ -= entries_.front().bytes;
+    memory_.Resize(memory_.bytes() - entries_.front().bytes);
     by_key_.erase({entries_.front().change.key, dropped_++});
     entries_.pop_front();
   }

@@ -16,6 +16,7 @@
 #include "quorate/read.h"
 #include "quorate/watch.h"
 #include "src/etcd_api/rpc/key_space.h"
+#include "src/memory/account.h"
 
 namespace quorate::etcd_api::watch {
 
@@ -23,6 +24,8 @@ namespace quorate::etcd_api::watch {
 inline constexpr std::size_t kEventBytesPerMessage = std::size_t{1} << 20;
 
 bool Contains(const Range& outer, const Range& inner);
+// The memory that a ChangeWindow needs for these changes.
+std::size_t MemoryOf(const std::vector<KeyChange>& changes);
 
 // The events that a watch asks for.
 struct Interest {
@@ -46,12 +49,21 @@ struct Selection {
 
 class ChangeWindow {
  public:
-  ChangeWindow(std::shared_ptr<const KeySpace> keys, Range range, std::uint64_t after)
-      : keys_(std::move(keys)), range_(std::move(range)), after_(after), through_(after) {}
+  // `previous` says whether its pages include previous values. They are charged to `account`.
+  ChangeWindow(std::shared_ptr<const KeySpace> keys, Range range, std::uint64_t after,
+               bool previous = false, std::shared_ptr<memory::Account> account = nullptr)
+      : keys_(std::move(keys)),
+        range_(std::move(range)),
+        previous_(previous),
+        after_(after),
+        through_(after),
+        memory_(std::move(account)) {}
   ChangeWindow(const ChangeWindow&) = delete;
   ChangeWindow& operator=(const ChangeWindow&) = delete;
 
   const Range& range() const { return range_; }
+  bool previous() const { return previous_; }
+  const memory::Charge& memory() const { return memory_; }
   std::uint64_t after() const { return after_; }
   std::uint64_t through() const { return through_; }
 
@@ -78,10 +90,11 @@ class ChangeWindow {
 
   const std::shared_ptr<const KeySpace> keys_;
   const Range range_;
+  const bool previous_;
   std::uint64_t after_;
   std::uint64_t through_;
   std::deque<Entry> entries_;
-  std::size_t bytes_ = 0;
+  memory::Charge memory_;
   // The keys and serial numbers of the oldest entries. LookUp() adds the others when it needs them.
   std::set<std::pair<std::string_view, std::size_t>> by_key_;
   std::size_t dropped_ = 0;  // the serial number of the first entry

@@ -4,6 +4,8 @@
 #include <limits>
 #include <utility>
 
+#include "src/etcd_api/watch/page_memory.h"
+
 namespace quorate::etcd_api::watch {
 namespace {
 
@@ -52,20 +54,43 @@ void Delivery::Move(Watches::iterator watch, Watches& to) {
   watch->list = &to;
 }
 
+void Delivery::MoveToFront(Watches::iterator watch) {
+  behind_.splice(behind_.begin(), *watch->list, watch);
+  watch->list = &behind_;
+}
+
+// The client may never read again, and a page can be fetched again.
+void Delivery::ReleasePages() {
+  last_page_.reset();
+  for (auto next = arrived_.begin(); next != arrived_.end();) {
+    const auto watch = next++;
+    if (watch->page == nullptr || watch->page->memory().bytes() <= kSmallPageBytes) continue;
+    watch->page.reset();
+    MoveToFront(watch);
+    refetching_ = true;
+  }
+}
+
 bool Delivery::Pump() {
   for (work_ = 0; work_ < kWorkPerTurn; work_ += kWorkPerStep) {
-    if (!responder_.ready()) return false;
+    if (!responder_.ready()) {
+      ReleasePages();
+      return false;
+    }
     if (held_at_ != Limit()) {
       held_at_ = Limit();
       while (!held_.empty()) Move(held_.begin(), due_);
     }
-    if (behind_.empty()) fetched_.reset();
+    if (behind_.empty()) last_page_.reset();
+    refetching_ = refetching_ && IsCatchingUp();
     // Watches that are behind and those that are up to date take turns.
-    const bool may_catch_up = !behind_.empty() && pending_ == nullptr;
-    catching_up_ = may_catch_up && (due_.empty() || !catching_up_);
+    const bool may_fetch = !behind_.empty() && fetching_.size() < max_fetches_;
+    const bool may_catch_up = (may_fetch || !arrived_.empty()) && permissions_read_ == nullptr;
+    const bool may_serve_due = !due_.empty() && !refetching_;
+    catching_up_ = may_catch_up && (!may_serve_due || !catching_up_);
     if (catching_up_) {
-      ServeBehind(behind_.begin());
-    } else if (!due_.empty()) {
+      arrived_.empty() ? ServeBehind(behind_.begin()) : ServeArrived(arrived_.begin());
+    } else if (may_serve_due) {
       ServeDue(due_.begin());
     } else if (!AnswerProgress()) {
       return false;
@@ -77,65 +102,82 @@ bool Delivery::Pump() {
 // Events.
 
 bool Delivery::Attach(Watches::iterator watch) {
-  if (denied_ || watch->position + 1 < floor_) return false;
-  watch->feed =
-      hub_.Join(watch->spec.interest.range, watch->position, watch->position >= revision_);
+  if (denied_ || watch->needed_bytes || watch->position + 1 < floor_) return false;
+  watch->feed = hub_.Join(watch->spec.interest, watch->position, watch->position >= revision_);
   if (watch->feed != nullptr) Move(watch, due_);
   return watch->feed != nullptr;
 }
 
+void Delivery::ServeArrived(Watches::iterator watch) {
+  refetching_ = false;
+  if (const std::unique_ptr<Error> error = std::move(watch->error))
+    return OnReadError(watch, *error);
+  last_page_ = std::move(watch->page);
+  const bool small = last_page_->memory().bytes() <= kSmallPageBytes;
+  max_fetches_ = small ? std::min(2 * max_fetches_, Fetcher::kMaxPerConnection) : 1;
+  MoveToFront(watch);
+  ServeBehind(watch);
+}
+
 void Delivery::ServeBehind(Watches::iterator watch) {
   const std::int64_t id = watch->spec.id;
-  const Range& range = watch->spec.interest.range;
+  const Interest& interest = watch->spec.interest;
   if (failure_) return responder_.Abort(*failure_);
   if (denied_) return RefreshPermissions();
-  if (!hub_.Allows(range)) {
-    responder_.Cancelled(id, kDeniedReason);
-    return Remove(id);
-  }
+  if (!hub_.Allows(interest.range)) return End(watch, kDeniedReason);
   if (watch->position + 1 < floor_) {
     responder_.Compacted(id, floor_);
     return Remove(id);
   }
   if (Attach(watch)) return;
-  const bool fetched = fetched_ != nullptr && Contains(fetched_->range(), range) &&
-                       fetched_->after() <= watch->position &&
-                       watch->position < fetched_->through();
-  if (!fetched) return Fetch(*watch);
-  if (!SendEvents(watch, *fetched_) || watch->position < fetched_->through()) return;
+  const std::shared_ptr<ChangeWindow> page = last_page_;
+  const bool fetched = page != nullptr && Contains(page->range(), interest.range) &&
+                       (page->previous() || !interest.previous) &&
+                       page->after() <= watch->position && watch->position < page->through();
+  if (!fetched) return Fetch(watch);
+  if (!SendEvents(watch, *page) || watch->position < page->through()) return;
   if (!Attach(watch)) Move(watch, behind_);
 }
 
 void Delivery::ServeDue(Watches::iterator watch) {
-  Feed& feed = *watch->feed;
-  ChangeWindow& window = feed.window();
-  if (const auto& error = feed.error(); error || watch->position < window.after()) {
-    if (error) OnError(*error);
+  const std::shared_ptr<Feed> feed = watch->feed;
+  ChangeWindow& window = feed->window();
+  if (const auto& error = feed->error(); error || watch->position < window.after()) {
     watch->feed.reset();
-    return Move(watch, behind_);
+    Move(watch, behind_);
+    if (!error) return;
+    if (error->code != ErrorCode::kOverloaded) return OnReadError(watch, *error);
+    watch->needed_bytes = 0;  // the page that the feed could not hold may be of no concern to it
+    return;
   }
   if (!SendEvents(watch, window)) return;
   if (watch->position < window.through()) {
     return Move(watch, watch->position >= Limit() ? held_ : due_);
   }
   Move(watch, idle_);
-  watch->ticket = feed.Await(watch->spec.interest.range, [this, watch](std::uint64_t unchanged) {
+  watch->ticket = feed->Await(watch->spec.interest.range, [this, watch](std::uint64_t unchanged) {
     watch->position = std::max(watch->position, unchanged);
     Move(watch, due_);
     (*schedule_)();
   });
 }
 
-// Sends at most one message, or its fragments. Returns false if the watch has ended.
+// Sends at most one message, or its fragments. Returns false if the watch has ended, or has to
+// wait for memory.
 bool Delivery::SendEvents(Watches::iterator watch, ChangeWindow& window) {
   const WatchSpec& spec = watch->spec;
   const Selection selection = window.Select(spec.interest, watch->position, Limit());
   work_ += selection.examined;
   if (selection.bytes > kMaxRevisionBytes && !spec.fragments) {
-    responder_.Cancelled(spec.id, "the events of one revision are too large for one message");
-    Remove(spec.id);
+    End(watch, "the events of one revision are too large for one message");
     return false;
   }
+  if (selection.bytes > kSmallPageBytes && !responder_.memory()->HasRoom(selection.bytes)) {
+    Starve(watch, 2 * selection.bytes);  // for the page and the message
+    return false;
+  }
+  watch->needed_bytes.reset();
+  watch->starved_at.reset();
   responder_.Events(spec.id, selection.through, selection.events, spec.fragments);
   watch->position = selection.through;
   if (!selection.incomplete) return true;
@@ -144,24 +186,65 @@ bool Delivery::SendEvents(Watches::iterator watch, ChangeWindow& window) {
   return false;
 }
 
-void Delivery::Fetch(const Watch& watch) {
-  fetched_.reset();
-  pending_ = hub_.Fetch(watch.spec.interest.range, watch.position,
-                        [this](const Result<std::shared_ptr<ChangeWindow>>& window) {
-                          pending_.reset();
-                          fetched_ = window.value_or(nullptr);
-                          if (!window) OnError(window.error());
-                          (*schedule_)();
-                        });
+void Delivery::Fetch(Watches::iterator watch) {
+  last_page_.reset();
+  memory::Charge reserved(responder_.memory());
+  const std::size_t bytes = watch->needed_bytes.value_or(0);
+  if (!TryHoldPage(reserved, bytes)) return Starve(watch, bytes);
+  Move(watch, fetching_);
+  watch->fetch =
+      hub_.fetcher().Fetch(watch->spec.interest, watch->position, std::move(reserved),
+                           [this, watch](const Result<std::shared_ptr<ChangeWindow>>& page) {
+                             watch->fetch.reset();
+                             watch->page = page.value_or(nullptr);
+                             if (!page) watch->error = std::make_unique<Error>(page.error());
+                             Move(watch, arrived_);
+                             (*schedule_)();
+                           });
+}
+
+// No connection can hold much more than half of the pool, so waiting for that would be in vain.
+void Delivery::Starve(Watches::iterator watch, std::size_t bytes) {
+  last_page_.reset();
+  const memory::Account& account = *responder_.memory();
+  if (bytes > account.pool().limit(account.port()) / 2)
+    return End(watch, NoMemoryError(bytes).detail);
+  watch->feed.reset();
+  watch->needed_bytes = bytes;
+  Move(watch, starved_);
+}
+
+void Delivery::RetryStarved(Clock::time_point now) {
+  if (starved_.empty() || !responder_.ready()) return;
+  while (!starved_.empty()) {
+    Watch& watch = starved_.front();
+    const Clock::time_point since = watch.starved_at.value_or(now);
+    if (now - since >= kMaxMemoryWait) failure_ = NoMemoryError(watch.needed_bytes.value_or(0));
+    watch.starved_at = since;
+    Move(starved_.begin(), behind_);
+  }
+  (*schedule_)();
+}
+
+void Delivery::End(Watches::iterator watch, std::string_view reason) {
+  responder_.Cancelled(watch->spec.id, reason);
+  Remove(watch->spec.id);
 }
 
 void Delivery::RefreshPermissions() {
-  pending_ = hub_.ReadState([this](const Result<ClusterState>& state) {
-    pending_.reset();
+  permissions_read_ = hub_.ReadState([this](const Result<ClusterState>& state) {
+    permissions_read_.reset();
     if (!state) OnError(state.error());
     denied_ = false;
     (*schedule_)();
   });
+}
+
+void Delivery::OnReadError(Watches::iterator watch, const Error& error) {
+  if (error.code == ErrorCode::kTooMany) return End(watch, error.detail);
+  if (error.code == ErrorCode::kOverloaded) return Starve(watch, error.want);
+  OnError(error);
+  if (watch->list != &behind_) MoveToFront(watch);
 }
 
 // ServeBehind() draws the consequences for each watch.
@@ -185,7 +268,7 @@ void Delivery::RequestProgress() {
 // The revision of the next answer to a progress request. Later events wait for that answer, or they
 // would raise its revision for ever. They do not wait for watches that are behind.
 std::uint64_t Delivery::Limit() const {
-  if (progress_.empty() || !behind_.empty()) return kNoLimit;
+  if (progress_.empty() || IsCatchingUp() || !starved_.empty()) return kNoLimit;
   return std::max(progress_.front(), responder_.highest());
 }
 

@@ -1,6 +1,7 @@
 // The watches of one stream. Sends their events and progress while the client reads them.
 #pragma once
 
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <deque>
@@ -8,6 +9,7 @@
 #include <list>
 #include <memory>
 #include <optional>
+#include <string_view>
 #include <unordered_map>
 
 #include "src/etcd_api/watch/change_window.h"
@@ -15,6 +17,7 @@
 #include "src/etcd_api/watch/hub.h"
 #include "src/etcd_api/watch/registry.h"
 #include "src/etcd_api/watch/responder.h"
+#include "src/memory/account.h"
 
 namespace quorate::etcd_api::watch {
 
@@ -23,7 +26,11 @@ struct WatchSpec {
   Interest interest{};
   bool fragments = false;
   bool periodic_progress = false;
+  memory::Charge memory{};  // of the watch itself
 };
+
+// A stream ends when a watch has waited this long for memory. Its client then resumes.
+inline constexpr std::chrono::seconds kMaxMemoryWait{10};
 
 class Delivery {
  public:
@@ -47,6 +54,8 @@ class Delivery {
   // Does a limited amount of work. Returns true if it must be called again.
   bool Pump();
   void SendPeriodicProgress();
+  // Lets the watches that wait for memory try again. Call it several times per second.
+  void RetryStarved(Clock::time_point now);
 
  private:
   struct Watch;
@@ -57,16 +66,31 @@ class Delivery {
     std::uint64_t position = 0;  // all events up to this revision have been sent
     Watches* list = nullptr;     // that contains it
     std::shared_ptr<Feed> feed{};
-    Feed::Ticket ticket = 0;  // only in `idle_`
+    Feed::Ticket ticket = 0;   // only in `idle_`
+    Fetcher::Pending fetch{};  // only in `fetching_`
+    // In `arrived_`, one of these two is set.
+    std::shared_ptr<ChangeWindow> page{};
+    std::unique_ptr<Error> error{};
+    // Set after a lack of memory. The watch then joins no feed until it has sent a page of its own,
+    // for which it first reserves this much.
+    std::optional<std::size_t> needed_bytes{};
+    std::optional<Clock::time_point> starved_at{};
   };
 
   static void Move(Watches::iterator watch, Watches& to);
+  void MoveToFront(Watches::iterator watch);
+  bool IsCatchingUp() const { return !behind_.empty() || !fetching_.empty() || !arrived_.empty(); }
+  void ReleasePages();
   bool Attach(Watches::iterator watch);
+  void ServeArrived(Watches::iterator watch);
   void ServeBehind(Watches::iterator watch);
   void ServeDue(Watches::iterator watch);
   bool SendEvents(Watches::iterator watch, ChangeWindow& window);
-  void Fetch(const Watch& watch);
+  void Fetch(Watches::iterator watch);
+  void Starve(Watches::iterator watch, std::size_t bytes);
+  void End(Watches::iterator watch, std::string_view reason);
   void RefreshPermissions();
+  void OnReadError(Watches::iterator watch, const Error& error);
   void OnError(const Error& error);
 
   std::uint64_t Limit() const;
@@ -81,16 +105,23 @@ class Delivery {
 
   // Each watch is in one of these lists.
   Watches behind_;  // they have no feed, and take turns to fetch a page
-  Watches due_;     // their feed may have events for them
-  Watches idle_;    // their feed wakes them
-  Watches held_;    // they have reached `held_at_`, and wait until progress has been sent
+  Watches fetching_;
+  Watches arrived_;  // their fetch has ended
+  Watches starved_;  // they wait for memory
+  Watches due_;      // their feed may have events for them
+  Watches idle_;     // their feed wakes them
+  Watches held_;     // they have reached `held_at_`, and wait until progress has been sent
   std::unordered_map<std::int64_t, Watches::iterator> by_id_;
   std::uint64_t held_at_ = 0;
 
-  Hub::Pending pending_;                   // a read for the first watch of `behind_`
-  std::shared_ptr<ChangeWindow> fetched_;  // its result, which may serve other watches too
-  std::optional<Error> failure_;           // ends the stream
-  bool denied_ = false;                    // the hub's permissions are out of date
+  std::shared_ptr<ChangeWindow> last_page_;  // it may serve other watches too
+  // It grows while pages are small. Large ones are fetched one by one, as the client reads them.
+  std::size_t max_fetches_ = 1;
+  // A page was released unsent. Live events wait for the next one, or they could displace it too.
+  bool refetching_ = false;
+  Hub::Pending permissions_read_;
+  std::optional<Error> failure_;  // ends the stream
+  bool denied_ = false;           // the hub's permissions are out of date
 
   std::deque<std::uint64_t> progress_;  // the revisions of the unanswered requests
   std::size_t work_ = 0;                // in this call of Pump()

@@ -3,11 +3,14 @@
 #include <algorithm>
 #include <utility>
 
+#include "src/etcd_api/watch/page_memory.h"
+
 namespace quorate::etcd_api::watch {
 
 Feed::Feed(std::shared_ptr<Source> source, std::shared_ptr<const KeySpace> keys, Range range,
-           std::uint64_t after)
-    : source_(std::move(source)), window_(std::move(keys), std::move(range), after) {}
+           std::uint64_t after, bool previous, std::shared_ptr<memory::Account> account)
+    : source_(std::move(source)),
+      window_(std::move(keys), std::move(range), after, previous, std::move(account)) {}
 
 Feed::~Feed() {
   polling_.Cancel();
@@ -39,31 +42,38 @@ void Feed::Reach(std::uint64_t revision, const Observer& observer) {
   if (!probing_) Probe();
 }
 
+void Feed::Read(std::uint64_t answer_at, const Cancellation& cancellation,
+                Source::PageCallback done) {
+  ReadChargedPage(*source_,
+                  {.range = window_.range(),
+                   .after = window_.through(),
+                   .answer_at = answer_at,
+                   .cancellation = cancellation,
+                   .previous = window_.previous()},
+                  memory::Charge(window_.memory().account()), std::move(done));
+}
+
 void Feed::Poll() {
-  source_->NextPage(
-      {.range = window_.range(), .after = window_.through(), .cancellation = polling_},
-      [weak = weak_from_this()](Result<ChangePage> page) {
-        const auto self = weak.lock();
-        if (self == nullptr) return;
-        // An idle feed keeps no changes.
-        if (page && page->changes.empty()) self->window_.Trim(0);
-        self->OnPage(std::move(page));
-        if (!self->error_) self->Poll();
-      });
+  Read(/*answer_at=*/0, polling_, [weak = weak_from_this()](Result<ChangePage> page) {
+    const auto self = weak.lock();
+    if (self == nullptr) return;
+    // An idle feed keeps no changes.
+    if (page && page->changes.empty()) self->window_.Trim(0);
+    self->OnPage(std::move(page));
+    if (!self->error_) self->Poll();
+  });
 }
 
 void Feed::Probe() {
   probing_ = Cancellation::Make();
-  source_->NextPage({.range = window_.range(),
-                     .after = window_.through(),
-                     .answer_at = wanted_,
-                     .cancellation = probing_},
-                    [weak = weak_from_this(), probe = probing_](Result<ChangePage> page) {
-                      const auto self = weak.lock();
-                      if (self == nullptr || self->probing_.state() != probe.state()) return;
-                      self->probing_ = {};
-                      self->OnPage(std::move(page));
-                    });
+  Read(wanted_, probing_, [weak = weak_from_this(), probe = probing_](Result<ChangePage> page) {
+    const auto self = weak.lock();
+    if (self == nullptr || self->probing_.state() != probe.state()) return;
+    self->probing_ = {};
+    // The poll holds the last watch of the user's quota, and will get there too.
+    if (!page && page.error().code == ErrorCode::kTooMany) return;
+    self->OnPage(std::move(page));
+  });
 }
 
 void Feed::OnPage(Result<ChangePage> page) {
@@ -73,13 +83,15 @@ void Feed::OnPage(Result<ChangePage> page) {
       if (change.revision <= window_.through()) continue;
       while (const auto ticket = ranges_.Find(change.key)) WakeWaiter(*ticket, change.revision - 1);
     }
-    window_.Trim(kWindowBytes);
+    const auto& account = window_.memory().account();
+    window_.Trim(account->HasRoom(MemoryOf(page->changes)) ? kWindowBytes : 0);
     window_.Append(*std::move(page));
   } else {
     error_ = std::move(page.error());
     while (const auto ticket = ranges_.Any()) WakeWaiter(*ticket, window_.through());
+    window_.Trim(0);
   }
-  // A probe that the user's quota rejects would otherwise be retried for ever.
+  // A probe that the user's quota rejects would otherwise still be retried.
   if (error_ || window_.through() >= wanted_) std::exchange(probing_, {}).Cancel();
   for (const Observer& observer : std::exchange(observers_, {})) {
     if (const auto notify = observer.lock()) (*notify)();

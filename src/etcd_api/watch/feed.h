@@ -20,7 +20,7 @@ namespace quorate::etcd_api::watch {
 // The callbacks must not call the feed.
 class Feed : public std::enable_shared_from_this<Feed> {
  public:
-  // The window holds this much in addition to the newest page.
+  // The window holds this much in addition to the newest page, while memory has room.
   static constexpr std::size_t kWindowBytes = std::size_t{1} << 20;
 
   using Ticket = RangeIndex::Id;
@@ -28,8 +28,9 @@ class Feed : public std::enable_shared_from_this<Feed> {
   using Wake = std::function<void(std::uint64_t unchanged_through)>;
   using Observer = std::weak_ptr<const std::function<void()>>;
 
+  // The window is charged to `account`. The feed stops with NoMemoryError() if a page does not fit.
   Feed(std::shared_ptr<Source> source, std::shared_ptr<const KeySpace> keys, Range range,
-       std::uint64_t after);
+       std::uint64_t after, bool previous, std::shared_ptr<memory::Account> account);
   ~Feed();
   Feed(const Feed&) = delete;
   Feed& operator=(const Feed&) = delete;
@@ -56,6 +57,7 @@ class Feed : public std::enable_shared_from_this<Feed> {
     Wake wake;
   };
 
+  void Read(std::uint64_t answer_at, const Cancellation& cancellation, Source::PageCallback done);
   void Probe();
   void OnPage(Result<ChangePage> page);
   void WakeWaiter(Ticket ticket, std::uint64_t unchanged_through);

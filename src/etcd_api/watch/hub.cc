@@ -3,21 +3,6 @@
 #include <algorithm>
 
 namespace quorate::etcd_api::watch {
-namespace {
-
-template <typename Callback, typename Value>
-void NotifyAll(const std::vector<std::weak_ptr<const Callback>>& callbacks, const Value& value) {
-  for (const auto& weak : callbacks) {
-    if (const auto callback = weak.lock()) (*callback)(value);
-  }
-}
-
-template <typename Callback>
-void EraseExpired(std::vector<std::weak_ptr<const Callback>>& callbacks) {
-  std::erase_if(callbacks, [](const auto& callback) { return callback.expired(); });
-}
-
-}  // namespace
 
 Hub::Pending Hub::ReadState(StateCallback done) {
   auto callback = std::make_shared<const StateCallback>(std::move(done));
@@ -36,7 +21,9 @@ void Hub::StartStateRead() {
                        if (state) self->permissions_ = state->permissions;
                        if (!state && state.error().code == ErrorCode::kDenied)
                          self->permissions_ = {};
-                       NotifyAll(readers, state);
+                       for (const auto& reader : readers) {
+                         if (const auto callback = reader.lock()) (*callback)(state);
+                       }
                        self->reading_state_ = false;
                        if (!self->state_readers_.empty()) self->StartStateRead();
                      });
@@ -48,61 +35,30 @@ const Range* Hub::ScopeOf(const Range& range) const {
   return scope == permissions_.scopes.end() ? nullptr : &*scope;
 }
 
-std::shared_ptr<Feed> Hub::FindFeed(const Range& range) const {
-  const auto found = feeds_.find({range.first, range.last});
+std::shared_ptr<Feed> Hub::FindFeed(const Range& range, bool previous) const {
+  const auto found = feeds_.find({range.first, range.last, previous});
   if (found == feeds_.end()) return nullptr;
   std::shared_ptr<Feed> feed = found->second.lock();
   return feed != nullptr && !feed->error() ? feed : nullptr;
 }
 
-std::shared_ptr<Feed> Hub::Join(const Range& range, std::uint64_t position, bool caught_up) {
+std::shared_ptr<Feed> Hub::Join(const Interest& interest, std::uint64_t position, bool caught_up) {
+  const Range& range = interest.range;
   const Range* const scope = ScopeOf(range);
   if (scope == nullptr) return nullptr;
-  std::shared_ptr<Feed> feed = FindFeed(range);
-  if (feed == nullptr) feed = FindFeed(*scope);
+  std::shared_ptr<Feed> feed = FindFeed(range, interest.previous);
+  if (feed == nullptr) feed = FindFeed(*scope, interest.previous);
   if (feed != nullptr) return position >= feed->window().after() ? feed : nullptr;
   if (!caught_up) return nullptr;
   PruneFeeds();
   const Range& followed = feeds_.size() < kMaxNarrowFeeds ? range : *scope;
-  feed = std::make_shared<Feed>(source_, keys_, followed, position);
+  auto account = std::make_shared<memory::Account>(pool_, memory::Port::kEtcd);
+  account->SetUser(permissions_.user);
+  feed = std::make_shared<Feed>(source_, keys_, followed, position, interest.previous,
+                                std::move(account));
   feed->Poll();
-  feeds_[{followed.first, followed.last}] = feed;
+  feeds_[{followed.first, followed.last, interest.previous}] = feed;
   return feed;
-}
-
-Hub::Pending Hub::Fetch(const Range& range, std::uint64_t position, WindowCallback done) {
-  auto callback = std::make_shared<const WindowCallback>(std::move(done));
-  const auto [fetch, is_new] = fetches_.try_emplace({position, range.first, range.last});
-  fetch->second.push_back(callback);
-  if (is_new) queued_fetches_.push_back(fetch);
-  StartFetches();
-  return callback;
-}
-
-void Hub::StartFetches() {
-  while (!queued_fetches_.empty() && fetches_.size() - queued_fetches_.size() < kMaxFetches) {
-    const Fetches::iterator fetch = queued_fetches_.front();
-    queued_fetches_.pop_front();
-    const auto& [position, first, last] = fetch->first;
-    source_->NextPage({.range = {first, last},
-                       .after = position,
-                       .answer_at = position + 1,
-                       .cancellation = cancellation_},
-                      [weak = weak_from_this(), fetch](Result<ChangePage> page) {
-                        if (const auto self = weak.lock()) self->OnFetched(fetch, std::move(page));
-                      });
-  }
-}
-
-void Hub::OnFetched(Fetches::iterator fetch, Result<ChangePage> page) {
-  using Fetched = Result<std::shared_ptr<ChangeWindow>>;
-  const Fetches::node_type finished = fetches_.extract(fetch);
-  StartFetches();
-  if (!page) return NotifyAll(finished.mapped(), Fetched(tl::make_unexpected(page.error())));
-  const auto& [position, first, last] = finished.key();
-  auto window = std::make_shared<ChangeWindow>(keys_, Range{first, last}, position);
-  window->Append(*std::move(page));
-  NotifyAll(finished.mapped(), Fetched(std::move(window)));
 }
 
 void Hub::KeepFresh() {
@@ -118,13 +74,8 @@ void Hub::PruneFeeds() {
 
 void Hub::Prune() {
   PruneFeeds();
-  EraseExpired(state_readers_);
-  for (auto& [key, callbacks] : fetches_) EraseExpired(callbacks);
-  std::erase_if(queued_fetches_, [this](Fetches::iterator fetch) {
-    if (!fetch->second.empty()) return false;
-    fetches_.erase(fetch);
-    return true;
-  });
+  std::erase_if(state_readers_, [](const auto& reader) { return reader.expired(); });
+  fetcher_->Prune();
 }
 
 }  // namespace quorate::etcd_api::watch

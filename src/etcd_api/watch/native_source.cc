@@ -2,9 +2,11 @@
 
 #include <algorithm>
 #include <boost/asio/steady_timer.hpp>
+#include <optional>
 #include <utility>
 
 #include "client/types/errors.h"
+#include "src/etcd_api/watch/change_window.h"
 
 namespace quorate::etcd_api::watch {
 namespace {
@@ -12,6 +14,14 @@ namespace {
 constexpr std::chrono::milliseconds kRetryPause{100};
 // After a failure of the local node, the client library chooses the node for this long.
 constexpr std::chrono::seconds kLocalNodePause{10};
+// How long a rejected request is retried. A cancelled native watch counts against the user's quota
+// until its poll ends, and a rate limit delays a user for about a second.
+constexpr std::chrono::milliseconds kMaxWatchQuotaWait{1'500};
+constexpr std::chrono::seconds kMaxRateLimitWait{2};  // unless other requests succeed
+constexpr std::chrono::seconds kMaxOverloadWait{10};
+
+// The start of a request's series of rejections.
+using RejectedSince = std::optional<Clock::time_point>;
 
 bool IsFinal(const Error& error) {
   switch (error.code) {
@@ -49,69 +59,117 @@ class NativeSource final : public Source, public std::enable_shared_from_this<Na
       : node_(exchange.node), user_(exchange.user), keys_(exchange.keys), bound_(bound) {}
 
   void ReadState(const Cancellation& cancellation, StateCallback done) override {
-    user_->client.AsyncReadHistory(
-        ReadOptions().Cancellation(cancellation),
-        [self = shared_from_this(), cancellation, asked_at = Clock::now(),
-         done = std::move(done)](const Result<HistoryPage>& history) mutable {
-          if (!history) return self->OnStateError(history.error(), cancellation, std::move(done));
-          self->fresh_at_ = std::max(self->fresh_at_, asked_at);
-          self->OnHistory(*history, cancellation, std::move(done));
-        });
+    AskForState({cancellation, std::move(done)});
   }
 
   void NextPage(PageRequest request, PageCallback done) override {
-    WatchOptions options;
-    options.from = Token{.index = request.after};
-    options.previous = true;
-    options.quiet = bound_ / 6;  // each page renews fresh_at()
-    options.max_age = bound_ / 2;
-    options.node = Clock::now() >= avoid_local_until_ ? node_.id : 0;
-    options.cancellation = request.cancellation;
-    options.answer_at = request.answer_at;
-    const Range range = request.range;
-    user_->client.AsyncNextChanges(range, options,
-                                   [self = shared_from_this(), request = std::move(request),
-                                    done = std::move(done)](Result<ChangePage> page) mutable {
-                                     self->OnPage(std::move(page), std::move(request),
-                                                  std::move(done));
-                                   });
+    AskForPage({std::move(request), std::move(done)});
   }
 
   Clock::time_point fresh_at() const override { return fresh_at_; }
 
  private:
+  struct StateRead {
+    Cancellation cancellation;
+    StateCallback done;
+    RejectedSince rejected_since{};
+  };
+  struct PageRead {
+    PageRequest request;
+    PageCallback done;
+    RejectedSince rejected_since{};
+  };
+
+  void AskForState(StateRead read) {
+    const auto options = ReadOptions().Cancellation(read.cancellation);
+    user_->client.AsyncReadHistory(
+        options, [self = shared_from_this(), asked_at = Clock::now(),
+                  read = std::move(read)](const Result<HistoryPage>& history) mutable {
+          if (!history) return self->OnStateError(history.error(), std::move(read));
+          self->fresh_at_ = std::max(self->fresh_at_, asked_at);
+          self->OnHistory(*history, std::move(read));
+        });
+  }
+
+  void AskForPage(PageRead read) {
+    const PageRequest& request = read.request;
+    WatchOptions options;
+    options.from = Token{.index = request.after};
+    options.previous = request.previous;
+    options.quiet = bound_ / 6;  // each page renews fresh_at()
+    options.max_age = bound_ / 2;
+    options.node = Clock::now() >= avoid_local_until_ ? node_.id : 0;
+    options.cancellation = request.cancellation;
+    options.answer_at = request.answer_at;
+    options.caller = request.caller;
+    options.on_part = [on_growth = request.on_growth,
+                       bytes = std::size_t{0}](const std::vector<KeyChange>& part) mutable {
+      bytes += MemoryOf(part);
+      if (on_growth) on_growth(bytes);
+    };
+    const Range range = request.range;
+    user_->client.AsyncNextChanges(
+        range, options,
+        [self = shared_from_this(), read = std::move(read)](Result<ChangePage> page) mutable {
+          self->OnPage(std::move(page), std::move(read));
+        });
+  }
+
+  // Returns the error to report if `error` is a rejection that has lasted too long.
+  std::optional<Error> GiveUp(const Error& error, RejectedSince& since) const {
+    if (error.code != ErrorCode::kOverloaded && error.code != ErrorCode::kTooMany) {
+      since.reset();
+      return std::nullopt;
+    }
+    const Clock::time_point now = Clock::now();
+    const Clock::time_point began = since.value_or(now);
+    since = began;
+    const bool quota = error.cause == ErrorCause::kUserQuota;
+    if (quota && watch_quota_ != 0 && error.want == watch_quota_) {
+      if (now - began < kMaxWatchQuotaWait) return std::nullopt;
+      return internal::MakeError(ErrorCode::kTooMany, ErrorClass::kFinal,
+                                 "other clients of user " + user_->name() + " hold its quota of " +
+                                     std::to_string(watch_quota_) + " watches");
+    }
+    const bool rate_limited = quota && now - std::max(began, served_at_) >= kMaxRateLimitWait;
+    if (!rate_limited && now - began < kMaxOverloadWait) return std::nullopt;
+    return internal::MakeError(ErrorCode::kDeadline, ErrorClass::kFinal, error.detail);
+  }
+
   void AfterPause(std::function<void()> retry) {
     auto timer = std::make_shared<boost::asio::steady_timer>(node_.loop, kRetryPause);
     timer->async_wait(
         [timer, retry = std::move(retry)](const boost::system::error_code&) { retry(); });
   }
 
-  void OnStateError(const Error& error, const Cancellation& cancellation, StateCallback done) {
-    if (IsFinal(error)) return done(tl::make_unexpected(error));
-    AfterPause([self = shared_from_this(), cancellation, done = std::move(done)] {
-      self->ReadState(cancellation, done);
-    });
+  void OnStateError(const Error& error, StateRead read) {
+    if (IsFinal(error)) return read.done(tl::make_unexpected(error));
+    if (const auto last = GiveUp(error, read.rejected_since))
+      return read.done(tl::make_unexpected(*last));
+    AfterPause([self = shared_from_this(), read = std::move(read)] { self->AskForState(read); });
   }
 
-  void OnHistory(const HistoryPage& history, const Cancellation& cancellation, StateCallback done) {
+  void OnHistory(const HistoryPage& history, StateRead read) {
     if (!history.status.enabled || history.status.prefix != keys_->prefix()) {
-      return done(tl::make_unexpected(
+      return read.done(tl::make_unexpected(
           internal::MakeError(ErrorCode::kInvalid, ErrorClass::kFinal,
                               "history was switched off, or has a new prefix")));
     }
     ClusterState state{.revision = history.position().index, .floor = history.status.floor};
     if (user_->name().empty()) {  // the client connects as a member
       state.permissions.scopes = {AllKeys()};
-      return done(std::move(state));
+      return read.done(std::move(state));
     }
-    user_->client.AsyncReadAccess(
-        CallOptions().Cancellation(cancellation),
-        [self = shared_from_this(), cancellation, state = std::move(state),
-         done = std::move(done)](const Result<Access>& access) mutable {
-          if (!access) return self->OnStateError(access.error(), cancellation, std::move(done));
-          state.permissions = self->PermissionsOf(*access);
-          done(std::move(state));
-        });
+    const auto options = CallOptions().Cancellation(read.cancellation);
+    user_->client.AsyncReadAccess(options,
+                                  [self = shared_from_this(), state = std::move(state),
+                                   read = std::move(read)](const Result<Access>& access) mutable {
+                                    if (!access)
+                                      return self->OnStateError(access.error(), std::move(read));
+                                    state.permissions = self->PermissionsOf(*access);
+                                    self->watch_quota_ = state.permissions.quota;
+                                    read.done(std::move(state));
+                                  });
   }
 
   Range AllKeys() const {
@@ -134,23 +192,25 @@ class NativeSource final : public Source, public std::enable_shared_from_this<Na
     return permissions;
   }
 
-  void OnPage(Result<ChangePage> page, PageRequest request, PageCallback done) {
+  void OnPage(Result<ChangePage> page, PageRead read) {
     const Clock::time_point now = Clock::now();
+    const std::uint64_t after = read.request.after;
     if (!page && IsFinal(page.error())) {
       Error& error = page.error();
-      if (error.code == ErrorCode::kCompacted) error.have = std::max(error.have, request.after + 2);
-      return done(std::move(page));
+      if (error.code == ErrorCode::kCompacted) error.have = std::max(error.have, after + 2);
+      return read.done(std::move(page));
     }
     const bool fresh = page && page->trouble.empty();
     if (!fresh) avoid_local_until_ = now + kLocalNodePause;
     if (page) {
+      if (fresh) served_at_ = now;
       const auto age = page->age ? page->age : page->certificate.age;
       if (age) fresh_at_ = std::max(fresh_at_, now - *age);
-      if (fresh || page->next.index > request.after) return done(std::move(page));
+      if (fresh || page->next.index > after) return read.done(std::move(page));
+    } else if (const auto last = GiveUp(page.error(), read.rejected_since)) {
+      return read.done(tl::make_unexpected(*last));
     }
-    AfterPause([self = shared_from_this(), request = std::move(request), done = std::move(done)] {
-      self->NextPage(request, done);
-    });
+    AfterPause([self = shared_from_this(), read = std::move(read)] { self->AskForPage(read); });
   }
 
   const Node& node_;
@@ -159,6 +219,8 @@ class NativeSource final : public Source, public std::enable_shared_from_this<Na
   const std::chrono::milliseconds bound_;
   Clock::time_point fresh_at_{};
   Clock::time_point avoid_local_until_{};
+  Clock::time_point served_at_{};  // of the last page
+  std::uint32_t watch_quota_ = 0;  // as of the last state
 };
 
 }  // namespace

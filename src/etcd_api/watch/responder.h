@@ -23,6 +23,7 @@ class Responder {
 
   // False if the call has ended, or if the client must first read what was sent.
   bool ready() const { return !exchange_->call->ended() && exchange_->call->writable(); }
+  const std::shared_ptr<memory::Account>& memory() const { return exchange_->call->memory(); }
   // The highest revision in a header so far. Clients resume from headers, so progress must not
   // report less.
   std::uint64_t highest() const { return highest_; }

@@ -39,7 +39,8 @@ class Service : public std::enable_shared_from_this<Service> {
     std::weak_ptr<Hub>& known = hubs_[{exchange.user.get(), exchange.keys->prefix()}];
     std::shared_ptr<Hub> hub = known.lock();
     if (hub == nullptr) {
-      hub = std::make_shared<Hub>(MakeNativeSource(exchange, bound_), exchange.keys);
+      hub = std::make_shared<Hub>(MakeNativeSource(exchange, bound_), exchange.keys,
+                                  exchange.node.pools.clients);
       known = hub;
     }
     return hub;

@@ -6,8 +6,10 @@
 //   delivery.h        the watches of one call: their events and progress
 //   responder.h       the responses of one call
 //   hub.h             what the calls of one user share: feeds, reads and permissions
+//   fetcher.h         the pages of watches that are behind
 //   feed.h            one native watch, which serves all watches within its range
 //   change_window.h   consecutive changes, and their encoding as events
+//   page_memory.h     charges a page to the memory budget while it arrives
 //   source.h          the native calls; native_source.h implements them
 //   registry.h        the limits on the number of watches
 #pragma once

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <chrono>
+#include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <string>
@@ -34,10 +35,15 @@ struct PageRequest {
   std::uint64_t after = 0;
   std::uint64_t answer_at = 0;  // as in WatchOptions
   Cancellation cancellation{};
+  bool previous = false;
+  std::uint64_t caller = 0;
+  // Called while a large revision arrives, with the MemoryOf() all its changes so far.
+  std::function<void(std::size_t bytes)> on_growth{};
 };
 
-// A source retries until the cluster answers, so every error is final. Callbacks run later, on the
-// thread of the port.
+// A source retries until the cluster answers, so every error is final. It gives up if the cluster
+// keeps rejecting a request: with kTooMany for the user's quota of watches, and with kDeadline for
+// any other overload. Callbacks run later, on the thread of the port.
 class Source {
  public:
   using StateCallback = std::function<void(Result<ClusterState>)>;
@@ -46,8 +52,7 @@ class Source {
   virtual ~Source() = default;
 
   virtual void ReadState(const Cancellation& cancellation, StateCallback done) = 0;
-  // Pages include previous values. With kCompacted, Error::have is the first revision at which a
-  // watch can start.
+  // With kCompacted, Error::have is the first revision at which a watch can start.
   virtual void NextPage(PageRequest request, PageCallback done) = 0;
   // The latest time at which an answer of the cluster is known to have been up to date.
   virtual Clock::time_point fresh_at() const = 0;

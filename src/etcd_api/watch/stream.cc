@@ -13,6 +13,12 @@ namespace {
 // Nodes learn their staleness from heartbeats, so a lower bound would end healthy streams.
 constexpr std::chrono::milliseconds kLowestBound{1000};
 
+// A stream's own state, and that of a watch besides its range bounds.
+constexpr std::size_t kStreamStateBytes = 4 << 10;
+constexpr std::size_t kWatchStateBytes = 640;
+constexpr std::string_view kNoMemoryReason =
+    "this connection or its user has reached its share of the node's memory (--memory)";
+
 // etcd's texts.
 constexpr std::string_view kEmptyRangeReason = "mvcc: watcher range is empty";
 constexpr std::string_view kDuplicateIdReason =
@@ -37,6 +43,7 @@ Stream::Stream(ExchangePtr exchange, std::shared_ptr<Hub> hub, std::shared_ptr<R
       registry_(std::move(registry)),
       responder_(exchange_),
       delivery_(*hub_, responder_, [this] { Schedule(); }),
+      memory_(responder_.memory(), kStreamStateBytes),
       bound_(exchange_->requires_leader ? kLeaderBound : SerializableBound(exchange_->node)) {}
 
 void Stream::OnMessage(std::string_view message) {
@@ -46,15 +53,32 @@ void Stream::OnMessage(std::string_view message) {
     return exchange_->Fail(Status{Code::kInternal, "the request is not a valid Protobuf message"});
   }
   if (request.has_create_request()) {
-    requests_.push_back(ParseCreation(request.create_request()));
+    Reserve(requests_.emplace_back(ParseCreation(request.create_request())));
   } else if (request.has_cancel_request() || request.has_progress_request()) {
     requests_.push_back(
         {request.request_union_case(), {.id = request.cancel_request().watch_id()}});
+    Reserve(requests_.back());
   }
   Schedule();
-  if (requests_.size() >= kMaxQueuedRequests && !std::exchange(paused_, true)) {
+  if (MustPause() && !std::exchange(paused_, true)) {
     exchange_->call->PauseReading(true);
   }
+}
+
+// A creation keeps its charge for as long as the watch exists.
+void Stream::Reserve(Request& request) const {
+  WatchSpec& spec = request.spec;
+  spec.memory = memory::Charge(responder_.memory(), sizeof(Request));
+  if (request.kind != pb::WatchRequest::kCreateRequest || !request.refusal.empty()) return;
+  Range& range = spec.interest.range;
+  if (spec.memory.TryResize(kWatchStateBytes + range.first.size() + range.last.size())) return;
+  const Range released = std::move(range);
+  request.refusal = kNoMemoryReason;
+}
+
+bool Stream::MustPause() const {
+  return requests_.size() >= kMaxQueuedRequests ||
+         (!requests_.empty() && !responder_.memory()->HasRoom(sizeof(Request)));
 }
 
 Stream::Request Stream::ParseCreation(const pb::WatchCreateRequest& create) const {
@@ -95,7 +119,7 @@ void Stream::Run() {
   scheduled_ = false;
   ExecuteRequests();
   if (delivery_.Pump()) Schedule();
-  if (requests_.size() < kMaxQueuedRequests && std::exchange(paused_, false)) {
+  if (!MustPause() && std::exchange(paused_, false)) {
     exchange_->call->PauseReading(false);
   }
 }
@@ -170,6 +194,7 @@ void Stream::OnTick(Clock::time_point now) {
     }
     hub_->KeepFresh();
   }
+  delivery_.RetryStarved(now);
   if (now >= progress_at_ && responder_.ready()) {
     progress_at_ = now + kProgressInterval;
     delivery_.SendPeriodicProgress();

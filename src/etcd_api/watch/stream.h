@@ -29,7 +29,7 @@ std::optional<std::chrono::milliseconds> SerializableBound(const Node& node);
 // The stream continues after the client's last request, until the client cancels the call.
 class Stream final : public Call::Listener, public std::enable_shared_from_this<Stream> {
  public:
-  // Reading pauses while this many requests wait.
+  // Reading pauses while this many requests wait, or while any do and memory has no room.
   static constexpr std::size_t kMaxQueuedRequests = 256;
 
   Stream(ExchangePtr exchange, std::shared_ptr<Hub> hub, std::shared_ptr<Registry> registry);
@@ -43,11 +43,13 @@ class Stream final : public Call::Listener, public std::enable_shared_from_this<
  private:
   struct Request {
     pb::WatchRequest::RequestUnionCase kind = pb::WatchRequest::REQUEST_UNION_NOT_SET;
-    WatchSpec spec{};            // a cancellation has only the id. Start 0 means now
+    WatchSpec spec{};            // a cancellation has only the id and memory. Start 0 means now
     std::string_view refusal{};  // of a creation that is invalid
   };
 
   Request ParseCreation(const pb::WatchCreateRequest& create) const;
+  void Reserve(Request& request) const;
+  bool MustPause() const;
   void Schedule();
   void Run();
   void ExecuteRequests();
@@ -59,6 +61,7 @@ class Stream final : public Call::Listener, public std::enable_shared_from_this<
   const std::shared_ptr<Registry> registry_;
   Responder responder_;
   Delivery delivery_;
+  const memory::Charge memory_;  // of the stream itself
   bool scheduled_ = false;
 
   std::deque<Request> requests_;

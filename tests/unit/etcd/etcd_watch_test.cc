@@ -5,10 +5,12 @@
 #include <deque>
 #include <map>
 #include <memory>
+#include <optional>
 #include <random>
 #include <string>
 #include <vector>
 
+#include "src/etcd_api/watch/page_memory.h"
 #include "src/etcd_api/watch/stream.h"
 #include "tests/unit/etcd/fake_call.h"
 
@@ -62,6 +64,7 @@ class FakeSource final : public watch::Source {
     const Result<ChangePage> page = PageFor(request);
     if (page && page->changes.empty() && request.answer_at == 0) return false;
     requests.erase(requests.begin() + static_cast<std::ptrdiff_t>(number));
+    if (page) request.on_growth(watch::MemoryOf(page->changes) / 2);
     done(page);
     return true;
   }
@@ -71,12 +74,14 @@ class FakeSource final : public watch::Source {
   watch::Permissions permissions{.scopes = {Range::Prefix("p/")}};
   Clock::time_point fresh{};
   std::vector<KeyChange> log;
-  bool early_progress = false;  // the injected bug: a full page claims the newest revision
+  std::optional<ErrorCode> failure;  // of all pages
+  bool early_progress = false;       // the injected bug: a full page claims the newest revision
   std::deque<StateCallback> state_reads;
   std::vector<std::pair<watch::PageRequest, PageCallback>> requests;
 
  private:
   Result<ChangePage> PageFor(const watch::PageRequest& request) const {
+    if (failure) return Failure<ChangePage>(*failure);
     const auto allows = [&](const Range& scope) { return watch::Contains(scope, request.range); };
     if (std::ranges::none_of(permissions.scopes, allows)) {
       return Failure<ChangePage>(ErrorCode::kDenied);
@@ -91,6 +96,7 @@ class FakeSource final : public watch::Source {
         break;
       }
       page.changes.push_back(change);
+      if (!request.previous) page.changes.back().previous.reset();
     }
     return page;
   }
@@ -120,11 +126,14 @@ pb::WatchRequest Progress() {
 }
 
 struct Port {
-  explicit Port(bool requires_leader = false) {
+  explicit Port(bool requires_leader = false, std::size_t memory_bytes = 1 << 30)
+      : pool(std::make_shared<memory::Pool>(memory_bytes)) {
+    call->http.account = std::make_shared<memory::Account>(pool, memory::Port::kEtcd);
     const auto keys = std::make_shared<KeySpace>("p/");
     stream = std::make_shared<watch::Stream>(
         std::make_shared<Exchange>(Exchange{node, call, nullptr, keys, "", {}, requires_leader}),
-        std::make_shared<watch::Hub>(source, keys), std::make_shared<watch::Registry>(watches));
+        std::make_shared<watch::Hub>(source, keys, pool),
+        std::make_shared<watch::Registry>(watches));
     call->SetListener(stream);
   }
   ~Port() { call->Cancel(); }
@@ -176,6 +185,7 @@ struct Port {
     return text;
   }
 
+  std::shared_ptr<memory::Pool> pool;
   std::size_t watches = 0;
   boost::asio::io_context loop;
   Node node{.loop = loop, .term = [] { return std::uint64_t{1}; }, .client_options = {}};
@@ -306,6 +316,115 @@ TEST(EtcdWatch, ManyWatchesShareFewNativeRequests) {
   EXPECT_EQ(port.source->requests.size(), watch::Hub::kMaxNarrowFeeds + 1);
   port.source->Put({"777"});
   EXPECT_EQ(port.Told(), "777@12 +777;");
+}
+
+TEST(EtcdWatch, QuietWatchesFetchTheirPagesTogether) {
+  Port port;
+  std::vector<std::string> keys;
+  for (int key = 100; key < 300; ++key) keys.push_back(std::to_string(key));
+  port.source->Put(keys);
+  port.source->Put({"other"});
+  port.source->Put({"other"});
+  for (const std::string& key : keys) port.Send(Creation(key, "", 11));
+  port.Poll();
+  port.source->AnswerState();
+  port.Poll();
+  // The first feed starts after the change, so each watch needs one page.
+  for (int round = 0; round < 20; ++round) {
+    for (std::size_t i = port.source->requests.size(); i > 0; --i) port.source->AnswerPage(i - 1);
+    port.Poll();
+  }
+  EXPECT_EQ(port.TakeResponses().size(), 2 * keys.size());
+}
+
+TEST(EtcdWatch, ConnectionsDoNotWaitForEachOthersPages) {
+  const auto source = std::make_shared<FakeSource>();
+  const auto fetcher = std::make_shared<watch::Fetcher>(source, std::make_shared<KeySpace>("p/"));
+  const FakeCall neighbour;
+  const FakeCall bystander;
+  std::vector<watch::Fetcher::Pending> pending;
+  for (std::uint64_t position = 1; position <= 100; ++position) {
+    const FakeCall& call = position < 100 ? neighbour : bystander;
+    pending.push_back(fetcher->Fetch({.range = Range::Prefix("p/")}, position,
+                                     memory::Charge(call.memory()), [](const auto& /*page*/) {}));
+  }
+  ASSERT_EQ(source->requests.size(), watch::Fetcher::kMaxPerConnection + 1);
+  EXPECT_EQ(source->requests.back().first.after, 100U);
+}
+
+TEST(EtcdWatch, AStreamThatIsNotWritableHoldsNoPage) {
+  Port port;
+  port.source->Put({"a"}, std::string(1 << 20, 'v'));
+  port.Send(Creation("a", "", 11));
+  port.Poll();
+  port.source->AnswerState();
+  port.Poll();
+  EXPECT_FALSE(port.source->requests.at(0).first.previous);
+  port.call->SetWritable(false);
+  port.source->AnswerPage(0);
+  EXPECT_GT(port.call->memory()->held(), 1U << 20);
+  EXPECT_EQ(port.Told(), "0@12 created;");
+  EXPECT_LT(port.pool->used(), watch::kSmallPageBytes);
+  port.call->SetWritable(true);
+  EXPECT_EQ(port.Told(), "0@12 +a;");
+}
+
+TEST(EtcdWatch, AWatchWaitsForMemoryButNotForEver) {
+  for (const bool released : {true, false}) {
+    Port port(/*requires_leader=*/false, 8 << 20);
+    memory::Charge neighbour(std::make_shared<memory::Account>(port.pool, memory::Port::kEtcd),
+                             (7 << 20) - (300 << 10));
+    port.Send(Creation("a"));
+    port.Send(Creation("b"));
+    port.Told();
+    port.source->Put({"a"}, std::string(1 << 20, 'v'));
+    port.source->Put({"b"});
+    port.Send(Progress());
+    EXPECT_EQ(port.Told(), "1@14 +b;");
+    EXPECT_LT(port.pool->used(), neighbour.bytes() + watch::kSmallPageBytes);
+    const Clock::time_point now = Clock::now();
+    port.stream->OnTick(now);
+    EXPECT_EQ(port.Told(), "");
+    if (released) neighbour.Resize(0);
+    port.stream->OnTick(now + (released ? seconds(1) : watch::kMaxMemoryWait));
+    EXPECT_EQ(port.Told(), released ? "0@14 +a;-1@14;" : "");
+    EXPECT_EQ(port.call->ended(), !released);
+  }
+}
+
+TEST(EtcdWatch, ARevisionThatCanNeverFitEndsOnlyItsWatch) {
+  Port port(/*requires_leader=*/false, 1 << 20);
+  for (int key = 0; key < 20; ++key) port.Send(Creation(std::to_string(key)));
+  port.Told();
+  port.source->Put({"18"}, std::string(1 << 20, 'v'));  // both share the feed of all keys
+  port.source->Put({"19"});
+  const std::string told = port.Told();
+  EXPECT_NE(told.find("canceled the next events need"), std::string::npos) << told;
+  EXPECT_NE(told.find("19@14 +19;"), std::string::npos) << told;
+  EXPECT_EQ(port.watches, 19U);
+}
+
+TEST(EtcdWatch, WatchesAndFeedsAreCharged) {
+  Port port(/*requires_leader=*/false, 1 << 20);
+  port.Send(Creation("a"));
+  port.Told();
+  port.source->Put({"a"}, std::string(100 << 10, 'v'));
+  port.Told();
+  EXPECT_GT(port.pool->used(), 100U << 10);
+  for (int key = 0; key < 2'000; ++key) port.Send(Creation("b"));
+  EXPECT_NE(port.Told().find("share of the node's memory"), std::string::npos);
+  EXPECT_LT(port.watches, 1'000U);
+  port.call->Cancel();
+  port.stream.reset();
+  EXPECT_EQ(port.pool->used(), 0U);
+}
+
+TEST(EtcdWatch, AWatchEndsIfOtherClientsHoldTheQuota) {
+  Port port;
+  port.source->failure = ErrorCode::kTooMany;
+  port.Send(Creation("a"));
+  EXPECT_EQ(port.Told(), "0@10 created;0@10 canceled;");
+  EXPECT_FALSE(port.call->ended());
 }
 
 TEST(EtcdWatch, ANarrowWatchLooksItsKeysUpInALargeWindow) {

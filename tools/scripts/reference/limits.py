@@ -105,6 +105,8 @@ SECTIONS = {
         Limit("Time without progress on an incomplete frame", SERVICE, "partial_frame_timeout", microseconds, CLOSES),
         Limit("Open scans of a connection", SERVICE, "max_cursors", count, "`TOO_MANY`"),
         Limit("Scan pages in progress on a connection", SCAN, "kMaxRunningScans", count, "`TOO_MANY`"),
+        Limit("Reads that wait for the disk", "src/server/rpc/read_scheduler.h", "kMaxWaiting", count,
+              "`OVERLOADED`, except for users with few of them"),
         Limit("Idle time of a scan", SERVICE, "cursor_idle", microseconds, "`CURSOR_EXPIRED`"),
         Limit("Watches", "src/server/service/watch_handler.cc", "kMaxWatches", count, "`TOO_MANY`"),
         Limit("Writes in the log that are not yet applied (at most 1/16 of `--memory`)", "raft/options.h",
@@ -188,6 +190,8 @@ SECTIONS = {
         Limit("Keys of a node's watches", "src/etcd_api/watch/registry.h", "kMaxWatchKeyBytes", size, "The creation is refused"),
         Limit("Waiting requests of one stream", "src/etcd_api/watch/stream.h", "kMaxQueuedRequests", count,
               "Flow control stops the client"),
+        Limit("Time in which a watch waits for memory", "src/etcd_api/watch/delivery.h", "kMaxMemoryWait", seconds,
+              "The stream ends with `UNAVAILABLE`"),
     ],
     "Files that programs read": [
         Limit("Configuration file", "src/flags/program.cc", "kMaxFileBytes", size, "The program does not start"),

@@ -1,0 +1,102 @@
+#include "src/etcd_api/watch/fetcher.h"
+
+#include "src/etcd_api/watch/page_memory.h"
+
+namespace quorate::etcd_api::watch {
+
+Fetcher::~Fetcher() {
+  for (const auto& [key, read] : reads_) read->cancellation.Cancel();
+}
+
+Fetcher::Pending Fetcher::Fetch(const Interest& interest, std::uint64_t position,
+                                memory::Charge reserved, Callback done) {
+  auto callback = std::make_shared<const Callback>(std::move(done));
+  Key key{position, interest.range.first, interest.range.last, interest.previous};
+  ReadPtr& read = reads_[key];
+  if (read == nullptr) {
+    const AccountPtr account = reserved.account();
+    read = std::make_shared<Read>(Read{std::move(key), std::move(reserved)});
+    connections_[account].queued.emplace_back(read);
+    Update(account);
+  }
+  read->callbacks.emplace_back(callback);
+  StartReads();
+  return callback;
+}
+
+// Gives the connection a turn if it can use one, and forgets it if it has no reads.
+void Fetcher::Update(const AccountPtr& account) {
+  Connection& connection = connections_.at(account);
+  if (connection.has_turn) return;
+  connection.has_turn = !connection.queued.empty() && connection.running < kMaxPerConnection;
+  if (connection.has_turn) {
+    turns_.push_back(account);
+  } else if (connection.running == 0) {
+    connections_.erase(account);
+  }
+}
+
+void Fetcher::StartReads() {
+  while (!turns_.empty() && running_ < kMaxRunning) {
+    const AccountPtr account = std::move(turns_.front());
+    turns_.pop_front();
+    Connection& connection = connections_.at(account);
+    connection.has_turn = false;
+    if (!connection.queued.empty()) {  // Prune() may have emptied it
+      Start(connection.queued.front().lock());
+      connection.queued.pop_front();
+    }
+    Update(account);
+  }
+}
+
+void Fetcher::Start(const ReadPtr& read) {
+  const auto& [position, first, last, previous] = read->key;
+  const AccountPtr account = read->reserved.account();
+  ++connections_.at(account).running;
+  ++running_;
+  ReadChargedPage(*source_,
+                  {.range = {first, last},
+                   .after = position,
+                   .answer_at = position + 1,
+                   .cancellation = read->cancellation,
+                   .previous = previous,
+                   .caller = reinterpret_cast<std::uintptr_t>(account.get())},
+                  std::move(read->reserved),
+                  [weak = weak_from_this(), read, account](Result<ChangePage> page) {
+                    if (const auto self = weak.lock()) self->OnPage(read, account, std::move(page));
+                  });
+}
+
+void Fetcher::OnPage(const ReadPtr& read, const AccountPtr& account, Result<ChangePage> page) {
+  if (!read->callbacks.empty()) reads_.erase(read->key);  // or Prune() has done so
+  --running_;
+  --connections_.at(account).running;
+  Update(account);
+  StartReads();
+  const auto& [position, first, last, previous] = read->key;
+  Result<std::shared_ptr<ChangeWindow>> window;
+  if (page) {
+    window = std::make_shared<ChangeWindow>(keys_, Range{first, last}, position, previous, account);
+    (*window)->Append(*std::move(page));
+  } else {
+    window = tl::make_unexpected(std::move(page.error()));
+  }
+  for (const auto& weak : read->callbacks) {
+    if (const auto callback = weak.lock()) (*callback)(window);
+  }
+}
+
+void Fetcher::Prune() {
+  std::erase_if(reads_, [](const auto& entry) {
+    Read& read = *entry.second;
+    std::erase_if(read.callbacks, [](const auto& callback) { return callback.expired(); });
+    if (read.callbacks.empty()) read.cancellation.Cancel();
+    return read.callbacks.empty();
+  });
+  for (auto& [account, connection] : connections_) {
+    std::erase_if(connection.queued, [](const auto& read) { return read.expired(); });
+  }
+}
+
+}  // namespace quorate::etcd_api::watch

@@ -1,0 +1,76 @@
+// Reads pages for the watches of one user that are behind. Equal requests share a page, and the
+// connections take turns.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <map>
+#include <memory>
+#include <string>
+#include <tuple>
+#include <utility>
+#include <vector>
+
+#include "src/etcd_api/rpc/key_space.h"
+#include "src/etcd_api/watch/change_window.h"
+#include "src/etcd_api/watch/source.h"
+#include "src/memory/account.h"
+
+namespace quorate::etcd_api::watch {
+
+class Fetcher : public std::enable_shared_from_this<Fetcher> {
+ public:
+  // The number of pages that are read at once.
+  static constexpr std::size_t kMaxPerConnection = 16;
+  static constexpr std::size_t kMaxRunning = 1'024;
+
+  using Callback = std::function<void(const Result<std::shared_ptr<ChangeWindow>>&)>;
+  // Owns the callback, which is not called after this has been released.
+  using Pending = std::shared_ptr<const void>;
+
+  Fetcher(std::shared_ptr<Source> source, std::shared_ptr<const KeySpace> keys)
+      : source_(std::move(source)), keys_(std::move(keys)) {}
+  ~Fetcher();
+  Fetcher(const Fetcher&) = delete;
+  Fetcher& operator=(const Fetcher&) = delete;
+
+  // Reads the next page after `position`. The account of `reserved` identifies the connection, and
+  // pays for the page unless another has asked for it first. See ReadChargedPage() for the errors.
+  [[nodiscard]] Pending Fetch(const Interest& interest, std::uint64_t position,
+                              memory::Charge reserved, Callback done);
+  // Cancels the reads that no stream awaits.
+  void Prune();
+
+ private:
+  using AccountPtr = std::shared_ptr<memory::Account>;
+  // The position, the range, and whether previous values are needed.
+  using Key = std::tuple<std::uint64_t, std::string, std::string, bool>;
+  struct Read {
+    Key key;
+    memory::Charge reserved;  // until it starts
+    Cancellation cancellation = Cancellation::Make();
+    std::vector<std::weak_ptr<const Callback>> callbacks{};
+  };
+  using ReadPtr = std::shared_ptr<Read>;
+  struct Connection {
+    std::deque<std::weak_ptr<Read>> queued;
+    std::size_t running = 0;
+    bool has_turn = false;  // it is in `turns_`
+  };
+
+  void Update(const AccountPtr& account);
+  void StartReads();
+  void Start(const ReadPtr& read);
+  void OnPage(const ReadPtr& read, const AccountPtr& account, Result<ChangePage> page);
+
+  const std::shared_ptr<Source> source_;
+  const std::shared_ptr<const KeySpace> keys_;
+  std::map<Key, ReadPtr> reads_;  // those that are awaited
+  std::map<AccountPtr, Connection> connections_;
+  std::deque<AccountPtr> turns_;  // the connections that may start a read
+  std::size_t running_ = 0;
+};
+
+}  // namespace quorate::etcd_api::watch
