@@ -22,7 +22,7 @@ quorate_library(quorate_commands
   state/history/history.cc state/history/history_rows.cc state/history/read_history.cc
   state/commands/lease_rights.cc state/counting_state.cc
   state/readable_state.cc state/stored_record.cc state/watch/change_recorder.cc
-  state/metered_state.cc state/skip_limit.cc state/watch/change_index.cc state/watch/history_page.cc
+  state/skip_limit.cc state/watch/change_index.cc state/watch/history_page.cc
   state/watch/change_log.cc state/watch/page_builder.cc state/watch/saved_changes.cc state/watch/watch_page.cc)
 target_link_libraries(quorate_commands PUBLIC quorate_raft PRIVATE quorate_proto)
 

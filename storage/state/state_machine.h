@@ -3,7 +3,7 @@
 //   state_machine.h   this file: the interface that the replica uses
 //   record.h          a key's value and metadata; stored_record.h encodes them
 //   readable_state.h  the interface through which commands and views read
-//   metered_state.h   counts what a read visits; skip_limit.h does so for deleted rows
+//   skip_limit.h      counts and limits the deleted rows that a read steps over
 //   key_space.h       the interface through which commands write
 //   work.h            the work of a command and its limits; counting_state.h counts it
 //   history/          past versions of the keys under one prefix (history.h)

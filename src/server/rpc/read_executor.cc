@@ -51,7 +51,7 @@ void Lookup::RunJob(const std::shared_ptr<const storage::StateMachine>& state,
   if (!unfinished) read_at = BootTime();
   const storage::SkipLimit deleted(storage::SkipLimit::kOnlyCount);
   ReadDisk(state);
-  work.rows += deleted.skipped();
+  work.Read(deleted.skipped(), 0);
   result_bytes_ = std::max(result_bytes_, ResultBytes());
   dropped_ = status && result_bytes_ > reserved;
   if (!dropped_) return;

@@ -16,7 +16,6 @@
 #include "src/memory/account.h"
 #include "src/server/rpc/read_scheduler.h"
 #include "src/server/rpc/request_tracker.h"
-#include "storage/state/metered_state.h"
 
 namespace quorate::storage {
 class StateMachine;
@@ -65,7 +64,7 @@ class Lookup {
   storage::Status status;
   raft::Time read_at{0};    // the state was read after this moment
   raft::Position at;        // the exact position of the state that was read
-  storage::ReadWork work;   // ReadMemory() and ReadDisk() add what they visit
+  ReadWork work;            // ReadMemory() and ReadDisk() add what they visit
   bool unfinished = false;  // ReadDisk() must be called again, and continues with the same state
 
  protected:

@@ -39,18 +39,18 @@ void ReadScheduler::OnStarted(std::size_t estimate) {
   running_cost_ += RunningCostOf(estimate);
 }
 
-void ReadScheduler::OnFinished(const Source& source, std::size_t estimate,
-                               const storage::ReadWork& work) {
+void ReadScheduler::OnFinished(const Source& source, std::size_t estimate, const ReadWork& work) {
   running_cost_ -= RunningCostOf(estimate);
-  const std::uint64_t cost = std::min(
-      work.lookups + work.rows / kRowsPerLookup + work.bytes / kBytesPerLookup, kMaxChargedCost);
+  const std::uint64_t cost =
+      std::min(work.lookups + work.rows_read / kRowsPerLookup + work.bytes_read / kBytesPerLookup,
+               kMaxChargedCost);
   if (cost <= 1) return;  // Pop() has charged that
   queue_.Charge(static_cast<std::int64_t>(cost - 1), source.kind, source.turn.owner,
                 source.turn.caller);
 }
 
-std::uint64_t QuotaBytesOf(const storage::ReadWork& work) {
-  return work.bytes + work.rows * kQuotaBytesPerRow;
+std::uint64_t QuotaBytesOf(const ReadWork& work) {
+  return work.bytes_read + work.rows_read * kQuotaBytesPerRow;
 }
 
 }  // namespace quorate::server

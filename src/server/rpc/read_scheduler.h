@@ -10,9 +10,14 @@
 
 #include "src/server/protocol/read_turn.h"
 #include "src/server/util/fair_queue.h"
-#include "storage/state/metered_state.h"
+#include "storage/state/work.h"
 
 namespace quorate::server {
+
+// What a read has visited, whether or not it returns it. Deleted rows count too.
+struct ReadWork : storage::Work {
+  std::uint64_t lookups = 0;  // point reads and seeks, which cost much more than a step to a row
+};
 
 // For the event loop's thread. Costs are in units of single-key lookups.
 class ReadScheduler {
@@ -39,7 +44,7 @@ class ReadScheduler {
   std::optional<std::uint64_t> Pop();
 
   void OnStarted(std::size_t estimate);
-  void OnFinished(const Source& source, std::size_t estimate, const storage::ReadWork& work);
+  void OnFinished(const Source& source, std::size_t estimate, const ReadWork& work);
 
  private:
   static constexpr std::int64_t kCostPerKindTurn = 256;
@@ -52,6 +57,6 @@ class ReadScheduler {
 };
 
 // What a read counts against its user's quota of bytes per second.
-std::uint64_t QuotaBytesOf(const storage::ReadWork& work);
+std::uint64_t QuotaBytesOf(const ReadWork& work);
 
 }  // namespace quorate::server

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "storage/state/counting_state.h"
 #include "storage/state/history/read_history.h"
 
 namespace quorate::server {
@@ -45,7 +46,7 @@ bool RecordLookup::ReadWithoutView(const storage::StateMachine& state, std::stri
 
 void RecordLookup::CountRecord(std::string_view key, const std::optional<storage::Record>& record) {
   ++work.lookups;
-  work.AddRow(key.size() + (record ? record->value.size() : 0));
+  work.Read(1, key.size() + (record ? record->value.size() : 0));
 }
 
 bool RecordLookup::OpenView(const std::shared_ptr<const storage::StateMachine>& state) {
@@ -58,7 +59,8 @@ bool RecordLookup::OpenView(const std::shared_ptr<const storage::StateMachine>& 
 
 bool RecordLookup::ReadFromView(std::string_view key, std::optional<storage::Record>& record) {
   const bool covered = view_->history.Covers(key);
-  const storage::MeteredState state(*view_->view, work);
+  ++work.lookups;
+  const storage::CountingState state(*view_->view, work);
   if (!reads_past()) {
     auto current = state.Get(key);
     if (!Succeeded(current)) return false;

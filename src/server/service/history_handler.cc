@@ -12,6 +12,7 @@
 #include "src/server/rpc/request_tracker.h"
 #include "src/server/rpc/responder.h"
 #include "storage/state/commands/access_control.h"
+#include "storage/state/counting_state.h"
 #include "storage/state/history/read_history.h"
 
 namespace quorate::server {
@@ -72,7 +73,7 @@ class VersionsLookup final : public Lookup {
     at = view.at();
     history_ = (*shared)->history;
     if (!key_.empty() && history_.Covers(key_))
-      status = ReadVersions(storage::MeteredState(view, work));
+      status = ReadVersions(storage::CountingState(view, work));
   }
   std::size_t ResultBytes() const override {
     return page_.ByteSizeLong() +

@@ -12,6 +12,7 @@
 #include "src/server/rpc/request_tracker.h"
 #include "src/server/rpc/responder.h"
 #include "storage/state/commands/lease_page.h"
+#include "storage/state/counting_state.h"
 
 namespace quorate::server {
 namespace {
@@ -48,7 +49,8 @@ class LeaseLookup final : public Lookup {
         .user = user_,
         .clock_us = std::max(clock_us_, state->sessions().clock_us),
         .features = storage::Features(state->configuration())};
-    const auto outcome = storage::ReadLeasePage(storage::MeteredState(*view, work), query, page_);
+    const auto outcome = storage::ReadLeasePage(storage::CountingState(*view, work), query, page_);
+    work.lookups += static_cast<std::uint64_t>(page_.keys_size());
     if (outcome) {
       outcome_ = *outcome;
     } else {

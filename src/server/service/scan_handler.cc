@@ -19,6 +19,7 @@
 #include "src/server/rpc/responder.h"
 #include "src/server/util/clock.h"
 #include "storage/state/commands/access_control.h"
+#include "storage/state/counting_state.h"
 #include "storage/state/history/history_rows.h"
 #include "storage/state/history/read_history.h"
 #include "storage/state/skip_limit.h"
@@ -104,16 +105,14 @@ bool AddToPage(const Cursor& from, std::string_view key, const storage::RecordHe
 
 storage::Status ReadCurrentPage(const storage::StateView& view,
                                 const storage::HistoryStatus& history, const Cursor& from,
-                                std::string_view first, EncodedPage& page,
-                                storage::ReadWork& work) {
+                                std::string_view first, EncodedPage& page, storage::Work& work) {
   const storage::SkipLimit limit(kMaxDeletedPerJob);
   const std::optional<std::string>& stop = limit.stop(storage::Family::kRecords);
   bool open = true;
-  ++work.lookups;
   const auto visit = [&](std::string_view key, const storage::RecordHead& head,
                          std::string_view value) {
     if (stop && key >= *stop) return false;
-    work.AddRow(key.size() + value.size());
+    work.Read(1, key.size() + value.size());
     open = AddToPage(from, key, ReportedHead(head, history.Covers(key)), value, page);
     return open;
   };
@@ -199,6 +198,7 @@ class PageLookup final : public Lookup {
 
   void ReadDisk(const std::shared_ptr<const storage::StateMachine>& state) override {
     if (!unfinished) BeginPage(state);
+    ++work.lookups;
     const std::string first = std::exchange(page_.paused_at, std::nullopt).value_or(from_.next);
     status = from_.as_of == 0 ? ReadCurrentPage(*view_, state->history(), from_, first, page_, work)
                               : ReadPast(first);
@@ -253,7 +253,7 @@ class PageLookup final : public Lookup {
     if (!history) return storage::Forward(history);
     available_ = ValidatePastRead(*history, history->Covers(from_.next, from_.last), from_.as_of);
     if (!available_) return {};
-    return ReadPastPage(storage::MeteredState(*view_, work), from_, first, page_);
+    return ReadPastPage(storage::CountingState(*view_, work), from_, first, page_);
   }
 
   std::shared_ptr<Client> client_;

@@ -18,6 +18,7 @@
 #include "src/server/rpc/responder.h"
 #include "src/server/util/clock.h"
 #include "storage/state/commands/access_control.h"
+#include "storage/state/counting_state.h"
 #include "storage/state/state_machine.h"
 #include "storage/state/watch/change_log.h"
 #include "storage/state/watch/watch_page.h"
@@ -117,8 +118,7 @@ class WatchHandler::ChangesLookup final : public Lookup {
     }
     progress_ = handler_.last_page_.Fill(state.changes(), WatchedRangeOf(watch_), watch_.from,
                                          at.index, page_);
-    work.rows += progress_.scanned;
-    work.bytes += progress_.bytes;
+    work.Read(progress_.scanned, progress_.bytes);
     if (progress_.compacted_through != 0) queue_ = &handler_.behind_;
     return true;
   }
@@ -127,8 +127,9 @@ class WatchHandler::ChangesLookup final : public Lookup {
     const std::unique_ptr<storage::StateView> view = state->View();
     at = view->at();
     const auto progress =
-        storage::FillDurablePage(state->changes(), storage::MeteredState(*view, work),
+        storage::FillDurablePage(state->changes(), storage::CountingState(*view, work),
                                  WatchedRangeOf(watch_), watch_.from, at.index, page_);
+    work.lookups += 1 + static_cast<std::uint64_t>(page_.changes_size());
     if (progress) {
       progress_ = *progress;
     } else {

@@ -38,7 +38,7 @@ class Worker {
       const std::uint64_t ticket = running_.front();
       running_.pop_front();
       const Job& job = jobs_[ticket];
-      scheduler.OnFinished(job.source, job.estimate, {.lookups = job.cost});
+      scheduler.OnFinished(job.source, job.estimate, {{}, job.cost});
       StartJobs();
       if (ticket == awaited) return total;
       total += job.cost;

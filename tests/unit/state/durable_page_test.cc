@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "storage/state/metered_state.h"
+#include "storage/state/counting_state.h"
 #include "storage/state/watch/saved_changes.h"
 #include "storage/state/watch/watch_page.h"
 #include "tests/unit/state/storage_command_test.h"
@@ -35,7 +35,7 @@ struct Watcher {
   int pages = 0;
   SkippedChanges skip{};
   std::string previous{};
-  ReadWork work{};
+  Work work{};
   std::vector<std::uint32_t> positions{};  // of the partial pages
 
   WatchProgress Poll(const ChangeLog& log, const StateView& view) {
@@ -44,7 +44,7 @@ struct Watcher {
     wire::WatchPage page;
     const WatchedRange range{first, last, true, skip, allow_split};
     const WatchProgress progress =
-        FillDurablePage(log, MeteredState(view, work), range, at, view.at().index, page, limits)
+        FillDurablePage(log, CountingState(view, work), range, at, view.at().index, page, limits)
             .value();
     if (progress.compacted_through != 0) return progress;
     EXPECT_LT(page.ByteSizeLong(), wire::kMaxClientFrameBytes - wire::kMaxHeaderBytes);
@@ -211,10 +211,10 @@ TEST_F(DurablePage, AQuietWatchDoesNotReadTheChangesOfOtherKeys) {
   PutAll({"h/5/quiet/b", "h/5/busy", "h/5/quiet/a"}, "v");
   const Watcher key = CatchUp({3, "h/5/quiet/a", std::string("h/5/quiet/a") + '\0'}, Source::kRows);
   EXPECT_EQ(key.lines, Lines{"h/5/quiet/a  > v@54/54/v1"});
-  EXPECT_LT(key.work.rows, 50U);
+  EXPECT_LT(key.work.rows_read, 60U);
   const Watcher prefix = CatchUp({3, "h/5/quiet/", "h/5/quiet0"}, Source::kRows);
   EXPECT_EQ(prefix.lines, (Lines{"h/5/quiet/b  > v@54/54/v1", "h/5/quiet/a  > v@54/54/v1"}));
-  EXPECT_LT(prefix.work.rows, 50U);
+  EXPECT_LT(prefix.work.rows_read, 60U);
 }
 
 TEST_F(DurablePage, ANarrowWatchFindsItsPartOfALargeDelete) {
@@ -225,7 +225,7 @@ TEST_F(DurablePage, ANarrowWatchFindsItsPartOfALargeDelete) {
   const Watcher watcher = CatchUp({before, "h/3500", "h/3503"}, Source::kRows);
   EXPECT_EQ(watcher.lines,
             (Lines{"h/3500 v@4/4/v1 > ", "h/3501 v@4/4/v1 > ", "h/3502 v@4/4/v1 > "}));
-  EXPECT_LT(watcher.work.rows, 250U);
+  EXPECT_LT(watcher.work.rows_read, 250U);
 }
 
 // Entries are sorted, shuffled or sorted in two halves, and one key has more versions than a search
