@@ -9,8 +9,18 @@ from harness.neighbours.journal import Journal
 from harness.neighbours.stock import Stock
 from harness.neighbours.traffic import Traffic
 
-START_DELAY = 1.0    # seconds in which the bystanders acquire what they hold
+RETRY_PAUSE = 0.3     # seconds
+START_DELAY = 1.0     # seconds in which the bystanders acquire what they hold
 OVERLAP_CHANCE = 0.2  # that a burst continues during the next one, unless the bursts were selected
+
+
+def start(burst: Burst) -> str:
+    """A burst waits for the end of an outage, so that faults do not skip it."""
+    while True:
+        try:
+            return burst.start()
+        except OSError:
+            time.sleep(RETRY_PAUSE)
 
 
 def finish(journal: Journal, number: int, traffic: Traffic) -> None:
@@ -31,13 +41,9 @@ def main() -> None:
         traffic = Traffic(settings["nodes"], settings["certs"], random.Random(chance.random()))
         running.append((number, traffic))
         journal.record("burst", number=number, name=name)
-        try:
-            detail = Burst(name, traffic, Stock(chance, settings["scale"], bool(settings["certs"]))).start()
-            journal.record("burst-detail", number=number, detail=detail)
-            time.sleep(0 if name.endswith("-operations") else settings["seconds"])
-        except OSError as error:
-            journal.record("burst-detail", number=number, detail=f"did not start: {error}")
-            time.sleep(START_DELAY)
+        detail = start(Burst(name, traffic, Stock(chance, settings["scale"], bool(settings["certs"]))))
+        journal.record("burst-detail", number=number, detail=detail)
+        time.sleep(0 if name.endswith("-operations") else settings["seconds"])
         while running and not overlaps:
             finish(journal, *running.pop())
 

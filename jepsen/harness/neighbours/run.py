@@ -25,7 +25,7 @@ Json = dict[str, Any]
 TIMEOUT = 120  # seconds for one step of the set-up, and for the bystanders to finish
 CATALOGUE_KEYS, CATALOGUE_BYTES = 40, 100_000  # of each bystander, which lists them
 RETENTION = "40s"  # of the history, so that removing the neighbour's versions is part of a longer run
-MEMORY_INTERVAL, WORK_INTERVAL = 0.1, 0.7  # seconds between samples
+MEMORY_INTERVAL, WORK_INTERVAL = 0.1, 0.4  # seconds between samples
 FIRST_BURST_ID = 10_000  # among the faults of the history
 
 
