@@ -125,10 +125,11 @@ Result<LeaseRemoval> PlanRemoval(Lease lease, const MutationContext& context, Vi
   return removal;
 }
 
-// Returns the number of deleted keys.
-std::uint64_t DeleteLeasedKeys(const LeaseRemoval& removal, const MutationContext& context) {
+// Returns the number of deleted keys. Each row is freed at once, because the keys may be long.
+std::uint64_t DeleteLeasedKeys(LeaseRemoval& removal, const MutationContext& context) {
   std::uint64_t deleted = 0;
-  for (const LeaseRemoval::Row& row : removal.rows) {
+  for (LeaseRemoval::Row& planned : removal.rows) {
+    const LeaseRemoval::Row row = std::move(planned);
     if (!row.head) {
       context.keys.DeleteRow(lease_rows::Key(removal.lease.id, row.key));
       continue;
@@ -218,7 +219,7 @@ Checked<> Leases::Revoke(std::uint64_t id, const MutationContext& context,
   Checked<Lease> lease = context.leases.FindToRevoke(id);
   if (!lease) return Forward(lease);
   VisitBudget budget(context.limits);
-  const Result<LeaseRemoval> removal = PlanRemoval(std::move(*lease), context, budget);
+  Result<LeaseRemoval> removal = PlanRemoval(std::move(*lease), context, budget);
   if (!removal) return Forward(removal);
   result.set_deleted(DeleteLeasedKeys(*removal, context));
   QUORATE_RETURN_IF_ERROR(End(*removal, context));
@@ -251,9 +252,9 @@ Result<std::vector<LeaseRemoval>> Leases::PlanExpiry(const MutationContext& cont
 }
 
 Status Leases::Expire(const MutationContext& context) {
-  const Result<std::vector<LeaseRemoval>> removals = PlanExpiry(context);
+  Result<std::vector<LeaseRemoval>> removals = PlanExpiry(context);
   if (!removals) return Forward(removals);
-  for (const LeaseRemoval& removal : *removals) {
+  for (LeaseRemoval& removal : *removals) {
     if (!removal.lease.ended) ++expired_;
     DeleteLeasedKeys(removal, context);
     QUORATE_RETURN_IF_ERROR(End(removal, context));

@@ -58,7 +58,7 @@ class Database final : public StateMachine {
         applier_(
             reader_, *layers_, change_log_, std::move(configuration),
             [this](const wire::Verify& verify) { StartVerification(verify); },
-            [this] { flusher_.WaitForFrozenLayer(); }),
+            [this](std::uint64_t bytes) { flusher_.WaitForFrozenLayer(bytes); }),
         hasher_(options.verify_rate),
         read_ahead_([this] {
           return Database::disk_bytes() <= kCachesForReadAhead * options_.cache_bytes;
@@ -135,6 +135,7 @@ Result<std::vector<Applied>> Database::Apply(std::span<const raft::Entry> entrie
   QUORATE_RETURN_IF_ERROR(flusher_.WaitForCapacity());
   Result<std::vector<Applied>> results = applier_.Apply(entries, Cost::kMayReadDisk);
   if (!results) apply_status_ = Forward(results);
+  if (results) flusher_.FlushIfOverfull();
   return results;
 }
 

@@ -76,9 +76,21 @@ Status Flusher::FreezeIfFull() {
   return {};
 }
 
+// Ordinary batches exceed the hard limit by a few MiB at most.
+bool Flusher::IsOverfull(std::uint64_t bytes) const {
+  constexpr std::uint64_t kMargin = 16 << 20;
+  return bytes > ApplyThrottle::HardLimit(layer_bytes_) + kMargin;
+}
+
+void Flusher::FlushIfOverfull() {
+  if (!IsOverfull(layers_->active_bytes())) return;
+  reclaimer_.OnMemtableFull();
+  StartFlush();
+}
+
 // It polls, because mutex_ must not be locked during a batch.
-void Flusher::WaitForFrozenLayer() {
-  while (layers_->frozen() != nullptr && !last_attempt_failed_) {
+void Flusher::WaitForFrozenLayer(std::uint64_t max_bytes) {
+  while (layers_->frozen_bytes() > max_bytes && !last_attempt_failed_) {
     engine_->listener->pace().Boost();
     std::this_thread::sleep_for(kThrottleStep);
   }
@@ -136,6 +148,7 @@ Status Flusher::IngestFrozen(SstIngester& ingester, const std::stop_token& stop)
   WaitForCompactions(stop);
   BackgroundRateLimiter& limiter = engine_->listener->pace();
   limiter.BeginFlush(*engine_->db, layer->bytes());
+  if (IsOverfull(layer->bytes())) limiter.Boost();
   Status status = ingester.IngestLayer(*layer, [&] {
     WriteRecentChangesFile(*engine_, history_, layer->last.index);
     layers_->BeginIngest();

@@ -43,9 +43,12 @@ class Flusher {
   Status WaitForCapacity();
   // True if WaitForCapacity() would return at once.
   bool HasCapacity() const;
-  // Returns when no layer is frozen, or when its flush has failed. The applier may call it during a
-  // batch.
-  void WaitForFrozenLayer();
+  // The applier calls this after a batch. If a large command has overfilled the active layer, its
+  // flush starts at once, so that the next large command need not wait for all of it.
+  void FlushIfOverfull();
+  // Returns when no layer of more than `max_bytes` is frozen, or when its flush has failed. The
+  // applier may call it during a batch.
+  void WaitForFrozenLayer(std::uint64_t max_bytes);
   EngineLoad load() const { return {.write_pressure = Throttle().pressure()}; }
   void ReclaimSpace() { reclaimer_.OnLowDiskSpace(); }
   // Makes all earlier writes durable. After kNoSpace the caller may retry later.
@@ -57,6 +60,7 @@ class Flusher {
 
   std::int64_t Level0Files() const;
   ApplyThrottle Throttle() const;
+  bool IsOverfull(std::uint64_t bytes) const;
   Status FreezeIfFull();
   void StartFlush();
   // Requests a flush and waits until the next attempt has finished. Releases mutex_ while it waits.

@@ -55,6 +55,11 @@ std::uint64_t MemtableLayers::active_bytes() const {
   return active_->bytes();
 }
 
+std::uint64_t MemtableLayers::frozen_bytes() const {
+  const MutexLock lock(mutex_);
+  return frozen_ ? frozen_->bytes() : 0;
+}
+
 void MemtableLayers::Write(std::span<const StoredChange> changes, raft::Position position) {
   const MutexLock lock(mutex_);
   Put(changes, position.index, view_indexes_.empty() ? 0 : *view_indexes_.rbegin());

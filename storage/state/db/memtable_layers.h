@@ -87,6 +87,7 @@ class MemtableLayers {
   void BeginIngest() { ingest_started_.store(frozen()->number, std::memory_order_release); }
   void DropFrozen();
   std::uint64_t active_bytes() const;
+  std::uint64_t frozen_bytes() const;
 
   // The moment of a lookup. For a key that is in no layer, RocksDB has the value of that moment
   // until the ingestion of the then active layer begins. StillValid() tests for that.

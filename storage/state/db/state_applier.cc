@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "client/proto/limits.h"
 #include "storage/state/commands/read_keys.h"
 #include "storage/state/stored_record.h"
 
@@ -43,11 +44,11 @@ Status LoadRows(const ReadableState& state, std::string_view first, std::string_
 
 StateApplier::StateApplier(const StateReader& reader, MemtableLayers& layers, ChangeLog& change_log,
                            std::optional<raft::Configuration> configuration, OnVerify on_verify,
-                           OnLargeWrite on_large_write)
+                           WaitForFlush wait_for_flush)
     : reader_(reader),
       layers_(layers),
       on_verify_(std::move(on_verify)),
-      on_large_write_(std::move(on_large_write)),
+      wait_for_flush_(std::move(wait_for_flush)),
       changes_(reader),
       features_(configuration),
       recorder_(changes_, change_log, history_) {
@@ -178,8 +179,10 @@ Result<Applied> StateApplier::ApplyEntry(const raft::Entry& entry, const wire::C
 // The changes of a large command go to the memtable in parts, so that they are in memory only once.
 Result<Applied> StateApplier::ApplyUnboundedEntry(const raft::Entry& entry,
                                                   const wire::Command* command) {
+  // A transaction may stage 128 long values before it writes the first.
+  if (command != nullptr && command->has_transaction()) wait_for_flush_(2 * wire::kMaxVisitedBytes);
   changes_.SetOverflowSink([this, index = entry.index](std::span<const StoredChange> changes) {
-    on_large_write_();
+    wait_for_flush_(0);
     layers_.WriteAhead(changes, index);
   });
   Result<Applied> applied = ApplyEntry(entry, command);

@@ -25,13 +25,13 @@ class StateApplier {
  public:
   // Called for each Verify command, when the layers hold exactly the state after it.
   using OnVerify = std::function<void(const wire::Verify&)>;
-  // Called before a command that writes very much adds to the memtable. It may block.
-  using OnLargeWrite = std::function<void()>;
+  // Blocks while a layer of more than this size is being flushed.
+  using WaitForFlush = std::function<void(std::uint64_t bytes)>;
 
   // `configuration` is the last applied one. The references must outlive this object.
   StateApplier(const StateReader& reader, MemtableLayers& layers, ChangeLog& change_log,
                std::optional<raft::Configuration> configuration, OnVerify on_verify,
-               OnLargeWrite on_large_write);
+               WaitForFlush wait_for_flush);
   // Must be called first.
   Status Load();
 
@@ -60,7 +60,7 @@ class StateApplier {
   const StateReader& reader_;
   MemtableLayers& layers_;
   const OnVerify on_verify_;
-  const OnLargeWrite on_large_write_;
+  const WaitForFlush wait_for_flush_;
   ChangeSet changes_;                        // a member so that its memory is reused
   wire::Command command_;                    // also reused
   std::vector<std::string_view> read_keys_;  // also reused

@@ -13,10 +13,8 @@ namespace {
 // Outside the history prefix, longer previous values are not recorded, because they would displace
 // too many changes from the log. Under it, they are read again.
 constexpr std::size_t kMaxKnownValueBytes = 64 << 10;
-// An entry keeps this many bytes of the records that it reads. The others are read again if they
-// change. Outside the history prefix, that needs the mark kReadAgain, which is no valid record.
+// So are all records under the prefix, once an entry has read this much.
 constexpr std::size_t kMaxKnownBytes = 4 << 20;
-constexpr std::string_view kReadAgain = "\xff";
 
 }  // namespace
 
@@ -26,10 +24,7 @@ Result<std::optional<Record>> ChangeRecorder::Get(std::string_view key) const {
   const std::optional<Record>& record = *found;
   if (record && record->value.size() <= kMaxKnownValueBytes) {
     known_bytes_ += key.size() + record->value.size();
-    if (known_bytes_ > kMaxKnownBytes) {
-      if (!history_.Covers(key)) known_[key] = kReadAgain;
-      return found;
-    }
+    if (known_bytes_ > kMaxKnownBytes && history_.Covers(key)) return found;
     const RecordPrefix prefix(*record);
     std::pmr::string& stored = known_[key];
     stored.reserve(prefix.view().size() + record->value.size());
@@ -44,9 +39,8 @@ void ChangeRecorder::Put(std::string_view key, const RecordHead& head, std::stri
   // A record with an older mod_index only got a new TTL, which is no change.
   if (head.mod_index != index_) return keys_.Put(key, head, value);
   if (history_.Covers(key)) return PutCovered(key, head, value);
-  const KeyChange change{index_, key, value, KnownValue(key)};
   keys_.Put(key, NextVersion(head, nullptr), value);
-  log_.Add(change, {.value = SharedCopy(value)});
+  log_.Add({index_, key, value, KnownValue(key)}, {.value = SharedCopy(value)});
 }
 
 void ChangeRecorder::PutCovered(std::string_view key, const RecordHead& head,
@@ -96,22 +90,15 @@ bool ChangeRecorder::StepIsFull() const {
   return history_.entry_bytes() >= wire::kMaxVisitedBytes;
 }
 
-std::optional<std::string_view> ChangeRecorder::KnownValue(std::string_view key) {
+std::optional<std::string_view> ChangeRecorder::KnownValue(std::string_view key) const {
   const std::pmr::string* const stored = known_.Find(key);
   if (stored == nullptr) return std::nullopt;
-  if (*stored == kReadAgain) {
-    std::optional<Record> record = ReadReplaced(key);
-    if (!record) return std::nullopt;
-    reread_value_ = std::move(record->value);
-    return reread_value_;
-  }
   std::string_view value = *stored;
   return TakeRecordHead(value) ? std::optional(value) : std::nullopt;
 }
 
 std::optional<Record> ChangeRecorder::ReadReplaced(std::string_view key) {
-  const std::pmr::string* const stored = known_.Find(key);
-  if (stored != nullptr && *stored != kReadAgain) return DecodeRecord(*stored);
+  if (const std::pmr::string* const stored = known_.Find(key)) return DecodeRecord(*stored);
   QUORATE_INJECTED_BUG(kBlindPutUnderPrefix) return std::nullopt;
   Result<std::optional<Record>> found = keys_.Get(key);
   if (found) return std::move(*found);

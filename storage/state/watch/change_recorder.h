@@ -52,8 +52,7 @@ class ChangeRecorder final : public KeySpace {
   void DeleteRow(std::string_view name) override { keys_.DeleteRow(name); }
 
  private:
-  // The result is valid until the next call.
-  std::optional<std::string_view> KnownValue(std::string_view key);
+  std::optional<std::string_view> KnownValue(std::string_view key) const;
   Bytes SharedCopy(std::string_view value) const {
     return value.size() < kMinSharedBytes ? Bytes() : keys_.FindShared(value);
   }
@@ -68,7 +67,6 @@ class ChangeRecorder final : public KeySpace {
   // The encoded records that the current entry has read. An absent key has an empty one.
   mutable ScratchMap<std::pmr::string> known_;
   mutable std::size_t known_bytes_ = 0;
-  std::string reread_value_;
 };
 
 }  // namespace quorate::storage

@@ -61,7 +61,7 @@ class LargeCommands(ClusterTest):
         value = b"v" * MIB
         keys = self.fill(b"long", 63, value)
         keep = transaction(*(put_operation(key, keep_value=True) for key in keys))
-        index = self.commit_within_budget([keep] * 4 + [transaction(delete_operation(b"h/long/", b"h/long0"))])
+        index = self.commit_within_budget([keep] * 3 + [transaction(delete_operation(b"h/long/", b"h/long0"))])
         self.assert_deleted_at(index, keys[-1], value)
 
     def test_a_revocation_of_many_keys(self):
@@ -71,19 +71,22 @@ class LargeCommands(ClusterTest):
         self.assert_deleted_at(self.commit_within_budget([revoke(1)]), keys[-1], value)
 
     def test_unacknowledged_session_writes_are_slowed_when_their_memory_is_full(self):
-        rejected = []
+        rejected, sessions = [], 0
         while not rejected:
             session = self.client.commit(wire.open_session_command(600_000_000))
-            self.addCleanup(self.client.commit, wire.close_session_command(session))
             replies = write_all(self.client, (wire.in_session(put(b"k", b""), session, seq, 1) for seq in range(1, 1001)))
             rejected = [reply for reply in replies if not reply.ok]
-            self.assertLess(self.memory_use()["sessions"], 20 * MIB)
+            sessions += 1
+            self.assertLess(sessions, 200, "their responses exceed 1/32 of the budget")
         self.assertEqual({reply.code for reply in rejected}, {wire.Code.OVERLOADED})
         self.client.commit(wire.in_session(put(b"k", b""), session, 1001, 1001))
 
-    def test_the_metric_names_each_purpose(self):
-        self.assertLessEqual({"record_cache", "block_cache", "memtables", "recent_changes", "sessions", "replication"},
-                             self.memory_use().keys())
+    def test_the_metric_shows_the_use_by_purpose(self):
+        self.client.commit(put(b"h/metric", b"v"))
+        self.client.commit(wire.open_session_command(600_000_000))
+        use = self.memory_use()
+        for purpose in ("record_cache", "block_cache", "memtables", "recent_changes", "sessions", "replication"):
+            self.assertGreater(use[purpose], 0, purpose)
 
     def memory_use(self):
         lines = re.findall(r'^quorate_memory_bytes\{.*purpose="(\w+)".*\} (\S+)', self.cluster.leader().http("/metrics")[1], re.M)

@@ -84,7 +84,7 @@ TEST_F(LargeCommandsTest, WatchersAndHistoryGetAllValuesFromOneCopy) {
   ExpectPastValues(index);
 }
 
-TEST_F(LargeCommandsTest, ARevocationReportsThePreviousValuesThatItDoesNotKeepInMemory) {
+TEST_F(LargeCommandsTest, ARevocationReportsAllPreviousValues) {
   for (const bool with_history : {false, true}) {
     if (with_history) EnableHistory();
     Apply(GrantCommand(1));
