@@ -11,8 +11,10 @@ bool Account::HasRoom(std::size_t bytes) const {
 }
 
 bool Account::MustShrink() const {
-  return held_ > 0 && !IsSmall(0) && pool_->IsScarce(port_) &&
-         !IsBelowThreshold(pool_->AvailableToLarge(port_));
+  if (held_ == 0 || !pool_->IsScarce(port_)) return false;
+  if (!IsSmall(0)) return !IsBelowThreshold(pool_->AvailableToLarge(port_));
+  // Hundreds of small holders can fill the pool too.
+  return held_ > kTinyBytes && pool_->Available(port_) < pool_->limit(port_) / 16;
 }
 
 bool Account::IsSmall(std::size_t bytes) const {

@@ -49,6 +49,7 @@ class Account {
  private:
   friend class Charge;
 
+  static constexpr std::size_t kTinyBytes = 16 << 10;  // a holder of this much never has to shrink
   // The shared counters change in steps, because atomic operations are slow.
   static constexpr std::size_t kStepBytes = 2 << 10;
 

@@ -36,8 +36,8 @@ bool MemoryReclaimer::Reclaim() {
   }
   std::ranges::sort(idle, std::greater(),
                     [](const auto& client) { return client->memory->held(); });
-  const std::size_t enough = pool_.limit(memory::Port::kNative) / 4;
-  std::size_t free = pool_.AvailableToLarge(memory::Port::kNative);
+  const std::size_t enough = pool_.limit(memory::Port::kNative) / 8 * 3;
+  std::size_t free = pool_.Available(memory::Port::kNative);
   for (const auto& client : idle) {
     if (free >= enough) break;
     free += client->memory->held();

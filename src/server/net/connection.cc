@@ -20,6 +20,7 @@ namespace {
 // What has been written is cleared away once there is so much of it.
 constexpr std::size_t kClearAwayBytes = 32 << 10;
 constexpr std::size_t kSmallFrameBytes = 4 << 10;  // arrives even if the account has no room
+constexpr std::size_t kBusyReaderBytes = 1 << 20;
 constexpr std::chrono::seconds kLingerTime{2};
 
 using Tcp = boost::asio::ip::tcp;
@@ -42,6 +43,11 @@ void EmptyBuffer(std::string& buffer, std::size_t keep) {
   } else {
     buffer.clear();
   }
+}
+
+// The pages of erased bytes stay resident until the buffer is reallocated.
+void ShrinkBuffer(std::string& buffer, std::size_t keep) {
+  if (buffer.capacity() > buffer.size() + keep) buffer.shrink_to_fit();
 }
 
 }  // namespace
@@ -164,8 +170,12 @@ void Connection::Flush() {
 
 void Connection::ArmWrite() {
   if (written_ >= kClearAwayBytes && written_ * 2 >= output_.size()) {
+    // A client that takes a large backlog at this pace is not idle.
+    if (written_ >= kBusyReaderBytes) backlog_since_ = last_progress_;
     output_.erase(0, written_);
     written_ = 0;
+    if (charge_.account()) ShrinkBuffer(output_, keep_capacity_);
+    Account();
   }
   write_armed_ = true;
   stream_.socket().async_wait(Tcp::socket::wait_write,
@@ -197,14 +207,17 @@ void Connection::OnReadable() {
   }
   // One receive per turn: a connection that always has more waits for the others.
   boost::system::error_code error;
-  // What is received but not handled stays in memory, so a client without room gets short turns.
-  const bool has_room =
-      !charge_.account() || discarding_ >= buffer.size() || charge_.account()->HasRoom(buffer.size());
-  const std::size_t received =
-      stream_.read_some(buffer.data(), has_room ? buffer.size() : kSmallFrameBytes, error);
+  const std::size_t received = stream_.read_some(buffer.data(), ReadLimit(buffer.size()), error);
   if (error && error != boost::asio::error::would_block) return Fail(stream_.DescribeError(error));
   Consume({buffer.data(), received});
   if (!paused_ || state_ != State::kOpen) ArmRead();
+}
+
+// What is received but not handled stays in memory, so a client without room gets short turns.
+std::size_t Connection::ReadLimit(std::size_t most) const {
+  if (!charge_.account() || charge_.account()->HasRoom(most)) return most;
+  const std::size_t reserved = reserved_frame_ - std::min(reserved_frame_, partial_.size());
+  return std::min(most, discarding_ + reserved + kSmallFrameBytes);
 }
 
 void Connection::ResumeReading() {
@@ -228,8 +241,9 @@ void Connection::ReserveFrame() {
   if (partial_.size() <= kSmallFrameBytes) return;
   wire::Frame frame;
   std::size_t needed = 0;
-  if (wire::ParseFrame(partial_, max_frame_bytes_, frame, needed) != wire::FrameStatus::kIncomplete) return;
-  if (charge_.account()->HasRoom(needed - partial_.size())) {
+  const auto status = wire::ParseFrame(partial_, max_frame_bytes_, frame, needed);
+  if (status != wire::FrameStatus::kIncomplete) return;
+  if (events_->HasRoomFor(needed - partial_.size())) {
     reserved_frame_ = needed;
     frame_since_ = last_received_;
     return Account();
@@ -261,6 +275,7 @@ void Connection::TakeUp(std::string_view received) {
   if (state_ != State::kOpen) return;
   data.erase(0, taken);
   if (data.empty()) EmptyBuffer(data, keep_capacity_);
+  if (taken > 0 && charge_.account()) ShrinkBuffer(data, keep_capacity_);
   partial_ = std::move(data);
 }
 

@@ -27,8 +27,9 @@ class ConnectionEvents {
   // Bytes that are no frame; nothing more is read. `length`: what the length field said, 0 if
   // unknown.
   virtual void OnBadFrame(wire::FrameStatus status, std::size_t length) = 0;
-  // The account has no room for a frame that has begun to arrive, so the frame is discarded.
-  // `frame` has only its type and request ID.
+  // Whether the rest of a large frame may be received. Only a connection with an account asks.
+  virtual bool HasRoomFor(std::size_t /*bytes*/) const { return true; }
+  // It may not, so the frame is discarded. `frame` has only its type and request ID.
   virtual void OnOverBudget(const wire::Frame& /*frame*/) {}
   // The other side closed, or the connection broke. Not called for the owner's own Close().
   virtual void OnClosed(const std::string& why) = 0;
@@ -46,7 +47,9 @@ class Connection : public std::enable_shared_from_this<Connection> {
   Connection(Loop& loop, tls::Stream stream, std::size_t max_frame_bytes);
 
   // Before Start(). Charges incomplete frames and unsent output, which by default are not counted.
-  void ChargeTo(std::shared_ptr<memory::Account> account) { charge_ = memory::Charge(std::move(account)); }
+  void ChargeTo(std::shared_ptr<memory::Account> account) {
+    charge_ = memory::Charge(std::move(account));
+  }
   // Frees the buffers that are kept for reuse.
   void ReleaseBuffers();
   // Before Start(). A buffer that grew beyond this is given back when it is empty: where large
@@ -89,7 +92,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
     if (!has_part() || paused_) return std::nullopt;
     return last_received_;
   }
-  // Since when output has been waiting without a break, or a large frame has been arriving.
+  // Since when output has been waiting for a slow reader, or a large frame has been arriving.
   std::optional<raft::Time> transferring_since() const;
   // Who is at the other end.
   const tls::Stream& stream() const { return stream_; }
@@ -114,6 +117,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   void ArmWrite();
   void OnReadable();
   void Consume(std::string_view received);
+  std::size_t ReadLimit(std::size_t most) const;
   void ReserveFrame();
   void TakeUp(std::string_view received);
   std::size_t TakeFrames(std::string_view data);

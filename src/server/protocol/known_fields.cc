@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <initializer_list>
 #include <string>
+#include <vector>
 
 #include "base/varint.h"
 #include "client/proto/field_cursor.h"
@@ -320,14 +321,26 @@ Check CheckOf(wire::Command::OperationCase operation) {
   return [](std::string_view encoded) { return encoded.empty(); };
 }
 
+// Asks the parser for the field numbers of all operations.
+std::vector<std::uint64_t> OperationTags() {
+  constexpr int kMaxFieldNumber = 255;
+  std::vector<std::uint64_t> tags;
+  for (int number = 1; number <= kMaxFieldNumber; ++number) {
+    std::string empty_field;
+    storage::AppendVarint(empty_field, wire::BytesTag(number));
+    empty_field += '\0';
+    wire::Command command;
+    if (command.ParseFromString(empty_field) && command.operation_case() == number) {
+      tags.push_back(wire::BytesTag(number));
+    }
+  }
+  return tags;
+}
+
 // Of several operations in one command, Protobuf keeps the last and discards the others.
 bool IsDiscardedOperation(std::uint64_t tag) {
-  std::string field;
-  storage::AppendVarint(field, tag);
-  field += '\0';
-  wire::Command command;
-  return command.ParseFromString(field) &&
-         command.operation_case() != wire::Command::OPERATION_NOT_SET;
+  static const std::vector<std::uint64_t> kTags = OperationTags();
+  return std::ranges::binary_search(kTags, tag);
 }
 
 bool KnowsCommand(std::string_view encoded, wire::Command::OperationCase operation) {

@@ -46,6 +46,7 @@ struct Cursor {
   Read read;                    // certifies later pages, based on the first page
   std::size_t bytes = 0;        // the size of the records read so far
   raft::Time last_used{0};
+  memory::Charge charge{};
 };
 
 // A client connection and the resources that it holds at this node. Its requests keep this object

@@ -1,5 +1,6 @@
 #include "src/server/rpc/request_memory.h"
 
+#include <string>
 #include <string_view>
 
 #include "client/proto/wire.pb.h"
@@ -9,7 +10,9 @@ namespace quorate::server {
 namespace {
 
 constexpr std::size_t kRequestStateBytes = 1 << 10;  // its PendingRequest, Lookup and timers
-constexpr std::size_t kSmallGatewayBytes = 16 << 10;
+constexpr std::size_t kSmallGatewayBytes = 64 << 10;
+// All callers that are not users share one limit. No user can have this name.
+const std::string kUnknownUser = "?";
 
 bool IsEssential(const Request& request, const storage::AccessPolicy* access) {
   const Operation& operation = *request.operation;
@@ -25,7 +28,8 @@ bool IsEssential(const Request& request, const storage::AccessPolicy* access) {
 }  // namespace
 
 void ChargeToUser(const Client& client, const storage::AccessPolicy* access) {
-  const std::string_view user = access != nullptr ? std::string_view(client.user) : "";
+  std::string_view user;
+  if (access != nullptr) user = access->HasUser(client.user) ? client.user : kUnknownUser;
   client.memory->SetUser(user);
   client.reserve->SetUser(user);
 }

@@ -10,12 +10,13 @@
 #include "src/server/protocol/errors.h"
 #include "src/server/rpc/request_memory.h"
 #include "src/server/tracing/request_log.h"
+#include "src/server/util/clock.h"
 
 namespace quorate::server {
 namespace {
 
 constexpr std::size_t kSmallReplyBytes = 4 << 10;  // is sent even if the account has no room
-constexpr std::size_t kTypicalPageBytes = 512 << 10;
+constexpr raft::Duration kMaxUnreadResultTime{1'000'000};  // while the account has no room
 
 }  // namespace
 
@@ -64,26 +65,31 @@ bool Responder::AdmitBody(const Request& request, std::size_t bytes) {
     return true;
   client.connection->FlushNow();
   if (HasRoomFor(client, bytes)) return true;
-  // A scan has moved its cursor, and AdmitLargeReply() has admitted it.
+  // A scan has moved its cursor. The read executor had reserved the memory for its page.
   if (request.type == wire::FrameType::kScan) return true;
-  if (request.operation->kind == Operation::Kind::kOther && client.reserve->HasRoom(bytes))
-    return true;
-  if (request.type != wire::FrameType::kWrite) {
-    RejectForMemory(request);
-    return false;
+  if (request.type == wire::FrameType::kWrite) {
+    const auto blocked = client.connection->transferring_since();
+    const bool idle = blocked && BootTime() - *blocked > kMaxUnreadResultTime;
+    if (idle || bytes > client.memory->pool().Available(memory::Port::kNative)) {
+      client.Close(OutOfMemory(*client.memory));
+    }
+    return true;  // the request is recorded in any case
   }
-  const bool reads_replies = client.connection->queued_bytes() == 0;
-  if (reads_replies && bytes <= client.memory->pool().Available(memory::Port::kNative)) return true;
-  client.Close(OutOfMemory(*client.memory));
-  return true;  // the request is still recorded
+  // An administrative reply is sent if it is the connection's only one.
+  if (request.operation->kind == Operation::Kind::kOther &&
+      client.connection->queued_bytes() == 0 && client.reserve->HasRoom(bytes)) {
+    return true;
+  }
+  RejectForMemory(request);
+  return false;
 }
 
 bool Responder::AdmitLargeReply(const Request& request) {
   Connection* connection = request.client->connection.get();
   if (connection == nullptr) return false;
   if (connection->queued_bytes() > deps_.limits.pause_output_bytes) connection->FlushNow();
-  const std::size_t bytes = request.type == wire::FrameType::kScan ? kTypicalPageBytes : 0;
-  if (!request.uses_reserve && !HasRoomFor(*request.client, bytes)) {
+  const bool in_reserve = request.uses_reserve && connection->queued_bytes() == 0;
+  if (!in_reserve && !HasRoomFor(*request.client, 0)) {
     RejectForMemory(request);
     return false;
   }

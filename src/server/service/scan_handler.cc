@@ -51,7 +51,8 @@ constexpr std::size_t kMaxReadBytes = 1 << 20;
 // A job steps over this many deleted keys. Its page then continues in another job, because clients
 // take an empty first page of the current state for an empty range.
 constexpr std::size_t kMaxDeletedPerJob = 16'384;
-constexpr std::size_t kMaxRunningScans = 8;  // per connection
+constexpr std::size_t kCursorBytes = 1 << 10;  // without its bounds
+constexpr std::size_t kMaxRunningScans = 8;    // per connection
 
 Cursor FirstPage(const wire::ScanRequest& scan, raft::Index as_of) {
   const std::size_t most = scan.count_only() ? kMaxCountedPerPage : kMaxPageItems;
@@ -188,6 +189,13 @@ class PageLookup final : public Lookup {
         running_(client_->scans_running),
         from_(std::move(from)),
         cursor_id_(cursor_id) {}
+  PageLookup(PageLookup&&) = default;
+  // A later page that was rejected, for example for lack of memory, may be requested again.
+  ~PageLookup() override {
+    if (from_.view != nullptr && !replied_ && status && client_->connection != nullptr) {
+      client_->cursors[cursor_id_] = std::move(from_);
+    }
+  }
 
   bool IsAllowed(const storage::AccessPolicy& access, const std::string& user) const override {
     return access.Allows(user, storage::Permission::kRead, from_.next, from_.last);
@@ -209,21 +217,25 @@ class PageLookup final : public Lookup {
   void DropResult() override { const EncodedPage dropped = std::move(page_); }
 
   void Reply(const Request& request, const Read& read, ReadExecutor& reads) override {
+    replied_ = true;
     if (!available_) return reads.Reject(request, std::move(available_.error()));
     if (page_.next && cursor_id_ == 0) {
       page_.items.SetResume(*page_.next);
     } else if (page_.next) {
-      client_->cursors[cursor_id_] = {.view = view_,
-                                      .next = *page_.next,
-                                      .last = from_.last,
-                                      .content = from_.content,
-                                      .max_items = NextPageItems(from_, page_),
-                                      .grows = from_.grows,
-                                      .remaining = from_.remaining - page_.count,
-                                      .as_of = from_.as_of,
-                                      .read = ForLaterPages(read, request.received),
-                                      .bytes = from_.bytes + page_.read_bytes,
-                                      .last_used = BootTime()};
+      client_->cursors[cursor_id_] = {
+          .view = view_,
+          .next = *page_.next,
+          .last = from_.last,
+          .content = from_.content,
+          .max_items = NextPageItems(from_, page_),
+          .grows = from_.grows,
+          .remaining = from_.remaining - page_.count,
+          .as_of = from_.as_of,
+          .read = ForLaterPages(read, request.received),
+          .bytes = from_.bytes + page_.read_bytes,
+          .last_used = BootTime(),
+          .charge = memory::Charge(client_->memory,
+                                   kCursorBytes + page_.next->size() + from_.last.size())};
     }
     const std::string body =
         std::move(page_.items)
@@ -263,6 +275,7 @@ class PageLookup final : public Lookup {
   std::shared_ptr<storage::StateView> view_;
   EncodedPage page_;
   Validation<wire::Error> available_;
+  bool replied_ = false;
 };
 
 Validation<wire::Error> ValidateScan(const wire::ScanRequest& scan, const Client& client) {

@@ -13,6 +13,7 @@
 #include "src/server/clients/connection_log.h"
 #include "src/server/clients/memory_reclaimer.h"
 #include "src/server/protocol/errors.h"
+#include "src/server/rpc/request_memory.h"
 #include "src/server/service/client_handshake.h"
 #include "src/server/service/components.h"
 #include "src/server/service/request_dispatcher.h"
@@ -48,6 +49,7 @@ class Service::RoutedClient final : public ClientConnection {
   void OnBadFrame(wire::FrameStatus status, std::size_t length) override {
     Close(BadFrameError(status, length, hello_done));
   }
+  bool HasRoomFor(std::size_t bytes) const override { return server::HasRoomFor(*this, bytes); }
   void OnOverBudget(const wire::Frame& frame) override {
     hello_done ? service_.dispatcher_->RejectForMemory(*this, frame) : Close(OutOfMemory(*memory));
   }

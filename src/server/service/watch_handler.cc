@@ -27,6 +27,8 @@ namespace quorate::server {
 namespace {
 
 constexpr std::size_t kMaxWatches = 250'000;
+// A connection may have this many, as far as memory allows, even if others have reached the limit.
+constexpr std::size_t kWatchesDespiteLimit = 10'000;
 // A watch's deadline only limits how long it is held. A page from history rows gets this much time.
 constexpr raft::Duration kHistoryReadTime = std::chrono::seconds(10);
 // A watch that has queued for history rows this long after its deadline gets an empty page. Its
@@ -220,7 +222,7 @@ void WatchHandler::Handle(const wire::Frame& frame, Request request) {
   if (!deps_.reads.Parse(request, freshness, need)) return;
   if (!deps_.requests.Admit(request, watch_request.header())) return;
   const std::size_t count = held_.size() + ready_.size() + behind_.size();
-  if (count >= kMaxWatches) {
+  if (count >= kMaxWatches && request.client->watches >= kWatchesDespiteLimit) {
     return deps_.responder.Reject(
         request,
         MakeError(

@@ -137,7 +137,8 @@ class Requests(CauseTest):
         for client in clients:
             client.send(*watch, copies=MAX_WATCHES // len(clients))
             self.assertIsNone(client.read().error)  # The node has read the watches before it.
-        self.check(lambda: self.connect().call(*watch).error, "TOO_MANY", "watches")
+        self.check(lambda: clients[0].call(*watch).error, "TOO_MANY", "watches")
+        self.assertIsNone(self.connect().call(watch[0], watch[1], {}).error)  # A connection with few watches is still served.
 
 
 class Connections(CauseTest):

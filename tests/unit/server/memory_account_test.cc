@@ -59,6 +59,7 @@ TEST_F(MemoryAccount, NeverExceedsThePoolAndReturnsEverything) {
   std::vector<Charge> holders(2'000);
   for (Charge& holder : holders) holder = Fill(Open());
   EXPECT_LE(pool_->used(), 64 * kMebibyte);
+  EXPECT_TRUE(holders[30].account()->MustShrink()) << "small holders have filled the pool";
   holders.front().account()->SetUser("late");
   holders.push_back(holders.front());
   holders.clear();

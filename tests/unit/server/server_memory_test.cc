@@ -16,13 +16,13 @@ class ServerMemory : public SingleServerTest {
     return client;
   }
   // Opens idle watches until the node rejects one or closes the connection. Returns their number.
-  std::size_t FillWithWatches(RawClient& client) const {
+  std::size_t FillWithWatches(RawClient& client, std::size_t most = 10'000) const {
     wire::WatchRequest watch;
     watch.mutable_header()->set_deadline_ms(60'000);
     watch.mutable_from()->set_index(bystander_->Put("now", "").mod_index());
     watch.set_first("w" + std::string(4'000, 'x'));
     watch.set_last(watch.first() + 'y');
-    for (std::size_t held = 0; held < 10'000; ++held) {
+    for (std::size_t held = 0; held < most; ++held) {
       client.Send(wire::FrameType::kWatch, 1'000'000 + held, watch);
       client.Send(wire::FrameType::kPing, 1, wire::RequestHeader());
       const auto answer = client.Receive();
@@ -33,8 +33,7 @@ class ServerMemory : public SingleServerTest {
       }
       return held;
     }
-    ADD_FAILURE() << "the node holds 80 MB of watches";
-    return 0;
+    return most;
   }
   // The node takes memory back in the background.
   bool EventuallyAccepts(std::size_t value_bytes) const {
@@ -56,7 +55,8 @@ TEST_F(ServerMemory, IdleWatchesStopOnlyTheirOwnConnection) {
     return hog->Call(wire::FrameType::kWrite, wire::RequestHeader(), command.SerializeAsString());
   };
   const std::uint64_t session = write().mod_index();
-  EXPECT_GT(FillWithWatches(*hog), 100U);
+  const std::size_t held = FillWithWatches(*hog);
+  EXPECT_TRUE(held > 100 && held < 1'000) << held;
   EXPECT_FALSE(bystander_->Put("large", std::string(wire::kMaxValueBytes, 'v')).has_error());
 
   // A large frame or reply is rejected, and the connection stays usable.
@@ -66,6 +66,24 @@ TEST_F(ServerMemory, IdleWatchesStopOnlyTheirOwnConnection) {
   command.mutable_keep_session()->set_id(session);
   EXPECT_FALSE(write().has_error());
   EXPECT_FALSE(bystander_->Get("own").found());
+}
+
+TEST_F(ServerMemory, AScanKeepsItsCursorWhenAPageIsRejected) {
+  for (const char* key : {"a", "b"})
+    ASSERT_FALSE(bystander_->Put(key, std::string(wire::kMaxValueBytes, 'v')).has_error());
+  const auto hog = Connect();
+  wire::ScanRequest scan;
+  scan.set_max_items(1);
+  std::string body;
+  ASSERT_FALSE(hog->Call(wire::FrameType::kScan, scan, {}, &body).has_error());
+  wire::ScanPage page;
+  ASSERT_TRUE(page.ParseFromString(body));
+  scan.set_cursor(page.cursor());
+  // This leaves room for a request, but not for its reply.
+  ASSERT_EQ(FillWithWatches(*hog, 490), 490U);
+  for (int attempt = 0; attempt < 2; ++attempt) {
+    EXPECT_EQ(hog->Call(wire::FrameType::kScan, scan, {}).error().code(), wire::OVERLOADED);
+  }
 }
 
 TEST_F(ServerMemory, ManyHoldersOfWatchesAreEvictedLargestFirst) {

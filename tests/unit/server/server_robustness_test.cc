@@ -203,14 +203,16 @@ TEST_F(ServerRobustness, ManyHalfRequestsDoNotTakeAllMemory) {
     hogs.back()->SendBytes(frame);
     const auto answer = hogs.back()->Receive(milliseconds(200));
     if (!answer) continue;
-    const auto error = answer->Header<wire::HelloReply>().error();
+    const auto error = answer->Header<wire::ReplyHeader>().error();
+    EXPECT_EQ(answer->request_id, 1U);
     EXPECT_EQ(error.code(), wire::OVERLOADED);
     EXPECT_EQ(error.want(), kLimit);
     EXPECT_NE(error.message().find("--max-client-bytes"), std::string::npos);
-    EXPECT_TRUE(hogs.back()->ClosedWithin(seconds(5)));
     ++told;
   }
   EXPECT_GE(told, 2);
+  EXPECT_FALSE(bystander.Put("small", "value").has_error());
+  EXPECT_TRUE(hogs.back()->ClosedWithin(seconds(5)));
   // At the limit small requests are answered: with a refusal until the hogs are closed.
   while (hogs.size() > 4) hogs.pop_back();
   for (int i = 0; i < 100; ++i) {

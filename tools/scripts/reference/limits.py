@@ -109,6 +109,8 @@ SECTIONS = {
               "`OVERLOADED`, except for users with few of them"),
         Limit("Idle time of a scan", SERVICE, "cursor_idle", microseconds, "`CURSOR_EXPIRED`"),
         Limit("Watches", "src/server/service/watch_handler.cc", "kMaxWatches", count, "`TOO_MANY`"),
+        Limit("Watches that a connection may have despite that limit", "src/server/service/watch_handler.cc",
+              "kWatchesDespiteLimit", count, "`TOO_MANY`"),
         Limit("Writes in the log that are not yet applied (at most 1/16 of `--memory`)", "raft/options.h",
               "max_backlog_bytes", size, "`OVERLOADED`"),
         Limit("Unacknowledged writes of a session while cached replies fill 1/32 of `--memory`",
