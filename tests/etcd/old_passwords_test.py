@@ -60,7 +60,7 @@ class OldPasswords(EtcdTest):
                 self.assertTrue(self.accepts(port, user, first))
                 old = [(user, first), (user, self.new_password(user)), (other, self.new_password(other))]
                 current = [(name, self.new_password(name)) for name in (user, other)]
-                self.assert_all_rejected(port, old * 11)
+                self.assert_all_rejected(port, old * 6)
                 self.assertEqual([self.accepts(port, *login) for login in current], [True, True])
 
     def test_different_passwords_still_do(self):

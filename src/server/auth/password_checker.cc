@@ -50,7 +50,8 @@ PasswordChecker::Clock::duration PasswordChecker::RejectionDelay(const std::stri
   return delay;
 }
 
-// Among equals the newest goes first, so that a burst does not delay the attempts after it.
+// The loads are multiplied, so that a quiet user at a busy host goes before busy users at quieter
+// hosts. Among equals the newest goes first, so that a burst does not delay the attempts after it.
 void PasswordChecker::SortQueue() {
   std::map<std::string_view, std::size_t> of_host;
   std::map<std::string_view, std::size_t> of_user;
@@ -60,7 +61,7 @@ void PasswordChecker::SortQueue() {
   }
   std::map<const Job*, std::size_t> load;
   for (const Job* job : queue_) {
-    load[job] = of_host[job->attempt.host] + of_user[job->attempt.user] + job->attempt.guesses;
+    load[job] = of_host[job->attempt.host] * of_user[job->attempt.user] * job->attempt.guesses;
   }
   std::ranges::sort(queue_, {}, [&load](const Job* job) {
     return std::pair(load[job], -job->arrived.time_since_epoch());

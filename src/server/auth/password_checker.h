@@ -35,7 +35,7 @@ class PasswordChecker {
     std::string digest;  // equal for identical attempts
     std::string salt;
     std::string stored_hash;  // empty if the user does not exist or has no password
-    std::size_t guesses = 0;  // the recent ones of this host for this user
+    std::size_t guesses = 1;  // the recent ones of this host for this user, including this one
   };
   enum class Verdict : std::uint8_t { kRight, kWrong, kOverloaded };
   using Done = std::function<void(Verdict verdict)>;

@@ -121,6 +121,18 @@ class Passwords : public ::testing::Test {
     AwaitOutcomes(1);
     return outcomes_.front();
   }
+  // Counts the hashes of wrong passwords that precede the right one. One has already begun.
+  void ExpectToOvertake(const std::string& name, const std::string& host) {
+    outcomes_.clear();  // of the attempts that did not fit into the queue
+    Start(name, "right", host);
+    const auto is_hashed = [](const std::string& outcome) {
+      return outcome.find("for user real") != std::string::npos;
+    };
+    while (std::ranges::count(outcomes_, "accepted") == 0) {
+      ASSERT_LE(std::ranges::count_if(outcomes_, is_hashed), 1);
+      io_.run_one();
+    }
+  }
   static bool IsLockout(const std::string& outcome) {
     return outcome.ends_with("Retry in a minute");
   }
@@ -179,16 +191,14 @@ TEST_F(Passwords, ARightPasswordOvertakesAFlood) {
     Start("real" + std::to_string(i / 10), "guess" + number, "here");
     Start("real-target", "guess" + number, "host" + number);
   }
-  outcomes_.clear();  // of the attempts that did not fit into the queue
-  Start("real-bystander", "right", "here");
-  // The order shows the counted work: each hash of a wrong password leads to one such outcome.
-  const auto is_hashed = [](const std::string& outcome) {
-    return outcome.find("for user real") != std::string::npos;
-  };
-  while (std::ranges::count(outcomes_, "accepted") == 0) {
-    ASSERT_LE(std::ranges::count_if(outcomes_, is_hashed), 1);
-    io_.run_one();
+  ExpectToOvertake("real-bystander", "here");
+}
+
+TEST_F(Passwords, AQuietUserAtABusyHostOvertakesGuessesFromOtherHosts) {
+  for (int i = 0; i < 30; ++i) {
+    Start("real" + std::to_string(i % 6), "guess" + std::to_string(i), i < 24 ? "here" : "there");
   }
+  ExpectToOvertake("real-bystander", "here");
 }
 
 TEST(GuessLimiterTest, AWindowEndsButAWrongPasswordThatIsRepeatedStaysKnown) {
