@@ -1,7 +1,5 @@
 #include "src/etcd_api/api.h"
 
-#include <boost/asio/post.hpp>
-#include <optional>
 #include <string>
 #include <utility>
 
@@ -94,21 +92,10 @@ void EtcdApi::Handle(const HttpRequest& request, HttpReplyCallback respond) {
   // A long-running request may be abandoned, and is then no longer valid.
   const bool takes_turn =
       request.body.size() > http_api::kMaxSmallWeight && !IsLongRunning(request);
-  takes_turn ? ServeLargeJson(request, std::move(respond)) : ServeJson(request, std::move(respond));
-}
-
-// Many bodies may be complete at the same moment. Each turn lasts until the other handlers that are
-// ready have run, so those wait for the conversion of one body at most.
-void EtcdApi::ServeLargeJson(const HttpRequest& request, HttpReplyCallback respond) {
-  using http_api::FairQueue;
-  auto serve = [this, &request, respond = std::move(respond)](std::optional<FairQueue::Turn> turn) {
-    ServeJson(request, respond);
-    boost::asio::post(node_.loop, [turn = std::move(turn)] {});
-  };
-  dispatcher_->lanes()
-      .queue(http_api::Lane::kParse)
-      ->Wait(request.sender(), {request.body.size(), false}, FairQueue::Clock::time_point::max(),
-             std::move(serve));
+  if (!takes_turn) return ServeJson(request, std::move(respond));
+  dispatcher_->lanes().Convert(
+      request.sender(), request.body.size(),
+      [this, &request, respond = std::move(respond)] { ServeJson(request, respond); });
 }
 
 void EtcdApi::ServeJson(const HttpRequest& request, HttpReplyCallback respond) {

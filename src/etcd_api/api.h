@@ -54,7 +54,6 @@ class EtcdApi {
 
  private:
   void ServeJson(const HttpRequest& request, HttpReplyCallback respond);
-  void ServeLargeJson(const HttpRequest& request, HttpReplyCallback respond);
 
   const etcd_api::Node& node_;
   const http_api::AccessRules access_rules_;

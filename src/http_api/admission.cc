@@ -2,8 +2,10 @@
 #include <algorithm>
 #include <chrono>
 #include <cstddef>
+#include <functional>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
 
 #include "src/http_api/routes.h"
@@ -24,9 +26,10 @@ CallPlan PlanOf(const Route& route, const Exchange& exchange) {
   if (route.method == "GET") {
     const Level& level = exchange.parameters.read;
     const bool scans = handler == GetKeys && exchange.parameters.keys.empty();
+    const std::size_t subject = std::hash<std::string_view>()(exchange.request.target);
     const Lane lane = scans ? Lane::kScan : Lane::kLookup;
     return {level.strong() || level.bounded() ? lane : Lane::kLocal,
-            {scans ? kScanWeight : bytes, true}};
+            {scans ? kScanWeight : bytes, true, subject}};
   }
   if (handler == DeleteKeys || handler == RevokeLease) return {Lane::kBulk, {kRangeWeight, false}};
   if (handler == ExecuteTransaction) return {Lane::kBulk, {bytes + kTransactionWeight, true}};
@@ -85,7 +88,7 @@ void WaitForTurn(const Route& route, Exchange exchange, const CallPlan& plan, Fa
 
 }  // namespace
 
-void AdmitAndServe(const Route& route, Exchange exchange, const Lanes& lanes, HttpLoad& load) {
+void AdmitAndServe(const Route& route, Exchange exchange, HttpLoad& load) {
   if (route.handler == Watch && !HasStreamShare(exchange, load)) {
     return RejectAtLimit(exchange, load, HttpLoad::Limit::kStreams,
                          "this user has most of the event streams of this node "
@@ -98,7 +101,7 @@ void AdmitAndServe(const Route& route, Exchange exchange, const Lanes& lanes, Ht
   }
   exchange.respond.Hold(std::move(copies));
   const CallPlan plan = PlanOf(route, exchange);
-  FairQueue* const queue = lanes.queue(plan.lane);
+  FairQueue* const queue = exchange.lanes.queue(plan.lane);
   if (queue == nullptr) return Serve(route, exchange);
   if (auto turn = queue->TryStart(exchange.request.sender(), plan.demand)) {
     return ServeInTurn(route, exchange, plan.lane, *std::move(turn));

@@ -53,7 +53,7 @@ tl::expected<RouteMatch, HttpReply> FindRoute(const HttpRequest& request) {
   return tl::make_unexpected(std::move(reply));
 }
 
-void Dispatch(Exchange exchange, const Lanes& lanes, HttpLoad& load) {
+void Dispatch(Exchange exchange, HttpLoad& load) {
   const HttpRequest& request = exchange.request;
   auto found = FindRoute(request);
   if (!found) return exchange.respond(std::move(found.error()));
@@ -67,7 +67,7 @@ void Dispatch(Exchange exchange, const Lanes& lanes, HttpLoad& load) {
         400, "INVALID", "the key has a % that is not followed by two hexadecimal digits"));
   exchange.parameters = *std::move(parameters);
   exchange.key = *std::move(key);
-  AdmitAndServe(*found->route, std::move(exchange), lanes, load);
+  AdmitAndServe(*found->route, std::move(exchange), load);
 }
 
 Options ClientOptions(const std::string& node, const Tls& tls,
@@ -140,8 +140,9 @@ void HttpApi::Handle(const HttpRequest& request, HttpReplyCallback respond) {
                       .request = request,
                       .key = {},
                       .parameters = {},
-                      .respond = {std::move(respond), std::move(id), user_client}},
-                     lanes_, load_);
+                      .respond = {std::move(respond), std::move(id), user_client},
+                      .lanes = lanes_},
+                     load_);
 }
 
 }  // namespace quorate

@@ -12,7 +12,7 @@
 #include "src/http_api/parameters.h"
 #include "src/http_api/preconditions.h"
 #include "src/http_api/replies.h"
-#include "src/http_api/sharing/fair_queue.h"
+#include "src/http_api/sharing/lanes.h"
 
 namespace quorate::http_api {
 
@@ -32,7 +32,9 @@ class Responder {
   void Hold(memory::Charge charge) const { state_->charge = std::move(charge); }
   void operator()(HttpReply reply) const {
     state_->charge = {};
-    state_->turn.EndWithReply(reply.body.size());
+    // A failure says nothing about the size of the values.
+    const bool failed = reply.status == 429 || reply.status >= 500;
+    failed ? state_->turn.End() : state_->turn.EndWithReply(reply.body.size());
     reply.headers.emplace_back("X-Request-Id", state_->request_id);
     reply.headers.emplace_back("X-Content-Type-Options",
                                // A browser must not run a stored value as a script.
@@ -57,6 +59,7 @@ struct Exchange {
   std::string key;             // the decoded {key} or {id} of the route's path
   Parameters parameters;
   Responder respond;
+  const Lanes& lanes;
   Preconditions preconditions{};
 
   Client& client() const { return user_client->client; }

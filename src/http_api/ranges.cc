@@ -22,6 +22,7 @@ constexpr const char* kNdjson = "application/x-ndjson";
 // A scan polls for the memory for its next page, for 7 s at most.
 constexpr std::chrono::milliseconds kScanMemoryPollInterval{100};
 constexpr int kMaxScanMemoryPolls = 70;
+constexpr const char* kNoScanMemory = "the memory for clients is full (--memory): retry later";
 
 tl::unexpected<Error> ScanOverloaded(std::string detail) {
   return tl::make_unexpected(
@@ -66,6 +67,8 @@ class Scan : public std::enable_shared_from_this<Scan> {
       : scanners_(exchange.user_client->scanners),
         scanner_(scanners_->Acquire()),
         account_(exchange.request.account),
+        usage_(exchange.request.usage),
+        lanes_(exchange.lanes),
         memory_timer_(exchange.user_client->loop()),
         progress_(exchange.parameters.range(), ScanOptionsOf(exchange)),
         keys_only_(exchange.parameters.keys_only),
@@ -78,12 +81,38 @@ class Scan : public std::enable_shared_from_this<Scan> {
   Scan& operator=(const Scan&) = delete;
 
   void Begin(Responder respond) {
-    scanner_->client.AsyncScan(progress_.range(), progress_.options(),
-                               [self = shared_from_this(), respond = std::move(respond)](
-                                   Result<ScanPage> page) { respond(self->First(page)); });
+    scanner_->client.AsyncScan(
+        progress_.range(), progress_.options(),
+        [self = shared_from_this(), respond = std::move(respond)](Result<ScanPage> page) {
+          self->InTurn(std::move(page),
+                       [self, respond](auto& first) { respond(self->First(first)); });
+        });
   }
 
  private:
+  // A large page waits for its turn to be formatted.
+  void InTurn(Result<ScanPage> page, std::function<void(Result<ScanPage>&)> format) {
+    const std::size_t bytes = page ? EstimateLines(page->items) : 0;
+    if (bytes <= kMaxSmallWeight) return format(page);
+    memory::Charge charge(account_);
+    if (!charge.TryResize(bytes)) {
+      cursor_ = page->next;
+      page = ScanOverloaded(kNoScanMemory);
+      return format(page);
+    }
+    lanes_.Convert(
+        {account_, usage_}, bytes,
+        [page = std::move(page), format = std::move(format), charge = std::move(charge)]() mutable {
+          charge.Resize(0);  // the connection charges the text
+          format(page);
+        });
+  }
+
+  void SendInTurn(Result<ScanPage> page, const std::function<void(HttpChunk)>& next) {
+    InTurn(std::move(page),
+           [self = shared_from_this(), next](auto& due) { next(self->Take(due)); });
+  }
+
   HttpReply First(Result<ScanPage>& page) {
     if (!page) return ErrorReply(page.error());
     HttpChunk chunk = Take(page);
@@ -112,7 +141,7 @@ class Scan : public std::enable_shared_from_this<Scan> {
 
   void AwaitMemory(std::function<void(HttpChunk)> next) {
     if (++memory_polls_ > kMaxScanMemoryPolls) {
-      return Fail(next, ScanOverloaded("the memory for clients is full (--memory): retry later"));
+      return Fail(next, ScanOverloaded(kNoScanMemory));
     }
     memory_timer_.expires_after(kScanMemoryPollInterval);
     memory_timer_.async_wait([self = shared_from_this(), next = std::move(next)](
@@ -131,14 +160,16 @@ class Scan : public std::enable_shared_from_this<Scan> {
         cursor_, progress_.options(),
         [self = shared_from_this(), next = std::move(next)](Result<ScanPage> page) {
           if (!page && self->progress_.Resume()) return self->Resume(next);
-          next(self->Take(page));
+          self->SendInTurn(std::move(page), next);
         });
   }
 
   void Resume(std::function<void(HttpChunk)> next) {
-    scanner_->client.AsyncScan(progress_.range(), progress_.options(),
-                               [self = shared_from_this(), next = std::move(next)](
-                                   Result<ScanPage> page) { next(self->Take(page)); });
+    scanner_->client.AsyncScan(
+        progress_.range(), progress_.options(),
+        [self = shared_from_this(), next = std::move(next)](Result<ScanPage> page) {
+          self->SendInTurn(std::move(page), next);
+        });
   }
 
   // Some proxies present a broken connection as the end of the body. Each chunk but the last
@@ -194,6 +225,8 @@ class Scan : public std::enable_shared_from_this<Scan> {
   const std::shared_ptr<ScannerPool> scanners_;
   std::shared_ptr<Scanner> scanner_;  // null after an eviction
   const std::shared_ptr<memory::Account> account_;
+  const std::shared_ptr<ConnectionUsage> usage_;
+  const Lanes& lanes_;
   boost::asio::steady_timer memory_timer_;
   int memory_polls_ = 0;
   std::size_t chunk_bytes_ = 0;  // of the last page

@@ -7,7 +7,6 @@
 
 #include "src/http_api/exchange.h"
 #include "src/http_api/load.h"
-#include "src/http_api/sharing/lanes.h"
 
 namespace quorate::http_api {
 
@@ -26,7 +25,7 @@ const std::vector<Route>& Routes();
 
 // Reserves the request's memory, waits for its turn and serves it, or else rejects it. This is in
 // admission.cc.
-void AdmitAndServe(const Route& route, Exchange exchange, const Lanes& lanes, HttpLoad& load);
+void AdmitAndServe(const Route& route, Exchange exchange, HttpLoad& load);
 // Checks the request's content type and conditional headers, and calls the route's handler.
 void Serve(const Route& route, Exchange& exchange);
 

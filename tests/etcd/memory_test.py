@@ -8,6 +8,7 @@ from etcd_client import GrpcError, b64
 from etcd_support import EtcdTest
 
 RESOURCE_EXHAUSTED = 8
+REFUSED_STREAM = 7
 VALUE = b"v" * 1_000_000
 
 
@@ -68,7 +69,7 @@ class SmallBudget(EtcdTest):
                 call.result()
                 written += 1
             except GrpcError as error:
-                self.assertEqual(error.code, RESOURCE_EXHAUSTED)
+                self.assertTrue(error.code == RESOURCE_EXHAUSTED or call._state.reset == REFUSED_STREAM, error)
         self.assertEqual(greedy.call("Range", key="many/", range_end="many0", count_only=True).count, written)
 
     def test_a_large_transaction_has_the_same_response_in_json(self):

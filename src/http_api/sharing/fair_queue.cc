@@ -35,7 +35,10 @@ void FairQueue::Turn::End() {
 }
 
 void FairQueue::Turn::EndWithReply(std::size_t bytes) {
-  if (usage_ != nullptr && place_.returns_values) usage_->RecordReply(bytes);
+  if (usage_ != nullptr && place_.demand.returns_values) {
+    usage_->RecordReply(bytes);
+    if (const auto queue = queue_.lock()) queue->RecordReply(place_.demand.subject, bytes);
+  }
   End();
 }
 
@@ -72,6 +75,22 @@ std::size_t FairQueue::WeightOf(const Flow& flow, const Demand& demand) const {
   return std::max(demand.weight + reply, limits_.min_weight);
 }
 
+// This decides only the order. The value may have grown since, so the limits use the full weight.
+std::size_t FairQueue::LikelyWeightOf(const Flow& flow, const Demand& demand) const {
+  const bool was_small = demand.subject != 0 &&
+                         small_subjects_.at(demand.subject % kRememberedSubjects) == demand.subject;
+  return was_small ? std::max(demand.weight, limits_.min_weight) : WeightOf(flow, demand);
+}
+
+void FairQueue::RecordReply(std::size_t subject, std::size_t bytes) {
+  std::size_t& entry = small_subjects_.at(subject % kRememberedSubjects);
+  if (bytes < kMinReservedReplyBytes) {
+    entry = subject;
+  } else if (entry == subject) {
+    entry = 0;
+  }
+}
+
 // A connection without room for a further reply waits until it has read the earlier ones.
 bool FairQueue::MayRun(const Flow& flow, const Demand& demand) const {
   if (flow.running.weight >= limits_.per_connection) return false;
@@ -86,7 +105,7 @@ FairQueue::Turn FairQueue::Run(Flow& flow, const Demand& demand) {
   Turn turn;
   turn.queue_ = weak_from_this();
   turn.usage_ = flow.usage;
-  turn.place_ = {WeightOf(flow, demand), running_.epoch, flow.running.epoch, demand.returns_values};
+  turn.place_ = {WeightOf(flow, demand), running_.epoch, flow.running.epoch, demand};
   for (Running* running : {&running_, &flow.running}) {
     running->weight += turn.place_.weight;
     running->progressed = true;
@@ -125,7 +144,8 @@ void FairQueue::Update(Flow& flow) {
   if (!MayRun(flow, demand)) return;
   flow.user = flow.usage->user;
   const std::size_t rivals = flow.user.empty() ? 1 : ++ready_by_user_[flow.user];
-  flow.finish_time = std::max(flow.finish_time, virtual_time_) + rivals * WeightOf(flow, demand);
+  flow.finish_time =
+      std::max(flow.finish_time, virtual_time_) + rivals * LikelyWeightOf(flow, demand);
   flow.ready = true;
   ready_.emplace(flow.finish_time, &flow);
 }

@@ -5,6 +5,7 @@
 // the heavy calls of other connections, and then waits behind a bounded amount of their work.
 #pragma once
 
+#include <array>
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/steady_timer.hpp>
 #include <chrono>
@@ -37,6 +38,9 @@ class FairQueue : public std::enable_shared_from_this<FairQueue> {
   struct Demand {
     std::size_t weight = 0;
     bool returns_values = false;  // the connection's expected reply adds to the weight
+    // If not 0, a hash of what a read asks for. If its last reply was small, it goes first, even
+    // from a new connection.
+    std::size_t subject = 0;
   };
 
   // The place of one running call. It may outlive the queue.
@@ -58,7 +62,7 @@ class FairQueue : public std::enable_shared_from_this<FairQueue> {
       std::size_t weight = 0;
       std::uint64_t queue_epoch = 0;
       std::uint64_t flow_epoch = 0;
-      bool returns_values = false;
+      Demand demand{};
     };
 
     std::weak_ptr<FairQueue> queue_;
@@ -103,8 +107,12 @@ class FairQueue : public std::enable_shared_from_this<FairQueue> {
     std::string user{};             // under which it counts in `ready_by_user_`
   };
 
+  static constexpr std::size_t kRememberedSubjects = 1'024;
+
   Flow& FlowOf(const Sender& sender);
   std::size_t WeightOf(const Flow& flow, const Demand& demand) const;
+  std::size_t LikelyWeightOf(const Flow& flow, const Demand& demand) const;
+  void RecordReply(std::size_t subject, std::size_t bytes);
   bool MayRun(const Flow& flow, const Demand& demand) const;
   Turn Run(Flow& flow, const Demand& demand);
   void Release(const ConnectionUsage* usage, const Turn::Place& place);
@@ -124,6 +132,7 @@ class FairQueue : public std::enable_shared_from_this<FairQueue> {
   std::multimap<std::uint64_t, Flow*> ready_;
   std::map<std::string, std::size_t> ready_by_user_;
   std::uint64_t virtual_time_ = 0;  // the weight that each ready flow would have received so far
+  std::array<std::size_t, kRememberedSubjects> small_subjects_{};  // each at its own remainder
   bool start_posted_ = false;
   boost::asio::steady_timer timer_;
   bool tick_scheduled_ = false;

@@ -5,24 +5,28 @@
 
 #include <array>
 #include <boost/asio/io_context.hpp>
+#include <boost/asio/post.hpp>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <memory>
+#include <optional>
+#include <utility>
 
 #include "src/http_api/sharing/fair_queue.h"
 
 namespace quorate::http_api {
 
 enum class Lane : std::uint8_t {
-  kSmall,   // the request and the reply are small, and so is the work
-  kLookup,  // the request is small, but the reply may have values
-  kLocal,   // a read that needs no quorum, and so must not wait for those that do
-  kBulk,    // large or expensive writes
-  kScan,    // the first page of a range read of /v1/
-  kList,    // responses of the etcd API that are collected from several pages
-  kParse,   // the conversion of a large JSON request, on the port's thread
-  kWatch,   // waits for changes, and is not queued
-  kUrgent,  // keep-alives, health checks and administration, which are not queued
+  kSmall,    // the request and the reply are small, and so is the work
+  kLookup,   // the request is small, but the reply may have values
+  kLocal,    // a read that needs no quorum, and so must not wait for those that do
+  kBulk,     // large or expensive writes
+  kScan,     // the first page of a range read of /v1/
+  kList,     // responses of the etcd API that are collected from several pages
+  kConvert,  // large conversions from or to JSON, on the port's thread
+  kWatch,    // waits for changes, and is not queued
+  kUrgent,   // keep-alives, health checks and administration, which are not queued
 };
 
 // A request above this weight belongs to Lane::kBulk.
@@ -42,7 +46,7 @@ struct CallPlan {
 
 class Lanes {
  public:
-  explicit Lanes(boost::asio::io_context& loop) {
+  explicit Lanes(boost::asio::io_context& loop) : loop_(loop) {
     for (std::size_t lane = 0; lane < kLimits.size(); ++lane) {
       queues_.at(lane) = std::make_shared<FairQueue>(loop, kLimits.at(lane));
     }
@@ -54,6 +58,17 @@ class Lanes {
     return index < queues_.size() ? queues_.at(index).get() : nullptr;
   }
 
+  // Runs `convert` later. Many large bodies or pages may arrive at the same moment. Each turn lasts
+  // until the other handlers that are ready have run, so those wait for one conversion at most.
+  void Convert(const Sender& sender, std::size_t bytes, std::function<void()> convert) const {
+    queue(Lane::kConvert)
+        ->Wait(sender, {bytes, false}, FairQueue::Clock::time_point::max(),
+               [&loop = loop_, convert = std::move(convert)](std::optional<FairQueue::Turn> turn) {
+                 convert();
+                 boost::asio::post(loop, [turn = std::move(turn)] {});
+               });
+  }
+
  private:
   // A node accepts 16 MiB of requests, and of unread replies, on one connection.
   static constexpr std::size_t kLaneBytes = 12 << 20;
@@ -63,12 +78,13 @@ class Lanes {
       {kLaneBytes, kConnectionBytes, 4 << 10},
       {kLaneBytes, kConnectionBytes, 16 << 10},
       {kLaneBytes, kConnectionBytes, 16 << 10},
-      {kLaneBytes, kConnectionBytes, kMaxSmallWeight},
+      {kLaneBytes / 2, kLaneBytes / 4, 32 << 10},  // later writes wait until these are on disk
       {kLaneBytes, kConnectionBytes, kScanWeight},
       {SIZE_MAX, kConnectionBytes, kScanWeight},
       {1, 1, 1 << 20},
   }};
 
+  boost::asio::io_context& loop_;
   std::array<std::shared_ptr<FairQueue>, kLimits.size()> queues_;
 };
 

@@ -158,11 +158,19 @@ class SmallBudget(HttpTest, ClusterTest):
 
     def test_stuck_readers_of_different_events_are_disconnected_when_memory_is_full(self):
         value = b"\x01" * 1_000_000  # six times as long in JSON
+
+        def put(key):
+            """A large write is rejected until the stalled readers have been disconnected."""
+            try:
+                return self.send(self.port, f"/v1/keys/{key}?deadline=20s", "PUT", value).status == 200
+            except ConnectionError:
+                return False
+
         for n in range(14):
             self.raw_watch(f"key=full{n}")
-            self.assertEqual(self.send(self.port, f"/v1/keys/full{n}?deadline=20s", "PUT", value).status, 200)
+            wait_until(lambda: put(f"full{n}"), TIMEOUT, "no memory was freed")
         healthy = self.watch(self.port, "key=full")
-        self.assertEqual(self.send(self.port, "/v1/keys/full?deadline=20s", "PUT", value).status, 200)
+        wait_until(lambda: put("full"), TIMEOUT, "no memory was freed")
         self.assertEqual(next_change(healthy)["value"], value.decode())
         self.assertLess(metric(self.node, "http_stream_queued_bytes"), 90 << 20)
         wait_until(lambda: metric(self.node, "http_streams_stalled_total") > 0, TIMEOUT, "no reader was disconnected")

@@ -70,6 +70,16 @@ TEST_F(FairQueueTest, ALightCallOvertakesTheHeavyCallsOfManyConnections) {
   EXPECT_TRUE(started_.starts_with("gggggb")) << started_;
 }
 
+TEST_F(FairQueueTest, AReadThatWasSmallGoesFirstOnANewConnection) {
+  Send(Connect(), 'b', {0, true, 7});
+  turns_.back().EndWithReply(10);
+  turns_.clear();
+  for (int i = 0; i < 100; ++i) Send(Connect(), 'g', {0, true, 8});
+  Send(Connect(), 'b', {0, true, 7});
+  EndOldest();
+  EXPECT_EQ(started_, "bggggggggb");
+}
+
 TEST_F(FairQueueTest, TheConnectionsOfAUserShareTheirTurns) {
   for (int i = 0; i < 100; ++i) Send(Connect("greedy"), 'g');
   Send(Connect("bystander"), 'b');
