@@ -90,7 +90,9 @@ void Flusher::FlushIfOverfull() {
 
 // It polls, because mutex_ must not be locked during a batch.
 void Flusher::WaitForFrozenLayer(std::uint64_t max_bytes) {
-  while (layers_->frozen_bytes() > max_bytes && !last_attempt_failed_) {
+  const std::uint64_t planned_bytes = 2 * ApplyThrottle::HardLimit(layer_bytes_);
+  while (layers_->frozen_bytes() > max_bytes && layers_->bytes() > planned_bytes &&
+         !last_attempt_failed_) {
     engine_->listener->pace().Boost();
     std::this_thread::sleep_for(kThrottleStep);
   }

@@ -46,8 +46,8 @@ class Flusher {
   // The applier calls this after a batch. If a large command has overfilled the active layer, its
   // flush starts at once, so that the next large command need not wait for all of it.
   void FlushIfOverfull();
-  // Returns when no layer of more than `max_bytes` is frozen, or when its flush has failed. The
-  // applier may call it during a batch.
+  // Waits while a layer of more than `max_bytes` is frozen and both layers together exceed twice
+  // the hard limit, unless the flush has failed. The applier may call it during a batch.
   void WaitForFrozenLayer(std::uint64_t max_bytes);
   EngineLoad load() const { return {.write_pressure = Throttle().pressure()}; }
   void ReclaimSpace() { reclaimer_.OnLowDiskSpace(); }

@@ -180,6 +180,8 @@ TEST(RetainedLayers, ScansAndReplicaChecksHaveSeparateLimits) {
   write_and_flush(2);
   EXPECT_FALSE(older_check.stack());
   EXPECT_TRUE(newer_check.stack());
+  for (raft::Index index = 3; index < 20; ++index) write_and_flush(index);
+  EXPECT_TRUE(newer_check.stack()) << "a check does not pin later layers";
   EXPECT_EQ(layers->retained_bytes() / kValueBytes, 1);
 }
 
