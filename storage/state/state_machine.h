@@ -105,6 +105,17 @@ struct SessionStats {
   std::uint64_t response_bytes = 0;  // the cached responses of all sessions
 };
 
+struct ResponseBytes {
+  std::uint64_t stored = 0;     // a part of SessionStats::response_bytes
+  std::uint64_t in_memory = 0;  // a part of SessionStats::memory_bytes
+};
+
+// The cached responses of one user or session.
+struct HeldResponses {
+  ResponseBytes own{};
+  std::uint64_t largest_stored = 0;  // by any holder of the same kind, or 0 if all are small
+};
+
 // What has come to its end, for the leader to say so in the log.
 struct Due {
   std::vector<std::uint64_t> sessions;  // to name in an EndSessions command
@@ -206,6 +217,11 @@ class StateMachine {
 
   // Sessions and the cluster clock, as of applied().
   virtual SessionStats sessions() const = 0;
+  // The holder is `user`, or `session` if `user` is empty. Any thread.
+  virtual HeldResponses ResponsesHeldBy(std::string_view /*user*/,
+                                        std::uint64_t /*session*/) const {
+    return {};
+  }
   // Whose time is up at `clock_us`; also sessions that have ended and still have keys. At most
   // `max_sessions` of them. Belongs to the applier, as Apply() does.
   virtual Due DueAt(std::uint64_t clock_us, std::size_t max_sessions) = 0;

@@ -24,10 +24,13 @@ std::string WorkFinding(wire::Command::OperationCase operation) {
 
 // It has only what the leader knows when it admits the command.
 storage::Work CheckedMachine::Declare(const wire::Command& command, raft::Index index) {
+  const auto access = access_.Get();
+  std::string_view user;
+  if (access != nullptr && access->enforced) user = command.user();
   server::CostFacts facts{.history = history_.status(),
-                          .session = tracker_.OnAdmitted(command, index),
+                          .session = tracker_.OnAdmitted(command, index, user),
                           .limits = limits_};
-  if (const auto access = access_.Get()) {
+  if (access != nullptr) {
     facts.checks_lease_keys = server::MayCheckLeaseKeys(
         command, *access, [this](std::string_view name) { return keys_.GetRow(name); });
   }

@@ -6,6 +6,7 @@
 #include "client/proto/wire.pb.h"
 #include "src/server/protocol/operations.h"
 #include "storage/state/ranges/range_shape.h"
+#include "storage/state/state_machine.h"
 
 namespace quorate::server {
 namespace {
@@ -85,6 +86,10 @@ bool KeepsTooManyResponses(const wire::Command& command, const ReserveUse& use) 
 }
 
 }  // namespace
+
+std::uint64_t ChargedResponseBytes(std::uint64_t total, const storage::HeldResponses& held) {
+  return 2 * std::max(held.own.stored, total - std::min(total, held.largest_stored));
+}
 
 bool MayGrowDatabase(const wire::Command& command, const storage::HistoryStatus& history,
                      const ReserveUse& use) {

@@ -9,16 +9,25 @@
 namespace quorate::server {
 
 // A write that is less than this far ahead of the responses that its client has acknowledged is
-// always admitted. Every session therefore makes progress, and can add only this many responses.
+// admitted, unless its user holds an eighth of the limit. The window is then one write, so every
+// session still makes progress.
 inline constexpr std::uint64_t kGuaranteedSessionWindow = 8;
 
-inline bool ExceedsGuaranteedWindow(const wire::SessionRef& session) {
-  return session.seq() > session.acked_below() &&
-         session.seq() - session.acked_below() >= kGuaranteedSessionWindow;
+// True if the session may still hold responses of earlier writes. Other writes are always admitted.
+inline bool IsPipelined(const wire::SessionRef& session) {
+  return session.seq() > 1 && session.seq() > session.acked_below();
 }
 
-// For a write beyond that window. The state machine's own limits cannot depend on a flag, so the
+struct SessionMemory {
+  std::uint64_t max_bytes = 0;
+  std::uint64_t used_bytes = 0;  // by all sessions
+  std::uint64_t held_bytes = 0;  // by the write's user, or without access control by its session
+  bool by_user = false;
+};
+
+// Rejects the largest holders first. The state machine's own limits cannot depend on a flag, so the
 // leader checks this one before the write enters the log.
-Validation<wire::Error> ValidateSessionMemory(std::uint64_t used_bytes, std::uint64_t max_bytes);
+Validation<wire::Error> ValidateSessionMemory(const wire::SessionRef& session,
+                                              const SessionMemory& memory);
 
 }  // namespace quorate::server

@@ -22,21 +22,27 @@ std::uint64_t CountAttachingPuts(const wire::Command& command) {
 
 }  // namespace
 
-SessionFacts SessionTracker::OnAdmitted(const wire::Command& command, std::uint64_t ticket) {
-  if (sessions_.size() > 2 * wire::kMaxSessions) Clear();
-  if (command.has_close_session()) return {.attached_keys = AttachedKeys(command.close_session())};
+SessionFacts SessionTracker::OnAdmitted(const wire::Command& command, std::uint64_t ticket,
+                                        std::string_view user) {
+  if (records_ > 2 * wire::kMaxSessions) ForgetLargestUser();
+  if (command.has_close_session()) {
+    return {.attached_keys = AttachedKeys(user, command.close_session())};
+  }
   if (command.has_opening()) {
     const std::uint64_t token_hash = Fnv1a64(command.opening().token());
     opening_[ticket] = {
-        .highest_seq = 1, .attached_keys = CountAttachingPuts(command), .token_hash = token_hash};
-    return {.may_be_retry = !sessions_.try_emplace(token_hash).second};
+        std::string(user),
+        {.highest_seq = 1, .attached_keys = CountAttachingPuts(command), .token_hash = token_hash}};
+    const bool may_be_retry = Known(user, token_hash).highest_seq != 0;
+    Record(user, token_hash).highest_seq = 1;
+    return {.may_be_retry = may_be_retry};
   }
-  if (command.has_open_session()) opening_[ticket] = {};
+  if (command.has_open_session()) opening_[ticket] = {std::string(user), {}};
   if (!command.has_session()) return {};
   const wire::SessionRef& ref = command.session();
-  Seen& seen = sessions_[ref.id()];
+  Seen& seen = Record(user, ref.id());
   const SessionFacts facts{
-      .may_be_retry = ref.seq() <= seen.highest_seq,
+      .may_be_retry = ref.seq() <= Known(user, ref.id()).highest_seq,
       .acknowledged =
           ref.acked_below() - std::min<std::uint64_t>(ref.acked_below(), seen.acked_below)};
   seen.highest_seq = std::max<std::uint64_t>(seen.highest_seq, ref.seq());
@@ -53,23 +59,66 @@ void SessionTracker::OnFinished(std::uint64_t ticket, const storage::Applied* ap
     return;
   }
   // The id is the entry's index, so a client may have guessed it and sent writes already.
-  Seen& seen = sessions_[applied->index];
-  seen.highest_seq = std::max(seen.highest_seq, opening.mapped().highest_seq);
-  seen.attached_keys += opening.mapped().attached_keys;
-  seen.token_hash = opening.mapped().token_hash;
+  const Seen& opened = opening.mapped().seen;
+  Seen& seen = Record(opening.mapped().user, applied->index);
+  seen.highest_seq = std::max(seen.highest_seq, opened.highest_seq);
+  seen.attached_keys += opened.attached_keys;
+  seen.token_hash = opened.token_hash;
   seen.opened_here = true;
 }
 
 void SessionTracker::Clear() {
-  sessions_.clear();
+  by_user_.clear();
+  records_ = 0;
   opening_.clear();
 }
 
-std::uint64_t SessionTracker::AttachedKeys(const wire::CloseSession& close) const {
-  const auto found = sessions_.find(close.id());
-  const bool known = found != sessions_.end() && found->second.opened_here &&
-                     (close.token().empty() || Fnv1a64(close.token()) == found->second.token_hash);
-  return known ? found->second.attached_keys : SessionFacts::kUnknown;
+SessionTracker::Seen& SessionTracker::Record(std::string_view user, std::uint64_t id) {
+  auto table = by_user_.find(user);
+  if (table == by_user_.end()) table = by_user_.try_emplace(std::string(user)).first;
+  const auto [record, added] = table->second.try_emplace(id);
+  if (added) ++records_;
+  return record->second;
+}
+
+// While access control is off, everyone may use every session.
+SessionTracker::Seen SessionTracker::Known(std::string_view user, std::uint64_t id) const {
+  Seen known;
+  const auto add = [&](const auto& table) {
+    const auto found = table.second.find(id);
+    if (found == table.second.end()) return;
+    const Seen& seen = found->second;
+    known.highest_seq = std::max(known.highest_seq, seen.highest_seq);
+    known.attached_keys += seen.attached_keys;
+    if (!seen.opened_here || (!user.empty() && table.first != user)) return;
+    known.token_hash = seen.token_hash;
+    known.opened_here = true;
+  };
+  if (user.empty()) {
+    std::ranges::for_each(by_user_, add);
+    return known;
+  }
+  for (const std::string_view name : {user, std::string_view()}) {
+    if (const auto table = by_user_.find(name); table != by_user_.end()) add(*table);
+  }
+  return known;
+}
+
+// The records without a user count for everyone.
+void SessionTracker::ForgetLargestUser() {
+  const auto largest =
+      std::ranges::max_element(by_user_, {}, [](const auto& table) { return table.second.size(); });
+  if (largest->first.empty()) return Clear();
+  records_ -= largest->second.size();
+  by_user_.erase(largest);
+}
+
+std::uint64_t SessionTracker::AttachedKeys(std::string_view user,
+                                           const wire::CloseSession& close) const {
+  const Seen seen = Known(user, close.id());
+  const bool known =
+      seen.opened_here && (close.token().empty() || Fnv1a64(close.token()) == seen.token_hash);
+  return known ? seen.attached_keys : SessionFacts::kUnknown;
 }
 
 }  // namespace quorate::server

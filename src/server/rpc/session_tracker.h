@@ -3,11 +3,20 @@
 // close deletes the attached keys.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
+#include <functional>
+#include <map>
+#include <string>
+#include <string_view>
 #include <unordered_map>
 
 #include "src/server/rpc/write_cost.h"
 #include "storage/state/state_machine.h"
+
+namespace quorate::wire {
+class CloseSession;
+}
 
 namespace quorate::server {
 
@@ -15,8 +24,10 @@ namespace quorate::server {
 // each stored result at most once. Not thread-safe.
 class SessionTracker {
  public:
-  // Records a write, and returns what is known about its session.
-  SessionFacts OnAdmitted(const wire::Command& command, std::uint64_t ticket);
+  // Records a write, and returns what is known about its session. `user` is empty while access
+  // control is off. Users have separate records, because a write may name a session of another.
+  SessionFacts OnAdmitted(const wire::Command& command, std::uint64_t ticket,
+                          std::string_view user = {});
   // `applied` is null if the write was not applied.
   void OnFinished(std::uint64_t ticket, const storage::Applied* applied);
   // Call it when the leader changes, because other nodes may then admit writes.
@@ -31,10 +42,21 @@ class SessionTracker {
     bool opened_here = false;      // so `attached_keys` misses none
   };
 
-  std::uint64_t AttachedKeys(const wire::CloseSession& close) const;
+  struct Opening {
+    std::string user;
+    Seen seen;
+  };
+  using Table = std::unordered_map<std::uint64_t, Seen>;  // by id, and opening writes by token hash
 
-  std::unordered_map<std::uint64_t, Seen> sessions_;  // by id, and opening writes by token hash
-  std::unordered_map<std::uint64_t, Seen> opening_;   // by ticket
+  Seen& Record(std::string_view user, std::uint64_t id);
+  // Combines the records of all writes that may have used the same session.
+  Seen Known(std::string_view user, std::uint64_t id) const;
+  std::uint64_t AttachedKeys(std::string_view user, const wire::CloseSession& close) const;
+  void ForgetLargestUser();
+
+  std::map<std::string, Table, std::less<>> by_user_;
+  std::size_t records_ = 0;
+  std::unordered_map<std::uint64_t, Opening> opening_;  // by ticket
 };
 
 }  // namespace quorate::server

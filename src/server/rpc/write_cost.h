@@ -18,7 +18,6 @@
 #include "storage/state/work.h"
 
 namespace quorate::wire {
-class CloseSession;
 class Command;
 }  // namespace quorate::wire
 

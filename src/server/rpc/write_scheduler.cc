@@ -16,15 +16,17 @@ WriteClass WriteScheduler::ClassOf(std::uint64_t cost, bool renews) {
 
 bool WriteScheduler::Add(const Sender& sender, Ticket ticket, std::uint64_t cost, WriteClass type) {
   const auto number = static_cast<std::size_t>(type);
-  const Write write{ticket, std::min(cost, kLimits.at(number)), number};
+  Write write{ticket, std::min(cost, kLimits.at(number)), number};
+  DemoteIfDue(sender, write);
   const auto [queue, added] = queues_.try_emplace(sender);
   Queue& state = queue->second;
+  state.trusted = sender.trusted;
   if (added && !sender.user.empty()) {
     state.user = &users_[sender.user];
     ++state.user->queues;
   }
   const bool has_turn =
-      classes_.at(number).ready.empty() || (state.running == 0 && number != kLargeClass);
+      classes_.at(write.type).ready.empty() || (state.running == 0 && write.type != kLargeClass);
   if (state.writes.empty() && has_turn && !MustRest(state, write) && Fits(state, write)) {
     Start(queue, write);
     return true;
@@ -63,6 +65,10 @@ void WriteScheduler::SetTime(raft::Time now) {
   }
 }
 
+raft::Time WriteScheduler::NextDeadline() const {
+  return resting_.empty() ? raft::Time::max() : resting_.begin()->first;
+}
+
 std::optional<std::string> WriteScheduler::Finish(Ticket ticket, std::uint64_t counted_cost) {
   if (counted_cost >= kCautionCost) cautious_until_ = now_ + kCautionTime;
   if (running_.empty()) return std::nullopt;
@@ -73,6 +79,10 @@ std::optional<std::string> WriteScheduler::Finish(Ticket ticket, std::uint64_t c
   classes_.at(write.type).running_cost -= write.cost;
   Queue& state = queue->second;
   --state.running;
+  if (state.trusted && counted_cost > kMaxSmallCost) {
+    std::erase_if(demoted_until_, [this](const auto& entry) { return entry.second <= now_; });
+    demoted_until_[queue->first.user] = now_ + kDemotionTime;
+  }
   if (counted_cost >= kRestCost) {
     resting_.emplace(now_ + std::min(now_ - since, kMaxRest), queue);
     ++state.rests;
@@ -91,6 +101,13 @@ void WriteScheduler::FinishAll() {
   while (!running_.empty()) Finish(running_.begin()->first);
 }
 
+void WriteScheduler::DemoteIfDue(const Sender& sender, Write& write) const {
+  if (!sender.trusted) return;
+  const auto until = demoted_until_.find(sender.user);
+  if (until == demoted_until_.end() || until->second <= now_) return;
+  write = {write.ticket, kLimits.at(kLargeClass), kLargeClass};
+}
+
 std::uint64_t WriteScheduler::ChargeFor(const Write& write) const {
   const bool discounted = now_ >= cautious_until_ && write.cost <= kMaxDiscountedCost;
   return discounted ? write.cost / kDiscount : write.cost;
@@ -103,6 +120,7 @@ bool WriteScheduler::Fits(const Queue& queue, const Write& write) const {
 }
 
 bool WriteScheduler::MustRest(const Queue& queue, const Write& write) {
+  if (queue.trusted && queue.running >= kMaxTrustedWrites) return true;
   return queue.rests > 0 && write.type == kLargeClass;
 }
 
@@ -121,8 +139,10 @@ void WriteScheduler::Update(Queues::iterator queue) {
     queues_.erase(queue);
     return;
   }
-  const Write& write = state.writes.front();
-  if (state.ready || MustRest(state, write)) return;
+  if (state.ready) return;
+  Write& write = state.writes.front();
+  DemoteIfDue(queue->first, write);
+  if (MustRest(state, write)) return;
   Class& type = classes_.at(write.type);
   std::uint64_t& next = (state.user != nullptr ? state.user->turns : state.turns).at(write.type);
   const std::uint64_t turn = std::max(next, type.virtual_time);

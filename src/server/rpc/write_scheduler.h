@@ -47,13 +47,20 @@ class WriteScheduler {
   static constexpr std::uint64_t kRestCost = 256'000;
   static constexpr raft::Duration kMaxRest = std::chrono::seconds(1);
 
+  // The keep-alive of a lease may have to check the lease's keys, but that rarely takes long. Such
+  // writes are trusted: their cost omits the check, and a user may have kMaxTrustedWrites in the
+  // log. If the counted cost of one exceeds kMaxSmallCost, that user's are large for kDemotionTime.
+  static constexpr std::size_t kMaxTrustedWrites = 4;
+  static constexpr raft::Duration kDemotionTime = std::chrono::minutes(1);
+
   // The writes of one sender start in order.
   struct Sender {
     std::uint64_t connection = 0;
     std::uint64_t caller = 0;  // of a gateway
     // Writes that may overtake others have a sender for each class.
     std::optional<WriteClass> unordered{};
-    std::string user{};  // empty: the sender takes turns on its own
+    std::string user{};    // empty: the sender takes turns on its own
+    bool trusted = false;  // each user has one such sender
     friend auto operator<=>(const Sender&, const Sender&) = default;
   };
 
@@ -67,6 +74,8 @@ class WriteScheduler {
   std::optional<Ticket> Next();
   // Ends the rests and the caution whose time is over. Call it before Next().
   void SetTime(raft::Time now);
+  // The end of the next rest.
+  raft::Time NextDeadline() const;
   // Records that a started write was executed, rejected or dropped. Returns its user, if the ticket
   // is known. Call SetTime() first if `counted_cost` reaches kCautionCost.
   std::optional<std::string> Finish(Ticket ticket, std::uint64_t counted_cost = 0);
@@ -91,6 +100,7 @@ class WriteScheduler {
     std::size_t running = 0;
     std::size_t rests = 0;  // its entries in resting_
     bool ready = false;     // it is in Class::ready
+    bool trusted = false;
     User* user = nullptr;
     Turns turns{};  // used if there is no user
   };
@@ -108,6 +118,7 @@ class WriteScheduler {
     raft::Time since;
   };
 
+  void DemoteIfDue(const Sender& sender, Write& write) const;
   std::uint64_t ChargeFor(const Write& write) const;
   bool Fits(const Queue& queue, const Write& write) const;
   static bool MustRest(const Queue& queue, const Write& write);
@@ -120,6 +131,7 @@ class WriteScheduler {
   std::array<Class, 3> classes_;
   std::unordered_map<Ticket, Running> running_;
   std::multimap<raft::Time, Queues::iterator> resting_;  // by the end of the rest
+  std::map<std::string, raft::Time> demoted_until_;      // by user
   std::size_t queued_ = 0;
   raft::Time now_{0};
   raft::Time cautious_until_{0};

@@ -128,7 +128,8 @@ void Service::OnPass() {
 }
 
 raft::Time Service::NextDeadline() const {
-  return std::min(components_->requests.NextDeadline(), components_->watch.NextDeadline());
+  return std::min({components_->requests.NextDeadline(), components_->watch.NextDeadline(),
+                   components_->write.NextDeadline()});
 }
 
 void Service::OnDeadline(raft::Time now) {

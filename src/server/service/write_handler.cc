@@ -43,19 +43,31 @@ constexpr std::uint64_t kMaxUnscheduledCost = 64;
 // A write that moves no more than this is charged only for its request, so keep-alives are free.
 constexpr std::uint64_t kMaxUnchargedBytes = 1 << 10;
 
-ReserveUse ReserveUseOf(const Replica& replica) {
+// `user` is empty while access control is off.
+ReserveUse ReserveUseOf(const wire::Command& command, std::string_view user,
+                        const Replica& replica) {
   const DiskSpaceMonitor& disk = replica.disk();
   if (!disk.database_full()) return {};
+  const storage::HeldResponses held = replica.state().ResponsesHeldBy(user, command.session().id());
   return {.reserve_bytes = disk.DatabaseReserveBytes(),
           .grown_bytes = disk.GrowthWhileFull(),
-          .response_bytes = replica.state().sessions().response_bytes};
+          .response_bytes = ChargedResponseBytes(replica.state().sessions().response_bytes, held)};
 }
 
 Replica::WriteKind KindOf(const wire::Command& command, const storage::HistoryStatus& history,
-                          const Replica& replica) {
+                          const ReserveUse& use) {
   return {.stamped = NeedsStamp(command),
-          .adds = MayGrowDatabase(command, history, ReserveUseOf(replica)),
+          .adds = MayGrowDatabase(command, history, use),
           .accepted_when_frozen = OperationOf(command)->accepted_when_frozen};
+}
+
+// The command names a user only while access control is on.
+SessionMemory SessionMemoryOf(const wire::Command& command, const storage::StateMachine& state,
+                              std::uint64_t max_bytes) {
+  return {.max_bytes = max_bytes,
+          .used_bytes = state.sessions().memory_bytes,
+          .held_bytes = state.ResponsesHeldBy(command.user(), command.session().id()).own.in_memory,
+          .by_user = !command.user().empty()};
 }
 
 // The state machine enforces this limit. The check here only saves a log entry.
@@ -135,9 +147,10 @@ void WriteHandler::Handle(const wire::Frame& frame, Request request) {
       return reject(std::move(valid.error()));
     }
   }
-  if (ExceedsGuaranteedWindow(command_.session()) && leading_term_ != 0) {
-    const std::uint64_t used = deps_.replica.state().sessions().memory_bytes;
-    if (auto valid = ValidateSessionMemory(used, deps_.limits.max_session_bytes); !valid) {
+  if (IsPipelined(command_.session()) && leading_term_ != 0) {
+    const SessionMemory memory =
+        SessionMemoryOf(command_, deps_.replica.state(), deps_.limits.max_session_bytes);
+    if (auto valid = ValidateSessionMemory(command_.session(), memory); !valid) {
       return reject(std::move(valid.error()));
     }
   }
@@ -158,24 +171,27 @@ void WriteHandler::Handle(const wire::Frame& frame, Request request) {
   Schedule(pending, reduced.empty() ? frame.body : reduced, access.get());
 }
 
-std::uint64_t WriteHandler::DeclaredCost(const PendingRequest& pending, std::size_t encoded_bytes,
-                                         const storage::AccessPolicy* access) {
-  CostFacts facts{.history = history_, .session = sessions_.OnAdmitted(command_, pending.ticket)};
+WriteHandler::Cost WriteHandler::DeclaredCost(const PendingRequest& pending,
+                                              std::size_t encoded_bytes,
+                                              const storage::AccessPolicy* access) {
+  CostFacts facts{.history = history_,
+                  .session = sessions_.OnAdmitted(command_, pending.ticket, command_.user())};
   if (access != nullptr && (!command_.has_put() || command_.put().lease() != 0)) {
     facts.checks_lease_keys = MayCheckLeaseKeys(command_, *access, [this](std::string_view name) {
       return deps_.replica.state().TryGetRow(name);
     });
   }
+  const bool trusted = IsKeepAlive(command_) && std::exchange(facts.checks_lease_keys, false);
   storage::Work work = WorstCaseWork(command_, facts);
   work.Write(0, 2 * encoded_bytes);  // to the log and to the followers
-  return kEntryCost + CostOf(work);
+  return {kEntryCost + CostOf(work), trusted};
 }
 
 // The writes of one connection stay in order, except for keep-alives and those of a gateway.
 void WriteHandler::Schedule(PendingRequest& pending, std::string_view encoded,
                             const storage::AccessPolicy* access) {
   Client& client = *pending.request.client;
-  const std::uint64_t cost = DeclaredCost(pending, encoded.size(), access);
+  const auto [cost, trusted] = DeclaredCost(pending, encoded.size(), access);
   const bool keep_alive = IsKeepAlive(command_);
   pending.may_overtake = command_.has_touch() && (client.is_gateway || client.ordered_writes == 0);
   if (!keep_alive) pending.client_writes = ScopedCount(client.ordered_writes);
@@ -189,6 +205,7 @@ void WriteHandler::Schedule(PendingRequest& pending, std::string_view encoded,
   if (client.is_gateway || keep_alive) sender.unordered = type;
   if (access != nullptr && client.user != storage::AccessPolicy::kPeerUser)
     sender.user = client.user;
+  if (trusted) sender = {.user = client.user, .trusted = true};
   if (scheduler_.Add(sender, pending.ticket, cost, type))
     return Propose(pending, command_, encoded);
   pending.queued = std::make_unique<QueuedWrite>(QueuedWrite{
@@ -239,7 +256,11 @@ void WriteHandler::Propose(const PendingRequest& pending, const wire::Command& c
     encoded = command_with_user_.assign(encoded).append(EncodeUser(pending.request.client->user));
   }
   if (command.has_change_access() && deps_.authorizer.is_leader()) proposed_access_ = true;
-  Replica::WriteKind kind = KindOf(command, history_, deps_.replica);
+  std::string_view user;
+  if (deps_.replica.disk().database_full() && deps_.authorizer.enforced_access() != nullptr) {
+    user = pending.request.client->user;
+  }
+  Replica::WriteKind kind = KindOf(command, history_, ReserveUseOf(command, user, deps_.replica));
   kind.may_overtake = pending.may_overtake;
   deps_.replica.Write(encoded, kind, pending.ticket);
 }

@@ -50,13 +50,20 @@ class WriteHandler {
   void OnWrite(std::uint64_t ticket, const WriteResult& result);
   // Proposes the queued writes whose turn has come. Call it after each pass of the replica.
   void OnPass();
+  // When OnPass() must be called at the latest.
+  raft::Time NextDeadline() const { return scheduler_.NextDeadline(); }
 
  private:
+  struct Cost {
+    std::uint64_t declared = 0;
+    bool trusted = false;  // it omits the keys that the keep-alive of a lease may have to check
+  };
+
   // `access` is null while access control is off.
   void Schedule(PendingRequest& pending, std::string_view encoded,
                 const storage::AccessPolicy* access);
-  std::uint64_t DeclaredCost(const PendingRequest& pending, std::size_t encoded_bytes,
-                             const storage::AccessPolicy* access);
+  Cost DeclaredCost(const PendingRequest& pending, std::size_t encoded_bytes,
+                    const storage::AccessPolicy* access);
   void Account(std::uint64_t ticket, const PendingRequest* pending, const WriteResult& result);
   void ProposeQueued();
   void Propose(const PendingRequest& pending, const wire::Command& command,

@@ -12,6 +12,7 @@
 //   opening_tokens.h              the tokens of writes that open their session
 //   session_responses.h           the cached responses of one session
 //   session_usage.h               per-user limits on sessions
+//   response_ledger.h             who holds cached responses, for the leader
 //   leases.h                      grant, keep-alive, revocation and expiry of leases
 //   lease_rows.h                  the rows that store leases
 //   lease_rights.h                who may use a lease, as far as its owner decides that

@@ -21,8 +21,9 @@ class Staged final : public KeySpace {
   Result<std::optional<Record>> Get(std::string_view key) const override {
     const std::optional<Record>* const staged = records_.Find(key);
     if (staged == nullptr) return keys_.Get(key);
-    if (*staged) copied_bytes_ += (*staged)->value.size();
-    return *staged;
+    const std::optional<Record>& record = *staged;
+    if (record) copied_bytes_ += record->value.size();
+    return record;
   }
   Result<std::optional<std::string>> GetRow(std::string_view) const override {
     QUORATE_ASSERT(false, "no operation of a transaction reads its rows");

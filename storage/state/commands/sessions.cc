@@ -122,10 +122,11 @@ Result<std::size_t> Sessions::RemoveRow(std::string_view row, KeySpace& keys) {
   if (row.starts_with(kAttached)) {
     std::string_view key = row.substr(kAttached.size());
     if (const auto id = ConsumeOrdered(key)) {
-      const Result<std::optional<Record>> record = keys.Get(key);
-      if (!record) return Forward(record);
-      bytes = key.size() + (*record ? (*record)->value.size() : 0);
-      if (*record && (*record)->owner == *id) keys.Delete(key);
+      const Result<std::optional<Record>> found = keys.Get(key);
+      if (!found) return Forward(found);
+      const std::optional<Record>& record = *found;
+      bytes = key.size() + (record ? record->value.size() : 0);
+      if (record && record->owner == *id) keys.Delete(key);
     }
   }
   keys.DeleteRow(row);
@@ -135,6 +136,7 @@ Result<std::size_t> Sessions::RemoveRow(std::string_view row, KeySpace& keys) {
 void Sessions::Clear() {
   table_.clear();
   usage_ = {};
+  ledger_->Clear();
   long_result_bytes_ = 0;
   tokens_ = {};
   open_ = clock_us_ = 0;
@@ -159,6 +161,7 @@ bool Sessions::LoadRow(std::string_view name, std::string_view value) {
     if (!session || !name.empty()) return false;
     open_ += session->ended ? 0 : 1;
     session->account = usage_.AddSession(session->user, session->answer_bytes);
+    UpdateLedger(*id, *session);
     return table_.emplace(*id, std::move(*session)).second;
   }
   const auto seq = ConsumeOrdered(name);
@@ -175,7 +178,9 @@ bool Sessions::LoadRow(std::string_view name, std::string_view value) {
   answer->long_bytes = static_cast<std::uint32_t>(value.size());
   long_result_bytes_ += value.size();
   session->second.answer_bytes += value.size();
+  session->second.long_bytes += value.size();
   usage_.AddResponseBytes(session->second.account, value.size());
+  UpdateLedger(*id, session->second);
   return true;
 }
 
@@ -193,11 +198,17 @@ void Sessions::WriteRows(KeySpace& rows) {
     const auto session = table_.find(id);
     if (session == table_.end()) {
       rows.DeleteRow(Name(kHead, id));
+      ledger_->Remove(id);
     } else {
       rows.PutRow(Name(kHead, id), EncodeHead(session->second));
+      UpdateLedger(id, session->second);
     }
   }
   touched_.clear();
+}
+
+void Sessions::UpdateLedger(std::uint64_t id, const Session& session) {
+  ledger_->Set(id, session.user, {session.answer_bytes, session.answer_bytes - session.long_bytes});
 }
 
 SessionStats Sessions::stats() const {
@@ -257,6 +268,7 @@ void Sessions::DropAnswers(std::uint64_t id, Session& session, std::size_t count
   for (const SessionResponse& answer : session.answers.all().first(count)) {
     bytes += BytesOf(answer);
     long_result_bytes_ -= answer.long_bytes;
+    session.long_bytes -= answer.long_bytes;
     if (answer.long_bytes != 0) rows.DeleteRow(ResultName(id, answer.seq));
   }
   session.answer_bytes -= bytes;
@@ -317,8 +329,9 @@ Result<bool> Sessions::Admit(const wire::SessionRef& ref, Share share, KeySpace&
     if (answer.long_bytes != 0) {
       Result<std::optional<std::string>> row = rows.GetRow(ResultName(ref.id(), ref.seq()));
       if (!row) return Forward(row);
-      if (!*row) return FailForm();
-      applied.result = std::move(**row);
+      std::optional<std::string>& result = *row;
+      if (!result) return FailForm();
+      applied.result = std::move(*result);
     }
     return false;
   }
@@ -343,6 +356,7 @@ void Sessions::Keep(const wire::SessionRef& ref, KeySpace& rows, const Applied& 
   if (applied.result.size() > kShortResult) {
     answer.long_bytes = static_cast<std::uint32_t>(applied.result.size());
     long_result_bytes_ += answer.long_bytes;
+    session->long_bytes += answer.long_bytes;
     rows.PutRow(ResultName(ref.id(), ref.seq()), applied.result);
   } else {
     answer.result = applied.result;

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <set>
 #include <string>
@@ -14,6 +15,7 @@
 #include "storage/state/key_space.h"
 #include "storage/state/commands/features.h"
 #include "storage/state/commands/opening_tokens.h"
+#include "storage/state/commands/response_ledger.h"
 #include "storage/state/commands/session_responses.h"
 #include "storage/state/commands/session_usage.h"
 #include "storage/state/commands/step_budget.h"
@@ -33,6 +35,7 @@ struct Session {
   bool ended = false;          // it takes nothing any more; some of its keys may be left
   SessionResponses answers;  // from acked_below on
   std::size_t answer_bytes = 0;
+  std::size_t long_bytes = 0;  // the part of answer_bytes that is not in memory
   std::string user{};  // whose it is; empty: it was opened before there were users
   SessionUsage::Account account{};  // of `user`
 };
@@ -52,6 +55,8 @@ struct Session {
 class Sessions {
  public:
   const OpeningTokens& tokens() const { return tokens_; }
+  // As of the last WriteRows(). Any thread.
+  const ResponseLedger& ledger() const { return *ledger_; }
 
   // Of rows to load, in order of their names: [RowsBegin(), RowsEnd()). All rows of sessions, those
   // of attached keys included: [kAllRows, RowsEnd()).
@@ -107,6 +112,7 @@ class Sessions {
   using Table = std::unordered_map<std::uint64_t, Session>;
 
   Session* FindOpen(std::uint64_t id);
+  void UpdateLedger(std::uint64_t id, const Session& session);
   // It has been heard of, and is written with the batch.
   void Touch(std::uint64_t id, Session& session);
   void Acknowledge(std::uint64_t id, Session& session, std::uint64_t below, KeySpace& rows);
@@ -130,6 +136,7 @@ class Sessions {
   std::uint64_t clock_us_ = 0;
   SessionUsage usage_;
   std::size_t long_result_bytes_ = 0;  // the part of usage_ that is not in memory
+  std::unique_ptr<ResponseLedger> ledger_ = std::make_unique<ResponseLedger>();
   OpeningTokens tokens_;
   // Since the last WriteRows().
   std::vector<std::string> orphaned_rows_;  // found by LoadRow()

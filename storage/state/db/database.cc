@@ -88,6 +88,9 @@ class Database final : public StateMachine {
     return std::make_unique<DatabaseView>(engine_, layers_);
   }
   SessionStats sessions() const override { return applier_.stats(); }
+  HeldResponses ResponsesHeldBy(std::string_view user, std::uint64_t session) const override {
+    return applier_.responses().HeldBy(user, session);
+  }
   HistoryStatus history() const override { return applier_.history(); }
   std::shared_ptr<const AccessPolicy> access() const override { return applier_.access(); }
   const ChangeLog& changes() const override { return change_log_; }

@@ -25,7 +25,7 @@ class StateApplier {
  public:
   // Called for each Verify command, when the layers hold exactly the state after it.
   using OnVerify = std::function<void(const wire::Verify&)>;
-  // Blocks while a layer of more than this size is being flushed.
+  // Blocks while a layer of more than this size is being flushed and memory is short.
   using WaitForFlush = std::function<void(std::uint64_t bytes)>;
 
   // `configuration` is the last applied one. The references must outlive this object.
@@ -45,6 +45,7 @@ class StateApplier {
   HistoryStatus history() const;
   std::optional<raft::Configuration> configuration() const;
   std::shared_ptr<const AccessPolicy> access() const { return access_.Get(); }
+  const ResponseLedger& responses() const { return sessions_.ledger(); }
 
  private:
   Result<std::vector<Applied>> ApplyBatch(std::span<const raft::Entry> entries,

@@ -12,7 +12,9 @@
 #include "src/server/protocol/command_validation.h"
 #include "src/server/protocol/database_growth.h"
 #include "src/server/protocol/operations.h"
+#include "src/server/protocol/session_memory.h"
 #include "storage/state/env/apply_throttle.h"
+#include "storage/state/state_machine.h"
 
 namespace quorate::server::write_admission_test {
 namespace {
@@ -199,6 +201,32 @@ TEST(MayGrowDatabaseTest, ASessionCanAlwaysDeleteAndRenew) {
   command.mutable_session()->set_seq(7);
   command.mutable_session()->set_acked_below(7);
   EXPECT_FALSE(MayGrowDatabase(command, {}, {.response_bytes = 1 << 30}));
+}
+
+TEST(MayGrowDatabaseTest, TheLargestHolderOfResponsesLeavesHalfTheReserve) {
+  const auto copies = [](std::uint64_t total, std::uint64_t own) {
+    wire::Command command;
+    command.mutable_delete_()->set_return_previous(true);
+    return CopiesInASession(command, ChargedResponseBytes(total, {{own, 0}, 500}));
+  };
+  EXPECT_EQ(copies(550, 500), 0U);
+  EXPECT_EQ(copies(550, 10), 1'000U);
+  EXPECT_EQ(copies(551, 0), 0U) << "new sessions must not add without limit";
+}
+
+TEST(SessionMemoryTest, RejectsTheLargestHolderFirst) {
+  const auto admits = [](std::uint64_t seq, std::uint64_t held, bool by_user) {
+    wire::SessionRef session;
+    session.set_seq(seq);
+    session.set_acked_below(10);
+    return ValidateSessionMemory(session, {16 << 20, 12 << 20, held, by_user}).has_value();
+  };
+  for (const bool by_user : {false, true}) {
+    EXPECT_TRUE(admits(500, 50'000, by_user));
+    EXPECT_FALSE(admits(500, 11 << 20, by_user));
+    EXPECT_EQ(admits(11, 11 << 20, by_user), !by_user);
+    EXPECT_TRUE(admits(10, 11 << 20, by_user));
+  }
 }
 
 }  // namespace

@@ -196,5 +196,52 @@ TEST(TouchedBytes, DelayAUserByAtMostOneSecondButNotItsKeepAlives) {
   EXPECT_TRUE(quotas.AdmitRequest(user, 1, kNow + std::chrono::milliseconds(1100)));
 }
 
+TEST(SessionTracker, AnotherUserCannotChangeWhatIsKnownOfASession) {
+  SessionTracker tracker;
+  wire::Command command;
+  command.mutable_session()->set_id(7);
+  command.mutable_session()->set_seq(1);
+  tracker.OnAdmitted(command, 1, "shop");
+  command.mutable_session()->set_seq(1'000);
+  for (std::uint64_t id = 7; id < 3 * wire::kMaxSessions; ++id) {
+    command.mutable_session()->set_id(id);
+    tracker.OnAdmitted(command, 2, "guest");
+    if (id != 7) continue;
+    command.mutable_session()->set_seq(2);
+    EXPECT_FALSE(tracker.OnAdmitted(command, 3, "shop").may_be_retry);
+  }
+  command.mutable_session()->set_id(7);
+  EXPECT_TRUE(tracker.OnAdmitted(command, 4, "shop").may_be_retry);
+}
+
+TEST(WriteScheduler, TrustedKeepAlivesAreRenewalsUntilOneWasLarge) {
+  WriteScheduler scheduler;
+  scheduler.SetTime(kStart);
+  const Sender guest{.user = "guest", .trusted = true};
+  ASSERT_TRUE(scheduler.Add({1}, 1'000, kHeavy, kLarge));
+  for (std::uint64_t ticket = 1; ticket <= 100; ++ticket) {
+    EXPECT_EQ(scheduler.Add(guest, ticket, 50, kRenewal), ticket <= 4);
+  }
+  EXPECT_EQ(StartAll(scheduler), Tickets{});
+  scheduler.Finish(1, 50);
+  EXPECT_EQ(StartAll(scheduler), Tickets{5});
+  for (std::uint64_t ticket = 2; ticket <= 5; ++ticket) scheduler.Finish(ticket, 100'000);
+  EXPECT_EQ(StartAll(scheduler), Tickets{});
+  EXPECT_TRUE(scheduler.Add({.user = "shop", .trusted = true}, 200, 50, kRenewal));
+  scheduler.Finish(1'000);
+  EXPECT_EQ(StartAll(scheduler), Tickets{6});
+}
+
+TEST(WriteScheduler, TheEndOfARestIsADeadline) {
+  WriteScheduler scheduler;
+  scheduler.SetTime(kStart);
+  ASSERT_TRUE(scheduler.Add({1}, 1, kHeavy, kLarge));
+  scheduler.SetTime(kStart + milliseconds(10));
+  scheduler.Finish(1, kHeavy);
+  EXPECT_EQ(scheduler.NextDeadline(), kStart + milliseconds(20));
+  scheduler.SetTime(scheduler.NextDeadline());
+  EXPECT_EQ(scheduler.NextDeadline(), raft::Time::max());
+}
+
 }  // namespace
 }  // namespace quorate::server::write_scheduler_test

@@ -2,6 +2,7 @@
 #include <gtest/gtest.h>
 
 #include "client/proto/limits.h"
+#include "storage/state/commands/response_ledger.h"
 #include "storage/state/commands/session_usage.h"
 #include "storage/state/db/engine.h"
 #include "storage/state/ordered_number.h"
@@ -165,6 +166,20 @@ TEST(SessionUsage, OneUserLeavesResponseMemoryForTheOthers) {
   EXPECT_TRUE(usage.MayCacheResponse(blog, Share::kLimited));
   usage.RemoveResponseBytes(shop, kMaxTotalResponseBytes / 2);
   EXPECT_TRUE(usage.MayCacheResponse(shop, Share::kLimited));
+}
+
+TEST(ResponseLedger, SumsByUserAndFindsTheLargestHolder) {
+  ResponseLedger ledger;
+  ledger.Set(1, "", {100'000, 96});
+  ledger.Set(1, "shop", {100'000, 96});
+  ledger.Set(2, "shop", {50'000, 96});
+  EXPECT_EQ(ledger.HeldBy("shop", 0).own.in_memory, 192U);
+  EXPECT_EQ(ledger.HeldBy("blog", 1).own.stored, 0U);
+  EXPECT_EQ(ledger.HeldBy("blog", 1).largest_stored, 150'000U);
+  EXPECT_EQ(ledger.HeldBy("", 2).own.stored, 50'000U);
+  EXPECT_EQ(ledger.HeldBy("", 2).largest_stored, 100'000U);
+  ledger.Remove(1);
+  EXPECT_EQ(ledger.HeldBy("blog", 0).largest_stored, 50'000U);
 }
 
 }  // namespace

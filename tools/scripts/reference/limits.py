@@ -113,7 +113,7 @@ SECTIONS = {
               "kWatchesDespiteLimit", count, "`TOO_MANY`"),
         Limit("Writes in the log that are not yet applied (at most 1/16 of `--memory`)", "raft/options.h",
               "max_backlog_bytes", size, "`OVERLOADED`"),
-        Limit("Unacknowledged writes of a session while cached replies fill 1/32 of `--memory`",
+        Limit("Unacknowledged writes of a session that exceeds its share of `--memory`",
               "src/server/protocol/session_memory.h", "kGuaranteedSessionWindow", count, "`OVERLOADED`"),
     ],
     "HTTP, per node": [
