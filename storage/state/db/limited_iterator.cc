@@ -40,20 +40,23 @@ class LimitedIterator final : public rocksdb::Iterator {
   void SeekForPrev(const rocksdb::Slice& /*target*/) override { Unsupported(); }
   void Prev() override { Unsupported(); }
 
+  // The memtables have their own count. RocksDB runs ahead of them, and could otherwise use up the
+  // limit before the cursor has passed its first key.
   bool MaySkip(std::string_view name) {
-    if (IsExhausted()) {
+    if (ReachesLimit(skipped_in_memtables_)) {
       limit_.StopAt(family_, name);
       return false;
     }
-    Count(1);
+    ++skipped_in_memtables_;
+    limit_.Count(1);
     return true;
   }
 
  private:
   static void Unsupported() { QUORATE_ASSERT(false, "a cursor only moves forward from a key"); }
 
-  bool IsExhausted() const {
-    return limit_.max_per_cursor() != SkipLimit::kOnlyCount && skipped_ >= limit_.max_per_cursor();
+  bool ReachesLimit(std::uint64_t rows) const {
+    return limit_.max_per_cursor() != SkipLimit::kOnlyCount && rows >= limit_.max_per_cursor();
   }
   void Count(std::uint64_t rows) {
     skipped_ += rows;
@@ -66,7 +69,7 @@ class LimitedIterator final : public rocksdb::Iterator {
     step();
     Count(counters_.internal_delete_skipped_count - before);
     valid_ = base_->Valid();
-    if (valid_ && IsExhausted()) return StopAt(base_->key().ToStringView());
+    if (valid_ && ReachesLimit(skipped_)) return StopAt(base_->key().ToStringView());
     std::string reached;
     if (!valid_ && base_->status().IsIncomplete() &&
         base_->GetProperty("rocksdb.iterator.internal-key", &reached).ok()) {
@@ -84,7 +87,8 @@ class LimitedIterator final : public rocksdb::Iterator {
   const Family family_;
   SkipLimit& limit_;
   const rocksdb::PerfContext& counters_ = *rocksdb::get_perf_context();
-  std::uint64_t skipped_ = 0;
+  std::uint64_t skipped_ = 0;  // in RocksDB
+  std::uint64_t skipped_in_memtables_ = 0;
   bool valid_ = false;
   bool stopped_ = false;
 };

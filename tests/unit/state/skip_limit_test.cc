@@ -66,5 +66,21 @@ TEST_F(DeletedKeys, InFiles) {
   ExpectBoundedSteps();
 }
 
+// The keys of a queue are deleted before their flush, so the files have only their tombstones.
+TEST_F(DeletedKeys, InTheMemtableJustBeforeManyInFiles) {
+  const auto put_and_delete = [this](int first, int last) {
+    std::vector<wire::Command> commands;
+    for (int i = first; i < last; ++i) {
+      commands.push_back(PutCommand(std::to_string(i), "v"));
+      commands.push_back(DeleteCommand(std::to_string(i)));
+    }
+    ApplyAll(commands);
+  };
+  put_and_delete(3001, 3200);
+  ASSERT_TRUE(db_->Flush());
+  put_and_delete(3000, 3001);
+  ExpectBoundedSteps();
+}
+
 }  // namespace
 }  // namespace quorate::storage::skip_limit_test
