@@ -31,6 +31,19 @@ std::shared_ptr<memory::Account> AccountWithRoom(const std::vector<WatchHub::Rea
   return found == readers.end() ? nullptr : found->account;
 }
 
+// A page that needs almost the whole pool would be read again for ever, so its error is final.
+tl::unexpected<Error> NoRoomForEvents(const memory::Account& account, std::size_t bytes) {
+  if (bytes > account.pool().limit(account.port()) / 4 * 3) {
+    return tl::make_unexpected(internal::MakeError(
+        ErrorCode::kTooLarge, ErrorClass::kFinal,
+        "the events of one write exceed this node's memory for clients (--memory). Read the range "
+        "again, and watch from the index of that read"));
+  }
+  return tl::make_unexpected(internal::MakeError(
+      ErrorCode::kOverloaded, ErrorClass::kNotExecuted,
+      "this node holds too many events that other readers have not received (--memory)"));
+}
+
 // Pages with the same identity have the same change events, because a log index and a key determine
 // the value.
 std::string IdentityOf(const ChangePage& page) {
@@ -119,28 +132,30 @@ Result<EventBatch> WatchHub::Format(const Result<ChangePage>& page,
     batch.chunk.bytes = ChangeEvents(*page) + CompleteEvent(*page);
     return batch;
   }
-  batch.chunk = {.bytes = CompleteEvent(*page), .shared = FormatLarge(*page, readers)};
-  if (batch.chunk.shared != nullptr) return batch;
-  return tl::make_unexpected(internal::MakeError(
-      ErrorCode::kOverloaded, ErrorClass::kNotExecuted,
-      "this node holds too many events that other readers have not received (--memory)"));
+  auto events = FormatLarge(*page, readers);
+  if (!events) return tl::make_unexpected(std::move(events.error()));
+  batch.chunk = {.bytes = CompleteEvent(*page), .shared = *std::move(events)};
+  return batch;
 }
 
-// Returns null if no reader has room for the events.
-std::shared_ptr<const std::string> WatchHub::FormatLarge(const ChangePage& page,
-                                                         const std::vector<Reader>& readers) {
+// Fails if no reader has room for the events.
+Result<std::shared_ptr<const std::string>> WatchHub::FormatLarge(
+    const ChangePage& page, const std::vector<Reader>& readers) {
   std::string identity = IdentityOf(page);
   std::shared_ptr<const LargeEvents> events = last_large_.lock();
   if (events == nullptr || events->identity() != identity) {
-    if (AccountWithRoom(readers, PageBytes(page)) == nullptr) return nullptr;
+    const memory::Account& any = *readers.front().account;
+    std::size_t bytes = PageBytes(page);
+    if (AccountWithRoom(readers, bytes) == nullptr) return NoRoomForEvents(any, bytes);
     std::string text = ChangeEvents(page);  // up to six times as large, because of escapes
-    auto account = AccountWithRoom(readers, identity.size() + text.size());
-    if (account == nullptr) return nullptr;
+    bytes = identity.size() + text.size();
+    auto account = AccountWithRoom(readers, bytes);
+    if (account == nullptr) return NoRoomForEvents(any, bytes);
     events = std::make_shared<LargeEvents>(std::move(identity), std::move(text), std::move(account),
                                            load_.event_bytes);
     last_large_ = events;
   }
-  return {events, &events->text()};
+  return std::shared_ptr<const std::string>(events, &events->text());
 }
 
 void WatchHub::Enqueue(const Result<ChangePage>& page, std::vector<Reader> waiting) {

@@ -44,7 +44,8 @@ class WatchHub : public std::enable_shared_from_this<WatchHub> {
   WatchHub& operator=(const WatchHub&) = delete;
 
   // Like Client::AsyncNextChanges(). A large page is charged to one of its readers, and fails with
-  // kOverloaded if none has room. `done` is not called if the hub is destroyed first.
+  // kOverloaded if none has room, or with kTooLarge if none will. `done` is not called if the hub
+  // is destroyed first.
   void Next(const Range& range, const WatchOptions& options, Reader reader);
   // True if a node rejected a watch because of the user's quota.
   bool IsOverQuota(const Error& error) const;
@@ -60,8 +61,8 @@ class WatchHub : public std::enable_shared_from_this<WatchHub> {
   };
 
   Result<EventBatch> Format(const Result<ChangePage>& page, const std::vector<Reader>& readers);
-  std::shared_ptr<const std::string> FormatLarge(const ChangePage& page,
-                                                 const std::vector<Reader>& readers);
+  Result<std::shared_ptr<const std::string>> FormatLarge(const ChangePage& page,
+                                                         const std::vector<Reader>& readers);
   void Enqueue(const Result<ChangePage>& page, std::vector<Reader> waiting);
   void DeliverSome();
 
