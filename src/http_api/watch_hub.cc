@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <boost/asio/post.hpp>
+#include <optional>
 #include <utility>
 
 #include "client/types/errors.h"
@@ -15,9 +16,9 @@ constexpr int kDeliveriesPerTurn = 64;
 // A page up to this size is copied for each stream, even while memory is scarce.
 constexpr std::size_t kSmallPageBytes = 4 << 10;
 
-std::size_t PageBytes(const ChangePage& page) {
+std::size_t BytesOfChanges(const std::vector<KeyChange>& changes) {
   std::size_t bytes = 0;
-  for (const KeyChange& change : page.changes) {
+  for (const KeyChange& change : changes) {
     bytes += sizeof(change) + change.key.size() + change.value.size();
     if (change.previous) bytes += change.previous->size();
   }
@@ -43,6 +44,23 @@ tl::unexpected<Error> NoRoomForEvents(const memory::Account& account, std::size_
       ErrorCode::kOverloaded, ErrorClass::kNotExecuted,
       "this node holds too many events that other readers have not received (--memory)"));
 }
+
+// The parts of a large write, while the client collects them into one page.
+struct ArrivingWrite {
+  void Add(const std::vector<KeyChange>& part, const std::vector<WatchHub::Reader>& readers) {
+    bytes += BytesOfChanges(part);
+    charge = {};
+    charge = memory::Charge(AccountWithRoom(readers, bytes), bytes);
+    if (charge.account() != nullptr) return;
+    refusal = NoRoomForEvents(*readers.front().account, bytes);
+    cancellation.Cancel();
+  }
+
+  const Cancellation cancellation = Cancellation::Make();
+  std::size_t bytes = 0;
+  memory::Charge charge;
+  std::optional<Result<ChangePage>> refusal;
+};
 
 // Pages with the same identity have the same change events, because a log index and a key determine
 // the value.
@@ -112,10 +130,20 @@ void WatchHub::Next(const Range& range, const WatchOptions& options, Reader read
           options.quiet.count(), options.max_age.count(), range.first, range.last));
   request->second.push_back(std::move(reader));
   if (!is_new) return;
+  const auto arriving = std::make_shared<ArrivingWrite>();
+  WatchOptions charged = options;
+  charged.cancellation = arriving->cancellation;
+  charged.on_part = [weak = weak_from_this(), entry = request, arriving](const auto& part) {
+    if (!weak.expired() && !arriving->refusal) arriving->Add(part, entry->second);
+  };
   client_.AsyncNextChanges(
-      range, options, [weak = weak_from_this(), entry = request](const Result<ChangePage>& page) {
+      range, charged,
+      [weak = weak_from_this(), entry = request, arriving](const Result<ChangePage>& page) {
+        arriving->charge = {};
         const auto self = weak.lock();
-        if (self != nullptr) self->Enqueue(page, std::move(self->waiting_.extract(entry).mapped()));
+        if (self == nullptr) return;
+        const std::optional<Result<ChangePage>>& refusal = arriving->refusal;
+        self->Enqueue(refusal ? *refusal : page, std::move(self->waiting_.extract(entry).mapped()));
       });
 }
 
@@ -128,7 +156,7 @@ Result<EventBatch> WatchHub::Format(const Result<ChangePage>& page,
                                     const std::vector<Reader>& readers) {
   if (!page) return tl::make_unexpected(page.error());
   EventBatch batch{.chunk = {}, .next = page->next, .certificate = page->certificate};
-  if (PageBytes(*page) <= kSmallPageBytes) {
+  if (BytesOfChanges(page->changes) <= kSmallPageBytes) {
     batch.chunk.bytes = ChangeEvents(*page) + CompleteEvent(*page);
     return batch;
   }
@@ -145,7 +173,7 @@ Result<std::shared_ptr<const std::string>> WatchHub::FormatLarge(
   std::shared_ptr<const LargeEvents> events = last_large_.lock();
   if (events == nullptr || events->identity() != identity) {
     const memory::Account& any = *readers.front().account;
-    std::size_t bytes = PageBytes(page);
+    std::size_t bytes = BytesOfChanges(page.changes);
     if (AccountWithRoom(readers, bytes) == nullptr) return NoRoomForEvents(any, bytes);
     std::string text = ChangeEvents(page);  // up to six times as large, because of escapes
     bytes = identity.size() + text.size();

@@ -139,7 +139,8 @@ void HttpServer::ForEachConnection(const std::function<void(PortConnection&)>& v
 void HttpServer::Sweep() {
   const auto now = PortConnection::Clock::now();
   ForEachConnection([now](PortConnection& connection) { connection.Sweep(now); });
-  if (load_.requests >= request_limit_ || load_.connections >= connection_limit_) {
+  const bool requests_full = !profile_.max_connections && load_.requests >= request_limit_;
+  if (requests_full || load_.connections >= connection_limit_) {
     ForEachConnection([now](PortConnection& connection) { connection.CloseIfStalled(now); });
   }
   ReclaimMemory(now);
