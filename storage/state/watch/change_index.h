@@ -1,11 +1,12 @@
-// Finds the changes of a narrow key range in a ChangeLog with one search per block. A watcher that
-// is far behind therefore does not examine the changes of all other keys.
+// Finds the changes of a narrow key range in a ChangeLog with a few dozen binary searches. A
+// watcher that is far behind therefore does not examine the changes of all other keys.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <memory>
-#include <unordered_map>
+#include <utility>
 #include <vector>
 
 #include "raft/types.h"
@@ -15,8 +16,8 @@ namespace quorate::storage {
 
 class PageBuilder;
 
-// A full block is sorted when a watcher first needs it, which takes two bytes per change. Writes
-// pay nothing. Not thread-safe.
+// A run is an aligned group of full blocks. It is sorted by key when a watcher first needs it,
+// which takes four bytes per change. Writes pay nothing. Not thread-safe.
 class ChangeIndex {
  public:
   // Offers the changes in (after, through] to `builder` until its page ends, but may leave out
@@ -25,18 +26,22 @@ class ChangeIndex {
 
  private:
   using BlockPtr = std::shared_ptr<const ChangeLog::Block>;
-  using Offsets = std::vector<std::uint16_t>;
-  struct SortedBlock {
-    std::weak_ptr<const ChangeLog::Block> block;
-    Offsets by_key;
+  // The block within a run, and the offset within that block. The order is that of the log.
+  using Place = std::uint32_t;
+  struct Run {
+    std::vector<std::weak_ptr<const ChangeLog::Block>> blocks;
+    std::vector<Place> by_key;
   };
 
-  const Offsets& Sorted(const BlockPtr& block, PageBuilder& builder);
-  const Offsets& Search(const BlockPtr& block, PageBuilder& builder);
+  static std::size_t RunLengthAt(const ChangeLog& log, raft::Index after, std::uint64_t number);
+  static KeyChange ReadAt(const std::vector<BlockPtr>& blocks, Place place);
+  static Run Sort(const std::vector<BlockPtr>& blocks);
+  static std::vector<Place> Search(const Run& run, const std::vector<BlockPtr>& blocks,
+                                   const PageBuilder& builder);
+  const Run* Load(const ChangeLog& log, std::size_t length, std::vector<BlockPtr>& blocks,
+                  PageBuilder& builder);
 
-  std::unordered_map<std::uint64_t, SortedBlock> sorted_;  // by the number of the block
-  std::size_t size_after_sweep_ = 0;
-  Offsets found_;  // the result of Search()
+  std::map<std::pair<std::uint64_t, std::size_t>, Run> runs_;  // by first block and length
 };
 
 }  // namespace quorate::storage

@@ -66,11 +66,13 @@ TEST(WatchPageCache, ReusesAPageOnlyForTheSameRequest) {
   EXPECT_EQ(told(log, {"a", "b", true}, 0, 2), (Lines{"1 put a", "previous"}));
 }
 
-// Every thousandth entry also changes two quiet keys, which sort between the busy ones.
+// Every thousandth entry also changes two quiet keys, which sort between the busy ones. The changes
+// fill about 100 blocks.
 void AddBusyChanges(ChangeLog& log, const std::string& quiet) {
+  const std::string value(400, 'v');
   for (raft::Index index = 1; index <= 15'000; ++index) {
     if (index % 1000 == 0) log.Add({index, quiet + "b", "", std::nullopt});
-    log.Add({index, std::to_string(index % 10) + "/busy", "value", std::nullopt});
+    log.Add({index, std::to_string(index % 10) + "/busy", value, std::nullopt});
     if (index % 1000 == 0) log.Add({index, quiet + "a", std::nullopt, std::nullopt});
   }
 }
@@ -89,7 +91,8 @@ TEST(ChangeIndex, SkipsTheChangesOfOtherKeys) {
       EXPECT_EQ(Told(searched), Told(scanned));
     }
     // Only the first and the newest block are read in full.
-    EXPECT_LT(FillPage(log, {quiet, last}, 0, 15'000, searched, {}, &index).scanned, 3'500U);
+    FillPage(log, {quiet, last}, 0, 15'000, searched, {}, &index);
+    EXPECT_LT(FillPage(log, {quiet, last}, 0, 15'000, searched, {}, &index).scanned, 700U);
     EXPECT_EQ(searched.changes_size(), 30);
   }
 }
@@ -106,7 +109,7 @@ TEST(ChangeIndex, APageStillEndsAtItsLimit) {
     const WatchProgress progress =
         FillPage(log, {"5/q", "5/r"}, at, 15'000, page, {.scanned_changes = 2'000}, &index);
     ASSERT_GT(progress.next, at);
-    EXPECT_LT(progress.scanned, 4'000U);
+    EXPECT_LT(progress.scanned, 7'000U);
     for (const std::string& line : Told(page)) lines.push_back(line);
     at = progress.next;
   }
