@@ -278,6 +278,7 @@ TEST(ClientOutcome, ARejectedHandshakeKeepsItsCause) {
   wire::Error denied;
   denied.set_code(wire::DENIED);
   denied.set_cause(wire::CAUSE_PASSWORD_REQUIRED);
+  denied.set_message("any text");
   const FakeNode node({.hello_error = denied}, nullptr);
   Client client(At({node.address()}));
   const auto put = client.Put("k", "v");
