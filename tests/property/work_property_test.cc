@@ -120,11 +120,13 @@ class BurstRun {
 };
 
 TEST(WorkProperty, BurstsAtTheLimitsStayWithinTheirBoundsAndHarmNoOtherUser) {
-  for (std::uint64_t seed = 1; seed <= 3; ++seed) {
+  std::map<std::string, int> reached;
+  for (std::uint64_t seed = 1; seed <= 8; ++seed) {
     const BurstRun run(raft::kFeatureVersion, seed);
     EXPECT_EQ(run.findings(), Findings()) << "seed " << seed;
-    for (const auto& [situation, count] : run.situations()) EXPECT_GT(count, 0) << situation;
+    for (const auto& [situation, count] : run.situations()) reached[situation] += count;
   }
+  for (const auto& [situation, count] : reached) EXPECT_GT(count, 3) << situation;
 }
 
 TEST(WorkProperty, EveryKindOfCommandStaysWithinItsBound) {

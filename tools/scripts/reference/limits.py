@@ -54,6 +54,8 @@ SECTIONS = {
         Limit("Keys and values in the reply to a multi-get", WIRE, "kMaxMultiGetBytes", size,
               "`TOO_LARGE`, unless the largest value accounts for all but 256 KiB"),
         Limit("Keys deleted by one range-delete command", WIRE, "kMaxDeleteRangeKeys", count, "Another command continues"),
+        Limit("Bytes after which a step of a range delete, of expiry or of a session's end stops", "storage/state/work.h",
+              "kMaxStepBytes", size, "Another command continues"),
         Limit("Keys in a page of a scan", SCAN, "kMaxPageItems", count, "The next page continues"),
         Limit("Shortest TTL of a key", WIRE, "kMinKeyTtlUs", microseconds, "`INVALID`"),
         Limit("Longest TTL of a key", WIRE, "kMaxKeyTtlUs", microseconds, "`INVALID`"),
