@@ -285,13 +285,16 @@ void CommandGenerator::AddSession(wire::Command& command) {
 void CommandGenerator::AddOpening(wire::Command& command) {
   command.mutable_opening()->set_ttl_us(Number(OneOf({wire::kMinSessionTtlUs, 5 * kSecondUs})));
   command.mutable_opening()->set_token(OpeningToken());
+  // Only the session's own user gets the first answer again.
+  for (const auto& [id, session] : model_.sessions()) {
+    if (session.token == command.opening().token() && !OneIn(4)) command.set_user(session.user);
+  }
 }
 
 // There are few tokens, so that cancelled ones recur.
 std::string CommandGenerator::OpeningToken() {
-  const auto session = model_.sessions().find(SessionId());
-  if (session != model_.sessions().end() && !session->second.token.empty() && OneIn(2)) {
-    return session->second.token;
+  for (const auto& [id, session] : model_.sessions()) {
+    if (!session.token.empty() && OneIn(2)) return session.token;
   }
   const std::size_t size = OneIn(30) ? Below(20) : wire::kOpeningTokenBytes;
   std::string token(size, static_cast<char>(Below(256)));

@@ -56,17 +56,34 @@ std::optional<WriteScheduler::Ticket> WriteScheduler::Next() {
   return std::nullopt;
 }
 
-void WriteScheduler::SetTime(raft::Time now) {
+void WriteScheduler::SetTime(raft::Time now, bool flushing) {
   now_ = now;
-  while (!resting_.empty() && resting_.begin()->first <= now) {
-    const Queues::iterator queue = resting_.extract(resting_.begin()).mapped();
-    --queue->second.rests;
-    Update(queue);
+  const raft::Time over = flushing ? now - kMaxFlushWait : now;
+  while (!resting_.empty() && resting_.begin()->first <= over) {
+    Queue& rested = resting_.extract(resting_.begin()).mapped()->second;
+    --rested.rests;
+    if (rested.user != nullptr) --rested.user->rests;
+    for (auto queue = queues_.begin(); queue != queues_.end();) Update(queue++);
   }
 }
 
+// A rest that is overdue waits for a flush, which wakes nobody.
 raft::Time WriteScheduler::NextDeadline() const {
-  return resting_.empty() ? raft::Time::max() : resting_.begin()->first;
+  constexpr raft::Duration kFlushPollInterval = std::chrono::milliseconds(20);
+  if (resting_.empty()) return raft::Time::max();
+  const raft::Time end = resting_.begin()->first;
+  return end <= now_ ? now_ + kFlushPollInterval : end;
+}
+
+void WriteScheduler::StartRest(Queues::iterator queue, raft::Duration duration) {
+  resting_.emplace(now_ + std::min(duration, kMaxRest), queue);
+  ++queue->second.rests;
+  if (queue->second.user != nullptr) ++queue->second.user->rests;
+  std::erase_if(classes_.at(kLargeClass).ready, [](const auto& entry) {
+    Queue& waiting = entry.second->second;
+    waiting.ready = !MustRest(waiting, waiting.writes.front());
+    return !waiting.ready;
+  });
 }
 
 std::optional<std::string> WriteScheduler::Finish(Ticket ticket, std::uint64_t counted_cost) {
@@ -83,15 +100,7 @@ std::optional<std::string> WriteScheduler::Finish(Ticket ticket, std::uint64_t c
     std::erase_if(demoted_until_, [this](const auto& entry) { return entry.second <= now_; });
     demoted_until_[queue->first.user] = now_ + kDemotionTime;
   }
-  if (counted_cost >= kRestCost) {
-    resting_.emplace(now_ + std::min(now_ - since, kMaxRest), queue);
-    ++state.rests;
-  }
-  if (state.ready && MustRest(state, state.writes.front())) {
-    std::erase_if(classes_.at(kLargeClass).ready,
-                  [&state](const auto& entry) { return &entry.second->second == &state; });
-    state.ready = false;
-  }
+  if (counted_cost >= kRestCost) StartRest(queue, now_ - since);
   std::optional<std::string> user = queue->first.user;
   Update(queue);
   return user;
@@ -121,7 +130,7 @@ bool WriteScheduler::Fits(const Queue& queue, const Write& write) const {
 
 bool WriteScheduler::MustRest(const Queue& queue, const Write& write) {
   if (queue.trusted && queue.running >= kMaxTrustedWrites) return true;
-  return queue.rests > 0 && write.type == kLargeClass;
+  return write.type == kLargeClass && (queue.user != nullptr ? queue.user->rests : queue.rests) > 0;
 }
 
 void WriteScheduler::Start(Queues::iterator queue, Write write) {

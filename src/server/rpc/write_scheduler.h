@@ -41,11 +41,13 @@ class WriteScheduler {
   static constexpr std::uint64_t kCautionCost = 1'000;
   static constexpr raft::Duration kCautionTime = std::chrono::minutes(1);
 
-  // After a write whose counted cost reached kRestCost, the sender's next large write waits for as
-  // long as that one took, up to kMaxRest. Others get several turns meanwhile, and flushes catch
-  // up.
-  static constexpr std::uint64_t kRestCost = 256'000;
+  // After a write whose counted cost reached kRestCost, the next large write of its user waits for
+  // as long as that one took, up to kMaxRest. Others get several turns meanwhile.
+  static constexpr std::uint64_t kRestCost = 128'000;
   static constexpr raft::Duration kMaxRest = std::chrono::seconds(1);
+  // A rest lasts up to this much longer while the write is being flushed. Another such write would
+  // block the applier until the flush ends.
+  static constexpr raft::Duration kMaxFlushWait = std::chrono::seconds(5);
 
   // The keep-alive of a lease may have to check the lease's keys, but that rarely takes long. Such
   // writes are trusted: their cost omits the check, and a user may have kMaxTrustedWrites in the
@@ -73,7 +75,7 @@ class WriteScheduler {
   // Returns a queued write that may enter the log now.
   std::optional<Ticket> Next();
   // Ends the rests and the caution whose time is over. Call it before Next().
-  void SetTime(raft::Time now);
+  void SetTime(raft::Time now, bool flushing = false);
   // The end of the next rest.
   raft::Time NextDeadline() const;
   // Records that a started write was executed, rejected or dropped. Returns its user, if the ticket
@@ -94,6 +96,7 @@ class WriteScheduler {
   struct User {
     Turns turns{};
     std::size_t queues = 0;
+    std::size_t rests = 0;  // of all those queues
   };
   struct Queue {
     std::list<Write> writes;
@@ -122,6 +125,7 @@ class WriteScheduler {
   std::uint64_t ChargeFor(const Write& write) const;
   bool Fits(const Queue& queue, const Write& write) const;
   static bool MustRest(const Queue& queue, const Write& write);
+  void StartRest(Queues::iterator queue, raft::Duration duration);
   void Start(Queues::iterator queue, Write write);
   // Lets the queue's first write wait for its turn, or removes a queue that is no longer needed.
   void Update(Queues::iterator queue);

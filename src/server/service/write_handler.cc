@@ -35,6 +35,7 @@ namespace {
 // Includes writes whose deadline has passed, until their turn comes.
 constexpr std::size_t kMaxQueuedWrites = 1 << 20;
 constexpr std::size_t kShortResultBytes = 16 << 10;
+constexpr std::uint64_t kBulkWriteBytes = 16 << 20;
 // What every log entry costs, in the unit of CostOf().
 constexpr std::uint64_t kEntryCost = 8;
 // A put up to this cost is not scheduled. Its work is proportional to its size, so the limits on
@@ -220,9 +221,14 @@ void WriteHandler::OnPass() {
     scheduler_.FinishAll();
     sessions_.Clear();
   }
-  scheduler_.SetTime(BootTime());
+  UpdateSchedulerTime();
   if (term != 0) history_ = deps_.replica.state().history();
   ProposeQueued();
+}
+
+void WriteHandler::UpdateSchedulerTime() {
+  if (bulk_write_ != 0 && deps_.replica.state().flushed().index >= bulk_write_) bulk_write_ = 0;
+  scheduler_.SetTime(BootTime(), /*flushing=*/bulk_write_ != 0);
 }
 
 void WriteHandler::ProposeQueued() {
@@ -271,7 +277,8 @@ void WriteHandler::Account(std::uint64_t ticket, const PendingRequest* pending,
   const storage::Work& work = result.applied.work;
   deps_.metrics.write_rows += work.rows_read + work.rows_written;
   sessions_.OnFinished(ticket, result.status == WriteStatus::kApplied ? &result.applied : nullptr);
-  if (CostOf(work) >= WriteScheduler::kCautionCost) scheduler_.SetTime(BootTime());
+  if (work.bytes_written >= kBulkWriteBytes) bulk_write_ = result.applied.index;
+  if (CostOf(work) >= WriteScheduler::kCautionCost) UpdateSchedulerTime();
   const std::optional<std::string> user = scheduler_.Finish(ticket, CostOf(work));
   if (!user || user->empty()) return;
   const std::uint64_t paid = pending == nullptr ? 0 : pending->request.bytes;

@@ -65,6 +65,7 @@ class WriteHandler {
   Cost DeclaredCost(const PendingRequest& pending, std::size_t encoded_bytes,
                     const storage::AccessPolicy* access);
   void Account(std::uint64_t ticket, const PendingRequest* pending, const WriteResult& result);
+  void UpdateSchedulerTime();
   void ProposeQueued();
   void Propose(const PendingRequest& pending, const wire::Command& command,
                std::string_view encoded);
@@ -84,6 +85,8 @@ class WriteHandler {
   bool proposed_access_ = false;
   WriteScheduler scheduler_;
   SessionTracker sessions_;
+  raft::Index bulk_write_ =
+      0;  // the latest write that filled much of a memtable, until it is flushed
   raft::Term leading_term_ = 0;     // as of the last pass, or 0 if this node did not lead
   storage::HistoryStatus history_;  // as of the last pass in which this node led
 };

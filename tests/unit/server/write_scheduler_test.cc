@@ -184,6 +184,19 @@ TEST(WriteScheduler, ASenderRestsAfterAVeryLargeWrite) {
   EXPECT_EQ(StartAll(scheduler), Tickets{2});
 }
 
+TEST(WriteScheduler, AllConnectionsOfAUserRestUntilItsVeryLargeWriteIsFlushed) {
+  WriteScheduler scheduler;
+  scheduler.SetTime(kStart);
+  EXPECT_TRUE(scheduler.Add({.connection = 1, .user = "guest"}, 1, kHeavy, kLarge));
+  EXPECT_FALSE(scheduler.Add({.connection = 2, .user = "guest"}, 2, kHeavy, kLarge));
+  scheduler.Finish(1, WriteScheduler::kRestCost);
+  scheduler.SetTime(kStart + WriteScheduler::kMaxRest, /*flushing=*/true);
+  EXPECT_EQ(StartAll(scheduler), Tickets{});
+  EXPECT_TRUE(scheduler.Add({.connection = 1, .user = "guest"}, 3, kRewrite, kSmall));
+  scheduler.SetTime(kStart + WriteScheduler::kMaxFlushWait, /*flushing=*/true);
+  EXPECT_EQ(StartAll(scheduler), Tickets{2});
+}
+
 TEST(TouchedBytes, DelayAUserByAtMostOneSecondButNotItsKeepAlives) {
   constexpr raft::Time kNow = std::chrono::hours(1);
   wire::User user;
