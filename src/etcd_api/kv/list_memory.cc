@@ -5,8 +5,10 @@
 namespace quorate::etcd_api::kv {
 
 bool ListMemory::TryResize(std::size_t bytes) {
+  if (bytes > std::max(bytes_, reserved_) && !owns_restart_ && !OthersLeaveRoom(bytes))
+    return false;
   if (!charge_.TryResize(std::max(bytes, reserved_))) return false;
-  bytes_ = bytes;
+  SetBytes(bytes);
   return true;
 }
 
@@ -15,18 +17,30 @@ bool ListMemory::TryResize(std::size_t bytes) {
 bool ListMemory::TryRestart(std::size_t bytes) {
   const bool large = bytes >= kLargeBytes;
   const std::size_t margin = large ? bytes / memory::Account::kConnectionFactor : 0;
-  if ((large && restarted_) || !charge_.account()->HasRoom(bytes - bytes_ + margin)) return false;
-  if (large) restarted_ = owns_restart_ = true;
+  if ((large && shared_.restarted) || !OthersLeaveRoom(bytes)) return false;
+  if (!charge_.account()->HasRoom(bytes - bytes_ + margin)) return false;
+  if (large) shared_.restarted = owns_restart_ = true;
   reserved_ = bytes;
   charge_.Resize(bytes);
   return true;
 }
 
 void ListMemory::Settle(std::size_t bytes) {
-  if (std::exchange(owns_restart_, false)) restarted_ = false;
+  if (std::exchange(owns_restart_, false)) shared_.restarted = false;
   reserved_ = 0;
-  bytes_ = bytes;
+  SetBytes(bytes);
   charge_.Resize(bytes);
+}
+
+bool ListMemory::OthersLeaveRoom(std::size_t bytes) const {
+  if (bytes <= memory::Account::kSmallConnectionBytes) return true;
+  const memory::Account& account = *charge_.account();
+  return shared_.bytes - bytes_ <= account.pool().limit(account.port()) / 2;
+}
+
+void ListMemory::SetBytes(std::size_t bytes) {
+  shared_.bytes = shared_.bytes - bytes_ + bytes;
+  bytes_ = bytes;
 }
 
 }  // namespace quorate::etcd_api::kv

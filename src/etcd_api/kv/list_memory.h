@@ -4,6 +4,9 @@
 // again when there is room for as much as it had reached. Large responses do so one at a time,
 // because they would otherwise displace each other for ever. None of them waits for a reader
 // meanwhile.
+//
+// Responses together stop growing at about half of the pool. Their pages need memory at the client
+// port, so responses that filled the pool would all wait for each other.
 #pragma once
 
 #include <cstddef>
@@ -18,14 +21,18 @@ class ListMemory {
  public:
   static constexpr std::size_t kLargeBytes = std::size_t{2} << 20;
 
-  // `restarted` is shared by all responses, and must outlive them. It is true while a large one is
-  // being collected again.
-  ListMemory(std::shared_ptr<memory::Account> account, bool& restarted)
-      : charge_(std::move(account)), restarted_(restarted) {}
+  // What all responses share. It must outlive them.
+  struct Shared {
+    bool restarted = false;  // a large response is being collected again
+    std::size_t bytes = 0;   // that all responses have collected
+  };
+
+  ListMemory(std::shared_ptr<memory::Account> account, Shared& shared)
+      : charge_(std::move(account)), shared_(shared) {}
   ListMemory(ListMemory&&) = delete;
   ~ListMemory() { Settle(0); }
 
-  // Returns false, and changes nothing, if the account has no room.
+  // Returns false, and changes nothing, if there is no room.
   [[nodiscard]] bool TryResize(std::size_t bytes);
   // Reserves `bytes` for another attempt.
   [[nodiscard]] bool TryRestart(std::size_t bytes);
@@ -35,8 +42,11 @@ class ListMemory {
   std::size_t bytes() const { return bytes_; }
 
  private:
+  bool OthersLeaveRoom(std::size_t bytes) const;
+  void SetBytes(std::size_t bytes);
+
   memory::Charge charge_;
-  bool& restarted_;
+  Shared& shared_;
   bool owns_restart_ = false;
   std::size_t bytes_ = 0;
   std::size_t reserved_ = 0;

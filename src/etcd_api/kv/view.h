@@ -25,7 +25,7 @@ struct Lists {
   // The first page of a list is small, and does not wait for the later pages of other lists.
   const std::shared_ptr<PageQueue> first_pages = std::make_shared<PageQueue>(7);
   const std::shared_ptr<PageQueue> later_pages = std::make_shared<PageQueue>(2);
-  bool restarted = false;  // for ListMemory
+  ListMemory::Shared memory;
   CountCache counts;
   OwnWrites own_writes;
 };
@@ -35,7 +35,7 @@ struct View {
   View(ExchangePtr call, ListsPtr shared)
       : exchange(std::move(call)),
         lists(std::move(shared)),
-        memory(exchange->call->memory(), lists->restarted) {}
+        memory(exchange->call->memory(), lists->memory) {}
 
   const ExchangePtr exchange;
   const ListsPtr lists;

@@ -120,10 +120,10 @@ TEST(KvListMemory, LargeResponsesStartAgainOneAtATime) {
   constexpr std::size_t kMiB = 1 << 20;
   const auto pool = std::make_shared<memory::Pool>(64 * kMiB);
   const auto account = [&] { return std::make_shared<memory::Account>(pool, memory::Port::kEtcd); };
-  bool restarted = false;
-  ListMemory first(account(), restarted);
-  ListMemory second(account(), restarted);
-  ListMemory small(account(), restarted);
+  ListMemory::Shared shared;
+  ListMemory first(account(), shared);
+  ListMemory second(account(), shared);
+  ListMemory small(account(), shared);
   EXPECT_TRUE(first.TryResize(36 * kMiB));
   EXPECT_FALSE(first.TryResize(40 * kMiB));
   EXPECT_FALSE(second.TryRestart(16 * kMiB));
@@ -135,6 +135,24 @@ TEST(KvListMemory, LargeResponsesStartAgainOneAtATime) {
   EXPECT_TRUE(small.TryRestart(kMiB));
   second.Settle(kMiB);
   EXPECT_TRUE(first.TryRestart(4 * kMiB));
+}
+
+TEST(KvListMemory, ManyResponsesLeaveRoomForTheirPages) {
+  constexpr std::size_t kMiB = 1 << 20;
+  const auto pool = std::make_shared<memory::Pool>(64 * kMiB);
+  ListMemory::Shared shared;
+  std::vector<std::unique_ptr<ListMemory>> lists;
+  for (int i = 0; i < 64; ++i) {
+    lists.push_back(std::make_unique<ListMemory>(
+        std::make_shared<memory::Account>(pool, memory::Port::kEtcd), shared));
+    EXPECT_EQ(lists.back()->TryResize(kMiB), i <= 32) << i;
+  }
+  EXPECT_FALSE(lists.back()->TryRestart(kMiB));
+  EXPECT_TRUE(lists.back()->TryResize(1000));
+  lists.erase(lists.begin(), lists.begin() + 2);
+  EXPECT_TRUE(lists.back()->TryRestart(kMiB));
+  lists.clear();
+  EXPECT_EQ(shared.bytes, 0U);
 }
 
 TEST(KvCollector, SortsAndReleasesItsRecordsInSteps) {
