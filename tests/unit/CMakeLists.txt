@@ -18,7 +18,7 @@ target_link_libraries(fake_node PUBLIC quorate_client quorate_proto GTest::gtest
 quorate_optimize(0 fake_node)
 set(NETWORK_HEADERS <client/proto/wire.pb.h> <quorate/client.h> <boost/asio/ip/tcp.hpp> <boost/asio/steady_timer.hpp>)
 
-quorate_unit_tests(base LIBRARIES quorate_raft quorate_flags quorate_format quorate_proto)
+quorate_unit_tests(base LIBRARIES quorate_raft quorate_flags quorate_format quorate_memory quorate_proto)
 quorate_unit_tests(raft LIBRARIES quorate_raft)
 quorate_unit_tests(log LIBRARIES memory_file_system quorate_log)
 quorate_unit_tests(state LIBRARIES quorate_state quorate_proto quorate_tools RocksDB::rocksdb SEPARATE storage_database_disk_test)
