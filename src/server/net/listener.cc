@@ -51,6 +51,7 @@ storage::Result<std::unique_ptr<Listener>> Listener::Bind(boost::asio::io_contex
 storage::Status Listener::Start(Accepted accepted) {
   boost::system::error_code error;
   acceptor_.listen(boost::asio::socket_base::max_listen_connections, error);
+  if (!error) acceptor_.non_blocking(true, error);
   if (error) {
     return CannotListen({bound_.address().to_string(), bound_.port()}, "address", error);
   }
@@ -65,11 +66,23 @@ void Listener::Stop() {
   retry_.cancel();
 }
 
+// With one connection per turn of a busy thread, a burst of connections would delay later ones.
+void Listener::AcceptWaiting() {
+  constexpr int kMaxBatch = 64;
+  for (int accepted = 1; accepted < kMaxBatch; ++accepted) {
+    boost::system::error_code error;
+    Tcp::socket socket = acceptor_.accept(error);
+    if (error) return;
+    accepted_(std::move(socket));
+  }
+}
+
 void Listener::AcceptNext() {
   acceptor_.async_accept([this](const boost::system::error_code& error, Tcp::socket socket) {
     if (!acceptor_.is_open() || error == boost::asio::error::operation_aborted) return;
     if (!error) {
       accepted_(std::move(socket));
+      AcceptWaiting();
       return AcceptNext();
     }
     // Out of descriptors or memory: accepting again at once would spin.

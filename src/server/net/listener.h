@@ -33,6 +33,7 @@ class Listener {
   Listener(boost::asio::io_context& io, const boost::asio::ip::tcp::endpoint& endpoint)
       : acceptor_(io), retry_(io), bound_(endpoint) {}
   void AcceptNext();
+  void AcceptWaiting();
 
   boost::asio::ip::tcp::acceptor acceptor_;
   boost::asio::steady_timer retry_;
