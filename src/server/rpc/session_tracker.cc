@@ -41,6 +41,7 @@ SessionFacts SessionTracker::OnAdmitted(const wire::Command& command, std::uint6
   if (!command.has_session()) return {};
   const wire::SessionRef& ref = command.session();
   Seen& seen = Record(user, ref.id());
+  if (std::exchange(seen.failures, failures_) != failures_) seen.acked_below = 0;
   const SessionFacts facts{
       .may_be_retry = ref.seq() <= Known(user, ref.id()).highest_seq,
       .acknowledged =
@@ -52,6 +53,10 @@ SessionFacts SessionTracker::OnAdmitted(const wire::Command& command, std::uint6
 }
 
 void SessionTracker::OnFinished(std::uint64_t ticket, const storage::Applied* applied) {
+  if (applied == nullptr || applied->outcome == storage::Outcome::kRejected ||
+      applied->outcome == storage::Outcome::kSessionExpired) {
+    ++failures_;
+  }
   if (opening_.empty()) return;
   const auto opening = opening_.extract(ticket);
   if (opening.empty() || applied == nullptr || applied->repeated ||

@@ -37,6 +37,7 @@ class SessionTracker {
   struct Seen {
     std::uint64_t highest_seq = 0;
     std::uint64_t acked_below = 0;
+    std::uint64_t failures = 0;  // failures_ when `acked_below` was set
     std::uint64_t attached_keys = 0;
     std::uint64_t token_hash = 0;  // of the opening write, or 0
     bool opened_here = false;      // so `attached_keys` misses none
@@ -57,6 +58,8 @@ class SessionTracker {
   std::map<std::string, Table, std::less<>> by_user_;
   std::size_t records_ = 0;
   std::unordered_map<std::uint64_t, Opening> opening_;  // by ticket
+  // Counts the writes whose acknowledgement may have had no effect, so that a later one has it.
+  std::uint64_t failures_ = 0;
 };
 
 }  // namespace quorate::server

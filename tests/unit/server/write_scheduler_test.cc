@@ -68,6 +68,8 @@ TEST(SessionTracker, OnlyRisingSeqsAreCertainlyNew) {
   EXPECT_FALSE(admit(8, 1).may_be_retry);
   EXPECT_EQ(admit(7, 4, 3).acknowledged, 3);
   EXPECT_EQ(admit(7, 5, 4).acknowledged, 1);
+  tracker.OnFinished(1, nullptr);
+  EXPECT_EQ(admit(7, 6, 4).acknowledged, 4);
 }
 
 TEST(SessionTracker, ACloseIsSmallOnlyIfThisLeaderSawAllWritesOfTheSession) {
