@@ -123,7 +123,8 @@ class WithoutHistory(FullDatabase):
         self.commit({"transaction": {"then": [{"delete": {"key": "k/lock"}}]},
                      "session": {"id": session, "seq": 200, "acked_below": 200}})
         self.cluster.administer("del", "--prefix", "k/")
-        if self.history:
+        if self.history:  # The first floor may be the index of the delete, whose changes are then kept.
+            self.cluster.administer("history", "compact")
             self.cluster.administer("history", "compact")
         wait_until(lambda: self.send({"put": {"key": "k/new"}})[0].ok, 60, self.cluster.logs, interval=0.2)
 
