@@ -7,7 +7,7 @@
 
 namespace quorate {
 
-inline constexpr std::string_view kAuthenticationRequired = "authentication required";
-inline constexpr std::string_view kAuthenticationFailed = "authentication failed";
+inline constexpr std::string_view kAuthenticationRequiredText = "authentication required";
+inline constexpr std::string_view kAuthenticationFailedText = "authentication failed";
 
 }  // namespace quorate

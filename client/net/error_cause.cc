@@ -17,8 +17,8 @@ struct OlderMessage {
 };
 
 constexpr OlderMessage kOlderMessages[] = {
-    {wire::DENIED, kAuthenticationRequired, ErrorCause::kAuthenticationRequired},
-    {wire::DENIED, kAuthenticationFailed, ErrorCause::kAuthenticationFailed},
+    {wire::DENIED, kAuthenticationRequiredText, ErrorCause::kAuthenticationRequired},
+    {wire::DENIED, kAuthenticationFailedText, ErrorCause::kAuthenticationFailed},
     {wire::INVALID, "duplicate key", ErrorCause::kDuplicateKey},
     {wire::TOO_MANY, "(--max-connections)", ErrorCause::kConnectionLimit},
 };

@@ -38,7 +38,7 @@ Validation<wire::Error> ValidateTokenKey(const wire::User* user, const std::stri
       MakeError(wire::DENIED, wire::CAUSE_AUTHENTICATION_FAILED,
                 fmt::format("{} for user {}: the password was changed or the user was deleted "
                             "after the token was issued",
-                            kAuthenticationFailed, name)));
+                            kAuthenticationFailedText, name)));
 }
 
 }  // namespace

@@ -196,19 +196,19 @@ wire::Error Authorizer::DeniedError(const Request& request, const AccessPolicy& 
   if (user.empty()) {
     return MakeError(wire::DENIED, wire::CAUSE_AUTHENTICATION_REQUIRED,
                      fmt::format("{}: present a client certificate, or a user name and password",
-                                 kAuthenticationRequired));
+                                 kAuthenticationRequiredText));
   }
   if (HasOutdatedPassword(*request.client, access)) {
     return MakeError(wire::DENIED, wire::CAUSE_AUTHENTICATION_FAILED,
                      fmt::format("{} for user {}: the password was changed or the user was "
                                  "deleted. Reconnect with the current password",
-                                 kAuthenticationFailed, user));
+                                 kAuthenticationFailedText, user));
   }
   if (!access.HasUser(user)) {
     return MakeError(wire::DENIED, wire::CAUSE_AUTHENTICATION_REQUIRED,
                      fmt::format("{}: the certificate's name {} is not a user. Send a user name "
                                  "and password, or ask an administrator to create the user",
-                                 kAuthenticationRequired, user));
+                                 kAuthenticationRequiredText, user));
   }
   return MakeError(
       wire::DENIED,

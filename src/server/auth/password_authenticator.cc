@@ -19,13 +19,13 @@ wire::Error LockedOutError(const std::string& user, const std::string& host) {
   return MakeError(
       wire::DENIED, wire::CAUSE_AUTHENTICATION_FAILED,
       fmt::format("{}: {} failed authentication attempts for user {} from {}. Retry in a minute",
-                  kAuthenticationFailed, GuessLimiter::kMaxGuesses, user, host));
+                  kAuthenticationFailedText, GuessLimiter::kMaxGuesses, user, host));
 }
 
 wire::Error WrongPasswordError(const std::string& user) {
-  return MakeError(
-      wire::DENIED, wire::CAUSE_AUTHENTICATION_FAILED,
-      fmt::format("{} for user {}: unknown user or wrong password", kAuthenticationFailed, user));
+  return MakeError(wire::DENIED, wire::CAUSE_AUTHENTICATION_FAILED,
+                   fmt::format("{} for user {}: unknown user or wrong password",
+                               kAuthenticationFailedText, user));
 }
 
 wire::Error TooManyPasswordsError() {
