@@ -87,6 +87,8 @@ class Execution : public std::enable_shared_from_this<Execution> {
   std::vector<Checkpoint> checkpoints_;
   std::uint64_t tail_count_ = 0;  // of the keys that UseKnownCounts() has cut off
   RangeResult summary_;
+  // Shared by all attempts, so that a list whose client has left does not start again for ever.
+  std::optional<Call::Clock::time_point> memory_deadline_;
 };
 
 void Execution::Continue() {
@@ -95,7 +97,8 @@ void Execution::Continue() {
   if (bytes > exchange_.MaxResponseBytes()) return FailAsTooLarge();
   if (!view_->memory.TryResize(bytes)) {
     StartOver();
-    return AwaitMemory(bytes, Call::Clock::now() + exchange_.Timeout());
+    if (!memory_deadline_) memory_deadline_ = Call::Clock::now() + exchange_.Timeout();
+    return AwaitMemory(bytes, *memory_deadline_);
   }
   while (part_ < parts_.size() && SelectsNothing(parts_[part_].keys)) ++part_;
   if (part_ == parts_.size()) return Finish();
