@@ -5,42 +5,60 @@
 namespace quorate::etcd_api::kv {
 
 bool ListMemory::TryResize(std::size_t bytes) {
-  if (bytes > std::max(bytes_, reserved_) && !owns_restart_ && !OthersLeaveRoom(bytes))
-    return false;
-  if (!charge_.TryResize(std::max(bytes, reserved_))) return false;
-  SetBytes(bytes);
+  const std::size_t held = std::max(bytes, reserved_);
+  if (held > charge_.bytes()) {
+    if (!owns_restart_ && !OthersLeaveRoom(held)) return false;
+    if (!charge_.account()->HasRoom(held - charge_.bytes())) return false;
+  }
+  Hold(held);
+  bytes_ = bytes;
   return true;
 }
 
 // An account admits a single step up to all free memory. The margin keeps a large response below
-// the threshold that it would reach page by page.
+// the threshold that it would reach page by page. A modest one reserves enough to complete, unless
+// it turns out to be large.
 bool ListMemory::TryRestart(std::size_t bytes) {
-  const bool large = bytes >= kLargeBytes;
+  const bool large = bytes > ModestLimit();
+  const std::size_t reserved = large ? bytes : ModestLimit();
   const std::size_t margin = large ? bytes / memory::Account::kConnectionFactor : 0;
-  if ((large && shared_.restarted) || !OthersLeaveRoom(bytes)) return false;
-  if (!charge_.account()->HasRoom(bytes - bytes_ + margin)) return false;
+  if ((large && shared_.restarted) || !OthersLeaveRoom(reserved)) return false;
+  if (!charge_.account()->HasRoom(reserved - bytes_ + margin)) return false;
   if (large) shared_.restarted = owns_restart_ = true;
-  reserved_ = bytes;
-  charge_.Resize(bytes);
+  reserved_ = reserved;
+  Hold(reserved);
   return true;
 }
 
 void ListMemory::Settle(std::size_t bytes) {
   if (std::exchange(owns_restart_, false)) shared_.restarted = false;
   reserved_ = 0;
-  SetBytes(bytes);
-  charge_.Resize(bytes);
+  bytes_ = bytes;
+  Hold(bytes);
 }
 
 bool ListMemory::OthersLeaveRoom(std::size_t bytes) const {
   if (bytes <= memory::Account::kSmallConnectionBytes) return true;
+  const std::size_t& total = TotalFor(bytes);
+  const std::size_t own = &total == &TotalFor(charge_.bytes()) ? charge_.bytes() : 0;
   const memory::Account& account = *charge_.account();
-  return shared_.bytes - bytes_ <= account.pool().limit(account.port()) / 2;
+  return total - own < account.pool().limit(account.port()) / 4;
 }
 
-void ListMemory::SetBytes(std::size_t bytes) {
-  shared_.bytes = shared_.bytes - bytes_ + bytes;
-  bytes_ = bytes;
+std::size_t ListMemory::ModestLimit() const {
+  const memory::Account& account = *charge_.account();
+  return std::min(kMaxModestBytes, account.pool().limit(account.port()) / 12);
+}
+
+std::size_t& ListMemory::TotalFor(std::size_t bytes) const {
+  return bytes > ModestLimit() ? shared_.large_bytes : shared_.modest_bytes;
+}
+
+void ListMemory::Hold(std::size_t bytes) {
+  if (bytes == charge_.bytes()) return;
+  TotalFor(charge_.bytes()) -= charge_.bytes();
+  TotalFor(bytes) += bytes;
+  charge_.Resize(bytes);
 }
 
 }  // namespace quorate::etcd_api::kv

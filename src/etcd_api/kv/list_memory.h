@@ -5,8 +5,9 @@
 // because they would otherwise displace each other for ever. None of them waits for a reader
 // meanwhile.
 //
-// Responses together stop growing at about half of the pool. Their pages need memory at the client
-// port, so responses that filled the pool would all wait for each other.
+// Modest and large responses each stop growing at a quarter of the pool. Their pages need memory at
+// the client port, so responses that filled the pool would all wait for each other. The separate
+// limits keep large responses from delaying modest ones.
 #pragma once
 
 #include <cstddef>
@@ -19,12 +20,14 @@ namespace quorate::etcd_api::kv {
 
 class ListMemory {
  public:
-  static constexpr std::size_t kLargeBytes = std::size_t{2} << 20;
+  // A response is large above this size, or above a twelfth of the pool.
+  static constexpr std::size_t kMaxModestBytes = std::size_t{8} << 20;
 
   // What all responses share. It must outlive them.
   struct Shared {
     bool restarted = false;  // a large response is being collected again
-    std::size_t bytes = 0;   // that all responses have collected
+    std::size_t modest_bytes = 0;
+    std::size_t large_bytes = 0;
   };
 
   ListMemory(std::shared_ptr<memory::Account> account, Shared& shared)
@@ -34,7 +37,7 @@ class ListMemory {
 
   // Returns false, and changes nothing, if there is no room.
   [[nodiscard]] bool TryResize(std::size_t bytes);
-  // Reserves `bytes` for another attempt.
+  // Reserves at least `bytes` for another attempt.
   [[nodiscard]] bool TryRestart(std::size_t bytes);
   // Ends an attempt, of which `bytes` remain.
   void Settle(std::size_t bytes);
@@ -43,7 +46,9 @@ class ListMemory {
 
  private:
   bool OthersLeaveRoom(std::size_t bytes) const;
-  void SetBytes(std::size_t bytes);
+  std::size_t ModestLimit() const;
+  std::size_t& TotalFor(std::size_t bytes) const;
+  void Hold(std::size_t bytes);
 
   memory::Charge charge_;
   Shared& shared_;

@@ -131,10 +131,10 @@ TEST(KvListMemory, LargeResponsesStartAgainOneAtATime) {
   EXPECT_TRUE(second.TryRestart(16 * kMiB));
   EXPECT_TRUE(second.TryResize(kMiB));
   EXPECT_EQ(pool->used(), 16 * kMiB);
-  EXPECT_FALSE(first.TryRestart(4 * kMiB));
+  EXPECT_FALSE(first.TryRestart(6 * kMiB));
   EXPECT_TRUE(small.TryRestart(kMiB));
   second.Settle(kMiB);
-  EXPECT_TRUE(first.TryRestart(4 * kMiB));
+  EXPECT_TRUE(first.TryRestart(6 * kMiB));
 }
 
 TEST(KvListMemory, ManyResponsesLeaveRoomForTheirPages) {
@@ -145,14 +145,26 @@ TEST(KvListMemory, ManyResponsesLeaveRoomForTheirPages) {
   for (int i = 0; i < 64; ++i) {
     lists.push_back(std::make_unique<ListMemory>(
         std::make_shared<memory::Account>(pool, memory::Port::kEtcd), shared));
-    EXPECT_EQ(lists.back()->TryResize(kMiB), i <= 32) << i;
+    EXPECT_EQ(lists.back()->TryResize(kMiB), i < 16) << i;
   }
   EXPECT_FALSE(lists.back()->TryRestart(kMiB));
   EXPECT_TRUE(lists.back()->TryResize(1000));
   lists.erase(lists.begin(), lists.begin() + 2);
   EXPECT_TRUE(lists.back()->TryRestart(kMiB));
   lists.clear();
-  EXPECT_EQ(shared.bytes, 0U);
+  EXPECT_EQ(shared.modest_bytes + shared.large_bytes, 0U);
+}
+
+TEST(KvListMemory, LargeResponsesLeaveRoomForModestOnes) {
+  constexpr std::size_t kMiB = 1 << 20;
+  const auto pool = std::make_shared<memory::Pool>(64 * kMiB);
+  const auto account = [&] { return std::make_shared<memory::Account>(pool, memory::Port::kEtcd); };
+  ListMemory::Shared shared;
+  ListMemory large(account(), shared);
+  ListMemory growing(account(), shared);
+  ASSERT_TRUE(large.TryRestart(8 * kMiB) && large.TryResize(33 * kMiB));
+  EXPECT_TRUE(growing.TryResize(5 * kMiB));
+  EXPECT_FALSE(growing.TryResize(6 * kMiB));
 }
 
 TEST(KvCollector, SortsAndReleasesItsRecordsInSteps) {
