@@ -48,6 +48,7 @@ std::string NotReady(const Replica& replica, const PeerTransport& transport, raf
   if (core.leader() == raft::kNoNode) {
     return "no leader is known: an election is in progress, or a majority is unreachable";
   }
+  if (core.incarnation() == 0) return "this node does not know its cluster ID yet";
   if (core.DiskStuck(now)) return "the log disk is stalled: a write has been pending for too long";
   if (core.state_lost() && (core.role() == raft::Role::kLeader || !replica.fetching())) {
     return "this node has lost its database and is waiting for a snapshot from another member";
