@@ -26,10 +26,9 @@ void AddNetwork(Families& all, const Metrics& metrics, const wire::NodeStatus& s
           AsDouble(metrics.connections_accepted));
   Gauge(all, "quorate_client_queued_bytes", "Bytes queued for sending to clients",
         AsDouble(status.bytes_queued()));
-  Gauge(
-      all, "quorate_client_memory_bytes",
-      "Memory held for the client port in bytes: requests, watches and unsent responses",
-      AsDouble(metrics.client_memory_bytes));
+  Gauge(all, "quorate_client_memory_bytes",
+        "Memory held for the client port in bytes: requests, watches and unsent responses",
+        AsDouble(metrics.client_memory_bytes));
   Gauge(all, "quorate_client_memory_limit_bytes",
         "Limit on the memory held for clients in bytes (--max-client-bytes), above which requests "
         "are rejected",
