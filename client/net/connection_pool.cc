@@ -85,6 +85,12 @@ std::string ConnectionPool::DialAddress(const Node& node) const {
 }
 
 void ConnectionPool::Dial(Node& node, Connection::Purpose purpose) {
+  // A gateway may start many clients at once. While they know only one node, dialling again would
+  // just repeat their TLS handshakes.
+  constexpr std::chrono::milliseconds kOnlyNodeTimeout{5'000};
+  const auto dial_timeout = options_.gateway && nodes_.nodes().size() == 1
+                                ? std::max(options_.dial_timeout, kOnlyNodeTimeout)
+                                : options_.dial_timeout;
   ConnectionOwner& owner = *this;
   node.connection =
       std::make_shared<Connection>(loop_, owner, guard_,
@@ -95,7 +101,7 @@ void ConnectionPool::Dial(Node& node, Connection::Purpose purpose) {
                                                         .client_name = options_.name,
                                                         .gateway = options_.gateway,
                                                         .sign_in = options_.sign_in,
-                                                        .dial_timeout = options_.dial_timeout,
+                                                        .dial_timeout = dial_timeout,
                                                         .security = &tls_,
                                                         .purpose = purpose});
   node.connection->Dial();
