@@ -42,7 +42,7 @@ STATE_NAMES = [row.name for row in OWN_ROWS]
 ALL_NAMES = LOAD_NAMES + range_rows.NAMES + large_rows.NAMES + STATE_NAMES
 DEFAULT_ROWS = ["puts", "strong", "eventual", "one", "thousand", "idle"]
 ROW_SETS = {"all": ALL_NAMES,
-            "etcd-api": [row.name for row in ETCD_ROWS],
+            "etcd-api": [row.name for row in ETCD_ROWS if row.name != "etcd-resume"],
             "published": ["puts", "txn", "incr", "cas", "strong", "ycsb-e", "ycsb-f", "large-puts", *range_rows.NAMES,
                           *large_rows.NAMES]}
 QUICK = {"runs": 1, "seconds": 2, "keys": 10_000, "records": 10_000, "cold_keys": 100_000, "minutes": 0.5,
