@@ -10,8 +10,8 @@ Scenario rows: idle, restart (1 M keys), catchup (1 GB), soak (--minutes), scale
   100,000 idle ones), http (needs wrk).
 History rows: history-puts (inside and outside the prefix, also on --baseline and etcd), as-of (a key with 10,000 later
   versions), history-soak (whether disk and memory level off within --minutes, and memory stays within a budget of 512 MiB).
-etcd API rows, which "etcd-api" selects: etcd-puts, etcd-gets, etcd-list (50,000 records in pages), etcd-watch (1,000 watchers),
-  etcd-resume (10,000 quiet watches resume after 100,000 other changes).
+etcd API rows, which "etcd-api" selects: etcd-puts, etcd-gets, etcd-list (50,000 records in pages), etcd-watch (1,000 watchers).
+Also on that API: etcd-resume (10,000 quiet watches resume after 100,000 other changes).
 "published" selects the rows of the table in docs/reference/benchmarks.md.
 
 Clients and servers share the machine, so absolute figures vary. Load rows alternate between systems, and a ratio is
