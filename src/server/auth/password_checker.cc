@@ -92,10 +92,10 @@ void PasswordChecker::StartNext() {
 
 void PasswordChecker::OnHashed(Job& job) {
   const Clock::time_point oldest = Clock::now() - kMaxPasswordWait;
-  const auto late =
-      std::ranges::partition(queue_, [oldest](const Job* one) { return one->arrived >= oldest; });
-  const std::vector<Job*> expired(late.begin(), late.end());
-  queue_.erase(late.begin(), late.end());
+  const auto late = std::partition(queue_.begin(), queue_.end(),
+                                   [oldest](const Job* one) { return one->arrived >= oldest; });
+  const std::vector<Job*> expired(late, queue_.end());
+  queue_.erase(late, queue_.end());
   hashing_ = false;
   StartNext();
   for (Job* one : expired) Finish(*one, Verdict::kOverloaded);

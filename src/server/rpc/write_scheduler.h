@@ -8,13 +8,13 @@
 
 #include <array>
 #include <chrono>
-#include <compare>
 #include <cstddef>
 #include <cstdint>
 #include <list>
 #include <map>
 #include <optional>
 #include <string>
+#include <tuple>
 #include <unordered_map>
 
 #include "raft/types.h"
@@ -63,7 +63,10 @@ class WriteScheduler {
     std::optional<WriteClass> unordered{};
     std::string user{};    // empty: the sender takes turns on its own
     bool trusted = false;  // each user has one such sender
-    friend auto operator<=>(const Sender&, const Sender&) = default;
+    friend bool operator<(const Sender& a, const Sender& b) {
+      return std::tie(a.connection, a.caller, a.unordered, a.user, a.trusted) <
+             std::tie(b.connection, b.caller, b.unordered, b.user, b.trusted);
+    }
   };
 
   // `renews` is true for a keep-alive or a single touch.

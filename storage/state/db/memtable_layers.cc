@@ -44,9 +44,8 @@ std::uint64_t MemtableLayers::retained_bytes() const {
   const MutexLock lock(mutex_);
   std::uint64_t retained = 0;
   std::uint64_t counted = (frozen_ ? *frozen_ : *active_).number;
-  for (auto view = views_.rbegin(); view != views_.rend(); ++view) {
-    retained += CountOlderLayers(view->layers, counted);
-  }
+  std::for_each(views_.rbegin(), views_.rend(),
+                [&](const auto& view) { retained += CountOlderLayers(view.layers, counted); });
   return retained;
 }
 

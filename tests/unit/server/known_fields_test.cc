@@ -45,7 +45,7 @@ TEST(KnownFields, FindsAnUnknownFieldAtAnyDepth) {
   };
   for (const Select select : selects) {
     wire::Command command;
-    const Message inner = select(command);
+    auto* const inner = select(command);
     EXPECT_TRUE(Knows(command.SerializeAsString()));
     EXPECT_FALSE(Knows(command.SerializeAsString() + kUnknownField));
     ASSERT_TRUE(inner->MergeFromString(kUnknownField));
