@@ -77,7 +77,7 @@ constexpr std::array kControls = {
                 "a leader issues anchors before an entry of its term has committed",
                 InjectedBug::kAnchorAnyTerm, WorldControl::kNone, Profile::kLeaderChanges, 100},
     ControlCase{"anchor-short-quorum", "anchors are issued one ack short of a quorum",
-                InjectedBug::kAnchorShortQuorum, WorldControl::kNone, Profile::kLeaderChanges, 20},
+                InjectedBug::kAnchorShortQuorum, WorldControl::kNone, Profile::kLeaderChanges, 100},
     ControlCase{"anchor-late-clocks", "anchors use clocks read after their heartbeat round began",
                 InjectedBug::kAnchorLateClocks, WorldControl::kNone, Profile::kLeaderChanges, 100},
     ControlCase{"anchor-unapplied", "an anchor bounds the age of a state that has not applied it",
