@@ -14,7 +14,7 @@ quorate_library(quorate_tools
   import/consul.cc import/csv.cc import/csv_reader.cc import/debian.cc import/detection.cc import/dump_check.cc import/env.cc
   import/etcd.cc import/etcd_v2.cc import/format.cc import/import.cc import/json.cc import/json_input.cc import/json_plain.cc
   import/json_stream_reader.cc import/lines.cc import/properties.cc import/record_sink.cc import/redis.cc import/report.cc
-  import/source.cc
+  import/base64_evidence.cc import/source.cc
   kv/change_command.cc kv/child.cc kv/delete_range.cc kv/explain.cc kv/get.cc kv/lock.cc kv/scan.cc kv/transaction_text.cc kv/txn.cc kv/watch.cc
   kv/elect.cc kv/history.cc kv/lease.cc kv/lock_holder.cc kv/range_text.cc kv/writes.cc
   trace/logs.cc trace/merged_logs.cc trace/trace.cc

@@ -1,6 +1,7 @@
 #include "tools/import/detection.h"
 
 #include <algorithm>
+#include <iterator>
 #include <optional>
 #include <utility>
 #include <vector>
@@ -24,6 +25,10 @@ constexpr std::string_view kIniError =
 constexpr std::string_view kMarkupError =
     "looks like XML or HTML, which cannot be imported: convert it to JSON or CSV. If it was "
     "downloaded, check whether it is an error page";
+constexpr std::string_view kNamedLinesError =
+    "looks like key:value lines, as consul kv get -recurse prints them, which cannot be split "
+    "reliably: use consul kv export instead, or --format properties if each key ends at the first "
+    "colon, = or space";
 
 // Returns the extension in lower case, and "env" for names such as .env.local.
 std::string ExtensionOf(std::string_view path) {
@@ -50,6 +55,10 @@ HeadLines SplitHead(const Source::Head& head) {
     rest.remove_prefix(std::min(line.size() + 1, rest.size()));
   }
   return lines;
+}
+
+bool HasTab(std::string_view line) {
+  return line.find('\t') != std::string_view::npos;
 }
 
 bool IsCommentLine(std::string_view line) {
@@ -184,8 +193,7 @@ std::optional<Detection> DetectAssignments(const Source::Head& head, const HeadL
 // Recognises configuration files, which could otherwise pass for a table or for broken JSON.
 std::optional<Detection> DetectConfiguration(const Source::Head& head, std::string_view extension) {
   HeadLines lines = SplitHead(head);
-  const auto has_tab = [](std::string_view line) { return line.find('\t') != std::string::npos; };
-  const bool tab_separated = std::ranges::all_of(lines, has_tab);
+  const bool tab_separated = std::ranges::all_of(lines, HasTab);
   std::erase_if(lines, IsCommentLine);
   const bool json =
       !lines.empty() && Trimmed(lines[0]).find_first_of("{[") == 0 && !IsSectionHeader(lines[0]);
@@ -207,14 +215,54 @@ std::optional<Detection> DetectConfiguration(const Source::Head& head, std::stri
   return std::nullopt;
 }
 
-}  // namespace
+// Returns the key of a line such as "hosts:a,b", "hosts=a,b" or "app/hosts a,b", or "" if it has
+// none. Times, IP addresses and URLs are not keys that end at their colon.
+std::string_view LeadingKeyOf(std::string_view line) {
+  const std::size_t end = line.find_first_of(":= ,;|\t\"");
+  if (end == std::string_view::npos || (line[0] >= '0' && line[0] <= '9')) return "";
+  const std::string_view key = line.substr(0, end);
+  const bool ends_key = (line[end] == ':' && !line.substr(end).starts_with("://")) ||
+                        line[end] == '=' ||
+                        (line[end] == ' ' && key.find('/') != std::string_view::npos);
+  return ends_key ? key : "";
+}
 
-Detection DetectFormat(const Source::Head& head, std::string_view path) {
-  if (auto configuration = DetectConfiguration(head, ExtensionOf(path))) return *configuration;
+// Such lines pass for a table if each value has one separator. Their keys are distinct, unlike the
+// "user" of the rows "user:1,Ann" and "user:2,Bob", and are either sorted or paths.
+bool LooksLikeNamedLines(const HeadLines& lines) {
+  HeadLines keys;
+  std::ranges::transform(lines, std::back_inserter(keys), LeadingKeyOf);
+  const auto is_path = [](std::string_view key) { return key.find('/') != std::string_view::npos; };
+  if (!std::ranges::is_sorted(keys) && std::ranges::none_of(keys, is_path)) return false;
+  std::ranges::sort(keys);
+  return !keys.empty() && !keys[0].empty() && std::ranges::adjacent_find(keys) == keys.end();
+}
+
+std::optional<DetectedFormat> DetectByContent(const Source::Head& head) {
   for (const Format& format : Formats()) {
     if (format.detect == nullptr) continue;
     if (auto found = format.detect(head)) return DetectedFormat{&format, *std::move(found)};
   }
+  return std::nullopt;
+}
+
+}  // namespace
+
+Detection DetectFormat(const Source::Head& head, std::string_view path,
+                       const FormatOptions& options) {
+  const std::string extension = ExtensionOf(path);
+  if (auto configuration = DetectConfiguration(head, extension)) return *configuration;
+  const std::optional<DetectedFormat> found = DetectByContent(head);
+  const HeadLines lines = SplitHead(head);
+  const bool declared_table = options.separator != '\0' || IsOneOf(extension, {"csv", "tsv"});
+  if (!declared_table && !std::ranges::all_of(lines, HasTab) && LooksLikeNamedLines(lines)) {
+    if (!found) return Undetectable(kNamedLinesError);
+    if (IsOneOf(found->format->name, {"csv", "lines"})) {
+      return Undetectable(std::string(kNamedLinesError) + ". Use --format " +
+                          std::string(found->format->name) + " if it is a table");
+    }
+  }
+  if (found) return *found;
   return Undetectable(
       "matches no format that can be detected. See quorate import --help for the formats (a table "
       "needs a header with key and value, or two columns and no title, and etcdctl needs -w json)");

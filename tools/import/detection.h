@@ -17,6 +17,7 @@ struct DetectedFormat {
 // `path` is "-" for stdin. The error says why the input is ambiguous or unsupported, and is phrased
 // to follow the file name.
 tl::expected<DetectedFormat, std::string> DetectFormat(const Source::Head& head,
-                                                       std::string_view path);
+                                                       std::string_view path,
+                                                       const FormatOptions& options);
 
 }  // namespace quorate::tools

@@ -12,14 +12,6 @@ namespace {
 // The values are judged after this many objects, which is usually before the first write.
 constexpr std::int64_t kObjectsToJudge = 1000;
 
-bool IsReadableText(std::string_view bytes) {
-  const auto is_control = [](unsigned char byte) {
-    return byte < ' ' && byte != '\t' && byte != '\n' && byte != '\r';
-  };
-  return FindInvalidUtf8(bytes) == std::string_view::npos &&
-         std::ranges::none_of(bytes, is_control);
-}
-
 }  // namespace
 
 bool DumpCheck::OnObject(const JsonObject& object, const JsonDialect& dialect) {
@@ -30,7 +22,37 @@ bool DumpCheck::OnObject(const JsonObject& object, const JsonDialect& dialect) {
                                             value->kind != JsonValue::Kind::kNull);
   }
   if (may_be_consul_) NoteConsulEvidence(object, dialect);
+  if (guessed_ && objects_ < kObjectsToJudge) NoteEncodings(object, dialect);
   return ++objects_ != kObjectsToJudge || !guessed_ || CheckValues();
+}
+
+void DumpCheck::NoteEncodings(const JsonObject& object, const JsonDialect& dialect) {
+  if (&dialect == &kEtcdDialect) {
+    etcd_keys_.Add(object.Find("key"));
+    etcd_values_.Add(object.Find("value"));
+  } else if (&dialect == &kConsulDialect) {
+    consul_values_.Add(object.Find("value"));
+  } else if (&dialect == &kPlainDialect) {
+    plain_keys_.Add(object.Find("key"));
+    plain_values_.Add(object.Find("value"));
+  }
+}
+
+bool DumpCheck::CheckEncodings() {
+  const auto fail_as_decoded = [&](const std::string& members, const std::string& format) {
+    sink_.Fail(0, "the " + members + " look like text instead of base64, so " +
+                      std::string(kDecodedDumpAdvice) + ". Use --format " + format +
+                      " if they are binary data in base64");
+    return false;
+  };
+  if (etcd_keys_.LooksDecoded()) return fail_as_decoded("etcd keys", "etcd");
+  if (etcd_values_.LooksDecoded()) return fail_as_decoded("etcd values", "etcd");
+  if (consul_values_.LooksDecoded()) return fail_as_decoded("Consul values", "consul");
+  if (!plain_keys_.LooksLikeEncodedText() || !plain_values_.all_valid()) return true;
+  sink_.Fail(0,
+             "the keys and values look like base64, as in an etcd dump: use --format etcd to "
+             "decode them, or --format json to store them as they are");
+  return false;
 }
 
 // Words such as "true" are valid base64 by chance, so only padding or readable content is evidence.
@@ -50,6 +72,7 @@ void DumpCheck::NoteConsulEvidence(const JsonObject& object, const JsonDialect& 
 }
 
 bool DumpCheck::CheckValues() {
+  if (!CheckEncodings()) return false;
   if (may_be_consul_ && has_likely_base64_) {
     sink_.Fail(0,
                "the values look like base64: use --format consul to decode them, as consul kv "

@@ -2,10 +2,12 @@
 //
 //   - an etcd response that has only a part of its range, or no values
 //   - a Consul file without flags, which differs from plain JSON only by its base64 values
+//   - an etcd or Consul dump that is already decoded, or an etcd dump without its revisions
 #pragma once
 
 #include <cstdint>
 
+#include "tools/import/base64_evidence.h"
 #include "tools/import/json.h"
 
 namespace quorate::tools {
@@ -24,6 +26,8 @@ class DumpCheck {
 
  private:
   void NoteConsulEvidence(const JsonObject& object, const JsonDialect& dialect);
+  void NoteEncodings(const JsonObject& object, const JsonDialect& dialect);
+  bool CheckEncodings();
   bool CheckValues();
 
   RecordSink& sink_;
@@ -33,6 +37,13 @@ class DumpCheck {
   bool may_be_consul_;
   bool has_base64_ = false;  // a value that is not empty can be decoded
   bool has_likely_base64_ = false;
+
+  // Empty unless the format was guessed.
+  Base64Evidence etcd_keys_;
+  Base64Evidence etcd_values_;
+  Base64Evidence consul_values_;
+  Base64Evidence plain_keys_;
+  Base64Evidence plain_values_;
 
   bool has_etcd_keys_ = false;
   bool has_etcd_values_ = false;

@@ -14,6 +14,7 @@
 //   json_plain.cc, etcd.cc, consul.cc, redis.cc   the JSON dialects
 //   etcd_v2.cc     the directory trees of etcd's v2 API
 //   dump_check.h   rejects dumps that parse, but are incomplete or ambiguous
+//   base64_evidence.h   tells base64 from text that is valid base64 by chance
 //   report.h       the final summary and the exit code
 //
 // All parsing happens on one thread. None of these classes is thread-safe.

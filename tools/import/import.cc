@@ -120,6 +120,7 @@ class Import {
   ExitCode Run(Interrupt& interrupt);
 
  private:
+  FormatOptions Options() const;
   bool Begin();
   bool Write(Record record);
   bool Show(const Record& record);
@@ -141,6 +142,11 @@ class Import {
   BulkWriter writer_{client_, progress_};
 };
 
+FormatOptions Import::Options() const {
+  return {.separator = arguments_.separator.empty() ? '\0' : arguments_.separator[0],
+          .guessed = arguments_.format == kAuto};
+}
+
 // False: there is nothing to read, or nothing that can be.
 bool Import::Begin() {
   format_ = FindFormat(arguments_.format);
@@ -151,7 +157,7 @@ bool Import::Begin() {
   if (format_ != nullptr) return true;
   const Source::Head head = source_.LookAhead();
   if (head.complete && head.text.find_first_not_of(" \t\r\n") == std::string_view::npos) return false;
-  const auto detected = DetectFormat(head, arguments_.file);
+  const auto detected = DetectFormat(head, arguments_.file, Options());
   if (!detected) {
     intake_.Fail(0, NameOfInput(arguments_.file) + " " + detected.error());
     return false;
@@ -192,11 +198,7 @@ ExitCode Import::Run(Interrupt& interrupt) {
   }
   // A read of stdin may never return: the second Ctrl-C ends that.
   interrupt.SetHandler([this] { writer_.Stop(); });
-  if (Begin()) {
-    const char separator = arguments_.separator.empty() ? '\0' : arguments_.separator[0];
-    format_->read(source_, intake_,
-                  {.separator = separator, .guessed = arguments_.format == kAuto});
-  }
+  if (Begin()) format_->read(source_, intake_, Options());
   if (!source_.encoding_error().empty()) {
     intake_.Fail(0, NameOfInput(arguments_.file) + " " + source_.encoding_error());
   }

@@ -164,7 +164,7 @@ bool AddObject(const JsonObject& object, const JsonDialect* dialect, bool by_lin
                             ? std::nullopt
                             : dialect->from_member(object);
   auto record = dialect->convert(expanded ? *expanded : object, sink);
-  if (!record) return true;
+  if (!record) return sink.failure().empty();
   if (dialect == &kPlainDialect && object.Number("ttl") > 0 && !object.Has("ttl_ms")) {
     sink.CountLoss("had a ttl field, which is ignored: give the TTL in milliseconds as ttl_ms");
   }
@@ -260,8 +260,13 @@ std::optional<std::string> DecodeMember(const JsonObject& object, const std::str
                                         RecordSink& sink) {
   const JsonValue* member = object.Find(name);
   if (member == nullptr || member->kind == JsonValue::Kind::kNull) return "";
-  auto bytes = DecodeBase64(WithoutLineBreaks(member->text));
-  if (!bytes) sink.SkipInvalid(object.line, "invalid base64 in \"" + name + "\"");
+  auto bytes = member->kind == JsonValue::Kind::kString
+                   ? DecodeBase64(WithoutLineBreaks(member->text))
+                   : std::nullopt;
+  if (!bytes) {
+    sink.Fail(object.line,
+              "invalid base64 in \"" + name + "\", so " + std::string(kDecodedDumpAdvice));
+  }
   return bytes;
 }
 

@@ -27,6 +27,10 @@ extern const JsonDialect kConsulDialect;
 extern const JsonDialect kRedisDialect;
 extern const JsonDialect kPlainDialect;
 
+inline constexpr std::string_view kDecodedDumpAdvice =
+    "the dump may already be decoded: import the original dump, or keep only the key and value "
+    "fields of each record and use --format json";
+
 // Reads all records. If `dialect` is null, the dialect is detected for each object.
 void ReadJson(Source& source, RecordSink& sink, const FormatOptions& options,
               const JsonDialect* dialect);
@@ -43,8 +47,8 @@ bool SkipJsonBlanks(Source& source);
 std::string DescribeJsonFailure(const JsonStreamReader& reader);
 // Returns nullopt if `text` is not a JSON object.
 std::optional<JsonObject> ParseObject(std::string_view text);
-// Decodes a base64 member. A missing or null member yields an empty string. Invalid base64 is
-// reported to `sink` and yields nullopt.
+// Decodes a base64 member. A missing or null member yields an empty string. Anything but base64
+// yields nullopt and stops the import, because the other records may be valid only by chance.
 std::optional<std::string> DecodeMember(const JsonObject& object, const std::string& name,
                                         RecordSink& sink);
 

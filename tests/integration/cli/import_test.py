@@ -37,6 +37,12 @@ class ImportAndExport(ClusterTest):
         self.assertIn("1 of 4 keys", self.json("import", "-", stdin=dump, code=USAGE)["input_error"])
         self.assertEqual(self.expect(OK, "scan", "part"), b"")
 
+    def test_a_decoded_etcd_dump_writes_nothing(self):
+        dump = b'{"kvs":[{"key":"/app/env","mod_revision":2,"value":"prod"},{"key":"/app/name","mod_revision":3,"value":"shop"}]}'
+        summary = self.json("import", "--prefix", "decoded/", "-", stdin=dump, code=USAGE)
+        self.assertIn("already be decoded", summary["input_error"])
+        self.assertEqual(self.expect(OK, "scan", "decoded/"), b"")
+
     def test_keys_with_an_etcd_lease_can_be_omitted(self):
         dump = b'{"header":{},"kvs":[{"key":"YQ==","mod_revision":2,"value":"MQ=="},' \
                b'{"key":"Yg==","mod_revision":3,"value":"Mg==","lease":7587869753115428870}],"count":2}'

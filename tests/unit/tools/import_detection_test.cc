@@ -58,6 +58,63 @@ TEST(ImportDetection, IncompleteEtcdDumps) {
   EXPECT_TRUE(Contains(Read(keys_only, "etcd").doubt, "--keys-only"));
 }
 
+TEST(ImportDetection, DecodedDumpsStop) {
+  const auto etcd = [](const std::string& key, const std::string& value) {
+    return R"({"mod_revision":2,"key":")" + key + R"(","value":)" + value + "}";
+  };
+  const std::string by_chance = etcd("/app/env", R"("prod")");
+  const std::string invalid = EtcdReply(by_chance + "," + etcd("/app/name", R"("shop")"), "");
+  ExpectFailures({{invalid, "invalid base64 in \"key\""},
+                  {by_chance, "etcd keys look like text"},
+                  {etcd("/app/env", R"("MQ==")"), "etcd keys look like text"},
+                  {etcd("YQ==", R"("INFO")"), "etcd values look like text"},
+                  {etcd("YQ==", "true"), "invalid base64 in \"value\""},
+                  {R"([{"key":"a","flags":0,"value":"8080"}])", "Consul values look like text"},
+                  {R"([{"Key":"a","Flags":0,"Value":"a.example"}])", "already be decoded"}});
+  EXPECT_TRUE(Contains(Read(invalid, "etcd").failure, "already be decoded"));
+  EXPECT_EQ(Read(by_chance, "etcd").failure, "");
+  for (const std::string& binary : {etcd("AAAB", R"("////")"), etcd("YQ==", R"("3q2+")"),
+                                    etcd("YQ==", R"("prod")") + "\n" + etcd("Yg==", R"("AP8=")")}) {
+    EXPECT_EQ(Read(binary).failure, "") << binary;
+  }
+}
+
+TEST(ImportDetection, EtcdDumpsWithoutRevisionsAreAmbiguous) {
+  const std::string record = R"({"key":"L2E=","value":"MQ=="})";
+  for (const std::string& text : {record, "[" + record + "]", std::string(R"({"L2E=":"MQ=="})")}) {
+    ExpectFailures({{text, "--format etcd"}});
+    EXPECT_EQ(Read(text, "etcd").records, (Pairs{{"/a", "1"}})) << text;
+    EXPECT_EQ(Read(text, "json").records, (Pairs{{"L2E=", "MQ=="}})) << text;
+  }
+  EXPECT_EQ(Read(R"({"key":"L2E=","value":"a b"})").failure, "");
+}
+
+TEST(ImportDetection, JsonRowsNeedKeyAndValue) {
+  const std::string rows = "{\"name\":\"a\",\"val\":1}\n{\"name\":\"b\",\"val\":2}\n";
+  ExpectFailures({{rows, "select its fields with jq"}});
+}
+
+TEST(ImportDetection, KeyValueLinesAreNotTables) {
+  const std::string consul = "app/hosts:a.example,b.example\napp/zones:east,west\n";
+  ExpectFailures({{consul, "consul kv export"},
+                  {consul, "--format csv"},
+                  {"hosts:a;b\nzones:c;d\n", "--format csv"},
+                  {"b/x:[\"1\",\"2\"]\na/x:3,4\n", "consul kv export"},
+                  {"app/hosts a,b\n", "--format csv"},
+                  {"a=1,2\nb:3,4\n", "--format csv"},
+                  {"app/a:x\ty\napp/b:z\n", "--format lines"},
+                  {"app/:\napp/port:80\n", "consul kv export"}});
+  EXPECT_EQ(Read(consul, "properties").records.at(1).second, "east,west");
+  EXPECT_EQ(ReadNamed("x.csv", consul).records.at(1).second, "west");
+  EXPECT_EQ(Read(consul, {}, {.separator = ','}).records.at(1).second, "west");
+  for (const char* table :
+       {"user:1,Ann\nuser:2,Bob\n", "user:1,Ann\norder:7,paid\n", "a:1,x\nb,y\n",
+        "key,value\na/b:1,x\nc/d:2,y\n", "10:00,a\n11:00,b\n", "http://a/,1\nhttps://a/,2\n",
+        "\"a/b:1\",x\n\"c/d:2\",y\n", "Ann Lee,1\nBob Ray,2\n", "a/b:1\tx\nc/d:2\ty\n"}) {
+    EXPECT_EQ(Read(table).records.size(), 2u) << table;
+  }
+}
+
 TEST(ImportDetection, EtcdV2) {
   const std::string root = R"({"dir":true,"nodes":[{"key":"/a","value":"1"},)"
                            R"({"key":"/d","dir":true,"ttl":9,"nodes":[{"key":"/d/b","value":""}]},)"

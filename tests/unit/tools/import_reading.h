@@ -41,7 +41,7 @@ inline ImportResult Read(const std::string& text, std::string_view format = {},
   const Format* chosen = format.empty() ? nullptr : FindFormat(format);
   if (format.empty()) {
     options.guessed = true;
-    const auto detected = DetectFormat(source.LookAhead(), path);
+    const auto detected = DetectFormat(source.LookAhead(), path, options);
     if (!detected) return {.failure = detected.error()};
     chosen = detected->format;
   }

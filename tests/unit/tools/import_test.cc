@@ -206,7 +206,7 @@ TEST(Import, ConsulFromItsCommandAndItsApi) {
     EXPECT_TRUE(Contains(reading.losses[0], "1 record had flags"));
   }
   const ImportResult plain = Read(R"([{"key":"a","flags":0,"value":"invalid base64"}])");
-  EXPECT_TRUE(Contains(plain.first_problem, "invalid base64"));
+  EXPECT_TRUE(Contains(plain.failure, "invalid base64"));
 }
 
 TEST(Import, ADumpOfRedisLosesWhatIsNoString) {
