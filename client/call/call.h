@@ -124,6 +124,9 @@ struct RouteProgress {
   std::uint64_t asked = 0;         // nodes asked in this SLA step, as Node::bit()
   std::unique_ptr<Error> refusal;  // the most informative one in this SLA step
   std::optional<std::chrono::microseconds> best_age;  // the smallest that a refusal reported
+  // How long the last abandoned attempt waited. Later ones wait as long, because ever shorter
+  // attempts would all miss the replies of a node that is merely slow.
+  std::chrono::nanoseconds silence{0};
   RetryProgress retry;
 };
 

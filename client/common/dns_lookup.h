@@ -3,41 +3,51 @@
 // name delays the others, and it joins that thread on destruction.
 #pragma once
 
+#include <pthread.h>
+
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/ip/tcp.hpp>
 #include <boost/asio/post.hpp>
+#include <csignal>
+#include <cstdint>
 #include <functional>
 #include <memory>
 #include <string>
+#include <system_error>
 #include <thread>
 #include <utility>
 #include <vector>
 
 #include "client/common/address.h"
 #include "client/common/mutex.h"
+#include "client/common/name_cache.h"
 
 namespace quorate {
 
-// One lookup on a detached thread. Create it with std::make_shared: the thread shares ownership and
-// may outlive both the caller and the event loop. The caller must call Cancel() before it destroys
-// the loop. No method blocks on the name server.
-class DnsLookup : public std::enable_shared_from_this<DnsLookup> {
+// One caller's wait for the addresses of a name, which come from the NameCache if the lookup fails.
+// Create it with std::make_shared. The caller must call Cancel() before it destroys the loop. No
+// method blocks on the name server.
+class DnsLookup final : public NameCache::Waiter, public std::enable_shared_from_this<DnsLookup> {
  public:
   using Endpoints = std::vector<boost::asio::ip::tcp::endpoint>;
   using Callback = std::function<void(boost::system::error_code, Endpoints)>;
-  // Starts a thread that runs `main`. The server uses this to set the name and signal mask.
+  // Starts a thread that runs `main`. Tests replace it.
   using ThreadFactory = std::thread (*)(std::function<void()> main);
 
-  explicit DnsLookup(boost::asio::io_context& loop, ThreadFactory start_thread = StartPlainThread)
+  explicit DnsLookup(boost::asio::io_context& loop,
+                     ThreadFactory start_thread = StartWithoutSignals)
       : loop_(loop), start_thread_(start_thread) {}
 
   // Calls `callback` on the loop's thread, unless the lookup is cancelled first. Call it only once.
-  // Throws std::system_error if the thread cannot be started.
-  void Start(HostPort address, Callback callback) QUORATE_EXCLUDES(mutex_) {
+  void Start(const HostPort& address, Callback callback) QUORATE_EXCLUDES(mutex_) {
+    port_ = address.port;
     ExchangeCallback(std::move(callback));
-    start_thread_([self = shared_from_this(), address = std::move(address)] {
-      self->Run(address);
-    }).detach();
+    if (!NameCache::Shared().Await(address.host, weak_from_this())) return;
+    try {
+      start_thread_([host = address.host] { Run(host); }).detach();
+    } catch (const std::system_error&) {
+      NameCache::Shared().Finish(address.host, boost::asio::error::try_again, {});
+    }
   }
 
   // Destroys the callback. When called on the loop's thread, it guarantees that neither the
@@ -45,18 +55,38 @@ class DnsLookup : public std::enable_shared_from_this<DnsLookup> {
   void Cancel() QUORATE_EXCLUDES(mutex_) { ExchangeCallback(nullptr); }
 
  private:
-  static std::thread StartPlainThread(std::function<void()> main) {
+  // The process's signals belong to its other threads.
+  static std::thread StartWithoutSignals(std::function<void()> main) {
+    struct SignalsBlocked {
+      sigset_t before{};
+      SignalsBlocked() {
+        sigset_t all;
+        sigfillset(&all);
+        pthread_sigmask(SIG_BLOCK, &all, &before);
+      }
+      ~SignalsBlocked() { pthread_sigmask(SIG_SETMASK, &before, nullptr); }
+    } const blocked;
     return std::thread(std::move(main));
   }
 
-  // Runs on the lookup thread.
-  void Run(const HostPort& address) QUORATE_EXCLUDES(mutex_) {
-    boost::asio::io_context unused;
-    boost::asio::ip::tcp::resolver resolver(unused);
+  static void Run(const std::string& host) {
     boost::system::error_code error;
-    const auto results = resolver.resolve(address.host, std::to_string(address.port), error);
+    NameCache::Addresses addresses;
+    try {
+      boost::asio::io_context unused;
+      for (const auto& entry : boost::asio::ip::tcp::resolver(unused).resolve(host, "0", error)) {
+        addresses.push_back(entry.endpoint().address());
+      }
+    } catch (const boost::system::system_error& no_descriptor) {
+      error = no_descriptor.code();
+    }
+    NameCache::Shared().Finish(host, error, std::move(addresses));
+  }
+
+  void OnAnswer(boost::system::error_code error, const NameCache::Addresses& addresses) override
+      QUORATE_EXCLUDES(mutex_) {
     Endpoints endpoints;
-    for (const auto& entry : results) endpoints.push_back(entry.endpoint());
+    for (const auto& address : addresses) endpoints.emplace_back(address, port_);
     const MutexLock lock(mutex_);
     if (callback_ == nullptr) return;
     boost::asio::post(
@@ -75,6 +105,7 @@ class DnsLookup : public std::enable_shared_from_this<DnsLookup> {
 
   boost::asio::io_context& loop_;  // Used only while mutex_ is held and callback_ is set.
   const ThreadFactory start_thread_;
+  std::uint16_t port_ = 0;
   Mutex mutex_;
   Callback callback_ QUORATE_GUARDED_BY(mutex_);  // Null once it has been called or cancelled.
 };

@@ -72,7 +72,7 @@ Core::Core(asio::io_context& loop, Options options)
       options_(std::move(options)),
       request_ids_(ProcessNumber()),
       reporter_(options_),
-      nodes_(options_.endpoints, Seed()),
+      nodes_(options_.endpoints, Seed(), options_.member_address),
       pool_(loop, options_, nodes_, reporter_, *this),
       scheduler_(loop, [this](Call& call, TimePoint now) { router_.OnWake(call, now); }),
       router_(options_, nodes_, pool_, scheduler_, *this, Seed()),

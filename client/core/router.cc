@@ -6,6 +6,7 @@
 #include <utility>
 #include <variant>
 
+#include "client/call/cancellation.h"
 #include "client/call/commands.h"
 #include "client/core/call_errors.h"
 #include "client/core/explain.h"
@@ -238,6 +239,10 @@ void Router::RouteTo(Call& call, Node& node, TimePoint now) {
 }
 
 void Router::Send(Call& call, Node& node, TimePoint now) {
+  if (call.cancellation != nullptr && call.cancellation->stops_attempts) {
+    return completer_.Fail(call, MakeError(ErrorCode::kCancelled, ErrorClass::kNotExecuted,
+                                           "the request was cancelled before it was sent"));
+  }
   call.route.asked |= node.bit();
   if (auto valid = ValidateDestination(call, node); !valid) {
     return OnRefusal(call, node, std::move(*valid.error()), now);
@@ -251,7 +256,8 @@ void Router::Send(Call& call, Node& node, TimePoint now) {
   surveyor_.OnSent(call, now);
   if (call.is_watch()) return scheduler_.WakeAt(call, now + timeout + call.watch().grace());
   const auto silence = RetryPolicy::SilenceTimeout(FactsOf(call, now), nodes_.nodes().size());
-  if (silence) scheduler_.WakeAt(call, now + std::max(*silence, Patience(node)));
+  if (silence)
+    scheduler_.WakeAt(call, now + std::max({*silence, Patience(node), call.route.silence}));
 }
 
 // A handshake may have named the leader, or may have finished before the one that the call awaits.
@@ -408,6 +414,7 @@ void Router::OnSilence(Call& call, TimePoint now) {
       nodes_.Choose(call.wants_leader(), call.route.last_node, now, call.route.asked) == nullptr;
   const RetryDecision decision = RetryPolicy::OnSilence(facts, call.route.retry, last_node);
   if (decision.action == RetryDecision::Action::kWait) return;
+  call.route.silence = now - call.attempt.sent_at;
   AbandonAttempt(call);
   Retry(call, decision, now);
 }
@@ -442,6 +449,7 @@ void Router::StartSlaStep(Call& call, TimePoint now) {
     times.step_deadline = std::min(times.deadline, now + std::min(step.within, kMaxTimeout));
   }
   call.route.asked = 0;
+  call.route.silence = {};
   call.route.refusal.reset();
   call.route.retry.ResetImmediateRetries(nodes_.nodes().size());
   scheduler_.SetWake(call, times.step_deadline);

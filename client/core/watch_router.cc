@@ -75,6 +75,11 @@ Node* WatchRouter::Choose(const Call& call, TimePoint now) {
 void WatchRouter::Route(Call& call, TimePoint now) {
   WatchState& watch = call.watch();
   RouteProgress& route = call.route;
+  // The caller may be stopping too, and must first pass on the position of the node's last reply.
+  const bool stopping = route.refusal && route.refusal->code == ErrorCode::kShuttingDown;
+  if (stopping && watch.advanced() && !watch.has_page()) {
+    return host_.CompleteWatch(call, watch.TakePage());
+  }
   const bool first = route.asked == 0;
   watch.PrepareRequest(/*probe=*/!first, now);
   if (call.pinned()) {

@@ -3,7 +3,6 @@
 #include <fcntl.h>
 
 #include <boost/asio/buffer.hpp>
-#include <boost/asio/connect.hpp>
 #include <boost/asio/post.hpp>
 #include <boost/asio/write.hpp>
 #include <cstring>
@@ -91,34 +90,23 @@ void Connection::Dial() {
     });
     return;
   }
-  error_code error;
-  const auto numeric = asio::ip::make_address(address->host, error);
-  if (!error) {
-    Connect({{numeric, address->port}});
-    return;
-  }
-  lookup_ = std::make_shared<DnsLookup>(loop_);
-  lookup_->Start(*address, [self = shared_from_this()](const error_code& failed,
-                                                       const DnsLookup::Endpoints& endpoints) {
-    const auto keep = self->guard_.lock();
-    if (!keep || self->state_ != State::kDialling) return;
-    if (failed) return self->Break(ErrorCode::kCannotConnect, failed.message());
-    self->StartPhase();
-    self->Connect(endpoints);
-  });
+  Connect(*address);
 }
 
-void Connection::Connect(const DnsLookup::Endpoints& endpoints) {
-  asio::async_connect(
-      stream_.socket(), endpoints,
-      [self = shared_from_this()](const error_code& error, const asio::ip::tcp::endpoint&) {
-        const auto keep = self->guard_.lock();
-        if (keep && self->state_ == State::kDialling) self->OnConnected(error);
-      });
+// The phase's timer reports a timeout, so the dialer's own is slightly longer.
+void Connection::Connect(HostPort address) {
+  const auto timeout = settings_.dial_timeout + std::chrono::milliseconds(10);
+  dialer_.Dial({std::move(address), timeout, settings_.failures},
+               [self = shared_from_this()](const std::string& failure, Dialer::Socket socket) {
+                 const auto keep = self->guard_.lock();
+                 if (!keep || self->state_ != State::kDialling) return;
+                 if (!failure.empty()) return self->Break(ErrorCode::kCannotConnect, failure);
+                 self->OnConnected(std::move(socket));
+               });
 }
 
-void Connection::OnConnected(const error_code& error) {
-  if (error) return Break(ErrorCode::kCannotConnect, error.message());
+void Connection::OnConnected(Dialer::Socket connected) {
+  stream_ = tls::Stream(std::move(connected));
   error_code ignored;
   tls::Stream::Socket& socket = stream_.socket();
   socket.set_option(asio::ip::tcp::no_delay(true), ignored);
@@ -146,7 +134,7 @@ void Connection::OnSecure(const error_code& error) {
   if (gone) return Break(ErrorCode::kCannotConnect, gone.message());
   stream_ = tls::Stream(tls::Stream::Socket(loop_));
   StartPhase();
-  Connect({endpoint});
+  Connect({endpoint.address().to_string(), endpoint.port()});
 }
 
 void Connection::Greet() {
@@ -452,7 +440,7 @@ void Connection::CloseSocket() {
   state_ = State::kBroken;
   stream_.Close();
   timer_.cancel();
-  if (lookup_ != nullptr) lookup_->Cancel();
+  dialer_.Cancel();
 }
 
 }  // namespace quorate::internal

@@ -13,7 +13,7 @@
 
 #include "client/call/call.h"
 #include "client/net/codec.h"
-#include "client/common/dns_lookup.h"
+#include "client/common/dialer.h"
 #include "client/net/round_trip.h"
 #include "client/net/silence_detector.h"
 #include "client/net/tls_dialer.h"
@@ -78,6 +78,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
     bool gateway = false;
     SignIn sign_in;
     std::chrono::milliseconds dial_timeout{0};
+    std::size_t failures = 0;  // of the node's dials, in a row
     const TlsDialer* security = nullptr;  // lives as long as the owner
     Purpose purpose = Purpose::kRequests;
   };
@@ -140,8 +141,8 @@ class Connection : public std::enable_shared_from_this<Connection> {
     std::uint32_t generation = 1;  // so that the late reply to an abandoned request is told apart
   };
 
-  void Connect(const DnsLookup::Endpoints& endpoints);
-  void OnConnected(const boost::system::error_code& error);
+  void Connect(HostPort address);
+  void OnConnected(Dialer::Socket connected);
   void Secure();
   void OnSecure(const boost::system::error_code& error);
   // Starts the next phase of the dial, and returns the time that the previous one took.
@@ -172,7 +173,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   tls::Stream stream_;
   bool plain_ = false;  // the node does not speak TLS, which is allowed
   boost::asio::steady_timer timer_;  // for the phases of the dial, and then for `silence_`
-  std::shared_ptr<DnsLookup> lookup_;
+  Dialer dialer_{loop_};
   TimePoint phase_started_{};
   std::chrono::nanoseconds transport_time_{0};  // of the last phase before the handshake
   bool sent_password_ = false;

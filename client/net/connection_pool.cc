@@ -88,9 +88,12 @@ void ConnectionPool::Dial(Node& node, Connection::Purpose purpose) {
   // A gateway may start many clients at once. While they know only one node, dialling again would
   // just repeat their TLS handshakes.
   constexpr std::chrono::milliseconds kOnlyNodeTimeout{5'000};
-  const auto dial_timeout = options_.gateway && nodes_.nodes().size() == 1
-                                ? std::max(options_.dial_timeout, kOnlyNodeTimeout)
-                                : options_.dial_timeout;
+  // A gateway must reach the other members over any link on which Raft's handshake succeeds.
+  constexpr std::chrono::milliseconds kMemberTimeout{1'000};
+  const auto gateway_timeout = nodes_.nodes().size() == 1 ? kOnlyNodeTimeout : kMemberTimeout;
+  const auto dial_timeout =
+      options_.gateway ? std::max(options_.dial_timeout, gateway_timeout) : options_.dial_timeout;
+  const auto failures = static_cast<std::size_t>(node.dial_failures);
   ConnectionOwner& owner = *this;
   node.connection =
       std::make_shared<Connection>(loop_, owner, guard_,
@@ -102,6 +105,7 @@ void ConnectionPool::Dial(Node& node, Connection::Purpose purpose) {
                                                         .gateway = options_.gateway,
                                                         .sign_in = options_.sign_in,
                                                         .dial_timeout = dial_timeout,
+                                                        .failures = failures,
                                                         .security = &tls_,
                                                         .purpose = purpose});
   node.connection->Dial();

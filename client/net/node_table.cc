@@ -26,8 +26,10 @@ std::string Name(const Node& node) {
   return node.id != 0 ? "node " + std::to_string(node.id) : node.address;
 }
 
-NodeTable::NodeTable(const std::vector<std::string>& endpoints, std::uint64_t seed)
-    : random_(static_cast<std::minstd_rand::result_type>(seed)) {
+NodeTable::NodeTable(const std::vector<std::string>& endpoints, std::uint64_t seed,
+                     MemberAddress member_address)
+    : member_address_(std::move(member_address)),
+      random_(static_cast<std::minstd_rand::result_type>(seed)) {
   for (const std::string& endpoint : endpoints) FindOrAddAddress(endpoint);
   if (!nodes_.empty()) first_choice_ = random_() % nodes_.size();
 }
@@ -80,8 +82,14 @@ Node* NodeTable::FindConnection(const Connection& connection) const {
   return nullptr;
 }
 
-Node* NodeTable::Learn(std::uint64_t id, std::string_view address) {
+std::string NodeTable::AddressOf(std::uint64_t id, std::string_view advertised) const {
+  const std::string replacement = member_address_ ? member_address_(id) : "";
+  return replacement.empty() ? std::string(advertised) : replacement;
+}
+
+Node* NodeTable::Learn(std::uint64_t id, std::string_view advertised) {
   if (id == 0) return nullptr;
+  const std::string address = AddressOf(id, advertised);
   // The address that reached a node is better than the one others know it by.
   Node* const known = FindId(id);
   const bool reached = known != nullptr && (known->connection != nullptr ||
@@ -99,8 +107,9 @@ Node* NodeTable::Learn(std::uint64_t id, std::string_view address) {
   return reached ? known : node;
 }
 
-void NodeTable::Update(const Membership& membership) {
+void NodeTable::Update(Membership membership) {
   if (membership.addresses.empty()) return;
+  for (auto& [id, address] : membership.addresses) address = AddressOf(id, address);
   has_member_list_ = true;
   if (membership.as_of != 0 && membership.as_of >= members_as_of_) {
     members_as_of_ = membership.as_of;
@@ -129,6 +138,7 @@ void NodeTable::NotLeader(const Node& node) {
 
 void NodeTable::Suspect(Node& node, TimePoint until) {
   node.suspect_until = until;
+  node.silent_at = TimePoint::max();
   node.round_trip.Forget();
   node.lagging = true;
   NotLeader(node);
@@ -136,6 +146,7 @@ void NodeTable::Suspect(Node& node, TimePoint until) {
 
 void NodeTable::OnSilent(Node& node, TimePoint until) {
   Suspect(node, std::max(until, node.suspect_until));
+  if (node.connection != nullptr) node.silent_at = node.connection->last_received();
   node.trouble = {.code = ErrorCode::kDeadline, .text = "does not answer"};
 }
 

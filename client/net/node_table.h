@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -24,6 +25,7 @@ struct Node {
   int dial_failures = 0;                   // in a row
   TimePoint retry_at{};                    // not dialled before
   TimePoint suspect_until{};               // silent, or going away: asked only for want of others
+  TimePoint silent_at = TimePoint::max();  // a reply after this time ends the suspicion
   bool founding = false;                   // when it was greeted, it did not know its cluster yet
   Breakage trouble{.code = ErrorCode::kCannotConnect, .text = {}};  // the last; empty text: none
   std::uint32_t feature_version = 0;  // from its last handshake; 0: below 9, or not known
@@ -46,7 +48,8 @@ struct Node {
   bool down() const { return connection == nullptr && dial_failures > 0; }
   bool denied() const { return !trouble.text.empty() && trouble.code == ErrorCode::kDenied; }
   bool suspected(TimePoint now) const {
-    return suspect_until > now || (connection != nullptr && connection->silent());
+    if (connection == nullptr) return suspect_until > now;
+    return connection->silent() || (suspect_until > now && connection->last_received() <= silent_at);
   }
 };
 
@@ -58,16 +61,19 @@ struct Membership {
 
 class NodeTable {
  public:
-  NodeTable(const std::vector<std::string>& endpoints, std::uint64_t seed);
+  using MemberAddress = std::function<std::string(std::uint64_t)>;  // as in Options
+
+  NodeTable(const std::vector<std::string>& endpoints, std::uint64_t seed,
+            MemberAddress member_address = {});
 
   const std::vector<std::unique_ptr<Node>>& nodes() const { return nodes_; }
   Node* leader() const { return leader_; }
   bool has_member_list() const { return has_member_list_; }
 
   // What a node said about another. Null: nothing that can be dialled, or too many nodes already.
-  Node* Learn(std::uint64_t id, std::string_view address);
+  Node* Learn(std::uint64_t id, std::string_view advertised);
   // Learns these members. Other nodes become former members, unless a newer list has been seen.
-  void Update(const Membership& membership);
+  void Update(Membership membership);
   // Whether calls may go to this node. The configured endpoint of a former member is the last
   // resort, because its name may resolve to a new machine.
   bool InUse(const Node& node) const;
@@ -83,7 +89,7 @@ class NodeTable {
   // It is not, or no longer, the leader, or cannot be asked.
   void NotLeader(const Node& node);
   void Suspect(Node& node, TimePoint until);
-  // Suspects a node that does not answer.
+  // Suspects a node that does not answer, until it turns out to be merely slow.
   void OnSilent(Node& node, TimePoint until);
 
   void OnMeasured(Node& node, const Measurement& measurement);
@@ -115,9 +121,11 @@ class NodeTable {
  private:
   Node* Rotate(const Node* after, TimePoint now, std::uint64_t avoid, bool suspects);
   Node* Add(std::string_view address);
+  std::string AddressOf(std::uint64_t id, std::string_view advertised) const;
 
   static constexpr std::size_t kMaxNodes = 64;  // the bits of Node::bit()
 
+  MemberAddress member_address_;
   std::vector<std::unique_ptr<Node>> nodes_;
   Node* leader_ = nullptr;
   bool has_member_list_ = false;

@@ -17,7 +17,7 @@ WriteOptions UseCaller() {
 }
 
 Options UseGateway() {
-  Options options{.gateway = true};
+  Options options{.gateway = true, .member_address = [](std::uint64_t) { return std::string(); }};
   return options.Gateway().Gateway(options.gateway);
 }
 

@@ -150,6 +150,10 @@ struct Options {
   // The client forwards the requests of unrelated callers, as a proxy does. Nodes then schedule each
   // write separately, so a write may overtake earlier ones that are still outstanding.
   bool gateway = false;
+  // Returns the host:port that replaces the address which this member advertises, or an empty
+  // string. A node's HTTP and etcd ports use it to reach the other members at their peer addresses.
+  // It is called on the client's thread, and must not block or throw.
+  std::function<std::string(std::uint64_t member)> member_address{};
 
   Options& Endpoints(std::vector<std::string> value) { return endpoints = std::move(value), *this; }
   Options& ClusterId(std::uint64_t value) { return cluster_id = value, *this; }

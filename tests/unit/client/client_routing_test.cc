@@ -1,11 +1,14 @@
 // Which node a client sends its requests to, and at which address.
 #include <gtest/gtest.h>
 
+#include <atomic>
 #include <boost/asio/use_future.hpp>
 #include <chrono>
+#include <functional>
 #include <future>
 #include <mutex>
 #include <string>
+#include <utility>
 
 #include "tests/support/client_test_util.h"
 
@@ -92,6 +95,36 @@ TEST(ClientRouting, NewWritesAvoidASilentLeaderAndEarlierOnesStayUnknown) {
   ASSERT_FALSE(lost);
   EXPECT_TRUE(lost.error().maybe_applied());
   EXPECT_EQ(next.requests(), 1);
+}
+
+TEST(ClientRouting, AKeepAliveReturnsToALeaderThatAnsweredLate) {
+  std::atomic<int> redirects = 0;
+  const FakeNode follower({.id = 2, .feature_version = wire::kHistoryVersion},
+                          [&](FakeSession& session, const FakeRequest& request) {
+                            ++redirects;
+                            session.Refuse(request, wire::NOT_LEADER, MakeHint(1, ""));
+                          });
+  // The leader answers the first attempt only after the client has left it.
+  std::function<void(FakeSession&)> answer_late = [&](FakeSession& session) {
+    if (redirects == 0) return session.After(1ms, answer_late);
+    session.Reply(FakeRequest{.type = wire::FrameType::kWrite, .id = 2, .header = "", .body = ""},
+                  testing::Success(1, 1));
+  };
+  bool first = true;
+  const FakeNode leader({.id = 1,
+                         .leader = MakeHint(1, ""),
+                         .members = {MakeHint(2, follower.address())},
+                         .feature_version = wire::kHistoryVersion},
+                        [&](FakeSession& session, const FakeRequest& request) {
+                          if (std::exchange(first, false)) return answer_late(session);
+                          session.Refuse(request, wire::LEASE_NOT_FOUND);
+                        });
+  Client client(At({leader.address()}));
+  // After the first third, less time remains than a node stays suspected without a reply.
+  const auto kept = client.KeepLease(7, {.timeout = 1400ms});
+  ASSERT_FALSE(kept);
+  EXPECT_EQ(kept.error().code, ErrorCode::kLeaseNotFound) << kept.error().detail;
+  EXPECT_GT(redirects, 0);
 }
 
 TEST(ClientRouting, AReadLeavesANodeThatAnswersOnlyPings) {

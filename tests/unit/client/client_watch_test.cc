@@ -7,6 +7,7 @@
 #include <future>
 #include <stdexcept>
 #include <string>
+#include <thread>
 #include <vector>
 
 #include "client/call/watch_state.h"
@@ -128,6 +129,19 @@ TEST_F(TwoNodeWatch, EndsWithAnErrorIfACallbackThrows) {
   const auto go_on = [](ChangePage& /*page*/) { return true; };
   ended = client_.AsyncWatch(Range::All(), go_on, options.OnTrouble(fail), boost::asio::use_future);
   EXPECT_EQ(ended.get().error().code, ErrorCode::kCallbackFailed);
+}
+
+TEST_F(TwoNodeWatch, DeliversTheLastPositionOfAStoppingNode) {
+  first_.SetScript([](FakeSession& session, const FakeRequest& request) {
+    const wire::WatchRequest watch = WatchOf(request);
+    if (watch.from().index() == 20) return session.Refuse(request, wire::SHUTTING_DOWN);
+    std::this_thread::sleep_for(std::chrono::milliseconds(watch.header().deadline_ms() / 2 + 1));
+    Serve(1, 0, PageOf(20, ""))(session, request);
+  });
+  const ChangePage page = Next(WatchOptions().Quiet(1h).MaxAge(1s)).value();
+  EXPECT_EQ(page.next.index, 20U);
+  EXPECT_EQ(page.trouble, "");
+  EXPECT_EQ(second_.requests(), 0);
 }
 
 // Sends "a" as a part of entry 10, and then stops.
