@@ -181,6 +181,7 @@ void Raft::CheckQuorum(Time now) {
                ? 0
                : static_cast<std::uint64_t>(peer->second.last_heard.count());
   });
+  QUORATE_INJECTED_BUG(kReadyWithoutQuorum) return;
   const bool cut_off = now - Time(heard) > options_.election;
   const bool stuck = DiskStuck(now) && SyncIsLate(now) && OthersWrite(now);
   if (cut_off || stuck) BecomeFollower(now, term(), kNoNode, ReadFailure::kNoQuorum);

@@ -157,6 +157,8 @@ enum class InjectedBug {
   kHastyChange,
   // A non-voter cannot campaign, even if only it has the newest log.
   kOnlyVotersCampaign,
+  // A leader that has lost its quorum never steps down, and so keeps reporting that it is ready.
+  kReadyWithoutQuorum,
 
   // ---- Leader leases ----
   // A lease starts at the end of its round instead of the beginning.

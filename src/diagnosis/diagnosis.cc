@@ -42,6 +42,7 @@ Findings Diagnose(const Histories& nodes) {
                           FindHotClients,
                           FindStaleNodes,
                           FindUnreadyNodes,
+                          FindBrokenForwarding,
                           FindRejectedRequests,
                           FindUnexplainedInstability,
                           FindHistoryBacklog,
@@ -50,7 +51,8 @@ Findings Diagnose(const Histories& nodes) {
                           FindClockSkew,
                           FindExpiringCertificates,
                           FindDisplacedLeader,
-                          FindZoneMajority}) {
+                          FindZoneMajority,
+                          FindUncheckedMembers}) {
     RunRule(rule, nodes, findings);
   }
   DropSymptoms(findings);
@@ -65,6 +67,16 @@ void RunRule(void (*rule)(const Histories&, Findings&), const Histories& nodes,
   } catch (const Json::exception&) {
     return;  // the other rules may not need the malformed value
   }
+}
+
+const NodeStatus* NewestStatus(const Histories& nodes) {
+  const NodeStatus* newest = nullptr;
+  for (const NodeHistory& node : nodes) {
+    const NodeStatus* status = node.status();
+    if (status == nullptr) continue;
+    if (newest == nullptr || status->commit > newest->commit) newest = status;
+  }
+  return newest;
 }
 
 bool HasFindingFor(const Findings& findings, std::uint64_t node) {

@@ -86,6 +86,8 @@ void FindMissingMembers(const Histories& nodes, Findings& findings);
 void FindUnfinishedChange(const Histories& nodes, Findings& findings);
 void FindUnreadyNodes(const Histories& nodes, Findings& findings);
 void FindRejectedRequests(const Histories& nodes, Findings& findings);
+void FindBrokenForwarding(const Histories& nodes, Findings& findings);
+void FindUncheckedMembers(const Histories& nodes, Findings& findings);
 
 // Adds leader transfers that can succeed, and defers commands that need a missing quorum.
 void CompleteAdvice(const Histories& nodes, Findings& findings);
@@ -104,6 +106,8 @@ void ForEachPair(const Histories& nodes, const Visitor& visit) {
   }
 }
 
+// The status with the most recent configuration, or null if no node answered.
+const NodeStatus* NewestStatus(const Histories& nodes);
 bool HasFindingFor(const Findings& findings, std::uint64_t node);
 bool HasFindingFor(const Findings& findings, std::uint64_t node,
                    std::initializer_list<std::string_view> kinds);

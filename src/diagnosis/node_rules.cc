@@ -255,4 +255,22 @@ void FindUnexplainedInstability(const Histories& nodes, Findings& findings) {
   }
 }
 
+// A node with an older configuration may name former members, so the newest one counts.
+void FindUncheckedMembers(const Histories& nodes, Findings& findings) {
+  const NodeStatus* newest = NewestStatus(nodes);
+  if (newest == nullptr || newest->cluster_id == 0) return;
+  std::set<std::uint64_t> unseen;
+  for (const PeerStatus& peer : newest->peers) {
+    const bool seen = std::ranges::find(nodes, peer.id, &NodeHistory::id) != nodes.end();
+    if (!seen && !HasFindingFor(findings, peer.id)) unseen.insert(peer.id);
+  }
+  if (unseen.empty()) return;
+  findings.push_back({"UNCHECKED",
+                      NameNodes(unseen) + " could not be examined: no known client address leads " +
+                          (unseen.size() == 1 ? "to it" : "to them") + " from this host",
+                      "add each member's client address to --endpoints, or use --route. A client "
+                      "port on a loopback address can only be examined from its own machine",
+                      unseen});
+}
+
 }  // namespace quorate::diagnosis

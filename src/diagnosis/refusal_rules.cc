@@ -101,17 +101,6 @@ constexpr std::array kRejectionRules = std::to_array<RejectionRule>({
      "run `quorate trace` or read the node's log to find the client, and correct its requests"},
 });
 
-// The status with the most recent configuration, or null if no node answered.
-const NodeStatus* NewestStatus(const Histories& nodes) {
-  const NodeStatus* newest = nullptr;
-  for (const NodeHistory& node : nodes) {
-    const NodeStatus* status = node.status();
-    if (status == nullptr) continue;
-    if (newest == nullptr || status->commit > newest->commit) newest = status;
-  }
-  return newest;
-}
-
 template <typename Predicate>
 bool HeldFor(const NodeHistory& node, std::size_t seconds, const Predicate& holds) {
   const std::vector<const Json*> samples = node.Last(seconds);
@@ -342,6 +331,23 @@ void FindUnreadyNodes(const Histories& nodes, Findings& findings) {
              Escape(status->not_ready_reason),
          "follow its progress with `quorate status`, and do not stop other members meanwhile. If "
          "it makes no progress, read its log",
+         {node.id()}});
+  }
+}
+
+void FindBrokenForwarding(const Histories& nodes, Findings& findings) {
+  const auto fails = [](const Json& sample) {
+    return sample.contains("cannot_forward") && NumberAt(sample, "/leader").value_or(0) != 0;
+  };
+  for (const NodeHistory& node : nodes) {
+    const NodeStatus* status = node.status();
+    if (status == nullptr || status->not_ready_reason.empty()) continue;
+    if (HasFindingFor(findings, node.id()) || !HeldFor(node, kLastingSeconds, fails)) continue;
+    findings.push_back(
+        {"NO FORWARDING",
+         "node " + std::to_string(node.id()) + " is not ready: " + Escape(status->not_ready_reason),
+         "check the network to that address, and the leader's --max-connections. A "
+         "leader of an older release is reached at its client address",
          {node.id()}});
   }
 }

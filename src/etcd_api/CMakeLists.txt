@@ -21,10 +21,11 @@ quorate_library(quorate_etcd_api
   gateway/error_reply.cc gateway/gateway.cc gateway/json_call.cc gateway/json_reader.cc gateway/json_writer.cc
   gateway/routes.cc gateway/schema.cc
   kv/compaction.cc kv/comparison.cc kv/count_cache.cc kv/list_memory.cc kv/page_queue.cc kv/query.cc kv/reads.cc
-  kv/responses.cc kv/selection.cc kv/service.cc kv/validation.cc kv/view.cc kv/write_plan.cc kv/writes.cc
+  kv/responses.cc kv/selection.cc kv/service.cc kv/validation.cc kv/view.cc kv/write_errors.cc
+  kv/write_plan.cc kv/writes.cc
   lease/keep_alive.cc lease/revision.cc lease/service.cc
   rpc/call_counters.cc rpc/exchange.cc rpc/key_space.cc rpc/status.cc
   watch/change_window.cc watch/delivery.cc watch/feed.cc watch/hub.cc watch/native_source.cc watch/registry.cc
-  watch/fetcher.cc watch/page_memory.cc watch/responder.cc watch/service.cc watch/stream.cc
+  watch/fetcher.cc watch/page_memory.cc watch/responder.cc watch/service.cc watch/staleness.cc watch/stream.cc
   HEADERS <quorate/client.h> <src/etcd_api/proto/etcd.pb.h>)
 target_link_libraries(quorate_etcd_api PUBLIC quorate_etcd_proto quorate_http_api PRIVATE quorate_tls)

@@ -79,6 +79,15 @@ bool EtcdApi::IsUrgent(const HttpRequest& request) {
          etcd_api::IsUrgentMethod(route != nullptr ? route->method : path);
 }
 
+void EtcdApi::DrainWatches() {
+  dispatcher_->DrainWatches();
+}
+
+bool EtcdApi::IsWatch(const HttpRequest& request) {
+  const etcd_api::gateway::Route* route = etcd_api::gateway::FindRoute(request.path());
+  return (route != nullptr ? route->method : request.path()) == "/etcdserverpb.Watch/Watch";
+}
+
 void EtcdApi::Handle(const HttpRequest& request, HttpReplyCallback respond) {
   if (auto valid = ValidateCaller(request); !valid) return respond(std::move(valid.error()));
   if (etcd_api::Probes::Owns(request.path())) {
@@ -93,9 +102,14 @@ void EtcdApi::Handle(const HttpRequest& request, HttpReplyCallback respond) {
   const bool takes_turn =
       request.body.size() > http_api::kMaxSmallWeight && !IsLongRunning(request);
   if (!takes_turn) return ServeJson(request, std::move(respond));
+  const auto has_left = std::make_shared<bool>(false);
+  request.on_abandoned = [has_left] { *has_left = true; };
   dispatcher_->lanes().Convert(
       request.sender(), request.body.size(),
-      [this, &request, respond = std::move(respond)] { ServeJson(request, respond); });
+      [this, &request, has_left, respond = std::move(respond)] {
+        if (!*has_left) return ServeJson(request, respond);
+        respond(etcd_api::RejectionReply(408, etcd_api::Code::kCancelled, "the client has left"));
+      });
 }
 
 void EtcdApi::ServeJson(const HttpRequest& request, HttpReplyCallback respond) {

@@ -52,6 +52,11 @@ class EtcdApi {
   // Serves every HTTP/1.1 request of the port: the JSON API, /version, /health and unknown paths.
   void Handle(const HttpRequest& request, HttpReplyCallback respond);
 
+  // Call it when the port begins to stop. Each watch stream then reports its position, and ends.
+  void DrainWatches();
+  // True for the request of such a stream, gRPC or not. The port must let it end by itself.
+  static bool IsWatch(const HttpRequest& request);
+
  private:
   void ServeJson(const HttpRequest& request, HttpReplyCallback respond);
 

@@ -74,7 +74,8 @@ Dispatcher::Dispatcher(const Node& node, std::size_t max_clients, CallCounters& 
       request_ids_(std::random_device()()),
       lanes_(node.loop) {
   AddKvMethods(node, methods_);
-  AddWatchMethods(node, counters, methods_);
+  drain_watches_ = AddWatchMethods(
+      node, counters, [this] { return monitor_.HasLostLeader(); }, methods_);
   AddLeaseMethods(node, methods_);
   AddClusterMethods(node, methods_);
   AddConcurrencyMethods(node, methods_);

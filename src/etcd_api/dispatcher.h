@@ -5,6 +5,7 @@
 
 #include <atomic>
 #include <cstddef>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -31,6 +32,7 @@ class Dispatcher {
 
   void Start(const std::shared_ptr<Call>& call);
   void Reject(const std::shared_ptr<Call>& call, const Status& status);
+  void DrainWatches() const { drain_watches_(); }
   Probes& probes() { return probes_; }
   const http_api::Lanes& lanes() const { return lanes_; }
 
@@ -63,6 +65,7 @@ class Dispatcher {
   Callers callers_;
   Probes probes_;
   MethodTable methods_;
+  std::function<void()> drain_watches_;
   internal::RequestIdGenerator request_ids_;
   std::vector<Stream> streams_;
   const http_api::Lanes lanes_;

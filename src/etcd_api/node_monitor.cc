@@ -1,5 +1,6 @@
 #include "src/etcd_api/node_monitor.h"
 
+#include <algorithm>
 #include <utility>
 
 namespace quorate::etcd_api {
@@ -11,6 +12,8 @@ constexpr std::chrono::milliseconds kMonitorTimeout{3'000};
 // An ordinary election is over sooner. Calls wait for its end instead of failing.
 constexpr std::chrono::seconds kOutOfTouchAge{1};
 constexpr std::chrono::seconds kLostLeaderAge{3};
+// After a stall, the data is old at once. The node first gets this many polls to find a leader.
+constexpr int kLostLeaderPolls = 10;
 
 Status HistoryOffStatus() {
   return OwnError(Code::kFailedPrecondition,
@@ -81,6 +84,9 @@ void NodeMonitor::Poll() {
   if (++idle_polls_ > kMaxIdlePolls) return status_.reset();
   status_read_.Then([this](const Result<NodeStatus>& status) {
     if (status) LearnStatus(*status);
+    if (status)
+      leaderless_polls_ =
+          status->leader == 0 ? std::min(leaderless_polls_ + 1, kLostLeaderPolls) : 0;
     SchedulePoll();
     // A node that receives no entries may still reach the leader's client port, and write there.
     if (!IsOutOfTouch() || std::exchange(checking_history_, true)) return;
@@ -92,7 +98,8 @@ void NodeMonitor::Poll() {
 }
 
 bool NodeMonitor::HasLostLeader() const {
-  return status_ && status_->leader == 0 && (!status_->age || *status_->age > kLostLeaderAge);
+  return leaderless_polls_ == kLostLeaderPolls && status_ && status_->leader == 0 &&
+         (!status_->age || *status_->age > kLostLeaderAge);
 }
 
 bool NodeMonitor::IsOutOfTouch() const {

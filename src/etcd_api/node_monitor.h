@@ -59,6 +59,7 @@ class NodeMonitor {
   boost::asio::steady_timer timer_;
   std::optional<NodeStatus> status_;  // set exactly while polling goes on
   int idle_polls_ = 0;
+  int leaderless_polls_ = 0;  // in a row
   bool checking_history_ = false;
   std::shared_ptr<const KeySpace> keys_;
   std::uint64_t keys_index_ = 0;  // the log index at which `keys_` was current

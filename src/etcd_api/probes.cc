@@ -11,6 +11,7 @@ namespace quorate::etcd_api {
 namespace {
 
 constexpr std::chrono::seconds kProbeReadTimeout{2};
+constexpr std::chrono::milliseconds kProbeCatchUpTimeout{500};
 
 // `parameter` has the form NAME=VALUE.
 bool HasProbeParameter(std::string_view target, std::string_view parameter) {
@@ -44,8 +45,21 @@ HttpReply VersionReply() {
 }  // namespace
 
 Probes::Probes(const Node& node, Client& own, NodeMonitor& monitor)
-    : monitor_(monitor), strong_read_([&node, &own](SharedRead<HistoryPage>::Done done) {
+    : node_(node),
+      monitor_(monitor),
+      strong_read_([&node, &own](SharedRead<HistoryPage>::Done done) {
         own.AsyncReadHistory({.timeout = kProbeReadTimeout, .node = node.id}, std::move(done));
+      }),
+      catch_up_read_([&node, &own](SharedRead<HistoryPage>::Done done) {
+        const ReportedState::Gap gap = node.reported.gap();
+        own.AsyncReadHistory({.level = gap.ToLevel(ReportedState::Clock::now()),
+                              .timeout = kProbeCatchUpTimeout,
+                              .node = node.id},
+                             [&node, gap, done = std::move(done)](const Result<HistoryPage>& page) {
+                               if (page)
+                                 node.reported.OnLocalRead(gap, page->certificate.applied_index);
+                               done(page);
+                             });
       }) {}
 
 bool Probes::Owns(std::string_view path) {
@@ -95,11 +109,24 @@ void Probes::Check(bool serializable, NodeMonitor::Done done) {
   monitor_.KeepPolling();
   monitor_.Confirm({.history = true, .leader = !serializable},
                    [this, serializable, done = std::move(done)](const Validation<Status>& valid) {
-                     if (!valid || serializable) return done(valid);
-                     strong_read_.Then([done](const Result<HistoryPage>& page) {
-                       page ? done({}) : done(tl::make_unexpected(ToStatus(page.error())));
+                     if (!valid) return done(valid);
+                     if (serializable) return CheckCaughtUp(done);
+                     strong_read_.Then([this, done](const Result<HistoryPage>& page) {
+                       if (!page) return done(tl::make_unexpected(ToStatus(page.error())));
+                       const std::string failure = node_.forwarding_failure();
+                       if (failure.empty()) return done({});
+                       done(tl::make_unexpected(OwnError(Code::kUnavailable, failure)));
                      });
                    });
+}
+
+void Probes::CheckCaughtUp(NodeMonitor::Done done) {
+  if (!node_.reported.gap().time) return done({});
+  catch_up_read_.Then([done = std::move(done)](const Result<HistoryPage>& page) {
+    if (page) return done({});
+    done(tl::make_unexpected(
+        OwnError(Code::kUnavailable, "this node has not caught up with the cluster")));
+  });
 }
 
 }  // namespace quorate::etcd_api

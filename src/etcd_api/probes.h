@@ -23,12 +23,15 @@ class Probes {
   void AddMethods(MethodTable& table);
 
  private:
-  // A `serializable` check needs neither a leader nor a quorum.
+  // A `serializable` check needs no leader, once the node has caught up after its start.
   void Check(bool serializable, NodeMonitor::Done done);
+  void CheckCaughtUp(NodeMonitor::Done done);
   void ServeHealth(std::string_view target, HttpReplyCallback respond);
 
+  const Node& node_;
   NodeMonitor& monitor_;
-  SharedRead<HistoryPage> strong_read_;  // at this node
+  SharedRead<HistoryPage> strong_read_;    // at this node
+  SharedRead<HistoryPage> catch_up_read_;  // likewise, of the state that the port has reported
 };
 
 }  // namespace quorate::etcd_api

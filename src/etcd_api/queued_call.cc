@@ -42,6 +42,7 @@ class QueuedCall final : public Call::Listener, public std::enable_shared_from_t
     if (service_ != nullptr) service_->OnWritable();
   }
   void OnCancelled() override {
+    exchange_->StopAttempts();
     std::string().swap(waiting_request_);
     if (service_ != nullptr) return service_->OnCancelled();
     exchange_->request_copies = {};

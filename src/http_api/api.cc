@@ -4,6 +4,7 @@
 #include <random>
 #include <utility>
 
+#include "client/call/cancellation.h"
 #include "client/call/request_id_generator.h"
 #include "src/http_api/routes.h"
 
@@ -67,15 +68,14 @@ void Dispatch(Exchange exchange, HttpLoad& load) {
         400, "INVALID", "the key has a % that is not followed by two hexadecimal digits"));
   exchange.parameters = *std::move(parameters);
   exchange.key = *std::move(key);
+  if (found->route->method != "GET") {
+    exchange.cancellation = Cancellation::Make();
+    request.on_abandoned = [write = exchange.cancellation] { internal::StopAttempts(write); };
+  }
   AdmitAndServe(*found->route, std::move(exchange), load);
 }
 
-Options ClientOptions(const std::string& node, const Tls& tls,
-                      const std::map<std::string, std::string>& routes) {
-  Options options;
-  options.tls = tls;
-  options.endpoints = {node};
-  options.routes = routes;
+Options ClientOptions(Options options) {
   options.name = "http";
   options.gateway = true;
   // The client serves many callers, and one caller's reads say nothing about what another has seen.
@@ -87,14 +87,13 @@ Options ClientOptions(const std::string& node, const Tls& tls,
 }  // namespace
 }  // namespace http_api
 
-HttpApi::HttpApi(boost::asio::io_context& loop, const std::string& node,
-                 http_api::AccessRules access_rules, HttpLoad& load, const Tls& tls,
-                 const std::map<std::string, std::string>& routes)
+HttpApi::HttpApi(boost::asio::io_context& loop, const Options& cluster,
+                 http_api::AccessRules access_rules, HttpLoad& load)
     : load_(load),
       lanes_(loop),
-      clients_(std::make_shared<http_api::ClientPool>(
-          loop, http_api::ClientOptions(node, tls, routes), load)),
-      tls_enabled_(!tls.authority.empty()),
+      clients_(
+          std::make_shared<http_api::ClientPool>(loop, http_api::ClientOptions(cluster), load)),
+      tls_enabled_(!cluster.tls.authority.empty()),
       access_rules_(std::move(access_rules)),
       request_ids_(std::random_device()()) {}
 

@@ -16,7 +16,6 @@
 #pragma once
 
 #include <boost/asio/io_context.hpp>
-#include <map>
 #include <string>
 #include <string_view>
 
@@ -33,11 +32,10 @@ namespace quorate {
 // Used only on the thread that runs `loop`, except for construction and destruction.
 class HttpApi {
  public:
-  // `node` is the host:port of this node's client port. The other nodes are discovered from it.
-  // `load` must outlive the loop's handlers. `routes` is as in Options::routes.
-  HttpApi(boost::asio::io_context& loop, const std::string& node,
-          http_api::AccessRules access_rules, HttpLoad& load, const Tls& tls = {},
-          const std::map<std::string, std::string>& routes = {});
+  // `cluster` says how to reach the members. Its only endpoint is this node's client port.
+  // `load` must outlive the loop's handlers.
+  HttpApi(boost::asio::io_context& loop, const Options& cluster, http_api::AccessRules access_rules,
+          HttpLoad& load);
 
   static bool Owns(std::string_view path) { return path == "/v1" || path.starts_with("/v1/"); }
   // True if the reply, unless it is an error, continues until the client leaves.

@@ -61,6 +61,7 @@ struct Exchange {
   Responder respond;
   const Lanes& lanes;
   Preconditions preconditions{};
+  Cancellation cancellation{};  // of a write, whose attempts stop when its client leaves
 
   Client& client() const { return user_client->client; }
 
@@ -71,6 +72,7 @@ struct Exchange {
     options.timeout = parameters.deadline;
     options.node = parameters.node;
     options.request_id = respond.request_id();
+    options.cancellation = cancellation;
     options.traceparent = request.Header("traceparent");
     if constexpr (requires { options.caller; }) options.caller = request.caller();
     return options;

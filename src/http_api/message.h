@@ -31,8 +31,9 @@ struct HttpRequest {
   bool secure = false;                         // arrived over TLS
   std::shared_ptr<memory::Account> account{};  // the memory of the request's connection
   std::shared_ptr<ConnectionUsage> usage{};
-  // The handler of a long-running request may set this. The server calls it, on its own thread, if
-  // the client leaves before the reply has begun. After that, it releases the reply's chunk source.
+  // The handler may set this before it returns. The server calls it, on its own thread, if the
+  // client leaves before the reply has begun. After that, it releases the reply's chunk source.
+  // Unless the request is long-running, it stays valid and must still be answered.
   mutable std::function<void()> on_abandoned{};
 
   // Charges the connection to this user. The name is as in memory::Account::SetUser().

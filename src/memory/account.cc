@@ -1,32 +1,54 @@
 #include "src/memory/account.h"
 
+#include <algorithm>
 #include <atomic>
 
 namespace quorate::memory {
 
-bool Account::HasRoom(std::size_t bytes) const {
-  if (IsSmall(bytes)) return bytes <= pool_->Available(port_);
-  const std::size_t free = pool_->AvailableToLarge(port_);
-  return bytes <= free && IsBelowThreshold(free - bytes);
+bool Account::HasRoomAboveSmall(std::size_t bytes) const {
+  if (IsModest(bytes)) {
+    return bytes <= pool_->Available(port_, is_gateway_ ? Pool::kGatewayShare : Pool::kModestShare);
+  }
+  const std::size_t free = AvailableAboveSmall();
+  const bool fits = bytes <= (has_user() ? free : pool_->Available(port_, Pool::kLargeShare));
+  const bool granted = fits && IsBelowThreshold(free - std::min(free, bytes));
+  if (!granted || held_ + bytes > modest_limit()) StartProbation();
+  return granted;
+}
+
+bool Account::HasRoomToKeep(std::size_t bytes) const {
+  const bool exempt =
+      has_user() || held_ + bytes <= kTinyBytes || (IsSmall(bytes) && IsModest(bytes));
+  if (exempt || bytes <= pool_->Available(port_, Pool::kLargeShare)) return HasRoom(bytes);
+  StartProbation();
+  return false;
+}
+
+bool Account::IsModest(std::size_t bytes) const {
+  if (held_ + bytes > modest_limit()) return false;
+  if (user_ != nullptr) return held_by_user() + bytes <= 2 * modest_limit();
+  return is_gateway_ || Clock::now() >= probation_ends_;
+}
+
+std::size_t Account::modest_limit() const {
+  return std::min(kMaxModestBytes, pool_->limit(port_) / 12);
 }
 
 bool Account::MustShrink() const {
   if (held_ == 0 || !pool_->IsScarce(port_)) return false;
-  if (!IsSmall(0)) return !IsBelowThreshold(pool_->AvailableToLarge(port_));
+  if (!IsSmall(0)) return !IsBelowThreshold(AvailableAboveSmall());
   // Hundreds of small holders can fill the pool too.
   return held_ > kTinyBytes && pool_->Available(port_) < pool_->limit(port_) / 16;
 }
 
-bool Account::IsSmall(std::size_t bytes) const {
-  return held_ + bytes <= kSmallConnectionBytes && held_by_user() + bytes <= kSmallUserBytes;
+bool Account::MustNotStall(std::size_t bytes) const {
+  if (!pool_->IsScarce(port_)) return false;
+  const std::size_t free = pool_->Available(port_, Pool::kLargeShare);
+  return MustShrink() || bytes > std::max(kSmallConnectionBytes, free / 8);
 }
 
 bool Account::IsBelowThreshold(std::size_t free) const {
   return held_ / kConnectionFactor <= free && held_by_user() / kUserFactor <= free;
-}
-
-std::size_t Account::held_by_user() const {
-  return user_ == nullptr ? 0 : user_->load(std::memory_order_relaxed);
 }
 
 void Account::Report() {

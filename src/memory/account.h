@@ -3,8 +3,12 @@
 // The rule is a dynamic threshold, as in the shared buffers of network switches: a holder may grow
 // only while it holds less than a multiple of what remains free. The threshold falls as the pool
 // fills, so the largest holder reaches it first, and no holder can take everything.
+//
+// Without users, hundreds of one client's connections can still fill the pool together, until they
+// are closed as stalled. Its last quarter is therefore kept for small and modest holders.
 #pragma once
 
+#include <chrono>
 #include <cstddef>
 #include <memory>
 #include <string>
@@ -21,6 +25,12 @@ class Account {
   // A holder of at most this much may use the whole pool.
   static constexpr std::size_t kSmallConnectionBytes = 128 << 10;
   static constexpr std::size_t kSmallUserBytes = 1 << 20;
+  // A modest holder has at most this much, and at most a twelfth of the pool. Its user has at most
+  // twice that.
+  static constexpr std::size_t kMaxModestBytes = std::size_t{8} << 20;
+  // A connection without a user counts as modest this long after it opened, was last denied memory,
+  // or last asked for more than a modest amount.
+  static constexpr std::chrono::seconds kProbation{1};
   // The multiples of the free memory that one holder may have.
   static constexpr std::size_t kConnectionFactor = 2;
   static constexpr std::size_t kUserFactor = 3;
@@ -35,11 +45,27 @@ class Account {
     if (user != user_name_) ChangeUser(user);
   }
 
+  // A gateway reads its replies at once, and needs them to complete responses that hold memory.
+  void MarkAsGateway() { is_gateway_ = true; }
+
   // Whether the connection may take `bytes` more. Ask before allocating, and then create a Charge.
-  bool HasRoom(std::size_t bytes) const;
+  bool HasRoom(std::size_t bytes) const {
+    return IsSmall(bytes) ? bytes <= pool_->Available(port_) : HasRoomAboveSmall(bytes);
+  }
+  // The same for memory that stays in use indefinitely, such as that of a watch. A crowd could
+  // otherwise occupy the last quarter of the pool for good.
+  bool HasRoomToKeep(std::size_t bytes) const;
+  // Whether the connection would still be a modest holder with `bytes` more.
+  bool IsModest(std::size_t bytes) const;
+  std::size_t modest_limit() const;
+  // Records that another limit has denied memory to the connection.
+  void StartProbation() const { probation_ends_ = Clock::now() + kProbation; }
   // Memory is scarce, and this connection or its user is above the threshold. The port should
   // take back what it can, from its largest account first, and ask again after each.
   bool MustShrink() const;
+  // Memory is scarce, and a stalled connection that holds `bytes` should be closed. Many equal
+  // holders stop just below the threshold, and what they leave would never suffice for a reply.
+  bool MustNotStall(std::size_t bytes) const;
 
   std::size_t held() const { return held_; }
   bool has_user() const { return user_ != nullptr; }
@@ -48,6 +74,7 @@ class Account {
 
  private:
   friend class Charge;
+  using Clock = std::chrono::steady_clock;
 
   static constexpr std::size_t kTinyBytes = 16 << 10;  // a holder of this much never has to shrink
   // The shared counters change in steps, because atomic operations are slow.
@@ -59,8 +86,14 @@ class Account {
   }
   void Report();
   void ChangeUser(std::string_view user);
-  std::size_t held_by_user() const;
-  bool IsSmall(std::size_t bytes) const;
+  std::size_t held_by_user() const {
+    return user_ == nullptr ? 0 : user_->load(std::memory_order_relaxed);
+  }
+  bool IsSmall(std::size_t bytes) const {
+    return held_ + bytes <= kSmallConnectionBytes && held_by_user() + bytes <= kSmallUserBytes;
+  }
+  bool HasRoomAboveSmall(std::size_t bytes) const;
+  std::size_t AvailableAboveSmall() const { return pool_->Available(port_, Pool::kModestShare); }
   bool IsBelowThreshold(std::size_t free) const;
 
   const std::shared_ptr<Pool> pool_;
@@ -69,6 +102,8 @@ class Account {
   std::shared_ptr<Pool::Counter> user_;  // null without a user
   std::size_t held_ = 0;
   std::size_t reported_ = 0;  // to the shared counters; at least held_
+  bool is_gateway_ = false;
+  mutable Clock::time_point probation_ends_ = Clock::now() + kProbation;
 };
 
 // Counts bytes in an account until it is destroyed. It never fails: see Account::HasRoom(). A copy

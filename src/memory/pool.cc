@@ -22,8 +22,9 @@ std::size_t Pool::Available(Port port) const {
   return std::min(Remainder(limit_, used()), Remainder(limit(port), used(port)));
 }
 
-std::size_t Pool::AvailableToLarge(Port port) const {
-  return std::min(Remainder(limit_ / 8 * 7, used()), Remainder(limit(port) / 8 * 7, used(port)));
+std::size_t Pool::Available(Port port, std::size_t sixteenths) const {
+  return std::min(Remainder(limit_ / 16 * sixteenths, used()),
+                  Remainder(limit(port) / 16 * sixteenths, used(port)));
 }
 
 std::shared_ptr<Pool::Counter> Pool::CounterOf(std::string_view user) {

@@ -24,6 +24,11 @@ class Pool {
  public:
   using Counter = std::atomic<std::size_t>;
 
+  // The sixteenths of the pool that each kind of holder (account.h) may fill.
+  static constexpr std::size_t kLargeShare = 12;  // with a user, kModestShare applies
+  static constexpr std::size_t kModestShare = 14;
+  static constexpr std::size_t kGatewayShare = 15;
+
   // `native_limit` is a further limit for the native port alone.
   explicit Pool(std::size_t limit, std::size_t native_limit = SIZE_MAX);
 
@@ -33,10 +38,10 @@ class Pool {
 
   // The bytes that a small holder on this port may still take.
   std::size_t Available(Port port) const;
-  // The same for a large holder, which cannot use the last eighth of the pool.
-  std::size_t AvailableToLarge(Port port) const;
+  // The same for a holder that may use only this many sixteenths of the pool.
+  std::size_t Available(Port port, std::size_t sixteenths) const;
   // Large holders have taken almost all that they may. The port should now close stalled ones.
-  bool IsScarce(Port port) const { return AvailableToLarge(port) < limit(port) / 8; }
+  bool IsScarce(Port port) const { return Available(port, kLargeShare) < limit(port) / 8; }
 
  private:
   friend class Account;

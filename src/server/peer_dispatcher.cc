@@ -58,6 +58,11 @@ void PeerDispatcher::OnPeerReadOrigins(raft::NodeId peer, std::uint64_t id, Read
   deps_.read_index_log.OnRequest(peer, id, std::move(origins), BootTime());
 }
 
+void PeerDispatcher::OnGateway(const std::shared_ptr<Connection>& connection,
+                               const wire::Frame& hello) {
+  deps_.service.Adopt(connection, hello);
+}
+
 KnownMembers PeerDispatcher::Members() const {
   const Replica& replica = deps_.replica;
   const raft::Raft& core = replica.core();

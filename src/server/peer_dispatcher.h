@@ -46,6 +46,7 @@ class PeerDispatcher final : public PeerEvents {
   void OnPeerTracedEntry(const TracedEntry& entry) override;
   void OnPeerStateHash(raft::NodeId peer, const StateHash& hash) override;
   void OnPeerReadOrigins(raft::NodeId peer, std::uint64_t id, ReadOrigins origins) override;
+  void OnGateway(const std::shared_ptr<Connection>& connection, const wire::Frame& hello) override;
   KnownMembers Members() const override;
   void OnRollbackDetectorChanged(const RollbackDetector& detector) override;
   void OnRolledBack(const std::string& reason) override;

@@ -46,6 +46,7 @@ storage::Result<std::unique_ptr<Server>> Server::Open(const ServerOptions& optio
   if (status) status = server->RecoverWhileServingHttp();
   if (!status) return tl::make_unexpected(status.error());
   server->CreateReplica();
+  server->CreateForwardingProbe();
   server->CreateComponents();
   return server;
 }
@@ -86,9 +87,9 @@ storage::Status Server::StartHttp() {
   http_.load().pools = pools_;
   http_.load().max_clients = MaxApiClients(options_);
   http_.load().max_streams = options_.max_http_streams;
-  http_router_ = std::make_unique<HttpRouter>(HttpRouter::Deps{options_, security_, loop_.io(),
-                                                               http_.io(), http_.load(), progress_,
-                                                               listeners_.client->bound()});
+  http_router_ = std::make_unique<HttpRouter>(
+      HttpRouter::Deps{options_, security_, loop_.io(), http_.io(), http_.load(), progress_,
+                       listeners_.client->bound(), forwarding_});
   return http_.Start(std::move(listeners_.http), security_);
 }
 
@@ -141,6 +142,26 @@ void Server::CreateReplica() {
                      }});
 }
 
+// Without these flags, the HTTP API serves only this machine, and no load balancer depends on it.
+void Server::CreateForwardingProbe() {
+  if (!options_.http_api && !etcd_) return;
+  const Options& client_options = http_router_->client_options();
+  const auto leader = [this] {
+    return replica_->core().incarnation() == 0 ? raft::kNoNode : replica_->core().leader();
+  };
+  const auto address_of = [this, own = client_options.endpoints.front()](raft::NodeId id) {
+    std::string address = id == options_.id ? own : forwarding_->Find(id);
+    if (address.empty() && client_addresses_.contains(id)) address = client_addresses_.at(id);
+    return address;
+  };
+  const auto on_change = [this](const std::string& failure) {
+    if (failure.empty()) return log_.Info("HTTP and etcd requests reach the leader again");
+    log_.Warn("this node is not ready", {{"reason", failure}});
+  };
+  forwarding_probe_ = std::make_unique<http_api::ForwardingProbe>(
+      http_api::ForwardingProbe::Deps{loop_.io(), client_options, leader, address_of, on_change});
+}
+
 void Server::CreateComponents() {
   const storage::Identity& identity = recovered_.directory->identity();
   const PeerIdentity self{.cluster_id = identity.cluster_id,
@@ -188,15 +209,17 @@ void Server::CreateComponents() {
   restart_log_ = std::make_unique<RestartLog>(recovered_.directory->path(),
                                               recovered_.evidence.boot_history.starts,
                                               std::chrono::system_clock::now(), BootTime());
-  monitor_ = std::make_unique<Monitor>(Monitor::Deps{
-      metrics_, *replica_, *transport_, *service_, preferred_leader_->policy(), etcd_urls_, log_,
-      log_batches_, reloader_->settings(), started_, listeners_.exposure, restart_log_.get()});
+  monitor_ = std::make_unique<Monitor>(
+      Monitor::Deps{metrics_, *replica_, *transport_, *service_, preferred_leader_->policy(),
+                    etcd_urls_, log_, log_batches_, reloader_->settings(), started_,
+                    listeners_.exposure, restart_log_.get(), forwarding_probe_.get()});
   shutdown_ = std::make_unique<ShutdownSequence>(
       ShutdownSequence::Deps{loop_, log_, *replica_, *transport_, *service_, http_,
                              *preferred_leader_, tracer_.get(), etcd_.get()});
 }
 
 storage::Status Server::StartServing() {
+  transport_->SetForwardingTable(forwarding_);
   transport_->SetAddressOverrides(options_.peer_routes);
   auto status = transport_->Start(std::move(listeners_.peer));
   UpdatePeerRoutes();
@@ -216,6 +239,7 @@ storage::Status Server::StartServing() {
 storage::Status Server::StartEtcdPort() {
   if (!etcd_) return {};
   etcd_->OnPass(replica_->core().term(), replica_->cluster_id());
+  etcd_->SetForwardingCheck([this] { return forwarding_probe_->failure(); });
   auto status = etcd_->Start(std::move(listeners_.etcd), security_, http_router_->client_options(),
                              http_router_->access_rules(), MaxApiClients(options_));
   if (!status) return status;
@@ -298,6 +322,7 @@ void Server::OnDeadline(raft::Time now) {
   if (now >= next_ping_) {
     next_ping_ = now + kPeerPingInterval;
     transport_->Ping();
+    if (forwarding_probe_ && !shutdown_->started()) forwarding_probe_->Tick();
   }
   if (now >= next_sweep_) Sweep(now);
 }

@@ -20,6 +20,7 @@
 #include <string>
 
 #include "src/etcd_api/dev_history.h"
+#include "src/http_api/health/forwarding_probe.h"
 #include "src/memory/pool.h"
 #include "src/node/replica.h"
 #include "src/server/config/options.h"
@@ -75,6 +76,7 @@ class Server final : private Host {
   storage::Status StartHttp();
   storage::Status RecoverWhileServingHttp();
   void CreateReplica();
+  void CreateForwardingProbe();
   void CreateComponents();
   storage::Status StartServing();
   storage::Status StartEtcdPort();
@@ -125,7 +127,10 @@ class Server final : private Host {
   LogBatchHistory log_batches_;
   StallMeter stall_meter_;
   ClientAddresses client_addresses_;
+  const std::shared_ptr<ForwardingTable> forwarding_ = std::make_shared<ForwardingTable>();
   EtcdUrls etcd_urls_;
+  std::unique_ptr<http_api::ForwardingProbe>
+      forwarding_probe_;  // null without --http-api and --etcd-addr
   HttpServer http_;
   const std::unique_ptr<EtcdPort> etcd_;  // null if that port is off
   Listeners listeners_;                   // each is moved to its component when that starts

@@ -11,6 +11,22 @@ namespace {
 
 constexpr std::string_view kBackupMagic = "quorate backup 1\n";
 constexpr std::string_view kAnyMagic = "quorate backup ";
+// An etcd snapshot is a bbolt database.
+constexpr std::string_view kBoltMagic = "\xed\xda\x0c\xed";
+constexpr std::size_t kBoltMagicOffset = 16;
+
+std::string DescribeOtherFile(std::string_view front) {
+  if (front.starts_with(kAnyMagic)) {
+    return "this version does not support the backup's format. Use the version that wrote it, or a "
+           "newer one";
+  }
+  if (front.find(kBoltMagic, kBoltMagicOffset) == kBoltMagicOffset) {
+    return "the file is an etcd snapshot, not a Quorate backup. Restore it into etcd, and copy its "
+           "keys with quorate import. See docs/guides/moving-from-etcd.md";
+  }
+  return "the file is not a Quorate backup. To load an export or the dump of another store, start "
+         "a cluster and run quorate import";
+}
 
 }  // namespace
 
@@ -26,13 +42,7 @@ Result<BackupContents> OpenBackup(const File& file) {
   if (!size) return Forward(size);
   const Result<std::string> front = file.Read(0, kBackupMagic.size() + sizeof(std::uint64_t));
   if (!front) return Forward(front);
-  if (!front->starts_with(kBackupMagic)) {
-    const bool newer = front->starts_with(kAnyMagic);
-    return Fail(ErrorCode::kMismatch,
-                newer ? "this version does not support the backup's format. Use the version that "
-                        "wrote it, or a newer one"
-                      : "the file is not a Quorate backup");
-  }
+  if (!front->starts_with(kBackupMagic)) return Fail(ErrorCode::kMismatch, DescribeOtherFile(*front));
   if (front->size() < kBackupMagic.size() + sizeof(std::uint64_t)) {
     return Fail(ErrorCode::kCorrupt, "the backup is truncated. Use another copy");
   }

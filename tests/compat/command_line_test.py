@@ -435,6 +435,11 @@ class ThreeNodes(Programs):
             self.program("quorated", f"{node} --print-config", env=variables, says=value)
         self.quorate("--json member list", fields="etcd_url")
 
+    def test_etcd_token_ttl(self):
+        node = shlex.join(as_flags(self.cluster[1])) + " --etcd-addr db1:2379"
+        self.program("quorated", f"{node} --etcd-token-ttl 720h --print-config", says="720h")
+        self.program("quorated", f"{node} --print-config", env={"QUORATE_ETCD_TOKEN_TTL": "720h"}, says="720h")
+
     def test_http_settings(self):
         """Added in release 0.3.0."""
         node = shlex.join(as_flags(self.cluster[1]))

@@ -50,6 +50,8 @@ constexpr std::array kControls = {
           "a keep-alive does not extend its lease"},
     Named{"wrong-error-class", InjectedBug::kWrongErrorClass,
           "a write that may still commit is reported as NOT_LEADER (not executed)"},
+    Named{"ready-without-quorum", InjectedBug::kReadyWithoutQuorum,
+          "a leader that has lost its quorum does not step down, and stays ready"},
 };
 
 int Serve(int argc, char** argv, InjectedBug control) {

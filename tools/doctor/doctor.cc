@@ -5,6 +5,7 @@
 #include <cstdio>
 #include <fstream>
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -93,6 +94,18 @@ void PrintHealthy(const Histories& nodes, bool had_incidents) {
               Grouped(static_cast<std::uint64_t>(reads)).c_str());
 }
 
+// Most rules need a node's history, so their silence proves nothing without it.
+void AddMissingHistories(const std::vector<NodeDocument>& documents, Findings& findings) {
+  std::set<std::uint64_t> missing;
+  for (const NodeDocument& node : documents) {
+    if (!node.error.empty()) missing.insert(node.report.id);
+  }
+  if (missing.empty()) return;
+  findings.push_back(
+      {"UNCHECKED", "the history of " + diagnosis::NameNodes(missing) + " could not be read",
+       "see the errors above. With access control, doctor needs an administrator", missing});
+}
+
 ExitCode RunDoctor(const Settings& settings, const DoctorOptions& options) {
   Client client(DiagnosticClientOptions(settings));
   const std::vector<NodeReport> reports = AskEverybody(client, settings.endpoints);
@@ -104,7 +117,8 @@ ExitCode RunDoctor(const Settings& settings, const DoctorOptions& options) {
   }
   const std::vector<NodeDocument> documents = FetchNodeDocuments(client, reports, "history/600");
   const Histories nodes(documents.begin(), documents.end());
-  const Findings findings = Diagnose(nodes);
+  Findings findings = Diagnose(nodes);
+  if (findings.empty()) AddMissingHistories(documents, findings);
   for (const NodeDocument& node : documents) {
     if (node.error.empty() || !node.report.status) continue;
     PrintError("node " + std::to_string(node.report.id) +

@@ -270,7 +270,8 @@ void DeclareHistoryOn(Syntax on, HistoryArguments& arguments) {
       .Check(ErrorOfParser(ParseRetention), "DURATION|unlimited")
       .NotInConfig();
   on.Option("--max-bytes", arguments.max_bytes,
-            "Remove the oldest versions early to stay below this size (default: 2GiB)")
+            "Remove the oldest versions early to stay below this size (default: 2GiB, or a quarter "
+            "of --max-database-bytes if that is less)")
       .Check(ErrorOfParser(ParseHistoryBytes), "SIZE|unlimited")
       .NotInConfig();
   on.Flag("-y,--yes", arguments.yes, "Do not ask for confirmation on a terminal").NotInConfig();

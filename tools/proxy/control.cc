@@ -84,7 +84,7 @@ class Reader {
     if (found == link.end()) return faults;
     OnlyKeys(*found,
              {"flow", "delay_us", "jitter_us", "bytes_per_second", "drop", "duplicate", "reorder",
-              "reorder_by_us"},
+              "reorder_by_us", "only_peer_frames"},
              key);
     if (!ok()) return faults;
     const std::string flow = found->contains("flow") ? Text(*found, "flow") : "pass";
@@ -103,6 +103,10 @@ class Reader {
     faults.drop = Chance(*found, "drop");
     faults.duplicate = Chance(*found, "duplicate");
     faults.reorder = Chance(*found, "reorder");
+    if (const auto only = found->find("only_peer_frames"); only != found->end()) {
+      if (!only->is_boolean()) Wrong("only_peer_frames must be true or false");
+      faults.only_peer_frames = only->is_boolean() && only->get<bool>();
+    }
     return faults;
   }
   LinkFaults Both(const Json& link, const std::string& name) {

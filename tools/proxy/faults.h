@@ -25,6 +25,8 @@ struct Faults {
   double duplicate = 0;
   double reorder = 0;                            // held back, so that others overtake it
   std::chrono::microseconds reorder_by{20'000};  // for how long
+  // Forwarded client requests share a link with Raft, but rely on TCP's guarantees.
+  bool only_peer_frames = false;
 
   bool NeedsFrames() const {
     return flow == Flow::kVanish || drop > 0 || duplicate > 0 || reorder > 0;

@@ -82,7 +82,8 @@ void Pipe::OnPiece(const Piece& piece) {
     counters_.vanished_bytes += piece.bytes.size();
     return;
   }
-  const bool exempt = !frame || IsGreeting(piece.type);
+  const bool exempt = !frame || IsGreeting(piece.type) ||
+                      (faults_.only_peer_frames && piece.type < wire::FrameType::kPeerHello);
   if (!exempt && Happens(faults_.drop)) {
     ++counters_.dropped;
     return;

@@ -14,6 +14,10 @@ constexpr std::chrono::seconds kRefreshKeysAfter{1};
 constexpr std::chrono::seconds kMaxKeysAge{5};
 constexpr std::chrono::seconds kAccessReadTimeout{3};
 
+std::chrono::sys_seconds WallClockSeconds() {
+  return std::chrono::floor<std::chrono::seconds>(std::chrono::system_clock::now());
+}
+
 std::string_view TokenOf(const HttpRequest& request) {
   constexpr std::string_view kBearer = "Bearer ";
   std::string_view token = request.Header("token");
@@ -45,6 +49,9 @@ Callers::Callers(const Node& node, Client& own)
     : tls_enabled_(!node.client_options.tls.authority.empty()),
       access_read_([&node, &own](SharedRead<Access>::Done done) {
         own.AsyncReadAccess({.timeout = kAccessReadTimeout, .node = node.id}, std::move(done));
+      }),
+      catch_up_([&node, &own](SharedRead<HistoryPage>::Done done) {
+        own.AsyncReadHistory({.timeout = kAccessReadTimeout, .node = node.id}, std::move(done));
       }) {}
 
 std::optional<Callers::Identity> Callers::Identify(const HttpRequest& request) {
@@ -63,9 +70,28 @@ std::optional<Callers::Identity> Callers::Identify(const HttpRequest& request) {
 }
 
 void Callers::Confirm(const HttpRequest& request, std::function<void(const Identity&)> done) {
-  ReadAccess([this, &request, done = std::move(done)](const Result<Access>& access) {
+  const auto decide = [this, &request, done = std::move(done)](const Result<Access>& access) {
     if (!access) return done(tl::make_unexpected(ToStatus(access.error())));
     done(VerifyToken(request, TokenOf(request)));
+  };
+  ReadAccess([this, &request, decide](const Result<Access>& access) {
+    access&& MayBeNewer(request) ? CatchUpAndReadAccess(decide) : decide(access);
+  });
+}
+
+// True if the token may come from a member that has applied more than this node: a new user, a new
+// password or `access on`.
+bool Callers::MayBeNewer(const HttpRequest& request) const {
+  const std::string_view token = TokenOf(request);
+  const auto claims = ParseToken(token);
+  if (!request.secure || !claims || claims->expiry <= WallClockSeconds()) return false;
+  return !enforced_ || !VerifyToken(request, token);
+}
+
+void Callers::CatchUpAndReadAccess(SharedRead<Access>::Done done) {
+  catch_up_.Then([this, done = std::move(done)](const Result<HistoryPage>& state) {
+    if (!state && enforced_) return done(tl::make_unexpected(state.error()));
+    ReadAccess(done);
   });
 }
 
@@ -86,8 +112,7 @@ Callers::Identity Callers::VerifyToken(const HttpRequest& request, std::string_v
   if (!request.secure) return tl::make_unexpected(PlaintextCredentialsStatus());
   const auto claims = ParseToken(token);
   const auto key = claims ? token_keys_.find(claims->user) : token_keys_.end();
-  const auto now = std::chrono::floor<std::chrono::seconds>(std::chrono::system_clock::now());
-  if (key == token_keys_.end() || !IsValidToken(token, key->second, now)) {
+  if (key == token_keys_.end() || !IsValidToken(token, key->second, WallClockSeconds())) {
     return tl::make_unexpected(InvalidTokenStatus(
         "the token is malformed or has expired, or the user's password was changed"));
   }

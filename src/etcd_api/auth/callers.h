@@ -36,15 +36,20 @@ class Callers {
 
   // Reads the users, as this node has applied them.
   void ReadAccess(SharedRead<Access>::Done done);
+  // Reads them once this node has applied everything that is committed now. If it cannot catch up,
+  // that is an error only while access control is on.
+  void CatchUpAndReadAccess(SharedRead<Access>::Done done);
 
  private:
   using Clock = std::chrono::steady_clock;
 
+  bool MayBeNewer(const HttpRequest& request) const;
   Identity VerifyToken(const HttpRequest& request, std::string_view token) const;
 
   const bool tls_enabled_;
   SharedRead<Access> access_read_;
-  std::uint64_t index_ = 0;  // Access::index
+  SharedRead<HistoryPage> catch_up_;  // a strong read at this node
+  std::uint64_t index_ = 0;           // Access::index
   bool enforced_ = false;
   std::map<std::string, std::string> token_keys_;
   Clock::time_point read_at_;  // of the fields above

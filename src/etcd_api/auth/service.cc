@@ -23,8 +23,9 @@ void ReplyWithToken(const Exchange& exchange, const Access& access) {
   }
   const auto now = std::chrono::floor<std::chrono::seconds>(std::chrono::system_clock::now());
   pb::AuthenticateResponse response;
-  exchange.SetHeader(access.index, *response.mutable_header());
-  response.set_token(SignToken({.user = key->first, .expiry = now + kTokenLifetime}, key->second));
+  exchange.SetLatestHeader(access.index, *response.mutable_header());
+  response.set_token(SignToken(
+      {.user = key->first, .expiry = TokenExpiry(now, exchange.node.token_ttl)}, key->second));
   exchange.Reply(response);
 }
 
@@ -53,10 +54,14 @@ void ServeAuthenticate(Callers& callers, http_api::ClientPool& clients, const Ex
                        const pb::AuthenticateRequest& request) {
   if (!callers.tls_enabled()) return exchange->Fail(AuthNotEnabledStatus());
   const SignIn credentials{.user = request.name(), .secret = request.password()};
-  callers.ReadAccess([&clients, exchange, credentials](const Result<Access>& access) {
+  const auto serve = [&clients, exchange, credentials](const Result<Access>& access) {
     if (!access) return exchange->Fail(access.error());
     if (!access->enforced) return exchange->Fail(AuthNotEnabledStatus());
     if (!exchange->call->ended()) CheckPassword(clients, exchange, credentials);
+  };
+  // A client that is told that access control is off does not ask again.
+  callers.ReadAccess([&callers, serve](const Result<Access>& access) {
+    access && !access->enforced ? callers.CatchUpAndReadAccess(serve) : serve(access);
   });
 }
 
@@ -64,7 +69,7 @@ void ServeAuthStatus(Callers& callers, const ExchangePtr& exchange) {
   callers.ReadAccess([exchange](const Result<Access>& access) {
     if (!access) return exchange->Fail(access.error());
     pb::AuthStatusResponse response;
-    exchange->SetHeader(access->index, *response.mutable_header());
+    exchange->SetLatestHeader(access->index, *response.mutable_header());
     response.set_enabled(access->enforced);
     response.set_authrevision(access->index);
     exchange->Reply(response);

@@ -15,6 +15,10 @@ constexpr std::size_t kMaxTokenBytes = 160;
 
 }  // namespace
 
+std::chrono::sys_seconds TokenExpiry(std::chrono::sys_seconds now, std::chrono::seconds ttl) {
+  return ttl.count() == 0 ? std::chrono::sys_seconds::max() : now + ttl;
+}
+
 std::string SignToken(const TokenClaims& claims, std::string_view key) {
   const std::string text =
       claims.user + '.' + std::to_string(claims.expiry.time_since_epoch().count());

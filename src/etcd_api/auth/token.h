@@ -10,15 +10,14 @@
 
 namespace quorate::etcd_api {
 
-// Use cannot extend a token that is not stored, and some clients never call Authenticate twice. The
-// lifetime is therefore much longer than the five minutes of etcd's tokens.
-inline constexpr std::chrono::hours kTokenLifetime{24};
-
 // The parts of a token that is not yet verified.
 struct TokenClaims {
   std::string user;
   std::chrono::sys_seconds expiry;
 };
+
+// A `ttl` of 0 is unlimited. Use cannot extend a token, because no member stores it.
+std::chrono::sys_seconds TokenExpiry(std::chrono::sys_seconds now, std::chrono::seconds ttl);
 
 std::string SignToken(const TokenClaims& claims, std::string_view key);
 std::optional<TokenClaims> ParseToken(std::string_view token);

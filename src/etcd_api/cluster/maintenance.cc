@@ -1,8 +1,11 @@
 #include "src/etcd_api/cluster/maintenance.h"
 
 #include <algorithm>
+#include <boost/asio/steady_timer.hpp>
+#include <chrono>
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <string>
 #include <utility>
 #include <vector>
@@ -11,6 +14,8 @@
 
 namespace quorate::etcd_api {
 namespace {
+
+constexpr std::chrono::milliseconds kSpacePollInterval{100};
 
 // Calls `use` with this node's status, or fails the call.
 void WithOwnStatus(const ExchangePtr& exchange, std::function<void(const NodeStatus&)> use) {
@@ -31,9 +36,28 @@ std::vector<std::uint64_t> MembersOutOfSpace(const NodeStatus& status) {
   return members;
 }
 
+bool IsOutOfSpace(const NodeStatus& status, std::uint64_t member) {
+  return std::ranges::binary_search(MembersOutOfSpace(status), member);
+}
+
+// The space of deleted and compacted data returns in the background. This calls `done` when the
+// member has space, or with false shortly before the deadline.
+void AwaitSpace(const ExchangePtr& exchange, std::uint64_t member, Call::Clock::time_point deadline,
+                const std::function<void(bool has_space)>& done) {
+  WithOwnStatus(exchange, [exchange, member, deadline, done](const NodeStatus& status) {
+    if (!IsOutOfSpace(status, member)) return done(true);
+    if (Call::Clock::now() + kSpacePollInterval >= deadline) return done(false);
+    auto timer =
+        std::make_shared<boost::asio::steady_timer>(exchange->node.loop, kSpacePollInterval);
+    timer->async_wait([exchange, member, deadline, done, timer](auto /*error*/) {
+      if (!exchange->call->ended()) AwaitSpace(exchange, member, deadline, done);
+    });
+  });
+}
+
 void ReplyWithStatus(const Exchange& exchange, const NodeStatus& status) {
   pb::StatusResponse response;
-  exchange.SetHeader(status.applied, *response.mutable_header());
+  exchange.SetLatestHeader(status.applied, *response.mutable_header());
   response.set_version(std::string(kEtcdVersion));
   // etcdctl divides by the size.
   const auto bytes =
@@ -52,27 +76,41 @@ void ReplyWithStatus(const Exchange& exchange, const NodeStatus& status) {
   exchange.Reply(response);
 }
 
-void ReplyWithAlarms(const Exchange& exchange, const pb::AlarmRequest& request,
-                     const NodeStatus& status) {
+void ReplyWithAlarms(const Exchange& exchange, std::uint64_t revision,
+                     const std::vector<std::uint64_t>& members) {
   pb::AlarmResponse response;
-  exchange.SetHeader(status.applied, *response.mutable_header());
-  const bool selected =
-      request.alarm() == pb::AlarmType::NONE || request.alarm() == pb::AlarmType::NOSPACE;
-  if (!selected) return exchange.Reply(response);
-  for (const std::uint64_t member : MembersOutOfSpace(status)) {
-    if (request.action() == pb::GET) {
-      pb::AlarmMember& alarm = *response.add_alarms();
-      alarm.set_memberid(member);
-      alarm.set_alarm(pb::AlarmType::NOSPACE);
-    } else if (member == request.memberid()) {
-      return exchange.Fail(OwnError(
-          Code::kFailedPrecondition,
-          "member " + std::to_string(member) +
-              " is still out of space. Its alarm clears by itself once it has space again: run "
-              "`quorate doctor` for the cause"));
-    }
+  exchange.SetLatestHeader(revision, *response.mutable_header());
+  for (const std::uint64_t member : members) {
+    pb::AlarmMember& alarm = *response.add_alarms();
+    alarm.set_memberid(member);
+    alarm.set_alarm(pb::AlarmType::NOSPACE);
   }
   exchange.Reply(response);
+}
+
+Status StillOutOfSpaceStatus(std::uint64_t member) {
+  return OwnError(Code::kFailedPrecondition,
+                  "member " + std::to_string(member) +
+                      " is still out of space. Its alarm clears by itself once it has space again: "
+                      "run `quorate doctor` for the cause");
+}
+
+// As in etcd, the response to a deactivation lists the alarm that has ended.
+void AnswerAlarm(const ExchangePtr& exchange, const pb::AlarmRequest& request,
+                 const NodeStatus& status) {
+  const std::uint64_t revision = status.applied;
+  const std::uint64_t member = request.memberid();
+  const bool selected =
+      request.alarm() == pb::AlarmType::NONE || request.alarm() == pb::AlarmType::NOSPACE;
+  if (selected && request.action() == pb::GET) {
+    return ReplyWithAlarms(*exchange, revision, MembersOutOfSpace(status));
+  }
+  if (!selected || !IsOutOfSpace(status, member)) return ReplyWithAlarms(*exchange, revision, {});
+  AwaitSpace(exchange, member, Call::Clock::now() + exchange->Timeout(),
+             [exchange, revision, member](bool has_space) {
+               has_space ? ReplyWithAlarms(*exchange, revision, {member})
+                         : exchange->Fail(StillOutOfSpaceStatus(member));
+             });
 }
 
 void FailLeaderMove(const Exchange& exchange, const Error& error) {
@@ -103,7 +141,7 @@ void ServeAlarm(const ExchangePtr& exchange, const pb::AlarmRequest& request) {
                                    "writes, run `quorate freeze`"));
   }
   WithOwnStatus(exchange, [exchange, request](const NodeStatus& status) {
-    ReplyWithAlarms(*exchange, request, status);
+    AnswerAlarm(exchange, request, status);
   });
 }
 
@@ -130,9 +168,12 @@ void ServeDefragment(const ExchangePtr& exchange, const pb::DefragmentRequest& /
       return exchange->Fail(EtcdError(Code::kPermissionDenied, "permission denied",
                                       "Defragment requires administrator permission"));
     }
-    pb::DefragmentResponse response;
-    exchange->SetHeader(0, *response.mutable_header());
-    exchange->Reply(response);
+    AwaitSpace(exchange, exchange->node.id, Call::Clock::now() + exchange->Timeout(),
+               [exchange](bool /*has_space*/) {
+                 pb::DefragmentResponse response;
+                 exchange->SetHeader(0, *response.mutable_header());
+                 exchange->Reply(response);
+               });
   };
   exchange->client().AsyncReadAccess(exchange->options<CallOptions>().Node(exchange->node.id),
                                      reply);

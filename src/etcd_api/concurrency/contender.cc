@@ -3,6 +3,8 @@
 #include <chrono>
 #include <utility>
 
+#include "src/etcd_api/kv/selection.h"
+
 namespace quorate::etcd_api::concurrency {
 namespace {
 
@@ -38,8 +40,11 @@ void Contender::Enqueue() {
   const RangeRead first = FirstInQueue(QueueRange(keys, entry_.name)).KeysOnly();
   RangeTransaction transaction = PutIfCreatedAt(0, MakePut());
   transaction.Then(first).Otherwise(RangeRead{native_key_}).Otherwise(first);
+  auto options = exchange()->options<WriteOptions>();
+  options.timeout = kQueueWriteTimeout;
+  if (ended()) options.cancellation = {};  // see OnEnqueued()
   exchange()->client().AsyncExecuteRange(
-      transaction, exchange()->options<WriteOptions>().Timeout(kQueueWriteTimeout),
+      transaction, options,
       [this, self = shared_from_this()](const Result<RangeTransactionReply>& reply) {
         OnEnqueued(reply);
       });
@@ -49,13 +54,16 @@ void Contender::OnEnqueued(const Result<RangeTransactionReply>& reply) {
   if (!reply) {
     const Error& error = reply.error();
     const bool interrupted = error.maybe_applied() && error.code != ErrorCode::kDeadline;
-    if (interrupted && !ended() && ++failed_writes_ < kMaxEnqueueAttempts) return Enqueue();
+    // Even a call that has ended needs a reply, which tells it which key to withdraw.
+    if (interrupted && ++failed_writes_ < kMaxEnqueueAttempts) return Enqueue();
     return FailQueueCall(*exchange(), error);
   }
   exchange()->turn.End();
   const Item* existing = reply->succeeded ? nullptr : &reply->results.at(0).items.at(0);
   const bool first = reply->results.at(1).items.at(0).key == native_key_;
   create_revision_ = existing != nullptr ? existing->create_revision : reply->write.revision;
+  // After a lost reply, the key may be this call's own. It stays all the same if it is first,
+  // because the client may have been granted the lock with it at another node.
   held_before_ = existing != nullptr && first;
   if (ended()) return Withdraw();
   if (existing != nullptr && entry_.replaces_value && existing->value != entry_.value) {
@@ -107,7 +115,7 @@ void Contender::AwaitDeletion(const std::string& key, const Token& position) {
     return true;
   };
   exchange()->watch_client().AsyncWatch(
-      Range{key, key + '\0'}, key_remains, WatchFrom(position),
+      Range{key, kv::BoundAfter(key)}, key_remains, WatchFrom(position),
       [this, self = shared_from_this()](const Result<Token>& end) {
         polls_ = !end && end.error().code == ErrorCode::kDenied;
         end || polls_ ? CheckQueue() : OnWaitFailed(end.error());
@@ -140,8 +148,9 @@ void Contender::DeleteKey(bool is_retry) {
                                                        Relation::kGreater, create_revision_ - 1);
     transaction = RangeTransaction().When(is_first).Otherwise(NestedTransaction(transaction));
   }
+  // The call has ended, so its cancellation must not apply.
   exchange()->client().AsyncExecuteRange(
-      transaction, exchange()->options<WriteOptions>().Timeout(kQueueWriteTimeout),
+      transaction, exchange()->options<WriteOptions>().Timeout(kQueueWriteTimeout).Cancellation({}),
       [this, self = shared_from_this()](const Result<RangeTransactionReply>& reply) {
         if (reply || !IsTransient(reply.error())) return;
         if (++failed_writes_ < kMaxWithdrawAttempts) {

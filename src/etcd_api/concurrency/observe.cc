@@ -8,6 +8,7 @@
 
 #include "src/etcd_api/concurrency/queue.h"
 #include "src/etcd_api/concurrency/waiting_call.h"
+#include "src/etcd_api/kv/selection.h"
 
 namespace quorate::etcd_api::concurrency {
 namespace {
@@ -43,7 +44,7 @@ class ObserveStream final : public WaitingCall {
                        });
     }
     exchange()->client().AsyncNextChanges(
-        leader_.empty() ? queue_ : Range{leader_, leader_ + '\0'}, WatchFrom(*position_),
+        leader_.empty() ? queue_ : Range{leader_, kv::BoundAfter(leader_)}, WatchFrom(*position_),
         [this, self = shared_from_this()](Result<ChangePage> page) {
           page ? OnPage(*page) : OnError(page.error());
         });

@@ -64,6 +64,7 @@ Status NotLeader() {
 
 void FailQueueCall(const Exchange& exchange, const Error& error) {
   if (error.code != ErrorCode::kLeaseNotFound) return exchange.Fail(error);
+  exchange.node.reported.RecordCurrentState();
   Status status = ToStatus(error);
   status.code = Code::kUnknown;
   exchange.Fail(status);

@@ -78,7 +78,10 @@ void Execute(const ExchangePtr& exchange, const RangeTransaction& transaction, b
       transaction, exchange->options<WriteOptions>(),
       [exchange, must_succeed](const Result<RangeTransactionReply>& reply) {
         const bool lost = reply ? !reply->succeeded : reply.error().code == ErrorCode::kKeyNotFound;
-        if (lost && must_succeed) return exchange->Fail(NotLeader());
+        if (lost && must_succeed) {
+          exchange->node.reported.RecordCurrentState();
+          return exchange->Fail(NotLeader());
+        }
         if (!reply) return FailQueueCall(*exchange, reply.error());
         pb::UnlockResponse response;
         exchange->SetHeader(reply->write.revision, *response.mutable_header());

@@ -101,11 +101,12 @@ void Serve(boost::asio::io_context& loop, const HttpRequest& request, HttpReplyC
   const auto call = std::make_shared<JsonCall>(loop, *route, request, std::move(*requests),
                                                std::move(charge), std::move(respond));
   if (timeout) call->SetDeadline(Call::Clock::now() + *timeout);
-  if (route->long_running) {
-    request.on_abandoned = [weak = std::weak_ptr(call)] {
-      if (const auto abandoned = weak.lock()) abandoned->Abandon();
-    };
-  }
+  request.on_abandoned = [weak = std::weak_ptr(call), route] {
+    const auto abandoned = weak.lock();
+    if (abandoned == nullptr) return;
+    route->long_running ? abandoned->Abandon()
+                        : abandoned->Cancel({Code::kCancelled, "context canceled"});
+  };
   start(call);
 }
 

@@ -106,10 +106,14 @@ void JsonCall::SetDeadline(Clock::time_point deadline) {
   deadline_ = deadline;
   deadline_timer_.expires_at(deadline);
   deadline_timer_.async_wait([self = shared_from_this()](const boost::system::error_code& error) {
-    if (error || self->ended_) return;
-    self->NotifyCancelled();
-    self->Finish({Code::kDeadlineExceeded, "context deadline exceeded"});
+    if (!error) self->Cancel({Code::kDeadlineExceeded, "context deadline exceeded"});
   });
+}
+
+void JsonCall::Cancel(const Status& status) {
+  if (ended_) return;
+  NotifyCancelled();
+  Finish(status);
 }
 
 void JsonCall::Abandon() {
@@ -153,8 +157,7 @@ void JsonCall::SendPieces(Pieces pieces) {
   const std::size_t bytes = SizeOf(pieces);
   if (bytes <= JsonSteps::kStepBytes) return Call::SendPieces(std::move(pieces));
   if (!memory()->HasRoom(bytes)) {
-    NotifyCancelled();
-    return Finish(
+    return Cancel(
         {Code::kUnavailable,
          "the response was dropped, because clients have not read earlier responses (--memory)"});
   }

@@ -31,7 +31,9 @@ class JsonCall final : public Call, public std::enable_shared_from_this<JsonCall
            HttpReplyCallback respond);
 
   void SetDeadline(Clock::time_point deadline);
-  // Cancels the call because its client has disconnected.
+  // Ends the call with this reply, which the service sees as a cancellation.
+  void Cancel(const Status& status);
+  // Ends the call without a reply, because its connection has closed.
   void Abandon();
 
   std::string_view method() const override { return route_.method; }

@@ -20,9 +20,10 @@ bool ListMemory::TryResize(std::size_t bytes) {
 // it turns out to be large.
 bool ListMemory::TryRestart(std::size_t bytes) {
   const bool large = bytes > ModestLimit();
-  const std::size_t reserved = large ? bytes : ModestLimit();
+  const std::size_t others = charge_.account()->held() - charge_.bytes();
+  const std::size_t reserved = std::max(bytes, ModestLimit() - std::min(ModestLimit(), others));
   const std::size_t margin = large ? bytes / memory::Account::kConnectionFactor : 0;
-  if ((large && shared_.restarted) || !OthersLeaveRoom(reserved)) return false;
+  if (!OthersLeaveRoom(reserved) || (large && shared_.restarted)) return false;
   if (!charge_.account()->HasRoom(reserved - bytes_ + margin)) return false;
   if (large) shared_.restarted = owns_restart_ = true;
   reserved_ = reserved;
@@ -42,12 +43,10 @@ bool ListMemory::OthersLeaveRoom(std::size_t bytes) const {
   const std::size_t& total = TotalFor(bytes);
   const std::size_t own = &total == &TotalFor(charge_.bytes()) ? charge_.bytes() : 0;
   const memory::Account& account = *charge_.account();
-  return total - own < account.pool().limit(account.port()) / 4;
-}
-
-std::size_t ListMemory::ModestLimit() const {
-  const memory::Account& account = *charge_.account();
-  return std::min(kMaxModestBytes, account.pool().limit(account.port()) / 12);
+  const bool modest = account.IsModest(bytes - std::min(bytes, charge_.bytes()));
+  const bool fits = total - own < account.pool().limit(account.port()) / (modest ? 2 : 4);
+  if (!fits && !modest) account.StartProbation();
+  return fits;
 }
 
 std::size_t& ListMemory::TotalFor(std::size_t bytes) const {

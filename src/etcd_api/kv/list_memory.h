@@ -7,7 +7,8 @@
 //
 // Modest and large responses each stop growing at a quarter of the pool. Their pages need memory at
 // the client port, so responses that filled the pool would all wait for each other. The separate
-// limits keep large responses from delaying modest ones.
+// limits keep large responses from delaying modest ones. A caller that is a modest holder itself
+// (memory/account.h) may go beyond the limit, so that a crowd of other callers does not delay it.
 #pragma once
 
 #include <cstddef>
@@ -20,9 +21,6 @@ namespace quorate::etcd_api::kv {
 
 class ListMemory {
  public:
-  // A response is large above this size, or above a twelfth of the pool.
-  static constexpr std::size_t kMaxModestBytes = std::size_t{8} << 20;
-
   // What all responses share. It must outlive them.
   struct Shared {
     bool restarted = false;  // a large response is being collected again
@@ -46,7 +44,7 @@ class ListMemory {
 
  private:
   bool OthersLeaveRoom(std::size_t bytes) const;
-  std::size_t ModestLimit() const;
+  std::size_t ModestLimit() const { return charge_.account()->modest_limit(); }
   std::size_t& TotalFor(std::size_t bytes) const;
   void Hold(std::size_t bytes);
 

@@ -99,8 +99,8 @@ Query ToQuery(const pb::RangeRequest& request, const KeySpace& keys) {
   if (request.max_mod_revision() < 0 || request.max_create_revision() < 0) {
     read.min_revision = kUnlimited;
   }
-  // In a transaction, etcd reports these revisions as compacted. Index 1 is always below the floor.
-  if (request.revision() < -1) read.as_of = 1;
+  // Index 1 is always below the floor.
+  if (request.revision() <= kAlwaysCompactedRevision) read.as_of = 1;
   if (pb::SortOrder_IsValid(request.sort_order())) {
     read.sort_by = NativeSortTarget(request.sort_target());
   }
@@ -132,7 +132,7 @@ std::uint64_t Collector::wanted() const {
   if (query_.candidates != 0) return query_.candidates - std::min(query_.candidates, count());
   if (read.limit == 0 || !IsInKeyOrder(query_)) return kUnlimited;
   if (IsFiltered(query_)) return left_out_ ? 0 : kUnlimited;
-  return read.limit - items_.size();
+  return limit_ - items_.size();
 }
 
 void Collector::Add(Item item) {
@@ -141,19 +141,35 @@ void Collector::Add(Item item) {
   if (!candidate) return;
   if (!NeedsValues(query_)) std::string().swap(item.value);
   const ItemOrder order{query_.read};
-  if (query_.read.limit != 0 && items_.size() == query_.read.limit) {
+  if (limit_ != 0 && items_.size() == limit_) {
     left_out_ = true;
     if (IsInKeyOrder(query_) || !order(item, items_.front())) return;
-    std::pop_heap(items_.begin(), items_.end(), order);
-    bytes_ -= BytesOf(items_.back());
-    items_.pop_back();
+    RemoveLast();
   }
   bytes_ += BytesOf(item);
   items_.push_back(std::move(item));
   if (!IsInKeyOrder(query_)) std::push_heap(items_.begin(), items_.end(), order);
+  if (limit_ != 0) ShortenToFit();
+}
+
+void Collector::RemoveLast() {
+  if (!IsInKeyOrder(query_)) std::pop_heap(items_.begin(), items_.end(), ItemOrder{query_.read});
+  bytes_ -= BytesOf(items_.back());
+  items_.pop_back();
+}
+
+// The limit only falls, so the records stay the first ones of the full result.
+void Collector::ShortenToFit() {
+  if (bytes_ <= max_bytes_) return;
+  while (bytes_ > shortened_bytes_ && items_.size() > 1) {
+    RemoveLast();
+    limit_ = items_.size();
+    left_out_ = true;
+  }
 }
 
 void Collector::Clear() {
+  limit_ = query_.read.limit;
   items_.clear();
   count_ = 0;
   left_out_ = false;

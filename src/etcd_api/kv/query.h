@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <deque>
 #include <functional>
+#include <limits>
 #include <vector>
 
 #include "quorate/range_transaction.h"
@@ -12,6 +13,9 @@
 #include "src/etcd_api/rpc/key_space.h"
 
 namespace quorate::etcd_api::kv {
+
+// A transaction that reads at this revision or a lower one fails as compacted, as in etcd.
+inline constexpr std::int64_t kAlwaysCompactedRevision = -2;
 
 struct Query {
   RangeRead read{};
@@ -36,8 +40,12 @@ class Collector {
   // An estimate of the memory that a record needs besides its key and value.
   static constexpr std::size_t kRecordOverhead = 128;
 
-  // `query` must outlive the collector.
-  explicit Collector(const Query& query) : query_(query) {}
+  // `query` must outlive the collector. If it has a limit and its records exceed `max_bytes`, the
+  // result is only their start: at least one record, and otherwise at most `max_bytes / shares`.
+  explicit Collector(const Query& query,
+                     std::size_t max_bytes = std::numeric_limits<std::size_t>::max(),
+                     std::size_t shares = 1)
+      : query_(query), max_bytes_(max_bytes), shortened_bytes_(max_bytes / shares) {}
 
   // The records must come in the order of their keys.
   void Add(Item item);
@@ -63,7 +71,13 @@ class Collector {
   std::size_t bytes() const { return bytes_; }
 
  private:
+  void RemoveLast();
+  void ShortenToFit();
+
   const Query& query_;
+  const std::size_t max_bytes_;
+  const std::size_t shortened_bytes_;
+  std::uint64_t limit_ = query_.read.limit;  // lower once the result has been shortened
   // Unless the result is in key order, the unsorted ones are a heap with the last one on top.
   std::deque<Item> items_;
   std::size_t sorted_ = 0;  // at the end of `items_`

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <cstddef>
 #include <cstdint>
 #include <memory>
 #include <utility>
@@ -21,17 +22,27 @@ constexpr std::chrono::milliseconds kMaxBoundWait{1000};
 // A read of the current state starts again if a compaction passes its revision.
 constexpr int kMaxReadAttempts = 10;
 
-Level LevelOf(const Exchange& exchange, bool serializable) {
-  return exchange.requested_level.value_or(serializable ? exchange.node.serializable : kStrong);
+// The level of a read, and the reported state that it includes for being serializable.
+struct Freshness {
+  Level level;
+  ReportedState::Gap gap{};
+};
+
+Freshness FreshnessOf(const Exchange& exchange, bool serializable) {
+  if (exchange.requested_level) return {*exchange.requested_level};
+  if (!serializable || exchange.node.serializable.strong()) return {kStrong};
+  const ReportedState::Gap gap = exchange.node.reported.gap();
+  return {exchange.node.serializable & gap.ToLevel(ReportedState::Clock::now()), gap};
 }
 
 ReadOptions LocalReadOptions(const Exchange& exchange, const Level& level) {
   auto options = exchange.options<ReadOptions>();
   options.level = level;
   options.node = exchange.node.id;
-  if (level.bounded()) {
-    options.timeout = std::clamp(options.timeout / 2, std::chrono::milliseconds(1), kMaxBoundWait);
+  if (level.bounded() || (level.token && !exchange.requested_level)) {
+    options.timeout = std::max(options.timeout / 2, std::chrono::milliseconds(1));
   }
+  if (level.bounded()) options.timeout = std::min(options.timeout, kMaxBoundWait);
   return options;
 }
 
@@ -64,15 +75,19 @@ void ReplyWithKey(const Exchange& exchange, Query& query, GetReply& reply) {
   exchange.Reply(response);
 }
 
-void ReadKey(const ExchangePtr& exchange, Query query, const Level& level) {
-  ReadOptions options = LocalReadOptions(*exchange, level);
-  if (level.strong()) options.node = 0;  // the leader needs fewer messages to confirm it
+void ReadKey(const ExchangePtr& exchange, Query query, const Freshness& freshness) {
+  ReadOptions options = LocalReadOptions(*exchange, freshness.level);
+  if (freshness.level.strong()) options.node = 0;  // the leader needs fewer messages to confirm it
   const std::string key = query.read.keys.first;
-  exchange->client().AsyncGet(key, options,
-                              [exchange, query = std::move(query)](Result<GetReply> reply) mutable {
-                                if (!reply) return exchange->Fail(reply.error());
-                                ReplyWithKey(*exchange, query, *reply);
-                              });
+  exchange->client().AsyncGet(
+      key, options,
+      [exchange, query = std::move(query), gap = freshness.gap](Result<GetReply> reply) mutable {
+        if (!reply) return exchange->Fail(reply.error());
+        if (reply->certificate.node == exchange->node.id) {
+          exchange->node.reported.OnLocalRead(gap, reply->certificate.applied_index);
+        }
+        ReplyWithKey(*exchange, query, *reply);
+      });
 }
 
 // Finds a state that meets the level, and then executes one comparison or range at a time on it.
@@ -84,7 +99,7 @@ class ReadOnlyTxn : public std::enable_shared_from_this<ReadOnlyTxn> {
         lists_(std::move(lists)),
         request_(std::move(request)),
         form_(form),
-        level_(LevelOf(*exchange, IsSerializable(request_))) {}
+        freshness_(FreshnessOf(*exchange, IsSerializable(request_))) {}
 
   void Start();
 
@@ -108,7 +123,8 @@ class ReadOnlyTxn : public std::enable_shared_from_this<ReadOnlyTxn> {
   const ListsPtr lists_;
   const pb::TxnRequest request_;
   const Form form_;
-  const Level level_;
+  const Freshness freshness_;
+  const Level& level_ = freshness_.level;
   int attempts_ = 0;
   ViewPtr view_;
   std::uint64_t current_ = 0;  // the revision of the headers
@@ -133,7 +149,9 @@ void ReadOnlyTxn::Start() {
   Enter(request_, response_);
   view_ = std::make_shared<View>(exchange_, lists_);
   view_->get_node = exchange_->node.id;
-  if (!level_.max_age && MayReadLaterState()) return Continue();
+  view_->operations =
+      static_cast<std::size_t>(std::max({request_.success_size(), request_.failure_size(), 1}));
+  if (!level_.max_age && !level_.token && MayReadLaterState()) return Continue();
   const Level level = level_.as_of ? AtLeast(*level_.as_of).Else(level_.on_unmet) : level_;
   exchange_->client().AsyncReadHistory(LocalReadOptions(*exchange_, level),
                                        [self = shared_from_this()](Result<HistoryPage> state) {
@@ -179,6 +197,7 @@ void ReadOnlyTxn::Continue() {
     Enter(operation.request_txn(), *result.mutable_response_txn());
     SetRevision(current_, result);
   }
+  exchange_->node.reported.OnLocalRead(freshness_.gap, current_);
   const ReadReply& proof = view_->proof;
   if (proof.certificate.node != 0) exchange_->AddCertificate(proof.certificate, proof.position());
   Reply(*view_, form_, current_, response_);
@@ -226,11 +245,13 @@ void ReadOnlyTxn::OnError(const Error& error, bool named_revision) {
                             "compactions overtook every attempt to read the current state"));
 }
 
-void ServeRange(const ExchangePtr& exchange, const ListsPtr& lists, pb::RangeRequest& request) {
+}  // namespace
+
+void HandleRange(const ExchangePtr& exchange, const ListsPtr& lists, pb::RangeRequest& request) {
   if (request.revision() < 0) request.set_revision(0);
   if (request.range_end().empty() && request.revision() == 0) {
     if (Query query = ToQuery(request, *exchange->keys); !query.read.keys.last) {
-      return ReadKey(exchange, std::move(query), LevelOf(*exchange, request.serializable()));
+      return ReadKey(exchange, std::move(query), FreshnessOf(*exchange, request.serializable()));
     }
   }
   pb::TxnRequest txn;
@@ -238,26 +259,9 @@ void ServeRange(const ExchangePtr& exchange, const ListsPtr& lists, pb::RangeReq
   std::make_shared<ReadOnlyTxn>(exchange, lists, std::move(txn), Form::kOnlyOperation)->Start();
 }
 
-bool MustAwaitOwnWrites(const Exchange& exchange, const Lists& lists, bool serializable) {
-  return serializable && !exchange.requested_level && lists.own_writes.may_be_unapplied();
-}
-
-}  // namespace
-
-void HandleRange(const ExchangePtr& exchange, const ListsPtr& lists, pb::RangeRequest& request) {
-  if (!MustAwaitOwnWrites(*exchange, *lists, request.serializable())) {
-    return ServeRange(exchange, lists, request);
-  }
-  lists->own_writes.Await(*exchange, [exchange, lists, request = std::move(request)]() mutable {
-    ServeRange(exchange, lists, request);
-  });
-}
-
 void HandleReadOnlyTxn(const ExchangePtr& exchange, const ListsPtr& lists,
                        pb::TxnRequest& request) {
-  const bool waits = MustAwaitOwnWrites(*exchange, *lists, IsSerializable(request));
-  const auto txn = std::make_shared<ReadOnlyTxn>(exchange, lists, std::move(request), Form::kTxn);
-  waits ? lists->own_writes.Await(*exchange, [txn] { txn->Start(); }) : txn->Start();
+  std::make_shared<ReadOnlyTxn>(exchange, lists, std::move(request), Form::kTxn)->Start();
 }
 
 }  // namespace quorate::etcd_api::kv

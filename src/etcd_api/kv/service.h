@@ -11,6 +11,7 @@
 //   responses.h      turns results into etcd's messages
 //   reads.h          Range, and Txn without writes
 //   write_plan.h     translates a Txn with writes, and its results
+//   write_errors.h   the error of a rejected write
 //   writes.h         Put, DeleteRange, and Txn with writes
 //   compaction.h     Compact
 #pragma once

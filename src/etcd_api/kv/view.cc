@@ -61,6 +61,10 @@ class Execution : public std::enable_shared_from_this<Execution> {
   void EncodePiece();
   void Post(void (Execution::*step)());
 
+  std::size_t RoomLeft() const {
+    const std::size_t limit = exchange_.MaxResponseBytes();
+    return limit - std::min(limit, earlier_bytes_);
+  }
   bool TakesCheckpoints() const {
     return query_.read.limit != 0 && !query_.read.count_only &&
            checkpoints_.size() < kMaxCheckpoints;
@@ -81,7 +85,7 @@ class Execution : public std::enable_shared_from_this<Execution> {
   const std::function<void(Result<RangeResult>)> done_;
   const pb::ResponseOp* const response_;
   const std::size_t earlier_bytes_;
-  Collector collector_{query_};
+  Collector collector_{query_, RoomLeft(), view_->operations};
   std::size_t part_ = 0;
   std::size_t pages_ = 0;
   std::vector<Checkpoint> checkpoints_;
@@ -171,7 +175,9 @@ void Execution::Scan(const Part& part, const std::string& last) {
   options.count_only = collector_.wanted() == 0;
   options.keys_only = !NeedsValues(query_);
   options.page_items = static_cast<std::uint32_t>(PageItems(first_page));
-  PageQueue& queue = first_page ? *view_->lists->first_pages : *view_->lists->later_pages;
+  const bool modest = exchange_.call->memory()->IsModest(0);
+  const PageQueues& queues = modest ? view_->lists->modest_callers : view_->lists->other_callers;
+  PageQueue& queue = first_page ? *queues.first : *queues.later;
   queue.Read({view_->exchange, Range{part.keys.first, last}, std::move(options),
               [self = shared_from_this()](Result<ScanPage> page) {
                 if (!page) return self->done_(tl::make_unexpected(std::move(page.error())));

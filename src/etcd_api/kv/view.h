@@ -3,6 +3,7 @@
 // node.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -13,21 +14,24 @@
 #include "quorate/range_transaction.h"
 #include "src/etcd_api/kv/count_cache.h"
 #include "src/etcd_api/kv/list_memory.h"
-#include "src/etcd_api/kv/own_writes.h"
 #include "src/etcd_api/kv/page_queue.h"
 #include "src/etcd_api/kv/query.h"
 #include "src/etcd_api/rpc/exchange.h"
 
 namespace quorate::etcd_api::kv {
 
+// The first page of a list is small, and does not wait for the later pages of other lists.
+struct PageQueues {
+  const std::shared_ptr<PageQueue> first = std::make_shared<PageQueue>(7);
+  const std::shared_ptr<PageQueue> later = std::make_shared<PageQueue>(2);
+};
+
 // What all calls share.
 struct Lists {
-  // The first page of a list is small, and does not wait for the later pages of other lists.
-  const std::shared_ptr<PageQueue> first_pages = std::make_shared<PageQueue>(7);
-  const std::shared_ptr<PageQueue> later_pages = std::make_shared<PageQueue>(2);
+  PageQueues modest_callers;  // whose memory account is a modest holder
+  PageQueues other_callers;
   ListMemory::Shared memory;
   CountCache counts;
-  OwnWrites own_writes;
 };
 using ListsPtr = std::shared_ptr<Lists>;
 
@@ -43,6 +47,8 @@ struct View {
   // The records of large results, as fields of their responses.
   std::map<const pb::ResponseOp*, Pieces> encoded;
   bool changed_keys = false;  // so every error must report an unknown outcome
+  // A shortened page takes only its share of the room that the response has left.
+  std::size_t operations = 1;
   // If 0, the first page is read from this node's current state, and sets it.
   std::uint64_t revision = 0;
   std::uint64_t get_node = 0;  // serves single keys. Ranges are always read at this node
@@ -57,7 +63,8 @@ struct Part {
 };
 
 // Executes the query on `parts`, which are disjoint and in the order of their keys. `done` runs
-// later, or never if the call has ended or the response is too large, which ends it.
+// later, or never if the call has ended or the response is too large, which ends it. A query with a
+// limit returns fewer records instead.
 //
 // If the result is for `response`, its items may go into View::encoded instead.
 void Execute(ViewPtr view, Query query, std::vector<Part> parts,

@@ -1,5 +1,6 @@
 #include "src/etcd_api/kv/writes.h"
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -8,6 +9,8 @@
 
 #include "client/proto/limits.h"
 #include "src/etcd_api/kv/responses.h"
+#include "src/etcd_api/kv/selection.h"
+#include "src/etcd_api/kv/write_errors.h"
 #include "src/etcd_api/kv/write_plan.h"
 
 namespace quorate::etcd_api::kv {
@@ -16,6 +19,21 @@ namespace {
 // A transaction that changed nothing is executed again if a compaction overtakes its deferred
 // reads.
 constexpr int kMaxWriteAttempts = 5;
+
+// Each step takes a revision. If one fails after others, the error reports an unknown outcome.
+void DeleteInSteps(const ExchangePtr& exchange, const pb::DeleteRangeRequest& request) {
+  const KeyOrRange keys = Select(*exchange->keys, request.key(), request.range_end());
+  exchange->client().AsyncDeleteAll(
+      Range{keys.first, keys.last.value_or(BoundAfter(keys.first))},
+      exchange->options<WriteOptions>(), [exchange](const Result<DeleteRangeReply>& reply) {
+        if (!reply) return exchange->Fail(reply.error());
+        pb::DeleteRangeResponse response;
+        exchange->SetHeader(reply->write.revision, *response.mutable_header());
+        response.set_deleted(static_cast<std::int64_t>(reply->deleted));
+        exchange->AddCertificate(reply->write.certificate, reply->write.token);
+        exchange->Reply(response);
+      });
+}
 
 class WritingTxn : public std::enable_shared_from_this<WritingTxn> {
  public:
@@ -60,15 +78,16 @@ void WritingTxn::OnRejected(const Error& error) {
       std::exchange(defer_, Defer::kEverything) != Defer::kEverything) {
     return Start();
   }
-  if (error.cause == ErrorCause::kDuplicateKey) {
-    return exchange_->Fail(
-        EtcdError(Code::kInvalidArgument, "duplicate key given in txn request", error.detail));
+  if (VisitsTooMuch(error) && form_ == Form::kOnlyOperation) {
+    const pb::RequestOp& only = request_.success(0);
+    if (only.has_request_delete_range() && !only.request_delete_range().prev_kv()) {
+      return DeleteInSteps(exchange_, only.request_delete_range());
+    }
   }
-  exchange_->Fail(error);
+  FailWrite(exchange_, request_, form_, error);
 }
 
 void WritingTxn::OnExecuted(RangeTransactionReply reply) {
-  lists_->own_writes.Record(reply.write.token);
   view_ = std::make_shared<View>(exchange_, lists_);
   view_->revision = reply.write.revision;
   view_->get_node = reply.write.certificate.node;  // the leader has applied the entry already
@@ -76,6 +95,7 @@ void WritingTxn::OnExecuted(RangeTransactionReply reply) {
   view_->proof.token = reply.write.token;
   outcome_ = std::make_unique<TxnOutcome>(request_, *exchange_->keys, defer_, std::move(reply));
   view_->changed_keys = outcome_->changed_keys();
+  view_->operations = std::max<std::size_t>(outcome_->deferred().size(), 1);
   ReadDeferred(0);
 }
 
@@ -124,9 +144,8 @@ void HandlePut(const ExchangePtr& exchange, const ListsPtr& lists, pb::PutReques
   auto options = exchange->options<WriteOptions>();
   options.lease = static_cast<std::uint64_t>(request.lease());
   exchange->client().AsyncPut(exchange->keys->ToNative(request.key()), request.value(), options,
-                              [exchange, lists](const Result<WriteReply>& reply) {
+                              [exchange](const Result<WriteReply>& reply) {
                                 if (!reply) return exchange->Fail(reply.error());
-                                lists->own_writes.Record(reply->token);
                                 pb::PutResponse response;
                                 exchange->SetHeader(reply->revision, *response.mutable_header());
                                 exchange->AddCertificate(reply->certificate, reply->token);

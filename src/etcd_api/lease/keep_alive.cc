@@ -1,6 +1,5 @@
 #include "src/etcd_api/lease/keep_alive.h"
 
-#include <algorithm>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
@@ -45,6 +44,7 @@ class KeepAliveStream final : public Call::Listener,
     Advance();
   }
   void OnWritable() override { Advance(); }
+  void OnCancelled() override { exchange_->StopAttempts(); }
 
  private:
   struct Renewal {
@@ -67,11 +67,12 @@ class KeepAliveStream final : public Call::Listener,
 
   void OnError(Renewal& renewal, const Error& error) {
     if (error.code == ErrorCode::kLeaseNotFound) return OnUnknownLease(renewal);
+    exchange_->StopAttempts();
     exchange_->Fail(error);
   }
 
   void OnUnknownLease(Renewal& renewal) {
-    ReadLocalRevision(exchange_, [self = shared_from_this(), &renewal](std::uint64_t revision) {
+    ReadRevision(exchange_, [self = shared_from_this(), &renewal](std::uint64_t revision) {
       self->Complete(renewal, revision);
     });
   }
@@ -87,9 +88,8 @@ class KeepAliveStream final : public Call::Listener,
     for (; !renewals_.empty() && renewals_.front().done; renewals_.pop_front()) {
       const Renewal& renewal = renewals_.front();
       --usage_->keep_alives;
-      revision_ = std::max(revision_, renewal.revision);
       pb::LeaseKeepAliveResponse response;
-      exchange_->SetHeader(revision_, *response.mutable_header());
+      exchange_->SetLatestHeader(renewal.revision, *response.mutable_header());
       response.set_id(renewal.id);
       response.set_ttl(renewal.ttl.count());
       call.Send(response.SerializeAsString());
@@ -104,7 +104,6 @@ class KeepAliveStream final : public Call::Listener,
   const std::shared_ptr<ConnectionUsage> usage_;
   memory::Charge memory_;
   std::deque<Renewal> renewals_;  // handlers refer to the elements that are not done
-  std::uint64_t revision_ = 0;    // of the last response
   bool requests_ended_ = false;
 };
 

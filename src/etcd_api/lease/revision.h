@@ -8,7 +8,8 @@
 
 namespace quorate::etcd_api::lease_service {
 
-// Reads the index that this node has applied. It is 0 if the read fails.
-void ReadLocalRevision(const ExchangePtr& exchange, std::function<void(std::uint64_t)> done);
+// Reads a revision at the level of the call, which is strong by default, so that the lease has
+// ended by then. It is 0 if the read fails.
+void ReadRevision(const ExchangePtr& exchange, std::function<void(std::uint64_t)> done);
 
 }  // namespace quorate::etcd_api::lease_service

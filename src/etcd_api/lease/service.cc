@@ -127,8 +127,8 @@ class TimeToLive : public std::enable_shared_from_this<TimeToLive> {
 
   void ReplyUnknown() {
     response_.set_ttl(-1);
-    ReadLocalRevision(exchange_, [self = shared_from_this()](std::uint64_t revision) {
-      self->exchange_->SetHeader(revision, *self->response_.mutable_header());
+    ReadRevision(exchange_, [self = shared_from_this()](std::uint64_t revision) {
+      self->exchange_->SetLatestHeader(revision, *self->response_.mutable_header());
       self->exchange_->Reply(self->response_);
     });
   }

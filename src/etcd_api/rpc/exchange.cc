@@ -5,6 +5,7 @@
 #include <string_view>
 #include <utility>
 
+#include "client/call/cancellation.h"
 #include "src/http_api/access_rules.h"
 #include "src/http_api/replies.h"
 
@@ -33,7 +34,16 @@ std::chrono::milliseconds Exchange::Timeout() const {
   return std::clamp(left - margin, std::chrono::milliseconds(1), kMaxNativeTimeout);
 }
 
+void Exchange::StopAttempts() const {
+  internal::StopAttempts(cancellation);
+}
+
+void Exchange::SetLatestHeader(std::uint64_t revision, pb::ResponseHeader& header) const {
+  SetHeader(std::max(revision, node.reported.revision()), header);
+}
+
 void Exchange::SetHeader(std::uint64_t revision, pb::ResponseHeader& header) const {
+  node.reported.Record(revision);
   header.set_cluster_id(node.cluster_id);
   header.set_member_id(node.id);
   header.set_revision(static_cast<std::int64_t>(revision));
@@ -85,6 +95,9 @@ void Exchange::Fail(const Status& status) const {
 }
 
 void Exchange::Fail(const Error& error) const {
+  if (error.code == ErrorCode::kLeaseNotFound || error.code == ErrorCode::kKeyNotFound) {
+    node.reported.RecordCurrentState();
+  }
   const bool denied = error.code == ErrorCode::kDenied && !error.maybe_applied();
   if (!denied || !error.unauthenticated()) return Fail(ToStatus(error));
   if (user->on_denied) user->on_denied();

@@ -31,6 +31,7 @@ struct Exchange {
   std::shared_ptr<http_api::UserClient> lane_client{};
   mutable http_api::FairQueue::Turn turn{};  // a call that goes on to wait ends it early
   memory::Charge request_copies{};
+  Cancellation cancellation = Cancellation::Make();  // of the native calls that use options()
 
   Client& client() const { return (lane_client != nullptr ? lane_client : user)->client; }
   // The client for reads that wait for changes.
@@ -48,12 +49,19 @@ struct Exchange {
     AnyOptions options;
     options.timeout = Timeout();
     options.request_id = request_id;
+    options.cancellation = cancellation;
     options.traceparent = call->request().Header("traceparent");
     if constexpr (requires { options.caller; }) options.caller = call->request().caller();
     return options;
   }
 
+  // Keeps the native calls from being sent or repeated. Those in flight still get their replies.
+  void StopAttempts() const;
+
+  // Every response must get its header here, which records the revision in Node::reported.
   void SetHeader(std::uint64_t revision, pb::ResponseHeader& header) const;
+  // For a response without keys: raises the revision to the highest that the port has reported.
+  void SetLatestHeader(std::uint64_t revision, pb::ResponseHeader& header) const;
   // Adds the certificate as response metadata, if the request chose a level.
   void AddCertificate(const Certificate& certificate, const Token& token) const;
 

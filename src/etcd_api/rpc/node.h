@@ -2,12 +2,14 @@
 #pragma once
 
 #include <boost/asio/io_context.hpp>
+#include <chrono>
 #include <cstdint>
 #include <functional>
 #include <string>
 
 #include "quorate/level.h"
 #include "quorate/options.h"
+#include "src/etcd_api/rpc/reported_state.h"
 #include "src/memory/pool.h"
 
 namespace quorate::etcd_api {
@@ -24,6 +26,10 @@ struct Node {
   Level serializable = kEventual;  // the level of `serializable` reads
   // For memory that belongs to no connection. A call has its own account: Call::memory().
   memory::Pools pools{};
+  // Why writes do not reach the leader from this node, or an empty string.
+  std::function<std::string()> forwarding_failure = [] { return std::string(); };
+  std::chrono::seconds token_ttl{0};  // of the tokens that Authenticate issues; 0: unlimited
+  mutable ReportedState reported{};
 };
 
 }  // namespace quorate::etcd_api

@@ -117,7 +117,7 @@ std::vector<std::size_t> ChangeWindow::Candidates(const Range& range, std::uint6
 }
 
 Selection ChangeWindow::Select(const Interest& interest, std::uint64_t position,
-                               std::uint64_t limit) {
+                               std::uint64_t limit, std::uint64_t floor) {
   const std::vector<std::size_t> offsets =
       Candidates(interest.range, std::max(position + 1, interest.start));
   Selection selection{.through = std::max(position, std::min(through_, limit)),
@@ -132,7 +132,8 @@ Selection ChangeWindow::Select(const Interest& interest, std::uint64_t position,
       if (!Selects(interest, entry.change)) continue;
       if (!entry.change.deleted && !entry.change.record) selection.incomplete = true;
       if (entry.event.empty()) Encode(entry);
-      const std::size_t size = interest.previous ? entry.event.size() : entry.without_previous;
+      const bool with_previous = interest.previous && revision > floor;
+      const std::size_t size = with_previous ? entry.event.size() : entry.without_previous;
       selection.events.emplace_back(entry.event.data(), size);
       bytes += size;
     }
@@ -142,6 +143,7 @@ Selection ChangeWindow::Select(const Interest& interest, std::uint64_t position,
       break;
     }
     selection.bytes = bytes;
+    if (selection.events.size() > earlier_events) selection.last_event = revision;
   }
   return selection;
 }

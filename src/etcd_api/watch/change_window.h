@@ -40,8 +40,9 @@ struct Interest {
 struct Selection {
   std::vector<std::string_view> events{};  // serialized, and valid until the window changes
   std::size_t bytes = 0;
-  std::uint64_t through = 0;  // the watch has no other event up to this revision
-  std::size_t examined = 0;   // the number of changes
+  std::uint64_t through = 0;     // the watch has no other event up to this revision
+  std::uint64_t last_event = 0;  // its revision; 0 if there are no events
+  std::size_t examined = 0;      // the number of changes
   // The revision after `through` has no complete event, because history was off when it was
   // written.
   bool incomplete = false;
@@ -73,7 +74,9 @@ class ChangeWindow {
   void Trim(std::size_t bytes);
 
   // Selects the next events after `position`, which must not precede after(), up to `limit`.
-  Selection Select(const Interest& interest, std::uint64_t position, std::uint64_t limit);
+  // As in etcd, an event at `floor` has no prev_kv, which is from a compacted revision.
+  Selection Select(const Interest& interest, std::uint64_t position, std::uint64_t limit,
+                   std::uint64_t floor = 0);
 
  private:
   struct Entry {

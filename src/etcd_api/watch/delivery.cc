@@ -39,6 +39,7 @@ void Delivery::Add(WatchSpec spec, Registry::Slot slot) {
   const std::uint64_t position = std::min(spec.interest.start - 1, revision_);
   const std::int64_t id = spec.id;
   behind_.push_front({std::move(spec), std::move(slot), position, &behind_});
+  behind_.front().compacted = behind_.front().spec.interest.start < floor_;
   by_id_.emplace(id, behind_.begin());
   if (!Attach(behind_.begin())) Move(behind_.begin(), behind_);
 }
@@ -102,7 +103,7 @@ bool Delivery::Pump() {
 // Events.
 
 bool Delivery::Attach(Watches::iterator watch) {
-  if (denied_ || watch->needed_bytes || watch->position + 1 < floor_) return false;
+  if (denied_ || watch->needed_bytes || watch->compacted) return false;
   watch->feed = hub_.Join(watch->spec.interest, watch->position, watch->position >= revision_);
   if (watch->feed != nullptr) Move(watch, due_);
   return watch->feed != nullptr;
@@ -125,7 +126,7 @@ void Delivery::ServeBehind(Watches::iterator watch) {
   if (failure_) return responder_.Abort(*failure_);
   if (denied_) return RefreshPermissions();
   if (!hub_.Allows(interest.range)) return End(watch, kDeniedReason);
-  if (watch->position + 1 < floor_) {
+  if (watch->compacted) {
     responder_.Compacted(id, floor_);
     return Remove(id);
   }
@@ -146,8 +147,10 @@ void Delivery::ServeDue(Watches::iterator watch) {
     watch->feed.reset();
     Move(watch, behind_);
     if (!error) return;
-    if (error->code != ErrorCode::kOverloaded) return OnReadError(watch, *error);
-    watch->needed_bytes = 0;  // the page that the feed could not hold may be of no concern to it
+    if (error->code != ErrorCode::kOverloaded && error->code != ErrorCode::kCompacted) {
+      return OnReadError(watch, *error);
+    }
+    watch->needed_bytes = 0;  // the changes that the feed lacks may be of no concern to it
     return;
   }
   if (!SendEvents(watch, window)) return;
@@ -166,7 +169,7 @@ void Delivery::ServeDue(Watches::iterator watch) {
 // wait for memory.
 bool Delivery::SendEvents(Watches::iterator watch, ChangeWindow& window) {
   const WatchSpec& spec = watch->spec;
-  const Selection selection = window.Select(spec.interest, watch->position, Limit());
+  const Selection selection = window.Select(spec.interest, watch->position, Limit(), floor_);
   work_ += selection.examined;
   if (selection.bytes > kMaxRevisionBytes && !spec.fragments) {
     End(watch, "the events of one revision are too large for one message");
@@ -180,6 +183,7 @@ bool Delivery::SendEvents(Watches::iterator watch, ChangeWindow& window) {
   watch->starved_at.reset();
   responder_.Events(spec.id, selection.through, selection.events, spec.fragments);
   watch->position = selection.through;
+  watch->last_event = std::max(watch->last_event, selection.last_event);
   if (!selection.incomplete) return true;
   responder_.Compacted(spec.id, std::max(floor_, selection.through + 2));
   Remove(spec.id);
@@ -243,15 +247,25 @@ void Delivery::RefreshPermissions() {
 void Delivery::OnReadError(Watches::iterator watch, const Error& error) {
   if (error.code == ErrorCode::kTooMany) return End(watch, error.detail);
   if (error.code == ErrorCode::kOverloaded) return Starve(watch, error.want);
-  OnError(error);
+  if (error.code == ErrorCode::kCompacted) {
+    OnCompacted(*watch, error.have);
+  } else {
+    OnError(error);
+  }
   if (watch->list != &behind_) MoveToFront(watch);
+}
+
+// Only its own read shows that a watch has missed changes. Those before its start do not count.
+void Delivery::OnCompacted(Watch& watch, std::uint64_t floor) {
+  floor_ = std::max(floor_, floor);
+  const std::uint64_t skipped = std::min(watch.spec.interest.start, floor);
+  watch.compacted = skipped <= watch.position + 1;
+  if (!watch.compacted) watch.position = skipped - 1;
 }
 
 // ServeBehind() draws the consequences for each watch.
 void Delivery::OnError(const Error& error) {
-  if (error.code == ErrorCode::kCompacted) {
-    floor_ = std::max(floor_, error.have);
-  } else if (error.code == ErrorCode::kDenied) {
+  if (error.code == ErrorCode::kDenied) {
     denied_ = true;
   } else {
     failure_ = error;
@@ -272,10 +286,8 @@ std::uint64_t Delivery::Limit() const {
   return std::max(progress_.front(), responder_.highest());
 }
 
-// Returns false if no request can be answered yet. No watch may be due.
-bool Delivery::AnswerProgress() {
-  const std::uint64_t revision = Limit();
-  if (revision == kNoLimit) return false;
+// Returns true if all idle watches have reached `revision`. Otherwise their feeds are extended.
+bool Delivery::ExtendFeeds(std::uint64_t revision) {
   work_ += size();
   const Feed* lagging = nullptr;
   for (const Watch& watch : idle_) {
@@ -283,7 +295,13 @@ bool Delivery::AnswerProgress() {
     watch.feed->Reach(revision, schedule_);
     lagging = watch.feed.get();
   }
-  if (lagging != nullptr) return false;
+  return lagging == nullptr;
+}
+
+// Returns false if no request can be answered yet. No watch may be due.
+bool Delivery::AnswerProgress() {
+  const std::uint64_t revision = Limit();
+  if (revision == kNoLimit || !ExtendFeeds(revision)) return false;
   // A client would resume such a watch before its start, so the requests get no answer.
   const auto starts_later = [&](const Watch& watch) {
     return watch.spec.interest.start > revision + 1;
@@ -306,6 +324,20 @@ void Delivery::SendPeriodicProgress() {
     if (!watch.spec.periodic_progress) continue;
     const std::uint64_t revision = std::min(Reached(watch), limit);
     if (revision + 1 >= watch.spec.interest.start) responder_.Progress(watch.spec.id, revision);
+  }
+}
+
+bool Delivery::CatchUp() {
+  return ExtendFeeds(revision_) && idle_.size() == size();
+}
+
+// Some clients resume at the reported revision and not after it, so it must have no event.
+void Delivery::SendLastProgress() {
+  for (const auto& [id, watch] : by_id_) {
+    const std::uint64_t revision = watch->list == &idle_ ? Reached(*watch) : watch->position;
+    if (revision >= watch->spec.interest.start && revision > watch->last_event) {
+      responder_.Progress(id, revision);
+    }
   }
 }
 

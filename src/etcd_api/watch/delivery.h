@@ -54,6 +54,11 @@ class Delivery {
   // Does a limited amount of work. Returns true if it must be called again.
   bool Pump();
   void SendPeriodicProgress();
+  // Returns true if every watch has sent its events up to revision(). Otherwise it arranges that
+  // they will.
+  bool CatchUp();
+  // Reports the position of every watch that is ahead of what its client would resume from.
+  void SendLastProgress();
   // Lets the watches that wait for memory try again. Call it several times per second.
   void RetryStarved(Clock::time_point now);
 
@@ -63,16 +68,18 @@ class Delivery {
   struct Watch {
     WatchSpec spec;
     Registry::Slot slot;
-    std::uint64_t position = 0;  // all events up to this revision have been sent
-    Watches* list = nullptr;     // that contains it
+    std::uint64_t position = 0;    // all events up to this revision have been sent
+    Watches* list = nullptr;       // that contains it
+    std::uint64_t last_event = 0;  // the revision of the last one that was sent
+    bool compacted = false;        // it may have events below `floor_` that were not sent
     std::shared_ptr<Feed> feed{};
     Feed::Ticket ticket = 0;   // only in `idle_`
     Fetcher::Pending fetch{};  // only in `fetching_`
     // In `arrived_`, one of these two is set.
     std::shared_ptr<ChangeWindow> page{};
     std::unique_ptr<Error> error{};
-    // Set after a lack of memory. The watch then joins no feed until it has sent a page of its own,
-    // for which it first reserves this much.
+    // Set after a lack of memory, or a gap in its feed. The watch then joins no feed until it has
+    // sent a page of its own, for which it first reserves this much.
     std::optional<std::size_t> needed_bytes{};
     std::optional<Clock::time_point> starved_at{};
   };
@@ -91,10 +98,12 @@ class Delivery {
   void End(Watches::iterator watch, std::string_view reason);
   void RefreshPermissions();
   void OnReadError(Watches::iterator watch, const Error& error);
+  void OnCompacted(Watch& watch, std::uint64_t floor);
   void OnError(const Error& error);
 
   std::uint64_t Limit() const;
   static std::uint64_t Reached(const Watch& idle_watch);
+  bool ExtendFeeds(std::uint64_t revision);
   bool AnswerProgress();
 
   Hub& hub_;

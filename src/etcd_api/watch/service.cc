@@ -16,19 +16,34 @@ namespace watch {
 namespace {
 
 constexpr std::chrono::milliseconds kTickInterval{200};
+// How long streams may catch up when the node stops. The port closes its connections after 500 ms.
+constexpr std::chrono::milliseconds kMaxDrainTime{300};
 
 class Service : public std::enable_shared_from_this<Service> {
  public:
-  Service(const Node& node, CallCounters& counters)
+  Service(const Node& node, CallCounters& counters, std::function<bool()> has_lost_leader)
       : bound_(std::min(kLeaderBound, SerializableBound(node).value_or(kLeaderBound))),
         registry_(std::make_shared<Registry>(counters.watches)),
-        timer_(node.loop) {}
+        has_lost_leader_(std::move(has_lost_leader)),
+        timer_(node.loop),
+        drain_timer_(node.loop) {}
 
   std::shared_ptr<Stream> Open(const ExchangePtr& exchange) {
     auto stream = std::make_shared<Stream>(exchange, HubOf(*exchange), registry_);
     if (streams_.empty()) AwaitTick();
     streams_.push_back(stream);
+    if (draining_) stream->Stop();
     return stream;
+  }
+
+  void Drain() {
+    if (std::exchange(draining_, true)) return;
+    ForEachStream(&Stream::Drain);
+    drain_timer_.expires_after(kMaxDrainTime);
+    drain_timer_.async_wait([weak = weak_from_this()](const boost::system::error_code& error) {
+      if (const auto self = weak.lock(); self != nullptr && !error)
+        self->ForEachStream(&Stream::Stop);
+    });
   }
 
  private:
@@ -46,6 +61,13 @@ class Service : public std::enable_shared_from_this<Service> {
     return hub;
   }
 
+  // The end of a stream may open another one.
+  void ForEachStream(const std::function<void(Stream&)>& visit) {
+    for (const std::weak_ptr<Stream>& weak : std::vector(streams_)) {
+      if (const auto stream = weak.lock()) visit(*stream);
+    }
+  }
+
   void AwaitTick() {
     timer_.expires_after(kTickInterval);
     timer_.async_wait([weak = weak_from_this()](const boost::system::error_code& error) {
@@ -55,10 +77,8 @@ class Service : public std::enable_shared_from_this<Service> {
 
   void OnTick() {
     const Clock::time_point now = Clock::now();
-    // The end of a stream may open another one.
-    for (const std::weak_ptr<Stream>& weak : std::vector(streams_)) {
-      if (const auto stream = weak.lock()) stream->OnTick(now);
-    }
+    const bool lost_leader = has_lost_leader_();
+    ForEachStream([&](Stream& stream) { stream.OnTick(now, lost_leader); });
     std::erase_if(streams_, [](const auto& stream) { return stream.expired(); });
     std::erase_if(hubs_, [](const auto& entry) { return entry.second.expired(); });
     for (const auto& [key, hub] : hubs_) hub.lock()->Prune();
@@ -67,20 +87,24 @@ class Service : public std::enable_shared_from_this<Service> {
 
   const std::chrono::milliseconds bound_;  // the lowest of any stream
   const std::shared_ptr<Registry> registry_;
+  const std::function<bool()> has_lost_leader_;
   std::map<HubKey, std::weak_ptr<Hub>> hubs_;   // owned by their streams
   std::vector<std::weak_ptr<Stream>> streams_;  // owned by their calls
   boost::asio::steady_timer timer_;             // runs while there are streams
+  boost::asio::steady_timer drain_timer_;
+  bool draining_ = false;
 };
 
 }  // namespace
 }  // namespace watch
 
-void AddWatchMethods(const Node& node, CallCounters& counters, MethodTable& table) {
-  auto service = std::make_shared<watch::Service>(node, counters);
-  table.Add("/etcdserverpb.Watch/Watch",
-            {Needs::kHistory, [service = std::move(service)](const ExchangePtr& exchange) {
-               return service->Open(exchange);
-             }});
+std::function<void()> AddWatchMethods(const Node& node, CallCounters& counters,
+                                      std::function<bool()> has_lost_leader, MethodTable& table) {
+  auto service = std::make_shared<watch::Service>(node, counters, std::move(has_lost_leader));
+  table.Add("/etcdserverpb.Watch/Watch", {Needs::kHistory, [service](const ExchangePtr& exchange) {
+                                            return service->Open(exchange);
+                                          }});
+  return [service] { service->Drain(); };
 }
 
 }  // namespace quorate::etcd_api

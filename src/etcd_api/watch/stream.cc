@@ -1,6 +1,5 @@
 #include "src/etcd_api/watch/stream.h"
 
-#include <algorithm>
 #include <boost/asio/post.hpp>
 #include <string>
 #include <utility>
@@ -9,9 +8,6 @@
 
 namespace quorate::etcd_api::watch {
 namespace {
-
-// Nodes learn their staleness from heartbeats, so a lower bound would end healthy streams.
-constexpr std::chrono::milliseconds kLowestBound{1000};
 
 // A stream's own state, and that of a watch besides its range bounds.
 constexpr std::size_t kStreamStateBytes = 4 << 10;
@@ -30,13 +26,6 @@ constexpr std::string_view kInvalidTokenReason =
 
 }  // namespace
 
-std::optional<std::chrono::milliseconds> SerializableBound(const Node& node) {
-  const auto& max_age = node.serializable.max_age;
-  if (!max_age) return std::nullopt;
-  if (node.serializable.strong()) return kLeaderBound;
-  return std::max(std::chrono::ceil<std::chrono::milliseconds>(*max_age), kLowestBound);
-}
-
 Stream::Stream(ExchangePtr exchange, std::shared_ptr<Hub> hub, std::shared_ptr<Registry> registry)
     : exchange_(std::move(exchange)),
       hub_(std::move(hub)),
@@ -44,7 +33,7 @@ Stream::Stream(ExchangePtr exchange, std::shared_ptr<Hub> hub, std::shared_ptr<R
       responder_(exchange_),
       delivery_(*hub_, responder_, [this] { Schedule(); }),
       memory_(responder_.memory(), kStreamStateBytes),
-      bound_(exchange_->requires_leader ? kLeaderBound : SerializableBound(exchange_->node)) {}
+      staleness_(exchange_->node, exchange_->requires_leader, Clock::now()) {}
 
 void Stream::OnMessage(std::string_view message) {
   pb::WatchRequest request;
@@ -71,7 +60,8 @@ void Stream::Reserve(Request& request) const {
   spec.memory = memory::Charge(responder_.memory(), sizeof(Request));
   if (request.kind != pb::WatchRequest::kCreateRequest || !request.refusal.empty()) return;
   Range& range = spec.interest.range;
-  if (spec.memory.TryResize(kWatchStateBytes + range.first.size() + range.last.size())) return;
+  const std::size_t bytes = kWatchStateBytes + range.first.size() + range.last.size();
+  if (responder_.memory()->HasRoomToKeep(bytes)) return spec.memory.Resize(bytes);
   const Range released = std::move(range);
   request.refusal = kNoMemoryReason;
 }
@@ -119,6 +109,7 @@ void Stream::Run() {
   scheduled_ = false;
   ExecuteRequests();
   if (delivery_.Pump()) Schedule();
+  if (draining_ && delivery_.CatchUp()) return Stop();
   if (!MustPause() && std::exchange(paused_, false)) {
     exchange_->call->PauseReading(false);
   }
@@ -186,14 +177,25 @@ void Stream::Create(Request request) {
   delivery_.Add(std::move(spec), *std::move(slot));
 }
 
-void Stream::OnTick(Clock::time_point now) {
-  if (bound_) {
-    if (now - std::max(started_at_, hub_->fresh_at()) > *bound_) {
-      return exchange_->Fail(NoLeaderStatus("no reachable node has data younger than " +
-                                            std::to_string(bound_->count()) + " ms"));
-    }
-    hub_->KeepFresh();
+void Stream::Drain() {
+  last_read_ = hub_->ReadState([this](const Result<ClusterState>& state) {
+    if (state) delivery_.Learn(*state);
+    draining_ = true;
+    Schedule();
+  });
+}
+
+void Stream::Stop() {
+  if (exchange_->call->ended()) return;
+  delivery_.SendLastProgress();
+  exchange_->Fail(EtcdError(Code::kUnavailable, "server stopped"));
+}
+
+void Stream::OnTick(Clock::time_point now, bool lost_leader) {
+  if (const auto valid = staleness_.Check(now, hub_->fresh_at(), lost_leader); !valid) {
+    return exchange_->Fail(valid.error());
   }
+  if (staleness_.enabled()) hub_->KeepFresh();
   delivery_.RetryStarved(now);
   if (now >= progress_at_ && responder_.ready()) {
     progress_at_ = now + kProgressInterval;

@@ -16,15 +16,11 @@
 #include "src/etcd_api/watch/hub.h"
 #include "src/etcd_api/watch/registry.h"
 #include "src/etcd_api/watch/responder.h"
+#include "src/etcd_api/watch/staleness.h"
 
 namespace quorate::etcd_api::watch {
 
 inline constexpr std::chrono::seconds kProgressInterval{5};
-// A stream with the metadata `hasleader` ends when its data is this old.
-inline constexpr std::chrono::milliseconds kLeaderBound{3000};
-
-// Returns the staleness at which other streams end, if --etcd-serializable sets one.
-std::optional<std::chrono::milliseconds> SerializableBound(const Node& node);
 
 // The stream continues after the client's last request, until the client cancels the call.
 class Stream final : public Call::Listener, public std::enable_shared_from_this<Stream> {
@@ -38,7 +34,12 @@ class Stream final : public Call::Listener, public std::enable_shared_from_this<
   void OnWritable() override { Schedule(); }
 
   // Sends periodic progress, and ends a stale stream. Call it several times per second.
-  void OnTick(Clock::time_point now);
+  void OnTick(Clock::time_point now, bool lost_leader = false);
+
+  // The node is stopping. The stream catches up with the cluster, and then calls Stop().
+  void Drain();
+  // Tells each watch how far it has come, so that its client resumes from there. Ends the call.
+  void Stop();
 
  private:
   struct Request {
@@ -72,9 +73,11 @@ class Stream final : public Call::Listener, public std::enable_shared_from_this<
   std::optional<Error> failure_;  // it failed for another reason
   std::int64_t next_id_ = 0;
 
-  const std::optional<std::chrono::milliseconds> bound_;
-  const Clock::time_point started_at_ = Clock::now();
-  Clock::time_point progress_at_ = started_at_ + kProgressInterval;
+  StalenessCheck staleness_;
+  Clock::time_point progress_at_ = Clock::now() + kProgressInterval;
+
+  Hub::Pending last_read_;  // the strong read of Drain()
+  bool draining_ = false;   // that read has ended
 };
 
 }  // namespace quorate::etcd_api::watch

@@ -20,6 +20,7 @@ constexpr std::int64_t kOverlapSeconds = 5;
 
 Options CollectorOptions(Options options) {
   options.name = "console";
+  options.member_address = nullptr;  // the console also diagnoses the client ports
   options.timeout = ClusterCollector::kTimeout;
   options.dial_timeout = ClusterCollector::kTimeout;
   return options;
@@ -123,9 +124,8 @@ void HideRequestNames(Json& record) {
 
 ClusterCollector::ClusterCollector(Options options, Visibility visibility)
     : options_(CollectorOptions(std::move(options))),
-      salt_(std::to_string(std::random_device()()) + std::to_string(std::random_device()())) {
-  data_.visibility = visibility;
-}
+      visibility_(visibility),
+      salt_(std::to_string(std::random_device()()) + std::to_string(std::random_device()())) {}
 
 const ClusterData& ClusterCollector::Collect() {
   if (client_ == nullptr) client_ = std::make_unique<Client>(options_);
@@ -141,9 +141,13 @@ const ClusterData& ClusterCollector::Collect() {
   const auto elapsed = now - std::exchange(collected_at_, now);
   const auto wall = std::chrono::system_clock::now().time_since_epoch();
   data_.at_ms = std::chrono::duration_cast<std::chrono::milliseconds>(wall).count();
+  data_.visibility = visibility_;
   if (data_.visibility != Visibility::kStatus) {
     FetchHistories(std::chrono::ceil<std::chrono::seconds>(elapsed).count());
     FetchRequests();
+  }
+  if (data_.visibility == Visibility::kStatus) {
+    for (NodeDocument& member : data_.members) member.document = nullptr;
   }
   // A new client learns the current addresses, and dials without a backoff.
   if (!IsMembershipSettled(data_.members)) client_.reset();
@@ -211,6 +215,11 @@ std::vector<Result<Json>> ClusterCollector::Fetch(const std::string& name,
   for (auto& reply : replies) {
     documents.push_back(ParseMemberDocument(
         reply.valid() ? reply.get() : CollectorError("the node did not return its status")));
+    // One member's denial shows that the viewer's permission has been revoked.
+    const Result<Json>& document = documents.back();
+    if (!document && document.error().code == ErrorCode::kDenied) {
+      data_.visibility = Visibility::kStatus;
+    }
   }
   return documents;
 }

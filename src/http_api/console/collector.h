@@ -63,6 +63,7 @@ class ClusterCollector {
 
   const Options options_;
   const CallOptions call_{.cancellation = Cancellation::Make()};
+  const Visibility visibility_;
   const std::string salt_;  // for the pseudonyms of hidden names
   std::atomic<bool> stopped_ = false;
   std::unique_ptr<Client> client_;

@@ -33,23 +33,37 @@ storage::Status ClientAcceptor::Start(std::unique_ptr<Listener> listener) {
     auto connection = std::make_shared<Connection>(
         deps_.loop, deps_.security.Accept(std::move(socket), TransportSecurity::Port::kClients),
         wire::kMaxClientFrameBytes);
-    has_capacity ? Accept(std::move(connection)) : Reject(*connection);
+    if (!has_capacity) return Reject(*connection);
+    connection->Start(*Register(connection));
   });
+}
+
+void ClientAcceptor::Adopt(const std::shared_ptr<Connection>& connection,
+                           const wire::Frame& hello) {
+  if (listener_ == nullptr) return connection->Close();
+  ++deps_.metrics.connections_accepted;
+  if (!deps_.clients.EvictStalledHandshakes()) {
+    Reject(*connection);
+    return connection->CloseAfterFlush();
+  }
+  const std::shared_ptr<ClientConnection> client = Register(connection);
+  connection->HandOver(*client, wire::kMaxClientFrameBytes, kClientAckTimeout);
+  client->OnFrame(hello);
 }
 
 void ClientAcceptor::Stop() {
   if (listener_) listener_->Stop();
 }
 
-void ClientAcceptor::Accept(std::shared_ptr<Connection> connection) {
-  const std::shared_ptr<ClientConnection> client = deps_.make_client();
+std::shared_ptr<ClientConnection> ClientAcceptor::Register(std::shared_ptr<Connection> connection) {
+  std::shared_ptr<ClientConnection> client = deps_.make_client();
   deps_.clients.Add(client);
   client->connection = std::move(connection);
   client->memory = std::make_shared<memory::Account>(deps_.pools.clients, memory::Port::kNative);
   client->reserve = std::make_shared<memory::Account>(deps_.pools.reserve, memory::Port::kNative);
   client->socket_memory = memory::Charge(sockets_, deps_.clients.socket_bytes());
   client->connection->ChargeTo(client->memory);
-  client->connection->Start(*client);
+  return client;
 }
 
 void ClientAcceptor::Reject(Connection& connection) {

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/result.h"
+#include "client/proto/frame.h"
 #include "src/memory/account.h"
 #include "src/server/net/listener.h"
 
@@ -37,10 +38,12 @@ class ClientAcceptor {
   explicit ClientAcceptor(Deps deps);
 
   storage::Status Start(std::unique_ptr<Listener> listener);
+  // Takes over a connection whose handshake has arrived at the peer port.
+  void Adopt(const std::shared_ptr<Connection>& connection, const wire::Frame& hello);
   void Stop();
 
  private:
-  void Accept(std::shared_ptr<Connection> connection);
+  std::shared_ptr<ClientConnection> Register(std::shared_ptr<Connection> connection);
   void Reject(Connection& connection);
 
   const Deps deps_;

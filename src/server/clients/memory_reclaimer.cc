@@ -16,12 +16,25 @@ constexpr raft::Duration kReclaimInterval{100'000};
 // A healthy client transfers a frame, or reads its replies, within this time.
 constexpr raft::Duration kMaxScarceTransfer{1'000'000};
 
+// One holder's watches may fill more than half of the pool. A few large requests beside them make
+// memory scarce for a moment, which is no reason to end them.
+bool MustEndWatches(const memory::Pool& pool, const ClientRegistry& clients) {
+  if (pool.Available(memory::Port::kNative, memory::Pool::kLargeShare) == 0) return true;
+  std::size_t watch_bytes = 0;
+  for (const auto& client : clients.all()) watch_bytes += client->watch_bytes;
+  return watch_bytes > pool.limit(memory::Port::kNative) / 16 * (memory::Pool::kLargeShare - 1);
+}
+
 // Requests in flight end by themselves. Watches and unfinished transfers wait for the client. The
 // watches of a gateway belong to many callers, whom its port limits.
-bool HoldsIdleMemory(const ClientConnection& client, raft::Time now) {
+bool HoldsIdleMemory(const ClientConnection& client, raft::Time now, bool end_watches) {
   const auto transferring = client.connection->transferring_since();
-  if (transferring && now - *transferring > kMaxScarceTransfer) return true;
-  return !client.is_gateway && client.watch_bytes > client.memory->held() / 2;
+  const memory::Account& account = *client.memory;
+  if (transferring && now - *transferring > kMaxScarceTransfer) {
+    return account.MustNotStall(account.held());
+  }
+  return end_watches && !client.is_gateway && client.watch_bytes > account.held() / 2 &&
+         account.MustShrink();
 }
 
 }  // namespace
@@ -31,12 +44,13 @@ bool MemoryReclaimer::Reclaim() {
   if (now < next_attempt_) return false;
   next_attempt_ = now + kReclaimInterval;
   std::vector<std::shared_ptr<ClientConnection>> idle;
+  const bool end_watches = MustEndWatches(pool_, clients_);
   for (const auto& client : clients_.all()) {
-    if (client->memory->MustShrink() && HoldsIdleMemory(*client, now)) idle.push_back(client);
+    if (HoldsIdleMemory(*client, now, end_watches)) idle.push_back(client);
   }
   std::ranges::sort(idle, std::greater(),
                     [](const auto& client) { return client->memory->held(); });
-  const std::size_t enough = pool_.limit(memory::Port::kNative) / 8 * 3;
+  const std::size_t enough = pool_.limit(memory::Port::kNative) / 2;
   std::size_t free = pool_.Available(memory::Port::kNative);
   for (const auto& client : idle) {
     if (free >= enough) break;

@@ -152,10 +152,10 @@ void DeclareAddresses(const Declaration& declare, Flags& flags) {
   };
   declare
       .Add("http-api-route", flags.http_api_route,
-           "Forward HTTP and etcd API requests to the address TO whenever a node advertises the "
-           "client address FROM. Needed if the nodes cannot reach each other's advertised "
-           "addresses, for "
-           "example in containers: 127.0.0.1:7002=node2:7002")
+           "Connect to the address TO whenever a node advertises the client address FROM. The "
+           "console needs this if the nodes cannot reach each other's advertised addresses, and so "
+           "do HTTP and etcd requests to a leader of an older release. For example, in containers: "
+           "127.0.0.1:7002=node2:7002")
       .Transform(read_routes, "FROM=TO,...");
 }
 
@@ -182,6 +182,11 @@ void DeclareEtcd(const Declaration& declare, Flags& flags) {
            "Serve etcd's serializable reads at this level: eventual, bounded:DURATION or strong. "
            "Other reads are always linearizable")
       .Transform(read_level, "LEVEL");
+  declare
+      .Add("etcd-token-ttl", flags.etcd_token_ttl,
+           "Let the tokens that this node issues on the etcd port expire after this time, even if "
+           "they are in use. With 0s they last until the user's password changes")
+      .Duration(std::chrono::seconds(0), std::chrono::hours(24 * 365));
   declare
       .Add("max-etcd-connections", flags.max_etcd_connections,
            "Limit the number of connections to the etcd port")
@@ -412,6 +417,7 @@ struct Reader {
   // Returns nullopt after printing --help or --version.
   Parsed<std::optional<ServerOptions>> Read(int argc, const char* const* argv) {
     const Parsed<Program::NextStep> next = program.Parse(argc, argv);
+    warnings = program.warnings();
     if (!next) return tl::make_unexpected(next.error());
     if (*next == Program::NextStep::kExit) return std::nullopt;
     const auto source = [this](const std::string& flag) { return program.Source(flag); };
@@ -419,6 +425,9 @@ struct Reader {
     if (!complete) return tl::make_unexpected(complete.error());
     auto options = BuildOptions(*complete, source);
     if (!options) return tl::make_unexpected(options.error());
+    for (const std::string& flag : UnusedEtcdFlags(*complete)) {
+      warnings.push_back(source(flag) + " has no effect without --etcd-addr");
+    }
     options->settings = program.Values();
     return std::move(*options);
   }
@@ -429,19 +438,20 @@ struct Reader {
        .version = QUORATE_VERSION,
        .config_variable = "QUORATED_CONFIG"}};
   Flags flags;
+  std::vector<std::string> warnings;
 };
 
 // Prints the warnings, and `error` unless it is empty. Uses JSON if the log format is JSON.
 void PrintUsageProblems(const Reader& reader, const std::string& error) {
   if (reader.program.Values()["log-format"] == "json") {
     Logger log(LogFormat::kJson, spdlog::level::info, reader.flags.id);
-    for (const std::string& warning : reader.program.warnings()) {
+    for (const std::string& warning : reader.warnings) {
       log.Warn("possible configuration mistake", {{"reason", warning}});
     }
     if (error.empty()) return;
     return log.Error("invalid usage", {{"reason", error}, {"help", "quorated --help"}});
   }
-  for (const std::string& warning : reader.program.warnings()) {
+  for (const std::string& warning : reader.warnings) {
     std::cerr << "quorated: " << warning << '\n';
   }
   if (!error.empty()) std::cerr << "quorated: " << error << "\nTry quorated --help.\n";

@@ -1,6 +1,7 @@
 #include "src/server/config/flags.h"
 
 #include <algorithm>
+#include <chrono>
 #include <map>
 #include <utility>
 
@@ -122,6 +123,7 @@ void ConvertTlsFlags(const Flags& flags, FlagErrors& errors, ServerOptions& opti
                  .require_client_certificate = flags.tls_clients != "any"};
 }
 
+// A default is accepted, because --print-config writes every setting.
 // Uses the converted addresses and TLS options.
 void ConvertEtcdFlags(const Flags& flags, FlagErrors& errors, ServerOptions& options) {
   if (flags.etcd_addr.empty()) {
@@ -134,6 +136,7 @@ void ConvertEtcdFlags(const Flags& flags, FlagErrors& errors, ServerOptions& opt
   EtcdOptions& etcd = options.etcd;
   etcd.address = *ParseHostPort(flags.etcd_addr);
   etcd.serializable = *etcd_api::ParseSerializableLevel(flags.etcd_serializable);
+  etcd.token_ttl = std::chrono::ceil<std::chrono::seconds>(*ParseDuration(flags.etcd_token_ttl));
   etcd.max_connections = flags.max_etcd_connections;
   etcd.advertised.address = etcd.address;
   if (!flags.advertise_etcd_addr.empty()) {
@@ -250,6 +253,19 @@ Parsed<ServerOptions> BuildOptions(const Flags& flags,
   if (errors.first().empty()) ConvertTuningFlags(flags, errors, options);
   if (!errors.first().empty()) return tl::make_unexpected(errors.first());
   return options;
+}
+
+std::vector<std::string> UnusedEtcdFlags(const Flags& flags) {
+  if (!flags.etcd_addr.empty()) return {};
+  const Flags defaults;
+  std::vector<std::string> unused;
+  if (flags.etcd_serializable != defaults.etcd_serializable)
+    unused.emplace_back("etcd-serializable");
+  if (*ParseDuration(flags.etcd_token_ttl) != *ParseDuration(defaults.etcd_token_ttl))
+    unused.emplace_back("etcd-token-ttl");
+  if (flags.max_etcd_connections != defaults.max_etcd_connections)
+    unused.emplace_back("max-etcd-connections");
+  return unused;
 }
 
 }  // namespace quorate::server

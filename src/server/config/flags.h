@@ -31,6 +31,7 @@ struct Flags {
   std::string etcd_addr;
   std::string advertise_etcd_addr;
   std::string etcd_serializable = "eventual";
+  std::string etcd_token_ttl = "24h";
   bool insecure = false;
   std::string tls;
   std::string tls_authority;
@@ -76,5 +77,9 @@ struct Flags {
 // to the place where its value was set. The error message starts with that place.
 Parsed<ServerOptions> BuildOptions(const Flags& flags,
                                    const std::function<std::string(const std::string&)>& source);
+
+// The flags that are set but have no effect without --etcd-addr. BuildOptions() must have accepted
+// `flags`.
+std::vector<std::string> UnusedEtcdFlags(const Flags& flags);
 
 }  // namespace quorate::server

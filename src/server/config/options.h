@@ -37,6 +37,7 @@ struct EtcdOptions {
   EtcdUrl advertised{};
   quorate::Level serializable = quorate::kEventual;  // the level of `serializable` reads
   std::size_t max_connections = 10'000;
+  std::chrono::seconds token_ttl{0};  // 0: unlimited
 
   bool enabled() const { return address.port != 0; }
   // Empty if the port is off.

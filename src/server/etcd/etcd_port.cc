@@ -18,13 +18,18 @@ EtcdPort::EtcdPort(const ServerOptions& options, const Logger& log, boost::asio:
                                                           .term = [this] { return term_.load(); },
                                                           .client_options = {},
                                                           .serializable = options_.serializable,
-                                                          .pools = pools});
+                                                          .pools = pools,
+                                                          .token_ttl = options_.token_ttl});
   metrics_.etcd = {.max_connections = options_.max_connections};
 }
 
 EtcdPort::~EtcdPort() {
   if (stopper_.joinable()) stopper_.join();
   if (running_) server_.Stop();
+}
+
+void EtcdPort::SetForwardingCheck(std::function<std::string()> check) {
+  node_->forwarding_failure = std::move(check);
 }
 
 storage::Status EtcdPort::Start(std::unique_ptr<Listener> listener,

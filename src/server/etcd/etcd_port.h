@@ -27,6 +27,8 @@ class EtcdPort {
 
   // The context on which the listener must be bound.
   boost::asio::io_context& io() { return server_.io(); }
+  // Before Start(). See etcd_api::Node::forwarding_failure.
+  void SetForwardingCheck(std::function<std::string()> check);
   // `client_options` and `access_rules` are those of the HTTP API.
   storage::Status Start(std::unique_ptr<Listener> listener, const TransportSecurity& security,
                         const Options& client_options, http_api::AccessRules access_rules,

@@ -1,5 +1,6 @@
 #include "src/server/etcd/etcd_server.h"
 
+#include <boost/asio/post.hpp>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -32,6 +33,9 @@ class EtcdServer::Impl final : public Http2Handler {
            method.ends_with("/Observe");
   }
   bool IsUrgent(const HttpRequest& request) const override { return EtcdApi::IsUrgent(request); }
+  bool EndsAtShutdown(const HttpRequest& request) const override {
+    return EtcdApi::IsWatch(request);
+  }
   Validation<HttpReply> ValidateCaller(const HttpRequest& request) const override {
     return api->ValidateCaller(request);
   }
@@ -58,6 +62,7 @@ class EtcdServer::Impl final : public Http2Handler {
             .connection_bytes = kHttp2ConnectionBytes,
             .is_urgent = EtcdApi::IsUrgent,
             .is_long_running = EtcdApi::IsLongRunning,
+            .ends_at_shutdown = EtcdApi::IsWatch,
             .http2 = [this](PortConnection::Port& port, tls::Stream stream, std::string input) {
               return std::make_shared<Http2Connection>(http.io(), port, *this, http.load(),
                                                        std::move(stream), std::move(input));
@@ -87,6 +92,8 @@ storage::Status EtcdServer::Start(std::unique_ptr<Listener> listener,
 }
 
 void EtcdServer::Stop() {
+  // The handler runs only if the port's thread still does.
+  boost::asio::post(io(), [impl = impl_.get()] { impl->api->DrainWatches(); });
   impl_->http.Stop();
 }
 

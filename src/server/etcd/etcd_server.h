@@ -32,8 +32,8 @@ class EtcdServer {
   // `api` must exist until Stop() has returned.
   storage::Status Start(std::unique_ptr<Listener> listener, const TransportSecurity& security,
                         EtcdApi& api);
-  // Ends the open streams, waits up to 500 ms for other calls, and joins the thread. Must be called
-  // from another thread.
+  // Ends the open streams, waits up to 500 ms for watches and other calls, and joins the thread.
+  // Must be called from another thread.
   void Stop();
 
  private:

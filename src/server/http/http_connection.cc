@@ -9,6 +9,7 @@
 #include <boost/asio/dispatch.hpp>
 #include <boost/asio/post.hpp>
 #include <boost/asio/write.hpp>
+#include <chrono>
 #include <utility>
 
 #include "src/http_api/api.h"
@@ -23,6 +24,7 @@ namespace {
 // Memory up to this size is cheaper to copy or to keep than to share or to free.
 constexpr std::size_t kHttpShortBytes = 4 << 10;
 constexpr std::size_t kHttpMaxWriteBytes = 256 << 10;  // per system call
+constexpr std::chrono::milliseconds kHttpDepartureInterval{50};
 constexpr std::string_view kHttp2Preface = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
 
 }  // namespace
@@ -85,7 +87,10 @@ std::size_t HttpConnection::held_bytes() const {
 }
 
 void HttpConnection::Drain() {
-  if (stage() != Stage::kBusy || kind_ != Kind::kShort) Close();
+  if (stage() != Stage::kBusy) return Close();
+  if (kind_ == Kind::kShort) return;
+  keep_alive_ = false;
+  if (profile_.ends_at_shutdown == nullptr || !profile_.ends_at_shutdown(request_)) Close();
 }
 
 void HttpConnection::Close() {
@@ -212,6 +217,7 @@ void HttpConnection::Dispatch() {
       if (const auto self = weak.lock()) self->SendReply(std::move(reply));
     });
   });
+  ScheduleDepartureCheck();
 }
 
 // Writing a reply.
@@ -230,6 +236,7 @@ void HttpConnection::SendReply(HttpReply reply) {
       parser_.keep_alive() && !owner_.stopping() && !discarding_input_ && (chunked_ || !streamed);
   head_.clear();
   AppendReplyHead(head_, reply, chunked_, keep_alive_);
+  head_.erase(0, departure_.TakeSentBytes());
   if (parser_.is_head()) reply = {};
   next_chunk_ = std::move(reply.next_chunk);
   if (next_chunk_ && is_event_stream()) BeginEventStream();
@@ -350,6 +357,21 @@ void HttpConnection::WatchForClose() {
                                 self->keep_alive_ = false;
                                 self->DiscardInput();
                               });
+}
+
+// A reply does not stop the timer, so a busy connection sets it only once per interval.
+void HttpConnection::ScheduleDepartureCheck() {
+  if (kind_ != Kind::kShort || !request_.on_abandoned) return;
+  if (std::exchange(checks_departure_, true)) return;
+  departure_timer_.expires_after(kHttpDepartureInterval);
+  departure_timer_.async_wait([weak = weak_from_this()](const error_code& error) {
+    const auto self = weak.lock();
+    if (error || self == nullptr) return;
+    self->checks_departure_ = false;
+    if (self->kind_ != Kind::kShort || !self->request_.on_abandoned) return;
+    if (!self->departure_.HasLeft(self->stream_)) return self->ScheduleDepartureCheck();
+    std::exchange(self->request_.on_abandoned, nullptr)();
+  });
 }
 
 void HttpConnection::DiscardInput() {

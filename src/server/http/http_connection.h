@@ -2,6 +2,7 @@
 #pragma once
 
 #include <boost/asio/io_context.hpp>
+#include <boost/asio/steady_timer.hpp>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -13,6 +14,7 @@
 #include "client/tls/stream.h"
 #include "src/http_api/load.h"
 #include "src/http_api/message.h"
+#include "src/server/http/departure_probe.h"
 #include "src/server/http/http_profile.h"
 #include "src/server/http/port_connection.h"
 #include "src/server/http/request_parser.h"
@@ -89,6 +91,7 @@ class HttpConnection final : public PortConnection,
   void ResetOnClose(bool reset);
   void BeginEventStream();
   void WatchForClose();
+  void ScheduleDepartureCheck();
   void DiscardInput();
   void ProbeReader();
   void LingeringClose();
@@ -110,8 +113,11 @@ class HttpConnection final : public PortConnection,
   HttpRequest request_;
   Kind kind_ = Kind::kShort;
   bool discarding_input_ = false;
-  ScopedCount in_flight_;  // in HttpLoad::requests or HttpLoad::streams
-  ScopedCount buffered_;   // in HttpLoad::body_bytes
+  DepartureProbe departure_;
+  boost::asio::steady_timer departure_timer_{io_};
+  bool checks_departure_ = false;  // the timer is running
+  ScopedCount in_flight_;          // in HttpLoad::requests or HttpLoad::streams
+  ScopedCount buffered_;           // in HttpLoad::body_bytes
 
   // One write sends these three parts in order. A short body is appended to `head_`.
   std::string head_;

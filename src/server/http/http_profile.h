@@ -36,6 +36,8 @@ struct HttpProfile {
   // If set, it selects the requests whose reply may begin late and stay open indefinitely. They are
   // abandoned when the client closes its side. Otherwise the port has the event streams of /v1/.
   bool (*is_long_running)(const HttpRequest&) = nullptr;
+  // If set, it selects the long-running requests that their handler ends when the port stops.
+  bool (*ends_at_shutdown)(const HttpRequest&) = nullptr;
   // If set, the port also accepts HTTP/2.
   Http2Factory http2{};
 };

@@ -50,6 +50,15 @@ std::string ApiEndpoint(const ServerOptions& options, const boost::asio::ip::tcp
                                                  : local;
 }
 
+Options ClusterOptionsOf(const HttpRouter::Deps& deps) {
+  Options options;
+  options.endpoints = {ApiEndpoint(deps.options, deps.client_endpoint)};
+  options.tls = ApiClientTls(deps.security);
+  options.routes = deps.options.http_api_routes;
+  options.member_address = [table = deps.forwarding](std::uint64_t id) { return table->Find(id); };
+  return options;
+}
+
 // The host names under which programs and web pages may address this node.
 std::set<std::string> OwnHostNames(const ServerOptions& options) {
   std::set<std::string> names = options.http_allowed_hosts;
@@ -107,11 +116,11 @@ HttpRouter::HttpRouter(const Deps& deps)
     : loop_io_(deps.loop_io),
       progress_(deps.progress),
       load_(deps.load),
-      api_(deps.http_io, ApiEndpoint(deps.options, deps.client_endpoint),
+      api_(deps.http_io, ClusterOptionsOf(deps),
            {.allow_remote = deps.options.http_api,
             .host_names = OwnHostNames(deps.options),
             .certificate_names = [security = deps.security] { return security.HostNames(); }},
-           deps.load, ApiClientTls(deps.security), deps.options.http_api_routes) {}
+           deps.load) {}
 
 void HttpRouter::OnServing(Node node) {
   node_.emplace(std::move(node));
@@ -148,18 +157,21 @@ void HttpRouter::Route(const HttpRequest& request, HttpReplyCallback respond) {
   });
 }
 
-// A feed connects as this node, so the viewer's permission is checked here. Other members may keep
-// their ports private. Their keys therefore go only to callers that could also use /v1/, and to
-// authenticated administrators.
+// Other members may keep their ports private. Their keys therefore go only to callers that could
+// also use /v1/, and to authenticated administrators. The feed of an administrator connects as that
+// user, so that each member checks the permission: this node may have missed its revocation.
 OverviewFeed& HttpRouter::FeedFor(const std::string& user, bool allowed_address) {
   using http_api::Visibility;
   Visibility visibility = Visibility::kStatus;
+  Options options = api_.client_options();
   if (node_ && ValidateAdmin(user)) {
     const auto access = node_->replica.state().access();
     const bool authenticated = access != nullptr && access->enforced;
     visibility = allowed_address || authenticated ? Visibility::kAll : Visibility::kWithoutNames;
+    if (authenticated && user != storage::AccessPolicy::kPeerUser) options.sign_in.user = user;
   }
-  return feeds_.try_emplace(visibility, api_.client_options(), visibility).first->second;
+  std::erase_if(feeds_, [](const auto& feed) { return feed.second.IsIdle(); });
+  return feeds_.try_emplace({visibility, options.sign_in.user}, options, visibility).first->second;
 }
 
 HttpReply HttpRouter::ServePage(std::string_view path, const std::string& user,

@@ -6,14 +6,17 @@
 #include <boost/asio/ip/tcp.hpp>
 #include <functional>
 #include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "client/common/validation.h"
 #include "src/http_api/api.h"
 #include "src/http_api/message.h"
 #include "src/server/http/overview_feed.h"
+#include "src/server/peer/forwarding_table.h"
 
 namespace quorate::server {
 
@@ -38,6 +41,7 @@ class HttpRouter {
     const StartupProgress& progress;
     // The bound address of this node's client port, to which /v1/ connects.
     boost::asio::ip::tcp::endpoint client_endpoint;
+    std::shared_ptr<const ForwardingTable> forwarding;
   };
   // The components that exist only after recovery. They must outlive the router.
   struct Node {
@@ -73,10 +77,11 @@ class HttpRouter {
 
   boost::asio::io_context& loop_io_;
   const StartupProgress& progress_;
-  const HttpLoad& load_;                                // used by the HTTP thread
-  HttpApi api_;                                         // used by the HTTP thread
-  std::optional<Node> node_;                            // used by the event loop thread
-  std::map<http_api::Visibility, OverviewFeed> feeds_;  // used by the event loop thread
+  const HttpLoad& load_;      // used by the HTTP thread
+  HttpApi api_;               // used by the HTTP thread
+  std::optional<Node> node_;  // used by the event loop thread
+  // By visibility and user. Used by the event loop thread.
+  std::map<std::pair<http_api::Visibility, std::string>, OverviewFeed> feeds_;
 };
 
 }  // namespace quorate::server

@@ -21,15 +21,6 @@ namespace {
 constexpr std::chrono::milliseconds kHttpStopTimeout{500};
 constexpr std::chrono::seconds kHttpSweepInterval{1};
 
-// Many equal holders stop growing just below the threshold of their accounts. What they leave free
-// would then never suffice for a larger reply.
-bool HoldsTooMuch(const PortConnection& connection) {
-  const memory::Account& account = connection.account();
-  const std::size_t free = account.pool().AvailableToLarge(account.port());
-  return account.MustShrink() ||
-         connection.held_bytes() > std::max(memory::Account::kSmallConnectionBytes, free / 8);
-}
-
 }  // namespace
 
 storage::Status HttpServer::Start(std::unique_ptr<Listener> listener,
@@ -161,7 +152,7 @@ void HttpServer::ReclaimMemory(PortConnection::Clock::time_point now) {
   std::ranges::sort(holders, std::greater());
   for (const auto& [bytes, connection] : holders) {
     if (!pool.IsScarce(load_.port)) return;
-    if (HoldsTooMuch(*connection)) connection->CloseIfStalled(now);
+    if (connection->account().MustNotStall(bytes)) connection->CloseIfStalled(now);
   }
 }
 

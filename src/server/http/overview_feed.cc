@@ -41,8 +41,14 @@ void OverviewFeed::Serve(std::size_t seconds, HttpReplyCallback respond) {
   } catch (const std::system_error& error) {
     return respond(OverviewUnavailable(std::string("cannot start a thread: ") + error.what()));
   }
+  idle_ = false;
   waiting_.push_back({seconds, std::move(respond)});
   wake_.notify_one();
+}
+
+bool OverviewFeed::IsIdle() const {
+  const std::lock_guard lock(mutex_);
+  return idle_;
 }
 
 void OverviewFeed::Main() {
@@ -63,6 +69,7 @@ std::vector<OverviewFeed::Viewer> OverviewFeed::WaitForViewers() {
     documents_.clear();
     collector_.Release();
     lock.lock();
+    idle_ = waiting_.empty();
     wake_.wait(lock, has_work);
   }
   if (stopping_) return {};

@@ -1,4 +1,4 @@
-// Serves /cluster to all viewers that have the same visibility.
+// Serves /cluster to all viewers that have the same visibility and user.
 #pragma once
 
 #include <chrono>
@@ -31,6 +31,8 @@ class OverviewFeed {
   // Calls `respond` with a document that has `seconds` of history, usually on the feed's thread.
   // One document is cached for each value of `seconds`.
   void Serve(std::size_t seconds, HttpReplyCallback respond);
+  // True once it has released its connections, so that destroying it takes no time.
+  bool IsIdle() const;
 
  private:
   struct Viewer {
@@ -49,9 +51,10 @@ class OverviewFeed {
   std::chrono::steady_clock::time_point expires_;
   std::map<std::size_t, std::string> documents_;  // by seconds of history
 
-  std::mutex mutex_;  // guards the rest
+  mutable std::mutex mutex_;  // guards the rest
   std::condition_variable wake_;
   std::vector<Viewer> waiting_;
+  bool idle_ = false;
   bool stopping_ = false;
   std::thread thread_;
 };

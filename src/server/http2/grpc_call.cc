@@ -56,7 +56,8 @@ void GrpcCall::Sweep(TimePoint now) {
 }
 
 void GrpcCall::Drain() {
-  if (!ended() && context().handler.IsStreamingMethod(method())) {
+  if (ended() || context().handler.EndsAtShutdown(request())) return;
+  if (context().handler.IsStreamingMethod(method())) {
     Cancel(etcd_api::EtcdError(etcd_api::Code::kUnavailable, "server stopped"));
   }
 }

@@ -22,6 +22,8 @@ class Http2Handler {
   virtual bool IsStreamingMethod(std::string_view method) const = 0;
   // True if the request may use the memory reserve.
   virtual bool IsUrgent(const HttpRequest& /*request*/) const { return false; }
+  // True for a stream that the handler ends when the port stops, so a shutdown waits for it.
+  virtual bool EndsAtShutdown(const HttpRequest& /*request*/) const { return false; }
 
   // The rest is for requests that are not gRPC.
 

@@ -26,7 +26,8 @@ void PlainRequest::Advance() {
 }
 
 void PlainRequest::Drain() {
-  if (!closed() && context().handler.IsLongRunning(http_request())) Reset(NGHTTP2_CANCEL);
+  if (closed() || context().handler.EndsAtShutdown(http_request())) return;
+  if (context().handler.IsLongRunning(http_request())) Reset(NGHTTP2_CANCEL);
 }
 
 // The request.

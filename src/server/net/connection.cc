@@ -64,6 +64,14 @@ void Connection::Start(ConnectionEvents& events) {
   stream_.ready() ? ArmRead() : loop_.BeginSoon(shared_from_this());
 }
 
+void Connection::HandOver(ConnectionEvents& events, std::size_t max_frame_bytes,
+                          raft::Duration unacknowledged) {
+  events_ = &events;
+  max_frame_bytes_ = max_frame_bytes;
+  keep_capacity_ = kDefaultKeptBytes;
+  TuneSocket(stream_.socket(), unacknowledged);
+}
+
 void Connection::Begin() {
   if (state_ == State::kClosed || state_ == State::kLingering) return;
   switch (stream_.Handshake()) {

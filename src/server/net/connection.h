@@ -58,6 +58,10 @@ class Connection : public std::enable_shared_from_this<Connection> {
   // `events` must outlive the connection or be told goodbye with Close().
   void Start(ConnectionEvents& events);
 
+  // Passes a started connection to a new owner, with the default buffers. May be called from an
+  // event.
+  void HandOver(ConnectionEvents& events, std::size_t max_frame_bytes, raft::Duration unacknowledged);
+
   // Append frames here; they are written at the end of the loop's pass.
   std::string& Output();
   std::size_t queued_bytes() const { return output_.size() - written_; }
@@ -107,6 +111,8 @@ class Connection : public std::enable_shared_from_this<Connection> {
  private:
   enum class State { kOpen, kLastWords, kLingering, kClosed };
 
+  static constexpr std::size_t kDefaultKeptBytes = 32 << 10;
+
   enum class Written { kAll, kBlocked, kBroken };
 
   bool has_part() const { return !partial_.empty() || discarding_ > 0 || stream_.has_partial_record(); }
@@ -126,7 +132,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
 
   Loop& loop_;
   tls::Stream stream_;
-  const std::size_t max_frame_bytes_;
+  std::size_t max_frame_bytes_;
   ConnectionEvents* events_ = nullptr;
   State state_ = State::kOpen;
   bool paused_ = false;
@@ -135,7 +141,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   bool flush_queued_ = false;
   std::string partial_;  // received and not taken: less than one frame, unless paused
   std::string output_;
-  std::size_t keep_capacity_ = 32 << 10;
+  std::size_t keep_capacity_ = kDefaultKeptBytes;
   std::size_t written_ = 0;  // of output_
   boost::system::error_code error_;  // why nothing more could be written
   raft::Time last_progress_{0};

@@ -38,14 +38,21 @@ storage::Result<std::unique_ptr<Listener>> Listener::Bind(boost::asio::io_contex
   const auto found =
       resolver.resolve(address.host, std::to_string(address.port), Tcp::resolver::passive, error);
   if (error || found.empty()) return CannotListen(address, what, error);
-  const Tcp::endpoint endpoint = found.begin()->endpoint();
-  std::unique_ptr<Listener> listener(new Listener(io, endpoint));
-  auto& acceptor = listener->acceptor_;
-  acceptor.open(endpoint.protocol(), error);
-  if (!error) acceptor.set_option(Tcp::acceptor::reuse_address(true), error);
-  if (!error) acceptor.bind(endpoint, error);
-  if (error) return CannotListen(address, what, error);
-  return listener;
+  // A name may also have addresses that this machine lacks. Other errors must not be hidden.
+  for (const auto& entry : found) {
+    const Tcp::endpoint endpoint = entry.endpoint();
+    std::unique_ptr<Listener> listener(new Listener(io, endpoint));
+    auto& acceptor = listener->acceptor_;
+    acceptor.open(endpoint.protocol(), error);
+    if (!error) acceptor.set_option(Tcp::acceptor::reuse_address(true), error);
+    if (!error) acceptor.bind(endpoint, error);
+    if (!error) return listener;
+    if (error != boost::system::errc::address_not_available &&
+        error != boost::asio::error::address_family_not_supported) {
+      break;
+    }
+  }
+  return CannotListen(address, what, error);
 }
 
 storage::Status Listener::Start(Accepted accepted) {

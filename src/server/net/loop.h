@@ -5,7 +5,7 @@
 //   connection.h          a connection that carries frames
 //   transport_security.h  TLS on the node's ports
 //   exposure.h            whether the ports are open to unauthenticated access
-//   resolver.h            DNS lookups that do not block the loop
+//   blocking_dial.h       outgoing connections during startup
 //
 // The thread on which everything but blocking work runs, in passes:
 //

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "client/proto/wire.pb.h"
 #include "src/server/peer/handshake.h"
 #include "src/server/peer/placement_codec.h"
 #include "src/server/util/clock.h"
@@ -17,6 +18,14 @@ storage::BootHistory BootHistoryOf(const peer::PeerHello& hello) {
   return boot_history;
 }
 
+// Other clients have mistaken the port.
+bool IsGatewayHello(const wire::Frame& frame) {
+  wire::HelloRequest hello;
+  return frame.type == wire::FrameType::kHello &&
+         hello.ParseFromArray(frame.header.data(), static_cast<int>(frame.header.size())) &&
+         hello.gateway();
+}
+
 }  // namespace
 
 PeerInbound::PeerInbound(PeerTransport& transport, std::shared_ptr<Connection> connection,
@@ -24,6 +33,7 @@ PeerInbound::PeerInbound(PeerTransport& transport, std::shared_ptr<Connection> c
     : transport_(transport), connection_(std::move(connection)), accepted_at_(now) {}
 
 PeerInbound::~PeerInbound() {
+  if (connection_ == nullptr) return;
   // A final reply or TLS alert may still have to be sent. Otherwise there is no need to linger.
   if (connection_->queued_bytes() == 0 && !refused_) {
     connection_->Close();
@@ -39,6 +49,7 @@ void PeerInbound::OnFrame(const wire::Frame& frame) {
   if (greeted() && frame.type == wire::FrameType::kPeerSnapshot) return OnSnapshot(frame);
   if (greeted() && frame.type == wire::FrameType::kPeerPing) return OnPing(frame);
   if (!greeted() && frame.type == wire::FrameType::kPeerHello) return OnHello(frame);
+  if (!greeted() && IsGatewayHello(frame)) return HandOverToClients(frame);
   transport_.LogRejection(from_, "unexpected frame type", connection_->RemoteAddress());
   transport_.RemoveInbound(this);
 }
@@ -98,12 +109,22 @@ void PeerInbound::OnHello(const wire::Frame& frame) {
   lane_ = hello.lane();
   client_address_ = hello.client_address();
   peer_address_ = hello.peer_address();
+  accepts_gateways_ = hello.accepts_gateways();
   if (transport_.rollback_detector_.Remember(uuid_, boot_history)) {
     context.events.OnRollbackDetectorChanged(transport_.rollback_detector_);
   }
   context.events.OnPeerFeatures(from_, hello.feature_version());
   context.events.OnPeerEtcdUrl(from_, hello.etcd_url());
   transport_.OnInboundHello(*this);
+}
+
+// With TLS, this port admits only the certificates of members. The client handshake makes all other
+// checks, as on the client port.
+void PeerInbound::HandOverToClients(const wire::Frame& hello) {
+  PeerEvents& events = transport_.context_.events;
+  const std::shared_ptr<Connection> connection = std::move(connection_);
+  transport_.RemoveInbound(this);
+  events.OnGateway(connection, hello);
 }
 
 void PeerInbound::Answer(const Validation<HandshakeRejection>& verdict) {
@@ -116,6 +137,7 @@ void PeerInbound::Answer(const Validation<HandshakeRejection>& verdict) {
   reply.set_from(self.node_id);
   reply.set_client_address(self.client_address);
   reply.set_etcd_url(self.etcd_url);
+  reply.set_accepts_gateways(true);
   reply.set_uuid_high(self.uuid.high);
   reply.set_uuid_low(self.uuid.low);
   reply.set_settled(transport_.context_.events.Members().Settled());

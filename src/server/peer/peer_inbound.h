@@ -23,6 +23,7 @@ class PeerInbound final : private ConnectionEvents {
   peer::Lane lane() const { return lane_; }
   const std::string& client_address() const { return client_address_; }
   const std::string& peer_address() const { return peer_address_; }
+  bool accepts_gateways() const { return accepts_gateways_; }
   raft::Time accepted_at() const { return accepted_at_; }
   // Whether it may stay once more: true the first time.
   bool Spare() { return !std::exchange(spared_, true); }
@@ -34,13 +35,14 @@ class PeerInbound final : private ConnectionEvents {
   void OnRefused(const std::string& why) override;
 
   void OnHello(const wire::Frame& frame);
+  void HandOverToClients(const wire::Frame& hello);
   void OnRaft(const wire::Frame& frame);
   void OnSnapshot(const wire::Frame& frame);
   void OnPing(const wire::Frame& frame);
   void Answer(const Validation<HandshakeRejection>& verdict);
 
   PeerTransport& transport_;
-  const std::shared_ptr<Connection> connection_;
+  std::shared_ptr<Connection> connection_;  // null after a gateway has taken it
   const raft::Time accepted_at_;
   raft::NodeId from_ = raft::kNoNode;
   raft::Uuid uuid_;
@@ -48,6 +50,7 @@ class PeerInbound final : private ConnectionEvents {
   peer::Lane lane_ = peer::CONTROL;
   std::string client_address_;
   std::string peer_address_;
+  bool accepts_gateways_ = false;
   bool spared_ = false;
   bool refused_ = false;  // during the TLS handshake
 };

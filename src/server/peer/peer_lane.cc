@@ -1,7 +1,6 @@
 #include "src/server/peer/peer_lane.h"
 
 #include <algorithm>
-#include <boost/asio/connect.hpp>
 #include <utility>
 
 #include "src/server/peer/handshake.h"
@@ -11,7 +10,6 @@
 namespace quorate::server {
 namespace {
 
-using Tcp = boost::asio::ip::tcp;
 using boost::system::error_code;
 
 constexpr raft::Duration kFirstBackoff{20'000};
@@ -80,7 +78,7 @@ PeerLane::PeerLane(PeerContext& context, raft::NodeId peer, const std::vector<Ho
       random_(static_cast<std::minstd_rand::result_type>(context.self.boot_history.boot_id() ^
                                                          (peer * 4 + lane))),
       timer_(context.loop.io()),
-      dialling_(context.loop.io()) {
+      dialer_(context.loop.io()) {
   SetAddresses(addresses);
 }
 
@@ -93,27 +91,20 @@ void PeerLane::SetAddresses(const std::vector<HostPort>& addresses) {
   if (addresses == addresses_) return;
   addresses_ = addresses;
   targets_.clear();
-  for (const HostPort& address : addresses) {
-    targets_.push_back(std::make_unique<Target>(address, context_.loop.io()));
-  }
-  if (reached_ && std::ranges::count(addresses, *reached_) == 0) {
-    targets_.push_back(std::make_unique<Target>(*reached_, context_.loop.io()));
-  }
+  for (const HostPort& address : addresses) targets_.push_back({address});
+  if (reached_ && std::ranges::count(addresses, *reached_) == 0) targets_.push_back({*reached_});
   target_ = 0;
 }
 
 void PeerLane::Dial() {
   ++*attempt_;
+  timer_.cancel();
   state_ = State::kDialling;
-  StartDialTimer();
-  Resolve();
-}
-
-void PeerLane::StartDialTimer() {
-  timer_.expires_after(kDialTimeout);
-  timer_.async_wait([this, current = Current(), phase = state_](const error_code& error) {
-    if (!error && current() && state_ == phase) GiveUp("no response within 1 s");
-  });
+  dialled_ = target().address;
+  dialer_.Dial({dialled_, kDialTimeout, target().failures},
+               [this](const std::string& failure, Dialer::Socket socket) {
+                 failure.empty() ? Greet(std::move(socket)) : GiveUp(failure);
+               });
 }
 
 void PeerLane::Nudge() {
@@ -156,37 +147,18 @@ void PeerLane::Ping() {
                     context_.prober.RecordPing(peer_, BootTime()), ping, std::string_view());
 }
 
-void PeerLane::Resolve() {
-  dialled_ = target().address;
-  target().resolver.Resolve(
-      dialled_, [this, current = Current()](const Resolver::Resolution& found) {
-        if (!current() || state_ != State::kDialling) return;
-        if (found) return Connect(*found);
-        GiveUp("cannot resolve " + target().address.host + ": " + found.error().message);
-      });
-}
-
-void PeerLane::Connect(const Tcp::endpoint& endpoint) {
-  error_code error;
-  dialling_.close(error);
-  dialling_.async_connect(endpoint, [this, current = Current()](const error_code& failed) {
-    if (!current() || state_ != State::kDialling) return;
-    if (failed) return GiveUp(failed.message());
-    Greet();
-  });
-}
-
-void PeerLane::Greet() {
+void PeerLane::Greet(Dialer::Socket socket) {
   state_ = State::kGreeting;
-  StartDialTimer();
-  TuneSocket(dialling_, kLaneAckTimeout);
+  timer_.expires_after(kDialTimeout);
+  timer_.async_wait([this, current = Current()](const error_code& error) {
+    if (!error && current() && state_ == State::kGreeting) GiveUp("no response within 1 s");
+  });
+  TuneSocket(socket, kLaneAckTimeout);
   connection_ = std::make_shared<Connection>(
-      context_.loop,
-      context_.security.Dial(std::move(dialling_), peer_, std::exchange(plain_, false)),
+      context_.loop, context_.security.Dial(std::move(socket), peer_, std::exchange(plain_, false)),
       wire::kMaxHeaderBytes);
   connection_->KeepBuffers(kPeerBufferBytes);
   if (lane_ == peer::SNAPSHOT) connection_->EnlargeSendBuffer();
-  dialling_ = Tcp::socket(context_.loop.io());
   connection_->Start(*this);
   peer::PeerHello hello;
   hello.set_protocol(wire::kProtocolVersion);
@@ -199,6 +171,7 @@ void PeerLane::Greet() {
   hello.set_boot_id(context_.self.boot_history.boot_id());
   hello.set_client_address(context_.self.client_address);
   hello.set_etcd_url(context_.self.etcd_url);
+  hello.set_accepts_gateways(true);
   hello.set_feature_version(raft::kFeatureVersion);
   hello.set_origin(context_.self.origin);
   hello.set_starts(context_.self.boot_history.starts);
@@ -241,6 +214,7 @@ void PeerLane::OnHelloReply(const peer::PeerHelloReply& reply) {
   }
   peer_features_ = reply.feature_version();
   backoff_ = kFirstBackoff;
+  context_.forwarding->Set(peer_, reply.accepts_gateways() ? dialled_.ToString() : "");
   context_.events.OnPeerIdentified(peer_, reply.client_address());
   context_.events.OnPeerEtcdUrl(peer_, reply.etcd_url());
   LogOnce("connected", false);
@@ -280,10 +254,11 @@ void PeerLane::GiveUp(const std::string& reason, LinkRejection rejection) {
   state_ = State::kWaiting;
   if (connection_) connection_->Close();
   connection_.reset();
-  error_code ignored;
-  dialling_.close(ignored);
   LogOnce(reason, true);
-  if (!was_open) target_ = (target_ + 1) % targets_.size();
+  if (!was_open) {
+    ++target().failures;
+    target_ = (target_ + 1) % targets_.size();
+  }
 
   const auto half = backoff_.count() / 2;
   const raft::Duration wait{half + static_cast<std::int64_t>(random_()) % (half + 1)};

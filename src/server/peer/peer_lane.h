@@ -11,9 +11,9 @@
 #include <utility>
 #include <vector>
 
+#include "client/common/dialer.h"
 #include "src/server/net/connection.h"
 #include "src/server/peer/peer_transport.h"
-#include "src/server/net/resolver.h"
 
 namespace quorate::server {
 
@@ -33,6 +33,8 @@ class PeerLane final : private ConnectionEvents {
   // The peer is about to start listening, so the lane dials now and retries quickly.
   void RestartBackoff();
 
+  // The address that last worked, or else the first one.
+  HostPort address() const { return reached_.value_or(addresses_.front()); }
   bool open() const { return state_ == State::kOpen; }
   std::size_t queued_bytes() const { return connection_ ? connection_->queued_bytes() : 0; }
   // Of the present connection.
@@ -48,27 +50,23 @@ class PeerLane final : private ConnectionEvents {
  private:
   enum class State { kWaiting, kDialling, kGreeting, kOpen };
   struct Target {
-    Target(HostPort at, boost::asio::io_context& io) : address(std::move(at)), resolver(io) {}
-    const HostPort address;
-    Resolver resolver;
-    std::string logged;
+    HostPort address;
+    std::size_t failures = 0;  // so far, so that the name's address that last worked stays first
+    std::string logged{};
   };
 
   // What was begun in an earlier attempt, or by a lane that is gone, does nothing any more.
   auto Current() const {
     return [attempt = attempt_, number = *attempt_] { return *attempt == number; };
   }
-  Target& target() { return *targets_[target_]; }
+  Target& target() { return targets_[target_]; }
 
   void OnFrame(const wire::Frame& frame) override;
   void OnBadFrame(wire::FrameStatus status, std::size_t length) override;
   void OnClosed(const std::string& why) override;
   void OnRefused(const std::string& why) override;
 
-  void StartDialTimer();
-  void Resolve();
-  void Connect(const boost::asio::ip::tcp::endpoint& endpoint);
-  void Greet();
+  void Greet(Dialer::Socket socket);
   void OnHelloReply(const peer::PeerHelloReply& reply);
   void OnPong(const wire::Frame& frame);
   void GiveUp(const std::string& why, LinkRejection rejection = {});
@@ -81,13 +79,13 @@ class PeerLane final : private ConnectionEvents {
   std::vector<HostPort> addresses_;
   HostPort dialled_;
   std::optional<HostPort> reached_;
-  std::vector<std::unique_ptr<Target>> targets_;  // of `addresses_`, then the fallback
+  std::vector<Target> targets_;  // of `addresses_`, then the fallback
   std::size_t target_ = 0;  // the one that is dialled, or connected
   const std::shared_ptr<std::uint64_t> attempt_ = std::make_shared<std::uint64_t>(0);
   raft::Duration backoff_;
   std::minstd_rand random_;
-  boost::asio::steady_timer timer_;  // the back-off, then the limit on dialling and greeting
-  boost::asio::ip::tcp::socket dialling_;
+  boost::asio::steady_timer timer_;  // the back-off, then the limit on the handshake
+  Dialer dialer_;
   std::shared_ptr<Connection> connection_;
   bool plain_ = false;  // dials so next: the peer did not know TLS
   std::uint32_t peer_features_ = 0;  // raft::kFeatureVersion at its other end

@@ -11,13 +11,17 @@
 namespace quorate::server {
 namespace {
 
-// Three lanes from each of a handful of peers, and room for old ones that have not been found dead
-// yet.
+// Three lanes from each peer, old ones that have not been found dead yet, and the connections of
+// gateways until their handshake arrives.
 constexpr std::size_t kMaxInbound = 128;
 constexpr raft::Duration kHelloTimeout{5'000'000};
 constexpr raft::Duration kPeerUnacknowledged{10'000'000};
 
 }  // namespace
+
+void PeerEvents::OnGateway(const std::shared_ptr<Connection>& connection, const wire::Frame& /*hello*/) {
+  connection->Close();
+}
 
 PeerTransport::PeerTransport(Loop& loop, Logger& log, PeerIdentity self, PeerEvents& events,
                              RollbackDetector witness, TransportSecurity security)
@@ -60,8 +64,10 @@ void PeerTransport::SetRoutes(const PeerRoutes& routes) {
                       std::none_of(inbound_.begin(), inbound_.end(), [&](const auto& inbound) {
                         return inbound->from() == peer.first;
                       });
-    if (gone) context_.prober.Remove(peer.first);
-    return gone;
+    if (!gone) return false;
+    context_.prober.Remove(peer.first);
+    context_.forwarding->Set(peer.first, "");
+    return true;
   });
 }
 
@@ -180,6 +186,10 @@ void PeerTransport::OnInboundHello(PeerInbound& inbound) {
            other->lane() == inbound.lane();
   });
   last_rejection_.erase(inbound.from());
+  if (const auto known = peers_.find(inbound.from()); known != peers_.end()) {
+    const std::string dialled = known->second.control->address().ToString();
+    context_.forwarding->Set(inbound.from(), inbound.accepts_gateways() ? dialled : "");
+  }
   context_.events.OnPeerIdentified(inbound.from(), inbound.client_address());
   const auto address = ParseHostPort(inbound.peer_address());
   if (!peers_.contains(inbound.from())) {

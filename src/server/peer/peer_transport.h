@@ -4,6 +4,7 @@
 //   handshake.h           the peer handshake: which nodes may connect
 //   peer_lane.h           one outgoing connection (lane), redialled when it breaks
 //   peer_inbound.h        one incoming connection
+//   forwarding_table.h    where the HTTP and etcd ports reach each member
 //   peer_codec.h          messages to frames and back
 //   message_validation.h  rejects messages that contradict the Raft state
 //   peer_prober.h         round-trip time, loss and clock offset of each link
@@ -24,6 +25,7 @@
 #include "src/server/net/listener.h"
 #include "src/server/net/loop.h"
 #include "src/server/net/transport_security.h"
+#include "src/server/peer/forwarding_table.h"
 #include "src/server/peer/handshake.h"
 #include "src/server/peer/peer_codec.h"
 #include "src/server/peer/peer_prober.h"
@@ -32,6 +34,7 @@
 
 namespace quorate::server {
 
+class Connection;
 class PeerInbound;
 class PeerLane;
 
@@ -71,6 +74,9 @@ class PeerEvents {
   // The client requests behind the peer's raft::ReadIndexRequest `id`. Runs before OnPeerMessage()
   // for that request.
   virtual void OnPeerReadOrigins(raft::NodeId peer, std::uint64_t id, ReadOrigins origins) = 0;
+  // The HTTP or etcd port of a member has connected, and `hello` is its client handshake. The
+  // callee takes over the connection, or closes it.
+  virtual void OnGateway(const std::shared_ptr<Connection>& connection, const wire::Frame& hello);
   virtual KnownMembers Members() const = 0;
   // The record of the peers' data directories has changed and must be persisted.
   virtual void OnRollbackDetectorChanged(const RollbackDetector& rollback_detector) = 0;
@@ -96,6 +102,7 @@ struct PeerContext {
   TransportSecurity security{};
   std::vector<StateHash> state_hashes{};  // sent with every ping
   Placement placement{};                  // sent with every ping
+  std::shared_ptr<ForwardingTable> forwarding = std::make_shared<ForwardingTable>();
 };
 
 // Buffer capacity that a peer connection retains. Entries and snapshots arrive in chunks of up to
@@ -119,6 +126,10 @@ class PeerTransport {
   // Sets the addresses (--peer-route) that replace those which peers announce in their handshakes.
   void SetAddressOverrides(std::map<raft::NodeId, HostPort> addresses) {
     address_overrides_ = std::move(addresses);
+  }
+  // Before Start(). The transport keeps the table up to date.
+  void SetForwardingTable(std::shared_ptr<ForwardingTable> table) {
+    context_.forwarding = std::move(table);
   }
   // Pings every peer. Called four times a second, so that pings outnumber lost packets.
   void Ping();

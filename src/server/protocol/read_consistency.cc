@@ -171,8 +171,27 @@ const char* InvalidAsOfReason(const wire::Freshness& freshness) {
   return nullptr;
 }
 
+// For a token that arrives before the node knows its cluster. Nobody can overwrite the log of a
+// sole member, so it already knows which incarnation, if any, can have issued a valid token.
+wire::Error UnknownClusterError(const raft::Raft& core, const wire::Freshness& freshness) {
+  const wire::Token& token = RequiredToken(freshness);
+  const raft::Configuration& latest = core.configuration();
+  const bool is_sole_member = latest.members.size() == 1 && latest.IsVoter(core.id());
+  if (is_sole_member && token.incarnation() != 0 && token.incarnation() != latest.incarnation) {
+    return MakeError(
+        wire::DIVERGED,
+        fmt::format("the {} is older than this cluster, which has just been created or "
+                    "restored from a backup. Discard the token",
+                    TokenName(freshness.has_as_of())),
+        HistoryMismatch{latest.incarnation, token.incarnation()});
+  }
+  return MakeError(wire::NOT_CAUGHT_UP,
+                   "this node does not know its cluster yet. Retry, or use another node",
+                   NotCaughtUp{0, token.index()});
+}
+
 Validation<wire::Error> ValidateFreshness(const wire::Freshness& freshness,
-                                          std::uint64_t cluster_id) {
+                                          const Replica& replica) {
   if (freshness.max_age_us() > wire::kMaxAgeUs) {
     return tl::make_unexpected(MakeError(
         wire::INVALID,
@@ -194,6 +213,10 @@ Validation<wire::Error> ValidateFreshness(const wire::Freshness& freshness,
     return tl::make_unexpected(MakeError(wire::INVALID, reason));
   }
   const std::uint64_t token_cluster = RequiredToken(freshness).cluster_id();
+  const std::uint64_t cluster_id = replica.cluster_id();
+  if (token_cluster != 0 && cluster_id == 0) {
+    return tl::make_unexpected(UnknownClusterError(replica.core(), freshness));
+  }
   if (token_cluster != 0 && token_cluster != cluster_id) {
     return tl::make_unexpected(
         MakeError(wire::DIVERGED,
@@ -207,9 +230,9 @@ Validation<wire::Error> ValidateFreshness(const wire::Freshness& freshness,
 
 }  // namespace
 
-Validation<wire::Error> ParseFreshness(const wire::Freshness& freshness, std::uint64_t cluster_id,
+Validation<wire::Error> ParseFreshness(const wire::Freshness& freshness, const Replica& replica,
                                        ReadNeed& need) {
-  if (auto valid = ValidateFreshness(freshness, cluster_id); !valid) return valid;
+  if (auto valid = ValidateFreshness(freshness, replica); !valid) return valid;
   if (freshness.has_max_age_us()) {
     need.max_age = raft::Duration(static_cast<std::int64_t>(freshness.max_age_us()));
     need.max_lag = freshness.max_lag();

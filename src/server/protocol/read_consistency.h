@@ -16,7 +16,7 @@ class Replica;
 
 // Stores the requirements in `need`. The error is INVALID, or DIVERGED for a token of another
 // cluster.
-Validation<wire::Error> ParseFreshness(const wire::Freshness& freshness, std::uint64_t cluster_id,
+Validation<wire::Error> ParseFreshness(const wire::Freshness& freshness, const Replica& replica,
                                        ReadNeed& need);
 Level LevelOf(const ReadNeed& need);
 

@@ -30,6 +30,12 @@ constexpr std::size_t kReservedBytesPerCost = 32 << 10;
 constexpr std::size_t kMinReservedBytes = 16 << 10;
 // The limit on records that are prefetched in one pass, so that they stay in the CPU's cache.
 constexpr std::size_t kMaxPrefetches = 256;
+// Once a pass of the event loop has copied this much, its other gets take turns on the read worker.
+constexpr std::uint64_t kMaxBytesPerPass = 4 << 20;
+
+bool CopiesValues(const Request& request) {
+  return request.type == wire::FrameType::kGet || request.type == wire::FrameType::kMultiGet;
+}
 
 void RecordReadStages(PendingRequest& pending) {
   pending.request.stages[Stage::kConfirm] = pending.read.waited_confirm;
@@ -61,7 +67,7 @@ void Lookup::RunJob(const std::shared_ptr<const storage::StateMachine>& state,
 
 bool ReadExecutor::Parse(Request& request, const wire::Freshness& freshness, ReadNeed& need) {
   request.explain = freshness.explain();
-  if (auto valid = ParseFreshness(freshness, deps_.replica.cluster_id(), need); !valid) {
+  if (auto valid = ParseFreshness(freshness, deps_.replica, need); !valid) {
     deps_.responder.Reject(request, std::move(valid.error()));
     return false;
   }
@@ -88,10 +94,17 @@ bool ReadExecutor::TryReplyFromMemory(const Request& request, const Read& read, 
     return true;
   }
   if (!deps_.responder.AdmitLargeReply(request)) return true;
+  if (bytes_in_pass_ >= kMaxBytesPerPass && CopiesValues(request)) return false;
   lookup.read_at = read.judged;
   const bool answered = lookup.ReadMemory(deps_.replica.state());
+  bytes_in_pass_ += lookup.work.bytes_read;
   ChargeQuota(*request.client, request.bytes, lookup);
   if (!answered) return false;
+  // The connection that uses up the pass waits until this reply is written. Otherwise the rest of
+  // its pipeline would go to the read worker, where backpressure does not see the replies.
+  if (bytes_in_pass_ >= kMaxBytesPerPass && CopiesValues(request)) {
+    request.client->connection->PauseReading();
+  }
   if (!lookup.status) {
     RejectUnreadable(request, lookup.status.error());
   } else {
@@ -146,6 +159,7 @@ void ReadExecutor::SubmitToReadPath(PendingRequest& pending) {
 }
 
 void ReadExecutor::OnPass() {
+  bytes_in_pass_ = 0;
   if (to_prefetch_.empty()) return;
   std::array<std::string_view, kMaxPrefetches> keys;
   std::size_t count = 0;

@@ -154,6 +154,7 @@ class ReadExecutor {
 
   const Deps deps_;
   ReadScheduler scheduler_;
+  std::uint64_t bytes_in_pass_ = 0;           // that the event loop has read
   std::vector<std::uint64_t> to_prefetch_;    // tickets
   std::optional<raft::Time> last_confirmed_;  // when a quorum last confirmed this leader
 };

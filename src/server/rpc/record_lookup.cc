@@ -38,6 +38,8 @@ bool RecordLookup::ReadWithoutView(const storage::StateMachine& state, std::stri
   const storage::HistoryStatus history = state.history();
   const bool covered = history.Covers(key);
   if (reads_past() && (!covered || as_of_ < history.floor)) return false;
+  // Turning history on or off raises the floor, and changes the metadata that a record reports.
+  if (found->at.index < history.floor) return false;
   at = found->at;
   record = std::move(found->record);
   if (record) KeepReportedHead(*record, covered);

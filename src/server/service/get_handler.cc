@@ -4,7 +4,6 @@
 #include <string>
 #include <utility>
 
-#include "base/assert.h"
 #include "src/server/protocol/command_validation.h"
 #include "src/server/rpc/read_executor.h"
 #include "src/server/rpc/record_lookup.h"
@@ -34,13 +33,10 @@ class KeyLookup final : public RecordLookup {
   }
   // Unlike a view, a current read fills the record cache.
   void ReadDisk(const std::shared_ptr<const storage::StateMachine>& state) override {
-    if (reads_past()) {
-      if (OpenView(state)) ReadFromView(key_, record_);
-      return;
-    }
     const bool read =
+        !reads_past() &&
         ReadWithoutView(*state, key_, storage::StateMachine::Cost::kMayReadDisk, record_);
-    QUORATE_ASSERT(read || failed(), "a read that may use the disk has an answer");
+    if (!read && !failed() && OpenView(state)) ReadFromView(key_, record_);
   }
   std::size_t ResultBytes() const override { return record_ ? record_->value.size() : 0; }
   void DropResult() override { record_.reset(); }

@@ -34,6 +34,7 @@ wire::HelloReply HelloHandler::Handle(const wire::Frame& frame, Client& client,
   if (auto valid = ParseHello(frame, request); valid) {
     client.name = request.client();
     client.is_gateway = request.gateway();
+    if (client.is_gateway) client.memory->MarkAsGateway();
     client.wants_member_notices = request.member_notices();
   } else {
     *reply.mutable_error() = std::move(valid.error());

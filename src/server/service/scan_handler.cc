@@ -208,8 +208,7 @@ class PageLookup final : public Lookup {
     if (!unfinished) BeginPage(state);
     ++work.lookups;
     const std::string first = std::exchange(page_.paused_at, std::nullopt).value_or(from_.next);
-    status = from_.as_of == 0 ? ReadCurrentPage(*view_, state->history(), from_, first, page_, work)
-                              : ReadPast(first);
+    status = ReadPage(first);
     unfinished = page_.paused_at.has_value();
   }
   std::size_t ResultBytes() const override { return page_.items.bytes(); }
@@ -259,10 +258,12 @@ class PageLookup final : public Lookup {
     if (cursor_id_ == 0) page_.max_bytes = kMaxSinglePageBytes;
   }
 
-  // The floor is that of the view, so a compaction does not end a scan that has a cursor.
-  storage::Status ReadPast(std::string_view first) {
+  // The history's settings and floor are those of the view, so a compaction does not end a scan
+  // that has a cursor.
+  storage::Status ReadPage(std::string_view first) {
     const auto history = storage::ReadHistoryStatus(*view_);
     if (!history) return storage::Forward(history);
+    if (from_.as_of == 0) return ReadCurrentPage(*view_, *history, from_, first, page_, work);
     available_ = ValidatePastRead(*history, history->Covers(from_.next, from_.last), from_.as_of);
     if (!available_) return {};
     return ReadPastPage(storage::CountingState(*view_, work), from_, first, page_);

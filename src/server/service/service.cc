@@ -94,6 +94,10 @@ storage::Status Service::Start(std::unique_ptr<Listener> listener) {
   return acceptor_->Start(std::move(listener));
 }
 
+void Service::Adopt(const std::shared_ptr<Connection>& connection, const wire::Frame& hello) {
+  acceptor_->Adopt(connection, hello);
+}
+
 void Service::AnnounceMembers() {
   handshake_->AnnounceMembers();
 }

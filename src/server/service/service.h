@@ -44,6 +44,7 @@
 
 namespace quorate::wire {
 class NodeStatus;
+struct Frame;
 }  // namespace quorate::wire
 
 namespace quorate::server {
@@ -51,6 +52,7 @@ namespace quorate::server {
 class ClientAcceptor;
 class ClientHandshake;
 class ClientRegistry;
+class Connection;
 class ConnectionLog;
 class Listener;
 class Logger;
@@ -91,6 +93,8 @@ class Service {
   ~Service();
 
   storage::Status Start(std::unique_ptr<Listener> listener);
+  // See ClientAcceptor::Adopt().
+  void Adopt(const std::shared_ptr<Connection>& connection, const wire::Frame& hello);
 
   void SetLimits(const ServiceLimits& limits) { limits_ = limits; }
 

@@ -118,8 +118,10 @@ class WatchHandler::ChangesLookup final : public Lookup {
       queue_ = &handler_.ready_;
       return true;
     }
+    SkipForgotten(state.changes());
     progress_ = handler_.last_page_.Fill(state.changes(), WatchedRangeOf(watch_), watch_.from,
                                          at.index, page_);
+    RecheckCompaction(state.changes());
     work.Read(progress_.scanned, progress_.bytes);
     if (progress_.compacted_through != 0) queue_ = &handler_.behind_;
     return true;
@@ -128,12 +130,14 @@ class WatchHandler::ChangesLookup final : public Lookup {
   void ReadDisk(const std::shared_ptr<const storage::StateMachine>& state) override {
     const std::unique_ptr<storage::StateView> view = state->View();
     at = view->at();
+    SkipForgotten(state->changes());
     const auto progress =
         storage::FillDurablePage(state->changes(), storage::CountingState(*view, work),
                                  WatchedRangeOf(watch_), watch_.from, at.index, page_);
     work.lookups += 1 + static_cast<std::uint64_t>(page_.changes_size());
     if (progress) {
       progress_ = *progress;
+      RecheckCompaction(state->changes());
     } else {
       status = tl::make_unexpected(progress.error());
     }
@@ -158,6 +162,21 @@ class WatchHandler::ChangesLookup final : public Lookup {
   }
 
  private:
+  // Advances the watch over forgotten changes if none of them is in its range. Returns false if it
+  // stays. The log may be ahead of `at`.
+  bool SkipForgotten(const storage::ChangeLog& changes) {
+    const raft::Index unchanged = changes.SkipUnchanged(watch_.first, watch_.last, watch_.from);
+    if (unchanged == watch_.from) return false;
+    watch_.from = std::max(watch_.from, std::min(unchanged, at.index));
+    return true;
+  }
+
+  // The log may have forgotten further changes during the search.
+  void RecheckCompaction(const storage::ChangeLog& changes) {
+    if (progress_.compacted_through != 0 && SkipForgotten(changes))
+      progress_ = {.next = watch_.from};
+  }
+
   bool MustWait() const {
     const bool unchanged = page_.changes_size() == 0 && progress_.next >= at.index;
     const bool due = watch_.answer_at != 0 && progress_.next >= watch_.answer_at;

@@ -91,6 +91,19 @@ bool ReduceToOpenSession(wire::Command& command, const raft::Raft& core) {
   return true;
 }
 
+// The default size limit of the history could fill a small database. The leader writes a lower one
+// into the command that switches history on, so every member applies the same.
+bool FitHistoryToDatabase(wire::Command& command, const Replica& replica) {
+  const std::uint64_t share = replica.options().max_database_bytes / 4;
+  const wire::ChangeHistory& change = command.change_history();
+  if (!change.has_enable() || change.has_max_bytes() || replica.state().history().enabled ||
+      replica.options().max_database_bytes == 0 || share >= wire::kDefaultHistoryBytes) {
+    return false;
+  }
+  command.mutable_change_history()->set_max_bytes(std::max(share, wire::kMinHistoryBytes));
+  return true;
+}
+
 // The result is appended to an encoded command. Protobuf fields may come in any order.
 std::string EncodeUser(const std::string& user) {
   wire::Command named;
@@ -140,6 +153,9 @@ void WriteHandler::Handle(const wire::Frame& frame, Request request) {
   std::string reduced;
   if (command_.has_opening() && ReduceToOpenSession(command_, deps_.replica.core())) {
     request.operation = OperationOf(command_);
+    reduced = command_.SerializeAsString();
+  }
+  if (command_.has_change_history() && FitHistoryToDatabase(command_, deps_.replica)) {
     reduced = command_.SerializeAsString();
   }
   // An opening write may be a retry, which needs no further session.

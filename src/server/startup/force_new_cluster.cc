@@ -8,6 +8,7 @@
 
 #include "client/common/validation.h"
 #include "src/node/recovery/force_new_cluster.h"
+#include "src/server/net/blocking_dial.h"
 #include "src/server/startup/peer_routes.h"
 #include "storage/files/checksummed_text.h"
 
@@ -28,10 +29,10 @@ bool MatchesUuid(const std::string& given, const std::string& uuid) {
 // Any process that holds the connection counts, even if it does not reply. An immediate close is
 // taken to be a proxy without a backend.
 bool HasListener(const HostPort& address) {
-  boost::asio::ip::tcp::iostream stream;
-  stream.expires_after(std::chrono::seconds(1));
-  stream.connect(address.host, std::to_string(address.port));
-  if (!stream) return false;
+  boost::asio::io_context io;
+  auto connected = DialAndWait(io, address, std::chrono::seconds(1));
+  if (!connected) return false;
+  boost::asio::ip::tcp::iostream stream(*std::move(connected));
   stream.expires_after(std::chrono::milliseconds(500));
   stream.get();
   return stream || stream.error() == boost::asio::error::timed_out;

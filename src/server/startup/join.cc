@@ -1,7 +1,6 @@
 #include "src/server/startup/join.h"
 
 #include <array>
-#include <boost/asio/connect.hpp>
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/write.hpp>
 #include <chrono>
@@ -12,6 +11,7 @@
 #include <vector>
 
 #include "client/proto/frame.h"
+#include "src/server/net/blocking_dial.h"
 #include "src/server/net/transport_security.h"
 #include "src/server/proto/peer.pb.h"
 #include "src/server/startup/join_responder.h"
@@ -46,13 +46,13 @@ class JoinConnection {
   // Blocks until a frame arrives, the connection fails or the timeout expires.
   void Send(const HostPort& node, std::string request) {
     request_ = std::move(request);
-    error_code error;
-    const auto found = Tcp::resolver(io_).resolve(node.host, std::to_string(node.port), error);
-    if (error) return Fail(error);
-    boost::asio::async_connect(stream_.socket(), found,
-                               [this](const error_code& failed, const Tcp::endpoint&) {
-                                 failed ? Fail(failed) : Handshake();
-                               });
+    auto connected = DialAndWait(io_, node, kJoinReplyTimeout);
+    if (!connected) {
+      failure_ = connected.error();
+      return;
+    }
+    stream_ = tls::Stream(*std::move(connected));
+    Handshake();
     io_.run_for(kJoinReplyTimeout);
   }
 

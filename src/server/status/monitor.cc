@@ -5,6 +5,7 @@
 #include <chrono>
 #include <nlohmann/json.hpp>
 
+#include "src/http_api/health/forwarding_probe.h"
 #include "src/node/replica.h"
 #include "src/server/metrics/metrics.h"
 #include "src/server/metrics/metrics_page.h"
@@ -57,10 +58,14 @@ std::optional<std::uint64_t> ToNumber(std::string_view text) {
 
 }  // namespace
 
+std::string Monitor::ForwardingFailure() const {
+  return deps_.forwarding != nullptr ? deps_.forwarding->failure() : "";
+}
+
 wire::NodeStatus Monitor::Status() const {
   const bool open = IsOpenToAll(deps_.exposure, deps_.replica.state().access().get());
   return BuildStatus({deps_.replica, deps_.transport, deps_.service, deps_.preferred_leader,
-                      deps_.etcd_urls, deps_.started, open},
+                      deps_.etcd_urls, deps_.started, open, ForwardingFailure()},
                      BootTime());
 }
 
@@ -127,7 +132,8 @@ void Monitor::Sweep(raft::Duration loop_delay, const LoopStalls& stalls) {
   deps_.metrics.joint_configuration = deps_.replica.core().configuration().joint();
   deps_.metrics.state_lost = deps_.replica.core().state_lost();
   history_.Record({deps_.metrics, Status(), deps_.transport.prober(),
-                   deps_.service.request_log().top_load(), BootTime(), loop_delay, stalls});
+                   deps_.service.request_log().top_load(), BootTime(), loop_delay, stalls,
+                   !ForwardingFailure().empty()});
 }
 
 }  // namespace quorate::server

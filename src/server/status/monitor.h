@@ -21,6 +21,10 @@
 #include "src/server/net/exposure.h"
 #include "src/server/status/stats_history.h"
 
+namespace quorate::http_api {
+class ForwardingProbe;
+}  // namespace quorate::http_api
+
 namespace quorate::server {
 
 class EtcdUrls;
@@ -49,6 +53,7 @@ class Monitor {
     raft::Time started{0};
     Exposure exposure = Exposure::kClosed;
     const RestartLog* restart_log = nullptr;
+    const http_api::ForwardingProbe* forwarding = nullptr;  // null if neither gateway is on
   };
   explicit Monitor(const Deps& deps) : deps_(deps) {}
 
@@ -70,6 +75,7 @@ class Monitor {
   void Sweep(raft::Duration loop_delay, const LoopStalls& stalls);
 
  private:
+  std::string ForwardingFailure() const;
   std::string DescribeHistory(std::size_t seconds, std::size_t max_bytes) const;
   std::string DescribeEntry(raft::Index index) const;
 

@@ -251,6 +251,7 @@ void StatsHistory::Record(const Sources& from) {
   }
   if (from.metrics.joint_configuration) second["joint"] = true;
   if (from.metrics.state_lost) second["state_lost"] = true;
+  if (from.cannot_forward) second["cannot_forward"] = true;
   if (!from.metrics.differing_peers.empty()) {
     second["differing_peers"] = from.metrics.differing_peers;
   }

@@ -28,6 +28,7 @@ class StatsHistory {
     raft::Time now{0};
     raft::Duration loop_delay{0};  // how long a busy loop or paused process delayed the sample
     LoopStalls stalls{};
+    bool cannot_forward = false;  // see ForwardingProbe
   };
   // Called once a second. Appends a sample, and drops the oldest beyond kSeconds.
   void Record(const Sources& from);

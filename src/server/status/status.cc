@@ -15,6 +15,9 @@
 namespace quorate::server {
 namespace {
 
+// Under load, a follower always has entries to apply. It is ready while its state is this recent.
+constexpr std::chrono::seconds kMaxReadyAge{2};
+
 std::string CatchingUp(const Replica& replica, raft::Index applied, raft::Index wanted) {
   std::string text = fmt::format("catching up: applied {} of {}", applied, wanted);
   if (const auto snapshot = replica.fetching(); snapshot && snapshot->total > 0) {
@@ -60,8 +63,9 @@ std::string NotReady(const Replica& replica, const PeerTransport& transport, raf
   const auto freshness = core.anchor();
   if (!freshness) return "this node cannot prove a staleness bound yet";
   const raft::Index applied = replica.state().applied().index;
-  if (applied < freshness->index) return CatchingUp(replica, applied, freshness->index);
-  return "";
+  if (applied >= freshness->index) return "";
+  const auto age = replica.reads().AgeAt(applied, now);
+  return age && *age <= kMaxReadyAge ? "" : CatchingUp(replica, applied, freshness->index);
 }
 
 void AddPeers(const StatusSources& from, wire::NodeStatus& status) {
@@ -159,6 +163,7 @@ wire::NodeStatus BuildStatus(const StatusSources& from, raft::Time now) {
   status.set_leader_priority(placement.priority);
   status.set_priority_suspended_ms(static_cast<std::uint64_t>(placement.suspended_for.count() / 1000));
   status.set_not_ready_reason(NotReady(from.replica, from.transport, now));
+  if (status.not_ready_reason().empty()) status.set_not_ready_reason(from.forwarding_failure);
   status.set_ready(status.not_ready_reason().empty());
   AddDisk(from.replica, now, status);
   if (const auto progress = from.replica.fetching())

@@ -22,6 +22,7 @@ struct StatusSources {
   const EtcdUrls& etcd_urls;
   raft::Time started{0};
   bool open_to_all = false;
+  std::string forwarding_failure{};  // see ForwardingProbe
 };
 
 // `now` must have been read for this purpose: the age is counted from it.

@@ -20,7 +20,7 @@ using boost::system::error_code;
 
 namespace {
 
-constexpr std::chrono::seconds kCollectorTimeout{10};  // per request, including the connect
+constexpr std::chrono::seconds kCollectorTimeout{10};  // for connecting, and again for the request
 constexpr std::uint64_t kMaxCollectorResponseBytes = 64 << 10;
 
 // An interim response, such as 100 Continue, precedes the final one. 101 ends the use of HTTP.
@@ -47,11 +47,10 @@ class OtlpExporter::Exchange : public std::enable_shared_from_this<Exchange> {
     request_.prepare_payload();
   }
 
-  void Start(const boost::asio::ip::tcp::endpoint& endpoint) {
+  void Start(Dialer::Socket socket) {
+    stream_.socket() = std::move(socket);
     stream_.expires_after(kCollectorTimeout);
-    stream_.async_connect(endpoint, [self = shared_from_this()](const error_code& error) {
-      error ? self->done_({}, error.message()) : self->Write();
-    });
+    Write();
   }
 
  private:
@@ -93,7 +92,7 @@ class OtlpExporter::Exchange : public std::enable_shared_from_this<Exchange> {
 
 OtlpExporter::OtlpExporter(boost::asio::io_context& io, CollectorUrl url,
                            const otlp::Resource& resource, SpanCounts& counts, const Logger& log)
-    : io_(io), url_(std::move(url)), log_(log), queue_(resource, counts), resolver_(io) {}
+    : io_(io), url_(std::move(url)), log_(log), queue_(resource, counts), dialer_(io) {}
 
 void OtlpExporter::Add(Spans& spans) {
   queue_.Add(spans);
@@ -105,12 +104,14 @@ void OtlpExporter::Sweep(raft::Time now) {
   const std::string* body = queue_.NextRequestBody(now);
   if (body == nullptr) return;
   request_in_flight_ = true;
-  resolver_.Resolve(url_.address, [this, body](const Resolver::Resolution& found) {
-    if (!found) return OnResponse({}, found.error().message);
-    std::make_shared<Exchange>(io_, url_, *body, [this](const auto& response, const auto& reason) {
-      OnResponse(response, reason);
-    })->Start(*found);
-  });
+  const auto done = [this](const auto& response, const auto& reason) {
+    OnResponse(response, reason);
+  };
+  dialer_.Dial({url_.address, kCollectorTimeout},
+               [this, body, done](const std::string& failure, Dialer::Socket socket) {
+                 if (!failure.empty()) return OnResponse({}, failure);
+                 std::make_shared<Exchange>(io_, url_, *body, done)->Start(std::move(socket));
+               });
 }
 
 void OtlpExporter::OnResponse(const SpanQueue::Response& response, const std::string& reason) {

@@ -6,8 +6,8 @@
 #include <optional>
 #include <string>
 
+#include "client/common/dialer.h"
 #include "raft/types.h"
-#include "src/server/net/resolver.h"
 #include "src/server/tracing/collector_url.h"
 #include "src/server/tracing/span_queue.h"
 
@@ -40,7 +40,7 @@ class OtlpExporter {
   const CollectorUrl url_;
   const Logger& log_;
   SpanQueue queue_;
-  Resolver resolver_;
+  Dialer dialer_;
   bool request_in_flight_ = false;
   std::optional<bool> last_accepted_;  // the last result, so that only changes are logged
 };

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstring>
+#include <utility>
 
 #include "raft/injected_bugs.h"
 
@@ -12,6 +13,9 @@ namespace {
 constexpr std::size_t kBlockBytes = 64 << 10;
 // A block ends when it refers to this many bytes of shared values, which are only freed together.
 constexpr std::size_t kMaxBlockCharge = 1 << 20;
+// Further changes of one entry become one span for each block, so that a huge entry is cheap to
+// drop.
+constexpr std::size_t kExactChangesPerEntry = 16'384;
 constexpr std::uint32_t kAbsent = ~std::uint32_t{0};
 
 // Precedes the metadata that is present, the key, the value and the previous value.
@@ -44,14 +48,16 @@ std::string_view InBlock(const std::optional<std::string_view>& text, const char
 }  // namespace
 
 ChangeLog::ChangeLog(raft::Index start, std::size_t max_bytes)
-    : max_bytes_(max_bytes), last_entry_(start), compacted_through_(start) {
+    : max_bytes_(max_bytes), last_entry_(start), compacted_through_(start), forgotten_(start) {
   QUORATE_INJECTED_BUG(kWatchGap) compacted_through_ = 0;
 }
 
-void ChangeLog::Restore(raft::Index after, std::span<const KeyChange> changes) {
+void ChangeLog::Restore(raft::Index after, std::span<const KeyChange> changes,
+                        ChangeSummary earlier) {
   {
     const MutexLock lock(mutex_);
     compacted_through_ = std::min(compacted_through_, after);
+    forgotten_ = std::move(earlier);
   }
   for (const KeyChange& change : changes) Add(change);
 }
@@ -59,6 +65,7 @@ void ChangeLog::Restore(raft::Index after, std::span<const KeyChange> changes) {
 void ChangeLog::CompactThrough(raft::Index index) {
   const MutexLock lock(mutex_);
   compacted_through_ = std::max(compacted_through_, index);
+  forgotten_ = ChangeSummary(compacted_through_);
 }
 
 void ChangeLog::Add(const KeyChange& change, const SharedValues& shared) {
@@ -162,9 +169,58 @@ void ChangeLog::Trim(raft::Index index) {
     const raft::Index oldest = blocks_.front()->last_index.load(std::memory_order_relaxed);
     if (bytes_ <= max_bytes_ + exempt_entry_.bytes || oldest == index) return;
     bytes_ -= blocks_.front()->charged;
+    AddToSummary(blocks_, compacted_through_, oldest, forgotten_);
     compacted_through_ = std::max(compacted_through_, oldest);
     blocks_.pop_front();
   }
+}
+
+// The entry at `through` may continue in later blocks, so each block is read up to that entry.
+void ChangeLog::AddToSummary(const Blocks& blocks, raft::Index after, raft::Index through,
+                             ChangeSummary& summary) {
+  if (through <= after) return;
+  raft::Index entry = 0;
+  std::size_t changes_of_entry = 0;
+  for (const std::shared_ptr<Block>& block : blocks) {
+    const std::size_t end = block->used.load(std::memory_order_acquire);
+    for (std::size_t at = 0; at < end;) {
+      const KeyChange change = block->Read(at);
+      if (change.index > through) return;
+      if (change.index <= after) continue;
+      if (std::exchange(entry, change.index) != change.index) changes_of_entry = 0;
+      std::string_view first = change.key;
+      std::string_view last = change.key;
+      ++changes_of_entry;
+      for (std::size_t next = at; changes_of_entry > kExactChangesPerEntry && at < end; at = next) {
+        const KeyChange other = block->Read(next);
+        if (other.index != entry) break;
+        first = std::min(first, other.key);
+        last = std::max(last, other.key);
+      }
+      summary.Add(first, last, entry);
+    }
+  }
+}
+
+raft::Index ChangeLog::SkipUnchanged(std::string_view first, std::string_view last,
+                                     raft::Index after) const {
+  const MutexLock lock(mutex_);
+  if (after >= compacted_through_ || forgotten_.MayHaveChanged(first, last, after)) return after;
+  return compacted_through_;
+}
+
+ChangeSummary ChangeLog::Summarize(raft::Index through) const {
+  ChangeSummary summary(0);
+  Blocks blocks;
+  raft::Index after = 0;
+  {
+    const MutexLock lock(mutex_);
+    summary = forgotten_;
+    blocks = blocks_;
+    after = compacted_through_;
+  }
+  AddToSummary(blocks, after, through, summary);
+  return summary;
 }
 
 raft::Index ChangeLog::StartOfTail(raft::Index through, std::size_t max_bytes) const {

@@ -3,6 +3,7 @@
 // This folder holds the state machine's part of watches. Reading order:
 //
 //   change_log.h        the recent changes, in memory
+//   change_summary.h    where keys have changed before the log begins
 //   change_recorder.h   fills the log while commands are executed
 //   saved_changes.h     encodes the log's newest part, which survives a restart
 //   watch_page.h        builds one response for a watcher, from the log or from history rows
@@ -25,6 +26,7 @@
 #include "client/common/mutex.h"
 #include "raft/types.h"
 #include "storage/state/record.h"
+#include "storage/state/watch/change_summary.h"
 
 namespace quorate::storage {
 
@@ -68,8 +70,9 @@ class ChangeLog {
   // so that it displaces neither itself nor the whole log.
   ChangeLog(raft::Index start, std::size_t max_bytes);
 
-  // Adds all changes between `after` and the start. Must be the first call.
-  void Restore(raft::Index after, std::span<const KeyChange> changes);
+  // Adds all changes between `after` and the start. `earlier` summarizes those up to `after`. Must
+  // be the first call.
+  void Restore(raft::Index after, std::span<const KeyChange> changes, ChangeSummary earlier);
 
   // Must be called before each entry is applied. Indexes jump only where a restore or a recovery
   // starts a new incarnation. All indexes before the jump belong to the old one and count as
@@ -93,6 +96,12 @@ class ChangeLog {
     const MutexLock lock(mutex_);
     return compacted_through_;
   }
+
+  // Returns compacted_through() if that is above `after`, and the changes in between are known to
+  // lie outside [first, last). Otherwise returns `after`. An empty `last` means no upper bound.
+  raft::Index SkipUnchanged(std::string_view first, std::string_view last, raft::Index after) const;
+  // Summarizes the changes up to `through` at least, all of which must have been added.
+  ChangeSummary Summarize(raft::Index through) const;
 
   // Returns the lowest index after which the changes up to `through` take about `max_bytes` at
   // most.
@@ -137,6 +146,10 @@ class ChangeLog {
     std::size_t charged = 0;    // `size` plus those values; written under the log's lock
   };
 
+  using Blocks = std::deque<std::shared_ptr<Block>>;
+
+  static void AddToSummary(const Blocks& blocks, raft::Index after, raft::Index through,
+                           ChangeSummary& summary);
   // Returns the first block from `number` on that may have changes after index `after`, or null.
   std::shared_ptr<const Block> NextBlock(raft::Index after, std::uint64_t number) const;
   Block& BlockWithSpace(std::size_t bytes, raft::Index index);
@@ -162,9 +175,10 @@ class ChangeLog {
   EntrySize exempt_entry_;  // does not count towards `max_bytes_`
 
   mutable Mutex mutex_;
-  std::deque<std::shared_ptr<Block>> blocks_ QUORATE_GUARDED_BY(mutex_);
+  Blocks blocks_ QUORATE_GUARDED_BY(mutex_);
   std::size_t bytes_ QUORATE_GUARDED_BY(mutex_) = 0;  // of all blocks
   raft::Index compacted_through_ QUORATE_GUARDED_BY(mutex_);
+  ChangeSummary forgotten_ QUORATE_GUARDED_BY(mutex_);  // up to `compacted_through_`
 };
 
 }  // namespace quorate::storage

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <limits>
 #include <optional>
+#include <utility>
 #include <vector>
 
 #include "base/crc32c.h"
@@ -17,6 +18,7 @@ namespace {
 constexpr std::size_t kSavedHeaderBytes = 2 * sizeof(raft::Index);
 constexpr std::size_t kSavedChecksumBytes = sizeof(std::uint32_t);
 constexpr raft::Index kSavedMetaIndex = std::numeric_limits<raft::Index>::max();
+constexpr raft::Index kSavedSummaryIndex = kSavedMetaIndex - 1;
 
 void AppendSavedText(std::string& out, std::optional<std::string_view> text) {
   AppendVarint(out, text ? text->size() + 1 : 0);
@@ -41,6 +43,29 @@ void AppendSavedChange(std::string& out, const KeyChange& change) {
   AppendSavedText(out, change.key);
   AppendSavedText(out, change.value);
   AppendSavedText(out, change.previous);
+}
+
+void AppendSavedSummary(std::string& out, const ChangeSummary& summary) {
+  const auto append = [&](std::string_view first, std::optional<std::string_view> last,
+                          raft::Index index) {
+    std::string number;
+    AppendVarint(number, index);
+    AppendSavedChange(out, {kSavedSummaryIndex, first, last, number});
+  };
+  append("", std::nullopt, summary.start());
+  for (const ChangedSpan& span : summary.spans()) append(span.first, span.last, span.index);
+}
+
+bool ParseSavedSummaryPart(const KeyChange& part, ChangeSummary& summary) {
+  std::string_view number = part.previous.value_or(std::string_view());
+  const std::optional<std::uint64_t> index = TakeVarint(number);
+  if (!index) return false;
+  if (part.value) {
+    summary.Add(part.key, *part.value, *index);
+  } else {
+    summary = ChangeSummary(*index);
+  }
+  return true;
 }
 
 bool TakeSavedText(std::string_view& in, std::optional<std::string_view>& text) {
@@ -93,6 +118,7 @@ std::string SaveChanges(const ChangeLog& log, raft::Index through, std::size_t m
   std::string out;
   AppendInt(out, after);
   AppendInt(out, through);
+  AppendSavedSummary(out, log.Summarize(after));
   const bool complete = log.ForEach(after, through, [&](const KeyChange& change) {
     AppendSavedChange(out, change);
     return true;
@@ -109,15 +135,17 @@ void RestoreChanges(std::string_view saved, raft::Index applied, ChangeLog& log)
   if (Crc32c(in) != LoadInt<std::uint32_t>(saved, in.size())) return;
   const auto after = LoadInt<raft::Index>(in);
   const auto through = LoadInt<raft::Index>(in, sizeof(after));
-  if (after >= applied || through < applied) return;
+  if (after > applied || through < applied) return;
   std::vector<KeyChange> changes;
+  ChangeSummary earlier(after);
   for (in.remove_prefix(kSavedHeaderBytes); !in.empty();) {
     const std::optional<KeyChange> change = TakeSavedChange(in);
     if (!change) return;
+    if (change->index == kSavedSummaryIndex && !ParseSavedSummaryPart(*change, earlier)) return;
     // Later entries were not flushed, and are applied again from the Raft log.
     if (change->index <= applied) changes.push_back(*change);
   }
-  log.Restore(after, changes);
+  log.Restore(after, changes, std::move(earlier));
 }
 
 }  // namespace quorate::storage

@@ -6,6 +6,10 @@
 //
 // The metadata of a change precedes it as a change with the highest possible index, which earlier
 // releases skip. Its two values hold the fields of the two RecordMeta as varints.
+//
+// The ChangeSummary up to `after` comes first, as changes with the second highest index, which
+// earlier releases skip too. The first has only a previous value: the summary's start as a varint.
+// Each of the others is a span: its first key, its last key, and its index as a varint.
 #pragma once
 
 #include <cstddef>
@@ -17,7 +21,8 @@
 
 namespace quorate::storage {
 
-// Encodes the last whole entries up to `through` that fit into about `max_bytes`. Thread-safe.
+// Encodes the last whole entries up to `through` that fit into about `max_bytes`, and a summary of
+// the earlier ones. Thread-safe.
 std::string SaveChanges(const ChangeLog& log, raft::Index through, std::size_t max_bytes);
 
 // Makes the saved changes up to `applied` the past of `log`, which must be empty and start at

@@ -2,6 +2,8 @@
 
 #include <memory>
 #include <string_view>
+#include <thread>
+#include <tuple>
 #include <vector>
 
 #include "src/memory/account.h"
@@ -31,7 +33,8 @@ class MemoryAccount : public ::testing::Test {
 TEST_F(MemoryAccount, TheLargestHolderIsRejectedFirst) {
   const Charge hog = Fill(Open());
   EXPECT_GT(hog.bytes(), 32 * kMebibyte);
-  EXPECT_TRUE(Open("", Port::kEtcd)->HasRoom(16 * kMebibyte));
+  EXPECT_TRUE(Open("", Port::kEtcd)->HasRoom(10 * kMebibyte));
+  EXPECT_TRUE(Open("user", Port::kEtcd)->HasRoom(16 * kMebibyte));
   EXPECT_FALSE(hog.account()->MustShrink());
 }
 
@@ -53,6 +56,29 @@ TEST_F(MemoryAccount, SmallHoldersOutlastManyLargeOnes) {
   EXPECT_TRUE(hogs.front().account()->MustShrink());
   hogs.front() = {};
   EXPECT_FALSE(hogs[1].account()->MustShrink());
+}
+
+TEST_F(MemoryAccount, ACrowdOfNewConnectionsLeavesMemoryToModestHolders) {
+  const auto established = Open();
+  std::this_thread::sleep_for(Account::kProbation);
+  std::vector<Charge> crowd(200);
+  for (Charge& charge : crowd) {
+    charge = Charge(Open());
+    std::ignore = charge.TryResize(kMebibyte);
+  }
+  EXPECT_FALSE(Open()->HasRoom(kMebibyte));
+  EXPECT_TRUE(crowd.front().account()->MustNotStall(kMebibyte));
+
+  EXPECT_TRUE(established->HasRoomToKeep(1000));
+  EXPECT_FALSE(Open()->HasRoomToKeep(100'000));
+
+  Charge list(established);
+  EXPECT_TRUE(list.TryResize(5 * kMebibyte));
+  const auto gateway = Open();
+  gateway->MarkAsGateway();
+  EXPECT_TRUE(gateway->HasRoom(4 * kMebibyte)) << "the list can still fetch its pages";
+  EXPECT_FALSE(list.TryResize(6 * kMebibyte));
+  EXPECT_FALSE(established->IsModest(0));
 }
 
 TEST_F(MemoryAccount, NeverExceedsThePoolAndReturnsEverything) {

@@ -21,6 +21,12 @@ TEST(AuthToken, IsValidWithItsKeyUntilItExpires) {
   EXPECT_FALSE(IsValidToken(SignToken({user, kNow + 1s}, ""), "", kNow));
 }
 
+TEST(AuthToken, NeverExpiresWithoutATtl) {
+  const std::string token = SignToken({std::string(64, 'a'), TokenExpiry(kNow, 0s)}, "key");
+  EXPECT_TRUE(IsValidToken(token, "key", kNow + 1'000'000h));
+  EXPECT_EQ(TokenExpiry(kNow, 1h), kNow + 1h);
+}
+
 TEST(AuthToken, IsInvalidAfterAnyChange) {
   const std::string token = SignToken({"anna", kNow + 1h}, "key");
   for (std::size_t i = 0; i < token.size(); ++i) {

@@ -181,6 +181,22 @@ TEST(KvCollector, SortsAndReleasesItsRecordsInSteps) {
   EXPECT_EQ(keys, "jihg fedc ba ");
 }
 
+TEST(KvCollector, AShortenedResultIsTheStartOfTheFullOne) {
+  const Query query{.read = {.limit = 100, .sort_by = SortBy::kValue}};
+  Collector collector(query, 3 * (Collector::kRecordOverhead + 2));
+  // The second record is dropped for its size, so the smaller and later ones must not follow.
+  char key = 'a';
+  for (const std::string& value : {std::string("2"), std::string(300, '3'), std::string("4"),
+                                   std::string("1"), std::string("5")}) {
+    collector.Add({.key = std::string(1, key++), .value = value});
+  }
+  const RangeResult result = std::move(collector).Finish();
+  ASSERT_EQ(result.items.size(), 1U);
+  EXPECT_EQ(result.items.front().value, "1");
+  EXPECT_EQ(result.count, 5U);
+  EXPECT_TRUE(result.more);
+}
+
 TEST(KvCountCache, FindsTheLongestTailAndForgetsTheOldest) {
   CountCache counts;
   counts.Add(7, {"b", "z"}, 20);

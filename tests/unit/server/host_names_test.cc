@@ -4,12 +4,14 @@
 #include <netdb.h>
 #include <spdlog/sinks/ostream_sink.h>
 
+#include <atomic>
 #include <condition_variable>
 #include <mutex>
 #include <sstream>
 #include <string_view>
 
 #include "src/server/peer/peer_lane.h"
+#include "tests/support/fake_node.h"
 #include "tests/unit/server/server_test_util.h"
 
 namespace {
@@ -17,11 +19,14 @@ namespace {
 // Names below ".test" stand for 127.0.0.1.
 class NameServer {
  public:
+  std::atomic<bool> failing = false;
+
   void Silence(const std::string& name) {
     const std::lock_guard lock(mutex_);
     silent_ = name;
   }
   void AnswerAll() {
+    failing = false;
     Silence("");
     changed_.notify_all();
   }
@@ -51,6 +56,13 @@ extern "C" int getaddrinfo(const char* name, const char* service, const addrinfo
     return system(name, service, hints, found);
   }
   Names().WaitFor(name);
+  if (Names().failing) return EAI_AGAIN;
+  if (std::string_view(name) == "two.test") {  // nothing listens at the first address
+    addrinfo* last = nullptr;
+    if (system("127.0.0.2", service, hints, found) != 0) return EAI_FAIL;
+    for (last = *found; last->ai_next != nullptr;) last = last->ai_next;
+    return system("127.0.0.1", service, hints, &last->ai_next);
+  }
   return system("127.0.0.1", service, hints, found);
 }
 
@@ -129,6 +141,27 @@ TEST_F(PeersByName, TheLastKnownAddressServesWhileTheNameServerIsAway) {
   Names().Silence("known.test");
   HangUp();
   EXPECT_TRUE(Accepts(1));
+}
+
+TEST_F(PeersByName, EveryAddressOfANameIsTried) {
+  Dial({{2, Peer("two.test")}});
+  EXPECT_TRUE(Accepts(1));
+}
+
+TEST(ClientByName, UsesTheLastKnownAddressesWhileLookupsFail) {
+  const testing::FakeNode node({}, testing::KeyValueScript(1));
+  const auto put_at = [&node](const std::string& name) {
+    return quorate::Client(
+               Options{.endpoints = {name + node.address().substr(node.address().rfind(':'))}})
+        .Put("k", "v");
+  };
+  ASSERT_TRUE(put_at("two.test"));
+  Names().failing = true;
+  EXPECT_TRUE(put_at("two.test"));
+  const auto unknown = put_at("never-seen.test");
+  Names().AnswerAll();
+  ASSERT_FALSE(unknown);
+  EXPECT_NE(unknown.error().detail.find("cannot resolve never-seen.test"), std::string::npos);
 }
 
 TEST(OwnName, ThatIsALoopbackAddressIsLoggedWithTheWayOut) {

@@ -175,7 +175,7 @@ SECTIONS = {
     "Ranges and transactions of the etcd API": [
         Limit("Length of one list of a Txn", "src/etcd_api/kv/validation.cc", "kMaxListLength", count, "`INVALID_ARGUMENT`"),
         Limit("Response, with 128 bytes added for each record", "src/etcd_api/rpc/call.h", "kMaxResponseMessageBytes", size,
-              "`RESOURCE_EXHAUSTED`, also above half of the memory for clients"),
+              "A shorter page with a `limit`, and otherwise `RESOURCE_EXHAUSTED`. Also above half of the memory for clients"),
         Limit("Attempts at a read that compactions overtake", "src/etcd_api/kv/reads.cc", "kMaxReadAttempts", count,
               "`UNAVAILABLE`"),
     ],
@@ -196,6 +196,8 @@ SECTIONS = {
               "Flow control stops the client"),
         Limit("Time in which a watch waits for memory", "src/etcd_api/watch/delivery.h", "kMaxMemoryWait", seconds,
               "The stream ends with `UNAVAILABLE`"),
+        Limit("Time in which a `hasleader` stream waits for a busy node", "src/etcd_api/watch/staleness.h",
+              "kMaxStallWithLeader", seconds, "The stream ends with `UNAVAILABLE`"),
     ],
     "Files that programs read": [
         Limit("Configuration file", "src/flags/program.cc", "kMaxFileBytes", size, "The program does not start"),

@@ -5,7 +5,6 @@ import {perSecond} from "./history.js";
 
 const RECENT_CONTACT_MS = 750;  // three pings
 const OLD_DATA_MS = 2000;
-const BUSY_LAG = 1000;  // entries that a healthy follower may still have to apply
 
 // Old releases have only voters, and do not say so.
 export const isVoter = (member) => (member.member ?? "voter") === "voter";
@@ -16,16 +15,12 @@ export function isRunningElsewhere({id, reachable}, members) {
     links?.some((link) => link.id === id && (link.heard_ms ?? Infinity) < RECENT_CONTACT_MS));
 }
 
-// Under load, a healthy follower is briefly "catching up" all the time.
-export const isReady = (member) => member.ready ||
-  (member.not_ready_reason?.startsWith("catching up") && member.lag < BUSY_LAG && !member.snapshot);
-
 export function stateOf(member) {
   if (!member.reachable) return {tone: "bad", text: "Unreachable", reason: member.error};
   if (member.disk_stuck) return {tone: "bad", text: "Disk stalled"};
   if (member.disk_full) return {tone: "bad", text: "Disk full", reason: member.disk_full_reason};
   if (member.member === "none") return {tone: "warn", text: "Not a member"};
-  if (!isReady(member)) return {tone: "warn", text: "Not ready", reason: member.not_ready_reason};
+  if (!member.ready) return {tone: "warn", text: "Not ready", reason: member.not_ready_reason};
   if (member.database_full) return {tone: "warn", text: "Database full"};
   if (member.frozen) return {tone: "warn", text: "Frozen"};
   if (member.age_ms > OLD_DATA_MS) return {tone: "warn", text: "Stale"};

@@ -2,7 +2,7 @@
 import {badge, byId, el, patch, withCode} from "./dom.js";
 import {bytes, capitalize, clock, duration, nodeList, plural, rate} from "./format.js";
 import {mean, perSecond} from "./history.js";
-import {isReady, isRunningElsewhere, isVoter, stateOf} from "./members.js";
+import {isRunningElsewhere, isVoter, stateOf} from "./members.js";
 
 const ids = (members) => members.map(({id}) => id);
 const majorityOf = (voters) => Math.floor(voters.length / 2) + 1;
@@ -49,13 +49,13 @@ function leaderTile(members) {
   const [newest] = members.filter((member) => member.leader).sort((a, b) => b.term - a.term);
   if (!newest) return tile("Leader", "None known", "writes need a leader", "bad");
   const leader = members.find(({id}) => id === newest.leader);
-  const confirmed = leader?.role === "leader" && isReady(leader);
+  const confirmed = leader?.role === "leader" && leader.ready;
   return tile("Leader", `Node ${newest.leader}`, `term ${newest.term}` + (confirmed ? "" : ", not confirmed"), confirmed ? null : "warn");
 }
 
 function toleranceTile(members) {
   const voters = members.filter(isVoter), needed = majorityOf(voters);
-  const working = voters.filter((member) => (isReady(member) && !member.disk_full) || isRunningElsewhere(member, members)).length;
+  const working = voters.filter((member) => (member.ready && !member.disk_full) || isRunningElsewhere(member, members)).length;
   const note = `${working} of ${plural(voters.length, "voter")} ready, ${needed} needed`;
   if (working < needed) return tile("Fault tolerance", "No quorum", note, "bad");
   return tile("Fault tolerance", plural(working - needed, "node"), note, working < voters.length ? "warn" : null);
