@@ -24,6 +24,7 @@ import threading
 import time
 
 import net
+from poller import Poller
 from processes import BIN, DIE_WITH_PARENT, ROOT, spawn, start_of, undisturbed  # some of them for those who import this module
 
 ASKED_FOR = (0, -signal.SIGKILL, -signal.SIGTERM)  # exit codes
@@ -242,18 +243,17 @@ class Node:
         except subprocess.TimeoutExpired:
             raise ClusterError(f"node {self.id} did not stop within {timeout} s of SIGTERM\n{self.log_tail()}") from None
 
+    def poller(self, timeout=1, etcd=False):
+        """A context manager with `http` and `status`, for repeated requests of one thread to the HTTP port or the etcd port."""
+        port = self.etcd_port if etcd else self.http_port
+        return Poller(lambda timeout: (
+            http.client.HTTPSConnection(self.host.strip("[]"), port, timeout=timeout, context=self.tls) if self.tls
+            else http.client.HTTPConnection(self.host.strip("[]"), port, timeout=timeout)), timeout)
+
     def http(self, path, timeout=2, method="GET"):
         """(status code, body text); (0, reason) if there is no answer."""
-        connection = (http.client.HTTPSConnection(self.host, self.http_port, timeout=timeout, context=self.tls) if self.tls
-                      else http.client.HTTPConnection(self.host, self.http_port, timeout=timeout))
-        try:
-            connection.request(method, path)
-            response = connection.getresponse()
-            return response.status, response.read().decode()
-        except (OSError, http.client.HTTPException) as error:
-            return 0, str(error)
-        finally:
-            connection.close()
+        with self.poller(timeout) as poller:
+            return poller.http(path, method)
 
     def status(self):
         """The object of /status, or None."""

@@ -23,6 +23,7 @@ RECIPES = {
     "unchanged-misses-inserts": {"workload": "transact", "nemeses": "none", "by": ["serializable"]},
     "blind-put-under-prefix": {"workload": "all-features", "nemeses": "none", "by": ["answers", "states"]},
     "lease-ends-early": {"workload": "all-features", "nemeses": "none", "by": ["leases"]},
+    "ready-without-quorum": {"workload": "register", "nemeses": "isolate-leader", "hold": 8, "by": ["health"]},
     # In the workload's clients.
     "watcher-stays": {"workload": "watch", "nemeses": "isolate-leader", "hold": 14, "seconds": 24, "by": ["liveness"]},
     "lock-barging": {"workload": "lock", "nemeses": "none", "by": ["fairness"]},

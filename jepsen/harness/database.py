@@ -1,6 +1,7 @@
 """Runs other databases under test. Each is a folder with a script that starts a node, and a client program that speaks JSON
 lines (jepsen/databases/README.md)."""
 
+import contextlib
 import json
 import os
 import select
@@ -42,7 +43,7 @@ class Database:
         from nemesis import REGISTRY  # pylint: disable=import-outside-toplevel
         reasons = {}
         for name in names:
-            if REGISTRY[name].of == "network":
+            if REGISTRY[name].of == "network" and name != "dns-outage":
                 if network not in self.networks:
                     reasons[name] = f"links of {self.folder.name} can only be cut with --network {' or '.join(self.networks)}"
             elif name not in FAULTS:
@@ -164,6 +165,9 @@ class DatabaseNode(Node):  # type: ignore[misc]  # cluster.py has no types
         outcome = self._status_client.call({"f": "status", "node": self.id})
         result = outcome.get("result")
         return result if outcome["type"] == "ok" and isinstance(result, dict) else None
+
+    def poller(self, timeout: float = 1, etcd: bool = False) -> Any:
+        return contextlib.nullcontext(self)
 
     def ready(self) -> bool:
         return self.status() is not None

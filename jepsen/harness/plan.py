@@ -89,6 +89,11 @@ class Plan:
         return self.workload in etcd.WORKLOADS
 
     @property
+    def probes_health(self):
+        """Whether the nodes are Quorate's, and the harness knows their HTTP ports."""
+        return not self.database and not self.endpoints
+
+    @property
     def spares(self):
         """The number of nodes that may join during the test."""
         return self.nodes if any(nemesis.REGISTRY[name].needs_spares for name in self.nemeses) else 0

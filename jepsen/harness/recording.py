@@ -78,19 +78,20 @@ class Sampler:
             thread.join()
 
     def _watch(self, node):
-        while not self._stopping.wait(self.EVERY):
-            at = self.recording.now_us()
-            try:
-                says = self._state(node)
-            except (OSError, ValueError):  # it ended, or was stopped, half-way through its answer
-                continue
-            if says:
-                self.recording.emit({"sample": node.id, "at": at, **says})
+        with node.poller() as poller:
+            while not self._stopping.wait(self.EVERY):
+                at = self.recording.now_us()
+                try:
+                    says = self._state(node, poller)
+                except (OSError, ValueError):  # it ended, or was stopped, half-way through its answer
+                    continue
+                if says:
+                    self.recording.emit({"sample": node.id, "at": at, **says})
 
-    def _state(self, node):
+    def _state(self, node, poller):
         if node.paused:
             return {"role": "paused"}
         if not node.running:
             return {"role": "down"}
-        status = node.status()
+        status = poller.status()
         return status and {name: status[name] for name in self.FIELDS if status.get(name) is not None}

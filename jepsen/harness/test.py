@@ -21,6 +21,7 @@ from harness.database_driver import DatabaseDriver
 from harness.driver import Driver
 from harness.etcd import settings as etcd_settings
 from harness.etcd.driver import EtcdDriver
+from harness.health import prober
 from harness.neighbours import run as neighbours
 from harness.recording import Recording, Sampler, Stalls
 from harness.remote import RemoteCluster, RemoteSampler
@@ -139,6 +140,8 @@ def _carry_out(plan, directory, recording, named, tell):
         for note in notes:
             tell(note)
         nemesis.prepare(cluster, plan.nemeses)
+        if plan.probes_health:
+            prober.prepare(cluster)
         outcome.write_repro(directory, plan)
     except BaseException:
         if cluster:
@@ -200,6 +203,7 @@ def _watch(plan, cluster, events, recording, tell, features):
     driver = _driver(plan, cluster, recording, header, progress.tell if tell is say else lambda report: None)
     runner = nemesis.Runner(cluster, events, recording.emit, recording.now_us, lambda text: tell(f"      {text}"))
     progress.runner = runner
+    health = prober.Prober(cluster, recording) if plan.probes_health else None
     code = None
     try:
         driver.wait_ready()
@@ -209,7 +213,7 @@ def _watch(plan, cluster, events, recording, tell, features):
             recording.emit({"links": cluster.network.links(), "at": 0})
         with undisturbed() as interrupts, Stalls(cluster.directory) as stalls, (RemoteSampler if plan.endpoints else Sampler)(cluster, recording):
             try:
-                with runner:  # heals on the way out
+                with health or contextlib.nullcontext(), runner:  # heals on the way out
                     _wait(driver, plan, interrupts, features.is_finished if plan.neighbours else lambda: False)
             finally:
                 code = driver.finish(3 * plan.timeout)
@@ -220,6 +224,8 @@ def _watch(plan, cluster, events, recording, tell, features):
     more = [plan.afterwards(cluster, recording)] if plan.afterwards and code == 0 and not plan.interrupted else []
     for number, stall in enumerate(stalls.faults(recording.origin_us), len(events) + 1):
         recording.emit({"fault": "machine-stalled", "id": number, "nodes": sorted(cluster.nodes), **stall})
+    if health:
+        more.append(health.conclude([(stall["at"], stall["until"]) for stall in stalls.faults(recording.origin_us)]))
     if plan.etcd:
         more += driver.workload.rows()
     if features and not plan.interrupted:

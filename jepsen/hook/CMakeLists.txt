@@ -2,3 +2,6 @@
 add_library(quorate-hook MODULE hook.cc)
 target_include_directories(quorate-hook PRIVATE ${PROJECT_SOURCE_DIR})
 set_target_properties(quorate-hook PROPERTIES PREFIX "" LIBRARY_OUTPUT_DIRECTORY ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
+
+add_library(quorate-dns-hook MODULE dns_hook.cc)
+set_target_properties(quorate-dns-hook PROPERTIES PREFIX "" LIBRARY_OUTPUT_DIRECTORY ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})

@@ -23,7 +23,7 @@ class NemesisError(Exception):
 
 @dataclass
 class Fault:
-    """What start() did, for the history."""
+    """What start() did, for the history. The nemesis may add nodes until the fault has ended."""
 
     nodes: list = field(default_factory=list)
     detail: str = ""
@@ -34,11 +34,12 @@ class Nemesis:
 
     name = ""
     help = ""
-    of = "node"        # network | node | clock | logs
-    needs = ()         # conditions that the network must be able to make
+    of = "node"        # network | node | clock | logs | ports
+    needs: tuple = ()  # conditions that the network must be able to make
     hold = (1.0, 4.0)  # seconds that it lasts, at the usual pace
     always = False     # lasts for the whole test
     needs_majority = False  # end() waits for commands that only a working cluster completes
+    outlasts_healing = False  # a network fault that network.heal() does not end
     needs_spares = False    # the cluster needs one spare node per member
     recovery = 5.0     # seconds after which strong reads must be served again
 
@@ -117,6 +118,7 @@ def _load():
 GROUPS = {
     "partitions": ("isolate-leader", "halves", "majorities-ring", "bridge", "star", "one-way", "swizzle"),
     "links": ("flaky", "slow", "lossy", "resets", "blackhole-leader"),
+    "infrastructure": ("dns-outage", "block-client-ports"),
     "kill": ("kill-one", "kill-leader", "kill-minority", "kill-all", "torn-write"),
     "pause": ("pause-one", "pause-leader", "pause-minority"),
     "disk": ("disk-full", "disk-stuck", "disk-slow", "disk-eio", "power-loss", "outage", "slow-syncs"),

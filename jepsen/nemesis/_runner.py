@@ -14,6 +14,7 @@ class Active:
     nemesis: object
     record: dict
     next_step: float = None  # seconds since the beginning
+    fault: object = None     # once it has begun
 
 
 class Runner:
@@ -99,8 +100,8 @@ class Runner:
         active = Active(event, event.until, nemesis, record)
         self._active.append(active)
         try:
-            fault = nemesis.start(self.cluster, self.cluster.network, random.Random(event.seed), event.until - event.at)
-            record |= {"nodes": sorted(fault.nodes), "detail": fault.detail, "since": self._now_us()}
+            fault = active.fault = nemesis.start(self.cluster, self.cluster.network, random.Random(event.seed), event.until - event.at)
+            record |= {"detail": fault.detail, "since": self._now_us()}
             self.say(f"{event.name}: {fault.detail}")
             # What began late, since it waited for a leader, lasts as long all the same; but not into the next one of its kind.
             following = [other.at for other in pending if REGISTRY[other.name].of == nemesis.of]
@@ -127,12 +128,15 @@ class Runner:
         if active.nemesis.needs_majority and active.next_step is not None:
             # Its end blocks this thread, so nodes that another fault holds down would never come back.
             for other in list(self._active):
-                if other.nemesis.of == "node" and not other.nemesis.always and not other.nemesis.needs_majority:
+                holds_nodes = other.nemesis.of == "node" or other.nemesis.outlasts_healing
+                if holds_nodes and not other.nemesis.always and not other.nemesis.needs_majority:
                     self._end(other)
         try:
             active.nemesis.stop()
         except Exception as error:  # pylint: disable=broad-except
             self._failed(active.event, "did not end", error)
+        if active.fault:
+            active.record.setdefault("nodes", sorted(active.fault.nodes))
         self.emit({**active.record, "until": self._now_us()})
 
     def _failed(self, event, what, error):

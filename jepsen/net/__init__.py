@@ -97,6 +97,11 @@ class Network:
         """Ends the connections that a has opened to b with RST. They may be opened again at once."""
         raise Unsupported(f"the {self.backend} network cannot reset connections")
 
+    def block_client_ports(self, targets, silently=False):
+        """No other node reaches the client ports of exactly these nodes, until the next call. heal() does not change that.
+        `silently`: connections hang instead of being rejected. Needs carry_client_ports()."""
+        raise NotImplementedError
+
     def partition(self, *groups, condition=Condition("cut")):
         """No two nodes in different groups reach each other; a node in no group is left alone."""
         self.set({pair: condition for one, other in itertools.permutations(groups, 2) for pair in itertools.product(one, other)
@@ -125,6 +130,9 @@ class Network:
         except BaseException:
             self.stop()
             raise
+
+    def carry_client_ports(self, cluster):
+        """Before the nodes start: makes their connections to each other's client ports cross this network."""
 
     def hide_frames(self):
         """The nodes speak TLS from now on."""

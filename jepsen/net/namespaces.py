@@ -53,6 +53,7 @@ class NamespaceNetwork(Network):
         self.namespaces = {}
         self.peer_ports = {}
         self.client_ports = {}
+        self.blocked_ports = {}  # node -> the iptables target for other nodes' packets to its client port
         self.home = None
 
     def _build(self, cluster):
@@ -73,9 +74,19 @@ class NamespaceNetwork(Network):
     def _ip(self, lines):
         self.switch.run("ip", "-batch", "-", stdin=lines + "\n")
 
+    def block_client_ports(self, targets, silently=False):
+        with self._lock:
+            self.blocked_ports = dict.fromkeys(targets, "DROP" if silently else "REJECT --reject-with tcp-reset")
+            self._write_rules(self.nodes)
+
     def _apply(self, changed):
-        for node in {a for a, _ in changed}:
+        self._write_rules({a for a, _ in changed})
+
+    def _write_rules(self, nodes):
+        for node in nodes:
             rules = [rule for (a, b), condition in sorted(self._conditions.items()) if a == node for rule in self._rules(a, b, condition)]
+            rules += [f"-d {address(b)} -p tcp --dport {self.client_ports[b]} -j {target}"
+                      for b, target in self.blocked_ports.items() if node not in (b, CLIENTS)]
             where = self.switch if node == CLIENTS else self.namespaces[node]
             try:
                 where.run("iptables-restore", "--wait", stdin=table(rules))

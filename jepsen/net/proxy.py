@@ -58,6 +58,10 @@ def name(a, b):
     return f"{a}>{b}"
 
 
+def client_port_name(a, b):
+    return name(a, f"client port of {b}")
+
+
 class ProxyNetwork(Network):
     unavailable = staticmethod(unavailable)
     backend = "proxy"
@@ -117,8 +121,21 @@ class ProxyNetwork(Network):
             faults["refuse"] |= back.kind == "cut"
             faults["backward"] = direction(back)
         else:
+            if there.kind == "lossy":
+                faults["forward"]["only_peer_frames"] = True
             faults["backward"] = direction(back if back.kind in ("blackhole", "slow") else OK, steady)
         return faults
+
+    def carry_client_ports(self, cluster):
+        for node in cluster:
+            links = {client_port_name(node.id, other.id): other.endpoint for other in cluster if other is not node}
+            addresses = self.proxy.open(links, self.seed)
+            node.environment["QUORATE_HTTP_API_ROUTE"] = ",".join(f"{to}={addresses[link]}" for link, to in links.items())
+
+    def block_client_ports(self, targets, silently=False):
+        blocked = {"forward": {"flow": "stall"}, "backward": {"flow": "stall"}} if silently else {"refuse": True}
+        self.proxy.ask("set", links={client_port_name(a, b): blocked if b in targets else {}
+                                     for a in self.nodes for b in self.nodes if a != b})
 
     def hide_frames(self):
         self.kinds = ("cut", "slow", "reset")  # the others lose whole frames

@@ -45,11 +45,14 @@ class Peer:
         return self
 
     def __exit__(self, *_: object) -> None:
+        self.stop()
+        os.sync()
+
+    def stop(self) -> None:
         for process in self.processes:
             process.kill()
             process.wait()
         shutil.rmtree(self.directory, ignore_errors=True)
-        os.sync()
 
     def spawn(self, *command: object) -> None:
         with open(self.directory / f"{len(self.processes)}.log", "wb") as log:
@@ -94,17 +97,19 @@ class Etcd(Peer):
     name = "etcd"
     programs = ("etcd", "etcdctl")
     packages = "etcd-server etcd-client"
+    size = 3
+    extra_flags: tuple[str, ...] = ()
 
     def start(self) -> None:
-        ports = free_ports(6)
-        self.ports: list[int] = ports[:3]
+        ports = free_ports(2 * self.size)
+        self.ports: list[int] = ports[:self.size]
         urls = [f"http://127.0.0.1:{port}" for port in ports]
-        members = ",".join(f"n{i}={url}" for i, url in enumerate(urls[3:]))
-        for i, (client, peer) in enumerate(zip(urls[:3], urls[3:])):
+        members = ",".join(f"n{i}={url}" for i, url in enumerate(urls[self.size:]))
+        for i, (client, peer) in enumerate(zip(urls[:self.size], urls[self.size:])):
             flags = {"name": f"n{i}", "data-dir": self.directory / f"n{i}", "listen-client-urls": client,
                      "advertise-client-urls": client, "listen-peer-urls": peer, "initial-advertise-peer-urls": peer,
                      "initial-cluster": members, "quota-backend-bytes": 8 << 30, "log-level": "error"}
-            self.spawn("etcd", *(f"--{name}={value}" for name, value in flags.items()))
+            self.spawn("etcd", *(f"--{name}={value}" for name, value in flags.items()), *self.extra_flags)
         wait_until(self.accepts_writes, 30, "etcd does not accept writes", interval=0.2)
 
     def accepts_writes(self) -> bool:

@@ -13,6 +13,7 @@ EXPECTED = {
     "unchanged-misses-inserts": ("phantom",),
     "blind-put-under-prefix": ("answers", "states"),
     "lease-ends-early": ("leases",),
+    "ready-without-quorum": ("ready-but-failing",),
     "watcher-stays": ("liveness",),
     "lock-barging": ("fairness",),
     "lock-unguarded": ("fencing",),

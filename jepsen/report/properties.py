@@ -81,6 +81,7 @@ OTHERS = (
     Property("Justified rejections", "refusals", "rejections", "No rejection contradicts its own figures or the history"),
     RECOVERY,
     NO_ERRORS,
+    Property("Accurate health checks", "health", "answers", "No node is ready while its writes fail, or unready while it serves"),
     Property("Replica convergence", "verify", "members", "All members hold the same state at the end"),
     # The workload all-features.
     Property("Sequential write results", "answers", "writes", "Writes and transactions return the results of the log's order"),

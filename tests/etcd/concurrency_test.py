@@ -72,6 +72,17 @@ class LockTest(QueueTest):
         self.assertEqual(self.unknown_error(lost.result), "mutex: session is expired")
         last.result()
 
+    def test_keys_of_the_greatest_length(self):
+        for lease in 1, 2:
+            self.client.call("LeaseGrant", ID=lease, TTL=600)
+        name = "n" * (4096 - len(self.prefix) - len("/1"))
+        held = self.client.call("Lock", name=name, lease=1).key
+        waiter, observer = self.client.start("Campaign", name=name, lease=2), self.client.start("Observe", name=name)
+        self.assertEqual(observer.receive().kv.key, held)
+        self.assertRaises(TimeoutError, waiter.receive, 0.3)
+        self.client.call("Unlock", key=held)
+        self.assertEqual(waiter.result().leader.key, observer.receive().kv.key)
+
     def test_a_queue_longer_than_one_page(self):
         _, _, holder = self.join("long")
         waiter, _, _ = self.join("long")

@@ -17,10 +17,11 @@ class EtcdTest(ClusterTest):
     prefix = ""  # of history; None leaves history off
     tls = False
     spares = 0
+    network = None
 
     @classmethod
     def setUpClass(cls):
-        cls.cluster = Cluster(cls.size, flags=cls.flags, spares=cls.spares)
+        cls.cluster = Cluster(cls.size, flags=cls.flags, spares=cls.spares, network=cls.network)
         cls.addClassCleanup(cls.cluster.stop)
         cls.cluster.serve_etcd()
         cls.certs = cls.cluster.secure() if cls.tls else None

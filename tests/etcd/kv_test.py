@@ -93,6 +93,20 @@ class Kv(EtcdTest):
         self.rejects("too many operations in txn request", "Txn", success=[{"request_txn": {"failure": reads}}, put("a")])
         self.rejects("key not found", "Txn", failure=[{}])
 
+    def test_errors_are_chosen_in_the_order_of_etcd(self):
+        orphan = {"key": "order/absent", "ignore_value": True, "lease": 404}
+        self.rejects("requested lease not found", "Put", code=5, **orphan)
+        self.rejects("key not found", "Txn", success=[{"request_put": orphan}])
+        future, valid = {"request_range": {"key": "a", "revision": 1 << 60}}, {"key": "order/new"}
+        nested = {"request_txn": {"success": [future]}}
+        self.rejects("requested lease not found", "Txn", code=5, success=[nested, {"request_put": {**valid, "lease": 404}}])
+        valid["lease"] = self.call("LeaseGrant", TTL=600).ID
+        self.rejects("mvcc: required revision is a future revision", "Txn", code=11, success=[future, {"request_put": valid}])
+        self.assertEqual(self.call("Range", key="order/new", revision=-1).count, 0)
+        self.rejects("mvcc: required revision has been compacted", "Txn", code=11,
+                     success=[{"request_range": {"key": "a", "revision": -2}}])
+        self.assertTrue(self.call("Txn", success=[{"request_range": {"key": "a", "revision": -1}}]).succeeded)
+
     def test_a_requested_level_returns_a_certificate(self):
         old = self.call("Put", key="level/a", value="old").header.revision
         new = self.call("Put", key="level/a", value="new").header.revision

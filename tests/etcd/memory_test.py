@@ -40,6 +40,17 @@ class SmallBudget(EtcdTest):
     def test_a_response_that_can_never_fit_names_the_flag(self):
         self.assertIn("--memory", self.grpc_error(RESOURCE_EXHAUSTED, self.grpc().call, "Range", **first(30)).message)
 
+    def test_a_large_page_with_a_limit_is_shortened(self):
+        call, keys = self.grpc().call, [b"big/%02d" % number for number in range(30)]
+        page = {**first(30), "limit": 1000}
+        reads = [{"request_range": page}] * 2
+        replies = [call("Txn", success=operations) for operations in (reads, reads + [{"request_put": {"key": "small"}}])]
+        results = [(one.response_range, keys) for reply in replies for one in reply.responses[:2]]
+        results += [(call("Range", **page), keys), (call("Range", **page, sort_order="DESCEND"), keys[::-1])]
+        for result, order in results:
+            self.assertTrue(result.more and result.kvs)
+            self.assertEqual(([kv.key for kv in result.kvs], result.count), (order[:len(result.kvs)], 30))
+
     def test_unread_lists_do_not_block_a_smaller_one(self):
         for _ in range(2):
             stalled = self.grpc(window=65_535)

@@ -23,6 +23,15 @@ def threads(node):
 
 
 class Flags(unittest.TestCase):
+    def test_settings_without_the_port_cause_a_warning(self):
+        for flag, value in ("--etcd-serializable", "bounded:1s"), ("--etcd-token-ttl", "1h"), ("--max-etcd-connections", "5"):
+            with self.subTest(flag):
+                command = [BIN / "quorated", "--dev", "--print-config", flag, value]
+                done = subprocess.run(command, capture_output=True, text=True, check=True)
+                self.assertIn(f"{flag} has no effect without --etcd-addr", done.stderr)
+                done = subprocess.run([*command, "--etcd-addr", "a:1"], capture_output=True, text=True, check=True)
+                self.assertEqual(done.stderr, "")
+
     def test_wrong_values_are_explained(self):
         for flags, message in (("--etcd-addr http://a:1", "remove http://"),
                                ("--advertise-etcd-addr a:1", "requires --etcd-addr"),

@@ -2,6 +2,7 @@
 
 import os
 import re
+import time
 import unittest
 from unittest import mock
 
@@ -31,7 +32,7 @@ class Users(EtcdTest):
         cls.cluster.restrict()
         for node in cls.cluster:
             node.kill()
-            node.flags = [*node.flags, "--tls-clients", "any"]
+            node.flags = [*node.flags, "--tls-clients", "any", "--etcd-token-ttl", "1000h"]
             node.start()
         cls.cluster.wait_ready()
 
@@ -93,6 +94,10 @@ class Users(EtcdTest):
         self.assertRaises(TimeoutError, waiter.receive, 0.3)
         client.call("Unlock", key=held)
         waiter.result()
+
+    def test_a_token_has_the_configured_lifetime(self):
+        expiry = int(self.token("carl", self.set_user("carl"))["token"].split(".")[1])
+        self.assertAlmostEqual((expiry - time.time()) / 3600, 1000, delta=1)
 
     def test_a_token_outlasts_a_restart_but_not_the_password(self):
         token = self.token("bert", self.set_user("bert"))

@@ -79,8 +79,9 @@ class Watches(WatchTest):
 
         below = self.watch(writer, start_revision=written[-1] - 1, **under("compacted/")).receive()
         self.assertEqual((below.canceled, below.compact_revision), (True, written[-1]))
-        at_floor = self.watch(writer, start_revision=written[-1], **under("compacted/"))
-        self.assertEqual(revisions([at_floor.receive()]), written[-1:])
+        at_floor = self.watch(writer, start_revision=written[-1], prev_kv=True, **under("compacted/")).receive()
+        self.assertEqual(revisions([at_floor]), written[-1:])
+        self.assertNotIn("prev_kv", at_floor.events[0])
 
     def test_many_watches_are_counted_and_released(self):
         def counted():

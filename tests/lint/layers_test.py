@@ -56,7 +56,7 @@ LAYERS = {
     "client": "include retry|types call net operations core recipes . testing",
     "storage/state": ". env|memory|history ranges commands watch db",
     "src/node": "read host data_dir apply snapshot|write expiry|log|recovery .",
-    "src/http_api": "sharing . console",
+    "src/http_api": "health|sharing . console",
     "src/etcd_api": "proto rpc auth|cluster|gateway|kv|lease watch concurrency .",
     "src/server": "proto protocol|util net watch auth peer leader_transfer|metrics tracing rpc clients service config status "
                   "startup http http2 etcd lifecycle .",

@@ -26,6 +26,7 @@ TIMEOUT = 120  # seconds for one step of the set-up, and for the bystanders to f
 CATALOGUE_KEYS, CATALOGUE_BYTES = 40, 100_000  # of each bystander, which lists them
 RETENTION = "40s"  # of the history, so that removing the neighbour's versions is part of a longer run
 MEMORY_INTERVAL, WORK_INTERVAL = 0.1, 0.4  # seconds between samples
+WORK_METRICS = r"\nquorate_(write_rows_total|applied_index) (\S+)"
 FIRST_BURST_ID = 10_000  # among the faults of the history
 
 
@@ -153,13 +154,15 @@ class Run:
                 return
 
     def _sample_work(self) -> None:
-        while not self._stopping.wait(WORK_INTERVAL):
-            for node in self._cluster.running():
-                at = self._recording.now_us()
-                values = dict(re.findall(r"^quorate_(write_rows_total|applied_index) (\S+)$", node.http("/metrics")[1], re.M))
-                if len(values) == 2:
-                    self._journal.emit({"f": "work", "who": "harness", "at": at, "node": node.id,
-                                        "rows": float(values["write_rows_total"]), "applied": float(values["applied_index"])})
+        with contextlib.ExitStack() as stack:
+            pollers = {node.id: stack.enter_context(node.poller(timeout=2)) for node in self._cluster.all_nodes}
+            while not self._stopping.wait(WORK_INTERVAL):
+                for node in self._cluster.running():
+                    at = self._recording.now_us()
+                    values = dict(re.findall(WORK_METRICS, pollers[node.id].http("/metrics")[1]))
+                    if len(values) == 2:
+                        self._journal.emit({"f": "work", "who": "harness", "at": at, "node": node.id,
+                                            "rows": float(values["write_rows_total"]), "applied": float(values["applied_index"])})
 
     def _stop_samplers(self) -> None:
         self._stopping.set()

@@ -68,6 +68,8 @@ class Jepsen(unittest.TestCase):
         self.assertTrue(any(line.get("fault") == "isolate-leader" for line in lines))
         self.assertTrue(any("cut" in str(line.get("links")) for line in lines))
         self.assertTrue(any("sample" in line for line in lines) and any("end" in line for line in lines))
+        self.assertRegex(said, r"Accurate health checks +holds")
+        self.assertRegex((self.out / "health.jsonl").read_text(), '"result":"written"')
         self.assertEqual(started_in(self.out.parent), [])
 
     def test_a_partition_through_the_proxy_is_valid_and_a_changed_history_is_not(self):
@@ -192,7 +194,7 @@ class AllFeatures(unittest.TestCase):
         self.assertEqual(self.code, 0, self.said)
         rows = {row["name"]: row for row in json.loads((self.out / "results.json").read_text())["checkers"]}
         for name in ("strong", "answers", "states", "sessions", "locks", "intruder", "users", "restart", "verify", "lock-recipe",
-                     "election-recipe", "past", "leases"):
+                     "election-recipe", "past", "leases", "health"):
             self.assertGreater(rows[name]["checked"], 0, name)
         self.assertIn("all-features", (self.out / "report.html").read_text())
 

@@ -21,7 +21,7 @@ from cluster import BIN, ROOT, Cluster, wait_until
 from nemesis import REGISTRY, Event, Runner, schedule
 from nemesis.logs import SMALL_LOGS
 from processes import start_of
-from support import OK
+from support import OK, CANNOT_CONNECT
 
 PATIENCE = 30  # seconds, for what happens at once on a machine with nothing else to do
 
@@ -149,6 +149,29 @@ class EveryNemesis(unittest.TestCase):
                        for what in ("dropped", "duplicated", "reordered"))
         wait_until(lost, PATIENCE, self.network.counters)
         self.puts_work()
+
+    def test_dns_outage(self):
+        """Running nodes reconnect to the last known addresses. A node that starts meanwhile has none, and the fault names it."""
+        self.begin("dns-outage")
+        self.nemesis.step()
+        self.puts_work()
+        node = next(node for node in self.cluster if node not in self.nodes)
+        node.kill()
+        node.start()
+        wait_until(node.status, PATIENCE, node.log_tail)
+        time.sleep(0.3)
+        self.assertFalse(any(peer["connected"] for peer in node.says("peers")))
+        self.heal()
+        self.assertIn(node.id, self.fault.nodes)
+
+    def test_block_client_ports(self):
+        self.begin("block-client-ports", seed=2)
+        self.assertIn("all client ports", self.fault.detail)
+        route = self.cluster[1].environment["QUORATE_HTTP_API_ROUTE"].split(",")[0].partition("=")[2]
+        status = [BIN / "quorate", "--endpoints", route, "--deadline", "300ms", "get", "k", "--read", "eventual"]
+        self.assertEqual(subprocess.run(status, capture_output=True, check=False).returncode, CANNOT_CONNECT)
+        for node in self.cluster:
+            wait_until(lambda node=node: node.http("/v1/keys/absent", method="DELETE")[0] == 404, PATIENCE, self.cluster.logs)
 
     # -- processes --
 

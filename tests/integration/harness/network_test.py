@@ -222,12 +222,12 @@ class ProxyLinks(unittest.TestCase):
             return counters["accepted"] > 0 and counters["open"] == 0
         wait_until(over, PATIENCE, "frames stay behind")
 
-    def frames(self, name, seed, **chances):
+    def frames(self, name, seed, kind=33, **chances):
         self.sink.data = b""
         self.open(name, seed)
         self.set(name, forward=chances)
         connection = self.dial()
-        connection.sendall(frame(0, kind=32) + b"".join(frame(number) for number in range(1, 400)))
+        connection.sendall(frame(0, kind=32) + b"".join(frame(number, kind=kind) for number in range(1, 400)))
         connection.shutdown(socket.SHUT_WR)
         self.wait_closed(name)
         return numbers(self.sink.data), self.proxy.ask("counters")[name]["forward"]
@@ -250,6 +250,11 @@ class ProxyLinks(unittest.TestCase):
         self.assertEqual(len(got) - 400, counters["duplicated"])
         self.assertTrue(40 < counters["duplicated"] < 120 and 40 < counters["reordered"] < 120, counters)
         self.assertNotEqual(got, sorted(got))
+
+    def test_forwarded_requests_can_be_exempt(self):
+        chances = {"drop": 0.2, "duplicate": 0.2, "reorder": 0.2, "only_peer_frames": True}
+        self.assertEqual(self.frames("writes", 1, kind=2, **chances)[0], list(range(400)))
+        self.assertNotEqual(self.frames("raft", 1, **chances)[0], list(range(400)))
 
     def test_faults_that_come_and_go_never_break_a_stream(self):
         chance, self.sink.data = random.Random(5), b""

@@ -60,7 +60,7 @@ class Schedules(unittest.TestCase):
 
     def test_every_nemesis_says_what_it_is(self):
         for name, kind in REGISTRY.items():
-            self.assertTrue(kind.help and kind.name == name and kind.of in ("network", "node", "clock", "logs"), name)
+            self.assertTrue(kind.help and kind.name == name and kind.of in ("network", "node", "clock", "logs", "ports"), name)
         for group in nemesis.GROUPS.values():
             self.assertLessEqual(set(group), set(REGISTRY))
 

@@ -9,6 +9,7 @@ import unittest
 from pathlib import Path
 
 from harness import controls, outcome, plan
+from harness.health import checker as health
 from processes import BIN, ROOT
 from report import causes, injected, properties, terminal
 from report.render import render
@@ -74,6 +75,7 @@ RECORDED = {
     "unchanged-misses-inserts": ("A transaction missed a concurrent insert", "serializable:phantom"),
     "blind-put-under-prefix": ("Writes returned wrong results", "answers: states: watches: past:"),
     "lease-ends-early": ("A lease ended too early", "leases: states: watches:"),
+    "ready-without-quorum": ("A node reported ready", "availability: health:ready-but-failing"),
     "watcher-stays": ("A watcher fell behind", "liveness:"),
     "lock-barging": ("A waiting client was overtaken", "fairness:"),
     "lock-unguarded": ("A former holder's write", "fencing:"),
@@ -147,7 +149,7 @@ class Headlines(VerdictTest):
         for path in (ROOT / "jepsen" / "harness").rglob("*.py"):
             names |= set(re.findall(r'row\("([\w-]+)", (?!"unknown")', path.read_text()))
         names -= {"name_", "checker"}  # variables, whose values are listed above
-        self.assertEqual(names | set(HISTORIES), set(causes.CAUSES))
+        self.assertEqual(names | set(HISTORIES) | {rule.cause for rule in health.RULES}, set(causes.CAUSES))
         self.assertEqual(len(set(causes.CAUSES.values())), len(causes.CAUSES))
         for name in names:
             results = {"valid": False, "checkers": [outcome.row(name, False, "the reason")]}

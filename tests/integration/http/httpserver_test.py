@@ -208,7 +208,9 @@ class Failures(HttpTest):
         leader = cluster.leader()
         lost, other = (node for node in cluster if node is not leader)
         stream = self.watch(lost.http_port, "key=k&max-age=500ms")
-        cluster.network.partition([lost.id], [leader.id, other.id])
+        for node in leader, other:  # Raft's messages are lost, while forwarded requests pass
+            cluster.network.lossy(lost.id, node.id, 1)
+            cluster.network.lossy(node.id, lost.id, 1)
         self.assertEqual(self.send(leader.http_port, "/v1/keys/k?deadline=20s", "PUT", "new").status, 200)
         self.assertEqual(next_change(stream)["value"], "new")
         other.kill()

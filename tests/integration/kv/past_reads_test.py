@@ -6,6 +6,7 @@ import unittest
 import history_wire as h
 from cluster import Cluster, wait_until
 from metrics_support import total
+from nemesis import _hook
 from wire import Code, Token, decode, delete_command, first
 
 
@@ -103,6 +104,14 @@ class OneNode(NodesTest):
         self.expect(client.read(b"h/c", h.as_of(new)), Code.INVALID, "quorate history on")
         self.expect(client.history(), Code.OK)
 
+    def test_a_scan_keeps_the_history_setting_of_its_first_page(self):
+        self.client.commit(h.put(b"h/a", b"1"))
+        created = self.client.commit(h.put(b"h/b", b"2"))
+        open_scan = self.client.pages(b"h/", b"h0", max_items=1)
+        next(open_scan)
+        self.client.commit(h.history_off())
+        self.assertEqual(next(open_scan).records, {b"h/b": (b"2", created, 1, 0)})
+
     def test_large_values_and_many_absent_keys_fit_their_pages(self):
         client, values = self.client, {b"h/a": b"a" * (511 << 10), b"h/b": b"b" * (1535 << 10), b"h/c": b"c"}
         index = max(client.commit(h.transaction(h.put_operation(key, value))) for key, value in values.items())
@@ -168,10 +177,15 @@ class OneNode(NodesTest):
         backup = self.nodes.directory / "backup"
         self.assertEqual(self.nodes.quorate("backup", backup)[0], 0)
         restored = self.cluster(1, "--restore", str(backup), "--max-database-bytes", "1")
+        token = Token(self.client.cluster_id, self.client.incarnation, 0, index)
+        _hook.prepare(restored)
+        restored[1].hook.slow_syncs(0.2)
         restored[1].start(bootstrap=True)
+        wait_until(lambda: restored[1].says("id"), 30, restored.logs)
+        self.expect(self.connect(restored[1]).read(b"h/a", h.as_of(token)), Code.DIVERGED)  # before the first commit
+        restored[1].hook.slow_syncs(0)
         restored.wait_ready()
         client = self.connect(restored[1])
-        token = Token(self.client.cluster_id, self.client.incarnation, 0, index)
         self.expect(client.read(b"h/a", h.as_of(token)), Code.DIVERGED)
         floor = client.floor()
         self.assertGreater(floor, index + 1000)

@@ -1,5 +1,7 @@
 """Watchers survive paused nodes, restarts and large entries, and `quorate watch` ends cleanly."""
 
+import contextlib
+import http.client
 import os
 import pathlib
 import queue
@@ -23,9 +25,9 @@ class Lines:
         threading.Thread(target=self.read, args=(pipe,), daemon=True).start()
 
     def read(self, pipe):
-        with pipe:
+        with pipe, contextlib.suppress(http.client.IncompleteRead, ConnectionError):
             for line in pipe:
-                self.lines.put(line.rstrip("\n"))
+                self.lines.put(os.fsdecode(line).rstrip("\n"))
         self.lines.put(None)
 
     def next(self):
@@ -86,6 +88,55 @@ class ThreeNodes(WatchTest):
             watcher.send_signal(signal.SIGCONT)
             self.assertEqual([out.key() for _ in range(3)], ["r/a", "r/b", "r/c"])
             self.cluster.wait_ready()
+
+
+class QuietWatches(WatchTest):
+    flags = ("--watch-bytes", "1MiB")
+
+    def overrun_recent_changes(self):
+        lines = "".join(f"bulk/{number:04}\t{'v' * 1000}\n" for number in range(3000))
+        self.expect(OK, "import", "--format", "lines", "-", stdin=lines.encode())
+
+    def restart(self, *nodes):
+        for node in nodes:
+            node.signal(signal.SIGTERM)
+        for node in nodes:
+            node.process.wait(PATIENCE)
+        for node in nodes:
+            node.start()
+        self.cluster.wait_ready()
+
+    def events(self, node, query):
+        connection = http.client.HTTPConnection(node.host, node.http_port, timeout=PATIENCE)
+        self.addCleanup(connection.close)
+        connection.request("GET", f"/v1/watch?{query}")
+        response = connection.getresponse()
+        self.assertEqual(response.status, 200)
+        return Lines(response)
+
+    def test_only_a_watch_that_missed_a_change_fails_after_restarts(self):
+        start = self.json("put", "missed/a", "1")["index"] - 1
+        waiting = [self.watch("quiet/", "--node", str(node.id))[1] for node in self.cluster]
+        away, out, _ = self.watch("quiet/")
+        away.send_signal(signal.SIGSTOP)
+        self.overrun_recent_changes()
+        self.restart(*self.cluster)
+        self.overrun_recent_changes()
+        for node in self.cluster:
+            self.restart(node)
+        self.expect(OK, "put", "quiet/a", "1")
+        away.send_signal(signal.SIGCONT)
+        self.assertEqual([lines.key() for lines in (*waiting, out)], ["quiet/a"] * 4)
+        self.assertIn("COMPACTED", self.error_of(REFUSED, "watch", "missed/", "--from", str(start), "--limit", "1"))
+
+    def test_an_event_stream_gets_its_position_when_its_node_stops(self):
+        leader = self.cluster.leader()
+        events = self.events(leader, "prefix=events/&max-age=1s")
+        events.until("complete")
+        last = self.json("put", "other", "1")["index"]
+        self.restart(leader)
+        while int(events.until("index").split('"index":')[1].split(",")[0]) < last:
+            pass
 
 
 class OneNode(WatchTest):

@@ -1,0 +1,59 @@
+"""A full store can be emptied with etcd's own calls."""
+
+import os
+import unittest
+
+from cluster import wait_until
+from etcd_client import GrpcError
+from etcd_support import EtcdTest
+
+INVALID_ARGUMENT, FAILED_PRECONDITION = 3, 9
+MIB = 1 << 20
+EVERYTHING = {"key": "\0", "range_end": "\0"}
+
+
+class SmallDatabase(EtcdTest):
+    flags = ("--max-database-bytes", "8MiB", "--memtable-bytes", "1MiB")
+
+    def test_the_history_gets_a_quarter_unless_it_has_its_own_limit(self):
+        def limit():
+            return self.cluster[1].status()["history"]["max_bytes"]
+        self.assertEqual(limit(), 2 * MIB)
+        self.cluster.administer("history", "on", "--max-bytes", "3MiB", "--yes")
+        self.cluster.administer("history", "on", "--retention", "2h", "--yes")
+        wait_until(lambda: limit() == 3 * MIB, 30, limit)
+        self.cluster.administer("history", "on", "--max-bytes", "2MiB", "--yes")
+
+    def test_the_alarm_can_be_disarmed_right_after_a_compaction(self):
+        call = self.grpc().call
+        for number in range(10):
+            try:
+                call("Put", key=str(number), value=os.urandom(1_000_000))
+            except GrpcError as error:
+                self.assertIn("database space exceeded", error.message)
+        wait_until(lambda: call("Alarm").alarms, 30, self.cluster.logs)
+        disarm = {"action": "DEACTIVATE", "memberID": 1, "alarm": "NOSPACE"}
+        self.grpc_error(FAILED_PRECONDITION, call, "Alarm", {"grpc-timeout": "500m"}, **disarm)
+        call("DeleteRange", **EVERYTHING)
+        call("Compact", revision=call("DeleteRange", **EVERYTHING).header.revision)
+        call("Defragment")
+        call("Alarm", **disarm)
+        call("Put", key="again")
+
+
+class LargeDelete(EtcdTest):
+    def test_a_range_beyond_one_transaction_is_deleted_in_steps(self):
+        call = self.grpc().call
+        for number in range(46):
+            call("Put", key=f"large/{number}", value=bytes(1_500_000))
+        call("Put", key="other")
+        large = {"key": "large/", "range_end": "large0"}
+        rejected = {"DeleteRange": {**large, "prev_kv": True}, "Txn": {"success": [{"request_delete_range": large}]}}
+        for method, request in rejected.items():
+            self.assertIn("64 MiB", self.grpc_error(INVALID_ARGUMENT, call, method, **request).message)
+        self.assertEqual(call("DeleteRange", **large).deleted, 46)
+        self.assertEqual([kv.key for kv in call("Range", **EVERYTHING).kvs], [b"other"])
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,110 @@
+"""A node that lags behind the leader, or has restarted, does not contradict what its clients have been told."""
+
+import os
+import unittest
+
+from cluster import wait_until
+from etcd_support import EtcdTest
+
+NOT_FOUND, UNAVAILABLE = 5, 14
+LAG_MS = 150
+
+
+class LaggingNodeTest(EtcdTest):
+    size = 3
+    network = "proxy"
+
+    def setUp(self):
+        self.leader = self.cluster.leader()
+        self.follower = self.cluster[self.leader.id % 3 + 1]
+        self.addCleanup(self.cluster.network.heal)
+
+    def lag(self):
+        """Delays the log, but not the connections that the follower opens to forward calls."""
+        self.cluster.network.slow(self.leader.id, self.follower.id, LAG_MS)
+
+
+class Reads(LaggingNodeTest):
+    def setUp(self):
+        super().setUp()
+        self.write, self.call = self.grpc(self.leader).call, self.grpc(self.follower).call
+
+    def count(self, key, **fields):
+        return self.call("Range", key=key, serializable=True, **fields).count
+
+    def leased(self, key):
+        lease = self.call("LeaseGrant", TTL=600).ID
+        self.call("Put", key=key, lease=lease)
+        self.assertEqual(self.count(key), 1)
+        return lease
+
+    def test_a_serializable_read_includes_what_the_leader_answered(self):
+        self.assertEqual(self.count("k"), 0)
+        self.lag()
+        for fields in {}, {"range_end": "l"}, {"revision": None}:
+            self.write("Put", key="k", value=str(fields))
+            first = self.call("Range", key="k")
+            fields = {name: value or first.header.revision for name, value in fields.items()}
+            self.assertEqual(self.call("Range", key="k", serializable=True, **fields).kvs, first.kvs)
+
+    def test_a_serializable_read_includes_leases_and_locks(self):
+        revoked, reported, rejected = map(self.leased, ("revoked", "reported", "rejected"))
+        self.lag()
+        self.call("LeaseRevoke", ID=revoked)
+        self.assertEqual(self.count("revoked"), 0)
+        self.write("LeaseRevoke", ID=reported)
+        self.assertEqual(self.call("LeaseTimeToLive", ID=reported).TTL, -1)
+        self.assertEqual(self.count("reported"), 0)
+        self.write("LeaseRevoke", ID=rejected)
+        self.grpc_error(NOT_FOUND, self.call, "Put", key="other", lease=rejected)
+        self.assertEqual(self.count("rejected"), 0)
+        key = self.call("Lock", name="door").key
+        self.assertEqual(self.count(key), 1)
+        self.call("Unlock", key=key)
+        self.assertEqual(self.count(key), 0)
+
+    def test_headers_do_not_go_backwards(self):
+        self.lag()
+        written = self.call("Put", key="header").header.revision
+        self.assertGreaterEqual(self.call("Status").header.revision, written)
+        keep_alive = self.grpc(self.follower).stream("LeaseKeepAlive")
+        keep_alive.send(ID=404)
+        self.assertGreaterEqual(keep_alive.receive().header.revision, written)
+
+    def test_a_restarted_node_serves_only_an_explicit_level_before_it_has_caught_up(self):
+        self.call("Put", key="primary", value="old")
+        self.assertEqual(self.count("primary"), 1)
+        self.follower.terminate()
+        self.write("Put", key="primary", value="new")
+        self.cluster.network.partition([self.follower.id], [node.id for node in self.cluster if node is not self.follower])
+        self.follower.start()
+        wait_until(lambda: self.follower.says("applied"), 30, self.cluster.logs)
+        client = self.grpc(self.follower)
+        self.assertEqual(client.call("Range", {"quorate-read": "eventual"}, key="primary").kvs[0].value, b"old")
+        for keys in {}, {"range_end": "q"}:
+            self.grpc_error(UNAVAILABLE, client.call, "Range", {"grpc-timeout": "400m"}, key="primary", serializable=True, **keys)
+        self.assertEqual(self.gateway(self.follower).request("/health?serializable=true", method="GET")[0], 503)
+        self.cluster.network.heal()
+        self.cluster.wait_ready()
+        self.assertEqual(client.call("Range", key="primary", serializable=True).kvs[0].value, b"new")
+        self.assertEqual(self.gateway(self.follower).request("/health?serializable=true", method="GET")[0], 200)
+
+
+class Tokens(LaggingNodeTest):
+    tls = True
+
+    def test_a_new_token_is_not_rejected(self):
+        self.cluster.administer("role", "set", "all", "--grant", "read,write:")
+        self.cluster.restrict()
+        self.grpc(self.follower).call("Range", key="a", range_end="b")
+        self.cluster.network.slow(self.leader.id, self.follower.id, 600)
+        for _ in "a new user", "a new password":
+            code, password, error = self.cluster.quorate("user", "set", "anna", "--roles", "all", "--new-secret",
+                                                         ids=(self.leader.id,), env={**os.environ, **self.cluster.operator})
+            self.assertEqual(code, 0, error)
+            token = self.grpc(self.leader).call("Authenticate", name="anna", password=password.decode().strip()).token
+            self.grpc(self.follower).call("Put", {"token": token}, key="a")
+
+
+if __name__ == "__main__":
+    unittest.main()

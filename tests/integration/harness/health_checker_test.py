@@ -1,0 +1,83 @@
+"""The health checker on synthetic samples: each rule fails when it should, and nothing else does."""
+
+import unittest
+
+from harness.health import checker, prober
+from harness.health.checker import DECLINED, FAILED, READY, SECOND, SERVED, SILENT, Sample, UNREADY, WRITE, WRITTEN
+from report import causes, properties
+
+TENTH = SECOND // 10
+
+
+def series(probe, *runs, node=1, port="HTTP"):
+    """Each run is a result and its seconds. A sample starts every half second, and takes a tenth."""
+    results = [result for result, seconds in runs for _ in range(int(2 * seconds))]
+    return [Sample(node, port, probe, 5 * i * TENTH, (5 * i + 1) * TENTH, result) for i, result in enumerate(results) if result]
+
+
+def found(*samples, stalls=()):
+    row = checker.check([sample for some in samples for sample in some], list(stalls))
+    return [violation["cause"] for violation in row.get("listed", [])]
+
+
+class Rules(unittest.TestCase):
+    ready, failing = series("/readyz", (READY, 10)), series(WRITE, (FAILED, 10))
+
+    def test_a_ready_node_may_fail_for_less_than_five_seconds(self):
+        self.assertEqual(found(self.ready, series(WRITE, (WRITTEN, 2), (FAILED, 5), (WRITTEN, 3))), [])
+        self.assertEqual(found(self.ready, series(WRITE, (WRITTEN, 2), (FAILED, 5.5), (WRITTEN, 2))), ["ready-but-failing"])
+
+    def test_a_serving_node_may_be_unready_for_less_than_five_seconds(self):
+        serving = series(WRITE, (SERVED, 10))
+        self.assertEqual(found(series("/readyz", (UNREADY, 5), (READY, 5)), serving), [])
+        self.assertEqual(found(series("/readyz", (UNREADY, 5.5), (READY, 4)), serving), ["serving-but-unready"])
+
+    def test_a_node_that_fails_or_only_forwards_may_be_unready(self):
+        for result in (FAILED, WRITTEN, DECLINED):
+            self.assertEqual(found(series("/readyz", (UNREADY, 10)), series(WRITE, (result, 10))), [])
+
+    def test_only_the_overlap_counts(self):
+        self.assertEqual(found(series("/readyz", (READY, 7), (UNREADY, 3)), series(WRITE, (WRITTEN, 3), (FAILED, 7))), [])
+
+    def test_any_other_result_or_a_gap_ends_a_period(self):
+        for other in ((UNREADY, 0.5), (SILENT, 0.5), (None, 1)):
+            self.assertEqual(found(series("/readyz", (READY, 4.5), other, (READY, 4.5)), self.failing), [])
+        for other in ((WRITTEN, 0.5), (DECLINED, 0.5), (None, 1)):
+            self.assertEqual(found(self.ready, series(WRITE, (FAILED, 4.5), other, (FAILED, 4.5))), [])
+
+    def test_two_writes_that_time_out_are_a_violation_but_one_is_not(self):
+        first, second = (round((deadline + prober.REPLY_TIME) * SECOND) for deadline in (prober.DEADLINE, prober.RETRY_DEADLINE))
+        writes = [Sample(1, "HTTP", WRITE, 0, first, FAILED), Sample(1, "HTTP", WRITE, first, first + second, FAILED)]
+        self.assertEqual(found(self.ready, writes), ["ready-but-failing"])
+        self.assertEqual(found(self.ready, writes[1:]), [])
+
+    def test_a_stall_of_the_machine_excuses_only_its_own_time(self):
+        self.assertEqual(found(self.ready, self.failing, stalls=[(4 * SECOND, 5 * SECOND)]), [])
+        self.assertEqual(found(self.ready, self.failing, stalls=[(SECOND, 2 * SECOND)]), ["ready-but-failing"])
+
+    def test_each_endpoint_is_compared_with_its_own_node_and_port(self):
+        for elsewhere in ({"node": 2}, {"port": "etcd"}):
+            self.assertEqual(found(self.ready, series(WRITE, (WRITTEN, 10)), series(WRITE, (FAILED, 10), **elsewhere)), [])
+
+    def test_a_frozen_cluster_excuses_the_etcd_port_too(self):
+        etcd = series("/health", (READY, 10), port="etcd") + series(WRITE, (FAILED, 10), port="etcd")
+        self.assertEqual(found(etcd, series(WRITE, (WRITTEN, 10))), ["ready-but-failing"])
+        self.assertEqual(found(etcd, series(WRITE, (DECLINED, 10))), [])
+
+    def test_replies_are_classified_by_status_and_code(self):
+        for status, body, result in ((200, "{}", WRITTEN), (404, '{"error":{"code":"KEY_NOT_FOUND"}}', WRITTEN),
+                                     (503, '{"error":{"code":"FROZEN"}}', DECLINED), (429, '{"error":"no space"}', DECLINED),
+                                     (507, '{"error":{"code":"DISK_FULL"}}', DECLINED), (404, "not found", FAILED),
+                                     (503, '{"error":{"code":"NO_LEADER"}}', FAILED), (0, "timed out", FAILED)):
+            self.assertEqual(prober.write_result(status, body)[0], result, body)
+
+    def test_a_violation_is_a_property_and_a_headline_of_the_report(self):
+        row = checker.check(self.ready + self.failing, [])
+        results = {"valid": False, "checkers": [row], "violations": row["listed"]}
+        self.assertIn("/readyz on the HTTP port of node 1 reported ready for 9.6 s", row["detail"])
+        self.assertEqual(causes.found(results), {"ready-but-failing": {"health": 1}})
+        self.assertIn(("Accurate health checks", "violated"), [(one.name, one.result) for one in properties.of(results)])
+
+
+if __name__ == "__main__":
+    unittest.main()
