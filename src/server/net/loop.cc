@@ -79,6 +79,7 @@ void Loop::BeginSome() {
 void Loop::Pass() {
   BeginSome();
   if (std::exchange(pump_wanted_, false)) hooks_.pump();
+  ++pass_;
   Flush();
   ArmTimer();
 }

@@ -55,6 +55,8 @@ class Loop {
   void JoinWorkers();
 
   void PumpSoon() { pump_wanted_ = true; }
+  // Rises before the output of each pass is written, whether or not the pass has a pump.
+  std::uint64_t pass() const { return pass_; }
   // Runs `work` on the lane's thread, then `done` here.
   void RunOn(WorkerQueue lane, std::function<void()> work, std::function<void()> done);
   // The connection has output: it is written at the end of the pass.
@@ -86,6 +88,7 @@ class Loop {
   Hooks hooks_;
   bool stopped_ = false;
   bool pump_wanted_ = false;
+  std::uint64_t pass_ = 0;
   std::vector<std::shared_ptr<Connection>> dirty_;
   std::vector<std::shared_ptr<Connection>> flushing_;
   std::vector<std::shared_ptr<Connection>> beginning_;

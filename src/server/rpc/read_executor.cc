@@ -94,6 +94,7 @@ bool ReadExecutor::TryReplyFromMemory(const Request& request, const Read& read, 
     return true;
   }
   if (!deps_.responder.AdmitLargeReply(request)) return true;
+  if (std::exchange(pass_, deps_.loop.pass()) != deps_.loop.pass()) bytes_in_pass_ = 0;
   if (bytes_in_pass_ >= kMaxBytesPerPass && CopiesValues(request)) return false;
   lookup.read_at = read.judged;
   const bool answered = lookup.ReadMemory(deps_.replica.state());
@@ -159,7 +160,6 @@ void ReadExecutor::SubmitToReadPath(PendingRequest& pending) {
 }
 
 void ReadExecutor::OnPass() {
-  bytes_in_pass_ = 0;
   if (to_prefetch_.empty()) return;
   std::array<std::string_view, kMaxPrefetches> keys;
   std::size_t count = 0;

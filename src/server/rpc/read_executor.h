@@ -154,7 +154,8 @@ class ReadExecutor {
 
   const Deps deps_;
   ReadScheduler scheduler_;
-  std::uint64_t bytes_in_pass_ = 0;           // that the event loop has read
+  std::uint64_t pass_ = 0;                    // of the event loop, at the last read from memory
+  std::uint64_t bytes_in_pass_ = 0;           // read from memory during `pass_`
   std::vector<std::uint64_t> to_prefetch_;    // tickets
   std::optional<raft::Time> last_confirmed_;  // when a quorum last confirmed this leader
 };
