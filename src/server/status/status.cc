@@ -68,6 +68,15 @@ std::string NotReady(const Replica& replica, const PeerTransport& transport, raf
   return age && *age <= kMaxReadyAge ? "" : CatchingUp(replica, applied, freshness->index);
 }
 
+// With a long election timeout, a follower keeps a failed leader for just as long.
+std::string SilentLeader(const raft::Raft& core, raft::Time now) {
+  if (core.role() == raft::Role::kLeader) return "";
+  const raft::Duration silence = now - core.leader_heard();
+  if (silence <= kMaxReadyAge || silence <= 3 * core.options().heartbeat) return "";
+  return fmt::format("the leader, node {}, has been silent for {} ms", core.leader(),
+                     silence.count() / 1000);
+}
+
 void AddPeers(const StatusSources& from, wire::NodeStatus& status) {
   const raft::Raft& core = from.replica.core();
   for (const raft::Member& member : core.configuration().members) {
@@ -164,6 +173,7 @@ wire::NodeStatus BuildStatus(const StatusSources& from, raft::Time now) {
   status.set_priority_suspended_ms(static_cast<std::uint64_t>(placement.suspended_for.count() / 1000));
   status.set_not_ready_reason(NotReady(from.replica, from.transport, now));
   if (status.not_ready_reason().empty()) status.set_not_ready_reason(from.forwarding_failure);
+  if (status.not_ready_reason().empty()) status.set_not_ready_reason(SilentLeader(core, now));
   status.set_ready(status.not_ready_reason().empty());
   AddDisk(from.replica, now, status);
   if (const auto progress = from.replica.fetching())

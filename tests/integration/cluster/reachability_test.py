@@ -128,6 +128,17 @@ class Forwarding(Case):
         wait_until(lambda: "no longer the leader" in request(follower, follower.http_port, "GET", "/readyz")[1],
                    PATIENCE, cluster.logs)
 
+    def test_a_follower_is_not_ready_while_it_waits_for_a_silent_leader(self):
+        cluster = Cluster(2)
+        self.start(cluster)
+        leader, follower = cluster.leader(), followers(cluster)[0]
+        follower.kill()
+        follower.flags = [*follower.flags, "--election-timeout", "60s"]
+        follower.start()
+        cluster.wait_ready()
+        leader.kill()
+        wait_until(lambda: "has been silent" in request(follower, follower.http_port, "GET", "/readyz")[1], PATIENCE, cluster.logs)
+
 
 class Console(Case):
     def test_a_cut_off_node_shows_nothing_to_a_revoked_administrator(self):
