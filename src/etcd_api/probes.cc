@@ -86,8 +86,8 @@ void Probes::ServeHealth(std::string_view target, HttpReplyCallback respond) {
          respond = std::move(respond)](const Validation<Status>& healthy) {
           if (needs_space && monitor_.out_of_space()) return respond(HealthReply("ALARM NOSPACE"));
           if (healthy) return respond(HealthReply(""));
-          const std::string& message = healthy.error().message;
-          respond(HealthReply(message == NoLeaderStatus().message ? "RAFT NO LEADER" : message));
+          const Status& error = healthy.error();
+          respond(HealthReply(error.no_leader ? "RAFT NO LEADER" : error.message));
         });
 }
 

@@ -115,7 +115,9 @@ std::string_view ToString(Code code) {
 }
 
 Status NoLeaderStatus(std::string detail) {
-  return EtcdError(Code::kUnavailable, "no leader", std::move(detail));
+  Status status = EtcdError(Code::kUnavailable, "no leader", std::move(detail));
+  status.no_leader = true;
+  return status;
 }
 
 Status NoMemoryStatus() {

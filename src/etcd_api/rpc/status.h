@@ -39,6 +39,7 @@ struct Status {
   Code code = Code::kOk;
   std::string message{};  // clients compare the whole text with etcd's
   std::string detail{};   // Quorate's own explanation, sent as the trailer `quorate-error`
+  bool no_leader = false;
 
   bool ok() const { return code == Code::kOk; }
 };
