@@ -190,9 +190,13 @@ void FakeSession::After(std::chrono::milliseconds delay, std::function<void(Fake
       });
 }
 
+// The port stays bound, so that the kernel does not give it to a test that runs in parallel.
 std::string DeadAddress() {
-  asio::io_context loop;
-  const tcp::acceptor acceptor(loop, tcp::endpoint(asio::ip::address_v4::loopback(), 0));
+  static asio::io_context loop;
+  static std::vector<tcp::acceptor> reserved;
+  tcp::acceptor& acceptor = reserved.emplace_back(loop, tcp::v4());
+  acceptor.set_option(tcp::acceptor::reuse_address(true));
+  acceptor.bind({asio::ip::address_v4::loopback(), 0});
   return "127.0.0.1:" + std::to_string(acceptor.local_endpoint().port());
 }
 
