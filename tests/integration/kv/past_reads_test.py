@@ -235,8 +235,6 @@ class Permissions(NodesTest):
         certs = cluster.secure()
         self.start(cluster)
         admin = self.enable(cluster, tls=cluster[1].tls)
-        admin.commit(h.transaction(*(h.put_operation(b"deleted/%d" % n) for n in range(4000))))
-        admin.commit(h.transaction(h.delete_operation(b"deleted/", b"deleted0")))
         level = h.as_of(admin.commit(h.put(b"other", b"")))
         admin.commit(h.put(b"h/later", b"v" * 200_000))
         cluster.restrict()
@@ -244,6 +242,9 @@ class Permissions(NodesTest):
         context = ssl.create_default_context(cafile=certs / "authority.crt")
         context.load_cert_chain(certs / "client.crt", certs / "client.key")
         user = self.connect(cluster[1], context)
+        # These writes come last, because the compaction after the next flush removes their tombstones.
+        admin.commit(h.transaction(*(h.put_operation(b"deleted/%d" % n) for n in range(4000))))
+        admin.commit(h.transaction(h.delete_operation(b"deleted/", b"deleted0")))
         # The first two return nothing. All requests together are too small to reach the quota.
         for read in (lambda: next(user.pages(b"deleted/", b"deleted0")), lambda: next(user.pages(b"h/", b"h0", level)),
                      lambda: user.read_keys([b"h/later"]), lambda: user.history(b"h/later")):
