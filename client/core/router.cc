@@ -393,6 +393,10 @@ void Router::OnWake(Call& call, TimePoint now) {
   scheduler_.SetWake(call, call.times.step_deadline);
   switch (call.state()) {
     case CallState::kUnrouted:
+      if (call.route.refusal &&
+          RetryPolicy::IsTooLateToRetry(FactsOf(call, now), now - call.times.started)) {
+        return;
+      }
       return Route(call, now);
     case CallState::kInFlight:
       if (call.is_watch()) return watches_.OnOverdue(call, now);

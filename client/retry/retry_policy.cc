@@ -21,6 +21,8 @@ constexpr int kMaxUnreachableRounds = 3;
 constexpr int kSilenceDivisor = 3;
 // A read that timed out on a node is retried only if more than this time is left.
 constexpr milliseconds kMinTimeToReread{100};
+// A write is not retried in the last quarter of its time, or in this much if that is shorter.
+constexpr milliseconds kMinTimeToRewrite{100};
 
 bool IsRetriable(const RetryFacts& call, const Error& refusal) {
   if (refusal.error_class != ErrorClass::kNotExecuted) return false;
@@ -81,6 +83,11 @@ std::optional<nanoseconds> RetryPolicy::SilenceTimeout(const RetryFacts& call,
                                                        std::size_t known_nodes) {
   if (!IsSafeToResend(call) || call.pinned || known_nodes <= 1) return std::nullopt;
   return std::max<nanoseconds>(kMinSilence, call.time_left / kSilenceDivisor);
+}
+
+bool RetryPolicy::IsTooLateToRetry(const RetryFacts& call, nanoseconds elapsed) {
+  return !IsSafeToResend(call) &&
+         call.time_left < std::min<nanoseconds>(kMinTimeToRewrite, elapsed / 3);
 }
 
 RetryDecision RetryPolicy::OnRefusal(const RetryFacts& call, RetryProgress& progress,

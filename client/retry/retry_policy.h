@@ -83,6 +83,9 @@ class RetryPolicy {
 
   // Whether a request may be sent again although an earlier attempt may have been executed.
   static bool IsSafeToResend(const RetryFacts& call);
+  // Whether a rejected call should wait for its deadline. If the reply to another attempt came too
+  // late, a write that was certainly not executed would end with an unknown outcome.
+  static bool IsTooLateToRetry(const RetryFacts& call, std::chrono::nanoseconds elapsed);
 
   // How long a node may stay silent after a request before OnSilence() is due. Returns nothing if
   // the call must stay with that node.

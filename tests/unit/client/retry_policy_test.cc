@@ -45,6 +45,18 @@ RetryPolicy NewPolicy(bool wait_for_nodes = false) {
   return {wait_for_nodes, /*seed=*/1};
 }
 
+TEST(RetryPolicy, APlainWriteIsNotRetriedJustBeforeItsDeadline) {
+  const auto too_late = [](RetryFacts call, auto elapsed, auto left) {
+    call.time_left = left;
+    return RetryPolicy::IsTooLateToRetry(call, elapsed);
+  };
+  EXPECT_TRUE(too_late(kPlainWrite, 1950ms, 50ms));
+  EXPECT_FALSE(too_late(kPlainWrite, 1850ms, 150ms));
+  EXPECT_FALSE(too_late(kPlainWrite, 10ms, 40ms));
+  EXPECT_FALSE(too_late(kSessionWrite, 1950ms, 50ms));
+  EXPECT_FALSE(too_late(kRead, 1950ms, 50ms));
+}
+
 Action AfterFirstRefusal(const RetryFacts& call, const Error& refusal, bool names_itself = false) {
   RetryProgress progress = NewProgress();
   return NewPolicy().OnRefusal(call, progress, refusal, names_itself).action;

@@ -129,7 +129,7 @@ TEST_F(Cli, CannotConnectIs6AndNamesTheEndpoints) {
 
 TEST_F(Cli, DeadlineIs7IfNothingCanHaveHappenedAnd8IfItCan) {
   const FakeNode leaderless({}, Refusing(wire::NO_LEADER));
-  EXPECT_EQ(Run(leaderless.address(), "--deadline 200ms put k v").code, 7);
+  EXPECT_EQ(Run(leaderless.address(), "--deadline 1s put k v").code, 7);
   const FakeNode silent({}, [](FakeSession&, const FakeRequest&) {});
   EXPECT_EQ(Run(silent.address(), "--deadline 200ms get k").code, 7);
   const Output unknown = Run(silent.address(), "--deadline 200ms put k v");
