@@ -25,6 +25,8 @@ class KeySpace : public ReadableState {
                             std::string_view /*value*/) {
     Delete(key);
   }
+  // True if the last Put() is known to have created its key. Only history reads replaced records.
+  virtual bool PutCreatedKey() const { return false; }
   // True once the current entry has copied wire::kMaxVisitedBytes of replaced records into history.
   // A command that deletes in steps then leaves the remaining keys to its next step.
   virtual bool StepIsFull() const { return false; }

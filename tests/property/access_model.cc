@@ -34,7 +34,8 @@ void AddRangeNeeds(const wire::RangeTransaction& transaction, std::vector<Need>&
   for (const auto* branch : {&transaction.then(), &transaction.otherwise()}) {
     for (const wire::RangeOperation& one : *branch) {
       if (one.has_put()) {
-        AddKey(one.put().key(), true, one.put().return_previous(), needs);
+        const bool increments = one.put().update() == wire::RangePut::INCREMENT;
+        AddKey(one.put().key(), true, one.put().return_previous() || increments, needs);
       } else if (one.has_delete_()) {
         AddRange(one.delete_().range(), true, one.delete_().return_previous(), needs);
       } else if (one.has_transaction()) {

@@ -267,6 +267,11 @@ void BurstGenerator::FillRangeTransaction(wire::RangeTransaction& transaction) {
     } else if (kind == 1 || OneIn(4)) {
       FillRange(*part.mutable_read()->mutable_range());
       if (OneIn(3)) part.mutable_read()->set_as_of(past);
+    } else if (OneIn(3)) {
+      wire::RangePut& update = *part.mutable_put();
+      update.set_key(Key(first + Below(2) * left));
+      update.set_update(static_cast<wire::RangePut::Update>(1 + Below(3)));
+      if (update.update() == wire::RangePut::TOUCH) update.set_ttl_us(wire::kMaxKeyTtlUs);
     } else {
       wire::RangePut& put = *part.mutable_put();
       put.set_key(Key(first + left));

@@ -190,6 +190,7 @@ void CommandGenerator::Fill(wire::CompareAndSet& set) {
   set.set_attach(OneIn(5));
   if (OneIn(4)) set.set_ttl_us(Ttl());
   if (OneIn(5)) set.set_lease(LeaseId());
+  set.set_keep_ttl(set.ttl_us() == 0 && set.lease() == 0 && OneIn(2));
   const auto record = model_.keys().find(set.key());
   if (OneIn(2)) {
     set.set_mod_index(ModIndex(set.key()));

@@ -66,6 +66,7 @@ class CommandGenerator {
   void FillBranches(wire::RangeTransaction& transaction, int depth);
   void Fill(wire::KeyRange& range);
   void Fill(wire::RangeCompare& compare);
+  bool UsesRangeUpdates();
   void Fill(wire::RangePut& put);
   void Fill(wire::RangeRead& read);
 

@@ -112,6 +112,8 @@ void CommandGenerator::Fill(wire::RangeCompare& compare) {
   if (target < 30) {
     compare.set_unchanged_since(PastIndex());
     if (!OneIn(50)) return;
+  } else if (target < 45 && UsesRangeUpdates()) {
+    compare.set_number(static_cast<std::int64_t>(Number(Below(4))));
   } else if (target < 42) {
     compare.set_mod_index(Number(head.mod_index));
   } else if (target < 54) {
@@ -122,15 +124,30 @@ void CommandGenerator::Fill(wire::RangeCompare& compare) {
     compare.set_lease(Number(head.lease));
   } else if (target < 88) {
     compare.set_value(exists && OneIn(2) ? *found->second.value : Value());
+    compare.set_or_absent(UsesRangeUpdates());
   } else if (target < 99) {
     compare.set_count(Number(Below(4)));
   }
   compare.set_relation(static_cast<wire::Compare::Relation>(OneIn(100) ? 6 : Below(6)));
 }
 
+bool CommandGenerator::UsesRangeUpdates() {
+  return OneIn(model_.feature_version() >= raft::feature::kRangeUpdates ? 3 : 50);
+}
+
 void CommandGenerator::Fill(wire::RangePut& put) {
   put.set_key(Key());
   put.set_return_previous(OneIn(3));
+  if (UsesRangeUpdates()) {
+    if (OneIn(2)) put.set_key("k1");  // so that several operations meet
+    put.set_update(static_cast<wire::RangePut::Update>(OneIn(100) ? 4 : Below(4)));
+    const wire::RangePut::Update update = put.update();
+    if (update == wire::RangePut::NONE) OneIn(3) ? put.set_attach(true) : put.set_keep_expiry(true);
+    if (update == wire::RangePut::NONE || update == wire::RangePut::APPEND) put.set_value(Value());
+    if (update == wire::RangePut::INCREMENT) put.set_by(static_cast<std::int64_t>(Number(1)));
+    if (update == wire::RangePut::TOUCH && !OneIn(3)) put.set_ttl_us(Ttl());
+    if (!OneIn(20)) return;
+  }
   put.set_keep_value(OneIn(10));
   if (!put.keep_value() || OneIn(10)) put.set_value(Value());
   if (OneIn(100)) put.set_value(std::string(wire::kMaxStoredValueBytes - Below(2) * 8'192, 'r'));

@@ -62,7 +62,9 @@ class Executor {
                                            : old.found && old.value == set.expected_value();
     if (!holds) return {Outcome::kCompareFailed, old.found, old.head.mod_index};
     if (Effect refusal = CheckAttach(set); refusal.outcome != Outcome::kDone) return refusal;
-    Store(set.key(), NewHead(set), set.value());
+    storage::RecordHead head = NewHead(set);
+    if (set.keep_ttl() && context_.has_range_updates) head.deadline_us = old.head.deadline_us;
+    Store(set.key(), head, set.value());
     return {.found = old.found};
   }
 
@@ -245,7 +247,9 @@ void ExecuteOnKeys(const wire::Command& command, const WriteContext& context, Ke
   const bool leased = context.has_leases && put.lease() != 0;
   if (command.has_put() && !put.return_previous() && !put.attach() && put.ttl_us() == 0 &&
       !leased) {
-    answer.found = true;  // a blind put does not read the key
+    // A blind put reads only a key that has history.
+    answer.found = !context.has_range_updates || !context.history.Covers(put.key()) ||
+                   keys.contains(put.key());
   }
   result.set_value(effect.value);
   result.set_value_mod_index(effect.value_index);

@@ -1,6 +1,7 @@
 #include "tests/property/range_model.h"
 
 #include <algorithm>
+#include <charconv>
 #include <compare>
 #include <utility>
 #include <vector>
@@ -26,10 +27,35 @@ bool IsValidCompare(const wire::RangeCompare& compare) {
   return wire::Compare::Relation_IsValid(compare.relation()) && IsValidRange(compare.range());
 }
 
+// An update may have only its own argument and `return_previous`.
+bool IsValidUpdate(wire::RangePut put) {
+  if (!wire::RangePut::Update_IsValid(put.update())) return false;
+  if (put.update() == wire::RangePut::INCREMENT) put.clear_by();
+  if (put.update() == wire::RangePut::APPEND) put.clear_value();
+  if (put.update() == wire::RangePut::TOUCH) put.clear_ttl_us();
+  put.clear_key();
+  put.clear_update();
+  put.clear_return_previous();
+  return put.ByteSizeLong() == 0;
+}
+
+bool UsesVersion13(const wire::RangeTransaction& transaction) {
+  const auto compares = [](const auto& one) { return one.has_number() || one.or_absent(); };
+  const auto writes = [](const wire::RangeOperation& one) {
+    return one.put().update() != wire::RangePut::NONE || one.put().attach() ||
+           one.put().keep_expiry() || (one.has_transaction() && UsesVersion13(one.transaction()));
+  };
+  return std::any_of(transaction.compare().begin(), transaction.compare().end(), compares) ||
+         std::any_of(transaction.then().begin(), transaction.then().end(), writes) ||
+         std::any_of(transaction.otherwise().begin(), transaction.otherwise().end(), writes);
+}
+
 bool IsValidPut(const wire::RangePut& put) {
+  if (put.update() == wire::RangePut::NONE ? put.by() != 0 : !IsValidUpdate(put)) return false;
   const std::uint64_t ttl_us = put.ttl_us();
   if (ttl_us != 0 && (ttl_us < wire::kMinKeyTtlUs || ttl_us > wire::kMaxKeyTtlUs)) return false;
-  if ((ttl_us != 0) + (put.lease() != 0) + put.keep_lease() > 1) return false;
+  if ((ttl_us != 0 || put.attach()) + (put.lease() != 0) + put.keep_lease() + put.keep_expiry() > 1)
+    return false;
   if (put.keep_value() && !put.value().empty()) return false;
   return !put.key().empty() && put.key().size() <= wire::kMaxKeyBytes;
 }
@@ -37,6 +63,7 @@ bool IsValidPut(const wire::RangePut& put) {
 // The puts and deletes that an operation may execute.
 void ListWrites(const wire::RangeOperation& operation,
                 std::vector<const wire::RangeOperation*>& writes) {
+  if (operation.put().update() != wire::RangePut::NONE) return;
   if (operation.has_put() || operation.has_delete_()) writes.push_back(&operation);
   for (const auto& nested : operation.transaction().then()) ListWrites(nested, writes);
   for (const auto& nested : operation.transaction().otherwise()) ListWrites(nested, writes);
@@ -116,14 +143,42 @@ struct Refused {
   std::uint64_t have = 0;
 };
 
+std::int64_t NumberOf(const ModelRecord& record) {
+  std::int64_t number = 0;
+  const char* const end = record.value->data() + record.value->size();
+  const auto [stop, error] = std::from_chars(record.value->data(), end, number);
+  if (error != std::errc() || stop != end)
+    throw Refused{Outcome::kNotANumber, record.head.mod_index};
+  return number;
+}
+
+// `old` is null if the key is absent.
+std::string ValueAfter(const wire::RangePut& put, const ModelRecord* old) {
+  if (put.update() == wire::RangePut::INCREMENT) {
+    std::int64_t sum = put.by();
+    if (old != nullptr && __builtin_add_overflow(NumberOf(*old), put.by(), &sum)) {
+      throw Refused{Outcome::kOutOfRange, old->head.mod_index};
+    }
+    return std::to_string(sum);
+  }
+  const bool appends = put.update() == wire::RangePut::APPEND;
+  std::string value =
+      (old != nullptr && (appends || put.keep_value()) ? *old->value : "") + put.value();
+  if (appends && value.size() > wire::kMaxValueBytes)
+    throw Refused{Outcome::kValueTooLarge, value.size()};
+  return value;
+}
+
 class RangeExecutor {
  public:
   RangeExecutor(const WriteContext& context, const Keys& before, Keys& keys)
       : context_(context), before_(before), keys_(keys) {}
 
   void Run(const wire::RangeTransaction& transaction, wire::RangeTransactionResult& result) {
-    const bool holds = std::all_of(transaction.compare().begin(), transaction.compare().end(),
-                                   [this](const auto& compare) { return Holds(compare); });
+    bool holds = true;
+    for (const wire::RangeCompare& compare : transaction.compare()) {
+      if (holds || compare.has_number()) holds = Holds(compare) && holds;
+    }
     result.set_succeeded(holds);
     for (const wire::RangeOperation& one : holds ? transaction.then() : transaction.otherwise()) {
       wire::RangeOperationResult& part = *result.add_results();
@@ -144,28 +199,51 @@ class RangeExecutor {
     if (compare.has_count()) {
       return Satisfies(std::uint64_t{records.size()} <=> compare.count(), compare.relation());
     }
-    if (records.empty()) return !compare.has_value() && HoldsFor(compare, {});
+    if (compare.has_number()) {
+      const auto holds = [&](std::int64_t number) {
+        return Satisfies(number <=> compare.number(), compare.relation());
+      };
+      if (records.empty()) return holds(0);
+      return std::ranges::all_of(records,
+                                 [&](const auto& one) { return holds(NumberOf(one.second)); });
+    }
+    if (records.empty()) return compare.has_value() ? compare.or_absent() : HoldsFor(compare, {});
     return std::ranges::all_of(records,
                                [&](const auto& one) { return HoldsFor(compare, one.second); });
   }
 
   void Put(const wire::RangePut& put, wire::RangeOperationResult& result) {
-    const auto old = before_.find(put.key());
-    const bool found = old != before_.end();
+    wire::KeyRange key;
+    key.set_first(put.key());
+    const std::vector<KeyAndRecord> old = Select(keys_, key);
+    const bool found = !old.empty();
+    if (put.attach() && context_.session == 0) throw Refused{Outcome::kRejected};
     if (!found && (put.keep_value() || put.keep_lease())) throw Refused{Outcome::kKeyNotFound};
     if (const Outcome attach = context_.CheckAttach(put.lease(), put.key());
         attach != Outcome::kDone) {
       throw Refused{attach, attach == Outcome::kLeaseNotFound ? put.lease() : 0};
     }
     result.set_count(found ? 1 : 0);
-    if (found && put.return_previous()) AddItem(*old, /*with_value=*/true, result);
+    Store(put, found ? &old.front().second : nullptr);
+    if (put.update() == wire::RangePut::INCREMENT) result.set_number(NumberOf(keys_[put.key()]));
+    if (found && put.return_previous()) AddItem(old.front(), /*with_value=*/true, result);
+  }
+
+  void Store(const wire::RangePut& put, const ModelRecord* old) {
+    const std::uint64_t deadline_us = put.ttl_us() == 0 ? 0 : context_.clock_us + put.ttl_us();
+    if (put.update() == wire::RangePut::TOUCH) {
+      if (old != nullptr) (keys_[put.key()] = *old).head.deadline_us = deadline_us;
+      return;
+    }
+    const bool keeps =
+        old != nullptr && (put.keep_expiry() || put.update() != wire::RangePut::NONE);
     const storage::RecordHead head{
         .mod_index = context_.index,
-        .deadline_us = put.ttl_us() == 0 ? 0 : context_.clock_us + put.ttl_us(),
-        .lease = put.keep_lease() ? old->second.head.lease : put.lease()};
-    keys_[put.key()] = {
-        context_.history.Counted(put.key(), head),
-        put.keep_value() ? old->second.value : std::make_shared<const std::string>(put.value())};
+        .owner = put.attach() ? context_.session : 0,
+        .deadline_us = keeps ? old->head.deadline_us : deadline_us,
+        .lease = old != nullptr && (keeps || put.keep_lease()) ? old->head.lease : put.lease()};
+    keys_[put.key()] = {context_.history.Counted(put.key(), head),
+                        std::make_shared<const std::string>(ValueAfter(put, old))};
   }
 
   void Delete(const wire::RangeDelete& remove, wire::RangeOperationResult& result) {
@@ -257,6 +335,7 @@ void ExecuteOnRanges(const wire::RangeTransaction& transaction, const WriteConte
   try {
     int parts = 0;
     if (!IsValidShape(transaction, 1, parts) ||
+        (!context.has_range_updates && UsesVersion13(transaction)) ||
         std::cmp_greater(parts, wire::kMaxRangeTransactionParts) ||
         transaction.ByteSizeLong() > wire::kMaxRangeTransactionBytes) {
       throw Refused{Outcome::kRejected};

@@ -20,6 +20,7 @@ constexpr std::uint32_t kGuardVersion = 9;
 constexpr std::uint32_t kOpeningVersion = 10;
 constexpr std::uint32_t kHistoryVersion = 11;
 constexpr std::uint32_t kBoundedWorkVersion = 12;
+constexpr std::uint32_t kRangeUpdatesVersion = 13;
 constexpr std::size_t kTokenBytes = 16;
 
 void Reject(Applied& answer, Outcome outcome, std::uint64_t have = 0) {
@@ -227,6 +228,7 @@ WriteContext StateModel::ContextOf(const wire::Command& command, raft::Index ind
           .has_ttls = feature_version_ >= kTtlVersion,
           .has_leases = feature_version_ >= kHistoryVersion,
           .has_bounded_work = feature_version_ >= kBoundedWorkVersion,
+          .has_range_updates = feature_version_ >= kRangeUpdatesVersion,
           .history = history_,
           .leases = leases_,
           .user = {command.user(), access_, keys_}};
@@ -244,7 +246,17 @@ void StateModel::ExecuteHistoryFeature(const wire::Command& command, Applied& an
   if (command.has_range_transaction()) {
     ExecuteOnRanges(command.range_transaction(), ContextOf(command, answer.index), keys_, answer);
   } else if (command.has_change_history()) {
-    history_.Change(command.change_history(), answer);
+    wire::ChangeHistory change = command.change_history();
+    if (feature_version_ >= kRangeUpdatesVersion && history_.status().enabled &&
+        history_.status().prefix.empty() && !change.enable().empty() &&
+        change.enable().size() <= wire::kMaxKeyBytes) {
+      change.set_enable("");
+      // Subtracting 1 makes 0, which means no limit, the highest value.
+      if (change.retention_us() - 1 < history_.status().retention_us - 1)
+        change.clear_retention_us();
+      if (change.max_bytes() - 1 < history_.status().max_bytes - 1) change.clear_max_bytes();
+    }
+    history_.Change(change, answer);
   } else if (command.has_compact_history()) {
     if (!access_.May(command.user(), /*write=*/true, PrefixRange(history_.status().prefix))) {
       return Reject(answer, Outcome::kDenied);

@@ -16,10 +16,12 @@ namespace {
 constexpr std::size_t kKeyBytes = 32;
 
 wire::Error LockedOutError(const std::string& user, const std::string& host) {
-  return MakeError(
+  wire::Error error = MakeError(
       wire::DENIED, wire::CAUSE_AUTHENTICATION_FAILED,
       fmt::format("{}: {} failed authentication attempts for user {} from {}. Retry in a minute",
                   kAuthenticationFailedText, GuessLimiter::kMaxGuesses, user, host));
+  error.set_because(wire::TOO_MANY);  // the password may be right
+  return error;
 }
 
 wire::Error WrongPasswordError(const std::string& user) {

@@ -51,6 +51,10 @@ Validation<wire::Error> ValidateTtl(std::uint64_t ttl_us) {
                   wire::kMinKeyTtlUs, wire::kMaxKeyTtlUs));
 }
 
+Validation<wire::Error> AttachWithoutSession() {
+  return Invalid("attach requires a session, because the key is deleted when that session ends");
+}
+
 // Checks the options that make a key expire. `write` is a Put or a CompareAndSet.
 template <typename Write>
 Validation<wire::Error> ValidateExpiry(const Write& write, bool has_session) {
@@ -59,7 +63,7 @@ Validation<wire::Error> ValidateExpiry(const Write& write, bool has_session) {
   }
   if (auto valid = ValidateTtl(write.ttl_us()); !valid) return valid;
   if (!write.attach() || has_session) return {};
-  return Invalid("attach requires a session, because the key is deleted when that session ends");
+  return AttachWithoutSession();
 }
 
 Validation<wire::Error> Validate(const wire::Put& put, bool has_session) {
@@ -76,6 +80,9 @@ Validation<wire::Error> Validate(const wire::CompareAndSet& set, bool has_sessio
           ValidateSize("expected value", set.expected_value().size(), wire::kMaxValueBytes);
       !valid) {
     return valid;
+  }
+  if (set.keep_ttl() && (set.ttl_us() != 0 || set.lease() != 0)) {
+    return Invalid("a compare-and-set cannot both keep the key's TTL and set a TTL or a lease");
   }
   return ValidateExpiry(set, has_session);
 }
@@ -360,6 +367,9 @@ Validation<wire::Error> ValidateOperation(const Command& command, std::size_t en
     case Command::kVerify:
       return Validate(command.verify());
     case Command::kRangeTransaction:
+      if (!command.has_session() && storage::CountAttachingPuts(command.range_transaction()) > 0) {
+        return AttachWithoutSession();
+      }
       return Validate(command.range_transaction());
     case Command::kChangeHistory:
       return Validate(command.change_history());

@@ -45,7 +45,9 @@ bool AddsData(const wire::Command& command, const storage::HistoryStatus& histor
   if (command.has_range_transaction()) {
     return !storage::AllParts(
         command.range_transaction(), [](const wire::RangeCompare&) { return true; },
-        [](const wire::RangeOperation& operation) { return !operation.has_put(); });
+        [](const wire::RangeOperation& operation) {
+          return !operation.has_put() || operation.put().update() == wire::RangePut::TOUCH;
+        });
   }
   const Operation* const operation = OperationOf(command);
   return operation != nullptr && operation->kind == Operation::Kind::kGrowingWrite;
@@ -56,6 +58,8 @@ std::uint64_t TransactionResponseBytes(const AnyTransaction& transaction) {
   const bool may_return_values = InEitherBranch(transaction, [](const auto& operation) {
     if constexpr (requires { operation.has_touch(); }) {
       if (operation.has_touch()) return false;
+    } else if (operation.put().update() == wire::RangePut::TOUCH) {
+      return operation.put().return_previous();
     }
     return !operation.has_delete_() || operation.delete_().return_previous();
   });

@@ -82,7 +82,7 @@ bool KnowsCompareAndSet(std::string_view encoded) {
   return HasOnly(encoded, {Bytes(M::kKeyFieldNumber), Bytes(M::kValueFieldNumber),
                            Varint(M::kModIndexFieldNumber), Bytes(M::kExpectedValueFieldNumber),
                            Varint(M::kAttachFieldNumber), Varint(M::kTtlUsFieldNumber),
-                           Varint(M::kLeaseFieldNumber)});
+                           Varint(M::kLeaseFieldNumber), Varint(M::kKeepTtlFieldNumber)});
 }
 
 bool KnowsIncrement(std::string_view encoded) {
@@ -201,7 +201,8 @@ bool KnowsRangeCompare(std::string_view encoded) {
                            Varint(M::kRelationFieldNumber), Varint(M::kModIndexFieldNumber),
                            Varint(M::kCreateIndexFieldNumber), Varint(M::kVersionFieldNumber),
                            Varint(M::kLeaseFieldNumber), Bytes(M::kValueFieldNumber),
-                           Varint(M::kCountFieldNumber), Varint(M::kUnchangedSinceFieldNumber)});
+                           Varint(M::kCountFieldNumber), Varint(M::kUnchangedSinceFieldNumber),
+                           Varint(M::kNumberFieldNumber), Varint(M::kOrAbsentFieldNumber)});
 }
 
 bool KnowsRangePut(std::string_view encoded) {
@@ -209,7 +210,9 @@ bool KnowsRangePut(std::string_view encoded) {
   return HasOnly(encoded, {Bytes(M::kKeyFieldNumber), Bytes(M::kValueFieldNumber),
                            Varint(M::kReturnPreviousFieldNumber), Varint(M::kLeaseFieldNumber),
                            Varint(M::kTtlUsFieldNumber), Varint(M::kKeepValueFieldNumber),
-                           Varint(M::kKeepLeaseFieldNumber)});
+                           Varint(M::kKeepLeaseFieldNumber), Varint(M::kKeepExpiryFieldNumber),
+                           Varint(M::kAttachFieldNumber), Varint(M::kUpdateFieldNumber),
+                           Varint(M::kByFieldNumber)});
 }
 
 bool KnowsRangeDelete(std::string_view encoded) {

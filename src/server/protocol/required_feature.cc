@@ -4,6 +4,7 @@
 
 #include "raft/types.h"
 #include "src/server/protocol/command_traits.h"
+#include "storage/state/ranges/range_shape.h"
 
 namespace quorate::server {
 namespace {
@@ -25,6 +26,10 @@ bool HasInclusiveComparison(const Command& command) {
 // The checks are in descending order of their versions.
 RequiredFeature FeatureOfFields(const Command& command) {
   namespace feature = raft::feature;
+  if (storage::NeedsRangeUpdates(command.range_transaction())) {
+    return {feature::kRangeUpdates, "an operation or a comparison of this range transaction"};
+  }
+  if (command.compare_and_set().keep_ttl()) return {feature::kRangeUpdates, "keeping a TTL"};
   if (AttachesLease(command)) return {feature::kHistory, "a lease"};
   if (command.has_opening() || !command.close_session().token().empty()) {
     return {feature::kOpeningWrites, "an opening token"};

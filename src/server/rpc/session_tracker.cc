@@ -6,11 +6,15 @@
 #include "client/common/fnv.h"
 #include "client/proto/limits.h"
 #include "client/proto/wire.pb.h"
+#include "storage/state/ranges/range_shape.h"
 
 namespace quorate::server {
 namespace {
 
 std::uint64_t CountAttachingPuts(const wire::Command& command) {
+  if (command.has_range_transaction()) {
+    return storage::CountAttachingPuts(command.range_transaction());
+  }
   if (!command.has_transaction()) {
     return command.put().attach() || command.compare_and_set().attach() ? 1 : 0;
   }

@@ -197,10 +197,15 @@ void WorkBound::AddRangeOperation(const wire::RangeOperation& operation, RangePa
     const Records record = One(put.key());
     ++parts.count;
     parts.visited.Add(record, Visit());
-    if (put.keep_value()) parts.kept.Add(record, Visit());
+    const wire::RangePut::Update update = put.update();
+    if (put.keep_value() || update == wire::RangePut::APPEND || update == wire::RangePut::TOUCH) {
+      parts.kept.Add(record, Visit());
+    }
+    // A later delete may visit both the stored record and the staged one.
+    if (storage::IsUpdate(put)) parts.visited.Add(record, Visit());
     if (facts_.history.Covers(put.key())) parts.replaced.Add(record, Visit());
     if (put.lease() != 0) FindLeases(1);
-    WriteNames(record, 4);
+    WriteNames(record, storage::IsUpdate(put) || put.keep_expiry() || put.attach() ? 5 : 4);
     work_.Write(0, put.value().size());
   } else if (operation.has_delete_()) {
     const wire::KeyRange& range = operation.delete_().range();

@@ -176,8 +176,9 @@ bool AccessPolicy::AllowsRangeTransaction(std::string_view user,
   const auto allows_operation = [&](const wire::RangeOperation& operation) {
     if (operation.has_put()) {
       const wire::RangePut& put = operation.put();
+      const bool reads = put.return_previous() || put.update() == wire::RangePut::INCREMENT;
       return Allows(user, Permission::kWrite, put.key()) &&
-             (!put.return_previous() || Allows(user, Permission::kRead, put.key()));
+             (!reads || Allows(user, Permission::kRead, put.key()));
     }
     if (operation.has_delete_()) {
       const wire::RangeDelete& deletion = operation.delete_();

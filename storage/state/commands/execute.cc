@@ -134,7 +134,8 @@ Status ExecuteWrite(const wire::Command& command, const MutationContext& context
   if (IsBlind(command, context)) {
     if (context.has_leases) QUORATE_RETURN_IF_ERROR(context.DetachFromLease(command.put().key()));
     context.keys.Put(command.put().key(), {.mod_index = applied.index}, command.put().value());
-    applied.found = true;
+    applied.found =
+        !context.features.Has(raft::feature::kRangeUpdates) || !context.keys.PutCreatedKey();
     return {};
   }
   return ExecuteWithResult(
@@ -212,6 +213,23 @@ void ExecuteAccessChange(const wire::Command& command, KeySpace& rows, const Bes
   beside.sessions.EndSessionsOf({removed.begin(), removed.end()}, beside.features, rows);
 }
 
+// While all keys have history, a request for a prefix is already met. It may raise the limits, but
+// must not discard the versions of other keys.
+void ExecuteHistoryChange(wire::ChangeHistory change, const MutationContext& context,
+                          History& history, Applied& applied) {
+  const bool covers_all = history.status().enabled && history.status().prefix.empty();
+  if (covers_all && !change.enable().empty() && change.enable().size() <= wire::kMaxKeyBytes &&
+      context.features.Has(raft::feature::kRangeUpdates)) {
+    const auto lowers = [](std::uint64_t limit, std::uint64_t current) {
+      return limit != 0 && (current == 0 || limit < current);
+    };
+    change.set_enable("");
+    if (lowers(change.retention_us(), history.status().retention_us)) change.clear_retention_us();
+    if (lowers(change.max_bytes(), history.status().max_bytes)) change.clear_max_bytes();
+  }
+  history.Change(change, context.keys, applied);
+}
+
 Status Dispatch(const wire::Command& command, const MutationContext& context, const Beside& beside,
                 const AccessPolicy* access, Applied& applied) {
   switch (command.operation_case()) {
@@ -242,7 +260,7 @@ Status Dispatch(const wire::Command& command, const MutationContext& context, co
       ExecuteAccessChange(command, context.keys, beside, applied);
       return {};
     case wire::Command::kChangeHistory:
-      beside.history.Change(command.change_history(), context.keys, applied);
+      ExecuteHistoryChange(command.change_history(), context, beside.history, applied);
       return {};
     case wire::Command::kCompactHistory:
       beside.history.Compact(command.compact_history(), context.keys, applied);

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "client/proto/limits.h"
+#include "storage/state/commands/range_put.h"
 #include "storage/state/ranges/gap_skipping_state.h"
 #include "storage/state/ranges/range_compare.h"
 #include "storage/state/ranges/range_reader.h"
@@ -42,6 +43,7 @@ class RangeExecution {
   Checked<> Run(const wire::RangePut& put, wire::RangeOperationResult& result);
   Checked<> Run(const wire::RangeDelete& deletion, wire::RangeOperationResult& result);
   Checked<> Run(const wire::RangeRead& read, wire::RangeOperationResult& result);
+  Checked<> Change(const wire::RangePut& put, StagedWrite& key, wire::RangeOperationResult& result);
   Checked<> Select(const wire::RangeRead& read, RangeSelector& selector) const;
   Checked<> AddItem(std::string key, Record record, wire::RangeOperationResult& result);
 
@@ -50,15 +52,21 @@ class RangeExecution {
   const GapSkippingState state_;
   const RangeReader reader_;
   StagedWrites staged_;
+  bool has_updates_ = false;    // only from then on can a write meet a key that was put before
   std::size_t item_bytes_ = 0;  // a lower bound on the size of the encoded result
 };
 
+// As in a plain transaction, a value that is not a number is an error even after a false
+// comparison.
 Checked<bool> RangeExecution::AllHold(const wire::RangeTransaction& transaction) const {
+  bool all = true;
   for (const wire::RangeCompare& compare : transaction.compare()) {
+    if (!all && !compare.has_number()) continue;
     Checked<bool> holds = Evaluate(compare, reader_);
-    if (!holds || !*holds) return holds;
+    if (!holds) return holds;
+    all = all && *holds;
   }
-  return true;
+  return all;
 }
 
 Checked<> RangeExecution::Run(const wire::RangeTransaction& transaction,
@@ -81,39 +89,49 @@ Checked<> RangeExecution::Run(const wire::RangeOperation& operation,
 }
 
 Checked<> RangeExecution::Run(const wire::RangePut& put, wire::RangeOperationResult& result) {
+  has_updates_ = has_updates_ || IsUpdate(put);
+  if (StagedWrite* const staged = has_updates_ ? staged_.Find(put.key()) : nullptr) {
+    context_.visits.Spend(put.key().size() + staged->value().size());
+    QUORATE_RETURN_IF_ERROR(context_.visits.Check());
+    return Change(put, *staged, result);
+  }
   Checked<std::optional<Record>> found = reader_.Get(put.key());
   if (!found) return Forward(found);
-  std::optional<Record>& previous = *found;
-  if (!previous && (put.keep_value() || put.keep_lease())) return Refuse(Outcome::kKeyNotFound);
-  QUORATE_RETURN_IF_ERROR(context_.leases.CheckAttach(put.lease(), put.key()));
-  const RecordHead head{.mod_index = context_.index,
-                        .deadline_us = context_.DeadlineFor(put.ttl_us()),
-                        .lease = previous && put.keep_lease() ? previous->lease : put.lease()};
-  result.set_count(previous ? 1 : 0);
-  if (previous && put.return_previous()) {
-    QUORATE_RETURN_IF_ERROR(AddItem(put.key(), *previous, result));
-  }
-  StagedWrite write;
-  write.head = NextVersion(head, previous && history_.Covers(put.key()) ? &*previous : nullptr);
-  write.previous = std::move(previous);
-  if (!put.keep_value()) write.new_value = put.value();
-  staged_.Add(put.key(), std::move(write));
+  StagedWrite write{.previous = *std::move(found)};
+  write.head = write.previous;
+  QUORATE_RETURN_IF_ERROR(Change(put, write, result));
+  if (write.head) staged_.Add(put.key(), std::move(write));
   return {};
+}
+
+Checked<> RangeExecution::Change(const wire::RangePut& put, StagedWrite& key,
+                                 wire::RangeOperationResult& result) {
+  result.set_count(key.head ? 1 : 0);
+  std::optional<Record> replaced;
+  if (key.head && put.return_previous()) replaced = Record{*key.head, std::string(key.value())};
+  QUORATE_RETURN_IF_ERROR(StageRangePut(put, context_, key, result));
+  return replaced ? AddItem(put.key(), *std::move(replaced), result) : Checked<>();
 }
 
 Checked<> RangeExecution::Run(const wire::RangeDelete& deletion,
                               wire::RangeOperationResult& result) {
   Checked<> added;
   const auto stage = [&](std::string_view key, const RecordHead& head, std::string_view value) {
+    if (!added) return false;
+    StagedWrite* const staged = has_updates_ ? staged_.Find(key) : nullptr;
     // An earlier delete may have covered the key too.
-    if (!staged_.Add(key, {.previous = Record{head, std::string(value)}})) return true;
+    if (staged == nullptr && !staged_.Add(key, {.previous = Record{head, std::string(value)}})) {
+      return true;
+    }
     result.set_count(result.count() + 1);
     if (deletion.return_previous()) {
       added = AddItem(std::string(key), {head, std::string(value)}, result);
     }
+    if (staged != nullptr) staged->head.reset();
     return added.has_value();
   };
-  QUORATE_RETURN_IF_ERROR(reader_.ForEach(deletion.range(), stage));
+  QUORATE_RETURN_IF_ERROR(has_updates_ ? staged_.ForEach(reader_, deletion.range(), stage)
+                                       : reader_.ForEach(deletion.range(), stage));
   return added;
 }
 
@@ -180,6 +198,9 @@ Checked<> ExecuteRangeTransaction(const wire::RangeTransaction& transaction,
                                   const MutationContext& context, const HistoryStatus& history,
                                   wire::RangeTransactionResult& result) {
   if (!ValidateShape(transaction)) return Refuse(Outcome::kRejected);
+  if (!context.features.Has(raft::feature::kRangeUpdates) && NeedsRangeUpdates(transaction)) {
+    return Refuse(Outcome::kRejected);
+  }
   RangeExecution execution(context, history);
   QUORATE_RETURN_IF_ERROR(execution.Run(transaction, result));
   QUORATE_RETURN_IF_ERROR(CheckResultSize(result.ByteSizeLong()));

@@ -1,12 +1,12 @@
 #include "storage/state/commands/execute_value.h"
 
-#include <charconv>
 #include <optional>
 #include <string_view>
 #include <type_traits>
 #include <utility>
 
 #include "client/proto/limits.h"
+#include "client/proto/stored_number.h"
 #include "raft/injected_bugs.h"
 #include "storage/state/commands/sessions.h"
 
@@ -110,7 +110,11 @@ Result<OperationOutcome> Execute(const wire::CompareAndSet& command,
     return ToOperationOutcome(usable);
   }
   RemoveIndexRows(command.key(), *current, context);
-  context.Write(command.key(), HeadOf(command, context), command.value());
+  RecordHead head = HeadOf(command, context);
+  if (command.keep_ttl() && context.features.Has(raft::feature::kRangeUpdates)) {
+    head.deadline_us = *current ? (*current)->deadline_us : 0;
+  }
+  context.Write(command.key(), head, command.value());
   return OperationOutcome{.found = current->has_value()};
 }
 
@@ -202,12 +206,7 @@ Result<OperationOutcome> ToOperationOutcome(const Checked<>& step) {
 }
 
 std::optional<std::int64_t> NumericValue(const std::optional<Record>& record) {
-  if (!record) return 0;
-  std::int64_t number = 0;
-  const char* const last = record->value.data() + record->value.size();
-  const auto [end, error] = std::from_chars(record->value.data(), last, number);
-  if (error != std::errc() || end != last) return std::nullopt;
-  return number;
+  return record ? wire::ParseStoredNumber(record->value) : 0;
 }
 
 std::optional<Result<OperationOutcome>> ExecuteValue(const wire::Command& command,

@@ -6,6 +6,7 @@
 #include <string_view>
 #include <utility>
 
+#include "client/proto/stored_number.h"
 #include "raft/injected_bugs.h"
 #include "storage/state/ranges/range_shape.h"
 
@@ -30,11 +31,24 @@ bool HoldsForRecord(const wire::RangeCompare& compare, const RecordHead& head,
 }
 
 Checked<bool> HoldsForEachRecord(const wire::RangeCompare& compare, const RangeReader& reader) {
-  bool holds =
-      compare.target_case() != wire::RangeCompare::kValue && HoldsForRecord(compare, {}, {});
+  bool holds = compare.has_value() ? compare.or_absent() : HoldsForRecord(compare, {}, {});
   const auto test = [&](std::string_view /*key*/, const RecordHead& head, std::string_view value) {
     holds = HoldsForRecord(compare, head, value);
     return holds;
+  };
+  QUORATE_RETURN_IF_ERROR(reader.ForEach(compare.range(), test));
+  return holds;
+}
+
+Checked<bool> HoldsForEachNumber(const wire::RangeCompare& compare, const RangeReader& reader) {
+  Checked<bool> holds = Related<std::int64_t>(0, compare.relation(), compare.number());
+  const auto test = [&](std::string_view /*key*/, const RecordHead& head, std::string_view value) {
+    if (const auto number = wire::ParseStoredNumber(value)) {
+      holds = Related<std::int64_t>(*number, compare.relation(), compare.number());
+    } else {
+      holds = Checked<bool>(Refuse(Outcome::kNotANumber, head.mod_index));
+    }
+    return holds.value_or(false);
   };
   QUORATE_RETURN_IF_ERROR(reader.ForEach(compare.range(), test));
   return holds;
@@ -112,6 +126,8 @@ Checked<bool> Evaluate(const wire::RangeCompare& compare, const RangeReader& rea
   switch (compare.target_case()) {
     case wire::RangeCompare::kCount:
       return HoldsForCount(compare, reader);
+    case wire::RangeCompare::kNumber:
+      return HoldsForEachNumber(compare, reader);
     case wire::RangeCompare::kUnchangedSince:
       return ChangeSearch(compare, reader).IsUnchanged();
     default:

@@ -55,14 +55,44 @@ ShapeCheck ValidatePart(const wire::RangeCompare& compare) {
   return ValidatePart(compare.range());
 }
 
+ShapeCheck ValidateUpdate(const wire::RangePut& put) {
+  const wire::RangePut::Update update = put.update();
+  if (!wire::RangePut::Update_IsValid(update)) {
+    return Misshapen("unknown update " + std::to_string(update), wire::UNSUPPORTED);
+  }
+  if (put.by() != 0 && update != wire::RangePut::INCREMENT) {
+    return Misshapen("only an increment takes `by`");
+  }
+  if (update == wire::RangePut::NONE) return {};
+  if (!put.value().empty() && update != wire::RangePut::APPEND) {
+    return Misshapen("an increment or a touch takes no value");
+  }
+  if (put.ttl_us() != 0 && update != wire::RangePut::TOUCH) {
+    return Misshapen("an increment or an append keeps the key's TTL: add a touch to change it");
+  }
+  if (put.lease() != 0 || put.attach() || put.keep_value() || put.keep_lease() ||
+      put.keep_expiry()) {
+    return Misshapen("the only option of an increment, an append or a touch is return_previous");
+  }
+  return {};
+}
+
 ShapeCheck ValidatePart(const wire::RangePut& put) {
+  if (ShapeCheck valid = ValidateUpdate(put); !valid) return valid;
+  const bool sets_lease = put.lease() != 0 || put.keep_lease();
+  if (put.keep_expiry() && (sets_lease || put.ttl_us() != 0 || put.attach())) {
+    return Misshapen("a put cannot both keep the key's expiry and set a TTL, a lease or a session");
+  }
+  if (put.attach() && sets_lease) {
+    return Misshapen("a put cannot attach a key to both a session and a lease");
+  }
   if (put.keep_value() && !put.value().empty()) {
     return Misshapen("a put cannot both keep the current value and have a new one");
   }
   if (put.keep_lease() && put.lease() != 0) {
     return Misshapen("a put cannot both keep the current lease and have a new one");
   }
-  if (put.ttl_us() != 0 && (put.lease() != 0 || put.keep_lease())) {
+  if (put.ttl_us() != 0 && sets_lease) {
     return Misshapen("a put cannot have both a lease and a TTL");
   }
   if (put.ttl_us() != 0 &&
@@ -145,7 +175,7 @@ ShapeCheck ValidateRangeOperation(const wire::RangeOperation& operation,
                                   std::vector<WriteTarget>& writes) {
   switch (operation.operation_case()) {
     case wire::RangeOperation::kPut:
-      writes.push_back({operation.put().key()});
+      if (!IsUpdate(operation.put())) writes.push_back({operation.put().key()});
       return ValidatePart(operation.put());
     case wire::RangeOperation::kDelete:
       writes.push_back({operation.delete_().range().first(), &operation.delete_().range()});
@@ -190,6 +220,29 @@ ShapeCheck ValidateNested(const wire::RangeTransaction& transaction,
 bool Contains(const wire::KeyRange& range, std::string_view key) {
   if (!range.has_last()) return key == range.first();
   return key >= range.first() && (range.last().empty() || key < range.last());
+}
+
+bool NeedsRangeUpdates(const wire::RangeTransaction& transaction) {
+  return !AllParts(
+      transaction,
+      [](const wire::RangeCompare& compare) {
+        return !compare.has_number() && !compare.or_absent();
+      },
+      [](const wire::RangeOperation& operation) {
+        const wire::RangePut& put = operation.put();
+        return !IsUpdate(put) && !put.keep_expiry() && !put.attach();
+      });
+}
+
+std::size_t CountAttachingPuts(const wire::RangeTransaction& transaction) {
+  std::size_t count = 0;
+  AllParts(
+      transaction, [](const wire::RangeCompare&) { return true; },
+      [&count](const wire::RangeOperation& operation) {
+        if (operation.put().attach()) ++count;
+        return true;
+      });
+  return count;
 }
 
 Validation<ShapeError> ValidateShape(const wire::RangeTransaction& transaction) {

@@ -12,6 +12,7 @@
 // commands/execute_range_transaction.h combines them. The functions in this file are thread-safe.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -23,6 +24,15 @@ namespace quorate::storage {
 
 bool Contains(const wire::KeyRange& range, std::string_view key);
 
+// True for an increment, an append or a touch.
+inline bool IsUpdate(const wire::RangePut& put) {
+  return put.update() != wire::RangePut::NONE;
+}
+// Whether any part needs raft::feature::kRangeUpdates.
+bool NeedsRangeUpdates(const wire::RangeTransaction& transaction);
+// The puts of all branches that attach their key to the session.
+std::size_t CountAttachingPuts(const wire::RangeTransaction& transaction);
+
 struct ShapeError {
   wire::Code code = wire::INVALID;  // INVALID, TOO_LARGE or UNSUPPORTED
   std::string message;              // contains no keys or values
@@ -31,7 +41,7 @@ struct ShapeError {
   wire::Cause cause = wire::CAUSE_NONE;
 };
 
-// Checks sizes, nesting, options, and that no path through the branches writes a key twice. The
+// Checks sizes, nesting, options, and that no path through the branches puts a key twice. The
 // leader calls it before the log and every node calls it again, so its rules can never change. It
 // does not look for unknown fields.
 Validation<ShapeError> ValidateShape(const wire::RangeTransaction& transaction);

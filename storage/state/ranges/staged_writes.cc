@@ -15,6 +15,7 @@ bool StagedWrites::Add(std::string_view key, StagedWrite write) {
 }
 
 // A staged deletion hides a record that the reader has counted, so only puts are counted here.
+// A key that the transaction has created and deleted again hides none.
 Checked<> StagedWrites::ForEach(
     const RangeReader& reader, const wire::KeyRange& range,
     const std::function<void(std::string_view, const RecordHead&, std::string_view)>& visit) const {
@@ -22,6 +23,7 @@ Checked<> StagedWrites::ForEach(
   const auto visit_next = [&] {
     const auto& [key, write] = *next++;
     const std::optional<RecordHead>& head = write.head;
+    if (!head && !write.previous) reader.budget().Spend(key.size());
     if (head && reader.budget().Spend(key.size() + write.value().size())) {
       visit(key, *head, write.value());
     }

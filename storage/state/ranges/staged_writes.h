@@ -3,6 +3,7 @@
 
 #include <functional>
 #include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -18,19 +19,29 @@ struct StagedWrite {
   std::optional<Record> previous{};
   std::optional<RecordHead> head{};             // nullopt for a deletion
   std::optional<std::string_view> new_value{};  // nullopt keeps the previous value
+  std::unique_ptr<std::string> computed{};      // holds `new_value`, if the command does not
 
+  void SetValue(std::string value) {
+    computed = std::make_unique<std::string>(std::move(value));
+    new_value = *computed;
+  }
   std::string_view value() const {
     return new_value.value_or(previous ? previous->value : std::string_view());
   }
 };
 
-// A key has at most one write, because ValidateShape() allows only deletes to overlap.
+// A key has at most one write, which combines all operations on it.
 class StagedWrites {
  public:
   using Map = std::map<std::string, StagedWrite, std::less<>>;
 
   // Returns false, and changes nothing, if the key already has a write.
   bool Add(std::string_view key, StagedWrite write);
+  // Returns null if the key has no write.
+  StagedWrite* Find(std::string_view key) {
+    const auto found = writes_.find(key);
+    return found == writes_.end() ? nullptr : &found->second;
+  }
 
   // Visits all records of the range in key order, as they will be after the writes.
   Checked<> ForEach(const RangeReader& reader, const wire::KeyRange& range,

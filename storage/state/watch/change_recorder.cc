@@ -36,6 +36,7 @@ Result<std::optional<Record>> ChangeRecorder::Get(std::string_view key) const {
 }
 
 void ChangeRecorder::Put(std::string_view key, const RecordHead& head, std::string_view value) {
+  created_key_ = false;
   // A record with an older mod_index only got a new TTL, which is no change.
   if (head.mod_index != index_) return keys_.Put(key, head, value);
   if (history_.Covers(key)) return PutCovered(key, head, value);
@@ -47,6 +48,7 @@ void ChangeRecorder::PutCovered(std::string_view key, const RecordHead& head,
                                 std::string_view value) {
   const std::optional<Record> replaced = ReadReplaced(key);
   const RecordHead* const previous = replaced ? &*replaced : nullptr;
+  created_key_ = previous == nullptr;
   const RecordHead counted = NextVersion(head, previous);
   KeyChange change{index_, key, value, std::nullopt, WatchedMeta(&counted), WatchedMeta(previous)};
   if (replaced) change.previous = replaced->value;

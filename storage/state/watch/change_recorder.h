@@ -46,6 +46,7 @@ class ChangeRecorder final : public KeySpace {
   void Put(std::string_view key, const RecordHead& head, std::string_view value) override;
   void Delete(std::string_view key) override;
   void DeleteRecord(std::string_view key, const RecordHead& head, std::string_view value) override;
+  bool PutCreatedKey() const override { return created_key_; }
   bool StepIsFull() const override;
   Work work() const override { return keys_.work(); }
   void PutRow(std::string_view name, std::string_view value) override { keys_.PutRow(name, value); }
@@ -63,6 +64,7 @@ class ChangeRecorder final : public KeySpace {
   ChangeLog& log_;
   History& history_;
   raft::Index index_ = 0;
+  bool created_key_ = false;
   Status status_;
   // The encoded records that the current entry has read. An absent key has an empty one.
   mutable ScratchMap<std::pmr::string> known_;
