@@ -322,12 +322,12 @@ Result<NodeStatus> Client::Status(std::string_view endpoint, const CallOptions& 
   return Wait<NodeStatus>(*loop_, core_, MakeStatus(endpoint, o));
 }
 
-Result<std::string> Client::Observe(std::string_view endpoint, std::string_view document,
+Result<std::string> Client::ReadDiagnostics(std::string_view endpoint, std::string_view document,
                                     const CallOptions& o) {
   return Wait<std::string>(*loop_, core_, MakeObserve(endpoint, document, o));
 }
 
-Result<SnapshotTaken> Client::Snapshot(const CallOptions& o) {
+Result<SnapshotTaken> Client::TakeStorageSnapshot(const CallOptions& o) {
   return Wait<SnapshotTaken>(*loop_, core_, MakeSnapshot(o));
 }
 

@@ -47,7 +47,7 @@ Result<LeaseReply> Client::GrantLease(std::chrono::milliseconds ttl, const Write
   return Wait<LeaseReply>(*loop_, core_, MakeGrantLease(ttl, o));
 }
 
-Result<LeaseReply> Client::KeepLease(std::uint64_t id, const WriteOptions& o) {
+Result<LeaseReply> Client::RenewLease(std::uint64_t id, const WriteOptions& o) {
   return Wait<LeaseReply>(*loop_, core_, MakeKeepLease(id, o));
 }
 

@@ -92,6 +92,8 @@ struct ReadProgress {
   std::string_view level_name;             // of the level that was asked for, for observers
   std::optional<bool> session_guarantees;  // absent: as in Options
   Token seen;  // by this client when the call started; empty without session guarantees
+  bool implicit_token = false;  // the level's token is `seen` alone
+  bool checks_restore = false;  // see RestoreRecovery
   BootTime invoked;
   std::unique_ptr<SlaProgress> sla;          // null: no SLA
   std::shared_ptr<Explanation> explanation;  // null: not asked for
@@ -163,8 +165,9 @@ struct Call {
   std::shared_ptr<Cancellation::State> slot;  // from the handler's Asio cancellation slot
   std::unique_ptr<Error> invalid;             // if set, the call fails without being sent
   AnyHandler handler;
-  // Not empty: the feature that keeps this call from nodes below wire::kHistoryVersion.
-  std::string_view history_feature;
+  // Not empty: the feature that keeps this call from nodes below `feature_version`.
+  std::string_view feature;
+  std::uint32_t feature_version = wire::kHistoryVersion;
 
   // Progress.
   CallTimes times;
@@ -198,7 +201,7 @@ struct Call {
            operation.type == wire::FrameType::kLeases;
   }
   // Older nodes would ignore as_of, or a put's lease, without an error.
-  bool needs_history_version() const { return read.level.as_of || !history_feature.empty(); }
+  bool needs_feature() const { return read.level.as_of || !feature.empty(); }
   RetryFacts::Kind kind() const {
     if (is_write()) return RetryFacts::Kind::kWrite;
     if (is_read()) return RetryFacts::Kind::kRead;

@@ -56,6 +56,15 @@ void CallReporter::OnCallEnded(const Call& call, std::uint64_t node, const Error
   }
 }
 
+void CallReporter::OnRestore(const Error& error) const {
+  Log(Severity::kWarning, ToString(error));
+  try {
+    if (options_.observer.on_restore) options_.observer.on_restore();
+  } catch (...) {
+    ReportException("Observer::on_restore");
+  }
+}
+
 void CallReporter::Log(Severity severity, std::string_view text) const {
   if (!options_.observer.on_log) return;
   try {

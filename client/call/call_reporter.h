@@ -22,6 +22,7 @@ class CallReporter {
   void OnCallStarted(Call& call) const;
   // `node` answered or was tried last (0: none). `error` is null on success.
   void OnCallEnded(const Call& call, std::uint64_t node, const Error* error) const;
+  void OnRestore(const Error& error) const;
   void Log(Severity severity, std::string_view text) const;
   // Call this from a catch block. Logs that `callback` threw, to stderr if there is no on_log.
   void ReportException(std::string_view callback) const;

@@ -60,6 +60,7 @@ Session SessionState::Handle(std::shared_ptr<SessionState> state,
 void GuardWrites(SessionState& session, std::string key) {
   session.guard_key = std::move(key);
   session.guarded = true;
+  session.waits_for_lock = false;
 }
 
 void MarkLost(const std::shared_ptr<SessionState>& session, std::string reason) {
@@ -203,6 +204,7 @@ void SessionKeeper::OnTimer() {
   for (const auto& session : std::vector(sessions_)) {
     if (PastSafety(*session)) {
       Lost(*session);
+      give_up_(session);
     } else if (NextKeep(*session) <= now) {
       session->keeping = true;
       keep_(session);

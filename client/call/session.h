@@ -52,15 +52,20 @@ struct SessionState {
   std::atomic<bool> guarded{false};
   std::atomic<bool> rewrites_guard_key{false};  // the holder has given its lock key a new value
 
+  // The session holds a place in a lock's queue. If it is lost, its successor takes over that place
+  // before it is closed.
+  std::atomic<bool> waits_for_lock{false};
+
   // Set if a copy of the opening write may still be executed. Closing the session cancels it.
   std::string opening_token;
 
   bool notify = true;            // on_lost has not been called, and the owner still wants it
   int closing = 0;               // outstanding calls that close the session
-  bool close_when_idle = false;  // it has lost its lock, and is closed after its last write
+  bool close_when_idle = false;  // it is lost, and is closed after its last write
   std::string lost_reason;       // see MarkLost(); empty if it ended for another reason
 
   bool ended = false;     // closed, or a node said that it has expired
+  bool given_up = false;  // the client takes no more writes in it, and closes it
   bool keeping = false;   // a KeepSession is under way
   BootTime keep_again{};  // not before, if the last one failed
 
@@ -106,10 +111,12 @@ SessionRef RefFor(const SessionState& session, const Call& call);
 // Keeps the sessions of a client alive, and says when one is lost. Belongs to the client's loop.
 class SessionKeeper {
  public:
-  // `keep` sends a KeepSession for the session.
-  SessionKeeper(boost::asio::io_context& loop,
-                std::function<void(const std::shared_ptr<SessionState>&)> keep)
-      : timer_(loop), keep_(std::move(keep)) {}
+  using Action = std::function<void(const std::shared_ptr<SessionState>&)>;
+
+  // `keep` sends a KeepSession for the session. `give_up` is called once a session is lost because
+  // no keep-alive was answered in time.
+  SessionKeeper(boost::asio::io_context& loop, Action keep, Action give_up)
+      : timer_(loop), keep_(std::move(keep)), give_up_(std::move(give_up)) {}
 
   // `guard` keeps this object alive: while it is gone, nothing is called.
   void Add(std::shared_ptr<SessionState> session, BootTime asked_at, std::weak_ptr<void> guard);
@@ -133,7 +140,8 @@ class SessionKeeper {
   static BootTime NextKeep(const SessionState& session);
 
   boost::asio::steady_timer timer_;
-  std::function<void(const std::shared_ptr<SessionState>&)> keep_;
+  Action keep_;
+  Action give_up_;
   std::weak_ptr<void> guard_;
   std::vector<std::shared_ptr<SessionState>> sessions_;
   BootTime armed_for_ = BootTime::max();

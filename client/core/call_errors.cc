@@ -16,17 +16,27 @@ std::string DescribeUnknownOutcome(const Call& call) {
   return call.is_write() ? "the write may have been applied" : "the change may have been made";
 }
 
+// Another cluster's nodes will not become this one's.
+Error TroubleError(const Breakage& trouble, std::string detail) {
+  const bool final = trouble.code == ErrorCode::kWrongCluster;
+  Error error = MakeError(trouble.code, final ? ErrorClass::kFinal : ErrorClass::kNotExecuted,
+                          std::move(detail));
+  error.cause = trouble.cause;
+  error.because = trouble.because;
+  return error;
+}
+
 Error NoUsableNodeError(const NodeTable& nodes) {
   const Breakage& worst = nodes.WorstTrouble();
   const std::string prefix =
       worst.code == ErrorCode::kCannotConnect ? "cannot connect: " : "no usable node: ";
-  return TroubleError(worst.code, worst.cause, prefix + nodes.Troubles());
+  return TroubleError(worst, prefix + nodes.Troubles());
 }
 
 Error NoAnswerError(const Call& call, const NodeTable& nodes) {
   if (call.route.refusal) return *call.route.refusal;
   const Breakage& worst = nodes.WorstTrouble();
-  return TroubleError(worst.code, worst.cause, "no node answered: " + nodes.Troubles());
+  return TroubleError(worst, "no node answered: " + nodes.Troubles());
 }
 
 Error SlaStepTimeoutError(const Call& call) {
@@ -51,7 +61,9 @@ Error DeadlineError(const Call& call, const NodeTable& nodes,
                          " answered: " + DescribeUnknownOutcome(call) +
                          ", or may still take effect");
   }
-  if (nodes.AllRefuse()) {
+  // A silent node must not hide that the others reject the password.
+  const bool denied = !nodes.AnyReady() && nodes.WorstCode() == ErrorCode::kDenied;
+  if (nodes.AllRefuse() || denied) {
     Error error = NoUsableNodeError(nodes);
     error.detail += "; " + passed;
     return error;
@@ -77,11 +89,12 @@ Error DeadlineError(const Call& call, const NodeTable& nodes,
 }
 
 Error NodeTooOldError(const Node& node, const Call& call) {
-  const std::string_view feature = call.read.level.as_of ? "as-of reads" : call.history_feature;
+  const std::string_view feature = call.read.level.as_of ? "as-of reads" : call.feature;
+  const char* release = call.feature_version == wire::kHistoryVersion ? "0.5.0" : "0.8.0";
   return MakeError(ErrorCode::kUnsupported, ErrorClass::kFinal,
                    Name(node) + " (" + node.address + ") runs a release that does not support " +
-                       std::string(feature) + ": upgrade all members to 0.5.0 or later",
-                   node.feature_version, wire::kHistoryVersion);
+                       std::string(feature) + ": upgrade all members to " + release + " or later",
+                   node.feature_version, call.feature_version);
 }
 
 // The client has validated the arguments, so a write that the node finds invalid is unknown to it.

@@ -12,6 +12,9 @@ namespace quorate::internal {
 // The warning for an unanswered call that may have had an effect.
 std::string DescribeUnknownOutcome(const Call& call);
 
+// The error of a call that was not sent because of `trouble`.
+Error TroubleError(const Breakage& trouble, std::string detail);
+
 // No node can be dialled.
 Error NoUsableNodeError(const NodeTable& nodes);
 

@@ -12,13 +12,6 @@ using std::chrono::microseconds;
 
 namespace {
 
-Token TokenOf(const Certificate& certificate, std::uint64_t cluster_id) {
-  return {.cluster_id = cluster_id,
-          .incarnation = certificate.incarnation,
-          .term = certificate.entry_term,
-          .index = certificate.applied_index};
-}
-
 Validation<ErrorPtr> ValidateIncarnation(const Token& token, const wire::Certificate& certificate) {
   if (token.incarnation == 0 || certificate.incarnation() == 0 ||
       token.incarnation == certificate.incarnation()) {
@@ -44,6 +37,13 @@ Validation<ErrorPtr> ValidateAsOf(const Token& as_of, const wire::Certificate& c
 }
 
 }  // namespace
+
+Token TokenOf(const Certificate& certificate, std::uint64_t cluster_id) {
+  return {.cluster_id = cluster_id,
+          .incarnation = certificate.incarnation,
+          .term = certificate.entry_term,
+          .index = certificate.applied_index};
+}
 
 Validation<ErrorPtr> ValidateFreshness(const Call& call, const wire::Certificate& certificate) {
   const Level& level = call.read.level;
@@ -73,7 +73,7 @@ void ConsistencyTracker::OnRead(const Call& call, ReadReply& reply, std::uint64_
   const Certificate& certificate = reply.certificate;
   const Token position = TokenOf(certificate, cluster_id);
   const Token seen = seen_.Raise(position);
-  reply.token = certificate.basis == Basis::kAsOf ? position : seen;
+  reply.token = certificate.basis == Basis::kAsOf || !SameHistory(position, seen) ? position : seen;
   // Later pages of a scan give no anchor, because the quorum confirmed only the first request.
   if (certificate.basis == Basis::kReadIndex && certificate.age == microseconds(0) &&
       !call.continues_scan()) {

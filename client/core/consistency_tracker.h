@@ -12,6 +12,8 @@
 
 namespace quorate::internal {
 
+Token TokenOf(const Certificate& certificate, std::uint64_t cluster_id);
+
 // Rejects the answer to a read if it is older than the read's token or from another incarnation,
 // even though the node reported success.
 Validation<ErrorPtr> ValidateFreshness(const Call& call, const wire::Certificate& certificate);

@@ -155,7 +155,11 @@ bool Core::OnReply(Connection& connection, Call& call, const wire::Frame& frame)
     OnRefusal(connection, call, ToError(header.error(), call.has_effect()));
     return true;
   }
-  if (auto fresh = ValidateFreshness(call, header.certificate()); !fresh) {
+  auto fresh = ValidateFreshness(call, header.certificate());
+  if (call.read.checks_restore) {
+    fresh = restores_.FinishCheck(call, TokenOf(decoder_.TakeCertificate(), pool_.cluster_id()));
+  }
+  if (!fresh) {
     OnRefusal(connection, call, std::move(*fresh.error()));
     return true;
   }
@@ -192,6 +196,7 @@ void Core::OnRefusal(Connection& connection, Call& call, Error refusal) {
   if (call.is_write()) consistency_.OnWriteRefused(refusal, decoder_, pool_.cluster_id());
   connection.Release(call);
   if (node == nullptr) return;
+  if (restores_.StartCheck(call, refusal)) return router_.Restart(call, Clock::now());
   sessions_.OnAttemptRefused(call, refusal);
   router_.OnRefusal(call, *node, std::move(refusal), Clock::now());
 }
@@ -267,6 +272,9 @@ void Core::Fail(Call& call, Error error) {
   error.attempts = call.route.attempts;
   if (!error.best_age) error.best_age = call.route.best_age;
   error.explanation = call.read.explanation;
+  if (error.code == ErrorCode::kDenied && call.is(kKeepSession)) {
+    reporter_.Log(Severity::kWarning, "cannot keep a session alive: " + ToString(error));
+  }
   sessions_.OnCallFailed(call, error);
   const bool certainly_not_executed = !executed && error.error_class != ErrorClass::kUnknown;
   PostError(Remove(call, certainly_not_executed), std::move(error));

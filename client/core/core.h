@@ -31,6 +31,7 @@
 #include "client/core/call_scheduler.h"
 #include "client/core/consistency_tracker.h"
 #include "client/core/member_refresher.h"
+#include "client/core/restore_recovery.h"
 #include "client/core/router.h"
 #include "client/core/session_manager.h"
 #include "client/net/codec.h"
@@ -126,6 +127,7 @@ class Core final : public std::enable_shared_from_this<Core>,
   Codec decoder_;
   const CallReporter reporter_;
   ConsistencyTracker consistency_;
+  RestoreRecovery restores_{options_, consistency_.seen(), reporter_};
   NodeTable nodes_;
   ConnectionPool pool_;
   CallScheduler scheduler_;

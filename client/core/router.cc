@@ -47,8 +47,10 @@ inline RetryFacts FactsOf(const Call& call, TimePoint now) {
 // caller gave it, so that the node reports the divergence.
 void ApplySessionGuarantees(ReadProgress& read) {
   read.level_name = KindOf(read.level);
+  read.implicit_token = read.checks_restore = false;
   if (!read.seen || read.level.as_of) return;
   Token& token = read.level.token ? *read.level.token : read.level.token.emplace();
+  read.implicit_token = !token;
   if (!token || SameHistory(token, read.seen)) token = Later(token, read.seen);
 }
 
@@ -155,6 +157,14 @@ void Router::Start(Call& call, TimePoint now) {
   scheduler_.ArmTimer();
 }
 
+void Router::Restart(Call& call, TimePoint now) {
+  call.times.step_deadline = call.times.deadline;
+  scheduler_.SetWake(call, call.times.deadline);
+  call.route.asked = 0;
+  call.route.retry.ResetImmediateRetries(nodes_.nodes().size());
+  Route(call, now);
+}
+
 void Router::Route(Call& call, TimePoint now) {
   if (call.is_watch()) return watches_.Route(call, now);
   if (call.pinned()) return RoutePinned(call, now);
@@ -197,9 +207,8 @@ void Router::RoutePinned(Call& call, TimePoint now) {
   if (decision.action == RetryDecision::Action::kWait) {
     return scheduler_.WakeAt(call, node->retry_at);
   }
-  completer_.Fail(call, TroubleError(trouble.code, trouble.cause,
-                                     "cannot connect to " + Name(*node) + ": " + node->address +
-                                         " " + trouble.text));
+  completer_.Fail(call, TroubleError(trouble, "cannot connect to " + Name(*node) + ": " +
+                                                  node->address + " " + trouble.text));
 }
 
 // No handshake has named the call's node yet, so this dials all known nodes.
@@ -247,7 +256,7 @@ void Router::Send(Call& call, Node& node, TimePoint now) {
   if (auto valid = ValidateDestination(call, node); !valid) {
     return OnRefusal(call, node, std::move(*valid.error()), now);
   }
-  if (node.feature_version < wire::kHistoryVersion && call.needs_history_version()) {
+  if (node.feature_version < call.feature_version && call.needs_feature()) {
     return OnNodeTooOld(call, node, now);
   }
   const milliseconds timeout = TimeoutForNode(call, node, now);
@@ -358,6 +367,14 @@ void Router::OnNodeDown(const Node& node, const Breakage& breakage, TimePoint no
     ++call->route.attempts;
     RecordAttemptStart(*call, node, now);
     RecordAttemptEnd(*call, breakage.code, breakage.text);
+    // These calls would otherwise repeat the password for as long as another node is silent.
+    if (!node.former && (call->is_watch() || call->persistent || call->is(kKeepSession))) {
+      Error error = TroubleError(breakage, Name(node) + ": " + breakage.text);
+      if (error.password_rejected()) {
+        completer_.Fail(*call, std::move(error));
+        continue;
+      }
+    }
     RetryProgress& progress = call->route.retry;
     const bool denied = breakage.code == ErrorCode::kDenied;
     Retry(*call, denied ? policy_.OnSignInDenied(progress) : policy_.OnDialFailed(progress), now);

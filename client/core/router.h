@@ -44,6 +44,9 @@ class Router final : private WatchRouter::Host {
 
   // Makes or schedules the first attempt of a call that is in the scheduler.
   void Start(Call& call, TimePoint now);
+  // Sends a call whose request has changed, with all its remaining time. It has been released from
+  // its connection.
+  void Restart(Call& call, TimePoint now);
   // The scheduler's WakeHandler.
   void OnWake(Call& call, TimePoint now);
   // `node` has refused the call, which has been released from its connection.

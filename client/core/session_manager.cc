@@ -15,8 +15,20 @@ using std::chrono::milliseconds;
 
 namespace {
 
-// The cluster clock pauses without a leader, so a session can outlive its TTL by a whole outage.
-constexpr std::chrono::seconds kCancelOpeningTimeout{60};
+// A request to close a session is repeated with this timeout, so that it leaves a silent node soon.
+constexpr milliseconds kCloseTimeout{3'000};
+constexpr milliseconds kCloseRetryDelay{100};
+
+milliseconds SafeTimeLeft(const SessionState& session) {
+  const BootTime safe_until{std::chrono::nanoseconds(session.safe_until.load())};
+  return std::chrono::floor<milliseconds>(safe_until - BootClock::now());
+}
+
+// The owner of a lost session has the last twentieth of the TTL to stop its work.
+milliseconds TimeUntilExpiry(const SessionState& session) {
+  const milliseconds notice = session.options.ttl / 20;
+  return std::clamp(SafeTimeLeft(session) + notice, milliseconds(0), notice);
+}
 
 Error SessionEndedError(const SessionState& session) {
   Error error = MakeError(ErrorCode::kSessionExpired, ErrorClass::kFinal, session.lost_reason);
@@ -34,7 +46,9 @@ Error SessionEndedError(const SessionState& session) {
 SessionManager::SessionManager(boost::asio::io_context& loop, std::function<void(CallPtr)> submit)
     : loop_(loop),
       submit_(std::move(submit)),
-      keeper_(loop, [this](const auto& session) { SendKeepAlive(session); }) {}
+      keeper_(
+          loop, [this](const auto& session) { SendKeepAlive(session); },
+          [this](const auto& session) { OnGivenUp(session); }) {}
 
 void SessionManager::SetGuard(std::weak_ptr<void> guard) {
   guard_ = std::move(guard);
@@ -50,6 +64,7 @@ Validation<ErrorPtr> SessionManager::ValidateSession(const Call& call) const {
   if (session.ended && !(call.persistent && call.is(kCloseSession))) {
     return Rejected(SessionEndedError(session));
   }
+  if (call.in_sequence() && session.given_up) return Rejected(SessionEndedError(session));
   if (call.in_sequence() && !HasRoom(session)) {
     return Rejected(MakeError(
         ErrorCode::kOverloaded, ErrorClass::kNotExecuted,
@@ -85,8 +100,6 @@ void SessionManager::CancelOpening(const Call& call) {
   if (open == nullptr || !open->sent_opening_write) return;
   auto unknown = std::make_shared<SessionState>(this, 0, 0, SessionOptions{});
   unknown->opening_token = open->token;
-  const BootTime give_up = BootClock::now() + kCancelOpeningTimeout;
-  unknown->safe_until = give_up.time_since_epoch().count();
   boost::asio::post(loop_, [this, guard = guard_, unknown = std::move(unknown)] {
     if (const auto alive = guard.lock()) SendClose(unknown);
   });
@@ -116,6 +129,10 @@ void SessionManager::OnCallFailed(const Call& call, const Error& error) {
   if (error.maybe_applied() || call.route.retry.maybe_executed) CancelOpening(call);
   if (call.write.session == nullptr) return;
   if (call.is(kCloseSession)) --call.write.session->closing;
+  if (call.is(kKeepSession) && error.code == ErrorCode::kDenied && IsPermanent(error)) {
+    keeper_.Lost(*call.write.session);
+    return OnGivenUp(call.write.session);
+  }
   if (error.code != ErrorCode::kSessionExpired) return;
   if (error.because == ErrorCode::kLockLost) return OnLockLost(call.write.session, error.detail);
   call.write.session->ended = true;
@@ -133,40 +150,50 @@ void SessionManager::OnLockLost(const std::shared_ptr<SessionState>& session, st
   CloseIfIdle(session);
 }
 
+// The cluster clock pauses without a leader, so the session may outlive its TTL by a whole outage.
+void SessionManager::OnGivenUp(const std::shared_ptr<SessionState>& session) {
+  if (session->waits_for_lock || std::exchange(session->given_up, true)) return;
+  session->close_when_idle = true;
+  CloseIfIdle(session);
+}
+
 // The call starts from a post, because the caller may be in the middle of ending another call.
 void SessionManager::CloseIfIdle(const std::shared_ptr<SessionState>& session) {
   if (!session->close_when_idle || HasOutstandingWrites(*session)) return;
   boost::asio::post(loop_, [this, guard = guard_, session] {
     const auto alive = guard.lock();
-    if (alive && std::exchange(session->close_when_idle, false)) SendClose(session);
+    if (!alive || !std::exchange(session->close_when_idle, false)) return;
+    SendClose(session, session->ended ? milliseconds(0) : TimeUntilExpiry(*session));
   });
 }
 
 void SessionManager::CloseAbandoned(const std::shared_ptr<SessionState>& session) {
-  if (session->lost && !std::exchange(session->close_when_idle, false)) return;
+  if (!std::exchange(session->close_when_idle, false) && session->ended) return;
   keeper_.Abandoned(*session);
   SendClose(session);
 }
 
-void SessionManager::SendClose(const std::shared_ptr<SessionState>& session) {
+void SessionManager::SendClose(const std::shared_ptr<SessionState>& session, milliseconds delay) {
   CallPtr call = MakeCloseSessionCall(session);
   call->persistent = true;  // no caller is left who could try again
-  SubmitWithinTtl(std::move(call), [](const Result<WriteReply>& /*closed*/) {});
+  call->delay = delay;
+  call->timeout = delay + kCloseTimeout;
+  call->handler =
+      Handler<WriteReply>([this, guard = guard_, session](const Result<WriteReply>& closed) {
+        if (closed || IsPermanent(closed.error())) return;
+        if (const auto alive = guard.lock()) SendClose(session, kCloseRetryDelay);
+      });
+  submit_(std::move(call));
 }
 
+// The timeout is the session's remaining time, after which the client gives it up.
 void SessionManager::SendKeepAlive(const std::shared_ptr<SessionState>& session) {
-  SubmitWithinTtl(MakeKeepSessionCall(session),
-                  [this, guard = guard_, session](const Result<WriteReply>& kept) {
-                    if (const auto alive = guard.lock()) keeper_.Kept(*session, kept.has_value());
-                  });
-}
-
-// The timeout is the session's remaining time, after which the session expires anyway.
-void SessionManager::SubmitWithinTtl(CallPtr call, Handler<WriteReply> handler) {
-  const BootTime safe_until{std::chrono::nanoseconds(call->write.session->safe_until.load())};
-  call->timeout =
-      std::max(milliseconds(1), std::chrono::floor<milliseconds>(safe_until - BootClock::now()));
-  call->handler = std::move(handler);
+  CallPtr call = MakeKeepSessionCall(session);
+  call->timeout = std::max(milliseconds(1), SafeTimeLeft(*session));
+  call->handler =
+      Handler<WriteReply>([this, guard = guard_, session](const Result<WriteReply>& kept) {
+        if (const auto alive = guard.lock()) keeper_.Kept(*session, kept.has_value());
+      });
   submit_(std::move(call));
 }
 

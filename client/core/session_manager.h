@@ -2,6 +2,7 @@
 #pragma once
 
 #include <boost/asio/io_context.hpp>
+#include <chrono>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -46,18 +47,20 @@ class SessionManager {
 
   // The part of MarkLost() that runs on the loop.
   void OnLockLost(const std::shared_ptr<SessionState>& session, std::string reason);
-  // Closes a session that has lost its lock, once none of its writes needs a stored result.
+  // Closes a lost session, once none of its writes needs a stored result.
   void CloseIfIdle(const std::shared_ptr<SessionState>& session);
-  // Closes a session whose last handle is gone, unless it may have expired already.
+  // Closes a session whose last handle is gone, unless it is known to have ended.
   void CloseAbandoned(const std::shared_ptr<SessionState>& session);
   // Stops all keep-alives.
   void Stop() { keeper_.Stop(); }
 
  private:
   void CancelOpening(const Call& call);
-  void SendClose(const std::shared_ptr<SessionState>& session);
+  void OnGivenUp(const std::shared_ptr<SessionState>& session);
+  // Repeats the request until the cluster answers or the client is closed.
+  void SendClose(const std::shared_ptr<SessionState>& session,
+                 std::chrono::milliseconds delay = {});
   void SendKeepAlive(const std::shared_ptr<SessionState>& session);
-  void SubmitWithinTtl(CallPtr call, Handler<WriteReply> handler);
 
   boost::asio::io_context& loop_;
   const std::function<void(CallPtr)> submit_;

@@ -541,6 +541,7 @@ Error ToError(const wire::Error& from, bool is_write) {
   error.want = from.want();
   if (from.age_us() != 0) error.age = microseconds(from.age_us());
   if (from.because() != wire::OK) error.because = static_cast<ErrorCode>(from.because());
+  if (!error.because && IsOlderLockout(from)) error.because = ErrorCode::kTooMany;
   return error;
 }
 

@@ -171,7 +171,7 @@ bool Connection::TakeHello(const wire::Frame& frame) {
   }
   if (hello.has_error()) {
     const Error error = ToError(hello.error(), false);
-    Break(error.code, error.detail, error.cause);
+    Break(error.code, error.detail, error.cause, error.because);
     return false;
   }
   if (const std::optional<Breakage> refused = owner_.OnHello(*this, hello)) {
@@ -426,10 +426,11 @@ void Connection::MakeRoom(std::size_t needed) {
 
 // The end.
 
-void Connection::Break(ErrorCode code, std::string text, ErrorCause cause) {
+void Connection::Break(ErrorCode code, std::string text, ErrorCause cause,
+                       std::optional<ErrorCode> because) {
   if (state_ == State::kBroken) return;
   CloseSocket();
-  owner_.OnBroken(*this, Breakage{.code = code, .text = std::move(text), .cause = cause});
+  owner_.OnBroken(*this, Breakage{code, std::move(text), cause, because});
 }
 
 void Connection::Shutdown() {

@@ -25,6 +25,7 @@ struct Breakage {
   ErrorCode code = ErrorCode::kCannotConnect;
   std::string text;
   ErrorCause cause = ErrorCause::kNone;
+  std::optional<ErrorCode> because{};
 };
 
 // The result of a handshake or a ping.
@@ -162,7 +163,8 @@ class Connection : public std::enable_shared_from_this<Connection> {
   void MakeRoom(std::size_t needed);
   void ScheduleFlush();
   void FlushRest(std::size_t written);
-  void Break(ErrorCode code, std::string text, ErrorCause cause = ErrorCause::kNone);
+  void Break(ErrorCode code, std::string text, ErrorCause cause = ErrorCause::kNone,
+             std::optional<ErrorCode> because = {});
   void CloseSocket();
 
   boost::asio::io_context& loop_;

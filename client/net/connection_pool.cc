@@ -293,7 +293,8 @@ void ConnectionPool::OnBroken(Connection& connection, const Breakage& breakage) 
     reported.text = "unreachable (" + reported.text + ")";
   }
   nodes_.DialFailed(*node, reported, now);
-  reporter_.Log(broken->probe() ? Severity::kDebug : Severity::kInfo,
+  const Severity usual = broken->probe() ? Severity::kDebug : Severity::kInfo;
+  reporter_.Log(reported.code == ErrorCode::kDenied ? Severity::kWarning : usual,
                 Name(*node) + " (" + node->address + "): " + reported.text);
   if ((unverified_ & node->bit()) != 0 && reported.code == ErrorCode::kWrongCluster) {
     ReportClusterConflict(*node);

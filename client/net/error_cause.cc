@@ -25,6 +25,11 @@ constexpr OlderMessage kOlderMessages[] = {
 
 }  // namespace
 
+bool IsOlderLockout(const wire::Error& error) {
+  return error.code() == wire::DENIED &&
+         error.message().find("failed authentication attempts") != std::string::npos;
+}
+
 ErrorCause DecodeCause(const wire::Error& error) {
   if (!wire::Cause_IsValid(error.cause())) return ErrorCause::kNone;  // from a later release
   if (error.cause() != wire::CAUSE_NONE) return static_cast<ErrorCause>(error.cause());

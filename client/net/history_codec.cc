@@ -37,6 +37,7 @@ std::vector<RangeResult> TakeRangeResults(wire::RangeTransactionResult& from) {
     for (wire::ScanPage::Item& item : *one.mutable_items()) result.items.push_back(TakeItem(item));
     result.count = one.count();
     result.more = one.more();
+    result.number = one.number();
     if (!one.has_transaction()) continue;
     result.succeeded = one.transaction().succeeded();
     result.results = TakeRangeResults(*one.mutable_transaction());

@@ -259,6 +259,9 @@ std::string NodeTable::Troubles() const {
 const Breakage& NodeTable::WorstTrouble() const {
   static const Breakage kUnreachable;
   for (const auto& node : nodes_) {
+    if (!node->former && node->denied() && node->dial_failures > 0) return node->trouble;
+  }
+  for (const auto& node : nodes_) {
     // The address of a former member may now belong to anything, such as another cluster.
     if (node->former) continue;
     if (node->trouble.code != ErrorCode::kCannotConnect &&

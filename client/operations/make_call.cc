@@ -120,7 +120,7 @@ CallPtr NewScan(const Range& range, Cursor cursor, const ScanOptions& o) {
 CallPtr internal::NewMetadataRead(const Operation& operation, std::string_view feature,
                                   const ReadOptions& o) {
   CallPtr call = NewPointRead(operation, o);
-  call->history_feature = feature;
+  call->feature = feature;
   const auto reads_past = [](const Rung& rung) { return rung.level.as_of.has_value(); };
   if (o.level.as_of || std::ranges::any_of(o.sla, reads_past)) {
     Reject(*call, Invalid("the level as-of applies only to gets, multi-gets and scans"));

@@ -24,6 +24,7 @@ void FillRangeCompare(wire::RangeCompare& out, const RangeCompare& from) {
   using Target = RangeCompare::Target;
   FillKeyRange(*out.mutable_range(), from.keys);
   out.set_relation(static_cast<wire::Compare::Relation>(from.relation));
+  out.set_or_absent(from.or_absent);
   switch (from.target) {
     case Target::kRevision:
       return out.set_mod_index(from.number);
@@ -34,7 +35,7 @@ void FillRangeCompare(wire::RangeCompare& out, const RangeCompare& from) {
     case Target::kLease:
       return out.set_lease(from.number);
     case Target::kValue:
-      return out.set_value(from.value);
+      return from.as_number ? out.set_number(*from.as_number) : out.set_value(from.value);
     case Target::kCount:
       return out.set_count(from.number);
     case Target::kUnchangedSince:
@@ -42,7 +43,17 @@ void FillRangeCompare(wire::RangeCompare& out, const RangeCompare& from) {
   }
 }
 
-void FillRangePut(wire::RangePut& out, const RangePut& from) {
+Validation<ErrorPtr> FillUpdate(wire::RangePut& out, Change::Kind kind) {
+  if (kind == Change::Kind::kDelete || kind == Change::Kind::kGet) {
+    return Invalid("a RangePut cannot delete or read a key: use RangeDelete or RangeRead");
+  }
+  if (kind == Change::Kind::kIncrement) out.set_update(wire::RangePut::INCREMENT);
+  if (kind == Change::Kind::kAppend) out.set_update(wire::RangePut::APPEND);
+  if (kind == Change::Kind::kTouch) out.set_update(wire::RangePut::TOUCH);
+  return {};
+}
+
+Validation<ErrorPtr> FillRangePut(wire::RangePut& out, const RangePut& from) {
   out.set_key(from.key);
   out.set_value(from.value);
   out.set_return_previous(from.return_previous);
@@ -50,6 +61,11 @@ void FillRangePut(wire::RangePut& out, const RangePut& from) {
   out.set_ttl_us(ToMicroseconds(from.ttl));
   out.set_keep_value(from.keep_value);
   out.set_keep_lease(from.keep_lease);
+  out.set_keep_expiry(from.keep_expiry);
+  out.set_attach(from.attach);
+  out.set_by(from.by);
+  if (auto valid = FillUpdate(out, from.kind); !valid) return valid;
+  return ValidateExpiry(from.ttl, from.lease);
 }
 
 void FillRangeRead(wire::RangeRead& out, const RangeRead& from) {
@@ -75,8 +91,7 @@ Validation<ErrorPtr> FillRangeOperation(wire::RangeOperation& out, const RangeOp
     return FillRangeTransaction(*out.mutable_transaction(), nested->get(), depth + 1);
   }
   if (const auto* put = std::get_if<RangePut>(&from)) {
-    FillRangePut(*out.mutable_put(), *put);
-    return ValidateExpiry(put->ttl, put->lease);
+    return FillRangePut(*out.mutable_put(), *put);
   }
   if (const auto* remove = std::get_if<RangeDelete>(&from)) {
     FillKeyRange(*out.mutable_delete_()->mutable_range(), remove->keys);
@@ -106,8 +121,44 @@ Validation<ErrorPtr> FillRangeTransaction(wire::RangeTransaction& out, const Ran
   return {};
 }
 
+void NoteAttachedKeys(const Session& session, const wire::RangeTransaction& transaction) {
+  for (const auto* branch : {&transaction.then(), &transaction.otherwise()}) {
+    for (const wire::RangeOperation& step : *branch) {
+      if (step.put().attach()) NoteAttachedKey(session, step.put().key());
+      if (step.has_transaction()) NoteAttachedKeys(session, step.transaction());
+    }
+  }
+}
+
 }  // namespace
 }  // namespace internal
+
+Compare::operator RangeCompare() const {
+  if (const auto* revision = std::get_if<std::uint64_t>(&with)) {
+    return RangeCompare::Revision(key, relation, *revision);
+  }
+  if (const auto* number = std::get_if<Integer>(&with)) {
+    return {.keys = key,
+            .target = RangeCompare::Target::kValue,
+            .relation = relation,
+            .as_number = number->value};
+  }
+  RangeCompare compare = RangeCompare::Value(key, relation, std::get<std::string>(with));
+  compare.or_absent = relation == Relation::kNotEqual;
+  return compare;
+}
+
+Change::operator RangeOperation() const {
+  if (kind == Kind::kDelete) return RangeDelete{.keys = key};
+  if (kind == Kind::kGet) return RangeRead{.keys = key};
+  return RangePut{.key = key,
+                  .value = value,
+                  .lease = lease,
+                  .ttl = ttl,
+                  .kind = kind,
+                  .by = by,
+                  .attach = attach};
+}
 
 internal::CallPtr AsyncHistoryCalls::MakeRangeTransaction(const RangeTransaction& transaction,
                                                           const WriteOptions& o) {
@@ -118,6 +169,7 @@ internal::CallPtr AsyncHistoryCalls::MakeRangeTransaction(const RangeTransaction
   if (valid && bytes > wire::kMaxRangeTransactionBytes) {
     valid = internal::TooLarge("a transaction", bytes, wire::kMaxRangeTransactionBytes);
   }
+  if (o.session) internal::NoteAttachedKeys(o.session, command.range_transaction());
   return internal::NewHistoryVersionWrite(kRangeTransaction, "range transactions", o,
                                           std::move(valid), command);
 }

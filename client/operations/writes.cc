@@ -19,6 +19,7 @@ using internal::ErrorPtr;
 using internal::Field;
 using internal::Invalid;
 using internal::Newer;
+using internal::NoteAttachedKey;
 using internal::Operation;
 using internal::ToMicroseconds;
 using internal::TooLarge;
@@ -43,13 +44,12 @@ std::uint64_t internal::ToMicroseconds(milliseconds time) {
   return static_cast<std::uint64_t>(time.count()) * 1000;
 }
 
-namespace {
-
-// A holder that writes its own lock key again, with `attach`, keeps the lock.
-void NoteAttachedKey(const Session& session, std::string_view key) {
+void internal::NoteAttachedKey(const Session& session, std::string_view key) {
   const auto& state = StateOf(session);
   if (state && state->guarded && state->guard_key == key) state->rewrites_guard_key = true;
 }
+
+namespace {
 
 std::string EncodeMessage(const Command& command) {
   std::string encoded;
@@ -83,7 +83,7 @@ CallPtr NewWrite(const Operation& operation, const WriteOptions& o, Validation<E
     auto& request = call->request.emplace<internal::WriteRequest>();
     request.command = encode();
     request.return_previous = o.return_previous;
-    if (o.lease != 0) call->history_feature = internal::kLeasesFeature;
+    if (o.lease != 0) call->feature = internal::kLeasesFeature;
   }
   return call;
 }
@@ -95,7 +95,7 @@ CallPtr internal::NewHistoryVersionWrite(const Operation& operation, std::string
                                          const Command& command) {
   CallPtr call =
       NewWrite(operation, o, std::move(arguments), [&] { return EncodeMessage(command); });
-  call->history_feature = feature;
+  call->feature = feature;
   return call;
 }
 
@@ -171,6 +171,8 @@ CallPtr AsyncCalls::MakeDeleteRange(const Range& range, std::uint32_t max_keys,
 
 namespace {
 
+constexpr Operation kCompareAndSet{.name = "compare_and_set", .may_attach = true};
+
 Field Encode(const Expectation& expect) {
   using wire::CompareAndSet;
   if (const auto* with = std::get_if<WithValue>(&expect)) {
@@ -184,7 +186,6 @@ Field Encode(const Expectation& expect) {
 
 CallPtr AsyncCalls::MakeCompareAndSet(std::string_view key, const Expectation& expect,
                                       std::string_view value, const WriteOptions& o) {
-  static constexpr Operation kCompareAndSet{.name = "compare_and_set", .may_attach = true};
   Validation<ErrorPtr> valid = ValidateKeyAndValue(key, value);
   const auto* with_value = std::get_if<WithValue>(&expect);
   if (valid && with_value != nullptr && with_value->value.size() > wire::kMaxValueBytes) {
@@ -206,6 +207,22 @@ CallPtr AsyncCalls::MakeCompareAndSet(std::string_view key, const Expectation& e
     Reject(*call, TooLarge("a compare-and-set", bytes,
                            wire::kMaxClientFrameBytes - wire::kMaxHeaderBytes));
   }
+  return call;
+}
+
+CallPtr internal::MakeReplaceKeepingTtl(std::string_view key, std::uint64_t revision,
+                                        std::string_view value, const WriteOptions& o) {
+  if (o.attach) NoteAttachedKey(o.session, key);
+  CallPtr call = NewWrite(kCompareAndSet, o, ValidateKeyAndValue(key, value), [&] {
+    return EncodeCommand(Command::kCompareAndSetFieldNumber,
+                         {{wire::CompareAndSet::kKeyFieldNumber, key},
+                          {wire::CompareAndSet::kValueFieldNumber, value},
+                          {wire::CompareAndSet::kModIndexFieldNumber, revision},
+                          {wire::CompareAndSet::kAttachFieldNumber, o.attach},
+                          {wire::CompareAndSet::kKeepTtlFieldNumber, true}});
+  });
+  call->feature = "keeping a TTL";
+  call->feature_version = wire::kRangeUpdatesVersion;
   return call;
 }
 
@@ -354,7 +371,7 @@ CallPtr AsyncCalls::MakeExecute(const Transaction& transaction, const WriteOptio
   CallPtr call = NewWrite(numbers ? kWithNumbers : kTransaction, o,
                           ValidateTransaction(transaction, bool(o.session)),
                           [&] { return Encode(transaction); });
-  if (leases) call->history_feature = internal::kLeasesFeature;
+  if (leases) call->feature = internal::kLeasesFeature;
   const std::size_t bytes = BodyOf(call->request).size();
   if (bytes > wire::kMaxTransactionBytes) {
     Reject(*call, TooLarge("a transaction", bytes, wire::kMaxTransactionBytes));

@@ -22,6 +22,14 @@ inline constexpr std::string_view kLeasesFeature = "leases";
 Validation<ErrorPtr> ValidateExpiry(std::chrono::milliseconds ttl, std::uint64_t lease = 0);
 std::uint64_t ToMicroseconds(std::chrono::milliseconds time);
 
+// A holder that writes its own lock key again, with `attach`, keeps the lock.
+void NoteAttachedKey(const Session& session, std::string_view key);
+
+// A compare-and-set after which the key expires when it would have before. It fails with
+// kUnsupported below wire::kRangeUpdatesVersion. `o` must have no TTL and no lease.
+CallPtr MakeReplaceKeepingTtl(std::string_view key, std::uint64_t revision, std::string_view value,
+                              const WriteOptions& o);
+
 // Returns the call of a command that needs wire::kHistoryVersion. `arguments` is the result of
 // validating the operation's own arguments, and `feature` is for error messages.
 CallPtr NewHistoryVersionWrite(const Operation& operation, std::string_view feature,

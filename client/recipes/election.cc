@@ -130,7 +130,7 @@ internal::ComposedOperationPtr<LeaderInfo> AsyncCalls::MakeObserveLeader(
     const LeaderInfo leader = internal::LeaderOf(key, items);
     return std::exchange(*last, leader) == leader || each(leader);
   };
-  const auto on_error = [](const Error& error) { return error.error_class != ErrorClass::kFinal; };
+  const auto on_error = [](const Error& error) { return !internal::IsPermanent(error); };
   return internal::Converted<LeaderInfo, Token>(
       internal::MakeKeyFollower({.keys = internal::ElectionKeys(name),
                                  .watch = o,

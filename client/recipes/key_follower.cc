@@ -57,7 +57,8 @@ class KeyFollower final : public ComposedOperation<Token> {
       return Complete(tl::make_unexpected(std::move(error)));
     }
     ReportTrouble(std::string(ToString(error.code)) + ": no node can serve a strong read");
-    Read(followed_.poll_interval);
+    const bool denied = error.code == ErrorCode::kDenied && IsPermanent(error);
+    Read(denied ? kPollTimeAfterDenial : followed_.poll_interval);
   }
 
   void OnRead(const ReadReply& reply) {
@@ -78,7 +79,9 @@ class KeyFollower final : public ComposedOperation<Token> {
 
   void OnPage(Result<ChangePage> page) {
     if (!page) {
-      if (IsStopRequest(page.error())) return OnReadFailed(std::move(page.error()));
+      if (IsStopRequest(page.error()) || page.error().password_rejected()) {
+        return OnReadFailed(std::move(page.error()));
+      }
       fallback_.OnWatchFailed(page.error());
       return Read({});
     }

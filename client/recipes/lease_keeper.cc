@@ -96,7 +96,7 @@ class RenewalLoop final : public ComposedOperation<WriteReply> {
       return OnRenewed(*state);
     }
     const milliseconds retry_at = TimeSinceBoot() + std::min(ttl_ / 20, kMaxRenewalBackoff);
-    if (reply.error().error_class != ErrorClass::kFinal && retry_at < state->safe_until.load()) {
+    if (!IsPermanent(reply.error()) && retry_at < state->safe_until.load()) {
       return RenewAt(*state, retry_at);
     }
     state->safe_until = milliseconds(0);

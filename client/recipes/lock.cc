@@ -181,6 +181,7 @@ class LockOperation final : public ComposedOperation<Lock> {
 
   void Join() {
     may_have_joined_ = true;
+    StateOf(session_)->waits_for_lock = true;
     Send(Calls::MakeExecute(queue_->Join(options_.holder), InSession()), &LockOperation::OnJoined);
   }
 
@@ -295,13 +296,14 @@ class LockOperation final : public ComposedOperation<Lock> {
   // Errors.
 
   void OnError(Error error) {
+    if (error.password_rejected()) return Fail(std::move(error));
     const bool permanent = IsPermanentLockError(error);
     const bool too_many = error.code == ErrorCode::kTooMany && session_;
     if (use_queue_ && (PreventsQueueing(error) || (too_many && failures_ >= kMaxScanFailures))) {
       use_queue_ = false;
       queue_.reset();
       if (session_) return waiting_ ? Advance() : TryAcquire();
-      // A failed sign-in is not permanent, and repeating it would count towards a lockout.
+      // A lockout is not permanent, and another attempt would meet it again.
       if (!waiting_ && permanent) return OpenSession();
     }
     if (permanent || !waiting_) return Fail(std::move(error));

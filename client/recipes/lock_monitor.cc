@@ -74,9 +74,9 @@ void LockMonitor::Follow(const HeldLock& lock) {
                          held = lock](const std::vector<Item>& items) mutable {
     return self->CheckKey(held, items);
   };
-  const auto on_error = [weak = lock.session](const Error& /*error*/) {
+  const auto on_error = [weak = lock.session](const Error& error) {
     const auto session = weak.lock();
-    return session != nullptr && !session->lost;
+    return session != nullptr && !session->lost && !error.password_rejected();
   };
   Submit<Token>(core,
                 MakeKeyFollower({.keys = {lock.key},

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "client/common/mutex.h"
+#include "client/recipes/calls.h"
 #include "client/recipes/composed_operation.h"
 #include "client/types/boot_clock.h"
 #include "quorate/watch.h"
@@ -19,6 +20,8 @@ using std::chrono::milliseconds;
 namespace {
 
 constexpr milliseconds kMirrorRetryDelay{200};
+// While the mirror is denied, the delay doubles up to this. A permission may be granted again.
+constexpr milliseconds kMaxMirrorRetryDelay{30'000};
 
 Item MirroredItem(const KeyChange& change) {
   const RecordMeta record = change.record.value_or(RecordMeta());
@@ -62,6 +65,7 @@ class AsyncCalls::MirrorOperation final : public internal::ComposedOperation<Tok
     items_.clear();
     internal::CallPtr scan = MakeScan(range_, MakeScanOptions());
     scan->delay = delay;
+    if (delay > kMirrorRetryDelay) scan = internal::Delayed(std::move(scan), delay);
     scan_started_ = BootClock::now() + delay;
     SubmitStep(std::move(scan), &MirrorOperation::OnItems);
   }
@@ -73,7 +77,7 @@ class AsyncCalls::MirrorOperation final : public internal::ComposedOperation<Tok
   }
 
   void OnItems(Result<ScanPage> page) {
-    if (!page) return RecordError(page.error()) ? Reload(kMirrorRetryDelay) : void();
+    if (!page) return RecordError(page.error()) ? Reload(retry_delay_) : void();
     for (Item& item : page->items) {
       item.ttl.reset();                       // the remaining time would become stale
       if (item.version == 0) item.lease = 0;  // changes report it only for keys that have history
@@ -111,7 +115,7 @@ class AsyncCalls::MirrorOperation final : public internal::ComposedOperation<Tok
       // Changes were compacted away, or the cluster has a new incarnation.
       const bool missed = code == ErrorCode::kCompacted || code == ErrorCode::kDiverged ||
                           code == ErrorCode::kFutureToken;
-      return missed ? Reload(milliseconds(0)) : WatchNext(kMirrorRetryDelay);
+      return missed ? Reload(milliseconds(0)) : WatchNext(retry_delay_);
     }
     from_ = page->next;
     std::optional<BootTime> fresh_as_of;
@@ -154,6 +158,7 @@ class AsyncCalls::MirrorOperation final : public internal::ComposedOperation<Tok
   template <typename Apply>
   bool Update(std::optional<BootTime> fresh_as_of, const std::string& trouble, Apply apply) {
     troubled_ = !trouble.empty();
+    if (!troubled_) retry_delay_ = kMirrorRetryDelay;
     const std::shared_ptr<Mirror::State> state = state_.lock();
     if (state == nullptr) return false;
     {
@@ -171,6 +176,9 @@ class AsyncCalls::MirrorOperation final : public internal::ComposedOperation<Tok
   // Records the error. Returns false if it has ended the operation.
   bool RecordError(const Error& error) {
     troubled_ = true;
+    retry_delay_ = error.code == ErrorCode::kDenied
+                       ? std::min(2 * retry_delay_, kMaxMirrorRetryDelay)
+                       : kMirrorRetryDelay;
     const std::shared_ptr<Mirror::State> state = state_.lock();
     if (state != nullptr) {
       const MutexLock lock(state->mutex);
@@ -190,6 +198,7 @@ class AsyncCalls::MirrorOperation final : public internal::ComposedOperation<Tok
   BootTime scan_started_;
   Token from_;
   bool troubled_ = false;
+  milliseconds retry_delay_ = kMirrorRetryDelay;
 };
 
 Mirror AsyncCalls::MakeMirror(const Range& range, const MirrorOptions& o) {

@@ -6,6 +6,7 @@
 
 #include "client/operations/make_call.h"
 #include "client/operations/writes.h"
+#include "client/proto/stored_number.h"
 #include "client/recipes/calls.h"
 
 namespace quorate {
@@ -24,6 +25,12 @@ KeyOrRange KeyIfSingle(const std::string& first, const std::string& last) {
   return Range{first, last};
 }
 
+template <typename Map>
+void EraseRange(Map& map, const Range& range) {
+  map.erase(map.lower_bound(range.first),
+            range.last.empty() ? map.end() : map.lower_bound(range.last));
+}
+
 }  // namespace
 
 bool TxnAttempt::Require(Validation<ErrorPtr> valid) {
@@ -40,7 +47,7 @@ Result<TxnAttempt::Items> TxnAttempt::Read(const SnapshotQuery& query) {
 Result<TxnAttempt::Items> TxnAttempt::Get(const std::vector<std::string>& keys) {
   SnapshotQuery query;
   for (const std::string& key : keys) {
-    Require(ValidateKey(key));
+    if (Require(ValidateKey(key)) && increments_.contains(key)) ResolveIncrements(RangeOfKey(key));
     if (!puts_.contains(key) && !deleted_.Contains(key)) query.keys.push_back(key);
   }
   if (failure_) return tl::make_unexpected(*failure_);
@@ -79,7 +86,7 @@ void TxnAttempt::Merge(const Range& range, Items stored, bool keys_only, Items& 
 
 // A limited scan may need several reads, because this transaction's deletes hide stored keys.
 Result<TxnAttempt::Items> TxnAttempt::Scan(const Range& range, const TxnScanOptions& options) {
-  Require(ValidateRange(range));
+  if (Require(ValidateRange(range))) ResolveIncrements(range);
   if (failure_) return tl::make_unexpected(*failure_);
   constexpr std::uint64_t kUnreachable = std::numeric_limits<std::uint64_t>::max() / 2;
   const bool limited = options.limit != 0 && options.limit < kUnreachable;
@@ -114,11 +121,57 @@ Result<TxnAttempt::Items> TxnAttempt::Scan(const Range& range, const TxnScanOpti
 
 void TxnAttempt::Put(std::string_view key, std::string_view value, const TxnPutOptions& options) {
   if (!Require(ValidateKey(key)) || !Require(ValidateExpiry(options.ttl, options.lease))) return;
+  if (options.keep_expiry && (options.ttl.count() != 0 || options.lease != 0)) {
+    Require(Invalid("a put cannot both keep the key's expiry and set a TTL or a lease"));
+    return;
+  }
+  const auto [entry, is_first] = puts_.try_emplace(std::string(key));
+  RangePut& put = entry->second;
+  // After the transaction's own put or delete, the expiry to keep is the one that it left.
+  if (is_first || !options.keep_expiry) {
+    put = {.key = entry->first,
+           .lease = options.lease,
+           .ttl = options.ttl,
+           .keep_expiry = options.keep_expiry && !deleted_.Contains(key)};
+  }
+  put.value = value;
   deleted_.Remove(key);
-  puts_.insert_or_assign(std::string(key), RangePut{.key = std::string(key),
-                                                    .value = std::string(value),
-                                                    .lease = options.lease,
-                                                    .ttl = options.ttl});
+  increments_.erase(put.key);
+}
+
+void TxnAttempt::Increment(std::string_view key, std::int64_t by) {
+  if (!Require(ValidateKey(key))) return;
+  const std::string name(key);
+  if (puts_.contains(key) || deleted_.Contains(key)) return ReadAndIncrement(name, by);
+  std::int64_t& pending = increments_[name];
+  std::int64_t total = 0;
+  if (__builtin_add_overflow(pending, by, &total)) return ReadAndIncrement(name, by);
+  pending = total;
+}
+
+void TxnAttempt::ResolveIncrements(const Range& range) {
+  auto next = increments_.lower_bound(range.first);
+  while (next != increments_.end() && IsBelow(next->first, range.last)) {
+    const auto increment = increments_.extract(next++);
+    ReadAndIncrement(increment.key(), increment.mapped());
+  }
+}
+
+void TxnAttempt::ReadAndIncrement(const std::string& key, std::int64_t by) {
+  const Result<Items> items = Get({key});
+  if (!items) return;
+  const std::optional<std::int64_t> number =
+      items->empty() ? 0 : wire::ParseStoredNumber(items->front().value);
+  std::int64_t sum = 0;
+  if (!number) {
+    failure_ = MakeError(ErrorCode::kNotANumber, ErrorClass::kFinal,
+                         "the value to increment is not a signed 64-bit decimal number");
+  } else if (__builtin_add_overflow(*number, by, &sum)) {
+    failure_ = MakeError(ErrorCode::kOutOfRange, ErrorClass::kFinal,
+                         "the sum of an increment does not fit into 64 bits");
+  } else {
+    Put(key, std::to_string(sum), {.keep_expiry = true});
+  }
 }
 
 void TxnAttempt::Delete(std::string_view key) {
@@ -127,8 +180,8 @@ void TxnAttempt::Delete(std::string_view key) {
 
 void TxnAttempt::DeleteRange(const Range& range) {
   if (!IsBelow(range.first, range.last)) return;
-  puts_.erase(puts_.lower_bound(range.first),
-              range.last.empty() ? puts_.end() : puts_.lower_bound(range.last));
+  EraseRange(puts_, range);
+  EraseRange(increments_, range);
   deleted_.Add(range);
 }
 
@@ -146,6 +199,7 @@ RangeTransaction TxnAttempt::Commit() const {
     commit.Then(RangeDelete{KeyIfSingle(first, last)});
   }
   for (const auto& [key, put] : puts_) commit.Then(put);
+  for (const auto& [key, by] : increments_) commit.Then(Change::Increment(key, by));
   return commit;
 }
 
@@ -188,6 +242,10 @@ Result<std::vector<Item>> Txn::Scan(const Range& range, const TxnScanOptions& o)
 
 void Txn::Put(std::string_view key, std::string_view value, const TxnPutOptions& o) {
   attempt_.Put(key, value, o);
+}
+
+void Txn::Increment(std::string_view key, std::int64_t by) {
+  attempt_.Increment(key, by);
 }
 
 void Txn::Delete(std::string_view key) {

@@ -44,6 +44,7 @@ class TxnAttempt {
   Result<Items> Get(const std::vector<std::string>& keys);
   Result<Items> Scan(const Range& range, const TxnScanOptions& options);
   void Put(std::string_view key, std::string_view value, const TxnPutOptions& options);
+  void Increment(std::string_view key, std::int64_t by);
   void Delete(std::string_view key);
   void DeleteRange(const Range& range);
   void Abort() { aborted_ = true; }
@@ -51,7 +52,9 @@ class TxnAttempt {
 
   // The first failed read or invalid argument. All later reads fail with it.
   const std::optional<Error>& failure() const { return failure_; }
-  bool has_writes() const { return !aborted_ && !(puts_.empty() && deleted_.ranges().empty()); }
+  bool has_writes() const {
+    return !aborted_ && !(puts_.empty() && increments_.empty() && deleted_.ranges().empty());
+  }
   // The transaction that applies the writes if all reads still have the same answers.
   RangeTransaction Commit() const;
   // True if the commit's writes falsify its own comparisons forever, so that at most one copy of it
@@ -62,6 +65,9 @@ class TxnAttempt {
   // Records the first failure. Returns false if there has been one.
   bool Require(Validation<ErrorPtr> valid);
   Result<Items> Read(const SnapshotQuery& query);
+  // Turns the pending increments in the range into puts, for a read that must see their sums.
+  void ResolveIncrements(const Range& range);
+  void ReadAndIncrement(const std::string& key, std::int64_t by);
   // Appends the keys of `range` as this transaction sees them, given those of the snapshot.
   void Merge(const Range& range, Items stored, bool keys_only, Items& out) const;
 
@@ -70,7 +76,8 @@ class TxnAttempt {
   std::map<std::string, std::uint64_t, std::less<>> read_keys_;  // to revisions; 0: absent
   KeyRanges read_ranges_;
   std::map<std::string, RangePut, std::less<>> puts_;
-  KeyRanges deleted_;  // contains no key of `puts_`
+  KeyRanges deleted_;                                            // contains no key of `puts_`
+  std::map<std::string, std::int64_t, std::less<>> increments_;  // of keys without another write
   bool aborted_ = false;
   std::optional<Error> failure_;
 };

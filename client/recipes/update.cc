@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "client/core/core.h"
+#include "client/operations/writes.h"
 #include "client/recipes/calls.h"
 #include "client/recipes/composed_operation.h"
 #include "client/retry/backoff.h"
@@ -65,6 +66,7 @@ class UpdateOperation final : public ComposedOperation<UpdateReply> {
     const bool replaces_lease = options_.attach || options_.ttl > milliseconds(0);
     lease_ = options_.lease.value_or(replaces_lease ? 0 : read->lease);
     ttl_ = options_.ttl.value_or(lease_ != 0 ? milliseconds(0) : kept);
+    keeps_ttl_ = read->found && !options_.ttl && lease_ == 0 && next_.kind == NewValue::Kind::kPut;
     Write();
   }
 
@@ -78,7 +80,12 @@ class UpdateOperation final : public ComposedOperation<UpdateReply> {
                                .then = {Change::Delete(key_)}};
       return SubmitStep(Calls::MakeExecute(remove, options), &UpdateOperation::OnDeleted);
     }
-    options.Attach(options_.attach).Ttl(ttl_).Lease(lease_);
+    options.Attach(options_.attach);
+    if (keeps_ttl_) {
+      return SubmitStep(MakeReplaceKeepingTtl(key_, revision_, next_.value, options),
+                        &UpdateOperation::OnWritten);
+    }
+    options.Ttl(ttl_).Lease(lease_);
     SubmitStep(Calls::MakeCompareAndSet(key_, AtRevision{revision_}, next_.value, options),
                &UpdateOperation::OnWritten);
   }
@@ -103,6 +110,9 @@ class UpdateOperation final : public ComposedOperation<UpdateReply> {
   // is safe to resend. An absent key can become absent again.
   void OnWriteFailed(Error error) {
     if (error.code == ErrorCode::kCompareFailed) return OnConflict();
+    // An older cluster can only take the TTL that was read.
+    const bool unsupported = error.code == ErrorCode::kUnsupported && !error.maybe_applied();
+    if (unsupported && std::exchange(keeps_ttl_, false)) return Write();
     if (!error.maybe_applied()) return Fail(std::move(error));
     const bool resend = error.code == ErrorCode::kConnectionLost && revision_ != 0 &&
                         TimeLeft() >= kMinUpdateRetryTime;
@@ -140,6 +150,8 @@ class UpdateOperation final : public ComposedOperation<UpdateReply> {
   TimePoint attempt_started_;
   NewValue next_ = NewValue::Abort();
   std::uint64_t revision_ = 0;  // that `next_` was computed from
+  // The cluster keeps the TTL, because the comparison does not notice a touch after the read.
+  bool keeps_ttl_ = false;
   milliseconds ttl_{0};
   std::uint64_t lease_ = 0;
   std::optional<Error> unknown_;  // of a write that may have been applied

@@ -28,7 +28,8 @@ constexpr milliseconds kMaxWatchRetryDelay{1000};
 constexpr milliseconds kTroubleQuietTime{1000};
 
 bool EndsWatch(const Error& error) {
-  return error.error_class != ErrorClass::kNotExecuted || error.code == ErrorCode::kCompacted;
+  return error.error_class != ErrorClass::kNotExecuted || error.code == ErrorCode::kCompacted ||
+         error.password_rejected();
 }
 
 }  // namespace
@@ -48,8 +49,8 @@ internal::CallPtr AsyncCalls::MakeNextChanges(const Range& range, const WatchOpt
   return call;
 }
 
-// Continues through node failures. Ends on a final error, if changes have been compacted away, or
-// if a callback throws.
+// Continues through node failures. Ends on a final error or a rejected password, if changes have
+// been compacted away, or if a callback throws.
 class AsyncCalls::WatchOperation final : public internal::ComposedOperation<Token> {
  public:
   WatchOperation(Range range, std::function<bool(ChangePage&)> each, WatchOptions o)

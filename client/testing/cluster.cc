@@ -34,6 +34,23 @@ Result<NodeStatus> Probe(const NodeProcess& node) {
   return Client({.endpoints = {node.endpoint()}, .timeout = kProbeTimeout}).Status(node.endpoint());
 }
 
+// It uses a client of its own, so that the test's client starts without a token or a connection.
+void EnableHistory(Options options, const HistoryOptions& history,
+                   std::chrono::milliseconds timeout) {
+  Client client(std::move(options));
+  Result<HistoryReply> enabled;
+  // A new cluster needs a moment to agree on its feature version.
+  WaitUntil(timeout, [&] {
+    enabled = client.EnableHistory(history, {.timeout = timeout});
+    return enabled || (enabled.error().cause != ErrorCause::kFeatureVersion &&
+                       !enabled.error().maybe_applied());
+  });
+  if (enabled) return;
+  // The default must not break the tests of a server release without history.
+  if (history.prefix.empty() && enabled.error().code == ErrorCode::kUnsupported) return;
+  throw std::runtime_error("cannot enable history: " + ToString(enabled.error()));
+}
+
 std::string EndOfLog(const NodeProcess& node) {
   constexpr std::size_t kMaxBytes = 4000;
   std::string log = node.Log();
@@ -109,9 +126,7 @@ Cluster::Cluster(const ClusterOptions& options, const char* default_program)
   for (NodeProcess* node : all) node->Start(state.command);
   state.WaitForStart(all);
   state.client = std::make_unique<Client>(client_options());
-  if (!options.history) return;
-  const auto enabled = state.client->EnableHistory(*options.history, {.timeout = options.timeout});
-  if (!enabled) throw std::runtime_error("cannot enable history: " + ToString(enabled.error()));
+  if (options.history) EnableHistory(client_options(), *options.history, options.timeout);
 }
 
 Cluster::~Cluster() = default;

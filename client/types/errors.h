@@ -49,13 +49,9 @@ inline std::string DescribeCurrentException() {
   }
 }
 
-// Nobody could be asked. Another cluster's nodes will not become this one's.
-inline Error TroubleError(ErrorCode code, ErrorCause cause, std::string detail) {
-  const bool final = code == ErrorCode::kWrongCluster;
-  Error error =
-      MakeError(code, final ? ErrorClass::kFinal : ErrorClass::kNotExecuted, std::move(detail));
-  error.cause = cause;
-  return error;
+// Whether a background activity should stop instead of repeating the request.
+inline bool IsPermanent(const Error& error) {
+  return error.error_class == ErrorClass::kFinal || error.password_rejected();
 }
 
 // The command went through the log and had this outcome, the same however often it is asked.

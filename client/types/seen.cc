@@ -23,19 +23,39 @@ Token Seen::Get() const {
 
 Token Seen::Raise(const Token& token) {
   const std::lock_guard lock(mutex_);
-  if (token.index > token_.index && SameHistory(token, token_)) token_ = Later(token, token_);
+  if (!SameHistory(token, token_)) {
+    foreign_ = SameHistory(token, foreign_) ? Later(token, foreign_) : token;
+  } else if (token.index >= token_.index) {
+    if (token.index > token_.index) token_ = Later(token, token_);
+    unconfirmed_ = false;
+  }
   return token_;
 }
 
 void Seen::Include(const Token& token) {
   if (!token) return;
   const std::lock_guard lock(mutex_);
+  if (!SameHistory(token, token_) || token.index > token_.index) unconfirmed_ = true;
   token_ = SameHistory(token, token_) ? Later(token, token_) : token;
+}
+
+bool Seen::HasUnconfirmedToken() const {
+  const std::lock_guard lock(mutex_);
+  return unconfirmed_;
+}
+
+// A write to the restored cluster may have been acknowledged after the read that found it.
+bool Seen::Replace(const Token& old, const Token& restored) {
+  const std::lock_guard lock(mutex_);
+  if (!SameHistory(old, token_)) return false;
+  token_ = SameHistory(restored, foreign_) ? Later(restored, foreign_) : restored;
+  return true;
 }
 
 void Seen::Forget() {
   const std::lock_guard lock(mutex_);
   token_ = {};
+  unconfirmed_ = false;
 }
 
 }  // namespace quorate::internal

@@ -22,11 +22,17 @@ class Seen {
   Token Raise(const Token& token);
   // By the caller, who may want another history.
   void Include(const Token& token);
+  // True from Include() until a reply shows that the cluster has the caller's token.
+  bool HasUnconfirmedToken() const;
+  // Moves on to `restored`. Returns false if the client has already left the incarnation of `old`.
+  bool Replace(const Token& old, const Token& restored);
   void Forget();
 
  private:
   mutable std::mutex mutex_;
   Token token_;
+  Token foreign_;  // the latest reply from another incarnation
+  bool unconfirmed_ = false;
 };
 
 }  // namespace quorate::internal

@@ -111,8 +111,8 @@ class AsyncCalls {
                                       std::forward<CompletionToken>(token));
   }
   template <typename CompletionToken>
-  auto AsyncOpenSession(const SessionOptions& options, const CallOptions& o,
-                        CompletionToken&& token) {
+  [[nodiscard]] auto AsyncOpenSession(const SessionOptions& options, const CallOptions& o,
+                                      CompletionToken&& token) {
     return Initiate<Session>(MakeOpenSession(options, o), std::forward<CompletionToken>(token));
   }
   template <typename CompletionToken>
@@ -120,12 +120,13 @@ class AsyncCalls {
     return Initiate<WriteReply>(MakeCloseSession(session, o), std::forward<CompletionToken>(token));
   }
   template <typename CompletionToken>
-  auto AsyncAcquireLock(std::string_view key, const LockOptions& o, CompletionToken&& token) {
+  [[nodiscard]] auto AsyncAcquireLock(std::string_view key, const LockOptions& o,
+                                      CompletionToken&& token) {
     return Initiate<Lock>(MakeAcquireLock(key, o), std::forward<CompletionToken>(token));
   }
   template <typename CompletionToken>
-  auto AsyncCampaign(std::string_view name, std::string_view value, const ElectionOptions& o,
-                     CompletionToken&& token) {
+  [[nodiscard]] auto AsyncCampaign(std::string_view name, std::string_view value,
+                                   const ElectionOptions& o, CompletionToken&& token) {
     return Initiate<ElectedLeader>(MakeCampaign(name, value, o),
                                    std::forward<CompletionToken>(token));
   }
@@ -200,11 +201,23 @@ class AsyncCalls {
     return Initiate<NodeStatus>(MakeStatus(endpoint, o), std::forward<CompletionToken>(token));
   }
   template <typename CompletionToken>
+  auto AsyncReadDiagnostics(std::string_view endpoint, std::string_view document,
+                            const CallOptions& o, CompletionToken&& token) {
+    return Initiate<std::string>(MakeObserve(endpoint, document, o),
+                                 std::forward<CompletionToken>(token));
+  }
+  // An alias of AsyncReadDiagnostics().
+  template <typename CompletionToken>
   auto AsyncObserve(std::string_view endpoint, std::string_view document, const CallOptions& o,
                     CompletionToken&& token) {
     return Initiate<std::string>(MakeObserve(endpoint, document, o),
                                  std::forward<CompletionToken>(token));
   }
+  template <typename CompletionToken>
+  auto AsyncTakeStorageSnapshot(const CallOptions& o, CompletionToken&& token) {
+    return Initiate<SnapshotTaken>(MakeSnapshot(o), std::forward<CompletionToken>(token));
+  }
+  // An alias of AsyncTakeStorageSnapshot().
   template <typename CompletionToken>
   auto AsyncSnapshot(const CallOptions& o, CompletionToken&& token) {
     return Initiate<SnapshotTaken>(MakeSnapshot(o), std::forward<CompletionToken>(token));
@@ -290,11 +303,11 @@ class AsyncCalls {
     return AsyncDeleteAll(range, {}, std::forward<CompletionToken>(token));
   }
   template <typename CompletionToken>
-  auto AsyncOpenSession(CompletionToken&& token) {
+  [[nodiscard]] auto AsyncOpenSession(CompletionToken&& token) {
     return AsyncOpenSession({}, {}, std::forward<CompletionToken>(token));
   }
   template <typename CompletionToken>
-  auto AsyncOpenSession(const SessionOptions& options, CompletionToken&& token) {
+  [[nodiscard]] auto AsyncOpenSession(const SessionOptions& options, CompletionToken&& token) {
     return AsyncOpenSession(options, {}, std::forward<CompletionToken>(token));
   }
   template <typename CompletionToken>
@@ -302,11 +315,12 @@ class AsyncCalls {
     return AsyncCloseSession(session, {}, std::forward<CompletionToken>(token));
   }
   template <typename CompletionToken>
-  auto AsyncAcquireLock(std::string_view key, CompletionToken&& token) {
+  [[nodiscard]] auto AsyncAcquireLock(std::string_view key, CompletionToken&& token) {
     return AsyncAcquireLock(key, {}, std::forward<CompletionToken>(token));
   }
   template <typename CompletionToken>
-  auto AsyncCampaign(std::string_view name, std::string_view value, CompletionToken&& token) {
+  [[nodiscard]] auto AsyncCampaign(std::string_view name, std::string_view value,
+                                   CompletionToken&& token) {
     return AsyncCampaign(name, value, {}, std::forward<CompletionToken>(token));
   }
   template <typename CompletionToken>
@@ -366,9 +380,20 @@ class AsyncCalls {
     return AsyncStatus(endpoint, {}, std::forward<CompletionToken>(token));
   }
   template <typename CompletionToken>
+  auto AsyncReadDiagnostics(std::string_view endpoint, std::string_view document,
+                            CompletionToken&& token) {
+    return AsyncReadDiagnostics(endpoint, document, {}, std::forward<CompletionToken>(token));
+  }
+  // An alias of AsyncReadDiagnostics().
+  template <typename CompletionToken>
   auto AsyncObserve(std::string_view endpoint, std::string_view document, CompletionToken&& token) {
     return AsyncObserve(endpoint, document, {}, std::forward<CompletionToken>(token));
   }
+  template <typename CompletionToken>
+  auto AsyncTakeStorageSnapshot(CompletionToken&& token) {
+    return AsyncTakeStorageSnapshot({}, std::forward<CompletionToken>(token));
+  }
+  // An alias of AsyncTakeStorageSnapshot().
   template <typename CompletionToken>
   auto AsyncSnapshot(CompletionToken&& token) {
     return AsyncSnapshot({}, std::forward<CompletionToken>(token));

@@ -47,7 +47,8 @@ class AsyncHistoryCalls : public AsyncCalls {
     return Initiate<HistoryPage>(MakeListVersions(query, o), std::forward<CompletionToken>(token));
   }
   template <std::same_as<Level> ExactlyLevel, typename CompletionToken>
-  auto AsyncSnapshot(const ExactlyLevel& level, const CallOptions& o, CompletionToken&& token) {
+  [[nodiscard]] auto AsyncSnapshot(const ExactlyLevel& level, const CallOptions& o,
+                                   CompletionToken&& token) {
     return Initiate<SnapshotReader>(MakeSnapshotReader(level, o),
                                     std::forward<CompletionToken>(token));
   }
@@ -93,7 +94,7 @@ class AsyncHistoryCalls : public AsyncCalls {
     return AsyncListVersions(query, ReadOptions(), std::forward<CompletionToken>(token));
   }
   template <std::same_as<Level> ExactlyLevel, typename CompletionToken>
-  auto AsyncSnapshot(const ExactlyLevel& level, CompletionToken&& token) {
+  [[nodiscard]] auto AsyncSnapshot(const ExactlyLevel& level, CompletionToken&& token) {
     return AsyncSnapshot(level, CallOptions(), std::forward<CompletionToken>(token));
   }
   template <typename CompletionToken>

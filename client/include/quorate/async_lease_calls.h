@@ -20,6 +20,11 @@ class AsyncLeaseCalls : public AsyncHistoryCalls {
     return Initiate<LeaseReply>(MakeGrantLease(ttl, o), std::forward<CompletionToken>(token));
   }
   template <typename CompletionToken>
+  auto AsyncRenewLease(std::uint64_t id, const WriteOptions& o, CompletionToken&& token) {
+    return Initiate<LeaseReply>(MakeKeepLease(id, o), std::forward<CompletionToken>(token));
+  }
+  // An alias of AsyncRenewLease().
+  template <typename CompletionToken>
   auto AsyncKeepLease(std::uint64_t id, const WriteOptions& o, CompletionToken&& token) {
     return Initiate<LeaseReply>(MakeKeepLease(id, o), std::forward<CompletionToken>(token));
   }
@@ -28,7 +33,8 @@ class AsyncLeaseCalls : public AsyncHistoryCalls {
     return Initiate<LeaseReply>(MakeRevokeLease(id, o), std::forward<CompletionToken>(token));
   }
   template <typename CompletionToken>
-  auto AsyncKeepLeaseAlive(std::uint64_t id, const LeaseKeeperOptions& o, CompletionToken&& token) {
+  [[nodiscard]] auto AsyncKeepLeaseAlive(std::uint64_t id, const LeaseKeeperOptions& o,
+                                         CompletionToken&& token) {
     return Initiate<LeaseKeeper>(MakeLeaseKeeper(id, o), std::forward<CompletionToken>(token));
   }
   template <typename CompletionToken>
@@ -53,6 +59,11 @@ class AsyncLeaseCalls : public AsyncHistoryCalls {
     return AsyncGrantLease(ttl, WriteOptions(), std::forward<CompletionToken>(token));
   }
   template <typename CompletionToken>
+  auto AsyncRenewLease(std::uint64_t id, CompletionToken&& token) {
+    return AsyncRenewLease(id, WriteOptions(), std::forward<CompletionToken>(token));
+  }
+  // An alias of AsyncRenewLease().
+  template <typename CompletionToken>
   auto AsyncKeepLease(std::uint64_t id, CompletionToken&& token) {
     return AsyncKeepLease(id, WriteOptions(), std::forward<CompletionToken>(token));
   }
@@ -61,7 +72,7 @@ class AsyncLeaseCalls : public AsyncHistoryCalls {
     return AsyncRevokeLease(id, WriteOptions(), std::forward<CompletionToken>(token));
   }
   template <typename CompletionToken>
-  auto AsyncKeepLeaseAlive(std::uint64_t id, CompletionToken&& token) {
+  [[nodiscard]] auto AsyncKeepLeaseAlive(std::uint64_t id, CompletionToken&& token) {
     return AsyncKeepLeaseAlive(id, LeaseKeeperOptions(), std::forward<CompletionToken>(token));
   }
   template <typename CompletionToken>

@@ -32,9 +32,9 @@
 //   tried again.
 // - A client reads its own writes and never goes back, whichever node answers and at every level
 //   (Options::session_guarantees).
-// - Writes and strong reads go to the leader, which is found and followed. Other reads stay with a
-//   node chosen at random until it fails or refuses them. There is one connection to a node,
-//   dialled when first needed; calls share it.
+// - Writes go to the leader, which is found and followed. So do strong reads, unless a nearer
+//   follower answers them sooner. Other reads go to the nearest node, and to the next nearest if it
+//   fails or rejects them. There is one connection to a node, which all calls share.
 // - When every endpoint refuses, calls end with kCannotConnect after about a tenth of a second, not
 //   at the deadline, unless Options::wait_for_nodes is set.
 // - Keys of 1 byte to 4 KiB, values of up to 1 MiB (almost 1.5 MiB in a range transaction). Calls
@@ -151,9 +151,10 @@ class Client : public AsyncLeaseCalls {
   // The TTL is 1 s to 285 years. WriteOptions::lease chooses the id. kLeaseExists: it is taken.
   Result<LeaseReply> GrantLease(std::chrono::milliseconds ttl, const WriteOptions& o = {});
   // Restarts the lease's TTL once. kLeaseNotFound, here and below: the lease has ended.
-  Result<LeaseReply> KeepLease(std::uint64_t id, const WriteOptions& o = {});
+  Result<LeaseReply> RenewLease(std::uint64_t id, const WriteOptions& o = {});
   // Restarts the lease's TTL now, and then regularly in the background.
-  Result<LeaseKeeper> KeepLeaseAlive(std::uint64_t id, const LeaseKeeperOptions& o = {});
+  [[nodiscard]] Result<LeaseKeeper> KeepLeaseAlive(std::uint64_t id,
+                                                   const LeaseKeeperOptions& o = {});
   // Ends the lease and deletes its keys.
   Result<LeaseReply> RevokeLease(std::uint64_t id, const WriteOptions& o = {});
   Result<LeaseDetails> ReadLease(std::uint64_t id, const ReadOptions& o = {});
@@ -164,17 +165,18 @@ class Client : public AsyncLeaseCalls {
   Result<LeasePage> ListLeases(std::uint64_t after = 0, const ReadOptions& o = {});
 
   // Kept alive until it is closed or lost, or its last handle or the client is gone.
-  Result<Session> OpenSession(const SessionOptions& options = {}, const CallOptions& o = {});
+  [[nodiscard]] Result<Session> OpenSession(const SessionOptions& options = {},
+                                            const CallOptions& o = {});
   // Ends it, and deletes the keys attached to it.
   Result<WriteReply> CloseSession(const Session& session, const CallOptions& o = {});
   // kCompareFailed: somebody else held it for as long as LockOptions::wait. It may be free later.
   // The detail names the holder, and `have` is its fencing token.
-  Result<Lock> AcquireLock(std::string_view key, const LockOptions& o = {});
+  [[nodiscard]] Result<Lock> AcquireLock(std::string_view key, const LockOptions& o = {});
 
   // Waits until this candidate leads the election `name`, and publishes `value`. The errors are
   // those of AcquireLock().
-  Result<ElectedLeader> Campaign(std::string_view name, std::string_view value,
-                                 const ElectionOptions& o = {});
+  [[nodiscard]] Result<ElectedLeader> Campaign(std::string_view name, std::string_view value,
+                                               const ElectionOptions& o = {});
   // Publishes a new value without a new election. kSessionExpired: `leader` no longer leads.
   Result<WriteReply> Proclaim(const ElectedLeader& leader, std::string_view value,
                               const CallOptions& o = {});
@@ -209,13 +211,15 @@ class Client : public AsyncLeaseCalls {
   Result<ScanPage> ScanAll(const Range& range, const ScanOptions& o = {});
 
   // Fixes a state that satisfies `level`, for any number of reads. kInvalid: history is off. This
-  // is a template, so that an argument in braces selects the storage snapshot below.
+  // is a template, so that an argument in braces selects the alias of TakeStorageSnapshot().
   template <std::same_as<Level> ExactlyLevel>
-  Result<SnapshotReader> Snapshot(const ExactlyLevel& level, const CallOptions& o = {}) {
+  [[nodiscard]] Result<SnapshotReader> Snapshot(const ExactlyLevel& level,
+                                                const CallOptions& o = {}) {
     return OpenSnapshot(level, o);
   }
   // Switches history on, or changes its limits. Releases before 0.5.0 cannot open the data
-  // afterwards. kInvalid: it is on for another prefix. For administrators.
+  // afterwards. kInvalid: it is on for another prefix. If it is on for all keys, it stays so. For
+  // administrators.
   Result<HistoryReply> EnableHistory(const HistoryOptions& history = {}, const CallOptions& o = {});
   // Switches history off, and discards all earlier versions. For administrators.
   Result<HistoryReply> DisableHistory(const CallOptions& o = {});
@@ -234,20 +238,21 @@ class Client : public AsyncLeaseCalls {
   Result<ChangePage> NextChanges(const Range& range, const WatchOptions& o = {});
   // Page after page, in the order of the log, until `each` returns false. Goes on through failures
   // of nodes and of the cluster; an error, such as kCompacted, means that changes are missing.
+  // kDenied: the password was rejected, or the permission is missing.
   Result<Token> Watch(const Range& range, const std::function<bool(ChangePage&)>& each,
                       const WatchOptions& o = {});
   // A copy of the range in this process that follows all changes. Does not wait.
-  quorate::Mirror Mirror(const Range& range, const MirrorOptions& o = {});
+  [[nodiscard]] quorate::Mirror Mirror(const Range& range, const MirrorOptions& o = {});
 
   Result<NodeStatus> Status(std::string_view endpoint, const CallOptions& o = {});
   // What that node has seen lately, as JSON: "history/60", "requests/ID" and so on, the same
   // documents as at its HTTP port (docs/operations/monitoring.md). kInvalid names those that there are.
-  Result<std::string> Observe(std::string_view endpoint, std::string_view document,
-                              const CallOptions& o = {});
+  Result<std::string> ReadDiagnostics(std::string_view endpoint, std::string_view document,
+                                      const CallOptions& o = {});
   // Has CallOptions::node take a snapshot of its state now. Large ones take a while: give it a
   // timeout of minutes. kNotCaughtUp: its state is not the cluster's; see
   // CallOptions::behind_is_fine.
-  Result<SnapshotTaken> Snapshot(const CallOptions& o = {});
+  Result<SnapshotTaken> TakeStorageSnapshot(const CallOptions& o = {});
   // Fewer bytes than asked for come only at the end of the file. CallOptions::node must name the
   // node that took it. kSnapshotGone: it is no longer kept.
   Result<std::string> ReadSnapshot(const SnapshotPiece& piece, const CallOptions& o);
@@ -273,8 +278,8 @@ class Client : public AsyncLeaseCalls {
   // Ends the selected sessions and releases their locks. For administrators.
   Result<RevokeSessionsReply> RevokeSessions(const SessionSelection& selection,
                                              const CallOptions& o = {});
-  // Makes every member hash its state as of WriteReply::revision, in the background. Observe() of
-  // "verify/REVISION" returns each member's result. For administrators.
+  // Makes every member hash its state as of WriteReply::revision, in the background.
+  // ReadDiagnostics() of "verify/REVISION" returns each member's result. For administrators.
   Result<WriteReply> StartVerification(const StateRange& range = {}, const CallOptions& o = {});
 
   // What this client has seen. Never wait; from any thread, handlers included.
@@ -285,9 +290,20 @@ class Client : public AsyncLeaseCalls {
   // history replaces what was seen: reads fail with kDiverged unless the cluster is of that
   // history.
   void Include(const Token& token);
-  // Begins anew with whatever the cluster holds now. This is the way on after kDiverged, once the
-  // program has dropped what it kept of the old history: tokens, revisions, sessions.
+  // Discards what the client has seen. After kDiverged, this is needed only if the token came from
+  // Include(), or if Options::recover_after_restore is off.
   void Forget();
+
+  // Aliases. Prefer the names that they call.
+
+  Result<LeaseReply> KeepLease(std::uint64_t id, const WriteOptions& o = {}) {
+    return RenewLease(id, o);
+  }
+  Result<std::string> Observe(std::string_view endpoint, std::string_view document,
+                              const CallOptions& o = {}) {
+    return ReadDiagnostics(endpoint, document, o);
+  }
+  Result<SnapshotTaken> Snapshot(const CallOptions& o = {}) { return TakeStorageSnapshot(o); }
 
  private:
   Result<SnapshotReader> OpenSnapshot(const Level& level, const CallOptions& o);

@@ -81,7 +81,8 @@ class Election {
 
   const std::string& name() const { return name_; }
 
-  Result<ElectedLeader> Campaign(std::string_view value, const ElectionOptions& o = {}) const;
+  [[nodiscard]] Result<ElectedLeader> Campaign(std::string_view value,
+                                               const ElectionOptions& o = {}) const;
   Result<WriteReply> Proclaim(const ElectedLeader& leader, std::string_view value,
                               const CallOptions& o = {}) const;
   Result<WriteReply> Resign(const ElectedLeader& leader, const CallOptions& o = {}) const;

@@ -3,8 +3,9 @@
 //
 //   const auto lock = client.AcquireLock("jobs/nightly");
 //   if (!lock) return Fail(lock.error().detail);
-//   Transaction work;
-//   const auto done = client.Execute(work.When(lock->Held()).Then(Change::Put("report", "done")));
+//   RangeTransaction work;
+//   work.When(lock->Held()).Then(Change::Put("report", "done"));
+//   const auto done = client.ExecuteRange(work);
 //   if (!done) return Fail(done.error().detail);
 //   if (!done->succeeded) return Fail("the lock was lost, and the report was not written");
 //
@@ -84,7 +85,7 @@ class Lock {
   bool lost() const { return session_.lost(); }
   // Increases with each holder. A resource should reject a token below the largest it has seen.
   std::uint64_t fencing_token() const { return fencing_token_; }
-  // A condition for Transaction::When that is true while this holder has the lock.
+  // A transaction's condition that is true while this holder has the lock.
   Compare Held() const { return Compare::Revision(key_, Relation::kEqual, fencing_token_); }
   // Writes in this session are executed once, and only while the lock is held. A copy of the
   // session keeps the lock held.

@@ -29,7 +29,7 @@ namespace quorate {
 class Cancellation {
  public:
   Cancellation() = default;  // cancels nothing
-  static Cancellation Make();
+  [[nodiscard]] static Cancellation Make();
 
   void Cancel() const;
   explicit operator bool() const { return state_ != nullptr; }
@@ -88,6 +88,9 @@ struct Observer {
   std::function<void(Severity, std::string_view text)> on_log{};
   // Of calls whose traceparent says that they are sampled.
   std::function<void(const CallSpan&)> on_span{};
+  // The client has found that the cluster was restored from a backup, and now reads the restored
+  // data. Tokens, revisions and sessions from before are invalid.
+  std::function<void()> on_restore{};
 };
 
 // TLS.
@@ -154,6 +157,9 @@ struct Options {
   // string. A node's HTTP and etcd ports use it to reach the other members at their peer addresses.
   // It is called on the client's thread, and must not block or throw.
   std::function<std::string(std::uint64_t member)> member_address{};
+  // After a restore from a backup, one read fails with kDiverged and later ones succeed. If this is
+  // off, reads fail until Client::Forget().
+  bool recover_after_restore = true;
 
   Options& Endpoints(std::vector<std::string> value) { return endpoints = std::move(value), *this; }
   Options& ClusterId(std::uint64_t value) { return cluster_id = value, *this; }
@@ -174,6 +180,7 @@ struct Options {
     return routes = std::move(value), *this;
   }
   Options& Gateway(bool value = true) { return gateway = value, *this; }
+  Options& RecoverAfterRestore(bool value) { return recover_after_restore = value, *this; }
 };
 
 // What calls without options of their own take: status, snapshots, members, session operations.

@@ -1,10 +1,13 @@
-// Range transactions compare, read and delete whole ranges, and can be nested. Each one is a single
-// log entry. See docs/concepts/transactions.md.
+// A range transaction compares, reads and writes keys and whole ranges, and can be nested. It is a
+// single log entry. It also takes every Compare and Change of write.h, with the same meaning. See
+// docs/concepts/transactions.md.
 //
 //   const Range jobs = Range::Prefix("jobs/");
 //   RangeTransaction t;
-//   t.When(RangeCompare::Count(jobs, Relation::kLess, 100))
-//       .Then(RangePut{"jobs/42", "new"})
+//   t.When(lock.Held())
+//       .When(RangeCompare::Count(jobs, Relation::kLess, 100))
+//       .Then(Change::Put("jobs/42", "new"))
+//       .Then(Change::Increment("added", 1))
 //       .Otherwise(RangeRead{jobs}.Limit(10));
 //   const auto reply = client.ExecuteRange(t);
 //
@@ -58,6 +61,9 @@ struct RangeCompare {
   Relation relation = Relation::kEqual;
   std::uint64_t number = 0;  // for all targets but kValue
   std::string value{};
+  // A Compare sets these two, which apply to kValue.
+  bool or_absent = false;                   // an empty range satisfies the comparison
+  std::optional<std::int64_t> as_number{};  // in place of `value`, as in Compare::Number()
 
   static RangeCompare Revision(KeyOrRange keys, Relation relation, std::uint64_t revision) {
     return {std::move(keys), Target::kRevision, relation, revision};
@@ -71,6 +77,7 @@ struct RangeCompare {
   static RangeCompare Lease(KeyOrRange keys, Relation relation, std::uint64_t lease) {
     return {std::move(keys), Target::kLease, relation, lease};
   }
+  // As in etcd, it is false without a key, even for kNotEqual. Compare::Value() is true then.
   static RangeCompare Value(KeyOrRange keys, Relation relation, std::string value) {
     return {std::move(keys), Target::kValue, relation, 0, std::move(value)};
   }
@@ -99,12 +106,18 @@ struct RangePut {
   // Keep the key's current value, or its current lease. kKeyNotFound: the key is absent.
   bool keep_value = false;
   bool keep_lease = false;
+  bool keep_expiry = false;  // keep the key's remaining TTL and its lease, if it exists
+  // A Change sets these three. An increment, an append or a touch takes only `return_previous`.
+  Change::Kind kind = Change::Kind::kPut;
+  std::int64_t by = 0;
+  bool attach = false;
 
   RangePut& ReturnPrevious(bool on = true) { return return_previous = on, *this; }
   RangePut& Lease(std::uint64_t id) { return lease = id, *this; }
   RangePut& Ttl(std::chrono::milliseconds time) { return ttl = time, *this; }
   RangePut& KeepValue(bool on = true) { return keep_value = on, *this; }
   RangePut& KeepLease(bool on = true) { return keep_lease = on, *this; }
+  RangePut& KeepExpiry(bool on = true) { return keep_expiry = on, *this; }
 };
 
 struct RangeDelete {
@@ -154,18 +167,20 @@ class NestedTransaction {
   std::shared_ptr<const RangeTransaction> transaction_;
 };
 
-using RangeOperation = std::variant<RangePut, RangeDelete, RangeRead, NestedTransaction>;
-
 // All comparisons, including nested ones, see the state before the transaction. Reads see the
-// writes before them. A branch may not put a key twice, or both put and delete it.
+// writes before them. A branch may not put a key twice, or both put and delete it. Increments,
+// appends and touches are exempt from that rule.
 struct RangeTransaction {
   std::vector<RangeCompare> when{};
   std::vector<RangeOperation> then{};
   std::vector<RangeOperation> otherwise{};
 
   RangeTransaction& When(RangeCompare compare) { return when.push_back(std::move(compare)), *this; }
-  RangeTransaction& Then(RangeOperation step) { return then.push_back(std::move(step)), *this; }
-  RangeTransaction& Otherwise(RangeOperation step) {
+  // If these are inlined, GCC 12 wrongly warns that the moved variant may be uninitialized.
+  [[gnu::noinline]] RangeTransaction& Then(RangeOperation step) {
+    return then.push_back(std::move(step)), *this;
+  }
+  [[gnu::noinline]] RangeTransaction& Otherwise(RangeOperation step) {
     return otherwise.push_back(std::move(step)), *this;
   }
 };
@@ -176,12 +191,13 @@ inline NestedTransaction::NestedTransaction(RangeTransaction transaction)
 // The result of one operation.
 struct RangeResult {
   std::vector<Item> items{};  // of a read, or the replaced ones if return_previous was set
-  // Read: the keys in the range, before the filters and the limit. Delete: the deleted keys. Put: 1
-  // if the key existed.
+  // Read: the keys in the range, before the filters and the limit. Delete: the deleted keys. Any
+  // other write: 1 if the key existed.
   std::uint64_t count = 0;
   bool more = false;       // read: the limit left items out
   bool succeeded = false;  // these two describe a nested transaction, as in RangeTransactionReply
   std::vector<RangeResult> results{};
+  std::int64_t number = 0;  // increment: the sum
 };
 
 struct RangeTransactionReply {

@@ -120,6 +120,7 @@ struct Error {
   std::optional<std::chrono::microseconds> best_age{};
   // Why a confirmation through the leader did not help a refused read: kNoLeader, kNoQuorum, ...
   // kNotNow: kNoQuorum if the change can be forced. kSessionExpired: kLockLost if that was the cause.
+  // kDenied: kTooMany during a lockout after wrong passwords.
   std::optional<ErrorCode> because{};
   std::shared_ptr<const Explanation> explanation{};  // if it was asked for
   // The request's name in the nodes' logs, and for `quorate trace`.
@@ -128,6 +129,12 @@ struct Error {
 
   // Whether a write may have taken effect in spite of this error. Never true of reads.
   bool maybe_applied() const { return error_class == ErrorClass::kUnknown; }
+  // Whether the cluster has rejected the client's password, so that a retry cannot help. A lockout
+  // does not count, because it ends by itself and another client may have caused it.
+  bool password_rejected() const {
+    return because != ErrorCode::kTooMany && (cause == ErrorCause::kAuthenticationFailed ||
+                                              cause == ErrorCause::kPasswordRequired);
+  }
   // Whether the caller was denied for its credentials, and not for a missing permission.
   bool unauthenticated() const {
     return cause == ErrorCause::kAuthenticationRequired ||

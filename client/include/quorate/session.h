@@ -24,7 +24,8 @@ struct SessionOptions {
   // pipelined writes may overtake each other.
   bool ordered = false;
   // Called on the loop, at most once, when the session is known to have ended, or could not be kept
-  // for its whole ttl: from then on somebody else may hold what was attached to it.
+  // for its whole ttl: from then on somebody else may hold what was attached to it. The client
+  // then rejects new writes in the session, and closes it as soon as the cluster answers.
   std::function<void()> on_lost{};
 
   SessionOptions& Ttl(std::chrono::milliseconds value) { return ttl = value, *this; }

@@ -30,7 +30,8 @@ struct ClusterOptions {
   std::string quorated{};
   std::vector<std::string> flags{};           // More arguments for every node.
   std::chrono::milliseconds timeout{30'000};  // Limits each wait for a node or a leader.
-  std::optional<HistoryOptions> history{};    // If set, the cluster starts with history on.
+  // By default all keys have history, which Transact() and Snapshot() need. std::nullopt: none has.
+  std::optional<HistoryOptions> history = HistoryOptions();
 };
 
 // Runs quorated processes on free loopback ports, with their data in a temporary directory. Node

@@ -44,13 +44,17 @@ struct TxnScanOptions {
   TxnScanOptions& KeysOnly(bool value = true) { return keys_only = value, *this; }
 };
 
-// Both are as in WriteOptions.
+// Without any of these, a put makes its key permanent.
 struct TxnPutOptions {
-  std::chrono::milliseconds ttl{0};
+  std::chrono::milliseconds ttl{0};  // these two are as in WriteOptions
   std::uint64_t lease = 0;
+  // The key keeps the remaining TTL and the lease that it has at the commit. The transaction's own
+  // later reads do not show them.
+  bool keep_expiry = false;
 
   TxnPutOptions& Ttl(std::chrono::milliseconds value) { return ttl = value, *this; }
   TxnPutOptions& Lease(std::uint64_t value) { return lease = value, *this; }
+  TxnPutOptions& KeepExpiry(bool value = true) { return keep_expiry = value, *this; }
 };
 
 // One run of a transaction's function. It is valid only during that run, and not thread-safe.
@@ -72,6 +76,8 @@ class Txn {
 
   // An invalid argument fails the transaction.
   void Put(std::string_view key, std::string_view value, const TxnPutOptions& o = {});
+  // As Client::Increment(). It causes no conflict, unless the transaction also reads the key.
+  void Increment(std::string_view key, std::int64_t by);
   void Delete(std::string_view key);
   void DeleteRange(const Range& range);
   // Ends the transaction without writing anything, once the function returns.

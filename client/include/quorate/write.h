@@ -62,7 +62,7 @@ struct WriteOptions {
 struct WriteReply {
   std::uint64_t revision = 0;  // the index of this write
   // Delete, Increment, Append, CompareAndSet, Touch, and with return_previous or a ttl: the key
-  // existed before.
+  // existed before. Any other Put knows that only if the key has history, and otherwise says true.
   bool found = false;
   std::optional<std::string> previous{};  // return_previous, if there was a value
   std::uint64_t previous_revision = 0;
@@ -101,6 +101,14 @@ enum class Relation : std::uint8_t {
   kGreaterOrEqual,  // With Compare::Value, every node must run 0.3.0 or later.
 };
 
+// A Compare and a Change convert to these parts of a range transaction (range_transaction.h).
+struct RangeCompare;
+struct RangePut;
+struct RangeDelete;
+struct RangeRead;
+class NestedTransaction;
+using RangeOperation = std::variant<RangePut, RangeDelete, RangeRead, NestedTransaction>;
+
 struct Compare {
   struct Integer {
     std::int64_t value = 0;
@@ -123,6 +131,8 @@ struct Compare {
   }
   static Compare Exists(std::string key) { return Revision(std::move(key), Relation::kGreater, 0); }
   static Compare Missing(std::string key) { return Revision(std::move(key), Relation::kEqual, 0); }
+
+  operator RangeCompare() const;
 };
 
 struct Change {
@@ -152,6 +162,8 @@ struct Change {
   static Change Touch(std::string key, std::chrono::milliseconds ttl) {
     return Change{Kind::kTouch, std::move(key)}.Ttl(ttl);
   }
+
+  operator RangeOperation() const;
 };
 
 struct Transaction {

@@ -1,0 +1,32 @@
+#include "client/core/restore_recovery.h"
+
+#include <utility>
+
+namespace quorate::internal {
+
+bool RestoreRecovery::StartCheck(Call& call, const Error& refusal) const {
+  ReadProgress& read = call.read;
+  if (refusal.code != ErrorCode::kDiverged || !options_.recover_after_restore ||
+      !read.implicit_token || seen_.HasUnconfirmedToken()) {
+    return false;
+  }
+  read.level = kStrong;
+  read.implicit_token = false;
+  read.checks_restore = true;
+  return true;
+}
+
+Validation<ErrorPtr> RestoreRecovery::FinishCheck(const Call& call, const Token& position) {
+  const Token& before = call.read.seen;
+  if (SameHistory(before, position) && position.index >= before.index) return {};
+  if (!seen_.Replace(before, position)) return {};
+  Error error = MakeError(ErrorCode::kDiverged, ErrorClass::kFinal,
+                          "the cluster was restored from a backup, so earlier writes may be lost. "
+                          "Discard stored tokens, revisions and sessions. Further reads show the "
+                          "restored data",
+                          position.incarnation, before.incarnation);
+  reporter_.OnRestore(error);
+  return Rejected(std::move(error));
+}
+
+}  // namespace quorate::internal
