@@ -242,7 +242,7 @@ class Bystander {
     std::this_thread::sleep_for(kEmptyLeaseTime);
     Timed("put", [&] { return client.Put(key, "up", WriteOptions().Lease(lease->id)); });
     // A lease that was revoked and granted again by another user has that user's TTL.
-    const auto kept = Timed("keep-alive", [&] { return client.KeepLease(lease->id); });
+    const auto kept = Timed("keep-alive", [&] { return client.RenewLease(lease->id); });
     const auto revoked = Timed("revoke", [&] { return client.RevokeLease(lease->id); });
     if (kept || HasEnded(kept)) {
       RecordHeld("new lease", kept && kept->ttl == lease->ttl && !HasEnded(revoked));

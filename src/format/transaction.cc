@@ -9,51 +9,14 @@
 namespace quorate {
 namespace {
 
-tl::unexpected<std::string> NotInRangeTransaction(std::string_view part) {
-  return tl::make_unexpected(
-      std::string(part) +
-      " is not available in a range transaction, which has only put, del, get and txn, and "
-      "compares values as bytes. Ranges, nesting, most options and values over 1 MiB need one");
-}
-
-Parsed<RangeCompare> ToRangePart(AnyCompare any) {
-  if (auto* range = std::get_if<RangeCompare>(&any)) return std::move(*range);
-  auto& compare = std::get<Compare>(any);
-  if (const auto* revision = std::get_if<std::uint64_t>(&compare.with)) {
-    return RangeCompare::Revision(std::move(compare.key), compare.relation, *revision);
-  }
-  if (auto* value = std::get_if<std::string>(&compare.with)) {
-    return RangeCompare::Value(std::move(compare.key), compare.relation, std::move(*value));
-  }
-  return NotInRangeTransaction("the comparison 'number'");
-}
-
-Parsed<RangeOperation> ToRangePart(AnyOperation any) {
-  if (auto* range = std::get_if<RangeOperation>(&any)) return std::move(*range);
-  auto& change = std::get<Change>(any);
-  switch (change.kind) {
-    case Change::Kind::kPut:
-      return RangeOperation(RangePut{.key = std::move(change.key),
-                                     .value = std::move(change.value),
-                                     .lease = change.lease,
-                                     .ttl = change.ttl});
-    case Change::Kind::kDelete:
-      return RangeOperation(RangeDelete{.keys = std::move(change.key)});
-    case Change::Kind::kGet:
-      return RangeOperation(RangeRead{.keys = std::move(change.key)});
-    default:
-      return NotInRangeTransaction("the operation " + Quoted(NameOf(change.kind)));
-  }
-}
-
-template <typename Any, typename Part>
-Parsed<void> MoveAsRangeParts(std::vector<Any>& from, std::vector<Part>& to) {
+template <typename Part, typename Any>
+std::vector<Part> MoveAsRangeParts(std::vector<Any>& from) {
+  std::vector<Part> parts;
+  parts.reserve(from.size());
   for (Any& any : from) {
-    Parsed<Part> part = ToRangePart(std::move(any));
-    if (!part) return tl::make_unexpected(std::move(part.error()));
-    to.push_back(*std::move(part));
+    parts.push_back(std::visit([](auto& part) -> Part { return std::move(part); }, any));
   }
-  return {};
+  return parts;
 }
 
 template <typename Part, typename Any>
@@ -91,7 +54,8 @@ Json StartResult(std::string_view operation, const KeyOrRange& keys, bool found)
 }
 
 Json ResultToJson(const RangePut& put, const RangeResult& result) {
-  Json json = StartResult("put", put.key, result.count > 0);
+  Json json = StartResult(NameOf(put.kind), put.key, result.count > 0);
+  if (put.kind == Change::Kind::kIncrement) json["value"] = std::to_string(result.number);
   if (put.return_previous) json["previous_items"] = RangeItemsToJson(result.items, false);
   return json;
 }
@@ -144,30 +108,25 @@ void AddBranchResults(Json& json, const RangeTransaction& transaction, bool succ
 
 }  // namespace
 
-Parsed<RangeTransaction> ToRangeTransaction(TransactionParts parts) {
-  RangeTransaction transaction;
-  Parsed<void> moved = MoveAsRangeParts(parts.when, transaction.when);
-  if (moved) moved = MoveAsRangeParts(parts.then, transaction.then);
-  if (moved) moved = MoveAsRangeParts(parts.otherwise, transaction.otherwise);
-  if (!moved) return tl::make_unexpected(std::move(moved.error()));
-  return transaction;
+RangeTransaction ToRangeTransaction(TransactionParts parts) {
+  return {.when = MoveAsRangeParts<RangeCompare>(parts.when),
+          .then = MoveAsRangeParts<RangeOperation>(parts.then),
+          .otherwise = MoveAsRangeParts<RangeOperation>(parts.otherwise)};
 }
 
-Parsed<AnyTransaction> ChooseTransaction(TransactionParts parts, bool range) {
+AnyTransaction ChooseTransaction(TransactionParts parts, bool range) {
   if (!range && std::ranges::all_of(parts.when, IsPlainCompare) &&
       std::ranges::all_of(parts.then, IsPlainOperation) &&
       std::ranges::all_of(parts.otherwise, IsPlainOperation)) {
-    return AnyTransaction(Transaction{.when = MoveAsPlainParts<Compare>(parts.when),
-                                      .then = MoveAsPlainParts<Change>(parts.then),
-                                      .otherwise = MoveAsPlainParts<Change>(parts.otherwise)});
+    return Transaction{.when = MoveAsPlainParts<Compare>(parts.when),
+                       .then = MoveAsPlainParts<Change>(parts.then),
+                       .otherwise = MoveAsPlainParts<Change>(parts.otherwise)};
   }
-  Parsed<RangeTransaction> transaction = ToRangeTransaction(std::move(parts));
-  if (!transaction) return tl::make_unexpected(std::move(transaction.error()));
-  return AnyTransaction(*std::move(transaction));
+  return ToRangeTransaction(std::move(parts));
 }
 
 AnyOperation SimplestPut(RangePut put) {
-  if (put.return_previous || put.keep_value || put.keep_lease) {
+  if (put.return_previous || put.keep_value || put.keep_lease || put.keep_expiry) {
     return RangeOperation(std::move(put));
   }
   Change change = Change::Put(std::move(put.key), std::move(put.value));

@@ -24,10 +24,9 @@ struct TransactionParts {
   std::vector<AnyOperation> otherwise{};
 };
 
-// Fails if a part exists only in a Transaction, such as an increment.
-Parsed<RangeTransaction> ToRangeTransaction(TransactionParts parts);
+RangeTransaction ToRangeTransaction(TransactionParts parts);
 // Returns a RangeTransaction if a part needs one, or if `range` is set.
-Parsed<AnyTransaction> ChooseTransaction(TransactionParts parts, bool range);
+AnyTransaction ChooseTransaction(TransactionParts parts, bool range);
 // Returns a Change if the put has no option that needs a range transaction.
 AnyOperation SimplestPut(RangePut put);
 

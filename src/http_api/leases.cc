@@ -60,8 +60,8 @@ void KeepLease(const Exchange& exchange) {
   }
   if (const auto id = LeaseIdOrReject(exchange, exchange.key)) {
     // A keep-alive may be repeated, so it needs no session.
-    exchange.client().AsyncKeepLease(*id, exchange.options<WriteOptions>(),
-                                     LeaseChangeHandler(exchange));
+    exchange.client().AsyncRenewLease(*id, exchange.options<WriteOptions>(),
+                                      LeaseChangeHandler(exchange));
   }
 }
 

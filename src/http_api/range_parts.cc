@@ -99,7 +99,7 @@ Parsed<AnyOperation> ParseRangePut(const Input& object) {
   FieldReader fields(object);
   CheckFieldsBesideKeys(object,
                         {"operation", "value", "value_base64", "ttl_ms", "lease", "return_previous",
-                         "keep_value", "keep_lease"},
+                         "keep_value", "keep_lease", "keep_expiry"},
                         fields);
   KeyOrRange keys = KeysIn(object, fields);
   if (keys.last) fields.Fail("has a range, but put takes one key");
@@ -108,7 +108,8 @@ Parsed<AnyOperation> ParseRangePut(const Input& object) {
                .return_previous = fields.Flag("return_previous"),
                .lease = fields.LeaseId("lease"),
                .keep_value = fields.Flag("keep_value"),
-               .keep_lease = fields.Flag("keep_lease")};
+               .keep_lease = fields.Flag("keep_lease"),
+               .keep_expiry = fields.Flag("keep_expiry")};
   if (value.has_value() == put.keep_value) {
     fields.Fail("needs exactly one of value, value_base64 and keep_value");
   }

@@ -128,7 +128,7 @@ Parsed<AnyOperation> ParseNested(const Input& object, std::size_t depth) {
   if (depth > input_limits::kMaxTransactionDepth) {
     return ParseFailure("exceeds the limit of " + std::to_string(depth - 1) + " nested levels");
   }
-  auto nested = ParseSections(object, depth).and_then(ToRangeTransaction);
+  auto nested = ParseSections(object, depth).map(ToRangeTransaction);
   if (!nested) return ParseFailure("is a transaction in which " + nested.error());
   return AnyOperation(RangeOperation(NestedTransaction(*std::move(nested))));
 }

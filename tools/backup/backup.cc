@@ -91,7 +91,7 @@ ExitCode Snapshot(const Settings& settings) {
   std::vector<std::future<Result<SnapshotTaken>>> replies(nodes.size());
   for (std::size_t i = 0; i < nodes.size(); ++i) {
     if (!nodes[i].status) continue;
-    replies[i] = client.AsyncSnapshot(
+    replies[i] = client.AsyncTakeStorageSnapshot(
         OptionsFor(settings, nodes[i].id, kSnapshotTimeout, /*behind_is_fine=*/true),
         boost::asio::use_future);
   }
@@ -200,7 +200,8 @@ class Backup {
     const auto node = Choose();
     if (!node) return tl::make_unexpected(node.error());
     auto taken =
-        client_.Snapshot(OptionsFor(settings_, *node, kSnapshotTimeout, arguments_.behind_is_fine));
+        client_.TakeStorageSnapshot(
+            OptionsFor(settings_, *node, kSnapshotTimeout, arguments_.behind_is_fine));
     if (!taken) return Refused(Compared(taken.error()));
     taken_ = *taken;
     if (const auto fetched = FetchManifest(); !fetched) {

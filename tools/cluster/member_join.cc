@@ -185,7 +185,7 @@ std::string NewMember::AddCommandLine() const {
 }
 
 std::string FetchJoinFailure(Client& client, const std::string& endpoint, std::uint64_t member) {
-  const auto text = client.Observe(endpoint, "history/1", {.timeout = kJoinStatusTimeout});
+  const auto text = client.ReadDiagnostics(endpoint, "history/1", {.timeout = kJoinStatusTimeout});
   if (!text) return "";
   const Json history = Json::parse(*text, nullptr, /*allow_exceptions=*/false);
   const Json::json_pointer latest("/seconds/0");

@@ -36,7 +36,8 @@ std::vector<NodeDocument> FetchNodeDocuments(Client& client, const std::vector<N
   std::vector<std::future<Result<std::string>>> documents;
   documents.reserve(reports.size());
   for (const NodeReport& report : reports) {
-    documents.push_back(client.AsyncObserve(report.address, document, boost::asio::use_future));
+    documents.push_back(
+        client.AsyncReadDiagnostics(report.address, document, boost::asio::use_future));
   }
   std::vector<NodeDocument> nodes;
   for (std::size_t i = 0; i < reports.size(); ++i) {

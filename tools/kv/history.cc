@@ -147,11 +147,11 @@ ExitCode SwitchHistoryOn(const Settings& settings, const HistoryArguments& argum
   if (!reply) return ReportEnableError(settings, client, reply.error());
   Json json;
   json["enabled"] = true;
-  AddBytes(json, "prefix", history.prefix);
+  const std::string& prefix = now->status.enabled ? now->status.prefix : history.prefix;
+  AddBytes(json, "prefix", prefix);
   return FinishHistoryChange(
       settings, std::move(json),
-      "history is on for " + DescribeCoveredKeys(history.prefix) + ", and " + DescribeFloor(reply),
-      reply);
+      "history is on for " + DescribeCoveredKeys(prefix) + ", and " + DescribeFloor(reply), reply);
 }
 
 ExitCode SwitchHistoryOff(const Settings& settings, const HistoryArguments& arguments) {

@@ -70,7 +70,7 @@ std::optional<Error> RenewUntilStopped(Client& client, Interrupt& interrupt, std
 ExitCode KeepOneLease(const Settings& settings, Interrupt& interrupt,
                       const LeaseArguments& arguments) {
   Client client(settings.client_options());
-  const Result<LeaseReply> reply = client.KeepLease(arguments.id, {.node = settings.node});
+  const Result<LeaseReply> reply = client.RenewLease(arguments.id, {.node = settings.node});
   if (!reply) return Report(settings, LeaseIdJson(arguments.id), reply.error());
   FinishLeaseChange(settings, *reply,
                     "renewed lease " + std::to_string(reply->id) + " for " +

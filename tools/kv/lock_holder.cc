@@ -75,6 +75,7 @@ ExitCode CommandLock::Acquire(const std::string& value) {
 
 // If no node has ever answered, the endpoints are probably wrong.
 bool CommandLock::ShouldRetry(const Error& error) const {
+  if (error.password_rejected()) return false;
   if (error.code == ErrorCode::kCannotConnect) return bool(client_.Seen());
   return error.error_class != ErrorClass::kFinal || error.code == ErrorCode::kSessionExpired;
 }

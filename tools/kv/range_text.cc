@@ -147,6 +147,7 @@ Parsed<AnyOperation> ParsePutOptions(TransactionLine line) {
   put.return_previous = options.ReadFlag("--return-previous");
   put.keep_value = options.ReadFlag("--keep-value");
   put.keep_lease = options.ReadFlag("--keep-lease");
+  put.keep_expiry = options.ReadFlag("--keep-expiry");
   return options.Finish(SimplestPut(std::move(put)));
 }
 

@@ -193,7 +193,7 @@ class TransactionBuilder {
     if (parts.then.empty() && parts.otherwise.empty()) {
       return Wrong(1, "a transaction needs an operation under 'then' or 'else'");
     }
-    return ChooseTransaction(std::move(parts), range).map_error(InvalidTransaction);
+    return ChooseTransaction(std::move(parts), range);
   }
 
  private:
@@ -233,9 +233,8 @@ class TransactionBuilder {
     if (open_.size() == 1) return Wrong(line, "this 'end' has no 'txn'");
     Nesting closed = std::move(open_.back());
     open_.pop_back();
-    auto nested = ToRangeTransaction(std::move(closed.parts));
-    if (!nested) return Wrong(closed.line, nested.error());
-    open_.back().branch().emplace_back(RangeOperation(NestedTransaction(*std::move(nested))));
+    NestedTransaction nested = ToRangeTransaction(std::move(closed.parts));
+    open_.back().branch().emplace_back(RangeOperation(std::move(nested)));
     return {};
   }
 

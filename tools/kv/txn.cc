@@ -80,6 +80,10 @@ void PrintResults(const RangeTransaction& transaction, bool succeeded,
     if (const auto* nested = std::get_if<NestedTransaction>(&branch[i])) {
       PrintResults(nested->get(), result.succeeded, result.results);
     }
+    const auto* put = std::get_if<RangePut>(&branch[i]);
+    if (put != nullptr && Answers(put->kind)) {
+      std::cout << Escape(put->key) << '\t' << result.number << '\n';
+    }
     const auto* read = std::get_if<RangeRead>(&branch[i]);
     for (const Item& item : result.items) {
       std::cout << Escape(item.key);
@@ -176,6 +180,7 @@ Command AddTransaction(Syntax app) {
       "  then\n"
       "    del --from a --to b --return-previous\n"
       "    put jobs/2 new --return-previous     # also: --keep-lease, --keep-value (value \"\")\n"
+      "    put jobs/3 done --keep-expiry        # keeps the key's TTL and lease\n"
       "    get --prefix jobs/ --limit 10 --sort-by create-revision --descending\n"
       "    txn                                  # nested, with its own if, then and else\n"
       "      then\n"
@@ -183,9 +188,8 @@ Command AddTransaction(Syntax app) {
       "    end\n"
       "get also filters by --min-index, --max-index, --min-create-revision, "
       "--max-create-revision.\n"
-      "A range transaction is limited to 4096 parts and 1.5 MiB, and has no number, incr, append "
-      "or\n"
-      "touch. A branch writes a key at most once, and a missing key fails every value comparison.\n"
+      "A range transaction is limited to 4096 parts and 1.5 MiB. Its branches may not put a key\n"
+      "twice, or both put and delete it. To require a lock, compare: index LOCK = FENCING_TOKEN.\n"
       "The results of get and incr, and previous values, are printed as KEY<tab>VALUE lines.\n"
       "Exit codes: 0 'then' ran, 4 'else' ran, 1 to 3 an operation failed and no key was changed,\n"
       "7 timed out and not applied, 8 outcome unknown.\n"

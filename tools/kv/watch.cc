@@ -176,7 +176,8 @@ class Watcher {
 
   // A temporary outage is retried, because the watch resumes without missing a change.
   bool ShouldRetry(const Error& error) const {
-    if (error.error_class == ErrorClass::kFinal || error.code == ErrorCode::kCompacted) {
+    if (error.error_class == ErrorClass::kFinal || error.code == ErrorCode::kCompacted ||
+        error.password_rejected()) {
       return false;
     }
     return error.code != ErrorCode::kCannotConnect || position_;

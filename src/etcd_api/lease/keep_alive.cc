@@ -56,7 +56,7 @@ class KeepAliveStream final : public Call::Listener,
 
   void Renew(Renewal& renewal) {
     if (renewal.id == 0) return OnUnknownLease(renewal);
-    exchange_->client().AsyncKeepLease(
+    exchange_->client().AsyncRenewLease(
         static_cast<std::uint64_t>(renewal.id), exchange_->options<WriteOptions>(),
         [self = shared_from_this(), &renewal](const Result<LeaseReply>& reply) {
           if (!reply) return self->OnError(renewal, reply.error());

@@ -207,8 +207,8 @@ std::vector<Result<Json>> ClusterCollector::Fetch(const std::string& name,
   std::vector<std::future<Result<std::string>>> replies(wanted.size());
   for (std::size_t i = 0; i < wanted.size() && !stopped_; ++i) {
     if (!wanted[i]) continue;
-    replies[i] = client_->AsyncObserve(data_.members[i].report.address, name, call_,
-                                       boost::asio::use_future);
+    replies[i] = client_->AsyncReadDiagnostics(data_.members[i].report.address, name, call_,
+                                               boost::asio::use_future);
   }
   std::vector<Result<Json>> documents;
   documents.reserve(replies.size());

@@ -126,10 +126,11 @@ class WithHistory(CommandLineTest):
         self.assertEqual(self.txn(script, code=COMPARE_FAILED), "1\nh/j/a\nh/j/b\nh/j/c")
         self.txn('then\n put h/j/none "" --keep-value', code=NOT_FOUND)
 
-    def test_only_a_range_transaction_has_the_rules_of_one(self):
-        script = "if\n value none != x\nthen\n get none"
-        self.txn(script)
-        self.txn(script, "--range", code=COMPARE_FAILED)
+    def test_a_range_transaction_has_the_same_rules_but_higher_limits(self):
+        script = "if\n value none != x\n number sum >= 0\nthen\n incr sum 2\n touch sum 1h\n append trail x"
+        self.assertEqual(self.txn(script), "sum\t2")
+        self.assertEqual(self.txn(script, "--range"), "sum\t4")
+        self.assertEqual(self.txn(script + "\n get --prefix trail"), "sum\t6\ntrail\txxx")
         many = "then\n" + "".join(f"put many/{n} x\n" for n in range(200))
         self.assertIn("--range", self.error_of(USAGE, "txn", "-", stdin=many.encode()))
         self.txn(many, "--range")

@@ -84,11 +84,21 @@ class HistoryOverHttp(DescribedApi):
         self.assertFalse(self.call("POST", "/v1/txn", transaction)[1]["succeeded"])
         self.rejection(404, "POST", "/v1/txn", {"then": [{"operation": "put", "key": "none", "keep_value": True}]})
 
+    def test_a_range_transaction_increments_and_keeps_a_ttl(self):
+        transaction = {"if": [{"key": "none", "is": "!=", "value": "x"}, {"key": "sum", "number": 0}],
+                       "then": [{"operation": "incr", "key": "sum", "by": 5},
+                                {"operation": "touch", "key": "sum", "ttl_ms": 3_600_000},
+                                {"operation": "put", "key": "sum", "value": "6", "keep_expiry": True},
+                                {"operation": "get", "prefix": "sum"}]}
+        self.check(transaction, {"$ref": "#/components/schemas/Transaction"})
+        increment, _, _, read = self.call("POST", "/v1/txn", transaction)[1]["results"]
+        self.assertEqual(increment, {"operation": "incr", "key": "sum", "found": False, "value": "5"})
+        self.assertEqual([(item["value"], item["ttl_ms"]) for item in read["items"]], [("6", 3_600_000)])
+
     def test_invalid_transactions_name_their_problem(self):
         get = {"operation": "get", "prefix": "p"}
         for operations, problem in (([{"operation": "del", "prefix": ""}], "yes"), ([{**get, "key": "k"}], "either a key"),
-                                    ([{**get, "limit": -1}], "limit"), ([{**get, "limt": 1}], "limt"),
-                                    ([get, {"operation": "incr", "key": "n"}], "incr")):
+                                    ([{**get, "limit": -1}], "limit"), ([{**get, "limt": 1}], "limt")):
             self.assertIn(problem, self.rejection(400, "POST", "/v1/txn", {"then": operations})["message"])
         for depth, status in ((15, 200), (16, 400), (20_000, 400)):
             nested = '{"operation":"txn","then":[' * depth + json.dumps(get) + "]}" * depth

@@ -47,6 +47,14 @@ TEST(RangeText, AQuotedWordIsNeverAnOption) {
   EXPECT_EQ(std::get<RangeRead>(range.then.at(1)).keys.first, "--x");
 }
 
+TEST(RangeText, PlainLinesKeepTheirMeaningBesideARange) {
+  const auto parsed = ParseTransaction("if\n value k != x\nthen\n get --prefix a\n incr k 3");
+  ASSERT_TRUE(parsed) << parsed.error().detail;
+  const auto& range = std::get<RangeTransaction>(*parsed);
+  EXPECT_TRUE(range.when.at(0).or_absent);
+  EXPECT_EQ(std::get<RangePut>(range.then.at(1)).by, 3);
+}
+
 TEST(RangeText, ErrorsNameTheLineAndTheProblem) {
   std::string deep = "then\n";
   for (int i = 0; i < 16; ++i) deep += "txn\nthen\n";
@@ -60,7 +68,6 @@ TEST(RangeText, ErrorsNameTheLineAndTheProblem) {
       {"then\n get --prefix a --count 3", "takes no value"},
       {"then\n get k --as-of 0", "revisions start at 1"},
       {"then\n put k v --lease 0", "not a lease id"},
-      {"then\n get --prefix a\n incr k", "'incr' is not available"},
       {"if\n unchanged k = 3\nthen\n get k", "since INDEX"},
       {"if\n exists\nthen\n get k", "line 2: give either a key"},
       {"then\n txn\n then\n get k", "line 2: this 'txn' has no 'end'"},
