@@ -9,6 +9,6 @@
     caller.py    connections, retries and the journal (features.jsonl)
     messages.py  journal entries to and from the wire format
     state.py     every version of the keys, the leases and the history's settings
-    model.py     what commands do to that state; range_model.py: range transactions
+    model.py     what commands do to that state; range_model.py: range transactions; updates.py: increments, appends, touches
     checkers.py  the journal against the model; history_checkers.py: its entries about history and leases
 """

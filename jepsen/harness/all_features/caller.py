@@ -30,6 +30,7 @@ class Journal:
         self.now_us = now_us
         self.acknowledged = 0  # the highest index of an answered write
         self.has_history = False  # every member knows history, range transactions and leases
+        self.has_range_updates = False  # every member also knows updates in range transactions, and keep_ttl
         self.abandoned = threading.Event()
         self._entries: list[Json] = []
         self._lock = threading.Lock()

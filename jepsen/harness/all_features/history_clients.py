@@ -6,7 +6,7 @@ from typing import Any, Iterator
 import wire
 from harness.all_features import messages
 from harness.all_features.caller import Caller, DEADLINE_MS
-from harness.all_features.clients import DATA_KEYS, EXPIRING_KEYS, LEVELS, Writer
+from harness.all_features.clients import DATA_KEYS, EXPIRING_KEYS, LEVELS, NUMBER_KEYS, Writer
 from harness.all_features.messages import EXPIRING, HISTORY, HISTORY_END, Json, LONG_TTL_US, RETENTION_US
 
 SHARED_LEASES = (1, 2**63, 2**64 - 1)
@@ -18,14 +18,17 @@ LEASED_KEYS = [f"{EXPIRING}leased/{number}" for number in range(4)]
 class Historian(Writer):
     """An administrator who enables history, compacts it, changes its retention, and at times disables it."""
 
-    _enabled = False
+    def __init__(self, caller: Caller, may_disable: bool) -> None:
+        """Before feature version 12, disabling history has an effect on versions that the model does not describe."""
+        super().__init__(caller)
+        self._may_disable, self._enabled = may_disable, False
 
     def step(self) -> None:
         action = self.chance.choices(("nothing", "compact", "enable", "disable"), (60, 20, 15, 5))[0]
         if action == "enable" or not self._enabled:
             self._enabled = True
             self.send({"kind": "change_history", "enable": True, "retention_us": self.chance.choice((1, 1, 2)) * RETENTION_US})
-        elif action == "disable":
+        elif action == "disable" and self._may_disable:
             self._enabled = False
             self.send({"kind": "change_history", "enable": False})
         elif action == "compact":
@@ -38,7 +41,9 @@ class RangeWriter(Writer):
     def step(self) -> None:
         chance, lease = self.chance, self.chance.choice(SHARED_LEASES)
         kind = chance.choices(("range_transaction", "attach", "grant_lease", "keep_lease", "revoke_lease"), (60, 18, 12, 5, 5))[0]
-        if kind == "range_transaction":
+        if self._uses_range_updates(0.1):
+            self._replace_keeping_ttl()
+        elif kind == "range_transaction":
             spans = [DATA_KEYS[at:at + 3] for at in range(chance.randrange(3), len(DATA_KEYS), 3)]
             past = self.caller.past_index()
             self.send({**self._range_transaction(iter(chance.sample(spans, len(spans))), past, 2), "past": past})
@@ -47,8 +52,17 @@ class RangeWriter(Writer):
         else:
             self.send({"kind": kind, "lease": lease, "ttl_us": LONG_TTL_US})
 
+    def _uses_range_updates(self, share: float) -> bool:
+        return self.caller.journal.has_range_updates and self.chance.random() < share
+
+    def _replace_keeping_ttl(self) -> None:
+        """The touch changes the TTL, but not the revision that the compare-and-set expects."""
+        key = self.chance.choice(DATA_KEYS)
+        revision = self.send(self._operation(("put",), key))[0]["index"]
+        self.send(self._operation(("touch",), key), {**self._operation(("cas",), key), "mod_index": revision, "keep_ttl": True})
+
     def _range_transaction(self, spans: Iterator[list[str]], past: int, depth: int) -> Json:
-        """Each write takes its keys from a span of its own, because a branch may not write a key twice."""
+        """Each put or delete takes its keys from a span of its own, because only updates may write a key twice."""
         then, otherwise = ([self._range_operation(spans, past, depth) for _ in range(self.chance.randint(least, 3))]
                            for least in (1, 0))
         return {"kind": "range_transaction", "if": [self._range_comparison(past) for _ in range(self.chance.randrange(3))],
@@ -60,6 +74,8 @@ class RangeWriter(Writer):
         return {"first": keys[first]} | ({"last": last} if self.chance.random() < 0.7 else {})
 
     def _range_comparison(self, past: int) -> Json:
+        if self._uses_range_updates(0.25):
+            return self._number_or_absent()
         operands: dict[str, tuple[Any, ...]] = {
             "mod_index": (0, past), "create_index": (0, past), "version": (0, 1, 3), "lease": (0, *SHARED_LEASES),
             "value": ("", "v8"), "count": (0, 1, 4), "unchanged_since": (past,)}
@@ -67,8 +83,18 @@ class RangeWriter(Writer):
         relation = "=" if target == "unchanged_since" else self.chance.choice(list(messages.RELATIONS))
         return {**self._range(DATA_KEYS), "is": relation, "target": target, "operand": self.chance.choice(operands[target])}
 
+    def _number_or_absent(self) -> Json:
+        forms: list[Json] = [
+            {**self._range(NUMBER_KEYS), "target": "number", "operand": self.chance.choice((0, 1, -2**63))},
+            {**self._range(DATA_KEYS), "target": "value", "operand": self.chance.choice(("", "v8")), "or_absent": True}]
+        return {"is": self.chance.choice(list(messages.RELATIONS)), **self.chance.choice(forms)}
+
     def _range_operation(self, spans: Iterator[list[str]], past: int, depth: int) -> Json:
         chance = self.chance
+        if self._uses_range_updates(0.3):
+            update = self._operation(messages.UPDATES)
+            key = update.pop("key")
+            return {**update, "first": key, "previous": chance.random() < 0.5}
         kind = chance.choices(("put", "delete", "read", "range_transaction"), (45, 10, 30, 15 if depth else 0))[0]
         if kind == "range_transaction":
             return self._range_transaction(spans, past, depth - 1)
@@ -79,6 +105,8 @@ class RangeWriter(Writer):
         value = self._value()
         forms: list[Json] = [{"value": value}, {"value": value, "ttl_us": LONG_TTL_US}, {"value": value, "keep": "lease"},
                              {"value": value, "lease": chance.choice(SHARED_LEASES)}, {"keep": "value"}]
+        if self._uses_range_updates(0.3):
+            forms[0]["keep_expiry"] = True
         return {"kind": kind, "first": chance.choice(span), "previous": chance.random() < 0.5,
                 **chance.choices(forms, (60, 10, 10, 10, 10))[0]}
 

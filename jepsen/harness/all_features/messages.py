@@ -30,6 +30,7 @@ RELATIONS = {"=": "EQUAL", "!=": "NOT_EQUAL", "<": "LESS", ">": "GREATER"}
 # The kinds whose name in the journal differs from their field in Command.
 COMMAND_FIELDS = {"cas": "compare_and_set", "open": "open_session", "keep": "keep_session", "close": "close_session",
                   "set_user": "change_access", "revoke": "revoke_sessions", "compact": "compact_history"}
+UPDATES = ("increment", "append", "touch")
 SORT_FIELDS = ("key", "version", "create_index", "mod_index", "value")
 
 
@@ -52,7 +53,7 @@ def _body(command: Json) -> Json:
         "put": lambda: dict(key=key, value=value, return_previous=previous, ttl_us=ttl_us, lease=lease),
         "delete": lambda: dict(key=key, return_previous=previous),
         "cas": lambda: dict(key=key, value=value, mod_index=command["mod_index"], attach=command.get("attach", False),
-                            lease=lease),
+                            lease=lease, keep_ttl=command.get("keep_ttl")),
         "increment": lambda: dict(key=key, by=command["by"]),
         "append": lambda: dict(key=key, value=value),
         "touch": lambda: dict(key=key, ttl_us=ttl_us),
@@ -97,14 +98,18 @@ def _range(part: Json) -> Json:
 
 
 def _range_comparison(comparison: Json) -> Json:
-    return {"range": _range(comparison), **_condition(comparison["is"], comparison["target"], comparison["operand"])}
+    return {"range": _range(comparison), "or_absent": comparison.get("or_absent"),
+            **_condition(comparison["is"], comparison["target"], comparison["operand"])}
 
 
 def _range_operation(part: Json) -> Json:
     if part["kind"] == "put":
         return {"put": dict(key=part["first"], value=expand(part.get("value", "")), return_previous=part["previous"],
                             lease=part.get("lease"), ttl_us=part.get("ttl_us"), keep_value=part.get("keep") == "value",
-                            keep_lease=part.get("keep") == "lease")}
+                            keep_lease=part.get("keep") == "lease", keep_expiry=part.get("keep_expiry"))}
+    if part["kind"] in UPDATES:
+        return {"put": dict(key=part["first"], update=part["kind"].upper(), return_previous=part["previous"],
+                            value=expand(part.get("value", "")), by=part.get("by"), ttl_us=part.get("ttl_us"))}
     if part["kind"] == "delete":
         return {"delete": dict(range=_range(part), return_previous=part["previous"])}
     if part["kind"] == "read":
@@ -168,7 +173,7 @@ def _range_results(result: Message | None) -> list[Any]:
     if result is None:
         return []
     return [result.succeeded, [[[_item(item) for item in part.field("items")], part.count, part.more,
-                                _range_results(part.transaction)] for part in result.results]]
+                                _range_results(part.transaction), part.number] for part in result.results]]
 
 
 def _item(item: Message) -> list[Any]:

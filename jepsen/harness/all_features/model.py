@@ -2,15 +2,13 @@
 
 import bisect
 import dataclasses
-import re
 from typing import Any
 
-from harness.all_features import range_model
-from harness.all_features.messages import Json, expand
+from harness.all_features import range_model, updates
+from harness.all_features.messages import Json, UPDATES, expand
 from harness.all_features.range_model import RELATIONS
 from harness.all_features.state import HistorySetting, Lifetime, Record, Rejected, Staged, State
 
-INT64 = range(-2**63, 2**63)
 GENERATED_LEASES = 2**62
 
 
@@ -37,13 +35,6 @@ class Model(State):
         return self._sent[bisect.bisect_right(self._sent, index, key=lambda sent: sent[0]) - 1][1]
 
 
-def _number(record: Record | None) -> int:
-    text = record.value if record else "0"
-    if not re.fullmatch(r"-?[0-9]+", text) or int(text) not in INT64:
-        raise Rejected("NOT_A_NUMBER")
-    return int(text)
-
-
 def _single(staged: Staged, command: Json) -> Json:
     return dict(zip(("found", "value", "mod_index"), _operation(staged, command)))
 
@@ -65,7 +56,7 @@ def _holds(staged: Staged, comparison: Json) -> bool:
     if "mod_index" in comparison:
         return related(record.mod_index if record else 0, comparison["mod_index"])
     if "number" in comparison:
-        return related(_number(record), comparison["number"])
+        return related(updates.number(record), comparison["number"])
     return related(expand(record.value), expand(comparison["value"])) if record else comparison["is"] == "!="
 
 
@@ -85,16 +76,12 @@ def _changed(staged: Staged, operation: Json, old: Record | None) -> Record | No
     kind, base = operation["kind"], old or Record("", 0)
     if kind == "cas" and base.mod_index != operation["mod_index"]:
         raise Rejected("COMPARE_FAILED")
+    if operation.get("keep_ttl"):
+        return Record(operation["value"], staged.index, base.ttl)
     if kind in ("put", "cas"):
         return staged.new_record(operation["value"], operation.get("ttl_us", 0), operation.get("lease", 0))
-    if kind == "touch" and old:
-        return dataclasses.replace(old, ttl=Lifetime(operation["ttl_us"], staged.invoked))
-    if kind == "append":
-        return dataclasses.replace(base, value=base.value + operation["value"], mod_index=staged.index)
-    if kind == "increment":
-        if (total := _number(old) + operation["by"]) not in INT64:
-            raise Rejected("OUT_OF_RANGE")
-        return dataclasses.replace(base, value=str(total), mod_index=staged.index)
+    if kind in UPDATES:
+        return updates.updated(staged, operation, old)
     return None if kind == "delete" else old
 
 

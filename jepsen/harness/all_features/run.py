@@ -27,6 +27,7 @@ START_DELAY = 0.5   # seconds; no write must cause a flush before the first cras
 STEPS_SHARE = 0.03  # of --rate: scenarios per second of each client
 WRITERS, READERS, WATCHERS, LOCKERS = 3, 2, 1, 2
 HISTORY_VERSION = 11  # the feature version of history, range transactions and leases
+RANGE_UPDATES_VERSION = 13
 
 
 def prepare(plan: Plan, cluster: Cluster) -> list[str]:
@@ -96,8 +97,8 @@ class Run:
         steps.append(HttpReader(self._caller("writer"), tls_context(self._certs, "writer")).step)
         self._threads = [self._thread(self._repeat, step, pause) for step in steps]
         self._threads.append(self._thread(self._repeat, clients.Administrator(self._caller("operator"), self._cluster).step, 1.5))
-        self._threads.append(self._thread(self._await_history, self._caller("operator")))
-        for step, step_pause in ((history_clients.Historian(self._caller("operator")).step, 0.5),
+        self._threads.append(self._thread(self._await_features, self._caller("operator")))
+        for step, step_pause in ((history_clients.Historian(self._caller("operator"), may_disable=not self._plan.old).step, 0.5),
                                  (history_clients.RangeWriter(self._caller("writer")).step, pause),
                                  (history_clients.Tenant(self._caller("writer")).step, pause),
                                  (EtcdReader(self._caller("writer"), tls_context(self._certs, "writer")).step, pause),
@@ -122,10 +123,12 @@ class Run:
         while not self._stop.wait(pause):
             step()
 
-    def _await_history(self, caller: Caller) -> None:
-        """It lasts for the whole run if a member runs an older release."""
-        while not self._journal.has_history and not self._stop.wait(0.2):
-            self._journal.has_history = caller.feature_version() >= HISTORY_VERSION
+    def _await_features(self, caller: Caller) -> None:
+        """It lasts for the whole run if a member runs an older release. Range updates would prevent a rollback to it."""
+        while not self._journal.has_range_updates and not self._stop.wait(0.2):
+            version = caller.feature_version()
+            self._journal.has_history |= version >= HISTORY_VERSION
+            self._journal.has_range_updates = version >= RANGE_UPDATES_VERSION and not self._plan.old
 
     def _if_history(self, step: Callable[[], None]) -> None:
         if self._journal.has_history:

@@ -83,6 +83,7 @@ def _cas(stock: Stock) -> Iterator[Request]:
     yield write("cas", {"key": stock.big_key(), "expected_value": stock.value(own.BIG_BYTES)})
     yield write("cas", {"key": stock.big_key(), "mod_index": 1})
     yield write("cas", {"key": long_key(SCRATCH, 1), "mod_index": 0, "value": stock.value(), "ttl_us": 1000})
+    yield write("cas", {"key": long_key(SCRATCH, 2), "mod_index": 0, "value": stock.value(), "keep_ttl": True})
 
 
 def _append(stock: Stock) -> Iterator[Request]:
@@ -101,6 +102,16 @@ def _transaction(stock: Stock) -> Iterator[Request]:
         yield write("transaction", {"then": [{"get": stock.big_key()}]}, opening={"ttl_us": SECOND, "token": stock.value(16)})
 
 
+def _range_updates(stock: Stock) -> Iterator[Request]:
+    parts = own.RANGE_TRANSACTION_PARTS
+    yield range_write([], [{"range": bounds(MANY), "number": 1}])
+    yield range_write([], [{"range": bounds(JOBS), "relation": "NOT_EQUAL", "value": b"x", "or_absent": True}] * parts)
+    yield range_write({"put": {"key": f"{SCRATCH}sum/{number}", "update": "INCREMENT", "by": 1}} for number in range(parts))
+    yield range_write([{"put": {"key": stock.big_key(), "update": "APPEND", "value": b"x"}}] * parts)
+    yield range_write({"put": {"key": key, "update": "TOUCH", "ttl_us": HOUR}} for key in stock.big_keys(own.VISITED_VALUES))
+    yield range_write([{"put": {"key": long_key(SCRATCH, 2), "value": stock.value(), "keep_expiry": True}}])
+
+
 def _range_transaction(stock: Stock) -> Iterator[Request]:
     parts = own.RANGE_TRANSACTION_PARTS
     yield range_write([{"read": {"range": bounds(MANY), "count_only": True}}])
@@ -110,6 +121,7 @@ def _range_transaction(stock: Stock) -> Iterator[Request]:
     yield range_write([], [{"range": bounds(OWN), "unchanged_since": stock.index}])
     yield range_write({"put": {"key": key, "keep_value": True}} for key in stock.big_keys(own.VISITED_VALUES))
     yield range_write({"put": {"key": f"{SCRATCH}{number}", "value": b"x" * 300}} for number in range(parts))
+    yield from _range_updates(stock)
     yield range_write([{"delete": {"range": bounds(SCRATCH)}}])
     nested: Json = {"read": {"range": bounds(MANY), "keys_only": True, "limit": 10_000}}
     for _ in range(own.NESTING - 1):

@@ -112,7 +112,7 @@ def history_journal():
             "old": quick(4, {"kind": "put", "key": A, "value": "old"}),
             "on": quick(5, {"kind": "change_history", "enable": True}, floor=5),
             "grant": quick(6, {"kind": "grant_lease", "lease": 9, "ttl_us": 10**6}, lease=9, ttl_us=10**6),
-            "ranges": quick(7, ranges, ranges=[True, [[[[A, "old", 4, 4, 1, 0]], 1, False, []]]]),
+            "ranges": quick(7, ranges, ranges=[True, [[[[A, "old", 4, 4, 1, 0]], 1, False, [], 0]]]),
             "compact": quick(8, {"kind": "compact", "past": 7}, floor=7),
             "keep": quick(9, {"kind": "keep_lease", "lease": 9}, ttl_us=10**6),
             "as-of": {"f": "read", **late, "level": "as-of", "as_of": 6, "index": 6, "applied": 7, "after": 7, "keys": [A],
@@ -128,6 +128,13 @@ def history_journal():
 class HistoryCheckers(unittest.TestCase):
     def test_the_journal_is_valid(self):
         self.assertEqual(verdicts(history_journal()), {"locks": "unknown"})
+
+    def test_a_key_has_version_1_after_history_is_switched_off(self):
+        compare = {"kind": "range_transaction", "then": [], "else": [],
+                   "if": [{"first": A, "is": "=", "target": "version", "operand": 1}]}
+        entries = history_journal() | {"off": write(10, {"kind": "change_history", "enable": False}, 1, 10, floor=10)}
+        self.assertNotIn("answers", verdicts(entries | {"compare": write(11, compare, 1, 11, ranges=[True, []])}))
+        self.assertIn("answers", verdicts(entries | {"compare": write(11, compare, 1, 11, ranges=[False, []])}))
 
     def test_each_fault_is_found_by_its_checker(self):
         good = history_journal()
@@ -148,6 +155,33 @@ class HistoryCheckers(unittest.TestCase):
             with self.subTest(fault):
                 found = verdicts(good | {name: good[name] | fields})
                 self.assertIs(found.get(checker), False, found)
+
+
+class RangeUpdates(unittest.TestCase):
+    @staticmethod
+    def verdicts(total=3, succeeded=True, a_has_ttl=True, b_has_ttl=True):
+        ranges = {"kind": "range_transaction", "else": [],
+                  "if": [{"first": A, "is": "<", "target": "number", "operand": 2},
+                         {"first": B, "is": "=", "target": "value", "operand": "x", "or_absent": True}],
+                  "then": [{"previous": False, **part} for part in (
+                      {"kind": "increment", "first": A, "by": 2}, {"kind": "append", "first": B, "value": "x"},
+                      {"kind": "touch", "first": B, "ttl_us": HOUR},
+                      {"kind": "put", "first": B, "value": "b", "keep_expiry": True})]}
+        results = [[[], count, False, [], number] for count, number in ((1, total), (0, 0), (1, 0), (1, 0))]
+        found = verdicts({
+            "open": journal()["open1"],
+            "put": write(4, {"kind": "put", "key": A, "value": "1", "ttl_us": HOUR}, 1, 1),
+            "ranges": write(5, ranges, 1, 2, ranges=[succeeded, results]),
+            "cas": write(6, {"kind": "cas", "key": A, "value": "a", "mod_index": 5, "keep_ttl": True}, 1, 3, found=True),
+            "scan": journal()["scan"] | {"items": {A: ["a", 6, a_has_ttl], B: ["b", 5, b_has_ttl]}}})
+        return [name for name, valid in found.items() if valid is False]
+
+    def test_the_model_checks_sums_comparisons_and_kept_ttls(self):
+        self.assertEqual(self.verdicts(), [])
+        self.assertEqual(self.verdicts(total=2), ["answers"])
+        self.assertEqual(self.verdicts(succeeded=False), ["answers"])
+        self.assertEqual(self.verdicts(a_has_ttl=False), ["states"])
+        self.assertEqual(self.verdicts(b_has_ttl=False), ["states"])
 
 
 class Sizes(unittest.TestCase):
