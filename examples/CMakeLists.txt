@@ -12,7 +12,7 @@ function(quorate_example name source)
 endfunction()
 
 foreach(example sessions_across_processes sla lock_with_fencing election coroutine_pipeline spans follow_configuration
-                bank_transfer)
+                bank_transfer job_queue)
   quorate_example(${example} ${example}.cc)
 endforeach()
 # GCC reports a false mismatch for Boost's coroutine frames if it inlines only one of operator new and operator delete.

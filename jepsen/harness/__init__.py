@@ -7,6 +7,7 @@
     all_features/    the workload that uses every feature at once: its clients, model and checkers
     etcd/            the workloads that use the etcd port; thread_driver.py runs their clients
     neighbours/      the workload in which one user tries to harm others with legal requests
+    job_queue/       the workload that uses the C++ library's recipes together
     verification.py  `quorate verify` at the end of a test
     database.py      other databases: nodes by a script, and a program that speaks JSON lines; database_driver.py: their clients
     remote.py        a cluster that runs already

@@ -17,6 +17,7 @@ from cluster import CREDENTIALS, ClusterError
 from harness import BUG, HarnessError, INTERRUPTED, INVALID, USAGE, controls, database, kill_rounds, plan as plans, recheck, suite, test
 from harness.all_features import settings as all_features
 from harness.etcd import settings as etcd
+from harness.job_queue import settings as job_queue
 from harness.neighbours import settings as neighbours
 from names import unknown
 from net import NetworkError, profile
@@ -50,6 +51,7 @@ Ctrl-C stops the test early, heals the faults and still checks the history.
   jepsen/run test -w transact -n partitions,kill,pause    check Transact for serializability, including phantoms
   jepsen/run test -w all-features --time 60               use every feature under kills, partitions and membership changes
   jepsen/run test -w neighbours --secure --time 60        check that one user's bursts do not harm other users
+  jepsen/run test -w job-queue -n partitions,pause,kill-all --time 60    use the C++ library's recipes together
   jepsen/run test -w etcd-watch -n partitions,kill        test watches through the etcd port
   jepsen/run test -w watch -n partitions --hold 15s --time 40    keep partitions long enough to expose a stuck watcher
   jepsen/run test -w lock -n replace-all --time 30        replace every member while the clients keep running
@@ -114,7 +116,7 @@ def neighbour_options(parser):
                        "A name may contain * (see list, default: the seed chooses)")
     group.add_argument("--memory", type=mebibytes, default=neighbours.Options.memory_mib, metavar="SIZE",
                        help="give each node this memory budget, and check it (default: %(default)sMiB)")
-    group.add_argument("--untimed", action="store_true", help="do not check latency, for a busy machine")
+    group.add_argument("--untimed", action="store_true", help="do not check latency, for a busy machine (also for job-queue)")
 
 
 def profiled(parser, default=None):
@@ -173,7 +175,7 @@ def parser_of_all():
 
     every = add("test-all", help="run many tests", description="Run every workload under every -n, print a summary and exit with the worst exit code.\n\n"
                 "  jepsen/run test-all --time 10\n  jepsen/run test-all -w register,bank -n partitions -n kill,pause")
-    every.add_argument("-w", "--workload", help="run these comma-separated workloads (default: all except lock-unfenced, all-features, neighbours and etcd-*)")
+    every.add_argument("-w", "--workload", help="run these comma-separated workloads (default: all except lock-unfenced, all-features, neighbours, job-queue and etcd-*)")
     every.add_argument("-n", "--nemesis", action="append", help="add a set of nemeses (repeatable, default: each group)")
     common(every, seconds=15)
 
@@ -384,7 +386,7 @@ def do_regions(options):
 
 def do_list(options):
     there = {"workloads": {name: entry["help"] for name, entry in (plans.workloads() | etcd.WORKLOADS).items()}
-             | {all_features.NAME: all_features.HELP, neighbours.NAME: neighbours.HELP},
+             | {all_features.NAME: all_features.HELP, neighbours.NAME: neighbours.HELP, job_queue.NAME: job_queue.HELP},
              "bursts (-w neighbours)": neighbours.describe_bursts(),
              "nemeses": {name: kind.help for name, kind in nemesis.REGISTRY.items()},
              "groups of nemeses": {name: " ".join(members) for name, members in nemesis.GROUPS.items()},

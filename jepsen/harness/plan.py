@@ -17,6 +17,7 @@ from harness import HarnessError, NothingLeft, USAGE
 from harness.all_features import settings as all_features
 from harness.database import Database
 from harness.etcd import settings as etcd
+from harness.job_queue import settings as job_queue
 from harness.neighbours import settings as neighbours
 from names import unknown
 from net.profile import Placement, Profile
@@ -25,7 +26,8 @@ from processes import BIN
 PROGRAMS = ("quorated", "quorate-proxy", "quorate-workload", "quorate-check")
 LEVELS = "strong,bounded:200ms,session,eventual"
 # The workloads that need history.
-HISTORY_PREFIXES = {"transact": "txn/", neighbours.NAME: neighbours.HISTORY_PREFIX} | dict.fromkeys(etcd.WORKLOADS, etcd.HISTORY_PREFIX)
+HISTORY_PREFIXES = {"transact": "txn/", neighbours.NAME: neighbours.HISTORY_PREFIX, job_queue.NAME: job_queue.HISTORY_PREFIX,
+                    **dict.fromkeys(etcd.WORKLOADS, etcd.HISTORY_PREFIX)}
 RETRY_ROUND_TRIPS = 4  # of a request that must connect, follow a redirect and wait for a majority; an election takes as many
 
 
@@ -72,7 +74,7 @@ class Plan:
         if self.endpoints:
             more |= {flag: os.environ.get(variable) for flag, variable in CREDENTIALS.items()}
         return [*map(str, words), *(["--secure"] if self.secure else []),
-                *(self.neighbour_options.arguments() if self.neighbours else []),
+                *(self.neighbour_options.arguments() if self.neighbours else ["--untimed"] if self.untimed else []),
                 *(word for option, value in more.items() if value for word in (option, value))]
 
     @property
@@ -82,6 +84,14 @@ class Plan:
     @property
     def neighbours(self):
         return self.workload == neighbours.NAME
+
+    @property
+    def job_queue(self):
+        return self.workload == job_queue.NAME
+
+    @property
+    def untimed(self):
+        return self.neighbour_options.untimed
 
     @property
     def etcd(self):
@@ -108,10 +118,10 @@ class Plan:
         return bool(self.control) and self.control in client_controls()
 
     def register_part(self):
-        """What quorate-workload does of this plan: all of it, except for the workloads all-features and neighbours."""
-        if not self.all_features and not self.neighbours:
+        """What quorate-workload does of this plan: all of it, except for the workloads that have their own clients."""
+        main = {one.NAME: one for one in (all_features, neighbours, job_queue)}.get(self.workload)
+        if not main:
             return self
-        main = all_features if self.all_features else neighbours
         share = main.REGISTER_SHARE
         return replace(self, workload=main.REGISTER_WORKLOAD, rate=self.rate * share, clients=math.ceil(self.clients * share))
 
@@ -169,7 +179,7 @@ def need_programs(*names):
 
 
 def check_workload(name):
-    known = [*workloads(), all_features.NAME, neighbours.NAME, *etcd.WORKLOADS]
+    known = [*workloads(), all_features.NAME, neighbours.NAME, job_queue.NAME, *etcd.WORKLOADS]
     if name not in known:
         raise HarnessError(unknown("workload", name, known), USAGE)
 
@@ -193,8 +203,8 @@ def check_spares(plan):
     compatible = ("replace-all", *nemesis.GROUPS["kill"], *nemesis.GROUPS["pause"])
     if others := [name for name in plan.nemeses if nemesis.REGISTRY[name].of == "node" and name not in compatible]:
         raise HarnessError(f"replace-all cannot be combined with {', '.join(others)}: run them in separate tests", USAGE)
-    if plan.all_features or plan.neighbours or plan.database or plan.endpoints:
-        raise HarnessError("replace-all cannot be combined with all-features, neighbours, --database or --endpoints", USAGE)
+    if plan.all_features or plan.neighbours or plan.job_queue or plan.database or plan.endpoints:
+        raise HarnessError("replace-all cannot be combined with all-features, neighbours, job-queue, --database or --endpoints", USAGE)
 
 
 def check_levels(plan):
@@ -247,9 +257,11 @@ def check(plan, named):
     if plan.neighbours:
         need_programs("quorate-bystander")
         neighbours.choose_bursts(plan.neighbour_options.bursts, plan.seed, plan.secure)
-    elif plan.neighbour_options != neighbours.Options():
-        raise HarnessError("--bursts, --memory and --untimed need -w neighbours", USAGE)
-    if (plan.etcd or plan.neighbours) and (plan.endpoints or plan.profile):
+    elif plan.neighbour_options != neighbours.Options(untimed=plan.untimed and plan.job_queue):
+        raise HarnessError("--bursts, --memory and --untimed need -w neighbours. --untimed also works with -w job-queue", USAGE)
+    if plan.job_queue:
+        need_programs("quorate-job-queue")
+    if (plan.etcd or plan.neighbours or plan.job_queue) and (plan.endpoints or plan.profile):
         raise HarnessError(f"{plan.workload} cannot be combined with --endpoints or --profile", USAGE)
     if plan.profile and (plan.endpoints or plan.database or plan.network != "proxy"):
         raise HarnessError("--profile needs the proxy network, and cannot be combined with --endpoints or --database", USAGE)
@@ -280,6 +292,8 @@ def leave_out(plan, cluster, named):
         reasons |= etcd.unsuitable(plan.workload, plan.nemeses)
     if plan.neighbours:
         reasons |= neighbours.unsuitable(plan.nemeses)
+    if plan.job_queue:
+        reasons |= job_queue.unsuitable(plan.nemeses)
     if plan.workload in HISTORY_PREFIXES and "upgrade" in plan.nemeses:
         reasons["upgrade"] = f"{plan.workload} needs history, which rules out older releases"
     if wanted := [name for name in reasons if name in named]:

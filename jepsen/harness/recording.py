@@ -5,8 +5,15 @@ import json
 import os
 import threading
 import time
+from pathlib import Path
+from typing import Any
 
 from perf.witness import DiskLateness, Lateness
+
+
+def read_lines(path: Path) -> list[dict[str, Any]]:
+    with open(path, encoding="utf-8") as lines:
+        return [json.loads(line) for line in lines]
 
 
 class Recording:

@@ -22,6 +22,7 @@ from harness.driver import Driver
 from harness.etcd import settings as etcd_settings
 from harness.etcd.driver import EtcdDriver
 from harness.health import prober
+from harness.job_queue import run as job_queue, settings as job_queue_settings
 from harness.neighbours import run as neighbours
 from harness.recording import Recording, Sampler, Stalls
 from harness.remote import RemoteCluster, RemoteSampler
@@ -89,7 +90,7 @@ class Progress:
 def run(plan, out=None, named=(), tell=say):
     """Runs it and judges it; returns (exit code, directory). Ctrl-C or SIGTERM end it early; it is judged all the same, but half a
     test has not passed, and whoever runs many wants to stop: that is INTERRUPTED, whatever was found."""
-    plan.secure |= plan.all_features
+    plan.secure |= plan.all_features or plan.job_queue
     plans.check(plan, named)
     directory = new_directory(plan.title, out)
     recording = Recording(directory / "history.jsonl")
@@ -120,7 +121,13 @@ def _cluster(plan):
 
 def _own_clients(plan):
     """The module of a workload whose clients run beside quorate-workload, or None."""
-    return all_features if plan.all_features else neighbours if plan.neighbours else None
+    return all_features if plan.all_features else neighbours if plan.neighbours else job_queue if plan.job_queue else None
+
+
+def _retention(plan):
+    if plan.job_queue:
+        return job_queue_settings.RETENTION
+    return etcd_settings.RETENTION if plan.etcd else neighbours.RETENTION if plan.neighbours else HISTORY_RETENTION
 
 
 def _carry_out(plan, directory, recording, named, tell):
@@ -151,7 +158,8 @@ def _carry_out(plan, directory, recording, named, tell):
         node.log_path = directory / f"node{node.id}.log"
         if plan.control and not plan.client_control:
             node.plant(plan.control)
-    events = plan.events or nemesis.schedule(plan.nemeses, plan.seed, plan.seconds, plan.hold)
+    schedule = job_queue_settings.schedule if plan.job_queue else nemesis.schedule
+    events = plan.events or schedule(plan.nemeses, plan.seed, plan.seconds, plan.hold)
     if plan.all_features and plan.nemeses:
         events = all_features_settings.with_first_crash(events, plan.seed)
     where = plan.endpoints or f"{plan.nodes} nodes, {plan.network}{', TLS' if plan.secure else ''}"
@@ -165,8 +173,7 @@ def _carry_out(plan, directory, recording, named, tell):
         if plan.secure:
             cluster.restrict()
         if plan.workload in plans.HISTORY_PREFIXES and not plan.endpoints:
-            retention = etcd_settings.RETENTION if plan.etcd else neighbours.RETENTION if plan.neighbours else HISTORY_RETENTION
-            cluster.enable_history(plans.HISTORY_PREFIXES[plan.workload], retention)
+            cluster.enable_history(plans.HISTORY_PREFIXES[plan.workload], _retention(plan))
         if plan.endpoints:  # one is enough to find all
             plan.nodes = cluster.size()
         with _own_clients(plan).Run(plan, cluster, recording) if _own_clients(plan) else contextlib.nullcontext() as features:

@@ -103,6 +103,13 @@ OTHERS = (
     Property("Latency despite neighbours", "latency", "waits", "No call or watch event of a bystander exceeds the time limit"),
     Property("Bounded work", "work", "bursts", "Requests that should be cheap visit few database rows"),
     Property("Memory budget", "memory", "samples", "The resident memory of each node stays within --memory"),
+    # The workload job-queue.
+    Property("Exactly-once jobs", "jobs", "jobs", "Only the leader adds jobs, and each is completed exactly once"),
+    Property("Renewed keys", "renewals", "reads", "A read-modify-write neither shortens nor removes a key's TTL or lease"),
+    Property("Consistent snapshots", "audits", "snapshots", "Jobs, claims and counters agree in every snapshot"),
+    Property("Consistent mirror", "mirror", "copies", "A mirror holds the state at its revision, and catches up"),
+    Property("Reported denials", "denials", "activities", "Every background activity reports a rejected password"),
+    Property("Released locks", "releases", "releases", "A released lock is free within 5 s of recovery"),
 )
 
 

@@ -19,5 +19,14 @@ target_include_directories(quorate-latency PRIVATE ${PROJECT_SOURCE_DIR})
 add_executable(quorate-bystander bystander.cc)
 target_link_libraries(quorate-bystander PRIVATE quorate_client nlohmann_json::nlohmann_json)
 
+# The application of the workload `job-queue`.
+add_executable(quorate-job-queue
+  job_queue/auditor.cc job_queue/context.cc job_queue/lock_probe.cc job_queue/main.cc job_queue/password_change.cc
+  job_queue/renewer.cc job_queue/scheduler.cc job_queue/worker.cc)
+target_link_libraries(quorate-job-queue PRIVATE quorate_client nlohmann_json::nlohmann_json)
+target_include_directories(quorate-job-queue PRIVATE ${PROJECT_SOURCE_DIR})
+quorate_compile_as_one(quorate-job-queue)
+
+quorate_optimize(0 quorate-job-queue)
 quorate_optimize(1 quorate_workloads)
 quorate_optimize(g quorate-workload quorate-bystander)

@@ -11,7 +11,8 @@ set(application_tests
     diagnosis/rejections diagnosis/restarts
     harness/lab_page harness/regions harness/transact_workload harness/verdict harness/workload
     http/history_http http/httpapi http/httpserver http/openapi
-    kv/bank_example kv/core kv/durable_watch kv/locks kv/past_reads kv/polls kv/retention kv/routing kv/transfers kv/watch)
+    kv/bank_example kv/core kv/durable_watch kv/job_queue_example kv/locks kv/past_reads kv/polls kv/retention
+    kv/routing kv/transfers kv/watch)
 
 file(GLOB scripts CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} */*_test.py)
 list(REMOVE_ITEM scripts diagnosis/doctor_test.py)  # Its two classes are separate tests.
@@ -30,9 +31,9 @@ quorate_python_test(integration_doctor_healthy diagnosis/doctor_test.py Healthy)
 # It measures frames.
 set_tests_properties(integration_report_browser PROPERTIES RUN_SERIAL TRUE)
 # These write at full speed. One of them at a time leaves enough of the CPU and the disk to the other tests.
-# The last two need that most, because their TLS handshakes have short deadlines.
+# The last three need that most, because their TLS handshakes have short deadlines.
 set_tests_properties(integration_disk integration_doctor_healthy integration_kill integration_large_commands integration_snapshot
-                     integration_neighbours integration_permissions integration_secure
+                     integration_neighbours integration_job_queue integration_permissions integration_secure
                      PROPERTIES RESOURCE_LOCK full_load COST 100)
 # The longest start first.
 set_tests_properties(integration_doctor PROPERTIES COST 200)

@@ -11,10 +11,10 @@ SECOND = 10**6
 class Health:
     """Only injected faults and stalls of the machine count. An election that the neighbour causes excuses nothing."""
 
-    def __init__(self, history: list[Json], recovery_us: int) -> None:
-        """`history` has the faults and the samples of history.jsonl."""
+    def __init__(self, history: list[Json], recovery_us: int, settle: float = SETTLE) -> None:
+        """`history` has the faults and the samples of history.jsonl. A fault counts until `settle` seconds after recovery."""
         samples = sorted((line for line in history if "sample" in line), key=lambda line: line["at"])
-        self._disturbed = [(fault["at"], _recovered(samples, fault["until"], recovery_us) + SETTLE * SECOND)
+        self._disturbed = [(fault["at"], _recovered(samples, fault["until"], recovery_us) + settle * SECOND)
                            for fault in history if "fault" in fault and fault["nodes"]]
 
     def covers(self, start: float, end: float) -> bool:

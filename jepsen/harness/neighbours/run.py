@@ -18,7 +18,7 @@ from harness.neighbours.health import Health, SECOND
 from harness.neighbours.settings import DEVICE, GUEST, HISTORY_PREFIX, LODGER, MIB, SENSOR, SHOP
 from harness.neighbours.traffic import Traffic
 from harness.plan import Plan
-from harness.recording import Recording
+from harness.recording import Recording, read_lines
 from processes import BIN, DIE_WITH_PARENT, ROOT, spawn
 
 Json = dict[str, Any]
@@ -179,10 +179,10 @@ class Run:
                 self._processes[name].communicate(timeout=TIMEOUT)
             failed += [name] * (self._processes[name].returncode != 0)
         self._stop_samplers()
-        journal = _read_lines(self._journal.path)
+        journal = read_lines(self._journal.path)
         limits = checker.Limits(self._options.ttl * SECOND, None if self._options.untimed else round(self._plan.timeout * SECOND),
                                 self._options.memory_mib * MIB)
-        health = Health(_read_lines(self._recording.path), round(self._plan.recovery * SECOND))
+        health = Health(read_lines(self._recording.path), round(self._plan.recovery * SECOND))
         for burst in checker.bursts_of(journal):  # A fault without nodes appears in the report, but excuses nothing.
             self._recording.emit({"fault": burst["name"], "id": FIRST_BURST_ID + burst["number"], "at": burst["at"],
                                   "since": burst["since"], "until": burst["until"], "nodes": [], "detail": burst["detail"]})
@@ -197,8 +197,3 @@ def _peak_bytes(pid: int) -> int:
         if match := re.search(r"VmHWM:\s*(\d+) kB", Path(f"/proc/{pid}/status").read_text(encoding="ascii")):
             return int(match[1]) << 10
     return 0
-
-
-def _read_lines(path: Path) -> list[Json]:
-    with open(path, encoding="utf-8") as lines:
-        return [json.loads(line) for line in lines]
