@@ -19,6 +19,8 @@ namespace quorate::peers {
 inline constexpr std::string_view kRangeMethod = "/etcdserverpb.KV/Range";
 inline constexpr std::string_view kPutMethod = "/etcdserverpb.KV/Put";
 inline constexpr std::string_view kTxnMethod = "/etcdserverpb.KV/Txn";
+inline constexpr std::string_view kCompactMethod = "/etcdserverpb.KV/Compact";
+inline constexpr std::string_view kLeaseGrantMethod = "/etcdserverpb.Lease/LeaseGrant";
 inline constexpr std::string_view kWatchMethod = "/etcdserverpb.Watch/Watch";
 
 // An encoded message, or nullopt if the call failed.

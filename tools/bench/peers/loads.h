@@ -1,9 +1,12 @@
 // `quorate-peer-load` measures Redis and any server of the etcd API, including Quorate. Reading
 // order:
-//   loads.h                      the three loads
+//   loads.h                      the loads
 //   connection.h, grpc.h         the socket, and gRPC calls over it
 //   store.h, etcd.cc, redis.cc   single operations in both protocols
 //   closed_loop.cc, paged_list.cc, watchers.cc   one load each
+//   channel.h, objects.h         checked calls, and objects like those of Kubernetes
+//   object_loads.cc              simple loads over those objects
+//   kubernetes.cc                the mixed load, with object_watches.h and background_calls.h
 //   main.cc                      the command line
 //
 // Each load prints one line of NAME=NUMBER pairs, and throws an exception if an answer is wrong.
@@ -12,6 +15,7 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <stdexcept>
 #include <string>
 #include <vector>
 
@@ -44,11 +48,27 @@ inline double Microseconds(const tools::Histogram& latencies, double quantile) {
   return static_cast<double>(latencies.Quantile(quantile)) / 1000;
 }
 
+inline std::uint64_t NanosecondsSince(Clock::time_point start) {
+  return static_cast<std::uint64_t>(std::chrono::nanoseconds(Clock::now() - start).count());
+}
+
+inline double Seconds(std::chrono::duration<double> duration) {
+  return duration.count();
+}
+
+inline void Require(bool condition, const char* error) {
+  if (!condition) throw std::runtime_error(error);
+}
+
 // Each client sends its next request when the previous one is answered.
 void RunClosedLoop(const Plan& plan);
 // Lists the preloaded keys repeatedly, as the Kubernetes API server does.
 void RunPagedLists(const Plan& plan);
 // Puts at a fixed rate, and measures the delay until each watcher has the event.
 void RunWatchers(const Plan& plan);
+// Loads, lists, reads or overwrites objects of 2 to 20 kB.
+void RunObjectLoad(const Plan& plan);
+// Updates those objects in transactions, alongside watches, lists, counts, leases and compactions.
+void RunKubernetes(const Plan& plan);
 
 }  // namespace quorate::peers

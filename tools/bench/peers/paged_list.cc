@@ -48,7 +48,7 @@ class PagedLists {
     connection.Flush();
   }
 
-  // An untimed put changes the range, so that no server can reuse the work of the previous list.
+  // An untimed put changes the range, so that no server can reuse the pages of the previous list.
   void StartList() {
     pb::PutRequest put;
     put.set_key(std::string(workload_.Key(0).view()));
