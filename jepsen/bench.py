@@ -3,7 +3,7 @@
 
 Load rows: puts, txn, incr, cas, strong, eventual, one, thousand, puts64, one-get, ycsb-a, ycsb-b, ycsb-c, ycsb-e, ycsb-f,
   large-puts (100 kB).
-Range rows, over --records: scan, scan-keys, count, http-range, import.
+Range rows, over --records: scan, scan-keys, count (the first call and a repeated one), http-range, import.
 Rows with millions of keys: big-scan (time, memory and concurrent gets at --records and ten times as many), cold (gets over
   --cold-keys after a restart).
 Scenario rows: idle, restart (1 M keys), catchup (1 GB), soak (--minutes), scale (5 M keys), watch (1,000 watchers, and
@@ -11,12 +11,14 @@ Scenario rows: idle, restart (1 M keys), catchup (1 GB), soak (--minutes), scale
 History rows: history-puts (inside and outside the prefix, also on --baseline and etcd), as-of (a key with 10,000 later
   versions), history-soak (whether disk and memory level off within --minutes, and memory stays within a budget of 512 MiB).
 etcd API rows, which "etcd-api" selects: etcd-puts, etcd-gets, etcd-list (50,000 records in pages), etcd-watch (1,000 watchers).
-Also on that API: etcd-resume (10,000 quiet watches resume after 100,000 other changes).
+Also on that API: etcd-resume (10,000 quiet watches resume after 100,000 other changes), etcd-count (count_only and limit=1
+  over 20,000 records of 4 kB), kubernetes (transactions of 2 to 20 kB with watches, lists, counts, leases and compactions),
+  volume (time per byte and memory with --gigabytes of such objects, and with a tenth of that).
 "published" selects the rows of the table in docs/reference/benchmarks.md.
 
 Clients and servers share the machine, so absolute figures vary. Load rows alternate between systems, and a ratio is
 the median of the per-run ratios. "us/op" is the CPU time of all servers, or of the client, per operation.
-Failed requests never count as throughput. The exit code is 1 if a threshold is missed.
+Failed requests never count as throughput. The exit code is 1 if a threshold is missed or a row fails.
 """
 
 import argparse
@@ -25,28 +27,32 @@ import pathlib
 import sys
 
 from cluster import ROOT, ClusterError
+from etcd_client import GrpcError
 from perf import conditions, large_rows, load_rows, range_rows, rounds
+from perf.count_row import EtcdCount
 from perf.etcd_rows import ETCD_ROWS
 from perf.history_rows import HISTORY_ROWS
 from perf.http_row import Http
+from perf.kubernetes_row import Kubernetes
 from perf.peers import PEERS, why_unavailable
-from perf.state_rows import STATE_ROWS
+from perf.state_rows import STATE_ROWS, Row
 from perf.systems import Machine
 from perf.verdict import number, print_verdicts
+from perf.volume_row import MIN_GIGABYTES, Volume
 from perf.watch_row import Watch
 from perf.witness import processor_time, stolen_percent
 
-OWN_ROWS = [*STATE_ROWS, Watch, Http, *HISTORY_ROWS, *ETCD_ROWS]  # each with a cluster of its own
+OWN_ROWS = [*STATE_ROWS, Watch, Http, *HISTORY_ROWS, *ETCD_ROWS, EtcdCount, Kubernetes, Volume]  # each with a cluster of its own
 LOAD_NAMES = [row.name for row in load_rows.all_rows()]
 STATE_NAMES = [row.name for row in OWN_ROWS]
 ALL_NAMES = LOAD_NAMES + range_rows.NAMES + large_rows.NAMES + STATE_NAMES
 DEFAULT_ROWS = ["puts", "strong", "eventual", "one", "thousand", "idle"]
 ROW_SETS = {"all": ALL_NAMES,
             "etcd-api": [row.name for row in ETCD_ROWS if row.name != "etcd-resume"],
-            "published": ["puts", "txn", "incr", "cas", "strong", "ycsb-e", "ycsb-f", "large-puts", *range_rows.NAMES,
-                          *large_rows.NAMES]}
+            "published": ["puts", "txn", "strong", "one", "count", "history-puts", "etcd-puts", "etcd-gets", "etcd-list",
+                          "etcd-watch", "etcd-count", "kubernetes"]}
 QUICK = {"runs": 1, "seconds": 2, "keys": 10_000, "records": 10_000, "cold_keys": 100_000, "minutes": 0.5,
-         "history_rate": 1000, "history_retention": 2}
+         "history_rate": 1000, "history_retention": 2, "gigabytes": 0.1}
 
 
 def row_names(text):
@@ -76,6 +82,8 @@ def parse_arguments(arguments):
     parser.add_argument("--records", type=int, default=200_000, help="scan and import this many records (default: %(default)s)")
     parser.add_argument("--cold-keys", type=int, default=5_000_000, metavar="KEYS",
                         help="restart with this many keys in the row cold (default: %(default)s)")
+    parser.add_argument("--gigabytes", type=float, default=10, metavar="GB",
+                        help="load this much data in the row volume, or less if the disk is short (default: %(default)s)")
     parser.add_argument("--value-size", type=int, default=256, help="use values of this many bytes (default: %(default)s)")
     parser.add_argument("--minutes", type=float, default=30, help="run each soak test for this long (default: %(default)s)")
     parser.add_argument("--history-rate", type=int, default=10_000, metavar="N",
@@ -91,7 +99,8 @@ def parse_arguments(arguments):
                         help="keep the nodes' data here, on a disk rather than in memory (default: "
                              "build)")
     parser.add_argument("--peers", type=peer_names, default=[], metavar="etcd,redis",
-                        help="also measure these systems, alternating with Quorate. ./run installs them if it can")
+                        help="also measure these systems, alternating with Quorate. They come from the PATH, and ./run "
+                             "installs missing ones if it can")
     parser.add_argument("--baseline", type=pathlib.Path, metavar="BIN_DIRECTORY",
                         help="also measure the quorated and quorate of another build in the range rows, large-puts, cold and history-puts. "
                              "For cold, it must be able to open this build's data")
@@ -111,6 +120,8 @@ def parse_arguments(arguments):
     for name in ("runs", "seconds", "keys", "records", "cold_keys", "minutes", "history_rate"):
         if getattr(options, name) <= 0:
             parser.error(f"--{name.replace('_', '-')} must be positive")
+    if not options.gigabytes >= MIN_GIGABYTES:
+        parser.error(f"--gigabytes must be at least {MIN_GIGABYTES}")
     if options.history_retention < 1:
         parser.error("--history-retention must be at least 1")
     if options.save and not options.save.parent.is_dir():
@@ -138,7 +149,7 @@ def print_data_rows(options, data):
     print(f"{options.records:,} records, {options.cold_keys:,} keys for cold, median of {options.runs} runs:")
     for row, results in data.items():
         for system, runs in results.items():
-            print(f"{row:10} {system:15} " + "  ".join(f"{name} {number(rounds.median(results, system, name))}" for name in runs[0]))
+            print(f"{row:14} {system:15} " + "  ".join(f"{name} {number(rounds.median(results, system, name))}" for name in runs[0]))
     print()
 
 
@@ -163,6 +174,18 @@ def print_report(options, limits, loads, data, states, verdicts, skipped, stolen
         print(f"SKIPPED {peer}: {reason}")
 
 
+def measure_states(states: list[Row], with_etcd: bool) -> dict[str, str]:
+    """Returns the error of each row that failed. A failure does not discard the results of the other rows."""
+    failed = {}
+    for state in states:
+        try:
+            state.measure(with_etcd)
+        except (ClusterError, GrpcError, OSError) as error:
+            failed[state.name] = str(error)
+            progress(f"FAILED {state.name}: {error}")
+    return failed
+
+
 def main(arguments):
     """1 if something that must be reached was missed."""
     options = parse_arguments(arguments)
@@ -170,6 +193,9 @@ def main(arguments):
     skipped = {name: reason for name in wanted if (reason := why_unavailable(name, options))}
     peers = [name for name in wanted if name not in skipped]
     setup = conditions.describe(options, peers)
+    notices = conditions.peer_notices(setup["versions"])
+    for line in notices:
+        progress(line)
     began = processor_time()
     limits = Machine(options).limits()
     loads = [row for row in load_rows.all_rows() if row.name in options.rows]
@@ -180,21 +206,23 @@ def main(arguments):
         data |= range_rows.measure(options, peers, progress)
     if set(options.rows) & set(large_rows.NAMES):
         data |= large_rows.measure(options, progress)
-    for state in states:
-        state.measure("etcd" in peers)
-    verdicts = [*load_rows.verdicts(loads), *range_rows.verdicts(data, options.records), *large_rows.verdicts(data),
+    failed = measure_states(states, "etcd" in peers)
+    states = [state for state in states if state.name not in failed]
+    verdicts = [*load_rows.verdicts(loads), *range_rows.verdicts(data), *large_rows.verdicts(data),
                 *(one for state in states for one in state.verdicts())]
     stolen = stolen_percent(began)
     result = {"setup": setup, "limits": limits, "load": {row.name: row.results for row in loads}, "data": data,
               "state": {state.name: state.figures for state in states}, "verdicts": [one.as_json() for one in verdicts],
-              "skipped": "; ".join(skipped.values()) or None, "stolen_percent": stolen}
+              "skipped": "; ".join(skipped.values()) or None, "failed": failed, "stolen_percent": stolen}
     if options.json:
         print(json.dumps(result))
     else:
         print_report(options, limits, loads, data, states, verdicts, skipped, stolen)
+        for line in (*notices, *(f"FAILED {name}: {error}" for name, error in failed.items())):
+            print(line)
     if options.save:
         options.save.write_text(json.dumps(result, indent=1) + "\n", encoding="utf-8")
-    return 1 if any(one.missed for one in verdicts) else 0
+    return 1 if failed or any(one.missed for one in verdicts) else 0
 
 
 if __name__ == "__main__":

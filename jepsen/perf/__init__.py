@@ -6,6 +6,9 @@
     state_rows.py  idle cost, restart, catch-up, soak and growth
     history_rows.py  puts with history, reads of the past, and a soak with a retention
     etcd_rows.py   the etcd API, with the same client as etcd
+    count_row.py   first and repeated counts through that API
+    kubernetes_row.py  a load shaped like that of Kubernetes
+    volume_row.py  time per byte and memory at two data sizes, with the steps of volume_steps.py
     http_row.py    the HTTP API
     watch_row.py   watches
     systems.py     Quorate, and this machine

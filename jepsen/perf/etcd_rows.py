@@ -3,6 +3,7 @@
 import contextlib
 import time
 from argparse import Namespace
+from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import Any
 
@@ -36,12 +37,12 @@ class Load:
 class EtcdPort(Quorate):
     """Three nodes that serve the etcd API, with history for all keys."""
 
-    def __init__(self, options: Namespace) -> None:
-        super().__init__(options)
+    def __init__(self, options: Namespace, flags: tuple[str, ...] = ()) -> None:
+        super().__init__(options, flags)
         self.cluster.serve_etcd()
 
     def ports_from_leader(self) -> list[int]:
-        leader = self.cluster.leader_id()
+        leader = self.cluster.leader().id
         return [node.etcd_port for node in sorted(self.cluster, key=lambda node: node.id != leader)]
 
 
@@ -59,38 +60,54 @@ class EtcdRow(Row):
         run(Load("get", 8, load.value_size, load.size, 2, leader_only=True).command(system, 0))
 
     def measure(self, with_etcd: bool) -> None:
-        if not PEER_LOAD.is_file():
-            raise ClusterError(f"the row {self.name} needs quorate-peer-load, which ./run bench --peers etcd builds")
+        require_peer_load(self.name)
         with contextlib.ExitStack() as stack:
             systems = [stack.enter_context(EtcdPort(self.options))]
             systems[0].cluster.enable_history("")
             if with_etcd:
                 systems.append(stack.enter_context(Etcd(self.options)))
-            for system in systems:
-                self.preload(system, next(iter(self.cases().values())))
-                system.usage.pause()
-            for done in range(self.options.runs):
-                self.progress(f"run {done + 1} of {self.options.runs}: {self.name}")
-                for case, load in self.cases().items():
-                    for system in systems:
-                        self.figures.setdefault(case, {}).setdefault(system.name, []).append(self.one_round(system, load))
-                systems.reverse()
+            self.measure_on(systems)
         for case, results in self.figures.items():
             for name, runs in results.items():
                 self.say(f"{case}, {name}: " + "  ".join(f"{figure} {number(rounds.median(results, name, figure))}"
                                                          for figure in runs[0]))
 
-    def one_round(self, system: Any, load: Load) -> Figures:
-        """The servers' CPU time includes the work that the load leaves behind."""
-        command = load.command(system, self.options.seconds)
+    def measure_on(self, systems: list[Any]) -> None:
+        for system in systems:
+            self.preload(system, next(iter(self.cases().values())))
+            system.usage.pause()
+        for case, load in self.cases().items():
+            for system in self.turns(systems):
+                self.note(case, system, parse_round(*self.run_load(system, load.command(system, self.options.seconds))))
+
+    def turns(self, systems: list[Any]) -> Iterator[Any]:
+        """Yields each system once per round, in alternating order."""
+        for done in range(self.options.runs):
+            self.progress(f"run {done + 1} of {self.options.runs}: {self.name}")
+            yield from systems[::-1] if done % 2 else systems
+
+    def note(self, case: str, system: Any, measured: Figures) -> None:
+        self.figures.setdefault(case, {}).setdefault(system.name, []).append(measured)
+
+    @staticmethod
+    def run_load(system: Any, command: list[object]) -> tuple[str, float, float]:
+        """Returns the output, the servers' CPU time including the work that the load leaves behind, and the client's."""
         before = system.usage.cpu()
         out, client_cpu = run(command)
         system.usage.pause()
-        return parse_round(out, system.usage.cpu() - before, client_cpu)
+        return out, system.usage.cpu() - before, client_cpu
+
+    def against_etcd(self, case: str, what: str, figure: str, bound: float, at_most: bool) -> Verdict:
+        ratio = rounds.ratio(self.figures[case], "quorate", "etcd", figure)
+        return target(self.name, f"{case}: {what} / etcd", ratio, bound, at_most)
 
     def verdicts(self) -> list[Verdict]:
-        return [target(self.name, f"{case}: {what} / etcd", rounds.ratio(results, "quorate", "etcd", figure), bound, at_most)
-                for case, results in self.figures.items() for what, figure, bound, at_most in self.targets]
+        return [self.against_etcd(case, *one) for case in self.figures for one in self.targets]
+
+
+def require_peer_load(row: str) -> None:
+    if not PEER_LOAD.is_file():
+        raise ClusterError(f"the row {row} needs quorate-peer-load, which ./run bench --rows {row} builds")
 
 
 def parse_round(output: str, server_cpu: float, client_cpu: float) -> Figures:
@@ -109,7 +126,7 @@ def placements(workload: str, clients: int, value_size: int, keys: int, connecti
 
 class EtcdPuts(EtcdRow):
     name = "etcd-puts"
-    targets = (("throughput", "ops_per_sec", 1.5, False), ("server CPU", "server_cpu_us", 0.5, True))
+    targets = (("throughput", "ops_per_sec", 5, False), ("server CPU", "server_cpu_us", 0.5, True))
 
     def cases(self) -> dict[str, Load]:
         return placements("put", 256, self.options.value_size, self.options.keys, 9)
@@ -117,7 +134,7 @@ class EtcdPuts(EtcdRow):
 
 class EtcdGets(EtcdRow):
     name = "etcd-gets"
-    targets = (("throughput", "ops_per_sec", 2, False), ("server CPU", "server_cpu_us", 0.25, True))
+    targets = (("throughput", "ops_per_sec", 5, False), ("server CPU", "server_cpu_us", 0.25, True))
 
     def cases(self) -> dict[str, Load]:
         return placements("get", 64, self.options.value_size, self.options.keys, 9)
@@ -125,7 +142,7 @@ class EtcdGets(EtcdRow):
 
 class EtcdList(EtcdRow):
     name = "etcd-list"
-    targets = (("time", "p50_us", 1, True),)
+    targets = (("time", "p50_us", 1 / 3, True),)
 
     def cases(self) -> dict[str, Load]:
         return placements("list", 1, 2048, 5_000 if self.options.quick else 50_000, 3)

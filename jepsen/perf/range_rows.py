@@ -2,6 +2,7 @@
 
 import base64
 import contextlib
+import itertools
 import json
 import pathlib
 import random
@@ -14,12 +15,13 @@ from typing import Any
 from cluster import ClusterError
 from perf.command import Command
 from perf.peers import PEER_LOAD, Etcd, Redis
-from perf.rounds import Results, median, ratio
-from perf.systems import Quorate, builds, to_base64
+from perf.rounds import Results, ratio
+from perf.systems import Quorate, builds, forget_counts, to_base64
 from perf.verdict import Verdict, target
 
 READ_NAMES = ["scan", "scan-keys", "count", "http-range"]
 NAMES = [*READ_NAMES, "import"]
+COUNTS = {"count": "first call", "count-repeated": "repeated"}  # The results of the row `count`.
 KEY_BYTES = 16
 CURL = ["curl", "--disable", "--silent", "--show-error", "--fail", "--noproxy", "*"]
 
@@ -49,6 +51,13 @@ def etcd_reads(system: Etcd, records: int, value_size: int) -> dict[str, Command
             "count": gateway(True), "http-range": gateway(False)}
 
 
+def write_other_key(system: Any) -> None:
+    if isinstance(system, Etcd):
+        system.ask(system.leader_port(), "kv/put", json.dumps({"key": to_base64("other")}).encode())
+    else:
+        system.cluster.administer("put", "other", "1")
+
+
 class Rounds:
     """Measures the rows on one installation of each system."""
 
@@ -70,12 +79,26 @@ class Rounds:
             self.progress(f"{system.name}: loading {records:,} records")
             system.preload(keys=records)
             system.usage.pause()
-        for run in range(self.options.runs):
-            for row in rows:
-                self.progress(f"run {run + 1} of {self.options.runs}: {row}")
-                for system in systems:
-                    reads: Any = etcd_reads if isinstance(system, Etcd) else quorate_reads
-                    self.time(row, system, reads(system, records, self.options.value_size)[row])
+        # The counts come last, because their restarts would empty the caches of the other rows.
+        turns = sorted(itertools.product(range(self.options.runs), rows), key=lambda turn: turn[1] == "count")
+        for run, row in turns:
+            self.progress(f"run {run + 1} of {self.options.runs}: {row}")
+            for system in systems:
+                if row == "count":
+                    self.count(system)
+                else:
+                    self.time(row, system, self.command(row, system))
+
+    def command(self, row: str, system: Any) -> Command:
+        sizes = self.options.records, self.options.value_size
+        return (etcd_reads(system, *sizes) if isinstance(system, Etcd) else quorate_reads(system, *sizes))[row]
+
+    def count(self, system: Any) -> None:
+        """Times the first count of the range, and another one after a write."""
+        forget_counts(system)
+        for row in COUNTS:
+            write_other_key(system)
+            self.time(row, system, self.command("count", system))
 
     def write_inputs(self, prefix: str, lines: pathlib.Path, commands: pathlib.Path) -> None:
         """Writes the same records for `quorate import` and for `redis-cli --pipe`."""
@@ -120,11 +143,9 @@ def measure(options: Namespace, peers: list[str], progress: Callable[[str], None
     return rounds.results
 
 
-def verdicts(results: dict[str, Results], records: int) -> list[Verdict]:
+def verdicts(results: dict[str, Results]) -> list[Verdict]:
     found = [target(row, f"speed: Quorate / {other}", ratio(results[row], other, "quorate", "seconds"), bound)
              for row, other, bound in (("scan", "etcd", 5), ("scan-keys", "etcd", 8), ("http-range", "baseline", 3),
                                        ("import", "baseline", 3)) if row in results]
-    if "count" in results:
-        per_key = 1e6 * median(results["count"], "quorate", "seconds") / records
-        found.append(target("count", "time per key", per_key, 0.3, at_most=True, unit=" us"))
-    return found
+    return found + [target("count", f"{call}, speed: Quorate / etcd", ratio(results[row], "etcd", "quorate", "seconds"), 1)
+                    for row, call in COUNTS.items() if row in results]

@@ -39,6 +39,11 @@ def builds(options):
     return {"quorate": BIN} | ({"baseline": options.baseline} if options.baseline else {})
 
 
+def cpu_seconds(pid: int) -> float:
+    """Reads the clock that clock_getcpuclockid(3) returns, because the ticks of /proc are too coarse for a single call."""
+    return time.clock_gettime(~pid << 3 | 2)
+
+
 class Usage:
     """CPU and memory of the processes of a system, all together."""
 
@@ -46,7 +51,7 @@ class Usage:
         self.pids = pids
 
     def cpu(self):
-        return sum(process_usage(pid)[0] for pid in self.pids)
+        return sum(cpu_seconds(pid) for pid in self.pids)
 
     def settle(self, most=60, step=1):
         """Until they have hardly anything to do: what a load leaves behind, such as compactions, would slow down the next one."""
@@ -145,6 +150,13 @@ class Quorate:
             raise ClusterError(f"{kind}: {result['not_found']} keys were not found: they were not all loaded")
         return add_cpu({name: result[name] for name in ("ops_per_sec", "p50_us", "p99_us", "p999_us", "errors")}, server_cpu,
                        client_cpu, seconds + warmup)
+
+
+def forget_counts(system: object) -> None:
+    """Restarts Quorate, which caches the counts of ranges. etcd counts in its index on every call."""
+    if isinstance(system, Quorate):
+        system.restart(system.name)
+        system.usage.pause()
 
 
 def add_cpu(result, server_cpu, client_cpu, seconds):

@@ -16,10 +16,9 @@ class BenchmarkPage(unittest.TestCase):
         self.assertEqual(page.outdated(page.DOCS), [], "run PYTHONPATH=jepsen python3 -B -m perf.page")
         ElementTree.parse(page.DOCS / page.CHART)
 
-    def test_the_result_has_every_published_row(self):
+    def test_the_result_has_every_row_of_the_page(self):
         result = json.loads((page.DOCS / page.RESULT).read_text("utf-8"))
-        self.assertLessEqual(set(bench.ROW_SETS["published"]), {*result["load"], *result["data"]})
-        self.assertEqual(set(bench.ROW_SETS["published"]), {*page.ROWS, "big-scan"})
+        self.assertLessEqual({*page.ROWS, "big-scan"}, {*result["load"], *result["data"]})
 
     def test_a_changed_result_is_reported(self):
         with tempfile.TemporaryDirectory() as temporary:

@@ -2,12 +2,17 @@
 
 import json
 import unittest
+from unittest import mock
 
+import bench
 from cluster import Cluster, ClusterError
-from perf import rounds
+from perf import conditions, range_rows, rounds, volume_row
 from perf.command import Command
+from perf.count_row import EtcdCount
 from perf.etcd_rows import EtcdPuts, parse_round
 from perf.history_rows import HistorySoak
+from perf.kubernetes_row import EQUAL_RATE, SATURATED, Kubernetes, equal_rate, parse_updates
+from perf.volume_steps import STEPS
 
 
 class Workloads(unittest.TestCase):
@@ -59,9 +64,90 @@ class EtcdApi(unittest.TestCase):
 
     def test_each_target_is_a_ratio_to_etcd(self):
         row = EtcdPuts(None, print)
-        row.figures = {"all nodes": {"quorate": [{"ops_per_sec": 20, "server_cpu_us": 6}],
+        row.figures = {"all nodes": {"quorate": [{"ops_per_sec": 50, "server_cpu_us": 6}],
                                      "etcd": [{"ops_per_sec": 10, "server_cpu_us": 10}]}}
         self.assertEqual([verdict.what for verdict in row.verdicts() if verdict.missed], ["all nodes: server CPU / etcd"])
+
+
+def missed_targets(row_type, figures):
+    row = row_type(None, print)
+    row.figures = figures
+    return [verdict.what for verdict in row.verdicts() if verdict.missed]
+
+
+def one_round(figure, quorate, etcd):
+    return {"quorate": [{figure: quorate}], "etcd": [{figure: etcd}]}
+
+
+class Run(unittest.TestCase):
+    def test_only_an_old_etcd_gets_a_warning(self):
+        for version, warns in (("3.4.23", True), ("3.5.0", False), ("3.10.1", False), ("unknown", False)):
+            text = " ".join(conditions.peer_notices({"etcd": version}))
+            self.assertIn(version, text)
+            self.assertEqual("WARNING" in text, warns, text)
+
+    def test_a_failed_row_does_not_stop_the_next(self):
+        first, second = mock.Mock(), mock.Mock()
+        first.measure.side_effect = ClusterError("no leader")
+        self.assertEqual(bench.measure_states([first, second], True), {first.name: "no leader"})
+        second.measure.assert_called_once()
+
+
+class Counts(unittest.TestCase):
+    def test_a_cache_does_not_hide_a_slow_first_call(self):
+        cases = {"first call": one_round("server_cpu_us", 3, 2), "repeated": one_round("server_cpu_us", 1, 2)}
+        self.assertEqual(missed_targets(EtcdCount, cases), ["first call: CPU / etcd"])
+        native = {"count": one_round("seconds", 3, 2), "count-repeated": one_round("seconds", 1, 2)}
+        self.assertEqual([verdict.missed for verdict in range_rows.verdicts(native)], [True, False])
+
+
+class KubernetesLoad(unittest.TestCase):
+    def missed(self, throughput=400, etcd_served=50, **latencies):
+        equal = {"offered_per_sec": 50, "ops_per_sec": 50, "p99_us": 9, "event_p99_us": 9}
+        return missed_targets(Kubernetes, {
+            SATURATED: one_round("ops_per_sec", throughput, 100),
+            EQUAL_RATE: {"quorate": [equal | latencies], "etcd": [equal | {"ops_per_sec": etcd_served}]}})
+
+    def test_each_target_can_be_missed(self):
+        self.assertEqual(self.missed(), [])
+        self.assertEqual(self.missed(throughput=399), ["saturated: throughput / etcd"])
+        self.assertEqual(self.missed(p99_us=10), ["equal rate: write p99 / etcd"])
+        self.assertEqual(self.missed(event_p99_us=10), ["equal rate: event p99 / etcd"])
+        self.assertEqual(self.missed(etcd_served=40), ["equal rate: share that all systems served"])
+
+    def test_the_slower_system_sets_the_equal_rate(self):
+        for rates in ((100, 400), (400, 100)):
+            self.assertEqual(equal_rate(one_round("ops_per_sec", *rates)), 50)
+
+    def test_an_incomplete_load_has_no_figures(self):
+        output = "event_p99us=7 total=100 conflicts=5 events=95 counts=9 lists=1 leases=1 compactions=1"
+        self.assertEqual(parse_updates(output, 1, 1)["event_p99_us"], 7)
+        for wrong in ("conflicts=6", "events=94", "lists=0", "compactions=0"):
+            with self.subTest(wrong), self.assertRaises(ClusterError):
+                parse_updates(f"{output} {wrong}", 1, 1)
+
+
+class Volume(unittest.TestCase):
+    def setUp(self):
+        self.sizes = {size: {step: {"seconds": seconds, "bytes": count, "peak_resident_mib": 1024} for step in STEPS}
+                      for size, seconds, count in (("small", 1, 1e9), ("large", 15, 1e10))}
+
+    def test_time_per_byte_may_grow_by_half(self):
+        self.sizes["large"]["list"]["seconds"] = 16
+        self.assertEqual(missed_targets(volume_row.Volume, self.sizes), ["list: time per byte, large / small"])
+
+    def test_memory_counts_in_every_step(self):
+        self.sizes["small"]["restore"]["peak_resident_mib"] = 1025
+        self.assertEqual(missed_targets(volume_row.Volume, self.sizes), ["peak resident memory"])
+
+    def test_a_failed_step_does_not_pass(self):
+        del self.sizes["large"]["backup"]
+        self.assertEqual(missed_targets(volume_row.Volume, self.sizes), ["failed steps"])
+
+    def test_the_size_shrinks_to_fit_the_disk(self):
+        self.assertEqual([volume_row.fitting_bytes(10e9, free) for free in (100e9, 35e9)], [10e9, 5e9])
+        with self.assertRaises(ClusterError):
+            volume_row.fitting_bytes(10e9, 1e9)
 
 
 class Soak(unittest.TestCase):
