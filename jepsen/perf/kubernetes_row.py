@@ -42,8 +42,8 @@ def parse_updates(output: str, server_cpu: float, client_cpu: float) -> Figures:
 
 
 def equal_rate(saturated: Results) -> int:
-    """Half the throughput of the slowest system."""
-    return max(1, round(min(rounds.median(saturated, system, "ops_per_sec") for system in saturated) / 2))
+    """A quarter of the slowest throughput. Lower rates batch less, so even half of it can build a backlog."""
+    return max(1, round(min(rounds.median(saturated, system, "ops_per_sec") for system in saturated) / 4))
 
 
 class Kubernetes(EtcdRow):
@@ -69,4 +69,4 @@ class Kubernetes(EtcdRow):
         return [self.against_etcd(SATURATED, "throughput", "ops_per_sec", 4, at_most=False),
                 self.against_etcd(EQUAL_RATE, "write p99", "p99_us", 1, at_most=True),
                 self.against_etcd(EQUAL_RATE, "event p99", "event_p99_us", 1, at_most=True),
-                target(self.name, f"{EQUAL_RATE}: share that all systems served", 100 * served, 90, unit=" %")]
+                target(self.name, f"{EQUAL_RATE}: share that all systems served", 100 * served, 95, unit=" %")]

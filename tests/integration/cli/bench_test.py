@@ -117,7 +117,7 @@ class KubernetesLoad(unittest.TestCase):
 
     def test_the_slower_system_sets_the_equal_rate(self):
         for rates in ((100, 400), (400, 100)):
-            self.assertEqual(equal_rate(one_round("ops_per_sec", *rates)), 50)
+            self.assertEqual(equal_rate(one_round("ops_per_sec", *rates)), 25)
 
     def test_an_incomplete_load_has_no_figures(self):
         output = "event_p99us=7 total=100 conflicts=5 events=95 counts=9 lists=1 leases=1 compactions=1"
