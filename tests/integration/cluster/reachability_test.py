@@ -137,7 +137,8 @@ class Forwarding(Case):
         follower.start()
         cluster.wait_ready()
         leader.kill()
-        wait_until(lambda: "has been silent" in request(follower, follower.http_port, "GET", "/readyz")[1], PATIENCE, cluster.logs)
+        wait_until(lambda: "has been silent" in request(follower, follower.http_port, "GET", "/readyz")[1],
+                   PATIENCE, cluster.logs)
 
 
 class Console(Case):
