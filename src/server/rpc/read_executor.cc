@@ -13,6 +13,7 @@
 #include "src/node/replica.h"
 #include "src/server/auth/authorizer.h"
 #include "src/server/metrics/metrics.h"
+#include "src/server/net/connection.h"
 #include "src/server/net/loop.h"
 #include "src/server/protocol/errors.h"
 #include "src/server/protocol/read_consistency.h"
