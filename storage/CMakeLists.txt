@@ -24,7 +24,7 @@ quorate_library(quorate_commands
   state/commands/lease_rights.cc state/counting_state.cc
   state/readable_state.cc state/stored_record.cc state/watch/change_recorder.cc
   state/skip_limit.cc state/watch/change_index.cc state/watch/history_page.cc
-  state/watch/change_log.cc state/watch/change_summary.cc
+  state/watch/change_log.cc state/watch/change_summary.cc state/watch/range_counter.cc
   state/watch/page_builder.cc state/watch/saved_changes.cc state/watch/watch_page.cc)
 target_link_libraries(quorate_commands PUBLIC quorate_raft PRIVATE quorate_proto)
 

@@ -71,6 +71,16 @@ class Kv(EtcdTest):
         revisions = [self.call("Txn", compare=[{"key": "a"}], success=[nested]).header.revision for _ in range(20)]
         self.assertLess(len(set(revisions)), 10)
 
+    def test_a_transaction_reads_single_keys_of_any_size(self):
+        gets = [{"request_range": {"key": key}} for key in ("single/a", "single/absent", "single/b", "single/a")]
+        for size in 1, 100_000, 900_000:
+            value = b"v" * size
+            written = [self.call("Put", key=key, value=value).header.revision for key in ("single/a", "single/b")]
+            reply = self.call("Txn", compare=[{"key": "single/a", "target": "MOD", "mod_revision": written[0]}], success=gets)
+            found = [[(kv.mod_revision, kv.value == value) for kv in one.response_range.kvs] for one in reply.responses]
+            self.assertEqual(found, [[(written[0], True)], [], [(written[1], True)], [(written[0], True)]])
+            self.assertGreaterEqual(reply.header.revision, written[1])
+
     def test_failed_comparisons_return_the_largest_values(self):
         value = b"x" * ((1536 << 10) - 100)
         self.call("Put", key="large", value=value)

@@ -17,6 +17,7 @@
 #include "storage/state/db/database.h"
 #include "storage/state/db/state_digest.h"
 #include "tests/property/command_generator.h"
+#include "tests/property/count_checks.h"
 #include "tests/property/history_checks.h"
 #include "tests/property/pauses.h"
 #include "tests/support/storage_test_util.h"
@@ -168,9 +169,11 @@ class Instance {
   }
   void ReadUntil(const std::stop_token& stop, const Timeline& timeline, std::uint64_t seed) const {
     std::mt19937_64 random(seed);
+    storage::RangeCounter counter(kTinyCounter);
     for (std::size_t round = 0; !stop.stop_requested() && !testing::Test::HasFailure(); ++round) {
       if (round % 8 == 0) CheckScan(*state_, timeline, 1 + round % 5);
       if (round % 16 == 4) CheckPast(*state_, timeline, random);
+      if (round % 2 == 1) CheckCount(*state_, timeline, counter, random);
       CheckGet(*state_, timeline, "k" + std::to_string(round % 24));
       std::this_thread::sleep_for(std::chrono::milliseconds(1));
     }

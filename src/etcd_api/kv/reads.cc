@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -21,6 +22,8 @@ namespace {
 constexpr std::chrono::milliseconds kMaxBoundWait{1000};
 // A read of the current state starts again if a compaction passes its revision.
 constexpr int kMaxReadAttempts = 10;
+// No memory account pays for prefetched records, so larger ones are read again one by one.
+constexpr std::size_t kMaxPrefetchedBytes = 64 << 10;
 
 // The level of a read, and the reported state that it includes for being serializable.
 struct Freshness {
@@ -90,6 +93,41 @@ void ReadKey(const ExchangePtr& exchange, Query query, const Freshness& freshnes
       });
 }
 
+// Returns the single keys that a small transaction compares, or that it reads if it compares
+// nothing. The result is empty if any part may name a revision, which must be checked against the
+// floor.
+std::vector<std::string> KeysToPrefetch(const pb::TxnRequest& request, const KeySpace& space) {
+  constexpr std::size_t kMaxKeys = 16;
+  for (const Operations* branch : {&request.success(), &request.failure()}) {
+    for (const pb::RequestOp& operation : *branch) {
+      if (!operation.has_request_range() || operation.request_range().revision() != 0) return {};
+    }
+  }
+  std::vector<std::string> keys;
+  const auto add = [&](const auto& part) {
+    if (!part.range_end().empty() || keys.size() == kMaxKeys) return;
+    KeyOrRange selected = Select(space, part.key(), part.range_end());
+    if (!selected.last && std::ranges::find(keys, selected.first) == keys.end()) {
+      keys.push_back(std::move(selected.first));
+    }
+  };
+  for (const pb::Compare& compare : request.compare()) add(compare);
+  if (request.compare().empty()) {
+    for (const pb::RequestOp& operation : request.success()) add(operation.request_range());
+  }
+  return keys;
+}
+
+// Records without a version show that history has just been switched off.
+bool MayKeepPrefetched(const std::vector<Item>& items) {
+  std::size_t bytes = 0;
+  for (const Item& item : items) {
+    if (item.version == 0) return false;
+    bytes += item.key.size() + item.value.size();
+  }
+  return bytes <= kMaxPrefetchedBytes;
+}
+
 // Finds a state that meets the level, and then executes one comparison or range at a time on it.
 // Only the first step waits for other nodes, so a missing quorum does not hold up the page queues.
 class ReadOnlyTxn : public std::enable_shared_from_this<ReadOnlyTxn> {
@@ -112,6 +150,8 @@ class ReadOnlyTxn : public std::enable_shared_from_this<ReadOnlyTxn> {
   };
 
   bool MayReadLaterState() const;
+  void OnKeys(const std::vector<std::string>& keys, Result<MultiGetReply>& reply);
+  void FindState();
   void OnState(const HistoryPage& state);
   void Enter(const pb::TxnRequest& request, pb::TxnResponse& response);
   void Continue();
@@ -152,6 +192,32 @@ void ReadOnlyTxn::Start() {
   view_->operations =
       static_cast<std::size_t>(std::max({request_.success_size(), request_.failure_size(), 1}));
   if (!level_.max_age && !level_.token && MayReadLaterState()) return Continue();
+  const std::vector<std::string> keys = KeysToPrefetch(request_, *exchange_->keys);
+  if (keys.empty() || level_.as_of) return FindState();
+  exchange_->client().AsyncMultiGet(keys, LocalReadOptions(*exchange_, level_),
+                                    [self = shared_from_this(), keys](Result<MultiGetReply> reply) {
+                                      self->OnKeys(keys, reply);
+                                    });
+}
+
+// After a final error, such as records that are too large together, the keys are read one by one.
+void ReadOnlyTxn::OnKeys(const std::vector<std::string>& keys, Result<MultiGetReply>& reply) {
+  if (!reply) {
+    return reply.error().error_class == ErrorClass::kFinal ? FindState()
+                                                           : exchange_->Fail(reply.error());
+  }
+  if (!MayKeepPrefetched(reply->items)) return FindState();
+  view_->revision = current_ = reply->certificate.applied_index;
+  view_->proof = static_cast<const ReadReply&>(*reply);
+  for (const std::string& key : keys) view_->prefetched.try_emplace(key);
+  for (Item& item : reply->items) {
+    std::optional<Item>& record = view_->prefetched[item.key];
+    record = std::move(item);
+  }
+  Continue();
+}
+
+void ReadOnlyTxn::FindState() {
   const Level level = level_.as_of ? AtLeast(*level_.as_of).Else(level_.on_unmet) : level_;
   exchange_->client().AsyncReadHistory(LocalReadOptions(*exchange_, level),
                                        [self = shared_from_this()](Result<HistoryPage> state) {

@@ -18,7 +18,6 @@ namespace {
 // A node runs fewer pages at once if they may be long. It shortens pages that are too long.
 constexpr std::uint64_t kFirstPageItems = 500;
 constexpr std::uint64_t kLaterPageItems = 100'000;
-constexpr std::uint64_t kMinCheckpointKeys = 500;
 constexpr std::size_t kMaxCheckpoints = 1'024;
 constexpr std::chrono::milliseconds kMemoryPollInterval{50};
 // A larger response is sorted and encoded in steps, between which other calls are served.
@@ -52,7 +51,6 @@ class Execution : public std::enable_shared_from_this<Execution> {
   void AwaitMemory(std::size_t bytes, Call::Clock::time_point deadline);
   void Get(const Part& part);
   void OnGet(Result<GetReply>& reply);
-  std::uint64_t PageItems(bool first_page) const;
   void Scan(const Part& part, const std::string& last);
   void OnPage(ScanPage& page);
   void UseKnownCounts(const Range& range);
@@ -141,6 +139,12 @@ void Execution::AwaitMemory(std::size_t bytes, Call::Clock::time_point deadline)
 }
 
 void Execution::Get(const Part& part) {
+  const auto known = view_->prefetched.find(part.keys.first);
+  if (known != view_->prefetched.end() && RevisionOf(part) == view_->revision) {
+    if (const std::optional<Item>& item = known->second) collector_.Add(*item);
+    ++part_;
+    return Continue();
+  }
   auto options = exchange_.options<ReadOptions>();
   options.level = AsOf(RevisionOf(part));
   options.node = view_->get_node;
@@ -157,15 +161,6 @@ void Execution::OnGet(Result<GetReply>& reply) {
   Continue();
 }
 
-std::uint64_t Execution::PageItems(bool first_page) const {
-  const std::uint64_t most = first_page ? kFirstPageItems : kLaterPageItems;
-  if (collector_.wanted() != 0) return std::min(collector_.wanted(), most);
-  if (!TakesCheckpoints()) return most;
-  // With a multiple of the limit, later pages of the list end at the checkpoints.
-  const std::uint64_t limit = query_.read.limit;
-  return std::min(limit * ((kMinCheckpointKeys + limit - 1) / limit), most);
-}
-
 void Execution::Scan(const Part& part, const std::string& last) {
   const bool first_page = pages_++ == 0;
   auto options = exchange_.options<ScanOptions>();
@@ -174,7 +169,9 @@ void Execution::Scan(const Part& part, const std::string& last) {
   options.single_page = true;
   options.count_only = collector_.wanted() == 0;
   options.keys_only = !NeedsValues(query_);
-  options.page_items = static_cast<std::uint32_t>(PageItems(first_page));
+  // A count has no page size, so that the node can add the counts that it knows.
+  options.page_items = static_cast<std::uint32_t>(
+      std::min(collector_.wanted(), first_page ? kFirstPageItems : kLaterPageItems));
   const bool modest = exchange_.call->memory()->IsModest(0);
   const PageQueues& queues = modest ? view_->lists->modest_callers : view_->lists->other_callers;
   PageQueue& queue = first_page ? *queues.first : *queues.later;

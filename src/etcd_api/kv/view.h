@@ -8,6 +8,8 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -32,6 +34,7 @@ struct Lists {
   PageQueues other_callers;
   ListMemory::Shared memory;
   CountCache counts;
+  std::size_t txns_with_values = 0;  // running, and without deferred gets (write_plan.h)
 };
 using ListsPtr = std::shared_ptr<Lists>;
 
@@ -53,6 +56,7 @@ struct View {
   std::uint64_t revision = 0;
   std::uint64_t get_node = 0;  // serves single keys. Ranges are always read at this node
   ReadReply proof{};           // of a reply that had the state at `revision`
+  std::map<std::string, std::optional<Item>> prefetched;  // single keys, at `revision`
 };
 using ViewPtr = std::shared_ptr<View>;
 

@@ -17,7 +17,7 @@ namespace {
 
 Deferral DeferralOf(const Operations& branch, Defer defer) {
   if (defer == Defer::kEverything) return Deferral::kEverything;
-  return HasWrites(branch) ? Deferral::kNothing : Deferral::kGets;
+  return defer == Defer::kNothing || HasWrites(branch) ? Deferral::kNothing : Deferral::kGets;
 }
 
 bool IsDeferred(const Query& query, Deferral deferral) {

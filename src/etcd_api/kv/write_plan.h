@@ -17,6 +17,7 @@
 namespace quorate::etcd_api::kv {
 
 enum class Defer : std::uint8_t {
+  kNothing,
   // Reads of single keys in a branch without writes. This is the usual way to fetch a value after a
   // failed comparison, and a node disconnects a client with many large write replies at once.
   kGetsWithoutWrites,

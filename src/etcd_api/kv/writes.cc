@@ -19,6 +19,9 @@ namespace {
 // A transaction that changed nothing is executed again if a compaction overtakes its deferred
 // reads.
 constexpr int kMaxWriteAttempts = 5;
+// This many transactions at a time get the values of a failed comparison with their reply. That
+// saves a request, and their replies stay far below the size at which a node disconnects the port.
+constexpr std::size_t kMaxTxnsWithValues = 2;
 
 // Each step takes a revision. If one fails after others, the error reports an unknown outcome.
 void DeleteInSteps(const ExchangePtr& exchange, const pb::DeleteRangeRequest& request) {
@@ -64,9 +67,15 @@ class WritingTxn : public std::enable_shared_from_this<WritingTxn> {
 void WritingTxn::Start() {
   if (exchange_->call->ended()) return;
   ++attempts_;
+  if (defer_ != Defer::kEverything) {
+    defer_ =
+        lists_->txns_with_values < kMaxTxnsWithValues ? Defer::kNothing : Defer::kGetsWithoutWrites;
+  }
+  if (defer_ == Defer::kNothing) ++lists_->txns_with_values;
   exchange_->client().AsyncExecuteRange(
       ToNative(request_, *exchange_->keys, defer_), exchange_->options<WriteOptions>(),
       [self = shared_from_this()](Result<RangeTransactionReply> reply) {
+        if (self->defer_ == Defer::kNothing) --self->lists_->txns_with_values;
         reply ? self->OnExecuted(std::move(*reply)) : self->OnRejected(reply.error());
       });
 }

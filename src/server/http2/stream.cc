@@ -172,8 +172,11 @@ void Http2Stream::DiscardInput() {
 // Output.
 
 void Http2Stream::AddField(std::string_view name, std::string_view value) {
+  // A request ID never repeats, and would only evict useful fields from both HPACK tables.
+  const std::uint8_t flags =
+      name == "x-request-id" ? NGHTTP2_NV_FLAG_NO_INDEX : NGHTTP2_NV_FLAG_NONE;
   context_.fields.push_back(
-      {FieldBytes(name), FieldBytes(value), name.size(), value.size(), NGHTTP2_NV_FLAG_NONE});
+      {FieldBytes(name), FieldBytes(value), name.size(), value.size(), flags});
 }
 
 void Http2Stream::SubmitInterimResponse() {

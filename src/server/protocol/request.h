@@ -37,7 +37,8 @@ struct Cursor {
   std::shared_ptr<storage::StateView> view;
   std::string next;
   std::string last;
-  enum class Content : std::uint8_t { kRecords, kKeys, kCount };
+  // kTotal is a count whose pages may have any size, so that known counts can be used.
+  enum class Content : std::uint8_t { kRecords, kKeys, kCount, kTotal };
   Content content = Content::kRecords;
   std::size_t max_items = 0;    // of the next page
   bool grows = false;           // the client left the page size to this node

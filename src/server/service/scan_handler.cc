@@ -24,8 +24,24 @@
 #include "storage/state/history/read_history.h"
 #include "storage/state/skip_limit.h"
 #include "storage/state/state_machine.h"
+#include "storage/state/watch/range_counter.h"
 
 namespace quorate::server {
+
+// The counter of the current state machine, which a snapshot install replaces. For the read worker.
+class SharedCounter {
+ public:
+  storage::RangeCounter& For(const std::shared_ptr<const storage::StateMachine>& state) {
+    if (state_.lock() != state) counter_ = {};
+    state_ = state;
+    return counter_;
+  }
+
+ private:
+  std::weak_ptr<const storage::StateMachine> state_;
+  storage::RangeCounter counter_;
+};
+
 namespace {
 
 // Unless the client sets the page size, it starts small, for scans that are abandoned early. It
@@ -34,6 +50,8 @@ constexpr std::size_t kDefaultPageItems = 256;
 constexpr std::size_t kGrownPageBytes = 128 << 10;
 constexpr std::size_t kMaxPageItems = 10'000;
 constexpr std::size_t kMaxCountedPerPage = 100'000;
+// If known counts do not help, the etcd port remembers where each of its pages ended.
+constexpr std::size_t kCountedPerSinglePage = 2'048;
 // A page may exceed kMaxPageBytes by one record, and must still fit into a frame. A client
 // disconnects on an oversized frame, so its scan could never get past that point.
 constexpr std::size_t kMaxPageBytes = 512 << 10;
@@ -54,14 +72,20 @@ constexpr std::size_t kMaxDeletedPerJob = 16'384;
 constexpr std::size_t kCursorBytes = 1 << 10;  // without its bounds
 constexpr std::size_t kMaxRunningScans = 8;    // per connection
 
+Cursor::Content ContentOf(const wire::ScanRequest& scan) {
+  using enum Cursor::Content;
+  if (!scan.count_only()) return scan.keys_only() ? kKeys : kRecords;
+  return scan.max_items() == 0 && scan.limit() == 0 ? kTotal : kCount;
+}
+
 Cursor FirstPage(const wire::ScanRequest& scan, raft::Index as_of) {
   const std::size_t most = scan.count_only() ? kMaxCountedPerPage : kMaxPageItems;
-  const std::size_t default_items = scan.count_only() ? kMaxCountedPerPage : kDefaultPageItems;
-  const auto content = scan.keys_only() ? Cursor::Content::kKeys : Cursor::Content::kRecords;
+  const std::size_t counted = scan.single_page() ? kCountedPerSinglePage : kMaxCountedPerPage;
+  const std::size_t default_items = scan.count_only() ? counted : kDefaultPageItems;
   return {.view = nullptr,
           .next = scan.first(),
           .last = scan.last(),
-          .content = scan.count_only() ? Cursor::Content::kCount : content,
+          .content = ContentOf(scan),
           .max_items =
               scan.max_items() == 0 ? default_items : std::min<std::size_t>(scan.max_items(), most),
           .grows = scan.max_items() == 0 && !scan.count_only(),
@@ -93,7 +117,7 @@ bool AddToPage(const Cursor& from, std::string_view key, const storage::RecordHe
     return false;
   }
   page.read_bytes += key.size() + value.size();
-  if (from.content != Cursor::Content::kCount) {
+  if (from.content == Cursor::Content::kRecords || from.content == Cursor::Content::kKeys) {
     if (page.count == 0) {  // the first record is the best guess at the others
       const std::size_t bytes = key.size() + sent.size() + ScanPageWriter::kItemOverhead;
       const auto items = std::min<std::uint64_t>(from.max_items, from.remaining);
@@ -181,14 +205,29 @@ Read ForLaterPages(const Read& first, raft::Time received) {
   return read;
 }
 
+// The deleter of a view. It keeps the state machine alive, so that the files stay while in use.
+struct ViewOwner {
+  std::shared_ptr<const storage::StateMachine> state;
+  std::shared_ptr<storage::StateView> view;
+
+  void operator()(storage::StateView* /*view*/) const {}
+};
+
+// False if a snapshot was installed after the view was opened.
+bool IsViewOf(const std::shared_ptr<storage::StateView>& view, const storage::StateMachine& state) {
+  return std::get_deleter<ViewOwner>(view)->state.get() == &state;
+}
+
 class PageLookup final : public Lookup {
  public:
   // `cursor_id` identifies the cursor if more pages follow. With 0, the page names the next key.
-  PageLookup(std::shared_ptr<Client> client, Cursor from, std::uint64_t cursor_id)
+  PageLookup(std::shared_ptr<Client> client, Cursor from, std::uint64_t cursor_id,
+             std::shared_ptr<SharedCounter> counter)
       : client_(std::move(client)),
         running_(client_->scans_running),
         from_(std::move(from)),
-        cursor_id_(cursor_id) {}
+        cursor_id_(cursor_id),
+        counter_(std::move(counter)) {}
   PageLookup(PageLookup&&) = default;
   // A later page that was rejected, for example for lack of memory, may be requested again.
   ~PageLookup() override {
@@ -208,7 +247,7 @@ class PageLookup final : public Lookup {
     if (!unfinished) BeginPage(state);
     ++work.lookups;
     const std::string first = std::exchange(page_.paused_at, std::nullopt).value_or(from_.next);
-    status = ReadPage(first);
+    status = ReadPage(first, state);
     unfinished = page_.paused_at.has_value();
   }
   std::size_t ResultBytes() const override { return page_.items.bytes(); }
@@ -249,9 +288,8 @@ class PageLookup final : public Lookup {
   void BeginPage(const std::shared_ptr<const storage::StateMachine>& state) {
     view_ = from_.view;
     if (!view_) {
-      // The view keeps its state machine alive, so that the files stay while it is in use.
       std::shared_ptr<storage::StateView> view = state->View();
-      view_ = {view.get(), [view, state](storage::StateView*) {}};
+      view_ = {view.get(), ViewOwner{state, view}};
     }
     at = view_->at();
     page_ = {};
@@ -260,12 +298,27 @@ class PageLookup final : public Lookup {
 
   // The history's settings and floor are those of the view, so a compaction does not end a scan
   // that has a cursor.
-  storage::Status ReadPage(std::string_view first) {
+  storage::Status ReadPage(std::string_view first,
+                           const std::shared_ptr<const storage::StateMachine>& state) {
     const auto history = storage::ReadHistoryStatus(*view_);
     if (!history) return storage::Forward(history);
+    if (from_.as_of != 0) {
+      available_ = ValidatePastRead(*history, history->Covers(from_.next, from_.last), from_.as_of);
+      if (!available_) return {};
+    }
+    if (from_.content == Cursor::Content::kTotal && IsViewOf(view_, *state)) {
+      storage::RangeCounter& counter = counter_->For(state);
+      auto counted =
+          counter.Count({*view_, state->changes(), at.index, from_.as_of, first, from_.last}, work);
+      work.lookups += counter.TakeLookups();
+      if (!counted) return storage::Forward(counted);
+      if (std::optional<storage::RangeCounter::Part>& part = *counted) {
+        page_.count += part->count;
+        (page_.count == 0 ? page_.paused_at : page_.next) = std::move(part->resume);
+        return {};
+      }
+    }
     if (from_.as_of == 0) return ReadCurrentPage(*view_, *history, from_, first, page_, work);
-    available_ = ValidatePastRead(*history, history->Covers(from_.next, from_.last), from_.as_of);
-    if (!available_) return {};
     return ReadPastPage(storage::CountingState(*view_, work), from_, first, page_);
   }
 
@@ -273,6 +326,7 @@ class PageLookup final : public Lookup {
   ScopedCount running_;
   Cursor from_;
   std::uint64_t cursor_id_;
+  std::shared_ptr<SharedCounter> counter_;
   std::shared_ptr<storage::StateView> view_;
   EncodedPage page_;
   Validation<wire::Error> available_;
@@ -297,6 +351,9 @@ Validation<wire::Error> ValidateScan(const wire::ScanRequest& scan, const Client
 
 }  // namespace
 
+ScanHandler::ScanHandler(const Deps& deps)
+    : deps_(deps), counter_(std::make_shared<SharedCounter>()) {}
+
 void ScanHandler::Handle(const wire::Frame& frame, Request request) {
   wire::ScanRequest scan;
   if (!ParseHeader(request, frame, scan)) return;
@@ -315,16 +372,18 @@ void ScanHandler::Handle(const wire::Frame& frame, Request request) {
   }
   if (first_page) {
     const std::uint64_t cursor_id = scan.single_page() ? 0 : ++last_cursor_;
-    return deps_.reads.Start(std::move(request), need,
-                             PageLookup(client, FirstPage(scan, need.as_of()), cursor_id));
+    return deps_.reads.Start(
+        std::move(request), need,
+        PageLookup(client, FirstPage(scan, need.as_of()), cursor_id, counter_));
   }
   // A later page reads the cursor's view, regardless of later commits.
   Cursor cursor = std::move(client->cursors.extract(scan.cursor()).mapped());
   const Read read = cursor.read;
   if (cursor.as_of != 0) request.level = Level::kAsOf;
   request.scanned_bytes = cursor.bytes;
-  deps_.reads.StartOnDisk(std::move(request), read,
-                          std::make_shared<PageLookup>(client, std::move(cursor), scan.cursor()));
+  deps_.reads.StartOnDisk(
+      std::move(request), read,
+      std::make_shared<PageLookup>(client, std::move(cursor), scan.cursor(), counter_));
 }
 
 Validation<wire::Error> ScanHandler::ValidateScanLimits(const Client& client,

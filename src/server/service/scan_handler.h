@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 
 #include "client/common/validation.h"
 #include "client/proto/frame.h"
@@ -13,6 +14,7 @@ namespace quorate::server {
 class ReadExecutor;
 class RequestTracker;
 class Responder;
+class SharedCounter;
 struct ServiceLimits;
 
 // For the event loop's thread. service.h describes the contract of all handlers.
@@ -24,7 +26,7 @@ class ScanHandler {
     Responder& responder;
     ReadExecutor& reads;
   };
-  explicit ScanHandler(const Deps& deps) : deps_(deps) {}
+  explicit ScanHandler(const Deps& deps);
 
   void Handle(const wire::Frame& frame, Request request);
 
@@ -32,6 +34,7 @@ class ScanHandler {
   Validation<wire::Error> ValidateScanLimits(const Client& client, bool opens_cursor) const;
 
   const Deps deps_;
+  const std::shared_ptr<SharedCounter> counter_;
   // All clients share this counter, so that none can mistake another client's cursor for its own.
   std::uint64_t last_cursor_ = 0;
 };

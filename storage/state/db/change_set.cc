@@ -137,6 +137,10 @@ Result<std::optional<std::string>> ChangeSet::GetRow(std::string_view name) cons
 
 // An error is not reported here. It recurs if the command really reads the key.
 std::optional<std::size_t> ChangeSet::Preload(std::string_view key) {
+  // A transaction often compares a key, and then names it in both branches.
+  for (const auto& [preloaded_key, known] : preloaded_) {
+    if (preloaded_key == key) return known ? known->value.size() : 0;
+  }
   NoWaiting memory_only;
   Result<std::optional<Record>> found = Get(key);
   if (!found) return std::nullopt;

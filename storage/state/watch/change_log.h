@@ -10,6 +10,7 @@
 //   page_builder.h      decides what a page holds, whatever the source of the changes
 //   change_index.h      finds the changes of a narrow range in the log
 //   history_page.h      finds the changes in the history rows, in order or by key
+//   range_counter.h     keeps the counts of key ranges current with the log
 #pragma once
 
 #include <atomic>

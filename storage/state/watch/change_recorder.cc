@@ -46,8 +46,9 @@ void ChangeRecorder::Put(std::string_view key, const RecordHead& head, std::stri
 
 void ChangeRecorder::PutCovered(std::string_view key, const RecordHead& head,
                                 std::string_view value) {
-  const std::optional<Record> replaced = ReadReplaced(key);
-  const RecordHead* const previous = replaced ? &*replaced : nullptr;
+  std::string buffer;
+  const std::optional<Replaced> replaced = ReadReplaced(key, buffer);
+  const RecordHead* const previous = replaced ? &replaced->head : nullptr;
   created_key_ = previous == nullptr;
   const RecordHead counted = NextVersion(head, previous);
   KeyChange change{index_, key, value, std::nullopt, WatchedMeta(&counted), WatchedMeta(previous)};
@@ -65,11 +66,12 @@ void ChangeRecorder::PutCovered(std::string_view key, const RecordHead& head,
 }
 
 void ChangeRecorder::Delete(std::string_view key) {
+  std::string buffer;
   if (!history_.Covers(key)) {
     log_.Add({index_, key, std::nullopt, KnownValue(key)});
     keys_.Delete(key);
-  } else if (const std::optional<Record> replaced = ReadReplaced(key)) {
-    DeleteRecord(key, *replaced, replaced->value);
+  } else if (const std::optional<Replaced> replaced = ReadReplaced(key, buffer)) {
+    DeleteRecord(key, replaced->head, replaced->value);
   }
 }
 
@@ -99,13 +101,20 @@ std::optional<std::string_view> ChangeRecorder::KnownValue(std::string_view key)
   return TakeRecordHead(value) ? std::optional(value) : std::nullopt;
 }
 
-std::optional<Record> ChangeRecorder::ReadReplaced(std::string_view key) {
-  if (const std::pmr::string* const stored = known_.Find(key)) return DecodeRecord(*stored);
+std::optional<ChangeRecorder::Replaced> ChangeRecorder::ReadReplaced(std::string_view key,
+                                                                     std::string& buffer) {
+  if (const std::pmr::string* const stored = known_.Find(key)) {
+    std::string_view value = *stored;
+    const std::optional<RecordHead> head = TakeRecordHead(value);
+    return head ? std::optional(Replaced{*head, value}) : std::nullopt;
+  }
   QUORATE_INJECTED_BUG(kBlindPutUnderPrefix) return std::nullopt;
   Result<std::optional<Record>> found = keys_.Get(key);
-  if (found) return std::move(*found);
-  status_ = Forward(found);
-  return std::nullopt;
+  if (!found) status_ = Forward(found);
+  std::optional<Record> record = std::move(found).value_or(std::nullopt);
+  if (!record) return std::nullopt;
+  buffer = std::move(record->value);
+  return Replaced{*record, buffer};
 }
 
 }  // namespace quorate::storage

@@ -53,11 +53,17 @@ class ChangeRecorder final : public KeySpace {
   void DeleteRow(std::string_view name) override { keys_.DeleteRow(name); }
 
  private:
+  struct Replaced {
+    RecordHead head;
+    std::string_view value;
+  };
+
   std::optional<std::string_view> KnownValue(std::string_view key) const;
   Bytes SharedCopy(std::string_view value) const {
     return value.size() < kMinSharedBytes ? Bytes() : keys_.FindShared(value);
   }
-  std::optional<Record> ReadReplaced(std::string_view key);
+  // The value is in `known_` or in `buffer`.
+  std::optional<Replaced> ReadReplaced(std::string_view key, std::string& buffer);
   void PutCovered(std::string_view key, const RecordHead& head, std::string_view value);
 
   CountingKeySpace keys_;

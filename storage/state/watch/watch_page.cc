@@ -53,6 +53,12 @@ WatchProgress WatchPageCache::Fill(const ChangeLog& changes, const WatchedRange&
     return progress_;
   }
   progress_ = FillPage(changes, range, after, through, page, {}, &index_);
+  // If the values cost more than the search, building the page again is as cheap as copying it.
+  constexpr std::size_t kBytesPerScannedChange = 1 << 10;
+  if (progress_.bytes > kBytesPerScannedChange * (progress_.scanned + 1)) {
+    request_.reset();
+    return progress_;
+  }
   request_.emplace(after, through, range.first, range.last, range.with_previous, range.partial,
                    range.allow_split);
   // The copy is a new message, because a reused one keeps the largest buffer of each of its fields.

@@ -135,6 +135,7 @@ TEST_F(ServerRequests, ScansThatNobodyWaitsForAnyMoreTakeNoRoomForEver) {
   wire::ScanRequest scan;
   scan.set_first("key");
   scan.set_count_only(true);
+  scan.set_max_items(100000);
   scan.mutable_header()->set_deadline_ms(1);
   constexpr int kScans = 400;
   int answered = 0;
