@@ -87,13 +87,15 @@ void WriteScheduler::StartRest(Queues::iterator queue, raft::Duration duration) 
 }
 
 std::optional<std::string> WriteScheduler::Finish(Ticket ticket, std::uint64_t counted_cost) {
-  if (counted_cost >= kCautionCost) cautious_until_ = now_ + kCautionTime;
-  if (running_.empty()) return std::nullopt;
-  const auto found = running_.find(ticket);
+  const auto found = running_.empty() ? running_.end() : running_.find(ticket);
+  const std::uint64_t worst_case = found == running_.end() ? 0 : found->second.write.cost;
+  if (counted_cost >= std::max(kCautionCost, worst_case / kCautionShare)) {
+    cautious_until_ = now_ + kCautionTime;
+  }
   if (found == running_.end()) return std::nullopt;
-  const auto [queue, write, since] = found->second;
+  const auto [queue, write, charged, since] = found->second;
   running_.erase(found);
-  classes_.at(write.type).running_cost -= write.cost;
+  classes_.at(write.type).running_cost -= charged;
   Queue& state = queue->second;
   --state.running;
   if (state.trusted && counted_cost > kMaxSmallCost) {
@@ -133,10 +135,10 @@ bool WriteScheduler::MustRest(const Queue& queue, const Write& write) {
   return write.type == kLargeClass && (queue.user != nullptr ? queue.user->rests : queue.rests) > 0;
 }
 
-void WriteScheduler::Start(Queues::iterator queue, Write write) {
-  write.cost = ChargeFor(write);
-  running_.emplace(write.ticket, Running{queue, write, now_});
-  classes_.at(write.type).running_cost += write.cost;
+void WriteScheduler::Start(Queues::iterator queue, const Write& write) {
+  const std::uint64_t charged = ChargeFor(write);
+  running_.emplace(write.ticket, Running{queue, write, charged, now_});
+  classes_.at(write.type).running_cost += charged;
   ++queue->second.running;
 }
 

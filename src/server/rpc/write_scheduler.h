@@ -35,10 +35,11 @@ class WriteScheduler {
 
   // Most values are far below the maximum size. Costs up to kMaxDiscountedCost are therefore
   // divided by kDiscount, except for kCautionTime after a write whose counted cost reached
-  // kCautionCost.
+  // kCautionCost and 1/kCautionShare of its worst case. A batch of small values stays below that.
   static constexpr std::uint64_t kDiscount = 6;
   static constexpr std::uint64_t kMaxDiscountedCost = 256'000;
   static constexpr std::uint64_t kCautionCost = 1'000;
+  static constexpr std::uint64_t kCautionShare = 16;
   static constexpr raft::Duration kCautionTime = std::chrono::minutes(1);
 
   // After a write whose counted cost reached kRestCost, the next large write of its user waits for
@@ -120,7 +121,8 @@ class WriteScheduler {
   };
   struct Running {
     Queues::iterator queue;
-    Write write;  // with the cost that was charged
+    Write write;
+    std::uint64_t charged = 0;
     raft::Time since;
   };
 
@@ -129,7 +131,7 @@ class WriteScheduler {
   bool Fits(const Queue& queue, const Write& write) const;
   static bool MustRest(const Queue& queue, const Write& write);
   void StartRest(Queues::iterator queue, raft::Duration duration);
-  void Start(Queues::iterator queue, Write write);
+  void Start(Queues::iterator queue, const Write& write);
   // Lets the queue's first write wait for its turn, or removes a queue that is no longer needed.
   void Update(Queues::iterator queue);
 

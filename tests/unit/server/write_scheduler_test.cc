@@ -170,6 +170,18 @@ TEST(WriteScheduler, ChargesTheFullCostAfterLargeWork) {
   EXPECT_GT(Fill(scheduler, {1}, 1000), 200);
 }
 
+TEST(WriteScheduler, ABatchOfSmallValuesKeepsTheDiscount) {
+  const auto admitted_after = [](std::uint64_t worst_case) {
+    WriteScheduler scheduler;
+    scheduler.SetTime(kStart);
+    EXPECT_TRUE(scheduler.Add({2}, 0, worst_case, WriteScheduler::ClassOf(worst_case, false)));
+    scheduler.Finish(0, 2 * WriteScheduler::kCautionCost);
+    return Fill(scheduler, {1}, 1);
+  };
+  EXPECT_GT(admitted_after(kHeavy), 200);
+  EXPECT_EQ(admitted_after(kRewrite), WriteScheduler::kLimits[1] / kRewrite);
+}
+
 TEST(WriteScheduler, ASenderRestsAfterAVeryLargeWrite) {
   WriteScheduler scheduler;
   scheduler.SetTime(kStart);
