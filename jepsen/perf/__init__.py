@@ -16,7 +16,8 @@
     command.py     times a command-line program
     rounds.py      medians and ratios over several rounds
     conditions.py  the machine, versions and sizes of a run
-    page.py        generates the results of docs/reference/benchmarks.md, with the SVG of chart.py
+    page.py        generates the results of docs/reference/benchmarks.md and the README, with tables.py and chart.py
+    published.py   the workloads and metrics of that page
     verdict.py     the target of each measurement
     witness.py     detects stalls of the machine during a run, also for histories
 

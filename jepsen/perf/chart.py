@@ -5,7 +5,7 @@ import itertools
 import math
 from dataclasses import dataclass
 
-WIDTH, LEFT, RIGHT, TOP, BOTTOM = 760, 190, 60, 76, 34
+WIDTH, LEFT, RIGHT, TOP, BOTTOM = 900, 430, 60, 76, 34
 BAR, GAP = 15, 10
 LEGEND = {"etcd": "etcd, three nodes", "redis": "Redis, one server with fsync and no replicas"}
 # The chart has its own background, so it stays readable where a page's theme differs from the system's.
@@ -65,7 +65,7 @@ def draw(bars: list[Bar]) -> str:
             y += BAR
         y += GAP
     frame = [rectangle("back", 0, 0, WIDTH, y + BOTTOM),
-             '<text class="title" x="16" y="26">Speed of Quorate relative to each system (above 1×, Quorate is faster)</text>']
+             '<text class="title" x="16" y="26">Advantage of Quorate over each system (above 1×, Quorate is better)</text>']
     for x, (peer, words) in zip((16, LEFT), LEGEND.items()):
         frame += [rectangle(peer, x, 41, 12, 12), text(x + 18, 52, words)]
     for tick in scale.ticks():

@@ -1,4 +1,4 @@
-"""The benchmark page and its chart match the saved result."""
+"""The benchmark page, its chart and the README's table match the saved results."""
 
 import json
 import shutil
@@ -8,58 +8,59 @@ from pathlib import Path
 from xml.etree import ElementTree
 
 import bench
-from perf import page
+from perf import conditions, page, published, tables
+
+
+def saved(path):
+    return json.loads((page.ROOT / path).read_text("utf-8"))
 
 
 class BenchmarkPage(unittest.TestCase):
-    def test_the_page_and_the_chart_are_current(self):
-        self.assertEqual(page.outdated(page.DOCS), [], "run PYTHONPATH=jepsen python3 -B -m perf.page")
-        ElementTree.parse(page.DOCS / page.CHART)
+    def test_the_generated_files_are_current(self):
+        self.assertEqual(page.outdated(page.ROOT), [], "run PYTHONPATH=jepsen python3 -B -m perf.page")
+        ElementTree.parse(page.ROOT / page.CHART)
 
-    def test_the_result_has_every_row_of_the_page(self):
-        result = json.loads((page.DOCS / page.RESULT).read_text("utf-8"))
-        self.assertLessEqual({*page.ROWS, "big-scan"}, {*result["load"], *result["data"]})
+    def test_the_page_shows_every_published_row(self):
+        self.assertEqual({workload.path[1] for workload in published.WORKLOADS}, {*bench.ROW_SETS["published"], "count-repeated"})
+
+    def test_every_workload_was_compared_with_a_recent_etcd(self):
+        result = saved(page.RESULT)
+        self.assertIsNone(conditions.etcd_warning(result["setup"]["versions"]["etcd"]))
+        self.assertEqual([workload.path for workload in published.WORKLOADS if "etcd" not in workload.results(result)], [])
+
+    def test_no_result_is_from_a_quick_trial(self):
+        self.assertEqual([path for path in (page.RESULT, page.VOLUME_RESULT) if saved(path)["setup"]["quick"]], [])
 
     def test_a_changed_result_is_reported(self):
-        with tempfile.TemporaryDirectory() as temporary:
-            docs = Path(temporary)
-            for path in (page.RESULT, page.PAGE, page.CHART):
-                (docs / path).parent.mkdir(exist_ok=True)
-                shutil.copy(page.DOCS / path, docs / path)
-            result = json.loads((docs / page.RESULT).read_text("utf-8"))
-            for figures in result["load"]["puts"]["quorate"]:
-                figures["ops_per_sec"] *= 2
-                figures["errors"] = 7
-            (docs / page.RESULT).write_text(json.dumps(result), "utf-8")
-            self.assertEqual(page.outdated(docs), [page.PAGE, page.CHART])
-            self.assertIn("for Quorate in `puts`", page.generate(docs)[page.PAGE])
+        root = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        for path in (page.VOLUME_RESULT, page.PAGE, page.CHART, page.README):
+            (root / path).parent.mkdir(parents=True, exist_ok=True)
+            shutil.copy(page.ROOT / path, root / path)
+        result = saved(page.RESULT)
+        for figures in result["load"]["puts"]["quorate"]:
+            figures["ops_per_sec"] *= 2
+            figures["errors"] = 7
+        (root / page.RESULT).write_text(json.dumps(result), "utf-8")
+        self.assertEqual(page.outdated(root), [page.PAGE, page.CHART, page.README])
+        self.assertIn("for Quorate in `puts`", page.generate(root)[page.PAGE])
 
-    def test_history_rows_join_the_page_from_a_file_of_their_own(self):
-        with tempfile.TemporaryDirectory() as temporary:
-            docs = Path(temporary)
-            (docs / page.PAGE).parent.mkdir()
-            for path in (page.RESULT, page.PAGE):
-                shutil.copy(page.DOCS / path, docs / path)
-            samples = [dict.fromkeys(("disk_mib", "resident_mib", "history_mib"), size) for size in (1, 3, 5)]
-            state = {"history-puts": {"inside": [{"ops_per_sec": 123, "p99_us": 4000, "server_cpu_us": 56}]},
-                     "history-soak": {"minutes": 30, "retention_s": 60, "ops_per_sec": 10, "errors": 0, "samples": samples}}
-            setup = json.loads((docs / page.RESULT).read_text("utf-8"))["setup"]
-            (docs / "reference/benchmarks-history.json").write_text(json.dumps({"setup": setup, "state": state}), "utf-8")
-            text = page.generate(docs)[page.PAGE]
-            for part in ("| Strong gets |", "including its removal | 123 | 4 | 56 |", "| Disk | 1 | 3 | 5 |"):
-                self.assertIn(part, text)
 
-    def test_the_rows_of_the_etcd_api_show_their_ratio_to_etcd(self):
-        setup = json.loads((page.DOCS / page.RESULT).read_text("utf-8"))["setup"]
-        results = {"quorate": [{"p50_us": 1000, "server_cpu_us": 1}], "etcd": [{"p50_us": 4000, "server_cpu_us": 1}]}
-        _, table = page.etcd_api({"setup": setup, "state": {"etcd-list": {"all nodes": results}}})
-        self.assertIn("| Paged list, all nodes | Time (ms) | 1 | 4 | 0.25 |", table)
-        self.assertEqual(set(page.ETCD_API_ROWS), set(bench.ROW_SETS["etcd-api"]))
+class Tables(unittest.TestCase):
+    SLOW_COUNT = {"data": {"count": {"quorate": [{"seconds": 0.4}], "etcd": [{"seconds": 0.1}]}}}
 
-    def test_a_ratio_above_one_means_that_quorate_is_faster(self):
-        rows = {"puts": {"quorate": [{"ops_per_sec": 30}], "etcd": [{"ops_per_sec": 10}]},
-                "scan": {"quorate": [{"seconds": 1}], "etcd": [{"seconds": 4}]}}
-        self.assertEqual([bar.ratio for bar in page.speedups(rows)], [3, 4])
+    def test_a_ratio_above_one_means_that_quorate_is_better(self):
+        fast_puts = {"load": {"puts": {"quorate": [{"ops_per_sec": 30}], "etcd": [{"ops_per_sec": 10}]}}}
+        self.assertEqual([bar.ratio for bar in page.bars(fast_puts | self.SLOW_COUNT)], [3, 0.25])
+
+    def test_a_row_that_etcd_wins_is_marked(self):
+        self.assertIn("| Count, first call | Time (ms) | 400 | 100 | **0.25** |", tables.comparison(self.SLOW_COUNT))
+
+    def test_the_volume_table_shows_growth_and_failures(self):
+        small = {"seconds": 2, "bytes": 1e9, "peak_resident_mib": 300}
+        large = {"seconds": 30, "bytes": 1e10, "peak_resident_mib": 400}
+        text = tables.volume({"small": {"load": small, "list": small}, "large": {"load": large}})
+        for part in ("| 10 GB: time", "| Load | 2 | 300 | 3 | 400 | 1.50 |", "| List | 2 | 300 | failed |"):
+            self.assertIn(part, text)
 
 
 if __name__ == "__main__":

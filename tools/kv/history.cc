@@ -97,7 +97,7 @@ bool ConfirmHistoryChange(const std::string& notice, bool yes) {
 std::string DescribeHistoryCosts(const HistoryOptions& history) {
   return "History keeps the earlier versions of " + DescribeCoveredKeys(history.prefix) +
          ".\n"
-         "  CPU:  a put of such a key costs about 4 times as much. Other keys are not affected.\n"
+         "  CPU:  a put of such a key costs about 3 times as much. Other keys are not affected.\n"
          "  Disk: each node stores the write rate times the retention (retention " +
          DescribeRetention(history.retention.value_or(input_limits::kDefaultRetention)) +
          ", size limit " +
@@ -276,7 +276,7 @@ void DeclareHistoryOn(Syntax on, HistoryArguments& arguments) {
       .NotInConfig();
   on.Flag("-y,--yes", arguments.yes, "Do not ask for confirmation on a terminal").NotInConfig();
   on.Footer(
-      "A put under the prefix costs about 4 times the CPU, and each node's disk holds the write\n"
+      "A put under the prefix costs about 3 times the CPU, and each node's disk holds the write\n"
       "rate times the retention. Releases before 0.5.0 cannot open the data or its backups\n"
       "afterwards. The command says so first, and asks for confirmation on a terminal.\n"
       "If history is on, it changes only the given limits. Another prefix needs `history off`.\n"

@@ -1,0 +1,77 @@
+"""The workloads and metrics that the benchmark page shows, and their places in a saved result."""
+
+from dataclasses import dataclass
+from typing import Any
+
+from perf.kubernetes_row import EQUAL_RATE, SATURATED
+from perf.rounds import Results, ratio
+
+NATIVE, PORT = "Native", "etcd port"
+
+
+@dataclass(frozen=True)
+class Metric:
+    title: str
+    figure: str
+    scale: float = 1
+
+    def advantage(self, results: Results, peer: str) -> float | None:
+        """Above 1, Quorate is better than the peer."""
+        over, under = ("quorate", peer) if self.figure == "ops_per_sec" else (peer, "quorate")
+        return ratio(results, over, under, self.figure)
+
+
+RATE = Metric("Throughput (ops/s)", "ops_per_sec")
+P50 = Metric("p50 latency (ms)", "p50_us", 1e-3)
+P99 = Metric("p99 latency (ms)", "p99_us", 1e-3)
+EVENT_P99 = Metric("p99 latency (ms)", "event_p99_us", 1e-3)
+CPU = Metric("Server CPU (µs/op)", "server_cpu_us")
+CALL_CPU = Metric("Server CPU (ms/op)", "server_cpu_us", 1e-3)
+TIME = Metric("Time (ms)", "seconds", 1e3)
+LIST_TIME = Metric("Time (ms)", "p50_us", 1e-3)
+
+
+@dataclass(frozen=True)
+class Workload:
+    """The chart shows the first metric. So does the README, for a headline."""
+
+    api: str
+    title: str
+    path: tuple[str, ...]  # The section of the saved result, the row and possibly its case.
+    metrics: tuple[Metric, ...]
+    headline: bool = False
+    system: str = "quorate"  # The name under which the row saves Quorate's rounds.
+
+    def results(self, saved: Any) -> Results:
+        """Empty if the workload was not measured."""
+        for name in self.path:
+            saved = saved.get(name, {})
+        return {**saved, "quorate": saved[self.system]} if saved else {}
+
+
+WORKLOADS = [
+    Workload(NATIVE, "Puts", ("load", "puts"), (RATE, P99, CPU), headline=True),
+    Workload(NATIVE, "Puts with history", ("state", "history-puts"), (RATE, CPU), system="inside"),
+    Workload(NATIVE, "Puts, one client", ("load", "one"), (P50, P99)),
+    Workload(NATIVE, "Transactions", ("load", "txn"), (RATE, P99)),
+    Workload(NATIVE, "Linearizable gets", ("load", "strong"), (RATE, P99, CPU), headline=True),
+    Workload(NATIVE, "Count, first call", ("data", "count"), (TIME,)),
+    Workload(NATIVE, "Count, repeated", ("data", "count-repeated"), (TIME,)),
+    Workload(PORT, "Puts", ("state", "etcd-puts", "all nodes"), (RATE, P99, CPU), headline=True),
+    Workload(PORT, "Puts, leader only", ("state", "etcd-puts", "leader only"), (RATE,)),
+    Workload(PORT, "Linearizable gets", ("state", "etcd-gets", "all nodes"), (RATE, P99, CPU), headline=True),
+    Workload(PORT, "Linearizable gets, leader only", ("state", "etcd-gets", "leader only"), (RATE,)),
+    Workload(PORT, "Paged list", ("state", "etcd-list", "all nodes"), (LIST_TIME,)),
+    Workload(PORT, "Paged list, leader only", ("state", "etcd-list", "leader only"), (LIST_TIME,)),
+    *(Workload(PORT, case, ("state", "etcd-count", case), (CALL_CPU,))
+      for case in ("count_only, first call", "count_only, repeated", "limit=1, first call", "limit=1, repeated")),
+    *(Workload(PORT, f"1,000 watchers, {case}", ("state", "etcd-watch", case), (P99, P50))
+      for case in ("one prefix", "own keys")),
+    Workload(PORT, "Kubernetes-style updates", ("state", "kubernetes", SATURATED), (RATE, CPU), headline=True),
+    Workload(PORT, "Kubernetes-style updates, equal rate", ("state", "kubernetes", EQUAL_RATE), (P99,)),
+    Workload(PORT, "Kubernetes-style events, equal rate", ("state", "kubernetes", EQUAL_RATE), (EVENT_P99,)),
+]
+
+
+def measured(saved: Any) -> list[tuple[Workload, Results]]:
+    return [(workload, results) for workload in WORKLOADS if (results := workload.results(saved))]
