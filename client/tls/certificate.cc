@@ -7,6 +7,9 @@
 #include <charconv>
 #include <ctime>
 #include <memory>
+#include <utility>
+
+#include "client/common/user_name.h"
 
 namespace quorate::tls {
 namespace {
@@ -146,6 +149,21 @@ RevocationList Describe(X509_CRL& list) {
                            .revoked_at = TimeOf(X509_REVOKED_get0_revocationDate(entry))});
   }
   return out;
+}
+
+std::optional<Identity> CommonNameIdentity(const X509& certificate) {
+  const X509_NAME* const subject = X509_get_subject_name(&certificate);
+  for (int i = X509_NAME_entry_count(subject) - 1; i >= 0; --i) {
+    const X509_NAME_ENTRY* const entry = X509_NAME_get_entry(subject, i);
+    if (OBJ_obj2nid(X509_NAME_ENTRY_get_object(entry)) != NID_commonName) continue;
+    unsigned char* utf8 = nullptr;
+    const int size = ASN1_STRING_to_UTF8(&utf8, X509_NAME_ENTRY_get_data(entry));
+    std::string name(utf8, utf8 + std::max(size, 0));
+    OPENSSL_free(utf8);
+    if (!IsValidUserName(name)) break;
+    return Identity{.cluster = "", .client = std::move(name)};
+  }
+  return std::nullopt;
 }
 
 Validation<> ValidateCertificate(X509& certificate, const VerifyPolicy& policy) {

@@ -39,6 +39,8 @@ struct VerifyPolicy {
   std::string cluster{};       // must identify a member of this cluster, unless empty
   std::uint64_t member = 0;    // required member id, or 0 for any member
   bool allow_clients = false;  // also accepts clients of `cluster`
+  // The peer is a client of no cluster, named by its common name. Any URI is ignored.
+  bool by_common_name = false;
 
   // "quorate://CLUSTER" accepts any member of that cluster. Any other name is a required host.
   static VerifyPolicy FromServerName(const std::string& name);
@@ -68,6 +70,9 @@ struct RevocationList {
 
 Certificate Describe(const X509& certificate);
 RevocationList Describe(X509_CRL& list);
+// The client that the subject's common name identifies. Of several, the last one counts, as in
+// etcd. Empty if there is none, or if no user can have that name.
+std::optional<Identity> CommonNameIdentity(const X509& certificate);
 // Applies `policy` to a certificate whose chain is already verified. The error continues the phrase
 // "its certificate ...".
 Validation<> ValidateCertificate(X509& certificate, const VerifyPolicy& policy);

@@ -29,6 +29,14 @@ int NoPassword(char*, int, int, void*) {
   return -1;
 }
 
+Validation<> ValidateDates(const X509& certificate) {
+  const Certificate described = Describe(certificate);
+  const bool expired = described.not_after < Now();
+  if (!expired && described.not_before <= Now()) return {};
+  return tl::make_unexpected(DescribeVerifyError(
+      &certificate, expired ? X509_V_ERR_CERT_HAS_EXPIRED : X509_V_ERR_CERT_NOT_YET_VALID));
+}
+
 }  // namespace
 
 Credentials::Loaded Credentials::Load(const Files& files) {
@@ -51,7 +59,8 @@ Credentials::Loaded Credentials::Load(const Files& files) {
   SSL_CTX_set_default_passwd_cb(context, NoPassword);
   EnableAlpn(context);
 
-  if (SSL_CTX_load_verify_file(context, files.ca.c_str()) != 1) {
+  const bool has_ca = !files.external || !files.ca.empty();
+  if (has_ca && SSL_CTX_load_verify_file(context, files.ca.c_str()) != 1) {
     return fail(files.ca, TakeOpenSslError());
   }
   X509_STORE* const trusted = SSL_CTX_get_cert_store(context);
@@ -141,13 +150,16 @@ tl::expected<bool, std::string> ReloadableCredentials::Reload() {
 
 Credentials::Loaded ReloadableCredentials::LoadReplacement() const {
   auto loaded = Credentials::Load(files_);
+  if (!loaded) return loaded;
   const auto old = Get();
   const auto& own = old->own_certificate();
-  if (loaded && own && own->identity && own->identity->member != 0) {
-    if (const auto valid = (*loaded)->ValidateForMember(*own->identity); !valid) {
-      return tl::make_unexpected(files_.certificate + ": the certificate " + valid.error());
-    }
+  Validation<> valid;
+  if (files_.external) {
+    valid = ValidateDates(*SSL_CTX_get0_certificate((*loaded)->context()));
+  } else if (own && own->identity && own->identity->member != 0) {
+    valid = (*loaded)->ValidateForMember(*own->identity);
   }
+  if (!valid) return tl::make_unexpected(files_.certificate + ": the certificate " + valid.error());
   return loaded;
 }
 

@@ -24,6 +24,9 @@ struct Files {
   std::string ca{};           // one or more trusted CAs, and their revocation lists
   std::string certificate{};  // followed by any intermediate CAs
   std::string key{};
+  // A server certificate from outside the cluster. It never identifies a member, and `ca`, which
+  // only verifies clients, is optional.
+  bool external = false;
 };
 
 // Immutable and thread-safe.

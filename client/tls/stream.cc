@@ -150,7 +150,9 @@ void Stream::Session::CreateSsl(int socket) {
   SSL_set_bio(ssl.get(), bio, bio);
   SSL_set_app_data(ssl.get(), this);
   const int required = client_auth == ClientAuth::kRequired ? SSL_VERIFY_FAIL_IF_NO_PEER_CERT : 0;
-  SSL_set_verify(ssl.get(), SSL_VERIFY_PEER | required, OnCertificate);
+  if (client_auth != ClientAuth::kNone) {
+    SSL_set_verify(ssl.get(), SSL_VERIFY_PEER | required, OnCertificate);
+  }
   if (offer_http2) {
     OfferHttp2(ssl.get());
     AcceptTls12(ssl.get());
@@ -275,8 +277,10 @@ Stream::HandshakeStatus Stream::ContinueHandshake() {
   if (result == 1) {
     ready_ = true;
     has_buffered_data_ = SSL_has_pending(ssl) == 1;
-    if (const X509* presented = SSL_get0_peer_certificate(ssl))
-      session_->peer_certificate = Describe(*presented);
+    if (const X509* presented = SSL_get0_peer_certificate(ssl)) {
+      Certificate& peer = session_->peer_certificate.emplace(Describe(*presented));
+      if (session_->policy.by_common_name) peer.identity = CommonNameIdentity(*presented);
+    }
     return HandshakeStatus::kDone;
   }
   const error_code error = session_->ToErrorCode(result);

@@ -6,6 +6,7 @@
 //   certificate.h         the identity in a certificate, and which identities are accepted
 //   revocation.h          certificate revocation lists
 //   certificate_expiry.h  when certificates and revocation lists expire
+//   signature.h           signs messages with a certificate's key, and verifies them
 //   alpn.h                negotiates HTTP/2
 //   password.h            password generation and hashing
 #pragma once
@@ -29,8 +30,8 @@
 
 namespace quorate::tls {
 
-// Whether an accepted TLS connection must present a client certificate.
-enum class ClientAuth : std::uint8_t { kOptional, kRequired };
+// Whether an accepted TLS connection must present a client certificate. kNone asks for none.
+enum class ClientAuth : std::uint8_t { kNone, kOptional, kRequired };
 
 // A connection that starts with these bytes and a non-zero byte is starting a TLS handshake record.
 inline constexpr unsigned char kHandshakePrefix[] = {0x16, 0x03};

@@ -216,8 +216,8 @@ void FindExpiringCertificates(const Histories& nodes, Findings& findings) {
          NameOf(node) + (days < 0
                              ? ": its certificate has expired, so new TLS connections fail"
                              : ": its certificate expires in " + std::to_string(days) + " days"),
-         "renew the certificate (`quorate certs create --renew`). The node reloads it without a "
-         "restart",
+         "renew the certificate that the node's log names (`quorate certs create --renew` for a "
+         "member's). The node reloads it without a restart",
          {node.id()}});
   }
 }

@@ -13,8 +13,8 @@ quorate_list_proto_fields(${CMAKE_CURRENT_SOURCE_DIR}/proto/etcd.proto ${QUORATE
 
 quorate_library(quorate_etcd_api
   api.cc call_plan.cc counted_call.cc dev_history.cc dispatcher.cc node_monitor.cc probes.cc queued_call.cc
-  serializable_level.cc unimplemented.cc
-  auth/callers.cc auth/service.cc auth/token.cc
+  scrapes.cc serializable_level.cc unimplemented.cc
+  auth/callers.cc auth/policy_editor.cc auth/policy_rules.cc auth/policy_service.cc auth/service.cc auth/token.cc auth/token_authority.cc
   cluster/maintenance.cc cluster/member_list.cc cluster/service.cc
   concurrency/contender.cc concurrency/observe.cc concurrency/queue.cc concurrency/service.cc
   concurrency/waiting_call.cc
@@ -25,7 +25,9 @@ quorate_library(quorate_etcd_api
   kv/write_plan.cc kv/writes.cc
   lease/keep_alive.cc lease/revision.cc lease/service.cc
   rpc/call_counters.cc rpc/exchange.cc rpc/key_space.cc rpc/status.cc
+  snapshot/bolt_writer.cc snapshot/contents.cc snapshot/hash.cc snapshot/jobs.cc snapshot/service.cc
+  snapshot/snapshot_file.cc snapshot/store_call.cc
   watch/change_window.cc watch/delivery.cc watch/feed.cc watch/hub.cc watch/native_source.cc watch/registry.cc
   watch/fetcher.cc watch/page_memory.cc watch/responder.cc watch/service.cc watch/staleness.cc watch/stream.cc
   HEADERS <quorate/client.h> <src/etcd_api/proto/etcd.pb.h>)
-target_link_libraries(quorate_etcd_api PUBLIC quorate_etcd_proto quorate_http_api PRIVATE quorate_tls)
+target_link_libraries(quorate_etcd_api PUBLIC quorate_sorter quorate_etcd_access quorate_etcd_proto quorate_http_api PRIVATE quorate_etcd_stored quorate_proto quorate_tls)

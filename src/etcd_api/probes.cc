@@ -35,10 +35,10 @@ HttpReply HealthReply(std::string_view reason) {
   return ProbeReply(json, reason.empty() ? 200 : 503);
 }
 
-HttpReply VersionReply() {
+HttpReply VersionReply(const std::string& version) {
   Json json;
-  json["etcdserver"] = kEtcdVersion;
-  json["etcdcluster"] = kEtcdClusterVersion;
+  json["etcdserver"] = version;
+  json["etcdcluster"] = ClusterVersionOf(version);
   return ProbeReply(json, 200);
 }
 
@@ -72,7 +72,7 @@ void Probes::Serve(const HttpRequest& request, HttpReplyCallback respond) {
         {.status = 405, .body = "Method Not Allowed\n", .headers = {{"Allow", "GET, HEAD"}}});
   }
   const std::string_view path = request.path();
-  if (path == "/version") return respond(VersionReply());
+  if (path == "/version") return respond(VersionReply(node_.version));
   if (path == "/livez") return respond({.body = "ok\n"});
   if (path == "/health") return ServeHealth(request.target, std::move(respond));
   Check(/*serializable=*/false, [respond = std::move(respond)](const Validation<Status>& ready) {

@@ -35,19 +35,19 @@ target_include_directories(quorate_page PRIVATE ${PROJECT_SOURCE_DIR})
 # The rest of `quorated`, except main().
 quorate_library(quorate_server
   peer_dispatcher.cc server.cc
-  etcd/etcd_port.cc etcd/etcd_server.cc
+  etcd/etcd_port.cc etcd/etcd_server.cc etcd/local_store.cc etcd/local_view.cc
   auth/authenticator.cc auth/authorizer.cc auth/catch_up.cc auth/certificate_authentication.cc
   auth/fair_share.cc auth/guess_limiter.cc auth/password_authenticator.cc auth/password_checker.cc
   auth/pending_access.cc auth/quotas.cc auth/redaction.cc
   clients/client_acceptor.cc clients/client_connection.cc clients/client_registry.cc clients/memory_reclaimer.cc clients/connection_log.cc
-  config/command_line.cc config/dev_mode.cc config/flags.cc config/memory_flags.cc config/memory_limit.cc config/options.cc
+  config/command_line.cc config/dev_mode.cc config/etcd_hints.cc config/flags.cc config/memory_flags.cc config/memory_limit.cc config/options.cc
   http/http_connection.cc http/http_router.cc http/http_server.cc http/overview_feed.cc http/reply_format.cc http/request_parser.cc
   http2/grpc_call.cc http2/grpc_format.cc http2/header_block.cc http2/http2_connection.cc http2/plain_request.cc
   http2/session.cc http2/stream.cc
   leader_transfer/leader_transfer_policy.cc leader_transfer/slow_leader_monitor.cc
   leader_transfer/preferred_leader_monitor.cc leader_transfer/preferred_leader_policy.cc
   lifecycle/certificate_watcher.cc lifecycle/config_reloader.cc lifecycle/shutdown_sequence.cc lifecycle/signal_handler.cc
-  metrics/family_builder.cc metrics/gateway_families.cc metrics/network_families.cc metrics/process_families.cc
+  metrics/etcd_families.cc metrics/family_builder.cc metrics/gateway_families.cc metrics/network_families.cc metrics/process_families.cc
   metrics/raft_families.cc metrics/request_families.cc metrics/state_families.cc metrics/storage_families.cc
   metrics/heavy_hitters.cc metrics/memory_families.cc metrics/metrics_page.cc metrics/rejections.cc metrics/slow_request_detector.cc
   net/connection.cc net/exposure.cc net/listener.cc net/loop.cc net/transport_security.cc

@@ -40,7 +40,10 @@ std::size_t MaxApiClients(const ServerOptions& options) {
 storage::Result<std::unique_ptr<Server>> Server::Open(const ServerOptions& options, Logger& log) {
   auto security = TransportSecurity::Open(options.tls, options.id);
   if (!security) return tl::make_unexpected(security.error());
-  std::unique_ptr<Server> server(new Server(options, *std::move(security), log));
+  auto etcd_security = TransportSecurity::Open(options.etcd.tls, options.id);
+  if (!etcd_security) return tl::make_unexpected(etcd_security.error());
+  std::unique_ptr<Server> server(
+      new Server(options, *std::move(security), *std::move(etcd_security), log));
   storage::Status status = server->Bind();
   if (status) status = server->StartHttp();
   if (status) status = server->RecoverWhileServingHttp();
@@ -51,10 +54,12 @@ storage::Result<std::unique_ptr<Server>> Server::Open(const ServerOptions& optio
   return server;
 }
 
-Server::Server(const ServerOptions& options, TransportSecurity security, Logger& log)
+Server::Server(const ServerOptions& options, TransportSecurity security,
+               TransportSecurity etcd_security, Logger& log)
     : options_(options),
       log_(log),
       security_(std::move(security)),
+      etcd_security_(std::move(etcd_security)),
       started_(BootTime()),
       pools_{std::make_shared<memory::Pool>(options.memory.clients, options.memory.native_clients),
              std::make_shared<memory::Pool>(options.memory.reserve)},
@@ -238,10 +243,12 @@ storage::Status Server::StartServing() {
 
 storage::Status Server::StartEtcdPort() {
   if (!etcd_) return {};
-  etcd_->OnPass(replica_->core().term(), replica_->cluster_id());
+  etcd_->OnPass(*replica_);
+  etcd_->SetMetricsPage([this] { return monitor_->EtcdMetricsPage(); });
   etcd_->SetForwardingCheck([this] { return forwarding_probe_->failure(); });
-  auto status = etcd_->Start(std::move(listeners_.etcd), security_, http_router_->client_options(),
-                             http_router_->access_rules(), MaxApiClients(options_));
+  auto status = etcd_->Start(std::move(listeners_.etcd), security_, etcd_security_,
+                             http_router_->client_options(), http_router_->access_rules(),
+                             MaxApiClients(options_));
   if (!status) return status;
   log_.Info("serving the etcd API", {{"address", options_.etcd.address.ToString()},
                                      {"url", options_.etcd.url()},
@@ -278,6 +285,13 @@ storage::Status Server::Run() {
           "require mutual TLS or enable access control: see docs/operations/tls.md and "
           "docs/operations/access-control.md"}});
   }
+  if (const auto access = replica_->state().access();
+      access && access->enforced && !security_.enabled()) {
+    log_.Warn("access control is on, but nobody can authenticate without member certificates",
+              {{"way_out",
+                "set --tls-authority, --tls-certificate and --tls-key on every node: see "
+                "docs/operations/tls.md"}});
+  }
   signals_.Start(
       {.shut_down = [this] { shutdown_->Start(); }, .reload = [this] { reloader_->Reload(); }});
   if (etcd_ && options_.dev) {
@@ -306,7 +320,7 @@ void Server::Shutdown() {
 void Server::Pump() {
   replica_->Pump();
   if (replica_->core().configuration_index() != routed_configuration_) UpdatePeerRoutes();
-  if (etcd_) etcd_->OnPass(replica_->core().term(), replica_->cluster_id());
+  if (etcd_) etcd_->OnPass(*replica_);
   service_->OnPass();
 }
 

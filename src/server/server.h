@@ -69,7 +69,8 @@ class Server final : private Host {
   void Shutdown();
 
  private:
-  Server(const ServerOptions& options, TransportSecurity security, Logger& log);
+  Server(const ServerOptions& options, TransportSecurity security, TransportSecurity etcd_security,
+         Logger& log);
 
   // The steps of startup, in order.
   storage::Status Bind();
@@ -116,13 +117,14 @@ class Server final : private Host {
   const ServerOptions options_;  // as at startup. ConfigReloader has the values in effect.
   Logger& log_;
   const TransportSecurity security_;
+  const TransportSecurity etcd_security_;  // off unless the etcd port has its own certificate
   const raft::Time started_;
   const memory::Pools pools_;
   Loop loop_;
   SignalHandler signals_{loop_.io(), log_};
   StartupProgress progress_;
   Metrics metrics_;
-  CertificateWatcher certificates_{loop_, log_, security_, metrics_};
+  CertificateWatcher certificates_{loop_, log_, {&security_, &etcd_security_}, metrics_};
   RoleReporter role_reporter_{log_, metrics_};
   LogBatchHistory log_batches_;
   StallMeter stall_meter_;

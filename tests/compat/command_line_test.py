@@ -7,6 +7,7 @@ import json
 import os
 import re
 import shlex
+import shutil
 import signal
 import subprocess
 import unittest
@@ -440,6 +441,16 @@ class ThreeNodes(Programs):
         self.program("quorated", f"{node} --etcd-token-ttl 720h --print-config", says="720h")
         self.program("quorated", f"{node} --print-config", env={"QUORATE_ETCD_TOKEN_TTL": "720h"}, says="720h")
 
+    def test_etcd_certificates_and_version(self):
+        node = shlex.join(as_flags(self.cluster[1])) + " --etcd-addr db1:2379 --print-config"
+        settings = {"etcd-tls-authority": "ca.crt", "etcd-tls-certificate": "server.crt", "etcd-tls-key": "server.key",
+                    "etcd-version": "3.5.99"}
+        flags = " ".join(f"--{name} {value}" for name, value in settings.items())
+        variables = {"QUORATE_" + name.upper().replace("-", "_"): value for name, value in settings.items()}
+        for value in settings.values():
+            self.program("quorated", f"{node} {flags}", says=value)
+            self.program("quorated", node, env=variables, says=value)
+
     def test_http_settings(self):
         """Added in release 0.3.0."""
         node = shlex.join(as_flags(self.cluster[1]))
@@ -513,6 +524,15 @@ class OneNode(Programs):
         cls.addClassCleanup(cls.cluster.stop)
         cls.cluster.__enter__()
         cls.cluster.wait_ready()
+
+    def test_convert(self):
+        directory = self.cluster.directory / "etcd"
+        shutil.unpack_archive(os.path.join(os.path.dirname(__file__), "etcd-3.5.tar.xz"), directory)
+        self.program("quorate-convert", f"{directory}/data {directory}/backup -v")
+        self.program("quorate-convert", f"{directory}/data {directory}/backup", USAGE)
+        self.program("quorate-convert", f"{directory}/snapshot.db {directory}/backup --force --verbose --cluster-id 7 --json",
+                     fields="backup bytes cluster revision term floor changes keys leases users roles access_control"
+                            " warnings problems error")
 
     def test_inspect(self):
         node, directory = self.cluster[1], self.cluster[1].data_dir

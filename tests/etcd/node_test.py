@@ -37,6 +37,14 @@ class Flags(unittest.TestCase):
                                ("--advertise-etcd-addr a:1", "requires --etcd-addr"),
                                ("--etcd-addr a:1 --advertise-etcd-addr 0.0.0.0:1", "wildcard"),
                                ("--etcd-addr a:1 --advertise-etcd-addr unix://a:1", "unknown scheme"),
+                               ("--etcd-version 3.5", "such as 3.5.30"),
+                               ("--etcd-version 3.5.30-x", "such as 3.5.30"),
+                               ("--etcd-tls-authority a", "requires --etcd-tls-certificate"),
+                               ("--etcd-tls-certificate a", "requires --etcd-tls-key"),
+                               ("--etcd-tls-certificate a --etcd-tls-key b", "requires --etcd-addr"),
+                               ("--listen-client-urls=http://a:1", "use --etcd-addr"),
+                               ("-cert-file a", "use --etcd-tls-certificate"),
+                               ("--experimental-initial-corrupt-check", "use --verify-interval"),
                                ("--etcd-serializable as-of:7", "not eventual, strong or bounded"),
                                ("--etcd-serializable bounded:soon", "soon")):
             with self.subTest(flags):
@@ -44,6 +52,11 @@ class Flags(unittest.TestCase):
                 done = subprocess.run(command, capture_output=True, text=True)
                 self.assertEqual(done.returncode, USAGE)
                 self.assertIn(message, done.stderr)
+
+    def test_variables_of_etcd_get_a_hint(self):
+        command = ["env", "ETCD_KEY_FILE=a", "ETCD_SERVICE_HOST=b", "ETCD_=c", BIN / "quorated", "--dev", "--print-config"]
+        done = subprocess.run(command, capture_output=True, text=True, check=True)
+        self.assertEqual(done.stderr, "quorated: etcd's variable ETCD_KEY_FILE is ignored; use --etcd-tls-key\n")
 
     def test_dev_mode_serves_its_first_call(self):
         ports = dict(zip(("client", "peer", "http", "etcd"), free_ports(4)))
@@ -93,7 +106,7 @@ class ThreeNodes(EtcdTest):
             native = node.status()
             status = client.call("Status")
             self.assertEqual((status.version, status.header.member_id, status.header.cluster_id),
-                             ("3.5.13", node.id, int(native["cluster_id"], 16)))
+                             ("3.5.30", node.id, int(native["cluster_id"], 16)))
             self.assertGreaterEqual(status.header.raft_term, native["term"])
             self.assertGreaterEqual(status.raftAppliedIndex, native["applied"])
             self.assertGreater(status.dbSize, 0)

@@ -1,5 +1,6 @@
 """Users, roles, quotas and tokens on the etcd port."""
 
+import hmac
 import os
 import re
 import time
@@ -106,7 +107,11 @@ class Users(EtcdTest):
         self.cluster.wait_ready()
         client = self.grpc(user=None)
         client.call("Put", token, key="/shop/c")
-        self.fails(INVALID_TOKEN, client.call, "Range", {"token": token["token"].replace("bert", "operator")}, key="a")
+        renamed = token["token"].replace(b64("bert"), b64("operator"))
+        for foreign in renamed, "abcdefghijklmnop.12", "eyJhbGciOiJSUzI1NiJ9.eyJ1c2VybmFtZSI6ImJlcnQifQ.c2ln", "lol":
+            self.fails(INVALID_TOKEN, client.call, "Range", {"token": foreign}, key="a")
+            self.assertEqual(self.gateway(user=None).request("/v3/kv/range", {"key": "YQ=="}, {"Authorization": foreign})[0], 401)
+            self.assertTrue(client.call("MemberList", {"token": foreign}).members)
         password = self.set_user("bert")
         self.fails(INVALID_TOKEN, client.call, "Put", token, key="/shop/c")
         token = self.token("bert", password)
@@ -160,6 +165,9 @@ class Users(EtcdTest):
         connect("member2", key)
         self.assertRaisesRegex(wire.NotSent, "DENIED", connect, "member2", bytes(32))
         self.assertRaisesRegex(wire.NotSent, "DENIED", connect, "operator", key)
+        claims = f"erik.{int(time.time()) + 3600}"  # The key, which a backup reveals, does not suffice for a token.
+        unsigned = f"{claims}.{b64(hmac.digest(key, claims.encode(), 'sha256'))}"
+        self.fails(INVALID_TOKEN, self.grpc(user=None).call, "Range", {"token": unsigned}, key="/shop/a")
 
     def test_quotas(self):
         client = self.grpc(user=None, metadata=self.token("dora", self.set_user("dora", "--limits", "requests=1")))

@@ -35,6 +35,13 @@ Callers::Identity IdentifyWithoutToken(const HttpRequest& request) {
 
 }  // namespace
 
+Status NoMemberTlsStatus() {
+  return OwnError(Code::kFailedPrecondition,
+                  "access control requires TLS between the members, even if the etcd port has its "
+                  "own certificate. Run `quorate certs create`, and start every node with "
+                  "--tls-authority, --tls-certificate and --tls-key (docs/operations/tls.md)");
+}
+
 Status PlaintextCredentialsStatus() {
   return OwnError(Code::kInvalidArgument,
                   "passwords and tokens require TLS. Use an https:// endpoint");
@@ -47,6 +54,7 @@ Status TooManyPasswordsStatus() {
 
 Callers::Callers(const Node& node, Client& own)
     : tls_enabled_(!node.client_options.tls.authority.empty()),
+      tokens_(node),
       access_read_([&node, &own](SharedRead<Access>::Done done) {
         own.AsyncReadAccess({.timeout = kAccessReadTimeout, .node = node.id}, std::move(done));
       }),
@@ -81,7 +89,7 @@ void Callers::Confirm(const HttpRequest& request, std::function<void(const Ident
 
 // True if the token may come from a member that has applied more than this node: a new user, a new
 // password or `access on`.
-bool Callers::MayBeNewer(const HttpRequest& request) const {
+bool Callers::MayBeNewer(const HttpRequest& request) {
   const std::string_view token = TokenOf(request);
   const auto claims = ParseToken(token);
   if (!request.secure || !claims || claims->expiry <= WallClockSeconds()) return false;
@@ -91,6 +99,7 @@ bool Callers::MayBeNewer(const HttpRequest& request) const {
 void Callers::CatchUpAndReadAccess(SharedRead<Access>::Done done) {
   catch_up_.Then([this, done = std::move(done)](const Result<HistoryPage>& state) {
     if (!state && enforced_) return done(tl::make_unexpected(state.error()));
+    if (state) tokens_.OnCaughtUp();
     ReadAccess(done);
   });
 }
@@ -107,14 +116,15 @@ void Callers::ReadAccess(SharedRead<Access>::Done done) {
 }
 
 // As in etcd, a token is ignored while access control is off.
-Callers::Identity Callers::VerifyToken(const HttpRequest& request, std::string_view token) const {
+Callers::Identity Callers::VerifyToken(const HttpRequest& request, std::string_view token) {
   if (!enforced_) return http_api::CertificateCredentialsOf(request);
   if (!request.secure) return tl::make_unexpected(PlaintextCredentialsStatus());
   const auto claims = ParseToken(token);
   const auto key = claims ? token_keys_.find(claims->user) : token_keys_.end();
-  if (key == token_keys_.end() || !IsValidToken(token, key->second, WallClockSeconds())) {
+  if (!claims || key == token_keys_.end() ||
+      !tokens_.IsValid(token, *claims, key->second, WallClockSeconds())) {
     return tl::make_unexpected(InvalidTokenStatus(
-        "the token is malformed or has expired, or the user's password was changed"));
+        "the token has expired or is not signed by a member, or the user's password was changed"));
   }
   return SignIn{.user = key->first, .token_key = key->second};
 }

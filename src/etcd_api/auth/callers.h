@@ -12,6 +12,7 @@
 #include <tl/expected.hpp>
 
 #include "quorate/client.h"
+#include "src/etcd_api/auth/token_authority.h"
 #include "src/etcd_api/rpc/node.h"
 #include "src/etcd_api/rpc/shared_read.h"
 #include "src/etcd_api/rpc/status.h"
@@ -26,8 +27,9 @@ class Callers {
   // `own` connects as the node.
   Callers(const Node& node, Client& own);
 
-  // Without TLS there are no users, and every call acts as the node.
+  // Without member certificates there are no users, and every call acts as the node.
   bool tls_enabled() const { return tls_enabled_; }
+  TokenAuthority& tokens() { return tokens_; }
 
   // Returns nullopt if the known keys do not confirm the request's token. Confirm() then decides.
   std::optional<Identity> Identify(const HttpRequest& request);
@@ -43,10 +45,11 @@ class Callers {
  private:
   using Clock = std::chrono::steady_clock;
 
-  bool MayBeNewer(const HttpRequest& request) const;
-  Identity VerifyToken(const HttpRequest& request, std::string_view token) const;
+  bool MayBeNewer(const HttpRequest& request);
+  Identity VerifyToken(const HttpRequest& request, std::string_view token);
 
   const bool tls_enabled_;
+  TokenAuthority tokens_;
   SharedRead<Access> access_read_;
   SharedRead<HistoryPage> catch_up_;  // a strong read at this node
   std::uint64_t index_ = 0;           // Access::index
@@ -56,6 +59,8 @@ class Callers {
   bool refreshing_ = false;
 };
 
+// The status of a call that needs users, on a node without a member certificate.
+Status NoMemberTlsStatus();
 // The status of a call that sent a password or a token without TLS.
 Status PlaintextCredentialsStatus();
 // The status of a call for whose password the ClientPool has no room.

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "client/types/sign_in.h"
-#include "src/etcd_api/auth/token.h"
+#include "src/etcd_api/auth/token_authority.h"
 
 namespace quorate::etcd_api {
 namespace {
@@ -16,22 +16,27 @@ Status AuthNotEnabledStatus() {
                    "access control is off. It needs TLS and `quorate access on`");
 }
 
-void ReplyWithToken(const Exchange& exchange, const Access& access) {
+void ReplyWithToken(TokenAuthority& tokens, const Exchange& exchange, const Access& access) {
   const auto key = access.token_keys.find(access.asked_by);
   if (key == access.token_keys.end()) {
     return exchange.Fail(WrongPasswordStatus("the password has just been changed"));
   }
   const auto now = std::chrono::floor<std::chrono::seconds>(std::chrono::system_clock::now());
+  const auto token = tokens.Issue(key->first, key->second, now);
+  if (!token) {
+    return exchange.Fail(OwnError(Code::kInternal,
+                                  "cannot sign the token: --tls-certificate must have a chain of "
+                                  "at most 8 KiB, and a key that can sign"));
+  }
   pb::AuthenticateResponse response;
   exchange.SetLatestHeader(access.index, *response.mutable_header());
-  response.set_token(SignToken(
-      {.user = key->first, .expiry = TokenExpiry(now, exchange.node.token_ttl)}, key->second));
+  response.set_token(*token);
   exchange.Reply(response);
 }
 
 // The node checks the password in its handshake, so the lockout of wrong guesses applies.
-void CheckPassword(http_api::ClientPool& clients, const ExchangePtr& exchange,
-                   const SignIn& credentials) {
+void CheckPassword(TokenAuthority& tokens, http_api::ClientPool& clients,
+                   const ExchangePtr& exchange, const SignIn& credentials) {
   const HttpRequest& request = exchange->call->request();
   if (!request.secure) return exchange->Fail(PlaintextCredentialsStatus());
   // Without a password, the pool would trust the name.
@@ -42,26 +47,33 @@ void CheckPassword(http_api::ClientPool& clients, const ExchangePtr& exchange,
   if (user == nullptr) return exchange->Fail(TooManyPasswordsStatus());
   auto options = exchange->options<CallOptions>();
   options.node = exchange->node.id;  // an older member would send no key
-  user->client.AsyncReadAccess(options, [exchange, user](const Result<Access>& access) {
-    if (access) return ReplyWithToken(*exchange, *access);
+  const bool pooled = clients.IsVerified(credentials, request.remote_address);
+  user->client.AsyncReadAccess(options, [&tokens, &clients, exchange, credentials, user,
+                                         pooled](const Result<Access>& access) {
+    if (access && exchange->call->ended()) return;
+    if (access) return ReplyWithToken(tokens, *exchange, *access);
     if (access.error().code != ErrorCode::kDenied) return exchange->Fail(access.error());
-    if (user->on_denied) user->on_denied();
+    // A pooled connection is also denied if the same password has been set again.
+    clients.Evict(credentials, user.get());
+    if (pooled && !exchange->call->ended())
+      return CheckPassword(tokens, clients, exchange, credentials);
     exchange->Fail(WrongPasswordStatus(ToString(access.error())));
   });
 }
 
 void ServeAuthenticate(Callers& callers, http_api::ClientPool& clients, const ExchangePtr& exchange,
                        const pb::AuthenticateRequest& request) {
-  if (!callers.tls_enabled()) return exchange->Fail(AuthNotEnabledStatus());
   const SignIn credentials{.user = request.name(), .secret = request.password()};
-  const auto serve = [&clients, exchange, credentials](const Result<Access>& access) {
+  const auto serve = [&callers, &clients, exchange, credentials](const Result<Access>& access) {
     if (!access) return exchange->Fail(access.error());
     if (!access->enforced) return exchange->Fail(AuthNotEnabledStatus());
-    if (!exchange->call->ended()) CheckPassword(clients, exchange, credentials);
+    if (!callers.tls_enabled()) return exchange->Fail(NoMemberTlsStatus());
+    if (!exchange->call->ended()) CheckPassword(callers.tokens(), clients, exchange, credentials);
   };
   // A client that is told that access control is off does not ask again.
   callers.ReadAccess([&callers, serve](const Result<Access>& access) {
-    access && !access->enforced ? callers.CatchUpAndReadAccess(serve) : serve(access);
+    const bool may_be_stale = access && !access->enforced && callers.tls_enabled();
+    may_be_stale ? callers.CatchUpAndReadAccess(serve) : serve(access);
   });
 }
 

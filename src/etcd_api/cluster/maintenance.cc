@@ -10,8 +10,6 @@
 #include <utility>
 #include <vector>
 
-#include "src/etcd_api/rpc/version.h"
-
 namespace quorate::etcd_api {
 namespace {
 
@@ -58,7 +56,7 @@ void AwaitSpace(const ExchangePtr& exchange, std::uint64_t member, Call::Clock::
 void ReplyWithStatus(const Exchange& exchange, const NodeStatus& status) {
   pb::StatusResponse response;
   exchange.SetLatestHeader(status.applied, *response.mutable_header());
-  response.set_version(std::string(kEtcdVersion));
+  response.set_version(exchange.node.version);
   // etcdctl divides by the size.
   const auto bytes =
       std::max<std::int64_t>(static_cast<std::int64_t>(status.disk.database_bytes), 1);

@@ -5,14 +5,22 @@
 #include <chrono>
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <string>
 
 #include "quorate/level.h"
 #include "quorate/options.h"
 #include "src/etcd_api/rpc/reported_state.h"
+#include "src/etcd_api/rpc/version.h"
 #include "src/memory/pool.h"
 
+namespace quorate::tls {
+class Credentials;
+}
+
 namespace quorate::etcd_api {
+
+class Store;
 
 // It outlives the services and their pending handlers.
 struct Node {
@@ -29,6 +37,14 @@ struct Node {
   // Why writes do not reach the leader from this node, or an empty string.
   std::function<std::string()> forwarding_failure = [] { return std::string(); };
   std::chrono::seconds token_ttl{0};  // of the tokens that Authenticate issues; 0: unlimited
+  // The node's current member certificate and the cluster's CAs. Null without them.
+  std::function<std::shared_ptr<const tls::Credentials>()> credentials{};
+  // True once every member can verify signed tokens.
+  std::function<bool()> signs_tokens{};
+  std::string version{kEtcdVersion};  // the etcd release that the port reports
+  Store* store = nullptr;             // for snapshots and hashes
+  // Renders /metrics, and later passes the text to its argument on the thread of `loop`.
+  std::function<void(std::function<void(std::string)>)> read_metrics{};
   mutable ReportedState reported{};
 };
 

@@ -1,12 +1,17 @@
 // The etcd release that the port reports. Kubernetes trusts progress notifications from 3.5.13 on,
-// and Patroni cannot parse a suffix.
+// kubeadm requires a recent patch release, and Patroni cannot parse a suffix.
 #pragma once
 
+#include <string>
 #include <string_view>
 
 namespace quorate::etcd_api {
 
-inline constexpr std::string_view kEtcdVersion = "3.5.13";
-inline constexpr std::string_view kEtcdClusterVersion = "3.5.0";
+inline constexpr std::string_view kEtcdVersion = "3.5.30";  // the default of --etcd-version
+
+// Returns "3.5.0" for "3.5.30".
+inline std::string ClusterVersionOf(std::string_view version) {
+  return std::string(version.substr(0, version.rfind('.'))) + ".0";
+}
 
 }  // namespace quorate::etcd_api

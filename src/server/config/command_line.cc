@@ -1,7 +1,10 @@
 #include "src/server/config/command_line.h"
 
+#include <unistd.h>
+
 #include <algorithm>
 #include <iostream>
+#include <sstream>
 #include <utility>
 
 #include "client/common/address.h"
@@ -9,6 +12,7 @@
 #include "src/flags/program.h"
 #include "src/http_api/host_names.h"
 #include "src/server/config/dev_mode.h"
+#include "src/server/config/etcd_hints.h"
 #include "src/server/config/flags.h"
 #include "src/server/peer/placement.h"
 
@@ -30,6 +34,9 @@ Examples:
   Join a fourth node, after `quorate member add 4=10.0.0.4:7101`:
     quorated --id 4 --join 10.0.0.1:7101,10.0.0.2:7101 --peer-addr 10.0.0.4:7101 \
              --data-dir /var/lib/quorate --client-addr 10.0.0.4:7001
+  Serve the etcd API with the certificates that kubeadm made for etcd:
+    quorated --config /etc/quorate/quorated.conf --etcd-addr 0.0.0.0:2379 \
+             --etcd-tls-authority ca.crt --etcd-tls-certificate server.crt --etcd-tls-key server.key
   Read the settings from a file with lines such as `id = 1` (see --print-config):
     quorated --config /etc/quorate/quorated.conf
 
@@ -159,12 +166,42 @@ void DeclareAddresses(const Declaration& declare, Flags& flags) {
       .Transform(read_routes, "FROM=TO,...");
 }
 
+// Some clients cannot parse a suffix, and others reject leading zeros.
+Parsed<std::string> ReadEtcdVersion(const std::string& text) {
+  std::istringstream in(text);
+  std::uint16_t numbers[3] = {};
+  char dot = 0;
+  in >> numbers[0] >> dot >> numbers[1] >> dot >> numbers[2];
+  if (text.empty() || text == fmt::format("3.{}.{}", numbers[1], numbers[2])) return text;
+  return tl::make_unexpected(fmt::format("{} is not a release of etcd 3, such as {}", Quoted(text),
+                                         etcd_api::kEtcdVersion));
+}
+
+void DeclareEtcdTls(const Declaration& declare, Flags& flags) {
+  declare
+      .Add("etcd-tls-certificate", flags.etcd_tls_certificate,
+           "Require TLS on the etcd port, and present the certificate in this PEM file instead of "
+           "--tls-certificate, like etcd's --cert-file. It is reloaded when the file changes")
+      .HiddenWhileEmpty();
+  declare
+      .Add("etcd-tls-key", flags.etcd_tls_key,
+           "Read the private key for --etcd-tls-certificate from this PEM file")
+      .HiddenWhileEmpty();
+  declare
+      .Add("etcd-tls-authority", flags.etcd_tls_authority,
+           "Require a client certificate from a CA in this PEM file on the etcd port, like etcd's "
+           "--trusted-ca-file. Its common name is the user. Requires --etcd-tls-certificate, which "
+           "otherwise admits clients without a certificate")
+      .HiddenWhileEmpty();
+}
+
 void DeclareEtcd(const Declaration& declare, Flags& flags) {
   declare.AddAddress(
       "etcd-addr", flags.etcd_addr,
       "Serve the etcd v3 API (gRPC and JSON) on this address, to any client that can "
-      "reach it. TLS and access control apply as on the client port. The API needs "
-      "`quorate history on`, except with --dev. Off by default");
+      "reach it. Access control applies as on the client port, and so does TLS unless "
+      "--etcd-tls-certificate is set. The API needs `quorate history on`, except with --dev. Off "
+      "by default");
   const auto read_url = [](const std::string& text) -> Parsed<std::string> {
     return text.empty() ? text : ParseEtcdUrl(text).map(&EtcdUrl::ToString);
   };
@@ -187,6 +224,14 @@ void DeclareEtcd(const Declaration& declare, Flags& flags) {
            "Let the tokens that this node issues on the etcd port expire after this time, even if "
            "they are in use. With 0s they last until the user's password changes")
       .Duration(std::chrono::seconds(0), std::chrono::hours(24 * 365));
+  // The default is not a value of the flag, because --print-config would pin it across upgrades.
+  declare
+      .Add("etcd-version", flags.etcd_version,
+           fmt::format("Report this etcd release instead of {}, for programs such as kubeadm that "
+                       "require a minimum. The API does not change",
+                       etcd_api::kEtcdVersion))
+      .Transform(ReadEtcdVersion, "3.MINOR.PATCH")
+      .HiddenWhileEmpty();
   declare
       .Add("max-etcd-connections", flags.max_etcd_connections,
            "Limit the number of connections to the etcd port")
@@ -367,6 +412,7 @@ void Declare(Syntax syntax, Flags& flags) {
   DeclareIdentity(declare, flags);
   DeclareAddresses(declare, flags);
   DeclareEtcd(declare, flags);
+  DeclareEtcdTls(declare, flags);
   DeclarePlacement(declare, flags);
   DeclareTls(declare, flags);
   declare
@@ -418,6 +464,7 @@ struct Reader {
   Parsed<std::optional<ServerOptions>> Read(int argc, const char* const* argv) {
     const Parsed<Program::NextStep> next = program.Parse(argc, argv);
     warnings = program.warnings();
+    for (std::string& hint : EtcdVariableHints(environ)) warnings.push_back(std::move(hint));
     if (!next) return tl::make_unexpected(next.error());
     if (*next == Program::NextStep::kExit) return std::nullopt;
     const auto source = [this](const std::string& flag) { return program.Source(flag); };
@@ -436,7 +483,10 @@ struct Reader {
       {.name = "quorated",
        .description = "Run one node of a Quorate cluster, a Raft-replicated key-value store",
        .version = QUORATE_VERSION,
-       .config_variable = "QUORATED_CONFIG"}};
+       .config_variable = "QUORATED_CONFIG",
+       .advise = [](std::string_view /*command*/, std::string_view word) {
+         return EtcdFlagHint(word);
+       }}};
   Flags flags;
   std::vector<std::string> warnings;
 };

@@ -113,6 +113,7 @@ void ConvertTlsFlags(const Flags& flags, FlagErrors& errors, ServerOptions& opti
   for (const auto& [flag, value] :
        {std::pair("tls", &flags.tls), std::pair("tls-clients", &flags.tls_clients)}) {
     if (given > 0 || value->empty()) continue;
+    if (value == &flags.tls_clients && !flags.etcd_tls_certificate.empty()) continue;
     errors.Add(flag, "'" + *value +
                          "' requires TLS. Set --tls-authority, --tls-certificate and --tls-key");
   }
@@ -121,6 +122,28 @@ void ConvertTlsFlags(const Flags& flags, FlagErrors& errors, ServerOptions& opti
                            .key = flags.tls_key},
                  .allow_plaintext = flags.tls == "mixed",
                  .require_client_certificate = flags.tls_clients != "any"};
+}
+
+void ConvertEtcdTlsFlags(const Flags& flags, FlagErrors& errors, ServerOptions& options) {
+  const tls::Files files{.ca = flags.etcd_tls_authority,
+                         .certificate = flags.etcd_tls_certificate,
+                         .key = flags.etcd_tls_key,
+                         .external = true};
+  if (files.certificate.empty()) {
+    if (!files.key.empty()) errors.Add("etcd-tls-key", "requires --etcd-tls-certificate");
+    if (!files.ca.empty()) {
+      errors.Add("etcd-tls-authority", "requires --etcd-tls-certificate and --etcd-tls-key");
+    }
+    return;
+  }
+  if (files.key.empty()) errors.Add("etcd-tls-certificate", "requires --etcd-tls-key");
+  if (flags.etcd_addr.empty()) errors.Add("etcd-tls-certificate", "requires --etcd-addr");
+  if (files.ca.empty() && flags.tls_clients == "certified" && !options.tls.enabled()) {
+    errors.Add("tls-clients", "'certified' requires --etcd-tls-authority");
+  }
+  options.etcd.tls = {
+      .files = files,
+      .require_client_certificate = !files.ca.empty() && options.tls.require_client_certificate};
 }
 
 // A default is accepted, because --print-config writes every setting.
@@ -137,6 +160,7 @@ void ConvertEtcdFlags(const Flags& flags, FlagErrors& errors, ServerOptions& opt
   etcd.address = *ParseHostPort(flags.etcd_addr);
   etcd.serializable = *etcd_api::ParseSerializableLevel(flags.etcd_serializable);
   etcd.token_ttl = std::chrono::ceil<std::chrono::seconds>(*ParseDuration(flags.etcd_token_ttl));
+  if (!flags.etcd_version.empty()) etcd.version = flags.etcd_version;
   etcd.max_connections = flags.max_etcd_connections;
   etcd.advertised.address = etcd.address;
   if (!flags.advertise_etcd_addr.empty()) {
@@ -150,7 +174,8 @@ void ConvertEtcdFlags(const Flags& flags, FlagErrors& errors, ServerOptions& opt
                    "' is a wildcard address, which clients cannot connect to");
   }
   // During a migration to TLS, clients that still use plaintext must be able to follow the URL.
-  const bool requires_tls = options.tls.enabled() && !options.tls.allow_plaintext;
+  const TlsOptions& port = options.etcd_port_tls();
+  const bool requires_tls = port.enabled() && !port.allow_plaintext;
   if (etcd.advertised.scheme.empty()) etcd.advertised.scheme = requires_tls ? "https" : "http";
 }
 
@@ -249,6 +274,7 @@ Parsed<ServerOptions> BuildOptions(const Flags& flags,
   ConvertLoggingFlags(flags, options);
   if (errors.first().empty()) ConvertAddressFlags(flags, errors, options);
   ConvertTlsFlags(flags, errors, options);
+  ConvertEtcdTlsFlags(flags, errors, options);
   if (errors.first().empty()) ConvertEtcdFlags(flags, errors, options);
   if (errors.first().empty()) ConvertTuningFlags(flags, errors, options);
   if (!errors.first().empty()) return tl::make_unexpected(errors.first());
@@ -265,6 +291,7 @@ std::vector<std::string> UnusedEtcdFlags(const Flags& flags) {
     unused.emplace_back("etcd-token-ttl");
   if (flags.max_etcd_connections != defaults.max_etcd_connections)
     unused.emplace_back("max-etcd-connections");
+  if (!flags.etcd_version.empty()) unused.emplace_back("etcd-version");
   return unused;
 }
 

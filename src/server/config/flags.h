@@ -32,6 +32,10 @@ struct Flags {
   std::string advertise_etcd_addr;
   std::string etcd_serializable = "eventual";
   std::string etcd_token_ttl = "24h";
+  std::string etcd_version;
+  std::string etcd_tls_authority;
+  std::string etcd_tls_certificate;
+  std::string etcd_tls_key;
   bool insecure = false;
   std::string tls;
   std::string tls_authority;

@@ -5,6 +5,7 @@
 //   command_line.h   declares the flags and reads their three sources
 //   flags.h          the raw flag values, their defaults, and the checks across flags
 //   dev_mode.h       the defaults of --dev
+//   etcd_hints.h     names the equivalents of etcd's flags and variables
 //   memory_flags.h   divides --memory, whose default follows from memory_limit.h
 #pragma once
 
@@ -19,6 +20,7 @@
 
 #include "client/common/address.h"
 #include "raft/types.h"
+#include "src/etcd_api/rpc/version.h"
 #include "src/etcd_api/serializable_level.h"
 #include "src/memory/plan.h"
 #include "src/node/replica.h"
@@ -38,6 +40,8 @@ struct EtcdOptions {
   quorate::Level serializable = quorate::kEventual;  // the level of `serializable` reads
   std::size_t max_connections = 10'000;
   std::chrono::seconds token_ttl{0};  // 0: unlimited
+  std::string version{etcd_api::kEtcdVersion};
+  TlsOptions tls{};  // if enabled, replaces the node's on this port
 
   bool enabled() const { return address.port != 0; }
   // Empty if the port is off.
@@ -98,6 +102,8 @@ struct ServerOptions {
   // Reads the configuration again on SIGHUP. Called on a worker thread. If null, the settings are
   // not reloaded.
   std::function<storage::Result<ServerOptions>()> reload;
+
+  const TlsOptions& etcd_port_tls() const { return etcd.tls.enabled() ? etcd.tls : tls; }
 };
 
 // Computes the ID that identifies the cluster on every connection and in every data directory, so

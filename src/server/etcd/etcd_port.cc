@@ -3,15 +3,31 @@
 #include <boost/asio/post.hpp>
 #include <utility>
 
+#include "src/node/replica.h"
 #include "src/server/util/worker.h"
 
 namespace quorate::server {
+namespace {
+
+void WarnIfNotCertified(const EtcdUrl& advertised, const tls::Credentials& credentials,
+                        const Logger& log) {
+  X509* const certificate = SSL_CTX_get0_certificate(credentials.context());
+  const auto valid = tls::ValidateCertificate(*certificate, {.host = advertised.address.host});
+  if (valid) return;
+  log.Warn("etcd clients that follow the member list will reject this node's certificate",
+           {{"reason", "--etcd-tls-certificate " + valid.error()},
+            {"way_out", "set --advertise-etcd-addr to a host in the certificate"}});
+}
+
+}  // namespace
 
 EtcdPort::EtcdPort(const ServerOptions& options, const Logger& log, boost::asio::io_context& loop,
                    Metrics& metrics, const memory::Pools& pools)
     : options_(options.etcd),
+      log_(log),
       loop_(loop),
       metrics_(metrics),
+      store_(options.data_dir),
       server_(options_.max_connections, pools, log) {
   node_ = std::make_unique<etcd_api::Node>(etcd_api::Node{.loop = server_.io(),
                                                           .id = options.id,
@@ -20,6 +36,9 @@ EtcdPort::EtcdPort(const ServerOptions& options, const Logger& log, boost::asio:
                                                           .serializable = options_.serializable,
                                                           .pools = pools,
                                                           .token_ttl = options_.token_ttl});
+  node_->version = options_.version;
+  node_->signs_tokens = [this] { return signs_tokens_.load(); };
+  node_->store = &store_;
   metrics_.etcd = {.max_connections = options_.max_connections};
 }
 
@@ -32,13 +51,28 @@ void EtcdPort::SetForwardingCheck(std::function<std::string()> check) {
   node_->forwarding_failure = std::move(check);
 }
 
+void EtcdPort::SetMetricsPage(std::function<std::string()> render) {
+  node_->read_metrics = [this, render = std::move(render)](std::function<void(std::string)> done) {
+    SampleMetrics(loop_, [this, render, done = std::move(done)] {
+      boost::asio::post(server_.io(), [done, page = render()]() mutable { done(std::move(page)); });
+    });
+  };
+}
+
 storage::Status EtcdPort::Start(std::unique_ptr<Listener> listener,
-                                const TransportSecurity& security, const Options& client_options,
-                                http_api::AccessRules access_rules, std::size_t max_clients) {
+                                const TransportSecurity& member_security,
+                                const TransportSecurity& own_security,
+                                const Options& client_options, http_api::AccessRules access_rules,
+                                std::size_t max_clients) {
   // The port has no other use, so an address that other machines can reach is meant for them.
   access_rules.allow_remote = !listener->bound().address().is_loopback();
   access_rules.host_names.insert(http_api::NormalizeHostName(options_.address.host));
   access_rules.host_names.insert(http_api::NormalizeHostName(options_.advertised.address.host));
+  const TransportSecurity& security = own_security.enabled() ? own_security : member_security;
+  access_rules.certificate_names = [security] { return security.HostNames(); };
+  if (const auto own = own_security.credentials())
+    WarnIfNotCertified(options_.advertised, *own, log_);
+  node_->credentials = [member_security] { return member_security.credentials(); };
   node_->client_options = client_options;
   api_ = std::make_unique<EtcdApi>(*node_, std::move(access_rules), max_clients, counters_);
   metrics_.etcd.calls = counters_;
@@ -55,8 +89,14 @@ void EtcdPort::StopInBackground(std::function<void()> done) {
 }
 
 // The cluster ID changes once, when the node learns that the cluster is bootstrapped.
-void EtcdPort::OnPass(std::uint64_t term, std::uint64_t cluster_id) {
-  if (term != term_.load()) term_ = term;
+void EtcdPort::OnPass(const Replica& replica) {
+  store_.Follow(replica);
+  const raft::Raft& core = replica.core();
+  const std::uint64_t cluster_id = replica.cluster_id();
+  if (core.term() != term_.load()) term_ = core.term();
+  if (!signs_tokens_) {
+    signs_tokens_ = core.configuration().feature_version >= raft::feature::kEtcdMigration;
+  }
   if (cluster_id == std::exchange(cluster_id_, cluster_id)) return;
   boost::asio::post(server_.io(), [this, cluster_id] { node_->cluster_id = cluster_id; });
 }

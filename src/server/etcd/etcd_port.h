@@ -2,6 +2,7 @@
 //
 //   etcd_port.h     this file: connects the port to the rest of the node
 //   etcd_server.h   accepts connections. The API itself is in src/etcd_api
+//   local_store.h   the node's database and disk, for snapshots and hashes (local_view.h)
 #pragma once
 
 #include <atomic>
@@ -13,6 +14,7 @@
 #include "src/etcd_api/api.h"
 #include "src/server/config/options.h"
 #include "src/server/etcd/etcd_server.h"
+#include "src/server/etcd/local_store.h"
 #include "src/server/metrics/metrics.h"
 
 namespace quorate::server {
@@ -29,16 +31,21 @@ class EtcdPort {
   boost::asio::io_context& io() { return server_.io(); }
   // Before Start(). See etcd_api::Node::forwarding_failure.
   void SetForwardingCheck(std::function<std::string()> check);
-  // `client_options` and `access_rules` are those of the HTTP API.
-  storage::Status Start(std::unique_ptr<Listener> listener, const TransportSecurity& security,
-                        const Options& client_options, http_api::AccessRules access_rules,
-                        std::size_t max_clients);
+  // Before Start(). `render` returns the text of /metrics, and runs on the event loop thread.
+  void SetMetricsPage(std::function<std::string()> render);
+  // `client_options` and `access_rules` are those of the HTTP API. The port uses `own_security` if
+  // that is enabled, and otherwise `member_security`.
+  storage::Status Start(std::unique_ptr<Listener> listener,
+                        const TransportSecurity& member_security,
+                        const TransportSecurity& own_security, const Options& client_options,
+                        http_api::AccessRules access_rules, std::size_t max_clients);
   // Runs EtcdServer::Stop() on another thread, because the calls in flight need the event loop.
   // Then calls `done` on the event loop thread. Call it at most once.
   void StopInBackground(std::function<void()> done);
 
-  // Updates the fields of response headers. Call it after each pass of the replica.
-  void OnPass(std::uint64_t term, std::uint64_t cluster_id);
+  // Updates the store, the response headers and the kind of tokens. Call it after each pass of the
+  // replica.
+  void OnPass(const Replica& replica);
   // Copies the port's counters into the metrics, and then posts `done` to `context`. Work that
   // `done` posts to the event loop sees the copy. If the port stops meanwhile, `done` may be
   // dropped. Thread-safe.
@@ -46,14 +53,17 @@ class EtcdPort {
 
  private:
   const EtcdOptions& options_;
+  const Logger& log_;
   boost::asio::io_context& loop_;
   Metrics& metrics_;
   std::atomic<bool> running_ = false;
   std::atomic<std::uint64_t> term_ = 0;
+  std::atomic<bool> signs_tokens_ = false;
   std::uint64_t cluster_id_ = 0;
   // The port's thread uses these two. They outlive the handlers that `server_` destroys.
   etcd_api::CallCounters counters_;
   std::unique_ptr<etcd_api::Node> node_;
+  LocalStore store_;
   EtcdServer server_;
   std::unique_ptr<EtcdApi> api_;
   std::thread stopper_;

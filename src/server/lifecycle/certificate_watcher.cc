@@ -1,5 +1,6 @@
 #include "src/server/lifecycle/certificate_watcher.h"
 
+#include <algorithm>
 #include <chrono>
 #include <memory>
 
@@ -19,49 +20,71 @@ struct CertificateCheck {
 
 }  // namespace
 
+CertificateWatcher::CertificateWatcher(Loop& loop, Logger& log,
+                                       std::initializer_list<const TransportSecurity*> securities,
+                                       Metrics& metrics)
+    : loop_(loop), log_(log), metrics_(metrics) {
+  for (const TransportSecurity* security : securities) {
+    if (security->enabled()) sets_.push_back({security});
+  }
+}
+
 void CertificateWatcher::Sweep(raft::Time now) {
   if (now < next_check_) return;
   next_check_ = now + kCertificateCheckInterval;
-  CheckFiles(/*immediately=*/false);
+  for (FileSet& set : sets_) CheckFiles(set, /*immediately=*/false);
 }
 
-void CertificateWatcher::CheckFiles(bool immediately) {
-  if (!security_.options().enabled()) return;
+void CertificateWatcher::Reload() {
+  for (FileSet& set : sets_) CheckFiles(set, /*immediately=*/true);
+}
+
+void CertificateWatcher::CheckFiles(FileSet& set, bool immediately) {
   const auto check = std::make_shared<CertificateCheck>();
   loop_.RunOn(
       WorkerQueue::kPrepare,
-      [this, check, immediately] {
-        check->reloaded = immediately ? security_.Reload() : security_.ReloadIfStable();
-        check->expiries = *security_.FindExpiries();
+      [security = set.security, check, immediately] {
+        check->reloaded = immediately ? security->Reload() : security->ReloadIfStable();
+        check->expiries = *security->FindExpiries();
       },
-      [this, check] {
+      [this, &set, check] {
+        const tls::Files& files = set.security->options().files;
         if (!check->reloaded) {
           log_.Error(
               "certificate reload failed: the new certificate is not good, keeping the old one",
               {{"reason", check->reloaded.error()},
                {"way_out", "correct the files, which are checked every 5 s"}});
         } else if (*check->reloaded) {
-          next_warning_ = raft::Time(0);
+          set.next_warning = raft::Time(0);
           log_.Info("certificate reloaded for new connections",
-                    {{"ends", tls::FormatDate(check->expiries.own)}});
+                    {{"ends", tls::FormatDate(check->expiries.own)}, {"file", files.certificate}});
         }
-        ReportExpiries(check->expiries);
+        set.expiries = check->expiries;
+        UpdateMetrics();
+        const raft::Time now = BootTime();
+        if (now >= set.next_warning && WarnIfExpiring(files, check->expiries)) {
+          set.next_warning = now + kExpiryWarningInterval;
+        }
       });
 }
 
-void CertificateWatcher::ReportExpiries(const tls::Expiries& expiries) {
-  metrics_.certificate_expiry = expiries.chain;
+// The metrics have the earliest dates of all files, so that one alert covers them.
+void CertificateWatcher::UpdateMetrics() {
+  const auto lower = [](std::optional<tls::Date>& earliest, tls::Date date) {
+    earliest = std::min(earliest.value_or(date), date);
+  };
+  metrics_.certificate_expiry.reset();
   metrics_.ca_expiry.reset();
-  if (expiries.ca) metrics_.ca_expiry = expiries.ca->at;
-  const raft::Time now = BootTime();
-  if (now >= next_warning_ && WarnIfExpiring(expiries))
-    next_warning_ = now + kExpiryWarningInterval;
+  for (const FileSet& set : sets_) {
+    if (!set.expiries) continue;
+    lower(metrics_.certificate_expiry, set.expiries->chain);
+    if (const auto& ca = set.expiries->ca) lower(metrics_.ca_expiry, ca->at);
+  }
 }
 
 // Returns whether it logged anything.
-bool CertificateWatcher::WarnIfExpiring(const tls::Expiries& expiries) {
+bool CertificateWatcher::WarnIfExpiring(const tls::Files& files, const tls::Expiries& expiries) {
   const tls::Date today = tls::Now();
-  const tls::Files& files = security_.options().files;
   const bool own_expiring = expiries.own < today + kExpiryWarningPeriod;
   if (own_expiring) {
     log_.Warn(expiries.own > today

@@ -1,6 +1,10 @@
 // Reloads the TLS files when they change, and reports certificates that are about to expire.
 #pragma once
 
+#include <initializer_list>
+#include <optional>
+#include <vector>
+
 #include "client/tls/certificate_expiry.h"
 #include "raft/types.h"
 #include "src/server/metrics/metrics.h"
@@ -14,26 +18,32 @@ namespace quorate::server {
 // constructor's arguments must outlive it, and it must outlive the loop's workers.
 class CertificateWatcher {
  public:
-  CertificateWatcher(Loop& loop, Logger& log, const TransportSecurity& security, Metrics& metrics)
-      : loop_(loop), log_(log), security_(security), metrics_(metrics) {}
+  CertificateWatcher(Loop& loop, Logger& log,
+                     std::initializer_list<const TransportSecurity*> securities, Metrics& metrics);
 
   // Called once a second. Checks the files every 5 s.
   void Sweep(raft::Time now);
   // Called on SIGHUP. Loads changed files immediately, and logs the error again if they are still
   // unusable.
-  void Reload() { CheckFiles(/*immediately=*/true); }
+  void Reload();
 
  private:
-  void CheckFiles(bool immediately);
-  void ReportExpiries(const tls::Expiries& expiries);
-  bool WarnIfExpiring(const tls::Expiries& expiries);
+  // The files of the member, or of the etcd port.
+  struct FileSet {
+    const TransportSecurity* security;
+    std::optional<tls::Expiries> expiries{};
+    raft::Time next_warning{0};
+  };
+
+  void CheckFiles(FileSet& set, bool immediately);
+  void UpdateMetrics();
+  bool WarnIfExpiring(const tls::Files& files, const tls::Expiries& expiries);
 
   Loop& loop_;
   Logger& log_;
-  const TransportSecurity& security_;
   Metrics& metrics_;
   raft::Time next_check_{0};
-  raft::Time next_warning_{0};
+  std::vector<FileSet> sets_;  // never resized after construction
 };
 
 }  // namespace quorate::server

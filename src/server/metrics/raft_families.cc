@@ -13,8 +13,8 @@ void AddRaft(Families& all, const Metrics& metrics, const wire::NodeStatus& stat
   if (metrics.certificate_expiry) {
     const std::chrono::duration<double> ends = metrics.certificate_expiry->time_since_epoch();
     Gauge(all, "quorate_certificate_ends_seconds",
-          "Earliest expiry time in this node's certificate chain, in seconds since the Unix epoch. "
-          "Present only with TLS",
+          "Earliest expiry time in this node's certificate chains, including the etcd port's, in "
+          "seconds since the Unix epoch. Present only with TLS",
           ends.count());
   }
   if (metrics.ca_expiry) {

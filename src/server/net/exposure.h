@@ -11,6 +11,7 @@ namespace quorate::server {
 
 struct TlsOptions;
 
+// From the safest to the most open.
 enum class Exposure : std::uint8_t {
   // The ports are unreachable from other machines, or require a certificate.
   kClosed,

@@ -33,12 +33,16 @@ storage::Result<TransportSecurity> TransportSecurity::Open(const TlsOptions& opt
   if (!options.enabled()) return security;
   auto credentials = tls::ReloadableCredentials::Open(options.files);
   if (!credentials) return storage::Fail(storage::ErrorCode::kInvalid, credentials.error());
+  security.options_ = options;
+  security.credentials_ = *credentials;
+  if (options.files.external) return security;
   const auto identity = (*credentials)->Get()->own_certificate()->identity;
   if (!identity || identity->member != id) {
     return storage::Fail(
         storage::ErrorCode::kInvalid,
         fmt::format("{}: this is node {}, but the certificate identifies {}. Use `quorate certs "
-                    "create` to issue one for each member",
+                    "create` to issue one for each member. A server certificate of etcd belongs in "
+                    "--etcd-tls-certificate",
                     options.files.certificate, id, identity ? identity->ToString() : "no member"));
   }
   if (const auto valid = (*credentials)->Get()->ValidateForMember(*identity); !valid) {
@@ -46,14 +50,18 @@ storage::Result<TransportSecurity> TransportSecurity::Open(const TlsOptions& opt
         storage::ErrorCode::kInvalid,
         fmt::format("{}: the certificate {}", options.files.certificate, valid.error()));
   }
-  security.options_ = options;
-  security.credentials_ = *std::move(credentials);
   security.identity_ = *identity;
   return security;
 }
 
 tls::Stream TransportSecurity::Accept(Tcp::socket socket, Port port) const {
   if (credentials_ == nullptr) return tls::Stream(std::move(socket));
+  if (options_.files.external) {
+    const bool verifies = !options_.files.ca.empty();
+    return tls::Stream::Accepted(std::move(socket), credentials_->Get(),
+                                 verifies ? tls::ClientAuth::kOptional : tls::ClientAuth::kNone,
+                                 {.by_common_name = true}, /*offer_http2=*/true);
+  }
   const bool required =
       port == Port::kPeers || (port == Port::kClients && options_.require_client_certificate);
   return tls::Stream::Accepted(
@@ -107,10 +115,14 @@ tls::Stream TransportSecurity::Dial(Tcp::socket socket, raft::NodeId member, boo
                               {.cluster = identity_.cluster, .member = member});
 }
 
+std::shared_ptr<const tls::Credentials> TransportSecurity::credentials() const {
+  return credentials_ == nullptr ? nullptr : credentials_->Get();
+}
+
 std::vector<std::string> TransportSecurity::HostNames() const {
   if (credentials_ == nullptr) return {};
-  const auto credentials = credentials_->Get();
-  const auto& certificate = credentials->own_certificate();
+  const auto current = credentials_->Get();
+  const auto& certificate = current->own_certificate();
   return certificate ? certificate->hosts : std::vector<std::string>();
 }
 

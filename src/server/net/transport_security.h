@@ -24,11 +24,11 @@ inline constexpr const char* kTlsNotConfiguredReason =
     "received a TLS handshake, but this node has no certificate (--tls-certificate)";
 
 struct TlsOptions {
-  tls::Files files;              // TLS is off without a CA file
+  tls::Files files;              // TLS is off without files
   bool allow_plaintext = false;  // for migrating a running cluster to or from TLS
   // If true, a client without a certificate gets only the health probes and the metrics.
   bool require_client_certificate = true;
-  bool enabled() const { return !files.ca.empty(); }
+  bool enabled() const { return !files.ca.empty() || !files.certificate.empty(); }
 };
 
 // Thread-safe. Copies share their credentials, so a reload affects all of them.
@@ -38,7 +38,8 @@ class TransportSecurity {
 
   TransportSecurity() = default;  // TLS is off
   // Fails with kInvalid if a file cannot be loaded, if the certificate does not name member `id`,
-  // or if other members would reject it.
+  // or if other members would reject it. External files, which are for the etcd port, only have to
+  // load.
   static storage::Result<TransportSecurity> Open(const TlsOptions& options, raft::NodeId id);
 
   bool enabled() const { return credentials_ != nullptr; }
@@ -64,6 +65,8 @@ class TransportSecurity {
   bool may_dial_plaintext() const { return options_.allow_plaintext; }
 
   const TlsOptions& options() const { return options_; }
+  // Null without TLS.
+  std::shared_ptr<const tls::Credentials> credentials() const;
   // The cluster name in the node's certificate. Empty without TLS.
   const std::string& cluster() const { return identity_.cluster; }
   // The DNS names and IP addresses in the node's current certificate. Empty without TLS.

@@ -1,5 +1,6 @@
 #include "src/server/startup/listeners.h"
 
+#include <algorithm>
 #include <string>
 #include <utility>
 
@@ -51,9 +52,11 @@ storage::Result<Listeners> BindListeners(const ServerOptions& options,
   const auto reachable = [](const auto& listener) {
     return listener != nullptr && !listener->bound().address().is_loopback();
   };
-  listeners.exposure = ExposureOf(security.options(), reachable(listeners.peer),
-                                  reachable(listeners.client) || reachable(listeners.etcd) ||
-                                      (options.http_api && reachable(listeners.http)));
+  const bool to_clients =
+      reachable(listeners.client) || (options.http_api && reachable(listeners.http));
+  listeners.exposure =
+      std::max(ExposureOf(security.options(), reachable(listeners.peer), to_clients),
+               ExposureOf(options.etcd_port_tls(), /*to_peers=*/false, reachable(listeners.etcd)));
   log.Info("listening", {{"peers", ToText(listeners.peer->bound())},
                          {"clients", ToText(listeners.client->bound())},
                          {"http", ToText(listeners.http->bound())}});

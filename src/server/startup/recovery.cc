@@ -2,6 +2,7 @@
 
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <chrono>
 #include <filesystem>
@@ -152,12 +153,19 @@ storage::Result<std::unique_ptr<DataDir>> Join(storage::FileSystem& files,
 
 // Applies only to bootstrapping. Existing clusters keep running as they are, and a joining node
 // follows the other members.
-tl::unexpected<storage::Error> InsecureBootstrapError() {
-  return storage::Fail(storage::ErrorCode::kInvalid,
-                       "cannot bootstrap an insecure cluster: other machines can reach this node's "
-                       "ports and could read and write all keys. Configure certificates on all "
-                       "nodes (`quorate certs create --help`) and bootstrap without --tls mixed or "
-                       "--tls-clients any, or pass --insecure on a trusted network");
+tl::unexpected<storage::Error> InsecureBootstrapError(const TlsOptions& etcd) {
+  std::string message =
+      "cannot bootstrap an insecure cluster: other machines can reach this node's ports and could "
+      "read and write all keys. Configure certificates on all nodes (`quorate certs create "
+      "--help`) and bootstrap without --tls mixed or --tls-clients any, or pass --insecure on a "
+      "trusted network";
+  if (etcd.enabled()) message += ". The --etcd-tls flags protect only the etcd port";
+  if (etcd.enabled() && etcd.files.ca.empty()) {
+    message +=
+        ", which admits anyone without --etcd-tls-authority. If its clients use passwords, pass "
+        "--insecure: that does not switch off TLS or access control";
+  }
+  return storage::Fail(storage::ErrorCode::kInvalid, message);
 }
 
 storage::Result<std::unique_ptr<DataDir>> OpenDirectory(storage::FileSystem& files,
@@ -177,7 +185,7 @@ storage::Result<std::unique_ptr<DataDir>> OpenDirectory(storage::FileSystem& fil
   if (opened.error().code != storage::ErrorCode::kNotFound) return opened;
   if (!options.join.empty()) return Join(files, options, log, progress);
   if (!options.bootstrap) return opened;
-  if (!options.insecure) return InsecureBootstrapError();
+  if (!options.insecure) return InsecureBootstrapError(options.etcd.tls);
   if (!options.restore.empty()) return Restore(files, options, expected, log, progress);
   log.Info("bootstrapping: creating the data directory", {{"data_dir", options.data_dir}});
   return DataDir::Bootstrap(
@@ -237,11 +245,21 @@ storage::Result<storage::RecoveredNode> RecoverWhenDiskHasSpace(Recovered& node,
 
 // A restored cluster must not reuse an index that the original may have assigned after the backup.
 // The first index therefore grows with the current minute, faster than any cluster can write.
-raft::Index FirstIndexNow() {
+//
+// After a conversion from etcd it grows more slowly, and has 14 digits until 2068. Some etcd clients
+// round longer numbers, such as those that use Lua's JSON encoder.
+raft::Index FirstIndexNow(const storage::HistoryStatus& history) {
   constexpr std::chrono::sys_days kEpoch = std::chrono::year(2020) / 1 / 1;
   const auto elapsed = std::chrono::system_clock::now() - kEpoch;
-  const auto minutes = std::chrono::duration_cast<std::chrono::minutes>(elapsed).count();
-  return static_cast<raft::Index>(std::max<std::int64_t>(minutes, 0)) * raft::kHistoryIndexes;
+  const auto seconds = static_cast<raft::Index>(
+      std::max<std::int64_t>(std::chrono::floor<std::chrono::seconds>(elapsed).count(), 0));
+  const raft::Index first = seconds / 60 * raft::kHistoryIndexes;
+  if (!history.awaits_first_entry()) return first;
+  constexpr raft::Index kConvertedIndexesPerSecond = 1 << 16;
+  constexpr raft::Index kFifteenDigits = 100'000'000'000'000;
+  constexpr raft::Index kMinJump = 1'000'000'000;
+  const raft::Index lowest = history.imported_through + kMinJump;
+  return std::max(lowest, lowest < kFifteenDigits ? seconds * kConvertedIndexesPerSecond : first);
 }
 
 }  // namespace
@@ -308,7 +326,7 @@ storage::Result<Recovered> Recover(const ServerOptions& given, std::uint64_t clu
              {{"index", result.state->applied().index}});
   }
   result.origin = {.cluster_id = result.directory->identity().kept_cluster_id,
-                   .first_index = FirstIndexNow()};
+                   .first_index = FirstIndexNow(result.state->history())};
   auto evidence = RecoverRollbackState(*result.files, *result.directory, RandomUuid().low);
   if (!evidence) return storage::Forward(evidence);
   result.evidence = std::move(*evidence);

@@ -1,0 +1,182 @@
+"""The etcd port with certificates of its own, as they are made for etcd."""
+
+import http.client
+import json
+import re
+import shutil
+import signal
+import ssl
+import subprocess
+import time
+import unittest
+
+import wire
+from cluster import Cluster, free_ports, wait_until
+from etcd_client import GrpcClient, GrpcError
+
+EC_KEY = ("ec", "-pkeyopt", "ec_paramgen_curve:P-256")
+HOSTS = "IP:127.0.0.1,DNS:etcd.example"
+
+
+@unittest.skipUnless(shutil.which("openssl"), "the openssl program is not installed")
+class Certificates(unittest.TestCase):
+    def setUp(self):
+        self.cluster = Cluster(1)
+        self.addCleanup(self.cluster.stop)
+        self.cluster.serve_etcd()
+        self.node = self.cluster[1]
+        self.certs = self.cluster.directory / "certs"
+        self.certs.mkdir()
+        self.issue("ca", ca=None, is_ca=True, days=300)
+        self.issue("server", names=HOSTS, days=200)
+        self.add_flags("--etcd-tls-certificate", self.certs / "server.crt", "--etcd-tls-key", self.certs / "server.key")
+
+    def add_flags(self, *flags):
+        self.node.flags = [*self.node.flags, *map(str, flags)]
+
+    def issue(self, name, subject=None, ca="ca", names=None, is_ca=False, days=100, key=EC_KEY):
+        command = ["openssl", "req", "-config", "/dev/null", "-x509", "-utf8", "-nodes", "-newkey", *key, "-days", str(days),
+                   "-keyout", f"{name}.key", "-out", f"{name}.crt", "-subj", subject or f"/CN={name}",
+                   "-addext", f"basicConstraints=CA:{str(is_ca).upper()}"]
+        command += ["-CA", f"{ca}.crt", "-CAkey", f"{ca}.key"] if ca else []
+        command += ["-addext", f"subjectAltName={names}"] if names else []
+        subprocess.run(command, cwd=self.certs, check=True, capture_output=True, timeout=60)
+        return name
+
+    def start(self, *flags):
+        self.add_flags(*flags)
+        self.cluster.__enter__().wait_ready()
+        self.cluster.enable_history("")
+
+    def context(self, holder, protocol="h2", ca="ca"):
+        context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+        context.load_verify_locations(self.certs / f"{ca}.crt")
+        if holder:
+            context.load_cert_chain(self.certs / f"{holder}.crt", self.certs / f"{holder}.key")
+        context.set_alpn_protocols([protocol])
+        return context
+
+    def grpc(self, holder=None):
+        client = GrpcClient(self.node.etcd_address, self.context(holder))
+        self.addCleanup(client.close)
+        return client
+
+    def put(self, holder, **metadata):
+        """Returns the error message, or "ok"."""
+        try:
+            self.grpc(holder).call("Put", metadata, key="a")
+        except GrpcError as error:
+            return error.message
+        return "ok"
+
+    def request(self, holder, path="/v3/cluster/member/list", port=None, ca="ca", **headers):
+        connection = http.client.HTTPSConnection(self.node.host, port or self.node.etcd_port, timeout=30,
+                                                 context=self.context(holder, "http/1.1", ca))
+        self.addCleanup(connection.close)
+        connection.request(*(("POST", path, "{}") if path.startswith("/v3") else ("GET", path)), headers=headers)
+        return connection.getresponse()
+
+    def days_left(self, kind):
+        found = re.search(rf"^quorate_{kind}_ends_seconds (\S+)", self.node.http("/metrics", timeout=30)[1], re.M)
+        return found and round((float(found[1]) - time.time()) / 86400)
+
+    def test_client_certificates_without_member_certificates(self):
+        self.start("--etcd-tls-authority", self.certs / "ca.crt", "--etcd-version", "3.6.7")
+        client = self.issue("client", "/O=system:masters/CN=kube-apiserver-etcd-client")
+        self.assertEqual(self.put(client), "ok")
+        self.assertIn("a client certificate is required", self.put(None))
+        self.assertRaises(OSError, self.request, self.issue("stranger", ca=None))
+        plain = GrpcClient(self.node.etcd_address)
+        self.addCleanup(plain.close)
+        self.assertRaisesRegex(GrpcError, "requires TLS", plain.call, "Range", key="a")
+        members = json.load(self.request(client, Host="etcd.example"))["members"]
+        self.assertEqual(members[0]["clientURLs"], [f"https://{self.node.etcd_endpoint}"])
+        self.assertEqual(self.request(client, Host="other.example").status, 403)
+        self.assertEqual(json.load(self.request(None, "/version")), {"etcdserver": "3.6.7", "etcdcluster": "3.6.0"})
+        self.assertEqual(self.grpc(client).call("Status").version, "3.6.7")
+
+    def test_the_common_name_is_a_user_and_never_a_member(self):
+        self.cluster.secure()
+        self.start("--etcd-tls-authority", self.certs / "authority.crt")  # the cluster's own CA
+        anonymous, denied = "etcdserver: user name is empty", "etcdserver: permission denied"
+        cases = (("/CN=client", None, "ok"), ("/CN=*", None, anonymous), ("/O=none", None, anonymous),
+                 ("/CN=client/CN=Zoë b:c@d", None, denied), ("/CN=x", "URI:quorate://test/client/client", denied),
+                 ("/CN=x", "URI:quorate://test/member/1", denied), ("/O=none", "URI:quorate://test/member/1", anonymous))
+        holders = [self.issue(f"holder{number}", case[0], "authority", case[1]) for number, case in enumerate(cases)]
+        self.assertEqual([self.put(holder) for holder in holders], ["ok"] * len(cases))
+        self.cluster.restrict()
+        self.assertEqual([self.put(holder) for holder in holders], [case[2] for case in cases])
+        self.assertEqual(self.request("client", "/healthz", self.node.http_port, "authority").status, 200)
+        self.assertRaises(OSError, self.request, holders[0], "/healthz", self.node.http_port, "authority")
+        for port in self.node.client_port, self.node.peer_port:
+            with self.assertRaises((OSError, wire.NotSent)):
+                wire.Connection((self.node.host, port), timeout=30, tls=self.context(holders[0], ca="authority"))
+
+    def test_passwords_with_a_server_certificate_only(self):
+        self.cluster.secure()
+        self.start()
+        password = self.cluster.quorate("user", "set", "anna", "--roles", "clients", "--new-secret")[1].decode().strip()
+        self.cluster.restrict()
+        self.assertEqual(self.put(self.issue("unasked", "/CN=client")), "etcdserver: user name is empty")
+        tokens = []
+        self.issue("root", ca=None, is_ca=True)
+        self.issue("middle", ca="root", is_ca=True)
+        self.append("authority.crt", "root.crt")
+        self.node.tls.load_verify_locations(self.certs / "root.crt")
+        for key in "rsa:2048", "ed25519":  # Tokens work with any member certificate, and outlast its replacement.
+            self.node.kill()
+            self.issue("member1", ca="middle", names="URI:quorate://test/member/1,IP:127.0.0.1", key=(key,))
+            self.append("member1.crt", "middle.crt")
+            self.node.start()
+            self.cluster.wait_ready()
+            tokens.append(self.grpc().call("Authenticate", name="anna", password=password).token)
+            self.assertEqual({self.put(None, token=token) for token in tokens}, {"ok"})
+
+    def append(self, target, source):
+        with open(self.certs / target, "ab") as file:
+            file.write((self.certs / source).read_bytes())
+
+    def test_users_need_member_certificates(self):
+        flags = self.node.flags
+        self.cluster.secure()
+        self.start()
+        self.cluster.restrict()
+        self.node.terminate()
+        self.node.flags, self.node.tls = flags, None
+        self.node.start()
+        wait_until(lambda: "nobody can authenticate" in self.node.log_text(), 30, self.cluster.logs)
+        self.assertRaisesRegex(GrpcError, "quorate certs create", self.grpc().call, "Authenticate", name="a", password="b")
+        self.assertNotEqual(self.put(None), "ok")
+
+    def test_reload_and_expiry(self):
+        self.cluster.secure()
+        self.start("--etcd-tls-authority", self.certs / "ca.crt", "--tls-clients", "any", "--advertise-etcd-addr", "a.example:1")
+        self.assertIn("not for a.example", self.node.log_text())
+        wait_until(lambda: (self.days_left("certificate"), self.days_left("authority")) == (200, 300), 30, self.cluster.logs)
+        (self.certs / "server.key").write_text("damaged")
+        self.node.signal(signal.SIGHUP)
+        wait_until(lambda: "certificate reload failed" in self.node.log_text(), 30, self.cluster.logs)
+        self.assertEqual(self.request(None, Host="renewed.example").status, 403)
+        self.issue("server", names=HOSTS + ",DNS:renewed.example", days=3)
+        self.node.signal(signal.SIGHUP)
+        wait_until(lambda: re.search("expires soon.*server.crt", self.node.log_text()), 30, self.cluster.logs)
+        self.assertEqual(self.days_left("certificate"), 3)
+        self.assertEqual(self.request(None, Host="renewed.example").status, 200)
+
+    def test_exposure_is_judged_for_each_port(self):
+        def refusal(*flags):
+            return subprocess.run(self.node.command("--bootstrap", *flags), capture_output=True, text=True, timeout=60).stderr
+
+        self.node.etcd_port = None
+        self.add_flags("--etcd-addr", f"0.0.0.0:{free_ports(1)[0]}")
+        self.assertIn("admits anyone without --etcd-tls-authority", refusal())
+        self.add_flags("--etcd-tls-authority", self.certs / "ca.crt")
+        self.assertIn("insecure cluster", refusal("--tls-clients", "any"))
+        self.assertIn("protect only the etcd port", refusal("--peer-addr", f"0.0.0.0:{self.node.peer_port}"))
+        self.node.environment["QUORATE_INSECURE"] = "false"
+        self.start()
+        self.assertFalse(self.node.status().get("open_to_all"))
+
+
+if __name__ == "__main__":
+    unittest.main()
