@@ -7,16 +7,16 @@ FROM ${BASE_IMAGE} AS build
 RUN apt-get update -q \
  && DEBIAN_FRONTEND=noninteractive apt-get install -y -q --no-install-recommends \
       g++ cmake ninja-build protobuf-compiler libprotobuf-dev libboost-dev librocksdb-dev libssl-dev \
-      prometheus-cpp-dev libspdlog-dev libcli11-dev nlohmann-json3-dev libexpected-dev libnghttp2-dev
+      prometheus-cpp-dev libspdlog-dev libcli11-dev nlohmann-json3-dev libexpected-dev libnghttp2-dev libcrypt-dev
 WORKDIR /src
 COPY . .
 # The number of parallel compilers. The default is one per core, as long as each has 2 GiB of memory.
 ARG JOBS
 RUN fit=$(awk -v cores="$(nproc)" '/^MemTotal/ { n = int($2 / 2^21 + 0.5); print (n < 1 ? 1 : n < cores ? n : cores) }' /proc/meminfo) \
  && cmake --preset release -DBUILD_TESTING=OFF \
- && cmake --build build/release --parallel "${JOBS:-$fit}" --target quorated quorate quorate-inspect \
+ && cmake --build build/release --parallel "${JOBS:-$fit}" --target quorated quorate quorate-inspect quorate-convert \
  && mkdir -p /out/bin \
- && for program in quorated quorate quorate-inspect; do install -s "build/release/bin/$program" /out/bin/ || exit; done
+ && for program in quorated quorate quorate-inspect quorate-convert; do install -s "build/release/bin/$program" /out/bin/ || exit; done
 # The names of the packages with the shared libraries differ between Debian releases.
 RUN ldd /out/bin/* | awk '$2 == "=>" { sub("^/usr", "", $3); print "*" $3 }' | sort -u | xargs dpkg-query --search >/out/owners \
  && cut -d: -f1 /out/owners | sort -u >/out/packages

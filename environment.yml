@@ -18,6 +18,7 @@ dependencies:
   - libboost-devel=1.91
   - libnghttp2=1
   - libprotobuf=7.35
+  - libxcrypt=4
   - nlohmann_json=3.12
   - openssl=3.6
   - prometheus-cpp=1.3

@@ -41,7 +41,7 @@ add_library(quorate_client STATIC
   recipes/election.cc recipes/key_follower.cc recipes/lock.cc recipes/lock_errors.cc recipes/lock_keys.cc
   recipes/lock_monitor.cc recipes/lock_queue.cc recipes/mirror.cc recipes/update.cc recipes/watch.cc recipes/whole_range.cc
   retry/retry_policy.cc
-  types/anchors.cc types/level.cc types/result.cc types/seen.cc types/sign_in.cc types/token.cc)
+  types/access.cc types/anchors.cc types/level.cc types/result.cc types/seen.cc types/sign_in.cc types/token.cc)
 if(AS_ONE_FILE)
   set_target_properties(quorate_client PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 0)
 endif()

@@ -31,8 +31,9 @@ inline constexpr std::uint32_t kOpeningWrites = 10;  // a session opens together
 inline constexpr std::uint32_t kHistory = 11;  // history, range transactions and leases
 inline constexpr std::uint32_t kBoundedWork = 12;  // lease ownership, and less work for one command
 inline constexpr std::uint32_t kRangeUpdates = 13;  // increments in range transactions; kept TTLs
+inline constexpr std::uint32_t kEtcdMigration = 14;  // range grants, bcrypt and etcd's user names
 }  // namespace feature
-inline constexpr std::uint32_t kFeatureVersion = 13;
+inline constexpr std::uint32_t kFeatureVersion = 14;
 
 // Time as the node itself measures it: microseconds of CLOCK_BOOTTIME, whose origin means nothing
 // to other nodes. The core never reads a clock; every input carries the time at which it was taken

@@ -10,6 +10,7 @@
 #include "client/net/connection.h"
 #include "client/net/page_codec.h"
 #include "client/net/status_codec.h"
+#include "client/types/access.h"
 
 namespace quorate::internal {
 namespace {
@@ -469,43 +470,10 @@ bool Codec::Take(const Call& /*call*/, const wire::Frame& frame, Leadership& out
 
 // Users and roles.
 
-namespace {
-
-Grant ToGrant(const wire::Grant& from) {
-  return {
-      .prefix = from.prefix(), .read = from.read(), .write = from.write(), .watch = from.watch()};
-}
-
-Role ToRole(const wire::Role& from) {
-  Role role{.name = from.name(), .administers = from.administers()};
-  for (const wire::Grant& grant : from.grants()) role.grants.push_back(ToGrant(grant));
-  return role;
-}
-
-User ToUser(const wire::User& from) {
-  return {.name = from.name(),
-          .roles = {from.roles().begin(), from.roles().end()},
-          .limits = {.requests_per_second = from.requests_per_second(),
-                     .bytes_per_second = from.bytes_per_second(),
-                     .connections = from.connections(),
-                     .watches = from.watches()},
-          .has_secret = from.has_secret()};
-}
-
-}  // namespace
-
 bool Codec::Take(const Call& /*call*/, const wire::Frame& frame, Access& out) const {
   wire::Access from;
   if (!ParseBody(frame, from)) return false;
-  out = {.asked_by = from.asked_by(),
-         .administers = from.administers(),
-         .enforced = from.enforced(),
-         .index = from.index(),
-         .users = {},
-         .roles = {}};
-  for (const wire::User& user : from.users()) out.users.push_back(ToUser(user));
-  for (const wire::Role& role : from.roles()) out.roles.push_back(ToRole(role));
-  for (const wire::TokenKey& entry : from.token_keys()) out.token_keys[entry.user()] = entry.key();
+  out = FromWire(from);
   return true;
 }
 

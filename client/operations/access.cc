@@ -3,10 +3,12 @@
 
 #include <utility>
 
+#include "client/common/parse.h"
+#include "client/common/user_name.h"
 #include "client/operations/make_call.h"
+#include "client/proto/access_features.h"
 #include "client/proto/wire.pb.h"
-#include "client/tls/certificate.h"
-#include "client/tls/password.h"
+#include "client/types/access.h"
 
 namespace quorate {
 
@@ -17,32 +19,6 @@ using internal::Operation;
 namespace {
 
 constexpr std::string_view kUsers = "users and roles";  // for Operation::newer
-constexpr std::size_t kSaltBytes = 16;
-
-void Fill(wire::Role& out, const Role& from) {
-  out.set_name(from.name);
-  out.set_administers(from.administers);
-  for (const Grant& grant : from.grants) {
-    wire::Grant& one = *out.add_grants();
-    one.set_prefix(grant.prefix);
-    one.set_read(grant.read);
-    one.set_write(grant.write);
-    one.set_watch(grant.watch);
-  }
-}
-
-void Fill(wire::User& out, const User& from) {
-  out.set_name(from.name);
-  for (const std::string& role : from.roles) out.add_roles(role);
-  out.set_requests_per_second(from.limits.requests_per_second);
-  out.set_bytes_per_second(from.limits.bytes_per_second);
-  out.set_connections(from.limits.connections);
-  out.set_watches(from.limits.watches);
-  out.set_has_secret(from.has_secret || !from.secret.empty());
-  if (from.secret.empty()) return;
-  out.set_salt(tls::RandomBytes(kSaltBytes));
-  out.set_hash(tls::HashPassword(from.secret, out.salt()));
-}
 
 Validation<internal::ErrorPtr> ValidateAccessChange(const AccessChange& change) {
   std::vector<std::string> names;
@@ -50,15 +26,17 @@ Validation<internal::ErrorPtr> ValidateAccessChange(const AccessChange& change) 
     if (user.secret.size() > wire::kMaxSecretBytes) {
       return internal::TooLarge("a password", user.secret.size(), wire::kMaxSecretBytes);
     }
+    if (!user.bcrypt_hash.empty() && !user.bcrypt_hash.starts_with("$2")) {
+      return internal::Invalid("bcrypt_hash must have the form $2a$10$...");
+    }
     names.push_back(user.name);
     names.insert(names.end(), user.roles.begin(), user.roles.end());
   }
   for (const Role& role : change.roles) names.push_back(role.name);
   for (const std::string& name : names) {
-    if (tls::IsValidName(name)) continue;
-    return internal::Invalid("'" + name +
-                             "' is not a valid user or role name: use 1 to 64 characters from a-z, "
-                             "A-Z, 0-9, '.', '-' and '_'");
+    if (IsValidUserName(name)) continue;
+    return internal::Invalid(Quoted(name) +
+                             " is not a valid user or role name: " + std::string(kUserNameRule));
   }
   return {};
 }
@@ -77,13 +55,11 @@ CallPtr AsyncCalls::MakeChangeAccess(const AccessChange& change, const CallOptio
   Require(*call, ValidateAccessChange(change));
   if (call->invalid) return call;
   wire::Command command;
-  wire::ChangeAccess& out = *command.mutable_change_access();
-  for (const User& user : change.users) Fill(*out.add_users(), user);
-  for (const Role& role : change.roles) Fill(*out.add_roles(), role);
-  for (const std::string& name : change.removed_users) out.add_removed_users(name);
-  for (const std::string& name : change.removed_roles) out.add_removed_roles(name);
-  if (change.enforced) out.set_enforced(*change.enforced);
-  if (change.after) out.set_after(*change.after);
+  *command.mutable_change_access() = internal::ToWire(change);
+  if (wire::NeedsEtcdAccess(command.change_access())) {
+    call->feature = "etcd's names, passwords and permissions";
+    call->feature_version = wire::kEtcdAccessVersion;
+  }
   call->request = internal::WriteRequest{.command = command.SerializeAsString()};
   return call;
 }

@@ -27,6 +27,7 @@ inline constexpr std::size_t kMaxSessions = 10'000;                    // open, 
 inline constexpr std::size_t kMaxSessionPending = 1'024;    // unacknowledged seqs of one session
 inline constexpr std::size_t kOpeningTokenBytes = 16;       // Opening.token
 inline constexpr std::size_t kMaxAccessBytes = 1 << 20;  // of all users and roles, encoded
+inline constexpr std::size_t kMaxRangeGrants = 1'024;    // of one role
 inline constexpr std::size_t kMaxAccessNames = 64;    // roles of one user, grants of one role
 // A bound of a Verify range. The name of a history row is about an eighth longer than its key.
 inline constexpr std::size_t kMaxStateNameBytes = kMaxKeyBytes + kMaxKeyBytes / 8 + 64;

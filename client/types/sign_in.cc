@@ -1,12 +1,12 @@
 #include "client/types/sign_in.h"
 
+#include "client/common/user_name.h"
 #include "client/proto/limits.h"
-#include "client/tls/certificate.h"
 
 namespace quorate::internal {
 
 bool IsWellFormed(const SignIn& credentials) {
-  return tls::IsValidName(credentials.user) && credentials.secret.size() <= wire::kMaxSecretBytes;
+  return IsValidUserName(credentials.user) && credentials.secret.size() <= wire::kMaxSecretBytes;
 }
 
 }  // namespace quorate::internal

@@ -11,18 +11,21 @@ from etcd_client.http2 import Connection
 from proto_schema import Message
 
 SCHEMA = proto_schema.load("src/etcd_api/proto/etcd.proto")
+USER_METHODS = "UserAdd UserGet UserList UserDelete UserChangePassword UserGrantRole UserRevokeRole"
+ROLE_METHODS = "RoleAdd RoleGet RoleList RoleDelete RoleGrantPermission RoleRevokePermission"
 SERVICES = {
     "etcdserverpb.KV": "Range Put DeleteRange Txn Compact",
     "etcdserverpb.Watch": "Watch",
     "etcdserverpb.Lease": "LeaseGrant LeaseRevoke LeaseKeepAlive LeaseTimeToLive LeaseLeases",
     "etcdserverpb.Cluster": "MemberList",
-    "etcdserverpb.Maintenance": "Status Alarm MoveLeader Defragment",
-    "etcdserverpb.Auth": "Authenticate",
+    "etcdserverpb.Maintenance": "Status Alarm MoveLeader Defragment Snapshot Hash HashKV",
+    "etcdserverpb.Auth": f"Authenticate AuthEnable AuthDisable {USER_METHODS} {ROLE_METHODS}",
     "v3lockpb.Lock": "Lock Unlock",
     "v3electionpb.Election": "Campaign Proclaim Leader Observe Resign",
 }
 PATHS = {method: f"/{service}/{method}" for service, methods in SERVICES.items() for method in methods.split()}
-MESSAGE_NAMES = {"Compact": "Compaction", "Observe": "Leader", "Check": "HealthCheck"}
+MESSAGE_NAMES = {"Compact": "Compaction", "Observe": "Leader", "Check": "HealthCheck",
+                 **{method: f"Auth{method}" for method in f"{USER_METHODS} {ROLE_METHODS}".split()}}
 UNKNOWN = 2
 
 

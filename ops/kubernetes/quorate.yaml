@@ -62,7 +62,7 @@ spec:
                 matchLabels: {app: quorate}
       containers:
         - name: quorated
-          image: quorate:0.8.0  # built from the Dockerfile: add your registry
+          image: quorate:0.9.0  # built from the Dockerfile: add your registry
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false

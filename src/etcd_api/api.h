@@ -7,9 +7,10 @@
 //   dispatcher.h     admits a call and starts its method (counted_call.h)
 //   queued_call.h    reserves a request's memory, and waits for its turn (call_plan.h)
 //   node_monitor.h   the history prefix, and whether this node can serve calls
-//   auth/            the caller's user, and the tokens of Authenticate
-//   kv/, watch/, lease/, cluster/, concurrency/   the services
+//   auth/            the caller's user, tokens, and the calls about users and roles
+//   kv/, watch/, lease/, cluster/, concurrency/, snapshot/   the services
 //   probes.h, unimplemented.h   health checks, and the answers to all other methods
+//   scrapes.h        /metrics
 //   gateway/         the JSON API
 #pragma once
 
@@ -26,7 +27,8 @@
 namespace quorate {
 namespace etcd_api {
 class Dispatcher;
-}
+class Scrapes;
+}  // namespace etcd_api
 
 // Used only on the thread that runs Node::loop, except for construction and destruction. Destroy it
 // after the loop has stopped, and before the loop is destroyed.
@@ -49,7 +51,7 @@ class EtcdApi {
   static bool IsLongRunning(const HttpRequest& request);
   // True if the request, gRPC or not, may use the memory reserve.
   static bool IsUrgent(const HttpRequest& request);
-  // Serves every HTTP/1.1 request of the port: the JSON API, /version, /health and unknown paths.
+  // Serves every HTTP/1.1 request of the port: the JSON API, probes, /metrics and unknown paths.
   void Handle(const HttpRequest& request, HttpReplyCallback respond);
 
   // Call it when the port begins to stop. Each watch stream then reports its position, and ends.
@@ -63,6 +65,7 @@ class EtcdApi {
   const etcd_api::Node& node_;
   const http_api::AccessRules access_rules_;
   const std::unique_ptr<etcd_api::Dispatcher> dispatcher_;
+  const std::unique_ptr<etcd_api::Scrapes> scrapes_;
 };
 
 }  // namespace quorate

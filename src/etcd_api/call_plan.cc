@@ -7,6 +7,7 @@
 
 #include "client/proto/field_cursor.h"
 #include "client/proto/limits.h"
+#include "src/etcd_api/auth/policy_service.h"
 #include "src/etcd_api/proto/etcd.pb.h"
 
 namespace quorate::etcd_api {
@@ -101,7 +102,7 @@ RequestShape ShapeOf(std::string_view method, std::string_view request) {
   } else if (name == "LeaseTimeToLive") {
     shape.has_range = HasField(request, pb::LeaseTimeToLiveRequest::kKeysFieldNumber);
   } else {
-    shape.has_range = name == "LeaseLeases" || name == "Leader";
+    shape.has_range = name == "LeaseLeases" || name == "Leader" || IsPolicyMethod(method);
   }
   return shape;
 }
@@ -120,9 +121,11 @@ http_api::CallPlan LaneOf(const RequestShape& shape, std::size_t request_bytes) 
 }  // namespace
 
 bool IsUrgentMethod(std::string_view method) {
+  if (method == "/etcdserverpb.Maintenance/Snapshot") return false;
   return method == "/etcdserverpb.Lease/LeaseKeepAlive" || method.starts_with("/grpc.health.") ||
          method.starts_with("/etcdserverpb.Maintenance/") ||
-         method.starts_with("/etcdserverpb.Cluster/") || method.starts_with("/etcdserverpb.Auth/");
+         method.starts_with("/etcdserverpb.Cluster/") ||
+         (method.starts_with("/etcdserverpb.Auth/") && !IsPolicyMethod(method));
 }
 
 tl::expected<RequestPlan, Status> PlanRequest(std::string_view method, std::string_view request) {

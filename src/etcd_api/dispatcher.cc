@@ -4,13 +4,16 @@
 #include <string_view>
 #include <utility>
 
+#include "src/etcd_api/auth/policy_service.h"
 #include "src/etcd_api/auth/service.h"
 #include "src/etcd_api/cluster/service.h"
 #include "src/etcd_api/concurrency/service.h"
 #include "src/etcd_api/kv/service.h"
 #include "src/etcd_api/lease/service.h"
 #include "src/etcd_api/queued_call.h"
+#include "src/etcd_api/snapshot/service.h"
 #include "src/etcd_api/unimplemented.h"
+#include "src/etcd_api/watch/invalid_token.h"
 #include "src/etcd_api/watch/service.h"
 #include "src/http_api/access_rules.h"
 
@@ -20,7 +23,8 @@ namespace {
 bool IsLongRunningMethod(std::string_view method) {
   return method == "/etcdserverpb.Watch/Watch" || method == "/etcdserverpb.Lease/LeaseKeepAlive" ||
          method == "/v3lockpb.Lock/Lock" || method == "/v3electionpb.Election/Campaign" ||
-         method == "/v3electionpb.Election/Observe";
+         method == "/v3electionpb.Election/Observe" ||
+         method == "/etcdserverpb.Maintenance/Snapshot";
 }
 
 bool IsWatchingMethod(std::string_view method) {
@@ -32,9 +36,11 @@ bool EndsWithoutLeader(std::string_view method) {
   return method.ends_with("/LeaseKeepAlive") || method.ends_with("/Observe");
 }
 
-// Clients send their old token with Authenticate, so these methods do not look at it.
+// Clients send their old token with Authenticate and MemberList, so these methods do not look at
+// it.
 bool IgnoresToken(std::string_view method) {
-  return method.starts_with("/etcdserverpb.Auth/") || method.starts_with("/grpc.health.");
+  return (method.starts_with("/etcdserverpb.Auth/") && !IsPolicyMethod(method)) ||
+         method == "/etcdserverpb.Cluster/MemberList" || method.starts_with("/grpc.health.");
 }
 
 Options PoolOptions(Options options) {
@@ -78,8 +84,10 @@ Dispatcher::Dispatcher(const Node& node, std::size_t max_clients, CallCounters& 
       node, counters, [this] { return monitor_.HasLostLeader(); }, methods_);
   AddLeaseMethods(node, methods_);
   AddClusterMethods(node, methods_);
+  AddSnapshotMethods(methods_);
   AddConcurrencyMethods(node, methods_);
   AddAuthMethods(callers_, *clients_, methods_);
+  AddPolicyMethods(node, own_->client, callers_, methods_);
   probes_.AddMethods(methods_);
   // An alert cannot see the first event of a series that begins with it.
   counters.methods.try_emplace("other");
@@ -142,6 +150,10 @@ void Dispatcher::Identify(const Pending& pending) {
 void Dispatcher::StartMethod(const Pending& pending, const Callers::Identity& identity) {
   const auto& [method, call, exchange] = pending;
   if (call->ended()) return;
+  const bool invalid_token = !identity && identity.error().code == Code::kUnauthenticated;
+  if (invalid_token && method->name.ends_with("/Watch")) {
+    return call->SetListener(RefuseWatches(exchange, identity.error()));
+  }
   if (!identity) return call->Finish(identity.error());
   exchange->user = clients_->Get(*identity, call->request().remote_address);
   if (exchange->user == nullptr) return call->Finish(TooManyPasswordsStatus());

@@ -13,9 +13,6 @@ struct UnservedMethod {
 
 constexpr std::array kUnservedMethods = std::to_array<UnservedMethod>({
     {"KV/RangeStream", "Use Range with a limit, or `quorate scan`"},
-    {"Maintenance/Snapshot", "Use `quorate backup`"},
-    {"Maintenance/Hash", "Use `quorate verify`"},
-    {"Maintenance/HashKV", "Use `quorate verify`"},
     {"Maintenance/Downgrade",
      "`quorate status` shows the members' versions, and the manual's page on upgrades describes "
      "rollbacks"},
@@ -23,21 +20,6 @@ constexpr std::array kUnservedMethods = std::to_array<UnservedMethod>({
     {"Cluster/MemberRemove", "Use `quorate member remove`"},
     {"Cluster/MemberUpdate", "Use `quorate member move`"},
     {"Cluster/MemberPromote", "Use `quorate member promote`"},
-    {"Auth/AuthEnable", "Use `quorate access on`"},
-    {"Auth/AuthDisable", "Use `quorate access off`"},
-    {"Auth/UserAdd", "Use `quorate user set`"},
-    {"Auth/UserChangePassword", "Use `quorate user set`"},
-    {"Auth/UserGrantRole", "Use `quorate user set`"},
-    {"Auth/UserRevokeRole", "Use `quorate user set`"},
-    {"Auth/UserGet", "Use `quorate user list`"},
-    {"Auth/UserList", "Use `quorate user list`"},
-    {"Auth/UserDelete", "Use `quorate user remove`"},
-    {"Auth/RoleAdd", "Use `quorate role set`"},
-    {"Auth/RoleGrantPermission", "Use `quorate role set`"},
-    {"Auth/RoleRevokePermission", "Use `quorate role set`"},
-    {"Auth/RoleGet", "Use `quorate role list`"},
-    {"Auth/RoleList", "Use `quorate role list`"},
-    {"Auth/RoleDelete", "Use `quorate role remove`"},
 });
 
 }  // namespace

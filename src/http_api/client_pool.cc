@@ -147,15 +147,17 @@ void ClientPool::EvictUnlessAuthenticated(const SignIn& credentials) {
   if (found == by_user_.end() || credentials.secret.empty()) return;
   const std::shared_ptr<UserClient> user_client = found->second.user_client;
   user_client->client.AsyncReadAccess(
-      [pool = weak_from_this(), key = found->first,
+      [pool = weak_from_this(), credentials,
        checked = std::weak_ptr(user_client)](const Result<Access>& access) {
         const auto self = pool.lock();
         if (self == nullptr || access || access.error().code != ErrorCode::kDenied) return;
-        const auto entry = self->by_user_.find(key);
-        if (entry != self->by_user_.end() && entry->second.user_client == checked.lock()) {
-          self->by_user_.erase(entry);
-        }
+        self->Evict(credentials, checked.lock().get());
       });
+}
+
+void ClientPool::Evict(const SignIn& credentials, const UserClient* client) {
+  const auto entry = by_user_.find(KeyOf(credentials));
+  if (entry != by_user_.end() && entry->second.user_client.get() == client) by_user_.erase(entry);
 }
 
 // Requests in progress keep an evicted client alive until they finish.

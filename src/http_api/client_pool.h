@@ -41,6 +41,8 @@ class ClientPool : public std::enable_shared_from_this<ClientPool> {
   bool IsVerified(const SignIn& credentials, const boost::asio::ip::address& from) const;
   // Called after a denied request. Evicts the client if its password is no longer valid.
   void EvictUnlessAuthenticated(const SignIn& credentials);
+  // Does nothing if another client has replaced this one.
+  void Evict(const SignIn& credentials, const UserClient* client);
 
  private:
   using Address = boost::asio::ip::address;

@@ -20,6 +20,7 @@ FLAGS = "src/flags"
 FORMAT = "src/format"
 DIAGNOSIS = "src/diagnosis"
 MEMORY = "src/memory"
+ETCD_ACCESS = "src/etcd_access"
 STORAGE = {"storage/files", "storage/log", "storage/state"}
 # The components that each component may include. A file belongs to the longest matching folder. Tests may use everything.
 MAY_USE = {
@@ -38,11 +39,15 @@ MAY_USE = {
     "storage/state": {"base", "raft", COMMON, WIRE},
     "src/node": {"base", "raft", *STORAGE, COMMON, WIRE},
     "src/http_api": {MEMORY, FORMAT, DIAGNOSIS, "client", COMMON},
-    "src/etcd_api": {"base", MEMORY, "src/http_api", FORMAT, "client", COMMON, WIRE, TLS},
-    "src/server": {"base", MEMORY, FLAGS, FORMAT, "raft", *STORAGE, "src/node", "src/http_api", "src/etcd_api",
+    ETCD_ACCESS: {"base", FORMAT, "client", COMMON, WIRE, TLS},
+    "src/etcd_format": {"base", COMMON},
+    "src/etcd_api": {"base", "src/etcd_format", ETCD_ACCESS, MEMORY, "src/http_api", FORMAT, "client", COMMON, WIRE, TLS},
+    "src/server": {"base", ETCD_ACCESS, MEMORY, FLAGS, FORMAT, "raft", *STORAGE, "src/node", "src/http_api", "src/etcd_api",
                    COMMON, WIRE, TLS},
     "tools": {"base", FLAGS, "storage/files", "client", FORMAT, DIAGNOSIS, COMMON, TLS},
     "tools/bench/peers": {"tools", "src/etcd_api", COMMON},
+    "tools/convert": {"base", FLAGS, FORMAT, "storage/files", "storage/state", "src/etcd_access", "src/etcd_format", "tools",
+                      "client", COMMON, WIRE},
     "tools/inspect": {"base", FLAGS, "raft", *STORAGE, "src/node", "tools", COMMON, WIRE},
     "tools/proxy": {"base", COMMON, WIRE},
     "examples": {"client"},
@@ -57,7 +62,7 @@ LAYERS = {
     "storage/state": ". env|memory|history ranges commands watch db",
     "src/node": "read host data_dir apply snapshot|write expiry|log|recovery .",
     "src/http_api": "health|sharing . console",
-    "src/etcd_api": "proto rpc auth|cluster|gateway|kv|lease watch concurrency .",
+    "src/etcd_api": "proto rpc auth|cluster|gateway|kv|lease|snapshot watch concurrency .",
     "src/server": "proto protocol|util net watch auth peer leader_transfer|metrics tracing rpc clients service config status "
                   "startup http http2 etcd lifecycle .",
     "tools": "common .|auth|backup|bench|cluster|doctor|export|import|kv|trace|verify",

@@ -27,9 +27,10 @@ BUILD = WORK / "build"
 TOOLS = {"aarch64-linux-gnu-g++": "g++-aarch64-linux-gnu", "qemu-aarch64": "qemu-user", "protoc": "protobuf-compiler",
          "cmake": "cmake", "ninja": "ninja-build"}
 LIBRARIES = ["libc6-dev", "libboost-dev", "libprotobuf-dev", "librocksdb-dev", "prometheus-cpp-dev", "libspdlog-dev",
-             "libcli11-dev", "nlohmann-json3-dev", "libexpected-dev", "libgtest-dev", "libssl-dev", "libnghttp2-dev"]
+             "libcli11-dev", "nlohmann-json3-dev", "libexpected-dev", "libgtest-dev", "libssl-dev", "libnghttp2-dev",
+             "libcrypt-dev"]
 PROGRAMS = ["quorated", "quorate", "quorate-inspect", "quorate-limits", "quorate-proxy", "quorate-check", "quorate-workload",
-            "quorate-latency", "quorate-hook", "quorate-dns-hook", "quorate_testing"]
+            "quorate-convert", "quorate-latency", "quorate-hook", "quorate-dns-hook", "quorate_testing"]
 UNIT_TEST_FOLDERS = ["base", "raft", "log", "state"]
 
 

@@ -98,11 +98,21 @@ std::vector<const wire::Role*> RolesOf(const AccessModel& access, const std::str
   return roles;
 }
 
-template <typename Predicate>
-bool AnyGrant(const AccessModel& access, const std::string& user, const Predicate& holds) {
-  return std::ranges::any_of(RolesOf(access, user), [&](const wire::Role* role) {
-    return std::any_of(role->grants().begin(), role->grants().end(), holds);
-  });
+// The keys of each grant that lets the user write, or read.
+std::vector<wire::KeyRange> GrantedRanges(const AccessModel& access, const std::string& user,
+                                          bool write) {
+  std::vector<wire::KeyRange> ranges;
+  for (const wire::Role* role : RolesOf(access, user)) {
+    for (const wire::Grant& grant : role->grants()) {
+      if (write ? grant.write() : grant.read()) ranges.push_back(PrefixRange(grant.prefix()));
+    }
+    for (const wire::RangeGrant& grant : role->ranges()) {
+      if (!(write ? grant.write() : grant.read())) continue;
+      ranges.emplace_back().set_first(grant.first());
+      ranges.back().set_last(grant.has_last() ? grant.last() : grant.first() + '\0');
+    }
+  }
+  return ranges;
 }
 
 }  // namespace
@@ -113,14 +123,30 @@ bool AccessModel::IsAdministrator(const std::string& user) const {
 
 bool AccessModel::May(const std::string& user, bool write, const wire::KeyRange& range) const {
   if (!enforced || IsAdministrator(user)) return true;
-  return AnyGrant(*this, user, [&](const wire::Grant& grant) {
-    return (write ? grant.write() : grant.read()) && IsUnder(range, grant.prefix());
+  const std::vector<wire::KeyRange> granted = GrantedRanges(*this, user, write);
+  const auto ends_within = [&](const wire::KeyRange& grant) {
+    return !grant.last().empty() && InRange(range, grant.last());
+  };
+  const bool joins = std::ranges::any_of(RolesOf(*this, user), [](const wire::Role* role) {
+    return role->joins_grants() || role->ranges_size() > 0;
   });
+  if (!joins) {
+    return std::ranges::any_of(granted, [&](const wire::KeyRange& grant) {
+      return InRange(grant, range.first()) && !ends_within(grant);
+    });
+  }
+  // A gap would begin at the start of the range, or at the end of a grant.
+  const auto is_granted = [&](const std::string& key) {
+    return std::ranges::any_of(granted, [&](const auto& grant) { return InRange(grant, key); });
+  };
+  return is_granted(range.first()) && std::ranges::all_of(granted, [&](const auto& grant) {
+           return !ends_within(grant) || is_granted(grant.last());
+         });
 }
 
 bool AccessModel::MayWriteSomething(const std::string& user) const {
   if (!enforced || IsAdministrator(user)) return true;
-  return AnyGrant(*this, user, [](const wire::Grant& grant) { return grant.write(); });
+  return !GrantedRanges(*this, user, /*write=*/true).empty();
 }
 
 bool AccessModel::Permits(const wire::Command& command) const {

@@ -267,6 +267,16 @@ void CommandGenerator::Fill(wire::Role& role) {
     grant.set_read(!OneIn(3));
     grant.set_write(!OneIn(4));
   }
+  if (OneIn(2)) return;
+  role.set_joins_grants(OneIn(3));
+  role.set_implicit(OneIn(8));
+  for (std::uint64_t left = Below(5); left > 0; --left) {
+    wire::RangeGrant& grant = *role.add_ranges();
+    grant.set_first(Key());
+    if (const std::string last = Key(); !OneIn(3)) grant.set_last(last > grant.first() ? last : "");
+    grant.set_read(!OneIn(3));
+    grant.set_write(!OneIn(4));
+  }
 }
 
 void CommandGenerator::AddSession(wire::Command& command) {

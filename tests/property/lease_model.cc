@@ -21,8 +21,16 @@ bool WritesKey(const AccessModel& access, const std::string& user, const std::st
 std::vector<std::string> RepresentativeKeys(const AccessModel& access) {
   std::vector<std::string> keys(1);
   for (const auto& [name, role] : access.roles) {
-    for (const wire::Grant& grant : role.grants()) keys.push_back(grant.prefix());
+    for (const wire::Grant& grant : role.grants()) {
+      keys.insert(keys.end(), {grant.prefix(), PrefixRange(grant.prefix()).last()});
+    }
+    for (const wire::RangeGrant& grant : role.ranges()) {
+      keys.insert(keys.end(),
+                  {grant.first(), grant.has_last() ? grant.last() : grant.first() + '\0'});
+    }
   }
+  std::ranges::sort(keys);
+  keys.erase(std::unique(keys.begin(), keys.end()), keys.end());
   return keys;
 }
 

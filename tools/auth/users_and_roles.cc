@@ -29,14 +29,37 @@ struct RoleArguments {
 
 // Parsing and formatting.
 
-// "read,write:shop/"
-std::string ToText(const Grant& grant) {
+template <typename AnyGrant>
+std::string PermissionNames(const AnyGrant& grant) {
   std::string text;
   for (const auto& [has, name] :
        {std::pair(grant.read, "read"), {grant.write, "write"}, {grant.watch, "watch"}}) {
     if (has) text.append(text.empty() ? "" : ",").append(name);
   }
-  return text + ":" + Escape(grant.prefix);
+  return text;
+}
+
+// "read,write:shop/"
+std::string ToText(const Grant& grant) {
+  return PermissionNames(grant) + ":" + Escape(grant.prefix);
+}
+
+// This form is not valid for --grant, which would take the range for a prefix.
+std::string DescribeRangeGrant(const RangeGrant& grant) {
+  if (!grant.last) return PermissionNames(grant) + " on key " + Escape(grant.first);
+  if (grant.last->empty()) return PermissionNames(grant) + " from key " + Escape(grant.first);
+  return PermissionNames(grant) + " on [" + Escape(grant.first) + ", " + Escape(*grant.last) + ")";
+}
+
+Json RangeGrantJson(const RangeGrant& grant) {
+  Json json = {{"read", grant.read}, {"write", grant.write}, {"watch", grant.watch}};
+  if (grant.last) {
+    AddBytes(json, "first", grant.first);
+    AddBytes(json, "last", *grant.last);
+  } else {
+    AddBytes(json, "key", grant.first);
+  }
+  return json;
 }
 
 Parsed<Grant> ParseGrant(const std::string& text) {
@@ -74,6 +97,7 @@ std::string DescribePermissions(const Role& role) {
   if (role.administers) return "everything";
   std::vector<std::string> grants;
   std::transform(role.grants.begin(), role.grants.end(), std::back_inserter(grants), ToText);
+  for (const RangeGrant& grant : role.ranges) grants.push_back(DescribeRangeGrant(grant));
   return grants.empty() ? "nothing" : Joined(grants);
 }
 
@@ -113,6 +137,7 @@ Json AsJson(const Access& access) {
       AddBytes(allowed, "prefix", grant.prefix);
       one["grants"].push_back(std::move(allowed));
     }
+    for (const RangeGrant& grant : role.ranges) one["ranges"].push_back(RangeGrantJson(grant));
     json["roles"].push_back(std::move(one));
   }
   json["error"] = nullptr;

@@ -19,11 +19,25 @@ struct Grant {
   bool watch = false;
 };
 
-// The name of a user or role has 1 to 64 characters from a-z, A-Z, 0-9, '.', '-' and '_'.
+// Permissions on one key, or on the keys in [first, last).
+struct RangeGrant {
+  std::string first{};
+  std::optional<std::string> last{};  // nullopt: only the key `first`; empty: no upper bound
+  bool read = false;
+  bool write = false;
+  bool watch = false;
+};
+
+// The name of a user or role has 1 to 64 bytes of UTF-8 without control characters. "*" and "?" are
+// reserved.
 struct Role {
   std::string name;
   bool administers = false;  // full access to keys, membership, backups and users
   std::vector<Grant> grants{};
+  std::vector<RangeGrant> ranges{};
+  // A request of this role's users may span several of their grants. `ranges` implies it.
+  bool joins_grants = false;
+  bool implicit = false;  // stands in for etcd's built-in role, so etcd's calls do not show it
 };
 
 // Quotas of a user, which each node enforces separately. Zero means no limit.
@@ -42,6 +56,8 @@ struct User {
   bool has_secret = false;  // in a change, true keeps the current password
   // A new password, only in a change. Nodes store only its salted hash.
   std::string secret{};
+  // A new password as a bcrypt hash ("$2a$10$..."), only in a change. `secret` takes precedence.
+  std::string bcrypt_hash{};
 };
 
 // The reply of Client::ReadAccess().

@@ -31,6 +31,7 @@ class Journal:
         self.acknowledged = 0  # the highest index of an answered write
         self.has_history = False  # every member knows history, range transactions and leases
         self.has_range_updates = False  # every member also knows updates in range transactions, and keep_ttl
+        self.has_etcd_access = False  # and range grants, bcrypt hashes and etcd's names
         self.abandoned = threading.Event()
         self._entries: list[Json] = []
         self._lock = threading.Lock()

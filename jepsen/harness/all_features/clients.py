@@ -184,6 +184,7 @@ class Administrator:
         action = chance.choice(("set_user", "revoke", "verify", "compare", "compare", "snapshot"))
         if action == "set_user":
             self.caller.write({"kind": action, "name": f"spare{chance.randrange(3)}",
+                               "like_etcd": self.caller.journal.has_etcd_access and chance.random() < 0.5,
                                "requests_per_second": chance.choice((0, 1, 2**32 - 1))})
         elif action == "revoke":
             self.caller.write({"kind": action, "owner": "locker"})

@@ -46,6 +46,16 @@ def encode_command(command: Json) -> bytes:
     return SCHEMA.encode("Command", {COMMAND_FIELDS.get(command["kind"], command["kind"]): _body(command)})
 
 
+def _user_change(command: Json) -> Json:
+    user = dict(name=command["name"], requests_per_second=command["requests_per_second"])
+    if not command.get("like_etcd"):
+        return dict(users=[user])
+    role = f"etcd:{command['name']}"
+    ranges = [dict(first="a", read=True), dict(first="b", last="d", write=True)]
+    return dict(users=[dict(user, roles=[role], has_secret=True, hash="$2a$04$" + "." * 53)],
+                roles=[dict(name=role, ranges=ranges, joins_grants=True)])
+
+
 def _body(command: Json) -> Json:
     key, value = command.get("key", ""), expand(command.get("value", ""))
     previous, ttl_us, lease = command.get("previous", False), command.get("ttl_us", 0), command.get("lease") or None
@@ -62,7 +72,7 @@ def _body(command: Json) -> Json:
         "open": lambda: dict(ttl_us=ttl_us),
         "keep": lambda: dict(id=command["id"]),
         "close": lambda: dict(id=command["id"]),
-        "set_user": lambda: dict(users=[dict(name=command["name"], requests_per_second=command["requests_per_second"])]),
+        "set_user": lambda: _user_change(command),
         "verify": lambda: dict(first=command["first"]),
         "revoke": lambda: dict(id=None if command.get("id") is None else [command["id"]], owner=command.get("owner", "")),
         "range_transaction": lambda: _transaction(command, _range_comparison, _range_operation),

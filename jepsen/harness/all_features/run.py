@@ -28,6 +28,7 @@ STEPS_SHARE = 0.03  # of --rate: scenarios per second of each client
 WRITERS, READERS, WATCHERS, LOCKERS = 3, 2, 1, 2
 HISTORY_VERSION = 11  # the feature version of history, range transactions and leases
 RANGE_UPDATES_VERSION = 13
+ETCD_ACCESS_VERSION = 14
 
 
 def prepare(plan: Plan, cluster: Cluster) -> list[str]:
@@ -60,8 +61,9 @@ class Run:
         self._writers = [clients.Writer(self._caller("writer")) for _ in range(WRITERS)]
 
     def __enter__(self) -> "Run":
-        for words in (f"role set features --grant read,write,watch:{PREFIX}", "user set writer --roles features",
-                      "user set locker --roles features"):
+        # The put ensures that history begins at the command that switches it on, as the model expects.
+        for words in ("put setup done", f"role set features --grant read,write,watch:{PREFIX}",
+                      "user set writer --roles features", "user set locker --roles features"):
             wait_until(lambda: self._cluster.quorate(*words.split(), env={**os.environ, **self._cluster.operator})[0] == 0,
                        TIMEOUT, f"`quorate {words}` failed")
         # A strong read makes each node apply the users before any client is judged by them.
@@ -102,6 +104,7 @@ class Run:
                                  (history_clients.RangeWriter(self._caller("writer")).step, pause),
                                  (history_clients.Tenant(self._caller("writer")).step, pause),
                                  (EtcdReader(self._caller("writer"), tls_context(self._certs, "writer")).step, pause),
+                                 (EtcdReader(self._caller("operator"), tls_context(self._certs, "operator")).snapshot, 1.0),
                                  (history_clients.PastReader(self._caller("writer")).step, pause)):
             self._threads.append(self._thread(self._repeat, functools.partial(self._if_history, step), step_pause))
         self._intruder_threads = [self._thread(intruder.run, self._stop_intruders) for intruder in self._intruders]
@@ -125,10 +128,11 @@ class Run:
 
     def _await_features(self, caller: Caller) -> None:
         """It lasts for the whole run if a member runs an older release. Range updates would prevent a rollback to it."""
-        while not self._journal.has_range_updates and not self._stop.wait(0.2):
+        while not self._journal.has_etcd_access and not self._stop.wait(0.2):
             version = caller.feature_version()
             self._journal.has_history |= version >= HISTORY_VERSION
             self._journal.has_range_updates = version >= RANGE_UPDATES_VERSION and not self._plan.old
+            self._journal.has_etcd_access = version >= ETCD_ACCESS_VERSION and not self._plan.old
 
     def _if_history(self, step: Callable[[], None]) -> None:
         if self._journal.has_history:

@@ -8,7 +8,7 @@ from typing import Any
 from etcd_client import b64
 from etcd_client.calls import MESSAGE_NAMES, SCHEMA
 from harness.neighbours import stock as own
-from harness.neighbours.settings import HISTORY_PREFIX
+from harness.neighbours.settings import GUEST, HISTORY_PREFIX
 from harness.neighbours.stock import BIG, JOBS, MANY, OWN, OWN_LEASE, Request, SCRATCH, SPARE_LEASE, Stock
 
 Json = dict[str, Any]
@@ -55,14 +55,21 @@ HTTP_GENERATORS: Generators = {
     **_route("GET /v1/openapi.json", lambda _: [("", b"")]),
 }
 
+POLICY_PATHS = {"AuthEnable": "auth/enable", "AuthDisable": "auth/disable", "UserAdd": "auth/user/add",
+                "UserGet": "auth/user/get", "UserList": "auth/user/list", "UserDelete": "auth/user/delete",
+                "UserChangePassword": "auth/user/changepw", "UserGrantRole": "auth/user/grant",
+                "UserRevokeRole": "auth/user/revoke", "RoleAdd": "auth/role/add", "RoleGet": "auth/role/get",
+                "RoleList": "auth/role/list", "RoleDelete": "auth/role/delete", "RoleGrantPermission": "auth/role/grant",
+                "RoleRevokePermission": "auth/role/revoke"}
 JSON_PATHS = {"Range": "kv/range", "Put": "kv/put", "DeleteRange": "kv/deleterange", "Txn": "kv/txn", "Compact": "kv/compaction",
               "Watch": "watch", "LeaseGrant": "lease/grant", "LeaseRevoke": "lease/revoke", "LeaseKeepAlive": "lease/keepalive",
               "LeaseTimeToLive": "lease/timetolive", "LeaseLeases": "lease/leases", "MemberList": "cluster/member/list",
               "Status": "maintenance/status", "Alarm": "maintenance/alarm", "MoveLeader": "maintenance/transfer-leadership",
+              "Snapshot": "maintenance/snapshot", "Hash": "maintenance/hash", "HashKV": "maintenance/hashkv",
               "Defragment": "maintenance/defragment", "Authenticate": "auth/authenticate", "Lock": "lock/lock",
               "Unlock": "lock/unlock", "Campaign": "election/campaign", "Proclaim": "election/proclaim",
-              "Leader": "election/leader", "Observe": "election/observe", "Resign": "election/resign"}
-ADMINISTRATIVE = {"Compact", "MoveLeader", "Defragment"}  # as in native_requests.py
+              "Leader": "election/leader", "Observe": "election/observe", "Resign": "election/resign", **POLICY_PATHS}
+ADMINISTRATIVE = {*POLICY_PATHS, "Compact", "MoveLeader", "Defragment"}  # as in native_requests.py
 ENDLESS = {"Watch", "Observe", "GET /v1/watch"}           # Their responses are streams that do not end.
 
 
@@ -115,7 +122,17 @@ ETCD_FORMS: dict[str, Callable[[Stock], Iterable[Json]]] = {
     "Alarm": lambda _: [{}],
     "MoveLeader": lambda _: [{"targetID": 1}],
     "Defragment": lambda _: [{}],
+    "Snapshot": lambda _: [{}],
+    "Hash": lambda _: [{}],
+    "HashKV": lambda stock: [{}, {"revision": stock.index}],
     "Authenticate": lambda _: [{"name": "nobody", "password": "x" * 256}],
+    **dict.fromkeys(("AuthEnable", "AuthDisable", "UserList", "RoleList"), lambda _: [{}]),
+    **dict.fromkeys(("UserAdd", "UserChangePassword"), lambda _: [{"name": GUEST, "password": "x" * 72}]),
+    **dict.fromkeys(("UserGet", "UserDelete", "RoleAdd"), lambda _: [{"name": GUEST}]),
+    **dict.fromkeys(("RoleGet", "RoleDelete", "RoleRevokePermission"), lambda _: [{"role": GUEST}]),
+    "UserGrantRole": lambda _: [{"user": GUEST, "role": "root"}],
+    "UserRevokeRole": lambda _: [{"name": GUEST, "role": GUEST}],
+    "RoleGrantPermission": lambda stock: [{"name": GUEST, "perm": {"key": key}} for key in (b"a", stock.value())],
     "Lock": lambda _: [{"name": etcd_key(f"{OWN}lock"), "lease": OWN_LEASE}],
     "Unlock": lambda _: [{"key": etcd_key(f"{OWN}lock/{OWN_LEASE:x}")}],
     "Campaign": lambda stock: [{"name": ELECTION, "lease": OWN_LEASE, "value": stock.value()}],

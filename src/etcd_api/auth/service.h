@@ -1,4 +1,4 @@
-// Authenticate and AuthStatus. Users and roles are managed with `quorate`.
+// Authenticate and AuthStatus. policy_service.h has the other calls of the Auth service.
 #pragma once
 
 #include "src/etcd_api/auth/callers.h"

@@ -5,6 +5,7 @@
 #include <optional>
 #include <utility>
 
+#include "base/key_set.h"
 #include "client/types/errors.h"
 #include "src/etcd_api/watch/change_window.h"
 
@@ -39,18 +40,21 @@ bool IsFinal(const Error& error) {
   }
 }
 
-// Returns the prefixes that `user` may watch.
-std::vector<std::string> WatchablePrefixes(const Access& access, const User& user) {
-  if (access.administers) return {""};
-  std::vector<std::string> prefixes;
+KeySet WatchableKeys(const Access& access, const User& user) {
+  if (access.administers) return KeySet::All();
+  std::vector<KeySet::Span> spans;
+  bool join = false;
   for (const Role& role : access.roles) {
     if (std::ranges::find(user.roles, role.name) == user.roles.end()) continue;
+    join = join || role.joins_grants || !role.ranges.empty();
     for (const Grant& grant : role.grants) {
-      if (grant.watch) prefixes.push_back(grant.prefix);
+      if (grant.watch) spans.push_back({grant.prefix, Range::Prefix(grant.prefix).last});
+    }
+    for (const RangeGrant& grant : role.ranges) {
+      if (grant.watch) spans.push_back({grant.first, grant.last.value_or(grant.first + '\0')});
     }
   }
-  std::ranges::sort(prefixes);  // a prefix precedes those that it contains
-  return prefixes;
+  return {std::move(spans), join};
 }
 
 class NativeSource final : public Source, public std::enable_shared_from_this<NativeSource> {
@@ -182,12 +186,12 @@ class NativeSource final : public Source, public std::enable_shared_from_this<Na
     const auto user = std::ranges::find(access.users, access.asked_by, &User::name);
     if (user == access.users.end()) return {};
     Permissions permissions{.user = user->name, .quota = user->limits.watches};
-    for (const std::string& prefix : WatchablePrefixes(access, *user)) {
-      if (keys_->prefix().starts_with(prefix)) {
-        permissions.scopes.push_back(AllKeys());
-      } else if (prefix.starts_with(keys_->prefix())) {
-        permissions.scopes.push_back(Range::Prefix(prefix));
-      }
+    const Range all = AllKeys();
+    const KeySet watchable = WatchableKeys(access, *user);
+    for (KeySet::Span span : watchable.spans()) {
+      span.first = std::max(span.first, all.first);
+      if (!all.last.empty() && span.EndsAfter(all.last)) span.last = all.last;
+      if (span.EndsAfter(span.first)) permissions.scopes.push_back({span.first, span.last});
     }
     return permissions;
   }

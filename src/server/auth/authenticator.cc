@@ -5,8 +5,8 @@
 #include <utility>
 
 #include "client/common/denial.h"
+#include "client/common/user_name.h"
 #include "client/proto/limits.h"
-#include "client/tls/certificate.h"
 #include "client/tls/password.h"
 #include "src/node/replica.h"
 #include "src/server/auth/authorizer.h"
@@ -20,7 +20,7 @@ namespace {
 
 Validation<wire::Error> ValidateHelloUser(const Client& client, const std::string& user) {
   const bool anonymous = client.via_member && user == kAnonymousViaMember;
-  if (anonymous || tls::IsValidName(user)) return {};
+  if (anonymous || IsValidUserName(user)) return {};
   return tl::make_unexpected(MakeError(wire::INVALID, "invalid user name"));
 }
 

@@ -5,6 +5,7 @@
 #include <string_view>
 
 #include "client/tls/password.h"
+#include "src/etcd_access/bcrypt.h"
 
 namespace quorate::server {
 namespace {
@@ -17,6 +18,9 @@ constexpr std::chrono::seconds kMaxPasswordWait{5};
 
 PasswordChecker::Verdict HashAndCompare(const PasswordChecker::Attempt& attempt) {
   using enum PasswordChecker::Verdict;
+  if (etcd_access::ValidateBcryptHash(attempt.stored_hash)) {
+    return etcd_access::MatchesBcryptHash(attempt.password, attempt.stored_hash) ? kRight : kWrong;
+  }
   const std::string hash = tls::HashPassword(attempt.password, attempt.salt);
   if (hash.empty()) return kOverloaded;  // out of memory
   return tls::ConstantTimeEquals(hash, attempt.stored_hash) ? kRight : kWrong;

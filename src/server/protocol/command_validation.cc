@@ -6,9 +6,11 @@
 #include <string>
 #include <utility>
 
+#include "client/common/user_name.h"
+#include "client/proto/access_features.h"
 #include "client/proto/limits.h"
 #include "client/proto/wire.pb.h"
-#include "client/tls/certificate.h"
+#include "src/etcd_access/bcrypt.h"
 #include "src/server/protocol/errors.h"
 #include "src/server/protocol/known_fields.h"
 #include "src/server/protocol/operations.h"
@@ -194,21 +196,44 @@ Validation<wire::Error> ValidateSessionTtl(std::uint64_t ttl_us) {
 Validation<wire::Error> ValidateAccessNames(
     const google::protobuf::RepeatedPtrField<std::string>& names) {
   if (std::all_of(names.begin(), names.end(),
-                  [](const auto& name) { return tls::IsValidName(name); })) {
+                  [](const auto& name) { return IsValidUserName(name); })) {
     return {};
   }
-  return Invalid(
-      "user and role names must have 1 to 64 characters from a-z, A-Z, 0-9, '.', '-' and '_'");
+  return Invalid(std::string(kUserNameRule));
 }
 
 Validation<wire::Error> Validate(const wire::User& user) {
   const auto roles = static_cast<std::size_t>(user.roles_size());
   if (roles > wire::kMaxAccessNames) return TooManyAccessNames("roles for one user", roles);
+  if (wire::HasBcryptHash(user)) {
+    if (auto valid = etcd_access::ValidateBcryptHash(user.hash()); !valid) {
+      return Invalid(std::move(valid.error()));
+    }
+  }
   const bool hash_fits = user.salt().size() <= kMaxHashBytes && user.hash().size() <= kMaxHashBytes;
   return hash_fits ? ValidateAccessNames(user.roles()) : Invalid("the password hash is too long");
 }
 
+Validation<wire::Error> ValidateRangeGrants(const wire::Role& role) {
+  const auto count = static_cast<std::size_t>(role.ranges_size());
+  if (count > wire::kMaxRangeGrants) {
+    return tl::make_unexpected(MakeError(
+        wire::TOO_LARGE,
+        fmt::format("{} ranges in one role; the limit is {}", count, wire::kMaxRangeGrants),
+        OverLimit{count, wire::kMaxRangeGrants}));
+  }
+  for (const wire::RangeGrant& grant : role.ranges()) {
+    const std::size_t longest = std::max(grant.first().size(), grant.last().size());
+    if (auto valid = ValidateSize("key", longest, wire::kMaxKeyBytes); !valid) return valid;
+    if (!grant.last().empty() && grant.last() <= grant.first()) {
+      return Invalid("the end of a granted range must follow its start");
+    }
+  }
+  return {};
+}
+
 Validation<wire::Error> Validate(const wire::Role& role) {
+  if (auto valid = ValidateRangeGrants(role); !valid) return valid;
   const auto grants = static_cast<std::size_t>(role.grants_size());
   if (grants > wire::kMaxAccessNames) return TooManyAccessNames("grants in one role", grants);
   for (const wire::Grant& grant : role.grants()) {

@@ -165,10 +165,19 @@ bool KnowsGrant(std::string_view encoded) {
                            Varint(M::kWriteFieldNumber), Varint(M::kWatchFieldNumber)});
 }
 
+bool KnowsRangeGrant(std::string_view encoded) {
+  using M = wire::RangeGrant;
+  return HasOnly(encoded, {Bytes(M::kFirstFieldNumber), Bytes(M::kLastFieldNumber),
+                           Varint(M::kReadFieldNumber), Varint(M::kWriteFieldNumber),
+                           Varint(M::kWatchFieldNumber)});
+}
+
 bool KnowsRole(std::string_view encoded) {
   using M = wire::Role;
   return HasOnly(encoded, {Bytes(M::kNameFieldNumber), Varint(M::kAdministersFieldNumber),
-                           Nested(M::kGrantsFieldNumber, KnowsGrant)});
+                           Nested(M::kGrantsFieldNumber, KnowsGrant),
+                           Nested(M::kRangesFieldNumber, KnowsRangeGrant),
+                           Varint(M::kJoinsGrantsFieldNumber), Varint(M::kImplicitFieldNumber)});
 }
 
 bool KnowsChangeAccess(std::string_view encoded) {

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "client/proto/access_features.h"
 #include "raft/types.h"
 #include "src/server/protocol/command_traits.h"
 #include "storage/state/ranges/range_shape.h"
@@ -26,6 +27,9 @@ bool HasInclusiveComparison(const Command& command) {
 // The checks are in descending order of their versions.
 RequiredFeature FeatureOfFields(const Command& command) {
   namespace feature = raft::feature;
+  if (command.has_change_access() && wire::NeedsEtcdAccess(command.change_access())) {
+    return {feature::kEtcdMigration, "a name, a password hash or a grant of this change"};
+  }
   if (storage::NeedsRangeUpdates(command.range_transaction())) {
     return {feature::kRangeUpdates, "an operation or a comparison of this range transaction"};
   }

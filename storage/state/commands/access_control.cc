@@ -1,6 +1,7 @@
 #include "storage/state/commands/access_control.h"
 
 #include <algorithm>
+#include <optional>
 #include <type_traits>
 #include <utility>
 
@@ -18,7 +19,8 @@ constexpr std::string_view kPolicyRow = "access/at";
 constexpr std::string_view kRoleRowPrefix = "access/role/";
 constexpr std::string_view kUserRowPrefix = "access/user/";
 
-bool Grants(const wire::Grant& grant, Permission permission) {
+template <typename AnyGrant>
+bool Grants(const AnyGrant& grant, Permission permission) {
   switch (permission) {
     case Permission::kRead:
       return grant.read();
@@ -30,11 +32,85 @@ bool Grants(const wire::Grant& grant, Permission permission) {
   return false;
 }
 
-bool Covers(std::string_view prefix, std::string_view first, std::string_view last) {
-  if (!first.starts_with(prefix)) return false;
-  const std::string end = PrefixEnd(prefix);
+bool Covers(const wire::Grant& grant, std::string_view first, std::string_view last) {
+  if (!first.starts_with(grant.prefix())) return false;
+  const std::string end = PrefixEnd(grant.prefix());
   return end.empty() || (!last.empty() && last <= end);
 }
+
+bool Covers(const wire::RangeGrant& grant, std::string_view first, std::string_view last) {
+  if (!grant.has_last()) {
+    return first == grant.first() && !last.empty() && last <= grant.first() + '\0';
+  }
+  const std::string& end = grant.last();
+  return first >= grant.first() && (end.empty() || (first < end && !last.empty() && last <= end));
+}
+
+KeySet::Span GrantedSpan(const wire::Grant& grant) {
+  return {grant.prefix(), PrefixEnd(grant.prefix())};
+}
+
+KeySet::Span GrantedSpan(const wire::RangeGrant& grant) {
+  return {grant.first(), grant.has_last() ? grant.last() : grant.first() + '\0'};
+}
+
+template <typename Predicate>
+bool AnyRole(const AccessPolicy& access, std::string_view user, const Predicate& holds) {
+  const auto found = access.users.find(user);
+  if (found == access.users.end()) return false;
+  const auto& names = found->second.roles();
+  return std::any_of(names.begin(), names.end(), [&](const std::string& name) {
+    const auto role = access.roles.find(name);
+    return role != access.roles.end() && holds(role->second);
+  });
+}
+
+// Applies `holds` to the user's grants of both kinds that have the permission.
+template <typename Predicate>
+bool AnyGrant(const AccessPolicy& access, std::string_view user, Permission permission,
+              const Predicate& holds) {
+  const auto matches = [&](const auto& grant) { return Grants(grant, permission) && holds(grant); };
+  return AnyRole(access, user, [&](const wire::Role& role) {
+    return std::any_of(role.grants().begin(), role.grants().end(), matches) ||
+           std::any_of(role.ranges().begin(), role.ranges().end(), matches);
+  });
+}
+
+bool JoinsGrants(const wire::Role& role) {
+  return role.joins_grants() || role.ranges_size() > 0;
+}
+
+// Checks ranges for one user and permission. It joins the user's grants at most once, and only if
+// no single grant suffices.
+class RangeCheck {
+ public:
+  RangeCheck(const AccessPolicy& access, std::string_view user, Permission permission)
+      : access_(access), user_(user), permission_(permission) {}
+
+  bool InOneGrant(std::string_view first, std::string_view last) const {
+    return !access_.enforced || access_.IsAdmin(user_) ||
+           AnyGrant(access_, user_, permission_,
+                    [&](const auto& grant) { return Covers(grant, first, last); });
+  }
+
+  bool Allows(std::string_view first, std::string_view last) {
+    if (joined_) return joined_->Contains(first, last);
+    if (InOneGrant(first, last)) return true;
+    return AnyRole(access_, user_, JoinsGrants) &&
+           joined_.emplace(access_.GrantedKeys(user_, permission_)).Contains(first, last);
+  }
+
+  bool Allows(const wire::KeyRange& range) {
+    return range.has_last() ? Allows(range.first(), range.last())
+                            : access_.Allows(user_, permission_, range.first());
+  }
+
+ private:
+  const AccessPolicy& access_;
+  std::string_view user_;
+  Permission permission_;
+  std::optional<KeySet> joined_;
+};
 
 std::string AccessRowName(std::string_view prefix, std::string_view name) {
   return std::string(prefix).append(name);
@@ -109,69 +185,36 @@ wire::ChangeAccess WithPasswordHashes(wire::ChangeAccess change, const AccessPol
 }  // namespace
 
 bool AccessPolicy::IsAdmin(std::string_view user) const {
-  if (user == kPeerUser) return true;
-  const auto found = users.find(user);
-  if (found == users.end()) return false;
-  const auto& names = found->second.roles();
-  return std::any_of(names.begin(), names.end(), [this](const std::string& name) {
-    const auto role = roles.find(name);
-    return role != roles.end() && role->second.administers();
-  });
+  return user == kPeerUser ||
+         AnyRole(*this, user, [](const wire::Role& role) { return role.administers(); });
 }
 
 bool AccessPolicy::Allows(std::string_view user, Permission permission, std::string_view first,
                           std::string_view last) const {
-  if (!enforced || IsAdmin(user)) return true;
-  const auto found = users.find(user);
-  if (found == users.end()) return false;
-  for (const std::string& name : found->second.roles()) {
-    const auto role = roles.find(name);
-    if (role == roles.end()) continue;
-    const auto& grants = role->second.grants();
-    const bool allows = std::any_of(grants.begin(), grants.end(), [&](const wire::Grant& grant) {
-      return Grants(grant, permission) && Covers(grant.prefix(), first, last);
-    });
-    if (allows) return true;
-  }
-  return false;
+  return RangeCheck(*this, user, permission).Allows(first, last);
 }
 
 bool AccessPolicy::Allows(std::string_view user, Permission permission,
                           std::string_view key) const {
-  return Allows(user, permission, key, std::string(key).append(1, '\0'));
+  return RangeCheck(*this, user, permission).InOneGrant(key, std::string(key).append(1, '\0'));
 }
 
-std::vector<std::string_view> AccessPolicy::GrantedPrefixes(std::string_view user,
-                                                            Permission permission) const {
-  if (!enforced || IsAdmin(user)) return {std::string_view()};
-  std::vector<std::string_view> granted;
-  const auto found = users.find(user);
-  if (found == users.end()) return granted;
-  for (const std::string& name : found->second.roles()) {
-    const auto role = roles.find(name);
-    if (role == roles.end()) continue;
-    for (const wire::Grant& grant : role->second.grants()) {
-      if (Grants(grant, permission)) granted.emplace_back(grant.prefix());
-    }
-  }
-  std::sort(granted.begin(), granted.end());
-  std::vector<std::string_view> shortest;
-  for (const std::string_view prefix : granted) {
-    if (shortest.empty() || !prefix.starts_with(shortest.back())) shortest.push_back(prefix);
-  }
-  return shortest;
-}
-
-bool AccessPolicy::AllowsRange(std::string_view user, Permission permission,
-                               const wire::KeyRange& range) const {
-  return range.has_last() ? Allows(user, permission, range.first(), range.last())
-                          : Allows(user, permission, range.first());
+KeySet AccessPolicy::GrantedKeys(std::string_view user, Permission permission) const {
+  if (!enforced || IsAdmin(user)) return KeySet::All();
+  std::vector<KeySet::Span> spans;
+  AnyGrant(*this, user, permission, [&spans](const auto& grant) {
+    spans.push_back(GrantedSpan(grant));
+    return false;
+  });
+  return {std::move(spans), AnyRole(*this, user, JoinsGrants)};
 }
 
 bool AccessPolicy::AllowsRangeTransaction(std::string_view user,
                                           const wire::RangeTransaction& transaction) const {
+  RangeCheck reading(*this, user, Permission::kRead);
+  RangeCheck writing(*this, user, Permission::kWrite);
   const auto allows_compare = [&](const wire::RangeCompare& compare) {
-    return AllowsRange(user, Permission::kRead, compare.range());
+    return reading.Allows(compare.range());
   };
   const auto allows_operation = [&](const wire::RangeOperation& operation) {
     if (operation.has_put()) {
@@ -182,11 +225,10 @@ bool AccessPolicy::AllowsRangeTransaction(std::string_view user,
     }
     if (operation.has_delete_()) {
       const wire::RangeDelete& deletion = operation.delete_();
-      return AllowsRange(user, Permission::kWrite, deletion.range()) &&
-             (!deletion.return_previous() ||
-              AllowsRange(user, Permission::kRead, deletion.range()));
+      return writing.Allows(deletion.range()) &&
+             (!deletion.return_previous() || reading.Allows(deletion.range()));
     }
-    return AllowsRange(user, Permission::kRead, operation.read().range());
+    return reading.Allows(operation.read().range());
   };
   return HasUser(user) && AllParts(transaction, allows_compare, allows_operation);
 }
@@ -235,7 +277,8 @@ bool AccessPolicy::Allows(const wire::Command& command) const {
       return HasUser(user);
     case wire::Command::kGrantLease:
     case wire::Command::kCompactHistory:
-      return !GrantedPrefixes(user, Permission::kWrite).empty();
+      return IsAdmin(user) ||
+             AnyGrant(*this, user, Permission::kWrite, [](const auto& /*grant*/) { return true; });
     case wire::Command::kRangeTransaction:
       return AllowsRangeTransaction(user, command.range_transaction());
     case wire::Command::kDeleteRange:

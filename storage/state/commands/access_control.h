@@ -11,6 +11,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/key_set.h"
 #include "client/common/mutex.h"
 #include "client/proto/wire.pb.h"
 #include "storage/state/key_space.h"
@@ -39,13 +40,13 @@ struct AccessPolicy {
 
   bool HasUser(std::string_view user) const { return user == kPeerUser || users.contains(user); }
   bool IsAdmin(std::string_view user) const;
-  // True if a single grant covers all keys in [first, last). An empty `last` means no upper bound.
+  // True if a single grant covers all keys in [first, last), or if several do and one of the user's
+  // roles joins grants. An empty `last` means no upper bound.
   bool Allows(std::string_view user, Permission permission, std::string_view first,
               std::string_view last) const;
   bool Allows(std::string_view user, Permission permission, std::string_view key) const;
-  // The prefixes under which the user has the permission, in ascending order. None is a prefix of
-  // another.
-  std::vector<std::string_view> GrantedPrefixes(std::string_view user, Permission permission) const;
+  // The keys for which the user has the permission.
+  KeySet GrantedKeys(std::string_view user, Permission permission) const;
   // True if Command.user may execute the command and see its result. Comparing or returning a value
   // needs read permission. Rules that depend on the state are checked only when the command is
   // executed: those for an existing lease (lease_access.h), and the prefix of a history compaction.
@@ -58,7 +59,6 @@ struct AccessPolicy {
   // `message` is a single-key command or one operation of a transaction.
   template <typename Message>
   bool AllowsOperation(std::string_view user, const Message& message) const;
-  bool AllowsRange(std::string_view user, Permission permission, const wire::KeyRange& range) const;
   bool AllowsRangeTransaction(std::string_view user,
                               const wire::RangeTransaction& transaction) const;
 };

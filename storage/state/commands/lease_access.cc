@@ -4,8 +4,6 @@
 #include <string>
 #include <utility>
 
-#include "base/bytes.h"
-
 namespace quorate::storage {
 
 Checked<Lease> LeaseAccess::FindLive(std::uint64_t id) const {
@@ -47,7 +45,7 @@ Checked<> LeaseAccess::CheckAttach(std::uint64_t id, std::string_view key) {
   return {};
 }
 
-// One seek skips all keys under a granted prefix, so the work does not grow with their number.
+// One seek skips all keys in a granted span, so the work does not grow with their number.
 Checked<> LeaseAccess::CheckWritesAllKeys(const Lease& lease, LeaseUse use) {
   if (use == LeaseUse::kNever) return Refuse(Outcome::kDenied);
   bool needs_key = use == LeaseUse::kIfHasKeysAllWritable;
@@ -56,12 +54,11 @@ Checked<> LeaseAccess::CheckWritesAllKeys(const Lease& lease, LeaseUse use) {
   Cursor& rows = **opened;
   while (rows.Valid()) {
     const std::string_view key = lease_rows::KeyAt(rows);
-    const std::optional<std::string_view> granted = FindPrefixOf(key, rights_.Writable());
+    const KeySet::Span* const granted = rights_.Writable().Find(key);
     if (granted && !needs_key) {
       budget_.Spend(key.size());
-      const std::string end = PrefixEnd(*granted);
-      if (end.empty()) break;
-      rows.Seek(lease_rows::Key(lease.id, end));
+      if (granted->last.empty()) break;
+      rows.Seek(lease_rows::Key(lease.id, granted->last));
     } else {
       const Result<std::optional<RecordHead>> head = ReadAttached(state_, lease.id, key, budget_);
       if (!head) return Forward(head);

@@ -52,19 +52,19 @@ Status ListLeases(const ReadableState& state, const LeaseQuery& query, wire::Lea
   return heads.status();
 }
 
-// Only keys under the `readable` prefixes are examined, so next_key reveals no other key.
+// Only `readable` keys are examined, so next_key reveals no other key.
 Status ListLeaseKeys(const ReadableState& state, const wire::LeaseRequest& request,
-                     const std::vector<std::string_view>& readable, wire::LeasePage& page) {
+                     const KeySet& readable, wire::LeasePage& page) {
   std::string last_key = request.after_key();
   const Result<std::unique_ptr<Cursor>> opened =
       lease_rows::KeysFrom(state, request.id(), last_key + '\0');
   if (!opened) return Forward(opened);
   Cursor& rows = **opened;
   VisitBudget examined;
-  for (const std::string_view prefix : readable) {
-    const std::string first_row = lease_rows::Key(request.id(), prefix);
+  for (const KeySet::Span& span : readable.spans()) {
+    const std::string first_row = lease_rows::Key(request.id(), span.first);
     if (rows.Valid() && rows.key() < first_row) rows.Seek(first_row);
-    for (; rows.Valid() && rows.key().starts_with(first_row); rows.Next()) {
+    for (; rows.Valid() && span.EndsAfter(lease_rows::KeyAt(rows)); rows.Next()) {
       if (FillsLeasePage(examined)) {
         page.set_next_key(last_key);
         return {};
@@ -86,9 +86,9 @@ Checked<> DescribeLease(const ReadableState& state, const LeaseQuery& query,
   if (!lease) return Forward(lease);
   AddLease(*lease, query.clock_us, page);
   if (!query.request.with_keys()) return {};
-  const std::vector<std::string_view> readable =
-      query.access != nullptr ? query.access->GrantedPrefixes(query.user, Permission::kRead)
-                              : std::vector<std::string_view>(1);
+  const KeySet readable = query.access != nullptr
+                              ? query.access->GrantedKeys(query.user, Permission::kRead)
+                              : KeySet::All();
   QUORATE_RETURN_IF_ERROR(ListLeaseKeys(state, query.request, readable, page));
   return {};
 }

@@ -1,8 +1,5 @@
 #include "storage/state/commands/lease_rights.h"
 
-#include <algorithm>
-#include <iterator>
-
 namespace quorate::storage {
 
 LeaseUse LeaseRights::UseOf(std::string_view owner) {
@@ -18,8 +15,8 @@ bool LeaseRights::MayHoldKey(std::string_view owner, std::string_view key) const
   return owner == user_ || !OwnerCounts(owner) || access_->Allows(owner, Permission::kWrite, key);
 }
 
-const std::vector<std::string_view>& LeaseRights::Writable() {
-  if (!writable_) writable_ = access_->GrantedPrefixes(user_, Permission::kWrite);
+const KeySet& LeaseRights::Writable() {
+  if (!writable_) writable_ = access_->GrantedKeys(user_, Permission::kWrite);
   return *writable_;
 }
 
@@ -29,26 +26,9 @@ bool LeaseRights::OwnerCounts(std::string_view owner) const {
 
 // The lease's keys matter only if the user may write some, but not all, of what the owner may.
 LeaseUse LeaseRights::CompareWith(std::string_view owner) {
-  const std::vector<std::string_view> owners = access_->GrantedPrefixes(owner, Permission::kWrite);
-  const std::vector<std::string_view>& users = Writable();
-  const auto user_writes = [&](std::string_view one) {
-    return FindPrefixOf(one, users).has_value();
-  };
-  const auto owner_writes = [&](std::string_view one) {
-    return FindPrefixOf(one, owners).has_value();
-  };
-  if (std::ranges::none_of(owners, user_writes) && std::ranges::none_of(users, owner_writes)) {
-    return LeaseUse::kNever;
-  }
-  return std::ranges::all_of(owners, user_writes) ? LeaseUse::kAlways
-                                                  : LeaseUse::kIfHasKeysAllWritable;
-}
-
-std::optional<std::string_view> FindPrefixOf(std::string_view key,
-                                             const std::vector<std::string_view>& prefixes) {
-  const auto above = std::upper_bound(prefixes.begin(), prefixes.end(), key);
-  if (above == prefixes.begin() || !key.starts_with(*std::prev(above))) return std::nullopt;
-  return *std::prev(above);
+  const KeySet owners = access_->GrantedKeys(owner, Permission::kWrite);
+  if (!Writable().Overlaps(owners)) return LeaseUse::kNever;
+  return Writable().Contains(owners) ? LeaseUse::kAlways : LeaseUse::kIfHasKeysAllWritable;
 }
 
 }  // namespace quorate::storage

@@ -11,7 +11,6 @@
 #include <optional>
 #include <string>
 #include <string_view>
-#include <vector>
 
 #include "storage/state/commands/access_control.h"
 #include "storage/state/commands/features.h"
@@ -37,8 +36,8 @@ class LeaseRights {
   bool restricted() const { return enforced() && !access_->IsAdmin(user_); }
   LeaseUse UseOf(std::string_view owner);
   bool MayHoldKey(std::string_view owner, std::string_view key) const;
-  // The prefixes that the user may write, sorted and disjoint. Requires restricted().
-  const std::vector<std::string_view>& Writable();
+  // The keys that the user may write. Requires restricted().
+  const KeySet& Writable();
 
  private:
   bool enforced() const { return access_ != nullptr && access_->enforced; }
@@ -49,12 +48,8 @@ class LeaseRights {
   const AccessPolicy* access_;
   std::string_view user_;
   Features features_;
-  std::optional<std::vector<std::string_view>> writable_;  // listed when first needed
+  std::optional<KeySet> writable_;  // listed when first needed
   std::map<std::string, LeaseUse, std::less<>> use_by_owner_;
 };
-
-// Returns the one of the sorted, disjoint `prefixes` with which `key` begins.
-std::optional<std::string_view> FindPrefixOf(std::string_view key,
-                                             const std::vector<std::string_view>& prefixes);
 
 }  // namespace quorate::storage

@@ -35,6 +35,9 @@ TEST(KnownFields, FindsAnUnknownFieldAtAnyDepth) {
         return c.mutable_change_access()->add_roles()->add_grants();
       },
       [](wire::Command& c) -> Message {
+        return c.mutable_change_access()->add_roles()->add_ranges();
+      },
+      [](wire::Command& c) -> Message {
         return c.mutable_range_transaction()
             ->add_then()
             ->mutable_transaction()
