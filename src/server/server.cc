@@ -77,6 +77,7 @@ Server::Server(const ServerOptions& options, TransportSecurity security,
 // workers use the replica's log and state machine.
 Server::~Server() {
   http_.Stop();
+  if (etcd_) etcd_->JoinThreads();
   loop_.JoinWorkers();
 }
 

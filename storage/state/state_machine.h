@@ -214,6 +214,9 @@ class StateMachine {
   // A hint that Get() will soon be called for these keys. Never waits for the disk. Any thread.
   virtual void Prefetch(std::span<const std::string_view> /*keys*/) const {}
   virtual std::unique_ptr<StateView> View() const = 0;
+  // A view for reading everything once. It bypasses the block cache and never expires, so the
+  // caller must limit the number of such views.
+  virtual std::unique_ptr<StateView> BulkView() const { return View(); }
 
   // Sessions and the cluster clock, as of applied().
   virtual SessionStats sessions() const = 0;

@@ -34,6 +34,8 @@ std::string_view DescribeKind(FieldKind kind) {
   switch (kind) {
     case FieldKind::kBool:
       return "true or false";
+    case FieldKind::kUint32:
+      return "an unsigned 32-bit integer";
     case FieldKind::kInt64:
       return "a signed 64-bit integer";
     case FieldKind::kUint64:

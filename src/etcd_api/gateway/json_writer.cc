@@ -42,6 +42,9 @@ void AppendValue(std::string& out, const Field& field, const WireValue& value) {
     case FieldKind::kBool:
       out += value.number != 0 ? "true" : "false";
       return;
+    case FieldKind::kUint32:
+      out += std::to_string(value.number);
+      return;
     case FieldKind::kInt64:
       return AppendQuoted(out, std::to_string(static_cast<std::int64_t>(value.number)));
     case FieldKind::kUint64:

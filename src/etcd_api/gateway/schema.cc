@@ -28,7 +28,7 @@ constexpr Declaration kDeclarations[] = {
 
 constexpr std::pair<std::string_view, FieldKind> kScalarKinds[] = {
     {"bool", FieldKind::kBool},     {"int64", FieldKind::kInt64}, {"uint64", FieldKind::kUint64},
-    {"string", FieldKind::kString}, {"bytes", FieldKind::kBytes},
+    {"string", FieldKind::kString}, {"bytes", FieldKind::kBytes}, {"uint32", FieldKind::kUint32},
 };
 
 std::string ToCamelCase(std::string_view name) {

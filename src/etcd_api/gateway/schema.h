@@ -10,7 +10,16 @@
 
 namespace quorate::etcd_api::gateway {
 
-enum class FieldKind : std::uint8_t { kBool, kInt64, kUint64, kEnum, kString, kBytes, kMessage };
+enum class FieldKind : std::uint8_t {
+  kBool,
+  kUint32,  // only in responses
+  kInt64,
+  kUint64,
+  kEnum,
+  kString,
+  kBytes,
+  kMessage
+};
 
 struct EnumValue {
   std::string_view name;

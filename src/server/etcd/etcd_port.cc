@@ -43,8 +43,13 @@ EtcdPort::EtcdPort(const ServerOptions& options, const Logger& log, boost::asio:
 }
 
 EtcdPort::~EtcdPort() {
+  JoinThreads();
+}
+
+void EtcdPort::JoinThreads() {
   if (stopper_.joinable()) stopper_.join();
-  if (running_) server_.Stop();
+  if (running_.exchange(false)) server_.Stop();
+  api_ = nullptr;
 }
 
 void EtcdPort::SetForwardingCheck(std::function<std::string()> check) {

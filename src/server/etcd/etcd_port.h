@@ -42,6 +42,8 @@ class EtcdPort {
   // Runs EtcdServer::Stop() on another thread, because the calls in flight need the event loop.
   // Then calls `done` on the event loop thread. Call it at most once.
   void StopInBackground(std::function<void()> done);
+  // Stops the port's thread, and the workers that read the database.
+  void JoinThreads();
 
   // Updates the store, the response headers and the kind of tokens. Call it after each pass of the
   // replica.

@@ -30,7 +30,7 @@ class EtcdServer::Impl final : public Http2Handler {
   void StartCall(const std::shared_ptr<etcd_api::Call>& call) override { api->Start(call); }
   bool IsStreamingMethod(std::string_view method) const override {
     return method.ends_with("/Watch") || method.ends_with("/LeaseKeepAlive") ||
-           method.ends_with("/Observe");
+           method.ends_with("/Observe") || method.ends_with("/Snapshot");
   }
   bool IsUrgent(const HttpRequest& request) const override { return EtcdApi::IsUrgent(request); }
   bool EndsAtShutdown(const HttpRequest& request) const override {

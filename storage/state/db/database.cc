@@ -87,6 +87,9 @@ class Database final : public StateMachine {
   std::unique_ptr<StateView> View() const override {
     return std::make_unique<DatabaseView>(engine_, layers_);
   }
+  std::unique_ptr<StateView> BulkView() const override {
+    return std::make_unique<DatabaseView>(engine_, layers_, MemtableLayers::Lifetime::kBulk);
+  }
   SessionStats sessions() const override { return applier_.stats(); }
   HeldResponses ResponsesHeldBy(std::string_view user, std::uint64_t session) const override {
     return applier_.responses().HeldBy(user, session);

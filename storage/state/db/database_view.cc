@@ -42,7 +42,9 @@ DatabaseView::DatabaseView(std::shared_ptr<const Engine> engine,
             snapshot_.emplace(engine_->db.get());
             read_options_.snapshot = snapshot_->snapshot();
           },
-          lifetime) {}
+          lifetime) {
+  read_options_.fill_cache = lifetime != MemtableLayers::Lifetime::kBulk;
+}
 
 Status DatabaseView::ForEach(std::string_view first, std::string_view last,
                              const Visitor& visit) const {

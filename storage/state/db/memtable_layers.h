@@ -129,7 +129,7 @@ class MemtableLayers {
   // what a command reads never depends on the timing of flushes.
   Stack Current() const;
 
-  enum class Lifetime : std::uint8_t { kScan, kCheck };
+  enum class Lifetime : std::uint8_t { kScan, kCheck, kBulk };  // kBulk never expires
 
   // A snapshot of the layers. The versions that it sees are not overwritten while it exists.
   class View {

@@ -1,0 +1,137 @@
+#include "src/etcd_api/snapshot/store_call.h"
+
+#include <algorithm>
+#include <boost/asio/post.hpp>
+#include <chrono>
+#include <optional>
+#include <string_view>
+#include <utility>
+
+namespace quorate::etcd_api {
+namespace {
+
+constexpr std::chrono::milliseconds kOptionalCatchUpTimeout{1'000};
+
+Status NoStoreAccessStatus() {
+  return EtcdError(Code::kPermissionDenied, "permission denied",
+                   "snapshots and hashes require administrator permission");
+}
+
+// etcdctl would repeat the call for ever after UNAVAILABLE, and never print the reason.
+Status NotCurrentStatus(const Error& error) {
+  return OwnError(Code::kFailedPrecondition,
+                  "this node cannot confirm that its data is current. Retry at another node, or "
+                  "save stale data with `quorate backup --behind-is-fine`. The cause: " +
+                      ToString(error));
+}
+
+class StoreCall final : public Call::Listener, public std::enable_shared_from_this<StoreCall> {
+ public:
+  StoreCall(ExchangePtr exchange, StoreMethod method)
+      : exchange_(std::move(exchange)), method_(std::move(method)) {}
+  ~StoreCall() override { CancelJob(); }
+
+  // No lease follows the largest ID, so this read only makes the node catch up.
+  void OnMessage(std::string_view message) override {
+    request_ = message;
+    auto options = exchange_->options<ReadOptions>();
+    options.node = exchange_->node.id;
+    options.level = exchange_->requested_level.value_or(kStrong);
+    if (!method_.needs_quorum) {
+      options.timeout = std::min(exchange_->Timeout(), kOptionalCatchUpTimeout);
+    }
+    exchange_->client().AsyncListLeases(
+        UINT64_MAX, options,
+        [self = shared_from_this()](const Result<LeasePage>& page) { self->OnCaughtUp(page); });
+  }
+
+  void OnWritable() override {
+    while (job_ != nullptr && exchange_->call->writable() && SendMessage()) continue;
+  }
+  void OnCancelled() override { CancelJob(); }
+
+ private:
+  void OnCaughtUp(const Result<LeasePage>& page) {
+    if (!page) {
+      if (ToStatus(page.error()).code != Code::kUnavailable) return exchange_->Fail(page.error());
+      if (method_.needs_quorum) return exchange_->Fail(NotCurrentStatus(page.error()));
+    }
+    const std::uint64_t revision = page ? page->certificate.applied_index : 0;
+    exchange_->client().AsyncReadAccess(
+        exchange_->options<CallOptions>().Node(exchange_->node.id),
+        [this, self = shared_from_this(), revision](const Result<Access>& access) {
+          if (!access) return exchange_->Fail(access.error());
+          if (!access->administers) return exchange_->Fail(NoStoreAccessStatus());
+          exchange_->turn.End();
+          if (!exchange_->call->ended()) Enqueue(access->asked_by, revision);
+        });
+  }
+
+  // Returns a function for any thread, which calls `step` on the port's thread.
+  template <typename... Arguments>
+  auto FromWorker(void (StoreCall::*step)(const Arguments&...)) {
+    return [&loop = exchange_->node.loop, weak = weak_from_this(), step](const Arguments&... all) {
+      boost::asio::post(loop, [weak, step, all...] {
+        if (const auto self = weak.lock()) ((*self).*step)(all...);
+      });
+    };
+  }
+
+  void Enqueue(const std::string& user, std::uint64_t min_revision) {
+    job_ = std::make_shared<Job>(FromWorker(&StoreCall::OnWritable));
+    pb::ResponseHeader header;
+    exchange_->SetHeader(min_revision, header);
+    auto run = [&store = *exchange_->node.store, &job = *job_, request = std::move(request_),
+                work = method_.work, finish = FromWorker(&StoreCall::Finish), header, user,
+                min_revision] {
+      auto view = store.OpenView(min_revision);
+      if (!view) return finish(StoreStatus(storage::Forward(view)));
+      // The permissions may have changed while the job waited.
+      if (!(*view)->IsAdministrator(user)) return finish(NoStoreAccessStatus());
+      StoreTask task{job, request, std::move(*view), header};
+      task.header.set_revision(static_cast<std::int64_t>(task.view->revision()));
+      finish(work(task));
+    };
+    if (method_.queue.Add(job_, std::move(run))) return;
+    exchange_->Fail(EtcdError(Code::kResourceExhausted, "too many requests",
+                              std::to_string(JobQueue::kMaxWaiting) +
+                                  " such calls already wait at this node. Retry later"));
+  }
+
+  bool SendMessage() {
+    std::optional<std::string> message = job_->TakeMessage();
+    if (!message) return false;
+    exchange_->call->Send(*std::move(message));
+    return true;
+  }
+
+  void Finish(const Status& status) {
+    while (status.ok() && SendMessage()) continue;
+    // The call is complete if it is still open here, and `status` is OK.
+    exchange_->call->Finish(status);
+  }
+
+  void CancelJob() {
+    if (job_ != nullptr) job_->Cancel();
+  }
+
+  const ExchangePtr exchange_;
+  const StoreMethod method_;
+  std::string request_;
+  std::shared_ptr<Job> job_;
+};
+
+}  // namespace
+
+std::shared_ptr<Call::Listener> StartStoreCall(ExchangePtr exchange, StoreMethod method) {
+  return std::make_shared<StoreCall>(std::move(exchange), std::move(method));
+}
+
+Status StoreStatus(const storage::Status& status) {
+  if (status) return {};
+  const auto& [code, message] = status.error();
+  if (code == storage::ErrorCode::kNoSpace) return OwnError(Code::kResourceExhausted, message);
+  return OwnError(code == storage::ErrorCode::kExpired ? Code::kAborted : Code::kInternal, message);
+}
+
+}  // namespace quorate::etcd_api
