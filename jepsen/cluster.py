@@ -199,15 +199,15 @@ class Node:
         both = (str(library), others) if first else (others, str(library))
         self.environment["LD_PRELOAD"] = ":".join(filter(None, both))
 
-    def start(self, bootstrap=False, excused=False):
-        """`excused`: however it ended before, that was to be expected."""
+    def start(self, bootstrap=False, excused=False, backup=None):
+        """`excused`: however it ended before, that was to be expected. `backup`: a file to bootstrap from."""
         assert not self.running, f"node {self.id} is already running"
         if not excused:
             self.note_crash()
         with open(self.log_path, "ab") as log:
             # The parent's death is set last: entering a namespace forgets it.
             command = ((self.namespace.enter if self.namespace else []) + DIE_WITH_PARENT
-                       + self.command(*(["--bootstrap"] if bootstrap else [])))
+                       + self.command(*(["--bootstrap"] if bootstrap else []), *(["--restore", str(backup)] if backup else [])))
             self.process = spawn(command, stdout=log, stderr=log, stdin=subprocess.DEVNULL,
                                  env={"QUORATE_INSECURE": "true", **os.environ, **self.environment})
         self.paused = False

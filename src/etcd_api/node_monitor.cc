@@ -107,7 +107,7 @@ bool NodeMonitor::IsOutOfTouch() const {
 }
 
 Validation<Status> NodeMonitor::ValidateNode(bool requires_leader) const {
-  if (!status_ || status_->applied == 0) {
+  if (!status_ || status_->applied == 0 || status_->cluster_id == 0) {
     return tl::make_unexpected(
         OwnError(Code::kUnavailable, "this node has not joined a cluster yet"));
   }

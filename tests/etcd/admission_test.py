@@ -1,6 +1,7 @@
 """The port follows the history prefix and the state of its node."""
 
 import json
+import shutil
 import unittest
 
 from cluster import wait_until
@@ -73,6 +74,22 @@ class TwoNodes(EtcdTest):
         self.assertEqual(client.call("Range", key="kept", serializable=True).kvs[0].value, b"1")
         self.assertEqual(http.request("/health", method="GET")[::2], (503, b'{"health":"false","reason":"RAFT NO LEADER"}'))
         self.assertEqual(http.request("/health?serializable=true", method="GET")[0], 200)
+
+
+class Restore(EtcdTest):
+    size = 2
+
+    def test_a_node_that_waits_for_the_others_lets_watches_retry(self):
+        """Go clients end a watch on `no leader`, and retry it on any other UNAVAILABLE."""
+        backup = self.cluster.directory / "backup"
+        self.cluster.administer("backup", str(backup))
+        for node in self.cluster:
+            node.kill()
+            shutil.rmtree(node.files)
+        self.cluster[1].start(bootstrap=True, backup=backup)
+        wait_until(self.cluster[1].status, 30, self.cluster.logs)
+        watch = self.grpc().stream("Watch", {"hasleader": "true"})
+        self.assertIn("has not joined", self.grpc_error(UNAVAILABLE, watch.receive).message)
 
 
 if __name__ == "__main__":
