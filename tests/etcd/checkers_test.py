@@ -10,7 +10,10 @@ from harness.etcd import lease_checker
 from processes import ROOT
 
 sys.path.append(str(ROOT / "tests/etcd/judges"))
+import etcdctl_move  # noqa: E402
+import kubeadm  # noqa: E402
 import kubernetes_faults  # noqa: E402
+import kubernetes_move  # noqa: E402
 import patroni_faults  # noqa: E402
 
 
@@ -50,6 +53,34 @@ class Judges(unittest.TestCase):
 
     def test_no_primary_or_two(self):
         self.assertEqual(len(patroni_faults.role_problems([(True, False), (True, True), (False, False), (False, True)])), 3)
+
+
+class MoveJudges(unittest.TestCase):
+    def test_a_watch_may_end_early_only_with_a_compaction_error(self):
+        for lines, problems in (("value0 value1", 0), ("value0 ERROR", 0), ("value0", 1), ("value0 EOF", 1), ("value1 ERROR", 1),
+                                ("value0 value0 value1", 1), ("value1 value0", 1)):
+            output = lines.replace(" ", "\n").replace("ERROR", etcdctl_move.COMPACTED)
+            self.assertEqual(len(etcdctl_move.watch_problems(["value0", "value1"], output)), problems, lines)
+
+    def test_a_new_cluster_id_a_lower_revision_and_a_repeated_term(self):
+        before = {"cluster_id": 7, "revision": 9, "raft_term": 2}
+        for change in ({}, {"cluster_id": 8}, {"revision": 8}, {"raft_term": 2}):
+            self.assertEqual(len(etcdctl_move.header_problems(before, before | {"raft_term": 3} | change)), len(change), change)
+
+    def test_an_error_excuses_only_the_changes_before_the_next_list(self):
+        changes = [(3, "ADDED", "a"), (0, "DELETED", "b"), (7, "ADDED", "c"), (9, "ADDED", "d"), (0, "DELETED", "e")]
+        for gaps, names in (([], "abcde"), ([(3, 7)], "ade"), ([(1, 3)], "bcde"), ([(6, 9)], "abe"), ([(9, 10)], "abcd"),
+                            ([(9, 2)], "abcde")):
+            self.assertEqual("".join(name for _, _, name in kubernetes_move.outside_gaps(changes, gaps)), names, gaps)
+
+    def test_lost_changed_and_undeleted_keys(self):
+        for after, problems in (({"a": 2, "new": 3}, 0), ({}, 1), ({"a": 5}, 1), ({"a": 2, "deleted": 1}, 1)):
+            self.assertEqual(len(kubernetes_move.loss_problems({"a": 2, "deleted": None}, after)), problems, after)
+
+    def test_a_failed_or_skipped_preflight_check(self):
+        checked = "[WARNING Swap]: on\nvalidating the external etcd version\n"
+        for output, problems in ((checked, 0), (checked + "[WARNING ExternalEtcdVersion]: too old", 1), ("", 1)):
+            self.assertEqual(len(kubeadm.preflight_problems(output)), problems, output)
 
 
 class PartitionTest(unittest.TestCase):

@@ -24,6 +24,9 @@ class Checks:
         self.right, self.wrong = self.right + (not problems), self.wrong + bool(problems)
         print(f"WRONG {name}: {len(problems)} problems, such as {problems[0][:300]}" if problems else f"RIGHT {name}", flush=True)
 
+    def equal(self, name, expected, seen):
+        self.empty(name, [] if seen == expected else [f"{seen} instead of {expected}"])
+
 
 def inject(cluster, let_clients_work):
     """Kills the leader twice, and then replaces the leader and a follower. Yields a description after each fault."""

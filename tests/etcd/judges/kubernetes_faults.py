@@ -80,6 +80,7 @@ class Watcher:
 
     def __init__(self, server):
         self.server, self.events, self.relists = server, [], []
+        self.gaps = []  # the versions before and after each new list
         self.position = version_of(server.list())
 
     def step(self):
@@ -92,7 +93,8 @@ class Watcher:
                     self.position = version_of(item)
                 elif item["code"] == http.client.GONE:
                     self.relists.append(item["message"])
-                    self.position = version_of(self.server.list())
+                    self.gaps.append((self.position, version_of(self.server.list())))
+                    self.position = self.gaps[-1][1]
 
 
 def watch_problems(acknowledged, events):

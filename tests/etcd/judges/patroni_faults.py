@@ -21,6 +21,10 @@ def sql(port, statement):
     return done.stdout.strip() if done.returncode == 0 else None
 
 
+def await_output(port, statement, expected):
+    wait_until(lambda: sql(port, statement) == expected, faults.TIMEOUT, f"`{statement}` does not return '{expected}'", 0.5)
+
+
 def leader_key(cluster):
     """Returns the holder, the creation revision and the lease."""
     with contextlib.closing(GrpcClient(cluster.leader().etcd_address)) as client:
@@ -42,9 +46,6 @@ def judge(cluster, directory, checks):
     def member(number, port):
         command = [faults.HERE / "serve_patroni.sh", directory, number, rest_ports[number - 1], port, endpoints, SCOPE]
         return faults.running(command, directory / f"p{number}.log")
-
-    def await_output(port, statement, expected):
-        wait_until(lambda: sql(port, statement) == expected, faults.TIMEOUT, f"`{statement}` does not return '{expected}'", 0.5)
 
     def sample():
         samples.append([sql(port, f"insert into t values ({len(samples)})") is not None for port in (primary, replica)])
