@@ -92,6 +92,7 @@ std::string UsageErrors::DescribeMistakenHelp() const {
   for (std::size_t i = 0; i < words_.size(); ++i) {
     const std::string& word = words_[i];
     if (!word.starts_with("-h") || Advice(word).empty()) continue;
+    if (CommandNames(app_).empty()) return DescribeFlag(word);  // this program is the server
     const bool has_value =
         i + 1 < words_.size() && std::ranges::find(remaining, words_[i + 1]) != remaining.end();
     if (word != "-h" || has_value) return word + " does not select a server" + Advice(word);

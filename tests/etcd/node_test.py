@@ -42,8 +42,10 @@ class Flags(unittest.TestCase):
                                ("--etcd-tls-authority a", "requires --etcd-tls-certificate"),
                                ("--etcd-tls-certificate a", "requires --etcd-tls-key"),
                                ("--etcd-tls-certificate a --etcd-tls-key b", "requires --etcd-addr"),
+                               ("--etcd-addr a:1 --etcd-tls-certificate a --etcd-tls-key b --tls-clients certified "
+                                "--tls-authority a --tls-certificate a --tls-key a", "requires --etcd-tls-authority"),
                                ("--listen-client-urls=http://a:1", "use --etcd-addr"),
-                               ("-cert-file a", "use --etcd-tls-certificate"),
+                               ("-heartbeat-interval 100", "unknown flag -heartbeat-interval; use --heartbeat"),
                                ("--experimental-initial-corrupt-check", "use --verify-interval"),
                                ("--etcd-serializable as-of:7", "not eventual, strong or bounded"),
                                ("--etcd-serializable bounded:soon", "soon")):

@@ -1,6 +1,7 @@
 """Users, roles, quotas and tokens on the etcd port."""
 
 import hmac
+import http.client
 import os
 import re
 import time
@@ -118,6 +119,18 @@ class Users(EtcdTest):
         client.call("DeleteRange", token, key="/shop/c")
         self.operate("user", "remove", "bert")
         self.fails(INVALID_TOKEN, client.call, "Range", token, key="/shop/c")
+
+    def test_an_invalid_token_refuses_each_watch(self):
+        stale = {"token": "abcdefghijklmnop.12"}
+        watch = self.grpc(user=None, metadata=stale).stream("Watch")
+        for _ in range(2):
+            watch.send(create_request=SHOP)
+            self.assertEqual(watch.receive().cancel_reason, f"rpc error: code = Unauthenticated desc = {INVALID_TOKEN[1]}")
+        node = self.cluster[1]
+        connection = http.client.HTTPSConnection(*node.etcd_address, timeout=30, context=self.tls_context(None, "http/1.1"))
+        self.addCleanup(connection.close)
+        connection.request("POST", "/v3/watch", '{"create_request": {"key": "YQ=="}}', {"Authorization": stale["token"]})
+        self.assertRegex(connection.getresponse().read().decode(), '(?s)cancel_reason.*"grpc_code":16')
 
     def test_wrong_passwords_lock_the_user_out(self):
         password = self.set_user("carl")

@@ -32,21 +32,22 @@ std::optional<std::string> TokenAuthority::Issue(const std::string& user, std::s
   return token;
 }
 
-// The MAC comes first, so that a stranger causes no public-key operation and cannot fill the cache.
+// The MAC comes first, so that a stranger causes no public-key operation.
 bool TokenAuthority::IsValid(std::string_view token, const TokenClaims& claims,
                              std::string_view key, std::chrono::sys_seconds now) {
   if (now >= claims.expiry || !HasValidMac(token, key)) return false;
   if (claims.signature.empty()) return caught_up_ && !node_.signs_tokens();
   RefreshCredentials();
   const std::string_view mac = MacOf(token);
-  auto entry = verified_.lower_bound(mac);
-  if (entry == verified_.end() || entry->first != mac) {
-    if (verified_.size() >= kMaxVerifiedTokens) {  // the next MAC is a random choice
-      verified_.erase(entry == verified_.end() ? verified_.begin() : entry);
-    }
-    entry = verified_.emplace(mac, VerifySignature(claims, key)).first;
+  const auto entry = verified_.lower_bound(mac);
+  if (entry != verified_.end() && entry->first == mac) return now < entry->second;
+  const std::chrono::sys_seconds valid_until = VerifySignature(claims, key);
+  if (now >= valid_until) return false;          // not cached: the certificate may yet become valid
+  if (verified_.size() >= kMaxVerifiedTokens) {  // the next MAC is a random choice
+    verified_.erase(entry == verified_.end() ? verified_.begin() : entry);
   }
-  return now < entry->second;
+  verified_.emplace(mac, valid_until);
+  return true;
 }
 
 // Reloaded files may have another key, other CAs or new revocations.

@@ -16,6 +16,9 @@ inline constexpr std::int64_t kNoWatchId = -1;
 // clientv3 compares this cancel_reason.
 inline constexpr std::string_view kDeniedReason =
     "rpc error: code = PermissionDenied desc = etcdserver: permission denied";
+// clientv3 then authenticates again, and opens a new stream.
+inline constexpr std::string_view kInvalidTokenReason =
+    "rpc error: code = Unauthenticated desc = etcdserver: invalid auth token";
 
 class Responder {
  public:

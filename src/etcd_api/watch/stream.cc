@@ -20,9 +20,6 @@ constexpr std::string_view kEmptyRangeReason = "mvcc: watcher range is empty";
 constexpr std::string_view kDuplicateIdReason =
     "mvcc: duplicate watch ID provided on the WatchStream";
 constexpr std::string_view kLongKeyReason = "etcdserver: request is too large";
-// clientv3 then authenticates again, and opens a new stream.
-constexpr std::string_view kInvalidTokenReason =
-    "rpc error: code = Unauthenticated desc = etcdserver: invalid auth token";
 
 }  // namespace
 
@@ -75,7 +72,9 @@ Stream::Request Stream::ParseCreation(const pb::WatchCreateRequest& create) cons
   Request request{.kind = pb::WatchRequest::kCreateRequest};
   // An empty key means the lowest key.
   const std::string key = create.key().empty() ? std::string(1, '\0') : create.key();
-  if (KeySpace::IsEmptyRange(key, create.range_end())) {
+  if (create.start_revision() < 0) {
+    request.refusal = "etcdserver: mvcc: required revision has been compacted";
+  } else if (KeySpace::IsEmptyRange(key, create.range_end())) {
     request.refusal = kEmptyRangeReason;
   } else if (exchange_->keys->prefix().size() + key.size() > wire::kMaxKeyBytes) {
     request.refusal = kLongKeyReason;
@@ -84,9 +83,7 @@ Stream::Request Stream::ParseCreation(const pb::WatchCreateRequest& create) cons
   Interest& interest = request.spec.interest;
   interest.range = exchange_->keys->ToNativeRange(key, create.range_end());
   interest.range.last = ShortenBound(std::move(interest.range.last));
-  // Every floor is above revision 1.
-  interest.start =
-      create.start_revision() < 0 ? 1 : static_cast<std::uint64_t>(create.start_revision());
+  interest.start = static_cast<std::uint64_t>(create.start_revision());
   interest.previous = create.prev_kv();
   for (const int filter : create.filters()) {
     if (filter == pb::NOPUT) interest.puts = false;

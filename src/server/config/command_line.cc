@@ -188,10 +188,11 @@ void DeclareEtcdTls(const Declaration& declare, Flags& flags) {
            "Read the private key for --etcd-tls-certificate from this PEM file")
       .HiddenWhileEmpty();
   declare
-      .Add("etcd-tls-authority", flags.etcd_tls_authority,
-           "Require a client certificate from a CA in this PEM file on the etcd port, like etcd's "
-           "--trusted-ca-file. Its common name is the user. Requires --etcd-tls-certificate, which "
-           "otherwise admits clients without a certificate")
+      .Add(
+          "etcd-tls-authority", flags.etcd_tls_authority,
+          "Require a client certificate from a CA in this PEM file on the etcd port, unless "
+          "--tls-clients is 'any'. Its common name is the user, as with etcd's --client-cert-auth. "
+          "Requires --etcd-tls-certificate, which alone admits clients without a certificate")
       .HiddenWhileEmpty();
 }
 

@@ -138,8 +138,10 @@ void ConvertEtcdTlsFlags(const Flags& flags, FlagErrors& errors, ServerOptions& 
   }
   if (files.key.empty()) errors.Add("etcd-tls-certificate", "requires --etcd-tls-key");
   if (flags.etcd_addr.empty()) errors.Add("etcd-tls-certificate", "requires --etcd-addr");
-  if (files.ca.empty() && flags.tls_clients == "certified" && !options.tls.enabled()) {
-    errors.Add("tls-clients", "'certified' requires --etcd-tls-authority");
+  if (files.ca.empty() && flags.tls_clients == "certified") {
+    errors.Add("tls-clients",
+               "'certified' requires --etcd-tls-authority. Without this setting, only the etcd "
+               "port admits clients without a certificate");
   }
   options.etcd.tls = {
       .files = files,
