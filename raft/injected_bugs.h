@@ -127,6 +127,8 @@ enum class InjectedBug {
   kFloorRisesEarly,
   // The first entry of a restored cluster leaves the floor unchanged.
   kNoFloorAfterRestore,
+  // History begins at index 1 although keys were written before it was switched on.
+  kHistoryHidesEarlyWrites,
   // A full page of history rows reports the applied index as its position (etcd #15220).
   kEarlyProgress,
   // `unchanged_since` ignores keys that were absent at its index.

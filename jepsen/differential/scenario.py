@@ -7,6 +7,7 @@ from differential.calls import ALL_KEYS
 from differential.comparison import Difference
 from differential.expiry import expire_lease
 from differential.faults import Faults
+from differential.first_revision import compare_first_revision
 from differential.generator import BULK_KEYS, Generator
 from differential.pair import Counts, Pair
 from differential.stores import start_stores
@@ -88,5 +89,6 @@ def run_seed(seed: int, steps: int, counts: Counts, bug: str = "") -> None:
     prefix = "" if seed % 3 else "etcd/"
     timing = random.Random(f"timing {seed}")  # Retries draw from it, so that they do not change the later requests.
     with start_stores(prefix, timing, bug) as stores:
+        compare_first_revision(stores)
         with contextlib.closing(Scenario(Pair(stores, timing, counts), seed, prefix)) as scenario:
             scenario.run(steps)

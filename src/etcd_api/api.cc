@@ -7,6 +7,7 @@
 #include "src/etcd_api/dispatcher.h"
 #include "src/etcd_api/gateway/gateway.h"
 #include "src/etcd_api/gateway/routes.h"
+#include "src/etcd_api/scrapes.h"
 #include "src/http_api/replies.h"
 
 namespace quorate {
@@ -31,7 +32,7 @@ Validation<const char*> ValidateJsonCaller(const HttpRequest& request,
   if (!http_api::IsAllowedAddress(request.remote_address, rules)) {
     return tl::make_unexpected(kOnlyLocalCallers);
   }
-  if (Probes::Owns(request.path())) return {};
+  if (Probes::Owns(request.path()) || request.path() == "/metrics") return {};
   if (auto valid = http_api::ValidateHostHeader(request, rules); !valid) return valid;
   if (http_api::IsCrossOrigin(request)) {
     return tl::make_unexpected("cross-origin requests are not allowed");
@@ -47,7 +48,8 @@ EtcdApi::EtcdApi(const etcd_api::Node& node, http_api::AccessRules access_rules,
     : node_(node),
       access_rules_(std::move(access_rules)),
       dispatcher_(std::make_unique<etcd_api::Dispatcher>(node, max_clients, counters,
-                                                         access_rules_.has_users)) {}
+                                                         access_rules_.has_users)),
+      scrapes_(std::make_unique<etcd_api::Scrapes>(node, dispatcher_->lanes())) {}
 
 EtcdApi::~EtcdApi() = default;
 
@@ -93,10 +95,11 @@ void EtcdApi::Handle(const HttpRequest& request, HttpReplyCallback respond) {
   if (etcd_api::Probes::Owns(request.path())) {
     return dispatcher_->probes().Serve(request, std::move(respond));
   }
+  if (request.path() == "/metrics") return scrapes_->Serve(request, std::move(respond));
   if (!etcd_api::IsGatewayPath(request.path())) {
     return respond(etcd_api::RejectionReply(
         404, etcd_api::Code::kNotFound,
-        "unknown path. This port serves /v3/, /version and /health. Metrics are on the HTTP port"));
+        "unknown path. This port serves /v3/, /version, /health and /metrics"));
   }
   // A long-running request may be abandoned, and is then no longer valid.
   const bool takes_turn =

@@ -23,6 +23,8 @@ class CountedCall final : public Call {
   void Abort(const Status& status);
 
   void SetListener(std::shared_ptr<Listener> listener) override;
+  void Send(std::string message) override;
+  void SendPieces(Pieces pieces) override;
   void Finish(const Status& status) override;
 
   std::string_view method() const override { return call_->method(); }
@@ -32,8 +34,6 @@ class CountedCall final : public Call {
   void AddHeader(std::string_view name, std::string value) override {
     call_->AddHeader(name, std::move(value));
   }
-  void Send(std::string message) override { call_->Send(std::move(message)); }
-  void SendPieces(Pieces pieces) override { call_->SendPieces(std::move(pieces)); }
   bool writable() const override { return call_->writable(); }
   bool ended() const override { return call_->ended(); }
 

@@ -113,8 +113,10 @@ class Kv(EtcdTest):
         valid["lease"] = self.call("LeaseGrant", TTL=600).ID
         self.rejects("mvcc: required revision is a future revision", "Txn", code=11, success=[future, {"request_put": valid}])
         self.assertEqual(self.call("Range", key="order/new", revision=-1).count, 0)
-        self.rejects("mvcc: required revision has been compacted", "Txn", code=11,
-                     success=[{"request_range": {"key": "a", "revision": -2}}])
+        for writes in [], [{"request_put": valid}]:
+            self.rejects("mvcc: required revision has been compacted", "Txn", code=11,
+                         success=[{"request_range": {"key": "a", "revision": -2}}, *writes])
+        self.assertEqual(self.call("Range", key="order/new").count, 0)
         self.assertTrue(self.call("Txn", success=[{"request_range": {"key": "a", "revision": -1}}]).succeeded)
 
     def test_a_requested_level_returns_a_certificate(self):
@@ -133,10 +135,12 @@ class Compaction(EtcdTest):
     def test_only_the_first_compaction_at_a_revision_succeeds(self):
         call = self.grpc().call
         current = call("Range", key="a").header.revision
-        self.grpc_error(11, call, "Compact", revision=0)
-        call("Compact", revision=current, physical=True)
-        self.assertIn("compacted", self.grpc_error(11, call, "Compact", revision=current).message)
-        self.assertEqual(call("Range", key="a", revision=current).count, 0)
+        call("Compact", revision=0)
+        for revision in 1, current:
+            call("Compact", revision=revision, physical=True)
+            for repeated in 0, revision:
+                self.assertIn("compacted", self.grpc_error(11, call, "Compact", revision=repeated).message)
+            self.assertEqual(call("Range", key="a", revision=revision).count, 0)
 
 
 class Followers(EtcdTest):

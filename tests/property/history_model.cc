@@ -87,7 +87,9 @@ void HistoryModel::Change(const wire::ChangeHistory& change, storage::Applied& a
     answer.outcome = storage::Outcome::kOtherPrefix;
     return;
   }
-  if (change.has_enable() != status_.enabled) RaiseFloor(answer.index);
+  if (change.has_enable() != status_.enabled) {
+    RaiseFloor(always_empty_ && status_.floor == 0 ? 1 : answer.index);
+  }
   if (!change.has_enable()) {
     status_.retention_us = status_.max_bytes = 0;
   } else {
@@ -113,6 +115,7 @@ void HistoryModel::Compact(const wire::CompactHistory& compact, storage::Applied
     answer.have = status_.floor;
   } else {
     RaiseFloor(floor);
+    if (floor == 1) status_.removed_below = 2;
     answer.result = FloorResult(floor);
   }
 }
@@ -133,7 +136,7 @@ void HistoryModel::Maintain(std::uint64_t clock_us) {
     status_.bytes -= oldest.bytes;
     --status_.changes;
   }
-  status_.removed_below = status_.floor;
+  status_.removed_below = std::max(status_.removed_below, status_.floor);
   const bool unmarked =
       last_change_ != 0 && last_change_ >= std::max(status_.floor, newest_mark_.index);
   if (unmarked &&
@@ -151,10 +154,13 @@ void HistoryModel::EndEntry(raft::Index index, const Keys& keys) {
     last_change_ = index;
   }
   states_[index] = keys;
+  always_empty_ = always_empty_ && keys.empty();
+  if (always_empty_) return;
   states_.erase(states_.begin(), states_.lower_bound(status_.enabled ? status_.floor : index));
 }
 
 void HistoryModel::Restore(const Keys& keys) {
+  always_empty_ = false;
   states_.rbegin()->second = keys;
   if (status_.floor != 0) RaiseFloor(states_.rbegin()->first + 1);
 }

@@ -30,6 +30,8 @@ class HistoryModel {
   void Change(const wire::ChangeHistory& change, storage::Applied& answer);
   void Compact(const wire::CompactHistory& compact, storage::Applied& answer);
   void Maintain(std::uint64_t clock_us);
+  // The first entry has a feature version with which history can begin at index 1.
+  void BeginNewCluster() { always_empty_ = true; }
   // Call after each entry with the keys that it left.
   void EndEntry(raft::Index index, const Keys& keys);
   // A restore has replaced the keys outside of the log.
@@ -50,6 +52,7 @@ class HistoryModel {
   void RaiseFloor(raft::Index floor);
 
   storage::HistoryStatus status_;
+  bool always_empty_ = false;
   std::map<raft::Index, Keys> states_{{0, {}}};  // from the floor on, or only the last one
   std::deque<StoredChange> changes_;
   raft::Index last_change_ = 0;

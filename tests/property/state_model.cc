@@ -21,6 +21,7 @@ constexpr std::uint32_t kOpeningVersion = 10;
 constexpr std::uint32_t kHistoryVersion = 11;
 constexpr std::uint32_t kBoundedWorkVersion = 12;
 constexpr std::uint32_t kRangeUpdatesVersion = 13;
+constexpr std::uint32_t kFirstRevisionVersion = 14;
 constexpr std::size_t kTokenBytes = 16;
 
 void Reject(Applied& answer, Outcome outcome, std::uint64_t have = 0) {
@@ -61,6 +62,7 @@ Applied StateModel::Answer(const raft::Entry& entry) {
   if (entry.kind == raft::EntryKind::kConfiguration) {
     feature_version_ = raft::Configuration::Decode(entry.data.view())->feature_version;
     leases_.set_feature_version(feature_version_);
+    if (entry.index == 1 && feature_version_ >= kFirstRevisionVersion) history_.BeginNewCluster();
   }
   if (entry.kind != raft::EntryKind::kCommand) return answer;
   wire::Command command;

@@ -208,7 +208,39 @@ class Scenario {
     }
   }
 
+  // Runs the steps that `opening` names, switches history on, and continues with random commands.
+  // Returns the floor with which the history began.
+  raft::Index RunOpening(std::initializer_list<std::string_view> opening) {
+    for (const std::string_view step : opening) RunStep(step);
+    RunStep("on");
+    const raft::Index floor = model_.history().status().floor;
+    for (int round = 0; round < 2 && !testing::Test::HasFailure(); ++round) {
+      Generate(15);
+      ApplyAndCompare();
+    }
+    return floor;
+  }
+
  private:
+  void RunStep(std::string_view step) {
+    if (step == "install" || step == "restore") {
+      ApplyAndCompare();
+      return step == "install" ? small_.Install(large_.state()) : RestoreBoth(small_, large_);
+    }
+    const raft::Index index = timeline_.last() + 1;
+    if (step == "v13" || step == "v14") {
+      return Append({1, index, raft::EntryKind::kConfiguration,
+                     Bytes::Copy(ConfigurationWith(step == "v13" ? 13 : 14).Encode())});
+    }
+    wire::Command command;
+    if (step == "put") command.mutable_put()->set_key("k1");
+    if (step == "delete") command.mutable_delete_()->set_key("k1");
+    if (step == "on") command.mutable_change_history()->set_enable("");
+    if (step == "off") command.mutable_change_history()->set_disable(true);
+    if (step == "compact") command.mutable_compact_history()->set_index(1);
+    Append({1, index, raft::EntryKind::kCommand, Bytes::Copy(command.SerializeAsString())});
+  }
+
   void Generate(int count) {
     for (; count > 0; --count) Append(generator_.Next(timeline_.last() + 1));
   }
@@ -285,6 +317,15 @@ TEST(StateProperty, BothInstancesEqualTheModel) {
     Scenario(seed).Run();
     EXPECT_FALSE(HasFailure()) << "replay with QUORATE_PROPERTY_SEEDS=" << seed;
   }
+}
+
+TEST(StateProperty, OnlyTheHistoryOfANewClusterBeginsAtIndexOne) {
+  EXPECT_EQ(Scenario(1).RunOpening({"v14", "delete", "off", "install"}), 1U);
+  EXPECT_EQ(Scenario(2).RunOpening({"v14", "on", "put", "compact", "install"}), 1U);
+  EXPECT_EQ(Scenario(3).RunOpening({"v14", "install", "put", "delete", "install"}), 6U);
+  EXPECT_EQ(Scenario(4).RunOpening({"v14", "on", "off"}), 4U);
+  EXPECT_EQ(Scenario(5).RunOpening({"v14", "restore"}), 3U);
+  EXPECT_EQ(Scenario(6).RunOpening({"v13", "v14"}), 3U);
 }
 
 TEST(StateProperty, AWrongValueIsDetected) {

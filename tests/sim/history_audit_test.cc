@@ -12,6 +12,7 @@ namespace {
 std::string FirstRareCheck(const HistoryCounts& counts) {
   if (counts.past_reads < 1'000) return "past reads";
   if (counts.restored_reads < 100) return "past reads after a restore";
+  if (counts.first_state_reads == 0) return "reads as of index 1";
   if (counts.events < 1'000) return "events";
   if (counts.transactions < 50) return "transactions";
   if (counts.conflicts < 50) return "conflicts";

@@ -7,10 +7,11 @@
 namespace quorate::sim {
 namespace {
 
-// Only the row with the settings may remain.
+// Only the settings and the marker of a new cluster may remain.
 bool HasHistoryRows(const ModelState& state) {
   return std::ranges::any_of(state.rows, [](const auto& row) {
-    return row.first.starts_with("h/") && row.first != storage::kHistoryStateRow;
+    return row.first.starts_with("h/") && row.first != storage::kHistoryStateRow &&
+           row.first != storage::kNewClusterRow;
   });
 }
 

@@ -40,6 +40,7 @@ std::string DescribePastRow(std::string_view rest) {
 
 std::string DescribeRow(std::string_view name) {
   if (name == "h/s") return "history: settings and floor";
+  if (name == "h/new") return "history: marker of a cluster that has never held a key";
   if (name == "lease/count") return "leases: count";
   if (ConsumeRowPrefix(name, "h/p")) return DescribePastRow(name);
   if (ConsumeRowPrefix(name, "lease/owner/")) return "leases: count of user " + Escape(name);

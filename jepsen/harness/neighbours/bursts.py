@@ -76,6 +76,12 @@ class Burst:
                                most=own.SESSIONS // 2 if limited else 1 << 60, share=len(names))
         return f"{', '.join(names)}, each on {connections} connections"
 
+    def _scrapes(self) -> str:
+        scrape, connections = http("GET /metrics", "/metrics"), self.stock.scaled(200)
+        self.traffic.park(self.port, [[scrape] * 100] * connections)
+        self.traffic.flood(self.port, [scrape], connections, 1)
+        return f"{connections} connections repeat scrapes, and as many never read theirs"
+
     # Clients that do not read.
 
     def _large_read(self) -> list[Request]:

@@ -35,7 +35,9 @@ KINDS_PER_PORT = {"operations": "every operation once, in its most expensive for
 NATIVE_KINDS = {"predicted-ids": "leases with the IDs that the cluster may choose next, and then grants without an ID",
                 "lease-churn": "every lease request for another user's lease that once had many keys",
                 "listed-ids": "every lease request for each lease that can be listed or guessed"}
-BURSTS = (*(f"{port}-{kind}" for kind in KINDS_PER_PORT for port in PORTS), *(f"native-{kind}" for kind in NATIVE_KINDS))
+JSON_KINDS = {"scrapes": "many scrapes of /metrics, some of which are never read"}
+BURSTS = (*(f"{port}-{kind}" for kind in KINDS_PER_PORT for port in PORTS), *(f"native-{kind}" for kind in NATIVE_KINDS),
+          *(f"json-{kind}" for kind in JSON_KINDS))
 
 
 @dataclass(frozen=True)
@@ -61,7 +63,7 @@ def password(user: str, old: bool = False) -> str:
 
 
 def describe_bursts() -> dict[str, str]:
-    return {name: (KINDS_PER_PORT | NATIVE_KINDS)[name.partition("-")[2]] for name in BURSTS}
+    return {name: (KINDS_PER_PORT | NATIVE_KINDS | JSON_KINDS)[name.partition("-")[2]] for name in BURSTS}
 
 
 def choose_bursts(patterns: str, seed: int, access_control: bool) -> list[str]:

@@ -65,6 +65,12 @@ void HandleCompact(const ExchangePtr& exchange, const pb::CompactionRequest& req
       [exchange, revision = request.revision(),
        physical = request.physical()](const Result<HistoryPage>& state) {
         if (!state) return exchange->Fail(state.error());
+        // A new etcd accepts these two revisions, which remove nothing.
+        const bool never_compacted = state->status.floor == 1 && state->status.removed_below == 1;
+        if (never_compacted && revision == 0) {
+          return ReplyToCompact(*exchange, state->certificate.applied_index);
+        }
+        if (never_compacted && revision == 1) return RaiseFloor(exchange, 1, physical);
         const auto valid =
             ValidateCompaction(revision, state->status.floor, state->certificate.applied_index);
         if (!valid) return exchange->Fail(valid.error());

@@ -99,8 +99,7 @@ Query ToQuery(const pb::RangeRequest& request, const KeySpace& keys) {
   if (request.max_mod_revision() < 0 || request.max_create_revision() < 0) {
     read.min_revision = kUnlimited;
   }
-  // Index 1 is always below the floor.
-  if (request.revision() <= kAlwaysCompactedRevision) read.as_of = 1;
+  if (request.revision() <= kAlwaysCompactedRevision) read.as_of = kUnreadableIndex;
   if (pb::SortOrder_IsValid(request.sort_order())) {
     read.sort_by = NativeSortTarget(request.sort_target());
   }

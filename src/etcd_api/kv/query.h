@@ -16,6 +16,8 @@ namespace quorate::etcd_api::kv {
 
 // A transaction that reads at this revision or a lower one fails as compacted, as in etcd.
 inline constexpr std::int64_t kAlwaysCompactedRevision = -2;
+// Stands for those revisions. No index is below every floor, so this one is always in the future.
+inline constexpr std::uint64_t kUnreadableIndex = std::uint64_t{1} << 63;
 
 struct Query {
   RangeRead read{};

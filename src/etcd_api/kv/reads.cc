@@ -287,6 +287,7 @@ void ReadOnlyTxn::Read(const pb::RangeRequest& request, pb::ResponseOp& response
   Query query = ToQuery(request, *exchange_->keys);
   const Part part{query.read.keys, query.read.as_of};
   const bool named_revision = part.revision != 0;
+  if (part.revision == kUnreadableIndex) return exchange_->Fail(CompactedStatus(floor_));
   if (part.revision > current_) return exchange_->Fail(FutureRevisionStatus(current_));
   if (named_revision && part.revision < floor_) return exchange_->Fail(CompactedStatus(floor_));
   response.mutable_response_range();

@@ -1,5 +1,6 @@
 #include "src/etcd_api/kv/write_errors.h"
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -44,6 +45,7 @@ struct PutProbe {
         if (operation.has_request_txn()) RemovePastReads(*operation.mutable_request_txn());
         if (operation.request_range().revision() != 0) {
           past_read = operation.request_range();
+          highest_revision = std::max(highest_revision, operation.request_range().revision());
         } else {
           kept.Add()->Swap(&operation);
         }
@@ -53,15 +55,20 @@ struct PutProbe {
   }
 
   bool puts_may_fail = false;
+  std::int64_t highest_revision = 0;
   std::optional<pb::RangeRequest> past_read;  // one of those that were removed
 };
 
 // etcd checks all Puts of a transaction before the revisions of its Ranges. Both branches of the
-// probe end with a read below the floor, so it never commits.
-void FailAfterCheckingPuts(const ExchangePtr& exchange, pb::TxnRequest request,
-                           const Error& error) {
+// probe end with a read that fails, so it never commits.
+void FailAfterCheckingPuts(const ExchangePtr& exchange, pb::TxnRequest request, Error error) {
   PutProbe probe;
   probe.RemovePastReads(request);
+  if (error.code == ErrorCode::kFutureToken &&
+      static_cast<std::uint64_t>(probe.highest_revision) <= error.have) {
+    error.code = ErrorCode::kCompacted;  // the read was at kUnreadableIndex
+    error.detail = "a Range names a negative revision";
+  }
   if (!probe.puts_may_fail || !probe.past_read) return exchange->Fail(error);
   pb::RequestOp failing_read;
   *failing_read.mutable_request_range() = *probe.past_read;

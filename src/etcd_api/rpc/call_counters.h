@@ -26,6 +26,8 @@ struct MethodCounters {
   // The buckets are not cumulative. They stay empty for methods that stream or wait for a lock.
   std::array<std::uint64_t, kBuckets + 1> latency_buckets{};
   std::uint64_t latency_sum_micros = 0;
+  std::uint64_t received_bytes = 0;  // these two count Protobuf messages, also for JSON calls
+  std::uint64_t sent_bytes = 0;
 };
 
 struct CallCounters {

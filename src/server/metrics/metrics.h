@@ -1,8 +1,7 @@
 // src/server/metrics has the node's counters and statistics. Reading order:
 //
 //   metrics.h                this file: the counters that the node updates
-//   histogram.h              histograms with exponential buckets
-//   metrics_page.h           renders the /metrics page
+//   metrics_page.h           renders the /metrics pages of the HTTP and etcd ports
 //   family_builder.h         builds Prometheus families, and explains how to add a metric
 //   *_families.h             the names, labels and help texts of the metrics, by subject
 //   rejections.h             the causes of rejected requests
@@ -26,10 +25,10 @@
 #include "src/etcd_api/rpc/call_counters.h"
 #include "src/http_api/load.h"
 #include "src/node/read/read_path.h"
-#include "src/server/metrics/histogram.h"
 #include "src/server/metrics/rejections.h"
 #include "src/server/protocol/operations.h"
 #include "src/server/protocol/stages.h"
+#include "src/server/util/histogram.h"
 
 namespace quorate::server {
 

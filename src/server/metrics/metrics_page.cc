@@ -3,8 +3,10 @@
 #include <prometheus/text_serializer.h>
 
 #include <iterator>
+#include <utility>
 #include <vector>
 
+#include "src/server/metrics/etcd_families.h"
 #include "src/server/metrics/gateway_families.h"
 #include "src/server/metrics/memory_families.h"
 #include "src/server/metrics/network_families.h"
@@ -15,6 +17,15 @@
 #include "src/server/metrics/storage_families.h"
 
 namespace quorate::server {
+namespace {
+
+std::string SerializeFamilies(families::Families all) {
+  const std::vector<prometheus::MetricFamily> page(std::make_move_iterator(all.begin()),
+                                                   std::make_move_iterator(all.end()));
+  return prometheus::TextSerializer().Serialize(page);
+}
+
+}  // namespace
 
 std::string FormatMetrics(const Metrics& metrics, const wire::NodeStatus& status,
                           const PeerQueues& peer_queues, const PeerProber& links) {
@@ -39,9 +50,18 @@ std::string FormatMetrics(const Metrics& metrics, const wire::NodeStatus& status
   families::AddLinks(all, links);
   families::AddProcess(all, metrics);
   families::AddMemory(all, metrics);
-  const std::vector<prometheus::MetricFamily> page(std::make_move_iterator(all.begin()),
-                                                   std::make_move_iterator(all.end()));
-  return prometheus::TextSerializer().Serialize(page);
+  return SerializeFamilies(std::move(all));
+}
+
+std::string FormatEtcdMetrics(const Metrics& metrics, const wire::NodeStatus& status,
+                              const PeerProber& links) {
+  families::Families all;
+  families::AddEtcdServer(all, metrics, status);
+  families::AddEtcdPeers(all, status, links);
+  families::AddEtcdTraffic(all, metrics.etcd.calls);
+  families::AddGrpcCalls(all, metrics.etcd.calls);
+  families::AddProcess(all, metrics);
+  return SerializeFamilies(std::move(all));
 }
 
 }  // namespace quorate::server

@@ -1,4 +1,4 @@
-// The /metrics page.
+// The /metrics pages.
 #pragma once
 
 #include <string>
@@ -13,5 +13,8 @@ namespace quorate::server {
 // current state.
 std::string FormatMetrics(const Metrics& metrics, const wire::NodeStatus& status,
                           const PeerQueues& peer_queues, const PeerProber& links = {});
+// The same for the etcd port, under etcd's names.
+std::string FormatEtcdMetrics(const Metrics& metrics, const wire::NodeStatus& status,
+                              const PeerProber& links);
 
 }  // namespace quorate::server

@@ -44,7 +44,7 @@ PeerInbound::~PeerInbound() {
 
 // Each of the following handlers may destroy *this.
 void PeerInbound::OnFrame(const wire::Frame& frame) {
-  if (greeted()) transport_.context_.prober.OnHeard(from_, BootTime());
+  if (greeted()) transport_.context_.prober.OnHeard(from_, BootTime(), frame.total_bytes);
   if (greeted() && frame.type == wire::FrameType::kRaft) return OnRaft(frame);
   if (greeted() && frame.type == wire::FrameType::kPeerSnapshot) return OnSnapshot(frame);
   if (greeted() && frame.type == wire::FrameType::kPeerPing) return OnPing(frame);
@@ -196,8 +196,10 @@ void PeerInbound::OnPing(const wire::Frame& frame) {
   peer::Pong pong;
   *pong.mutable_speed() = Encode(context.latency);
   pong.set_wall_clock_us(WallClock().count());
+  const std::size_t queued = connection_->queued_bytes();
   wire::AppendFrame(connection_->Output(), wire::FrameType::kPeerPing, wire::kFlagReply,
                     frame.request_id, pong, std::string_view());
+  context.prober.OnSent(from_, connection_->queued_bytes() - queued);
 }
 
 }  // namespace quorate::server

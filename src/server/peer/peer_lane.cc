@@ -117,23 +117,34 @@ void PeerLane::RestartBackoff() {
 }
 
 bool PeerLane::Send(const raft::Message& message, const ReadOrigins& origins) {
-  if (state_ != State::kOpen) return true;
+  if (state_ != State::kOpen) {
+    context_.prober.OnDropped(peer_);
+    return true;
+  }
   // The core may not know yet that the peer has restarted with an older release.
   const bool about_poll = std::holds_alternative<raft::Poll>(message.body) ||
                           std::holds_alternative<raft::PollReply>(message.body);
   if (about_poll && peer_features_ < raft::feature::kPolls) return true;
-  if (connection_->queued_bytes() > kMaxQueuedBytes) return false;
+  const std::size_t queued = connection_->queued_bytes();
+  if (queued > kMaxQueuedBytes) {
+    context_.prober.OnDropped(peer_);
+    return false;
+  }
   context_.codec.Encode(message, connection_->Output(), origins);
+  context_.prober.OnSent(peer_, connection_->queued_bytes() - queued);
   return true;
 }
 
 void PeerLane::Send(const SnapshotMessage& message) {
   if (state_ != State::kOpen || connection_->queued_bytes() > kMaxQueuedSnapshotBytes) return;
+  const std::size_t queued = connection_->queued_bytes();
   context_.codec.Encode(message, connection_->Output());
+  context_.prober.OnSent(peer_, connection_->queued_bytes() - queued);
 }
 
 void PeerLane::Ping() {
-  if (state_ != State::kOpen || peer_features_ < kKnowsPings) return;
+  if (state_ != State::kOpen) return context_.prober.OnDropped(peer_);
+  if (peer_features_ < kKnowsPings) return;
   peer::Ping ping;
   *ping.mutable_speed() = Encode(context_.latency);
   *ping.mutable_placement() = Encode(context_.placement);
@@ -143,8 +154,10 @@ void PeerLane::Ping() {
     out.set_index(state.index);
     out.set_hash(state.hash);
   }
+  const std::size_t queued = connection_->queued_bytes();
   wire::AppendFrame(connection_->Output(), wire::FrameType::kPeerPing, 0,
                     context_.prober.RecordPing(peer_, BootTime()), ping, std::string_view());
+  context_.prober.OnSent(peer_, connection_->queued_bytes() - queued);
 }
 
 void PeerLane::Greet(Dialer::Socket socket) {
@@ -226,7 +239,7 @@ void PeerLane::OnPong(const wire::Frame& frame) {
     return GiveUp(kNotPeerProtocol);
   }
   const raft::Time now = BootTime();
-  context_.prober.OnHeard(peer_, now);
+  context_.prober.OnHeard(peer_, now, frame.total_bytes);
   context_.prober.OnLatencyReport(peer_, Decode(pong.speed()), now);
   context_.prober.OnPong(peer_, frame.request_id, ClockDifference(pong.wall_clock_us()), now);
 }

@@ -62,6 +62,7 @@ void PeerProber::OnPong(raft::NodeId peer, std::uint64_t number, raft::Duration 
   record.samples.push_back({now, round_trip, clock_difference + round_trip / 2});
   LinkStats& link = links_[peer];
   link.last_pong = now;
+  link.round_trips.Observe(static_cast<std::uint64_t>(round_trip.count()));
   link.lowest_round_trip = std::min(round_trip, link.lowest_round_trip.value_or(round_trip));
   Summarize(record.samples, now, link);
 }
@@ -98,8 +99,20 @@ void PeerProber::SetRejection(raft::NodeId peer, LinkRejection rejection) {
   }
 }
 
-void PeerProber::OnHeard(raft::NodeId peer, raft::Time now) {
-  if (const auto found = links_.find(peer); found != links_.end()) found->second.last_heard = now;
+void PeerProber::OnHeard(raft::NodeId peer, raft::Time now, std::size_t bytes) {
+  const auto found = links_.find(peer);
+  if (found == links_.end()) return;
+  found->second.last_heard = now;
+  found->second.received_bytes += bytes;
+}
+
+void PeerProber::OnSent(raft::NodeId peer, std::size_t bytes) {
+  if (const auto found = links_.find(peer); found != links_.end())
+    found->second.sent_bytes += bytes;
+}
+
+void PeerProber::OnDropped(raft::NodeId peer) {
+  if (const auto found = links_.find(peer); found != links_.end()) ++found->second.dropped_messages;
 }
 
 void PeerProber::OnRetransmits(raft::NodeId peer, std::uint64_t packets) {

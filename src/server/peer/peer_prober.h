@@ -2,6 +2,7 @@
 // I/O: peer_transport.h sends the pings and reports the pongs.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <deque>
 #include <map>
@@ -10,6 +11,7 @@
 
 #include "raft/types.h"
 #include "src/server/peer/placement.h"
+#include "src/server/util/histogram.h"
 
 namespace quorate::server {
 
@@ -37,6 +39,10 @@ struct LinkStats {
   std::optional<raft::Duration> lowest_round_trip;
   std::uint64_t clean_restarts = 0;  // of the peer, after it had announced a shutdown
   std::uint64_t crashes = 0;         // all other restarts of the peer
+  LatencyHistogram round_trips;
+  std::uint64_t sent_bytes = 0;  // these two exclude handshakes and forwarded requests
+  std::uint64_t received_bytes = 0;
+  std::uint64_t dropped_messages = 0;  // for lack of a connection, or of room in its queue
   std::uint64_t pings = 0;
   std::uint64_t lost_pings = 0;          // not answered within 5 s
   std::uint64_t resent_packets = 0;      // TCP retransmissions on the control lane
@@ -66,7 +72,9 @@ class PeerProber {
               raft::Time now);
   void OnLatencyReport(raft::NodeId peer, const NodeLatency& latency, raft::Time now);
   void OnPing(raft::NodeId peer, Placement placement, raft::Time now);
-  void OnHeard(raft::NodeId peer, raft::Time now);
+  void OnHeard(raft::NodeId peer, raft::Time now, std::size_t bytes = 0);
+  void OnSent(raft::NodeId peer, std::size_t bytes);
+  void OnDropped(raft::NodeId peer);
   void SetRejection(raft::NodeId peer, LinkRejection rejection);
   // `packets` is the total of the current connection.
   void OnRetransmits(raft::NodeId peer, std::uint64_t packets);

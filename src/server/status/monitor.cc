@@ -85,6 +85,15 @@ std::string Monitor::MetricsPage(const HttpLoad& http) {
   return FormatMetrics(deps_.metrics, Status(), queues, deps_.transport.prober());
 }
 
+std::string Monitor::EtcdMetricsPage() const {
+  const raft::Raft& core = deps_.replica.core();
+  wire::NodeStatus status = Status();
+  // A voter forgets a silent leader when it campaigns, which a learner never does.
+  const bool silent = BootTime() - core.leader_heard() > 2 * core.options().election;
+  if (silent && core.role() != raft::Role::kLeader) status.clear_leader();
+  return FormatEtcdMetrics(deps_.metrics, status, deps_.transport.prober());
+}
+
 bool Monitor::IsDocument(std::string_view name) {
   if (name.starts_with('/')) name.remove_prefix(1);
   const std::string kind = "/" + std::string(name.substr(0, name.find('/')));

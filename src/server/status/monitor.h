@@ -60,6 +60,8 @@ class Monitor {
   wire::NodeStatus Status() const;
   // Updates the gauges and returns all metrics in the Prometheus text format.
   std::string MetricsPage(const HttpLoad& http);
+  // The page of the etcd port, which uses etcd's names.
+  std::string EtcdMetricsPage() const;
   // Returns the JSON document with this HTTP path, or nullopt if there is none. The leading slash
   // is optional. A history omits its oldest samples to stay within `max_history_bytes`.
   std::optional<std::string> Document(std::string_view name,

@@ -1,9 +1,10 @@
 // This folder has small utilities that the rest of the server uses. Reading order:
 //
-//   clock.h    this file: the node's clocks
-//   logger.h   structured logging, with rate limits
-//   worker.h   threads for blocking work
-//   slots.h    a table of objects with handles that are never reused
+//   clock.h       this file: the node's clocks
+//   logger.h      structured logging, with rate limits
+//   worker.h      threads for blocking work
+//   slots.h       a table of objects with handles that are never reused
+//   histogram.h   histograms with exponential buckets
 #pragma once
 
 #include <time.h>

@@ -438,9 +438,14 @@ const wire::Command* ParseEntry(const raft::Entry& entry, wire::Command& scratch
 Result<Applied> Execute(const raft::Entry& entry, const wire::Command* command, KeySpace& keys,
                         const Beside& beside) {
   Applied applied = NewApplied(entry);
+  // Older releases write keys without noting it, so only a cluster that never had one can be new.
+  if (!beside.features.Has(raft::feature::kEtcdMigration)) beside.history.set_new_cluster(false);
   if (entry.kind == raft::EntryKind::kConfiguration) {
     if (const auto now = raft::Configuration::Decode(entry.data.view())) {
       beside.features = Features(now->feature_version);
+    }
+    if (entry.index == 1) {
+      beside.history.set_new_cluster(beside.features.Has(raft::feature::kEtcdMigration));
     }
   }
   if (entry.kind != raft::EntryKind::kCommand) return applied;

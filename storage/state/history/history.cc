@@ -18,7 +18,6 @@ namespace {
 // These decide what commands do, so they can never change.
 constexpr std::uint64_t kMarkIntervalUs = 1'000'000;
 constexpr std::size_t kMaxRemovedMarks = 1'000;
-constexpr std::uint64_t kChangeRowBytes = 16;  // what a change row counts for, besides its key
 
 // During a backlog, each round of steps removes what was written since the last round, and this
 // many steps more. Writes wait behind a round, so it is kept short.
@@ -45,7 +44,10 @@ std::string EncodeFloor(raft::Index floor) {
 Status History::Load(const ReadableState& state, raft::Index applied) {
   Result<HistoryState> stored = ReadHistoryState(state);
   if (!stored) return Forward(stored);
+  const Result<std::optional<std::string>> new_cluster = state.GetRow(kNewClusterRow);
+  if (!new_cluster) return Forward(new_cluster);
   *this = History();
+  new_cluster_ = has_new_cluster_row_ = new_cluster->has_value();
   state_ = std::move(*stored);
   index_ = applied;
   return {};
@@ -67,7 +69,8 @@ void History::Change(const wire::ChangeHistory& command, KeySpace& rows, Applied
     status.prefix = command.enable();
     status.retention_us = enable ? wire::kDefaultHistoryRetentionUs : 0;
     status.max_bytes = enable ? wire::kDefaultHistoryBytes : 0;
-    RaiseFloor(applied.index);
+    QUORATE_INJECTED_BUG(kHistoryHidesEarlyWrites) new_cluster_ = status.floor == 0;
+    RaiseFloor(std::exchange(new_cluster_, false) ? 1 : applied.index);
   }
   if (enable && command.has_retention_us()) status.retention_us = command.retention_us();
   if (enable && command.has_max_bytes()) status.max_bytes = command.max_bytes();
@@ -87,21 +90,30 @@ void History::Compact(const wire::CompactHistory& command, KeySpace& rows, Appli
     applied.have = state_.status.floor;
   } else {
     RaiseFloor(floor);
+    // Entry 1 changes no key. Passing it records the compaction, which etcd accepts only once.
+    if (floor == 1) state_.status.removed_below = 2;
     WriteState(rows);
     applied.result = EncodeFloor(floor);
   }
 }
 
 void History::OnNewIncarnation(raft::Index index, KeySpace& rows) {
+  new_cluster_ = false;
+  WriteNewClusterRow(rows);
   if (state_.status.floor == 0) return;
   QUORATE_INJECTED_BUG(kNoFloorAfterRestore) return;
-  RaiseFloor(index);
+  if (state_.status.awaits_first_entry()) {
+    state_.status.resumed_at = index;
+  } else {
+    RaiseFloor(index);
+  }
   WriteState(rows);
 }
 
 void History::RaiseFloor(raft::Index floor) {
   HistoryStatus& status = state_.status;
   status.floor = std::max(status.floor, floor);
+  if (status.floor >= status.resumed_at) status.imported_through = status.resumed_at = 0;
   if (status.changes > 0) return;
   status.removed_below = status.floor;
   state_.removed_in_entry = 0;
@@ -114,7 +126,7 @@ void History::AddChange(std::string_view key, const RecordHead* previous,
   value_.clear();
   if (previous != nullptr) value_.append(RecordPrefix(*previous).view()).append(previous_value);
   rows.PutRow(name_, value_);
-  const std::uint64_t bytes = name_.size() + value_.size() + kChangeRowBytes + key.size();
+  const std::uint64_t bytes = ChangeBytes(key, name_, value_);
 
   name_.clear();
   AppendChangeRow(name_, index_, entry_changes_++);
@@ -132,6 +144,12 @@ void History::AddChange(std::string_view key, const RecordHead* previous,
 
 void History::WriteRows(KeySpace& rows) {
   if (dirty_) WriteState(rows);
+  WriteNewClusterRow(rows);
+}
+
+void History::WriteNewClusterRow(KeySpace& rows) {
+  if (std::exchange(has_new_cluster_row_, new_cluster_) == new_cluster_) return;
+  new_cluster_ ? rows.PutRow(kNewClusterRow, "") : rows.DeleteRow(kNewClusterRow);
 }
 
 // The floor and the settings are written at once, because a view may be taken after any entry.

@@ -42,7 +42,8 @@ class History {
   Status Maintain(std::uint64_t clock_us, KeySpace& rows);
 
   // ChangeRecorder calls this before each entry. Indexes jump only where a restore or a forced
-  // recovery starts a new incarnation, and the floor then rises to `index`.
+  // recovery starts a new incarnation. The floor then rises to `index`, unless the history was
+  // just converted from etcd.
   void BeginEntry(raft::Index index, KeySpace& rows) {
     if (index > index_ + 1) OnNewIncarnation(index, rows);
     index_ = index;
@@ -53,14 +54,19 @@ class History {
   // the key was absent.
   void AddChange(std::string_view key, const RecordHead* previous, std::string_view previous_value,
                  KeySpace& rows);
+  // A cluster is new from its first entry until a key changes, history is switched on, or it is
+  // restored. All its states are empty, so a history that is switched on then has the floor 1.
+  void set_new_cluster(bool is_new) { new_cluster_ = is_new; }
   // The size of the rows that the current entry has added.
   std::uint64_t entry_bytes() const { return entry_bytes_; }
 
   // Stores the counters if they have changed. Call it wherever Sessions::WriteRows() is called.
   void WriteRows(KeySpace& rows);
   // Makes every state up to the last applied entry unreadable, for a restore that changes keys
-  // outside of the log.
-  void Invalidate(KeySpace& rows) { OnNewIncarnation(index_ + 1, rows); }
+  // outside of the log. The restore of a converted backup changes none.
+  void Invalidate(KeySpace& rows) {
+    if (!state_.status.awaits_first_entry()) OnNewIncarnation(index_ + 1, rows);
+  }
 
   // True if Maintain() has work to do now, or will have when the cluster clock advances.
   bool pending() const;
@@ -73,6 +79,7 @@ class History {
   void OnNewIncarnation(raft::Index index, KeySpace& rows);
   void RaiseFloor(raft::Index floor);
   void WriteState(KeySpace& rows);
+  void WriteNewClusterRow(KeySpace& rows);
   bool HasUnmarkedChanges() const;
   bool NeedsMark(std::uint64_t clock_us) const;
   bool IsObsolete(const HistoryMark& mark, std::uint64_t clock_us) const;
@@ -84,6 +91,8 @@ class History {
 
   HistoryState state_;
   bool dirty_ = false;  // state_ differs from its row
+  bool new_cluster_ = false;
+  bool has_new_cluster_row_ = false;
   raft::Index index_ = 0;
   std::uint32_t entry_changes_ = 0;
   std::uint64_t entry_bytes_ = 0;

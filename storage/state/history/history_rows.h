@@ -2,6 +2,7 @@
 //
 //   row              value
 //   h/s              HistoryState
+//   h/new            empty; exists while the cluster is new (History::set_new_cluster())
 //   h/p KEY INDEX    the record that entry INDEX replaced; empty if the key was absent
 //   h/c INDEX N      the size of both rows as a varint, and the Nth key that the entry changed
 //   h/m INDEX        a HistoryMark's clock as a varint
@@ -22,6 +23,7 @@
 namespace quorate::storage {
 
 inline constexpr std::string_view kHistoryStateRow = "h/s";
+inline constexpr std::string_view kNewClusterRow = "h/new";
 inline constexpr std::string_view kPastRowsEnd = "h/q";
 inline constexpr std::string_view kChangeRowsEnd = "h/d";
 inline constexpr std::string_view kMarkRowsEnd = "h/n";
@@ -56,6 +58,13 @@ struct StoredChangeRow {
   std::uint64_t bytes = 0;
   std::string_view key;
 };
+// The size that both rows of a change count for. It decides what commands do, so it can never
+// change.
+inline std::uint64_t ChangeBytes(std::string_view key, std::string_view past_row,
+                                 std::string_view replaced) {
+  constexpr std::uint64_t kChangeRowBytes = 16;
+  return past_row.size() + replaced.size() + kChangeRowBytes + key.size();
+}
 void AppendChangeRow(std::string& out, raft::Index index, std::uint32_t number);
 std::string ChangeRow(raft::Index index, std::uint32_t number);
 std::optional<StoredChangeRow> ParseChangeRow(std::string_view name, std::string_view value);

@@ -36,6 +36,7 @@ Result<std::optional<Record>> ChangeRecorder::Get(std::string_view key) const {
 }
 
 void ChangeRecorder::Put(std::string_view key, const RecordHead& head, std::string_view value) {
+  history_.set_new_cluster(false);
   created_key_ = false;
   // A record with an older mod_index only got a new TTL, which is no change.
   if (head.mod_index != index_) return keys_.Put(key, head, value);
@@ -66,6 +67,7 @@ void ChangeRecorder::PutCovered(std::string_view key, const RecordHead& head,
 }
 
 void ChangeRecorder::Delete(std::string_view key) {
+  history_.set_new_cluster(false);  // a transaction may have put the key and deleted it again
   std::string buffer;
   if (!history_.Covers(key)) {
     log_.Add({index_, key, std::nullopt, KnownValue(key)});

@@ -89,7 +89,7 @@ class WithoutHistory(FullDatabase):
             ("change_access", {"roles": [{"name": "role", "grants": [{"prefix": VALUE[:4096], "read": True}]}]}, Code.OK),
             ("verify", {"first": "ka", "last": "kb"}, Code.OK),
             ("change_history", {"enable": "k/", "max_bytes": 0} if self.history else {"disable": True}, Code.OK),
-            ("compact_history", {"index": 1}, Code.COMPACTED if self.history else Code.INVALID),
+            ("compact_history", {"index": 1 << 40}, Code.FUTURE_TOKEN if self.history else Code.INVALID),
             ("grant_lease", {"ttl_us": HOUR_US}, Code.DISK_FULL),
             ("keep_lease", {"id": LEASE}, Code.OK),
             ("revoke_lease", {"id": LEASE + 1}, Code.LEASE_NOT_FOUND),

@@ -67,6 +67,7 @@ void PastStates::Add(const Invariants& log, const AppliedEntry& step,
     CheckVersion(key, record->second, *before.records, before.settings);
   }
   if (!state.changed_keys.empty()) state.records = std::make_shared<const Records>(step.state.data);
+  had_keys_ = had_keys_ || !step.state.data.empty();
   const bool restored = last_ == 0 && state.settings.floor != 0;
   if (restored) state.settings.floor = log.start() + 1;
   if (step.applied.outcome == storage::Outcome::kDone) Execute(step, command, state.settings);
@@ -85,7 +86,11 @@ void PastStates::Execute(const AppliedEntry& step, const wire::Command& command,
   const raft::Index index = step.entry.index;
   const wire::ChangeHistory& change = command.change_history();
   if (change.has_enable()) {
-    if (!settings.prefix) settings = {change.enable(), index, wire::kDefaultHistoryRetentionUs};
+    const bool is_new =
+        first_version_ >= raft::feature::kEtcdMigration && !had_keys_ && settings.floor == 0;
+    if (!settings.prefix) {
+      settings = {change.enable(), is_new ? 1 : index, wire::kDefaultHistoryRetentionUs};
+    }
     if (change.has_retention_us()) settings.retention_us = change.retention_us();
   } else if (change.has_disable() && settings.prefix) {
     settings = {std::nullopt, index, 0};

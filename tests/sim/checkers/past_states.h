@@ -37,6 +37,8 @@ class PastStates {
   // `first` is the state with which the incarnation starts.
   explicit PastStates(const ModelState& first = {});
 
+  // Takes the feature version of entry 1, which a restored cluster never applies.
+  void OnFirstEntry(std::uint32_t feature_version) { first_version_ = feature_version; }
   // Adds the state after the next entry. `command` is empty unless the entry is a command.
   void Add(const Invariants& log, const AppliedEntry& step, const wire::Command& command);
   // A client learned that the command which it sent at `sent` was executed at `index`.
@@ -69,6 +71,8 @@ class PastStates {
 
   std::map<raft::Index, State> states_;  // has index 0, and each entry after it
   raft::Index last_ = 0;
+  std::uint32_t first_version_ = 0;
+  bool had_keys_ = false;
   std::map<raft::Index, SimTime> sent_;
   std::vector<RetentionStep> retention_steps_;
 };

@@ -83,6 +83,7 @@ bool IsSameItem(const wire::ScanPage::Item& item, const Records::value_type& exp
 HistoryCounts& HistoryCounts::operator+=(const HistoryCounts& other) {
   past_reads += other.past_reads;
   restored_reads += other.restored_reads;
+  first_state_reads += other.first_state_reads;
   events += other.events;
   transactions += other.transactions;
   conflicts += other.conflicts;
@@ -103,6 +104,9 @@ HistoryAudit::HistoryAudit(const Environment& environment, Random random)
 void HistoryAudit::OnApply(const AppliedEntry& step) {
   const Invariants& log = env_.invariants;
   const raft::Index index = step.entry.index;
+  if (index == 1 && step.state.configuration) {
+    past_.OnFirstEntry(step.state.configuration->feature_version);
+  }
   if (!log.founded() || index < log.founded_at() || index <= past_.last()) return;
   wire::Command command;
   if (step.entry.kind == raft::EntryKind::kCommand) {
@@ -187,6 +191,7 @@ void HistoryAudit::ReadPast(const Node& node) {
   }
   CheckPastRead(state, read);
   ++counts_.past_reads;
+  counts_.first_state_reads += read.index == 1 ? 1 : 0;
   counts_.restored_reads += env_.invariants.history() > 0 ? 1 : 0;
 }
 

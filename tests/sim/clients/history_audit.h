@@ -17,7 +17,8 @@ namespace quorate::sim {
 // How much the audit has checked.
 struct HistoryCounts {
   std::uint64_t past_reads = 0;
-  std::uint64_t restored_reads = 0;  // of those, in a restored cluster
+  std::uint64_t restored_reads = 0;     // of those, in a restored cluster
+  std::uint64_t first_state_reads = 0;  // as of index 1
   std::uint64_t events = 0;
   std::uint64_t transactions = 0;
   std::uint64_t conflicts = 0;

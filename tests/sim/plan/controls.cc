@@ -196,6 +196,8 @@ constexpr std::array kControls = {
                 InjectedBug::kFloorRisesEarly, WorldControl::kNone, Profile::kPastReads, 20},
     ControlCase{"no-floor-after-restore", "a restore leaves the floor unchanged",
                 InjectedBug::kNoFloorAfterRestore, WorldControl::kNone, Profile::kPastReads, 50},
+    ControlCase{"history-hides-early-writes", "history begins at index 1 after keys were written",
+                InjectedBug::kHistoryHidesEarlyWrites, WorldControl::kNone, Profile::kPastReads, 20},
     ControlCase{"early-progress", "a page of history rows reports progress beyond its end",
                 InjectedBug::kEarlyProgress, WorldControl::kNone, Profile::kPastReads, 20},
     ControlCase{"unchanged-misses-inserts", "a transaction misses inserts into its range",

@@ -16,7 +16,8 @@ SECTIONS = {"AddRequests": "Requests", "AddRejections": "Requests", "AddStages":
             "AddStorage": "Log and database", "AddDisk": "Log and database", "AddSnapshots": "Snapshots",
             "AddNetwork": "Connections and peers", "AddLinks": "Connections and peers", "AddSessions": "Sessions and TTL",
             "AddHistory": "History and leases", "AddVerification": "Replica verification", "AddProcess": "Process",
-            "AddMemory": "Process"}
+            "AddMemory": "Process",
+            **dict.fromkeys(("AddEtcdServer", "AddEtcdPeers", "AddEtcdTraffic", "AddGrpcCalls"), "On the etcd port")}
 
 
 @dataclasses.dataclass
@@ -53,6 +54,7 @@ def all_metrics() -> list[Metric]:
 def page() -> list[str]:
     metrics = all_metrics()
     blocks = ["# Metrics", "Every node exports these Prometheus metrics at `/metrics` on its HTTP port. "
+              "The last section is the exception: the etcd port exports it, together with the `process_` metrics. "
               "[Monitoring](../operations/monitoring.md) explains which ones to watch, and describes the alerts."]
     for section in dict.fromkeys(metric.section for metric in metrics):
         blocks += [f"## {section}", table(["Metric", "Type", "Labels", "Description"], (
