@@ -5,8 +5,9 @@ from differential.comparison import Difference
 from differential.stores import Stores
 from differential.watch_stream import WatchStream
 
-KEY = {"key": b"first"}
-READ, NEGATIVE_READ = {**ALL_KEYS, "revision": 1}, {"request_range": {**KEY, "revision": -2}}
+KEY: Fields = {"key": b"first"}
+READ: Fields = {**ALL_KEYS, "revision": 1}
+NEGATIVE_READ = {"request_range": {**KEY, "revision": -2}}
 CALLS: list[tuple[str, Fields]] = [
     ("Range", READ), ("Range", {**KEY, "revision": 1}),
     ("Txn", {"success": [NEGATIVE_READ]}), ("Txn", {"success": [{"request_put": KEY}, NEGATIVE_READ]}), ("Range", KEY),

@@ -191,6 +191,7 @@ TEST_F(OneNode, ASnapshotMayOutliveItsClient) {
   const SnapshotReader snapshot = Client(cluster->client_options()).Snapshot(kEventual).value();
   EXPECT_EQ(snapshot.Get("h/k").error().code, ErrorCode::kClosed);
   EXPECT_TRUE(client.Get("h/k", {.level = snapshot.level()}));
+  ASSERT_TRUE(client.CompactHistory(client.Put("h/compacted", "v").value().token));
   EXPECT_EQ(client.Snapshot(AsOf(1)).error().code, ErrorCode::kCompacted);
 }
 
