@@ -2,11 +2,11 @@
 include(GNUInstallDirs)
 
 # Full RELRO makes the relocation tables read-only after startup.
-foreach(program quorated quorate quorate-inspect)
+foreach(program quorated quorate quorate-inspect quorate-convert)
   target_link_options(${program} PRIVATE LINKER:-z,relro,-z,now)
 endforeach()
 
-install(TARGETS quorated quorate-inspect RUNTIME COMPONENT server)
+install(TARGETS quorated quorate-inspect quorate-convert RUNTIME COMPONENT server)
 install(TARGETS quorate RUNTIME COMPONENT tool)
 # These have one right place, whatever the prefix: `cmake --install` without a component leaves them out.
 install(FILES server/quorated.conf DESTINATION /etc/quorate COMPONENT server EXCLUDE_FROM_ALL)
@@ -35,8 +35,8 @@ set(CPACK_DEBIAN_SERVER_DESCRIPTION "Raft-replicated key-value store (server)
 Quorate is a key-value store with linearizable writes and per-read consistency
 levels. Every read reports what is known about its staleness.
 
-This package contains the quorated server, its systemd service, and
-quorate-inspect, a tool for examining a data directory.")
+This package contains the quorated server, its systemd service, quorate-inspect
+for examining a data directory, and quorate-convert for moving from etcd.")
 set(CPACK_DEBIAN_SERVER_PACKAGE_SHLIBDEPS ON)
 set(CPACK_DEBIAN_SERVER_PACKAGE_DEPENDS "adduser, procps")
 set(CPACK_DEBIAN_SERVER_PACKAGE_RECOMMENDS quorate-client)

@@ -33,7 +33,7 @@ quorate_library(quorate_state
   state/db/cached_past.cc state/db/change_set.cc state/db/database.cc state/db/database_view.cc state/db/engine.cc state/db/flusher.cc state/db/recent_changes_file.cc
   state/db/garbage_estimator.cc state/db/memtable_layers.cc state/db/merged_cursor.cc state/db/reclaim_plan.cc
   state/db/reclaimer.cc state/db/sst_ingester.cc state/db/state_digest.cc state/db/state_hasher.cc state/db/state_reader.cc
-  state/db/limited_iterator.cc state/db/database_copy.cc state/db/state_applier.cc
+  state/db/limited_iterator.cc state/db/database_builder.cc state/db/database_copy.cc state/db/state_applier.cc
   state/env/background_rate_limiter.cc state/env/engine_log.cc state/env/page_cache.cc state/env/quota_file_system.cc
   state/env/read_ahead.cc state/env/table_deletion_guard.cc state/env/table_samples.cc
   state/memory/memtable.cc state/memory/record_cache.cc)

@@ -33,6 +33,7 @@ target_link_libraries(quorate-limits PRIVATE quorate_tools)
 quorate_optimize(1 quorate-limits)
 
 add_subdirectory(bench/peers)
+add_subdirectory(convert)
 
 # Inspects a node's data directory offline. All but main.cc is a library, as above.
 quorate_library(quorate_inspection

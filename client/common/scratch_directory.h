@@ -27,12 +27,18 @@ class ScratchDirectory {
   static Parsed<std::unique_ptr<ScratchDirectory>> Create(const std::string& prefix) {
     const char* const variable = std::getenv("TMPDIR");
     const std::string parent = variable != nullptr && *variable != '\0' ? variable : "/tmp";
+    auto directory = CreateIn(parent, prefix);
+    if (!directory) directory.error() += ". Set TMPDIR to a writable directory";
+    return directory;
+  }
+
+  static Parsed<std::unique_ptr<ScratchDirectory>> CreateIn(const std::string& parent,
+                                                            const std::string& prefix) {
     std::error_code ignored;
     std::string path = std::filesystem::absolute(parent, ignored) / (prefix + "-XXXXXX");
     if (::mkdtemp(path.data()) == nullptr) {
       return tl::make_unexpected("cannot create a temporary directory in " + parent + ": " +
-                                 std::generic_category().message(errno) +
-                                 ". Set TMPDIR to a writable directory");
+                                 std::generic_category().message(errno));
     }
     std::unique_ptr<ScratchDirectory> directory(new ScratchDirectory(std::move(path)));
     directory->StartWatchdog();

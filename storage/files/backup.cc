@@ -10,6 +10,7 @@ namespace quorate::storage {
 namespace {
 
 constexpr std::string_view kBackupMagic = "quorate backup 1\n";
+constexpr std::string_view kConvertedMagic = "quorate backup 2\n";
 constexpr std::string_view kAnyMagic = "quorate backup ";
 // An etcd snapshot is a bbolt database.
 constexpr std::string_view kBoltMagic = "\xed\xda\x0c\xed";
@@ -21,18 +22,28 @@ std::string DescribeOtherFile(std::string_view front) {
            "newer one";
   }
   if (front.find(kBoltMagic, kBoltMagicOffset) == kBoltMagicOffset) {
-    return "the file is an etcd snapshot, not a Quorate backup. Restore it into etcd, and copy its "
-           "keys with quorate import. See docs/guides/moving-from-etcd.md";
+    return "the file is an etcd snapshot, not a Quorate backup. Convert it with "
+           "quorate-convert. See docs/guides/moving-from-etcd.md";
   }
   return "the file is not a Quorate backup. To load an export or the dump of another store, start "
          "a cluster and run quorate import";
 }
 
+std::string_view MagicOf(const Manifest& manifest) {
+  return manifest.mark.configuration == ConvertedConfiguration() ? kConvertedMagic : kBackupMagic;
+}
+
 }  // namespace
+
+raft::Configuration ConvertedConfiguration() {
+  raft::Configuration configuration;
+  configuration.feature_version = raft::feature::kEtcdMigration;
+  return configuration;
+}
 
 std::string BackupHeader(const Manifest& manifest) {
   const std::string encoded = manifest.Encode();
-  std::string out(kBackupMagic);
+  std::string out(MagicOf(manifest));
   AppendInt(out, static_cast<std::uint64_t>(encoded.size()));
   return out + encoded;
 }
@@ -42,7 +53,9 @@ Result<BackupContents> OpenBackup(const File& file) {
   if (!size) return Forward(size);
   const Result<std::string> front = file.Read(0, kBackupMagic.size() + sizeof(std::uint64_t));
   if (!front) return Forward(front);
-  if (!front->starts_with(kBackupMagic)) return Fail(ErrorCode::kMismatch, DescribeOtherFile(*front));
+  if (!front->starts_with(kBackupMagic) && !front->starts_with(kConvertedMagic)) {
+    return Fail(ErrorCode::kMismatch, DescribeOtherFile(*front));
+  }
   if (front->size() < kBackupMagic.size() + sizeof(std::uint64_t)) {
     return Fail(ErrorCode::kCorrupt, "the backup is truncated. Use another copy");
   }
@@ -54,6 +67,9 @@ Result<BackupContents> OpenBackup(const File& file) {
   if (!encoded) return Forward(encoded);
   Result<Manifest> manifest = Manifest::Decode(*encoded);
   if (!manifest) return Forward(manifest);
+  if (!front->starts_with(MagicOf(*manifest))) {
+    return Fail(ErrorCode::kMismatch, DescribeOtherFile(*front));
+  }
   BackupContents contents{std::move(*manifest), front->size() + bytes};
   const std::uint64_t whole = contents.files_begin + contents.manifest.bytes();
   if (*size == whole) return contents;

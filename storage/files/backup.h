@@ -17,6 +17,10 @@
 
 namespace quorate::storage {
 
+// The configuration of a backup that was converted from etcd, which has no members. Such a backup
+// starts with "quorate backup 2", so that older releases reject it.
+raft::Configuration ConvertedConfiguration();
+
 // The bytes in front of the files' contents; what writes a backup file puts these, then the files.
 std::string BackupHeader(const Manifest& manifest);
 

@@ -5,6 +5,7 @@
 
 #include "base/crc32c.h"
 #include "base/little_endian.h"
+#include "storage/files/files.h"
 
 namespace quorate::storage {
 namespace {
@@ -127,6 +128,24 @@ Result<Manifest> Manifest::Decode(std::string_view data) {
   }
   if (reader.failed() || !reader.empty()) return Damaged("it is truncated or has trailing data");
   return manifest;
+}
+
+Result<std::vector<SnapshotFile>> ListSnapshotFiles(FileSystem& files,
+                                                    const std::string& directory) {
+  const Result<std::vector<std::string>> names = files.List(directory);
+  if (!names) return Forward(names);
+  const std::string inside = directory + "/";
+  std::vector<SnapshotFile> listed;
+  for (const std::string& name : *names) {
+    const Result<std::unique_ptr<File>> file = files.Open(inside + name, OpenMode::kReadOnly);
+    if (!file) return Forward(file);
+    const Result<std::uint64_t> size = (*file)->Size();
+    if (!size) return Forward(size);
+    const Result<std::uint32_t> checksum = ChecksumOf(**file, 0, *size);
+    if (!checksum) return Forward(checksum);
+    listed.push_back({name, *size, *checksum});
+  }
+  return listed;
 }
 
 }  // namespace quorate::storage

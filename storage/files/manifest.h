@@ -6,6 +6,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/file_system.h"
 #include "base/result.h"
 #include "raft/snapshot.h"
 
@@ -40,5 +41,9 @@ struct Manifest {
 
   friend bool operator==(const Manifest&, const Manifest&) = default;
 };
+
+// Reads all files of a directory for their sizes and checksums.
+Result<std::vector<SnapshotFile>> ListSnapshotFiles(FileSystem& files,
+                                                    const std::string& directory);
 
 }  // namespace quorate::storage

@@ -63,7 +63,8 @@ class GeneratedPages(unittest.TestCase):
 
 class HelpTexts(unittest.TestCase):
     def test_every_command_has_its_own_example(self):
-        commands = [*help_pages.all_commands(PROGRAMS, "quorate"), *help_pages.all_commands(PROGRAMS, "quorate-inspect")]
+        commands = [*help_pages.all_commands(PROGRAMS, "quorate"), *help_pages.all_commands(PROGRAMS, "quorate-inspect"),
+                    *help_pages.all_commands(PROGRAMS, "quorate-convert")]
         self.assertGreater(len(commands), 40)
         self.assertEqual([command.name for command in commands if not has_own_example(command)], [])
 

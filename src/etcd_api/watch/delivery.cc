@@ -17,6 +17,14 @@ constexpr std::size_t kMaxProgressRequests = 256;
 // Leaves room for the header and for the framing of each event.
 constexpr std::size_t kMaxRevisionBytes = kMaxResponseMessageBytes / 2;
 constexpr std::uint64_t kNoLimit = std::numeric_limits<std::uint64_t>::max();
+// After a conversion from etcd, revisions jump by at least this much.
+constexpr std::uint64_t kMinRevisionJump = 1'000'000'000;
+
+// A position within a jump counts as compacted, which only a read from that position shows.
+bool ContinuesAt(const ChangeWindow& page, std::uint64_t position) {
+  if (page.through() - page.after() >= kMinRevisionJump) return position == page.after();
+  return page.after() <= position && position < page.through();
+}
 
 }  // namespace
 
@@ -39,7 +47,7 @@ void Delivery::Add(WatchSpec spec, Registry::Slot slot) {
   const std::uint64_t position = std::min(spec.interest.start - 1, revision_);
   const std::int64_t id = spec.id;
   behind_.push_front({std::move(spec), std::move(slot), position, &behind_});
-  behind_.front().compacted = behind_.front().spec.interest.start < floor_;
+  if (behind_.front().spec.interest.start < floor_) behind_.front().compacted_at = floor_;
   by_id_.emplace(id, behind_.begin());
   if (!Attach(behind_.begin())) Move(behind_.begin(), behind_);
 }
@@ -103,7 +111,7 @@ bool Delivery::Pump() {
 // Events.
 
 bool Delivery::Attach(Watches::iterator watch) {
-  if (denied_ || watch->needed_bytes || watch->compacted) return false;
+  if (denied_ || watch->needed_bytes || watch->compacted_at != 0) return false;
   watch->feed = hub_.Join(watch->spec.interest, watch->position, watch->position >= revision_);
   if (watch->feed != nullptr) Move(watch, due_);
   return watch->feed != nullptr;
@@ -126,15 +134,15 @@ void Delivery::ServeBehind(Watches::iterator watch) {
   if (failure_) return responder_.Abort(*failure_);
   if (denied_) return RefreshPermissions();
   if (!hub_.Allows(interest.range)) return End(watch, kDeniedReason);
-  if (watch->compacted) {
-    responder_.Compacted(id, floor_);
+  if (watch->compacted_at != 0) {
+    responder_.Compacted(id, std::max(floor_, watch->compacted_at));
     return Remove(id);
   }
   if (Attach(watch)) return;
   const std::shared_ptr<ChangeWindow> page = last_page_;
   const bool fetched = page != nullptr && Contains(page->range(), interest.range) &&
                        (page->previous() || !interest.previous) &&
-                       page->after() <= watch->position && watch->position < page->through();
+                       ContinuesAt(*page, watch->position);
   if (!fetched) return Fetch(watch);
   if (!SendEvents(watch, *page) || watch->position < page->through()) return;
   if (!Attach(watch)) Move(watch, behind_);
@@ -256,11 +264,14 @@ void Delivery::OnReadError(Watches::iterator watch, const Error& error) {
 }
 
 // Only its own read shows that a watch has missed changes. Those before its start do not count.
+// `floor` may be the end of a jump, which does not concern the other watches.
 void Delivery::OnCompacted(Watch& watch, std::uint64_t floor) {
-  floor_ = std::max(floor_, floor);
   const std::uint64_t skipped = std::min(watch.spec.interest.start, floor);
-  watch.compacted = skipped <= watch.position + 1;
-  if (!watch.compacted) watch.position = skipped - 1;
+  if (skipped <= watch.position + 1) {
+    watch.compacted_at = floor;
+  } else {
+    watch.position = skipped - 1;
+  }
 }
 
 // ServeBehind() draws the consequences for each watch.

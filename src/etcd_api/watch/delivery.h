@@ -68,10 +68,10 @@ class Delivery {
   struct Watch {
     WatchSpec spec;
     Registry::Slot slot;
-    std::uint64_t position = 0;    // all events up to this revision have been sent
-    Watches* list = nullptr;       // that contains it
-    std::uint64_t last_event = 0;  // the revision of the last one that was sent
-    bool compacted = false;        // it may have events below `floor_` that were not sent
+    std::uint64_t position = 0;      // all events up to this revision have been sent
+    Watches* list = nullptr;         // that contains it
+    std::uint64_t last_event = 0;    // the revision of the last one that was sent
+    std::uint64_t compacted_at = 0;  // if not 0, it may have unsent events below this floor
     std::shared_ptr<Feed> feed{};
     Feed::Ticket ticket = 0;   // only in `idle_`
     Fetcher::Pending fetch{};  // only in `fetching_`

@@ -76,7 +76,7 @@ Result<Manifest> SnapshotStore::Take(StateMachine& state,
     Result<raft::SnapshotMark> mark = state.Checkpoint(kept.directory);
     if (!mark) return Forward(mark);
     if (mark->configuration == raft::Configuration{}) mark->configuration = unless_recorded;
-    Result<std::vector<SnapshotFile>> listed = ListFiles(kept.directory);
+    Result<std::vector<SnapshotFile>> listed = ListSnapshotFiles(files_, kept.directory);
     if (!listed) return Forward(listed);
     return Manifest{id, cluster_id_, std::move(*mark), std::move(*listed)};
   }();
@@ -89,23 +89,6 @@ Result<Manifest> SnapshotStore::Take(StateMachine& state,
   kept.manifest = *manifest;
   kept_.push_back(std::move(kept));
   return manifest;
-}
-
-Result<std::vector<SnapshotFile>> SnapshotStore::ListFiles(const std::string& directory) {
-  const Result<std::vector<std::string>> names = files_.List(directory);
-  if (!names) return Forward(names);
-  const std::string inside = directory + "/";
-  std::vector<SnapshotFile> listed;
-  for (const std::string& name : *names) {
-    const Result<std::unique_ptr<File>> file = files_.Open(inside + name, OpenMode::kReadOnly);
-    if (!file) return Forward(file);
-    const Result<std::uint64_t> size = (*file)->Size();
-    if (!size) return Forward(size);
-    const Result<std::uint32_t> checksum = ChecksumOf(**file, 0, *size);
-    if (!checksum) return Forward(checksum);
-    listed.push_back({name, *size, *checksum});
-  }
-  return listed;
 }
 
 Result<std::string> SnapshotStore::Read(std::uint64_t id, std::size_t file, std::uint64_t offset,

@@ -48,8 +48,6 @@ class SnapshotStore {
     std::unique_ptr<File> open_file;
   };
 
-  Result<std::vector<SnapshotFile>> ListFiles(const std::string& directory);
-
   FileSystem& files_;
   const std::string directory_;
   const std::uint64_t cluster_id_;

@@ -17,13 +17,14 @@ Validation<wire::Error> ValidateCovered(const storage::HistoryStatus& history, b
 Validation<wire::Error> ValidatePastRead(const storage::HistoryStatus& history, bool covered,
                                          raft::Index index) {
   if (auto valid = ValidateCovered(history, covered); !valid) return valid;
-  if (index >= history.floor) return {};
+  const raft::Index floor = history.FloorFor(index);
+  if (index >= floor) return {};
   return tl::make_unexpected(MakeError(
       wire::COMPACTED, wire::CAUSE_BELOW_FLOOR,
       fmt::format("index {} is below the history floor, which is {}. Read as of a newer index. "
                   "`quorate history status` shows the retention",
-                  index, history.floor),
-      BelowFloor{history.floor, index}));
+                  index, floor),
+      BelowFloor{floor, index}));
 }
 
 storage::Result<std::shared_ptr<const HistoryView>> ShareHistoryView(

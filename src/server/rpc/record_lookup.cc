@@ -37,7 +37,7 @@ bool RecordLookup::ReadWithoutView(const storage::StateMachine& state, std::stri
   // The status may be newer than the record, so only a view decides that a read must fail.
   const storage::HistoryStatus history = state.history();
   const bool covered = history.Covers(key);
-  if (reads_past() && (!covered || as_of_ < history.floor)) return false;
+  if (reads_past() && (!covered || as_of_ < history.FloorFor(as_of_))) return false;
   // Turning history on or off raises the floor, and changes the metadata that a record reports.
   if (found->at.index < history.floor) return false;
   at = found->at;

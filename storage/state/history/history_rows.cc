@@ -16,6 +16,9 @@ constexpr std::string_view kChangeRows = "h/c";
 constexpr std::string_view kMarkRows = "h/m";
 constexpr std::size_t kKeyGroupBytes = 8;
 constexpr std::size_t kKeyContinues = kKeyGroupBytes + 1;
+// The state row starts with 0 if history is off, and with 1 if it is on. This form is on too, and
+// has imported_through and resumed_at before the other numbers.
+constexpr std::uint64_t kImportedForm = 2;
 
 // The numbers of the state row, in their stored order. The prefix follows them.
 template <typename State>
@@ -38,7 +41,12 @@ auto NumbersOf(State& state) {
 }  // namespace
 
 std::string EncodeHistoryState(const HistoryState& state) {
-  std::string out(1, state.status.enabled ? '\1' : '\0');
+  std::string out;
+  if (state.status.imported_through != 0) {
+    AppendVarints(out, kImportedForm, state.status.imported_through, state.status.resumed_at);
+  } else {
+    AppendVarint(out, state.status.enabled ? 1 : 0);
+  }
   for (const std::uint64_t* const number : NumbersOf(state)) AppendVarint(out, *number);
   return out.append(state.status.prefix);
 }
@@ -50,9 +58,15 @@ Result<HistoryState> ReadHistoryState(const ReadableState& state) {
   HistoryState decoded;
   if (!row) return decoded;
   std::string_view in = *row;
-  const std::uint64_t enabled = TakeVarint(in).value_or(2);
-  if (enabled > 1) return FailForm();
-  decoded.status.enabled = enabled == 1;
+  const std::optional<std::uint64_t> form = TakeVarint(in);
+  if (!form || *form > kImportedForm) return FailForm();
+  decoded.status.enabled = *form != 0;
+  if (*form == kImportedForm) {
+    decoded.status.imported_through = TakeVarint(in).value_or(0);
+    const std::optional<std::uint64_t> resumed_at = TakeVarint(in);
+    if (decoded.status.imported_through == 0 || !resumed_at) return FailForm();
+    decoded.status.resumed_at = *resumed_at;
+  }
   for (std::uint64_t* const field : NumbersOf(decoded)) {
     const std::optional<std::uint64_t> number = TakeVarint(in);
     if (!number) return FailForm();

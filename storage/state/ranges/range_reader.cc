@@ -68,7 +68,8 @@ Checked<> RangeReader::ForEachAsOf(const wire::KeyRange& range, raft::Index inde
                                         : history_.Covers(range.first());
   if (!covered) return Refuse(Outcome::kNoHistory);
   if (index > index_) return Refuse(Outcome::kFutureIndex, index_);
-  if (index < history_.floor) return Refuse(Outcome::kCompacted, history_.floor);
+  const raft::Index floor = history_.FloorFor(index);
+  if (index < floor) return Refuse(Outcome::kCompacted, floor);
   if (!range.has_last()) {
     const Checked<PastRecord> past = GetAsOf(range.first(), index);
     if (!past) return Forward(past);

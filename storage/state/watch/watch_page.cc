@@ -37,8 +37,8 @@ Result<WatchProgress> FillDurablePage(const ChangeLog& changes, const ReadableSt
   if (!history) return tl::make_unexpected(history.error());
   if (!history->Covers(range.first, range.last)) return recent;
   // The changes at the floor are stored too.
-  if (after + 1 < history->floor) {
-    return WatchProgress{.next = after, .compacted_through = history->floor, .below_floor = true};
+  if (const raft::Index floor = history->FloorFor(after); after + 1 < floor) {
+    return WatchProgress{.next = after, .compacted_through = floor, .below_floor = true};
   }
   return FillPageFromRows(state, range, after, through, page, limits);
 }

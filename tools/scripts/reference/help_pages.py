@@ -136,9 +136,11 @@ def configuration_page(programs: Path) -> list[str]:
 
 
 def cli_page(programs: Path) -> list[str]:
-    commands = [*all_commands(programs, "quorate"), *all_commands(programs, "quorate-inspect")]
+    commands = [*all_commands(programs, "quorate"), *all_commands(programs, "quorate-inspect"),
+                *all_commands(programs, "quorate-convert")]
     return ["# CLI reference",
-            "This page lists every command of `quorate`, and of the offline tool [`quorate-inspect`](#quorate-inspect). "
+            "This page lists every command of `quorate`, and of the offline tools [`quorate-inspect`](#quorate-inspect) "
+            "and [`quorate-convert`](#quorate-convert). "
             "The options of `quorate` itself apply to all of its commands. The [CLI guide](../guides/cli.md) is an introduction, "
             "and [errors](errors.md) explains the exit codes.",
             *(block for command in commands for block in command_section(command))]

@@ -10,7 +10,7 @@ from pathlib import Path
 from .help_pages import Entry, Help, all_commands, parse_option
 from .markdown import CODE, full_stop
 
-PROGRAMS = ("quorated", "quorate", "quorate-inspect")
+PROGRAMS = ("quorated", "quorate", "quorate-inspect", "quorate-convert")
 SERVER_FILES = {
     "/etc/quorate/quorated.conf": "The configuration file of the systemd service quorated.",
     "/var/lib/quorate": "The data directory of the service. To use another one, set data-dir in the configuration file, make the "

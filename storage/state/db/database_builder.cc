@@ -1,0 +1,91 @@
+#include "storage/state/db/database_builder.h"
+
+#include <rocksdb/sst_file_writer.h>
+#include <rocksdb/utilities/checkpoint.h>
+
+#include <cstdint>
+#include <utility>
+
+#include "storage/state/db/engine.h"
+
+namespace quorate::storage {
+namespace {
+
+// Before compression. A table's index and filter stay in memory until it is finished.
+constexpr std::uint64_t kBuiltTableBytes = 32 << 20;
+
+// Writes the tables of one family. They do not overlap, so RocksDB has nothing to compact.
+class TableSeries {
+ public:
+  TableSeries(const Engine& engine, Family family)
+      : db_(*engine.db),
+        family_(engine.Of(family)),
+        path_(db_.GetName() + "/new-" + family_.GetName()) {}
+
+  rocksdb::Status Add(std::string_view key, std::string_view value) {
+    if (table_ == nullptr) {
+      table_ = std::make_unique<rocksdb::SstFileWriter>(rocksdb::EnvOptions(),
+                                                        db_.GetOptions(&family_), &family_,
+                                                        /*invalidate_page_cache=*/false);
+      if (auto opened = table_->Open(path_); !opened.ok()) return opened;
+    }
+    if (auto added = table_->Put(key, value); !added.ok()) return added;
+    bytes_ += key.size() + value.size();
+    return bytes_ < kBuiltTableBytes ? rocksdb::Status() : FinishTable();
+  }
+
+  rocksdb::Status FinishTable() {
+    if (table_ == nullptr) return {};
+    if (auto finished = table_->Finish(); !finished.ok()) return finished;
+    table_.reset();
+    bytes_ = 0;
+    rocksdb::IngestExternalFileOptions options;
+    options.move_files = true;
+    options.write_global_seqno = false;
+    return db_.IngestExternalFile(&family_, {path_}, options);
+  }
+
+ private:
+  rocksdb::DB& db_;
+  rocksdb::ColumnFamilyHandle& family_;
+  const std::string path_;
+  std::unique_ptr<rocksdb::SstFileWriter> table_;
+  std::uint64_t bytes_ = 0;
+};
+
+class IngestingBuilder final : public DatabaseBuilder {
+ public:
+  explicit IngestingBuilder(std::unique_ptr<Engine> engine) : engine_(std::move(engine)) {}
+
+  Status Add(Family family, std::string_view key, std::string_view value) override {
+    const auto status = (family == Family::kRecords ? records_ : rows_).Add(key, value);
+    return status.ok() ? Status() : FailRocksDb(status, "writing a table");
+  }
+
+  Status Finish(raft::Position position, const std::string& snapshot) override {
+    auto status = records_.FinishTable();
+    if (status.ok()) status = rows_.FinishTable();
+    if (status.ok()) status = rows_.Add(kAppliedKey, EncodePosition(position));
+    if (status.ok()) status = rows_.FinishTable();
+    rocksdb::Checkpoint* created = nullptr;
+    if (status.ok()) status = rocksdb::Checkpoint::Create(engine_->db.get(), &created);
+    const std::unique_ptr<rocksdb::Checkpoint> checkpoint(created);
+    if (status.ok()) status = checkpoint->CreateCheckpoint(snapshot);
+    return status.ok() ? Status() : FailRocksDb(status, "creating " + snapshot);
+  }
+
+ private:
+  const std::unique_ptr<Engine> engine_;
+  TableSeries records_{*engine_, Family::kRecords};
+  TableSeries rows_{*engine_, Family::kRows};
+};
+
+}  // namespace
+
+Result<std::unique_ptr<DatabaseBuilder>> DatabaseBuilder::Create(const std::string& path) {
+  Result<std::unique_ptr<Engine>> engine = OpenEngine(path, {.block_cache_bytes = 8 << 20});
+  if (!engine) return Forward(engine);
+  return std::make_unique<IngestingBuilder>(std::move(*engine));
+}
+
+}  // namespace quorate::storage

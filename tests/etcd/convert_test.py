@@ -1,0 +1,317 @@
+"""quorate-convert, and clusters that are restored from its backups. The real files come from tests/compat/make_etcd_data.py."""
+
+import fcntl
+import gzip
+import json
+import shutil
+import struct
+import subprocess
+import tempfile
+import unittest
+from pathlib import Path
+
+from cluster import Cluster, wait_until
+from etcd_builder import STORED, EtcdBuilder, revision_key, with_trailer
+from etcd_client import b64
+from etcd_support import EtcdTest
+from processes import BIN, ROOT
+
+FAILED, USAGE = 1, 2
+DENIED, OUT_OF_RANGE = 7, 11
+ALL = {"key": b"\0", "range_end": b"\0"}
+FIELDS = ("key", "value", "create_revision", "mod_revision", "version", "lease")
+MAX_KEY, MAX_VALUE = 4096, 1536 << 10
+
+
+class Conversion(EtcdTest):
+    @classmethod
+    def setUpClass(cls):
+        """Each test restores its own cluster."""
+
+    def setUp(self):
+        self.directory = Path(tempfile.mkdtemp())
+        self.addCleanup(shutil.rmtree, self.directory)
+        self.backup = self.directory / "out/backup"
+        self.backup.parent.mkdir()
+
+    def run_converter(self, code, *words, stdin=b""):
+        done = subprocess.run([BIN / "quorate-convert", *words], input=stdin, capture_output=True, timeout=120)
+        self.assertEqual(done.returncode, code, done.stdout + done.stderr)
+        return (done.stdout + done.stderr).decode()
+
+    def convert(self, source, *flags, code=0):
+        """`source` is a path, or bytes for stdin. Only a success may leave a file."""
+        self.backup.unlink(missing_ok=True)
+        path, stdin = ("-", source) if isinstance(source, bytes) else (source, b"")
+        report = json.loads(self.run_converter(code, "--json", path, self.backup, *flags, stdin=stdin))
+        self.assertEqual(list(self.backup.parent.iterdir()), [] if code else [self.backup])
+        return report
+
+    def restore(self, size=1):
+        self.cluster = Cluster(size, flags=("--restore", str(self.backup)))
+        self.addCleanup(self.cluster.stop)
+        self.cluster.serve_etcd()
+        self.certs = self.cluster.secure() if self.tls else None
+        self.cluster.__enter__()
+        self.cluster.wait_ready()
+        return self.grpc()
+
+    def unpack(self, version):
+        directory = self.directory / version
+        shutil.unpack_archive(ROOT / f"tests/compat/etcd-{version}.tar.xz", directory)
+        return directory, json.loads((directory / "expected.json").read_text())
+
+    def watch(self, start, node=None, **fields):
+        stream = self.grpc(node).stream("Watch")
+        stream.send(create_request={**(fields or ALL), "start_revision": start, "prev_kv": True})
+        self.assertTrue(stream.receive().created)
+        return stream
+
+    def events(self, stream, through):
+        events = []
+        while not events or events[-1].kv.mod_revision < through:
+            response = stream.receive()
+            self.assertFalse(response.canceled, response)
+            events += response.events
+        return [(event.type, event.kv.key, event.kv.mod_revision, event.prev_kv and event.prev_kv.value) for event in events]
+
+    def check_keys(self, client, etcd):
+        stored = {pair.key: {name: pair.field(name) for name in FIELDS} for pair in client.call("Range", **ALL).kvs}
+        self.assertTrue(stored == etcd.current, sorted(key for key in stored | etcd.current
+                                                       if stored.get(key) != etcd.current.get(key)))
+
+
+class RealFiles(Conversion):
+    tls = True
+
+    def test_every_form_of_input(self):
+        for version in ("3.4", "3.5"):
+            directory, expected = self.unpack(version)
+            wanted = {"cluster": f"{expected['header']['cluster_id']:016x}", "revision": 7, "floor": 4, "changes": 4, "keys": 3,
+                      "leases": 1, "users": 3, "roles": 2, "access_control": True, "backup": str(self.backup), "error": None}
+            for name in ("snapshot.db", "data", "data/member/snap/db"):
+                with self.subTest(version=version, name=name):
+                    report = self.convert(directory / name)
+                    self.assertEqual({field: report[field] for field in wanted}, wanted)
+                    self.assertGreater(report["term"], expected["header"]["raft_term"])
+                    self.assertEqual(report["bytes"], self.backup.stat().st_size)
+                    self.assertEqual("--cluster-id" in str(report["warnings"]), name == "snapshot.db")
+
+    def test_keys_passwords_and_permissions(self):
+        directory, expected = self.unpack("3.5")
+        self.convert(directory / "data")
+        client = self.restore()  # Its certificate names an administrator without a password.
+        self.assertEqual([{**pair, "key": b64(pair.key), "value": b64(pair.value)} for pair in client.call("Range", **ALL).kvs],
+                         expected["kvs"])
+        app = {"token": client.call("Authenticate", name="app", password="word").token}
+        lease = client.call("Range", app, key="app/leased").kvs[0].lease
+        self.assertEqual(client.call("LeaseKeepAlive", app, ID=lease).TTL, 600)
+        client.call("Put", app, key="app/new", lease=lease)
+        client.call("Range", app, key="single")
+        self.grpc_error(DENIED, client.call, "Range", app, key="single2")
+        self.grpc_error(DENIED, client.call, "Put", app, key="single")
+
+    def test_a_locked_database(self):
+        data = self.unpack("3.5")[0] / "data"
+        with open(data / "member/snap/db") as database:
+            fcntl.flock(database, fcntl.LOCK_EX)
+            self.assertIn("running etcd", self.convert(data, code=FAILED)["error"])
+
+    def test_a_database_behind_its_log(self):
+        for version, meta, leftover in (("3.4", {}, "0.tmp"), ("3.5", {b"term": struct.pack(">Q", 2)}, "other")):
+            data, etcd = self.unpack(version)[0] / "data", EtcdBuilder()
+            etcd.buckets["meta"] = {b"consistent_index": struct.pack(">Q", 6), **meta}
+            (data / "member/snap/db").write_bytes(etcd.encode())
+            (data / "member/wal" / leftover).touch()
+            self.assertIn("behind etcd's write-ahead log", self.convert(data, code=FAILED)["error"])
+        data = self.directory / "3.4/data"
+        (data / "member/wal/0.tmp").unlink()
+        self.assertIn("another member", self.convert(data)["warnings"][0])
+        shutil.rmtree(data / "member/wal")
+        self.assertIn("no readable log", self.convert(data)["warnings"][0])
+
+
+class RestoredCluster(Conversion):
+    def check_shared_stream(self, starts, served, events):
+        """Only the watches from `served` get events, although those of one stream can share pages."""
+        stream = self.grpc().stream("Watch")
+        for _ in range(2):
+            for start in starts:
+                stream.send(create_request={**ALL, "start_revision": start})
+            responses = [stream.receive() for _ in range(2 * len(starts))]
+            answers = sorted((one.watch_id, len(one.events), one.compact_revision > 0) for one in responses if not one.created)
+            self.assertEqual([answer[1:] for answer in answers],
+                             [(events, False) if start == served else (0, True) for start in starts])
+
+    def test_watches_resume_or_are_compacted(self):
+        etcd = EtcdBuilder()
+        for key, value in ((b"lock", b"0"), (b"a", b"1"), (b"a", b"2"), (b"z", b"3")):
+            etcd.put(key, value)
+        last = etcd.delete(b"a", sub=1)
+        etcd.buckets["meta"] = {b"finishedCompactRev": revision_key(2), b"scheduledCompactRev": revision_key(3)}
+        self.convert(with_trailer(etcd.encode()))
+        client = self.restore(size=2)
+        swapped = client.call("Txn", compare=[{"key": "lock", "target": "MOD", "mod_revision": 2}],
+                              success=[{"request_delete_range": {"key": "lock"}}])
+        now = swapped.header.revision
+        self.assertTrue(swapped.succeeded)
+        self.assertTrue(10**9 < now < 10**14, now)
+        changes = [("PUT", b"a", 3, None), ("PUT", b"a", 4, b"1"), ("PUT", b"z", 5, None), ("DELETE", b"a", 5, b"2"),
+                   ("DELETE", b"lock", now, b"0")]
+
+        def check(node):
+            self.assertEqual(self.events(self.watch(3, node), now), changes)
+            self.assertEqual(self.events(self.watch(last + 1, node), now), changes[-1:])
+            self.assertEqual(self.events(self.watch(3, node, key="lock"), now), changes[-1:])
+            self.assertEqual(self.watch(2, node).receive().compact_revision, 3)
+            # This watcher has seen a write that etcd took after the snapshot.
+            floor = self.watch(last + 2, node, key="quiet").receive().compact_revision
+            self.assertTrue(last + 2 < floor <= now, floor)
+            self.assertEqual(self.events(self.watch(floor, node), now), changes[-1:])
+            call = self.grpc(node).call
+            self.assertEqual([pair.value for pair in call("Range", **ALL, revision=4).kvs], [b"2", b"0"])
+            for read in ({"key": "z", "revision": last + 1}, {**ALL, "revision": last + 1}):
+                self.grpc_error(OUT_OF_RANGE, call, "Range", **read)
+                self.grpc_error(OUT_OF_RANGE, call, "Txn", success=[{"request_range": read}, {"request_put": {"key": "x"}}])
+
+        check(self.cluster[1])
+        for starts in ((3, last + 2), (last + 2, 3)):
+            self.check_shared_stream(starts * 4, served=3, events=len(changes))
+        self.cluster[1].terminate()
+        self.cluster[2].kill()
+        for node in self.cluster:
+            node.start(bootstrap=True)
+        self.cluster.wait_ready()
+        for node in self.cluster:
+            check(node)
+        self.assertEqual(self.cluster.quorate("verify")[0], 0)
+        self.cluster.administer("backup", "--force", self.backup)
+        self.restore()
+        self.assertGreater(self.watch(last + 1).receive().compact_revision, now)
+
+    def test_leases_and_the_removal_of_history(self):
+        etcd = EtcdBuilder()
+        for lease, ttl in ((-5, 600), (1, 1), (2**63 - 1, 9 * 10**9)):
+            etcd.grant(lease, ttl)
+            etcd.put(b"moved", lease=lease)
+            etcd.put(b"%d" % lease, lease=lease)
+        etcd.put(b"orphan", lease=99)
+        self.assertIn("'orphan'", str(self.convert(etcd.encode())["warnings"]))
+        client = self.restore()
+        wait_until(lambda: not client.call("Range", key="1").kvs, 30, "the lease does not expire")
+        lease = client.call("LeaseTimeToLive", ID=-5, keys=True)
+        self.assertEqual((lease.grantedTTL, lease.field("keys")), (600, [b"-5"]))
+        client.call("LeaseRevoke", ID=-5)
+        del etcd.current[b"1"], etcd.current[b"-5"]
+        etcd.current[b"orphan"]["lease"] = 0
+        self.check_keys(client, etcd)
+        client.call("Compact", revision=client.call("LeaseGrant", TTL=600).header.revision)
+
+        def is_empty():
+            status = json.loads(self.cluster.quorate("--json", "history", "status")[1])
+            return status["changes"] == status["bytes"] == 0
+        wait_until(is_empty, 30, "converted history remains")
+
+    def test_an_empty_store_keeps_its_identity(self):
+        etcd, cluster_id = EtcdBuilder(), 2**64 - 3
+        etcd.buckets["meta"] = {b"term": struct.pack(">Q", 5 * 10**6), b"storageVersion": b"3.6.0"}
+        self.convert(etcd.encode(), "--cluster-id", hex(cluster_id))
+        self.assertTrue(self.backup.read_bytes().startswith(b"quorate backup 2\n"))
+        subprocess.run([BIN / "quorate-inspect", "backup", self.backup, "--verify"], check=True, capture_output=True)
+        header = self.restore().call("Put", key="a").header
+        self.assertEqual(header.cluster_id, cluster_id)
+        self.assertGreater(header.raft_term, 6 * 10**6)
+        self.assertEqual(self.gateway().call("kv/range", key=b64("a"))["header"]["cluster_id"], str(cluster_id))
+        self.assertEqual(len(self.events(self.watch(1), header.revision)), 1)
+        for form in (cluster_id, f"{cluster_id:x}", float(cluster_id)):
+            self.assertEqual(self.cluster.quorate("--cluster-id", form, "get", "a")[0], 0)
+
+    def test_more_data_than_one_sort_run_after_a_revision_bump(self):
+        etcd = EtcdBuilder()
+        etcd.put(b"k" * MAX_KEY, bytes(MAX_VALUE))
+        etcd.revision = bumped = 2**51
+        etcd.buckets["key"][revision_key(bumped)] = b""
+        etcd.buckets["meta"][b"scheduledCompactRev"] = revision_key(bumped)
+        for number in range(700):
+            etcd.put(b"\xff" + bytes(number * 7 % 20), b"%5d" % number * 10_000)
+        past = {key: pair["value"] for key, pair in etcd.current.items()}
+        etcd.delete(b"\xff")
+        etcd.put(b"\xff", b"twice in one revision", sub=1)
+        self.assertEqual(self.convert(etcd.encode())["changes"], 701)
+        client = self.restore()
+        self.check_keys(client, etcd)
+        self.assertTrue({pair.key: pair.value for pair in client.call("Range", **ALL, revision=etcd.revision - 1).kvs} == past)
+        self.assertGreater(client.call("Put", key="a").header.revision, bumped + 10**9)
+
+
+class UnusualInput(Conversion):
+    def example(self, page_size=4096):
+        """With 4 KiB pages, the leaves of the keys are pages 2 and 3, and their branch is page 4."""
+        etcd = EtcdBuilder()
+        for number in range(16):
+            etcd.put(b"%d" % number, bytes(100))
+        return etcd.encode(page_size)
+
+    def test_page_sizes_and_a_torn_meta_page(self):
+        for size, page in ((1024, 0), (16384, 1), (65536, 0)):
+            data = bytearray(self.example(size))
+            data[page * size:page * size + 40] = bytes(40)
+            report = self.convert(bytes(data))
+            self.assertEqual(report["keys"], 16)
+            self.assertIn("meta page", report["warnings"][0])
+
+    def test_damage(self):
+        whole = self.example()
+
+        def changed(page, offset, byte):
+            at = page * 4096 + offset
+            return whole[:at] + bytes([byte]) + whole[at + 1:]
+        for text, data in (("truncated", whole[:-4096]), ("truncated", with_trailer(whole)[:-1]), ("SHA-256", whole + bytes(32)),
+                           ("both meta pages", whole[:40]), ("used twice", changed(4, 24, 4)),
+                           ("out of range", changed(4, 24, 99)), ("invalid header", changed(4, 10, 1)),
+                           ("invalid header", changed(2, 15, 255)), ("invalid element", changed(2, 10, 7)),
+                           ("invalid element", changed(2, 31, 255)), ("out of order", changed(3, 151, 2)),
+                           ("revision 2 is invalid", changed(2, 161, 255))):
+            self.assertRegex(self.convert(data, code=FAILED)["error"], "damaged: .*" + text)
+
+    def test_wrong_files(self):
+        other = EtcdBuilder()
+        del other.buckets["key"]
+        for text, source in (("is empty", b""), ("gzip", gzip.compress(self.example())), ("quorate import", b'{"kvs":[]}'),
+                             ("not an etcd snapshot", other.encode()), ("member/snap/db", self.directory),
+                             ("does not exist", self.directory / "none")):
+            self.assertIn(text, self.convert(source, code=USAGE)["error"])
+
+    def test_all_problems_are_listed(self):
+        etcd = EtcdBuilder()
+        etcd.put(b"\x1b" * (MAX_KEY + 1))
+        etcd.put(b"large", bytes(MAX_VALUE + 1))
+        etcd.buckets["authUsers"][b"odd"] = STORED.encode("User", {"name": "odd", "password": "not a hash"})
+        etcd.buckets["meta"][b"storageVersion"] = b"4.0.0"
+        self.assertRegex("\n".join(self.convert(etcd.encode(), code=FAILED)["problems"]),
+                         r"^.*4\.0\.0.*\nthe key '\\x1b.*4097 bytes.*\nthe value of 'large'.*\n.*odd.*$")
+
+    def test_oversized_data_in_the_past_only_shortens_history(self):
+        etcd = EtcdBuilder()
+        etcd.put(b"k" * (MAX_KEY + 1))
+        etcd.put(b"large", bytes(MAX_VALUE + 1))
+        etcd.delete(b"k" * (MAX_KEY + 1))
+        replaced = etcd.put(b"large")
+        etcd.put(b"later")
+        report = self.convert(etcd.encode())
+        self.assertEqual((report["keys"], report["floor"], report["changes"]), (2, replaced + 1, 1))
+
+    def test_nothing_is_overwritten_by_accident(self):
+        source = self.directory / "db"
+        source.write_bytes(self.example())
+        self.backup.write_bytes(b"old")
+        self.assertIn("--force", self.run_converter(USAGE, source, self.backup))
+        self.run_converter(FAILED, "--force", "-", self.backup, stdin=self.example()[:-1])
+        self.assertEqual(self.backup.read_bytes(), b"old")
+        self.assertIn("overwrite the input", self.run_converter(USAGE, "--force", source, source))
+        self.assertIn("--restore", self.run_converter(0, "--force", "-v", source, self.backup))
+        self.assertIn("already a Quorate backup", self.run_converter(USAGE, "--force", self.backup, source))
+
+
+if __name__ == "__main__":
+    unittest.main(verbosity=2)

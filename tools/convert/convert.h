@@ -1,0 +1,37 @@
+// tools/convert: `quorate-convert` turns etcd's data into a Quorate backup. Reading order:
+//
+//   convert.h        this file: the whole conversion; main.cc is its command line
+//   input.h          opens and checks the input
+//   bolt_reader.h, etcd_file.h, wal_reader.h   parse it
+//   survey.h         the first pass, with access_rows.h for users and roles
+//   derived_id.h     the cluster ID of a snapshot
+//   state_writer.h   the second pass
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "tools/convert/state_writer.h"
+#include "tools/convert/survey.h"
+
+namespace quorate::convert {
+
+struct ConvertOptions {
+  std::string input;
+  std::string backup;
+  std::uint64_t cluster_id = 0;  // 0: take it from the input
+  bool force = false;
+  bool verbose = false;
+};
+
+struct ConvertReport {
+  Survey survey;
+  WrittenState state;
+  std::uint64_t cluster_id = 0;
+  std::uint64_t backup_bytes = 0;
+};
+
+// After an error, no file has changed, and the report has any problems that caused it.
+Status Convert(const ConvertOptions& options, ConvertReport& report);
+
+}  // namespace quorate::convert

@@ -1,0 +1,85 @@
+#include "tools/convert/etcd_file.h"
+
+#include <algorithm>
+#include <optional>
+
+#include "src/etcd_format/schema.h"
+#include "src/etcd_format/stored.pb.h"
+
+namespace quorate::convert {
+namespace {
+
+bool IsPutAt(const etcd_format::stored::KeyValue& pair, std::uint64_t revision) {
+  return static_cast<std::uint64_t>(pair.mod_revision()) == revision && pair.version() > 0 &&
+         pair.create_revision() > 0 && pair.create_revision() <= pair.mod_revision();
+}
+
+storage::RecordHead HeadOf(const etcd_format::stored::KeyValue& pair) {
+  return {.mod_index = static_cast<std::uint64_t>(pair.mod_revision()),
+          .create_index = static_cast<std::uint64_t>(pair.create_revision()),
+          .version = static_cast<std::uint64_t>(pair.version()),
+          .lease = static_cast<std::uint64_t>(pair.lease())};
+}
+
+}  // namespace
+
+Result<EtcdMeta> ReadEtcdMeta(const BoltReader& file) {
+  EtcdMeta meta;
+  const auto read = [&](std::string_view key, std::string_view value) -> Status {
+    if (key == etcd_format::kConsistentIndexKey || key == etcd_format::kTermKey) {
+      const std::optional<std::uint64_t> number = etcd_format::DecodeNumber(value);
+      if (!number) return Damaged("its log position is invalid");
+      (key == etcd_format::kTermKey ? meta.term : meta.applied_index) = *number;
+    } else if (key == etcd_format::kFinishedCompactionKey ||
+               key == etcd_format::kScheduledCompactionKey) {
+      const std::optional<etcd_format::Revision> revision = etcd_format::DecodeRevision(value);
+      if (!revision) return Damaged("its compaction revision is invalid");
+      meta.compacted = std::max(meta.compacted, revision->main);
+    } else if (key == etcd_format::kStorageVersionKey) {
+      meta.storage_version = value;
+    }
+    return {};
+  };
+  QUORATE_RETURN_IF_ERROR(file.ForEach(etcd_format::kMetaBucket, read));
+  return meta;
+}
+
+Result<std::uint64_t> ForEachEtcdChange(const BoltReader& file,
+                                        const std::function<Status(const EtcdChange&)>& visit) {
+  etcd_format::stored::KeyValue pair;
+  EtcdChange change;
+  const auto read = [&](std::string_view name, std::string_view stored) -> Status {
+    const std::optional<etcd_format::Revision> at = etcd_format::DecodeRevision(name);
+    if (!at || at->main == 0) return Damaged("it contains an invalid revision");
+    change.number = at->main == change.revision ? change.number + 1 : 0;
+    change.revision = at->main;
+    change.progress += sizeof(etcd_format::LeafElement) + name.size() + stored.size();
+    const bool parsed = ParseStored(stored, pair);
+    // An empty record only raises the revision, as after `etcdutl --bump-revision`.
+    if (parsed && pair.key().empty() && pair.version() == 0) return {};
+    if (!parsed || pair.key().empty() || !(at->tombstone || IsPutAt(pair, at->main))) {
+      return Damaged("the record of revision " + std::to_string(at->main) + " is invalid");
+    }
+    change.key = pair.key();
+    change.value = pair.value();
+    change.head = at->tombstone ? storage::RecordHead() : HeadOf(pair);
+    return visit(change);
+  };
+  QUORATE_RETURN_IF_ERROR(file.ForEach(etcd_format::kKeyBucket, read));
+  return change.revision;
+}
+
+Status ForEachEtcdLease(const BoltReader& file, const std::function<void(EtcdLease)>& visit) {
+  etcd_format::stored::Lease lease;
+  const auto read = [&](std::string_view name, std::string_view stored) -> Status {
+    const std::uint64_t id = etcd_format::DecodeNumber(name).value_or(0);
+    if (id == 0 || !ParseStored(stored, lease) || static_cast<std::uint64_t>(lease.id()) != id) {
+      return Damaged("it contains an invalid lease");
+    }
+    visit({id, lease.ttl()});
+    return {};
+  };
+  return file.ForEach(etcd_format::kLeaseBucket, read);
+}
+
+}  // namespace quorate::convert

@@ -1,0 +1,27 @@
+// Finds, locks and checks the etcd data that is named on the command line.
+#pragma once
+
+#include <cstdio>
+#include <memory>
+#include <string>
+
+#include "base/file_system.h"
+#include "tools/convert/bolt_reader.h"
+#include "tools/convert/etcd_file.h"
+#include "tools/convert/wal_reader.h"
+
+namespace quorate::convert {
+
+struct Input {
+  std::string path;                 // of the database
+  std::shared_ptr<std::FILE> lock;  // keeps etcd from starting on it
+  std::unique_ptr<storage::File> file;
+  BoltReader database;
+  EtcdMeta meta;
+  WalSummary wal;
+};
+
+// `path` is a snapshot, a database, a data directory, or "-" for stdin.
+Result<Input> OpenEtcdInput(storage::FileSystem& files, const std::string& path, bool verbose);
+
+}  // namespace quorate::convert

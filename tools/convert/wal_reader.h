@@ -1,0 +1,26 @@
+// Reads etcd's write-ahead log. Only the log has the cluster ID, and shows whether the database is
+// up to date.
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "base/file_system.h"
+#include "tools/convert/errors.h"
+
+namespace quorate::convert {
+
+struct WalSummary {
+  std::uint64_t cluster_id = 0;  // 0 if there is no readable log
+  std::uint64_t term = 0;
+  std::uint64_t commit = 0;
+  // The index of the first request or installed snapshot that the database lacks, or 0.
+  std::uint64_t first_unapplied = 0;
+  bool crashed = false;
+};
+
+// `applied` is the database's log index. A segment is read up to its first invalid record.
+Result<WalSummary> ReadWal(storage::FileSystem& files, const std::string& directory,
+                           std::uint64_t applied);
+
+}  // namespace quorate::convert
