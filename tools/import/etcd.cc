@@ -14,6 +14,7 @@ std::optional<Record> ConvertEtcd(const JsonObject& object, RecordSink& sink) {
   if (!key) return std::nullopt;
   auto value = DecodeMember(object, "value", sink);
   if (!value) return std::nullopt;
+  sink.NoteEtcdRecord();
   if (object.Number("lease") != 0 && !sink.KeepAttached("had a lease")) return std::nullopt;
   return Record{.key = *std::move(key), .value = *std::move(value)};
 }

@@ -25,8 +25,8 @@ constexpr std::array kUnsupportedFormats = {
     UnsupportedFormat{0, "*3\r\n$3\r\nSET"sv, "is a Redis append-only file (AOF)"},
     UnsupportedFormat{
         16, "\xed\xda\x0c\xed"sv,
-        "is an etcd snapshot: restore it with etcdctl snapshot restore (use etcdutl from etcd "
-        "3.6), start etcd, then run etcdctl get \"\" --prefix -w json | quorate import -"},
+        "is an etcd snapshot: turn it into a backup with quorate-convert, which keeps revisions, "
+        "leases and users (see docs/guides/moving-from-etcd.md)"},
     UnsupportedFormat{
         0, "quorate backup "sv,
         "is a Quorate cluster backup: restore it with quorated --bootstrap --restore"},

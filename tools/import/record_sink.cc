@@ -79,6 +79,13 @@ void RecordSink::Fail(std::uint64_t line, const std::string& reason) {
   if (failure_.empty()) failure_ = AtLine(line, reason);
 }
 
+std::string RecordSink::RevisionWarning() const {
+  if (!from_etcd_) return {};
+  return "imported keys get new revisions, which may be lower than etcd's. Restart every etcd "
+         "client, or its watches may silently miss writes. To keep revisions, leases and users, "
+         "use quorate-convert instead (see docs/guides/moving-from-etcd.md)";
+}
+
 std::vector<std::string> RecordSink::DescribeLosses() const {
   std::vector<std::string> all;
   for (const auto& [what, count] : losses_) all.push_back(DescribeCount(count, what));

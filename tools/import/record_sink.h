@@ -38,6 +38,7 @@ class RecordSink {
   // Counts a record that its source would have deleted with a lease or a session, and returns
   // whether to import it. `what` is as for CountLoss().
   bool KeepAttached(const std::string& what);
+  void NoteEtcdRecord() { from_etcd_ = true; }
   // Keeps only the first warning.
   void Warn(std::uint64_t line, const std::string& what);
   // For formats that import bytes unchanged.
@@ -51,6 +52,8 @@ class RecordSink {
   const std::string& first_invalid() const { return first_invalid_; }
   const std::string& failure() const { return failure_; }
   const std::string& warning() const { return warning_; }
+  // Empty unless the records had revisions in etcd. It never displaces warning().
+  std::string RevisionWarning() const;
   // One sentence for each kind of loss, such as "2 records had flags".
   std::vector<std::string> DescribeLosses() const;
 
@@ -59,6 +62,7 @@ class RecordSink {
 
   std::function<bool(Record)> consume_;
   bool omit_attached_;
+  bool from_etcd_ = false;
   std::uint64_t accepted_ = 0;
   std::uint64_t skipped_ = 0;
   std::string first_invalid_;

@@ -31,7 +31,9 @@ void PrintJsonReport(const Settings& settings, const ImportReport& report) {
   json["format"] = format;
   json["not_carried_over"] = sink.DescribeLosses();
   json["first_problem"] = sink.first_invalid().empty() ? Json() : Json(sink.first_invalid());
-  json["warning"] = sink.warning().empty() ? Json() : Json(sink.warning());
+  std::string warning = sink.RevisionWarning();
+  if (!sink.warning().empty()) warning = sink.warning() + (warning.empty() ? "" : "; ") + warning;
+  json["warning"] = warning.empty() ? Json() : Json(warning);
   json["input_error"] = sink.failure().empty() ? Json() : Json(sink.failure());
   json["error"] = result.first_error ? ToJson(*result.first_error) : Json();
   PrintJsonReply(settings, json, "put");
@@ -39,6 +41,7 @@ void PrintJsonReport(const Settings& settings, const ImportReport& report) {
 
 void PrintProblems(const RecordSink& sink) {
   for (const std::string& loss : sink.DescribeLosses()) PrintError(loss);
+  if (!sink.RevisionWarning().empty()) PrintError("warning: " + sink.RevisionWarning());
   if (!sink.first_invalid().empty()) {
     PrintError(
         Grouped(sink.skipped()) +

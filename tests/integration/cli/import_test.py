@@ -43,6 +43,13 @@ class ImportAndExport(ClusterTest):
         self.assertIn("already be decoded", summary["input_error"])
         self.assertEqual(self.expect(OK, "scan", "decoded/"), b"")
 
+    def test_an_etcd_dump_gets_a_warning_about_revisions(self):
+        dump = b'{"header":{"revision":204},"kvs":[{"key":"YQ==","mod_revision":204,"value":"MQ=="}],"count":1}'
+        words = ("import", "--prefix", "renumbered/", "-")
+        self.assertRegex(self.error_of(OK, *words, stdin=dump), "warning: .*lower than etcd's.*quorate-convert")
+        self.assertIn("quorate-convert", self.json(*words, stdin=dump)["warning"])
+        self.assertIsNone(self.json(*words, stdin=b"a\t1\n")["warning"])
+
     def test_keys_with_an_etcd_lease_can_be_omitted(self):
         dump = b'{"header":{},"kvs":[{"key":"YQ==","mod_revision":2,"value":"MQ=="},' \
                b'{"key":"Yg==","mod_revision":3,"value":"Mg==","lease":7587869753115428870}],"count":2}'

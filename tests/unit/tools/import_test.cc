@@ -248,7 +248,7 @@ TEST(Import, FilesThatAreNoTextAreNamed) {
        Pairs{{"REDIS0011...", "redis-dump"},
              {"*2\r\n$6\r\nSELECT\r\n", "redis-dump"},
              {"quorate backup 1\n", "--restore"},
-             {std::string(16, '\0') + "\xed\xda\x0c\xed", "etcdctl"}}) {
+             {std::string(16, '\0') + "\xed\xda\x0c\xed", "quorate-convert"}}) {
     EXPECT_TRUE(Contains(DescribeUnsupportedFormat(head).value_or("nothing"), advice)) << advice;
   }
   EXPECT_FALSE(DescribeUnsupportedFormat("key\tvalue\n"));
