@@ -34,6 +34,7 @@ class OneNode : public ::testing::Test {
  protected:
   static void SetUpTestSuite() {
     cluster = std::make_unique<Cluster>(testing::ClusterOptions{.history = HistoryOptions{"h/"}});
+    ASSERT_TRUE(Client(cluster->client_options()).CompactHistory(std::uint64_t{2}));
   }
   static void TearDownTestSuite() { cluster.reset(); }
   void SetUp() override {
@@ -191,7 +192,6 @@ TEST_F(OneNode, ASnapshotMayOutliveItsClient) {
   const SnapshotReader snapshot = Client(cluster->client_options()).Snapshot(kEventual).value();
   EXPECT_EQ(snapshot.Get("h/k").error().code, ErrorCode::kClosed);
   EXPECT_TRUE(client.Get("h/k", {.level = snapshot.level()}));
-  ASSERT_TRUE(client.CompactHistory(client.Put("h/compacted", "v").value().token));
   EXPECT_EQ(client.Snapshot(AsOf(1)).error().code, ErrorCode::kCompacted);
 }
 
