@@ -33,7 +33,7 @@ class Machine(unittest.TestCase):
         for tool in TOOLS.split():
             (self.home / "bin" / tool).symlink_to(shutil.which(tool))
         for header in HEADERS.split():
-            (self.home / "include" / header).parent.mkdir(parents=True)
+            (self.home / "include" / header).parent.mkdir(parents=True, exist_ok=True)
             (self.home / "include" / header).touch()
         for program in ("ninja", "protoc", "python3", "ps"):
             self.fake(program)
