@@ -26,7 +26,7 @@ std::uint64_t Raft::RandomId() {
 // vote.
 Configuration Raft::Found(const std::map<NodeId, Vote>& votes) {
   Configuration initial = configuration();
-  std::uint32_t features = options_.feature_version;
+  std::uint32_t features = OfferOf(self_.id);
   for (Member& member : initial.members) {
     if (member.id == self_.id) member.uuid = self_.uuid;
     const auto vote = votes.find(member.id);

@@ -121,7 +121,7 @@ void Raft::TakeRequest(Time now, const Message& message, const VoteRequest& requ
     const bool granted = request.for_term > term() && UpToDate(request.last) &&
                          AsLeader() == nullptr && !WithholdsVotes(now) && !DiskStuck(now);
     Send(from,
-         VoteReply{true, request.for_term, granted, request.boot_id, options_.feature_version});
+         VoteReply{true, request.for_term, granted, request.boot_id, OfferOf(self_.id)});
     return;
   }
   const bool free =
@@ -137,7 +137,7 @@ void Raft::TakeRequest(Time now, const Message& message, const VoteRequest& requ
   voted_for_ = message.from_uuid;
   role_ = Follower{};  // of nobody yet; a pre-candidate that votes for another gives up its own bid
   ResetElectionTimer(now);
-  const VoteReply granted{false, request.for_term, true, request.boot_id, options_.feature_version};
+  const VoteReply granted{false, request.for_term, true, request.boot_id, OfferOf(self_.id)};
   QUORATE_INJECTED_BUG(kVoteNotPersisted) return Send(from, granted);
   SendDurably(from, granted);
 }

@@ -33,6 +33,10 @@ bool AffectsQuorum(const Configuration& from, const Configuration& to) {
                                    [&](NodeId id) { return ChangesAddress(from, to, id); });
 }
 
+std::uint32_t LimitedByHold(std::uint32_t features, std::uint32_t hold) {
+  return hold == 0 ? features : std::min(features, hold);
+}
+
 }  // namespace
 
 // Whether member `id` of the current configuration is this node.
@@ -229,8 +233,15 @@ void Raft::Resign(Time now) {
   BecomeFollower(now, term(), kNoNode);
 }
 
-void Raft::OnPeerFeatures(NodeId peer, std::uint32_t features) {
+void Raft::OnPeerFeatures(NodeId peer, std::uint32_t features, std::uint32_t hold) {
   features_[peer] = features;
+  offers_[peer] = LimitedByHold(features, hold);
+}
+
+std::uint32_t Raft::OfferOf(NodeId id) const {
+  if (id == self_.id) return LimitedByHold(options_.feature_version, options_.feature_hold);
+  const auto found = offers_.find(id);
+  return found == offers_.end() ? 0 : found->second;
 }
 
 std::uint32_t Raft::FeaturesOf(NodeId id) const {
@@ -251,10 +262,18 @@ NodeId Raft::Oldest() const {
   return oldest;
 }
 
-std::uint32_t Raft::CommonFeatures() const {
+// Returns 0 while a member is out of contact, because it may have restarted with a hold or an older
+// release since its last handshake.
+std::uint32_t Raft::CommonFeatures(Time now) const {
+  const auto in_contact = [&](NodeId id) {
+    const auto peer = progress().find(id);
+    return peer != progress().end() && peer->second.state == ProgressState::kReplicate &&
+           now - peer->second.last_heard < options_.election;
+  };
   std::uint32_t common = kFeatureVersion;
   for (const Member& member : configuration().members) {
-    common = std::min(common, FeaturesOf(member.id));
+    if (!IsSelf(member.id) && !in_contact(member.id)) return 0;
+    common = std::min(common, OfferOf(member.id));
   }
   return common;
 }
@@ -263,12 +282,12 @@ std::uint32_t Raft::CommonFeatures() const {
 // members support.
 void Raft::NoteMembers(Time now) {
   if (!configuration().established || configuration().joint() || !MembersSettled()) return;
-  bool changed = configuration().feature_version < options_.feature_version ||
-                 !configuration().AllMembersMet();
+  bool changed =
+      configuration().feature_version < OfferOf(self_.id) || !configuration().AllMembersMet();
   QUORATE_INJECTED_BUG(kReplacedInPlace) changed = true;
   if (!changed) return;
   Configuration next = configuration();
-  next.feature_version = std::max(next.feature_version, CommonFeatures());
+  next.feature_version = std::max(next.feature_version, CommonFeatures(now));
   for (Member& member : next.members) {
     const auto peer = AsLeader()->peers.find(member.id);
     bool recorded = !member.uuid.empty();

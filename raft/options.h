@@ -53,6 +53,8 @@ struct Options {
 
   // What this node understands. Less only in tests, where releases are mixed.
   std::uint32_t feature_version = kFeatureVersion;
+  // If not 0, the cluster's feature version does not rise above it while this node is a member.
+  std::uint32_t feature_hold = 0;
 
   // Only tests choose another value.
   Polling polling = Polling::kWhereFaster;

@@ -232,7 +232,9 @@ class Raft {
   // What the release of a member understands, as far as this node has heard; else 0.
   std::uint32_t FeaturesOf(NodeId id) const;
   // What the release of `peer` understands (kFeatureVersion), as its greeting said.
-  void OnPeerFeatures(NodeId peer, std::uint32_t features);
+  void OnPeerFeatures(NodeId peer, std::uint32_t features, std::uint32_t hold = 0);
+  // The highest feature version that a member accepts: FeaturesOf(), limited by its hold.
+  std::uint32_t OfferOf(NodeId id) const;
 
   // The batch is on disk; so are all before it.
   void OnDurable(Time now, const DurabilityToken& token);
@@ -381,7 +383,7 @@ class Raft {
   void FinishChange(Time now);
   bool Leaves() const;
   void Resign(Time now);
-  std::uint32_t CommonFeatures() const;
+  std::uint32_t CommonFeatures(Time now) const;
   void NoteMembers(Time now);
   void ForgetLeavers(Time now);
 
@@ -515,6 +517,7 @@ class Raft {
   // The first is committed, the last in force.
   std::vector<std::pair<Index, Configuration>> configurations_;
   std::map<NodeId, std::uint32_t> features_;  // of the others' releases
+  std::map<NodeId, std::uint32_t> offers_;    // the same, limited by their holds
   const Origin origin_;
   bool begins_history_;  // the log starts where the cluster's history does
   Index commit_ = 0;

@@ -67,7 +67,8 @@ constexpr std::array kRejectionRules = std::to_array<RejectionRule>({
      "see which limit quorate_etcd_rejections_total counts. Spread the etcd clients over more "
      "nodes, or raise --max-etcd-connections if the limit is on connections"},
     {"upgrade", "UPGRADE PENDING", kLimitReached,
-     "upgrade or start the member that the error names, or do not use the feature until then"},
+     "upgrade or start the member that the error names, or release its hold. Do not use the "
+     "feature until then"},
     {"overload", "OVERLOADED", kPersistent,
      "reduce the rate or concurrency of the clients that `quorate trace` lists. If another finding "
      "names a slow disk or link, fix that first"},

@@ -152,8 +152,8 @@ std::variant<raft::NodeId, raft::ChangeRejection> Replica::TransferLeadership(ra
   return core_.TransferLeadership(host_.Now(), target);
 }
 
-void Replica::OnPeerFeatures(raft::NodeId peer, std::uint32_t features) {
-  core_.OnPeerFeatures(peer, features);
+void Replica::OnPeerFeatures(raft::NodeId peer, std::uint32_t features, std::uint32_t hold) {
+  core_.OnPeerFeatures(peer, features, hold);
 }
 
 // One pass: everything taken up since the last one becomes one proposal, one read request, one

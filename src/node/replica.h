@@ -142,7 +142,7 @@ class Replica final : private Applier::Listener,
   // raft::Raft::ChangeMembers(), and what its configurations say of the outcome.
   std::variant<raft::Index, raft::ChangeRejection> ChangeMembers(
       std::span<const raft::MemberChange> changes, bool force = false);
-  void OnPeerFeatures(raft::NodeId peer, std::uint32_t features);
+  void OnPeerFeatures(raft::NodeId peer, std::uint32_t features, std::uint32_t hold = 0);
   // Takes a snapshot now, keeps it for others as SnapshotSender does, and cuts the log as far as
   // that allows. `done` gets it, or why there is none.
   void TakeSnapshot(SnapshotSender::Taken done) { taker_.Take(std::move(done)); }

@@ -40,8 +40,8 @@ void PeerDispatcher::OnPeerEtcdUrl(raft::NodeId peer, const std::string& url) {
   deps_.etcd_urls.Set(peer, url);
 }
 
-void PeerDispatcher::OnPeerFeatures(raft::NodeId peer, std::uint32_t features) {
-  deps_.replica.OnPeerFeatures(peer, features);
+void PeerDispatcher::OnPeerFeatures(raft::NodeId peer, std::uint32_t features, std::uint32_t hold) {
+  deps_.replica.OnPeerFeatures(peer, features, hold);
 }
 
 void PeerDispatcher::OnPeerTracedEntry(const TracedEntry& entry) {

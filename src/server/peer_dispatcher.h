@@ -42,7 +42,7 @@ class PeerDispatcher final : public PeerEvents {
   void OnPeerUnreachable(raft::NodeId peer) override;
   void OnPeerIdentified(raft::NodeId peer, const std::string& client_address) override;
   void OnPeerEtcdUrl(raft::NodeId peer, const std::string& url) override;
-  void OnPeerFeatures(raft::NodeId peer, std::uint32_t features) override;
+  void OnPeerFeatures(raft::NodeId peer, std::uint32_t features, std::uint32_t hold) override;
   void OnPeerTracedEntry(const TracedEntry& entry) override;
   void OnPeerStateHash(raft::NodeId peer, const StateHash& hash) override;
   void OnPeerReadOrigins(raft::NodeId peer, std::uint64_t id, ReadOrigins origins) override;

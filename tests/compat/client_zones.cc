@@ -23,4 +23,6 @@ static_assert(std::is_same_v<decltype(PeerStatus::out_of_space), bool>);
 static_assert(std::is_same_v<decltype(SignIn::token_key), std::string>);
 static_assert(std::is_same_v<decltype(Access::token_keys), std::map<std::string, std::string>>);
 
+static_assert(std::is_same_v<decltype(NodeStatus::feature_hold), std::uint32_t>);  // 0.10.0
+
 }  // namespace quorate::compat_zones

@@ -30,16 +30,27 @@ Status Extract(FileSystem& files, const File& backup, const BackupContents& cont
 
 }  // namespace
 
+Status ValidateFeatureHold(std::uint32_t hold, const raft::Configuration& previous) {
+  if (hold == 0 || hold >= previous.feature_version) return {};
+  return Fail(ErrorCode::kInvalid,
+              "--hold-feature-version is " + std::to_string(hold) +
+                  ", but the data already has feature version " +
+                  std::to_string(previous.feature_version) +
+                  ". A hold cannot lower the version: raise or remove the setting");
+}
+
 Result<std::unique_ptr<DataDir>> RestoreBackup(FileSystem& files, const std::string& backup_path,
                                                const std::string& path,
                                                const DataDir::Expected& expected, raft::Uuid uuid,
                                                const LogOptions& log_options,
                                                const raft::Configuration& configuration,
-                                               const DatabaseOptions& database) {
+                                               const DatabaseOptions& database,
+                                               std::uint32_t feature_hold) {
   const Result<std::unique_ptr<File>> file = OpenInput(files, backup_path);
   if (!file) return Forward(file);
   const Result<BackupContents> contents = OpenBackup(**file);
   if (!contents) return Forward(contents);
+  QUORATE_RETURN_IF_ERROR(ValidateFeatureHold(feature_hold, contents->manifest.mark.configuration));
   QUORATE_RETURN_IF_ERROR(VerifyBackup(**file, *contents));
   const raft::SnapshotMark start{contents->manifest.mark.position, configuration};
   const auto make = [&](const std::string& log_path) -> Status {

@@ -12,6 +12,10 @@
 
 namespace quorate::storage {
 
+// A new incarnation starts at the held feature version, which must not be below that of its data.
+// `hold` is raft::Options::feature_hold.
+Status ValidateFeatureHold(std::uint32_t hold, const raft::Configuration& previous);
+
 // First boot of a node from a backup ("-": from stdin): makes its directory as DataDir::Bootstrap()
 // does, holding the backup's state under `configuration` (which has no incarnation yet: the first
 // leader draws a new one, so tokens of the old cluster are DIVERGED). Verifies the backup first.
@@ -22,6 +26,7 @@ Result<std::unique_ptr<DataDir>> RestoreBackup(FileSystem& files, const std::str
                                                const DataDir::Expected& expected, raft::Uuid uuid,
                                                const LogOptions& log_options,
                                                const raft::Configuration& configuration,
-                                               const DatabaseOptions& database);
+                                               const DatabaseOptions& database,
+                                               std::uint32_t feature_hold = 0);
 
 }  // namespace quorate::storage

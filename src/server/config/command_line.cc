@@ -93,6 +93,15 @@ class Declaration {
   Syntax syntax_;
 };
 
+Parsed<std::string> ReadFeatureHold(const std::string& text) {
+  if (text.empty() || text == "off") return std::string("off");
+  return ParseInteger<std::uint32_t>(text, raft::feature::kAccessControl, raft::kFeatureVersion)
+      .map([](std::uint32_t version) { return std::to_string(version); })
+      .map_error([](const std::string& error) {
+        return error + ". Pass the FEAT value of `quorate status`, or off";
+      });
+}
+
 void DeclareIdentity(const Declaration& declare, Flags& flags) {
   declare.AddSwitch("dev", flags.dev,
                     "Run a throwaway single-node cluster whose data is deleted on exit. No other "
@@ -124,6 +133,12 @@ void DeclareIdentity(const Declaration& declare, Flags& flags) {
               "Force a new single-member cluster from this data directory, after a majority is "
               "permanently lost. Writes that this node did not receive are lost. Pass '?' for a "
               "dry run, which prints the last log entry and the confirmation code to pass here");
+  declare
+      .Add("hold-feature-version", flags.hold_feature_version,
+           "Keep the cluster's feature version from rising above this one, so that an upgrade can "
+           "be rolled back. Pass the FEAT value that `quorate status` shows before the upgrade, "
+           "such as 11. To release the hold, restart every node without it")
+      .Transform(ReadFeatureHold, "VERSION|off");
 }
 
 void DeclareAddresses(const Declaration& declare, Flags& flags) {

@@ -190,6 +190,8 @@ void ConvertTuningFlags(const Flags& flags, FlagErrors& errors, ServerOptions& o
                    flags.heartbeat + "): one delayed packet could trigger an election");
   }
   options.transfer_leader_when_slow = flags.hand_over_when_slow == "on";
+  options.replica.raft.feature_hold =
+      ParseNumber<std::uint32_t>(flags.hold_feature_version).value_or(0);
   options.replica.raft.lease_reads = flags.lease_reads == "on";
   options.log.segment_bytes = *ParseSize(flags.segment_bytes);
   ReplicaOptions& replica = options.replica;

@@ -52,6 +52,7 @@ struct Flags {
   std::string hand_over_when_slow = "on";
   std::string zone;
   std::uint32_t leader_priority = 0;
+  std::string hold_feature_version = "off";
   std::string lease_reads = "off";
   std::string restore;
   std::string recover_alone;

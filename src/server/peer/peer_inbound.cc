@@ -113,7 +113,10 @@ void PeerInbound::OnHello(const wire::Frame& frame) {
   if (transport_.rollback_detector_.Remember(uuid_, boot_history)) {
     context.events.OnRollbackDetectorChanged(transport_.rollback_detector_);
   }
-  context.events.OnPeerFeatures(from_, hello.feature_version());
+  const std::uint32_t offered = hello.feature_version();
+  const bool held = hello.release_feature_version() > offered;
+  context.events.OnPeerFeatures(from_, held ? hello.release_feature_version() : offered,
+                                held ? offered : 0);
   context.events.OnPeerEtcdUrl(from_, hello.etcd_url());
   transport_.OnInboundHello(*this);
 }

@@ -185,7 +185,9 @@ void PeerLane::Greet(Dialer::Socket socket) {
   hello.set_client_address(context_.self.client_address);
   hello.set_etcd_url(context_.self.etcd_url);
   hello.set_accepts_gateways(true);
-  hello.set_feature_version(raft::kFeatureVersion);
+  const std::uint32_t hold = context_.self.feature_hold;
+  hello.set_feature_version(hold != 0 ? hold : raft::kFeatureVersion);
+  hello.set_release_feature_version(raft::kFeatureVersion);
   hello.set_origin(context_.self.origin);
   hello.set_starts(context_.self.boot_history.starts);
   for (const std::uint64_t boot_id : context_.self.boot_history.boot_ids) hello.add_lives(boot_id);

@@ -47,7 +47,8 @@ struct PeerIdentity {
   std::uint64_t origin = 0;  // storage::Identity::origin
   // The starts of the data directory. The last one has this process's boot id.
   storage::BootHistory boot_history{};
-  std::string etcd_url{};  // empty if the etcd port is off
+  std::string etcd_url{};          // empty if the etcd port is off
+  std::uint32_t feature_hold = 0;  // as in raft::Options
 };
 
 // The transport's callbacks into the node. They run on the event loop thread, and never from within
@@ -65,8 +66,8 @@ class PeerEvents {
   virtual void OnPeerIdentified(raft::NodeId peer, const std::string& client_address) = 0;
   // A handshake has succeeded. `url` is empty if the peer's etcd port is off.
   virtual void OnPeerEtcdUrl(raft::NodeId /*peer*/, const std::string& /*url*/) {}
-  // `features` is the peer's raft::kFeatureVersion.
-  virtual void OnPeerFeatures(raft::NodeId peer, std::uint32_t features) = 0;
+  // `features` is the peer's raft::kFeatureVersion, and `hold` its raft::Options::feature_hold.
+  virtual void OnPeerFeatures(raft::NodeId peer, std::uint32_t features, std::uint32_t hold) = 0;
   // A peer is tracing the write of this entry, and asks this node to add its span.
   virtual void OnPeerTracedEntry(const TracedEntry& entry) = 0;
   // One of the peer's latest hashes of its whole state. Each ping repeats them.

@@ -46,22 +46,44 @@ Validation<wire::Error> ValidateIncarnation(const wire::Command& command, std::u
   return {};
 }
 
+std::string NameEachNode(const std::vector<raft::NodeId>& ids) {
+  std::string names;
+  for (const raft::NodeId id : ids) {
+    if (!names.empty()) names += id == ids.back() ? " and " : ", ";
+    names += fmt::format("node {}", id);
+  }
+  return names;
+}
+
 // Names the members that keep the cluster below the feature version.
 std::string MissingFeatureReason(const raft::Raft& core, std::uint32_t version) {
   std::vector<raft::NodeId> old;
+  std::vector<raft::NodeId> held;
   for (const raft::Member& member : core.configuration().members) {
-    if (core.FeaturesOf(member.id) < version) old.push_back(member.id);
+    if (core.FeaturesOf(member.id) < version) {
+      old.push_back(member.id);
+    } else if (core.OfferOf(member.id) < version) {
+      held.push_back(member.id);
+    }
   }
-  if (old.empty()) return "the new feature version is being committed. Retry in a second";
-  std::string names;
-  for (const raft::NodeId id : old) {
-    if (!names.empty()) names += id == old.back() ? " and " : ", ";
-    names += fmt::format("node {}", id);
+  if (!old.empty()) {
+    return "a release that supports it on every member: " + NameEachNode(old) +
+           (old.size() == 1 ? " runs an older one, or has not contacted the current leader. "
+                              "Upgrade or start that node"
+                            : " run an older one, or have not contacted the current leader. "
+                              "Upgrade or start those nodes") +
+           (held.empty() ? "" : ", and remove --hold-feature-version from " + NameEachNode(held));
   }
-  return names + (old.size() == 1 ? " runs an older one, or has not contacted the current leader. "
-                                    "Upgrade or start that node"
-                                  : " run an older one, or have not contacted the current leader. "
-                                    "Upgrade or start those nodes");
+  if (!held.empty()) {
+    return fmt::format(
+        "feature version {}, but the cluster is held at {} by --hold-feature-version on {}. "
+        "Removing that setting and restarting releases the hold, and ends the option of a rollback",
+        version, core.configuration().feature_version, NameEachNode(held));
+  }
+  return fmt::format(
+      "feature version {}, which takes effect once every member follows the leader. Retry in a "
+      "second, or check `quorate status`",
+      version);
 }
 
 Validation<wire::Error> ValidateFeatureVersion(const wire::Command& command,
@@ -70,10 +92,9 @@ Validation<wire::Error> ValidateFeatureVersion(const wire::Command& command,
   if (active >= raft::kFeatureVersion) return {};
   const RequiredFeature required = RequiredFeatureOf(command);
   if (active >= required.version) return {};
-  return tl::make_unexpected(
-      MakeError(wire::UNSUPPORTED, wire::CAUSE_FEATURE_VERSION,
-                fmt::format("{} requires a release that supports it on every member: {}",
-                            required.name, MissingFeatureReason(core, required.version))));
+  return tl::make_unexpected(MakeError(
+      wire::UNSUPPORTED, wire::CAUSE_FEATURE_VERSION,
+      fmt::format("{} requires {}", required.name, MissingFeatureReason(core, required.version))));
 }
 
 }  // namespace

@@ -8,6 +8,7 @@
 
 #include "client/common/validation.h"
 #include "src/node/recovery/force_new_cluster.h"
+#include "src/node/recovery/restore.h"
 #include "src/server/net/blocking_dial.h"
 #include "src/server/startup/peer_routes.h"
 #include "storage/files/checksummed_text.h"
@@ -104,6 +105,8 @@ storage::Status ForceNewClusterIfRequested(storage::FileSystem& files, const Ser
   progress.SetActivity("recovering the log and the database to force a new cluster");
   auto survivor = OpenSurvivor(files, options);
   if (!survivor) return storage::Forward(survivor);
+  QUORATE_RETURN_IF_ERROR(
+      storage::ValidateFeatureHold(options.replica.raft.feature_hold, survivor->configuration()));
   const std::string old_uuid = storage::Hex(survivor->directory->identity().uuid);
   if (!MatchesUuid(options.recover_alone, old_uuid))
     return ConfirmationRequiredError(*survivor, old_uuid, options);

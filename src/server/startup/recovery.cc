@@ -90,9 +90,9 @@ storage::Result<std::unique_ptr<DataDir>> Restore(storage::FileSystem& files,
            {{"data_dir", options.data_dir}, {"backup", options.restore}});
   progress.SetActivity(fmt::format("restoring the backup {} ({} MiB)", options.restore,
                                    MebibytesIn(options.restore)));
-  auto restored =
-      storage::RestoreBackup(files, options.restore, options.data_dir, expected, RandomUuid(),
-                             options.log, FirstConfiguration(options), options.database);
+  auto restored = storage::RestoreBackup(files, options.restore, options.data_dir, expected,
+                                         RandomUuid(), options.log, FirstConfiguration(options),
+                                         options.database, options.replica.raft.feature_hold);
   if (restored) {
     log.Info(
         "backup restored: the cluster starts a new incarnation, and earlier session tokens are no "

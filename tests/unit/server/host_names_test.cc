@@ -111,7 +111,7 @@ class PeersByName : public ::testing::Test, private PeerEvents {
   void OnPeerSnapshot(raft::NodeId, const SnapshotMessage&) override {}
   void OnPeerUnreachable(raft::NodeId) override {}
   void OnPeerIdentified(raft::NodeId, const std::string&) override {}
-  void OnPeerFeatures(raft::NodeId, std::uint32_t) override {}
+  void OnPeerFeatures(raft::NodeId, std::uint32_t, std::uint32_t) override {}
   void OnPeerTracedEntry(const TracedEntry&) override {}
   void OnPeerReadOrigins(raft::NodeId, std::uint64_t, ReadOrigins) override {}
   KnownMembers Members() const override { return {configuration_, configuration_}; }
