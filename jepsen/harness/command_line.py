@@ -143,7 +143,7 @@ def common(parser, seconds=20):
     profiled(parser)
     secured(parser)
     parser.add_argument("--control", default="", help="run servers or clients with this injected bug (see list)")
-    parser.add_argument("--old", type=os.path.abspath, metavar="DIR", help="use the older release in DIR for -n upgrade")
+    parser.add_argument("--old", type=os.path.abspath, metavar="DIR", help="use the older release in DIR for -n upgrade or upgrade-trial")
     parser.add_argument("--out", metavar="DIR", help="write results to this new directory (default: store/TIMESTAMP-NAME)")
     as_json(parser)
 

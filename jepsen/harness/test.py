@@ -221,7 +221,7 @@ def _watch(plan, cluster, events, recording, tell, features):
         with undisturbed() as interrupts, Stalls(cluster.directory) as stalls, (RemoteSampler if plan.endpoints else Sampler)(cluster, recording):
             try:
                 with health or contextlib.nullcontext(), runner:  # heals on the way out
-                    _wait(driver, plan, interrupts, features.is_finished if plan.neighbours else lambda: False)
+                    _wait(driver, plan, interrupts, features.is_finished if plan.neighbours else lambda: runner.ends_test)
             finally:
                 code = driver.finish(3 * plan.timeout)
             plan.interrupted = bool(interrupts)
@@ -240,7 +240,7 @@ def _watch(plan, cluster, events, recording, tell, features):
     if not plan.interrupted and code == 0:
         recording.emit({"end": recording.now_us()})
     notes = ["interrupted: the test did not finish"] if plan.interrupted else []
-    return _findings(plan, cluster, runner, driver, code, recording) + more, notes
+    return _findings(plan, cluster, runner, driver, code, recording) + more, notes + runner.passed
 
 
 def _driver(plan, cluster, recording, header, tell):
@@ -270,7 +270,7 @@ def _findings(plan, cluster, runner, driver, code, recording):
     rows = [] if plan.endpoints else [outcome.row("nodes", not ended, "; ".join(ended) or "no unexpected exits", plan.nodes)]
     if plan.nemeses or plan.events:
         rows.append(outcome.row("faults", "unknown" if runner.errors else True, "; ".join(runner.errors) or "all were injected and healed",
-                                len(runner.events)))
+                                runner.begun if runner.ends_test else len(runner.events)))
     if code != 0:
         rows.append(outcome.row("clients", "unknown", f"the clients exited with {code}: {driver.complaint()}"))
     if recording.error:

@@ -38,6 +38,7 @@ class Nemesis:
     needs: tuple = ()  # conditions that the network must be able to make
     hold = (1.0, 4.0)  # seconds that it lasts, at the usual pace
     always = False     # lasts for the whole test
+    ends_test = False  # the test ends after its last step
     needs_majority = False  # end() waits for commands that only a working cluster completes
     outlasts_healing = False  # a network fault that network.heal() does not end
     needs_spares = False    # the cluster needs one spare node per member
@@ -46,6 +47,7 @@ class Nemesis:
     def __init__(self):
         self.cluster = self.network = self.random = None
         self.seconds = 0.0  # how long it will last
+        self.passed = []    # the phases that it has checked, as text for the results
 
     @classmethod
     def unavailable(cls, cluster):

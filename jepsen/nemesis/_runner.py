@@ -34,6 +34,8 @@ class Runner:
         self._thread = None
         self.errors = []  # faults that could not be made or undone, as text
         self.ended = []   # nodes that ended by themselves, likewise
+        self.passed = []  # Nemesis.passed of all faults
+        self.ends_test = False
 
     def __enter__(self):
         self.start()
@@ -66,6 +68,11 @@ class Runner:
     def active(self):
         """Names of the faults under way."""
         return [active.event.name for active in list(self._active)]
+
+    @property
+    def begun(self):
+        """The number of faults so far."""
+        return self._count
 
     def _tell_links(self, links):
         self.emit({"links": links, "at": self._now_us()})
@@ -119,6 +126,10 @@ class Runner:
         except Exception as error:  # pylint: disable=broad-except
             self._failed(active.event, "did not continue", error)
             again = None
+        while active.nemesis.passed:
+            self.passed.append(active.nemesis.passed.pop(0))
+            self.say(f"{active.event.name}: passed {self.passed[-1]}")
+        self.ends_test |= again is None and active.nemesis.ends_test
         active.next_step = None if again is None else self._seconds() + again
 
     def _end(self, active):

@@ -18,17 +18,17 @@ LEASED_KEYS = [f"{EXPIRING}leased/{number}" for number in range(4)]
 class Historian(Writer):
     """An administrator who enables history, compacts it, changes its retention, and at times disables it."""
 
-    def __init__(self, caller: Caller, may_disable: bool) -> None:
-        """Before feature version 12, disabling history has an effect on versions that the model does not describe."""
+    def __init__(self, caller: Caller) -> None:
         super().__init__(caller)
-        self._may_disable, self._enabled = may_disable, False
+        self._enabled = False
 
     def step(self) -> None:
+        """In older releases, disabling history has an effect on versions that the model does not describe."""
         action = self.chance.choices(("nothing", "compact", "enable", "disable"), (60, 20, 15, 5))[0]
         if action == "enable" or not self._enabled:
             self._enabled = True
             self.send({"kind": "change_history", "enable": True, "retention_us": self.chance.choice((1, 1, 2)) * RETENTION_US})
-        elif action == "disable" and self._may_disable:
+        elif action == "disable" and self.caller.journal.has_range_updates:
             self._enabled = False
             self.send({"kind": "change_history", "enable": False})
         elif action == "compact":

@@ -2,6 +2,7 @@
 
 import json
 import subprocess
+import time
 from dataclasses import replace
 
 from cluster import Cluster
@@ -15,6 +16,7 @@ from processes import BIN
 WORKLOADS = ("lock", "election")
 CLIENTS = 5
 RATE_SHARE = 0.03  # of --rate, for each workload
+EXIT_MARGIN = 10   # seconds before its own end from which a workload gets no signal
 
 
 class RecipeRun:
@@ -23,6 +25,7 @@ class RecipeRun:
     def __init__(self, workload: str, plan: Plan, cluster: Cluster, recording: Recording) -> None:
         self._workload, self._main_history = workload, recording.path
         self._history = recording.path.with_name(f"{workload}.jsonl")
+        self._ends_at = time.monotonic() + plan.seconds
         part = replace(plan, workload=workload, clients=CLIENTS, rate=max(1.0, plan.rate * RATE_SHARE))
         header = {"nodes": plan.nodes, "recovery_us": int(plan.recovery * 1e6), "timeout_us": int(plan.timeout * 1e6)}
         self._driver = Driver(part, cluster.endpoints(), self._history, recording.origin_us, header,
@@ -32,7 +35,9 @@ class RecipeRun:
         self._driver.kill()
 
     def finish(self) -> None:
-        """The workload ends by itself at about this time, and a signal during its exit would count as a failure."""
+        """The workload usually ends by itself at about this time, and a signal during its exit would count as a failure."""
+        if time.monotonic() < self._ends_at - EXIT_MARGIN:
+            self._driver.finish(0)
         self._driver.wait(PATIENCE)
         self._driver.kill()
 

@@ -21,11 +21,14 @@ SIZES = {"--memtable-bytes": (64 * KIB, 64 * KIB, 128 * KIB, MIB, 64 * MIB),
          "--log-retain": (0, 0, 64 * KIB, 16 * MIB),
          "--watch-bytes": (0, 16 * KIB, MIB, 64 * MIB)}
 LOG_MAX_SEGMENTS = (4, 16, 256)
+# Before 0.2.0, a range delete could miss keys once a command had overfilled the memtable several times.
+OLD_MIN_MEMTABLE = 4 * MIB
 
 
-def storage_flags(seed: int, node: int) -> list[str]:
+def storage_flags(seed: int, node: int, min_memtable: int = 0) -> list[str]:
     chance = random.Random(f"{seed}/sizes/{node}")
     sizes = {flag: chance.choice(values) for flag, values in SIZES.items()}
+    sizes["--memtable-bytes"] = max(sizes["--memtable-bytes"], min_memtable)
     sizes["--log-max"] = max(sizes["--log-retain"], sizes["--segment-bytes"] * chance.choice(LOG_MAX_SEGMENTS))
     return [word for flag, size in sizes.items() for word in (flag, f"{size // KIB}KiB")]
 

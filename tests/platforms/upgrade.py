@@ -1,0 +1,83 @@
+#!/usr/bin/env python3
+"""Upgrade from older releases under all-features traffic with partitions.
+
+Each test upgrades with a hold, rolls back, upgrades again, releases the hold and ends with `quorate verify`. It takes about a
+minute. The older releases are built once from the git history, with the system's libraries, and kept in build/releases.
+QUORATE_BIN names a directory with the current programs, which are otherwise built.
+Examples:
+  ./run platform upgrade
+  ./run platform upgrade --seeds 1 2 3 4 5
+  ./run platform upgrade --from 40d7a68 --seeds 7
+"""
+
+import argparse
+import json
+import os
+import re
+import subprocess
+import sys
+import tempfile
+from datetime import datetime
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parents[2]
+CACHE = ROOT / "build/releases"
+RELEASES = {"21fcfb9": 7, "40d7a68": 11}  # commit: its feature version
+HARNESS = [str(ROOT / "jepsen/run")] if "QUORATE_BIN" in os.environ else [str(ROOT / "run"), "jepsen"]
+# The time is only a limit, because the test ends with its last phase.
+TEST = "test -w all-features -n upgrade-trial,partitions --network proxy --hold 1.2s --rate 100 --time 300".split()
+REQUIRED_CHECKERS = {"answers", "states", "past", "leases", "lock-recipe", "election-recipe", "verify"}
+
+
+def build(commit: str) -> Path:
+    """Returns the directory with that commit's quorated."""
+    programs = CACHE / commit
+    if (programs / "quorated").exists():
+        return programs
+    print(f"upgrade: building {commit}, which takes several minutes", flush=True)
+    programs.mkdir(parents=True, exist_ok=True)
+    with tempfile.TemporaryDirectory(dir=programs) as source:
+        archive = subprocess.check_output(["git", "archive", commit], cwd=ROOT)
+        subprocess.run(["tar", "-x"], input=archive, cwd=source, check=True)
+        subprocess.run(["cmake", "--preset", "release"], cwd=source, check=True)
+        jobs = min(4, len(os.sched_getaffinity(0)))
+        subprocess.run(["ninja", "-C", "build/release", f"-j{jobs}", "quorated"], cwd=source, check=True)
+        Path(source, "build/release/bin/quorated").rename(programs / "quorated")
+    return programs
+
+
+def run_test(commit: str, seed: int) -> str:
+    """Returns what is wrong, if anything."""
+    out = ROOT / "store" / f"{datetime.now():%Y%m%dT%H%M%S}-upgrade-{commit}-{seed}"
+    command = [*HARNESS, *TEST, "--old", str(build(commit)), "--seed", str(seed), "--out", str(out)]
+    if code := subprocess.run(command, check=False).returncode:
+        return f"FAILED with exit code {code}: see {out}"
+    results = json.loads((out / "results.json").read_text(encoding="utf-8"))
+    versions = [int(version) for version in re.findall(r"at feature version (\d+)", "\n".join(results["notes"]))]
+    current = int(re.findall(r"kFeatureVersion = (\d+)", (ROOT / "raft/types.h").read_text(encoding="utf-8"))[0])
+    if versions != [RELEASES[commit]] * 4 + [current]:
+        return f"FAILED: the phases had the feature versions {versions}"
+    idle = REQUIRED_CHECKERS - {row["name"] for row in results["checkers"] if row["checked"]}
+    return f"FAILED: nothing was checked by {', '.join(sorted(idle))}" if idle else ""
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("--from", dest="commits", nargs="+", choices=RELEASES, default=list(RELEASES), help="default: all")
+    parser.add_argument("--seeds", nargs="+", type=int, default=[1], metavar="SEED", help="one test for each (default: 1)")
+    options = parser.parse_args()
+    try:
+        print("upgrade: preparing the dependencies and the current programs", flush=True)
+        subprocess.run([*HARNESS, "--help"], stdout=subprocess.DEVNULL, check=True)
+        problems = {(commit, seed): run_test(commit, seed) for commit in options.commits for seed in options.seeds}
+    except (subprocess.CalledProcessError, FileNotFoundError) as error:
+        sys.exit(f"upgrade: {error}")
+    except KeyboardInterrupt:
+        sys.exit(130)
+    for (commit, seed), problem in problems.items():
+        print(f"upgrade: from {commit}, seed {seed}: {problem or 'valid'}")
+    sys.exit(1 if any(problems.values()) else 0)
+
+
+if __name__ == "__main__":
+    main()
