@@ -5,6 +5,7 @@
 #include <boost/asio/use_future.hpp>
 #include <csignal>
 #include <cstdio>
+#include <ctime>
 #include <deque>
 #include <future>
 #include <iostream>
@@ -15,8 +16,11 @@
 #include <vector>
 
 #include "base/transfer_window.h"
+#include "client/common/validation.h"
 #include "storage/files/posix_file_system.h"
 #include "tools/backup/backup_file.h"
+#include "tools/backup/backup_series.h"
+#include "tools/backup/directory_lock.h"
 #include "tools/common/command.h"
 #include "tools/common/nodes.h"
 #include "tools/common/output.h"
@@ -28,6 +32,8 @@ namespace {
 // A node reads all of its database for a snapshot.
 constexpr std::chrono::minutes kSnapshotTimeout{60};
 constexpr std::chrono::seconds kPieceTimeout{30};
+constexpr std::chrono::seconds kRecordBackupTimeout{5};
+constexpr int kMaxKeptBackups = 10'000;
 // The bounds of the window. The largest holds 12 MiB, which is below a node's limit on the unread
 // responses of one client.
 constexpr std::size_t kMinPiecesInFlight = 4;
@@ -110,10 +116,27 @@ ExitCode Snapshot(const Settings& settings) {
 
 struct BackupArguments {
   std::string file;
+  std::string directory;
+  std::uint32_t keep = 0;  // 0: all
   bool to_stdout = false;
   bool force = false;
   bool behind_is_fine = false;
 };
+
+Validation<> ValidateBackupArguments(const BackupArguments& arguments) {
+  const auto invalid = [](const char* text) { return tl::make_unexpected(std::string(text)); };
+  if (arguments.file.empty() && arguments.directory.empty()) {
+    return invalid("a file or --dir is required, as in `quorate backup monday.backup`");
+  }
+  if (arguments.keep != 0 && arguments.directory.empty()) return invalid("--keep requires --dir");
+  if (arguments.keep != 0 && arguments.behind_is_fine) {
+    return invalid("--keep cannot be used with --behind-is-fine: stale data could replace newer backups");
+  }
+  if (arguments.to_stdout && IsTerminal(STDOUT_FILENO)) {
+    return invalid("cannot write a binary backup to a terminal: specify a file or redirect stdout");
+  }
+  return {};
+}
 
 // Why there is no backup.
 struct Failure {
@@ -176,14 +199,17 @@ class Backup {
   ~Backup() { interrupt_.SetHandler(nullptr); }
 
   ExitCode Run() {
-    if (arguments_.to_stdout && IsTerminal(STDOUT_FILENO)) {
-      PrintError("cannot write a binary backup to a terminal: specify a file or redirect stdout");
+    if (const auto valid = ValidateBackupArguments(arguments_); !valid) {
+      PrintError(valid.error());
       return kExitUsage;
     }
     const auto start = std::chrono::steady_clock::now();
     const auto written = Write();
     seconds_ = std::chrono::duration<double>(std::chrono::steady_clock::now() - start).count();
-    if (written) return PrintDone(*written);
+    if (written) {
+      const bool recorded = RecordInCluster();
+      return PrintDone(*written, recorded, Prune());
+    }
     if (interrupt_.raised()) {
       PrintError("interrupted: no backup was created");
       return kExitInterrupted;
@@ -195,8 +221,7 @@ class Backup {
   // The backup's size, once it has its name.
   tl::expected<std::uint64_t, Failure> Write() {
     // Before a node is put to work for it.
-    const auto allowed = BackupFile::Check(*files_, arguments_.file, arguments_.force);
-    if (!allowed) return Failed(allowed.error());
+    if (const auto claimed = ClaimTarget(); !claimed) return Failed(claimed.error());
     const auto node = Choose();
     if (!node) return tl::make_unexpected(node.error());
     auto taken =
@@ -207,13 +232,50 @@ class Backup {
     if (const auto fetched = FetchManifest(); !fetched) {
       return tl::make_unexpected(fetched.error());
     }
-    auto file = BackupFile::Create(*files_, arguments_.file, arguments_.force, manifest_);
+    if (const auto named = NameFile(); !named) return Failed(named.error());
+    auto file = BackupFile::Create(*files_, path_, arguments_.force, manifest_);
     if (!file) return Failed(file.error());
     if (const auto fetched = FetchFiles(**file); !fetched) {
       return tl::make_unexpected(fetched.error());
     }
     if (const auto finished = (*file)->Finish(); !finished) return Failed(finished.error());
     return (*file)->bytes();
+  }
+
+  storage::Status ClaimTarget() {
+    if (arguments_.directory.empty()) return BackupFile::Check(*files_, path_, arguments_.force);
+    auto lock = LockBackupDirectory(*files_, arguments_.directory, interrupt_);
+    if (!lock) return storage::Forward(lock);
+    directory_lock_ = std::move(*lock);
+    return {};
+  }
+
+  storage::Status NameFile() {
+    if (arguments_.directory.empty()) return {};
+    series_.emplace(*files_, arguments_.directory, manifest_.PublicClusterId());
+    auto path = series_->PrepareNext(std::time(nullptr));
+    if (!path) return storage::Forward(path);
+    path_ = std::move(*path);
+    return {};
+  }
+
+  // A failure is only a warning: the cluster may lack a quorum, or run an older release.
+  bool RecordInCluster() {
+    const auto recorded = client_.RecordBackup(taken_, {.timeout = kRecordBackupTimeout});
+    // With --json, a streamed backup's stderr holds only the report.
+    if (!recorded && !(settings_.json && arguments_.to_stdout)) {
+      PrintError("the backup is complete, but the cluster has not recorded it: " +
+                 recorded.error().detail);
+    }
+    return recorded.has_value();
+  }
+
+  PrunedBackups Prune() {
+    interrupt_.SetHandler(nullptr);  // From here on, it is safe to exit at any moment.
+    if (!series_ || arguments_.keep == 0 || interrupt_.raised()) return {};
+    PrunedBackups pruned = series_->Prune(arguments_.keep);
+    for (const std::string& warning : pruned.warnings) PrintError(warning);
+    return pruned;
   }
 
   // The node that has applied most, and of equals rather one that does not lead.
@@ -319,11 +381,11 @@ class Backup {
     return OptionsFor(settings_, taken_.node, kPieceTimeout * static_cast<int>(ahead / 2 + 1));
   }
 
-  ExitCode PrintDone(std::uint64_t bytes) const {
+  ExitCode PrintDone(std::uint64_t bytes, bool recorded, const PrunedBackups& pruned) const {
     const std::uint64_t incarnation = manifest_.mark.configuration.incarnation;
     if (settings_.json) {
       Json json;
-      json["file"] = arguments_.file;
+      json["file"] = path_;
       json["node"] = taken_.node;
       json["index"] = taken_.index;
       json["term"] = taken_.term;
@@ -332,6 +394,9 @@ class Backup {
       json["cluster_id"] = manifest_.PublicClusterId();
       json["incarnation"] = incarnation;
       json["seconds"] = seconds_;
+      json["recorded"] = recorded;
+      json["removed"] = pruned.removed;
+      json["warnings"] = pruned.warnings;
       json["error"] = nullptr;
       AddRequestId(settings_, json, "snapshot");
       Out() << json.dump(-1, ' ', false, Json::error_handler_t::replace) << '\n';
@@ -341,8 +406,9 @@ class Backup {
     std::snprintf(line, sizeof(line),
                   "index %lu, term %lu, incarnation %016lx, from node %lu: ", taken_.index,
                   taken_.term, incarnation, taken_.node);
-    Out() << (arguments_.to_stdout ? "stdout" : arguments_.file) << ": " << line << Grouped(bytes)
+    Out() << (arguments_.to_stdout ? "stdout" : path_) << ": " << line << Grouped(bytes)
           << " bytes in " << static_cast<int>(seconds_ * 10) / 10.0 << " s\n";
+    for (const std::string& path : pruned.removed) Out() << "removed " << path << '\n';
     return kExitOk;
   }
 
@@ -355,7 +421,7 @@ class Backup {
       return failure.code;
     }
     Json json;
-    json["file"] = arguments_.file;
+    json["file"] = path_.empty() ? Json() : Json(path_);
     if (failure.refusal) return Report(settings_, std::move(json), *failure.refusal);
     if (settings_.json) {
       json["error"] = {{"code", "BACKUP_FAILED"}, {"message", failure.text}};
@@ -371,6 +437,9 @@ class Backup {
   Interrupt& interrupt_;
   const std::unique_ptr<storage::FileSystem> files_;
   Client client_;
+  std::string path_ = arguments_.file;  // With --dir, it is empty until NameFile().
+  std::unique_ptr<storage::FileLock> directory_lock_;
+  std::optional<BackupSeries> series_;
   SnapshotTaken taken_;
   storage::Manifest manifest_;
   TransferWindow::Duration round_trip_{0};  // of the last request for the manifest
@@ -397,11 +466,21 @@ Command AddSnapshot(Syntax app) {
 Command AddBackup(Syntax app) {
   auto arguments = std::make_shared<BackupArguments>();
   Syntax backup = app.Subcommand("backup", "Back up a running cluster to a file");
-  backup.Option("file", arguments->file, "Backup file to create (- for stdout)")
-      .DashMeansStdio(arguments->to_stdout)
-      .Required()
+  const Argument file =
+      backup.Option("file", arguments->file, "Backup file to create (- for stdout)")
+          .DashMeansStdio(arguments->to_stdout)
+          .NotInConfig();
+  backup.Option("--dir", arguments->directory, "Create a dated file in this directory instead")
+      .Excludes(file)
       .NotInConfig();
-  backup.Flag("--force", arguments->force, "Overwrite the file if it exists").NotInConfig();
+  backup
+      .Option("--keep", arguments->keep,
+              "With --dir, keep this many verified backups and remove older ones (default: keep all)")
+      .Between(1, kMaxKeptBackups)
+      .NotInConfig();
+  backup.Flag("--force", arguments->force, "Overwrite the file if it exists")
+      .Excludes("--dir")
+      .NotInConfig();
   backup
       .Flag("--behind-is-fine", arguments->behind_is_fine,
             "Allow a backup from a lagging node, which may lack recent writes")
@@ -410,12 +489,15 @@ Command AddBackup(Syntax app) {
       "Without --node, the backup comes from the most up-to-date node, preferably a follower. A "
       "node\n"
       "that has not caught up rejects the request. All data is verified against its checksums.\n"
-      "The backup is written to FILE.tmp and renamed after fsync. FILE.tmp is deleted on failure.\n"
+      "The backup is written to FILE.tmp, synced, read back and renamed. Only then does the cluster\n"
+      "record it, and --keep remove older files that --dir created for this cluster.\n"
       "In a pipeline, use `set -o pipefail` to detect an incomplete backup.\n"
+      "To test a backup, run quorate-inspect backup FILE --test-restore.\n"
       "To restore, start each node of a new cluster with quorated --bootstrap --restore FILE.\n"
       "Exit codes: 0 written, 1 failed, 2 FILE exists, 5 rejected, 6 no node is reachable.\n"
       "Examples:\n"
       "  quorate backup monday.backup\n"
+      "  quorate backup --dir /var/backups/quorate --keep 7\n"
       "  quorate backup tuesday.backup --node 2 --json\n"
       "  quorate backup - | gzip > monday.backup.gz");
   return {.syntax = backup, .run = [arguments](const Settings& settings, Interrupt& interrupt) {

@@ -9,6 +9,7 @@
 
 #include "base/crc32c.h"
 #include "storage/files/backup.h"
+#include "tools/backup/read_back.h"
 
 namespace quorate::tools {
 
@@ -78,7 +79,7 @@ BackupFile::BackupFile(storage::FileSystem& files, std::string path, bool replac
                        const storage::Manifest& manifest)
     : files_(files),
       path_(std::move(path)),
-      temporary_(path_ + ".tmp"),
+      temporary_(path_ + std::string(kPartialBackupSuffix)),
       replace_(replace),
       manifest_(manifest),
       header_(storage::BackupHeader(manifest)),
@@ -177,6 +178,11 @@ storage::Status BackupFile::Finish() {
   }
   if (const storage::Status synced = file_->Sync(); !synced) return Explain(synced.error());
   if (path_ == kStdout) return {};
+  if (const storage::Status verified = ReadBackBackup(files_, temporary_); !verified) {
+    return storage::Fail(verified.error().code,
+                         "reading " + temporary_ + " back failed, so it was discarded. Check its " +
+                             "disk (" + verified.error().message + ")");
+  }
   QUORATE_RETURN_IF_ERROR(Check(files_, path_, replace_));  // it may have come meanwhile
   QUORATE_RETURN_IF_ERROR(files_.Rename(temporary_, path_));
   lock_.reset();

@@ -1,4 +1,5 @@
 // tools/backup: `quorate backup` and `quorate snapshot`. Read backup.cc (the commands) first.
+// read_back.h verifies a stored file. backup_series.h and directory_lock.h implement --dir.
 //
 // The file that a backup is written to (its form: storage/files/backup.h).
 #pragma once
@@ -17,6 +18,7 @@ namespace quorate::tools {
 // The path that stands for stdout, to which the same bytes go as they come, whatever happens later:
 // what is cut short is no backup, and each reader of one notices.
 inline constexpr const char* kStdout = "-";
+inline constexpr std::string_view kPartialBackupSuffix = ".tmp";
 
 // Written as PATH.tmp, and given its name once it is whole and durable: whatever goes wrong, PATH
 // is as it was before, and PATH.tmp is gone. Not thread-safe.
@@ -38,7 +40,7 @@ class BackupFile {
   // The bytes of the manifest's files, one file after the other. kCorrupt: a file that they
   // complete does not match its checksum.
   storage::Status Append(std::string_view bytes);
-  // Everything has been appended: makes it durable, and PATH.
+  // After the last Append(): syncs the file, verifies it from the disk and renames it to PATH.
   storage::Status Finish();
 
   std::uint64_t bytes() const { return bytes_; }  // of the whole backup

@@ -13,6 +13,7 @@
 #include "tools/inspect/directory_report.h"
 #include "tools/inspect/log_report.h"
 #include "tools/inspect/report.h"
+#include "tools/inspect/restore_report.h"
 #include "tools/inspect/snapshot_report.h"
 
 namespace quorate::inspect {
@@ -30,6 +31,7 @@ struct Settings {
   std::string path;
   bool json = false;
   bool verify = false;
+  bool test_restore = false;
   std::string entries;
   bool list_entries = false;
   std::uint64_t limit = 100;
@@ -72,6 +74,7 @@ Status InspectSnapshot(FileSystem& files, const Settings& settings, Report& repo
 }
 
 Status InspectBackup(FileSystem& files, const Settings& settings, Report& report) {
+  if (settings.test_restore) return ReportRestore(files, settings.path, report);
   return ReportBackup(files, settings.path, settings.verify, report);
 }
 
@@ -113,12 +116,16 @@ void AddCommands(CLI::App& app, Settings& settings, Inspection& chosen) {
              "  quorate-inspect snapshot .quorate/node1\n"
              "  quorate-inspect snapshot .quorate/node1 --verify");
   AddCommand(
-      app, settings, chosen, InspectBackup, "backup", "Show the origin and contents of a backup file",
+      app, settings, chosen, InspectBackup, "backup", "Show the origin and contents of a backup file, or test that it restores",
       "FILE",
       "FILE is a backup file, or - for stdin.\n"
       "Examples:\n"
       "  quorate-inspect backup monday.backup --verify\n"
+      "  quorate-inspect backup monday.backup --test-restore\n"
       "  zcat monday.backup.gz | quorate-inspect backup - --verify");
+  app.get_subcommand("backup")->add_flag(
+      "--test-restore", settings.test_restore,
+      "Restore it into a temporary directory in $TMPDIR or /tmp, read all data, and report its keys, users and index");
   for (const char* name : {"snapshot", "backup"}) {
     app.get_subcommand(name)->add_flag("--verify", settings.verify,
                                        "Read all data and verify every checksum");

@@ -1,5 +1,5 @@
 // tools/inspect: `quorate-inspect`. Reading order: main.cc, report.h, directory_report.h,
-// log_report.h, snapshot_report.h.
+// log_report.h, snapshot_report.h, restore_report.h.
 //
 // What an inspection found: one JSON object, which is printed as it is or as text.
 #pragma once

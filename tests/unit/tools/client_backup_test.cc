@@ -150,6 +150,18 @@ TEST_F(BackupFiles, ADirectoryThatIsNotThereIsNamed) {
   EXPECT_NE(refused.error().message.find("none"), std::string::npos) << refused.error().message;
 }
 
+TEST_F(BackupFiles, AreDiscardedIfTheDiskReturnsOtherBytes) {
+  auto file = BackupFile::Create(*files_, path_, /*replace=*/false, manifest_);
+  ASSERT_TRUE(file);
+  ASSERT_TRUE((*file)->Append(kContents));
+  ASSERT_TRUE((*files_->Open(path_ + ".tmp", storage::OpenMode::kReadWrite))->Write(5000, "?"));
+  const auto finished = (*file)->Finish();
+  ASSERT_FALSE(finished);
+  EXPECT_EQ(finished.error().code, ErrorCode::kCorrupt);
+  file->reset();
+  EXPECT_EQ(Names(), 0U);
+}
+
 TEST(BackupOnAFullDisk, SaysHowMuchItNeedsAndLeavesNothing) {
   MemoryFileSystem files;
   ASSERT_TRUE(files.CreateDirectory("/d"));

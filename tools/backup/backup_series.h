@@ -1,0 +1,47 @@
+// The dated backups of one cluster in a directory: their names and their retention.
+//
+//   quorate-CLUSTER-TIME-NUMBER.backup
+//
+// The number counts up and alone determines the order, because clocks can be set back.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <ctime>
+#include <string>
+#include <vector>
+
+#include "base/file_system.h"
+#include "base/result.h"
+
+namespace quorate::tools {
+
+struct PrunedBackups {
+  std::vector<std::string> removed;   // paths
+  std::vector<std::string> warnings;  // one for each file that is unusable or cannot be removed
+};
+
+// The caller must hold the directory's lock. Only regular files with this cluster's names are
+// read or removed.
+class BackupSeries {
+ public:
+  BackupSeries(storage::FileSystem& files, const std::string& directory, std::uint64_t cluster_id);
+
+  // Removes the partial files of killed runs, and returns the path for the next backup.
+  storage::Result<std::string> PrepareNext(std::time_t now);
+  // Call this once that backup is complete. It keeps the new backup and the `keep` - 1 newest
+  // others that pass verification, and removes those that are older than all of them.
+  PrunedBackups Prune(std::size_t keep) const;
+
+ private:
+  storage::Status CheckCluster(const std::string& path) const;
+  storage::Status Verify(const std::string& path) const;
+  storage::Status Remove(const std::string& path) const;
+
+  storage::FileSystem& files_;
+  const std::string directory_;  // ends with a slash
+  const std::uint64_t cluster_id_;
+  std::vector<std::string> earlier_;  // the paths that PrepareNext() found, newest first
+};
+
+}  // namespace quorate::tools
