@@ -129,6 +129,7 @@ milliseconds Core::TimeFor(const Call& call) const {
 }
 
 void Core::Start(CallPtr call) {
+  if (!closed_) pool_.CheckCertificateExpiry();
   if (auto valid = ValidateCall(*call); !valid) {
     return PostError(std::move(call), std::move(*valid.error()));
   }

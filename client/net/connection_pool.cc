@@ -77,6 +77,13 @@ Validation<ErrorPtr> ConnectionPool::ValidateOptions(const Call& call) const {
                             "not a host:port address: " + options_.endpoints.front()));
 }
 
+void ConnectionPool::CheckCertificateExpiry() {
+  if (!tls_.enabled() || !options_.observer.on_log) return;
+  if (const auto warning = tls_.TakeExpiryWarning(tls::Now())) {
+    reporter_.Log(Severity::kWarning, *warning);
+  }
+}
+
 std::string ConnectionPool::DialAddress(const Node& node) const {
   const Parsed<HostPort> address = ParseHostPort(node.address);
   if (!address || !routes_) return node.address;

@@ -63,6 +63,9 @@ class ConnectionPool final : private ConnectionOwner {
   // Rejects a call if the TLS options, routes or endpoints make it impossible to connect.
   Validation<ErrorPtr> ValidateOptions(const Call& call) const;
 
+  // Logs a warning if one is due. It is cheap enough for every call.
+  void CheckCertificateExpiry();
+
   // `node` must have no connection.
   void Dial(Node& node, Connection::Purpose purpose = Connection::Purpose::kRequests);
   // The first time, dials all endpoints in parallel as spare connections, beginning with `first`.
@@ -111,7 +114,7 @@ class ConnectionPool final : private ConnectionOwner {
   const CallReporter& reporter_;
   Listener& listener_;
   std::weak_ptr<void> guard_;
-  const TlsDialer tls_;
+  TlsDialer tls_;
   const Parsed<std::map<std::string, std::string>> routes_;
   const bool has_valid_endpoint_;
   std::uint64_t cluster_id_;

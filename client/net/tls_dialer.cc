@@ -4,7 +4,9 @@
 #include <map>
 #include <utility>
 
+#include "client/common/expiry.h"
 #include "client/common/mutex.h"
+#include "client/tls/certificate_expiry.h"
 
 namespace quorate::internal {
 namespace {
@@ -53,6 +55,24 @@ tls::Stream TlsDialer::Dial(tls::Stream::Socket socket, const std::string& host)
   return tls::Stream::Dialled(
       std::move(socket), credentials_->Get(),
       tls::VerifyPolicy::FromServerName(options_.name.empty() ? host : options_.name));
+}
+
+// The wall clock may step back, so intervals count in both directions.
+std::optional<std::string> TlsDialer::TakeExpiryWarning(tls::Date now) {
+  constexpr std::chrono::seconds kCheckInterval{5};
+  if (std::chrono::abs(now - checked_at_) < kCheckInterval) return std::nullopt;
+  checked_at_ = now;
+  static_cast<void>(credentials_->ReloadIfStable());
+  const auto credentials = credentials_->Get();
+  const std::optional<tls::Certificate>& own = credentials->own_certificate();
+  const bool warned_today = std::chrono::abs(now - warned_at_) < kExpiryWarningInterval;
+  if (!own || (warned_today && own->not_after == warned_expiry_)) return std::nullopt;
+  std::optional<std::string> warning = tls::ExpiryWarning(*own, options_.certificate, now);
+  if (warning) {
+    warned_at_ = now;
+    warned_expiry_ = own->not_after;
+  }
+  return warning;
 }
 
 }  // namespace quorate::internal

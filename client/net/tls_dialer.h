@@ -2,6 +2,7 @@
 #pragma once
 
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "client/tls/stream.h"
@@ -21,11 +22,17 @@ class TlsDialer {
   // Wraps `socket`, which is connected to `host`, and reloads the files if they have changed. The
   // caller starts the handshake. Requires enabled().
   tls::Stream Dial(tls::Stream::Socket socket, const std::string& host) const;
+  // Returns a warning if the client's certificate expires soon: once a day, and at once for a new
+  // certificate. Every few seconds, a call also reloads changed files. Requires enabled().
+  std::optional<std::string> TakeExpiryWarning(tls::Date now);
 
  private:
   const Tls options_;
   std::shared_ptr<tls::ReloadableCredentials> credentials_;  // null without TLS
   std::string config_error_;
+  tls::Date checked_at_;
+  tls::Date warned_at_;
+  tls::Date warned_expiry_;
 };
 
 }  // namespace quorate::internal

@@ -39,6 +39,25 @@ std::string FormatTicket(std::uint64_t number) {
   return digits;
 }
 
+LockKey ParseLockKey(std::string_view key) {
+  using namespace std::string_view_literals;
+  const std::size_t folder = key.rfind("\0lock"sv);
+  const std::size_t slash = key.find('/', folder);
+  if (slash == std::string_view::npos) return {LockKey::Kind::kLock, std::string(key)};
+  constexpr std::string_view kWaiter = "/waiter/";
+  const std::string_view suffix = key.substr(slash);
+  const bool waits =
+      suffix.starts_with(kWaiter) && suffix.size() == kWaiter.size() + FormatTicket(0).size();
+  return {waits ? LockKey::Kind::kWaiter : LockKey::Kind::kOther,
+          std::string(key.substr(0, folder))};
+}
+
+Range RangeOfLock(std::string_view lock) {
+  const std::string prefix = WaiterPrefix(lock);
+  // A shortened name may sort before the lock key.
+  return RangeSpanning(lock, lock < prefix ? prefix + FormatTicket(~std::uint64_t{0}) : prefix);
+}
+
 Range RangeSpanning(std::string_view one, std::string_view other) {
   return {.first = std::string(std::min(one, other)), .last = KeyAfter(std::max(one, other))};
 }

@@ -23,6 +23,16 @@ std::string WaiterPrefix(std::string_view lock);
 // Tickets sort like their numbers.
 std::string FormatTicket(std::uint64_t number);
 
+struct LockKey {
+  enum class Kind : std::uint8_t { kLock, kWaiter, kOther };
+  Kind kind = Kind::kLock;
+  std::string lock;  // without its end, if that was replaced by a hash
+};
+// A key without one of the suffixes above counts as a lock itself.
+LockKey ParseLockKey(std::string_view key);
+// Contains the lock and its waiters.
+Range RangeOfLock(std::string_view lock);
+
 // The smallest range that contains both keys.
 Range RangeSpanning(std::string_view one, std::string_view other);
 

@@ -7,6 +7,8 @@
 #include <utility>
 #include <vector>
 
+#include "client/common/expiry.h"
+
 namespace quorate::tls {
 namespace {
 
@@ -82,6 +84,14 @@ Expiries FindExpiries(const Credentials& credentials) {
   }
   ERR_clear_error();
   return found;
+}
+
+std::optional<std::string> ExpiryWarning(const Certificate& certificate, const std::string& file,
+                                         Date now) {
+  const std::chrono::seconds left = certificate.not_after - now;
+  if (left >= kExpiryWarningPeriod) return std::nullopt;
+  return "the client certificate " + file + " " + DescribeTimeToExpiry(left) + " (" +
+         FormatDate(certificate.not_after) + "). Renew it, or new connections will fail";
 }
 
 }  // namespace quorate::tls

@@ -26,4 +26,8 @@ struct Expiries {
 // `credentials` must include a certificate of their own.
 Expiries FindExpiries(const Credentials& credentials);
 
+// Returns the warning for a client whose certificate in `file` expires soon or has expired.
+std::optional<std::string> ExpiryWarning(const Certificate& certificate, const std::string& file,
+                                         Date now);
+
 }  // namespace quorate::tls

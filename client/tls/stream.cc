@@ -141,6 +141,8 @@ struct Stream::Session {
   std::string failure;
   bool rejected = false;  // see Stream::rejected()
   std::optional<Certificate> peer_certificate;
+  PeerObserver peer_observer;
+  std::shared_ptr<void> observation;
 };
 
 void Stream::Session::CreateSsl(int socket) {
@@ -231,6 +233,10 @@ Stream Stream::Accepted(Socket socket, std::shared_ptr<const Credentials> creden
   return {std::move(socket), std::move(session)};
 }
 
+void Stream::ObservePeer(PeerObserver observer) {
+  if (session_ != nullptr) session_->peer_observer = std::move(observer);
+}
+
 Stream::HandshakeStatus Stream::Handshake() {
   if (ready_) return HandshakeStatus::kDone;
   if (!socket_.is_open()) return HandshakeStatus::kFailed;
@@ -280,6 +286,7 @@ Stream::HandshakeStatus Stream::ContinueHandshake() {
     if (const X509* presented = SSL_get0_peer_certificate(ssl)) {
       Certificate& peer = session_->peer_certificate.emplace(Describe(*presented));
       if (session_->policy.by_common_name) peer.identity = CommonNameIdentity(*presented);
+      if (session_->peer_observer) session_->observation = session_->peer_observer(peer);
     }
     return HandshakeStatus::kDone;
   }
@@ -382,7 +389,9 @@ void Stream::ShutdownSend() {
 void Stream::Close() {
   error_code ignored;
   socket_.close(ignored);
-  if (session_ != nullptr) session_->ssl.reset();  // the descriptor may soon be reused
+  if (session_ == nullptr) return;
+  session_->ssl.reset();  // the descriptor may soon be reused
+  session_->observation.reset();
 }
 
 bool Stream::rejected() const {

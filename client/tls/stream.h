@@ -57,6 +57,11 @@ class Stream {
   static Stream Accepted(Socket socket, std::shared_ptr<const Credentials> credentials,
                          ClientAuth client_auth, VerifyPolicy policy, bool offer_http2 = false);
 
+  // Calls `observer` when a handshake has verified the other side's certificate, and keeps its
+  // result until the stream is closed.
+  using PeerObserver = std::function<std::shared_ptr<void>(const Certificate&)>;
+  void ObservePeer(PeerObserver observer);
+
   Socket& socket() { return socket_; }
   const Socket& socket() const { return socket_; }
   executor_type get_executor() { return socket_.get_executor(); }

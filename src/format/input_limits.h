@@ -8,6 +8,7 @@
 
 namespace quorate::input_limits {
 
+inline constexpr std::size_t kMaxKeyBytes = 4 << 10;
 inline constexpr std::size_t kMaxPutBytes = 1 << 20;  // a larger value needs a range transaction
 inline constexpr std::size_t kMaxTransactionDepth = 16;
 

@@ -35,6 +35,15 @@ class MixedCluster(unittest.TestCase):
         cluster.enable_history("")
         check_identical(self, cluster)
 
+    def test_an_old_node_cannot_list_sessions(self):
+        cluster = Cluster(1)
+        cluster[1].binary = pathlib.Path(OLD_BIN) / "quorated"
+        self.enterContext(cluster).wait_ready()
+        for command in ("session list", "session list --lock a"):
+            code, _, err = cluster.quorate(*command.split())
+            self.assertEqual(code, 1, err)
+            self.assertIn(b"node 1 cannot list sessions", err)
+
 
 if __name__ == "__main__":
     unittest.main()

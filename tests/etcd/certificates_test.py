@@ -80,6 +80,19 @@ class Certificates(unittest.TestCase):
         found = re.search(rf"^quorate_{kind}_ends_seconds (\S+)", self.node.http("/metrics", timeout=30)[1], re.M)
         return found and round((float(found[1]) - time.time()) / 86400)
 
+    def test_doctor_names_expiring_clients_until_they_are_replaced(self):
+        def findings():
+            lines = map(json.loads, self.cluster.quorate("--json", "doctor")[1].splitlines())
+            return [line["what"] for line in lines if line["finding"] == "CLIENT CERT"]
+        self.start("--etcd-tls-authority", self.certs / "ca.crt")
+        old = self.grpc(self.issue("old", "/CN=apiserver", days=5))
+        old.call("Put", key="a")
+        self.assertEqual(self.put(self.issue("new", "/CN=apiserver")), "ok")
+        (finding,) = findings()
+        self.assertRegex(finding, "'apiserver'.* expires in [45] days.* etcd port .* 1 open connection")
+        old.close()
+        wait_until(lambda: not findings(), 30, "the replaced certificate is still reported")
+
     def test_client_certificates_without_member_certificates(self):
         self.start("--etcd-tls-authority", self.certs / "ca.crt", "--etcd-version", "3.6.7")
         client = self.issue("client", "/O=system:masters/CN=kube-apiserver-etcd-client")

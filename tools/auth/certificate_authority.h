@@ -4,6 +4,7 @@
 //   certs.cc                 certs: creates, revokes and prints TLS certificates
 //   certificate_authority.h  the CA that certs.cc uses
 //   session.cc               session revoke: ends client sessions
+//   session_list.h           session list: sessions, and the holder and waiters of a lock
 #pragma once
 
 #include <openssl/evp.h>

@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "tools/auth/session_list.h"
 #include "tools/common/command.h"
 #include "tools/common/output.h"
 
@@ -58,20 +59,22 @@ ExitCode RevokeSessions(const Settings& settings, const RevokeArguments& argumen
 std::vector<Command> AddSession(Syntax app) {
   const auto arguments = std::make_shared<RevokeArguments>();
   const Syntax session = app.Subcommand("session", "Manage client sessions");
+  const Command list = AddSessionList(session);
   const Syntax revoke = session.Subcommand("revoke", "Revoke sessions and release their locks");
   revoke.Option("ids", arguments->ids, "Ids of the sessions to revoke").NotInConfig();
   revoke.Option("--owner", arguments->owner, "Revoke every session of this user").NotInConfig();
   revoke.Flag("--all", arguments->all, "Revoke every session in the cluster").NotInConfig();
   const std::string footer =
       "Revoking a session deletes its attached keys, and its client receives SESSION_EXPIRED.\n"
-      "It requires administrator permission.\n"
+      "It requires administrator permission. `quorate session list` shows the ids.\n"
       "Examples:\n"
       "  quorate session revoke --owner shop\n"
       "  quorate session revoke 1042\n"
       "  quorate session revoke --all";
-  session.Footer("Examples:\n  quorate session revoke --owner shop");
+  session.Footer("Examples:\n  quorate session list\n  quorate session revoke --owner shop");
   revoke.Footer(footer);
-  return {{.syntax = revoke,
+  return {list,
+          {.syntax = revoke,
            .run = [arguments](const Settings& settings,
                               Interrupt&) { return RevokeSessions(settings, *arguments); }},
           HelpCommand(session)};

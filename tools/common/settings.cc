@@ -6,6 +6,7 @@
 
 #include "client/common/address.h"
 #include "client/common/route.h"
+#include "tools/common/certificate_warning.h"
 #include "tools/common/cluster_id.h"
 
 namespace quorate::tools {
@@ -60,6 +61,7 @@ Options Settings::client_options() const {
     options.observer.on_call = [ids = request_ids](const CallEvent& call) { ids->Record(call); };
   }
   options.tls = tls;
+  WarnOfExpiringCertificate(tls.certificate);
   options.sign_in.user = user;
   // Never from an argument, which everybody on the machine could read.
   const char* const secret = std::getenv("QUORATE_SECRET");

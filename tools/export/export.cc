@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "tools/common/certificate_warning.h"
 #include "tools/common/command.h"
 #include "tools/common/output.h"
 #include "tools/common/page_reader.h"
@@ -110,6 +111,7 @@ void PrintExportSummary(const Settings& settings, const ExportArguments& argumen
 }
 
 ExitCode Export(const Settings& settings, const ExportArguments& arguments) {
+  if (settings.json) SuppressCertificateWarning();
   BufferBulkOutput();
   PageReader reader(settings, Range::Prefix(arguments.prefix),
                     {.level = arguments.read.level(), .node = settings.node});

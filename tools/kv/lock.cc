@@ -23,6 +23,7 @@ Command AddLock(Syntax app) {
       .NotInConfig();
   lock.Footer(
       "Waiters acquire the lock in order of arrival, and print its holder on stderr.\n"
+      "`quorate session list --lock NAME` shows the holder and the waiters.\n"
       "The command receives a fencing token in QUORATE_FENCING_TOKEN. The token increases with "
       "each\n"
       "holder. A paused holder cannot know that it lost the lock, so the protected resource "

@@ -98,6 +98,11 @@ std::string Pseudonym(const std::string& name, const std::string& salt) {
 }
 
 void HideSampleNames(Json& history, const std::string& salt) {
+  for (Json& certificate : history["client_certificates"]) {
+    for (const char* field : {"name", "serial", "from"}) {
+      certificate[field] = Pseudonym(certificate.value(field, ""), salt);
+    }
+  }
   for (Json& sample : history["seconds"]) {
     for (const auto& field : sample.items()) {
       Json& top = field.value();

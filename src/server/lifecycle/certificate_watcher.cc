@@ -4,14 +4,13 @@
 #include <chrono>
 #include <memory>
 
+#include "client/common/expiry.h"
 #include "src/server/util/clock.h"
 
 namespace quorate::server {
 namespace {
 
 constexpr std::chrono::seconds kCertificateCheckInterval{5};
-constexpr std::chrono::hours kExpiryWarningPeriod{30 * 24};
-constexpr std::chrono::hours kExpiryWarningInterval{24};
 
 struct CertificateCheck {
   tl::expected<bool, std::string> reloaded;

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "client/proto/frame.h"
+#include "src/server/util/clock.h"
 #include "storage/state/commands/access_control.h"
 
 namespace quorate::server {
@@ -56,6 +57,17 @@ storage::Result<TransportSecurity> TransportSecurity::Open(const TlsOptions& opt
 
 tls::Stream TransportSecurity::Accept(Tcp::socket socket, Port port) const {
   if (credentials_ == nullptr) return tls::Stream(std::move(socket));
+  boost::system::error_code ignored;
+  const auto host = socket.remote_endpoint(ignored).address();
+  const char* const name = port == Port::kEtcd ? "etcd" : port == Port::kHttp ? "HTTP" : "client";
+  tls::Stream stream = AcceptTls(std::move(socket), port);
+  stream.ObservePeer([clients = clients_, host, name](const tls::Certificate& certificate) {
+    return clients->Record(certificate, host.to_string(), name, BootTime());
+  });
+  return stream;
+}
+
+tls::Stream TransportSecurity::AcceptTls(Tcp::socket socket, Port port) const {
   if (options_.files.external) {
     const bool verifies = !options_.files.ca.empty();
     return tls::Stream::Accepted(std::move(socket), credentials_->Get(),

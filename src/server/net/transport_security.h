@@ -15,6 +15,7 @@
 #include "client/tls/certificate_expiry.h"
 #include "client/tls/stream.h"
 #include "raft/types.h"
+#include "src/server/net/client_certificates.h"
 
 namespace quorate::server {
 
@@ -73,14 +74,19 @@ class TransportSecurity {
   std::vector<std::string> HostNames() const;
   // When the node's certificate chain, the trusted CAs and their CRLs expire. Empty without TLS.
   std::optional<tls::Expiries> FindExpiries() const;
+  // Those that were presented on accepted connections.
+  ClientCertificates& client_certificates() const { return *clients_; }
   // Both reload changed files, as in tls::ReloadableCredentials, and block on the disk.
   tl::expected<bool, std::string> ReloadIfStable() const;
   tl::expected<bool, std::string> Reload() const;
 
  private:
+  tls::Stream AcceptTls(boost::asio::ip::tcp::socket socket, Port port) const;
+
   TlsOptions options_;
   std::shared_ptr<tls::ReloadableCredentials> credentials_;  // null without TLS
   tls::Identity identity_;
+  std::shared_ptr<ClientCertificates> clients_ = std::make_shared<ClientCertificates>();
 };
 
 }  // namespace quorate::server

@@ -63,9 +63,10 @@ class Client {
   // administrative request that does not fit there is charged to `reserve`.
   std::shared_ptr<memory::Account> memory;
   std::shared_ptr<memory::Account> reserve;
-  std::string name;  // from the client's hello
-  std::string host;  // the remote host
-  std::string user;  // the authenticated user, or empty if anonymous
+  std::string name;     // from the client's hello
+  std::string host;     // the remote host
+  std::string address;  // the same with the port
+  std::string user;     // the authenticated user, or empty if anonymous
   // The user's password hash at the time of authentication. Empty if no password was used.
   std::string password_hash;
   bool via_member = false;  // a member's HTTP gateway acts for the user
@@ -115,8 +116,9 @@ struct Request {
   std::size_t scanned_bytes = 0;  // read by earlier pages of the same scan
   // The request changes the members or the leader. Such a change continues after the deadline.
   bool changes_cluster = false;
-  std::string request_id;  // chosen by the client, for logs
-  std::uint64_t seq = 0;   // the sequence number of a write in a session
+  bool observes_keys = false;  // it asks for a document that the permissions of keys protect
+  std::string request_id;      // chosen by the client, for logs
+  std::uint64_t seq = 0;       // the sequence number of a write in a session
   // For logs and traces.
   wire::TraceContext trace;  // the client's trace context, if it sent one
   KeyPrefix key;             // the first key of the request

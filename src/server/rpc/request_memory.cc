@@ -15,6 +15,7 @@ constexpr std::size_t kSmallGatewayBytes = 64 << 10;
 const std::string kUnknownUser = "?";
 
 bool IsEssential(const Request& request, const storage::AccessPolicy* access) {
+  if (request.observes_keys) return false;
   const Operation& operation = *request.operation;
   if (operation.kind == Operation::Kind::kSession || operation.kind == Operation::Kind::kOther ||
       operation.command == wire::Command::kKeepLease ||

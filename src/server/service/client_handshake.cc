@@ -58,6 +58,7 @@ void ClientHandshake::Finish(ClientConnection& client, wire::HelloReply reply,
   deps_.clients.MarkHelloDone(client);
   ChargeToUser(client, deps_.authorizer.enforced_access().get());
   client.host = client.connection->RemoteHost();
+  client.address = client.connection->RemoteAddress();
   if (deps_.log.debugging()) {
     deps_.log.Debug("client connected",
                     {{"client", client.name}, {"remote", client.connection->RemoteAddress()}});

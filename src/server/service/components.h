@@ -19,6 +19,7 @@
 #include "src/server/service/observe_handler.h"
 #include "src/server/service/scan_handler.h"
 #include "src/server/service/service.h"
+#include "src/server/service/session_handler.h"
 #include "src/server/service/snapshot_handler.h"
 #include "src/server/service/status_handler.h"
 #include "src/server/service/watch_handler.h"
@@ -38,7 +39,7 @@ struct ServiceComponents {
         requests(limits, authorizer, catch_up, responder),
         reads({deps.loop, deps.replica, deps.metrics, authorizer, requests, responder}),
         hello({deps.replica, limits, deps.addresses, requests, responder}),
-        write({deps.replica, deps.metrics, limits, authorizer, requests, responder}),
+        write({deps.replica, deps.metrics, limits, authorizer, requests, responder, directory}),
         get({requests, responder, reads}),
         multi_get({requests, responder, reads}),
         scan({limits, requests, responder, reads}),
@@ -46,7 +47,8 @@ struct ServiceComponents {
         leases({deps.replica, requests, responder, reads}),
         snapshot({deps.replica, authorizer, requests, responder, reads}),
         status({requests, responder, deps.status}),
-        observe({requests, responder, deps.document, deps.document_names}),
+        sessions({deps.replica, authorizer, reads, directory}),
+        observe({requests, responder, sessions, deps.document, deps.document_names}),
         members({deps.replica, authorizer, deps.addresses, requests, responder, deps.status}),
         leader_transfer({deps.replica, requests, responder}),
         watch({deps.replica, authorizer, requests, responder, reads}),
@@ -59,6 +61,7 @@ struct ServiceComponents {
   Authenticator authenticator;
   RequestTracker requests;
   ReadExecutor reads;
+  SessionDirectory directory;
 
   HelloHandler hello;
   WriteHandler write;
@@ -69,6 +72,7 @@ struct ServiceComponents {
   LeaseHandler leases;
   SnapshotHandler snapshot;
   StatusHandler status;
+  SessionHandler sessions;
   ObserveHandler observe;
   MembersHandler members;
   LeaderTransferHandler leader_transfer;

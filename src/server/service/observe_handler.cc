@@ -5,12 +5,16 @@
 #include "src/server/protocol/errors.h"
 #include "src/server/rpc/request_tracker.h"
 #include "src/server/rpc/responder.h"
+#include "src/server/service/session_handler.h"
 
 namespace quorate::server {
 
 void ObserveHandler::Handle(const wire::Frame& frame, Request request) {
+  std::optional<SessionQuery> query = ParseSessionQuery(frame.body);
+  request.observes_keys = query && query->by_key();
   wire::RequestHeader header;
   if (!ParseHeader(request, frame, header) || !deps_.requests.Admit(request, header)) return;
+  if (query) return deps_.sessions.Handle(*std::move(query), std::move(request));
   if (const auto document = deps_.document(frame.body)) {
     return deps_.responder.Send(request, deps_.responder.NewHeader(), *document);
   }

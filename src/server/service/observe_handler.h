@@ -14,6 +14,7 @@ namespace quorate::server {
 
 class RequestTracker;
 class Responder;
+class SessionHandler;
 
 // For the event loop's thread. service.h describes the contract of all handlers.
 class ObserveHandler {
@@ -21,6 +22,7 @@ class ObserveHandler {
   struct Deps {
     RequestTracker& requests;
     Responder& responder;
+    SessionHandler& sessions;
     // Returns nullopt if there is no document with this name.
     std::function<std::optional<std::string>(std::string_view name)> document;
     std::string_view document_names;  // listed in the error for an unknown name

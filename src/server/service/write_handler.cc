@@ -27,6 +27,7 @@
 #include "src/server/rpc/request_tracker.h"
 #include "src/server/rpc/responder.h"
 #include "src/server/rpc/write_cost.h"
+#include "src/server/sessions/session_directory.h"
 #include "src/server/util/clock.h"
 
 namespace quorate::server {
@@ -104,6 +105,14 @@ bool FitHistoryToDatabase(wire::Command& command, const Replica& replica) {
   return true;
 }
 
+// Lets the leader complete a command. Returns true if the command has changed.
+bool CompleteCommand(wire::Command& command, const Replica& replica) {
+  if (command.has_change_history()) return FitHistoryToDatabase(command, replica);
+  if (!command.has_update_backups()) return false;
+  command.mutable_update_backups()->set_now_us(static_cast<std::uint64_t>(WallClock().count()));
+  return true;
+}
+
 // The result is appended to an encoded command. Protobuf fields may come in any order.
 std::string EncodeUser(const std::string& user) {
   wire::Command named;
@@ -155,9 +164,7 @@ void WriteHandler::Handle(const wire::Frame& frame, Request request) {
     request.operation = OperationOf(command_);
     reduced = command_.SerializeAsString();
   }
-  if (command_.has_change_history() && FitHistoryToDatabase(command_, deps_.replica)) {
-    reduced = command_.SerializeAsString();
-  }
+  if (CompleteCommand(command_, deps_.replica)) reduced = command_.SerializeAsString();
   // An opening write may be a retry, which needs no further session.
   if (command_.has_open_session()) {
     if (auto valid = ValidateSessionCount(deps_.replica.state().sessions()); !valid) {
@@ -180,6 +187,9 @@ void WriteHandler::Handle(const wire::Frame& frame, Request request) {
                             OverLimit{scheduler_.queued(), kMaxQueuedWrites}));
   }
   PendingRequest& pending = deps_.requests.Track(std::move(request));
+  pending.session =
+      command_.has_keep_session() ? command_.keep_session().id() : command_.session().id();
+  pending.opens_session = command_.has_open_session() || command_.has_opening();
   if (access != nullptr && MayReadAppendedKeys(*access, command_)) {
     pending.readable_at = access->index;
   }
@@ -339,10 +349,22 @@ void WriteHandler::OnWrite(std::uint64_t ticket, const WriteResult& result) {
       reject(ShuttingDown());
       break;
     case WriteStatus::kApplied:
+      RecordSessionUse(*pending, result.applied);
       Reply(*pending, result.applied);
       break;
   }
   deps_.requests.Release(ticket);
+}
+
+// Only a success proves that the client may use the session.
+void WriteHandler::RecordSessionUse(const PendingRequest& pending,
+                                    const storage::Applied& applied) {
+  const std::uint64_t id = pending.opens_session ? applied.executed.index : pending.session;
+  if (id == 0 || applied.outcome != storage::Outcome::kDone) return;
+  const raft::Time now = BootTime();
+  const Client& client = *pending.request.client;
+  if (id == applied.index) deps_.directory.OnOpened(id, now);
+  deps_.directory.OnUsed(id, client.address, client.name, applied.term, now);
 }
 
 // Errors carry a certificate too. They reflect the state at that entry, and the client must not

@@ -27,6 +27,7 @@ class Authorizer;
 class Replica;
 class RequestTracker;
 class Responder;
+class SessionDirectory;
 struct Metrics;
 struct PendingRequest;
 struct ServiceLimits;
@@ -42,6 +43,7 @@ class WriteHandler {
     Authorizer& authorizer;
     RequestTracker& requests;
     Responder& responder;
+    SessionDirectory& directory;
   };
   explicit WriteHandler(const Deps& deps) : deps_(deps) {}
 
@@ -69,6 +71,7 @@ class WriteHandler {
   void ProposeQueued();
   void Propose(const PendingRequest& pending, const wire::Command& command,
                std::string_view encoded);
+  void RecordSessionUse(const PendingRequest& pending, const storage::Applied& applied);
   void Reply(const PendingRequest& pending, const storage::Applied& applied);
   bool MayShowLength(const PendingRequest& pending, const storage::Applied& applied) const;
   bool CloseIfRepliesUnread(const Request& request, const storage::Applied& applied);

@@ -1,5 +1,7 @@
 #include "storage/state/commands/response_ledger.h"
 
+#include <algorithm>
+
 namespace quorate::storage {
 namespace {
 
@@ -52,6 +54,18 @@ HeldResponses ResponseLedger::HeldBy(std::string_view user, std::uint64_t sessio
   const std::multiset<std::uint64_t>& ranked = user.empty() ? large_sessions_ : large_users_;
   if (!ranked.empty()) held.largest_stored = *ranked.rbegin();
   return held;
+}
+
+std::vector<std::uint64_t> ResponseLedger::SessionIds(std::uint64_t first) const {
+  std::vector<std::uint64_t> ids;
+  {
+    const MutexLock lock(mutex_);
+    for (const auto& [id, entry] : sessions_) {
+      if (id >= first) ids.push_back(id);
+    }
+  }
+  std::ranges::sort(ids);
+  return ids;
 }
 
 void ResponseLedger::Resize(Entry& entry, ResponseBytes bytes) {

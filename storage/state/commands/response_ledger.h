@@ -9,6 +9,7 @@
 #include <string>
 #include <string_view>
 #include <unordered_map>
+#include <vector>
 
 #include "client/common/mutex.h"
 #include "storage/state/state_machine.h"
@@ -23,6 +24,8 @@ class ResponseLedger {
   void Clear();
   // The holder is `user`, or `session` if `user` is empty.
   HeldResponses HeldBy(std::string_view user, std::uint64_t session) const;
+  // All sessions from `first` on, sorted.
+  std::vector<std::uint64_t> SessionIds(std::uint64_t first) const;
 
  private:
   struct Entry {

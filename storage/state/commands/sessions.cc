@@ -113,6 +113,16 @@ std::optional<Session> DecodeHead(std::string_view in) {
 
 // Rows.
 
+Result<std::optional<Session>> Sessions::ReadHead(const ReadableState& state, std::uint64_t id) {
+  const Result<std::optional<std::string>> found = state.GetRow(Name(kHead, id));
+  if (!found) return Forward(found);
+  const std::optional<std::string>& row = *found;
+  if (!row) return std::optional<Session>();
+  std::optional<Session> session = DecodeHead(*row);
+  if (!session) return FailForm();
+  return session;
+}
+
 std::string Sessions::AttachedRow(std::uint64_t id, std::string_view key) {
   return Name(kAttached, id).append(key);
 }

@@ -101,6 +101,8 @@ class Sessions {
   // Ends the sessions of removed users. The leader's next EndSessions deletes their keys.
   void EndSessionsOf(const std::set<std::string_view>& users, Features features, KeySpace& rows);
 
+  // Reads a session from its row, without its long results. Any thread.
+  static Result<std::optional<Session>> ReadHead(const ReadableState& state, std::uint64_t id);
   // The name of the row that attaches a key.
   static std::string AttachedRow(std::uint64_t id, std::string_view key);
   // Deletes a row, and the key that it attached if that is still the session's: a put by others

@@ -10,9 +10,11 @@
 #include <string>
 #include <vector>
 
+#include "client/net/tls_dialer.h"
 #include "client/tls/certificate_expiry.h"
 #include "client/tls/credentials.h"
 #include "gtest/gtest.h"
+#include "quorate/client.h"
 #include "tools/auth/certificate_authority.h"
 
 namespace quorate::tls::tls_files_test {
@@ -204,6 +206,46 @@ TEST_F(TlsFiles, AFailedLoadIsRetriedAndReportedOnce) {
   std::ofstream(files_.ca) << ca_.pem() << List(ca_, {.serial = 2});
   EXPECT_TRUE(kept->Reload().value()) << "without waiting for the file to settle";
   EXPECT_NE(kept->Get(), first);
+}
+
+Tls IssueClient(const fs::path& directory, int days) {
+  bool made = false;
+  const auto authority = tools::CertificateAuthority::OpenOrCreate(directory, "test", made);
+  EXPECT_TRUE(authority->Issue("shop", {.cluster = "test", .client = "shop"}, {},
+                               std::chrono::days(days) + std::chrono::hours(12)));
+  return {.authority = directory / "authority.crt",
+          .certificate = directory / "shop.crt",
+          .key = directory / "shop.key"};
+}
+
+TEST_F(TlsFiles, AClientWarnsDailyAndFollowsReloads) {
+  using namespace std::chrono_literals;
+  internal::TlsDialer dialer(IssueClient(directory_, 40));
+  Date now = Now();
+  const auto after = [&](std::chrono::seconds time) {
+    return dialer.TakeExpiryWarning(now += time).value_or("");
+  };
+  EXPECT_EQ(after(0s), "");
+  EXPECT_NE(after(11 * 24h).find("shop.crt expires in 29 days"), std::string::npos);
+  EXPECT_EQ(after(23h), "");
+  EXPECT_NE(after(1h).find("expires in 28 days"), std::string::npos);
+  IssueClient(directory_, 5);
+  EXPECT_EQ(after(5s), "") << "the files may still be changing";
+  EXPECT_NE(after(5s).find("has expired"), std::string::npos);
+  IssueClient(directory_, 365);
+  EXPECT_EQ(after(5s), "");
+  EXPECT_EQ(after(48h), "");
+}
+
+TEST_F(TlsFiles, TheExpiryWarningReachesTheObserverOnce) {
+  std::vector<Severity> logged;
+  Options options{.tls = IssueClient(directory_, 1)};
+  options.observer.on_log = [&](Severity severity, std::string_view) {
+    logged.push_back(severity);
+  };
+  Client client(options);
+  for (int i = 0; i < 3; ++i) EXPECT_FALSE(client.Get("key")) << "it has no endpoints";
+  EXPECT_EQ(logged, std::vector{Severity::kWarning});
 }
 
 TEST_F(TlsFiles, RevokingKeepsTheModeOfTheAuthorityFile) {

@@ -6,6 +6,8 @@
 #include <memory>
 #include <nlohmann/json.hpp>
 
+#include "src/server/net/client_certificates.h"
+
 namespace quorate::server::stats_history_test {
 namespace {
 
@@ -31,6 +33,38 @@ TEST(HistoryDocument, OmitsTheOldestSamplesToStayWithinItsLimit) {
   const nlohmann::json seconds = nlohmann::json::parse(cut).at("seconds");
   ASSERT_EQ(seconds.size(), 4U);
   EXPECT_EQ(seconds.back().at("term").get<int>(), 5);
+}
+
+tls::Certificate ClientCertificate(const std::string& name, int expires) {
+  tls::Certificate certificate;
+  certificate.subject = name;
+  certificate.not_after = tls::Date(std::chrono::seconds(expires));
+  return certificate;
+}
+
+TEST(ClientCertificates, KeepsThoseThatExpireFirst) {
+  ClientCertificates seen;
+  for (int i = 1; i <= 1'100; ++i) {
+    seen.Record(ClientCertificate(std::to_string(i), i), "host", "etcd", raft::Time(i));
+  }
+  seen.Record(ClientCertificate("urgent", 0), "host", "etcd", raft::Time(2'000));
+  const auto uses = seen.Report(raft::Time(2'000));
+  ASSERT_EQ(uses.size(), 2 * ClientCertificates::kMaxReported);
+  EXPECT_EQ(uses.front().name, "urgent");
+  EXPECT_EQ(uses[ClientCertificates::kMaxReported].name, "1023") << "the newest that was kept";
+}
+
+TEST(ClientCertificates, ForgetsUnusedAndReplacedOnes) {
+  ClientCertificates seen;
+  const auto open = seen.Record(ClientCertificate("shop", 1), "a", "client", {});
+  seen.Record(ClientCertificate("shop", 2), "a", "client", {});
+  seen.Record(ClientCertificate("shop", 3), "b", "client", {});
+  EXPECT_EQ(seen.Report({}).size(), 3U) << "another host replaces nothing";
+  seen.Record(ClientCertificate("shop", 3), "a", "client", {});
+  EXPECT_EQ(seen.Report(std::chrono::hours(25)).size(), 2U);
+  const auto uses = seen.Report(std::chrono::hours(27));
+  ASSERT_EQ(uses.size(), 1U);
+  EXPECT_EQ(uses.front().connections, 1);
 }
 
 }  // namespace

@@ -17,6 +17,7 @@ namespace {
 using std::chrono::microseconds;
 using namespace std::string_literals;
 
+static_assert(input_limits::kMaxKeyBytes == wire::kMaxKeyBytes);
 static_assert(input_limits::kMaxPutBytes == wire::kMaxValueBytes);
 static_assert(input_limits::kMaxTransactionDepth == wire::kMaxRangeTransactionDepth);
 static_assert(input_limits::kMinLeaseTtl == microseconds(wire::kMinLeaseTtlUs));

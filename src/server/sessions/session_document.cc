@@ -1,0 +1,71 @@
+#include "src/server/sessions/session_document.h"
+
+#include <charconv>
+#include <nlohmann/json.hpp>
+#include <utility>
+
+#include "client/proto/limits.h"
+#include "src/format/base64.h"
+
+namespace quorate::server {
+namespace {
+
+constexpr std::string_view kSessionsDocument = "sessions/";
+constexpr std::string_view kOwnersDocument = "owners/";
+
+std::optional<SessionQuery> ParseOwnersRange(std::string_view range) {
+  const std::size_t colon = range.find(':');
+  if (colon == std::string_view::npos || range.size() > 3 * wire::kMaxKeyBytes) return std::nullopt;
+  std::optional<std::string> first = DecodeBase64(range.substr(0, colon));
+  std::optional<std::string> last = DecodeBase64(range.substr(colon + 1));
+  if (!first || !last || *first >= *last) return std::nullopt;
+  return SessionQuery{.first = *std::move(first), .last = *std::move(last)};
+}
+
+nlohmann::json SessionRowJson(const SessionPage::Row& row,
+                              const std::optional<SessionDirectory::Facts>& facts) {
+  nlohmann::json json = {{"keys", nlohmann::json::array()}, {"more_keys", row.more_keys}};
+  for (const SessionPage::Key& key : row.keys) {
+    json["keys"].push_back({{"key_base64", EncodeBase64(key.name)},
+                            {"value_base64", EncodeBase64(key.value)},
+                            {"index", key.revision}});
+  }
+  if (row.id == 0) return json;
+  json["id"] = row.id;
+  if (!facts) return json;
+  if (!row.user.empty()) json["user"] = row.user;
+  if (!facts->address.empty()) json["address"] = facts->address;
+  if (!facts->client.empty()) json["client"] = facts->client;
+  json["age_seconds"] = facts->age.count() / 1'000'000;
+  json["age_at_least"] = !facts->exact;
+  json["ttl_ms"] = row.ttl_us / 1'000;
+  return json;
+}
+
+}  // namespace
+
+std::optional<SessionQuery> ParseSessionQuery(std::string_view name) {
+  if (name.starts_with(kOwnersDocument))
+    return ParseOwnersRange(name.substr(kOwnersDocument.size()));
+  if (!name.starts_with(kSessionsDocument)) return std::nullopt;
+  SessionQuery query;
+  const char* const end = name.data() + name.size();
+  const auto parsed = std::from_chars(name.data() + kSessionsDocument.size(), end, query.first_id);
+  if (parsed.ec != std::errc() || parsed.ptr != end) return std::nullopt;
+  return query;
+}
+
+std::string FormatSessionDocument(const SessionQuery& query, const SessionPage& page,
+                                  const SessionFactsOf& facts_of) {
+  nlohmann::json json;
+  nlohmann::json& rows = json["sessions"] = nlohmann::json::array();
+  for (const SessionPage::Row& row : page.rows) rows.push_back(SessionRowJson(row, facts_of(row)));
+  if (page.next_id) json["next"] = std::string(kSessionsDocument) + std::to_string(*page.next_id);
+  if (page.next_key && *page.next_key < query.last) {
+    json["next"] = std::string(kOwnersDocument) + EncodeBase64(*page.next_key) + ":" +
+                   EncodeBase64(query.last);
+  }
+  return json.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+}
+
+}  // namespace quorate::server

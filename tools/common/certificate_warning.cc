@@ -1,0 +1,38 @@
+#include "tools/common/certificate_warning.h"
+
+#include <openssl/err.h>
+#include <openssl/pem.h>
+
+#include <atomic>
+#include <filesystem>
+#include <memory>
+
+#include "client/tls/certificate_expiry.h"
+#include "tools/common/output.h"
+
+namespace quorate::tools {
+namespace {
+
+std::atomic<bool> certificate_checked{false};
+
+}  // namespace
+
+void SuppressCertificateWarning() {
+  certificate_checked = true;
+}
+
+// The client reports a file that cannot be loaded. It also needs the contents of a pipe.
+void WarnOfExpiringCertificate(const std::string& file) {
+  if (certificate_checked.exchange(true)) return;
+  std::error_code ignored;
+  if (!std::filesystem::is_regular_file(file, ignored)) return;
+  const std::unique_ptr<BIO, decltype(&BIO_free)> in(BIO_new_file(file.c_str(), "r"), &BIO_free);
+  const std::unique_ptr<X509, decltype(&X509_free)> certificate(
+      in ? PEM_read_bio_X509(in.get(), nullptr, nullptr, nullptr) : nullptr, &X509_free);
+  ERR_clear_error();
+  if (certificate == nullptr) return;
+  const auto warning = tls::ExpiryWarning(tls::Describe(*certificate), Escape(file), tls::Now());
+  if (warning) PrintError("warning: " + *warning);
+}
+
+}  // namespace quorate::tools
