@@ -365,6 +365,14 @@ Result<WriteReply> Client::StartVerification(const StateRange& range, const Call
   return Wait<WriteReply>(*loop_, core_, MakeStartVerification(range, o));
 }
 
+Result<WriteReply> Client::RecordBackup(const SnapshotTaken& snapshot, const CallOptions& o) {
+  return Wait<WriteReply>(*loop_, core_, MakeRecordBackup(snapshot, o));
+}
+
+Result<WriteReply> Client::ExpectBackups(std::chrono::seconds max_age, const CallOptions& o) {
+  return Wait<WriteReply>(*loop_, core_, MakeExpectBackups(max_age, o));
+}
+
 // What was seen.
 
 Token Client::Seen() const {

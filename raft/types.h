@@ -32,8 +32,9 @@ inline constexpr std::uint32_t kHistory = 11;  // history, range transactions an
 inline constexpr std::uint32_t kBoundedWork = 12;  // lease ownership, and less work for one command
 inline constexpr std::uint32_t kRangeUpdates = 13;  // increments in range transactions; kept TTLs
 inline constexpr std::uint32_t kEtcdMigration = 14;  // range grants, bcrypt and etcd's user names
+inline constexpr std::uint32_t kBackupRecords = 15;  // also the backup permission
 }  // namespace feature
-inline constexpr std::uint32_t kFeatureVersion = 14;
+inline constexpr std::uint32_t kFeatureVersion = 15;
 
 // Time as the node itself measures it: microseconds of CLOCK_BOOTTIME, whose origin means nothing
 // to other nodes. The core never reads a clock; every input carries the time at which it was taken

@@ -15,7 +15,7 @@ quorate_library(quorate_commands
   state/commands/access_control.cc state/commands/execute.cc state/commands/execute_transaction.cc
   state/commands/execute_value.cc state/commands/opening_tokens.cc state/commands/session_responses.cc
   state/commands/range_put.cc state/commands/read_keys.cc state/commands/session_usage.cc
-  state/commands/response_ledger.cc
+  state/backup_row.cc state/commands/response_ledger.cc
   state/commands/sessions.cc state/commands/ttl_expiry.cc state/commands/execute_range_transaction.cc
   state/commands/lease_access.cc state/commands/lease_page.cc state/commands/lease_rows.cc state/commands/leases.cc
   state/ranges/range_compare.cc state/ranges/range_reader.cc state/ranges/range_selector.cc state/ranges/range_shape.cc
@@ -24,7 +24,7 @@ quorate_library(quorate_commands
   state/commands/lease_rights.cc state/counting_state.cc
   state/readable_state.cc state/stored_record.cc state/watch/change_recorder.cc
   state/skip_limit.cc state/watch/change_index.cc state/watch/history_page.cc
-  state/watch/change_log.cc state/watch/change_summary.cc state/watch/range_counter.cc
+  state/watch/change_log.cc state/watch/change_summary.cc state/watch/key_counter.cc state/watch/range_counter.cc
   state/watch/page_builder.cc state/watch/saved_changes.cc state/watch/watch_page.cc)
 target_link_libraries(quorate_commands PUBLIC quorate_raft PRIVATE quorate_proto)
 

@@ -1,12 +1,12 @@
 # `quorate`, the command line. All but main.cc is a library, so that unit tests can link the parts.
 quorate_library(quorate_tools
   completion.cc foreign_usage.cc
-  auth/certificate_authority.cc auth/certs.cc auth/session.cc auth/users_and_roles.cc
-  backup/backup.cc backup/backup_file.cc
+  auth/certificate_authority.cc auth/certs.cc auth/session.cc auth/session_list.cc auth/users_and_roles.cc
+  backup/backup.cc backup/backup_file.cc backup/backup_series.cc backup/directory_lock.cc backup/read_back.cc
   bench/bench.cc bench/load.cc bench/watch_load.cc bench/workload.cc
   cluster/freeze.cc cluster/leader_transfer.cc cluster/member_change.cc cluster/member_format.cc cluster/member_join.cc
-  cluster/membership.cc cluster/status.cc
-  common/bulk_writer.cc common/cluster_id.cc common/command.cc common/exit_code.cc common/interrupt.cc common/node_documents.cc
+  cluster/expect_backups.cc cluster/membership.cc cluster/status.cc
+  common/bulk_writer.cc common/certificate_warning.cc common/cluster_id.cc common/command.cc common/exit_code.cc common/interrupt.cc common/node_documents.cc
   common/nodes.cc common/output.cc common/page_reader.cc common/progress.cc common/read_arguments.cc common/request_ids.cc
   common/settings.cc common/status_line.cc
   doctor/bundle.cc doctor/doctor.cc
@@ -37,7 +37,7 @@ add_subdirectory(convert)
 
 # Inspects a node's data directory offline. All but main.cc is a library, as above.
 quorate_library(quorate_inspection
-  inspect/directory_report.cc inspect/log_report.cc inspect/report.cc inspect/snapshot_report.cc)
+  inspect/directory_report.cc inspect/log_report.cc inspect/report.cc inspect/restore_report.cc inspect/snapshot_report.cc)
 target_link_libraries(quorate_inspection PUBLIC quorate_tools quorate_node PRIVATE quorate_proto)
 
 add_executable(quorate-inspect inspect/main.cc)

@@ -69,7 +69,8 @@ int Main(int argc, char** argv) {
   std::vector<Command> commands = AddWrites(syntax);
   for (const auto add :
        {AddGet, AddTransaction, AddLock, AddElect, AddScan, AddWatch, AddImport, AddExport, AddStatus,
-        AddDoctor, AddVerify, AddTrace, AddLogs, AddSnapshot, AddBackup, AddFreeze, AddBench, AddCompletion}) {
+        AddDoctor, AddVerify, AddTrace, AddLogs, AddSnapshot, AddBackup, AddExpectBackups,
+        AddFreeze, AddBench, AddCompletion}) {
     commands.push_back(add(syntax));
   }
   for (const auto add : {AddHistory, AddLease, AddMember, AddLeader, AddCerts, AddAccess, AddSession}) {

@@ -1,5 +1,6 @@
 #include "client/core/call_errors.h"
 
+#include "client/proto/access_features.h"
 #include "client/types/errors.h"
 
 namespace quorate::internal {
@@ -92,7 +93,8 @@ Error NodeTooOldError(const Node& node, const Call& call) {
   const std::string_view feature = call.read.level.as_of ? "as-of reads" : call.feature;
   const char* release = call.feature_version == wire::kHistoryVersion        ? "0.5.0"
                         : call.feature_version == wire::kRangeUpdatesVersion ? "0.8.0"
-                                                                             : "0.9.0";
+                        : call.feature_version == wire::kEtcdAccessVersion   ? "0.9.0"
+                                                                             : "0.10.0";
   return MakeError(ErrorCode::kUnsupported, ErrorClass::kFinal,
                    Name(node) + " (" + node.address + ") runs a release that does not support " +
                        std::string(feature) + ": upgrade all members to " + release + " or later",

@@ -417,6 +417,7 @@ bool Codec::Take(const Call& /*call*/, const wire::Frame& frame, SnapshotTaken& 
          .manifest_bytes = from.manifest_bytes(),
          .took = microseconds(from.took_us()),
          .log_first_index = from.log_first_index()};
+  if (from.current_at_us() != 0) out.current_at = UnixTime(microseconds(from.current_at_us()));
   return true;
 }
 

@@ -8,6 +8,16 @@
 namespace quorate::internal {
 namespace {
 
+BackupStatus DecodeBackupStatus(const wire::BackupStatus& from) {
+  using std::chrono::microseconds;
+  BackupStatus out{.index = from.index(),
+                   .age = microseconds(from.age_us()),
+                   .max_age = microseconds(from.max_age_us()),
+                   .overdue = from.overdue()};
+  if (from.current_at_us() != 0) out.current_at = UnixTime(microseconds(from.current_at_us()));
+  return out;
+}
+
 DiskStatus DecodeDiskStatus(const wire::NodeStatus& from) {
   return {.log_first_index = from.log_first_index(),
           .log_bytes = from.log_bytes(),
@@ -105,7 +115,9 @@ NodeStatus DecodeNodeStatus(const wire::NodeStatus& from) {
                  .priority_suspended = milliseconds(from.priority_suspended_ms()),
                  .leases = from.leases(),
                  .etcd_url = from.etcd_url()};
+  out.feature_hold = from.feature_hold();
   if (from.has_history()) out.history = DecodeHistoryStatus(from.history());
+  if (from.has_backup()) out.backup = DecodeBackupStatus(from.backup());
   if (from.has_local_bound_us()) out.local_bound = microseconds(from.local_bound_us());
   if (from.has_snapshot()) out.snapshot = DecodeSnapshotFetch(from.snapshot());
   if (from.has_age_us()) out.age = microseconds(from.age_us());

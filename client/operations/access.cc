@@ -56,7 +56,10 @@ CallPtr AsyncCalls::MakeChangeAccess(const AccessChange& change, const CallOptio
   if (call->invalid) return call;
   wire::Command command;
   *command.mutable_change_access() = internal::ToWire(change);
-  if (wire::NeedsEtcdAccess(command.change_access())) {
+  if (wire::GrantsBackup(command.change_access())) {
+    call->feature = "the backup permission";
+    call->feature_version = wire::kBackupsVersion;
+  } else if (wire::NeedsEtcdAccess(command.change_access())) {
     call->feature = "etcd's names, passwords and permissions";
     call->feature_version = wire::kEtcdAccessVersion;
   }

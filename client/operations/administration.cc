@@ -1,9 +1,10 @@
-// Calls that revoke sessions and verify replicas.
+// Calls that revoke sessions, verify replicas and record backups.
 #include "quorate/administration.h"
 
 #include <algorithm>
 
 #include "client/operations/make_call.h"
+#include "client/proto/access_features.h"
 #include "client/proto/wire.pb.h"
 
 namespace quorate {
@@ -13,6 +14,14 @@ internal::CallPtr NewCommandCall(const internal::Operation& operation, const wir
                                  const CallOptions& o) {
   internal::CallPtr call = internal::NewCall(operation, o);
   call->request = internal::WriteRequest{.command = command.SerializeAsString()};
+  return call;
+}
+
+internal::CallPtr NewBackupsCall(const wire::Command& command, const CallOptions& o) {
+  static constexpr internal::Operation kUpdate{.name = "update_backups", .repeatable = true};
+  internal::CallPtr call = NewCommandCall(kUpdate, command, o);
+  call->feature = "backup records";
+  call->feature_version = wire::kBackupsVersion;
   return call;
 }
 
@@ -44,6 +53,33 @@ internal::CallPtr AsyncCalls::MakeStartVerification(const StateRange& range, con
   const std::size_t longest = std::max(range.first.size(), range.last.size());
   if (longest > wire::kMaxStateNameBytes) {
     Reject(*call, internal::TooLarge("a range bound", longest, wire::kMaxStateNameBytes));
+  }
+  return call;
+}
+
+internal::CallPtr AsyncCalls::MakeRecordBackup(const SnapshotTaken& snapshot,
+                                               const CallOptions& o) {
+  const auto time_us = snapshot.current_at.value_or(UnixTime()).time_since_epoch().count();
+  wire::Command command;
+  command.mutable_update_backups()->set_current_at_us(static_cast<std::uint64_t>(time_us));
+  command.mutable_update_backups()->set_index(snapshot.index);
+  internal::CallPtr call = NewBackupsCall(command, o);
+  if (time_us <= 0) {
+    Reject(*call, internal::Invalid("the age of the snapshot's data is unknown, because its node "
+                                    "had not reached a leader or runs an older release"));
+  }
+  return call;
+}
+
+internal::CallPtr AsyncCalls::MakeExpectBackups(std::chrono::seconds max_age,
+                                                const CallOptions& o) {
+  constexpr std::uint64_t kUsPerSecond = 1'000'000;
+  const auto seconds = static_cast<std::uint64_t>(max_age.count());
+  wire::Command command;
+  command.mutable_update_backups()->set_max_age_us(seconds * kUsPerSecond);
+  internal::CallPtr call = NewBackupsCall(command, o);
+  if (seconds > wire::kMaxBackupAgeUs / kUsPerSecond) {
+    Reject(*call, internal::Invalid("max_age must be 1 s to 365 days, or 0 to expect no backups"));
   }
   return call;
 }

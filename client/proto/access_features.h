@@ -1,4 +1,4 @@
-// The parts of users and roles that nodes below kEtcdAccessVersion do not understand.
+// The parts of users and roles that older nodes do not understand.
 #pragma once
 
 #include <algorithm>
@@ -11,6 +11,7 @@
 namespace quorate::wire {
 
 inline constexpr std::uint32_t kEtcdAccessVersion = 14;
+inline constexpr std::uint32_t kBackupsVersion = 15;
 
 // A scrypt hash has 32 bytes and a separate salt.
 inline bool HasBcryptHash(const User& user) {
@@ -34,6 +35,11 @@ inline bool NeedsEtcdAccess(const ChangeAccess& change) {
   };
   return std::any_of(change.users().begin(), change.users().end(), is_new_user) ||
          std::any_of(change.roles().begin(), change.roles().end(), is_new_role);
+}
+
+inline bool GrantsBackup(const ChangeAccess& change) {
+  return std::any_of(change.roles().begin(), change.roles().end(),
+                     [](const Role& role) { return role.backup(); });
 }
 
 }  // namespace quorate::wire

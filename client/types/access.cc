@@ -23,6 +23,7 @@ void EncodeRole(const Role& from, wire::Role& out) {
   out.set_administers(from.administers);
   out.set_joins_grants(from.joins_grants);
   out.set_implicit(from.implicit);
+  out.set_backup(from.backup);
   for (const Grant& grant : from.grants) {
     wire::Grant& one = *out.add_grants();
     one.set_prefix(grant.prefix);
@@ -53,7 +54,8 @@ Role DecodeRole(const wire::Role& from) {
   Role role{.name = from.name(),
             .administers = from.administers(),
             .joins_grants = from.joins_grants(),
-            .implicit = from.implicit()};
+            .implicit = from.implicit(),
+            .backup = from.backup()};
   for (const wire::Grant& grant : from.grants()) {
     role.grants.push_back({grant.prefix(), grant.read(), grant.write(), grant.watch()});
   }

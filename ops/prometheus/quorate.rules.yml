@@ -49,6 +49,15 @@ groups:
           summary: "The replicas of {{ $labels.job }} hold different data"
           description: "Reads may depend on the node that serves them. `quorate verify` names the member and explains the repair."
           runbook: docs/operations/disaster-recovery.md#verify-replica-consistency
+      # Only the leader is certain to know the last backup.
+      - alert: QuorateBackupOverdue
+        expr: max by (job) (quorate_backup_overdue and on (job, instance) quorate_role{role="leader"} == 1) == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "A backup of {{ $labels.job }} is overdue"
+          description: "Read the log of the backup job, and run the job again. `quorate status` shows the last complete backup."
+          runbook: docs/operations/backup-restore.md#when-a-backup-is-overdue
       - alert: QuorateCertificateEnds
         expr: quorate_certificate_ends_seconds - time() < 14 * 86400
         labels: {severity: warning}
@@ -115,6 +124,15 @@ groups:
           summary: "The disk or database of {{ $labels.instance }} is full"
           description: "The disk has {{ $value | humanize1024 }}B free. Free some space, or raise --max-database-bytes if the database has reached it."
           runbook: docs/operations/capacity-planning.md#full-disk
+      - alert: QuorateDatabaseNearlyFull
+        # The size drops at each flush, and its peaks reach the limit first.
+        expr: max_over_time(quorate_database_bytes[2m]) / (quorate_max_database_bytes > 0) > 0.8 unless quorate_database_full == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The database of {{ $labels.instance }} is near its size limit"
+          description: "It uses {{ $value | humanizePercentage }} of --max-database-bytes. Delete keys or raise the limit before writes are rejected."
+          runbook: docs/operations/capacity-planning.md#early-warnings
       - alert: QuorateDiskNearlyFull
         # Extrapolates the last hour. The delay ignores short bursts, such as an import or a log growing to --log-max.
         expr: quorate_disk_free_bytes < 1e9 or (quorate_disk_free_bytes and predict_linear(quorate_disk_free_bytes[1h], 4 * 3600) < 0)
@@ -237,6 +255,14 @@ groups:
           summary: "{{ $labels.instance }} is rejecting requests with {{ $labels.reason }}"
           description: "It rejects {{ $value | humanize }} requests per second. Search its log for error={{ $labels.reason }} to find the clients."
           runbook: docs/operations/troubleshooting.md#overload-and-rejected-requests
+      - alert: QuorateHighMemory
+        expr: process_resident_memory_bytes / (quorate_memory_budget_bytes > 0) > 0.9
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} is near its memory budget"
+          description: "Resident memory is {{ $value | humanizePercentage }} of --memory. Find the largest purpose in quorate_memory_bytes."
+          runbook: docs/operations/capacity-planning.md#early-warnings
       - alert: QuorateClientMemory
         expr: quorate_client_memory_bytes / quorate_client_memory_limit_bytes > 0.8
         for: 2m

@@ -45,14 +45,19 @@ Findings Diagnose(const Histories& nodes) {
                           FindBrokenForwarding,
                           FindRejectedRequests,
                           FindUnexplainedInstability,
+                          FindNearlyFullDatabases,
+                          FindHighMemory,
                           FindHistoryBacklog,
                           FindShortenedRetention,
                           FindEtcdWithoutHistory,
+                          FindOverdueBackup,
                           FindClockSkew,
                           FindExpiringCertificates,
                           FindDisplacedLeader,
                           FindZoneMajority,
-                          FindUncheckedMembers}) {
+                          FindFeatureHolds,
+                          FindUncheckedMembers,
+                          FindExpiringClientCertificates}) {
     RunRule(rule, nodes, findings);
   }
   DropSymptoms(findings);

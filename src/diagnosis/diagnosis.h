@@ -14,8 +14,12 @@
 //   slow_link_rules.cc  links that are slow, as opposed to long
 //   load_rules.cc       hot clients, hot keys and large requests
 //   history_rules.cc    the removal of old versions, the size limit, and history that is off
+//   backup_rules.cc     overdue backups
+//   hold_rules.cc       holds of the feature version
+//   capacity_rules.cc   a database near its size limit, and memory near its budget
 //   placement_rules.cc  zones and leader priorities
 //   refusal_rules.cc    states in which the cluster rejects requests or members
+//   client_certificate_rules.cc  clients whose certificates expire soon
 //   advice.cc           fits the advice to all findings together
 //   incidents.h         problems that have ended
 #pragma once
@@ -72,12 +76,17 @@ void FindHotClients(const Histories& nodes, Findings& findings);
 void FindStaleNodes(const Histories& nodes, Findings& findings);
 void FindClockSkew(const Histories& nodes, Findings& findings);
 void FindExpiringCertificates(const Histories& nodes, Findings& findings);
+void FindExpiringClientCertificates(const Histories& nodes, Findings& findings);
 void FindUnexplainedInstability(const Histories& nodes, Findings& findings);
 void FindDisplacedLeader(const Histories& nodes, Findings& findings);
 void FindZoneMajority(const Histories& nodes, Findings& findings);
+void FindFeatureHolds(const Histories& nodes, Findings& findings);
+void FindNearlyFullDatabases(const Histories& nodes, Findings& findings);
+void FindHighMemory(const Histories& nodes, Findings& findings);
 void FindHistoryBacklog(const Histories& nodes, Findings& findings);
 void FindShortenedRetention(const Histories& nodes, Findings& findings);
 void FindEtcdWithoutHistory(const Histories& nodes, Findings& findings);
+void FindOverdueBackup(const Histories& nodes, Findings& findings);
 
 void FindFrozenCluster(const Histories& nodes, Findings& findings);
 void FindNodesThatRejectDoctor(const Histories& nodes, Findings& findings);
@@ -89,6 +98,7 @@ void FindRejectedRequests(const Histories& nodes, Findings& findings);
 void FindBrokenForwarding(const Histories& nodes, Findings& findings);
 void FindUncheckedMembers(const Histories& nodes, Findings& findings);
 
+std::string DatabaseSizeAdvice(const NodeHistory& node);
 // Adds leader transfers that can succeed, and defers commands that need a missing quorum.
 void CompleteAdvice(const Histories& nodes, Findings& findings);
 

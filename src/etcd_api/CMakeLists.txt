@@ -26,7 +26,7 @@ quorate_library(quorate_etcd_api
   lease/keep_alive.cc lease/revision.cc lease/service.cc
   rpc/call_counters.cc rpc/exchange.cc rpc/key_space.cc rpc/status.cc
   snapshot/bolt_writer.cc snapshot/contents.cc snapshot/hash.cc snapshot/jobs.cc snapshot/service.cc
-  snapshot/snapshot_file.cc snapshot/store_call.cc
+  snapshot/backup_ending.cc snapshot/snapshot_file.cc snapshot/store_call.cc
   watch/change_window.cc watch/delivery.cc watch/feed.cc watch/hub.cc watch/invalid_token.cc watch/native_source.cc watch/registry.cc
   watch/fetcher.cc watch/page_memory.cc watch/responder.cc watch/service.cc watch/staleness.cc watch/stream.cc
   HEADERS <quorate/client.h> <src/etcd_api/proto/etcd.pb.h>)

@@ -35,6 +35,7 @@ class CountedCall final : public Call {
     call_->AddHeader(name, std::move(value));
   }
   bool writable() const override { return call_->writable(); }
+  bool has_unsent_messages() const override { return call_->has_unsent_messages(); }
   bool ended() const override { return call_->ended(); }
 
  private:

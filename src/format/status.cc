@@ -7,6 +7,7 @@
 
 #include "client/net/status_codec.h"
 #include "client/proto/frame.h"
+#include "src/format/backups.h"
 #include "src/format/history.h"
 #include "src/format/replies.h"
 
@@ -61,6 +62,7 @@ class StatusWriter {
     json_["uptime_ms"] = status_.uptime.count();
     json_["version"] = status_.version;
     json_["feature_version"] = status_.feature_version;
+    if (status_.feature_hold != 0) json_["feature_hold"] = status_.feature_hold;
     json_["frozen"] = status_.frozen;
     json_["open_to_all"] = status_.open_to_all;
     if (http_ || !status_.member.empty()) json_["member"] = status_.member;
@@ -100,6 +102,10 @@ class StatusWriter {
   void AddHistoryAndLeases() {
     if (status_.history) AddHistoryStatus(json_["history"], *status_.history);
     if (status_.feature_version >= wire::kHistoryVersion) json_["leases"] = status_.leases;
+  }
+
+  void AddBackup() {
+    if (status_.backup) json_["backup"] = BackupStatusJson(*status_.backup);
   }
 
   void AddEtcdUrl() {
@@ -184,6 +190,7 @@ Json HttpStatusJson(const wire::NodeStatus& message) {
   writer.AddPlacement();
   writer.AddHistoryAndLeases();
   writer.AddEtcdUrl();
+  writer.AddBackup();
   return json;
 }
 
@@ -200,6 +207,7 @@ void AddCliStatus(Json& json, const NodeStatus& status, std::uint64_t lag) {
   writer.AddPlacement();
   writer.AddHistoryAndLeases();
   writer.AddEtcdUrl();
+  writer.AddBackup();
 }
 
 }  // namespace quorate

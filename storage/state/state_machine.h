@@ -28,6 +28,8 @@
 #include "raft/configuration.h"
 #include "raft/entry.h"
 #include "raft/snapshot.h"
+#include "storage/state/backup_record.h"
+#include "storage/state/engine_stats.h"
 #include "storage/state/history_status.h"
 #include "storage/state/readable_state.h"
 #include "storage/state/record.h"
@@ -220,6 +222,8 @@ class StateMachine {
 
   // Sessions and the cluster clock, as of applied().
   virtual SessionStats sessions() const = 0;
+  // The IDs of the sessions from `first` on, sorted, including those that are ending. Any thread.
+  virtual std::vector<std::uint64_t> SessionIds(std::uint64_t /*first*/) const { return {}; }
   // The holder is `user`, or `session` if `user` is empty. Any thread.
   virtual HeldResponses ResponsesHeldBy(std::string_view /*user*/,
                                         std::uint64_t /*session*/) const {
@@ -231,6 +235,8 @@ class StateMachine {
 
   // The settings and the size of the history, as of applied() or a little later. Any thread.
   virtual HistoryStatus history() const { return {}; }
+  // As of applied() or a little later. Any thread.
+  virtual BackupRecord backups() const { return {}; }
 
   // Who may do what, as of applied() or a little later; null: everybody everything. Any thread.
   virtual std::shared_ptr<const AccessPolicy> access() const { return nullptr; }
@@ -246,6 +252,8 @@ class StateMachine {
   virtual EngineLoad load() const { return {}; }
   // Any thread.
   virtual MemoryUse memory() const { return {}; }
+  // Takes no lock. Any thread.
+  virtual EngineStats stats() const { return {}; }
   // Asks for the disk space of deleted and overwritten keys to be freed soon. Does not wait.
   virtual void ReclaimSpace() {}
 

@@ -79,6 +79,26 @@ void CheckRevoking(Client& client) {
   CHECK("AsyncRevokeSessions", none && none->revoked == 0);
 }
 
+void CheckBackupRecords(Client& client) {
+  const auto taken = client.TakeStorageSnapshot();
+  if (!SUCCEEDS("TakeStorageSnapshot", taken)) return;
+  SUCCEEDS("RecordBackup", client.RecordBackup(*taken));
+  SUCCEEDS("AsyncRecordBackup", client.AsyncRecordBackup(*taken, boost::asio::use_future).get());
+  SUCCEEDS("ExpectBackups", client.ExpectBackups(26h));
+  BackupStatus backup;
+  for (const Member& member : client.Members()) {
+    const auto status = client.Status(member.address);
+    if (status && member.leader) backup = status->backup.value_or(BackupStatus{});
+  }
+  const std::optional<UnixTime> current_at = taken->current_at;
+  CHECK("BackupStatus", backup.current_at == current_at && backup.index == taken->index &&
+                            backup.age < 1h && backup.max_age == 26h && !backup.overdue);
+  SUCCEEDS("AsyncExpectBackups", client.AsyncExpectBackups(0s, boost::asio::use_future).get());
+  FAILS_FINALLY("max_age", client.ExpectBackups(-1s), ErrorCode::kInvalid);
+  FAILS_FINALLY("current_at", client.RecordBackup({}), ErrorCode::kInvalid);
+  CHECK("Role::backup", !Role{}.backup);
+}
+
 void CheckVerification(Client& client) {
   const auto whole = client.StartVerification();
   if (!SUCCEEDS("StartVerification", whole)) return;
@@ -148,4 +168,5 @@ void CheckLater(Client& client) {
   CheckAccess(client);
   CheckRevoking(client);
   CheckVerification(client);
+  CheckBackupRecords(client);
 }

@@ -12,9 +12,9 @@ import signal
 import subprocess
 import unittest
 
-from cluster import BIN, Cluster, free_ports
+from cluster import BIN, Cluster, free_ports, wait_until
 from support import CANNOT_CONNECT, COMPARE_FAILED, DEADLINE, NOT_FOUND, OK, OTHER, REFUSED, UNKNOWN, USAGE
-from wire import Connection, encode, open_session_command, put_command, transaction_command
+from wire import Connection, encode, in_session, open_session_command, put_command, transaction_command
 
 INTERRUPTED = 130
 
@@ -42,6 +42,7 @@ role leader_changes_total log_sync_duration_seconds peer_lag_entries commit_inde
 refusals_total disk_full disk_stuck disk_free_bytes database_bytes log_bytes log_first_index log_cuts_total
 log_unflushed_bytes snapshot_fetching snapshots_taken_total snapshots_installed_total snapshot_kept_bytes client_memory_bytes
 client_memory_limit_bytes read_age_seconds reads_total request_duration_seconds
+watches cache_hits_total cache_misses_total pending_compaction_bytes
 """
 LOG = """
 segments name sequence total log first last hard_state term vote terms configuration incarnation feature_version established
@@ -283,6 +284,14 @@ class ThreeNodes(Programs):
                      fields="file node index term bytes files cluster_id incarnation seconds error")
         self.quorate(f"backup {file}", USAGE)
         self.quorate(f"--node 1 backup --force {file}")
+        self.quorate(f"--json backup --dir {file}s --keep 1", fields="file index recorded removed warnings error")
+
+    def test_expect_backups(self):
+        self.quorate("--json expect-backups 26h", fields="max_age_seconds index error")
+        self.quorate("--json status", fields="backup")
+        self.quorate("expect-backups off")
+        self.quorate("expect-backups 0s", USAGE)
+        self.quorate("role set --help", says="--backup")
 
     def test_users(self):
         self.quorate("whoami", prints="nobody: no client's certificate, and no name with a secret\n"
@@ -368,6 +377,20 @@ class ThreeNodes(Programs):
             answer = json.loads(self.quorate(f"--json session revoke {selection}", fields="revoked index error"))
             self.assertEqual((answer["revoked"], answer["error"]), (count, None), selection)
 
+    def test_session_list(self):
+        """Added in release 0.10.0."""
+        with Connection(self.cluster.leader().address, timeout=10) as connection:
+            session = connection.write(open_session_command(600_000_000), 10_000).mod_index
+            self.assertTrue(connection.write(in_session(put_command(b"listed", b"v", attach=True), session, 1), 10_000).ok)
+            for name in (b"sessions/%d" % session, b"owners/bGlzdGVk:bGlzdGVl"):
+                row = json.loads(connection.call_many([(11, encode((1, 10_000)), name)])[0].value)["sessions"][0]
+                self.assertLessEqual(set("id address age_seconds age_at_least ttl_ms keys more_keys".split()), set(row))
+                self.assertLessEqual({"key_base64", "value_base64", "index"}, set(row["keys"][0]))
+        common = "id user address client age_seconds age_at_least ttl_ms state"
+        self.quorate("--json session list", fields=f"{common} locks name more_locks")
+        self.quorate("--json session list --lock listed", fields=f"{common} position fencing_token value")
+        self.quorate(f"session revoke {session}")
+
     def test_compound_durations_in_levels(self):
         """Added after release 0.1.0."""
         self.quorate("put compound v")
@@ -424,6 +447,12 @@ class ThreeNodes(Programs):
             self.program("quorated", f"{node} --{flag} {value} --print-config", says=value)
             self.program("quorated", f"{node} --print-config", env={variable: value}, says=value)
 
+    def test_feature_hold(self):
+        """Added in release 0.10.0."""
+        node = shlex.join(as_flags(self.cluster[1]))
+        for value in ("7", "off"):
+            self.program("quorated", f"{node} --hold-feature-version {value} --print-config", says="hold-feature-version")
+
     def test_etcd_settings(self):
         """Added in release 0.6.0."""
         node = shlex.join(as_flags(self.cluster[1]))
@@ -460,6 +489,14 @@ class ThreeNodes(Programs):
             self.program("quorated", f"{node} --print-config", env={variable: value}, says=value)
         for name in ("max-age", "max_age"):
             self.assertEqual(self.cluster[1].http(f"/v1/watch?{name}=2s", timeout=15, method="HEAD")[0], 200)
+
+    def test_capacity(self):
+        """Added in release 0.10.0."""
+        node = self.cluster.leader()
+        wait_until(lambda: '"exact"' in node.http("/history/1", timeout=30)[1], 60, "the keys are not counted")
+        self.check_fields(node.http("/history/1", timeout=30)[1], "keys count exact age_ms memory bytes budget_bytes")
+        for name in ("keys", "keys_exact", "keys_age_seconds"):
+            self.assertIn(f"\nquorate_{name} ", node.http("/metrics", timeout=30)[1])
 
     def test_http(self):
         self.quorate("put k v")
@@ -540,6 +577,8 @@ class OneNode(Programs):
         self.quorate("put k v")
         self.quorate("snapshot")
         self.quorate(f"backup {backup}")
+        self.inspect(f"--json backup {backup} --test-restore",
+                     fields="backup cluster index keys data_bytes leases users roles access_control restorable")
         self.inspect("--help")
         self.inspect("", USAGE)
         self.inspect("nonsense", USAGE)

@@ -200,6 +200,7 @@ class Degraded(SnapshotTest):
         node.terminate()
         node.flags = [*node.flags, "--min-free-bytes", "1TiB"]
         node.start()
+        self.cluster[2].start()  # A restarted node serves no reads while its log may end with an uncommitted entry.
 
         def is_rejected():
             try:

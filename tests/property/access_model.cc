@@ -159,6 +159,11 @@ bool AccessModel::Permits(const wire::Command& command) const {
       command.has_change_history()) {
     return IsAdministrator(user);
   }
+  if (command.has_update_backups()) {
+    return IsAdministrator(user) ||
+           (!command.update_backups().has_max_age_us() &&
+            std::ranges::any_of(RolesOf(*this, user), &wire::Role::backup));
+  }
   if (command.has_grant_lease() || command.has_compact_history()) return MayWriteSomething(user);
   const bool known = IsAdministrator(user) || users.contains(user);
   if (command.has_open_session() || command.has_keep_session() || command.has_close_session() ||

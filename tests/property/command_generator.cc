@@ -122,6 +122,7 @@ void CommandGenerator::FillOperation(wire::Command& command) {
   if (kind < 50) return FillSingle(command);
   if (kind < 57) return Fill(*command.mutable_compare_and_set());
   if (kind < 71) return Fill(*command.mutable_transaction());
+  if (kind < 76) return Fill(*command.mutable_update_backups());
   if (kind < 88) return Fill(*command.mutable_delete_range());
   if (kind < 92) return Fill(*command.mutable_change_access());
   if (kind < 98) {
@@ -257,8 +258,16 @@ void CommandGenerator::Fill(wire::ChangeAccess& change) {
   if (OneIn(8)) change.add_removed_roles(role_name());
 }
 
+void CommandGenerator::Fill(wire::UpdateBackups& update) {
+  update.set_now_us(Number(index_ + 100));
+  update.set_index(Number(index_ - 1));
+  if (OneIn(3)) return update.set_max_age_us(OneIn(3) ? 0 : Number(kSecondUs));
+  if (!OneIn(10)) update.set_current_at_us(Number(index_ + Below(120)));
+}
+
 void CommandGenerator::Fill(wire::Role& role) {
   role.set_administers(OneIn(3));
+  role.set_backup(OneIn(2));
   const bool largest = OneIn(4);
   for (std::uint64_t left = largest ? wire::kMaxAccessNames : Below(4); left > 0; --left) {
     wire::Grant& grant = *role.add_grants();

@@ -53,6 +53,7 @@ class CommandGenerator {
   void Fill(wire::DeleteRange& range);
   void Fill(wire::ChangeAccess& change);
   void Fill(wire::Role& role);
+  void Fill(wire::UpdateBackups& update);
   void AddSession(wire::Command& command);
   void AddOpening(wire::Command& command);
   std::string OpeningToken();

@@ -22,6 +22,7 @@ constexpr std::uint32_t kHistoryVersion = 11;
 constexpr std::uint32_t kBoundedWorkVersion = 12;
 constexpr std::uint32_t kRangeUpdatesVersion = 13;
 constexpr std::uint32_t kFirstRevisionVersion = 14;
+constexpr std::uint32_t kBackupRecordsVersion = 15;
 constexpr std::size_t kTokenBytes = 16;
 
 void Reject(Applied& answer, Outcome outcome, std::uint64_t have = 0) {
@@ -210,6 +211,7 @@ bool StateModel::PassesGuard(const wire::Command& command, Applied& answer) cons
 
 void StateModel::Execute(const wire::Command& command, Applied& answer) {
   if (NeedsHistoryVersion(command)) return ExecuteHistoryFeature(command, answer);
+  if (command.has_update_backups()) return UpdateBackups(command, answer);
   if (!access_.Permits(command)) return Reject(answer, Outcome::kDenied);
   if (ManagesSessions(command)) return ManageSessions(command, answer);
   if (command.has_change_access()) return ChangeAccess(command.change_access(), answer);
@@ -221,6 +223,26 @@ void StateModel::Execute(const wire::Command& command, Applied& answer) {
     return;
   }
   ExecuteOnKeys(command, ContextOf(command, answer.index), keys_, answer);
+}
+
+void StateModel::UpdateBackups(const wire::Command& command, Applied& answer) {
+  if (feature_version_ < kBackupRecordsVersion) {
+    return Reject(answer, access_.enforced ? Outcome::kDenied : Outcome::kRejected);
+  }
+  if (!access_.Permits(command)) return Reject(answer, Outcome::kDenied);
+  const wire::UpdateBackups& update = command.update_backups();
+  const std::uint64_t now = update.now_us();
+  const std::uint64_t time = update.current_at_us();
+  if (time == 0 && !update.has_max_age_us()) return Reject(answer, Outcome::kRejected);
+  const bool was_expected = backups_.max_age_us != 0;
+  backups_.expected_since_us = was_expected ? std::min(backups_.expected_since_us, now) : now;
+  if (time == 0) {
+    backups_.max_age_us = update.max_age_us();
+    return;
+  }
+  if (time < backups_.current_at_us && backups_.current_at_us <= now) return;
+  backups_.current_at_us = std::min(time, now);
+  backups_.index = update.index();
 }
 
 WriteContext StateModel::ContextOf(const wire::Command& command, raft::Index index) const {

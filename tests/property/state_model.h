@@ -52,6 +52,7 @@ class StateModel {
   const AccessModel& access() const { return access_; }
   const HistoryModel& history() const { return history_; }
   const LeaseModel& leases() const { return leases_; }
+  const storage::BackupRecord& backups() const { return backups_; }
   std::uint64_t clock_us() const { return clock_us_; }
   std::uint32_t feature_version() const { return feature_version_; }
 
@@ -68,6 +69,7 @@ class StateModel {
   void Execute(const wire::Command& command, storage::Applied& answer);
   void ManageSessions(const wire::Command& command, storage::Applied& answer);
   void ChangeAccess(const wire::ChangeAccess& change, storage::Applied& answer);
+  void UpdateBackups(const wire::Command& command, storage::Applied& answer);
   std::uint64_t Revoke(const wire::RevokeSessions& revoke);
   ModelSession* FindOpen(std::uint64_t id);
   void Renew(ModelSession& session) const;
@@ -79,6 +81,7 @@ class StateModel {
   AccessModel access_;
   HistoryModel history_;
   LeaseModel leases_;
+  storage::BackupRecord backups_;
   std::uint64_t clock_us_ = 0;
   std::uint32_t feature_version_ = 0;
 };

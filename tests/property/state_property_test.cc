@@ -262,6 +262,7 @@ class Scenario {
       CheckScan(instance->state(), timeline_, 1000);
       CheckSessionsAndUsers(instance->state(), model_);
       CheckHistoryAndLeases(instance->state(), model_);
+      EXPECT_EQ(instance->state().backups(), model_.backups());
       CheckPast(instance->state(), timeline_, random_);
     }
     ASSERT_EQ(small_.HashAt(timeline_.last()), large_.HashAt(timeline_.last()));

@@ -24,6 +24,7 @@ struct UserArguments {
 struct RoleArguments {
   std::string name;
   bool administers = false;
+  bool backup = false;
   std::vector<std::string> grants;
 };
 
@@ -96,6 +97,7 @@ std::string Joined(const Names& names) {
 std::string DescribePermissions(const Role& role) {
   if (role.administers) return "everything";
   std::vector<std::string> grants;
+  if (role.backup) grants.emplace_back("backups");
   std::transform(role.grants.begin(), role.grants.end(), std::back_inserter(grants), ToText);
   for (const RangeGrant& grant : role.ranges) grants.push_back(DescribeRangeGrant(grant));
   return grants.empty() ? "nothing" : Joined(grants);
@@ -132,6 +134,7 @@ Json AsJson(const Access& access) {
   json["roles"] = Json::array();
   for (const Role& role : access.roles) {
     Json one = {{"name", role.name}, {"administers", role.administers}, {"grants", Json::array()}};
+    if (role.backup) one["backup"] = true;
     for (const Grant& grant : role.grants) {
       Json allowed = {{"read", grant.read}, {"write", grant.write}, {"watch", grant.watch}};
       AddBytes(allowed, "prefix", grant.prefix);
@@ -297,7 +300,8 @@ ExitCode SetUser(const Settings& settings, const UserArguments& arguments) {
 }
 
 ExitCode SetRole(const Settings& settings, const RoleArguments& arguments) {
-  Role role{.name = arguments.name, .administers = arguments.administers};
+  Role role{
+      .name = arguments.name, .administers = arguments.administers, .backup = arguments.backup};
   for (const std::string& grant : arguments.grants) role.grants.push_back(*ParseGrant(grant));
   return ApplyAccessChange(settings, {.roles = {role}},
                            "role " + role.name + " allows " + DescribePermissions(role));
@@ -427,6 +431,9 @@ std::vector<Command> AddRole(Syntax app) {
   set.Flag("--administers", arguments->administers,
            "Grant administrator permission: all keys, membership, backups and users")
       .NotInConfig();
+  set.Flag("--backup", arguments->backup,
+           "Grant permission to take backups, which contain all keys and password hashes")
+      .NotInConfig();
   set.Option("--grant", arguments->grants,
              "Grant read, write or watch permission on a key prefix. Repeat for each prefix. An "
              "empty prefix matches all keys")
@@ -441,6 +448,7 @@ std::vector<Command> AddRole(Syntax app) {
       "A write that compares or returns a value also requires read permission.\n"
       "Examples:\n"
       "  quorate role set operators --administers\n"
+      "  quorate role set backups --backup\n"
       "  quorate role set shop --grant read,write,watch:shop/ --grant read:prices/\n"
       "  quorate role set audit --grant read:");
   Syntax remove = role.Subcommand("remove", "Delete a role");

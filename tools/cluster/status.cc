@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "src/format/backups.h"
 #include "tools/cluster/member_join.h"
 #include "tools/common/command.h"
 #include "tools/common/nodes.h"
@@ -96,6 +97,14 @@ void PrintNotes(const NodeStatus& status, const JoinFailures& failures) {
   };
   if (status.frozen && status.role == "leader") {
     note("33", "the cluster is frozen: writes are rejected until `quorate freeze off`");
+  }
+  if (status.feature_hold != 0) {
+    note("33", "--hold-feature-version " + std::to_string(status.feature_hold) +
+                   (status.feature_hold < status.feature_version
+                        ? " is below the active version, and allows no rollback to it"
+                    : status.feature_hold > status.feature_version
+                        ? " is above the active version, which can still rise and end a rollback"
+                        : ": this node keeps the feature version from rising above it"));
   }
   if (status.open_to_all) {
     note("33", "insecure: any client that can reach this node can read and write all keys");
@@ -189,6 +198,9 @@ void PrintHistoryAndLeases(const std::vector<NodeReport>& reports) {
                 history->floor, Grouped(history->changes).c_str(), Bytes(history->bytes).c_str());
   }
   if (latest->leases > 0) std::printf("leases: %s\n", Grouped(latest->leases).c_str());
+  if (const auto& backup = latest->backup; backup && (backup->current_at || backup->max_age.count() > 0)) {
+    std::printf("last backup: %s%s\n", DescribeLastBackup(*backup).c_str(), backup->overdue ? ", OVERDUE" : "");
+  }
 }
 
 // Those of whom a majority decides: whoever answers names all members, and who of them only learns.
@@ -273,7 +285,7 @@ Command AddStatus(Syntax app) {
       "  LOG      size of the Raft log, in bytes\n"
       "  DATA     size of the database, in bytes\n"
       "  FREE     free space on the disk, in bytes\n"
-      "  FEAT     active feature version, which rises once every member is upgraded\n"
+      "  FEAT     active feature version, which rises once every member is upgraded and has no hold\n"
       "  ZONE     the node's --zone. Shown only if some node has one\n"
       "  PRIORITY the node's --leader-priority. Shown only if some node has one\n"
       "Exit codes: 0 a majority agrees on a leader, 5 no such majority, 6 no node is reachable.\n"

@@ -43,6 +43,7 @@ Command AddExport(Syntax app);               // export.cc
 Command AddStatus(Syntax app);               // status.cc
 Command AddSnapshot(Syntax app);             // backup.cc
 Command AddBackup(Syntax app);
+Command AddExpectBackups(Syntax app);  // expect_backups.cc
 Command AddFreeze(Syntax app);      // freeze.cc
 Command AddDoctor(Syntax app);      // doctor/doctor.cc
 Command AddVerify(Syntax app);      // verify/verify.cc

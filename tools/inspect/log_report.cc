@@ -116,6 +116,20 @@ bool AddLeaseCommand(Json& json, const wire::Command& command) {
   return true;
 }
 
+// Returns false if the command is not about backups.
+bool AddBackupsCommand(Json& json, const wire::Command& command) {
+  if (!command.has_update_backups()) return false;
+  const wire::UpdateBackups& update = command.update_backups();
+  if (update.has_max_age_us()) {
+    json["command"] = "expect-backups";
+    json["max_age_ms"] = update.max_age_us() / 1000;
+  } else {
+    json["command"] = "record-backup";
+    json["backup_index"] = update.index();
+  }
+  return true;
+}
+
 // Commands about sessions. False: it is none.
 bool AddSessionCommand(Json& json, const wire::Command& command) {
   if (command.has_open_session()) {
@@ -194,7 +208,7 @@ void AddCommand(Json& json, std::string_view data) {
     json["comparisons"] = command.range_transaction().compare_size();
     AppendKeys(command.range_transaction(), json["keys"] = Json::array());
   } else if (!AddSessionCommand(json, command) && !AddHistoryCommand(json, command) &&
-             !AddLeaseCommand(json, command)) {
+             !AddLeaseCommand(json, command) && !AddBackupsCommand(json, command)) {
     json["command"] = "unknown: possibly written by a newer version";
   }
 }

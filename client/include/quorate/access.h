@@ -38,6 +38,7 @@ struct Role {
   // A request of this role's users may span several of their grants. `ranges` implies it.
   bool joins_grants = false;
   bool implicit = false;  // stands in for etcd's built-in role, so etcd's calls do not show it
+  bool backup = false;    // may take backups, which contain all keys and password hashes
 };
 
 // Quotas of a user, which each node enforces separately. Zero means no limit.

@@ -257,6 +257,18 @@ class AsyncCalls {
                                          std::forward<CompletionToken>(token));
   }
   template <typename CompletionToken>
+  auto AsyncRecordBackup(const SnapshotTaken& snapshot, const CallOptions& o,
+                         CompletionToken&& token) {
+    return Initiate<WriteReply>(MakeRecordBackup(snapshot, o),
+                                std::forward<CompletionToken>(token));
+  }
+  template <typename CompletionToken>
+  auto AsyncExpectBackups(std::chrono::seconds max_age, const CallOptions& o,
+                          CompletionToken&& token) {
+    return Initiate<WriteReply>(MakeExpectBackups(max_age, o),
+                                std::forward<CompletionToken>(token));
+  }
+  template <typename CompletionToken>
   auto AsyncStartVerification(const StateRange& range, const CallOptions& o,
                               CompletionToken&& token) {
     return Initiate<WriteReply>(MakeStartVerification(range, o),
@@ -423,6 +435,14 @@ class AsyncCalls {
     return AsyncRevokeSessions(selection, {}, std::forward<CompletionToken>(token));
   }
   template <typename CompletionToken>
+  auto AsyncRecordBackup(const SnapshotTaken& snapshot, CompletionToken&& token) {
+    return AsyncRecordBackup(snapshot, {}, std::forward<CompletionToken>(token));
+  }
+  template <typename CompletionToken>
+  auto AsyncExpectBackups(std::chrono::seconds max_age, CompletionToken&& token) {
+    return AsyncExpectBackups(max_age, {}, std::forward<CompletionToken>(token));
+  }
+  template <typename CompletionToken>
   auto AsyncStartVerification(const StateRange& range, CompletionToken&& token) {
     return AsyncStartVerification(range, {}, std::forward<CompletionToken>(token));
   }
@@ -532,6 +552,8 @@ class AsyncCalls {
   static internal::CallPtr MakeChangeAccess(const AccessChange& change, const CallOptions& o);
   static internal::CallPtr MakeRevokeSessions(const SessionSelection& selection,
                                               const CallOptions& o);
+  static internal::CallPtr MakeRecordBackup(const SnapshotTaken& snapshot, const CallOptions& o);
+  static internal::CallPtr MakeExpectBackups(std::chrono::seconds max_age, const CallOptions& o);
   static internal::CallPtr MakeStartVerification(const StateRange& range, const CallOptions& o);
 
   // `call` is a CallPtr or a ComposedOperationPtr. It owns its arguments, because a lazy token such

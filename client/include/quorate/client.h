@@ -281,6 +281,10 @@ class Client : public AsyncLeaseCalls {
   // Makes every member hash its state as of WriteReply::revision, in the background.
   // ReadDiagnostics() of "verify/REVISION" returns each member's result. For administrators.
   Result<WriteReply> StartVerification(const StateRange& range = {}, const CallOptions& o = {});
+  // Tells the cluster that a complete copy of this snapshot is stored safely. Needs Role::backup.
+  Result<WriteReply> RecordBackup(const SnapshotTaken& snapshot, const CallOptions& o = {});
+  // Makes backups overdue after `max_age`: 1 s to 365 days, or 0 for never. For administrators.
+  Result<WriteReply> ExpectBackups(std::chrono::seconds max_age, const CallOptions& o = {});
 
   // What this client has seen. Never wait; from any thread, handlers included.
 

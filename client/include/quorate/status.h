@@ -59,6 +59,17 @@ struct DiskStatus {
   bool database_full = false;  // it is larger than that: as the leader, the node takes deletes only
 };
 
+using UnixTime = std::chrono::sys_time<std::chrono::microseconds>;
+
+// The cluster's last complete backup. `age` and `overdue` use the clock of the node that answered.
+struct BackupStatus {
+  std::optional<UnixTime> current_at{};  // as in SnapshotTaken; absent: none was recorded
+  std::uint64_t index = 0;
+  std::chrono::microseconds age{0};
+  std::chrono::microseconds max_age{0};  // 0: backups are not expected
+  bool overdue = false;
+};
+
 struct NodeStatus {
   std::uint64_t id = 0;
   std::string role;  // leader | follower | candidate | pre-candidate
@@ -100,6 +111,8 @@ struct NodeStatus {
   std::optional<HistoryStatus> history{};  // absent: history was never on
   std::uint64_t leases = 0;
   std::string etcd_url{};  // as in MemberInfo
+  std::optional<BackupStatus> backup{};  // absent below feature version 15
+  std::uint32_t feature_hold = 0;  // --hold-feature-version; 0: off
 };
 
 // Snapshots.
@@ -116,6 +129,8 @@ struct SnapshotTaken {
   std::uint64_t manifest_bytes = 0;
   std::chrono::microseconds took{0};
   std::uint64_t log_first_index = 0;  // where the node's log starts now
+  // It has every write committed before this time, by the clock of its node. Absent: unknown.
+  std::optional<UnixTime> current_at{};
 };
 
 inline constexpr std::uint32_t kMaxSnapshotPieceBytes = 256 << 10;

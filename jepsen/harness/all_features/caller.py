@@ -29,9 +29,11 @@ class Journal:
     def __init__(self, now_us: Callable[[], int]) -> None:
         self.now_us = now_us
         self.acknowledged = 0  # the highest index of an answered write
+        self.feature_version = 0  # the highest seen so far
         self.has_history = False  # every member knows history, range transactions and leases
         self.has_range_updates = False  # every member also knows updates in range transactions, and keep_ttl
         self.has_etcd_access = False  # and range grants, bcrypt hashes and etcd's names
+        self.has_backup_records = False
         self.abandoned = threading.Event()
         self._entries: list[Json] = []
         self._lock = threading.Lock()

@@ -11,6 +11,7 @@ from harness.all_features.messages import DATA, END, EXPIRING, Json, LARGE, LOCK
 
 LONGEST_SESSION_US = 3_600_000_000
 SHORTEST_SESSION_US = 1_000_000
+HIGHEST_SEQ_VERSION = 8  # the feature version from which a seq may be 2**64 - 1
 GUARD_VERSION = 9  # the feature version from which guard keys count
 TEXT_KEYS = [f"{DATA}{group}/{number:02}" for group in ("a", "long-" + "p" * 80) for number in range(12)]
 NUMBER_KEYS = [f"{DATA}n/{number}" for number in range(6)]
@@ -107,6 +108,8 @@ class Writer:
         self.send({"kind": "put", "key": key, "value": self._value(self.chance.choice((70, 3000)))})
         session = self.caller.open_session(LONGEST_SESSION_US)
         seq = self.chance.choice((1, 2**63, 2**64 - 2, 2**64 - 1, 2**64 - 1))
+        if self.caller.journal.feature_version < HIGHEST_SEQ_VERSION:
+            seq = min(seq, 2**64 - 2)
         command = {"kind": "put", "key": key, "value": self._value(), "previous": True}
         for _ in range(2):
             self.caller.write(command, session, seq)
@@ -192,6 +195,9 @@ class Administrator:
             self.caller.write({"kind": action, "first": chance.choice(("", "k" + DATA, "r"))})
         elif action == "snapshot":
             self.caller.call_once(chance.choice(self.caller.nodes), (wire.SNAPSHOT, messages.header(1000), b""))
+            if self.caller.journal.has_backup_records:
+                for fields in ({"current_at_us": chance.choice((1, 2**64 - 1))}, {"max_age_us": chance.choice((0, 10**12))}):
+                    self.caller.write({"kind": "update_backups", "fields": fields})
         else:
             result = verification.run_once(self._cluster, wait=2)
             self.caller.journal.add({"f": "verify", "verdict": result.verdict, "detail": result.detail})

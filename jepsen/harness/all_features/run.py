@@ -26,9 +26,11 @@ TIMEOUT = 60       # seconds for the set-up, and again for the shutdown
 START_DELAY = 0.5   # seconds; no write must cause a flush before the first crash
 STEPS_SHARE = 0.03  # of --rate: scenarios per second of each client
 WRITERS, READERS, WATCHERS, LOCKERS = 3, 2, 1, 2
+FLUSH = (wire.SNAPSHOT, messages.header(3000), b"")
 HISTORY_VERSION = 11  # the feature version of history, range transactions and leases
 RANGE_UPDATES_VERSION = 13
 ETCD_ACCESS_VERSION = 14
+BACKUP_RECORDS_VERSION = 15
 
 
 def prepare(plan: Plan, cluster: Cluster) -> list[str]:
@@ -38,7 +40,7 @@ def prepare(plan: Plan, cluster: Cluster) -> list[str]:
         cluster.serve_etcd()
     notes = []
     for node in cluster:
-        flags = settings.storage_flags(plan.seed, node.id)
+        flags = settings.storage_flags(plan.seed, node.id, settings.OLD_MIN_MEMTABLE if plan.old else 0)
         node.flags += [*flags, "--http-api"]
         notes.append(f"node {node.id} runs with {' '.join(flags)}")
     return notes
@@ -49,6 +51,7 @@ class Run:
 
     def __init__(self, plan: Plan, cluster: Cluster, recording: Recording) -> None:
         self._plan, self._cluster, self._recording = plan, cluster, recording
+        self._rolls_back = "upgrade" in plan.nemeses  # even after the feature version has risen
         self._certs = cluster.directory / "certs"
         self._journal = Journal(recording.now_us)
         self._stop, self._stop_intruders = threading.Event(), threading.Event()
@@ -71,6 +74,9 @@ class Run:
         for node, intruder in zip(self._cluster, self._intruders):
             wait_until(lambda: operator.read(node, wire.STRONG, {"keys": [PREFIX]}) and intruder.is_denied(),
                        TIMEOUT, f"node {node.id} does not enforce permissions")
+            if self._plan.old:  # before 0.2.0, a restarted node enforced only the permissions that it had flushed
+                wait_until(lambda: (reply := operator.call_once(node, FLUSH)) and reply.ok,
+                           TIMEOUT, f"node {node.id} does not flush")
         leader = self._cluster.leader()
         with wire.Connection(leader.address, TIMEOUT, tls=leader.tls) as connection:
             self._cluster_id = connection.cluster_id
@@ -88,9 +94,13 @@ class Run:
         self._callers.append(Caller(user, self._certs, list(self._cluster), self._journal, seed))
         return self._callers[-1]
 
-    def start(self) -> None:
+    def _start_recipes(self) -> None:
         for workload in recipes.WORKLOADS:
             self._recipes.append(recipes.RecipeRun(workload, self._plan, self._cluster, self._recording))
+
+    def start(self) -> None:
+        if not self._plan.old or self._rolls_back:
+            self._start_recipes()
         pause = 1 / (self._plan.rate * STEPS_SHARE)
         steps = [writer.step for writer in self._writers]
         steps += [clients.Reader(self._caller("writer")).step for _ in range(READERS)]
@@ -100,7 +110,7 @@ class Run:
         self._threads = [self._thread(self._repeat, step, pause) for step in steps]
         self._threads.append(self._thread(self._repeat, clients.Administrator(self._caller("operator"), self._cluster).step, 1.5))
         self._threads.append(self._thread(self._await_features, self._caller("operator")))
-        for step, step_pause in ((history_clients.Historian(self._caller("operator"), may_disable=not self._plan.old).step, 0.5),
+        for step, step_pause in ((history_clients.Historian(self._caller("operator")).step, 0.5),
                                  (history_clients.RangeWriter(self._caller("writer")).step, pause),
                                  (history_clients.Tenant(self._caller("writer")).step, pause),
                                  (EtcdReader(self._caller("writer"), tls_context(self._certs, "writer")).step, pause),
@@ -128,11 +138,15 @@ class Run:
 
     def _await_features(self, caller: Caller) -> None:
         """It lasts for the whole run if a member runs an older release. Range updates would prevent a rollback to it."""
-        while not self._journal.has_etcd_access and not self._stop.wait(0.2):
+        while not self._journal.has_backup_records and not self._stop.wait(0.2):
             version = caller.feature_version()
+            self._journal.feature_version = max(self._journal.feature_version, version)
+            if version >= clients.GUARD_VERSION and not self._recipes:  # their holders write with guard keys
+                self._start_recipes()
             self._journal.has_history |= version >= HISTORY_VERSION
-            self._journal.has_range_updates = version >= RANGE_UPDATES_VERSION and not self._plan.old
-            self._journal.has_etcd_access = version >= ETCD_ACCESS_VERSION and not self._plan.old
+            self._journal.has_range_updates = version >= RANGE_UPDATES_VERSION and not self._rolls_back
+            self._journal.has_etcd_access = version >= ETCD_ACCESS_VERSION and not self._rolls_back
+            self._journal.has_backup_records = version >= BACKUP_RECORDS_VERSION and not self._rolls_back
 
     def _if_history(self, step: Callable[[], None]) -> None:
         if self._journal.has_history:
@@ -169,7 +183,7 @@ class Run:
         """All at once and after a flush, so that each node has to load its own database."""
         operator = self._caller("operator")
         for node in self._cluster:
-            operator.call_once(node, (wire.SNAPSHOT, messages.header(3000), b""))
+            operator.call_once(node, FLUSH)
         for node in self._cluster:
             node.signal(operator.chance.choice((signal.SIGTERM, signal.SIGKILL)))
         problems = {node.id: self._restart(node) for node in self._cluster}

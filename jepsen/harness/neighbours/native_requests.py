@@ -3,6 +3,7 @@
 Each returns the operation's most expensive legal forms: the largest request, the largest reply, and the most work.
 """
 
+import base64
 from collections.abc import Callable, Iterable, Iterator
 from typing import Any
 
@@ -26,7 +27,7 @@ READS = {"get": (wire.GET, "GetRequest"), "multi_get": (wire.MULTI_GET, "MultiGe
          "status": (wire.STATUS, ""), "observe": (wire.OBSERVE, ""), "snapshot": (wire.SNAPSHOT, ""), "access": (ACCESS, "")}
 # These are sent only under access control, which must deny them.
 ADMINISTRATIVE = {"change_access", "revoke_sessions", "verify", "change_history", "compact_history", "observe", "snapshot",
-                  "snapshot_read", "lead"}
+                  "snapshot_read", "lead", "update_backups"}
 
 
 def write(name: str, fields: Json, **more: Any) -> Request:
@@ -155,6 +156,14 @@ def _watch(stock: Stock) -> Iterator[Request]:
             yield watch(prefix, own.end_of(prefix), after, answer_at=stock.index)
 
 
+def _observe(_: Stock) -> Iterator[Request]:
+    yield read("observe", "history/60")
+    yield read("observe", "sessions/0")
+    for prefix in (BIG, MANY, JOBS):  # Every user may ask for the owners of readable keys.
+        first, last = (base64.b64encode(key.encode()).decode() for key in (prefix, own.end_of(prefix)))
+        yield read("observe", f"owners/{first}:{last}")
+
+
 def _members(stock: Stock) -> Iterator[Request]:
     yield read("members")
     if stock.access_control:
@@ -183,6 +192,7 @@ GENERATORS: dict[str, Callable[[Stock], Iterable[Request]]] = {
     "grant_lease": lambda stock: [write("grant_lease", {"id": lease, "ttl_us": SECOND}) for lease in (0, *stock.leases)],
     "keep_lease": lambda stock: [write("keep_lease", {"id": lease}) for lease in stock.leases],
     "revoke_lease": _revoke_lease,
+    "update_backups": lambda _: [write("update_backups", {field: SECOND}) for field in ("current_at_us", "max_age_us")],
     "get": lambda stock: [read("get", stock.big_key(), freshness=level) for level in _levels(stock)],
     "multi_get": lambda stock: [read("multi_get", freshness=level, keys=keys) for level in _levels(stock)
                                 for keys in (stock.many_keys(1000), stock.big_keys(1000))],
@@ -191,7 +201,7 @@ GENERATORS: dict[str, Callable[[Stock], Iterable[Request]]] = {
     "history": lambda stock: [read("history", key=key, max_versions=10_000) for key in (stock.big_key(), f"{SCRATCH}a")],
     "leases": lambda stock: [read("leases", id=lease, with_keys=bool(lease)) for lease in (0, *stock.leases)],
     "status": lambda _: [read("status")],
-    "observe": lambda _: [read("observe", "history/60")],
+    "observe": _observe,
     "snapshot": lambda _: [read("snapshot")],
     "snapshot_read": lambda _: [read("snapshot_read", snapshot=1, bytes=256 << 10)],
     "members": _members,

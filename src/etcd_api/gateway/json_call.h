@@ -46,6 +46,7 @@ class JsonCall final : public Call, public std::enable_shared_from_this<JsonCall
   void SendPieces(Pieces pieces) override;
   void Finish(const Status& status) override;
   bool writable() const override { return queued_bytes_ < kMaxQueuedLineBytes; }
+  bool has_unsent_messages() const override { return queued_bytes_ > 0; }
   bool ended() const override { return ended_; }
 
  private:

@@ -75,6 +75,8 @@ class Call {
 
   // False while so much is queued that a stream should wait for Listener::OnWritable().
   virtual bool writable() const = 0;
+  // True while a queued message has not been passed to the connection completely.
+  virtual bool has_unsent_messages() const { return !writable(); }
   // True after Finish() or a cancellation.
   virtual bool ended() const = 0;
 };

@@ -64,14 +64,14 @@ void AddSnapshotMethods(MethodTable& table) {
     const auto work = [&store = *exchange->node.store, &queue = *snapshots](StoreTask& task) {
       return StoreStatus(SendSnapshot(task, store, queue));
     };
-    return StartStoreCall(exchange, {.queue = *snapshots, .needs_quorum = true, .work = work});
+    return StartStoreCall(exchange, {.queue = *snapshots, .is_backup = true, .work = work});
   };
   table.Add("/etcdserverpb.Maintenance/Snapshot", {.start = start_snapshot});
 
   const auto hashes = std::make_shared<JobQueue>("etcd hash", kHashWorkers);
   const auto add_hash = [&](std::string_view name, Status (*work)(StoreTask&)) {
     const auto start = [hashes, work](const ExchangePtr& exchange) {
-      return StartStoreCall(exchange, {.queue = *hashes, .needs_quorum = false, .work = work});
+      return StartStoreCall(exchange, {.queue = *hashes, .is_backup = false, .work = work});
     };
     table.Add(name, {.start = start});
   };

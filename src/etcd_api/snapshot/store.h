@@ -51,8 +51,9 @@ class StoreView {
   virtual std::string_view prefix() const = 0;
   virtual std::uint64_t floor() const = 0;
   virtual bool IsCompacted(std::uint64_t revision) const = 0;
-  // True for everybody while access control is off.
+  // Both are true for everybody while access control is off.
   virtual bool IsAdministrator(std::string_view user) const = 0;
+  virtual bool MayBackUp(std::string_view user) const = 0;
 
   // In key order. `revision` must be neither compacted nor in the future.
   virtual storage::Status ForEachKey(std::uint64_t revision,

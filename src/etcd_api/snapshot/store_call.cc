@@ -7,6 +7,8 @@
 #include <string_view>
 #include <utility>
 
+#include "src/etcd_api/snapshot/backup_ending.h"
+
 namespace quorate::etcd_api {
 namespace {
 
@@ -14,7 +16,7 @@ constexpr std::chrono::milliseconds kOptionalCatchUpTimeout{1'000};
 
 Status NoStoreAccessStatus() {
   return EtcdError(Code::kPermissionDenied, "permission denied",
-                   "snapshots and hashes require administrator permission");
+                   "hashes require an administrator, and snapshots the backup permission");
 }
 
 // etcdctl would repeat the call for ever after UNAVAILABLE, and never print the reason.
@@ -34,10 +36,11 @@ class StoreCall final : public Call::Listener, public std::enable_shared_from_th
   // No lease follows the largest ID, so this read only makes the node catch up.
   void OnMessage(std::string_view message) override {
     request_ = message;
+    received_ = std::chrono::floor<UnixTime::duration>(std::chrono::system_clock::now());
     auto options = exchange_->options<ReadOptions>();
     options.node = exchange_->node.id;
     options.level = exchange_->requested_level.value_or(kStrong);
-    if (!method_.needs_quorum) {
+    if (!method_.is_backup) {
       options.timeout = std::min(exchange_->Timeout(), kOptionalCatchUpTimeout);
     }
     exchange_->client().AsyncListLeases(
@@ -54,17 +57,28 @@ class StoreCall final : public Call::Listener, public std::enable_shared_from_th
   void OnCaughtUp(const Result<LeasePage>& page) {
     if (!page) {
       if (ToStatus(page.error()).code != Code::kUnavailable) return exchange_->Fail(page.error());
-      if (method_.needs_quorum) return exchange_->Fail(NotCurrentStatus(page.error()));
+      if (method_.is_backup) return exchange_->Fail(NotCurrentStatus(page.error()));
     }
+    if (page) NoteFreshness(page->certificate);
     const std::uint64_t revision = page ? page->certificate.applied_index : 0;
     exchange_->client().AsyncReadAccess(
         exchange_->options<CallOptions>().Node(exchange_->node.id),
         [this, self = shared_from_this(), revision](const Result<Access>& access) {
           if (!access) return exchange_->Fail(access.error());
-          if (!access->administers) return exchange_->Fail(NoStoreAccessStatus());
+          if (!IsPermitted(*access)) return exchange_->Fail(NoStoreAccessStatus());
           exchange_->turn.End();
           if (!exchange_->call->ended()) Enqueue(access->asked_by, revision);
         });
+  }
+
+  void NoteFreshness(const Certificate& certificate) {
+    if (certificate.age && certificate.lag == 0) current_at_ = received_ - *certificate.age;
+  }
+
+  // Only administrators see the roles of others.
+  bool IsPermitted(const Access& access) const {
+    return access.administers ||
+           (method_.is_backup && std::ranges::any_of(access.roles, &Role::backup));
   }
 
   // Returns a function for any thread, which calls `step` on the port's thread.
@@ -83,14 +97,16 @@ class StoreCall final : public Call::Listener, public std::enable_shared_from_th
     exchange_->SetHeader(min_revision, header);
     auto run = [&store = *exchange_->node.store, &job = *job_, request = std::move(request_),
                 work = method_.work, finish = FromWorker(&StoreCall::Finish), header, user,
-                min_revision] {
+                min_revision, is_backup = method_.is_backup] {
       auto view = store.OpenView(min_revision);
-      if (!view) return finish(StoreStatus(storage::Forward(view)));
+      if (!view) return finish(StoreStatus(storage::Forward(view)), 0);
       // The permissions may have changed while the job waited.
-      if (!(*view)->IsAdministrator(user)) return finish(NoStoreAccessStatus());
+      const bool permitted = is_backup ? (*view)->MayBackUp(user) : (*view)->IsAdministrator(user);
+      if (!permitted) return finish(NoStoreAccessStatus(), 0);
+      const std::uint64_t revision = (*view)->revision();
       StoreTask task{job, request, std::move(*view), header};
-      task.header.set_revision(static_cast<std::int64_t>(task.view->revision()));
-      finish(work(task));
+      task.header.set_revision(static_cast<std::int64_t>(revision));
+      finish(work(task), revision);
     };
     if (method_.queue.Add(job_, std::move(run))) return;
     exchange_->Fail(EtcdError(Code::kResourceExhausted, "too many requests",
@@ -105,10 +121,10 @@ class StoreCall final : public Call::Listener, public std::enable_shared_from_th
     return true;
   }
 
-  void Finish(const Status& status) {
+  void Finish(const Status& status, const std::uint64_t& revision) {
     while (status.ok() && SendMessage()) continue;
-    // The call is complete if it is still open here, and `status` is OK.
-    exchange_->call->Finish(status);
+    if (!status.ok() || !method_.is_backup) return exchange_->call->Finish(status);
+    EndAsBackup(exchange_, {.index = revision, .current_at = current_at_});
   }
 
   void CancelJob() {
@@ -118,6 +134,8 @@ class StoreCall final : public Call::Listener, public std::enable_shared_from_th
   const ExchangePtr exchange_;
   const StoreMethod method_;
   std::string request_;
+  UnixTime received_;
+  std::optional<UnixTime> current_at_;  // as in SnapshotTaken
   std::shared_ptr<Job> job_;
 };
 

@@ -1,4 +1,4 @@
-// An administrator's call that reads the node's whole store. It brings the node up to date, checks
+// A privileged call that reads the node's whole store. It brings the node up to date, checks
 // the caller, waits for a worker, and forwards the worker's responses as the client reads them.
 #pragma once
 
@@ -23,8 +23,9 @@ struct StoreTask {
 
 struct StoreMethod {
   JobQueue& queue;
-  // If false, a node that cannot catch up promptly uses the data that it has.
-  bool needs_quorum = true;
+  // A backup needs a quorum and the backup permission, and is recorded. Other calls need an
+  // administrator, and a node that cannot catch up promptly uses the data that it has.
+  bool is_backup = true;
   std::function<Status(StoreTask&)> work;
 };
 

@@ -138,6 +138,12 @@ void SnapshotSender::Read(const SnapshotRequest& request,
       });
 }
 
+bool SnapshotSender::IsSendingToPeer(raft::Time now) const {
+  return std::any_of(kept_.begin(), kept_.end(), [&](const Kept& kept) {
+    return kept.fetched && now < kept.last_moved + options_.give_up;
+  });
+}
+
 raft::Time SnapshotSender::NextDeadline() const {
   raft::Time next = raft::Time::max();
   for (const Kept& kept : kept_) next = std::min(next, Expiry(kept));

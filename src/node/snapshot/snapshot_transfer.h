@@ -73,6 +73,8 @@ class SnapshotSender {
   void Take(std::shared_ptr<storage::StateMachine> state,
             const raft::Configuration& unless_recorded, std::uint64_t id, Taken done);
   bool taking() const { return taking_; }
+  // True if a peer has made progress with a snapshot within options.give_up.
+  bool IsSendingToPeer(raft::Time now) const;
 
   // Bounded work: requests beyond kMaxSnapshotWindow per peer are dropped, and asked again.
   void OnRequest(raft::NodeId from, const SnapshotRequest& request);

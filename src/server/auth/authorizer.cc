@@ -23,16 +23,20 @@ bool IsAllowedForAnyClient(const Request& request) {
 // These requests reveal or change more than keys.
 bool RequiresAdmin(const Request& request) {
   switch (request.type) {
-    case wire::FrameType::kSnapshot:
-    case wire::FrameType::kSnapshotRead:
-    case wire::FrameType::kObserve:
     case wire::FrameType::kLead:
       return true;
+    case wire::FrameType::kObserve:
+      return !request.observes_keys;
     case wire::FrameType::kMembers:
       return request.changes_cluster;
     default:
       return false;
   }
+}
+
+bool IsPartOfBackup(const Request& request) {
+  return request.type == wire::FrameType::kSnapshot ||
+         request.type == wire::FrameType::kSnapshotRead;
 }
 
 bool RenewsSessionOrLease(const Request& request) {
@@ -43,6 +47,7 @@ bool RenewsSessionOrLease(const Request& request) {
 // Only requests that wait for their turn count. A watch waits for changes, and other requests wait
 // for members or a snapshot. A keep-alive is never held back, or its locks or keys would expire.
 bool CountsForFairShare(const Request& request) {
+  if (request.observes_keys) return true;
   const Operation::Kind kind = request.operation->kind;
   return kind != Operation::Kind::kSession && kind != Operation::Kind::kOther &&
          request.type != wire::FrameType::kWatch && !RenewsSessionOrLease(request);
@@ -125,7 +130,8 @@ Validation<wire::Error> Authorizer::ValidatePermission(const Request& request,
   }
   if (IsAllowedForAnyClient(request)) return {};
   if (!access->HasUser(user)) return tl::make_unexpected(DeniedError(request, *access));
-  if (RequiresAdmin(request) && !access->IsAdmin(user)) {
+  if ((RequiresAdmin(request) && !access->IsAdmin(user)) ||
+      (IsPartOfBackup(request) && !access->MayBackUp(user))) {
     return tl::make_unexpected(DeniedError(request, *access));
   }
   return {};

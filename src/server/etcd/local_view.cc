@@ -31,6 +31,9 @@ class LocalView final : public etcd_api::StoreView {
     const auto policy = access_.Get();
     return policy == nullptr || !policy->enforced || policy->IsAdmin(user);
   }
+  bool MayBackUp(std::string_view user) const override {
+    return IsAdministrator(user) || access_.Get()->MayBackUp(user);
+  }
 
   storage::Status ForEachKey(std::uint64_t index,
                              const Visitor<etcd_api::StoreKey>& visit) const override;

@@ -35,6 +35,7 @@ class GrpcCall final : public Http2Stream, public etcd_api::Call {
   void SendPieces(etcd_api::Pieces pieces) override;
   void Finish(const etcd_api::Status& status) override;
   bool writable() const override;
+  bool has_unsent_messages() const override { return queued_bytes() > 0; }
   bool ended() const override { return state_ >= State::kFinished || closed(); }
 
  private:

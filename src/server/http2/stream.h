@@ -129,6 +129,7 @@ class Http2Stream : public std::enable_shared_from_this<Http2Stream> {
   void SubmitResponse(bool has_body);
   void SubmitTrailers();
   void QueueOutput(std::string bytes);
+  std::size_t queued_bytes() const { return queued_bytes_; }
   void EndOutput(Ending ending);
   // If this returns false, the stream is scheduled when there is room again.
   bool HasRoomForOutput() const;

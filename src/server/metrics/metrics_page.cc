@@ -36,6 +36,8 @@ std::string FormatMetrics(const Metrics& metrics, const wire::NodeStatus& status
   families::AddSpans(all, metrics);
   families::AddReads(all, metrics);
   families::AddStorage(all, metrics);
+  families::AddEngine(all, metrics.engine);
+  families::AddKeys(all, metrics);
   families::AddDisk(all, status);
   families::AddSnapshots(all, status);
   families::AddRaft(all, metrics, status);
@@ -43,6 +45,7 @@ std::string FormatMetrics(const Metrics& metrics, const wire::NodeStatus& status
   families::AddPlacement(all, metrics, status);
   families::AddSessions(all, metrics, status);
   families::AddHistory(all, metrics, status);
+  families::AddBackups(all, status.backup());
   families::AddVerification(all, metrics);
   families::AddNetwork(all, metrics, status, peer_queues);
   families::AddHttp(all, metrics.http);

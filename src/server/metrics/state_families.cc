@@ -4,6 +4,26 @@
 
 namespace quorate::server::families {
 
+void AddKeys(Families& all, const Metrics& metrics) {
+  Gauge(all, "quorate_watches",
+        "Native watches that wait on this node. Event streams and etcd watches share native "
+        "watches, and have their own metrics",
+        AsDouble(metrics.watches));
+  if (!metrics.keys) return;
+  const Metrics::Keys keys = *metrics.keys;
+  Gauge(all, "quorate_keys",
+        "Number of keys at the latest background count, without past versions. Absent until the "
+        "first count is complete",
+        AsDouble(keys.count));
+  Gauge(all, "quorate_keys_exact",
+        "1 if quorate_keys was counted at one log index, or 0 if it is an estimate from several",
+        keys.exact ? 1 : 0);
+  Gauge(all, "quorate_keys_age_seconds",
+        "Age of quorate_keys in seconds, including the staleness of the counted data. Later writes "
+        "may be missing from it",
+        static_cast<double>(keys.age.count()) / kMicrosPerSecond);
+}
+
 void AddSessions(Families& all, const Metrics& metrics, const wire::NodeStatus& status) {
   Gauge(all, "quorate_sessions", "Number of open sessions in the cluster, as applied on this node",
         AsDouble(status.sessions()));
@@ -54,6 +74,18 @@ void AddHistory(Families& all, const Metrics& metrics, const wire::NodeStatus& s
         AsDouble(status.leases()));
   Counter(all, "quorate_expired_leases_total", "Leases that ended because their TTL expired",
           AsDouble(metrics.expired_leases));
+}
+
+void AddBackups(Families& all, const wire::BackupStatus& backup) {
+  Gauge(all, "quorate_backup_last_timestamp_seconds",
+        "Unix time at which the data of the last complete backup was current, or 0 if no backup "
+        "was recorded",
+        AsDouble(backup.current_at_us()) / kMicrosPerSecond);
+  Gauge(all, "quorate_backup_max_age_seconds",
+        "Age in seconds at which a backup is overdue, or 0 if backups are not expected",
+        AsDouble(backup.max_age_us()) / kMicrosPerSecond);
+  Gauge(all, "quorate_backup_overdue", "1 if an expected backup is overdue, otherwise 0",
+        backup.overdue() ? 1 : 0);
 }
 
 void AddVerification(Families& all, const Metrics& metrics) {

@@ -7,8 +7,10 @@
 
 namespace quorate::server::families {
 
+void AddKeys(Families& all, const Metrics& metrics);
 void AddSessions(Families& all, const Metrics& metrics, const wire::NodeStatus& status);
 void AddHistory(Families& all, const Metrics& metrics, const wire::NodeStatus& status);
+void AddBackups(Families& all, const wire::BackupStatus& backup);
 void AddVerification(Families& all, const Metrics& metrics);
 
 }  // namespace quorate::server::families

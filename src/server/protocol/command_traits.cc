@@ -88,6 +88,7 @@ std::string_view FirstKey(const wire::Command& command) {
     case wire::Command::kChangeAccess:
     case wire::Command::kRevokeSessions:
     case wire::Command::kVerify:
+    case wire::Command::kUpdateBackups:
     case wire::Command::kChangeHistory:
     case wire::Command::kCompactHistory:
     case wire::Command::kGrantLease:

@@ -349,6 +349,16 @@ Validation<wire::Error> Validate(const wire::ChangeHistory& change) {
   return ValidateSize("prefix", change.enable().size(), wire::kMaxKeyBytes);
 }
 
+Validation<wire::Error> Validate(const wire::UpdateBackups& update) {
+  if (!update.has_max_age_us() && update.current_at_us() == 0) {
+    return Invalid("an update of backups requires current_at_us or max_age_us");
+  }
+  const std::uint64_t age = update.max_age_us();
+  if (age == 0 || (age >= wire::kMinBackupAgeUs && age <= wire::kMaxBackupAgeUs)) return {};
+  return Invalid(fmt::format("max_age_us is {}, but it must be {} to {}, or 0 to expect no backups",
+                             age, wire::kMinBackupAgeUs, wire::kMaxBackupAgeUs));
+}
+
 Validation<wire::Error> ValidateLeaseTtl(std::uint64_t ttl_us) {
   if (ttl_us >= wire::kMinLeaseTtlUs && ttl_us <= wire::kMaxLeaseTtlUs) return {};
   return Invalid(fmt::format("ttl_us is {}, but a lease's TTL must be {} to {} us", ttl_us,
@@ -391,6 +401,8 @@ Validation<wire::Error> ValidateOperation(const Command& command, std::size_t en
       return Validate(command.revoke_sessions());
     case Command::kVerify:
       return Validate(command.verify());
+    case Command::kUpdateBackups:
+      return Validate(command.update_backups());
     case Command::kRangeTransaction:
       if (!command.has_session() && storage::CountAttachingPuts(command.range_transaction()) > 0) {
         return AttachWithoutSession();

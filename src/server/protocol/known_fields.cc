@@ -174,10 +174,11 @@ bool KnowsRangeGrant(std::string_view encoded) {
 
 bool KnowsRole(std::string_view encoded) {
   using M = wire::Role;
-  return HasOnly(encoded, {Bytes(M::kNameFieldNumber), Varint(M::kAdministersFieldNumber),
-                           Nested(M::kGrantsFieldNumber, KnowsGrant),
-                           Nested(M::kRangesFieldNumber, KnowsRangeGrant),
-                           Varint(M::kJoinsGrantsFieldNumber), Varint(M::kImplicitFieldNumber)});
+  return HasOnly(
+      encoded, {Bytes(M::kNameFieldNumber), Varint(M::kAdministersFieldNumber),
+                Nested(M::kGrantsFieldNumber, KnowsGrant),
+                Nested(M::kRangesFieldNumber, KnowsRangeGrant), Varint(M::kJoinsGrantsFieldNumber),
+                Varint(M::kImplicitFieldNumber), Varint(M::kBackupFieldNumber)});
 }
 
 bool KnowsChangeAccess(std::string_view encoded) {
@@ -191,6 +192,12 @@ bool KnowsChangeAccess(std::string_view encoded) {
 bool KnowsVerify(std::string_view encoded) {
   using M = wire::Verify;
   return HasOnly(encoded, {Bytes(M::kFirstFieldNumber), Bytes(M::kLastFieldNumber)});
+}
+
+bool KnowsUpdateBackups(std::string_view encoded) {
+  using M = wire::UpdateBackups;
+  return HasOnly(encoded, {Varint(M::kCurrentAtUsFieldNumber), Varint(M::kMaxAgeUsFieldNumber),
+                           Varint(M::kIndexFieldNumber), Varint(M::kNowUsFieldNumber)});
 }
 
 bool KnowsRevokeSessions(std::string_view encoded) {
@@ -310,6 +317,8 @@ Check CheckOf(wire::Command::OperationCase operation) {
       return KnowsChangeAccess;
     case wire::Command::kVerify:
       return KnowsVerify;
+    case wire::Command::kUpdateBackups:
+      return KnowsUpdateBackups;
     case wire::Command::kRevokeSessions:
       return KnowsRevokeSessions;
     case wire::Command::kRangeTransaction:

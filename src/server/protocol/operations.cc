@@ -78,6 +78,8 @@ constexpr Operation kOperations[] = {
              Stamp::kNeeded, Frozen::kAccepts),
     WriteRow("revoke_lease", Command::kRevokeLease, kNonGrowingWrite,
              {feature::kHistory, "a lease"}, Stamp::kNeeded, Frozen::kRejects),
+    WriteRow("update_backups", Command::kUpdateBackups, kNonGrowingWrite,
+             {feature::kBackupRecords, "the record of backups"}, Stamp::kNone, Frozen::kAccepts),
     RequestRow("get", FrameType::kGet, kRead),
     RequestRow("multi_get", FrameType::kMultiGet, kRead),
     RequestRow("scan", FrameType::kScan, kRead),
@@ -183,6 +185,8 @@ const Operation* OperationOf(const Command& command) {
       return RowOf<Command::kKeepLease>();
     case Command::kRevokeLease:
       return RowOf<Command::kRevokeLease>();
+    case Command::kUpdateBackups:
+      return RowOf<Command::kUpdateBackups>();
     case Command::kEndSessions:
     case Command::kExpire:
     case Command::kMaintainHistory:

@@ -27,6 +27,9 @@ bool HasInclusiveComparison(const Command& command) {
 // The checks are in descending order of their versions.
 RequiredFeature FeatureOfFields(const Command& command) {
   namespace feature = raft::feature;
+  if (wire::GrantsBackup(command.change_access())) {
+    return {feature::kBackupRecords, "the backup permission"};
+  }
   if (command.has_change_access() && wire::NeedsEtcdAccess(command.change_access())) {
     return {feature::kEtcdMigration, "a name, a password hash or a grant of this change"};
   }

@@ -340,6 +340,9 @@ void WorkBound::AddOperation(const wire::Command& command) {
     case wire::Command::kChangeHistory:
     case wire::Command::kCompactHistory:
       return work_.Write(1, limits_.key_bytes + kUserRowOverhead);
+    case wire::Command::kUpdateBackups:
+      work_.Read(1, kUserRowOverhead);
+      return WriteSmallRows(1);
     case wire::Command::kVerify:  // the hash is computed in the background
     case wire::Command::OPERATION_NOT_SET:
       return;

@@ -26,6 +26,12 @@ static_assert(wire::kMaxSnapshotReadBytes == kSnapshotChunkBytes);
 constexpr raft::Duration kMaxSnapshotAge{2'000'000};
 constexpr raft::Duration kMaxSnapshotCatchUp{5'000'000};
 
+// Each snapshot flushes and reads the whole database, on the thread that also serves peers. Limited
+// users therefore get one snapshot a second and half of that thread's time, after a short burst.
+constexpr raft::Duration kMinSnapshotCost{1'000'000};
+constexpr raft::Duration kSnapshotBurst{5'000'000};
+constexpr std::size_t kMaxPendingChunks = 128;
+
 wire::SnapshotTaken SnapshotTakenReply(const storage::Manifest& taken, const raft::Raft& core) {
   wire::SnapshotTaken out;
   out.set_id(taken.id);
@@ -80,25 +86,49 @@ std::string SnapshotHandler::DescribeLag() const {
   return text + fmt::format(". That state was current {} s ago", age->count() / 1'000'000);
 }
 
-void SnapshotHandler::Take(const PendingRequest& pending) {
-  // Catching up may have changed the permissions.
-  if (auto authorized = deps_.authorizer.Reauthorize(pending.request); !authorized) {
-    deps_.responder.Reject(pending.request, std::move(authorized.error()));
-    return deps_.requests.Release(pending.ticket);
-  }
-  if (deps_.replica.snapshots().taking()) {
-    deps_.responder.Reject(
-        pending.request,
-        MakeError(wire::OVERLOADED, "this node is taking another snapshot. Retry when it is done"));
-    return deps_.requests.Release(pending.ticket);
-  }
-  deps_.replica.TakeSnapshot(
-      [this, ticket = pending.ticket](const storage::Result<storage::Manifest>& taken) {
-        OnTaken(ticket, taken);
-      });
+bool SnapshotHandler::IsLimited(const Request& request) const {
+  const auto access = deps_.authorizer.enforced_access();
+  return access != nullptr && !access->IsAdmin(request.client->user);
 }
 
-void SnapshotHandler::OnTaken(std::uint64_t ticket,
+Validation<wire::Error> SnapshotHandler::ValidateTake(const Request& request) const {
+  // Catching up may have changed the permissions.
+  if (auto authorized = deps_.authorizer.Reauthorize(request); !authorized) return authorized;
+  const auto busy = [](const char* text) {
+    return tl::make_unexpected(MakeError(wire::OVERLOADED, text));
+  };
+  if (deps_.replica.snapshots().taking()) {
+    return busy("this node is taking another snapshot. Retry when it is done");
+  }
+  if (!IsLimited(request)) return {};
+  // A new snapshot could displace the one that the member needs.
+  if (deps_.replica.snapshots().IsSendingToPeer(BootTime())) {
+    return busy("this node is sending a snapshot to a member. Retry later, or use another node");
+  }
+  if (paced_until_ > BootTime() + kSnapshotBurst) {
+    return busy("this node has taken too many snapshots recently. Retry later");
+  }
+  return {};
+}
+
+void SnapshotHandler::Take(const PendingRequest& pending) {
+  if (auto valid = ValidateTake(pending.request); !valid) {
+    deps_.responder.Reject(pending.request, std::move(valid.error()));
+    return deps_.requests.Release(pending.ticket);
+  }
+  const raft::Time start = BootTime();
+  const auto age = deps_.replica.reads().AgeAt(deps_.replica.state().applied().index, start);
+  const raft::Duration current_at = age ? WallClock() - *age : raft::Duration(0);
+  const bool limited = IsLimited(pending.request);
+  deps_.replica.TakeSnapshot([this, ticket = pending.ticket, start, current_at,
+                              limited](const storage::Result<storage::Manifest>& taken) {
+    const raft::Duration cost = std::max(kMinSnapshotCost, 2 * (BootTime() - start));
+    if (limited) paced_until_ = std::max(paced_until_, start) + cost;
+    OnTaken(ticket, current_at, taken);
+  });
+}
+
+void SnapshotHandler::OnTaken(std::uint64_t ticket, raft::Duration current_at,
                               const storage::Result<storage::Manifest>& taken) {
   const PendingRequest* pending = deps_.requests.Find(ticket);
   if (pending == nullptr) return;  // its deadline has passed
@@ -106,6 +136,7 @@ void SnapshotHandler::OnTaken(std::uint64_t ticket,
   if (taken) {
     wire::SnapshotTaken reply = SnapshotTakenReply(*taken, deps_.replica.core());
     reply.set_took_us(static_cast<std::uint64_t>((BootTime() - request.received).count()));
+    reply.set_current_at_us(static_cast<std::uint64_t>(current_at.count()));
     deps_.responder.Send(request, deps_.responder.NewHeader(), reply);
   } else {
     const std::uint64_t free = deps_.replica.disk().usage().free_bytes;
@@ -135,11 +166,17 @@ void SnapshotHandler::HandleRead(const wire::Frame& frame, Request request) {
                   OverLimit{read.bytes(), wire::kMaxSnapshotReadBytes}));
   }
   if (!deps_.requests.Admit(request, read.header())) return;
+  if (pending_chunks_ >= kMaxPendingChunks && IsLimited(request)) {
+    return deps_.responder.Reject(
+        request, MakeError(wire::OVERLOADED, "too many snapshot chunks are being read. Retry later",
+                           OverLimit{pending_chunks_, kMaxPendingChunks}));
+  }
   // A backup starts with the manifest.
   if (!read.has_file() && request.client->connection) {
     request.client->connection->EnlargeSendBuffer();
   }
   const std::uint64_t ticket = deps_.requests.Track(std::move(request)).ticket;
+  ++pending_chunks_;
   deps_.replica.snapshots().Read(
       {.snapshot = read.snapshot(),
        .file = read.has_file() ? read.file() : kManifestFile,
@@ -149,6 +186,7 @@ void SnapshotHandler::HandleRead(const wire::Frame& frame, Request request) {
 }
 
 void SnapshotHandler::OnChunk(std::uint64_t ticket, const SnapshotReply& chunk) {
+  --pending_chunks_;
   const PendingRequest* pending = deps_.requests.Find(ticket);
   if (pending == nullptr) return;  // its deadline has passed
   const Request& request = pending->request;

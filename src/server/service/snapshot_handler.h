@@ -1,10 +1,12 @@
 // Takes a snapshot for a backup, and serves its files in chunks.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <string>
 
 #include "base/result.h"
+#include "client/common/validation.h"
 #include "client/proto/frame.h"
 #include "src/server/protocol/request.h"
 
@@ -43,11 +45,17 @@ class SnapshotHandler {
 
  private:
   std::string DescribeLag() const;
+  // True for a user who has the backup permission, but is not an administrator.
+  bool IsLimited(const Request& request) const;
+  Validation<wire::Error> ValidateTake(const Request& request) const;
   void Take(const PendingRequest& pending);
-  void OnTaken(std::uint64_t ticket, const storage::Result<storage::Manifest>& taken);
+  void OnTaken(std::uint64_t ticket, raft::Duration current_at,
+               const storage::Result<storage::Manifest>& taken);
   void OnChunk(std::uint64_t ticket, const SnapshotReply& chunk);
 
   const Deps deps_;
+  raft::Time paced_until_{0};  // each snapshot of a limited user moves it forward by its cost
+  std::size_t pending_chunks_ = 0;
 };
 
 }  // namespace quorate::server

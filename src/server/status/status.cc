@@ -11,6 +11,7 @@
 #include "src/server/protocol/history_status_codec.h"
 #include "src/server/protocol/member_list.h"
 #include "src/server/service/service.h"
+#include "src/server/util/clock.h"
 
 namespace quorate::server {
 namespace {
@@ -123,6 +124,18 @@ void AddDisk(const Replica& replica, raft::Time now, wire::NodeStatus& status) {
   status.set_log_cuts(replica.counters().log_cuts);
 }
 
+void AddBackupStatus(const Replica& replica, wire::NodeStatus& status) {
+  if (status.feature_version() < raft::feature::kBackupRecords) return;
+  const storage::BackupRecord record = replica.state().backups();
+  const auto now_us = static_cast<std::uint64_t>(WallClock().count());
+  wire::BackupStatus& backup = *status.mutable_backup();
+  backup.set_current_at_us(record.current_at_us);
+  backup.set_index(record.index);
+  if (record.current_at_us != 0) backup.set_age_us(now_us - std::min(now_us, record.current_at_us));
+  backup.set_max_age_us(record.max_age_us);
+  backup.set_overdue(record.IsOverdue(now_us));
+}
+
 void AddFetch(const SnapshotProgress& progress, wire::SnapshotFetch& fetch) {
   fetch.set_from(progress.from);
   fetch.set_index(progress.position.index);
@@ -164,6 +177,7 @@ wire::NodeStatus BuildStatus(const StatusSources& from, raft::Time now) {
   status.set_uptime_ms(static_cast<std::uint64_t>((now - from.started).count() / 1000));
   status.set_version(QUORATE_VERSION);
   status.set_feature_version(core.configuration().feature_version);
+  status.set_feature_hold(core.options().feature_hold);
   status.set_member(MemberRole(core.configuration(), core.id()));
   status.set_frozen(core.configuration().frozen);
   status.set_open_to_all(from.open_to_all);
@@ -179,6 +193,7 @@ wire::NodeStatus BuildStatus(const StatusSources& from, raft::Time now) {
   if (const auto progress = from.replica.fetching())
     AddFetch(*progress, *status.mutable_snapshot());
   AddPeers(from, status);
+  AddBackupStatus(from.replica, status);
   const storage::SessionStats sessions = from.replica.state().sessions();
   status.set_sessions(sessions.open);
   status.set_cluster_clock_us(sessions.clock_us);

@@ -189,6 +189,11 @@ bool AccessPolicy::IsAdmin(std::string_view user) const {
          AnyRole(*this, user, [](const wire::Role& role) { return role.administers(); });
 }
 
+bool AccessPolicy::MayBackUp(std::string_view user) const {
+  return IsAdmin(user) ||
+         AnyRole(*this, user, [](const wire::Role& role) { return role.backup(); });
+}
+
 bool AccessPolicy::Allows(std::string_view user, Permission permission, std::string_view first,
                           std::string_view last) const {
   return RangeCheck(*this, user, permission).Allows(first, last);
@@ -269,6 +274,8 @@ bool AccessPolicy::Allows(const wire::Command& command) const {
     case wire::Command::kRevokeSessions:
     case wire::Command::kVerify:
       return IsAdmin(user);
+    case wire::Command::kUpdateBackups:
+      return command.update_backups().has_max_age_us() ? IsAdmin(user) : MayBackUp(user);
     case wire::Command::kOpenSession:
     case wire::Command::kKeepSession:
     case wire::Command::kCloseSession:

@@ -40,6 +40,7 @@ struct AccessPolicy {
 
   bool HasUser(std::string_view user) const { return user == kPeerUser || users.contains(user); }
   bool IsAdmin(std::string_view user) const;
+  bool MayBackUp(std::string_view user) const;
   // True if a single grant covers all keys in [first, last), or if several do and one of the user's
   // roles joins grants. An empty `last` means no upper bound.
   bool Allows(std::string_view user, Permission permission, std::string_view first,

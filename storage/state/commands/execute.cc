@@ -16,6 +16,7 @@
 #include "base/bytes.h"
 #include "client/proto/limits.h"
 #include "client/proto/message_reuse.h"
+#include "storage/state/backup_row.h"
 #include "storage/state/commands/execute_range_transaction.h"
 #include "storage/state/commands/execute_transaction.h"
 #include "storage/state/commands/execute_value.h"
@@ -54,6 +55,7 @@ OperationGroup GroupOf(const wire::Command& command) {
     case wire::Command::kDeleteRange:
     case wire::Command::kExpire:
     case wire::Command::kChangeAccess:
+    case wire::Command::kUpdateBackups:
     case wire::Command::kVerify:
     case wire::Command::OPERATION_NOT_SET:
       break;
@@ -149,13 +151,15 @@ bool MayCompact(const wire::Command& command, const AccessPolicy* access, const 
          access->Allows(command.user(), Permission::kWrite, prefix, PrefixEnd(prefix));
 }
 
+// Older members see a command without an operation, and every node must answer as they do.
+Outcome OutcomeOnOlderMembers(const AccessPolicy* access) {
+  return access != nullptr && access->enforced ? Outcome::kDenied : Outcome::kRejected;
+}
+
 // Returns kDone if a command of OperationGroup::kHistoryFeature may be executed.
 Outcome AdmitHistoryFeature(const wire::Command& command, const Beside& beside,
                             const AccessPolicy* access) {
-  // Older members see a command without an operation, and every node must answer as they do.
-  if (!beside.features.Has(raft::feature::kHistory)) {
-    return access != nullptr && access->enforced ? Outcome::kDenied : Outcome::kRejected;
-  }
+  if (!beside.features.Has(raft::feature::kHistory)) return OutcomeOnOlderMembers(access);
   if (command.has_session() && (command.has_maintain_history() || command.has_expire_leases())) {
     return Outcome::kRejected;
   }
@@ -251,6 +255,8 @@ Status Dispatch(const wire::Command& command, const MutationContext& context, co
       return beside.sessions.Execute(command, context.features,
                                      ShareOf(command, access, context.features), context.NewStep(),
                                      context.keys, applied);
+    case wire::Command::kUpdateBackups:
+      return ExecuteBackupUpdate(command.update_backups(), context.keys, applied);
     case wire::Command::kVerify:
       return {};  // the database hashes its state after this entry
     case wire::Command::kExpire:
@@ -290,6 +296,9 @@ Status ExecuteIfAllowed(const wire::Command& command, const MutationContext& con
   if (GroupOf(command) == OperationGroup::kHistoryFeature) {
     applied.outcome = AdmitHistoryFeature(command, beside, access);
     if (applied.outcome != Outcome::kDone) return {};
+  } else if (command.has_update_backups() && !beside.features.Has(raft::feature::kBackupRecords)) {
+    applied.outcome = OutcomeOnOlderMembers(access);
+    return {};
   } else if (access != nullptr && !access->Allows(command)) {
     applied.outcome = Outcome::kDenied;
     return {};

@@ -19,6 +19,7 @@
 //   lease_access.h                who may use a lease, as far as its keys decide that
 //   lease_page.h                  lists leases and their keys
 //   access_control.h              users, roles and permissions
+//   ../backup_row.h               the record of the last backup
 //   scratch_map.h                 a map for the short-lived data of one command
 #pragma once
 

@@ -91,10 +91,14 @@ class Database final : public StateMachine {
     return std::make_unique<DatabaseView>(engine_, layers_, MemtableLayers::Lifetime::kBulk);
   }
   SessionStats sessions() const override { return applier_.stats(); }
+  std::vector<std::uint64_t> SessionIds(std::uint64_t first) const override {
+    return applier_.responses().SessionIds(first);
+  }
   HeldResponses ResponsesHeldBy(std::string_view user, std::uint64_t session) const override {
     return applier_.responses().HeldBy(user, session);
   }
   HistoryStatus history() const override { return applier_.history(); }
+  BackupRecord backups() const override { return applier_.backups(); }
   std::shared_ptr<const AccessPolicy> access() const override { return applier_.access(); }
   const ChangeLog& changes() const override { return change_log_; }
   std::shared_ptr<const StateDigests> digests() const override { return hasher_.digests(); }
@@ -104,6 +108,10 @@ class Database final : public StateMachine {
   Status Flush() override { return flusher_.Flush(); }
   EngineLoad load() const override { return flusher_.load(); }
   MemoryUse memory() const override;
+  EngineStats stats() const override {
+    return {record_lookups_.total(), engine_->block_lookups.total(),
+            engine_->listener->pace().pending_compaction_bytes()};
+  }
   void ReclaimSpace() override { flusher_.ReclaimSpace(); }
   std::optional<raft::Configuration> configuration() const override {
     return applier_.configuration();
@@ -123,6 +131,7 @@ class Database final : public StateMachine {
   mutable Mutex cache_mutex_;  // serializes the writers of cache_; its readers take no lock
   // Records from flushed layers and from disk reads.
   mutable RecordCache cache_;
+  mutable LookupCounter record_lookups_;
   const StateReader reader_;
   ChangeLog change_log_;
   StateApplier applier_;
@@ -171,6 +180,7 @@ Result<std::optional<ReadOutcome>> Database::Get(std::string_view key, Cost cost
   out.at = read_point.at;
   std::string cached;
   if (!in_layers && cache_.Get(key, cached)) {
+    record_lookups_.Add({.hits = 1});
     decode(cached);
   } else if (!in_layers) {
     rocksdb::PinnableSlice stored;
@@ -179,6 +189,7 @@ Result<std::optional<ReadOutcome>> Database::Get(std::string_view key, Cost cost
     if (!completed) return Forward(completed);
     if (memory_only && memory_only->miss) read_ahead_.Request(std::move(*memory_only->miss));
     if (!*completed) return std::nullopt;
+    record_lookups_.Add({.misses = 1});
     if (out.record) TryCacheRecord(key, stored.ToStringView(), read_point);
   }
   if (!well_formed) return FailForm();

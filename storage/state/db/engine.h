@@ -5,6 +5,7 @@
 //   meta            "applied"        index u64 | term u64
 //   meta            "configuration"  the last applied one, encoded
 //   meta            "access/..."     access_control.h
+//   meta            "backup/record"  backup_row.h
 //   meta            "session/..."    sessions.h
 //   meta            "deadline/..."   ttl_expiry.h
 //   meta            "h/..."          history_rows.h
@@ -33,6 +34,7 @@
 #include "storage/state/db/database.h"
 #include "storage/state/db/memtable_layers.h"
 #include "storage/state/env/table_splitter.h"
+#include "storage/state/memory/lookup_counter.h"
 #include "storage/state/stored_record.h"
 
 namespace quorate::storage {
@@ -76,6 +78,7 @@ struct Engine {
   std::shared_ptr<EngineListener> listener = std::make_shared<EngineListener>();
   std::shared_ptr<TableSplitter> splitter = std::make_shared<TableSplitter>();
   std::shared_ptr<rocksdb::Cache> block_cache;
+  mutable LookupCounter block_lookups;
   std::unique_ptr<rocksdb::DB> db;
   std::unique_ptr<rocksdb::ColumnFamilyHandle> data;
   std::unique_ptr<rocksdb::ColumnFamilyHandle> meta;

@@ -6,6 +6,7 @@
 
 #include "base/assert.h"
 #include "client/proto/limits.h"
+#include "storage/state/backup_row.h"
 #include "storage/state/commands/read_keys.h"
 #include "storage/state/stored_record.h"
 
@@ -61,6 +62,7 @@ Status StateApplier::Load() {
       LoadRows(reader_, AccessStore::kRowPrefix, AccessStore::kRowsEnd, access_));
   QUORATE_RETURN_IF_ERROR(history_.Load(reader_, layers_.applied().index));
   QUORATE_RETURN_IF_ERROR(leases_.Load(reader_));
+  QUORATE_RETURN_IF_ERROR(PublishBackups());
   static_cast<void>(ttl_expiry_.HasDueKeys(0, changes_));  // a failure is retried later
   Publish();
   return {};
@@ -99,6 +101,19 @@ void StateApplier::Publish() {
   const MutexLock lock(published_mutex_);
   published_stats_ = stats;
   published_history_ = history_.status();
+}
+
+Status StateApplier::PublishBackups() {
+  const Result<BackupRecord> record = ReadBackupRecord(changes_);
+  if (!record) return Forward(record);
+  const MutexLock lock(published_mutex_);
+  published_backups_ = *record;
+  return {};
+}
+
+BackupRecord StateApplier::backups() const {
+  const MutexLock lock(published_mutex_);
+  return published_backups_;
 }
 
 SessionStats StateApplier::stats() const {
@@ -167,6 +182,9 @@ Result<Applied> StateApplier::ApplyEntry(const raft::Entry& entry, const wire::C
     auto decoded = raft::Configuration::Decode(entry.data.view());
     const MutexLock lock(published_mutex_);
     configuration_ = std::move(decoded);
+  }
+  if (command != nullptr && command->has_update_backups()) {
+    QUORATE_RETURN_IF_ERROR(PublishBackups());
   }
   if (command != nullptr && command->has_verify() && applied->outcome == Outcome::kDone &&
       !applied->repeated) {

@@ -43,6 +43,7 @@ class StateApplier {
   // These are as in StateMachine.
   SessionStats stats() const;
   HistoryStatus history() const;
+  BackupRecord backups() const;
   std::optional<raft::Configuration> configuration() const;
   std::shared_ptr<const AccessPolicy> access() const { return access_.Get(); }
   const ResponseLedger& responses() const { return sessions_.ledger(); }
@@ -57,6 +58,7 @@ class StateApplier {
   void Write(raft::Position position);
   void WriteChanges(raft::Position position);
   void Publish();
+  Status PublishBackups();
 
   const StateReader& reader_;
   MemtableLayers& layers_;
@@ -76,6 +78,7 @@ class StateApplier {
   mutable Mutex published_mutex_;
   SessionStats published_stats_ QUORATE_GUARDED_BY(published_mutex_);
   HistoryStatus published_history_ QUORATE_GUARDED_BY(published_mutex_);
+  BackupRecord published_backups_ QUORATE_GUARDED_BY(published_mutex_);
   std::optional<raft::Configuration> configuration_ QUORATE_GUARDED_BY(published_mutex_);
 };
 

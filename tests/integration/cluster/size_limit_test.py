@@ -88,6 +88,7 @@ class WithoutHistory(FullDatabase):
             ("revoke_sessions", {"owner": "nobody"}, Code.OK),
             ("change_access", {"roles": [{"name": "role", "grants": [{"prefix": VALUE[:4096], "read": True}]}]}, Code.OK),
             ("verify", {"first": "ka", "last": "kb"}, Code.OK),
+            ("update_backups", {"current_at_us": 1}, Code.OK),
             ("change_history", {"enable": "k/", "max_bytes": 0} if self.history else {"disable": True}, Code.OK),
             ("compact_history", {"index": 1 << 40}, Code.FUTURE_TOKEN if self.history else Code.INVALID),
             ("grant_lease", {"ttl_us": HOUR_US}, Code.DISK_FULL),

@@ -63,6 +63,9 @@ SECTIONS = {
         Limit("Steps in an SLA", "client/types/level.cc", "kMaxRungs", count, "`INVALID`"),
         Limit("Time that a node works on one attempt", SERVICE, "max_deadline", microseconds, "`DEADLINE`"),
         Limit("Time that a node works on a snapshot request", SERVICE, "max_snapshot_deadline", microseconds, "`DEADLINE`"),
+        Limit("Snapshot chunks in progress on a node, unless for administrators", "src/server/service/snapshot_handler.cc",
+              "kMaxPendingChunks", count, "`OVERLOADED`"),
+        Limit("Longest interval of expected backups", WIRE, "kMaxBackupAgeUs", microseconds, "`INVALID`"),
     ],
     "History, range transactions and leases": [
         Limit("Encoded size of a range transaction", WIRE, "kMaxRangeTransactionBytes", size, "`TOO_LARGE`"),

@@ -13,10 +13,11 @@ LABEL = re.compile(r'\{"(\w+)", ')
 SECTIONS = {"AddRequests": "Requests", "AddRejections": "Requests", "AddStages": "Requests",
             "AddMembership": "Raft and node state", "AddPlacement": "Raft and node state", "AddRaft": "Raft and node state",
             "AddHttp": "Other", "AddEtcdCalls": "etcd API", "AddEtcd": "etcd API", "AddSpans": "Traces", "AddReads": "Reads",
+            "AddKeys": "Keys and watches", "AddEngine": "Log and database",
             "AddStorage": "Log and database", "AddDisk": "Log and database", "AddSnapshots": "Snapshots",
             "AddNetwork": "Connections and peers", "AddLinks": "Connections and peers", "AddSessions": "Sessions and TTL",
             "AddHistory": "History and leases", "AddVerification": "Replica verification", "AddProcess": "Process",
-            "AddMemory": "Process",
+            "AddMemory": "Process", "AddBackups": "Backups",
             **dict.fromkeys(("AddEtcdServer", "AddEtcdPeers", "AddEtcdTraffic", "AddGrpcCalls"), "On the etcd port")}
 
 

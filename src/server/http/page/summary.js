@@ -1,4 +1,5 @@
 // The top of the page: health, notices, key figures, findings and incidents.
+import {keyCount, keyCountAge, memoryBudget, memoryShare} from "./capacity.js";
 import {badge, byId, el, patch, withCode} from "./dom.js";
 import {bytes, capitalize, clock, duration, nodeList, plural, rate} from "./format.js";
 import {mean, perSecond} from "./history.js";
@@ -61,6 +62,25 @@ function toleranceTile(members) {
   return tile("Fault tolerance", plural(working - needed, "node"), note, working < voters.length ? "warn" : null);
 }
 
+function backupTile(reachable) {
+  const {backup} = [...reachable].sort((a, b) => b.applied - a.applied)[0] ?? {};
+  if (!backup) return null;
+  const expected = backup.max_age_seconds ? `expected every ${duration(backup.max_age_seconds * 1e6)}` : "not monitored";
+  return tile("Last backup", backup.time ? `${duration(Math.max(backup.age_seconds, 1) * 1e6)} ago` : "None",
+    (backup.overdue ? "overdue, " : "") + expected, backup.overdue ? "bad" : null);
+}
+
+function keysTile(members) {
+  const [newest] = members.map(({keys}) => keys).filter(Boolean).sort((a, b) => a.age_ms - b.age_ms);
+  return newest ? tile("Keys", keyCount(newest), keyCountAge(newest)) : tile("Keys", "–", "not counted yet");
+}
+
+function memoryTile(members, findings) {
+  const [fullest] = members.filter(({memory}) => memory).sort((a, b) => memoryShare(b.memory) - memoryShare(a.memory));
+  return fullest && tile("Highest memory", bytes(fullest.memory.bytes), `${memoryBudget(fullest.memory)}, node ${fullest.id}`,
+    findings.some(({finding}) => finding === "HIGH MEMORY") ? "warn" : null);
+}
+
 function tiles({members, at_ms: now, findings}, history) {
   const reachable = members.filter((member) => member.reachable), recent = history.recent(ids(members), now);
   const missing = ids(members.filter((member) => !member.seconds));
@@ -75,9 +95,10 @@ function tiles({members, at_ms: now, findings}, history) {
       reachable.length < members.length ? "bad" : null),
     leaderTile(members),
     toleranceTile(members),
-    findings && [load("Writes", "writes"), load("Reads", "reads")],
+    findings && [load("Writes", "writes"), load("Reads", "reads"), keysTile(members), memoryTile(members, findings)],
     reachable.length > 0 && tile("Database size", bytes(Math.max(...reachable.map((member) => member.database_bytes))),
       `least free space ${bytes(Math.min(...reachable.map((member) => member.disk_free_bytes)))}`),
+    backupTile(reachable),
   ];
 }
 
@@ -94,5 +115,5 @@ export function showSummary(overview, history) {
   showEvents("incidents", overview.incidents, (incident) => [badge("unknown", incident.incident),
     el("div", {}, el("p", {}, capitalize(incident.what)),
       el("small", {}, `Ended at ${clock(overview.at_ms - incident.ended_ms_ago)}, ${duration(Math.round(incident.ended_ms_ago / 1000) * 1e6 || 1e6)} ago`,
-        incident.duration_ms > 0 && `, after ${duration(incident.duration_ms * 1000)}`))]);
+        incident.duration_ms > 0 && `, after ${incident.duration_at_least ? "at least " : ""}${duration(incident.duration_ms * 1000)}`))]);
 }

@@ -1,0 +1,55 @@
+#include "src/format/backups.h"
+
+#include <array>
+#include <chrono>
+#include <cstdint>
+#include <ctime>
+
+#include "client/common/quantity.h"
+
+namespace quorate {
+namespace {
+
+std::int64_t InWholeSeconds(std::chrono::microseconds time) {
+  return std::chrono::floor<std::chrono::seconds>(time).count();
+}
+
+std::string FormatBackupTime(UnixTime time) {
+  const std::time_t seconds = InWholeSeconds(time.time_since_epoch());
+  std::tm utc{};
+  ::gmtime_r(&seconds, &utc);
+  std::array<char, 40> text{};
+  return {text.data(), std::strftime(text.data(), text.size(), "%Y-%m-%dT%H:%M:%SZ", &utc)};
+}
+
+std::string FormatBackupAge(std::chrono::microseconds age) {
+  using std::chrono::floor;
+  if (age >= std::chrono::hours(2)) return FormatDuration(floor<std::chrono::hours>(age));
+  if (age >= std::chrono::minutes(2)) return FormatDuration(floor<std::chrono::minutes>(age));
+  return FormatDuration(floor<std::chrono::seconds>(age));
+}
+
+}  // namespace
+
+Json BackupStatusJson(const BackupStatus& backup) {
+  Json json;
+  json["time"] = backup.current_at ? Json(FormatBackupTime(*backup.current_at)) : Json();
+  json["age_seconds"] = backup.current_at ? Json(InWholeSeconds(backup.age)) : Json();
+  json["index"] = backup.current_at ? Json(backup.index) : Json();
+  json["max_age_seconds"] =
+      backup.max_age.count() > 0 ? Json(InWholeSeconds(backup.max_age)) : Json();
+  json["overdue"] = backup.overdue;
+  return json;
+}
+
+std::string DescribeLastBackup(const BackupStatus& backup) {
+  std::string text = "none recorded";
+  if (backup.current_at) {
+    text = FormatBackupTime(*backup.current_at) + " (" + FormatBackupAge(backup.age) +
+           " ago), index " + std::to_string(backup.index);
+  }
+  if (backup.max_age.count() > 0) text += ", expected every " + FormatDuration(backup.max_age);
+  return text;
+}
+
+}  // namespace quorate

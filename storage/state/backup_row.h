@@ -1,0 +1,13 @@
+// Stores the BackupRecord in the row "backup/record", as four u64 in the order of its fields.
+#pragma once
+
+#include "client/proto/wire.pb.h"
+#include "storage/state/backup_record.h"
+#include "storage/state/key_space.h"
+
+namespace quorate::storage {
+
+Result<BackupRecord> ReadBackupRecord(const ReadableState& state);
+Status ExecuteBackupUpdate(const wire::UpdateBackups& update, KeySpace& rows, Applied& applied);
+
+}  // namespace quorate::storage
