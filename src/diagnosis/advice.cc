@@ -29,7 +29,8 @@ bool IsCaughtUp(const NodeHistory& leader, const NodeHistory& node) {
 // Whether a finding other than `except` makes the node a poor leader.
 bool IsAtFault(const Findings& findings, const Finding& except, std::uint64_t node) {
   return std::ranges::any_of(findings, [&](const Finding& finding) {
-    return &finding != &except && finding.nodes.contains(node) && finding.kind != "ZONE MAJORITY";
+    return &finding != &except && finding.nodes.contains(node) && finding.kind != "ZONE MAJORITY" &&
+           finding.kind != "DATABASE NEARLY FULL";
   });
 }
 
@@ -57,6 +58,12 @@ bool NeedsQuorum(const std::string& advice) {
 }
 
 }  // namespace
+
+std::string DatabaseSizeAdvice(const NodeHistory& node) {
+  return node.Max("/history/bytes", 1) > 0
+             ? "delete keys and then run `quorate history compact`, or raise --max-database-bytes"
+             : "delete keys or raise --max-database-bytes";
+}
 
 void CompleteAdvice(const Histories& nodes, Findings& findings) {
   const bool no_leader = std::ranges::find(findings, "NO LEADER", &Finding::kind) != findings.end();

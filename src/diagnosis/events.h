@@ -17,6 +17,7 @@ inline constexpr double kHistoryMs = 600'000;
 struct Period {
   double began = 0;
   double ended = 0;
+  bool at_least = false;  // it may have begun earlier, when nothing was recorded
 
   double length() const { return began - ended; }
   // Whether the periods overlap, or are at most `gap` apart.

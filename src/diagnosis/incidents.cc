@@ -16,15 +16,31 @@ constexpr double kSeriesGapMs = 60'000;   // restarts closer than this form one 
 constexpr double kRelapseGapMs = 10'000;  // a finding that returns within this time continues
 constexpr double kRelatedMs = 3000;
 constexpr double kReconnectMs = 6000;
+constexpr std::size_t kMaxRecordedRestarts = 200;  // a node forgets earlier ones
 
 Incident MakeIncident(std::string kind, std::string description, std::set<std::uint64_t> nodes,
                       const Period& period) {
-  return {std::move(kind), std::move(description), std::move(nodes), Milliseconds(period.ended),
-          Milliseconds(std::max(period.length(), 0.0))};
+  return {std::move(kind),
+          std::move(description),
+          std::move(nodes),
+          Milliseconds(period.ended),
+          Milliseconds(std::max(period.length(), 0.0)),
+          period.at_least};
 }
 
 Period PeriodOf(const Incident& incident) {
   return {(incident.ended_ago + incident.duration).count(), incident.ended_ago.count()};
+}
+
+// How long ago the examined part of the node's history begins.
+double HistoryStartOf(const NodeHistory& node) {
+  return node.has_history() ? std::min(node.samples().front().ago, kHistoryMs) : 0;
+}
+
+double EarliestHistoryStart(const Histories& nodes) {
+  double start = 0;
+  for (const NodeHistory& node : nodes) start = std::max(start, HistoryStartOf(node));
+  return start;
 }
 
 // Events that follow each other closely.
@@ -33,13 +49,16 @@ struct Series {
   std::size_t count = 0;
 };
 
-// `events` must be oldest first.
-std::vector<Series> GroupIntoSeries(const std::vector<Period>& events, double gap) {
+// `events` must be oldest first. Events before `known_since` may be missing.
+std::vector<Series> GroupIntoSeries(const std::vector<Period>& events, double gap,
+                                    double known_since) {
   std::vector<Series> all;
   for (const Period& event : events) {
     if (all.empty() || !all.back().period.IsNear(event, gap)) all.push_back({event});
-    all.back().period.ended = event.ended;
-    ++all.back().count;
+    Series& series = all.back();
+    series.period.ended = event.ended;
+    if (++series.count > 1 && series.period.began + gap > known_since)
+      series.period.at_least = true;
   }
   return all;
 }
@@ -53,6 +72,8 @@ void AddRestarts(const Histories& nodes, const NodeHistory& node, const Findings
     const char* loop;  // the finding that reports the latest series while it continues
   };
   const std::vector<Stop> stops = RestartsOf(nodes, node);
+  double known_since = node.restarts() != nullptr ? kHistoryMs : EarliestHistoryStart(nodes);
+  if (stops.size() >= kMaxRecordedRestarts) known_since = stops.front().down.began;
   for (const Wording& wording :
        {Wording{StopCause::kCrash, "CRASH", " crashed or was killed, and restarted", "CRASH LOOP"},
         Wording{StopCause::kShutdown, "RESTART", " was restarted cleanly", "RESTART LOOP"},
@@ -61,11 +82,14 @@ void AddRestarts(const Histories& nodes, const NodeHistory& node, const Findings
     for (const Stop& stop : stops) {
       if (stop.cause == wording.cause) periods.push_back(stop.down);
     }
-    std::vector<Series> all = GroupIntoSeries(periods, kSeriesGapMs);
+    std::vector<Series> all = GroupIntoSeries(periods, kSeriesGapMs, known_since);
     if (!all.empty() && HasFindingFor(current, node.id(), {wording.loop})) all.pop_back();
     for (const Series& series : all) {
       std::string text = NameNodes({node.id()}) + wording.verb;
-      if (series.count > 1) text += " " + std::to_string(series.count) + " times";
+      if (series.count > 1) {
+        text +=
+            (series.period.at_least ? " at least " : " ") + std::to_string(series.count) + " times";
+      }
       incidents.push_back(MakeIncident(wording.kind, text, {node.id()}, series.period));
     }
   }
@@ -75,7 +99,7 @@ void AddStalls(const Histories& nodes, const NodeHistory& node, const Findings& 
                Incidents& incidents) {
   std::vector<Period> periods;
   for (const Stall& stall : StallsOf(node, {kHistoryMs, 0})) periods.push_back(stall.period);
-  for (const Series& series : GroupIntoSeries(periods, kCurrentStallMs)) {
+  for (const Series& series : GroupIntoSeries(periods, kCurrentStallMs, HistoryStartOf(node))) {
     const bool reported = series.period.ended <= kCurrentStallMs &&
                           HasFindingFor(current, node.id(), {"STOOD STILL"});
     const std::string stalls = DescribeStalls(nodes, node, series.period);
@@ -89,10 +113,13 @@ void AddStalls(const Histories& nodes, const NodeHistory& node, const Findings& 
 std::vector<Series> FlaggedPeriods(const NodeHistory& node, const char* flag) {
   constexpr double kFlagMs = 1000;
   std::vector<Period> periods;
+  bool observed = false;  // after a restart, a node first has to catch up with the cluster's state
   for (const Sample& sample : node.samples()) {
-    if (sample.json->contains(flag)) periods.push_back({sample.ago + kFlagMs, sample.ago});
+    if (sample.json->contains(flag))
+      periods.push_back({sample.ago + kFlagMs, sample.ago, !observed});
+    observed = observed || NumberAt(*sample.json, "/age_ms").has_value();
   }
-  std::vector<Series> all = GroupIntoSeries(periods, kFlagMs);
+  std::vector<Series> all = GroupIntoSeries(periods, kFlagMs, HistoryStartOf(node));
   if (!all.empty() && node.samples().back().json->contains(flag)) all.pop_back();
   return all;
 }
@@ -139,6 +166,17 @@ constexpr std::array kReplays = {
     Replay{FindClockSkew, 5, 8000, 6000}, Replay{FindLargeRequests, 5, 3000, 6000},
     Replay{FindHotClients, 5, 6000, 2000}};
 
+// Whether the rule could not have found the fault much before `first_seen`, because the history of
+// some node had only just begun.
+bool WasFoundAtOnce(const Histories& nodes, const Replay& replay, double first_seen) {
+  const double needed =
+      (static_cast<double>(kWarmUpSeconds) + replay.step_seconds) * 1000 + replay.start_delay_ms;
+  return std::ranges::any_of(nodes, [&](const NodeHistory& node) {
+    const double recorded = HistoryStartOf(node) - first_seen;
+    return recorded >= 0 && recorded <= needed;
+  });
+}
+
 void AddReplayed(const Histories& nodes, const Replay& replay, Incidents& incidents) {
   Incidents found;
   for (int back = static_cast<int>(kHistoryMs / 1000); back >= 0; back -= replay.step_seconds) {
@@ -164,8 +202,8 @@ void AddReplayed(const Histories& nodes, const Replay& replay, Incidents& incide
     if (seen.ended == 0) continue;
     const double began = seen.began + replay.start_delay_ms;
     const double ended = std::min(seen.ended + replay.end_delay_ms, began - 1000);
-    incidents.push_back(
-        MakeIncident(incident.kind, incident.description, incident.nodes, {began, ended}));
+    incidents.push_back(MakeIncident(incident.kind, incident.description, incident.nodes,
+                                     {began, ended, WasFoundAtOnce(nodes, replay, seen.began)}));
   }
 }
 
@@ -247,7 +285,8 @@ void AddElections(const Histories& nodes, const Findings& current, Incidents& in
   const bool continuing = std::ranges::any_of(current, [](const Finding& finding) {
     return finding.kind == "UNREST" || finding.kind == "CRASH LOOP";
   });
-  for (const Series& series : GroupIntoSeries(changes, kCurrentStallMs)) {
+  for (const Series& series :
+       GroupIntoSeries(changes, kCurrentStallMs, EarliestHistoryStart(nodes))) {
     if (continuing && series.period.ended < kSeriesGapMs) continue;
     std::string text = NameNodes({winners[series.period.ended]}) + " became the leader";
     if (series.count > 1) text += " after " + std::to_string(series.count) + " leader changes";

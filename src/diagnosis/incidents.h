@@ -16,6 +16,7 @@ struct Incident {
   std::set<std::uint64_t> nodes;  // the nodes at fault, if they are known
   Milliseconds ended_ago{0};      // how long before the histories were taken it ended
   Milliseconds duration{0};       // 0 if it is unknown, or if the incident is a single event
+  bool at_least = false;          // its start was not recorded, so `duration` is a lower bound
 };
 
 // The most recent incident comes first.

@@ -117,9 +117,7 @@ void FindFullDisks(const Histories& nodes, Findings& findings) {
       findings.push_back(
           {"DATABASE FULL",
            NameOf(node) + " accepts only deletes: the database exceeds its size limit",
-           node.Max("/history/bytes", 1) > 0
-               ? "delete keys and then run `quorate history compact`, or raise --max-database-bytes"
-               : "delete keys or raise --max-database-bytes",
+           DatabaseSizeAdvice(node),
            {node.id()}});
     }
   }

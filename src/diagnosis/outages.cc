@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <cmath>
 #include <cstddef>
+#include <functional>
+#include <limits>
 
 #include "src/diagnosis/diagnosis.h"
 #include "src/diagnosis/events.h"
@@ -18,19 +20,25 @@ constexpr double kOrdinaryElectionMs = 3000;
 
 // In ascending order of precedence.
 enum class Availability : std::uint8_t { kUnknown, kLeaderless, kServing, kNotRunning };
-using Timeline = std::vector<Availability>;  // slot 0 is the present
+struct Timeline {
+  std::vector<Availability> slots;        // slot 0 is the present
+  double unavailable_since = kHistoryMs;  // earlier if a known period crosses the oldest slot
+};
 
 void Mark(Timeline& timeline, const Period& period, Availability state) {
   const auto slot = [](double ago) {
     return static_cast<std::size_t>(std::lround(std::clamp(ago, 0.0, kHistoryMs) / kSlotMs));
   };
   for (std::size_t i = slot(period.ended); i < slot(period.began); ++i) {
-    timeline[i] = std::max(timeline[i], state);
+    timeline.slots[i] = std::max(timeline.slots[i], state);
+  }
+  if (state != Availability::kServing && period.ended < kHistoryMs) {
+    timeline.unavailable_since = std::max(timeline.unavailable_since, period.began);
   }
 }
 
 Timeline BuildTimeline(const Histories& nodes, const NodeHistory& node) {
-  Timeline timeline(kSlots, Availability::kUnknown);
+  Timeline timeline{std::vector<Availability>(kSlots, Availability::kUnknown)};
   const std::vector<Stop> restarts = RestartsOf(nodes, node);
   for (const Stop& stop : restarts) {
     // A new process needs a moment to connect to its peers.
@@ -71,7 +79,7 @@ struct Census {
 Census TakeCensus(const std::vector<Timeline>& voters, std::size_t slot) {
   Census census;
   for (const Timeline& voter : voters) {
-    const Availability state = voter[slot];
+    const Availability state = voter.slots[slot];
     if (state == Availability::kServing) ++census.serving;
     if (state == Availability::kNotRunning) ++census.not_running;
     if (state == Availability::kNotRunning || state == Availability::kLeaderless) {
@@ -79,6 +87,15 @@ Census TakeCensus(const std::vector<Timeline>& voters, std::size_t slot) {
     }
   }
   return census;
+}
+
+// Since when `blocking` voters are known to have been unavailable, if they are in the oldest slot.
+double StartBeforeHistory(const std::vector<Timeline>& voters, std::size_t blocking) {
+  std::vector<double> times;
+  times.reserve(voters.size());
+  for (const Timeline& voter : voters) times.push_back(voter.unavailable_since);
+  std::ranges::sort(times, std::greater());
+  return times[blocking - 1];
 }
 
 // Includes the voters for which there is no report.
@@ -107,6 +124,7 @@ std::vector<Period> EndedOutages(const Histories& nodes) {
   const std::size_t blocking = size - size / 2;
   std::vector<Period> outages;
   std::optional<Period> open;
+  double served = std::numeric_limits<double>::infinity();  // when a voter was last seen serving
   bool total = false;  // no voter was running at some time during `open`
   const auto close = [&] {
     if (open && (total || open->length() >= kOrdinaryElectionMs)) outages.push_back(*open);
@@ -118,9 +136,15 @@ std::vector<Period> EndedOutages(const Histories& nodes) {
     const double ago = static_cast<double>(slot) * kSlotMs;
     if (census.serving > 0) {
       close();
+      served = ago;
     } else if (census.unavailable >= blocking) {
       if (open && open->ended - ago > kOrdinaryElectionMs) close();
-      open = {open ? open->began : ago + kSlotMs, ago};
+      if (!open) {
+        open = Period{
+            .began = slot + 1 == kSlots ? StartBeforeHistory(voters, blocking) : ago + kSlotMs,
+            .at_least = served - ago > kOrdinaryElectionMs};
+      }
+      open->ended = ago;
       total = total || census.not_running == size;
     }
   }

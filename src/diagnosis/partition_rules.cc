@@ -47,6 +47,15 @@ std::optional<double> SilenceMs(const NodeHistory& node, std::uint64_t peer) {
   return node.samples().front().ago - node.samples().back().ago;
 }
 
+// Whether `silence` is only a lower bound, because it counts from the receiver's oldest sample.
+bool PredatesHistory(const Direction& direction) {
+  return !NumberAt(*direction.to->LinkTo(direction.from->id()), "/heard_ms");
+}
+
+std::string DescribeSilence(double ms, bool at_least) {
+  return (at_least ? "at least " : "") + FormatDuration(Milliseconds(ms));
+}
+
 // Whether the node's outgoing connections to `peer` have failed for several seconds.
 bool CannotConnect(const NodeHistory& node, std::uint64_t peer) {
   const std::vector<const Json*> seconds = node.Last(kDiallingSeconds);
@@ -125,6 +134,7 @@ struct Reach {
   bool mute = true;  // its messages reach no peer
   bool confirmed = false;
   double silence = 0;
+  bool at_least = false;
 };
 
 Reach ReachOf(const Directions& directions, std::uint64_t node) {
@@ -136,6 +146,7 @@ Reach ReachOf(const Directions& directions, std::uint64_t node) {
     reach.deaf = reach.deaf && in.broken();
     reach.mute = reach.mute && out.broken();
     reach.confirmed = reach.confirmed || in.confirmed() || out.confirmed();
+    reach.at_least = reach.at_least || PredatesHistory(in) || PredatesHistory(out);
     const double silence = std::max(in.silence, out.silence);
     reach.silence = reach.peers.size() == 1 ? silence : std::min(reach.silence, silence);
   }
@@ -152,7 +163,7 @@ void FindIsolatedNodes(const Histories& nodes, Directions& directions, Findings&
     if (!reach.mute) how = "its own messages arrive, but it has received nothing from ";
     if (!reach.deaf) how = "it receives messages, but its own have not reached ";
     how += NameNodes(reach.peers);
-    if (reach.silence >= kSilentMs) how += " for " + FormatDuration(Milliseconds(reach.silence));
+    if (reach.silence >= kSilentMs) how += " for " + DescribeSilence(reach.silence, reach.at_least);
     const std::string name = NameNodes({node.id()});
     findings.push_back({.kind = "ISOLATED",
                         .description = name + " is isolated: " + std::move(how),
@@ -212,7 +223,8 @@ Finding DescribeBrokenLink(const Direction& broken, const Direction& reverse) {
   if (reverse.broken()) {
     return {.kind = "NO LINK",
             .description = NameNodes(ends) + " have not heard from each other for " +
-                           FormatDuration(Milliseconds(std::min(broken.silence, reverse.silence))),
+                           DescribeSilence(std::min(broken.silence, reverse.silence),
+                                           PredatesHistory(broken) || PredatesHistory(reverse)),
             .advice = kFirewallAdvice,
             .nodes = ends,
             .summary = NameNodes(ends) + " could not reach each other"};
@@ -221,11 +233,12 @@ Finding DescribeBrokenLink(const Direction& broken, const Direction& reverse) {
   const std::string from = (broken.from->is_leader() ? "leader " : "node ") + id;
   const std::string to = NameNodes({broken.to->id()});
   return {.kind = "ONE-WAY",
-          .description = broken.refused ? from + " cannot connect to " + to +
-                                              ", but connections in the other direction work"
-                                        : to + " has not heard from " + from + " for " +
-                                              FormatDuration(Milliseconds(broken.silence)) +
-                                              ", but messages in the other direction arrive",
+          .description = broken.refused
+                             ? from + " cannot connect to " + to +
+                                   ", but connections in the other direction work"
+                             : to + " has not heard from " + from + " for " +
+                                   DescribeSilence(broken.silence, PredatesHistory(broken)) +
+                                   ", but messages in the other direction arrive",
           .advice = kFirewallAdvice,
           .nodes = ends,
           .summary = "node " + id + " could not reach " + to};

@@ -13,14 +13,6 @@
 namespace quorate::memory {
 namespace {
 
-// Returns 0 if it is unknown.
-std::uint64_t ResidentBytes() {
-  std::uint64_t mapped_pages = 0;
-  std::uint64_t resident_pages = 0;
-  std::ifstream("/proc/self/statm") >> mapped_pages >> resident_pages;
-  return resident_pages * static_cast<std::uint64_t>(::sysconf(_SC_PAGESIZE));
-}
-
 // About the time in which the process could fill `headroom` with new pages.
 std::chrono::milliseconds TimeToFill(std::uint64_t headroom) {
   constexpr std::uint64_t kBytesPerMillisecond = 2 << 20;
@@ -47,6 +39,13 @@ void ReleaseFreePages() {
 }
 
 }  // namespace
+
+std::uint64_t ResidentBytes() {
+  std::uint64_t mapped_pages = 0;
+  std::uint64_t resident_pages = 0;
+  std::ifstream("/proc/self/statm") >> mapped_pages >> resident_pages;
+  return resident_pages * static_cast<std::uint64_t>(::sysconf(_SC_PAGESIZE));
+}
 
 HeapTrimmer::HeapTrimmer(std::uint64_t budget) : budget_(budget) {
   LimitArenaSlack(budget);

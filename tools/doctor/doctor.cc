@@ -47,7 +47,8 @@ Json AsJson(const Incident& incident) {
           {"what", incident.description},
           {"nodes", incident.nodes},
           {"ended_ms_ago", std::llround(incident.ended_ago.count())},
-          {"duration_ms", std::llround(incident.duration.count())}};
+          {"duration_ms", std::llround(incident.duration.count())},
+          {"duration_at_least", incident.at_least}};
 }
 
 // Kinds are in lower case, so that a script that searches for a finding does not match an incident.
@@ -58,10 +59,11 @@ void PrintIncidents(const std::vector<Incident>& incidents) {
     std::string kind = incident.kind;
     for (char& c : kind) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
     const std::string ago = diagnosis::FormatDuration(incident.ended_ago) + " ago";
-    const std::string when =
-        incident.duration.count() > 0
-            ? "ended " + ago + " after about " + diagnosis::FormatDuration(incident.duration)
-            : ago;
+    const std::string when = incident.duration.count() > 0
+                                 ? "ended " + ago +
+                                       (incident.at_least ? " after at least " : " after about ") +
+                                       diagnosis::FormatDuration(incident.duration)
+                                 : ago;
     std::printf("  %s%s%s, %s: %s\n", Colour(STDOUT_FILENO, "33").c_str(), kind.c_str(),
                 NoColour(STDOUT_FILENO).c_str(), when.c_str(), incident.description.c_str());
   }
@@ -118,7 +120,10 @@ ExitCode RunDoctor(const Settings& settings, const DoctorOptions& options) {
   const std::vector<NodeDocument> documents = FetchNodeDocuments(client, reports, "history/600");
   const Histories nodes(documents.begin(), documents.end());
   Findings findings = Diagnose(nodes);
-  if (findings.empty()) AddMissingHistories(documents, findings);
+  const auto is_reminder = [](const Finding& finding) {
+    return finding.kind == "VERSION HELD" || finding.kind == "BACKUP OVERDUE";
+  };
+  if (std::ranges::all_of(findings, is_reminder)) AddMissingHistories(documents, findings);
   for (const NodeDocument& node : documents) {
     if (node.error.empty() || !node.report.status) continue;
     PrintError("node " + std::to_string(node.report.id) +

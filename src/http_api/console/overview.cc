@@ -51,7 +51,11 @@ Json MemberJson(const diagnosis::NodeDocument& member, const NodeHistory& node,
   AddCliStatus(json, *status, commit - std::min(commit, status->applied));
   if (!member.error.empty()) json["error"] = member.error;
   if (!node.has_history()) return json;
-  json["links"] = node.Last(1).back()->value("peers", Json::array());
+  const Json& latest = *node.samples().back().json;
+  json["links"] = latest.value("peers", Json::array());
+  for (const char* field : {"keys", "memory"}) {
+    if (const auto found = latest.find(field); found != latest.end()) json[field] = *found;
+  }
   json["seconds"] = ChartSamplesJson(node, seconds);
   return json;
 }
@@ -111,7 +115,8 @@ Json IncidentsJson(const Histories& nodes) {
                     {"what", incident.description},
                     {"nodes", incident.nodes},
                     {"ended_ms_ago", std::llround(incident.ended_ago.count())},
-                    {"duration_ms", std::llround(incident.duration.count())}});
+                    {"duration_ms", std::llround(incident.duration.count())},
+                    {"duration_at_least", incident.at_least}});
   }
   return list;
 }

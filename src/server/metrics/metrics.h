@@ -29,6 +29,7 @@
 #include "src/server/protocol/operations.h"
 #include "src/server/protocol/stages.h"
 #include "src/server/util/histogram.h"
+#include "storage/state/engine_stats.h"
 
 namespace quorate::server {
 
@@ -98,6 +99,15 @@ struct Metrics {
   std::optional<std::chrono::sys_seconds> certificate_expiry{};  // tls::Expiries::chain
   std::optional<std::chrono::sys_seconds> ca_expiry{};           // tls::Expiries::ca
   // These four are gauges.
+  struct Keys {
+    std::uint64_t count;
+    bool exact;
+    raft::Duration age;
+  };
+  std::optional<Keys> keys;  // unset until the first count is complete
+  std::uint64_t watches = 0;
+  storage::EngineStats engine{};
+  std::uint64_t resident_bytes = 0;  // 0 if it is unknown
   std::uint64_t memory_budget = 0;
   std::map<std::string, std::uint64_t> memory_use;  // by purpose
   std::uint64_t client_memory_bytes = 0;

@@ -21,6 +21,25 @@ void AddStorage(Families& all, const Metrics& metrics) {
                metrics.apply_batch_entries, 1);
 }
 
+void AddEngine(Families& all, const storage::EngineStats& engine) {
+  MetricFamily& hits = Family(all, "quorate_cache_hits_total",
+                              "Lookups that the record cache or the block cache answered. Scans "
+                              "and keys in a memtable do not count",
+                              MetricType::Counter);
+  AddCounter(hits, AsDouble(engine.record_cache.hits), {{"cache", "record"}});
+  AddCounter(hits, AsDouble(engine.block_cache.hits), {{"cache", "block"}});
+  MetricFamily& misses = Family(
+      all, "quorate_cache_misses_total",
+      "Lookups that a cache could not answer. A get of an absent key misses the record cache",
+      MetricType::Counter);
+  AddCounter(misses, AsDouble(engine.record_cache.misses), {{"cache", "record"}});
+  AddCounter(misses, AsDouble(engine.block_cache.misses), {{"cache", "block"}});
+  Gauge(all, "quorate_pending_compaction_bytes",
+        "Estimated bytes that compactions must rewrite to bring all levels of the database within "
+        "their target sizes",
+        AsDouble(engine.pending_compaction_bytes));
+}
+
 void AddDisk(Families& all, const wire::NodeStatus& status) {
   Gauge(all, "quorate_log_bytes",
         "Size of all Raft log segments on disk in bytes, including spare segments",

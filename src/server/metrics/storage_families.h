@@ -8,6 +8,7 @@
 namespace quorate::server::families {
 
 void AddStorage(Families& all, const Metrics& metrics);
+void AddEngine(Families& all, const storage::EngineStats& engine);
 void AddDisk(Families& all, const wire::NodeStatus& status);
 void AddSnapshots(Families& all, const wire::NodeStatus& status);
 

@@ -149,6 +149,7 @@ void Service::Sweep(raft::Time now) {
                    {{"index", change.index}, {"by", change.user}, {"change", change.description}});
   }
   components_->reads.Sweep();
+  components_->sessions.Sweep();
   components_->requests.Sweep();
   clients_->Sweep(now);
   reclaimer_->OnPass();
@@ -192,6 +193,10 @@ bool Service::Drained() {
 
 std::size_t Service::queued_bytes() const {
   return clients_->queued_bytes();
+}
+
+std::size_t Service::watches() const {
+  return components_->watch.waiting();
 }
 
 std::size_t Service::connections() const {

@@ -124,6 +124,7 @@ class Service {
   void Finish();
 
   std::size_t connections() const;
+  std::size_t watches() const;
   std::size_t queued_bytes() const;
   const memory::Pools& pools() const { return pools_; }
   RequestLog& request_log();

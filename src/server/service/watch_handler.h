@@ -43,6 +43,7 @@ class WatchHandler {
   void OnPass();
   raft::Time NextDeadline() const;
   void OnDeadline(raft::Time now);
+  std::size_t waiting() const { return held_.size() + ready_.size() + behind_.size(); }
   void DropOrphans() { held_.DropOrphans(); }
   // Replies to all watches. Call it after RequestTracker::Stop().
   void Stop();

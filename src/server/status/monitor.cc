@@ -6,12 +6,14 @@
 #include <nlohmann/json.hpp>
 
 #include "src/http_api/health/forwarding_probe.h"
+#include "src/memory/heap_trimmer.h"
 #include "src/node/replica.h"
 #include "src/server/metrics/metrics.h"
 #include "src/server/metrics/metrics_page.h"
 #include "src/server/net/connection.h"
 #include "src/server/peer/peer_transport.h"
 #include "src/server/service/service.h"
+#include "src/server/status/certificate_report.h"
 #include "src/server/status/log_batch_history.h"
 #include "src/server/status/replica_verifier.h"
 #include "src/server/status/restart_log.h"
@@ -58,6 +60,20 @@ std::optional<std::uint64_t> ToNumber(std::string_view text) {
 
 }  // namespace
 
+// A state of unknown age, as during the replay after a restart, may lack any number of keys.
+void Monitor::CountKeys() {
+  const Replica& replica = deps_.replica;
+  const raft::Time now = BootTime();
+  const auto age = replica.reads().AgeAt(replica.state().applied().index, now);
+  if (age && !replica.core().state_lost()) key_count_.Sweep(replica.shared_state(), now - *age);
+}
+
+void Monitor::SampleKeys() {
+  if (const std::optional<storage::KeyCount>& count = key_count_.Latest()) {
+    deps_.metrics.keys = Metrics::Keys{count->keys, count->exact, BootTime() - count->as_of};
+  }
+}
+
 std::string Monitor::ForwardingFailure() const {
   return deps_.forwarding != nullptr ? deps_.forwarding->failure() : "";
 }
@@ -78,6 +94,9 @@ std::string Monitor::MetricsPage(const HttpLoad& http) {
   }
   SampleMemory(deps_.service.pools(), deps_.metrics);
   SampleMemory(deps_.replica, queues, deps_.metrics);
+  SampleKeys();
+  deps_.metrics.watches = deps_.service.watches();
+  deps_.metrics.engine = deps_.replica.state().stats();
   const storage::SessionStats sessions = deps_.replica.state().sessions();
   deps_.metrics.expired_leases = sessions.expired_leases;
   deps_.metrics.expired_keys = sessions.expired_keys;
@@ -122,7 +141,8 @@ std::optional<std::string> Monitor::Document(std::string_view name,
 std::string Monitor::DescribeHistory(std::size_t seconds, std::size_t max_bytes) const {
   const raft::Time now = BootTime();
   const std::string restarts = deps_.restart_log ? deps_.restart_log->ToJson(now) : "[]";
-  return history_.ToJson(seconds, now, restarts, max_bytes);
+  return history_.ToJson(seconds, now, restarts, max_bytes,
+                         DescribeClientCertificates(deps_.securities, now));
 }
 
 std::string Monitor::DescribeEntry(raft::Index index) const {
@@ -138,6 +158,9 @@ std::string Monitor::DescribeEntry(raft::Index index) const {
 }
 
 void Monitor::Sweep(raft::Duration loop_delay, const LoopStalls& stalls) {
+  CountKeys();
+  SampleKeys();
+  deps_.metrics.resident_bytes = memory::ResidentBytes();
   deps_.metrics.joint_configuration = deps_.replica.core().configuration().joint();
   deps_.metrics.state_lost = deps_.replica.core().state_lost();
   history_.Record({deps_.metrics, Status(), deps_.transport.prober(),

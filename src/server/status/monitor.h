@@ -4,8 +4,10 @@
 //   monitor.h             this file: the entry point for status, metrics and JSON documents
 //   status.h              the node's status and readiness
 //   stats_history.h       statistics for each second of the last ten minutes
+//   key_count_worker.h    counts the keys in the background
 //   stall_meter.h         measures stalls of the event loop
 //   restart_log.h         when and how earlier processes of this node ended
+//   certificate_report.h  the certificates of recent clients
 //   log_batch_history.h   when recent log entries were fsynced
 //   role_reporter.h       logs and counts changes of role and leader
 //   replica_verifier.h    compares state hashes with the other members
@@ -15,10 +17,12 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "client/proto/wire.pb.h"
 #include "raft/types.h"
 #include "src/server/net/exposure.h"
+#include "src/server/status/key_count_worker.h"
 #include "src/server/status/stats_history.h"
 
 namespace quorate::http_api {
@@ -35,6 +39,7 @@ class PreferredLeaderPolicy;
 class Replica;
 class RestartLog;
 class Service;
+class TransportSecurity;
 struct Metrics;
 
 // Event loop thread only. Its dependencies must outlive it.
@@ -54,6 +59,7 @@ class Monitor {
     Exposure exposure = Exposure::kClosed;
     const RestartLog* restart_log = nullptr;
     const http_api::ForwardingProbe* forwarding = nullptr;  // null if neither gateway is on
+    std::vector<const TransportSecurity*> securities{};
   };
   explicit Monitor(const Deps& deps) : deps_(deps) {}
 
@@ -77,12 +83,15 @@ class Monitor {
   void Sweep(raft::Duration loop_delay, const LoopStalls& stalls);
 
  private:
+  void CountKeys();
+  void SampleKeys();
   std::string ForwardingFailure() const;
   std::string DescribeHistory(std::size_t seconds, std::size_t max_bytes) const;
   std::string DescribeEntry(raft::Index index) const;
 
   const Deps deps_;
   StatsHistory history_;
+  KeyCountWorker key_count_;
 };
 
 }  // namespace quorate::server

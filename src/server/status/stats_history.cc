@@ -131,6 +131,15 @@ Json KeyHistoryJson(const wire::HistoryStatus& history) {
           {"max_bytes", history.max_bytes()}, {"retention_us", history.retention_us()}};
 }
 
+void AddCapacityFields(const Metrics& metrics, Json& sample) {
+  if (const auto& keys = metrics.keys) {
+    sample["keys"] = {
+        {"count", keys->count}, {"exact", keys->exact}, {"age_ms", keys->age.count() / 1000}};
+  }
+  if (metrics.resident_bytes == 0) return;
+  sample["memory"] = {{"bytes", metrics.resident_bytes}, {"budget_bytes", metrics.memory_budget}};
+}
+
 Json Microseconds(const std::optional<raft::Duration>& time) {
   return time ? Json(time->count()) : Json();
 }
@@ -249,6 +258,7 @@ void StatsHistory::Record(const Sources& from) {
   if (status.history().enabled() || status.history().changes() > 0) {
     second["history"] = KeyHistoryJson(status.history());
   }
+  AddCapacityFields(from.metrics, second);
   if (from.metrics.joint_configuration) second["joint"] = true;
   if (from.metrics.state_lost) second["state_lost"] = true;
   if (from.cannot_forward) second["cannot_forward"] = true;
@@ -272,11 +282,13 @@ void StatsHistory::Record(const Sources& from) {
 }
 
 std::string StatsHistory::ToJson(std::size_t seconds, raft::Time now, const std::string& restarts,
-                                 std::size_t max_bytes) const {
+                                 std::size_t max_bytes,
+                                 const std::string& client_certificates) const {
   constexpr std::string_view kSeparator = ",\n";
   const auto sampled_ms_ago = seconds_.empty() ? 0 : (now - recorded_at_).count() / 1000;
   const std::string tail =
-      fmt::format("],\"sampled_ms_ago\":{},\"restarts\":{}}}\n", sampled_ms_ago, restarts);
+      fmt::format("],\"sampled_ms_ago\":{},\"restarts\":{},\"client_certificates\":{}}}\n",
+                  sampled_ms_ago, restarts, client_certificates);
   std::string out = fmt::format("{{\"node\":{},\"seconds\":[", node_);
   std::size_t skipped = seconds_.size();
   std::size_t bytes = out.size() + tail.size();

@@ -1,11 +1,24 @@
 #include "storage/state/db/state_reader.h"
 
+#include <rocksdb/perf_context.h>
+#include <rocksdb/perf_level.h>
+
 #include <utility>
 
 #include "storage/state/db/merged_cursor.h"
 #include "storage/state/stored_record.h"
 
 namespace quorate::storage {
+namespace {
+
+// RocksDB's global statistics would cost more, and include scans and compactions.
+CacheLookups BlockLookupsOfThisThread() {
+  if (rocksdb::GetPerfLevel() < rocksdb::kEnableCount) rocksdb::SetPerfLevel(rocksdb::kEnableCount);
+  const rocksdb::PerfContext& counters = *rocksdb::get_perf_context();
+  return {counters.block_cache_hit_count, counters.block_read_count};
+}
+
+}  // namespace
 
 // The record cache answers the next read of the same key, so caching the whole block mostly costs
 // time and memory. A sample of the reads still does, which admits hot blocks. In recent versions of
@@ -28,9 +41,12 @@ void StateReader::Prefetch(std::span<const std::string_view> keys) const {
 Result<bool> GetFromRocksDb(const Engine& engine, std::string_view key,
                             const rocksdb::ReadOptions& read, std::optional<Record>& record,
                             rocksdb::PinnableSlice& stored) {
+  const CacheLookups before = BlockLookupsOfThisThread();
   const auto status = engine.db->Get(read, engine.data.get(), rocksdb::Slice(key), &stored);
-  if (status.IsNotFound()) return true;
   if (status.IsBusy()) return false;
+  const CacheLookups after = BlockLookupsOfThisThread();
+  engine.block_lookups.Add({after.hits - before.hits, after.misses - before.misses});
+  if (status.IsNotFound()) return true;
   if (!status.ok()) return FailRocksDb(status, "reading a key");
   record = DecodeRecord(stored.ToStringView());
   if (!record) return FailForm();

@@ -52,6 +52,8 @@ void BackgroundRateLimiter::Adjust(rocksdb::DB& db) {
   const std::int64_t level0_rate = kMinBytesPerSecond << std::clamp<std::int64_t>(
                                        level0_files() - kLevel0CompactionTrigger, 0, 7);
   const std::int64_t to_compact = ReadProperty(db, Properties::kEstimatePendingCompactionBytes);
+  pending_compaction_bytes_.store(static_cast<std::uint64_t>(to_compact),
+                                  std::memory_order_relaxed);
   const std::int64_t to_flush = flush_bytes_.load(std::memory_order_relaxed);
   limiter_->SetBytesPerSecond(
       std::min(std::max({level0_rate, to_compact / kSecondsToCatchUp, to_flush / kSecondsToFlush}),

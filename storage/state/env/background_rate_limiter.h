@@ -33,6 +33,10 @@ class BackgroundRateLimiter {
   void Adjust(rocksdb::DB& db);
   // The result of CountLevel0Files() at the last Adjust(). Lock-free.
   std::int64_t level0_files() const { return level0_files_.load(std::memory_order_relaxed); }
+  // RocksDB's estimate at the last Adjust(). Lock-free.
+  std::uint64_t pending_compaction_bytes() const {
+    return pending_compaction_bytes_.load(std::memory_order_relaxed);
+  }
   // Raises the rate for a flush of `bytes`.
   void BeginFlush(rocksdb::DB& db, std::uint64_t bytes);
   // Switches to the maximum rate, because writes are waiting for the current flush.
@@ -42,6 +46,7 @@ class BackgroundRateLimiter {
  private:
   Mutex adjust_mutex_;  // keeps an older count from replacing a newer one
   std::atomic<std::int64_t> level0_files_{0};
+  std::atomic<std::uint64_t> pending_compaction_bytes_{0};
   std::atomic<std::int64_t> flush_bytes_{0};
   std::shared_ptr<rocksdb::RateLimiter> limiter_;
 };

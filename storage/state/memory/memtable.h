@@ -5,6 +5,7 @@
 //   memtable.h                recent writes; db/memtable_layers.h stacks and locks the memtables
 //   block_pool.h              the memory of flushed memtables, kept for the next ones
 //   record_cache.h            a read cache of records that are in RocksDB
+//   lookup_counter.h          the hits and misses of a cache
 //   huge_pages.h prefetch.h   helpers that make memory access faster
 #pragma once
 

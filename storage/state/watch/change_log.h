@@ -11,6 +11,7 @@
 //   change_index.h      finds the changes of a narrow range in the log
 //   history_page.h      finds the changes in the history rows, in order or by key
 //   range_counter.h     keeps the counts of key ranges current with the log
+//   key_counter.h       counts all keys with it, in steps
 #pragma once
 
 #include <atomic>

@@ -147,6 +147,8 @@ class ThreeNodes(ClusterTest):
             for level in ("writes", "strong reads", "bounded reads", "eventual reads"):
                 page.wait_text("#throughput-said", level)
             page.wait_text("#members", "zone-3")
+            page.wait_text("#summary", f"Keys{len(self.expect(OK, '--json', 'scan').splitlines())}counted just now")
+            self.assertRegex(page.text("#summary"), r"Highest memory[\d,.]+ [MG]iB\d+% of ")
             page.wait_text("#summary", "3 of 3responding")
             self.assertRegex(page.run("document.title"), r"node 1, .* · Quorate")
             page.press("#pause")  # rows stay where they are

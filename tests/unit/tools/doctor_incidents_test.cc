@@ -13,7 +13,7 @@ class DoctorIncidents : public ::testing::Test {
  protected:
   DoctorIncidents() { Build(3); }
 
-  void Build(std::uint64_t size) {
+  void Build(std::uint64_t size, std::size_t seconds = kSeconds) {
     nodes_.clear();
     for (std::uint64_t id = 1; id <= size; ++id) {
       NodeStatus status;
@@ -32,7 +32,7 @@ class DoctorIncidents : public ::testing::Test {
                                 .member = "voter"});
         sample["peers"].push_back({{"id", peer}, {"heard_ms", 20}, {"crashes", 0}});
       }
-      const Json document = {{"seconds", Json::array_t(kSeconds, sample)},
+      const Json document = {{"seconds", Json::array_t(seconds, sample)},
                              {"restarts", Json::array()}};
       nodes_.push_back({{id, "node", status}, document, {}});
     }
@@ -195,6 +195,77 @@ TEST_F(DoctorIncidents, APausedMajorityIsOneOutage) {
   EXPECT_EQ(Current(), "");
   ASSERT_EQ(Ended(), "OUTAGE 1 and 2");
   EXPECT_NEAR(Incidents()[0].duration.count(), 6000, 1000);
+  EXPECT_FALSE(Incidents()[0].at_least);
+}
+
+TEST_F(DoctorIncidents, AnOutageOfStoppedNodesMayBeLongerThanTheHistory) {
+  Restart(1, "crash", 9000, 30);
+  Restart(2, "crash", 2730, 30);
+  Restart(3, "crash", 1000, 30);
+  ASSERT_EQ(Ended(), "OUTAGE 2 and 3; CRASH 1");
+  EXPECT_NEAR(Incidents()[0].duration.count(), 2'700'000, 1000);
+  EXPECT_TRUE(Incidents()[0].at_least);
+  EXPECT_EQ(Incidents()[1].duration.count(), 8'970'000);
+  EXPECT_FALSE(Incidents()[1].at_least);
+}
+
+TEST_F(DoctorIncidents, TheAgeOfTheDataDatesAnOutageBeforeTheHistory) {
+  Build(3, 600);
+  for (const std::uint64_t id : {1, 2, 3}) {
+    for (int ago = 599; ago > 30; --ago)
+      At(id, ago).update({{"leader", 0}, {"age_ms", (2730 - ago) * 1000}});
+  }
+  const std::vector<Incident> incidents = Incidents();
+  ASSERT_EQ(Summary(incidents), "OUTAGE");
+  EXPECT_NEAR(incidents[0].duration.count(), 2'700'000, 1000);
+  EXPECT_TRUE(incidents[0].at_least);
+}
+
+TEST_F(DoctorIncidents, FaultsAtTheStartOfTheHistoryHaveLowerBounds) {
+  Cut(1, 3, kSeconds - 1, 80);
+  Set(2, kSeconds - 1, 60, "/syncs/mean_us", 60'000);
+  Set(3, kSeconds - 1, 40, "/stall_ms", 280);
+  Set(1, kSeconds - 1, 25, "/frozen", true);
+  ASSERT_EQ(Ended(), "FROZEN; STOOD STILL 3; SLOW DISK 2; NO LINK 1 and 3");
+  for (const Incident& incident : Incidents()) EXPECT_TRUE(incident.at_least) << incident.kind;
+}
+
+TEST_F(DoctorIncidents, ACrashLoopMayPredateTheHistory) {
+  Build(3, 600);
+  for (const int ago : {590, 570, 550}) Restart(2, "crash", ago, ago - 1);
+  const std::vector<Incident> incidents = Incidents();
+  ASSERT_EQ(Summary(incidents), "CRASH 2");
+  EXPECT_TRUE(incidents[0].at_least);
+}
+
+TEST_F(DoctorIncidents, SilenceSinceARestartIsALowerBound) {
+  Cut(1, 3, 100);
+  EXPECT_TRUE(Found().at(0).description.ends_with("for 100 s"));
+  Restart(3, "shutdown", 32, 31);
+  for (int ago = 30; ago >= 0; --ago) Link(3, 1, ago)["heard_ms"] = nullptr;
+  EXPECT_TRUE(Found().at(0).description.ends_with("for at least 30 s"));
+}
+
+TEST_F(DoctorIncidents, WarnsBeforeTheDatabaseIsFull) {
+  DiskStatus& disk = nodes_[1].report.status->disk;
+  disk.database_bytes = 850;
+  EXPECT_EQ(Current(), "");
+  disk.max_database_bytes = 1100;
+  EXPECT_EQ(Current(), "");
+  disk.max_database_bytes = 1000;
+  EXPECT_EQ(Current(), "DATABASE NEARLY FULL 2");
+  disk.database_full = true;
+  EXPECT_EQ(Current(), "DATABASE FULL 2");
+}
+
+TEST_F(DoctorIncidents, WarnsOfMemoryThatStaysNearItsBudget) {
+  Set(2, 20, 0, "/memory", {{"bytes", 850}, {"budget_bytes", 1000}});
+  Set(2, 2, 0, "/memory/bytes", 950);
+  EXPECT_EQ(Current(), "");
+  Set(2, 9, 0, "/memory/bytes", 950);
+  EXPECT_EQ(Current(), "HIGH MEMORY 2");
+  Set(2, 9, 0, "/memory/budget_bytes", 0);
+  EXPECT_EQ(Current(), "");
 }
 
 TEST_F(DoctorIncidents, LostHistoryIsNoOutage) {
@@ -253,6 +324,7 @@ TEST_F(DoctorIncidents, ListsFaultsThatHaveEnded) {
   EXPECT_EQ(Current(), "");
   ASSERT_EQ(Ended(), "ELECTION; FROZEN; SLOW DISK 2; ISOLATED 3");
   for (const std::size_t i : {2, 3}) EXPECT_NEAR(Incidents()[i].duration.count(), 20'000, 3000);
+  for (const std::size_t i : {0, 1, 2}) EXPECT_FALSE(Incidents()[i].at_least);
 }
 
 TEST_F(DoctorIncidents, TheLeaderMovesOnlyToAHealthyVoter) {

@@ -1,4 +1,5 @@
 // The table of members.
+import {keyCount, keyCountAge, memoryBudget} from "./capacity.js";
 import {badge, bar, button, byId, el, patch, tableRows} from "./dom.js";
 import {bytes, capitalize, count, duration, plural, rate, sum} from "./format.js";
 import {perSecond} from "./history.js";
@@ -83,6 +84,8 @@ function details(member, members) {
       ["Raft", `term ${count(member.term)}, commit index ${count(member.commit)}, applied ${count(member.applied)}`],
       ["Storage", `database ${bytes(member.database_bytes)}` + (member.max_database_bytes ? ` of at most ${bytes(member.max_database_bytes)}` : "") +
         `, log ${bytes(member.log_bytes)}`],
+      ["Keys", member.keys && `${keyCount(member.keys)}, ${keyCountAge(member.keys)}`],
+      ["Memory", member.memory && `${bytes(member.memory.bytes)}, ${memoryBudget(member.memory)}`],
       ["Clients", `${plural(member.connections, "connection")}, ${plural(member.sessions, "session")} in the cluster`],
       ["Leader priority", member.leader_priority && member.leader_priority + (member.priority_suspended_ms ? " (suspended)" : "")],
       ["Snapshot", snapshot && `${bytes(snapshot.received_bytes)} of ${bytes(snapshot.total_bytes)} received from node ${snapshot.from}`],
