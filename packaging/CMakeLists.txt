@@ -9,8 +9,9 @@ endforeach()
 install(TARGETS quorated quorate-inspect quorate-convert RUNTIME COMPONENT server)
 install(TARGETS quorate RUNTIME COMPONENT tool)
 # These have one right place, whatever the prefix: `cmake --install` without a component leaves them out.
-install(FILES server/quorated.conf DESTINATION /etc/quorate COMPONENT server EXCLUDE_FROM_ALL)
-install(FILES server/quorated.service DESTINATION /usr/lib/systemd/system COMPONENT server EXCLUDE_FROM_ALL)
+install(FILES server/quorated.conf server/backup.env DESTINATION /etc/quorate COMPONENT server EXCLUDE_FROM_ALL)
+install(FILES server/quorated.service server/quorate-backup.service server/quorate-backup.timer
+        DESTINATION /usr/lib/systemd/system COMPONENT server EXCLUDE_FROM_ALL)
 install(FILES client/completion.bash DESTINATION /usr/share/bash-completion/completions RENAME quorate
         COMPONENT tool EXCLUDE_FROM_ALL)
 
@@ -35,8 +36,9 @@ set(CPACK_DEBIAN_SERVER_DESCRIPTION "Raft-replicated key-value store (server)
 Quorate is a key-value store with linearizable writes and per-read consistency
 levels. Every read reports what is known about its staleness.
 
-This package contains the quorated server, its systemd service, quorate-inspect
-for examining a data directory, and quorate-convert for moving from etcd.")
+This package contains the quorated server, its systemd service, a timer for
+backups, quorate-inspect for examining data directories and backups, and
+quorate-convert for moving from etcd.")
 set(CPACK_DEBIAN_SERVER_PACKAGE_SHLIBDEPS ON)
 set(CPACK_DEBIAN_SERVER_PACKAGE_DEPENDS "adduser, procps")
 set(CPACK_DEBIAN_SERVER_PACKAGE_RECOMMENDS quorate-client)

@@ -1,4 +1,4 @@
-# A three-node Quorate cluster with mutual TLS. It needs the Secret quorate-tls: see docs/operations/kubernetes.md.
+# A three-node Quorate cluster with mutual TLS and daily backups. It needs two Secrets: see docs/operations/kubernetes.md.
 apiVersion: v1
 kind: ConfigMap
 metadata:
@@ -62,7 +62,7 @@ spec:
                 matchLabels: {app: quorate}
       containers:
         - name: quorated
-          image: quorate:0.9.0  # built from the Dockerfile: add your registry
+          image: quorate:0.10.0  # built from the Dockerfile: add your registry
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
@@ -103,6 +103,7 @@ spec:
             - |
               id=$((${HOSTNAME##*-} + 1)) tls=/etc/quorate/tls
               if [ -n "$FOUNDING" ]; then set -- --bootstrap --cluster "$MEMBERS"; else set -- --join "$JOIN"; fi
+              if [ "$FOUNDING" = restore ]; then set -- "$@" --restore /data/restore.backup; fi
               exec quorated --id $id "$@" \
                 --data-dir /data/quorate --peer-addr 0.0.0.0:7101 --http-addr 0.0.0.0:7201 --http-api \
                 --client-addr 0.0.0.0:7001 --advertise-client-addr "$HOSTNAME.quorate.$NAMESPACE.svc:7001" \
@@ -137,3 +138,72 @@ spec:
         resources:
           requests:
             storage: 20Gi
+---
+apiVersion: v1
+kind: PersistentVolumeClaim
+metadata:
+  name: quorate-backups
+spec:
+  accessModes: [ReadWriteOnce]
+  resources:
+    requests:
+      storage: 40Gi  # for one more backup than --keep
+---
+apiVersion: batch/v1
+kind: CronJob
+metadata:
+  name: quorate-backup
+spec:
+  schedule: "0 3 * * *"
+  timeZone: Etc/UTC
+  concurrencyPolicy: Forbid
+  jobTemplate:
+    spec:
+      backoffLimit: 3
+      activeDeadlineSeconds: 21600  # a stuck job would block the following ones
+      template:
+        metadata:
+          labels: {app: quorate-backup}  # the Service and the disruption budget must not select it
+        spec:
+          restartPolicy: Never
+          automountServiceAccountToken: false
+          enableServiceLinks: false
+          securityContext:
+            runAsNonRoot: true
+            runAsUser: 10001
+            runAsGroup: 10001
+            fsGroup: 10001
+            fsGroupChangePolicy: OnRootMismatch
+            seccompProfile: {type: RuntimeDefault}
+          containers:
+            - name: backup
+              image: quorate:0.10.0
+              imagePullPolicy: IfNotPresent
+              command: [quorate, backup, --dir, /backups, --keep, "7", --deadline, 1m]
+              securityContext:
+                allowPrivilegeEscalation: false
+                readOnlyRootFilesystem: true
+                capabilities: {drop: [ALL]}
+              resources:
+                requests: {cpu: 100m, memory: 128Mi}
+                limits: {memory: 512Mi}
+              env:
+                - name: NAMESPACE
+                  valueFrom:
+                    fieldRef: {fieldPath: metadata.namespace}
+                - name: QUORATE_ENDPOINTS
+                  value: >-
+                    quorate-0.quorate.$(NAMESPACE).svc:7001,
+                    quorate-1.quorate.$(NAMESPACE).svc:7001,
+                    quorate-2.quorate.$(NAMESPACE).svc:7001
+                - {name: QUORATE_TLS_AUTHORITY, value: /etc/quorate/backup-tls/authority.crt}
+                - {name: QUORATE_TLS_CERTIFICATE, value: /etc/quorate/backup-tls/backup.crt}
+                - {name: QUORATE_TLS_KEY, value: /etc/quorate/backup-tls/backup.key}
+              volumeMounts:
+                - {name: backups, mountPath: /backups}
+                - {name: tls, mountPath: /etc/quorate/backup-tls, readOnly: true}
+          volumes:
+            - name: backups
+              persistentVolumeClaim: {claimName: quorate-backups}
+            - name: tls
+              secret: {secretName: quorate-backup-tls, defaultMode: 0440}

@@ -57,7 +57,7 @@ def validate_manifest(kubectl):
     kubectl("create", "serviceaccount", "default")  # normally the work of a controller
     dry_run = ["--dry-run=server", "--validate=strict", "--warnings-as-errors", "--output=json"]
     objects = {item["kind"]: item for item in json.loads(kubectl("apply", *dry_run, "-f", MANIFEST).stdout)["items"]}
-    check(len(objects) == 4, "the manifest passes a server-side dry run without warnings", list(objects))
+    check(len(objects) == 6, "the manifest passes a server-side dry run without warnings", list(objects))
 
     # The Pod Security level is enforced on pods only, and not on their templates.
     spec = copy.deepcopy(objects["StatefulSet"]["spec"]["template"]["spec"])
@@ -67,20 +67,26 @@ def validate_manifest(kubectl):
     spec["containers"][0]["securityContext"]["allowPrivilegeEscalation"] = True
     error = kubectl("create", *dry_run, "-f", "-", input=json.dumps(pod), code=1).stderr
     check("violates PodSecurity" in error, "the restricted level admits the pod, and rejects one with more privileges", error)
+    pod["spec"] = backup_pod(objects)
+    kubectl("create", *dry_run, "-f", "-", input=json.dumps(pod))
     return objects
 
 
+def backup_pod(objects):
+    return objects["CronJob"]["spec"]["jobTemplate"]["spec"]["template"]["spec"]
+
+
 def create_secret(kubectl, directory):
-    """Runs the commands of the manual, and returns the directory with the Secret's files."""
+    """Runs the commands of the manual, and returns the directory with the files of both Secrets."""
     manual = (ROOT / "docs/operations/kubernetes.md").read_text()
     script = next(block for block in re.findall(r"```sh\n(.*?)```", manual, re.S) if "create secret" in block)
-    record_arguments = 'kubectl() { printf "%s\\n" "$@" >arguments; }\n'
+    record_arguments = 'kubectl() { echo "$@" >>arguments; }\n'
     run("bash", "-ec", record_arguments + script, cwd=directory, env={"PATH": f"{BIN}:{os.defpath}", "ns": NAMESPACE})
-    kubectl(*(directory / "arguments").read_text().splitlines(), cwd=directory)
     (directory / "secret").mkdir()
-    for name in json.loads(kubectl("get", "secret/quorate-tls", "--output=json").stdout)["data"]:
-        shutil.copy(directory / "certs" / name, directory / "secret")
-    check(not (directory / "secret/authority.key").exists(), "the manual's Secret does not contain the CA key")
+    for line in (directory / "arguments").read_text().splitlines():
+        for name in json.loads(kubectl(*line.split(), "--output=json", cwd=directory).stdout)["data"]:
+            shutil.copy(directory / "certs" / name, directory / "secret")
+    check(not (directory / "secret/authority.key").exists(), "the manual's Secrets do not contain the CA key")
     return directory / "secret"
 
 
@@ -92,6 +98,7 @@ class Pods:
         self.settings = objects["ConfigMap"]["data"]
         self.spec = objects["StatefulSet"]["spec"]["template"]["spec"]
         self.container = self.spec["containers"][0]
+        self.backup_container = backup_pod(objects)["containers"][0]
         self.user = self.spec["securityContext"]["runAsUser"]
         self.group = self.spec["securityContext"]["fsGroup"]
         self.make_network()
@@ -138,29 +145,30 @@ class Pods:
         os.chown(volume, 0, self.group)
         volume.chmod(0o2770)
 
-    def relocate(self, text, pod):
+    def relocate(self, text, pod, container):
         """Replaces the mount paths of the volumes with local directories."""
-        paths = {mount["name"]: mount["mountPath"] for mount in self.container["volumeMounts"]}
-        text = text.replace(f" {paths['data']}/", f" {self.directory}/data-{pod}/")
+        paths = {mount["name"]: mount["mountPath"] for mount in container["volumeMounts"]}
+        text = re.sub(rf"(?<!\S){paths.get('data') or paths['backups']}\b", f"{self.directory}/data-{pod}", text)
         return text.replace(paths["tls"], f"{self.directory}/secret")
 
-    def command(self, pod, *command, founding=""):
+    def command(self, pod, *command, founding="", container=None):
         """Returns a command line that runs `command` with the pod's network, names, user and environment."""
+        container = container or self.container
         values = {**self.settings, "founding": founding, "metadata.namespace": NAMESPACE}
         environment = {"PATH": f"{self.directory}/bin:{os.defpath}", "HOSTNAME": f"quorate-{pod}"}
-        for variable in self.container["env"]:
+        for variable in container["env"]:
             if "value" in variable:
                 value = re.sub(r"\$\((\w+)\)", lambda match: environment[match[1]], variable["value"])
             else:
                 source, = variable["valueFrom"].values()
                 value = values[source.get("key") or source["fieldPath"]]
-            environment[variable["name"]] = self.relocate(value, pod)
+            environment[variable["name"]] = self.relocate(value, pod, container)
         mount = 'mount --bind "$1" /etc/hosts && mount --bind "$2" /etc/nsswitch.conf && shift 2 && exec "$@"'
         return ["ip", "netns", "exec", self.network(pod), "unshare", "--mount", "sh", "-c", mount, "sh",
                 self.directory / f"hosts-{pod}", self.directory / "nsswitch.conf",
                 "setpriv", f"--reuid={self.user}", f"--regid={self.group}", "--clear-groups", "--no-new-privs",
                 "env", "-i", *(f"{name}={value}" for name, value in environment.items()),
-                *(self.relocate(word, pod) for word in command)]
+                *(self.relocate(word, pod, container) for word in command)]
 
     def start(self, pod, founding=""):
         return start(self.cleanup, self.directory / f"pod-{pod}.log",
@@ -189,19 +197,44 @@ def check_pods(pods):
         run(*pods.command("other", "sh", "-c", 'curl --fail --cacert "$QUORATE_TLS_AUTHORITY" --cert "$QUORATE_TLS_CERTIFICATE" '
                           f'--key "$QUORATE_TLS_KEY" -X PUT -d x https://{name}:7201/v1/keys/http'))
         print(f"ok: the CLI and curl write through {name} from another namespace", flush=True)
-    for process in processes:
-        process.terminate()
-    check([process.wait(40) for process in processes] == [0] * 3, "SIGTERM gives exit code 0")
+    check(stop(processes) == [0] * 3, "SIGTERM gives exit code 0")
 
     pods.new_volume(2)
-    for pod in PODS:
-        pods.start(pod)
+    processes = [pods.start(pod) for pod in PODS]
     pods.wait_for("readinessProbe", (0, 1))
     pods.wait_for("livenessProbe")
     check(not pods.probe(2, "readinessProbe"), "the pods restart without bootstrap, and one with a new volume waits")
     pods.quorate(0, "member", "replace", "3")
     pods.wait_for("readinessProbe")
     check(pods.quorate(2, "--node=3", "get", "hello").strip() == "world", "the replaced member has the data")
+    check_backup_and_restore(pods, processes)
+
+
+def stop(processes):
+    for process in processes:
+        process.terminate()
+    return [process.wait(40) for process in processes]
+
+
+def check_backup_and_restore(pods, processes):
+    for words in ("role set backups --backup", "user set backup --roles backups", "role set operators --admin",
+                  "user set client --roles operators", "access on"):
+        pods.quorate(0, *words.split())
+    job = pods.backup_container
+    report = json.loads(run(*pods.command("other", *job["command"], "--json", container=job)).stdout)
+    check(report["recorded"], "the CronJob's command takes a backup with only the backup permission", report)
+    stop(processes)
+    for pod in PODS:
+        pods.new_volume(pod)
+    waiting = [pods.start(pod) for pod in PODS]
+    pods.wait_for("livenessProbe")
+    for pod in PODS:
+        run(*pods.command(pod, "cp", report["file"], "/data/restore.backup"))
+    stop(waiting)
+    for pod in PODS:
+        pods.start(pod, founding="restore")
+    pods.wait_for("readinessProbe")
+    check(pods.quorate(0, "get", "hello").strip() == "world", "pods with new volumes restore that backup")
 
 
 def main():

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """Builds the Debian packages, checks them with lintian, and tries them in a minimal Debian system. Needs root.
+That includes the manual's procedures for scheduled backups, their alert and a restore.
 
 Examples:
   ./run platform packages                create the minimal system with debootstrap
@@ -9,7 +10,6 @@ Examples:
 import argparse
 import contextlib
 import os
-import platform
 import re
 import shutil
 import subprocess
@@ -17,10 +17,8 @@ import sys
 import tempfile
 from pathlib import Path
 
-ROOT = Path(__file__).resolve().parents[2]
-sys.dont_write_bytecode = True
-sys.path.insert(0, str(ROOT / "jepsen"))
-from cluster import ClusterError, free_ports, wait_until  # noqa: E402
+from packages_backups import check_backups
+from packages_support import ROOT, ClusterError, Failure, System, expect, free_ports, run, step, wait_until
 
 PROGRAMS = ["quorate-client", "quorate-server"]
 NAMES = {*PROGRAMS, *(f"{name}-dbgsym" for name in PROGRAMS), "libquorate-dev"}
@@ -30,58 +28,7 @@ MISSING_LICENCE = "no-copyright-file"
 NOT_IN_DEBIAN = "initial-upload-closes-no-bugs"
 CONFIGURATION = "/etc/quorate/quorated.conf"
 ENABLED_LINK = "etc/systemd/system/multi-user.target.wants/quorated.service"
-
-
-class Failure(Exception):
-    pass
-
-
-def step(text):
-    print(f"== {text}", flush=True)
-
-
-def expect(condition, problem):
-    if not condition:
-        raise Failure(problem)
-
-
-def run(*command):
-    """Returns stdout and stderr together."""
-    done = subprocess.run(command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
-    expect(done.returncode == 0, f"{' '.join(map(str, command))} exited with {done.returncode}:\n{done.stdout}")
-    return done.stdout
-
-
-class System:
-    """A Debian system in a directory. Each command mounts /proc in its own namespace, so no mount is left behind."""
-
-    def __init__(self, root, archive):
-        self.root = root
-        root.mkdir()
-        if archive:
-            run("tar", "--extract", "--numeric-owner", "--file", archive, "--directory", root)
-        else:
-            run("debootstrap", "--variant=minbase", platform.freedesktop_os_release()["VERSION_CODENAME"], root)
-        root.chmod(0o755)
-        for name in ("etc/resolv.conf", "etc/hosts"):
-            (root / name).unlink(missing_ok=True)
-            shutil.copy(f"/{name}", root / name)
-
-    def command(self, *command, user="root"):
-        return ["unshare", f"--mount-proc={self.root}/proc", "chroot", f"--userspec={user}:{user}", self.root, "env", "-i",
-                "PATH=/usr/sbin:/usr/bin:/sbin:/bin", "LC_ALL=C.UTF-8", "DEBIAN_FRONTEND=noninteractive", *command]
-
-    def run(self, *command):
-        return run(*self.command(*command))
-
-    def apt(self, *arguments):
-        return self.run("apt-get", "--yes", "--no-install-recommends", "-o", "Dpkg::Options::=--force-unsafe-io", *arguments)
-
-    def copy_in(self, files):
-        return [f"/tmp/{Path(shutil.copy(file, self.root / 'tmp')).name}" for file in files]
-
-    def has(self, path):
-        return os.path.lexists(self.root / path.lstrip("/"))
+TIMER_LINK = "etc/systemd/system/timers.target.wants/quorate-backup.timer"
 
 
 class Node:
@@ -113,13 +60,10 @@ class Node:
 
 
 def build():
-    """Returns the packages' files by name."""
     step("building the packages")
     done = subprocess.run([ROOT / "run", "package"], stdout=subprocess.PIPE, text=True)
     expect(done.returncode == 0, f"./run package failed:\n{done.stdout}")
-    packages = {Path(line).name.split("_")[0]: Path(line) for line in done.stdout.splitlines() if line.endswith(".deb")}
-    expect(set(packages) == NAMES, f"unexpected packages:\n{done.stdout}")
-    return packages
+    return [Path(line) for line in done.stdout.splitlines() if line.endswith(".deb")]
 
 
 def check_with_lintian(packages):
@@ -135,9 +79,10 @@ def check_manual_pages_and_unit(system):
     system.apt("install", "man-db", "systemd")
     for page, text in (("quorated", "--data-dir"), ("quorate put", "--ttl"), ("quorate-inspect log", "Raft log")):
         expect(text in system.run("man", *page.split()), f"man {page} does not mention {text}")
-    findings = system.run("systemd-analyze", "verify", "quorated.service")
+    findings = system.run("systemd-analyze", "verify", "quorated.service", "quorate-backup.service", "quorate-backup.timer")
     expect(not findings, f"systemd-analyze verify reports:\n{findings}")
     expect(not system.has(ENABLED_LINK), "the installation enabled a service that is not configured")
+    expect(not system.has(TIMER_LINK), "the installation enabled backups that are not configured")
     system.run("systemctl", "enable", "quorated")
 
 
@@ -173,14 +118,17 @@ def check_removal(system):
     system.apt("remove", "libquorate-dev", *PROGRAMS)
     expect(system.has(CONFIGURATION), "the removal deleted the configuration")
     system.run("install", "-D", "/dev/null", "/var/log/quorate/quorated.log")
+    system.run("touch", "/var/backups/quorate/monday.backup")
     system.apt("purge", "quorate-server")
+    expect(system.has("/var/backups/quorate/monday.backup"), "the purge deleted a backup")
     expect(system.has("/var/lib/quorate/IDENTITY"), "the purge deleted the data")
     left = system.run("find", "/etc", "/usr", "/var/lib/systemd", "/var/log", "-name", "*quorate*")
     expect(not left, f"the purge left files behind:\n{left}")
 
 
-def check(archive, directory):
-    packages = build()
+def check(files, archive, directory):
+    packages = {file.name.split("_")[0]: file for file in files}
+    expect(set(packages) == NAMES and len(files) == len(NAMES), f"expected one file for each of {sorted(NAMES)}: {files}")
     programs = [packages[name] for name in PROGRAMS]
     check_with_lintian(packages.values())
     step("creating a minimal system, and installing the server and the CLI")
@@ -197,6 +145,8 @@ def check(archive, directory):
     with node.running():
         expect(node.quorate("get", "colour") == "green", "the upgraded server lost the key")
     system.run("quorate-inspect", "log", "/var/lib/quorate")
+    check_backups(system, directory)
+    expect(system.has(TIMER_LINK), "the manual does not enable the timer")
     check_removal(system)
 
 
@@ -204,7 +154,9 @@ def main():
     parser = argparse.ArgumentParser(prog="./run platform packages", description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("archive", nargs="?", type=Path, help="a tar archive of a minimal Debian system")
-    archive = parser.parse_args().archive
+    parser.add_argument("--packages", type=Path, metavar="DIR", help="check the packages in this directory instead of building")
+    arguments = parser.parse_args()
+    archive = arguments.archive
     try:
         expect(os.geteuid() == 0, "chroot needs root, so run this command with sudo")
         expect(not archive or archive.is_file(), f"the archive {archive} does not exist")
@@ -212,7 +164,7 @@ def main():
         expect(not missing, f"install the missing tools with: apt-get install {' '.join(missing)}")
         # /tmp may be too small, or mounted without devices.
         with tempfile.TemporaryDirectory(prefix="quorate-packages-", dir="/var/tmp") as directory:
-            check(archive, Path(directory))
+            check(list(arguments.packages.glob("*.deb")) if arguments.packages else build(), archive, Path(directory))
     except (Failure, ClusterError) as failure:
         sys.exit(f"FAILED: {failure}")
     print("The packages passed all checks.")
