@@ -21,6 +21,7 @@
 #include "tools/backup/backup_file.h"
 #include "tools/backup/backup_series.h"
 #include "tools/backup/directory_lock.h"
+#include "tools/common/certificate_warning.h"
 #include "tools/common/command.h"
 #include "tools/common/nodes.h"
 #include "tools/common/output.h"
@@ -504,6 +505,7 @@ Command AddBackup(Syntax app) {
             // A limit on the size of files is an error then, instead of an end that leaves
             // FILE.tmp.
             std::signal(SIGXFSZ, SIG_IGN);
+            if (settings.json && arguments->to_stdout) SuppressCertificateWarning();
             return Backup(settings, *arguments, interrupt).Run();
           }};
 }
