@@ -114,6 +114,10 @@ const Json* NodeHistory::restarts() const {
   return all != nullptr && all->is_array() ? all : nullptr;
 }
 
+const Json* NodeHistory::client_certificates() const {
+  return FindMember(node_.document, "client_certificates");
+}
+
 NodeHistory NodeHistory::Rewound(double ms) const {
   NodeHistory earlier = *this;
   std::vector<Sample>& kept = earlier.samples_;

@@ -43,6 +43,8 @@ class NodeHistory {
   const PeerStatus* PeerStatusOf(std::uint64_t peer) const;
   // The array of the node's recent restarts. Null if it is down or its release records none.
   const Json* restarts() const;
+  // The array of the certificates of its recent clients, or null.
+  const Json* client_certificates() const;
   // Oldest first.
   const std::vector<Sample>& samples() const { return samples_; }
   // The history as it was `ms` ago. It has no samples if the node was not running then.

@@ -176,7 +176,8 @@ void Server::CreateComponents() {
                           .client_address = options_.advertised_client_address.ToString(),
                           .origin = identity.origin,
                           .boot_history = recovered_.evidence.boot_history,
-                          .etcd_url = options_.etcd.url()};
+                          .etcd_url = options_.etcd.url(),
+                          .feature_hold = options_.replica.raft.feature_hold};
   client_addresses_[options_.id] = self.client_address;
   const std::string urls_path = recovered_.directory->path() + "/" + EtcdUrls::kFileName;
   etcd_urls_ = EtcdUrls(storage::ReadChecksummedText(*recovered_.files, urls_path).value_or(""));
@@ -215,10 +216,10 @@ void Server::CreateComponents() {
   restart_log_ = std::make_unique<RestartLog>(recovered_.directory->path(),
                                               recovered_.evidence.boot_history.starts,
                                               std::chrono::system_clock::now(), BootTime());
-  monitor_ = std::make_unique<Monitor>(
-      Monitor::Deps{metrics_, *replica_, *transport_, *service_, preferred_leader_->policy(),
-                    etcd_urls_, log_, log_batches_, reloader_->settings(), started_,
-                    listeners_.exposure, restart_log_.get(), forwarding_probe_.get()});
+  monitor_ = std::make_unique<Monitor>(Monitor::Deps{
+      metrics_, *replica_, *transport_, *service_, preferred_leader_->policy(), etcd_urls_, log_,
+      log_batches_, reloader_->settings(), started_, listeners_.exposure, restart_log_.get(),
+      forwarding_probe_.get(), std::vector{&security_, &etcd_security_}});
   shutdown_ = std::make_unique<ShutdownSequence>(
       ShutdownSequence::Deps{loop_, log_, *replica_, *transport_, *service_, http_,
                              *preferred_leader_, tracer_.get(), etcd_.get()});

@@ -35,7 +35,7 @@ class StatsHistory {
   // Returns the latest `seconds` samples, oldest first. `restarts` is from RestartLog::ToJson().
   // The oldest samples are omitted if the result would exceed `max_bytes`.
   std::string ToJson(std::size_t seconds, raft::Time now, const std::string& restarts,
-                     std::size_t max_bytes) const;
+                     std::size_t max_bytes, const std::string& client_certificates = "[]") const;
 
  private:
   // Counters summed over all operations since startup.
