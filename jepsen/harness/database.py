@@ -148,14 +148,14 @@ class DatabaseNode(Node):  # type: ignore[misc]  # cluster.py has no types
     def command(self, *_: str) -> list[str]:
         return [str(self.database.folder / "server")]
 
-    def start(self, bootstrap: bool = False, excused: bool = False) -> None:
+    def start(self, bootstrap: bool = False, excused: bool = False, backup: Path | None = None) -> None:
         self.data_dir.mkdir(exist_ok=True)
         addresses = dict(member.split("=") for member in self.members.split(","))
         reached = addresses | {str(node): address for node, address in self.routes.items()}
         self.environment |= {"NODE": str(self.id), "HOST": self.host, "PORT": str(self.client_port),
                              "PEER_PORT": str(self.peer_port), "DATA": str(self.data_dir), "MEMBERS": self.members,
                              "PEERS": ",".join(f"{node}={address}" for node, address in reached.items())}
-        super().start(bootstrap, excused)
+        super().start(bootstrap, excused, backup)
 
     def status(self) -> dict[str, Any] | None:
         """The status that the client program reports, such as {"role": "leader", "term": 3}, or None."""
