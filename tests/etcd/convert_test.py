@@ -189,6 +189,24 @@ class RestoredCluster(Conversion):
         self.restore()
         self.assertGreater(self.watch(last + 1).receive().compact_revision, now)
 
+    def test_a_new_member_receives_the_converted_history(self):
+        etcd, cluster_id = EtcdBuilder(), 2**64 - 3
+        etcd.put(b"a", b"1")
+        last = etcd.delete(b"a")
+        self.convert(etcd.encode(), "--cluster-id", str(cluster_id))
+        self.restore(size=3)
+        node = next(node for node in self.cluster if node is not self.cluster.leader())
+        node.kill()
+        shutil.rmtree(node.files)
+        node.joins, node.flags = True, [flag for flag in node.flags if flag not in ("--restore", str(self.backup))]
+        node.start()
+        self.cluster.administer("member", "replace", str(node.id))
+        self.cluster.wait_ready()
+        self.assertEqual(self.grpc(node).call("Range", key="a").header.cluster_id, cluster_id)
+        self.assertEqual(self.events(self.watch(2, node), last), [("PUT", b"a", 2, None), ("DELETE", b"a", last, b"1")])
+        self.assertGreater(self.watch(last + 2, node).receive().compact_revision, last + 2)
+        self.assertEqual(self.cluster.quorate("verify")[0], 0)
+
     def test_leases_and_the_removal_of_history(self):
         etcd = EtcdBuilder()
         for lease, ttl in ((-5, 600), (1, 1), (2**63 - 1, 9 * 10**9)):
