@@ -239,7 +239,7 @@ class AccessControl(ClusterTest):
                 node.tls.load_cert_chain(self.certs / f"{user}.crt", self.certs / f"{user}.key")
             document = overview(node, lambda found: reachable(found) == [1, 2], "/cluster/history")
             self.assertEqual(document.keys(), {"node", "at_ms", "visibility", "members"})
-            self.assertNotRegex(json.dumps(document), "secret|seconds")
+            self.assertNotRegex(json.dumps(document), "secret|(?<!age_)seconds")  # The status has the last backup's age.
 
     @needs_browser
     def test_the_page_says_how_to_sign_in(self):

@@ -48,7 +48,9 @@ class Rejections(unittest.TestCase):
     def test_a_fresh_node_has_every_series_that_alerts_and_the_dashboard_use(self):
         cluster = self.cluster(2)
         cluster.serve_etcd()  # The series of the etcd port exist only while it is on.
-        samples = samples_of(self.start(cluster)[1])
+        node = self.start(cluster)[1]
+        wait_until(lambda: any(name == "quorate_keys" for name, _, _ in samples_of(node)), 40, "the keys are not counted")
+        samples = samples_of(node)
         self.assertEqual(missing_series(selectors(), samples), [])
         stages = "quorate_request_stage_seconds_count"
         self.assertEqual({(labels["outcome"], labels["stage"]): value for name, labels, value in samples
