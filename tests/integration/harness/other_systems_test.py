@@ -82,7 +82,8 @@ class Databases(unittest.TestCase):
     def test_a_script_and_a_program_are_enough(self) -> None:
         folder = self.toy()
         self.assertGreater(self.judge(folder, "new", 0, "--nodes", 1, "--time", 1)["operations"], 50)
-        stale = self.judge(folder, "old", 1, "--nodes", 1, "--time", 1)["violations"][0]
+        # With overlapping writes, the shortest proof could need a second read.
+        stale = self.judge(folder, "old", 1, "--nodes", 1, "--time", 1, "--clients", 1)["violations"][0]
         self.assertEqual(len(stale["ops"]), 3, stale)
         self.assertIn("needs Quorate nodes", run("--database", folder, "-n", "disk-full", "--out", self.path / "x").stderr)
         self.assertIn("does not exist", run("--database", self.path).stderr)
