@@ -89,9 +89,12 @@ Dispatcher::Dispatcher(const Node& node, std::size_t max_clients, CallCounters& 
   AddAuthMethods(callers_, *clients_, methods_);
   AddPolicyMethods(node, own_->client, callers_, methods_);
   probes_.AddMethods(methods_);
-  // An alert cannot see the first event of a series that begins with it.
+  // An alert cannot see the first event of a series that begins with it. No alert concerns the
+  // many methods for users and roles.
   counters.methods.try_emplace("other");
-  for (const auto& [name, method] : methods_.all()) counters.methods.try_emplace(name.substr(1));
+  for (const auto& [name, method] : methods_.all()) {
+    if (!IsPolicyMethod(name)) counters.methods.try_emplace(name.substr(1));
+  }
 }
 
 std::shared_ptr<CountedCall> Dispatcher::Count(const std::shared_ptr<Call>& call,
