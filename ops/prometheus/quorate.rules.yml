@@ -282,7 +282,7 @@ groups:
             whether it is fetching a snapshot.
           runbook: docs/operations/troubleshooting.md#stale-reads-and-replication-lag
 
-  # docs/operations/monitoring.md lists each state in which the cluster rejects requests, with its alert.
+  # docs/reference/diagnostics.md lists each state in which the cluster rejects requests, with its alert.
   - name: quorate-rejections
     rules:
       - alert: QuorateFrozen

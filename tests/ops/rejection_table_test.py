@@ -12,7 +12,7 @@ def read(*patterns):
 
 def table():
     """Returns the code spans in each row's cells: error codes, findings, metrics and alerts."""
-    text = read("docs/operations/monitoring.md").split("## Rejected requests")[1].split("\n\n")[2]
+    text = read("docs/reference/diagnostics.md").split("## Rejected requests")[1].split("\n\n")[2]
     return [[re.findall(r"`(.+?)`", cell) for cell in line.split("|")[2:6]] for line in text.splitlines()[2:]]
 
 

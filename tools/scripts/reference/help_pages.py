@@ -131,7 +131,7 @@ def configuration_page(programs: Path) -> list[str]:
     return ["# Server configuration",
             "This page lists every flag of the server, `quorated`. A setting comes from its flag, then from its environment "
             "variable, then from the configuration file, where the key is the flag's name without `--`. "
-            "[Deployment](../operations/deployment.md) explains the file and which settings can be reloaded.",
+            "[Server behaviour](server.md#configuration-files) explains the syntax of the file.",
             "## Flags", *option_table(server), "## Examples, units and exit codes", fenced(server.footer)]
 
 
