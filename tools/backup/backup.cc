@@ -274,7 +274,7 @@ class Backup {
   PrunedBackups Prune() {
     interrupt_.SetHandler(nullptr);  // From here on, it is safe to exit at any moment.
     if (!series_ || arguments_.keep == 0 || interrupt_.raised()) return {};
-    PrunedBackups pruned = series_->Prune(arguments_.keep);
+    PrunedBackups pruned = series_->Prune(arguments_.keep, manifest_.mark.position.index);
     for (const std::string& warning : pruned.warnings) PrintError(warning);
     return pruned;
   }

@@ -5,7 +5,7 @@
 #include <cinttypes>
 #include <cstdio>
 #include <filesystem>
-#include <functional>
+#include <map>
 #include <optional>
 #include <set>
 #include <string_view>
@@ -60,7 +60,7 @@ BackupSeries::BackupSeries(storage::FileSystem& files, const std::string& direct
 storage::Result<std::string> BackupSeries::PrepareNext(std::time_t now) {
   const auto names = files_.List(directory_);
   if (!names) return storage::Forward(names);
-  std::set<std::pair<std::uint64_t, std::string>, std::greater<>> complete;
+  std::set<std::pair<std::uint64_t, std::string>> complete;
   std::uint64_t highest = 0;
   for (const std::string& name : *names) {
     const bool partial = name.ends_with(kPartialBackupSuffix);
@@ -83,10 +83,33 @@ storage::Result<std::string> BackupSeries::PrepareNext(std::time_t now) {
   return directory_ + SeriesName(cluster_id_, utc, highest + 1);
 }
 
-PrunedBackups BackupSeries::Prune(std::size_t keep) const {
+std::vector<std::string> BackupSeries::NewestFirst(std::uint64_t new_index,
+                                                   PrunedBackups& pruned) const {
+  std::multimap<std::uint64_t, std::string> by_index;
+  std::uint64_t previous = 0;
+  for (const std::string& path : earlier_) {
+    const std::uint64_t index = ReadIndex(path).value_or(previous);
+    if (index > new_index) {
+      pruned.warnings.push_back(path +
+                                " does not count towards --keep: it is ahead of this "
+                                "cluster, so it may be of a restored copy. Rename it");
+      continue;
+    }
+    by_index.emplace(index, path);
+    previous = index;
+  }
+  std::vector<std::string> paths;
+  paths.reserve(by_index.size());
+  for (const auto& [index, path] : by_index) paths.push_back(path);
+  std::ranges::reverse(paths);
+  return paths;
+}
+
+PrunedBackups BackupSeries::Prune(std::size_t keep, std::uint64_t new_index) const {
   PrunedBackups pruned;
-  auto path = earlier_.begin();
-  for (std::size_t good = 1; good < keep && path != earlier_.end(); ++path) {
+  const std::vector<std::string> paths = NewestFirst(new_index, pruned);
+  auto path = paths.begin();
+  for (std::size_t good = 1; good < keep && path != paths.end(); ++path) {
     if (const storage::Status verified = Verify(*path)) {
       ++good;
     } else {
@@ -94,7 +117,7 @@ PrunedBackups BackupSeries::Prune(std::size_t keep) const {
                                 " does not count towards --keep: " + verified.error().message);
     }
   }
-  for (; path != earlier_.end(); ++path) {
+  for (; path != paths.end(); ++path) {
     if (const storage::Status removed = Remove(*path)) {
       pruned.removed.push_back(*path);
     } else {
@@ -104,27 +127,28 @@ PrunedBackups BackupSeries::Prune(std::size_t keep) const {
   return pruned;
 }
 
-storage::Status BackupSeries::CheckCluster(const std::string& path) const {
+storage::Result<std::uint64_t> BackupSeries::ReadIndex(const std::string& path) const {
   const auto file = files_.Open(path, storage::OpenMode::kReadOnly);
   if (!file) return storage::Forward(file);
   if ((*file)->Size().value_or(1) == 0)
     return storage::Fail(storage::ErrorCode::kCorrupt, "it is empty");
   const auto contents = storage::OpenBackup(**file);
   if (!contents) return storage::Forward(contents);
-  if (contents->manifest.PublicClusterId() == cluster_id_) return {};
+  if (contents->manifest.PublicClusterId() == cluster_id_)
+    return contents->manifest.mark.position.index;
   return storage::Fail(storage::ErrorCode::kMismatch,
                        "it is a backup of another cluster. Rename it");
 }
 
 storage::Status BackupSeries::Verify(const std::string& path) const {
-  QUORATE_RETURN_IF_ERROR(CheckCluster(path));
+  if (const auto own = ReadIndex(path); !own) return storage::Forward(own);
   return ReadBackBackup(files_, path);
 }
 
 // A file that is unreadable or has another format may be valuable, so it stays.
 storage::Status BackupSeries::Remove(const std::string& path) const {
-  storage::Status own = CheckCluster(path);
-  if (!own && own.error().code != storage::ErrorCode::kCorrupt) return own;
+  const auto own = ReadIndex(path);
+  if (!own && own.error().code != storage::ErrorCode::kCorrupt) return storage::Forward(own);
   return files_.Remove(path);
 }
 

@@ -2,7 +2,8 @@
 //
 //   quorate-CLUSTER-TIME-NUMBER.backup
 //
-// The number counts up and alone determines the order, because clocks can be set back.
+// The index in the manifest determines the order, because clocks can be set back, and the numbers
+// start again in an empty directory. The number only orders backups of the same index.
 #pragma once
 
 #include <cstddef>
@@ -31,17 +32,19 @@ class BackupSeries {
   storage::Result<std::string> PrepareNext(std::time_t now);
   // Call this once that backup is complete. It keeps the new backup and the `keep` - 1 newest
   // others that pass verification, and removes those that are older than all of them.
-  PrunedBackups Prune(std::size_t keep) const;
+  PrunedBackups Prune(std::size_t keep, std::uint64_t new_index) const;
 
  private:
-  storage::Status CheckCluster(const std::string& path) const;
+  std::vector<std::string> NewestFirst(std::uint64_t new_index, PrunedBackups& pruned) const;
+  // Fails unless the file is a backup of this cluster.
+  storage::Result<std::uint64_t> ReadIndex(const std::string& path) const;
   storage::Status Verify(const std::string& path) const;
   storage::Status Remove(const std::string& path) const;
 
   storage::FileSystem& files_;
   const std::string directory_;  // ends with a slash
   const std::uint64_t cluster_id_;
-  std::vector<std::string> earlier_;  // the paths that PrepareNext() found, newest first
+  std::vector<std::string> earlier_;  // the paths that PrepareNext() found, by ascending number
 };
 
 }  // namespace quorate::tools

@@ -70,6 +70,14 @@ class Series(ClusterTest):
         made = {self.backup("--keep", 2) for _ in range(2)}
         self.assertEqual(self.files(), made)
 
+    def test_an_older_series_that_is_copied_back_does_not_displace_newer_backups(self):
+        older = self.backup()
+        older.rename(older.with_suffix(".away"))
+        newer = self.backup()
+        older.with_suffix(".away").rename(older.with_name(older.name.replace("-000001.", "-000009.")))
+        last = self.backup("--keep", 2)
+        self.assertEqual(self.files(), {newer, last})
+
     def test_damaged_files_do_not_displace_good_ones(self):
         good, flipped, truncated, empty = (self.backup() for _ in range(4))
         corrupt(flipped)
