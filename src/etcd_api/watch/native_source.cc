@@ -24,6 +24,15 @@ constexpr std::chrono::seconds kMaxOverloadWait{10};
 // The start of a request's series of rejections.
 using RejectedSince = std::optional<Clock::time_point>;
 
+// Returns a wait of about `interval` that ends at a multiple of it. The polls of idle feeds then
+// end together, and share their system calls and thread wake-ups.
+std::chrono::milliseconds AlignedWait(std::chrono::milliseconds interval) {
+  if (interval.count() == 0) return interval;
+  const auto now = std::chrono::floor<std::chrono::milliseconds>(Clock::now().time_since_epoch());
+  const auto wait = interval - now % interval;
+  return wait < interval / 4 ? wait + interval : wait;
+}
+
 bool IsFinal(const Error& error) {
   switch (error.code) {
     case ErrorCode::kCancelled:
@@ -100,7 +109,7 @@ class NativeSource final : public Source, public std::enable_shared_from_this<Na
     WatchOptions options;
     options.from = Token{.index = request.after};
     options.previous = request.previous;
-    options.quiet = bound_ / 6;  // each page renews fresh_at()
+    options.quiet = AlignedWait(bound_ / 6);  // each page renews fresh_at()
     options.max_age = bound_ / 2;
     options.node = Clock::now() >= avoid_local_until_ ? node_.id : 0;
     options.cancellation = request.cancellation;

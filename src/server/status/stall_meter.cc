@@ -20,8 +20,8 @@ std::optional<raft::Duration> ThreadCpuWait() {
 
 }  // namespace
 
+// Any timer of the loop restarts the interval, which saves wake-ups for this one.
 void StallMeter::OnDeadline(raft::Time now) {
-  if (now < NextDeadline()) return;
   longest_ = std::max(longest_, now - next_.value_or(now));
   next_ = now + kStallTimerInterval;
 }
