@@ -24,6 +24,7 @@ import threading
 import time
 
 import net
+import simulated
 from poller import Poller
 from processes import BIN, DIE_WITH_PARENT, ROOT, spawn, start_of, undisturbed  # some of them for those who import this module
 
@@ -91,7 +92,8 @@ def wait_until(condition, timeout, what, interval=0.02):
 def own_directory(parent=None):
     """A new one, which names this process as its owner."""
     directory = pathlib.Path(tempfile.mkdtemp(prefix="quorate-", dir=parent))
-    (directory / OWNER).write_text(f"{os.getpid()} {start_of(os.getpid())} {pid_namespace()}\n", encoding="ascii")
+    owner = "" if simulated.ACTIVE else f"{os.getpid()} {start_of(os.getpid())} {pid_namespace()}\n"  # differs in each run
+    (directory / OWNER).write_text(owner, encoding="ascii")
     return directory
 
 
@@ -209,7 +211,7 @@ class Node:
             command = ((self.namespace.enter if self.namespace else []) + DIE_WITH_PARENT
                        + self.command(*(["--bootstrap"] if bootstrap else []), *(["--restore", str(backup)] if backup else [])))
             self.process = spawn(command, stdout=log, stderr=log, stdin=subprocess.DEVNULL,
-                                 env={"QUORATE_INSECURE": "true", **os.environ, **self.environment})
+                                 env={"QUORATE_INSECURE": "true", **os.environ, **self.environment, **simulated.preloads(self.environment)})
         self.paused = False
 
     def note_crash(self):
@@ -347,7 +349,7 @@ class Cluster:
             while self.at_stop:
                 self.at_stop.pop()()
         finally:
-            for node in {*self, *self.all_nodes}:
+            for node in dict.fromkeys([*self, *self.all_nodes]):
                 node.kill()
             if self.network:
                 self.network.stop()

@@ -14,12 +14,16 @@ import subprocess
 import threading
 import time
 
+import simulated
+
 ROOT = pathlib.Path(__file__).resolve().parent.parent
 BIN = pathlib.Path(os.environ.get("QUORATE_BIN", ROOT / "build" / "release" / "bin"))
 # The kernel says nothing of a parent that ended before it was asked to: look once more, behind the request. And each client has a
 # connection to each node, of which a shell's usual limit on open files knows nothing.
 DIE_WITH_PARENT = ["setpriv", "--pdeathsig", "KILL", "--",
                    "sh", "-c", 'ulimit -S -n "$(ulimit -H -n)"; [ "$PPID" = "$0" ] && exec "$@"', str(os.getpid())]
+if simulated.ACTIVE:  # All processes of a simulation end together.
+    DIE_WITH_PARENT = []
 
 CLONE_NEWNET = 0x40000000
 

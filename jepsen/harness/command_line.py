@@ -14,11 +14,12 @@ import traceback
 import nemesis
 import quantity
 from cluster import CREDENTIALS, ClusterError
-from harness import BUG, HarnessError, INTERRUPTED, INVALID, USAGE, controls, database, kill_rounds, plan as plans, recheck, suite, test
+from harness import BUG, HarnessError, INTERRUPTED, INVALID, USAGE, controls, database, fault_list, kill_rounds, plan as plans, recheck, suite, test
 from harness.all_features import settings as all_features
 from harness.etcd import settings as etcd
 from harness.job_queue import settings as job_queue
 from harness.neighbours import settings as neighbours
+from harness.simulation import search
 from names import unknown
 from net import NetworkError, profile
 from processes import BIN
@@ -29,6 +30,8 @@ TOP = """Inject faults into a cluster, check every reply against the guarantee o
 
   jepsen/run test -w register -n partitions --time 30     run one test
   jepsen/run test -w append -n kill,pause --network namespaces
+  jepsen/run test -w register -n mix --simulate --seed 7  run on virtual time, with the same result every time
+  jepsen/run search --seeds 1..200                        simulate many seeds, and shrink those that fail
   jepsen/run test-all --time 10                           run every workload under every fault group
   jepsen/run check store/latest/history.jsonl             check a history again
   jepsen/run check other.edn --report out.html            check and draw an external history
@@ -44,10 +47,12 @@ Exit codes: 0 valid, 1 invalid, 2 unknown, 64 usage error, 69 cannot run on this
 See docs/guides/partition-testing.md."""
 
 TEST = """Start a cluster, run a workload under faults, check the history and write a report.
-Ctrl-C stops the test early, heals the faults and still checks the history.
+Ctrl-C stops the test early, heals the faults and still checks the history. A simulated test just ends.
 
   jepsen/run test -w register -n isolate-leader,kill --nodes 5 --read strong,bounded:100ms,eventual --time 60 --rate 2000
   jepsen/run test -w bank -n mix --seed 7                 repeat the random choices of seed 7
+  jepsen/run test -w bank -n mix --seed 7 --simulate      repeat its timing too, on virtual time
+  jepsen/run test -w bank -n mix --seed 7 --simulate --stop-at 4.2s    halt there for a debugger
   jepsen/run test -w transact -n partitions,kill,pause    check Transact for serializability, including phantoms
   jepsen/run test -w all-features --time 60               use every feature under kills, partitions and membership changes
   jepsen/run test -w neighbours --secure --time 60        check that one user's bursts do not harm other users
@@ -125,7 +130,7 @@ def profiled(parser, default=None):
                         f"(default: {default or 'no delays'})")
 
 
-def common(parser, seconds=20):
+def common(parser, seconds=20, seeded=True):
     parser.add_argument("--nodes", type=number(int, 1, 9), default=3, metavar="N", help="start this many nodes, 1 to 9 (default: 3)")
     parser.add_argument("--read", default=plans.LEVELS, metavar="LEVELS",
                         help=f"pick each read's level from this list, which may include bounded:1s,lag=10 (default: {plans.LEVELS})")
@@ -138,7 +143,8 @@ def common(parser, seconds=20):
                         help="set the timeout of each operation, such as 500ms (default: 1s, plus four round trips with --profile)")
     parser.add_argument("--hold", type=duration(0.2, 1e6), default=0, metavar="TIME",
                         help="hold each fault for this long, such as 15s (default: a few seconds, depending on the nemesis)")
-    parser.add_argument("--seed", type=number(int, 0, 2**63 - 1), help="seed the random choices (default: a random seed)")
+    if seeded:
+        parser.add_argument("--seed", type=number(int, 0, 2**63 - 1), help="seed the random choices (default: a random seed)")
     parser.add_argument("--network", help="inject network faults with proxy (default) or namespaces (needs root, default with --secure)")
     profiled(parser)
     secured(parser)
@@ -169,6 +175,10 @@ def parser_of_all():
     one.add_argument("-n", "--nemesis", help="inject these comma-separated nemeses or groups (see list). The default is none, the faults that "
                      "expose the --control bug, or a mix for all-features")
     common(one)
+    one.add_argument("--faults", default="", metavar="LIST", help="inject exactly these faults, with their start and end in seconds, such as "
+                     "kill-leader@2-3.5,halves@3-6. The command of a shrunk test has this option")
+    one.add_argument("--simulate", action="store_true", help="run on virtual time, so that a seed always gives the same result (Linux on x86-64)")
+    one.add_argument("--stop-at", type=duration(0, 2e6), metavar="TIME", help="halt the simulation at this time of the report, for a debugger")
     neighbour_options(one)
     for flag, variable in CREDENTIALS.items():
         one.add_argument(flag, dest=variable, metavar="TEXT", help=f"connect to --endpoints with this option of quorate (or set {variable})")
@@ -186,6 +196,12 @@ def parser_of_all():
     check.add_argument("--model", help="set the data model, such as register (default: inferred)")
     check.add_argument("--init", metavar="VALUE", help="set the initial value: nil, a number or text")
     check.add_argument("--corpus", metavar="DIR", help="check all histories in a directory against its verdicts.txt")
+
+    seeds = add("search", help="simulate many seeds, and shrink those that fail", description=search.DESCRIPTION)
+    seeds.add_argument("--seeds", type=search.parse_seeds, required=True, metavar="FIRST..LAST", help="run these seeds")
+    seeds.add_argument("-w", "--workload", help="take turns between these comma-separated workloads (default: all that can be simulated)")
+    seeds.add_argument("-n", "--nemesis", help="inject these comma-separated nemeses or groups (default: the seed chooses a few)")
+    common(seeds, seeded=False)
 
     demo = add("demo", help="run a 30-second demo")
     demo.add_argument("name", help="choose stale-read, last-contact, split-brain, slow-disk or clock-skew")
@@ -214,6 +230,7 @@ def parser_of_all():
     caught.add_argument("--limit", type=duration(10, 1e5), default=300, metavar="S", help="spend at most this many seconds per bug (default: 300)")
     caught.add_argument("--seed", type=number(int, 0, 2**63 - 1), default=1, help="start with this seed (default: 1)")
     caught.add_argument("--out", metavar="DIR", help="write results to this new directory")
+    caught.add_argument("--simulate", action="store_true", help="run on virtual time, and leave out the bugs that need a real disk")
     as_json(caught)
 
     shown = add("serve", help="browse all reports", description="Serve the reports on 127.0.0.1.")
@@ -261,13 +278,13 @@ def new_seed():
     return random.SystemRandom().randrange(1 << 32)
 
 
-def plan_from(options, **more):
+def plan_from(options, simulate=False, **more):
     seed = new_seed() if options.seed is None else options.seed
     return plans.Plan(nodes=options.nodes, read=options.read, seconds=options.time, rate=options.rate,
                       clients=options.clients or plans.clients_for(options.rate, options.profile), profile=options.profile,
                       timeout=options.timeout or 1 + plans.allowance(options.profile), hold=options.hold, seed=seed, secure=options.secure,
-                      network=options.network or ("namespaces" if options.secure and not options.profile else "proxy"), control=options.control,
-                      old=options.old, **more)
+                      network=options.network or ("namespaces" if options.secure and not options.profile and not simulate else "proxy"),
+                      control=options.control, simulate=simulate, old=options.old, **more)
 
 
 @contextlib.contextmanager
@@ -280,7 +297,13 @@ def results(options):
         print(json.dumps(line))
 
 
-def do_test(options):
+def test_plan(options):
+    """Returns the plan, and the nemeses that must not be left out."""
+    if options.stop_at is not None and not (options.simulate and options.seed is not None):
+        raise HarnessError("--stop-at replays a test, so it needs --simulate and --seed", USAGE)
+    if options.faults:
+        words = [*(options.nemesis or "").split(","), *(event.name for event in fault_list.parse(options.faults, 0))]
+        options.nemesis = ",".join(dict.fromkeys(word for word in words if word not in ("", "none"))) or "none"
     chosen = options.nemesis is not None or options.workload != all_features.NAME
     if options.nemesis is None:
         usual = all_features.NEMESES if options.workload == all_features.NAME else "none"
@@ -307,7 +330,8 @@ def do_test(options):
     other = database.load(options.database) if options.database else None
     if other and options.read == plans.LEVELS:
         options.read = other.reads[0]
-    plan = plan_from(options, workload=options.workload or "register", nemeses=plans.parse_nemeses(options.nemesis), database=other, endpoints=options.endpoints)
+    plan = plan_from(options, workload=options.workload or "register", nemeses=plans.parse_nemeses(options.nemesis), database=other, endpoints=options.endpoints,
+                     faults=options.faults, simulate=options.simulate, stop_at=options.stop_at, nemesis_words=options.nemesis if options.simulate else "")
     plan.neighbour_options = neighbours.Options(options.bursts, options.memory, options.untimed)
     if options.untimed:
         plan.timeout = plan.limit = neighbours.UNTIMED_TIMEOUT
@@ -315,6 +339,11 @@ def do_test(options):
         plan.clients = database.CLIENTS
     if plan.endpoints:
         plan.nodes = len(plan.endpoints.split(","))
+    return plan, named
+
+
+def do_test(options):
+    plan, named = test_plan(options)
     with results(options) as lines:
         code, directory = test.run(plan, options.out, named)
         if plan.control and code != INVALID:
@@ -335,6 +364,20 @@ def do_test_all(options):
         return suite.run_all(plan_from(options, workload=""), names, sets, options.out, lines.append)
 
 
+def do_search(options):
+    recipe = controls.RECIPES.get(options.control)
+    workloads = options.workload.split(",") if options.workload else [recipe["workload"]] if recipe else search.all_workloads()
+    given = vars(parse(["test", "--simulate"])) | vars(options)
+
+    def plan_of(seed):
+        plan, _ = test_plan(argparse.Namespace(**given | {"seed": seed, "workload": workloads[seed % len(workloads)]}))
+        return plan if options.nemesis or recipe else search.with_seeded_nemeses(plan)
+    for seed in range(len(workloads)):
+        test.check(plan_of(seed), (options.nemesis or "").split(","))
+    with results(options) as lines:
+        return search.Search(options.seeds, plan_of, lines.append if options.json else lambda _: None).run(options.out)
+
+
 def do_check(options):
     if not hasattr(options, "words"):
         raise HarnessError("pass either history files or --corpus DIR", USAGE)
@@ -349,7 +392,7 @@ def do_demo(options):
 
 def do_controls(options):
     with results(options) as lines:
-        return controls.run(options.names, options.limit, options.seed, options.out, lines.append)
+        return controls.run(options.names, options.limit, options.seed, options.out, lines.append, options.simulate)
 
 
 def do_kill_rounds(options):
@@ -408,7 +451,7 @@ def do_list(options):
 def main(arguments=None):
     options = parse(sys.argv[1:] if arguments is None else [str(word) for word in arguments])
     do = {"test": do_test, "test-all": do_test_all, "check": do_check, "demo": do_demo, "controls": do_controls, "kill_rounds": do_kill_rounds,
-          "lab": do_lab, "regions": do_regions, "serve": do_serve, "list": do_list}[options.command]
+          "lab": do_lab, "regions": do_regions, "search": do_search, "serve": do_serve, "list": do_list}[options.command]
     try:
         return do(options)
     except HarnessError as error:

@@ -4,6 +4,7 @@ import html
 import json
 import time
 
+import nemesis
 from harness import HarnessError, INVALID, UNAVAILABLE, UNKNOWN, USAGE, VALID, plan as plans, test
 from names import unknown
 from report import causes, injected
@@ -24,6 +25,7 @@ RECIPES = {
     "blind-put-under-prefix": {"workload": "all-features", "nemeses": "none", "by": ["answers", "states"]},
     "lease-ends-early": {"workload": "all-features", "nemeses": "none", "by": ["leases"]},
     "ready-without-quorum": {"workload": "register", "nemeses": "isolate-leader", "hold": 8, "by": ["health"]},
+    "expired-view": {"workload": "all-features", "nemeses": "apply-pauses", "by": ["answers", "states", "replicas", "verify"]},
     # In the workload's clients.
     "watcher-stays": {"workload": "watch", "nemeses": "isolate-leader", "hold": 14, "seconds": 24, "by": ["liveness"]},
     "lock-barging": {"workload": "lock", "nemeses": "none", "by": ["fairness"]},
@@ -46,7 +48,7 @@ REAL = {"lock-unfenced": "the fencing token is not checked", "slow-clock": "node
 ROUND = 15  # seconds
 
 
-def run(names=(), limit=300, seed=1, out=None, report=lambda line: None):
+def run(names=(), limit=300, seed=1, out=None, report=lambda line: None, simulate=False):
     """Returns VALID if each was caught; UNAVAILABLE if some cannot be tried here; INVALID if one was not caught. `report` gets a dict
     of each."""
     texts = plans.controls() | {name: entry["help"] for name, entry in plans.client_controls().items()} | REAL
@@ -55,8 +57,8 @@ def run(names=(), limit=300, seed=1, out=None, report=lambda line: None):
             raise HarnessError(unknown("control", name, RECIPES), USAGE)
     top = test.new_directory("controls", out)
     table, code = [], VALID
-    for name in names or RECIPES:
-        found = hunt(name, limit, seed, top)
+    for name in names or [name for name in RECIPES if not simulate or can_simulate(name)]:
+        found = hunt(name, limit, seed, top, simulate)
         code = max(code, {"caught": VALID, "missed": INVALID, "skipped": UNKNOWN}[found[0]], key=(VALID, UNKNOWN, INVALID).index)
         report({"control": name, "result": found[0], "detail": found[1]})
         table.append(f"  {name:<24} {found[0]:<8} {found[1]}")
@@ -65,7 +67,11 @@ def run(names=(), limit=300, seed=1, out=None, report=lambda line: None):
     return UNAVAILABLE if code == UNKNOWN else code
 
 
-def hunt(name, limit, seed, top):
+def can_simulate(name):
+    return not any(nemesis.REGISTRY[one].not_simulated for one in nemesis.parse(RECIPES[name]["nemeses"]))
+
+
+def hunt(name, limit, seed, top, simulate=False):
     """("caught" | "missed" | "skipped", in words)."""
     recipe, begun, tested = RECIPES[name], time.monotonic(), 0
     seconds = recipe.get("seconds", ROUND)
@@ -73,7 +79,7 @@ def hunt(name, limit, seed, top):
         test.say(f"{name}: {seconds} s with seed {seed + number} ...")
         plan = plans.Plan(recipe["workload"], plans.parse_nemeses(recipe["nemeses"]), read=recipe.get("read", "strong"),
                           seconds=seconds, hold=recipe.get("hold", 0), rate=600, seed=seed + number,
-                          control="" if name in REAL else name)
+                          control="" if name in REAL else name, simulate=simulate)
         try:
             code, directory = test.run(plan, top / f"{name}-{seed + number}", plan.nemeses, lambda text: None)
         except HarnessError as error:

@@ -18,9 +18,9 @@ CODES = {True: VALID, False: INVALID, "unknown": UNKNOWN}         # of results.j
 WORDS = {VALID: "valid", INVALID: "INVALID", UNKNOWN: "unknown"}  # as quorate-check has them
 
 
-def judge(directory, rows=(), notes=(), say=print, limit=None):
+def judge(directory, rows=(), notes=(), say=print, limit=None, more=None):
     """Checks history.jsonl there, writes results.json, report.html and history.edn beside it; returns the exit code. `rows`:
-    checkers' rows of the harness's own. `limit`: seconds that the checkers may take."""
+    checkers' rows of the harness's own. `limit`: seconds that the checkers may take. `more`: further fields of results.json."""
     directory = Path(directory)
     history, results = directory / "history.jsonl", directory / "results.json"
     convert = [sys.executable, Path(__file__).with_name("edn.py"), history, directory / "history.edn"]
@@ -38,7 +38,7 @@ def judge(directory, rows=(), notes=(), say=print, limit=None):
                 render(history, None, directory / "report.html")
                 raise HarnessError(f"the history could not be checked: {complaint.strip()}",
                                    checking.returncode if checking.returncode >= USAGE else BUG)
-            verdict = amend(results, rows, notes)
+            verdict = amend(results, rows, notes, more)
             say(shown(summary, rows))
             drawn = render(history, results, directory / "report.html")
             say(terminal.summary(read_results(results)[0], drawn))
@@ -57,7 +57,7 @@ def shown(summary, rows):
                      + [f"  {one['checker']}: {one['sentence']}" for row in rows for one in row.get("listed", [])[1:]])
 
 
-def amend(path, rows, notes):
+def amend(path, rows, notes, more=None):
     """What the harness saw counts as much as what the checkers found. Returns the exit code of all together."""
     results = json.loads(path.read_text(encoding="utf-8"))
     results["checkers"] += [{name: value for name, value in row.items() if name != "listed"} | {"by": "harness"} for row in rows]
@@ -65,7 +65,7 @@ def amend(path, rows, notes):
     results["notes"] = [*results.get("notes", []), *notes]
     verdicts = [results["valid"], *(row["valid"] for row in rows)]
     results["valid"] = False if False in verdicts else "unknown" if "unknown" in verdicts else True
-    path.write_text(json.dumps(results) + "\n", encoding="utf-8")
+    path.write_text(json.dumps(results | (more or {})) + "\n", encoding="utf-8")
     return CODES[results["valid"]]
 
 
@@ -75,8 +75,8 @@ def row(name, valid, detail, checked=1):
 
 def write_repro(directory, plan):
     script = Path(directory) / "repro.sh"
-    script.write_text("#!/bin/sh\n# Repeats the test with the same seed, workload and faults. Leader elections"
-                      f" may differ.\nexec {shlex.quote(str(ROOT / 'jepsen' / 'run'))} {shlex.join(plan.arguments())}"
+    how = "exactly, as long as the build is the same" if plan.simulate else "with the same seed, workload and faults. Leader elections may differ"
+    script.write_text(f"#!/bin/sh\n# Repeats the test {how}.\nexec {shlex.quote(str(ROOT / 'jepsen' / 'run'))} {shlex.join(plan.arguments())}"
                       ' "$@"\n', encoding="utf-8")
     script.chmod(0o755)
 

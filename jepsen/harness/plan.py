@@ -13,7 +13,7 @@ import nemesis
 import net
 import quantity
 from cluster import CREDENTIALS
-from harness import HarnessError, NothingLeft, USAGE
+from harness import HarnessError, NothingLeft, USAGE, fault_list
 from harness.all_features import settings as all_features
 from harness.database import Database
 from harness.etcd import settings as etcd
@@ -60,17 +60,25 @@ class Plan:
     afterwards: Callable = None                  # (cluster, recording) -> a checker's row, when the clients are done and all is healed
     profile: Profile | None = None               # regions for the nodes and clients, with steady delays between them
     neighbour_options: neighbours.Options = neighbours.Options()
+    faults: str = ""                             # the text of --faults, which replaces the seed's schedule
+    simulate: bool = False
+    stop_at: float | None = None                 # seconds after which the simulation halts for a debugger
+    nemesis_words: str = ""                      # -n as it was given, which an exact replay needs
+
+    def __post_init__(self):
+        self.secure |= self.all_features or self.job_queue
 
     def arguments(self):
         """The command that runs the same again."""
         if self.again:
             return self.again
-        words = ["test", "-w", self.workload, "-n", ",".join(self.nemeses) or "none", "--nodes", self.nodes, "--read", self.read,
+        words = ["test", *(["--simulate"] if self.simulate else []), "-w", self.workload,
+                 "-n", self.nemesis_words or ",".join(self.nemeses) or "none", "--nodes", self.nodes, "--read", self.read,
                  "--time", quantity.show(self.seconds), "--rate", f"{self.rate:g}", "--clients", self.clients, "--timeout",
                  quantity.show(self.timeout), "--seed", self.seed, "--network", self.network]
         more = {"--database": self.database and self.database.name, "--endpoints": self.endpoints,
                 "--hold": self.hold and quantity.show(self.hold), "--control": self.control, "--old": self.old,
-                "--profile": self.profile and self.profile.text}
+                "--profile": self.profile and self.profile.text, "--faults": self.faults}
         if self.endpoints:
             more |= {flag: os.environ.get(variable) for flag, variable in CREDENTIALS.items()}
         return [*map(str, words), *(["--secure"] if self.secure else []),
@@ -272,11 +280,29 @@ def check(plan, named):
         check_control_fits(plan)
     if plan.spares:
         check_spares(plan)
-    if plan.hold and plan.seconds < (least := nemesis.long_enough(plan.hold)):
+    if plan.faults:
+        fault_list.check(fault_list.parse(plan.faults, plan.seed), plan.seconds)
+    elif plan.hold and plan.seconds < (least := nemesis.long_enough(plan.hold)):
         raise HarnessError(f"faults of {quantity.show(plan.hold)} need a test of {math.ceil(least)} s: increase --time", USAGE)
     few = [name for name in plan.nemeses if nemesis.REGISTRY[name].of == "network" and name in named]
     if few and plan.nodes < 3:
         raise HarnessError(f"{', '.join(few)}: cannot partition {plan.nodes} nodes. Use --nodes 3 or more", USAGE)
+
+
+def unsuitable(plan, names):
+    """Returns {nemesis: why it cannot be combined with the workload}."""
+    reasons = {}
+    if plan.all_features:
+        reasons |= all_features.unsuitable(names)
+    if plan.etcd:
+        reasons |= etcd.unsuitable(plan.workload, names)
+    if plan.neighbours:
+        reasons |= neighbours.unsuitable(names)
+    if plan.job_queue:
+        reasons |= job_queue.unsuitable(names)
+    if plan.workload in HISTORY_PREFIXES and "upgrade" in names:
+        reasons["upgrade"] = f"{plan.workload} needs history, which rules out older releases"
+    return reasons
 
 
 def leave_out(plan, cluster, named):
@@ -286,16 +312,7 @@ def leave_out(plan, cluster, named):
         plan.nemeses, plan.left_out = [], dict.fromkeys(plan.nemeses, "faults cannot be injected into an external cluster")
         return
     reasons = nemesis.unavailable(cluster, plan.nemeses) | (plan.database.unsupported_nemeses(plan.nemeses, plan.network) if plan.database else {})
-    if plan.all_features:
-        reasons |= all_features.unsuitable(plan.nemeses)
-    if plan.etcd:
-        reasons |= etcd.unsuitable(plan.workload, plan.nemeses)
-    if plan.neighbours:
-        reasons |= neighbours.unsuitable(plan.nemeses)
-    if plan.job_queue:
-        reasons |= job_queue.unsuitable(plan.nemeses)
-    if plan.workload in HISTORY_PREFIXES and "upgrade" in plan.nemeses:
-        reasons["upgrade"] = f"{plan.workload} needs history, which rules out older releases"
+    reasons |= unsuitable(plan, plan.nemeses)
     if wanted := [name for name in reasons if name in named]:
         raise HarnessError("; ".join(f"{name}: {reasons[name]}" for name in wanted))
     if reasons and len(reasons) == len(plan.nemeses):

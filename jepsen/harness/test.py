@@ -13,8 +13,9 @@ from pathlib import Path
 
 import nemesis
 import net
+import simulated
 from cluster import Cluster, ClusterError
-from harness import HarnessError, INTERRUPTED, outcome, plan as plans, verification
+from harness import HarnessError, INTERRUPTED, fault_list, outcome, plan as plans, verification
 from harness.all_features import run as all_features, settings as all_features_settings
 from harness.database import DatabaseCluster
 from harness.database_driver import DatabaseDriver
@@ -26,6 +27,7 @@ from harness.job_queue import run as job_queue, settings as job_queue_settings
 from harness.neighbours import run as neighbours
 from harness.recording import Recording, Sampler, Stalls
 from harness.remote import RemoteCluster, RemoteSampler
+from harness.simulation import conditions, run as simulation
 from processes import INTERRUPTS, ROOT, undisturbed
 
 STORE = ROOT / "store"
@@ -90,22 +92,45 @@ class Progress:
 def run(plan, out=None, named=(), tell=say):
     """Runs it and judges it; returns (exit code, directory). Ctrl-C or SIGTERM end it early; it is judged all the same, but half a
     test has not passed, and whoever runs many wants to stop: that is INTERRUPTED, whatever was found."""
-    plan.secure |= plan.all_features or plan.job_queue
-    plans.check(plan, named)
+    check(plan, named)
     directory = new_directory(plan.title, out)
+    with interruptible():
+        if plan.simulate:
+            outcome.write_repro(directory, plan)
+            recorded = simulation.record(plan, directory, tell)
+            rows, notes, more = recorded.rows, recorded.notes, recorded.summary()
+        else:
+            (rows, notes), more = record(plan, directory, named, tell), None
+    with undisturbed() as came:  # a second Ctrl-C must not cost the report
+        code = outcome.judge(directory, rows, notes, tell, more=more)
+        plan.interrupted |= bool(came)
+        came.clear()
+    return INTERRUPTED if plan.interrupted else code, directory
+
+
+def check(plan, named):
+    if plan.simulate:
+        simulation.check(plan)
+    plans.check(plan, named)
+
+
+def record(plan, directory, named, tell):
+    """Runs the cluster, the faults and the clients. Returns the rows and notes of the harness's own checkers."""
     recording = Recording(directory / "history.jsonl")
     try:
-        with interruptible():
-            rows, notes = _carry_out(plan, directory, recording, named, tell)
+        return _carry_out(plan, directory, recording, named, tell)
     except (ClusterError, net.NetworkError, nemesis.NemesisError, OSError, subprocess.SubprocessError) as error:
         raise HarnessError(str(error)) from None
     finally:
         recording.close()
-    with undisturbed() as came:  # a second Ctrl-C must not cost the report
-        code = outcome.judge(directory, rows, notes, tell)
-        plan.interrupted |= bool(came)
-        came.clear()
-    return INTERRUPTED if plan.interrupted else code, directory
+
+
+def schedule(plan):
+    if plan.faults:
+        return fault_list.parse(plan.faults, plan.seed)
+    choose = job_queue_settings.schedule if plan.job_queue else nemesis.schedule
+    events = plan.events or choose(plan.nemeses, plan.seed, plan.seconds, plan.hold)
+    return all_features_settings.with_first_crash(events, plan.seed) if plan.all_features and plan.nemeses else events
 
 
 def _cluster(plan):
@@ -144,12 +169,15 @@ def _carry_out(plan, directory, recording, named, tell):
         left_out = [f"left out: {', '.join(name for name, its in plan.left_out.items() if its == why)}: {why}"
                     for why in dict.fromkeys(plan.left_out.values())]
         notes = left_out + (_own_clients(plan).prepare(plan, cluster) if _own_clients(plan) else [])
+        if plan.simulate:
+            notes += conditions.choose_sizes(plan, cluster)
         for note in notes:
             tell(note)
         nemesis.prepare(cluster, plan.nemeses)
         if plan.probes_health:
             prober.prepare(cluster)
-        outcome.write_repro(directory, plan)
+        if not plan.simulate:
+            outcome.write_repro(directory, plan)
     except BaseException:
         if cluster:
             cluster.stop()
@@ -158,10 +186,7 @@ def _carry_out(plan, directory, recording, named, tell):
         node.log_path = directory / f"node{node.id}.log"
         if plan.control and not plan.client_control:
             node.plant(plan.control)
-    schedule = job_queue_settings.schedule if plan.job_queue else nemesis.schedule
-    events = plan.events or schedule(plan.nemeses, plan.seed, plan.seconds, plan.hold)
-    if plan.all_features and plan.nemeses:
-        events = all_features_settings.with_first_crash(events, plan.seed)
+    events = schedule(plan)
     where = plan.endpoints or f"{plan.nodes} nodes, {plan.network}{', TLS' if plan.secure else ''}"
     if plan.profile:
         where += f", round trips {plan.profile.describe()}"
@@ -206,7 +231,10 @@ def _watch(plan, cluster, events, recording, tell, features):
         del header["backend"]
     if plan.database:
         header["database"] = plan.database.folder.name
+    if plan.simulate:
+        header["simulated"] = True
     recording.origin_us = time.monotonic_ns() // 1000
+    simulated.start_history()
     driver = _driver(plan, cluster, recording, header, progress.tell if tell is say else lambda report: None)
     runner = nemesis.Runner(cluster, events, recording.emit, recording.now_us, lambda text: tell(f"      {text}"))
     progress.runner = runner

@@ -18,6 +18,7 @@ LIBRARY = next(iter(sorted(glob.glob("/usr/lib/*/faketime/libfaketime.so.1") + g
 
 class _Clock(Nemesis):
     of = "clock"
+    not_simulated = "libfaketime reads the real wall clock"
 
     @classmethod
     def unavailable(cls, cluster):

@@ -121,6 +121,8 @@ def _cannot_mount():
 
 
 class _DiskNemesis(Nemesis):
+    not_simulated = "disk faults need a real file system on a loop device"
+
     @classmethod
     def unavailable(cls, cluster):
         if os.geteuid() != 0:

@@ -7,6 +7,8 @@ import threading
 from net import CLIENTS, OK, Network, NetworkError
 from processes import BIN, DIE_WITH_PARENT, spawn
 
+TLS_KINDS = ("cut", "slow", "reset")  # the others lose whole frames
+
 
 def unavailable():
     return None if (BIN / "quorate-proxy").exists() else f"{BIN / 'quorate-proxy'} is not built: run ./run build"
@@ -138,7 +140,7 @@ class ProxyNetwork(Network):
                                      for a in self.nodes for b in self.nodes if a != b})
 
     def hide_frames(self):
-        self.kinds = ("cut", "slow", "reset")  # the others lose whole frames
+        self.kinds = TLS_KINDS
 
     def reset(self, a, b):
         self.proxy.ask("reset", links=[name(a, b)])

@@ -14,6 +14,7 @@ EXPECTED = {
     "blind-put-under-prefix": ("answers", "states"),
     "lease-ends-early": ("leases",),
     "ready-without-quorum": ("ready-but-failing",),
+    "expired-view": ("answers", "states", "replicas", "verify"),
     "watcher-stays": ("liveness",),
     "lock-barging": ("fairness",),
     "lock-unguarded": ("fencing",),

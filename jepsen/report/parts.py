@@ -6,7 +6,7 @@ import re
 from pathlib import Path
 
 from report import staleness as ages
-from report import causes, properties, tables, words
+from report import causes, properties, replay, tables, words
 from report.history import LEVELS, as_text, count
 
 GLYPHS = {"valid": "✓", "invalid": "✕", "unknown": "?", "unchecked": "–"}
@@ -78,7 +78,9 @@ def facts(history, files=()):
     if header.get("source"):
         rows.append(("File", text(Path(as_text(header["source"])).name)))
     started = count(header.get("started_unix_us"))
-    if started is not None and started < 4_000_000_000_000_000:
+    if replay.is_simulated(history):
+        rows.append(("Time", "simulated"))
+    elif started is not None and started < 4_000_000_000_000_000:
         when = datetime.datetime.fromtimestamp(started / 1e6, datetime.timezone.utc)
         rows.append(("Started", f"{when:%Y-%m-%d %H:%M:%S} UTC"))
     rows.append(("Length", words.length(history, history.end)))
@@ -88,7 +90,8 @@ def facts(history, files=()):
     wide = lambda name: ' class="wide"' if name == "Files" else ""
     shown = "".join(f"<div{wide(name)}><dt>{name}</dt><dd>{value}</dd></div>" for name, value in rows)
     again = words.repro(history)
-    command = (f'<p class="again"><span>Run it again</span> <code id="again">{html.escape(again)}</code> '
+    invitation = "This run was simulated. Repeat it exactly" if replay.is_simulated(history) else "Run it again"
+    command = (f'<p class="again"><span>{invitation}</span> <code id="again">{html.escape(again)}</code> '
                f'<button id="copy" type="button">Copy</button></p>' if again else "")
     return f"<dl>{shown}</dl>{command}"
 
@@ -149,7 +152,7 @@ def violations_of(results):
 def violations(history, results, safe, total):
     """In groups by cause, the worst first; of each a few, and the rest on demand."""
     if not safe:
-        return ""
+        return replay.offer(history, None) if results.get("valid") is False else ""
     counts, shown, number = causes.found(results), [], 0
     for cause, members in causes.groups(safe):
         items = [_violation(history, number + i, row) for i, row in enumerate(members)]
@@ -166,7 +169,7 @@ def violations(history, results, safe, total):
 def _violation(history, number, row):
     at = f'<time>{words.moment(history, row["at"])}</time>' if row["at"] is not None else ""
     return (f'<li><button type="button" data-violation="{number}"><b>{html.escape(row["checker"])}</b>'
-            f'<span>{html.escape(row["sentence"])}</span>{at}</button></li>')
+            f'<span>{html.escape(row["sentence"])}</span>{at}</button>{replay.offer(history, row["at"])}</li>')
 
 
 def total_violations(results, listed):

@@ -1,6 +1,6 @@
 """The report's verdict as plain text: the properties, the exceptions and the headline."""
 
-from report import causes, properties, recovery, words
+from report import causes, parts, properties, recovery, replay, words
 from report.causes import Json
 from report.history import History
 
@@ -19,7 +19,8 @@ def summary(results: Json, history: History | None = None) -> str:
     outages = [one for one in recovery.of(history, results) if one.explanation and one.outage] if history else []
     lines += [f"  Strong reads resumed {words.duration(one.outage)} after {one.fault} at {words.duration(one.at)}. "
               f"{one.explanation}" for one in outages[:MAX_EXCEPTIONS]]
-    return "\n".join(["", *lines, "", *_headlines(results, judged)])
+    commands = replay.lines(history, results, causes.worst_first(parts.violations_of(results), history)) if history else []
+    return "\n".join(["", *lines, "", *commands, *_headlines(results, judged)])
 
 
 def _headlines(results: Json, judged: list[properties.Result]) -> list[str]:

@@ -16,6 +16,7 @@
 #include "raft/injected_bugs.h"
 #include "src/server/config/command_line.h"
 #include "src/server/server.h"
+#include "tests/controls/expired_view.h"
 
 namespace {
 
@@ -26,6 +27,7 @@ struct Named {
   std::string_view name;
   InjectedBug control;
   std::string_view text;
+  void (*inject)() = nullptr;  // for a bug that is not in raft/injected_bugs.h
 };
 
 constexpr std::array kControls = {
@@ -52,6 +54,9 @@ constexpr std::array kControls = {
           "a write that may still commit is reported as NOT_LEADER (not executed)"},
     Named{"ready-without-quorum", InjectedBug::kReadyWithoutQuorum,
           "a leader that has lost its quorum does not step down, and stays ready"},
+    Named{"expired-view", InjectedBug::kNone,
+          "a range delete misses keys on one replica if a flush ends at the wrong moment",
+          quorate::storage::InjectExpiredView},
 };
 
 int Serve(int argc, char** argv, InjectedBug control) {
@@ -97,5 +102,6 @@ int main(int argc, char** argv) {
     return kExitUsage;
   }
   arguments.erase(flag, flag + 2);
+  if (named->inject != nullptr) named->inject();
   return Serve(static_cast<int>(arguments.size()), arguments.data(), named->control);
 }

@@ -37,7 +37,7 @@ def schedule(nemeses: list[str], seed: int, seconds: float, hold: float) -> list
 
 def _postponed(event: nemesis.Event) -> nemesis.Event:
     at = event.at if nemesis.REGISTRY[event.name].always else event.at + OTHER_FAULTS_START
-    return dataclasses.replace(event, at=at, until=event.until + OTHER_FAULTS_START)
+    return dataclasses.replace(event, at=round(at, 3), until=round(event.until + OTHER_FAULTS_START, 3))
 
 
 def unsuitable(nemeses: list[str]) -> dict[str, str]:

@@ -1,0 +1,10 @@
+"""Runs a test deterministically on virtual time. tests/whole/ has the simulation itself.
+
+    conditions.py    the stalls, delays and storage sizes that a seed chooses
+    launcher.py      runs a command in a simulation
+    debugger.py      --stop-at
+    run.py           records one test in a simulation, whose first process runs __main__.py
+    trial.py         one test without a report, for the next two
+    shrink.py        reduces a failing test to fewer faults and less time
+    search.py        runs a range of seeds
+"""

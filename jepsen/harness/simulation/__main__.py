@@ -1,0 +1,22 @@
+"""The first process of a simulation. Its arguments are those of `jepsen/run test`."""
+
+import json
+import os
+import sys
+from typing import Any
+
+from harness import HarnessError, command_line, fault_list, test
+from harness.simulation import launcher, run
+
+
+def record() -> dict[str, Any]:
+    try:
+        plan, named = command_line.test_plan(command_line.parse(sys.argv[1:]))
+        rows, notes = test.record(plan, launcher.OUT, named, test.say)
+    except HarnessError as error:
+        return {"error": str(error), "code": error.code}
+    return {"rows": rows, "notes": notes, "faults": fault_list.show(test.schedule(plan))}
+
+
+(launcher.OUT / run.FINDINGS).write_text(json.dumps(record()), encoding="utf-8")
+os._exit(0)  # Nothing in a simulation needs cleaning up.

@@ -1,0 +1,52 @@
+"""The stalls, delays and storage sizes that a seed chooses."""
+
+import random
+from dataclasses import dataclass
+
+from cluster import Cluster
+from harness.all_features.settings import storage_flags
+from harness.plan import Plan
+
+# For a thread of each node, the share of its calls at which it stalls. The event loops make far more calls than the others.
+SLOW_ONE_IN = {"": 0, "main": 300, "etcd": 300, "http": 100, "log": 8, "apply": 30, "read": 30, "flush": 30, "snapshot": 30,
+               "prepare": 8, "verify": 30, "reclaim": 8}
+
+
+@dataclass(frozen=True)
+class Conditions:
+    """tests/whole/world/world.h explains the fields."""
+
+    seed: int
+    preempt_one_in: int
+    stall_one_in: int
+    slow_thread: str
+    slow_one_in: int
+    latency_us: int
+    sync_us: int
+    window: int
+
+    def describe(self) -> str:
+        return (f"simulated with {self.latency_us} us of latency, fsyncs of {self.sync_us} us, TCP windows of "
+                f"{self.window >> 10} KiB, one stall in {self.stall_one_in:,} calls, and "
+                + (f"a slow {self.slow_thread} thread" if self.slow_thread else "no slow thread"))
+
+
+def of_seed(seed: int) -> Conditions:
+    chance = random.Random(f"{seed}/conditions")
+    slow = chance.choice(list(SLOW_ONE_IN))
+    return Conditions(seed, preempt_one_in=4 << chance.randrange(6), stall_one_in=500 << chance.randrange(6), slow_thread=slow,
+                      slow_one_in=SLOW_ONE_IN[slow], latency_us=25 << chance.randrange(5), sync_us=100 << chance.randrange(6),
+                      window=32_768 << chance.randrange(6))
+
+
+def choose_sizes(plan: Plan, cluster: Cluster) -> list[str]:
+    """Call this before the nodes start. Returns notes for the results."""
+    if plan.all_features or plan.old or "small-logs" in plan.nemeses:
+        return []
+    notes = []
+    for node in cluster:
+        # These workloads expect a watch to be able to resume.
+        flags = storage_flags(plan.seed, node.id, defaults=("--watch-bytes",))
+        node.flags += flags
+        notes.append(f"node {node.id} runs with {' '.join(flags)}")
+    return notes

@@ -1,0 +1,96 @@
+"""Runs Python in a simulation, through quorate-simulate (tests/whole/launcher/)."""
+
+import dataclasses
+import functools
+import json
+import platform
+import select
+import shutil
+import subprocess
+import sys
+import tempfile
+from collections.abc import Callable
+from pathlib import Path
+from typing import Any
+
+from harness import BUG, HarnessError, UNAVAILABLE
+from harness.simulation import debugger
+from harness.simulation.conditions import Conditions
+from processes import BIN, DIE_WITH_PARENT, ROOT
+
+PROGRAM = BIN / "quorate-simulate"
+LOG = "harness.log"
+POLL_INTERVAL = 0.1  # seconds
+SOURCES = ("jepsen/**/*.py", "client/proto/*.proto", "src/etcd_*/**/*.proto")
+
+# Paths and variables reach the nodes' logs and memory layout, so they are the same for every user and checkout.
+INSIDE = Path("/dev/shm")
+OUT = INSIDE / "out"
+ENVIRONMENT = {"PATH": "/usr/bin:/bin", "LANG": "C.UTF-8", "TZ": "UTC0", "TMPDIR": INSIDE, "MALLOC_ARENA_MAX": 1,
+               "PYTHONHASHSEED": 0, "PYTHONPATH": INSIDE / "source/jepsen", "QUORATE_BIN": INSIDE / "bin",
+               "LD_PRELOAD": INSIDE / "bin/quorate-simulation.so"}
+
+
+@dataclasses.dataclass(frozen=True)
+class Exit:
+    code: int
+    trace: str  # the hash of all scheduling decisions, and of all bytes that were sent or written
+    seconds: float
+
+
+def check_machine() -> None:
+    if (platform.system(), platform.machine()) != ("Linux", "x86_64"):
+        raise HarnessError(f"a simulation needs Linux on x86-64, but this is {platform.system()} on {platform.machine()}")
+    if not PROGRAM.exists():
+        raise HarnessError(f"{PROGRAM} is not built: run ./run build. A build with sanitizers cannot be simulated")
+
+
+@functools.cache
+def frozen_sources() -> "tempfile.TemporaryDirectory[str]":
+    """Returns a compiled copy of the harness, because the state of __pycache__ would change the calls that Python makes."""
+    copy = tempfile.TemporaryDirectory(prefix="quorate-sources-")
+    for source in sorted(path for pattern in SOURCES for path in ROOT.glob(pattern)):
+        target = copy.name / source.relative_to(ROOT)
+        target.parent.mkdir(parents=True, exist_ok=True)
+        shutil.copyfile(source, target)
+    subprocess.run([sys.executable, "-S", "-m", "compileall", "-q", "--invalidation-mode", "unchecked-hash",
+                    "-d", str(INSIDE / "source"), copy.name], env={"PYTHONHASHSEED": "0"}, check=True)
+    return copy
+
+
+def run(arguments: list[str], conditions: Conditions, directory: Path, on_poll: Callable[[], None] = lambda: None,
+        stop_at: float | None = None) -> Exit:
+    """`directory` appears as OUT and receives the LOG. An exception from `on_poll` ends the simulation."""
+    settings = {"command": [sys.executable, "-B", "-S", *arguments], "conditions": dataclasses.asdict(conditions),
+                "environment": [f"{name}={value}" for name, value in ENVIRONMENT.items()], "log": str(OUT / LOG),
+                "mounts": {"source": frozen_sources().name, "bin": str(BIN.resolve()), OUT.name: str(directory)},
+                "halt_us": None if stop_at is None else round(stop_at * 1e6)}
+    with subprocess.Popen([*DIE_WITH_PARENT, str(PROGRAM)], stdin=subprocess.PIPE, stdout=subprocess.PIPE, bufsize=0,
+                          start_new_session=True) as process:
+        try:
+            event = _exchange(process, json.dumps(settings), on_poll)
+            if stop_at is not None and event["event"] == "halted":
+                debugger.offer(process.pid, stop_at, directory)
+                event = _exchange(process, "", on_poll)
+            elif stop_at is not None and event["event"] == "exited":
+                print(f"the test ended before --stop-at {stop_at:g}s", file=sys.stderr)
+            process.wait()
+        finally:
+            process.kill()
+    if event["event"] == "unavailable":
+        raise HarnessError(f"this machine cannot run a simulation: {event['reason']}. It needs root or unprivileged user "
+                           "namespaces, and a container must be privileged", UNAVAILABLE)
+    if event["event"] == "failed":
+        raise HarnessError(f"the simulation cannot continue: {event['reason']}", BUG)
+    return Exit(event["code"], f"{event['hash']:016x}", event["us"] / 1e6)
+
+
+def _exchange(process: "subprocess.Popen[bytes]", line: str, on_poll: Callable[[], None]) -> Any:
+    """Sends a line, and returns the next event."""
+    assert process.stdin and process.stdout
+    process.stdin.write(line.encode() + b"\n")
+    while not select.select([process.stdout], [], [], POLL_INTERVAL)[0]:
+        on_poll()
+    on_poll()
+    reply = process.stdout.readline()
+    return json.loads(reply) if reply else {"event": "failed", "reason": f"{PROGRAM.name} exited with {process.wait()}"}

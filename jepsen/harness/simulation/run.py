@@ -1,0 +1,64 @@
+"""Records one test in a simulation. The caller checks its operation history outside."""
+
+import json
+import threading
+from collections.abc import Callable
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
+
+import nemesis
+from harness import BUG, HarnessError, USAGE
+from harness.plan import Plan
+from harness.simulation import conditions, launcher
+
+FINDINGS = "findings.json"  # written by __main__.py
+
+
+@dataclass(frozen=True)
+class Recorded:
+    rows: list[dict[str, Any]]  # of the harness's own checkers
+    notes: list[str]
+    faults: str  # the schedule, for --faults
+    trace: str
+    seconds: float
+
+    def summary(self) -> dict[str, Any]:
+        """Returns the fields for results.json."""
+        return {"simulation": {"trace": self.trace, "seconds": self.seconds}}
+
+
+def check(plan: Plan) -> None:
+    """Raises an error for any part of the plan that cannot be simulated, even for a member of a group of nemeses."""
+    launcher.check_machine()
+    parts = (("--endpoints", plan.endpoints, "that cluster runs on real time"),
+             ("--database", plan.database, "other programs make calls that are not simulated, and Go bypasses the C library"),
+             (f"--network {plan.network}", plan.network != "proxy", "it needs the kernel's network. Use the proxy"),
+             (plan.workload, plan.neighbours, "it checks resident memory and the sharing of CPU time, which are not simulated"))
+    rejected: dict[str, list[str]] = {reason: [name] for name, used, reason in parts if used}
+    for name in plan.nemeses:
+        if reason := nemesis.REGISTRY[name].not_simulated:
+            rejected.setdefault(reason, []).append(name)
+    if rejected:
+        raise HarnessError("; ".join(f"{', '.join(names)} cannot be simulated: {why}" for why, names in rejected.items()), USAGE)
+
+
+def record(plan: Plan, directory: Path, tell: Callable[[str], None], cancelled: threading.Event | None = None) -> Recorded:
+    """Only plan.arguments() enters the simulation, so that command repeats the test exactly."""
+    chosen = conditions.of_seed(plan.seed)
+    tell(chosen.describe())
+    with open(directory / launcher.LOG, "w+", encoding="utf-8", errors="replace") as log:
+        def relay() -> None:
+            if cancelled and cancelled.is_set():
+                raise KeyboardInterrupt
+            for line in log.read().splitlines():
+                tell(line)
+        ended = launcher.run(["-m", "harness.simulation", *plan.arguments()], chosen, directory, relay, plan.stop_at)
+    if ended.code != 0:
+        raise HarnessError(f"the simulated harness exited with {ended.code}: see {directory / launcher.LOG}", BUG)
+    found = json.loads((directory / FINDINGS).read_text(encoding="utf-8"))
+    (directory / FINDINGS).unlink()
+    if "error" in found:
+        raise HarnessError(found["error"], found["code"])
+    tell(f"simulated {ended.seconds:.1f} s, trace hash {ended.trace}")
+    return Recorded(found["rows"], [chosen.describe(), *found["notes"]], found["faults"], ended.trace, ended.seconds)

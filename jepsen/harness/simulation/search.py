@@ -1,0 +1,145 @@
+"""jepsen/run search: simulates a range of seeds on all cores, and shrinks and saves those that fail."""
+
+import argparse
+import collections
+import concurrent.futures
+import contextlib
+import dataclasses
+import os
+import random
+import re
+import tempfile
+import threading
+import time
+from collections.abc import Callable, Iterator
+from pathlib import Path
+from typing import Any
+
+import nemesis
+from harness import BUG, HarnessError, INTERRUPTED, INVALID, VALID, fault_list, outcome, plan as plans, test, worse
+from harness.all_features import settings as all_features
+from harness.etcd import settings as etcd
+from harness.job_queue import settings as job_queue
+from harness.plan import Plan
+from harness.simulation import conditions, launcher, run, trial
+from harness.simulation.shrink import Shrinker
+from net.proxy import TLS_KINDS
+from report.words import plural
+
+DESCRIPTION = """Simulate one test for each seed, on all cores. The seed chooses the workload and the nemeses unless they are given,
+and also stalls, delays, storage sizes and a slow thread. A failing test is shrunk, and saved with its report and repro.sh.
+
+  jepsen/run search --seeds 1..200
+  jepsen/run search --seeds 1..50 -w watch,etcd-watch -n kill,partitions --time 30
+  jepsen/run search --seeds 1..2 -w append --control no-dedupe    see how a failure is shrunk"""
+MAX_NEMESES = 5
+MAX_SEEDS = 10**9
+PROGRESS_INTERVAL = 5  # seconds
+WORDS = {**outcome.WORDS, BUG: "ERROR"}
+# These are expected to be invalid, need an older release, or exclude other nemeses.
+ONLY_IF_NAMED = ("lock-unfenced", "boot-slow", "upgrade", "upgrade-trial", "replace-all")
+
+Json = dict[str, Any]
+
+
+def parse_seeds(text: str) -> range:
+    match = re.fullmatch(r"(\d{1,18})(?:(?:\.\.|-)(\d{1,18}))?", text, re.ASCII)
+    seeds = range(int(match[1]), int(match[2] or match[1]) + 1) if match else range(0)
+    if not 0 < len(seeds) <= MAX_SEEDS:
+        raise argparse.ArgumentTypeError(f"'{text}' is not an ascending range such as 1..200, of at most {MAX_SEEDS:,} seeds")
+    return seeds
+
+
+def all_workloads() -> list[str]:
+    return [name for name in (*plans.workloads(), *etcd.WORKLOADS, all_features.NAME, job_queue.NAME)
+            if name not in ONLY_IF_NAMED]
+
+
+def with_seeded_nemeses(plan: Plan) -> Plan:
+    usable = [name for name, kind in nemesis.REGISTRY.items()
+              if name not in ONLY_IF_NAMED and not kind.not_simulated and not plans.unsuitable(plan, [name])
+              and (not plan.secure or set(kind.needs) <= set(TLS_KINDS))
+              and (plan.nodes >= 3 or not (kind.of in ("network", "ports") or kind.needs_majority))]
+    chance = random.Random(f"{plan.seed}/nemeses")
+    return dataclasses.replace(plan, nemeses=chance.sample(usable, chance.randint(2, MAX_NEMESES)), nemesis_words="")
+
+
+class Search:
+    def __init__(self, seeds: range, plan_of: Callable[[int], Plan], report: Callable[[Json], None]) -> None:
+        """`report` receives the result of each seed."""
+        self._total, self._plan_of, self._report = len(seeds), plan_of, report
+        self._cancelled, self._lock = threading.Event(), threading.Lock()
+        self._pending: Iterator[int] = iter(seeds)
+        self._verdicts: collections.Counter[int] = collections.Counter()
+        self._simulated, self._began = 0.0, time.monotonic()
+
+    def run(self, out: str | None) -> int:
+        """Returns the exit code."""
+        cores = os.sched_getaffinity(0)
+        with test.interruptible(), concurrent.futures.ThreadPoolExecutor(len(cores)) as pool:
+            with tempfile.TemporaryDirectory() as scratch:  # An unsuitable machine is reported once.
+                launcher.run(["-c", ""], conditions.of_seed(0), Path(scratch))
+            directory = test.new_directory("search", out)
+            test.say(f"searching {self._total:,} seeds on {len(cores)} cores. Failures are saved in {directory}")
+            try:
+                self._follow({pool.submit(self._work, core, directory) for core in cores})
+                code = VALID
+            except KeyboardInterrupt:
+                code = INTERRUPTED
+            finally:
+                self._cancelled.set()
+        test.say(self._progress())
+        for verdict in self._verdicts:
+            code = worse(code, verdict)
+        return code
+
+    def _follow(self, workers: "set[concurrent.futures.Future[None]]") -> None:
+        while workers:
+            done, workers = concurrent.futures.wait(workers, PROGRESS_INTERVAL, concurrent.futures.FIRST_EXCEPTION)
+            for worker in done:
+                worker.result()
+            if workers:
+                test.say(self._progress())
+
+    def _progress(self) -> str:
+        with self._lock:
+            verdicts = "".join(f", {count:,} {WORDS[code]}" for code, count in sorted(self._verdicts.items()))
+            return (f"{sum(self._verdicts.values()):,} of {self._total:,} seeds{verdicts}: {self._simulated / 3600:.2f} hours "
+                    f"simulated in {time.monotonic() - self._began:.0f} s")
+
+    def _work(self, core: int, directory: Path) -> None:
+        os.sched_setaffinity(0, {core})
+        for seed in self._pending:
+            tried = self._attempt(self._plan_of(seed))
+            result = {"seed": seed, "workload": tried.plan.workload, "verdict": WORDS[tried.code].lower(),
+                      "checkers": tried.checkers, "trace": tried.trace, "seconds": tried.seconds, "args": tried.plan.arguments()}
+            with self._lock:
+                self._verdicts[tried.code] += 1
+                self._simulated += tried.seconds
+            if tried.code != VALID:
+                result["directory"] = str(self._save(tried, directory / f"seed-{seed}"))
+            self._report(result)
+
+    def _attempt(self, plan: Plan) -> trial.Trial:
+        return trial.attempt(plan, self._cancelled)
+
+    def _save(self, failed: trial.Trial, directory: Path) -> Path:
+        plan = failed.plan
+        test.say(f"seed {plan.seed}, {plan.workload}: {WORDS[failed.code]}: {failed.error or ', '.join(failed.checkers)}")
+        directory.mkdir()
+        outcome.write_repro(directory, plan)
+        if failed.code == INVALID:
+            shrunk = Shrinker(failed, self._attempt).run()
+            (directory / "repro.sh").rename(directory / "original.sh")
+            plan = shrunk.plan
+            outcome.write_repro(directory, plan)
+            test.say(f"seed {plan.seed}: shrunk from {_size(failed)} to {_size(shrunk)}")
+        with contextlib.suppress(HarnessError):  # It has been reported, and the logs remain.
+            recorded = run.record(plan, directory, lambda _: None, self._cancelled)
+            outcome.judge(directory, recorded.rows, recorded.notes, lambda _: None, more=recorded.summary())
+        test.say(f"seed {plan.seed}: saved in {directory}")
+        return directory
+
+
+def _size(tried: trial.Trial) -> str:
+    return f"{plural(len(fault_list.parse(tried.faults, 0)), 'fault')} in {tried.plan.seconds:g} s"

@@ -1,0 +1,44 @@
+"""One simulated test and its verdict, without the report, which would take longer than a short test."""
+
+import json
+import subprocess
+import tempfile
+import threading
+from dataclasses import dataclass
+from pathlib import Path
+
+from harness import BUG, HarnessError, outcome
+from harness.plan import Plan
+from harness.simulation import run
+from processes import BIN
+
+
+@dataclass(frozen=True)
+class Trial:
+    plan: Plan
+    code: int  # as of `jepsen/run test`
+    checkers: tuple[str, ...] = ()  # those that caused a verdict other than valid
+    faults: str = ""
+    trace: str = ""
+    seconds: float = 0
+    error: str = ""  # why the test could not be completed
+
+
+def attempt(plan: Plan, cancelled: threading.Event) -> Trial:
+    with tempfile.TemporaryDirectory(prefix="quorate-trial-") as name:
+        try:
+            return _judge(plan, Path(name), run.record(plan, Path(name), lambda _: None, cancelled))
+        except HarnessError as error:
+            return Trial(plan, BUG, error=str(error))
+
+
+def _judge(plan: Plan, directory: Path, recorded: run.Recorded) -> Trial:
+    path = directory / "results.json"
+    done = subprocess.run([BIN / "quorate-check", "--results", path, directory / "history.jsonl"], capture_output=True,
+                          text=True, check=False, start_new_session=True)
+    if done.returncode not in outcome.WORDS:
+        raise HarnessError(f"the history could not be checked: {done.stderr.strip()}", BUG)
+    code = outcome.amend(path, recorded.rows, recorded.notes)
+    results = json.loads(path.read_text(encoding="utf-8"))
+    checkers = tuple(row["name"] for row in results["checkers"] if row["valid"] == results["valid"] and row["valid"] is not True)
+    return Trial(plan, code, checkers, recorded.faults, recorded.trace, recorded.seconds)
