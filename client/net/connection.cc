@@ -251,6 +251,17 @@ void Connection::Ping(TimePoint now) {
   ScheduleFlush();
 }
 
+// A ping also waits behind large requests, on a slow link or while the node does not read.
+void Connection::OnNamedLeader(TimePoint now) {
+  constexpr std::size_t kMaxBytesAhead = 64 << 10;
+  if (!silence_.SeemsDead(now) || held_bytes() > kMaxBytesAhead) return;
+  asio::post(loop_, [self = shared_from_this()] {
+    const auto keep = self->guard_.lock();
+    if (!keep || !self->silent()) return;
+    self->Break(ErrorCode::kConnectionLost, "does not answer, although other nodes follow it");
+  });
+}
+
 void Connection::TakePingReply(const wire::Frame& frame) {
   ping_reply_bytes_ += frame.total_bytes;
   if (!ping_sent_) return;

@@ -113,6 +113,9 @@ class Connection : public std::enable_shared_from_this<Connection> {
   }
   // Ready connections only. Does nothing while a ping is unanswered, or if the node knows no pings.
   void Ping(TimePoint now);
+  // Another node says that this one leads. If the connection has long been silent, it then breaks,
+  // so that a new one can replace it.
+  void OnNamedLeader(TimePoint now);
 
   // Whether the node takes that many bytes more in flight on one connection.
   bool HasRoom(std::size_t bytes) const { return held_bytes() + bytes <= max_pending_bytes_; }

@@ -129,7 +129,9 @@ bool NodeTable::InUse(const Node& node) const {
 }
 
 void NodeTable::FollowTo(Node* named, TimePoint now) {
-  if (named != nullptr && Usable(*named, now)) leader_ = named;
+  if (named == nullptr) return;
+  if (named->ready()) named->connection->OnNamedLeader(now);
+  if (Usable(*named, now)) leader_ = named;
 }
 
 void NodeTable::NotLeader(const Node& node) {

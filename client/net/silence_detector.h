@@ -24,6 +24,8 @@ class SilenceDetector {
   void OnReceived() { state_ = State::kAnswered; }
 
   bool silent() const { return state_ == State::kSilent; }
+  // TCP can take minutes to resume a connection, or to notice that it is dead.
+  bool SeemsDead(Time now) const { return silent() && now - since_ >= kTimeToSeemDead; }
   // Whether Check() is needed, at NextCheck().
   bool waiting() const { return state_ == State::kWaiting || state_ == State::kPinged; }
 
@@ -45,6 +47,7 @@ class SilenceDetector {
   // The sum is below the default election timeout, so a client is ready for the next leader.
   static constexpr std::chrono::nanoseconds kMinTimeToPing = std::chrono::milliseconds(100);
   static constexpr std::chrono::nanoseconds kMinTimeForPing = std::chrono::milliseconds(300);
+  static constexpr std::chrono::seconds kTimeToSeemDead{2};
 
   State state_ = State::kAnswered;
   Time since_{};
