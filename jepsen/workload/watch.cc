@@ -61,6 +61,10 @@ awaitable<Token> FetchNextPage(Worker& worker, Token from) {
     worker.Fail(std::move(operation), page.error());
     co_return compacted ? Token{} : from;
   }
+  if (page->certificate.node == 0) {  // The library reports trouble when no node answers.
+    worker.Refuse(std::move(operation), "DEADLINE", page->trouble);
+    co_return from;
+  }
   operation["result"] = Operation::array();
   AppendChanges(page->changes, operation["result"]);
   Certificate proof = page->certificate;

@@ -133,12 +133,21 @@ class Watches {
     }
   }
 
+  // A clock that runs fast or jumps breaks the clock assumption, and overstates a wait.
+  bool ClockWasFaulted(const Operation& op) const {
+    return std::ranges::any_of(history_.faults, [&](const Fault& fault) {
+      return fault.name.starts_with("boot-") && fault.at <= op.returned &&
+             fault.until >= op.invoked && std::ranges::count(fault.nodes, op.certificate.node) != 0;
+    });
+  }
+
   // The age of a page counts back from the end of the time that the node held the request.
   void CheckAge(Position at) {
     const Operation& op = Op(at);
     const Certificate& claim = op.certificate;
     if (claim.age_us == kAbsent) return;
-    const Time complete_until = op.invoked + static_cast<Time>(claim.waited_us - claim.age_us);
+    const Time waited = ClockWasFaulted(op) ? 0 : static_cast<Time>(claim.waited_us);
+    const Time complete_until = op.invoked + waited - static_cast<Time>(claim.age_us);
     const FirstSight sight = index_.SightAbove(ShownIndex(op));
     if (sight.at >= complete_until) return;
     Violated(at, sight.operation,
