@@ -211,7 +211,7 @@ class Node:
             command = ((self.namespace.enter if self.namespace else []) + DIE_WITH_PARENT
                        + self.command(*(["--bootstrap"] if bootstrap else []), *(["--restore", str(backup)] if backup else [])))
             self.process = spawn(command, stdout=log, stderr=log, stdin=subprocess.DEVNULL,
-                                 env={"QUORATE_INSECURE": "true", **os.environ, **self.environment, **simulated.preloads(self.environment)})
+                                 env={"QUORATE_INSECURE": "true", **os.environ, **self.environment, **simulated.node_variables(self.id, self.environment)})
         self.paused = False
 
     def note_crash(self):

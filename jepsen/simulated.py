@@ -1,21 +1,20 @@
-"""The harness's calls into the simulation (tests/whole/), if this process runs inside one."""
+"""The harness's calls into the simulation (tests/whole/library/harness_calls.cc), if this process runs inside one."""
 
 import ctypes
 import os
 from collections.abc import Mapping
 
 _LIBRARY = ctypes.PyDLL(None)
-ACTIVE = hasattr(_LIBRARY, "QuorateSimulationStartHistory")
+ACTIVE = hasattr(_LIBRARY, "SimulationStartHistory")
 
 
-def start_history() -> None:
-    """Marks the moment from which --stop-at counts."""
-    if ACTIVE:
-        _LIBRARY.QuorateSimulationStartHistory()
+def call(function: str, *arguments: int | float | bytes) -> None:
+    getattr(_LIBRARY, f"Simulation{function}")(*(ctypes.c_double(one) if isinstance(one, float) else one for one in arguments))
 
 
-def preloads(environment: Mapping[str, str]) -> dict[str, str]:
-    """Returns the variables that put the simulation beneath the libraries that a node preloads."""
-    if not ACTIVE or "LD_PRELOAD" not in environment:
+def node_variables(node: int, own: Mapping[str, str]) -> dict[str, str]:
+    """Returns the variables that give a node its own machine, beneath the libraries that it preloads itself."""
+    if not ACTIVE:
         return {}
-    return {"LD_PRELOAD": f"{environment['LD_PRELOAD']}:{os.environ['LD_PRELOAD']}"}
+    libraries = filter(None, (own.get("LD_PRELOAD"), os.environ["LD_PRELOAD"]))
+    return {"SIMULATED_MACHINE": str(node), "LD_PRELOAD": ":".join(libraries)}

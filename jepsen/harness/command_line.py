@@ -61,7 +61,7 @@ Ctrl-C stops the test early, heals the faults and still checks the history. A si
   jepsen/run test -w watch -n partitions --hold 15s --time 40    keep partitions long enough to expose a stuck watcher
   jepsen/run test -w lock -n replace-all --time 30        replace every member while the clients keep running
   jepsen/run test -w register -n partitions --profile regions    spread nodes and clients over three regions
-  jepsen/run test -w append -n outage,torn-write          simulate power failures (needs root)
+  jepsen/run test -w append -n outage,torn-write          simulate power failures (needs root or --simulate)
   jepsen/run test -w append -n upgrade,small-logs --old DIR --time 60    test a rolling upgrade
 
 Results are written to store/TIMESTAMP-NAME (and store/latest): report.html, history.jsonl, history.edn, results.json,
@@ -145,7 +145,8 @@ def common(parser, seconds=20, seeded=True):
                         help="hold each fault for this long, such as 15s (default: a few seconds, depending on the nemesis)")
     if seeded:
         parser.add_argument("--seed", type=number(int, 0, 2**63 - 1), help="seed the random choices (default: a random seed)")
-    parser.add_argument("--network", help="inject network faults with proxy (default) or namespaces (needs root, default with --secure)")
+    parser.add_argument("--network", help="inject network faults with proxy (default), namespaces (needs root) or virtual (needs --simulate). "
+                        "--secure defaults to one of the last two")
     profiled(parser)
     secured(parser)
     parser.add_argument("--control", default="", help="run servers or clients with this injected bug (see list)")
@@ -230,7 +231,7 @@ def parser_of_all():
     caught.add_argument("--limit", type=duration(10, 1e5), default=300, metavar="S", help="spend at most this many seconds per bug (default: 300)")
     caught.add_argument("--seed", type=number(int, 0, 2**63 - 1), default=1, help="start with this seed (default: 1)")
     caught.add_argument("--out", metavar="DIR", help="write results to this new directory")
-    caught.add_argument("--simulate", action="store_true", help="run on virtual time, and leave out the bugs that need a real disk")
+    caught.add_argument("--simulate", action="store_true", help="run on virtual time, which is faster and needs no root")
     as_json(caught)
 
     shown = add("serve", help="browse all reports", description="Serve the reports on 127.0.0.1.")
@@ -280,10 +281,11 @@ def new_seed():
 
 def plan_from(options, simulate=False, **more):
     seed = new_seed() if options.seed is None else options.seed
+    for_tls = "virtual" if simulate else "namespaces"
     return plans.Plan(nodes=options.nodes, read=options.read, seconds=options.time, rate=options.rate,
                       clients=options.clients or plans.clients_for(options.rate, options.profile), profile=options.profile,
                       timeout=options.timeout or 1 + plans.allowance(options.profile), hold=options.hold, seed=seed, secure=options.secure,
-                      network=options.network or ("namespaces" if options.secure and not options.profile and not simulate else "proxy"),
+                      network=options.network or (for_tls if options.secure and not options.profile else "proxy"),
                       control=options.control, simulate=simulate, old=options.old, **more)
 
 
@@ -371,7 +373,11 @@ def do_search(options):
 
     def plan_of(seed):
         plan, _ = test_plan(argparse.Namespace(**given | {"seed": seed, "workload": workloads[seed % len(workloads)]}))
-        return plan if options.nemesis or recipe else search.with_seeded_nemeses(plan)
+        if options.nemesis or recipe:
+            return plan
+        if not options.network and not options.profile:
+            plan.network = search.seeded_network(seed)
+        return search.with_seeded_nemeses(plan)
     for seed in range(len(workloads)):
         test.check(plan_of(seed), (options.nemesis or "").split(","))
     with results(options) as lines:

@@ -4,12 +4,11 @@ import html
 import json
 import time
 
-import nemesis
 from harness import HarnessError, INVALID, UNAVAILABLE, UNKNOWN, USAGE, VALID, plan as plans, test
 from names import unknown
 from report import causes, injected
 
-# What brings each bug out, and which checkers must notice.
+# What brings each bug out, and which checkers must notice. "simulated": tests on real time would rarely catch it.
 RECIPES = {
     "unconfirmed-read": {"workload": "register", "nemeses": "isolate-leader,boot-slow", "by": ["strong"]},
     "last-contact": {"workload": "register", "nemeses": "pause-leader,pause-one,isolate-leader", "read": "bounded:50ms,strong",
@@ -25,7 +24,8 @@ RECIPES = {
     "blind-put-under-prefix": {"workload": "all-features", "nemeses": "none", "by": ["answers", "states"]},
     "lease-ends-early": {"workload": "all-features", "nemeses": "none", "by": ["leases"]},
     "ready-without-quorum": {"workload": "register", "nemeses": "isolate-leader", "hold": 8, "by": ["health"]},
-    "expired-view": {"workload": "all-features", "nemeses": "apply-pauses", "by": ["answers", "states", "replicas", "verify"]},
+    "expired-view": {"workload": "all-features", "nemeses": "apply-pauses", "by": ["answers", "states", "replicas", "verify"], "simulated": True},
+    "no-directory-sync": {"workload": "append", "nemeses": "outage", "by": ["nodes", "strong", "exactly-once"], "simulated": True},
     # In the workload's clients.
     "watcher-stays": {"workload": "watch", "nemeses": "isolate-leader", "hold": 14, "seconds": 24, "by": ["liveness"]},
     "lock-barging": {"workload": "lock", "nemeses": "none", "by": ["fairness"]},
@@ -57,7 +57,7 @@ def run(names=(), limit=300, seed=1, out=None, report=lambda line: None, simulat
             raise HarnessError(unknown("control", name, RECIPES), USAGE)
     top = test.new_directory("controls", out)
     table, code = [], VALID
-    for name in names or [name for name in RECIPES if not simulate or can_simulate(name)]:
+    for name in names or [name for name in RECIPES if simulate or not RECIPES[name].get("simulated")]:
         found = hunt(name, limit, seed, top, simulate)
         code = max(code, {"caught": VALID, "missed": INVALID, "skipped": UNKNOWN}[found[0]], key=(VALID, UNKNOWN, INVALID).index)
         report({"control": name, "result": found[0], "detail": found[1]})
@@ -65,10 +65,6 @@ def run(names=(), limit=300, seed=1, out=None, report=lambda line: None, simulat
         test.say(f"{name} ({texts[name]}): {found[0]}: {found[1]}")
     test.say("\n" + "\n".join(table) + f"\n{top}")
     return UNAVAILABLE if code == UNKNOWN else code
-
-
-def can_simulate(name):
-    return not any(nemesis.REGISTRY[one].not_simulated for one in nemesis.parse(RECIPES[name]["nemeses"]))
 
 
 def hunt(name, limit, seed, top, simulate=False):
@@ -79,7 +75,7 @@ def hunt(name, limit, seed, top, simulate=False):
         test.say(f"{name}: {seconds} s with seed {seed + number} ...")
         plan = plans.Plan(recipe["workload"], plans.parse_nemeses(recipe["nemeses"]), read=recipe.get("read", "strong"),
                           seconds=seconds, hold=recipe.get("hold", 0), rate=600, seed=seed + number,
-                          control="" if name in REAL else name, simulate=simulate)
+                          control="" if name in REAL else name, simulate=simulate or recipe.get("simulated", False))
         try:
             code, directory = test.run(plan, top / f"{name}-{seed + number}", plan.nemeses, lambda text: None)
         except HarnessError as error:

@@ -274,7 +274,8 @@ def check(plan, named):
     if plan.profile and (plan.endpoints or plan.database or plan.network != "proxy"):
         raise HarnessError("--profile needs the proxy network, and cannot be combined with --endpoints or --database", USAGE)
     check_levels(plan)
-    check_network(plan.network)
+    if not (plan.simulate and plan.network == "virtual"):
+        check_network(plan.network)
     check_room(plan.nodes + plan.spares)
     if plan.control:
         check_control_fits(plan)

@@ -231,10 +231,10 @@ def _watch(plan, cluster, events, recording, tell, features):
         del header["backend"]
     if plan.database:
         header["database"] = plan.database.folder.name
+    recording.origin_us = time.monotonic_ns() // 1000
     if plan.simulate:
         header["simulated"] = True
-    recording.origin_us = time.monotonic_ns() // 1000
-    simulated.start_history()
+        simulated.call("StartHistory")  # --stop-at counts from here
     driver = _driver(plan, cluster, recording, header, progress.tell if tell is say else lambda report: None)
     runner = nemesis.Runner(cluster, events, recording.emit, recording.now_us, lambda text: tell(f"      {text}"))
     progress.runner = runner

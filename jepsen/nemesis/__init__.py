@@ -42,7 +42,6 @@ class Nemesis:
     needs_majority = False  # end() waits for commands that only a working cluster completes
     outlasts_healing = False  # a network fault that network.heal() does not end
     needs_spares = False    # the cluster needs one spare node per member
-    not_simulated = ""      # why --simulate rejects it
     recovery = 5.0     # seconds after which strong reads must be served again
 
     def __init__(self):

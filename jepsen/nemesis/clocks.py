@@ -9,6 +9,7 @@ import contextlib
 import glob
 import pathlib
 
+import simulated
 from nemesis import Fault, Nemesis, _hook
 from processes import start_of
 
@@ -18,14 +19,15 @@ LIBRARY = next(iter(sorted(glob.glob("/usr/lib/*/faketime/libfaketime.so.1") + g
 
 class _Clock(Nemesis):
     of = "clock"
-    not_simulated = "libfaketime reads the real wall clock"
 
     @classmethod
     def unavailable(cls, cluster):
-        return _hook.unavailable() if LIBRARY else "libfaketime is not installed: apt-get install faketime"
+        return _hook.unavailable() if LIBRARY or simulated.ACTIVE else "libfaketime is not installed: apt-get install faketime"
 
     @classmethod
     def prepare(cls, cluster):
+        if simulated.ACTIVE:
+            return
         remove_leftovers()
         _hook.prepare(cluster)  # keeps libfaketime from losing the nodes' timers
         for node in cluster:
@@ -34,10 +36,13 @@ class _Clock(Nemesis):
                                  "FAKETIME_DONT_FAKE_MONOTONIC": "1"}
             node.preload(LIBRARY)
 
-    def shift(self, node, seconds, rate=b""):
+    def shift(self, node, seconds, rate=None):
         """One write, in place: a reader sees the old line or the new one, and passes over what may be left behind it."""
+        if simulated.ACTIVE:
+            simulated.call("SetWallClock", node.id, seconds, float(rate or 1))
+            return
         with open(offset(node), "r+b") as file:
-            file.write(b"%+08d%s\n" % (seconds, rate))
+            file.write(b"%+08d%s\n" % (seconds, b" x%.1f" % rate if rate else b""))
 
     def begin(self):
         self.nodes = self.random.sample(list(self.cluster), self.random.randint(1, len(self.cluster.nodes)))
@@ -100,12 +105,12 @@ class ClockRate(_Clock):
     def describe(self):
         rate = self.random.choice((0.1, 0.9, 2, 10))
         for node in self.nodes:
-            self.shift(node, 0, b" x%.1f" % rate)
+            self.shift(node, 0, rate)
         return f"wall clock at {rate:g} of its speed"
 
     def end(self):
         for node in self.cluster:
-            self.shift(node, 0, b" x1.0")  # libfaketime keeps a rate until it is told another
+            self.shift(node, 0, 1)  # libfaketime keeps a rate until it is told another
 
 
 class _BootClock(_hook.Hooked, Nemesis):

@@ -1,5 +1,5 @@
 """Disks that fill up, stall, fail, or lose what was not synced. Each node gets a small ext4 file system of its own on a loop
-device, in a mount namespace of its own that goes away with the harness; that needs root.
+device, in a mount namespace of its own that goes away with the harness; that needs root. A simulation has its own disks.
 
 What can be done from outside, and is: no room (ENOSPC), writes that wait (freezing), writes that fail (EIO), and a power loss:
 what the node has not synced is gone, what it has synced is there (the file system is shut down without a flush, as xfstests
@@ -21,8 +21,10 @@ import threading
 import time
 import types
 
+import simulated
 from cluster import ClusterError, own_directory, wait_until
 from nemesis import Fault, Nemesis, _hook
+from nemesis._simulated_disk import SimulatedDisk
 from processes import Namespace, spawn, undisturbed
 
 SIZE = 640 << 20
@@ -31,8 +33,8 @@ NO_FLUSH = 2
 
 
 class Disk:
-    def __init__(self, node, size=SIZE):
-        self.node = node
+    def __init__(self, node, size=SIZE, freezer=None):
+        self.node, self.freezer = node, freezer
         self.image = node.data_dir.parent / f"node{node.id}.disk"
         with open(self.image, "wb") as image:
             image.truncate(size)
@@ -64,6 +66,9 @@ class Disk:
 
     def empty(self):
         self.filler.unlink(missing_ok=True)
+
+    def freeze(self, frozen):
+        self.freezer.ask("freeze" if frozen else "thaw", self.node.files)
 
     def shut_down(self):
         """From now on every access fails, and what was not synced never reaches the disk."""
@@ -121,10 +126,10 @@ def _cannot_mount():
 
 
 class _DiskNemesis(Nemesis):
-    not_simulated = "disk faults need a real file system on a loop device"
-
     @classmethod
     def unavailable(cls, cluster):
+        if simulated.ACTIVE:
+            return None
         if os.geteuid() != 0:
             return "per-node disks need root"
         if missing := [tool for tool in ("mkfs.ext4", "mount", "nsenter", "unshare") if not shutil.which(tool)]:
@@ -133,7 +138,10 @@ class _DiskNemesis(Nemesis):
 
     @classmethod
     def prepare(cls, cluster):
-        if hasattr(cluster, "freezer"):
+        if simulated.ACTIVE:
+            for node in cluster:
+                node.disk = SimulatedDisk(node)
+        if simulated.ACTIVE or hasattr(cluster, "freezer"):
             return
         cluster.freezer = Freezer()
         cluster.at_stop.append(cluster.freezer.close)
@@ -141,7 +149,7 @@ class _DiskNemesis(Nemesis):
             if node.namespace is None:
                 node.namespace = Namespace("mount")
                 cluster.at_stop.append(node.namespace.close)
-            node.disk = Disk(node)
+            node.disk = Disk(node, freezer=cluster.freezer)
 
     def victims(self):
         """The leader, any node, as many as are survived, or all."""
@@ -156,7 +164,7 @@ class _DiskNemesis(Nemesis):
     def start_again(self):
         """On what the disk holds."""
         for node in self.nodes:
-            self.cluster.freezer.ask("thaw", node.files)  # where begin() failed half-way: a write that waits would keep the process
+            node.disk.freeze(False)  # where begin() failed half-way: a write that waits would keep the process
         for node in self.nodes:
             node.kill()
             node.disk.replace()
@@ -207,13 +215,13 @@ class DiskStuck(_DiskNemesis):
     def begin(self):
         self.nodes = [self.leader()] if self.random.random() < 0.5 else self.some(1)
         for node in self.nodes:
-            self.cluster.freezer.ask("freeze", node.files)
+            node.disk.freeze(True)
         who = ", ".join(str(node.id) for node in self.nodes)
         return Fault([node.id for node in self.nodes], f"disk of node {who} blocks writes")
 
     def end(self):
         for node in self.nodes:
-            self.cluster.freezer.ask("thaw", node.files)
+            node.disk.freeze(False)
 
 
 class DiskSlow(DiskStuck):
@@ -224,7 +232,7 @@ class DiskSlow(DiskStuck):
     def step(self):
         self.frozen = not self.frozen
         for node in self.nodes:
-            self.cluster.freezer.ask("freeze" if self.frozen else "thaw", node.files)
+            node.disk.freeze(self.frozen)
         return self.random.uniform(0.02, 0.3) if self.frozen else self.random.uniform(0.002, 0.01)
 
     def begin(self):
@@ -248,6 +256,22 @@ class DiskEio(_DiskNemesis):
         self.start_again()
 
 
+class DiskGlitch(DiskEio):
+    name = "disk-glitch"
+    help = "one write or fsync of a node fails with EIO. The node later restarts from its fsynced data (needs --simulate)"
+
+    @classmethod
+    def unavailable(cls, cluster):
+        return None if simulated.ACTIVE else "it needs --simulate"
+
+    def begin(self):
+        self.nodes = self.some(1)
+        node, number = self.nodes[0], self.random.randint(1, 200)
+        node.note_crash()
+        node.disk.fail_call(number)
+        return Fault([node.id], f"write or fsync {number} from now on node {node.id} fails with EIO")
+
+
 class PowerLoss(_DiskNemesis):
     name = "power-loss"
     help = "kill -9 of the leader, one, a minority or all, with the loss of all data that was not fsynced"
@@ -259,13 +283,15 @@ class PowerLoss(_DiskNemesis):
             node.note_crash()
         if self.last_gasp:
             for node in nodes:
-                self.cluster.freezer.ask("freeze", node.files)
+                node.disk.freeze(True)
             time.sleep(self.last_gasp)
         for node in nodes:
+            if simulated.ACTIVE:
+                simulated.call("CutPower", node.id)
             node.signal(signal.SIGKILL)
         for node in nodes:
             node.disk.shut_down()
-            self.cluster.freezer.ask("thaw", node.files)  # or a write that waits would keep the process
+            node.disk.freeze(False)  # or a write that waits would keep the process
             node.kill()
         return Fault([node.id for node in nodes], f"power loss of node {who}: killed, unsynced writes lost")
 

@@ -45,7 +45,7 @@ class Network:
     """What both back-ends share: the conditions, and who is told of changes. Thread-safe."""
 
     backend = ""
-    kinds = ()  # the conditions it can make; "reset" if it can do that
+    kinds: tuple = ()  # the conditions it can make; "reset" if it can do that
     placement = None  # a profile.Placement, whose steady delays lie under every condition
 
     def __init__(self):
@@ -149,8 +149,8 @@ class Network:
 
 def kinds():
     """name -> its class, whose unavailable() says why it cannot be used here, or None."""
-    from net import namespaces, proxy  # pylint: disable=import-outside-toplevel
-    return {"proxy": proxy.ProxyNetwork, "namespaces": namespaces.NamespaceNetwork}
+    from net import namespaces, proxy, virtual  # pylint: disable=import-outside-toplevel
+    return {"proxy": proxy.ProxyNetwork, "namespaces": namespaces.NamespaceNetwork, "virtual": virtual.VirtualNetwork}
 
 
 def backends():

@@ -15,6 +15,7 @@ EXPECTED = {
     "lease-ends-early": ("leases",),
     "ready-without-quorum": ("ready-but-failing",),
     "expired-view": ("answers", "states", "replicas", "verify"),
+    "no-directory-sync": ("nodes", "lost-write", "log-diverged"),
     "watcher-stays": ("liveness",),
     "lock-barging": ("fairness",),
     "lock-unguarded": ("fencing",),

@@ -1,5 +1,5 @@
 # `quorated-controls`: the server with the known bugs of raft/injected_bugs.h, for `jepsen/run controls` only. The objects of
 # the simulator stand before the server's libraries, so that the linker has no need of the same parts from those.
-add_executable(quorated-controls main.cc expired_view.cc)
-target_link_options(quorated-controls PRIVATE LINKER:--allow-multiple-definition)  # for expired_view.cc
+add_executable(quorated-controls main.cc linked_bugs.cc)
+target_link_options(quorated-controls PRIVATE LINKER:--allow-multiple-definition,--wrap=fsync)  # for linked_bugs.cc
 target_link_libraries(quorated-controls PRIVATE quorate_controlled quorate_server)

@@ -16,7 +16,7 @@
 #include "raft/injected_bugs.h"
 #include "src/server/config/command_line.h"
 #include "src/server/server.h"
-#include "tests/controls/expired_view.h"
+#include "tests/controls/linked_bugs.h"
 
 namespace {
 
@@ -57,6 +57,8 @@ constexpr std::array kControls = {
     Named{"expired-view", InjectedBug::kNone,
           "a range delete misses keys on one replica if a flush ends at the wrong moment",
           quorate::storage::InjectExpiredView},
+    Named{"no-directory-sync", InjectedBug::kNone, "new and renamed files are not made durable",
+          quorate::storage::InjectNoDirectorySync},
 };
 
 int Serve(int argc, char** argv, InjectedBug control) {

@@ -7,7 +7,6 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-import nemesis
 from harness import BUG, HarnessError, USAGE
 from harness.plan import Plan
 from harness.simulation import conditions, launcher
@@ -29,18 +28,14 @@ class Recorded:
 
 
 def check(plan: Plan) -> None:
-    """Raises an error for any part of the plan that cannot be simulated, even for a member of a group of nemeses."""
+    """Raises an error for any part of the plan that cannot be simulated."""
     launcher.check_machine()
     parts = (("--endpoints", plan.endpoints, "that cluster runs on real time"),
              ("--database", plan.database, "other programs make calls that are not simulated, and Go bypasses the C library"),
-             (f"--network {plan.network}", plan.network != "proxy", "it needs the kernel's network. Use the proxy"),
+             ("--network namespaces", plan.network == "namespaces", "it needs the kernel's network. Use proxy or virtual"),
              (plan.workload, plan.neighbours, "it checks resident memory and the sharing of CPU time, which are not simulated"))
-    rejected: dict[str, list[str]] = {reason: [name] for name, used, reason in parts if used}
-    for name in plan.nemeses:
-        if reason := nemesis.REGISTRY[name].not_simulated:
-            rejected.setdefault(reason, []).append(name)
-    if rejected:
-        raise HarnessError("; ".join(f"{', '.join(names)} cannot be simulated: {why}" for why, names in rejected.items()), USAGE)
+    if rejected := [f"{name} cannot be simulated: {reason}" for name, used, reason in parts if used]:
+        raise HarnessError("; ".join(rejected), USAGE)
 
 
 def record(plan: Plan, directory: Path, tell: Callable[[str], None], cancelled: threading.Event | None = None) -> Recorded:

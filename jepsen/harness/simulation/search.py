@@ -26,8 +26,9 @@ from harness.simulation.shrink import Shrinker
 from net.proxy import TLS_KINDS
 from report.words import plural
 
-DESCRIPTION = """Simulate one test for each seed, on all cores. The seed chooses the workload and the nemeses unless they are given,
-and also stalls, delays, storage sizes and a slow thread. A failing test is shrunk, and saved with its report and repro.sh.
+DESCRIPTION = """Simulate one test for each seed, on all cores. The seed chooses stalls, delays, storage sizes and a slow thread.
+Unless they are given, it also chooses the workload, and the nemeses with their network.
+A failing test is shrunk, and saved with its report and repro.sh.
 
   jepsen/run search --seeds 1..200
   jepsen/run search --seeds 1..50 -w watch,etcd-watch -n kill,partitions --time 30
@@ -55,11 +56,20 @@ def all_workloads() -> list[str]:
             if name not in ONLY_IF_NAMED]
 
 
+def seeded_network(seed: int) -> str:
+    return random.Random(f"{seed}/network").choice(("proxy", "virtual"))
+
+
+def is_usable(kind: type[nemesis.Nemesis], plan: Plan) -> bool:
+    if kind.name in ONLY_IF_NAMED or plans.unsuitable(plan, [kind.name]):
+        return False
+    if plan.secure and (kind.name == "clock-jump" or (plan.network == "proxy" and not set(kind.needs) <= set(TLS_KINDS))):
+        return False
+    return plan.nodes >= 3 or not (kind.of in ("network", "ports") or kind.needs_majority)
+
+
 def with_seeded_nemeses(plan: Plan) -> Plan:
-    usable = [name for name, kind in nemesis.REGISTRY.items()
-              if name not in ONLY_IF_NAMED and not kind.not_simulated and not plans.unsuitable(plan, [name])
-              and (not plan.secure or set(kind.needs) <= set(TLS_KINDS))
-              and (plan.nodes >= 3 or not (kind.of in ("network", "ports") or kind.needs_majority))]
+    usable = [name for name, kind in nemesis.REGISTRY.items() if is_usable(kind, plan)]
     chance = random.Random(f"{plan.seed}/nemeses")
     return dataclasses.replace(plan, nemeses=chance.sample(usable, chance.randint(2, MAX_NEMESES)), nemesis_words="")
 

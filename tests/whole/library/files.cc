@@ -6,17 +6,13 @@
 #include <climits>
 #include <cstdio>
 
+#include "tests/whole/library/disk.h"
 #include "tests/whole/library/open_files.h"
 #include "tests/whole/library/turn.h"
 #include "tests/whole/library/wrap.h"
 
 namespace quorate::whole {
 namespace {
-
-constexpr std::uint64_t kCacheMissOneIn = 4;
-constexpr Time kMaxReadTime = 200us;
-constexpr std::uint64_t kSlowSyncOneIn = 200;
-constexpr Time kMaxSlowSyncTime = 50ms;
 
 // A writable pipe has space for PIPE_BUF bytes.
 long WritePipe(int fd, std::string_view bytes) {
@@ -39,7 +35,7 @@ extern "C" {
 long Read(int fd, void* data, std::size_t size) {
   const iovec part{data, size};
   if (FindSimulated(fd) != nullptr) return SetErrno(ReadSimulated(fd, {&part, 1}, 0));
-  if (!IsKernelPipe(fd)) return SetErrno(Syscall(SYS_read, fd, data, size));
+  if (!IsKernelPipe(fd)) return SetErrno(ReadFails(fd) ? -EIO : Syscall(SYS_read, fd, data, size));
   Step();
   AwaitKernelPipe(fd, POLLIN);
   const long result = Syscall(SYS_read, fd, data, size);
@@ -52,31 +48,7 @@ long Write(int fd, char* data, std::size_t size) {
   if (FindSimulated(fd) != nullptr) return SetErrno(WriteSimulated(fd, {&part, 1}, 0));
   Step();
   TheWorld().Record(size, {data, size});
-  return SetErrno(IsKernelPipe(fd) ? WritePipe(fd, {data, size})
-                                   : Syscall(SYS_write, fd, data, size));
-}
-
-long WriteAt(int fd, const char* data, std::size_t size, off_t offset) {
-  Step(1us + Time(size / 2));
-  TheWorld().Record(static_cast<std::uint64_t>(offset), {data, size});
-  return SetErrno(Syscall(SYS_pwrite64, fd, data, size, offset));
-}
-
-// The seed decides what the page cache holds.
-long ReadIfCached(int fd, const iovec* parts, int count, off_t offset, int flags) {
-  Step();
-  if (Chance& chance = TheWorld().disk; chance.OneIn(kCacheMissOneIn)) {
-    if ((flags & RWF_NOWAIT) != 0) return SetErrno(-EAGAIN);
-    SleepFor(chance.Below(kMaxReadTime));
-  }
-  return SetErrno(Syscall(SYS_preadv, fd, parts, count, offset));
-}
-
-long Sync() {
-  World& world = JoinedWorld();
-  const Time usual = world.conditions.sync_time;
-  SleepFor(usual + world.disk.Below(world.disk.OneIn(kSlowSyncOneIn) ? kMaxSlowSyncTime : usual));
-  return 0;
+  return SetErrno(IsKernelPipe(fd) ? WritePipe(fd, {data, size}) : WriteFile(fd, {data, size}));
 }
 
 long Close(int fd) {
@@ -126,12 +98,6 @@ int GetCharacter(std::FILE* file) {
 QUORATE_REPLACE(read, Read);
 QUORATE_REPLACE(__read_chk, Read);
 QUORATE_REPLACE(write, Write);
-QUORATE_REPLACE(pwrite, WriteAt);
-QUORATE_REPLACE(pwrite64, WriteAt);
-QUORATE_REPLACE(preadv2, ReadIfCached);
-QUORATE_REPLACE(preadv64v2, ReadIfCached);
-QUORATE_REPLACE(fsync, Sync);
-QUORATE_REPLACE(fdatasync, Sync);
 QUORATE_REPLACE(close, Close);
 QUORATE_REPLACE(fcntl, ControlFile);
 QUORATE_REPLACE(fcntl64, ControlFile);

@@ -1,6 +1,7 @@
 // The socket calls for TCP over IPv4. Other sockets are real.
 #include <netdb.h>
 #include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <poll.h>
 #include <sys/socket.h>
 
@@ -120,7 +121,7 @@ long PeerAddress(int fd, sockaddr* address, socklen_t* size) {
   return WriteAddress(descriptor->socket().peer_port, address, size);
 }
 
-// Buffer sizes, keep-alives and TCP's own timeouts have no effect.
+// Buffer sizes and keep-alives have no effect.
 long SetOption(int fd, int level, int name, const void* value, socklen_t size) {
   Descriptor* const descriptor = FindSimulated(fd);
   if (descriptor == nullptr) return SetErrno(Syscall(SYS_setsockopt, fd, level, name, value, size));
@@ -128,6 +129,8 @@ long SetOption(int fd, int level, int name, const void* value, socklen_t size) {
     const auto* const option = static_cast<const linger*>(value);
     descriptor->socket().resets_on_close = option->l_onoff != 0 && option->l_linger == 0;
   }
+  if (level == IPPROTO_TCP && name == TCP_USER_TIMEOUT)
+    descriptor->socket().user_timeout = 1ms * *static_cast<const unsigned*>(value);
   if (level == SOL_SOCKET && name == SO_RCVLOWAT) {
     descriptor->socket().low_water =
         static_cast<std::size_t>(std::max(1, *static_cast<const int*>(value)));

@@ -17,6 +17,7 @@ constexpr std::uint64_t kSlowMagnitudes = 13;
 
 [[gnu::tls_model("initial-exec")]] thread_local Thread* self = nullptr;
 bool joined = false;
+Machine* machine = nullptr;
 
 Process::Role RoleOf(std::string_view program) {
   if (program.starts_with("quorated")) return Process::Role::kNode;
@@ -36,6 +37,9 @@ Process::Role RoleOf(std::string_view program) {
     world.Release(*self->process, self);
   }
   self->process->role = RoleOf(program_invocation_short_name);
+  if (const char* const id = std::getenv("SIMULATED_MACHINE"))
+    self->process->machine = std::atoi(id);
+  machine = &world.machines[self->process->machine];
   self->slow = std::string_view(world.conditions.slow_thread.data()) == "main";
 }
 
@@ -96,6 +100,11 @@ void SetSelf(Thread* thread) {
   self = thread;
 }
 
+Machine& ThisMachine() {
+  if (!joined) Join();
+  return *machine;
+}
+
 Time ToTime(const timespec& time) {
   constexpr std::time_t kMaxSeconds = 4'000'000'000;  // A sum of two times cannot overflow.
   return std::chrono::seconds(std::min(time.tv_sec, kMaxSeconds)) + Time(time.tv_nsec);
@@ -106,7 +115,9 @@ timespec ToTimespec(Time time) {
 }
 
 Time OffsetOf(clockid_t clock) {
-  return clock == CLOCK_REALTIME || clock == CLOCK_REALTIME_COARSE ? kBootUnixTime : Time(0);
+  return clock == CLOCK_REALTIME || clock == CLOCK_REALTIME_COARSE
+             ? ThisMachine().clock.Offset(Now())
+             : Time(0);
 }
 
 Time DeadlineOf(clockid_t clock, const timespec* time) {

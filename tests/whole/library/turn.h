@@ -2,6 +2,7 @@
 //
 //   turn.h           this file: how the calling thread waits and gives up the turn
 //   open_files.h     the simulated descriptors of this process
+//   power_cut.h      what a disk loses with its power
 //   wrap.h           how the other files replace the C library's functions
 #pragma once
 
@@ -17,6 +18,7 @@ World& JoinedWorld();
 // Null while the thread is outside the simulation: during fork(), and after its last destructor.
 Thread* Self();
 void SetSelf(Thread* thread);
+Machine& ThisMachine();
 
 inline Time Now() {
   return JoinedWorld().scheduler.now();

@@ -6,6 +6,7 @@
 #include <utility>
 #include <variant>
 
+#include "tests/whole/world/links.h"
 #include "tests/whole/world/scheduler.h"
 
 namespace quorate::whole {
@@ -21,7 +22,9 @@ struct Socket {
   std::uint16_t port = 0;
   std::uint16_t peer_port = 0;
   DescriptorId peer = 0;
-  int error = 0;  // until a call has reported it
+  Route route{};
+  Time user_timeout{0};  // TCP_USER_TIMEOUT
+  int error = 0;         // until a call has reported it
   bool sent_fin = false;
   bool received_fin = false;
   bool resets_on_close = false;
@@ -79,6 +82,7 @@ class Descriptors {
   Descriptor& Add(Process* owner, Descriptor::Object object);
   void Remove(Descriptor& descriptor);
   Descriptor* Find(DescriptorId id);
+  SharedMap<DescriptorId, Descriptor>& all() { return all_; }
   SharedVector<Descriptor*> OwnedBy(const Process& process);
 
   // The next change of the descriptor wakes the thread, if it is then blocked with this object as

@@ -1,4 +1,4 @@
-// TCP on one machine, with delays, split segments, a limited window and resets.
+// TCP with delays, split segments, a limited window, retransmission and resets.
 #pragma once
 
 #include <cstddef>
@@ -30,23 +30,37 @@ class Network {
   void Consume(Descriptor& descriptor, std::size_t bytes);
   void SendFin(Descriptor& descriptor);
   // Also removes the descriptor.
-  void Close(Descriptor& descriptor);
+  void Close(Descriptor& descriptor, bool silently);
+
+  Links& links() { return links_; }
+  // Resets the connections that one machine has opened to another.
+  void ResetConnections(MachineId from, MachineId to);
 
   // Delivers the packets that are due, and returns the arrival time of the next one.
   Time DeliverDue();
 
  private:
   struct Packet {
-    enum class Type : std::uint8_t { kSyn, kSynAck, kData, kFin, kReset };
+    enum class Type : std::uint8_t { kSyn, kSynAck, kData, kFin, kReset, kRetransmit };
 
     Type type;
     DescriptorId from;
     DescriptorId to;
+    Route route{};
     SharedString data{};
+  };
+  // A socket's dropped packet, and all that it has sent since.
+  struct Unacknowledged {
+    Time since{0};
+    SharedVector<Packet> packets{};
   };
 
   Time NextArrival();
   void Transmit(Descriptor& from, Packet::Type type, std::string_view data = {});
+  void Arrive(Packet packet);
+  void ScheduleRetransmission(const Unacknowledged& held);
+  void Retransmit(DescriptorId sender);
+  void Break(DescriptorId id, int error);
   void Deliver(const Packet& packet);
   // Returns false if nothing listens on the port.
   bool Admit(DescriptorId client);
@@ -54,11 +68,14 @@ class Network {
   const Scheduler& clock_;
   Descriptors& descriptors_;
   Chance chance_;
+  Links links_{Chance(chance_.Next(), 0)};
   const Time latency_;
   const std::size_t window_;
   std::uint64_t ports_assigned_ = 0;
   SharedMap<std::uint16_t, Descriptor*> listeners_;
+  SharedMap<std::uint16_t, MachineId> machines_;  // of the last listener on each port
   SharedMultimap<Time, Packet> in_flight_;
+  SharedMap<DescriptorId, Unacknowledged> unacknowledged_;
 };
 
 }  // namespace quorate::whole

@@ -7,6 +7,7 @@
 
 #include "tests/whole/world/chance.h"
 #include "tests/whole/world/kernel.h"
+#include "tests/whole/world/machine.h"
 #include "tests/whole/world/shared_memory.h"
 
 namespace quorate::whole {
@@ -18,6 +19,7 @@ struct Process {
   enum class Role : std::uint8_t { kHarness, kClient, kNode };
 
   int pid = 0;
+  MachineId machine = 0;
   Role role = Role::kHarness;
   bool paused = false;
   std::uint64_t pending_signals = 0;  // bit N - 1 for signal N

@@ -33,7 +33,8 @@ void World::GiveTurn(Thread& thread) {
 }
 
 void World::Close(Descriptor& descriptor) {
-  descriptor.As<Socket>() != nullptr ? network.Close(descriptor) : descriptors.Remove(descriptor);
+  if (descriptor.As<Socket>() == nullptr) return descriptors.Remove(descriptor);
+  network.Close(descriptor, /*silently=*/!machines[descriptor.owner->machine].powered);
 }
 
 void World::Release(Process& process, const Thread* survivor) {

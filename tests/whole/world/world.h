@@ -4,6 +4,8 @@
 //   chance.h          virtual time and seeded choices
 //   scheduler.h       processes and threads
 //   descriptors.h     sockets, epoll sets and timers
+//   machine.h         disks and wall clocks
+//   links.h           faults between machines
 //   network.h         TCP
 //   world.h           this file: all of them together
 //   shared_memory.h, kernel.h
@@ -57,6 +59,7 @@ struct World {
   Descriptors descriptors{scheduler};
   Network network{scheduler, descriptors, Chance(conditions.seed, 2), conditions.latency,
                   conditions.window};
+  SharedMap<MachineId, Machine> machines;
   Chance stalls{conditions.seed, 3};
   Chance disk{conditions.seed, 4};
   Chance entropy{conditions.seed, 5};

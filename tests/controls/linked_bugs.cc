@@ -1,4 +1,6 @@
-#include "tests/controls/expired_view.h"
+#include "tests/controls/linked_bugs.h"
+
+#include <sys/stat.h>
 
 #include <memory>
 #include <utility>
@@ -10,6 +12,7 @@ namespace quorate::storage {
 namespace {
 
 bool view_may_expire = false;
+bool skips_directory_syncs = false;
 
 }  // namespace
 
@@ -17,7 +20,22 @@ void InjectExpiredView() {
   view_may_expire = true;
 }
 
-// The linker prefers this definition to the library's, which is not compiled with injected bugs.
+void InjectNoDirectorySync() {
+  skips_directory_syncs = true;
+}
+
+// The linker's option --wrap defines these two symbols.
+int RealSync(int fd) asm("__real_fsync");
+int WrappedSync(int fd) asm("__wrap_fsync");
+
+int WrappedSync(int fd) {
+  struct stat status {};
+  return skips_directory_syncs && ::fstat(fd, &status) == 0 && S_ISDIR(status.st_mode)
+             ? 0
+             : RealSync(fd);
+}
+
+// The linker prefers this definition to the library's.
 // If a flush expires the view between its creation and its use, the command misses the keys that
 // are only in memory, and this replica diverges.
 Result<std::unique_ptr<Cursor>> StateReader::NewCursor(Family family, std::string_view first,

@@ -1,6 +1,5 @@
 // Entropy comes from the seed, and facts about the real machine are hidden or fixed.
 #include <sys/resource.h>
-#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -14,8 +13,7 @@ namespace quorate::whole {
 namespace {
 
 constexpr long kProcessors = 2;
-constexpr long kMemoryPages = 1 << 21;       // 8 GiB
-constexpr fsblkcnt_t kDiskBlocks = 1 << 24;  // 64 GiB, of which half is free
+constexpr long kMemoryPages = 1 << 21;  // 8 GiB
 
 }  // namespace
 
@@ -55,13 +53,6 @@ long CountProcessors() {
   return kProcessors;
 }
 
-int GetDiskSpace(const char* path, struct statvfs* space) {
-  if (QUORATE_REAL(statvfs)(path, space) != 0) return -1;
-  space->f_blocks = kDiskBlocks;
-  space->f_bfree = space->f_bavail = kDiskBlocks / 2;
-  return 0;
-}
-
 // The product and RocksDB read /proc and /sys only through stdio and std::ifstream.
 std::FILE* OpenStream(const char* path, const char* mode) {
   const std::string_view name = path;
@@ -88,8 +79,6 @@ QUORATE_REPLACE(setpriority, DoNothing);
 QUORATE_REPLACE(getrusage, GetUsage);
 QUORATE_REPLACE(sysconf, GetConfiguration);
 QUORATE_REPLACE(get_nprocs, CountProcessors);
-QUORATE_REPLACE(statvfs, GetDiskSpace);
-QUORATE_REPLACE(statvfs64, GetDiskSpace);
 QUORATE_REPLACE(fopen, OpenStream);
 QUORATE_REPLACE(fopen64, OpenStream);
 

@@ -1,0 +1,11 @@
+// The injected bugs that the linker adds, because their code is not compiled with
+// raft/injected_bugs.h.
+#pragma once
+
+namespace quorate::storage {
+
+// Call these before the server starts.
+void InjectExpiredView();
+void InjectNoDirectorySync();
+
+}  // namespace quorate::storage
