@@ -35,7 +35,7 @@ _starter = concurrent.futures.ThreadPoolExecutor(max_workers=1, thread_name_pref
 def spawn(command, **options):
     """subprocess.Popen from the thread that stays, in the network namespace of the thread that asks. A Ctrl-C is for the
     harness alone: it decides who ends when."""
-    options.setdefault("start_new_session", True)
+    options.setdefault("start_new_session", not simulated.ACTIVE)
     return _starter.submit(_start, threading.get_native_id(), command, options).result()
 
 

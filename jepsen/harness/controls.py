@@ -67,15 +67,20 @@ def run(names=(), limit=300, seed=1, out=None, report=lambda line: None, simulat
     return UNAVAILABLE if code == UNKNOWN else code
 
 
+def plan_for(name, seed, simulate):
+    recipe = RECIPES[name]
+    return plans.Plan(recipe["workload"], plans.parse_nemeses(recipe["nemeses"]), read=recipe.get("read", "strong"),
+                      seconds=recipe.get("seconds", ROUND), hold=recipe.get("hold", 0), rate=600, seed=seed,
+                      control="" if name in REAL else name, simulate=simulate or recipe.get("simulated", False))
+
+
 def hunt(name, limit, seed, top, simulate=False):
     """("caught" | "missed" | "skipped", in words)."""
     recipe, begun, tested = RECIPES[name], time.monotonic(), 0
     seconds = recipe.get("seconds", ROUND)
     for number in range(1000):
         test.say(f"{name}: {seconds} s with seed {seed + number} ...")
-        plan = plans.Plan(recipe["workload"], plans.parse_nemeses(recipe["nemeses"]), read=recipe.get("read", "strong"),
-                          seconds=seconds, hold=recipe.get("hold", 0), rate=600, seed=seed + number,
-                          control="" if name in REAL else name, simulate=simulate or recipe.get("simulated", False))
+        plan = plan_for(name, seed + number, simulate)
         try:
             code, directory = test.run(plan, top / f"{name}-{seed + number}", plan.nemeses, lambda text: None)
         except HarnessError as error:

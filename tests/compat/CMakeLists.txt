@@ -8,6 +8,6 @@ target_link_libraries(compat_client_api PRIVATE quorate_client quorate_testing)
 quorate_compile_as_one(compat_client_api <quorate/client.h>)
 quorate_optimize(0 compat_client_api)
 
-foreach(test client_api command_line data secure_data history_data mixed_cluster)
+foreach(test client_api command_line data harness secure_data history_data mixed_cluster)
   quorate_python_test(compat_${test} ${test}_test.py)
 endforeach()

@@ -67,6 +67,7 @@ LAYERS = {
                   "config status startup http http2 etcd lifecycle .",
     "tools": "common .|auth|backup|bench|cluster|doctor|export|import|kv|trace|verify",
     "jepsen/check": "history formats linearizability report invariants|isolation .",
+    "tests/whole": "world library|launcher .",
     "tests/sim": "runtime disk state checkers plan node clients faults .",
 }
 

@@ -22,3 +22,10 @@ quorate_compile_as_one(quorate-simulate)
 quorate_optimize(0 quorate-simulate)
 target_link_libraries(quorate-simulate PRIVATE quorate_world nlohmann_json::nlohmann_json)
 add_dependencies(quorate-simulate quorate-simulation)
+
+# They only compute, and no result depends on real time.
+foreach(test calls controls replay world)
+  add_test(NAME whole_${test} COMMAND ${QUORATE_LOW_PRIORITY} ${Python3_EXECUTABLE} -u ${CMAKE_CURRENT_SOURCE_DIR}/${test}_test.py -v)
+  set_tests_properties(whole_${test} PROPERTIES TIMEOUT ${QUORATE_LOW_PRIORITY_TIMEOUT} COST 300 RESOURCE_LOCK whole ENVIRONMENT
+    "QUORATE_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY};PYTHONDONTWRITEBYTECODE=1;PYTHONPATH=${PROJECT_SOURCE_DIR}/jepsen")
+endforeach()

@@ -95,12 +95,12 @@ class Writer:
         """Range deletes of keys that are only in memory, while an oversized memtable is being flushed. A replica that misses one
         then counts in LEFTOVERS, which nothing overwrites."""
         large = {"kind": "put", "key": f"{LARGE}{self.chance.randrange(3)}", "value": self._value(600_000)}
-        keys = [f"{QUEUE}{self._session}/{number:02}" for number in range(20)]
+        keys = [f"{QUEUE}{self._session}/{number:02}" for number in range(2)]
         puts = [{"kind": "put", "key": key, "value": "item"} for key in keys]
         fill: Json = {"kind": "transaction", "if": [{"key": key, "is": "=", "mod_index": 0} for key in keys], "then": puts,
                       "else": [{"kind": "increment", "key": LEFTOVERS, "by": 1}, *puts]}
         drain = [{"kind": "delete_range", "first": key, "last": key + "~", "max_keys": 1} for key in keys]
-        self.send(large, *[fill, *drain] * 3)  # in one pipeline, so that the flush begins right before the first round
+        self.send(large, *[fill, *drain] * 20)  # in one pipeline, so that the flush begins and ends during the rounds
 
     def _boundary(self) -> None:
         """A session with an extreme sequence number and an answer too long for the session's own row. The command is repeated."""

@@ -15,7 +15,7 @@ from typing import Any
 
 from harness import BUG, HarnessError, UNAVAILABLE
 from harness.simulation import debugger
-from harness.simulation.conditions import Conditions
+from harness.simulation.conditions import Conditions, of_seed
 from processes import BIN, DIE_WITH_PARENT, ROOT
 
 PROGRAM = BIN / "quorate-simulate"
@@ -65,8 +65,7 @@ def run(arguments: list[str], conditions: Conditions, directory: Path, on_poll: 
                 "environment": [f"{name}={value}" for name, value in ENVIRONMENT.items()], "log": str(OUT / LOG),
                 "mounts": {"source": frozen_sources().name, "bin": str(BIN.resolve()), OUT.name: str(directory)},
                 "halt_us": None if stop_at is None else round(stop_at * 1e6)}
-    with subprocess.Popen([*DIE_WITH_PARENT, str(PROGRAM)], stdin=subprocess.PIPE, stdout=subprocess.PIPE, bufsize=0,
-                          start_new_session=True) as process:
+    with subprocess.Popen([*DIE_WITH_PARENT, str(PROGRAM)], stdin=subprocess.PIPE, stdout=subprocess.PIPE, bufsize=0) as process:
         try:
             event = _exchange(process, json.dumps(settings), on_poll)
             if stop_at is not None and event["event"] == "halted":
@@ -83,6 +82,12 @@ def run(arguments: list[str], conditions: Conditions, directory: Path, on_poll: 
     if event["event"] == "failed":
         raise HarnessError(f"the simulation cannot continue: {event['reason']}", BUG)
     return Exit(event["code"], f"{event['hash']:016x}", event["us"] / 1e6)
+
+
+def probe() -> None:
+    """Raises an error if this machine cannot run a simulation."""
+    with tempfile.TemporaryDirectory() as scratch:
+        run(["-c", ""], of_seed(0), Path(scratch))
 
 
 def _exchange(process: "subprocess.Popen[bytes]", line: str, on_poll: Callable[[], None]) -> Any:

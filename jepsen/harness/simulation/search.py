@@ -8,7 +8,6 @@ import dataclasses
 import os
 import random
 import re
-import tempfile
 import threading
 import time
 from collections.abc import Callable, Iterator
@@ -21,7 +20,7 @@ from harness.all_features import settings as all_features
 from harness.etcd import settings as etcd
 from harness.job_queue import settings as job_queue
 from harness.plan import Plan
-from harness.simulation import conditions, launcher, run, trial
+from harness.simulation import launcher, run, trial
 from harness.simulation.shrink import Shrinker
 from net.proxy import TLS_KINDS
 from report.words import plural
@@ -87,8 +86,7 @@ class Search:
         """Returns the exit code."""
         cores = os.sched_getaffinity(0)
         with test.interruptible(), concurrent.futures.ThreadPoolExecutor(len(cores)) as pool:
-            with tempfile.TemporaryDirectory() as scratch:  # An unsuitable machine is reported once.
-                launcher.run(["-c", ""], conditions.of_seed(0), Path(scratch))
+            launcher.probe()
             directory = test.new_directory("search", out)
             test.say(f"searching {self._total:,} seeds on {len(cores)} cores. Failures are saved in {directory}")
             try:

@@ -99,6 +99,13 @@ TEST(Watch, SaysHowOldItsKnowledgeIs) {
       watch("69"), "watch",
       "waited for 10 us and then claimed a staleness of at most 69 us, but missed index 6, "
       "shown 1 us before that");
+  // The wait is unreliable only on a node whose boot clock has a fault.
+  const auto fault = [](const std::string& node) {
+    return R"({"fault":"boot-rate","id":1,"at":90,"until":99,"nodes":[)" + node + "]}";
+  };
+  ExpectValid(watch("60").Line(fault("2")));
+  ExpectViolation(watch("59").Line(fault("2")), "watch", "missed index 6");
+  ExpectViolation(watch("69").Line(fault("3")), "watch", "missed index 6");
 }
 
 TEST(Watch, ReadsShowWhatTheChangesMake) {

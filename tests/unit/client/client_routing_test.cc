@@ -97,6 +97,34 @@ TEST(ClientRouting, NewWritesAvoidASilentLeaderAndEarlierOnesStayUnknown) {
   EXPECT_EQ(next.requests(), 1);
 }
 
+TEST(ClientRouting, ADeadConnectionToTheLeaderIsReplacedAlthoughAWriteWaitsOnIt) {
+  const FakeNode follower({.id = 2}, [](FakeSession& session, const FakeRequest& request) {
+    session.Refuse(request, wire::NOT_LEADER, MakeHint(1, ""));
+  });
+  FakeNode leader({.id = 1,
+                   .leader = MakeHint(1, ""),
+                   .members = {MakeHint(2, follower.address())},
+                   .confirmation_us = 100},
+                  testing::Silence);
+  leader.SetScript(
+      [&, serve = KeyValueScript(1)](FakeSession& session, const FakeRequest& request) {
+        if (leader.connections() > 1) serve(session, request);
+      });
+  std::promise<void> noticed;
+  std::once_flag once;
+  Options options = Patient({leader.address()});
+  options.observer.on_log = [&](Severity /*severity*/, std::string_view text) {
+    if (text.ends_with("does not answer")) std::call_once(once, [&] { noticed.set_value(); });
+  };
+  Client client(options);
+  auto earlier =
+      client.AsyncPut("k", "earlier", WriteOptions().Timeout(1h), boost::asio::use_future);
+  ASSERT_EQ(noticed.get_future().wait_for(30s), std::future_status::ready);
+  const auto later = client.Put("k", "later");
+  ASSERT_TRUE(later) << later.error().detail;
+  EXPECT_TRUE(earlier.get().error().maybe_applied());
+}
+
 TEST(ClientRouting, AKeepAliveReturnsToALeaderThatAnsweredLate) {
   std::atomic<int> redirects = 0;
   const FakeNode follower({.id = 2, .feature_version = wire::kHistoryVersion},

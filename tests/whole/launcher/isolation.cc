@@ -109,6 +109,7 @@ void StayOnOneCore() {
 }  // namespace
 
 void Isolate(const std::map<std::string, std::string>& mounts) {
+  ::setpgid(0, 0);  // The signals of a terminal would reach the processes at a real time.
   ::umask(022);
   EnterNamespaces();
   BecomeFirstProcess();

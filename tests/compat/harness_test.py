@@ -1,0 +1,25 @@
+#!/usr/bin/env python3
+"""Commands of `jepsen/run` that users keep in repro.sh files and scripts."""
+
+import unittest
+
+from harness import command_line, test
+
+REPLAY = ("test --simulate -w cas -n halves,disk-glitch --nodes 3 --read strong --time 4s --rate 150 --clients 20 --timeout 1s "
+          "--seed 7 --network virtual --faults halves@0.5-2.25/network/0").split()
+
+
+class Commands(unittest.TestCase):
+    def test_a_shrunk_test(self):
+        plan, _ = command_line.test_plan(command_line.parse([*REPLAY, "--stop-at", "1.5s"]))
+        self.assertEqual((plan.arguments(), plan.stop_at), (REPLAY, 1.5))
+        self.assertEqual([(one.name, one.at, one.until, one.seed) for one in test.schedule(plan)],
+                         [("halves", 0.5, 2.25, "7/network/0")])
+
+    def test_searches(self):
+        self.assertEqual(command_line.parse("search --seeds 3..5 -w cas,set -n kill --json".split()).seeds, range(3, 6))
+        self.assertTrue(command_line.parse("controls --simulate expired-view no-directory-sync".split()).simulate)
+
+
+if __name__ == "__main__":
+    unittest.main()

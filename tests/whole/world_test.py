@@ -1,0 +1,96 @@
+#!/usr/bin/env python3
+"""The simulated clock, processes, network and disk, as small Python programs see them."""
+
+import textwrap
+import unittest
+
+from harness import HarnessError
+from simulation_support import SimulationTest
+
+# `start` runs a program on machine 1.
+PREAMBLE = """
+import os, signal, socket, subprocess, sys, time
+from pathlib import Path
+from simulated import call
+
+def start(source):
+    return subprocess.Popen([sys.executable, "-S", "-c", "import os, socket, time;" + source], stdout=subprocess.PIPE,
+                            stderr=subprocess.STDOUT, text=True, env={**os.environ, "SIMULATED_MACHINE": "1"})
+
+def last_line(source):
+    return start(source).communicate()[0].strip().rpartition("\\n")[2]
+"""
+
+
+class World(SimulationTest):
+    def lines(self, source):
+        return self.script(PREAMBLE + textwrap.dedent(source)).splitlines()
+
+    def test_time_is_virtual_and_each_machine_has_a_wall_clock(self):
+        self.assertEqual(self.lines("""
+            began = time.time()
+            call("SetWallClock", 1, -600, 2.0)
+            time.sleep(86400)
+            print(round(time.time() - began), round(float(last_line("print(time.time())")) - began))"""), ["86400 172200"])
+
+    def test_entropy_follows_the_seed(self):
+        first, again, other = (self.script("import os; print(os.urandom(8).hex())", seed) for seed in (1, 1, 2))
+        self.assertEqual((first == again, first == other), (True, False))
+
+    def test_processes_pause_crash_and_spawn(self):
+        self.assertEqual(self.lines("""
+            child = start("time.sleep(1); os.abort()")
+            child.send_signal(signal.SIGSTOP)
+            time.sleep(10)
+            print(child.poll())
+            child.send_signal(signal.SIGCONT)
+            print(child.wait(), os.waitpid(os.posix_spawn("/bin/false", ["false"], os.environ), 0)[1] >> 8)"""),
+                         ["None", "-6 1"])
+
+    def test_dropped_packets_arrive_in_order_after_the_link_has_healed(self):
+        self.assertEqual(self.lines("""
+            server = socket.create_server(("127.0.0.1", 99))
+            child = start("s = socket.create_connection(('127.0.0.1', 99)); time.sleep(1); s.sendall(b'abc' * 999999)")
+            connection, began = server.accept()[0], time.monotonic()
+            call("SetLink", 1, 0, 1, 0, 0, 0, 0)
+            time.sleep(3)
+            call("SetLink", 1, 0, 0, 0, 0, 0, 0)
+            print(connection.makefile("rb").read() == b"abc" * 999999, round(time.monotonic() - began))
+            call("SetLink", 1, 0, 2, 0, 0, 0, 0)
+            print(last_line("socket.create_connection(('127.0.0.1', 99))").partition(":")[0])"""),
+                         ["True 4", "ConnectionRefusedError"])
+
+    def test_a_power_cut_loses_only_what_was_not_synced(self):
+        states = self.lines("""
+            call("TrackDisk", 1)
+            for turn in range(24):
+                data = Path(str(turn)).resolve()
+                data.mkdir()
+                last_line(f"os.chdir('{data}'); f = os.open('old', os.O_CREAT | os.O_WRONLY); os.write(f, b'synced');"
+                          "os.fsync(f); os.fsync(os.open('.', 0)); os.write(f, b'!'); os.rename('old', 'new')")
+                call("RestorePower", 1, bytes(data))
+                print(*(f"{path.name} {path.read_text()}" for path in data.iterdir()))""")
+        names, contents = map(set, zip(*map(str.split, states)))
+        self.assertEqual((names, contents), ({"old", "new"}, {"synced", "synced!"}))
+
+    def test_disk_faults(self):
+        self.assertEqual(self.lines("""
+            write = "f = os.open('file', os.O_CREAT | os.O_WRONLY); os.write(f, bytes(5000)); os.fsync(f); print('done')"
+            call("TrackDisk", 1)
+            for fault in (("FillDisk", 1, 4096), ("FillDisk", 1, -1), ("FailDiskCall", 1, 2), ("HangDisk", 1, 0)):
+                call(*fault)
+                print(last_line(write).rpartition("] ")[2])
+            call("HangDisk", 1, 1)
+            child = start(write)
+            time.sleep(2)
+            print(child.poll())"""), ["No space left on device", "done", "Input/output error", "done", "None"])
+
+    def test_a_simulation_that_cannot_continue_names_the_cause(self):
+        for source, cause in (("signal.pause()", "all threads are blocked"), ("socket.socket().dup()", "duplicate of a socket"),
+                              ("signal.sigwait([10])", "blocked in system call 128")):
+            with self.assertRaisesRegex(HarnessError, cause):
+                self.lines(source)
+
+
+if __name__ == "__main__":
+    unittest.main()
