@@ -1,7 +1,7 @@
 """The stalls, delays and storage sizes that a seed chooses."""
 
 import random
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from cluster import Cluster
 from harness.all_features.settings import storage_flags
@@ -37,6 +37,12 @@ def of_seed(seed: int) -> Conditions:
     return Conditions(seed, preempt_one_in=4 << chance.randrange(6), stall_one_in=500 << chance.randrange(6), slow_thread=slow,
                       slow_one_in=SLOW_ONE_IN[slow], latency_us=25 << chance.randrange(5), sync_us=100 << chance.randrange(6),
                       window=32_768 << chance.randrange(6))
+
+
+def of_plan(plan: Plan) -> Conditions:
+    """With the smallest segments and a slower disk, a node would fall ever further behind the large values of all-features."""
+    chosen = of_seed(plan.seed)
+    return replace(chosen, sync_us=chosen.sync_us // 4, slow_one_in=4 * chosen.slow_one_in) if plan.all_features else chosen
 
 
 def choose_sizes(plan: Plan, cluster: Cluster) -> list[str]:

@@ -40,7 +40,7 @@ def check(plan: Plan) -> None:
 
 def record(plan: Plan, directory: Path, tell: Callable[[str], None], cancelled: threading.Event | None = None) -> Recorded:
     """Only plan.arguments() enters the simulation, so that command repeats the test exactly."""
-    chosen = conditions.of_seed(plan.seed)
+    chosen = conditions.of_plan(plan)
     tell(chosen.describe())
     with open(directory / launcher.LOG, "w+", encoding="utf-8", errors="replace") as log:
         def relay() -> None:
