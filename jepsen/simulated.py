@@ -8,8 +8,9 @@ _LIBRARY = ctypes.PyDLL(None)
 ACTIVE = hasattr(_LIBRARY, "SimulationStartHistory")
 
 
-def call(function: str, *arguments: int | float | bytes) -> None:
-    getattr(_LIBRARY, f"Simulation{function}")(*(ctypes.c_double(one) if isinstance(one, float) else one for one in arguments))
+def call(function: str, *arguments: int | float | bytes) -> int:
+    converted = (ctypes.c_double(one) if isinstance(one, float) else one for one in arguments)
+    return int(getattr(_LIBRARY, f"Simulation{function}")(*converted))
 
 
 def node_variables(node: int, own: Mapping[str, str]) -> dict[str, str]:

@@ -333,7 +333,9 @@ def test_plan(options):
     if other and options.read == plans.LEVELS:
         options.read = other.reads[0]
     plan = plan_from(options, workload=options.workload or "register", nemeses=plans.parse_nemeses(options.nemesis), database=other, endpoints=options.endpoints,
-                     faults=options.faults, simulate=options.simulate, stop_at=options.stop_at, nemesis_words=options.nemesis if options.simulate else "")
+                     faults=options.faults, simulate=options.simulate, stop_at=options.stop_at)
+    if options.simulate:
+        plan.nemesis_words = options.nemesis if chosen or options.control else None
     plan.neighbour_options = neighbours.Options(options.bursts, options.memory, options.untimed)
     if options.untimed:
         plan.timeout = plan.limit = neighbours.UNTIMED_TIMEOUT
@@ -369,6 +371,9 @@ def do_test_all(options):
 def do_search(options):
     recipe = controls.RECIPES.get(options.control)
     workloads = options.workload.split(",") if options.workload else [recipe["workload"]] if recipe else search.all_workloads()
+    if not options.workload:
+        named = (options.nemesis or "").split(",")
+        workloads = [name for name in workloads if not plans.unsuitable(plans.Plan(name), named)] or workloads
     given = vars(parse(["test", "--simulate"])) | vars(options)
 
     def plan_of(seed):
@@ -380,8 +385,12 @@ def do_search(options):
         return search.with_seeded_nemeses(plan)
     for seed in range(len(workloads)):
         test.check(plan_of(seed), (options.nemesis or "").split(","))
-    with results(options) as lines:
-        return search.Search(options.seeds, plan_of, lines.append if options.json else lambda _: None).run(options.out)
+
+    def report(line, out=sys.stdout):
+        if options.json:
+            print(json.dumps(line), file=out, flush=True)
+    with results(options):
+        return search.Search(options.seeds, plan_of, report).run(options.out)
 
 
 def do_check(options):

@@ -34,8 +34,7 @@ def check(events: list[Event], seconds: float) -> None:
         kind = REGISTRY[event.name]
         if event.at >= seconds:
             raise HarnessError(f"{event.name} would start after the end of the test: increase --time", USAGE)
-        if kind.always:
-            continue
-        if (other := latest.get(kind.of)) and other.until > event.at:
-            raise HarnessError(f"{other.name} and {event.name} are both {kind.of} faults, so they must not overlap", USAGE)
-        latest[kind.of] = event
+        lane = kind.name if kind.always else kind.of
+        if (other := latest.get(lane)) and other.until > event.at:
+            raise HarnessError(f"{other.name} and {event.name} are faults of one kind, so they must not overlap", USAGE)
+        latest[lane] = event

@@ -63,7 +63,7 @@ class Plan:
     faults: str = ""                             # the text of --faults, which replaces the seed's schedule
     simulate: bool = False
     stop_at: float | None = None                 # seconds after which the simulation halts for a debugger
-    nemesis_words: str = ""                      # -n as it was given, which an exact replay needs
+    nemesis_words: str | None = ""               # -n as it was given, which an exact replay needs; None if it was not given
 
     def __post_init__(self):
         self.secure |= self.all_features or self.job_queue
@@ -72,8 +72,9 @@ class Plan:
         """The command that runs the same again."""
         if self.again:
             return self.again
+        nemeses = [] if self.nemesis_words is None else ["-n", self.nemesis_words or ",".join(self.nemeses) or "none"]
         words = ["test", *(["--simulate"] if self.simulate else []), "-w", self.workload,
-                 "-n", self.nemesis_words or ",".join(self.nemeses) or "none", "--nodes", self.nodes, "--read", self.read,
+                 *nemeses, "--nodes", self.nodes, "--read", self.read,
                  "--time", quantity.show(self.seconds), "--rate", f"{self.rate:g}", "--clients", self.clients, "--timeout",
                  quantity.show(self.timeout), "--seed", self.seed, "--network", self.network]
         more = {"--database": self.database and self.database.name, "--endpoints": self.endpoints,
@@ -281,6 +282,8 @@ def check(plan, named):
         check_control_fits(plan)
     if plan.spares:
         check_spares(plan)
+    if plan.faults and plan.endpoints:
+        raise HarnessError("--faults cannot be injected into the running cluster of --endpoints", USAGE)
     if plan.faults:
         fault_list.check(fault_list.parse(plan.faults, plan.seed), plan.seconds)
     elif plan.hold and plan.seconds < (least := nemesis.long_enough(plan.hold)):

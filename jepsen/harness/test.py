@@ -169,6 +169,8 @@ def _carry_out(plan, directory, recording, named, tell):
         left_out = [f"left out: {', '.join(name for name, its in plan.left_out.items() if its == why)}: {why}"
                     for why in dict.fromkeys(plan.left_out.values())]
         notes = left_out + (_own_clients(plan).prepare(plan, cluster) if _own_clients(plan) else [])
+        if plan.faults and (idle := sorted(set(plan.nemeses) - {event.name for event in schedule(plan)})):
+            notes.append(f"--faults replaces the schedule, so these nemeses inject nothing: {', '.join(idle)}")
         if plan.simulate:
             notes += conditions.choose_sizes(plan, cluster)
         for note in notes:

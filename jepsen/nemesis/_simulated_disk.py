@@ -1,5 +1,7 @@
 """A node's disk in a simulation. It has the methods of disks.Disk."""
 
+import time
+
 import simulated
 from cluster import Node
 
@@ -21,9 +23,14 @@ class SimulatedDisk:
     def shut_down(self) -> None:
         simulated.call("FailDisk", self._node.id)
 
-    def fail_call(self, number: int) -> None:
-        """Only this one of the next writes and fsyncs fails. A real disk has no such method."""
+    def fail_call(self, number: int, seconds: float) -> bool:
+        """Lets only this one of the next writes and fsyncs fail. Returns whether the node made that call in time."""
         simulated.call("FailDiskCall", self._node.id, number)
+        deadline = time.monotonic() + seconds
+        while (left := simulated.call("DiskCallsLeft", self._node.id)) and time.monotonic() < deadline:
+            time.sleep(0.005)
+        simulated.call("FailDiskCall", self._node.id, 0)
+        return left == 0
 
     def replace(self) -> None:
         simulated.call("RestorePower", self._node.id, bytes(self._node.data_dir))

@@ -266,10 +266,11 @@ class DiskGlitch(DiskEio):
 
     def begin(self):
         self.nodes = self.some(1)
-        node, number = self.nodes[0], self.random.randint(1, 200)
+        node, number = self.nodes[0], self.random.randint(1, 30)
         node.note_crash()
-        node.disk.fail_call(number)
-        return Fault([node.id], f"write or fsync {number} from now on node {node.id} fails with EIO")
+        if node.disk.fail_call(number, seconds=1):
+            return Fault([node.id], f"a write or fsync of node {node.id} failed with EIO")
+        return Fault([node.id], f"no call failed, because node {node.id} made fewer than {number}. It only restarts")
 
 
 class PowerLoss(_DiskNemesis):

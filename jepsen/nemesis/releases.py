@@ -35,6 +35,7 @@ class Upgrade(Nemesis):
         for count in (len(self.cluster.nodes) - 1, len(self.cluster.nodes)):
             nodes = self.some(count)
             self.pending += [(node, BIN) for node in nodes] + [(node, self.cluster.older) for node in reversed(nodes)]
+        self.stopping: Node | None = None
         self.restarts = self.rolling_restart()
         return Fault(sorted(self.cluster.nodes), f"{len(self.pending)} upgrades and rollbacks, one at a time")
 
@@ -46,8 +47,10 @@ class Upgrade(Nemesis):
         while self.pending:
             node, programs = self.pending[0]
             node.signal(signal.SIGTERM)
+            self.stopping = node
             while node.running:
                 yield 0.05
+            self.stopping = None
             yield self.DOWNTIME
             node.kill()  # another fault may have restarted it meanwhile
             node.binary = programs / "quorated"
@@ -58,6 +61,8 @@ class Upgrade(Nemesis):
             yield self.SETTLE_TIME
 
     def end(self) -> None:
+        if self.stopping:
+            self.stopping.kill()
         for node in self.cluster:
             if not node.running:
                 node.start()

@@ -8,7 +8,7 @@ import subprocess
 import unittest
 from pathlib import Path
 
-from harness import INVALID, USAGE, VALID
+from harness import INVALID, UNAVAILABLE, USAGE, VALID
 from simulation_support import RUN, SimulationTest
 
 FAILING = "test --simulate -w watch --control watch-twice --faults halves@0.5-1 --time 2 --rate 200 --seed 1"
@@ -54,6 +54,8 @@ class Replay(SimulationTest):
                                ("--faults kill-one@1-3,pause-one@2-4", "overlap"), ("--faults halves@30-31", "--time")):
             self.harness(f"test -w register {options}", USAGE)
             self.assertIn(cause, self.said)
+        out, results = self.harness("search --seeds 1..1000 -n upgrade", UNAVAILABLE)
+        self.assertEqual((results, list(out.iterdir())), ([], []))
 
 
 class Failures(SimulationTest):

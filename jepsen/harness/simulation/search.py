@@ -121,17 +121,18 @@ class Search:
             tried = self._attempt(self._plan_of(seed))
             result = {"seed": seed, "workload": tried.plan.workload, "verdict": WORDS[tried.code].lower(),
                       "checkers": tried.checkers, "trace": tried.trace, "seconds": tried.seconds, "args": tried.plan.arguments()}
+            saved = directory / f"seed-{seed}"
             with self._lock:
                 self._verdicts[tried.code] += 1
                 self._simulated += tried.seconds
+                self._report(result if tried.code == VALID else result | {"directory": str(saved)})
             if tried.code != VALID:
-                result["directory"] = str(self._save(tried, directory / f"seed-{seed}"))
-            self._report(result)
+                self._save(tried, saved)
 
     def _attempt(self, plan: Plan) -> trial.Trial:
         return trial.attempt(plan, self._cancelled)
 
-    def _save(self, failed: trial.Trial, directory: Path) -> Path:
+    def _save(self, failed: trial.Trial, directory: Path) -> None:
         plan = failed.plan
         test.say(f"seed {plan.seed}, {plan.workload}: {WORDS[failed.code]}: {failed.error or ', '.join(failed.checkers)}")
         directory.mkdir()
@@ -146,7 +147,6 @@ class Search:
             recorded = run.record(plan, directory, lambda _: None, self._cancelled)
             outcome.judge(directory, recorded.rows, recorded.notes, lambda _: None, more=recorded.summary())
         test.say(f"seed {plan.seed}: saved in {directory}")
-        return directory
 
 
 def _size(tried: trial.Trial) -> str:

@@ -29,6 +29,8 @@ def attempt(plan: Plan, cancelled: threading.Event) -> Trial:
         try:
             return _judge(plan, Path(name), run.record(plan, Path(name), lambda _: None, cancelled))
         except HarnessError as error:
+            if not (Path(name) / "node1.log").exists():  # No node has started, so the options are at fault.
+                raise
             return Trial(plan, BUG, error=str(error))
 
 

@@ -58,17 +58,18 @@ void BecomeFirstProcess() {
 }
 
 // The sources are opened first, because the new file system may hide them.
-void MountDirectories(std::map<std::string, std::string> mounts) {
+void MountDirectories(const std::map<std::string, std::string>& mounts) {
   Require(::mount(nullptr, "/", nullptr, MS_REC | MS_PRIVATE, nullptr), "make mounts private");
   Require(::mount("proc", "/proc", "proc", MS_NOSUID | MS_NODEV | MS_NOEXEC, nullptr),
           "mount /proc");
-  for (auto& [name, source] : mounts) {
-    source = "/proc/self/fd/" +
-             std::to_string(Require(::open(source.c_str(), O_PATH | O_CLOEXEC), "open " + source));
+  std::map<std::string, std::string> opened;
+  for (const auto& [name, source] : mounts) {
+    const int fd = Require(::open(source.c_str(), O_PATH | O_CLOEXEC), "open " + source);
+    opened[name] = "/proc/self/fd/" + std::to_string(fd);
   }
   Require(::mount("tmpfs", kRootDirectory, "tmpfs", 0, nullptr), "mount a tmpfs");
   Require(::chdir(kRootDirectory), "enter the tmpfs");
-  for (const auto& [name, source] : mounts) {
+  for (const auto& [name, source] : opened) {
     Require(::mkdir(name.c_str(), 0755), "create " + name);
     Require(::mount(source.c_str(), name.c_str(), nullptr, MS_BIND | MS_REC, nullptr),
             "mount " + name);

@@ -30,6 +30,10 @@ void SimulationFailDiskCall(MachineId machine, int number) {
   TheWorld().machines[machine].disk.fails_in = number;
 }
 
+int SimulationDiskCallsLeft(MachineId machine) {
+  return static_cast<int>(TheWorld().machines[machine].disk.fails_in);
+}
+
 // A negative number makes space again.
 void SimulationFillDisk(MachineId machine, int free_bytes) {
   Disk& disk = TheWorld().machines[machine].disk;

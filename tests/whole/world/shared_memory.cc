@@ -26,8 +26,8 @@ struct alignas(64) Heap {
 };
 
 Heap& TheHeap() {
-  return *reinterpret_cast<Heap*>(kSharedAddress +
-                                  kWorldBytes);  // NOLINT(performance-no-int-to-ptr)
+  // NOLINTNEXTLINE(performance-no-int-to-ptr)
+  return *reinterpret_cast<Heap*>(kSharedAddress + kWorldBytes);
 }
 
 std::size_t SizeClass(std::size_t bytes) {
