@@ -46,6 +46,14 @@ def check_machine() -> None:
 
 
 @functools.cache
+def interpreter() -> str:
+    """Prefers the system's Python, so that a seed gives the same run for users with different virtual environments."""
+    system, check = "/usr/bin/python3", "import ctypes, compileall, ssl, sys; sys.exit(sys.version_info < (3, 10))"
+    usable = Path(system).exists() and subprocess.run([system, "-S", "-c", check], env={}, capture_output=True).returncode == 0
+    return system if usable else sys.executable
+
+
+@functools.cache
 def frozen_sources() -> "tempfile.TemporaryDirectory[str]":
     """Returns a compiled copy of the harness, because the state of __pycache__ would change the calls that Python makes."""
     copy = tempfile.TemporaryDirectory(prefix="quorate-sources-")
@@ -53,7 +61,7 @@ def frozen_sources() -> "tempfile.TemporaryDirectory[str]":
         target = copy.name / source.relative_to(ROOT)
         target.parent.mkdir(parents=True, exist_ok=True)
         shutil.copyfile(source, target)
-    subprocess.run([sys.executable, "-S", "-m", "compileall", "-q", "--invalidation-mode", "unchecked-hash",
+    subprocess.run([interpreter(), "-S", "-m", "compileall", "-q", "--invalidation-mode", "unchecked-hash",
                     "-d", str(INSIDE / "source"), copy.name], env={"PYTHONHASHSEED": "0"}, check=True)
     return copy
 
@@ -61,7 +69,7 @@ def frozen_sources() -> "tempfile.TemporaryDirectory[str]":
 def run(arguments: list[str], conditions: Conditions, directory: Path, on_poll: Callable[[], None] = lambda: None,
         stop_at: float | None = None) -> Exit:
     """`directory` appears as OUT and receives the LOG. An exception from `on_poll` ends the simulation."""
-    settings = {"command": [sys.executable, "-B", "-S", *arguments], "conditions": dataclasses.asdict(conditions),
+    settings = {"command": [interpreter(), "-B", "-S", *arguments], "conditions": dataclasses.asdict(conditions),
                 "environment": [f"{name}={value}" for name, value in ENVIRONMENT.items()], "log": str(OUT / LOG),
                 "mounts": {"source": frozen_sources().name, "bin": str(BIN.resolve()), OUT.name: str(directory)},
                 "halt_us": None if stop_at is None else round(stop_at * 1e6)}
