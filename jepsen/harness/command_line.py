@@ -169,7 +169,7 @@ def parser_of_all():
     add = lambda name, **rest: commands.add_parser(name, formatter_class=argparse.RawDescriptionHelpFormatter, **rest)
 
     one = add("test", help="run one test", description=TEST)
-    one.add_argument("-w", "--workload", help="run this workload (see list). Required except with --database, which uses register")
+    one.add_argument("-w", "--workload", help="run this workload (see list). Required except with --database or --simulate, which default to register")
     one.add_argument("--endpoints", default="", metavar="HOST:PORT,...", help="test this running cluster without faults. It must be "
                      "empty, and all its keys are deleted at the end")
     one.add_argument("--database", metavar="NAME|DIR", help="test another database: redis, etcd, or your own (jepsen/databases/README.md)")
@@ -314,7 +314,7 @@ def test_plan(options):
         if "hold" in recipe and not options.hold:
             options.hold, options.time = recipe["hold"], max(options.time, recipe["seconds"])
     named = [word.strip() for word in options.nemesis.split(",")] if chosen else []  # what the user did not name may be left out
-    if not options.workload and not options.database:
+    if not (options.workload or options.database or options.simulate):
         raise HarnessError("a workload is required: pass -w register, or see jepsen/run list", USAGE)
     if options.endpoints and (options.database or options.control):
         raise HarnessError("--endpoints tests a running cluster and cannot be combined with --database or --control", USAGE)
