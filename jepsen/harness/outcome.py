@@ -31,15 +31,16 @@ def judge(directory, rows=(), notes=(), say=print, limit=None, more=None):
                 stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as checking):
         try:
             try:
-                summary, complaint = checking.communicate(timeout=limit)
+                _, complaint = checking.communicate(timeout=limit)
             except subprocess.TimeoutExpired:
                 raise HarnessError(f"the history check did not finish within {limit:g} s") from None
             if checking.returncode not in (VALID, INVALID, UNKNOWN):
                 render(history, None, directory / "report.html")
                 raise HarnessError(f"the history could not be checked: {complaint.strip()}",
                                    checking.returncode if checking.returncode >= USAGE else BUG)
+            for note in read_results(results)[0].get("notes", []):
+                say(f"note: {note}")
             verdict = amend(results, rows, notes, more)
-            say(shown(summary, rows))
             drawn = render(history, results, directory / "report.html")
             say(terminal.summary(read_results(results)[0], drawn))
         except BaseException:
@@ -48,13 +49,6 @@ def judge(directory, rows=(), notes=(), say=print, limit=None, more=None):
             raise
     say(f"{WORDS[verdict].upper()}: {directory / 'report.html'}")
     return verdict
-
-
-def shown(summary, rows):
-    """The checker's table without its histograms, and our own rows."""
-    lines = [line for line in summary.splitlines()[1:] if "<=" not in line and "per bucket" not in line]
-    return "\n".join(lines + [f"  {row['name']:<16} {WORDS[CODES[row['valid']]]:<8} {row['detail']}" for row in rows]
-                     + [f"  {one['checker']}: {one['sentence']}" for row in rows for one in row.get("listed", [])[1:]])
 
 
 def amend(path, rows, notes, more=None):

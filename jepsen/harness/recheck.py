@@ -9,9 +9,10 @@ import tempfile
 from pathlib import Path
 from typing import Any
 
-from harness import HarnessError, INVALID, UNKNOWN, USAGE, VALID
+from harness import HarnessError, INVALID, UNKNOWN, USAGE, VALID, outcome
 from processes import BIN, DIE_WITH_PARENT
 from report import terminal
+from report.history import History
 from report.render import render
 
 
@@ -36,18 +37,24 @@ def run(words: list[str]) -> int:
 def _without_report(results: str | None, words: list[str]) -> int:
     with tempfile.TemporaryDirectory(prefix="quorate-check-") as directory:
         found = Path(results or Path(directory, "results.json"))
-        code = _check("--results", found, *words)
+        code, printed = _check("--results", found, *words)
         checked = _results(found) if code in (VALID, INVALID, UNKNOWN) else []
-    for one in checked:
-        print((f"\n{one['file']}:" if len(checked) > 1 else "") + terminal.summary(one))
+    print("\n\n".join(map(_summary, checked)) if checked else printed.rstrip("\n"))
     return code
 
 
-def _check(*words: str | Path) -> int:
-    """The checker inherits open files, because a history may be given as /dev/fd/N, as in `<(zcat FILE)`."""
-    sys.stdout.flush()
-    code = subprocess.run([*DIE_WITH_PARENT, BIN / "quorate-check", *words], check=False, close_fds=False).returncode
-    return code if code >= 0 else 128 - code
+def _check(*words: str | Path) -> tuple[int, str]:
+    """Returns the exit code and the output. The checker inherits open files, because a history may be given as /dev/fd/N,
+    as in `<(zcat FILE)`."""
+    done = subprocess.run([*DIE_WITH_PARENT, BIN / "quorate-check", *words], check=False, close_fds=False,
+                          stdout=subprocess.PIPE, text=True, errors="replace")
+    return done.returncode if done.returncode >= 0 else 128 - done.returncode, done.stdout
+
+
+def _summary(results: dict[str, Any], history: History | None = None) -> str:
+    verdict = outcome.WORDS[outcome.CODES[results["valid"]]]
+    return "\n".join([f"{results['file']}: {verdict} ({results['model']}, {results['operations']} operations)",
+                      *(f"  note: {note}" for note in results.get("notes", [])), terminal.summary(results, history)])
 
 
 def _with_report(page: Path, results: str | None, words: list[str]) -> int:
@@ -55,8 +62,9 @@ def _with_report(page: Path, results: str | None, words: list[str]) -> int:
         raise HarnessError(f"--report {page}: directory {page.parent} does not exist", USAGE)
     with tempfile.TemporaryDirectory(prefix="quorate-check-") as directory:
         converted, found = Path(directory, "history.jsonl"), Path(results or Path(directory, "results.json"))
-        code = _check(*words, "--results", found, "--retell", converted)
+        code, printed = _check(*words, "--results", found, "--retell", converted)
         if code not in (VALID, INVALID, UNKNOWN):
+            print(printed, end="")
             return code
         checked = _results(found)
         if len(checked) != 1:
@@ -65,8 +73,7 @@ def _with_report(page: Path, results: str | None, words: list[str]) -> int:
             history = render(converted if converted.exists() else Path(checked[0]["file"]), found, page)
         except OSError as error:
             raise HarnessError(f"cannot write {page}: {error.strerror}") from None
-    if "--json" not in words:
-        print(terminal.summary(checked[0], history))
+    print(printed.rstrip("\n") if "--json" in words else _summary(checked[0], history))
     print(page)
     return code
 

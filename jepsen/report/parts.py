@@ -114,23 +114,21 @@ def notes(history, results):
     return "".join(f'<p class="note">{html.escape(note)}</p>' for note in said)
 
 
-def _checker_rows(results):
-    """(row, verdict) of each checker, what is wrong or unknown first."""
-    rows = results.get("checkers")
-    rows = [row for row in rows if isinstance(row, dict)] if isinstance(rows, list) else []
-    judged = [(row, words.VERDICTS[row["valid"]] if isinstance(row.get("valid"), bool) else "unknown") for row in rows]
-    judged = [(row, "unchecked" if kind == "valid" and row.get("checked") == 0 and not row.get("detail") else kind) for row, kind in judged]
-    return sorted(judged, key=lambda pair: ("invalid", "unknown", "valid", "unchecked").index(pair[1]))
+def folded(section, is_open):
+    """Puts all of a section except its heading into a <details> element."""
+    start = "<details open>" if is_open else "<details>"
+    return (section.replace("<h2 ", f"{start}<summary><h2 ", 1).replace("</h2>", "</h2></summary>", 1)
+            .replace("</section>", "</details></section>"))
 
 
 def checked(results):
-    """The row of every checker."""
+    """What each checker examined. The verdicts are in the table of properties."""
     number = lambda row, name, unit: f"{count(row[name]):,}{unit}" if count(row.get(name)) is not None else "–"
-    rows = "".join(f'<tr><th scope="row"><span class="{kind}">{GLYPHS[kind]}</span> {text(row.get("name", "?"))}</th><td>{kind}</td>'
+    rows = "".join(f'<tr><th scope="row">{text(row.get("name", "?"))}</th>'
                    f'<td>{number(row, "checked", "")}</td><td>{number(row, "took_ms", " ms")}</td><td class="words">{text(row.get("detail") or "")}</td></tr>'
-                   for row, kind in _checker_rows(results))
-    return (f'<section class="staleness" aria-labelledby="checked-title"><h2 id="checked-title">Checks</h2>'
-            f'<div class="scroll"><table class="plain"><thead><tr><th scope="col">checker</th><th scope="col">verdict</th><th scope="col">checked</th>'
+                   for row in causes.objects(results, "checkers"))
+    return (f'<section class="staleness" aria-labelledby="checked-title"><h2 id="checked-title">What each checker examined</h2>'
+            f'<div class="scroll"><table class="plain"><thead><tr><th scope="col">checker</th><th scope="col">checked</th>'
             f'<th scope="col">took</th><th scope="col">details</th></tr></thead><tbody>{rows}</tbody></table></div></section>') if rows else ""
 
 

@@ -52,6 +52,7 @@ def _assemble(history, results, violations, figures, problem, files):
     style = (PAGE / "page.css").read_text(encoding="utf-8")
     script = "(() => {\n'use strict';\n" + "".join((PAGE / name).read_text(encoding="utf-8") for name in SCRIPTS) + "})();"
     layout, packed = pack({"ops": history.ops, "samples": history.samples})
+    unfolded = words.verdict_of(results) != "valid" or "story" in results
     fields = {
         "TITLE": html.escape(_title(history, results)),
         "POLICY": f"default-src 'none'; img-src data:; script-src '{_sha256(script)}'; style-src '{_sha256(style)}'",
@@ -62,10 +63,10 @@ def _assemble(history, results, violations, figures, problem, files):
         "STORY": parts.story(results),
         "NOTES": parts.notes(history, results),
         "PROPERTIES": tables.property_table(results),
-        "CHECKED": parts.checked(results),
+        "CHECKED": parts.folded(parts.checked(results), unfolded),
         "VIOLATIONS": parts.violations(history, results, violations, parts.total_violations(results, violations)),
-        "STALENESS": parts.staleness(figures),
-        "AVAILABILITY": tables.outage_table(history, results),
+        "STALENESS": parts.folded(parts.staleness(figures), unfolded),
+        "AVAILABILITY": parts.folded(tables.outage_table(history, results), unfolded),
         "MEANINGS": parts.meanings(history),
         "META": embed(_meta(history, violations, figures, layout)),
         "PACKED": packed,

@@ -1,10 +1,11 @@
-"""The report's verdict as plain text: the properties, the exceptions and the headline."""
+"""The report's verdict as plain text: the properties, the exceptions, the violations and the headline."""
 
 from report import causes, parts, properties, recovery, replay, words
 from report.causes import Json
 from report.history import History
 
 MAX_EXCEPTIONS = 5
+MAX_VIOLATIONS = 5
 
 
 def summary(results: Json, history: History | None = None) -> str:
@@ -19,8 +20,24 @@ def summary(results: Json, history: History | None = None) -> str:
     outages = [one for one in recovery.of(history, results) if one.explanation and one.outage] if history else []
     lines += [f"  Strong reads resumed {words.duration(one.outage)} after {one.fault} at {words.duration(one.at)}. "
               f"{one.explanation}" for one in outages[:MAX_EXCEPTIONS]]
-    commands = replay.lines(history, results, causes.worst_first(parts.violations_of(results), history)) if history else []
-    return "\n".join(["", *lines, "", *commands, *_headlines(results, judged)])
+    listed = parts.violations_of(results)
+    listed = causes.worst_first(listed, history) if history else listed
+    commands = replay.lines(history, results, listed) if history else []
+    return "\n".join(["", *lines, "", *_violations(results, listed), *commands, *_headlines(results, judged)])
+
+
+def _violations(results: Json, listed: list[Json]) -> list[str]:
+    """Some checkers list no violations, and describe them in their row instead."""
+    lines, shown = [], listed[:MAX_VIOLATIONS]
+    for one in shown:
+        lines.append(f"  {one['checker']}: {one['sentence']}")
+        lines += ["    operations " + " ".join(f"#{number}" for number in one["ops"])] if one["ops"] else []
+    if shown and (total := parts.total_violations(results, listed)) > len(shown):
+        lines.append(f"  and {total - len(shown):,} more, of {total:,} in total")
+    listing = {one["checker"] for one in listed}
+    lines += [f"  {row.get('name')}: {row['detail']}" for row in causes.objects(results, "checkers")
+              if row.get("valid") is not True and row.get("detail") and row.get("name") not in listing]
+    return [*lines, ""] if lines else []
 
 
 def _headlines(results: Json, judged: list[properties.Result]) -> list[str]:

@@ -167,9 +167,11 @@ std::string Summary(const Report& report) {
     for (const std::uint64_t number : violation.operations) text += " #" + std::to_string(number);
     text += '\n';
   }
+  std::size_t total = 0;
+  for (const CheckerResult& checker : report.checkers) total += checker.found;
   if (report.violations.size() > kShownViolations) {
-    text +=
-        Printed("  and %zu more (use --json to list them)\n", report.violations.size() - kShownViolations);
+    text += Printed("  and %zu more (--json lists the first ones of each checker)\n",
+                    std::max(total, report.violations.size()) - kShownViolations);
   }
   return text;
 }

@@ -10,7 +10,7 @@ function listen(app) {
   const repaint = () => { app.theme = makeTheme(app.mode); showLegend(app); showMoment(app, app.time); app.changed(); };
   matchMedia('(prefers-color-scheme: dark)').addEventListener('change', repaint);
   const forPaper = (on) => { document.documentElement.dataset.theme = on ? 'print' : ''; app.theme = makeTheme(app.mode); showLegend(app); draw(app); };
-  addEventListener('beforeprint', () => forPaper(true));
+  addEventListener('beforeprint', () => { for (const part of document.querySelectorAll('section > details')) part.open = true; forPaper(true); });
   addEventListener('afterprint', () => forPaper(false));
 }
 
@@ -244,6 +244,5 @@ function changeLane(app, by) {
 
 function nextViolation(app) {
   if (!app.meta.violations.length) return;
-  showProof(app, ((app.proof?.number ?? -1) + 1) % app.meta.violations.length);
-  pin(app, app.pinned);
+  goToViolation(app, ((app.proof?.number ?? -1) + 1) % app.meta.violations.length);
 }

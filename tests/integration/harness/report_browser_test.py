@@ -183,6 +183,10 @@ class Use(BrowserTest):
         self.page.key("/")
         self.assertEqual(self.page.run("document.activeElement.id"), "search")
 
+    def test_v_scrolls_a_new_page_to_the_violation(self):
+        self.page.key("v")
+        self.page.wait("scrollY > 0 && document.getElementById('proof').getBoundingClientRect().bottom < innerHeight")
+
     def test_every_colouring_draws_another_picture(self):
         seen = set()
         for mode in ("level", "measured", "node", "outcome"):
@@ -291,6 +295,7 @@ class Clicks(BrowserTest):
                 lanes = [(text, y) for text, y in texts if text in self.FAULTS]
                 self.assertEqual((len(lanes), len({y for _, y in lanes})), (3, 3), "overlapping faults need separate lanes")
                 self.assertEqual(self.pixels_of("bad"), 0)
+                self.assertEqual(set(self.page.run("[...document.querySelectorAll('details')].map((d) => d.open)")), {False})
                 self.assertGreater(self.pixels_of("fail"), 0)
                 swatches = self.page.run("[...document.querySelectorAll('#legend .swatch')].map((s) => getComputedStyle(s).background)")
                 self.assertEqual(len(swatches), len(set(swatches)))

@@ -108,7 +108,7 @@ class Contents(ReportTest):
             {"name": "bounded", "valid": True, "checked": 81234, "took_ms": 12, "detail": "fine"}]})
         said = self.said(page)
         for words_ in ("Valid", "2 operations by 2 clients on 3 nodes in 600 ms", "No faults were injected",
-                       "Bounded staleness ✓ holds 81,234 reads", "Linearizability – not checked", "✓ bounded valid 81,234 12 ms fine", "proxy",
+                       "Bounded staleness ✓ holds 81,234 reads", "Linearizability – not checked", "bounded 81,234 12 ms fine", "proxy",
                        "jepsen/run test -w register --seed 42", "Consistency guarantees"):
             self.assertIn(words_, said)
 

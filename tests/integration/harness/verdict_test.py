@@ -76,7 +76,7 @@ RECORDED = {
     "blind-put-under-prefix": ("Writes returned wrong results", "answers: states: watches: past: leases:"),
     "lease-ends-early": ("A lease ended too early", "leases: states: watches:"),
     "ready-without-quorum": ("A node reported ready", "availability: health:ready-but-failing"),
-    "expired-view": ("Writes returned wrong results", "answers: states: verify:"),
+    "expired-view": ("Replicas held different data", "states: replicas: verify:"),
     "no-directory-sync": ("A node exited unexpectedly", "availability: nodes:"),
     "watcher-stays": ("A watcher fell behind", "liveness:"),
     "lock-barging": ("A waiting client was overtaken", "fairness:"),
@@ -170,6 +170,12 @@ class Headlines(VerdictTest):
                 self.render(failed(pairs))
                 right, shown = controls.check_headline(name, self.path)
                 self.assertTrue(right and shown.startswith(headline), shown)
+
+    def test_the_terminal_counts_the_violations_that_are_not_listed(self):
+        results = failed("bounded: " * 40) | {"checkers": [{"name": "bounded", "valid": False, "violations": 125}]}
+        printed = self.render(results)[1]
+        self.assertEqual(printed.count("bounded: s"), 5)
+        self.assertIn("and 120 more", printed)
 
     def test_controls_reject_a_wrong_headline(self):
         self.render(failed("exactly-once:lost-write strong:stale-read"))
