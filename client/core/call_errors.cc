@@ -11,6 +11,17 @@ std::string DescribeStepTime(const Call& call) {
   return std::to_string(call.read.sla->current().within.count()) + " ms";
 }
 
+// Describes each node, without repeating the explanation that the message begins with.
+std::string OtherTroubles(const NodeTable& nodes, const Error& refusal) {
+  std::string text = nodes.Troubles();
+  if (refusal.detail.empty()) return text;
+  const std::string repeated = ": " + refusal.detail;
+  for (auto at = text.find(repeated); at != std::string::npos; at = text.find(repeated, at)) {
+    text.erase(at, repeated.size());
+  }
+  return text;
+}
+
 }  // namespace
 
 std::string DescribeUnknownOutcome(const Call& call) {
@@ -75,7 +86,7 @@ Error DeadlineError(const Call& call, const NodeTable& nodes,
   if (refusal != nullptr && (!call.is_write() || refusal->code == ErrorCode::kDiskFull ||
                              refusal->code == ErrorCode::kFrozen)) {
     Error error = *refusal;
-    error.detail += "; " + passed + " while retrying: " + nodes.Troubles();
+    error.detail += "; " + passed + " while retrying: " + OtherTroubles(nodes, *refusal);
     return error;
   }
   if (call.queued()) {

@@ -74,7 +74,6 @@ std::string Knowledge(const NodeView& view) {
                  ? "takes about " + Time(view.typical_confirmation) + " from this node\n"
                  : "this node has not received yet\n");
   }
-  if (!view.reason.empty()) text += kIndent + ("reason: " + view.reason) + "\n";
   return text;
 }
 
@@ -94,8 +93,12 @@ std::string Account(const Attempt& attempt) {
   }
   text += ", after " + Time(attempt.took) + "\n";
   if (attempt.view) text += Knowledge(*attempt.view);
-  if (attempt.refused && !attempt.detail.empty() &&
-      (!attempt.view || attempt.view->reason != attempt.detail)) {
+  const std::string reason = attempt.view ? attempt.view->reason : "";
+  const bool adds_error = attempt.refused && !attempt.detail.empty() && reason != attempt.detail;
+  if (!reason.empty() && !(adds_error && attempt.detail.starts_with(reason))) {
+    text += kIndent + ("reason: " + reason) + "\n";
+  }
+  if (adds_error) {
     text += "           error: " + attempt.detail + "\n";
   }
   return text;

@@ -125,6 +125,17 @@ TEST(ClientRouting, ADeadConnectionToTheLeaderIsReplacedAlthoughAWriteWaitsOnIt)
   EXPECT_TRUE(earlier.get().error().maybe_applied());
 }
 
+TEST(ClientRouting, ARejectionAtTheDeadlineIsExplainedOnce) {
+  const FakeNode node({.id = 1}, [](FakeSession& session, const FakeRequest& request) {
+    session.Refuse(request, wire::STALE);
+  });
+  Client client(Patient({node.address()}));
+  const std::string detail =
+      client.Get("k", ReadOptions().Level(StaleBy(1ms)).Timeout(3s)).error().detail;
+  EXPECT_TRUE(detail.ends_with("rejected the request")) << detail;
+  EXPECT_EQ(detail.rfind("refused by the script"), 0U) << detail;
+}
+
 TEST(ClientRouting, AKeepAliveReturnsToALeaderThatAnsweredLate) {
   std::atomic<int> redirects = 0;
   const FakeNode follower({.id = 2, .feature_version = wire::kHistoryVersion},
