@@ -1,7 +1,7 @@
 // Moves money between accounts from several threads, audits the bank from one snapshot while they
 // run, and reads a past balance. The accounts need history:
 //
-//   quorate history on --prefix bank/
+//   quorate history on
 //   example_bank_transfer [HOST:PORT,...]
 #include <atomic>
 #include <iostream>

@@ -1,7 +1,7 @@
 // A job queue. An elected scheduler adds jobs, and workers claim them under leases. One worker
 // crashes with a claim, and yet every job is completed exactly once. The keys need history:
 //
-//   quorate history on --prefix queue/
+//   quorate history on
 //   example_job_queue [HOST:PORT,...]
 //
 // The roles are threads here, but they share only the cluster and could be separate processes.

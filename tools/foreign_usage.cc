@@ -92,7 +92,7 @@ constexpr Habit kForeignFlags[] = {
     {"get scan", "count-only", "use quorate scan PREFIX --count"},
     {"get", "print-value-only raw", "get prints only the value, so omit the flag"},
     {"get", "detailed base64", "use -v or --json for the revision and the TTL"},
-    {"get scan export", "rev as-of", "use --read as-of:REVISION, after quorate history on"},
+    {"get scan export", "rev as-of", "use --read as-of:INDEX, after quorate history on"},
     {"get scan", "consistency stale", "choose a level with --read, such as --read eventual"},
     {"scan", "keys", "did you mean --keys-only?"},
     {"scan", "recurse", "scan always lists every key with the prefix, so omit the flag"},

@@ -239,7 +239,7 @@ Result<Level> AddPart(const Level& before, std::string_view part) {
   }
   return Refuse(Excerpt(part) +
                 " is not a read level: use strong, eventual, bounded:200ms, bounded:200ms,lag=10, session:TOKEN, "
-                "as-of:TOKEN, as-of:REVISION, or a comma-separated combination");
+                "as-of:TOKEN, as-of:INDEX, or a comma-separated combination");
 }
 
 }  // namespace

@@ -1,6 +1,6 @@
-# Tests of the manual: its generated pages are current, its links resolve, and its tutorial works.
+# Tests of the manual: its generated pages are current, its links resolve, and its tutorial and examples work.
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
-foreach(test reference links getting_started benchmarks)
+foreach(test reference links getting_started examples benchmarks)
   add_test(NAME docs_${test} COMMAND ${Python3_EXECUTABLE} -u ${CMAKE_CURRENT_SOURCE_DIR}/${test}_test.py -v)
   set_tests_properties(
     docs_${test}

@@ -8,7 +8,8 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
 SOURCE_SUFFIXES = (".cc", ".h", ".proto", ".py", ".js", ".html", ".json", ".yml", ".yaml", ".txt", ".conf", ".service", ".sh")
-MAX_README_WORDS = 1000
+MAX_README_WORDS = 899
+MAX_MANUAL_WORDS = 30_000
 
 
 def project_files(root):
@@ -64,6 +65,17 @@ class Manual(unittest.TestCase):
 
     def test_the_readme_is_short(self):
         self.assertLessEqual(len((ROOT / "README.md").read_text("utf-8").split()), MAX_README_WORDS)
+
+    def test_the_manual_is_short(self):
+        pages = [page for part in ("getting-started", "concepts/*", "guides/*", "operations/*")
+                 for page in ROOT.glob(f"docs/{part}.md")]
+        self.assertLessEqual(sum(len(page.read_text("utf-8").split()) for page in pages), MAX_MANUAL_WORDS)
+
+    def test_only_the_upgrade_page_names_older_releases(self):
+        current = re.search(r"(?m)^## (.*)", (ROOT / "CHANGELOG.md").read_text("utf-8"))[1]
+        named = {page.name for page in ROOT.glob("docs/**/*.md")
+                 if set(re.findall(r"(?<![\d.])0\.[1-9]\d*\.0\b|eature versions? \d", page.read_text("utf-8"))) - {current}}
+        self.assertEqual(named - {"benchmarks.md"}, {"upgrades.md"})
 
     def test_injected_broken_links_are_found(self):
         with tempfile.TemporaryDirectory() as directory:

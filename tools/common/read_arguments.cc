@@ -29,7 +29,7 @@ void AddLevelOptions(Syntax command, ReadArguments& arguments) {
   command
       .Option("--read", arguments.read,
               "Set the read level: strong, bounded:200ms, bounded:200ms,lag=10, session:TOKEN, "
-              "eventual, or as-of:TOKEN or as-of:REVISION for keys that have history. Combine bounded and session as bounded:200ms,session:TOKEN")
+              "eventual, or as-of:TOKEN or as-of:INDEX for keys that have history. Combine bounded and session as bounded:200ms,session:TOKEN")
       .Check([](const std::string& text) { return Complaint(ParseLevel(text)); }, "LEVEL")
       .Environment("QUORATE_READ")
       .ShowDefault();

@@ -277,19 +277,19 @@ void DeclareHistoryOn(Syntax on, HistoryArguments& arguments) {
   on.Flag("-y,--yes", arguments.yes, "Do not ask for confirmation on a terminal").NotInConfig();
   on.Footer(
       "A put under the prefix costs about 3 times the CPU, and each node's disk holds the write\n"
-      "rate times the retention. Releases before 0.5.0 cannot open the data or its backups\n"
+      "rate times the retention. Releases without history cannot open the data or its backups\n"
       "afterwards. The command says so first, and asks for confirmation on a terminal.\n"
       "If history is on, it changes only the given limits. Another prefix needs `history off`.\n"
-      "It requires administrator permission, and version 0.5.0 on every member.\n"
+      "It requires administrator permission.\n"
       "Examples:\n"
-      "  quorate history on --prefix accounts/\n"
+      "  quorate history on\n"
       "  quorate history on --retention 24h --max-bytes 10GiB --yes");
 }
 
 void DeclareHistoryOff(Syntax off, HistoryArguments& arguments) {
   off.Flag("-y,--yes", arguments.yes, "Do not ask for confirmation on a terminal").NotInConfig();
   off.Footer(
-      "Current values stay. Releases before 0.5.0 still cannot open the data.\n"
+      "Current values stay. Releases without history still cannot open the data.\n"
       "It requires administrator permission.\n"
       "Examples:\n"
       "  quorate history off --yes");
@@ -315,8 +315,8 @@ void DeclareHistoryToken(Syntax token, HistoryArguments& arguments) {
 }
 
 void DeclareHistoryCompact(Syntax compact, HistoryArguments& arguments) {
-  compact.Option("floor", arguments.position, "Oldest revision to keep (default: the current one)")
-      .Check(ErrorOfParser(ParseRevision), "TOKEN|REVISION")
+  compact.Option("floor", arguments.position, "Oldest index to keep (default: the current one)")
+      .Check(ErrorOfParser(ParseRevision), "TOKEN|INDEX")
       .NotInConfig();
   compact.Footer(
       "Reads below the floor fail with COMPACTED. Old versions are removed in the background.\n"
@@ -328,8 +328,8 @@ void DeclareHistoryCompact(Syntax compact, HistoryArguments& arguments) {
 
 void DeclareHistoryShow(Syntax show, HistoryArguments& arguments) {
   show.Option("key", arguments.key, "Key (1 to 4096 bytes)").Required().NotInConfig();
-  show.Option("--after", arguments.position, "Start after this revision")
-      .Check(ErrorOfParser(ParseWatchFrom), "TOKEN|REVISION")
+  show.Option("--after", arguments.position, "Start after this index")
+      .Check(ErrorOfParser(ParseWatchFrom), "TOKEN|INDEX")
       .NotInConfig();
   show.Option("--limit", arguments.limit, "Stop after this many versions").Positive().NotInConfig();
   AddLevelOptions(show, arguments.read);
@@ -348,7 +348,7 @@ std::vector<Command> AddHistory(Syntax app) {
   const Syntax history = app.Subcommand("history", "Keep and read earlier versions of keys");
   history.Footer(
       "Examples:\n"
-      "  quorate history on --prefix accounts/\n"
+      "  quorate history on\n"
       "  quorate history show accounts/alice\n"
       "  quorate get accounts/alice --read as-of:1093");
   return {MakeHistoryCommand(history.Subcommand("on", "Enable history, or change its limits"),

@@ -184,7 +184,7 @@ void DeclareLeaseGrant(Syntax grant, LeaseArguments& arguments) {
   AddLeaseOption(grant, "--id", arguments.id, "Use this id instead of a generated one");
   grant.Footer(
       "Attach keys with `quorate put KEY VALUE --lease ID`. They are deleted when the lease ends.\n"
-      "Releases before 0.5.0 cannot open the data of a cluster that has used leases.\n"
+      "Releases without leases cannot open the data of a cluster that has used them.\n"
       "Exit codes: 0 granted, 4 the id is taken, 8 outcome unknown.\n"
       "Examples:\n"
       "  lease=$(quorate lease grant 30s)\n"

@@ -184,7 +184,7 @@ Command AddTransaction(Syntax app) {
       "    get --prefix jobs/ --limit 10 --sort-by create-revision --descending\n"
       "    txn                                  # nested, with its own if, then and else\n"
       "      then\n"
-      "        get --prefix jobs/ --count       # also: --keys-only, --as-of REVISION\n"
+      "        get --prefix jobs/ --count       # also: --keys-only, --as-of INDEX\n"
       "    end\n"
       "get also filters by --min-index, --max-index, --min-create-revision, "
       "--max-create-revision.\n"
