@@ -96,7 +96,7 @@ std::string Account(const Attempt& attempt) {
   const std::string reason = attempt.view ? attempt.view->reason : "";
   const bool adds_error = attempt.refused && !attempt.detail.empty() && reason != attempt.detail;
   if (!reason.empty() && !(adds_error && attempt.detail.starts_with(reason))) {
-    text += kIndent + ("reason: " + reason) + "\n";
+    text += "           reason: " + reason + "\n";
   }
   if (adds_error) {
     text += "           error: " + attempt.detail + "\n";
