@@ -24,7 +24,8 @@ RECIPES = {
     "blind-put-under-prefix": {"workload": "all-features", "nemeses": "none", "by": ["answers", "states"]},
     "lease-ends-early": {"workload": "all-features", "nemeses": "none", "by": ["leases"]},
     "ready-without-quorum": {"workload": "register", "nemeses": "isolate-leader", "hold": 8, "by": ["health"]},
-    "expired-view": {"workload": "all-features", "nemeses": "apply-pauses", "by": ["answers", "states", "replicas", "verify"], "simulated": True},
+    "expired-view": {"workload": "all-features", "nemeses": "apply-pauses", "rate": 200, "simulated": True,
+                     "by": ["answers", "states", "replicas", "verify"]},
     "no-directory-sync": {"workload": "append", "nemeses": "outage", "by": ["nodes", "strong", "exactly-once"], "simulated": True},
     # In the workload's clients.
     "watcher-stays": {"workload": "watch", "nemeses": "isolate-leader", "hold": 14, "seconds": 24, "by": ["liveness"]},
@@ -70,7 +71,7 @@ def run(names=(), limit=300, seed=1, out=None, report=lambda line: None, simulat
 def plan_for(name, seed, simulate):
     recipe = RECIPES[name]
     return plans.Plan(recipe["workload"], plans.parse_nemeses(recipe["nemeses"]), read=recipe.get("read", "strong"),
-                      seconds=recipe.get("seconds", ROUND), hold=recipe.get("hold", 0), rate=600, seed=seed,
+                      seconds=recipe.get("seconds", ROUND), hold=recipe.get("hold", 0), rate=recipe.get("rate", 600), seed=seed,
                       control="" if name in REAL else name, simulate=simulate or recipe.get("simulated", False))
 
 

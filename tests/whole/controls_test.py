@@ -1,25 +1,17 @@
 #!/usr/bin/env python3
 """Every injected bug is caught in a simulation. A seed holds for only one build, so each bug has a fixed list of seeds."""
 
-import itertools
 import threading
 import unittest
 from dataclasses import replace
+from pathlib import Path
 
 from harness import INVALID, controls
-from harness.all_features.settings import storage_flags
-from harness.simulation import trial
+from harness.simulation import conditions, trial
 from simulation_support import SimulationTest
 
-MAX_SEEDS = 20
+SEEDS = range(1, 41)
 SECONDS = {"watcher-stays": 24, "ready-without-quorum": 15, "keys-never-expire": 15, "leader-stays": 15}
-
-
-def seeds(name):
-    """The race needs a memtable that one large value overfills."""
-    suitable = (seed for seed in itertools.count(1) if name != "expired-view"
-                or all(storage_flags(seed, node)[1] in ("64KiB", "128KiB") for node in (1, 2, 3)))
-    return itertools.islice(suitable, MAX_SEEDS)
 
 
 def is_caught(name, seed):
@@ -31,7 +23,16 @@ def is_caught(name, seed):
 
 class Controls(SimulationTest):
     def test_each_is_caught(self):
-        self.assertEqual([name for name in controls.RECIPES if not any(is_caught(name, seed) for seed in seeds(name))], [])
+        names = [name for name in controls.RECIPES if name != "expired-view"]
+        self.assertEqual([name for name in names if not any(is_caught(name, seed) for seed in SEEDS)], [])
+
+    def test_the_race_with_a_flush_is_caught(self):
+        """all-features hits it in only some runs, so this test repeats that workload's scenario alone."""
+        slow_apply = replace(conditions.of_seed(1), slow_thread="apply", slow_one_in=8, sync_us=1600, latency_us=25)
+        source = Path(__file__).with_name("flush_race.py").read_text()
+        rounds = self.script(source + "print(first_missed_delete('expired-view', 3000))", slow_apply)
+        self.assertRegex(rounds, r"^\d+$")
+        self.assertEqual(self.script(source + f"print(first_missed_delete('', {rounds}))", slow_apply), "None")
 
 
 if __name__ == "__main__":

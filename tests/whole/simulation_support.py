@@ -38,10 +38,10 @@ class SimulationTest(unittest.TestCase):
         self.said = done.stderr
         return out, [json.loads(line) for line in done.stdout.splitlines()]
 
-    def script(self, source, seed=1):
+    def script(self, source, chosen=conditions.of_seed(1)):
         """Runs Python in a simulation, and returns its output."""
         out = self.new_directory()
-        ended = launcher.run(["-c", textwrap.dedent(source)], conditions.of_seed(seed), out)
+        ended = launcher.run(["-c", textwrap.dedent(source)], chosen, out)
         output = (out / launcher.LOG).read_text()
         self.assertEqual(ended.code, 0, output)
         return output.strip()

@@ -5,6 +5,7 @@ import textwrap
 import unittest
 
 from harness import HarnessError
+from harness.simulation.conditions import of_seed
 from simulation_support import SimulationTest
 
 # `start` runs a program on machine 1.
@@ -34,7 +35,7 @@ class World(SimulationTest):
             print(round(time.time() - began), round(float(last_line("print(time.time())")) - began))"""), ["86400 172200"])
 
     def test_entropy_follows_the_seed(self):
-        first, again, other = (self.script("import os; print(os.urandom(8).hex())", seed) for seed in (1, 1, 2))
+        first, again, other = (self.script("import os; print(os.urandom(8).hex())", of_seed(seed)) for seed in (1, 1, 2))
         self.assertEqual((first == again, first == other), (True, False))
 
     def test_processes_pause_crash_and_spawn(self):

@@ -10,6 +10,7 @@ from harness.plan import Plan
 # For a thread of each node, the share of its calls at which it stalls. The event loops make far more calls than the others.
 SLOW_ONE_IN = {"": 0, "main": 300, "etcd": 300, "http": 100, "log": 8, "apply": 30, "read": 30, "flush": 30, "snapshot": 30,
                "prepare": 8, "verify": 30, "reclaim": 8}
+MAX_RATE_OF_SLOW_DISKS = 200
 
 
 @dataclass(frozen=True)
@@ -42,7 +43,9 @@ def of_seed(seed: int) -> Conditions:
 def of_plan(plan: Plan) -> Conditions:
     """With the smallest segments and a slower disk, a node would fall ever further behind the large values of all-features."""
     chosen = of_seed(plan.seed)
-    return replace(chosen, sync_us=chosen.sync_us // 4, slow_one_in=4 * chosen.slow_one_in) if plan.all_features else chosen
+    if not plan.all_features or plan.rate <= MAX_RATE_OF_SLOW_DISKS:
+        return chosen
+    return replace(chosen, sync_us=chosen.sync_us // 4, slow_one_in=4 * chosen.slow_one_in)
 
 
 def choose_sizes(plan: Plan, cluster: Cluster) -> list[str]:
