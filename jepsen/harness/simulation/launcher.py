@@ -49,7 +49,7 @@ def check_machine() -> None:
 def interpreter() -> str:
     """Prefers the system's Python, so that a seed gives the same run for users with different virtual environments."""
     system, check = "/usr/bin/python3", "import ctypes, compileall, ssl, sys; sys.exit(sys.version_info < (3, 10))"
-    usable = Path(system).exists() and subprocess.run([system, "-S", "-c", check], env={}, capture_output=True).returncode == 0
+    usable = Path(system).exists() and subprocess.run([system, "-I", "-S", "-c", check], capture_output=True).returncode == 0
     return system if usable else sys.executable
 
 
