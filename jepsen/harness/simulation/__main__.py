@@ -1,5 +1,6 @@
 """The first process of a simulation. Its arguments are those of `jepsen/run test`."""
 
+import errno
 import json
 import os
 import sys
@@ -18,5 +19,10 @@ def record() -> dict[str, Any]:
     return {"rows": rows, "notes": notes, "faults": fault_list.show(test.schedule(plan))}
 
 
-(launcher.OUT / run.FINDINGS).write_text(json.dumps(record()), encoding="utf-8")
+try:
+    (launcher.OUT / run.FINDINGS).write_text(json.dumps(record()), encoding="utf-8")
+except OSError as error:
+    if error.errno != errno.ENOSPC:
+        raise
+    os._exit(errno.ENOSPC)  # No file can report this.
 os._exit(0)  # Nothing in a simulation needs cleaning up.

@@ -1,6 +1,8 @@
 """Records one test in a simulation. The caller checks its operation history outside."""
 
+import errno
 import json
+import os
 import threading
 from collections.abc import Callable
 from dataclasses import dataclass
@@ -49,6 +51,8 @@ def record(plan: Plan, directory: Path, tell: Callable[[str], None], cancelled: 
             for line in log.read().splitlines():
                 tell(line)
         ended = launcher.run(["-m", "harness.simulation", *plan.arguments()], chosen, directory, relay, plan.stop_at)
+    if ended.code == errno.ENOSPC:
+        raise OSError(errno.ENOSPC, os.strerror(errno.ENOSPC), str(directory))
     if ended.code != 0:
         raise HarnessError(f"the simulated harness exited with {ended.code}: see {directory / launcher.LOG}", BUG)
     found = json.loads((directory / FINDINGS).read_text(encoding="utf-8"))
