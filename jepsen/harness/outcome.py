@@ -28,7 +28,7 @@ def judge(directory, rows=(), notes=(), say=print, limit=None, more=None):
         notes, convert = [*notes, "history.edn was not written: the history is too long"], ["true"]
     with (spawn([*DIE_WITH_PARENT, *convert]) as converting,
           spawn([*DIE_WITH_PARENT, BIN / "quorate-check", "--results", results, history],
-                stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as checking):
+                stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True) as checking):
         try:
             try:
                 _, complaint = checking.communicate(timeout=limit)

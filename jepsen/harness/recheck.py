@@ -39,7 +39,10 @@ def _without_report(results: str | None, words: list[str]) -> int:
         found = Path(results or Path(directory, "results.json"))
         code, printed = _check("--results", found, *words)
         checked = _results(found) if code in (VALID, INVALID, UNKNOWN) else []
-    print("\n\n".join(map(_summary, checked)) if checked else printed.rstrip("\n"))
+    if checked:
+        print("\n\n".join(map(_summary, checked)))
+    else:
+        print(printed, end="")
     return code
 
 

@@ -9,7 +9,7 @@ from report import staleness as ages
 from report import causes, properties, replay, tables, words
 from report.history import LEVELS, as_text, count
 
-GLYPHS = {"valid": "✓", "invalid": "✕", "unknown": "?", "unchecked": "–"}
+GLYPHS = {"valid": "✓", "invalid": "✕", "unknown": "?"}
 MAX_VIOLATIONS = 500
 SHOWN = 2  # of each cause, before one asks for more
 WIDTH, HEIGHT, TOP = 340, 150, 18  # of a histogram, in its own units
