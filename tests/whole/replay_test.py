@@ -38,7 +38,7 @@ class Replay(SimulationTest):
         self.check_replay("-w etcd-watch -n links,power-loss --network virtual --time 6")
 
     def test_all_features(self):
-        self.check_replay("-w all-features --time 6")
+        self.check_replay("-w all-features --time 12")
 
     def test_a_watch_of_a_paused_node_is_no_violation(self):
         out, _ = self.harness("test --simulate -w watch --faults pause-leader@0.2-6 --time 8 --seed 1", VALID)
