@@ -13,6 +13,7 @@ import json
 import os
 import pathlib
 import random
+import re
 import shutil
 import signal
 import socket
@@ -271,6 +272,11 @@ class Node:
 
     def log_text(self):
         return self.log_path.read_text(errors="replace") if self.log_path.exists() else ""
+
+    def wait_logged(self, pattern, after=0):
+        """Waits for a match of `pattern` past the first `after` characters. The log is asynchronous, so it lags replies."""
+        wait_until(lambda: re.search(pattern, self.log_text()[after:]), 30,
+                   lambda: f"node {self.id} did not log {pattern!r}\n{self.log_tail()}")
 
     def log_tail(self, lines=15):
         return "\n".join(f"  node {self.id} | {line}" for line in self.log_text().splitlines()[-lines:])

@@ -164,7 +164,7 @@ class Certificates(unittest.TestCase):
     def test_reload_and_expiry(self):
         self.cluster.secure()
         self.start("--etcd-tls-authority", self.certs / "ca.crt", "--tls-clients", "any", "--advertise-etcd-addr", "a.example:1")
-        self.assertIn("not for a.example", self.node.log_text())
+        self.node.wait_logged("not for a.example")
         wait_until(lambda: (self.days_left("certificate"), self.days_left("authority")) == (200, 300), 30, self.cluster.logs)
         (self.certs / "server.key").write_text("damaged")
         self.node.signal(signal.SIGHUP)

@@ -88,8 +88,8 @@ class FullDisks(unittest.TestCase):
         self.wait_full(leader, False)
         self.cluster.wait_ready()
         self.check_all_there()
-        self.assertIn("is full", leader.log_text())
-        self.assertIn("disk space recovered", leader.log_text())
+        leader.wait_logged("is full")
+        leader.wait_logged("disk space recovered")
 
     def test_without_a_quorum_of_disks_writes_are_refused_reads_go_on_and_it_recovers_by_itself(self):
         self.assertEqual(self.put()[0], OK)

@@ -56,7 +56,7 @@ class Snapshots(ClusterTest):
         victim = self.away(8_000)
         victim.start()
         self.wait_caught_up(victim)
-        self.assertIn("installed a snapshot", victim.log_text())
+        victim.wait_logged("installed a snapshot")
         self.assertEqual(self.content(victim.id), self.content(self.cluster.leader().id))
 
     def test_a_damaged_database_comes_back_by_snapshot_while_the_node_votes(self):

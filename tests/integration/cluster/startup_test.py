@@ -78,7 +78,7 @@ class Refusals(unittest.TestCase):
         self.node.flags = [*self.node.flags, "--cluster-name", "another"]
         self.node.start()
         wait_until(self.node.status, 10, "node 1 did not start again")
-        self.assertIn("--cluster-name differs from the value at bootstrap", self.node.log_text())
+        self.node.wait_logged("--cluster-name differs from the value at bootstrap")
 
     def test_a_directory_that_a_running_node_uses(self):
         self.node.start(bootstrap=True)

@@ -33,7 +33,7 @@ class PreferredLeader(unittest.TestCase):
         self.assertIn("zone west holds 2 of 3 voters", self.findings()["ZONE MAJORITY"])
 
         wait_until(lambda: cluster.leader_id() == 3, 90, cluster.logs, interval=0.2)
-        self.assertRegex(cluster[1].log_text(), r"voter with a higher priority.* to=3")
+        cluster[1].wait_logged(r"voter with a higher priority.* to=3")
         self.assertRegex(cluster[1].http("/metrics")[1], r'quorate_leader_transfers_total\{because="priority"\} [1-9]')
         self.assertIn('quorate_zone_info{zone="east"} 1', cluster[3].http("/metrics")[1])
         self.assertNotIn("LEADER PRIORITY", self.findings())

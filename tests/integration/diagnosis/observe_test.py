@@ -152,8 +152,7 @@ class Signals(ClusterTest):
         node = self.cluster[1]
         seen = len(node.log_text())
         node.signal(number)
-        wait_until(lambda: re.search(expected, node.log_text()[seen:]), 10,
-                   lambda: f"no '{expected}' after {number!r}\n{node.log_tail()}")
+        node.wait_logged(expected, after=seen)
         self.assertTrue(node.running)
 
     def test_signals_that_do_nothing_say_so(self):
@@ -165,7 +164,7 @@ class Signals(ClusterTest):
         CONFIG.write('log-level = "debug"\nheartbeat = "31ms"\n')
         CONFIG.flush()
         self.after(signal.SIGHUP, r"setting changed flag=log-level from=info to=debug")
-        self.assertRegex(self.cluster[1].log_text(), "requires a restart.* flag=heartbeat now=30ms next=31ms")
+        self.cluster[1].wait_logged("requires a restart.* flag=heartbeat now=30ms next=31ms")
         self.expect(OK, "put", "k", "v")
         wait_until(lambda: re.search("debug .*operation=put", self.cluster[1].log_text()), 10, "the level is the old one")
         CONFIG.write("no-such-flag = 1\n")

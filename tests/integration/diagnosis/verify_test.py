@@ -46,7 +46,7 @@ class OnRequest(VerifyTest):
         self.assertIn(b"quorate member replace 2", self.expect(COMPARE_FAILED, "verify"))
 
         wait_until(lambda: self.differing() == [1, 2, 1], 20, "the mismatch in every node's metrics")
-        self.assertIn("replica mismatch", node.log_text())
+        node.wait_logged("replica mismatch")
 
         def finding():
             lines = self.quorate("--json", "doctor")[1].splitlines()

@@ -72,7 +72,7 @@ class ThreeNodes(DurableWatchTest):
                    "the log is not compacted")
         away.start()
         wait_until(lambda: (away.says("applied") or 0) > end and away.ready(), 60, "the node does not catch up")
-        self.assertIn("installed a snapshot", away.log_text())
+        away.wait_logged("installed a snapshot")
         self.compacted(away.id, "", start)
         self.expect_three_changes(away.id, start, "h/snapshot")
 

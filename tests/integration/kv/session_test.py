@@ -114,7 +114,7 @@ class Sessions(ClusterTest):
     def test_a_node_that_knows_the_session_from_a_snapshot_alone(self):
         away = next(node for node in self.cluster if node is not self.cluster.leader())
         away.kill()
-        installed = away.log_text().count("installed a snapshot")
+        logged = len(away.log_text())
         session = open_session(self.cluster)
         command = in_session(increment_command(b"snapshot"), session, 1)
         self.assertTrue(self.write(command).ok)
@@ -124,7 +124,7 @@ class Sessions(ClusterTest):
                    "the log is not cut")
         away.start()
         self.cluster.wait_ready(90)
-        self.assertGreater(away.log_text().count("installed a snapshot"), installed)
+        away.wait_logged("installed a snapshot", after=logged)
         for _ in range(20):
             leader = self.cluster.leader()
             if leader is away:

@@ -203,7 +203,7 @@ class Switch(unittest.TestCase):
             code, _, error = cluster.quorate("--deadline", "1s", "get", "x")
             self.assertEqual(code, CANNOT_CONNECT)
             self.assertIn("is not using TLS", error.decode())
-            self.assertIn("a TLS handshake, but this node has no certificate", cluster.logs())
+            wait_until(lambda: "a TLS handshake, but this node has no certificate" in cluster.logs(), 30, cluster.logs)
             cluster.environment = {}  # not yet
             flags = {node.id: node.flags for node in cluster}
             writer = Writer(cluster)
