@@ -8,6 +8,7 @@
 #include "client/proto/limits.h"
 #include "storage/state/backup_row.h"
 #include "storage/state/commands/read_keys.h"
+#include "storage/state/env/page_cache.h"
 #include "storage/state/stored_record.h"
 
 namespace quorate::storage {
@@ -21,6 +22,8 @@ constexpr std::size_t kMaxBytesAtOnce = 256 << 10;
 constexpr std::size_t kMaxEntriesAtOnce = 1024;
 // A read counts as this many bytes towards those limits, in addition to its value.
 constexpr std::size_t kBytesPerRead = 256;
+// A read that is started early counts as at least this many bytes.
+constexpr std::size_t kBytesPerDiskRead = 8 << 10;
 // The number of entries whose keys are prefetched together.
 constexpr std::size_t kEntriesPerPrefetch = 16;
 // Buffered changes are written to the memtable when they reach either limit, while the CPU's cache
@@ -141,7 +144,8 @@ Result<std::vector<Applied>> StateApplier::ApplyBatch(std::span<const raft::Entr
   std::vector<Applied> results;
   results.reserve(entries.size());
   raft::Position last;
-  std::size_t bytes = 0;  // without the buffered changes
+  std::size_t reads_started = 0;  // for the entries before this one
+  std::size_t bytes = 0;          // without the buffered changes
   for (const raft::Entry& entry : entries) {
     const std::size_t done = results.size();
     QUORATE_ASSERT(entry.index == entries.front().index + done, "entries are consecutive");
@@ -149,6 +153,10 @@ Result<std::vector<Applied>> StateApplier::ApplyBatch(std::span<const raft::Entr
     const wire::Command* const command = ParseEntry(entry, command_);
     const auto preloaded = command ? PreloadReads(*command, entry.data.size()) : std::nullopt;
     if (!preloaded && memory_only) break;
+    if (!preloaded && done >= reads_started) {
+      StartDiskReads(entries.subspan(done + 1));
+      reads_started = done + kEntriesPerPrefetch;
+    }
     if (!preloaded && done > 0) {
       bytes += changes_.bytes();
       Write(last);
@@ -216,6 +224,19 @@ void StateApplier::PrefetchReads(std::span<const raft::Entry> entries) {
     GuessReadKeys(entry.data.view(), history_.status(), read_keys_);
   }
   if (!read_keys_.empty()) reader_.Prefetch(read_keys_);
+}
+
+// On recent kernels, a read that must not wait still starts its I/O. The disk then serves the next
+// entries in parallel. A command reports an error when it repeats the read.
+void StateApplier::StartDiskReads(std::span<const raft::Entry> entries) {
+  PrefetchReads(entries);
+  const NoWaiting no_waiting;
+  std::size_t bytes = 0;
+  for (const std::string_view key : read_keys_) {
+    const std::optional<Record> record = reader_.Get(key).value_or(std::nullopt);
+    bytes += std::max(kBytesPerDiskRead, record ? record->value.size() : 0);
+    if (bytes >= kMaxBytesAtOnce) return;
+  }
 }
 
 // Loads everything that the command may read, and returns a bound on the bytes that it reads.

@@ -5,10 +5,13 @@
 #include <sys/uio.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <cstring>
 #include <utility>
 
+#include "client/common/mutex.h"
+#include "storage/state/env/sequential_reads.h"
 #include "storage/state/env/table_deletion_guard.h"
 #include "storage/state/env/quota_file_system.h"
 
@@ -51,6 +54,7 @@ class TableFile final : public rocksdb::FSRandomAccessFile {
       if (got < 0) return Failed(name_, "reading");
       break;  // the end of the file
     }
+    if (no_waiting == nullptr) PrefetchIfSequential({offset, offset + done});
     *result = rocksdb::Slice(scratch, done);
     return rocksdb::IOStatus::OK();
   }
@@ -89,6 +93,17 @@ class TableFile final : public rocksdb::FSRandomAccessFile {
                      no_waiting != nullptr ? RWF_NOWAIT : 0);
   }
 
+  void PrefetchIfSequential(SequentialReads::Range read) const {
+    SequentialReads::Range next;
+    {
+      const MutexLock lock(mutex_);
+      next = sequential_.OnRead(read);
+    }
+    for (std::uint64_t at = next.begin; at < next.end; at += kMaxAdviceBytes) {
+      Advise(at, std::min<std::uint64_t>(next.end - at, kMaxAdviceBytes), POSIX_FADV_WILLNEED);
+    }
+  }
+
   // Only ever advice: that it fails harms nothing.
   void Advise(std::uint64_t offset, std::size_t size, int advice) const {
     static_cast<void>(
@@ -97,6 +112,8 @@ class TableFile final : public rocksdb::FSRandomAccessFile {
 
   const std::string name_;
   const int descriptor_;
+  mutable Mutex mutex_;
+  mutable SequentialReads sequential_ QUORATE_GUARDED_BY(mutex_);
 };
 
 class PageCacheFileSystem final : public rocksdb::FileSystemWrapper {

@@ -9,6 +9,9 @@
 
 namespace quorate::storage {
 
+// Linux shortens an advice to the device's largest request, which is rarely below this size.
+inline constexpr int kMaxAdviceBytes = 256 << 10;
+
 struct FileOffset {
   std::uint64_t offset = 0;
   std::string path;

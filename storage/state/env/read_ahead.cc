@@ -16,8 +16,6 @@ using ReadAheadClock = std::chrono::steady_clock;
 
 // A chunk that takes longer than this shows a slow or busy disk.
 constexpr std::chrono::milliseconds kSlowChunk{4};
-// Linux shortens an advice to the device's largest request, which is rarely below this size.
-constexpr off_t kAdviceBytes = 256 << 10;
 // The time between two checks of a database that does not fit in memory.
 constexpr std::chrono::seconds kOversizedPause{1};
 
@@ -31,8 +29,8 @@ void LoadChunk(const FileOffset& chunk) {
     const auto begin = static_cast<off_t>(chunk.offset);
     const off_t end = std::min(begin + static_cast<off_t>(ReadAhead::kChunkBytes), status.st_size);
     static_cast<void>(::posix_fadvise(file, 0, 0, POSIX_FADV_RANDOM));
-    for (off_t at = begin; at < end; at += kAdviceBytes) {
-      static_cast<void>(::posix_fadvise(file, at, kAdviceBytes, POSIX_FADV_WILLNEED));
+    for (off_t at = begin; at < end; at += kMaxAdviceBytes) {
+      static_cast<void>(::posix_fadvise(file, at, kMaxAdviceBytes, POSIX_FADV_WILLNEED));
     }
     // The advice only starts the I/O. Reading the last byte waits for it without copying the rest.
     char last = 0;
