@@ -91,7 +91,7 @@ constexpr Habit kForeignFlags[] = {
     {"get", "from-key limit", "did you mean scan? For example: quorate scan --from KEY --limit 10"},
     {"get scan", "count-only", "use quorate scan PREFIX --count"},
     {"get", "print-value-only raw", "get prints only the value, so omit the flag"},
-    {"get", "detailed base64", "use -v or --json for the revision and the TTL"},
+    {"get", "detailed base64", "use -v or --json for the index and the TTL"},
     {"get scan export", "rev as-of", "use --read as-of:INDEX, after quorate history on"},
     {"get scan", "consistency stale", "choose a level with --read, such as --read eventual"},
     {"scan", "keys", "did you mean --keys-only?"},

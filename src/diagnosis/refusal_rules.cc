@@ -1,5 +1,5 @@
 // Rules for the states in which a cluster rejects requests or members. The table in
-// docs/operations/monitoring.md lists each state with its finding, metric and alert.
+// docs/reference/diagnostics.md lists each state with its finding, metric and alert.
 #include <algorithm>
 #include <array>
 #include <cmath>

@@ -298,7 +298,7 @@ void DeclareHistoryOff(Syntax off, HistoryArguments& arguments) {
 void DeclareHistoryStatus(Syntax status, HistoryArguments& arguments) {
   AddLevelOptions(status, arguments.read);
   status.Footer(
-      "The floor is the oldest revision that can be read.\n"
+      "The floor is the oldest index that can be read.\n"
       "Examples:\n"
       "  quorate history status\n"
       "  quorate history status --json | jq .floor");
@@ -320,7 +320,7 @@ void DeclareHistoryCompact(Syntax compact, HistoryArguments& arguments) {
       .NotInConfig();
   compact.Footer(
       "Reads below the floor fail with COMPACTED. Old versions are removed in the background.\n"
-      "Exit codes: 0 done, 5 the floor is already higher or the revision is in the future.\n"
+      "Exit codes: 0 done, 5 the floor is already higher or the index is in the future.\n"
       "Examples:\n"
       "  quorate history compact\n"
       "  quorate history compact 1093");
@@ -334,7 +334,7 @@ void DeclareHistoryShow(Syntax show, HistoryArguments& arguments) {
   show.Option("--limit", arguments.limit, "Stop after this many versions").Positive().NotInConfig();
   AddLevelOptions(show, arguments.read);
   show.Footer(
-      "Each version is one line of tab-separated fields, oldest first: the revision, put or del,\n"
+      "Each version is one line of tab-separated fields, oldest first: the index, put or del,\n"
       "and for a put the version number and the value, escaped as in `quorate scan`.\n"
       "Exit codes: 0 found, 2 the key is not covered by history, 3 no version was found.\n"
       "Examples:\n"
@@ -359,7 +359,7 @@ std::vector<Command> AddHistory(Syntax app) {
                              DeclareHistoryStatus, ShowHistoryStatus),
           MakeHistoryCommand(history.Subcommand("token", "Print a token for the current state"),
                              DeclareHistoryToken, PrintCurrentToken),
-          MakeHistoryCommand(history.Subcommand("compact", "Discard versions below a revision"),
+          MakeHistoryCommand(history.Subcommand("compact", "Discard versions below an index"),
                              DeclareHistoryCompact, RaiseHistoryFloor),
           MakeHistoryCommand(history.Subcommand("show", "List the versions of a key"),
                              DeclareHistoryShow, ShowKeyVersions),

@@ -176,7 +176,7 @@ Command AddTransaction(Syntax app) {
       "  if\n"
       "    count --prefix jobs/ < 100           # a key, or --prefix, --from and --to\n"
       "    version jobs/1 = 3                   # also: create-revision, lease, index, value\n"
-      "    unchanged --prefix jobs/ since 1093  # a revision or a token. Needs history\n"
+      "    unchanged --prefix jobs/ since 1093  # an index or a token. Needs history\n"
       "  then\n"
       "    del --from a --to b --return-previous\n"
       "    put jobs/2 new --return-previous     # also: --keep-lease, --keep-value (value \"\")\n"

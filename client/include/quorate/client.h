@@ -246,7 +246,7 @@ class Client : public AsyncLeaseCalls {
 
   Result<NodeStatus> Status(std::string_view endpoint, const CallOptions& o = {});
   // What that node has seen lately, as JSON: "history/60", "requests/ID" and so on, the same
-  // documents as at its HTTP port (docs/operations/monitoring.md). kInvalid names those that there are.
+  // documents as at its HTTP port (docs/reference/diagnostics.md). kInvalid names those that there are.
   Result<std::string> ReadDiagnostics(std::string_view endpoint, std::string_view document,
                                       const CallOptions& o = {});
   // Has CallOptions::node take a snapshot of its state now. Large ones take a while: give it a

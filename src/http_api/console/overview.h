@@ -1,4 +1,4 @@
-// The /cluster document. docs/operations/console.md describes its fields.
+// The /cluster document. docs/reference/diagnostics.md describes its fields.
 #pragma once
 
 #include <cstddef>
