@@ -35,6 +35,7 @@ class Watch(ClusterTest):
             written.append((done["index"], f"w/{i % 7}", str(i)))
             if i in (45, 75):
                 killed.start()
+        self.cluster.wait_ready()  # The next test may connect to the restarted node.
         reader.join(30)
         self.assertEqual([(one["index"], one["key"], one["value"]) for one in seen], written)
 

@@ -280,7 +280,10 @@ class Damage(ClusterTest):
 
     def test_a_flipped_bit_of_the_log_keeps_the_node_out(self):
         for number in range(50):
-            self.expect(OK, "put", f"a{number}", "x" * 100)
+            index = self.json("put", f"a{number}", "x" * 100)["index"]
+            if number in (25, 49):  # Damage counts as a torn write unless a record follows its fsync.
+                wait_until(lambda: all((node.says("durable_index") or 0) >= index for node in self.cluster), 30,
+                           self.cluster.logs)
         leader = self.cluster.leader()
         victim = next(node for node in self.cluster if node.id != leader.id)
         segment = sorted((victim.data_dir / "log").glob("*.log"))[0]
@@ -298,6 +301,8 @@ class Damage(ClusterTest):
                     stdin="".join(f"d{number:06d}\t{'y' * 200}\n" for number in range(5000)).encode())
         leader = self.cluster.leader()
         victim = next(node for node in self.cluster if node.id != leader.id)
+        commit = wait_until(leader.status, 30, self.cluster.logs)["commit"]
+        wait_until(lambda: (victim.says("applied") or 0) >= commit, 30, self.cluster.logs)
         self.assertEqual(victim.terminate(), 0)  # flushes
         tables = sorted(victim.data_dir.glob("db-*/*.sst"), key=lambda path: path.stat().st_size)
         self.restart_damaged(victim, tables[-1], tables[-1].stat().st_size // 3)

@@ -42,6 +42,9 @@ class FullDatabase(unittest.TestCase):
         self.assertEqual([reply.message for reply in replies if not reply.ok], [])
         return replies[-1].mod_index
 
+    def status(self):
+        return wait_until(self.node.status, 30, self.cluster.logs)
+
     def open_session(self):
         return self.commit({"open_session": {"ttl_us": HOUR_US}})
 
@@ -50,9 +53,9 @@ class FullDatabase(unittest.TestCase):
         self.commit({"put": {"key": "k/value", "value": VALUE}})
         self.send(*({"put": {"key": f"k/fill{number}", "value": os.urandom(MIB)}} for number in range(5)))
         wait_until(lambda: self.node.says("database_full"), 30, self.cluster.logs)
-        index = self.node.says("applied")
-        wait_until(lambda: self.node.says("flushed_index") >= index, 30, self.cluster.logs)
-        return self.node.says("database_bytes")
+        index = self.status()["applied"]
+        wait_until(lambda: self.status()["flushed_index"] >= index, 30, self.cluster.logs)
+        return self.status()["database_bytes"]
 
 
 class WithoutHistory(FullDatabase):
@@ -112,8 +115,8 @@ class WithoutHistory(FullDatabase):
         for _ in range(COPIES):
             self.send({"transaction": {"then": [{"get": "k/value"}]}, "opening": {"ttl_us": HOUR_US, "token": os.urandom(16)}})
         index = self.commit({"keep_session": {"id": session}})
-        wait_until(lambda: self.node.says("flushed_index") >= index, 30, self.cluster.logs)
-        wait_until(lambda: self.node.says("database_bytes") < full_size + RESERVE + MIB, 60,
+        wait_until(lambda: self.status()["flushed_index"] >= index, 30, self.cluster.logs)
+        wait_until(lambda: self.status()["database_bytes"] < full_size + RESERVE + MIB, 60,
                    lambda: f"it grew from {full_size} to {self.node.says('database_bytes')} bytes")
 
         self.commit({"keep_lease": {"id": LEASE}},

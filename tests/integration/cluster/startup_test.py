@@ -134,7 +134,11 @@ class Refusals(unittest.TestCase):
         leader = self.cluster.leader()
         with Connection(leader.address) as connection:
             for n in range(200):
-                self.assertTrue(connection.put(b"key%d" % n, b"v" * 100).ok)
+                reply = connection.put(b"key%d" % n, b"v" * 100)
+                self.assertTrue(reply.ok)
+                if n in (100, 199):  # Damage counts as a torn write unless a record follows its fsync.
+                    index = reply.certificate.applied_index
+                    wait_until(lambda: (self.node.says("durable_index") or 0) >= index, 30, self.cluster.logs)
         self.assertEqual(self.node.terminate(), 0)
         segment = sorted((self.node.data_dir / "log").iterdir())[0]
         data = bytearray(segment.read_bytes())

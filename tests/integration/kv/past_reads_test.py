@@ -268,7 +268,7 @@ class ThreeNodes(NodesTest):
         third.kill()
         last = leader.status()["last_index"]  # the follower may still lack a committed entry
         writer.send_write(h.put(b"h/a", b"uncommitted"))
-        wait_until(lambda: follower.status()["durable_index"] > last, 20, cluster.logs)
+        wait_until(lambda: (follower.says("durable_index") or 0) > last, 20, cluster.logs)
         cluster.network.partition([follower.id], [leader.id, third.id])
 
         def check(client):

@@ -61,7 +61,7 @@ class WatchTest(ClusterTest):
 
 class ThreeNodes(WatchTest):
     def test_a_watch_leaves_a_paused_node_and_reports_a_lost_majority(self):
-        leader = self.cluster.leader_id()
+        leader = self.cluster.leader().id
         first, second = (node_id for node_id in (1, 2, 3) if node_id != leader)
         _, out, err = self.watch("p/", "--max-age", "1s", ids=(first,))
         try:
