@@ -144,6 +144,11 @@ class ThreeNodes(Programs):
         cls.cluster.__enter__()
         cls.cluster.wait_ready()
 
+    def wait_applied(self):
+        """Any node may serve an eventual or bounded read, so all of them must have applied the earlier writes."""
+        commit = wait_until(lambda: self.cluster.leader().says("commit"), 30, self.cluster.logs)
+        wait_until(lambda: all((node.says("applied") or 0) >= commit for node in self.cluster), 30, self.cluster.logs)
+
     def test_settings_of_nodes(self):
         self.quorated("--help")
         self.quorated("--version", says="quorated ")
@@ -189,6 +194,7 @@ class ThreeNodes(Programs):
         self.quorate("-v get level", says="token q1-")
         shown = self.quorate("--verbose --json get level", fields=f"key level value found client_age_ms {PROOF}")
         token = json.loads(shown)["token"]
+        self.wait_applied()
         for level in ("strong", "eventual", "bounded:5s", "bounded:5s,lag=10", f"session:{token}",
                       f"bounded:5s,session:{token}"):
             self.quorate(f"get level --read {level}", prints="five")
@@ -236,6 +242,7 @@ class ThreeNodes(Programs):
         self.quorate("import --format debian --prefix r/ -", stdin="Package: 4\nVersion: 1\n")
         self.quorate("scan r/", prints="r/1\tv\\x00\\n\nr/2\tw\nr/3\tx\nr/4\tPackage: 4\\nVersion: 1\\n\nr/\\xff\t\\xff")
         self.quorate("scan r/ --from r/2 --to r/4 --keys-only", prints="r/2\nr/3")
+        self.wait_applied()
         self.quorate("scan r/ --page 1 --limit 2 --keys-only --read eventual --on-unmet wait", prints="r/1\nr/2")
         self.quorate("scan --count r/", prints="5")
         self.quorate("--json scan r/", fields="key value key_base64 value_base64 index applied_index")
@@ -337,6 +344,7 @@ class ThreeNodes(Programs):
         file = self.cluster.directory / "quorate.toml"
         file.write_text('json=true\n[get]\nread="eventual"\n', encoding="utf-8")
         eventual = '"level":"eventual"'
+        self.wait_applied()
         self.quorate(f"--config {file} get s", fields="value", says=eventual)
         self.quorate("get s", env={"QUORATE_CONFIG": str(file)}, fields="value", says=eventual)
         self.quorate("get s", says=eventual,

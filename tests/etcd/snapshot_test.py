@@ -168,8 +168,11 @@ class ThreeNodes(SnapshotTest):
 
     def test_cancelled_snapshots_release_their_workers_and_files(self):
         def open_files():
-            links = Path(f"/proc/{self.cluster[1].process.pid}/fd").iterdir()
-            return sum("etcd-snapshot.tmp (deleted)" in os.path.realpath(link) for link in links)
+            count = 0
+            for link in Path(f"/proc/{self.cluster[1].process.pid}/fd").iterdir():
+                with contextlib.suppress(FileNotFoundError):  # The node has closed it since the listing.
+                    count += "etcd-snapshot.tmp (deleted)" in os.readlink(link)
+            return count
         self.fill_two_runs()
         stalled = [self.grpc().start("Snapshot") for _ in range(2)]
         for stream in stalled:
@@ -179,7 +182,7 @@ class ThreeNodes(SnapshotTest):
         for stream in stalled:
             stream.cancel()
         self.assertEqual(len(Snapshot(receive_blobs(waiting)).keys()), 10)
-        self.assertEqual(open_files(), 0)
+        wait_until(lambda: open_files() == 0, 30, "a cancelled snapshot keeps its file open")
 
 
 class Degraded(SnapshotTest):
