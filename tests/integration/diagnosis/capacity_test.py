@@ -53,13 +53,14 @@ class Capacity(ClusterTest):
         self.check_caches(node)
         self.assertEqual(self.nearly_full(), [])
 
-        node.flags += ["--max-database-bytes", str(int(node.says("database_bytes") / 0.85))]
+        size = wait_until(node.status, TIMEOUT, node.log_tail)["database_bytes"]
+        node.flags += ["--max-database-bytes", str(int(size / 0.85))]
         self.restart_all(node)
         self.expect_keys(8088)
         wait_until(lambda: self.nearly_full() == [[node.id]], TIMEOUT, self.findings, interval=0.5)
 
     def return_by_snapshot(self, node):
-        had = node.says("last_index")
+        had = wait_until(node.status, TIMEOUT, node.log_tail)["last_index"]
         node.kill()
         self.load("b", 8000)
         wait_until(lambda: all((other.says("log_first_index") or 0) > had + 10 for other in self.cluster.running()),

@@ -84,7 +84,7 @@ class Faults(DoctorTest):
         self.healthy()
 
     def links(self, fault, finding):
-        leader = self.cluster.leader_id()
+        leader = self.cluster.leader().id
         follower = next(node.id for node in self.cluster if node.id != leader)
         fault(leader, follower)
         try:
@@ -149,7 +149,8 @@ class Faults(DoctorTest):
         self.healthy()
 
     def test_paused_node(self):
-        node = next(node for node in self.cluster if node.id != self.cluster.leader_id())
+        leader = self.cluster.leader()
+        node = next(node for node in self.cluster if node is not leader)
         node.pause()
         try:
             self.names("SILENT")

@@ -177,7 +177,7 @@ class Http(ClusterTest):
         for node in self.cluster:
             self.assertEqual(node.http("/healthz")[0], 200)
             self.assertEqual(node.http("/readyz")[0], 200)
-            state = node.status()
+            state = wait_until(node.status, 30, node.log_tail)
             self.assertEqual(state["id"], node.id)
             self.assertIn(state["role"], ("leader", "follower"))
 

@@ -86,7 +86,7 @@ class Traces(ClusterTest):
 
     def test_a_read_through_a_follower_shows_its_leader(self):
         context = traceparent()
-        leader = self.cluster.leader_id()
+        leader = self.cluster.leader().id
         follower = next(node.id for node in self.cluster if node.id != leader)
         self.expect(OK, "put", "k", "v")
         self.expect(OK, "--traceparent", context, "--node", follower, "get", "k")

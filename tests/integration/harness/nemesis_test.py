@@ -160,7 +160,7 @@ class EveryNemesis(unittest.TestCase):
         node.start()
         wait_until(node.status, PATIENCE, node.log_tail)
         time.sleep(0.3)
-        self.assertFalse(any(peer["connected"] for peer in node.says("peers")))
+        self.assertFalse(any(peer["connected"] for peer in wait_until(node.status, PATIENCE, node.log_tail)["peers"]))
         self.heal()
         self.assertIn(node.id, self.fault.nodes)
 

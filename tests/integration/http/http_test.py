@@ -259,7 +259,7 @@ class Http(ClusterTest):
         others = [node for node in self.cluster if node is not leader]
         for node in others:  # from now on it has a session
             self.ask("PUT", "/v1/keys/sum", b"0", node=node)
-        wait_until(lambda: leader.says("sessions") >= len(others), 10, "no sessions")
+        wait_until(lambda: (leader.says("sessions") or 0) >= len(others), 10, "no sessions")
         done, failures, counts = threading.Event(), [], []
 
         def increment(node):

@@ -219,7 +219,7 @@ class Failures(HttpTest):
         lost.kill()
         lost.start()
         wait_until(lambda: lost.http("/status")[0] == 200, TIMEOUT, cluster.logs)
-        index = leader.says("applied")
+        index = wait_until(leader.status, TIMEOUT, cluster.logs)["applied"]
         reply = self.send(lost.http_port, f"/v1/watch?key=k&from={index}&max-age=500ms", headers=EVENT_SOURCE)
         self.assertEqual(reply.status, 200)
         resumed = events(reply)

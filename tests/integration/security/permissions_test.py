@@ -95,7 +95,7 @@ class RestrictedUsers(SecureCluster):
         for _ in range(20):
             self.assertEqual(self.request(GUEST, "PUT", "/v1/keys/other", "v", headers)[0], 403)
         self.assertEqual(self.request(GUEST, "PUT", "/v1/keys/drop/k", "v", headers)[0], 200)
-        self.assertLessEqual(self.cluster[1].status()["sessions"], 1)
+        self.assertLessEqual(wait_until(self.cluster[1].status, 30, self.cluster.logs)["sessions"], 1)
 
     def test_an_http_user_recovers_when_its_secret_is_set_again(self):
         secret = self.cluster.directory / "secret"
@@ -109,7 +109,7 @@ class RestrictedUsers(SecureCluster):
         for _ in range(2):
             self.ok(ADMIN, "user", "set", "sensor", "--roles", "drop", "--new-secret-file", secret)
             wait_until(put_succeeds, 10, "a put with the secret")
-            wait_until(lambda: self.cluster[1].status()["sessions"] > 0, 10, "its session")
+            wait_until(lambda: (self.cluster[1].says("sessions") or 0) > 0, 10, "its session")
 
     def test_a_range_delete_resumes_in_its_range_if_access_control_begins_meanwhile(self):
         self.ok(ADMIN, "access", "off")
