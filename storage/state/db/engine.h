@@ -19,6 +19,9 @@
 #include <rocksdb/cache.h>
 #include <rocksdb/db.h>
 #include <rocksdb/listener.h>
+#if __has_include(<rocksdb/advanced_cache.h>)
+#include <rocksdb/advanced_cache.h>  // defines Cache since RocksDB 8
+#endif
 
 #include <atomic>
 #include <cstdint>
