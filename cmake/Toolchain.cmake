@@ -17,6 +17,7 @@ set(CMAKE_CXX_FLAGS_DEBUG "-O0 -g")
 
 set(QUORATE_SANITIZE "" CACHE STRING "Sanitizers to build with, e.g. address,undefined or thread")
 if(QUORATE_SANITIZE)
+  add_compile_options($<$<CONFIG:Release>:-O1>)  # Instrumented code is slow to optimize.
   add_compile_options(-fsanitize=${QUORATE_SANITIZE} -fno-omit-frame-pointer)
   add_link_options(-fsanitize=${QUORATE_SANITIZE})
 endif()
