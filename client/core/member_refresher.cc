@@ -107,7 +107,7 @@ const Node& MemberRefresher::ChooseNode() {
 void MemberRefresher::Refresh() {
   state_ = State::kAsking;
   CallPtr call(new Call(kRefreshMembers));
-  call->request = MembersRequest{};
+  call->request.emplace<MembersRequest>();
   const Node& node = ChooseNode();
   call->endpoint = node.address;
   call->timeout = kRefreshTimeout +

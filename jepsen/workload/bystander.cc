@@ -14,6 +14,7 @@
 #include <string>
 #include <string_view>
 #include <thread>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -176,7 +177,8 @@ class Bystander {
   }
 
   void Read() {
-    Timed("list", [&] { return client_.ScanAll(Range::Prefix(prefix_ + "catalogue/")); });
+    std::ignore =
+        Timed("list", [&] { return client_.ScanAll(Range::Prefix(prefix_ + "catalogue/")); });
   }
 
   // What the bystander holds. After a loss, it acquires the thing again.
@@ -240,7 +242,8 @@ class Bystander {
     if (!lease) return;
     RecordHeld("new lease", true);
     std::this_thread::sleep_for(kEmptyLeaseTime);
-    Timed("put", [&] { return client.Put(key, "up", WriteOptions().Lease(lease->id)); });
+    std::ignore =
+        Timed("put", [&] { return client.Put(key, "up", WriteOptions().Lease(lease->id)); });
     // A lease that was revoked and granted again by another user has that user's TTL.
     const auto kept = Timed("keep-alive", [&] { return client.RenewLease(lease->id); });
     const auto revoked = Timed("revoke", [&] { return client.RevokeLease(lease->id); });

@@ -62,13 +62,14 @@ TEST_F(OneNode, ConflictsFollowWhatWasRead) {
   const auto get = [](Txn& txn) { ASSERT_TRUE(txn.Get("h/b")); };
   const auto scan = [&](Txn& txn) { ASSERT_TRUE(txn.Scan(all)); };
   const auto first_key = [&](Txn& txn) { ASSERT_TRUE(txn.Scan(all, {.limit = 1})); };
-  EXPECT_EQ(AttemptsWith(get, [&] { client.Put("h/b", "inserted"); }), 2);
-  EXPECT_EQ(AttemptsWith(get, [&] { client.Put("h/b", "changed"); }), 2);
-  EXPECT_EQ(AttemptsWith(get, [&] { client.Put("h/c", "unrelated"); }), 1);
-  EXPECT_EQ(AttemptsWith(scan, [&] { client.Put("h/d", "phantom"); }), 2);
-  EXPECT_EQ(AttemptsWith(scan, [&] { client.Delete("h/c"); }), 2);
-  EXPECT_EQ(AttemptsWith(first_key, [&] { client.Put("h/c", "after the limit"); }), 1);
-  EXPECT_EQ(AttemptsWith(first_key, [&] { client.Put("h/a", "before the limit"); }), 2);
+  EXPECT_EQ(AttemptsWith(get, [&] { ASSERT_TRUE(client.Put("h/b", "inserted")); }), 2);
+  EXPECT_EQ(AttemptsWith(get, [&] { ASSERT_TRUE(client.Put("h/b", "changed")); }), 2);
+  EXPECT_EQ(AttemptsWith(get, [&] { ASSERT_TRUE(client.Put("h/c", "unrelated")); }), 1);
+  EXPECT_EQ(AttemptsWith(scan, [&] { ASSERT_TRUE(client.Put("h/d", "phantom")); }), 2);
+  EXPECT_EQ(AttemptsWith(scan, [&] { ASSERT_TRUE(client.Delete("h/c")); }), 2);
+  EXPECT_EQ(AttemptsWith(first_key, [&] { ASSERT_TRUE(client.Put("h/c", "after the limit")); }), 1);
+  EXPECT_EQ(AttemptsWith(first_key, [&] { ASSERT_TRUE(client.Put("h/a", "before the limit")); }),
+            2);
 }
 
 TEST_F(OneNode, ACompactedSnapshotIsReplaced) {
@@ -116,7 +117,7 @@ TEST_F(OneNode, AFailedTransactionWritesNothing) {
   };
   const auto conflict = [&](Txn& txn) {
     AddOne(txn);
-    client.Increment("h/n", 1);
+    ASSERT_TRUE(client.Increment("h/n", 1));
   };
   EXPECT_EQ(error_of([](Txn& txn) { EXPECT_FALSE(txn.Get("no history")); }), ErrorCode::kInvalid);
   EXPECT_EQ(error_of([](Txn& txn) { txn.Put("", "x"); }), ErrorCode::kInvalid);
