@@ -17,7 +17,6 @@ set(CMAKE_CXX_FLAGS_DEBUG "-O0 -g")
 
 set(QUORATE_SANITIZE "" CACHE STRING "Sanitizers to build with, e.g. address,undefined or thread")
 if(QUORATE_SANITIZE)
-  add_compile_options($<$<CONFIG:Release>:-O1>)  # Instrumented code is slow to optimize.
   add_compile_options(-fsanitize=${QUORATE_SANITIZE} -fno-omit-frame-pointer)
   add_link_options(-fsanitize=${QUORATE_SANITIZE})
 endif()
@@ -25,6 +24,8 @@ endif()
 option(QUORATE_FUZZ "Build what is in tests/fuzz as libFuzzer programs; clang only" OFF)
 if(QUORATE_FUZZ)
   add_compile_options(-fsanitize=fuzzer-no-link)
+elseif(QUORATE_SANITIZE)
+  add_compile_options($<$<CONFIG:Release>:-O1>)  # Instrumented code is slow to optimize.
 endif()
 
 add_compile_options(-Wall -Wextra -Wpedantic -Wshadow)
