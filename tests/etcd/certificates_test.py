@@ -37,7 +37,8 @@ class Certificates(unittest.TestCase):
     def issue(self, name, subject=None, ca="ca", names=None, is_ca=False, days=100, key=EC_KEY):
         command = ["openssl", "req", "-config", "/dev/null", "-x509", "-utf8", "-nodes", "-newkey", *key, "-days", str(days),
                    "-keyout", f"{name}.key", "-out", f"{name}.crt", "-subj", subject or f"/CN={name}",
-                   "-addext", f"basicConstraints=CA:{str(is_ca).upper()}"]
+                   "-addext", f"basicConstraints=critical,CA:{str(is_ca).upper()}"]
+        command += ["-addext", "keyUsage=critical,digitalSignature,keyCertSign"] if is_ca else []  # as kubeadm's CA has
         command += ["-CA", f"{ca}.crt", "-CAkey", f"{ca}.key"] if ca else []
         command += ["-addext", f"subjectAltName={names}"] if names else []
         subprocess.run(command, cwd=self.certs, check=True, capture_output=True, timeout=60)
