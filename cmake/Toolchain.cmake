@@ -26,6 +26,8 @@ if(QUORATE_FUZZ)
   add_compile_options(-fsanitize=fuzzer-no-link)
 elseif(QUORATE_SANITIZE)
   add_compile_options($<$<CONFIG:Release>:-O1>)  # Instrumented code is slow to optimize.
+  # With sanitizers, GCC gives these warnings for Boost.Asio's fences and futures.
+  add_compile_options("$<$<CXX_COMPILER_ID:GNU>:-Wno-tsan;-Wno-maybe-uninitialized>")
 endif()
 
 add_compile_options(-Wall -Wextra -Wpedantic -Wshadow)

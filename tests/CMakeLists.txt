@@ -26,7 +26,7 @@ function(quorate_tests program)
     get_filename_component(name ${source} NAME_WE)
     add_test(NAME ${name} COMMAND ${program} ${name})
     set_tests_properties(${name} PROPERTIES TIMEOUT 300 LABELS "${ARG_LABEL}")
-    if(CMAKE_CROSSCOMPILING_EMULATOR)  # Unoptimized code under an emulator is about 50 times slower.
+    if(CMAKE_CROSSCOMPILING_EMULATOR OR QUORATE_SANITIZE)  # Emulated or instrumented code is up to 50 times slower.
       set_tests_properties(${name} PROPERTIES TIMEOUT 3600)
     endif()
   endforeach()
