@@ -78,6 +78,19 @@ class Series(ClusterTest):
         last = self.backup("--keep", 2)
         self.assertEqual(self.files(), {newer, last})
 
+    def test_a_restored_cluster_continues_the_series(self):
+        restored, later = self.backup(), self.backup()
+        with Cluster(1, flags=["--restore", str(restored)]) as copy:
+            copy.wait_ready()
+            report = json.loads(copy.quorate("--json", "backup", "--dir", self.directory, "--keep", 2)[1])
+        from_copy = pathlib.Path(report["file"])
+        self.assertEqual((self.files(), report["warnings"]), ({later, from_copy}, []))
+
+        # The original cluster neither counts nor removes the backup of its copy.
+        report = self.json("backup", "--dir", self.directory, "--keep", 1)
+        self.assertEqual(self.files(), {from_copy, pathlib.Path(report["file"])})
+        self.assertEqual([warning.split()[0] for warning in report["warnings"]], [str(from_copy)])
+
     def test_damaged_files_do_not_displace_good_ones(self):
         good, flipped, truncated, empty = (self.backup() for _ in range(4))
         corrupt(flipped)
