@@ -115,28 +115,29 @@ class Forwarding(Case):
         cluster.wait_ready()
         self.assertEqual(etcd_put(follower)[0], 200)
 
-    def test_a_follower_is_not_ready_when_its_leader_has_restarted_as_a_follower(self):
-        cluster = Cluster(2, flags=["--http-api"])
+    def kill_all_but_a_follower(self, cluster):
+        """Returns the dead leader, and a follower that starts no election. The third node keeps the quorum during the restart."""
         self.start(cluster)
-        leader, follower = cluster.leader(), followers(cluster)[0]
+        follower = followers(cluster)[0]
         follower.kill()
-        follower.flags = [*follower.flags, "--election-timeout", "30s"]
+        follower.flags = [*follower.flags, "--election-timeout", "60s"]
         follower.start()
         cluster.wait_ready()
+        leader = cluster.leader()
         leader.kill()
+        next(node for node in cluster if node not in (leader, follower)).kill()
+        return leader, follower
+
+    def test_a_follower_is_not_ready_when_its_leader_has_restarted_as_a_follower(self):
+        cluster = Cluster(flags=["--http-api"])
+        leader, follower = self.kill_all_but_a_follower(cluster)
         leader.start()
         wait_until(lambda: "no longer the leader" in request(follower, follower.http_port, "GET", "/readyz")[1],
                    PATIENCE, cluster.logs)
 
     def test_a_follower_is_not_ready_while_it_waits_for_a_silent_leader(self):
-        cluster = Cluster(2)
-        self.start(cluster)
-        leader, follower = cluster.leader(), followers(cluster)[0]
-        follower.kill()
-        follower.flags = [*follower.flags, "--election-timeout", "60s"]
-        follower.start()
-        cluster.wait_ready()
-        leader.kill()
+        cluster = Cluster()
+        _, follower = self.kill_all_but_a_follower(cluster)
         wait_until(lambda: "has been silent" in request(follower, follower.http_port, "GET", "/readyz")[1],
                    PATIENCE, cluster.logs)
 
