@@ -1,4 +1,9 @@
 # Preloaded into nodes under test; never installed.
+if(QUORATE_SANITIZE)  # They are also loaded into setpriv, which starts a node and has no sanitizer runtime.
+  add_compile_options(-fno-sanitize=all)
+  add_link_options(-fno-sanitize=all)
+endif()
+
 add_library(quorate-hook MODULE hook.cc)
 target_include_directories(quorate-hook PRIVATE ${PROJECT_SOURCE_DIR})
 set_target_properties(quorate-hook PROPERTIES PREFIX "" LIBRARY_OUTPUT_DIRECTORY ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
