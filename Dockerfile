@@ -10,9 +10,9 @@ RUN apt-get update -q \
       prometheus-cpp-dev libspdlog-dev libcli11-dev nlohmann-json3-dev libexpected-dev libnghttp2-dev libcrypt-dev
 WORKDIR /src
 COPY . .
-# The number of parallel compilers. The default is one per core, as long as each has 2 GiB of memory.
+# The number of parallel compilers. The default is one per core, as long as each has about 3 GiB of memory.
 ARG JOBS
-RUN fit=$(awk -v cores="$(nproc)" '/^MemTotal/ { n = int($2 / 2^21 + 0.5); print (n < 1 ? 1 : n < cores ? n : cores) }' /proc/meminfo) \
+RUN fit=$(awk -v cores="$(nproc)" '/^MemTotal/ { n = int($2 / (3 * 2^20) + 0.5); print (n < 1 ? 1 : n < cores ? n : cores) }' /proc/meminfo) \
  && cmake --preset release -DBUILD_TESTING=OFF \
  && cmake --build build/release --parallel "${JOBS:-$fit}" --target quorated quorate quorate-inspect quorate-convert \
  && mkdir -p /out/bin \

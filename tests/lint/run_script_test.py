@@ -161,7 +161,7 @@ class Building(Machine):
 
     def test_jobs_fit_the_cores_and_the_memory(self):
         script = "source ./run help >/dev/null; for m in 500 7000 64000; do available_mebibytes() { echo $m; }; job_count; done"
-        self.assertEqual(self.shell(script).split(), ["1", "3", "8"])
+        self.assertEqual(self.shell(script).split(), ["1", "2", "8"])
         self.assertEqual(self.shell(script, CMAKE_BUILD_PARALLEL_LEVEL="5").split(), ["5", "5", "5"])
 
     def test_progress_and_errors_are_shown_without_a_terminal(self):

@@ -1,7 +1,7 @@
 # Configures and builds for ./run. Needs progress.sh and dependencies.sh.
 
 # The compiler's peak for one library, which a first build compiles as one file.
-readonly mebibytes_per_job=2048
+readonly mebibytes_per_job=3072
 
 # The free memory, or the limit of the container if that is lower.
 available_mebibytes() {
