@@ -4,6 +4,7 @@
 #include <boost/asio/post.hpp>
 #include <boost/asio/steady_timer.hpp>
 #include <boost/asio/write.hpp>
+#include <future>
 #include <map>
 #include <utility>
 
@@ -47,16 +48,15 @@ FakeNode::~FakeNode() {
 }
 
 void FakeNode::Stop() {
-  std::mutex done;
-  done.lock();
-  asio::post(loop_, [&] {
+  const auto done = std::make_shared<std::promise<void>>();
+  const std::future<void> stopped = done->get_future();
+  asio::post(loop_, [this, done] {
     error_code ignored;
     acceptor_.close(ignored);
     CloseSessions();
-    done.unlock();
+    done->set_value();
   });
-  done.lock();
-  done.unlock();
+  stopped.wait();
 }
 
 void FakeNode::Disconnect() {
@@ -128,6 +128,7 @@ bool FakeSession::TakeFrames() {
       const std::lock_guard lock(node_.mutex_);
       script = node_.script_;
     }
+    SynchronizeWithScripts();
     if (script) script(*this, request);
   }
   in_.erase(0, begin);
@@ -173,6 +174,7 @@ void FakeSession::Refuse(const FakeRequest& request, wire::Code code, const wire
 }
 
 void FakeSession::Raw(std::string bytes) {
+  SynchronizeWithScripts();
   error_code ignored;
   asio::write(socket_, asio::buffer(bytes), ignored);
 }
@@ -188,6 +190,11 @@ void FakeSession::After(std::chrono::milliseconds delay, std::function<void(Fake
       [self = shared_from_this(), timer, action = std::move(action)](const error_code& error) {
         if (!error) action(*self);
       });
+}
+
+void SynchronizeWithScripts() {
+  static std::atomic<unsigned> calls{0};
+  calls.fetch_add(1, std::memory_order_acq_rel);
 }
 
 // The port stays bound, so that the kernel does not give it to a test that runs in parallel.

@@ -110,6 +110,10 @@ class FakeSession : public std::enable_shared_from_this<FakeSession> {
   char chunk_[16384];
 };
 
+// A test that shares variables with a script calls this before and after it runs a client process.
+// That process orders their accesses, but ThreadSanitizer cannot see it.
+void SynchronizeWithScripts();
+
 // An address on which nothing listens.
 std::string DeadAddress();
 

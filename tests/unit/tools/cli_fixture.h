@@ -50,7 +50,9 @@ class Cli : public ::testing::Test {
              const std::string& before = "") {
     const std::string command = before + " timeout 20 " QUORATE_BINARY " --endpoints " + endpoints +
                                 " " + arguments + " >" + Path("out") + " 2>" + Path("err");
+    SynchronizeWithScripts();
     const int status = std::system(command.c_str());  // NOLINT(concurrency-mt-unsafe)
+    SynchronizeWithScripts();
     return {.code = WEXITSTATUS(status), .out = Slurp("out"), .err = Slurp("err")};
   }
 

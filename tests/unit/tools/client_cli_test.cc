@@ -398,7 +398,8 @@ TEST_F(Cli, ABackupEndsAtItsDeadlineWhileTheNodeDoesNotKnowItsCluster) {
 TEST_F(Cli, ABackupThatMayNotGrowSoLargeLeavesNothing) {
   SnapshotKeeper keeper(1);
   const FakeNode node({}, keeper.Script());
-  const Output output = Run(node.address(), "backup " + Path("b"), "ulimit -f 100;");
+  // ThreadSanitizer would write a file above the limit into TMPDIR.
+  const Output output = Run(node.address(), "backup " + Path("b"), "ulimit -f 100; TMPDIR=/none");
   EXPECT_EQ(output.code, 1) << output.err;
   EXPECT_NE(output.err.find("too large"), std::string::npos) << output.err;
   EXPECT_FALSE(std::filesystem::exists(Path("b")));
