@@ -190,7 +190,10 @@ Client::~Client() {
 void Client::Close() {
   // At once, not on the loop: it may never run again, and who cancels then must not find it.
   core_->CloseLoopHandle();
-  asio::dispatch(*loop_, [core = core_, locks = locks_] {
+  // The deleter runs even if the loop is destroyed without running this handler.
+  auto discard = [owner = core_](internal::Core* core) { core->DiscardHandlers(); };
+  std::unique_ptr<internal::Core, decltype(discard)> closing(core_.get(), std::move(discard));
+  asio::dispatch(*loop_, [core = std::move(closing), locks = locks_] {
     locks->Stop();
     core->Close();
   });

@@ -372,6 +372,11 @@ void Core::Close() {
   pool_.CloseAll();
 }
 
+void Core::DiscardHandlers() {
+  if (closed_) return;
+  for (Call* call : scheduler_.Select([](const Call&) { return true; })) call->handler = {};
+}
+
 std::vector<Member> Core::Members() const {
   std::vector<Member> members;
   for (const auto& node : nodes_.nodes()) {

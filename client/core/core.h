@@ -64,6 +64,9 @@ class Core final : public std::enable_shared_from_this<Core>,
   void CloseLoopHandle() { loop_handle_->Close(); }
   // Fails all outstanding and future calls with kClosed.
   void Close();
+  // Destroys the handlers of outstanding calls, for a loop that is destroyed before it has run
+  // Close(). A suspended coroutine owns the core, so they would otherwise keep each other alive.
+  void DiscardHandlers();
   std::vector<Member> Members() const;
   const CallReporter& reporter() const { return reporter_; }
 

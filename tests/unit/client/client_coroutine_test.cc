@@ -211,5 +211,23 @@ TEST(ClientCoroutine, ASignalReachesACallOfTheClientsOwnThread) {
 }
 #endif
 
+awaitable<void> GetInto(Client& client, std::shared_ptr<bool> found) {
+  const auto got = co_await client.AsyncGet(kKey, use_awaitable);
+  *found = got && got->found;
+}
+
+TEST(ClientCoroutine, IsFreedWithALoopThatNeverRunsAgain) {
+  const FakeNode silent({}, nullptr);
+  const auto found = std::make_shared<bool>();
+  {
+    boost::asio::io_context loop;
+    Client client(loop, At({silent.address()}));
+    boost::asio::co_spawn(loop, GetInto(client, found), [](const std::exception_ptr&) {});
+    while (silent.requests() == 0 && found.use_count() > 1) loop.run_for(1ms);
+    ASSERT_GT(found.use_count(), 1);
+  }
+  EXPECT_EQ(found.use_count(), 1);
+}
+
 }  // namespace
 }  // namespace quorate::client_coroutine_test
