@@ -134,9 +134,9 @@ void Core::Start(CallPtr call) {
     return PostError(std::move(call), std::move(*valid.error()));
   }
   if (call->request_id.empty()) call->request_id = request_ids_.Next();
-  reporter_.OnCallStarted(*call);
   members_.OnCallStarted(*call);
   const TimePoint now = Clock::now();
+  reporter_.OnCallStarted(*call);  // A span that began before `now` would end too early.
   const TimePoint deadline = now + TimeFor(*call);
   call->times = {.started = now, .deadline = deadline, .step_deadline = deadline, .wake = deadline};
   Call& started = *call;
