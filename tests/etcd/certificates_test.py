@@ -158,6 +158,7 @@ class Certificates(unittest.TestCase):
         self.node.terminate()
         self.node.flags, self.node.tls = flags, None
         self.node.start()
+        self.cluster.wait_ready()
         wait_until(lambda: "nobody can authenticate" in self.node.log_text(), 30, self.cluster.logs)
         self.assertRaisesRegex(GrpcError, "quorate certs create", self.grpc().call, "Authenticate", name="a", password="b")
         self.assertNotEqual(self.put(None), "ok")
