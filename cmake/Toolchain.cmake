@@ -41,8 +41,8 @@ endif()
 # gcc needs this to let ccache see through a precompiled header.
 add_compile_options($<$<CXX_COMPILER_ID:GNU>:-fpch-preprocess>)
 
-# Debian's binutils have gold, which links in half the time.
+# Debian's binutils have gold, which links in half the time. On arm64, it can crash in its workaround for erratum 843419.
 find_program(GOLD ld.gold)
-if(GOLD AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
+if(GOLD AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64)
   add_link_options(-fuse-ld=gold)
 endif()
