@@ -4,6 +4,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include <cerrno>
 #include <csignal>
 #include <cstdlib>
 #include <filesystem>
@@ -139,10 +140,14 @@ TEST_F(LayersTest, AKillLeavesAConsistentState) {
     const pid_t child = ::fork();
     ASSERT_GE(child, 0);
     if (child == 0) {
-      ::execl("/proc/self/exe", "writer", "--gtest_filter=LayersKillTest.*", nullptr);
+      // Unlike /proc/self/exe, this name also works under cmake/emulate.
+      ::execlp(program_invocation_name, "writer", "--gtest_filter=LayersKillTest.*", nullptr);
       ::_exit(1);
     }
-    while (!std::filesystem::exists(path + kWrites)) ::usleep(1'000);
+    while (!std::filesystem::exists(path + kWrites)) {
+      ASSERT_EQ(::waitpid(child, nullptr, WNOHANG), 0) << "the writer exited";
+      ::usleep(1'000);
+    }
     // On a busy disk no flush may finish within the time that a round leaves.
     while (round == 15 && !std::filesystem::exists(path + kFlushed)) ::usleep(1'000);
     ::usleep(static_cast<useconds_t>(round * 7'919 % 60'000));
