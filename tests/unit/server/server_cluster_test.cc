@@ -147,6 +147,9 @@ TEST_F(ServerCluster, ReadsThatMakeNoSenseAreRefusedByName) {
   RawClient writer(port(leader_));
   writer.Hello();
   const auto put = writer.Put("k", "v");
+  RawClient first(port(Other(1)));  // After a strong read, the follower knows its cluster ID.
+  first.Hello();
+  ASSERT_FALSE(first.Get("k").has_error());
   RawClient client(port(Other(1)));
   const auto hello = client.Hello();
   const auto refusal = [&](auto&& fill) {
