@@ -16,6 +16,8 @@ class ServerCluster : public ::testing::Test {
     }
     leader_ = WaitForLeader(nodes_);
     ASSERT_NE(leader_, raft::kNoNode);
+    // A follower learns the cluster ID from the log, possibly after the leader's first write.
+    for (const ServerOptions& node : nodes_) ASSERT_TRUE(WaitUntilReady(node.client_address.port));
   }
 
   std::uint16_t port(raft::NodeId id) const { return nodes_[id - 1].client_address.port; }
@@ -147,9 +149,6 @@ TEST_F(ServerCluster, ReadsThatMakeNoSenseAreRefusedByName) {
   RawClient writer(port(leader_));
   writer.Hello();
   const auto put = writer.Put("k", "v");
-  RawClient first(port(Other(1)));  // After a strong read, the follower knows its cluster ID.
-  first.Hello();
-  ASSERT_FALSE(first.Get("k").has_error());
   RawClient client(port(Other(1)));
   const auto hello = client.Hello();
   const auto refusal = [&](auto&& fill) {
