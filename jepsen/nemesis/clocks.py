@@ -13,8 +13,9 @@ import simulated
 from nemesis import Fault, Nemesis, _hook
 from processes import start_of
 
-LIBRARY = next(iter(sorted(glob.glob("/usr/lib/*/faketime/libfaketime.so.1") + glob.glob("/usr/lib*/faketime/libfaketime.so.1"))),
-               None)
+# Only the MT variant takes a lock while it rereads the offset file, which every thread of a node does.
+LIBRARY = min(glob.glob("/usr/lib/*/faketime/libfaketimeMT.so.1") + glob.glob("/usr/lib*/faketime/libfaketimeMT.so.1"),
+              default=None)
 
 
 class _Clock(Nemesis):
