@@ -63,6 +63,16 @@ class ServerCommands : public ::testing::Test {
     return command;
   }
   bool Exists(const std::string& key) { return client_->Get(key).found(); }
+  bool WaitUntilOnlyClient() {
+    for (int i = 0; i < 1000; ++i) {
+      std::string body;
+      client_->Call(wire::FrameType::kStatus, wire::RequestHeader(), {}, &body);
+      wire::NodeStatus status;
+      if (status.ParseFromString(body) && status.connections() == 1) return true;
+      std::this_thread::sleep_for(milliseconds(10));
+    }
+    return false;
+  }
 
   TempDir directory_;
   std::vector<ServerOptions> nodes_;
@@ -399,8 +409,10 @@ TEST_F(ServerCommands, WhoLetsLongAnswersPileUpIsCutOff) {
                       get.SerializeAsString());
   }
   ASSERT_TRUE(lazy.SendBytes(frames));
-  std::this_thread::sleep_for(milliseconds(500));
-  EXPECT_TRUE(Exists("big")) << "others are served";
+  // The node discards unread replies 2 s after it disconnects a client. A strong read would wait
+  // for all the transactions, which can take longer than that.
+  ASSERT_TRUE(WaitUntilOnlyClient());
+  EXPECT_TRUE(client_->Get("big", nullptr, /*strong=*/false).found()) << "others are served";
   int answers = 0;
   wire::Error last;
   while (const auto answer = lazy.Receive()) {
@@ -410,6 +422,7 @@ TEST_F(ServerCommands, WhoLetsLongAnswersPileUpIsCutOff) {
   EXPECT_LT(answers, kSent);
   EXPECT_GT(answers, 10);
   EXPECT_EQ(last.code(), wire::OVERLOADED);
+  EXPECT_TRUE(Exists("big"));
 }
 
 }  // namespace
