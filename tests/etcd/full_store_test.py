@@ -22,9 +22,14 @@ class SmallDatabase(EtcdTest):
         self.cluster.administer("history", "on", "--max-bytes", "3MiB", "--yes")
         self.cluster.administer("history", "on", "--retention", "2h", "--yes")
         wait_until(lambda: limit() == 3 * MIB, 30, limit)
-        self.cluster.administer("history", "on", "--max-bytes", "2MiB", "--yes")
+
+
+class FullDatabase(EtcdTest):
+    flags = SmallDatabase.flags
 
     def test_the_alarm_can_be_disarmed_right_after_a_compaction(self):
+        # A history above its limit compacts itself, and Compact would then find the revision already compacted.
+        self.cluster.administer("history", "on", "--max-bytes", "64MiB", "--yes")
         call = self.grpc().call
         for number in range(10):
             try:

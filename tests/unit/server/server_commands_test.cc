@@ -63,12 +63,12 @@ class ServerCommands : public ::testing::Test {
     return command;
   }
   bool Exists(const std::string& key) { return client_->Get(key).found(); }
-  bool WaitUntilOnlyClient() {
-    for (int i = 0; i < 1000; ++i) {
+  bool WaitForStatus(bool (*condition)(const wire::NodeStatus&)) {
+    for (int i = 0; i < 3000; ++i) {
       std::string body;
       client_->Call(wire::FrameType::kStatus, wire::RequestHeader(), {}, &body);
       wire::NodeStatus status;
-      if (status.ParseFromString(body) && status.connections() == 1) return true;
+      if (status.ParseFromString(body) && condition(status)) return true;
       std::this_thread::sleep_for(milliseconds(10));
     }
     return false;
@@ -411,7 +411,7 @@ TEST_F(ServerCommands, WhoLetsLongAnswersPileUpIsCutOff) {
   ASSERT_TRUE(lazy.SendBytes(frames));
   // The node discards unread replies 2 s after it disconnects a client. A strong read would wait
   // for all the transactions, which can take longer than that.
-  ASSERT_TRUE(WaitUntilOnlyClient());
+  ASSERT_TRUE(WaitForStatus([](const auto& node) { return node.connections() == 1; }));
   EXPECT_TRUE(client_->Get("big", nullptr, /*strong=*/false).found()) << "others are served";
   int answers = 0;
   wire::Error last;
@@ -422,6 +422,8 @@ TEST_F(ServerCommands, WhoLetsLongAnswersPileUpIsCutOff) {
   EXPECT_LT(answers, kSent);
   EXPECT_GT(answers, 10);
   EXPECT_EQ(last.code(), wire::OVERLOADED);
+  ASSERT_TRUE(
+      WaitForStatus([](const auto& node) { return node.applied() == node.commit(); }));
   EXPECT_TRUE(Exists("big"));
 }
 
