@@ -164,10 +164,10 @@ class Healthy(FreshnessTest):
         node = self.follower()
         with tempfile.NamedTemporaryFile("w", suffix=".offset") as offset:
             def wall_clock(text):
-                offset.seek(0)
-                offset.truncate()
-                offset.write(text)
-                offset.flush()
+                # The replacement is atomic, because Debian 13's libfaketime ends a process that reads an empty file.
+                staged = Path(offset.name + ".new")
+                staged.write_text(text, encoding="ascii")
+                staged.replace(offset.name)
             wall_clock("+0")
             node.kill()
             node.environment = {"LD_PRELOAD": LIBRARY, "FAKETIME_TIMESTAMP_FILE": offset.name, "FAKETIME_NO_CACHE": "1",
@@ -179,6 +179,7 @@ class Healthy(FreshnessTest):
                 for text in ("+3600", "-3600", "+0"):
                     wall_clock(text)
                     time.sleep(0.7)
+            self.cluster.check_alive()
             self.assertEqual(node.status()["term"], term, "no election")
             served = [read["type"] == "ok" for read in seen if read.get("node") == node.id and read.get("on_unmet") != "refuse"]
             self.assertGreater(sum(served), 0.9 * len(served))
