@@ -41,7 +41,8 @@ quorate_library(quorate_server
   auth/pending_access.cc auth/quotas.cc auth/redaction.cc
   clients/client_acceptor.cc clients/client_connection.cc clients/client_registry.cc clients/memory_reclaimer.cc clients/connection_log.cc
   config/command_line.cc config/dev_mode.cc config/etcd_hints.cc config/flags.cc config/memory_flags.cc config/memory_limit.cc config/options.cc
-  http/http_connection.cc http/http_router.cc http/http_server.cc http/overview_feed.cc http/reply_format.cc http/request_parser.cc
+  http/handshake_queue.cc http/http_connection.cc http/http_router.cc http/http_server.cc http/overview_feed.cc
+  http/reply_format.cc http/request_parser.cc
   http2/grpc_call.cc http2/grpc_format.cc http2/header_block.cc http2/http2_connection.cc http2/plain_request.cc
   http2/session.cc http2/stream.cc
   leader_transfer/leader_transfer_policy.cc leader_transfer/slow_leader_monitor.cc

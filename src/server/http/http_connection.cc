@@ -57,16 +57,31 @@ void HttpConnection::Start() {
   if (stream_.ready()) return AwaitRequest();
   SetStage(Stage::kIncomplete);
   SetTimeout(kHttpHandshakeTimeout);
-  stream_.AsyncHandshake([self = shared_from_this()](const error_code& error) {
-    if (!self->stream_.socket().is_open()) return;
-    if (error) {
-      self->owner_.OnHandshakeFailed(*self, self->stream_.DescribeError(error));
-      return self->Close();
-    }
-    self->request_.user = TransportSecurity::UserOf(self->stream_);
-    self->request_.secure = self->stream_.secure();
-    self->AwaitRequest();
+  AwaitHandshake(tls::Stream::Socket::wait_read);
+}
+
+void HttpConnection::AwaitHandshake(tls::Stream::Socket::wait_type readiness) {
+  stream_.socket().async_wait(readiness, [self = shared_from_this()](const error_code& error) {
+    if (error) return self->Close();
+    self->owner_.handshakes().Add([weak = self->weak_from_this()] {
+      if (const auto connection = weak.lock()) connection->ContinueHandshake();
+    });
   });
+}
+
+void HttpConnection::ContinueHandshake() {
+  if (!stream_.socket().is_open()) return;
+  using Progress = tls::Stream::HandshakeStatus;
+  const Progress progress = stream_.Handshake();
+  if (progress == Progress::kWantsRead) return AwaitHandshake(tls::Stream::Socket::wait_read);
+  if (progress == Progress::kWantsWrite) return AwaitHandshake(tls::Stream::Socket::wait_write);
+  if (progress == Progress::kFailed) {
+    owner_.OnHandshakeFailed(*this, stream_.DescribeError({}));
+    return Close();
+  }
+  request_.user = TransportSecurity::UserOf(stream_);
+  request_.secure = stream_.secure();
+  AwaitRequest();
 }
 
 void HttpConnection::Sweep(Clock::time_point now) {

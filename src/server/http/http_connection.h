@@ -15,6 +15,7 @@
 #include "src/http_api/load.h"
 #include "src/http_api/message.h"
 #include "src/server/http/departure_probe.h"
+#include "src/server/http/handshake_queue.h"
 #include "src/server/http/http_profile.h"
 #include "src/server/http/port_connection.h"
 #include "src/server/http/request_parser.h"
@@ -43,6 +44,7 @@ class HttpConnection final : public PortConnection,
     virtual void OnHandshakeFailed(const HttpConnection& connection, const std::string& reason) = 0;
     // The client has sent the HTTP/2 preface. The connection does nothing after this call.
     virtual void OnHttp2(HttpConnection& connection, tls::Stream stream, std::string input) = 0;
+    virtual HandshakeQueue& handshakes() = 0;
     virtual bool stopping() const = 0;
   };
 
@@ -68,6 +70,9 @@ class HttpConnection final : public PortConnection,
   enum class Kind : std::uint8_t { kShort, kEventStream, kLongRunning };
 
   void SetTimeout(Clock::duration time) { deadline_ = Clock::now() + time; }
+
+  void AwaitHandshake(tls::Stream::Socket::wait_type readiness);
+  void ContinueHandshake();
 
   void AwaitRequest();
   void Read();

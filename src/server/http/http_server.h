@@ -5,6 +5,7 @@
 //   http_limits.h       the limits and timeouts
 //   http_profile.h      the settings with which the etcd port uses the same server
 //   http_connection.h   one connection, which uses request_parser.h and reply_format.h
+//   handshake_queue.h   keeps TLS handshakes from delaying established connections
 //   http_router.h       maps paths to handlers. The /v1/ API is in src/http_api
 //   overview_feed.h     the /cluster document, which describes all members
 //   page.h              the console, which displays that document in a browser
@@ -24,6 +25,7 @@
 #include "client/common/validation.h"
 #include "src/http_api/load.h"
 #include "src/http_api/message.h"
+#include "src/server/http/handshake_queue.h"
 #include "src/server/http/http_connection.h"
 #include "src/server/http/http_profile.h"
 #include "src/server/http/port_connection.h"
@@ -69,6 +71,7 @@ class HttpServer final : private HttpConnection::Owner {
   void OnHandshakeFailed(const HttpConnection& connection, const std::string& reason) override;
   void OnHttp2(HttpConnection& connection, tls::Stream stream, std::string input) override;
   void OnClosed(PortConnection& connection) override;
+  HandshakeQueue& handshakes() override { return handshakes_; }
   bool stopping() const override { return stopping_; }
 
   PortConnection::List& connections(Stage stage) {
@@ -92,6 +95,7 @@ class HttpServer final : private HttpConnection::Owner {
   HttpLoad load_;  // outlives the handlers in `io_`, which count in it
   boost::asio::io_context io_{1};
   boost::asio::steady_timer sweep_timer_{io_};
+  HandshakeQueue handshakes_{io_};
   std::unique_ptr<Listener> listener_;
   TransportSecurity security_;
   std::size_t connection_bytes_ = 0;
