@@ -3,6 +3,7 @@
 
 #include <boost/asio/io_context.hpp>
 #include <chrono>
+#include <cstddef>
 #include <deque>
 #include <functional>
 #include <utility>
@@ -23,6 +24,7 @@ class HandshakeQueue {
 
   // Runs `step` later, after all earlier steps.
   void Add(std::function<void()> step);
+  std::size_t size() const { return steps_.size(); }
 
  private:
   void ScheduleTurn();

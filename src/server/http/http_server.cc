@@ -85,6 +85,10 @@ void HttpServer::Accept(boost::asio::ip::tcp::socket socket) {
   connection->overhead = memory::Charge(has_room ? account_ : reserve_account_, connection_bytes_);
   ++load_.connections;
   connection->Start();
+  if (handshakes_.size() >= kHttpMaxQueuedHandshakes) {
+    listener_->Pause();
+    handshakes_.Add([this] { listener_->Resume(); });
+  }
 }
 
 void HttpServer::OnStageChanged(PortConnection& connection, Stage before) {

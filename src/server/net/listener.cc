@@ -73,10 +73,15 @@ void Listener::Stop() {
   retry_.cancel();
 }
 
+void Listener::Resume() {
+  paused_ = false;
+  if (acceptor_.is_open()) AcceptNext();
+}
+
 // With one connection per turn of a busy thread, a burst of connections would delay later ones.
 void Listener::AcceptWaiting() {
   constexpr int kMaxBatch = 64;
-  for (int accepted = 1; accepted < kMaxBatch; ++accepted) {
+  for (int accepted = 1; accepted < kMaxBatch && !paused_; ++accepted) {
     boost::system::error_code error;
     Tcp::socket socket = acceptor_.accept(error);
     if (error) return;
@@ -85,6 +90,7 @@ void Listener::AcceptWaiting() {
 }
 
 void Listener::AcceptNext() {
+  if (paused_) return;
   acceptor_.async_accept([this](const boost::system::error_code& error, Tcp::socket socket) {
     if (!acceptor_.is_open() || error == boost::asio::error::operation_aborted) return;
     if (!error) {

@@ -26,6 +26,10 @@ class Listener {
 
   storage::Status Start(Accepted accepted);
   void Stop();
+  // Leaves further connections in the kernel's backlog. Only `accepted` may call it, and exactly
+  // one Resume() must follow after `accepted` has returned.
+  void Pause() { paused_ = true; }
+  void Resume();
   // What was taken: of a name, the first address that it stands for on this machine.
   const boost::asio::ip::tcp::endpoint& bound() const { return bound_; }
 
@@ -39,6 +43,7 @@ class Listener {
   boost::asio::steady_timer retry_;
   const boost::asio::ip::tcp::endpoint bound_;
   Accepted accepted_;
+  bool paused_ = false;
 };
 
 // "127.0.0.1:7001"

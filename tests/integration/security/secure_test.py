@@ -1,6 +1,8 @@
 """TLS between real processes: who gets in, who does not and why, new certificates, and a cluster that is switched over."""
 
+import contextlib
 import os
+import resource
 import shutil
 import socket
 import ssl
@@ -19,6 +21,13 @@ def ends(node):
     with socket.create_connection((node.host, node.http_port), timeout=2) as plain:
         with node.tls.wrap_socket(plain, server_hostname=node.host) as tls:
             return ssl.cert_time_to_seconds(tls.getpeercert()["notAfter"])
+
+
+def client_hello(node):
+    output = ssl.MemoryBIO()
+    with contextlib.suppress(ssl.SSLWantReadError):
+        node.tls.wrap_bio(ssl.MemoryBIO(), output, server_hostname=node.host).do_handshake()
+    return output.read()
 
 
 def revoke(certs, name):
@@ -162,6 +171,24 @@ class Secure(ClusterTest):
         self.assertLess(time.monotonic() - began, 5)
         for one in waiting:
             one.close()
+
+    def test_every_handshake_of_a_burst_is_answered(self):
+        """The burst exceeds the HTTP port's limit of 1,000 unfinished handshakes."""
+        soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
+        resource.setrlimit(resource.RLIMIT_NOFILE, (min(hard, 4096), hard))
+        self.addCleanup(resource.setrlimit, resource.RLIMIT_NOFILE, (soft, hard))
+        leader = self.cluster.leader()
+        node = next(node for node in self.cluster if node is not leader)
+        hello, clients = client_hello(node), []
+        node.pause()
+        try:
+            for _ in range(1500):
+                clients.append(self.enterContext(socket.create_connection((node.host, node.http_port), timeout=30)))
+                clients[-1].sendall(hello)
+        finally:
+            node.resume()
+        self.assertEqual({client.recv(1) for client in clients}, {b"\x16"})  # the type of a handshake record
+        self.cluster.wait_ready()
 
     def test_expiry_is_said_and_new_files_are_taken_over(self):
         node = self.cluster[3]
