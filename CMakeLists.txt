@@ -28,7 +28,7 @@ add_library(nghttp2::nghttp2 UNKNOWN IMPORTED)
 set_target_properties(nghttp2::nghttp2 PROPERTIES IMPORTED_LOCATION ${NGHTTP2_LIBRARY}
                                                   INTERFACE_INCLUDE_DIRECTORIES ${NGHTTP2_INCLUDE_DIR})
 
-# Dependencies point one way. docs/internals/architecture.md shows them, and tests/lint/layers_test.py enforces them.
+# Dependencies point one way. docs/internals/source-map.md shows them, and tests/lint/layers_test.py enforces them.
 add_subdirectory(base)
 add_subdirectory(raft)
 set(QUORATE_SOURCES ${PROJECT_SOURCE_DIR})
@@ -49,6 +49,7 @@ add_subdirectory(packaging)
 add_subdirectory(jepsen/check)
 add_subdirectory(jepsen/workload)
 add_subdirectory(jepsen/hook)
+add_subdirectory(jepsen/simulator)
 add_subdirectory(examples)
 
 include(CTest)

@@ -1,18 +1,23 @@
 #include "base/bytes.h"
 
-#include <cstring>
+#include <algorithm>
 #include <new>
 
 namespace quorate {
 
 Bytes Bytes::Copy(std::string_view data) {
+  return Concatenate(data, {});
+}
+
+Bytes Bytes::Concatenate(std::string_view head, std::string_view tail) {
   Bytes bytes;
-  if (data.empty()) return bytes;
-  void* memory = ::operator new(sizeof(Block) + data.size());
+  const std::size_t size = head.size() + tail.size();
+  if (size == 0) return bytes;
+  void* memory = ::operator new(sizeof(Block) + size);
   bytes.block_ = new (memory) Block{{1}};
   char* const copy = static_cast<char*>(memory) + sizeof(Block);
-  std::memcpy(copy, data.data(), data.size());
-  bytes.view_ = {copy, data.size()};
+  std::copy(tail.begin(), tail.end(), std::copy(head.begin(), head.end(), copy));
+  bytes.view_ = {copy, size};
   return bytes;
 }
 

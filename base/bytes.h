@@ -17,6 +17,7 @@ class Bytes {
  public:
   Bytes() = default;
   static Bytes Copy(std::string_view data);
+  static Bytes Concatenate(std::string_view head, std::string_view tail);
 
   Bytes(const Bytes& other) : block_(other.block_), view_(other.view_) { Acquire(); }
   Bytes(Bytes&& other) noexcept

@@ -27,6 +27,12 @@ const KeySet::Span* KeySet::Find(std::string_view key) const {
   return &*std::prev(above);
 }
 
+const KeySet::Span* KeySet::FindFrom(std::string_view key) const {
+  const auto found = std::ranges::partition_point(
+      spans_, [key](const Span& span) { return !span.EndsAfter(key); });
+  return found == spans_.end() ? nullptr : &*found;
+}
+
 bool KeySet::Contains(std::string_view first, std::string_view last) const {
   const Span* const span = Find(first);
   return span != nullptr && (span->last.empty() || (!last.empty() && last <= span->last));
@@ -38,11 +44,11 @@ bool KeySet::Contains(const KeySet& other) const {
 }
 
 bool KeySet::Overlaps(const KeySet& other) const {
-  const auto begins_in = [](const KeySet& inner, const KeySet& outer) {
-    return std::ranges::any_of(inner.spans_,
-                               [&](const Span& span) { return outer.Find(span.first) != nullptr; });
-  };
-  return begins_in(*this, other) || begins_in(other, *this);
+  if (other.spans_.size() < spans_.size()) return other.Overlaps(*this);
+  return std::ranges::any_of(spans_, [&other](const Span& span) {
+    const Span* const next = other.FindFrom(span.first);
+    return next != nullptr && span.EndsAfter(next->first);
+  });
 }
 
 }  // namespace quorate

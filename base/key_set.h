@@ -25,6 +25,8 @@ class KeySet {
   bool empty() const { return spans_.empty(); }
   // Returns the span that contains the key, or null.
   const Span* Find(std::string_view key) const;
+  // Returns the first span that ends after the key, or null.
+  const Span* FindFrom(std::string_view key) const;
   // True if one span contains all of [first, last).
   bool Contains(std::string_view first, std::string_view last) const;
   bool Contains(const KeySet& other) const;

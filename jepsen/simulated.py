@@ -1,4 +1,4 @@
-"""The harness's calls into the simulation (tests/whole/library/harness_calls.cc), if this process runs inside one."""
+"""The harness's calls into the simulation (jepsen/simulator/library/harness_calls.cc), if this process runs inside one."""
 
 import ctypes
 import os

@@ -379,6 +379,7 @@ class Connection:
         self.node_id = first(fields, 5)
         self.cluster_id = first(fields, 3)
         self.incarnation = first(fields, 4)
+        self.feature_version = first(fields, 9)
         if 1 in fields:
             refusal = parse_error(fields[1][-1])
             self.close()

@@ -138,6 +138,12 @@ enum class InjectedBug {
   // The leader never proposes the expiry of leases.
   kLeasesNeverExpire,
 
+  // ---- Allowances ----
+  // Not a bug: some allowances are so small that ordinary commands are deferred.
+  kSmallAllowances,
+  // A command is executed and then reported as deferred, so the leader proposes it again.
+  kDeferredTwice,
+
   // ---- Bootstrap, elections and membership ----
   // A majority bootstraps a cluster without the other members.
   kFoundByMajority,

@@ -33,8 +33,9 @@ inline constexpr std::uint32_t kBoundedWork = 12;  // lease ownership, and less 
 inline constexpr std::uint32_t kRangeUpdates = 13;  // increments in range transactions; kept TTLs
 inline constexpr std::uint32_t kEtcdMigration = 14;  // range grants, bcrypt and etcd's user names
 inline constexpr std::uint32_t kBackupRecords = 15;  // also the backup permission
+inline constexpr std::uint32_t kAllowances = 16;     // deferred commands, and expiry by name
 }  // namespace feature
-inline constexpr std::uint32_t kFeatureVersion = 15;
+inline constexpr std::uint32_t kFeatureVersion = 16;
 
 // Time as the node itself measures it: microseconds of CLOCK_BOOTTIME, whose origin means nothing
 // to other nodes. The core never reads a clock; every input carries the time at which it was taken

@@ -12,14 +12,16 @@ target_link_libraries(quorate_log PUBLIC quorate_raft PRIVATE quorate_proto)
 
 # Command execution and watch history, independent of the storage engine.
 quorate_library(quorate_commands
-  state/commands/access_control.cc state/commands/execute.cc state/commands/execute_transaction.cc
+  state/access/access_control.cc state/access/grant_index.cc
+  state/allowance/allowance.cc state/commands/deferral.cc
+  state/commands/execute.cc state/commands/execute_transaction.cc
   state/commands/execute_value.cc state/commands/opening_tokens.cc state/commands/session_responses.cc
   state/commands/range_put.cc state/commands/read_keys.cc state/commands/session_usage.cc
   state/backup_row.cc state/commands/response_ledger.cc
   state/commands/sessions.cc state/commands/ttl_expiry.cc state/commands/execute_range_transaction.cc
   state/commands/lease_access.cc state/commands/lease_page.cc state/commands/lease_rows.cc state/commands/leases.cc
   state/ranges/range_compare.cc state/ranges/range_reader.cc state/ranges/range_selector.cc state/ranges/range_shape.cc
-  state/ranges/gap_skipping_state.cc state/ranges/staged_writes.cc
+  state/ranges/gap_skipping_state.cc state/ranges/staged_writes.cc state/ranges/record_run.cc
   state/history/history.cc state/history/history_rows.cc state/history/read_history.cc
   state/commands/lease_rights.cc state/counting_state.cc
   state/readable_state.cc state/stored_record.cc state/watch/change_recorder.cc
@@ -31,10 +33,12 @@ target_link_libraries(quorate_commands PUBLIC quorate_raft PRIVATE quorate_proto
 # The state machine on RocksDB. No other library depends on RocksDB directly.
 quorate_library(quorate_state
   state/db/cached_past.cc state/db/change_set.cc state/db/database.cc state/db/database_view.cc state/db/engine.cc state/db/flusher.cc state/db/recent_changes_file.cc
-  state/db/garbage_estimator.cc state/db/memtable_layers.cc state/db/merged_cursor.cc state/db/reclaim_plan.cc
+  state/db/garbage_estimator.cc state/db/memtable_layers.cc state/db/merged_cursor.cc
   state/db/reclaimer.cc state/db/sst_ingester.cc state/db/state_digest.cc state/db/state_hasher.cc state/db/state_reader.cc
   state/db/limited_iterator.cc state/db/database_builder.cc state/db/database_copy.cc state/db/state_applier.cc
+  state/env/background_pause.cc
   state/env/background_rate_limiter.cc state/env/engine_log.cc state/env/page_cache.cc state/env/quota_file_system.cc
   state/env/read_ahead.cc state/env/table_deletion_guard.cc state/env/table_samples.cc
+  state/tombstones/empty_spans.cc state/tombstones/long_runs.cc state/tombstones/reclaim_plan.cc state/tombstones/slow_ranges.cc
   state/memory/memtable.cc state/memory/record_cache.cc)
 target_link_libraries(quorate_state PUBLIC quorate_commands PRIVATE quorate_proto RocksDB::rocksdb)

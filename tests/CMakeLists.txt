@@ -1,5 +1,6 @@
 # `ctest` runs all tests. See docs/internals/testing.md.
 include(registration.cmake)
+include(controlled.cmake)
 
 quorate_library(memory_file_system support/memory_file_system.cc)
 target_link_libraries(memory_file_system PUBLIC quorate_files)
@@ -8,11 +9,11 @@ quorate_library(test_main support/test_main.cc)
 target_link_libraries(test_main PUBLIC GTest::gtest)
 quorate_optimize(0 test_main)
 
-# quorate_tests(PROGRAM SOURCES FILES... LIBRARIES LIBS... [HEADERS <HEADER>...] [LABEL LABEL] [OPTIMIZE LEVEL]) declares a
-# GoogleTest program, which is compiled as one file. Each NAME_test.cc becomes the ctest test NAME_test, and declares a
+# quorate_tests(PROGRAM SOURCES FILES... LIBRARIES LIBS... [HEADERS <HEADER>...] [LABEL LABEL] [OPTIMIZE LEVEL] [QUICK]) declares
+# a GoogleTest program, which is compiled as one file. Each NAME_test.cc becomes the ctest test NAME_test, and declares a
 # namespace of that name. Optimizing test code takes longer than running it, so the default level is 0.
 function(quorate_tests program)
-  cmake_parse_arguments(ARG "" "LABEL;OPTIMIZE" "SOURCES;LIBRARIES;HEADERS" ${ARGN})
+  cmake_parse_arguments(ARG "QUICK" "LABEL;OPTIMIZE" "SOURCES;LIBRARIES;HEADERS" ${ARGN})
   if(NOT DEFINED ARG_OPTIMIZE)
     set(ARG_OPTIMIZE 0)
   endif()
@@ -25,7 +26,12 @@ function(quorate_tests program)
   foreach(source IN LISTS ARG_SOURCES)
     get_filename_component(name ${source} NAME_WE)
     add_test(NAME ${name} COMMAND ${program} ${name})
-    set_tests_properties(${name} PROPERTIES TIMEOUT 300 LABELS "${ARG_LABEL}")
+    # The limit detects hangs. The exhaustive tests can take five minutes on a busy machine.
+    set_tests_properties(${name} PROPERTIES TIMEOUT 900 LABELS "${ARG_LABEL}")
+    quorate_test_needs(${name} PROGRAMS ${program})
+    if(ARG_QUICK)
+      quorate_quick_tests(${name})
+    endif()
     if(CMAKE_CROSSCOMPILING_EMULATOR OR QUORATE_SANITIZE)  # Emulated or instrumented code is up to 50 times slower.
       set_tests_properties(${name} PROPERTIES TIMEOUT 3600)
     endif()

@@ -56,6 +56,7 @@ struct ScanRequest {
   bool keys_only = false;
   std::uint64_t limit = 0;
   bool single_page = false;
+  bool waits_for_place = true;  // instead of failing at the connection's limit on scans
 };
 
 struct WatchRequest {

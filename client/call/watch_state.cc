@@ -34,7 +34,9 @@ WatchState::WatchState(const WatchOptions& options)
       first_index_(options.from ? options.from->index : 0),
       answer_at_(options.answer_at),
       on_part_(options.on_part),
-      from_(options.from) {}
+      offset_(options.offset),
+      from_(options.from),
+      position_(options.offset ? options.offset->hint : 0) {}
 
 milliseconds WatchState::PollInterval() const {
   return std::min(quiet_, max_age_ / 2);
@@ -63,13 +65,21 @@ WatchState::Next WatchState::OnReply(WatchReply reply, std::chrono::nanoseconds 
   replied_at_ = now;
   ChangePage& page = reply.page;
   // A node of an earlier release ignores `skip`, and sends the entry from its start.
-  if (reply.skipped != skip()) ForgetParts();
+  if (reply.skipped != skip()) {
+    ForgetParts();
+    const auto repeated = std::min<std::ptrdiff_t>(Delivered(), std::ssize(page.changes));
+    page.changes.erase(page.changes.begin(), page.changes.begin() + repeated);
+  }
   const bool stale = AgeOf(page) > max_age_;
   if (reply.partial) {
     if (stale && page_) return Next::kAnotherNode;  // one stale node's answer is enough
-    AddPart(std::move(reply));
+    AddPart(reply);
     RestartRound();
-    return Next::kSameNode;
+    if (!offset_ || parts_.empty()) return Next::kSameNode;
+    page.offset = {skip(), position_};
+    page.changes = std::exchange(parts_, {});
+    page_ = std::move(page);
+    return Next::kDeliver;
   }
   Reassemble(page);
   if (stale) {
@@ -96,7 +106,7 @@ void WatchState::ForgetParts() {
   position_ = 0;
 }
 
-void WatchState::AddPart(WatchReply reply) {
+void WatchState::AddPart(WatchReply& reply) {
   JoinPrevious(reply.page);
   if (on_part_) on_part_(reply.page.changes);
   std::ranges::move(reply.page.changes, std::back_inserter(parts_));
@@ -146,8 +156,9 @@ void WatchState::RestartRound() {
 }
 
 ChangePage WatchState::TakePage() {
-  if (page_) return *std::move(page_);
-  return {.next = from_.value_or(Token{})};
+  ChangePage page = page_ ? *std::move(page_) : ChangePage{.next = from_.value_or(Token{})};
+  if (!page.offset && Delivered() != 0 && page.next.index <= first_index_) page.offset = offset_;
+  return page;
 }
 
 }  // namespace quorate::internal

@@ -44,7 +44,7 @@ class WatchState {
 
   // The next request.
   const std::optional<Token>& from() const { return from_; }
-  std::uint32_t skip() const { return static_cast<std::uint32_t>(parts_.size()); }
+  std::uint32_t skip() const { return Delivered() + static_cast<std::uint32_t>(parts_.size()); }
   std::uint32_t skip_position() const { return position_; }
   bool has_previous() const { return previous_only_.has_value(); }
   std::uint64_t answer_at() const { return answer_at_; }
@@ -78,9 +78,11 @@ class WatchState {
 
  private:
   std::chrono::milliseconds PollInterval() const;
-  bool IsWithinEntry() const { return !parts_.empty() || previous_only_; }
+  // The changes of the entry after `from_` that the caller already has.
+  std::uint32_t Delivered() const { return offset_ && !advanced() ? offset_->changes : 0; }
+  bool IsWithinEntry() const { return skip() != 0 || previous_only_; }
   void ForgetParts();
-  void AddPart(WatchReply reply);
+  void AddPart(WatchReply& reply);
   void JoinPrevious(ChangePage& page);
   void Reassemble(ChangePage& page);
 
@@ -89,6 +91,7 @@ class WatchState {
   const std::uint64_t first_index_;  // of the caller's position
   const std::uint64_t answer_at_;
   const decltype(WatchOptions::on_part) on_part_;
+  const std::optional<EntryOffset> offset_;
   bool prefers_reload_ = false;
 
   std::optional<Token> from_;

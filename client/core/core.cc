@@ -302,6 +302,7 @@ void Core::CompleteWatch(Call& call, ChangePage page) {
 
 CallPtr Core::Remove(Call& call, bool certainly_not_executed) {
   CallPtr removed = scheduler_.Remove(call);
+  router_.OnCallEnded(*removed);
   if (removed->write.seq != 0 || removed->queued()) {
     Call* next = Release(*removed->write.session, *removed, certainly_not_executed);
     if (next != nullptr) scheduler_.WakeAt(*next, Clock::now());

@@ -126,6 +126,13 @@ bool WaitsForSilentNode(const Call& call) {
   return call.in_flight() && call.connection().last_received() < call.attempt.sent_at;
 }
 
+// Another attempt would only queue behind this one, whose reply would then be ignored.
+bool WaitsForBusyLeader(const Call& call, const Node* leader) {
+  const Connection& connection = call.connection();
+  return call.is_write() && leader != nullptr && leader == call.route.last_node &&
+         connection.reported_leader() == leader->id && !connection.silent();
+}
+
 }  // namespace
 
 Router::Router(const Options& options, NodeTable& nodes, ConnectionPool& pool,
@@ -323,6 +330,11 @@ void Router::OnRefusal(Call& call, Node& node, Error refusal, TimePoint now) {
   if (call.is_watch() && refusal.code == ErrorCode::kCompacted) {
     call.watch().OnCompacted(refusal, now);
   }
+  if (ScanQueue::Accepts(call, refusal)) {
+    call.route.asked &= ~node.bit();
+    RememberRefusal(call, std::move(refusal));
+    return scans_.Add(call, now);
+  }
   if (call.is_read()) nodes_.OnReadRefused(node, call.read.level, refusal);
   const bool names_itself = LearnFromRefusal(node, refusal, now) == &node;
   const RetryDecision decision =
@@ -406,6 +418,7 @@ void Router::AbandonAttempt(Call& call) {
 // Timeouts.
 
 void Router::OnWake(Call& call, TimePoint now) {
+  scans_.Remove(call);
   if (call.times.step_deadline <= now) return OnDeadline(call, now);
   scheduler_.SetWake(call, call.times.step_deadline);
   switch (call.state()) {
@@ -429,6 +442,10 @@ void Router::OnSilence(Call& call, TimePoint now) {
   const RetryFacts facts = FactsOf(call, now);
   // Such a call has no silence timeout, so its wake says nothing about the node.
   if (!RetryPolicy::IsSafeToResend(facts)) return;
+  if (WaitsForBusyLeader(call, nodes_.leader())) {
+    call.connection().Ping(now);
+    return scheduler_.WakeAt(call, now + kMinSilence);
+  }
   SuspectSilentNode(call.connection(), now);
   const bool last_node =
       facts.once_per_node &&

@@ -9,6 +9,7 @@
 
 #include "client/call/call.h"
 #include "client/core/call_scheduler.h"
+#include "client/core/scan_queue.h"
 #include "client/core/watch_router.h"
 #include "client/net/codec.h"
 #include "client/net/connection_pool.h"
@@ -55,6 +56,8 @@ class Router final : private WatchRouter::Host {
   void OnWatchReply(Call& call, WatchReply reply, TimePoint now) {
     watches_.OnReply(call, std::move(reply), now);
   }
+  // The call has left the scheduler.
+  void OnCallEnded(Call& call) { scans_.OnCallEnded(call); }
 
   // Events from the pool. ConnectionPool::Listener describes them.
   void OnNodeReady();
@@ -112,6 +115,7 @@ class Router final : private WatchRouter::Host {
   NodeSelector selector_;
   NodeSurveyor surveyor_;
   WatchRouter watches_;
+  ScanQueue scans_{scheduler_};
 };
 
 }  // namespace quorate::internal

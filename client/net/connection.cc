@@ -269,6 +269,7 @@ void Connection::TakePingReply(const wire::Frame& frame) {
   ping_sent_.reset();
   wire::PingReply reply;
   if (!reply.ParseFromArray(frame.header.data(), static_cast<int>(frame.header.size()))) return;
+  reported_leader_ = reply.leader().node_id();
   round_trip_.Add(sample);
   owner_.OnMeasured(*this, MeasurementOf(reply, sample, /*reports_confirmation=*/true),
                     reply.leader());

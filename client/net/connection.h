@@ -103,6 +103,8 @@ class Connection : public std::enable_shared_from_this<Connection> {
   bool probe() const { return settings_.purpose == Purpose::kProbe; }
   bool signing_in() const { return state_ == State::kHello && sent_password_; }
   bool answers_pings() const { return answers_pings_; }
+  // The leader according to the last answer to a ping, or 0.
+  std::uint64_t reported_leader() const { return reported_leader_; }
   // See SilenceDetector. A node that does not answer pings is never silent.
   bool silent() const { return silence_.silent(); }
 
@@ -187,6 +189,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   SilenceDetector silence_;
   bool silence_check_scheduled_ = false;
   bool answers_pings_ = false;
+  std::uint64_t reported_leader_ = 0;
   std::optional<TimePoint> ping_sent_;
   std::size_t ping_reply_bytes_ = 0;  // in the current read
 

@@ -193,7 +193,9 @@ class LockOperation final : public ComposedOperation<Lock> {
   }
 
   void Scan() {
-    Send(Calls::MakeScan(queue_->BeginScan(), Reading<ScanOptions>()), &LockOperation::OnScanned);
+    internal::CallPtr scan = Calls::MakeScan(queue_->BeginScan(), Reading<ScanOptions>());
+    std::get<internal::ScanRequest>(scan->request).waits_for_place = false;  // see kMaxScanFailures
+    Send(std::move(scan), &LockOperation::OnScanned);
   }
 
   void OnScanned(Result<ScanPage> page) {

@@ -68,6 +68,7 @@ class AsyncCalls::WatchOperation final : public internal::ComposedOperation<Toke
     if (!page) return OnError(std::move(page.error()));
     const Token next = page->next;
     options_.from = next;
+    if (options_.offset) options_.offset = page->offset.value_or(EntryOffset());
     if (next.index >= options_.answer_at) options_.answer_at = 0;
     delay_ = milliseconds(0);
     SetTrouble(page->trouble);

@@ -350,7 +350,7 @@ def do_test(options):
     plan, named = test_plan(options)
     with results(options) as lines:
         code, directory = test.run(plan, options.out, named)
-        if plan.control and code != INVALID:
+        if plan.control in controls.RECIPES and code != INVALID:
             test.say(f"the injected bug was not detected in this run: jepsen/run controls {plan.control} retries until it is")
         lines.append({"directory": str(directory), "seed": plan.seed, **json.loads((directory / "results.json").read_text("utf-8"))})
     return code

@@ -15,6 +15,7 @@ RECIPES = {
                      "by": ["bounded", "certificates"]},
     "ack-before-sync": {"workload": "append", "nemeses": "outage", "by": ["strong", "exactly-once", "certificates"]},
     "no-dedupe": {"workload": "append", "nemeses": "isolate-leader,kill-leader", "by": ["exactly-once"]},
+    "deferred-twice": {"workload": "append", "nemeses": "none", "by": ["exactly-once"]},
     "wrong-error-class": {"workload": "append", "nemeses": "isolate-leader,blackhole-leader,kill-leader", "by": ["exactly-once"]},
     "session-expires-early": {"workload": "expiry", "nemeses": "none", "by": ["expiry"]},
     "keys-never-expire": {"workload": "expiry", "nemeses": "none", "by": ["expiry"]},
@@ -54,6 +55,8 @@ def run(names=(), limit=300, seed=1, out=None, report=lambda line: None, simulat
     of each."""
     texts = plans.controls() | {name: entry["help"] for name, entry in plans.client_controls().items()} | REAL
     for name in names:
+        if name in injected.HARMLESS:
+            raise HarnessError(f"{name} is not a bug, so no checker can catch it. Pass it to test or search with --control", USAGE)
         if name not in RECIPES:
             raise HarnessError(unknown("control", name, RECIPES), USAGE)
     top = test.new_directory("controls", out)

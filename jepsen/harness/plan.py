@@ -119,7 +119,7 @@ class Plan:
 
     @property
     def placement(self):
-        return self.profile and Placement(self.profile, self.nodes + self.spares)
+        return self.profile and Placement(self.profile, self.nodes + self.spares, prefer_first_region=not self.neighbours)
 
     @property
     def client_control(self):
@@ -261,6 +261,8 @@ def check(plan, named):
     check_workload(plan.workload)
     if plan.database and plan.workload != "register":
         raise HarnessError("other databases support only the register workload", USAGE)
+    if plan.neighbours and plan.endpoints:
+        raise HarnessError(f"{plan.workload} cannot be combined with --endpoints", USAGE)
     if plan.all_features and plan.endpoints:
         raise HarnessError(f"{plan.workload} creates users and restarts nodes, so it cannot run against --endpoints", USAGE)
     if plan.neighbours:
@@ -270,7 +272,7 @@ def check(plan, named):
         raise HarnessError("--bursts, --memory and --untimed need -w neighbours. --untimed also works with -w job-queue", USAGE)
     if plan.job_queue:
         need_programs("quorate-job-queue")
-    if (plan.etcd or plan.neighbours or plan.job_queue) and (plan.endpoints or plan.profile):
+    if (plan.etcd or plan.job_queue) and (plan.endpoints or plan.profile):
         raise HarnessError(f"{plan.workload} cannot be combined with --endpoints or --profile", USAGE)
     if plan.profile and (plan.endpoints or plan.database or plan.network != "proxy"):
         raise HarnessError("--profile needs the proxy network, and cannot be combined with --endpoints or --database", USAGE)

@@ -136,7 +136,7 @@ def schedule(plan):
 def _cluster(plan):
     if plan.endpoints:
         return RemoteCluster(plan.endpoints)
-    if plan.neighbours and not plan.nemeses and plan.network == "proxy":  # the proxy would only take CPU from the nodes
+    if plan.neighbours and not (plan.nemeses or plan.profile) and plan.network == "proxy":  # the proxy would only take CPU
         return Cluster(plan.nodes, plan.flags, plan.keep)
     network = net.make(plan.network, seed=plan.seed, placement=plan.placement)
     if plan.database:

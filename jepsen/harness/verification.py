@@ -10,6 +10,7 @@ from typing import Any
 from harness import outcome
 from harness.plan import Plan
 from processes import BIN
+from report import injected
 
 PATIENCE = 30  # seconds in which members may still be recovering from the last fault
 WAIT = 5       # seconds that the first attempt waits for the members' hashes; each further attempt doubles it
@@ -55,7 +56,7 @@ def conclude(plan: Plan, cluster: Any) -> tuple[list[dict[str, Any]], list[str]]
     if why := _skip_reason(plan, cluster):
         return [], [f"verification was skipped: {why}"]
     # Someone else's cluster may deny it or be too old for it, and a known bug may have broken the nodes.
-    required = not plan.endpoints and not plan.control
+    required = not plan.endpoints and (not plan.control or plan.control in injected.HARMLESS)
     deadline, wait = time.monotonic() + PATIENCE, WAIT
     while (result := run_once(cluster, wait)).verdict == "incomplete":
         if not required:

@@ -8,6 +8,9 @@ from cluster import Cluster, Node
 from nemesis import Fault, Nemesis, NemesisError
 from processes import BIN
 
+HOLD = "QUORATE_HOLD_FEATURE_VERSION"
+LAST_REVERSIBLE_VERSION = 15  # Later feature versions change ordinary commands, so no workload could be rolled back.
+
 
 class Upgrade(Nemesis):
     """Upgrades and downgrades all nodes but one, and then all nodes. Each release therefore leads the other, follows it, and
@@ -54,6 +57,7 @@ class Upgrade(Nemesis):
             yield self.DOWNTIME
             node.kill()  # another fault may have restarted it meanwhile
             node.binary = programs / "quorated"
+            node.environment = {**node.environment, HOLD: str(LAST_REVERSIBLE_VERSION)}
             node.start()
             while not node.ready():
                 yield 0.05

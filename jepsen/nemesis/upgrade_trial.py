@@ -7,13 +7,13 @@ from typing import Any, Callable, Iterator
 
 from cluster import Cluster, Node
 from nemesis import Fault, Nemesis, NemesisError
-from nemesis.releases import Upgrade
+from nemesis.releases import HOLD, Upgrade
 from processes import BIN
+from wire import Connection, NotSent
 
 Steps = Iterator[float]  # the seconds to wait, during which other faults continue
 Status = dict[str, Any]
 
-HOLD = "QUORATE_HOLD_FEATURE_VERSION"
 POLL = 0.15        # seconds
 PATIENCE = 90      # seconds for any one condition
 TRIAL = 2.0        # seconds that each phase lasts after its restarts, at least
@@ -67,8 +67,7 @@ class UpgradeTrial(Nemesis):
         self._phase = "release"
         self.cluster.serve_etcd()  # the older release may not have the port
         yield from self._restart_each(new, None)
-        yield from self._await("a higher feature version",
-                               lambda: self._is_settled() and all(one["feature_version"] > held for one in self._statuses))
+        yield from self._await("the new release's feature version", self._has_newest_version)
         yield from self._try_out(new, None, self._statuses[0]["feature_version"], FINAL_TRIAL)
         self._phase = ""
 
@@ -106,6 +105,16 @@ class UpgradeTrial(Nemesis):
         """Only a settled cluster could raise its feature version."""
         return self._fetch_statuses() and any(
             one["role"] == "leader" and all(peer.get("state") == "replicate" for peer in one["peers"]) for one in self._statuses)
+
+    def _has_newest_version(self) -> bool:
+        """Asks a node what its release supports, because two releases can have the same feature version."""
+        node = next(iter(self.cluster))
+        try:
+            with Connection(node.address, tls=node.tls) as connection:
+                newest = connection.feature_version
+        except NotSent:
+            return False
+        return self._is_settled() and all(one["feature_version"] == newest for one in self._statuses)
 
     def _await(self, what: str, condition: Callable[[], bool]) -> Steps:
         deadline = time.monotonic() + PATIENCE

@@ -6,7 +6,7 @@ from typing import Any
 import simulated
 from net import CLIENTS, Condition, Network, OK
 
-OPEN, DROPPED, REJECTED = range(3)  # Passage in tests/whole/world/links.h
+OPEN, DROPPED, REJECTED = range(3)  # Passage in jepsen/simulator/world/links.h
 
 
 class VirtualNetwork(Network):

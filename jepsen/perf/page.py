@@ -45,8 +45,10 @@ def failures(saved: Any) -> str:
 
 def notes(saved: Any) -> str:
     lines = [failures(saved)]
-    if cost := ratio(saved["state"].get("history-puts", {}), "inside", "outside", CPU.figure):
-        lines.append(f"A put with history costs {cost:.1f} times the server CPU of a put without it.")
+    history = saved["state"].get("history-puts", {})
+    if cost := ratio(history, "inside", "outside", CPU.figure):
+        lines.append(f"A put with history costs {cost:.1f} times the server CPU of a put outside the history prefix, "
+                     f"which took {rounded(median(history, 'outside', CPU.figure))} µs in the same rounds.")
     if equal := saved["state"].get("kubernetes", {}).get(EQUAL_RATE):
         lines.append(f"The equal rate was {rounded(median(equal, 'quorate', 'offered_per_sec'))} updates per second, of which "
                      f"Quorate served {cell(equal, 'quorate', RATE)} and etcd {cell(equal, 'etcd', RATE)}.")

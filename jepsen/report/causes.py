@@ -75,6 +75,7 @@ CAUSES = {
     "work": "Cheap requests made a node visit many rows",
     "calls": "A well-behaved user's calls failed in a healthy cluster",
     "latency": "A well-behaved user had to wait too long",
+    "throughput": "A well-behaved user lost too much throughput",
     "users": "An authorized request was denied",
     "nodes": "A node exited unexpectedly",
     "restart": "The cluster did not recover from the final restart",

@@ -1,10 +1,14 @@
 """The causes that may lead the report of each injected bug. `jepsen/run controls` fails on any other headline."""
 
+# These controls only make a rare path common. A test with one is judged like a test of the real server.
+HARMLESS = ("small-allowances",)
+
 EXPECTED = {
     "unconfirmed-read": ("stale-read", "certificates"),
     "last-contact": ("bounded", "certificates"),
     "ack-before-sync": ("lost-write", "log-diverged"),
     "no-dedupe": ("duplicate",),
+    "deferred-twice": ("duplicate",),
     "wrong-error-class": ("not-failed", "duplicate"),  # a client that believes the error sends the write again
     "session-expires-early": ("expired-early",),
     "keys-never-expire": ("expired-late",),

@@ -101,6 +101,7 @@ OTHERS = (
     Property("Isolation from neighbours", "losses", "checks", "Bystanders keep their locks, leases, keys, events and writes"),
     Property("Service despite neighbours", "calls", "calls", "No call of a bystander fails while the cluster is healthy"),
     Property("Latency despite neighbours", "latency", "waits", "No call or watch event of a bystander exceeds the time limit"),
+    Property("Throughput despite neighbours", "throughput", "checks", "Bystanders keep a third of their undisturbed throughput"),
     Property("Bounded work", "work", "bursts", "Requests that should be cheap visit few database rows"),
     Property("Memory budget", "memory", "samples", "The resident memory of each node stays within --memory"),
     # The workload job-queue.

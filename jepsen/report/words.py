@@ -115,13 +115,15 @@ def _what_ran(history):
 
 def _bug(history):
     control = history.header.get("control")
+    if control in injected.HARMLESS:
+        return f"The test ran with {control}, which is not a bug."
     return f"The test ran with an injected bug: {as_text(control)}." if control else ""
 
 
 def planted(history, results):
     """Of servers with a known bug: (whether something was found, in words); or None."""
     control = history.header.get("control") or ("lock-unfenced" if history.header.get("workload") == "lock-unfenced" else "")
-    if not control:
+    if not control or control in injected.HARMLESS:
         return None
     control, found = as_text(control), causes.found(results)
     if not found:

@@ -2,11 +2,14 @@
 // settings as one line of JSON from stdin, prints journal entries (jepsen/FORMAT.md), and finishes
 // when stdin ends. jepsen/harness/neighbours/etcd_bystander.py does the same on the etcd port.
 #include <atomic>
+#include <boost/asio/use_future.hpp>
 #include <chrono>
 #include <csignal>
+#include <cstddef>
 #include <cstdint>
 #include <exception>
 #include <functional>
+#include <future>
 #include <iostream>
 #include <limits>
 #include <mutex>
@@ -48,6 +51,21 @@ Options ClientOptions(const Json& settings) {
   return options;
 }
 
+// A part of the fleet (jepsen/harness/neighbours/fleet.py), which is renewed at once.
+struct LeaseGroup {
+  std::string name;
+  std::vector<std::uint64_t> leases;
+  Clock::time_point due{};
+};
+
+std::vector<LeaseGroup> FleetOf(const Json& settings) {
+  std::vector<LeaseGroup> fleet;
+  for (const auto& group : settings.at("fleet").items()) {
+    fleet.push_back({group.key(), group.value().get<std::vector<std::uint64_t>>()});
+  }
+  return fleet;
+}
+
 class Bystander {
  public:
   explicit Bystander(const Json& settings)
@@ -55,7 +73,12 @@ class Bystander {
         prefix_(settings.at("prefix").get<std::string>()),
         ttl_(settings.at("ttl_ms").get<std::int64_t>()),
         origin_(settings.at("origin_us").get<std::int64_t>()),
-        client_(options_) {}
+        fleet_ttl_(settings.at("fleet_ttl_ms").get<std::int64_t>()),
+        writers_(settings.at("writers").get<std::size_t>()),
+        writers_pause_(settings.at("writers_pause_ms").get<std::int64_t>()),
+        catalogue_bytes_(settings.at("catalogue_bytes").get<std::size_t>()),
+        client_(options_),
+        fleet_(FleetOf(settings)) {}
 
   void Run() {
     std::thread watcher([this] { Watch(); });
@@ -66,6 +89,8 @@ class Bystander {
     threads.push_back(Repeat(&Bystander::RenewKey, kCheckPause));
     threads.push_back(Repeat(&Bystander::Read, kListPause));
     threads.push_back(Repeat(&Bystander::Visit, kListPause));
+    threads.push_back(Repeat(&Bystander::WriteConcurrently, writers_pause_));
+    for (LeaseGroup& group : fleet_) threads.emplace_back([this, &group] { HoldGroup(group); });
     std::cin.ignore(std::numeric_limits<std::streamsize>::max());
     stopping_ = true;
     for (std::thread& thread : threads) thread.join();
@@ -90,8 +115,10 @@ class Bystander {
     std::cout << line << std::flush;
   }
 
-  void RecordCall(std::string_view name, std::int64_t invoked, const std::string& error) {
-    Record("call", {{"call", name}, {"invoked", invoked}, {"error", error}});
+  void RecordCall(std::string_view name, std::int64_t invoked, const std::string& error,
+                  Json details = Json::object()) {
+    details.update({{"call", name}, {"invoked", invoked}, {"error", error}});
+    Record("call", std::move(details));
   }
 
   bool RecordHeld(std::string_view what, bool held) {
@@ -101,11 +128,29 @@ class Bystander {
 
   // An ended lease is a loss, which the caller records, and not a failed call.
   template <typename Call>
-  auto Timed(std::string_view name, const Call& call) -> decltype(call()) {
+  auto Timed(std::string_view name, const Call& call, const Json& details = Json::object())
+      -> decltype(call()) {
     const std::int64_t invoked = Now();
     auto result = call();
-    RecordCall(name, invoked, result || HasEnded(result) ? "" : ToString(result.error()));
+    RecordCall(name, invoked, result || HasEnded(result) ? "" : ToString(result.error()), details);
     return result;
+  }
+
+  // Starts `count` calls at once, and records them as one.
+  template <typename T, typename Start>
+  std::vector<Result<T>> TimedTogether(std::string_view name, std::size_t count,
+                                       const Start& start) {
+    const std::int64_t invoked = Now();
+    std::vector<std::future<Result<T>>> calls(count);
+    for (std::size_t i = 0; i < count; ++i) calls[i] = start(i);
+    std::vector<Result<T>> results;
+    std::string error;
+    for (auto& call : calls) {
+      const Result<T>& result = results.emplace_back(call.get());
+      if (!result && !HasEnded(result)) error = ToString(result.error());
+    }
+    RecordCall(name, invoked, error, {{"count", count}});
+    return results;
   }
 
   template <typename T>
@@ -178,7 +223,45 @@ class Bystander {
 
   void Read() {
     std::ignore =
-        Timed("list", [&] { return client_.ScanAll(Range::Prefix(prefix_ + "catalogue/")); });
+        Timed("list", [&] { return client_.ScanAll(Range::Prefix(prefix_ + "catalogue/")); },
+              {{"bytes", catalogue_bytes_}});
+  }
+
+  // The checker measures the throughput of these.
+  void WriteConcurrently() {
+    TimedTogether<WriteReply>("concurrent puts", writers_, [&](std::size_t i) {
+      return client_.AsyncPut(prefix_ + "state/" + std::to_string(i), "up",
+                              boost::asio::use_future);
+    });
+  }
+
+  // The fleet. A lease that has ended leaves its group.
+
+  void RecordGroup(const LeaseGroup& group, bool held) {
+    Record("hold", {{"what", group.name}, {"held", held}, {"ttl", fleet_ttl_ / 1us}});
+  }
+
+  void HoldGroup(LeaseGroup& group) {
+    RecordGroup(group, true);
+    for (; !stopping_ && !group.leases.empty(); std::this_thread::sleep_for(kWritePause)) {
+      const Clock::time_point now = Clock::now();
+      if (now >= group.due && RenewGroup(group)) group.due = now + fleet_ttl_ / 3;
+    }
+  }
+
+  // Returns true if all of its leases were renewed.
+  bool RenewGroup(LeaseGroup& group) {
+    const std::vector<std::uint64_t> leases = std::exchange(group.leases, {});
+    const auto results = TimedTogether<LeaseReply>(
+        "renewal of " + group.name, leases.size(),
+        [&](std::size_t i) { return client_.AsyncRenewLease(leases[i], boost::asio::use_future); });
+    bool renewed = true;
+    for (std::size_t i = 0; i < leases.size(); ++i) {
+      renewed = renewed && results[i].has_value();
+      if (!HasEnded(results[i])) group.leases.push_back(leases[i]);
+    }
+    if (renewed || group.leases != leases) RecordGroup(group, renewed);
+    return renewed;
   }
 
   // What the bystander holds. After a loss, it acquires the thing again.
@@ -256,6 +339,10 @@ class Bystander {
   const std::string prefix_;
   const milliseconds ttl_;
   const std::chrono::microseconds origin_;
+  const milliseconds fleet_ttl_;
+  const std::size_t writers_;
+  const milliseconds writers_pause_;
+  const std::size_t catalogue_bytes_;
   const Cancellation cancellation_ = Cancellation::Make();
   Client client_;
   std::mutex output_mutex_;
@@ -266,6 +353,7 @@ class Bystander {
   std::atomic<std::uint64_t> last_event_ = 0;
 
   // Each of the following belongs to the one thread that uses it.
+  std::vector<LeaseGroup> fleet_;
   std::uint64_t writes_ = 0;
   Lock lock_;
   std::string lock_key_;

@@ -29,8 +29,8 @@ bool IsCaughtUp(const NodeHistory& leader, const NodeHistory& node) {
 // Whether a finding other than `except` makes the node a poor leader.
 bool IsAtFault(const Findings& findings, const Finding& except, std::uint64_t node) {
   return std::ranges::any_of(findings, [&](const Finding& finding) {
-    return &finding != &except && finding.nodes.contains(node) && finding.kind != "ZONE MAJORITY" &&
-           finding.kind != "DATABASE NEARLY FULL";
+    return &finding != &except && finding.nodes.contains(node) &&
+           TraitsOf(finding.kind).node == Node::kPoorLeader;
   });
 }
 
@@ -50,13 +50,6 @@ std::uint64_t ChooseNewLeader(const Histories& nodes, const Findings& findings,
   return 0;
 }
 
-bool NeedsQuorum(const std::string& advice) {
-  return std::ranges::any_of(
-      std::initializer_list<const char*>{"`quorate member", "`quorate leader", "`quorate freeze",
-                                         "`quorate verify"},
-      [&](const char* command) { return advice.find(command) != std::string::npos; });
-}
-
 }  // namespace
 
 std::string DatabaseSizeAdvice(const NodeHistory& node) {
@@ -66,9 +59,10 @@ std::string DatabaseSizeAdvice(const NodeHistory& node) {
 }
 
 void CompleteAdvice(const Histories& nodes, Findings& findings) {
-  const bool no_leader = std::ranges::find(findings, "NO LEADER", &Finding::kind) != findings.end();
+  const bool no_leader =
+      std::ranges::find(findings, Kind::kNoLeader, &Finding::kind) != findings.end();
   for (Finding& finding : findings) {
-    if (no_leader && finding.kind != "NO LEADER" && NeedsQuorum(finding.advice)) {
+    if (no_leader && finding.needs_quorum) {
       finding.advice.insert(0, "restore a majority first. Once there is a leader, ");
     }
     const auto slow = std::ranges::find(nodes, finding.slow_node, &NodeHistory::id);

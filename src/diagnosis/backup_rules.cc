@@ -15,7 +15,7 @@ void FindOverdueBackup(const Histories& nodes, Findings& findings) {
   const BackupStatus backup = latest->backup.value_or(BackupStatus{});
   if (!backup.overdue) return;
   findings.push_back(
-      {"BACKUP OVERDUE",
+      {Kind::kBackupOverdue,
        "no backup has completed in time. Last backup: " + DescribeLastBackup(backup),
        "read the log of the backup job, and run the job again. If this cluster needs "
        "no backups, run `quorate expect-backups off`",

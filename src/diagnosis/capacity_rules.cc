@@ -28,7 +28,7 @@ void FindNearlyFullDatabases(const Histories& nodes, Findings& findings) {
     const auto used = static_cast<double>(status->disk.database_bytes);
     const auto limit = static_cast<double>(status->disk.max_database_bytes);
     if (limit == 0 || used <= kNearlyFullShare * limit) continue;
-    findings.push_back({"DATABASE NEARLY FULL",
+    findings.push_back({Kind::kDatabaseNearlyFull,
                         NameOf(node) + ": the database uses " + DescribeUseOfLimit(used, limit) +
                             ". At the limit, a leader rejects writes that add data",
                         DatabaseSizeAdvice(node),
@@ -43,7 +43,7 @@ void FindHighMemory(const Histories& nodes, Findings& findings) {
     const double budget = node.Max("/memory/budget_bytes", 1);
     if (budget == 0 || used <= kHighMemoryShare * budget) continue;
     findings.push_back(
-        {"HIGH MEMORY",
+        {Kind::kHighMemory,
          NameOf(node) + " is short of memory: it uses " + DescribeUseOfLimit(used, budget),
          "find the largest purpose in the metric quorate_memory_bytes. Reduce that load or cache, "
          "or raise --memory if the machine has more",

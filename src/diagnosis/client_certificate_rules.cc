@@ -66,7 +66,7 @@ bool ReplacesCertificate(const CertificateUse& newer, const CertificateUse& old)
 }
 
 Finding ClientCertificateFinding(const CertificateUse& use) {
-  return {"CLIENT CERT",
+  return {Kind::kClientCert,
           "the certificate of client '" + Escape(use.name) + "' (serial " + Escape(use.serial) +
               ") " + DescribeTimeToExpiry(use.left) + ". It last connected from " +
               Escape(use.host) + " to the " + Escape(use.port) + " port " +
@@ -96,7 +96,7 @@ void FindExpiringClientCertificates(const Histories& nodes, Findings& findings) 
     if (++expiring <= kMaxNamedCertificates) findings.push_back(ClientCertificateFinding(use));
   }
   if (expiring <= kMaxNamedCertificates) return;
-  findings.push_back({"CLIENT CERT",
+  findings.push_back({Kind::kClientCert,
                       "further client certificates expire soon (at least " +
                           std::to_string(expiring - kMaxNamedCertificates) + ")",
                       "renew those above, which expire first, and run `quorate doctor` again",

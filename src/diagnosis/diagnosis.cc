@@ -9,12 +9,12 @@ namespace {
 void DropSymptoms(Findings& findings) {
   const Findings all = findings;
   std::erase_if(findings, [&](const Finding& finding) {
-    const std::string& kind = finding.kind;
-    const bool unreachable = kind == "DOWN" || kind == "SILENT";
-    const bool cut = kind == "ISOLATED" || kind == "NO LINK" || kind == "ONE-WAY";
+    const Kind kind = finding.kind;
+    const bool unreachable = kind == Kind::kDown || kind == Kind::kSilent;
+    const bool cut = kind == Kind::kIsolated || kind == Kind::kNoLink || kind == Kind::kOneWay;
     return std::ranges::any_of(finding.nodes, [&](std::uint64_t node) {
-      return (unreachable && HasFindingFor(all, node, {"NEVER STARTED"})) ||
-             (cut && HasFindingFor(all, node, {"PEER REJECTED", "WRONG CLUSTER"}));
+      return (unreachable && HasFindingFor(all, node, {Kind::kNeverStarted})) ||
+             (cut && HasFindingFor(all, node, {Kind::kPeerRejected, Kind::kWrongCluster}));
     });
   });
 }
@@ -90,7 +90,7 @@ bool HasFindingFor(const Findings& findings, std::uint64_t node) {
 }
 
 bool HasFindingFor(const Findings& findings, std::uint64_t node,
-                   std::initializer_list<std::string_view> kinds) {
+                   std::initializer_list<Kind> kinds) {
   return std::ranges::any_of(findings, [&](const Finding& finding) {
     return finding.nodes.contains(node) && std::ranges::find(kinds, finding.kind) != kinds.end();
   });

@@ -4,6 +4,7 @@
 //   node_report.h       the input
 //   node_history.h      queries over one node's per-second statistics
 //   events.h            restarts, stalls and outages in these statistics
+//   finding_kind.h      the kinds of findings, and what each implies
 //   diagnosis.cc        runs all rules in order
 //   restart_rules.cc    nodes that are down or keep restarting
 //   stall_rules.cc      processes that stall
@@ -28,21 +29,22 @@
 #include <initializer_list>
 #include <set>
 #include <string>
-#include <string_view>
 #include <vector>
 
+#include "src/diagnosis/finding_kind.h"
 #include "src/diagnosis/node_history.h"
 
 namespace quorate::diagnosis {
 
 struct Finding {
-  std::string kind;         // "SLOW DISK"
+  Kind kind;
   std::string description;  // what is affected, with measurements
   std::string advice;
   std::set<std::uint64_t> nodes;  // the affected nodes
   std::string summary{};          // describes it after it has ended. If empty, `description` does.
   std::uint64_t slow_node = 0;    // a node that should give up the leadership if it has it
   std::string address{};          // the client address of a node that cannot be reached
+  bool needs_quorum = false;      // the advice names a command that fails without a leader
 };
 
 using Findings = std::vector<Finding>;
@@ -119,8 +121,7 @@ void ForEachPair(const Histories& nodes, const Visitor& visit) {
 // The status with the most recent configuration, or null if no node answered.
 const NodeStatus* NewestStatus(const Histories& nodes);
 bool HasFindingFor(const Findings& findings, std::uint64_t node);
-bool HasFindingFor(const Findings& findings, std::uint64_t node,
-                   std::initializer_list<std::string_view> kinds);
+bool HasFindingFor(const Findings& findings, std::uint64_t node, std::initializer_list<Kind> kinds);
 // Also works for a node that is down.
 bool IsVoter(const Histories& nodes, const NodeHistory& node);
 // "1 and 3"

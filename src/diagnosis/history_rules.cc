@@ -70,7 +70,7 @@ void FindHistoryBacklog(const Histories& nodes, Findings& findings) {
     if (!node.is_leader() || !RemovalIsBehind(samples)) continue;
     const Json& last = *samples.back();
     findings.push_back(
-        {"HISTORY BACKLOG",
+        {Kind::kHistoryBacklog,
          "the removal of old versions is more than a minute behind: it has reached index " +
              WholeNumber(HistoryField(last, "removed_below")) + ", the floor is " +
              WholeNumber(HistoryField(last, "floor")) + ", and the history holds " +
@@ -90,7 +90,7 @@ void FindShortenedRetention(const Histories& nodes, Findings& findings) {
     const auto kept = AgeOfFloor(node);
     if (kept && *kept >= retention) continue;
     findings.push_back(
-        {"HISTORY LIMIT",
+        {Kind::kHistoryLimit,
          "the history has reached its size limit of " +
              InMebibytes(HistoryField(*samples.back(), "max_bytes")) + ", so it keeps " +
              (kept ? "only about " + FormatDuration(*kept) + " of" : "less than") +
@@ -113,7 +113,7 @@ void FindEtcdWithoutHistory(const Histories& nodes, Findings& findings) {
     history_off = history_off || (node.is_leader() && status->ready);
   }
   if (serving.empty() || !history_off) return;
-  findings.push_back({"HISTORY OFF",
+  findings.push_back({Kind::kHistoryOff,
                       "the etcd port is open on " + NameNodes(serving) +
                           ", but it rejects reads and writes because history is off",
                       "run `quorate history on`, or remove --etcd-addr",

@@ -33,7 +33,7 @@ void FindFeatureHolds(const Histories& nodes, Findings& findings) {
   }
   for (const auto& [hold, ids] : holders) {
     const bool too_late = hold < newest->feature_version;
-    findings.push_back({"VERSION HELD",
+    findings.push_back({Kind::kVersionHeld,
                         "--hold-feature-version is " + std::to_string(hold) + " on " +
                             NameNodes(ids) +
                             (too_late ? ", but the cluster already has" : ", and the cluster has") +

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <map>
+#include <optional>
 #include <utility>
 
 #include "src/diagnosis/events.h"
@@ -18,9 +19,9 @@ constexpr double kRelatedMs = 3000;
 constexpr double kReconnectMs = 6000;
 constexpr std::size_t kMaxRecordedRestarts = 200;  // a node forgets earlier ones
 
-Incident MakeIncident(std::string kind, std::string description, std::set<std::uint64_t> nodes,
+Incident MakeIncident(Kind kind, std::string description, std::set<std::uint64_t> nodes,
                       const Period& period) {
-  return {std::move(kind),
+  return {kind,
           std::move(description),
           std::move(nodes),
           Milliseconds(period.ended),
@@ -67,23 +68,25 @@ void AddRestarts(const Histories& nodes, const NodeHistory& node, const Findings
                  Incidents& incidents) {
   struct Wording {
     StopCause cause;
-    const char* kind;
+    Kind kind;
     const char* verb;
-    const char* loop;  // the finding that reports the latest series while it continues
+    std::optional<Kind> loop;  // the finding that reports the latest series while it continues
   };
   const std::vector<Stop> stops = RestartsOf(nodes, node);
   double known_since = node.restarts() != nullptr ? kHistoryMs : EarliestHistoryStart(nodes);
   if (stops.size() >= kMaxRecordedRestarts) known_since = stops.front().down.began;
   for (const Wording& wording :
-       {Wording{StopCause::kCrash, "CRASH", " crashed or was killed, and restarted", "CRASH LOOP"},
-        Wording{StopCause::kShutdown, "RESTART", " was restarted cleanly", "RESTART LOOP"},
-        Wording{StopCause::kUnknown, "RESTART", " restarted", ""}}) {
+       {Wording{StopCause::kCrash, Kind::kCrash, " crashed or was killed, and restarted",
+                Kind::kCrashLoop},
+        Wording{StopCause::kShutdown, Kind::kRestart, " was restarted cleanly", Kind::kRestartLoop},
+        Wording{StopCause::kUnknown, Kind::kRestart, " restarted", std::nullopt}}) {
     std::vector<Period> periods;
     for (const Stop& stop : stops) {
       if (stop.cause == wording.cause) periods.push_back(stop.down);
     }
     std::vector<Series> all = GroupIntoSeries(periods, kSeriesGapMs, known_since);
-    if (!all.empty() && HasFindingFor(current, node.id(), {wording.loop})) all.pop_back();
+    if (!all.empty() && wording.loop && HasFindingFor(current, node.id(), {*wording.loop}))
+      all.pop_back();
     for (const Series& series : all) {
       std::string text = NameNodes({node.id()}) + wording.verb;
       if (series.count > 1) {
@@ -101,10 +104,10 @@ void AddStalls(const Histories& nodes, const NodeHistory& node, const Findings& 
   for (const Stall& stall : StallsOf(node, {kHistoryMs, 0})) periods.push_back(stall.period);
   for (const Series& series : GroupIntoSeries(periods, kCurrentStallMs, HistoryStartOf(node))) {
     const bool reported = series.period.ended <= kCurrentStallMs &&
-                          HasFindingFor(current, node.id(), {"STOOD STILL"});
+                          HasFindingFor(current, node.id(), {Kind::kStoodStill});
     const std::string stalls = DescribeStalls(nodes, node, series.period);
     if (reported || stalls.empty()) continue;
-    incidents.push_back(MakeIncident("STOOD STILL", NameNodes({node.id()}) + " " + stalls,
+    incidents.push_back(MakeIncident(Kind::kStoodStill, NameNodes({node.id()}) + " " + stalls,
                                      {node.id()}, series.period));
   }
 }
@@ -127,15 +130,15 @@ std::vector<Series> FlaggedPeriods(const NodeHistory& node, const char* flag) {
 void AddRejectingStates(const Histories& nodes, Incidents& incidents) {
   struct State {
     const char* flag;
-    const char* kind;
+    Kind kind;
     const char* text;
     std::size_t min_seconds;
   };
   for (const NodeHistory& node : nodes) {
     for (const State& state :
-         {State{"disk_stuck", "DISK STUCK", " had a stalled log write", 2},
-          State{"disk_full", "DISK FULL", " rejected writes because its disk was full", 1},
-          State{"database_full", "DATABASE FULL", " exceeded its database size limit", 1}}) {
+         {State{"disk_stuck", Kind::kDiskStuck, " had a stalled log write", 2},
+          State{"disk_full", Kind::kDiskFull, " rejected writes because its disk was full", 1},
+          State{"database_full", Kind::kDatabaseFull, " exceeded its database size limit", 1}}) {
       for (const Series& series : FlaggedPeriods(node, state.flag)) {
         if (series.count < state.min_seconds) continue;
         incidents.push_back(MakeIncident(state.kind, NameNodes({node.id()}) + state.text,
@@ -147,8 +150,8 @@ void AddRejectingStates(const Histories& nodes, Incidents& incidents) {
       nodes, {}, [](const NodeHistory& node) { return node.samples().size(); });
   if (oldest == nodes.end()) return;
   for (const Series& series : FlaggedPeriods(*oldest, "frozen")) {
-    incidents.push_back(
-        MakeIncident("FROZEN", "the cluster was frozen and rejected writes", {}, series.period));
+    incidents.push_back(MakeIncident(Kind::kFrozen, "the cluster was frozen and rejected writes",
+                                     {}, series.period));
   }
 }
 
@@ -214,9 +217,9 @@ void DropLinkSymptoms(const Findings& current, Incidents& incidents) {
     causes.push_back(MakeIncident(finding.kind, "", finding.nodes, {}));
   }
   std::erase_if(incidents, [&](const Incident& link) {
-    if (link.kind != "NO LINK" && link.kind != "ONE-WAY") return false;
+    if (link.kind != Kind::kNoLink && link.kind != Kind::kOneWay) return false;
     return std::ranges::any_of(causes, [&](const Incident& cause) {
-      return (cause.kind == "ISOLATED" || cause.kind == "PARTITION") &&
+      return (cause.kind == Kind::kIsolated || cause.kind == Kind::kPartition) &&
              std::ranges::find_first_of(link.nodes, cause.nodes) != link.nodes.end() &&
              PeriodOf(link).began <= PeriodOf(cause).began + kReconnectMs &&
              PeriodOf(link).ended >= PeriodOf(cause).ended - kReconnectMs;
@@ -227,11 +230,11 @@ void DropLinkSymptoms(const Findings& current, Incidents& incidents) {
 // An outage includes the incidents that coincide with it.
 void AddOutage(const Histories& nodes, const Period& period, Incidents& incidents) {
   Incident outage = MakeIncident(
-      "OUTAGE", "no leader had a majority, so writes and strong reads were unavailable", {},
+      Kind::kOutage, "no leader had a majority, so writes and strong reads were unavailable", {},
       period);
   const auto coincides = [&](const Incident& incident) {
     const Period own = PeriodOf(incident);
-    return incident.kind != "OUTAGE" && own.IsNear(period, 0) &&
+    return incident.kind != Kind::kOutage && own.IsNear(period, 0) &&
            own.began <= period.began + kReconnectMs && own.ended >= period.ended - kReconnectMs;
   };
   for (const Incident& incident : incidents) {
@@ -274,8 +277,8 @@ void AddElections(const Histories& nodes, const Findings& current, Incidents& in
   for (const auto& [term, first] : leaders) {
     const Period moment{first.first, first.first};
     const bool explained = std::ranges::any_of(incidents, [&](const Incident& incident) {
-      const bool stopped =
-          incident.kind == "OUTAGE" || incident.kind == "CRASH" || incident.kind == "RESTART";
+      const bool stopped = incident.kind == Kind::kOutage || incident.kind == Kind::kCrash ||
+                           incident.kind == Kind::kRestart;
       return stopped && PeriodOf(incident).IsNear(moment, kRelatedMs);
     });
     if (term == leaders.begin()->first || explained || moment.began > kHistoryMs) continue;
@@ -283,14 +286,14 @@ void AddElections(const Histories& nodes, const Findings& current, Incidents& in
     winners[moment.ended] = first.second;
   }
   const bool continuing = std::ranges::any_of(current, [](const Finding& finding) {
-    return finding.kind == "UNREST" || finding.kind == "CRASH LOOP";
+    return finding.kind == Kind::kUnrest || finding.kind == Kind::kCrashLoop;
   });
   for (const Series& series :
        GroupIntoSeries(changes, kCurrentStallMs, EarliestHistoryStart(nodes))) {
     if (continuing && series.period.ended < kSeriesGapMs) continue;
     std::string text = NameNodes({winners[series.period.ended]}) + " became the leader";
     if (series.count > 1) text += " after " + std::to_string(series.count) + " leader changes";
-    incidents.push_back(MakeIncident("ELECTION", text, {}, series.period));
+    incidents.push_back(MakeIncident(Kind::kElection, text, {}, series.period));
   }
 }
 

@@ -11,7 +11,7 @@
 namespace quorate::diagnosis {
 
 struct Incident {
-  std::string kind;               // "OUTAGE"
+  Kind kind;
   std::string description;        // what happened, without the times below
   std::set<std::uint64_t> nodes;  // the nodes at fault, if they are known
   Milliseconds ended_ago{0};      // how long before the histories were taken it ended

@@ -108,9 +108,9 @@ bool HasRetransmitDelays(const NodeHistory& node, std::uint64_t peer) {
 bool IsCut(const Findings& findings, const NodeHistory& a, const NodeHistory& b) {
   return std::ranges::any_of(findings, [&](const Finding& finding) {
     const std::size_t ends = finding.nodes.count(a.id()) + finding.nodes.count(b.id());
-    if (finding.kind == "ISOLATED") return ends > 0;
-    return ends == 2 &&
-           (finding.kind == "NO LINK" || finding.kind == "ONE-WAY" || finding.kind == "PARTITION");
+    if (finding.kind == Kind::kIsolated) return ends > 0;
+    return ends == 2 && (finding.kind == Kind::kNoLink || finding.kind == Kind::kOneWay ||
+                         finding.kind == Kind::kPartition);
   });
 }
 
@@ -152,7 +152,7 @@ Finding DescribeClock(const std::set<std::uint64_t>& ids, double offset) {
   const std::string amount = FormatMsOrSeconds(Microseconds(std::abs(offset)));
   const std::string how = amount + (ids.size() > 1 ? " apart" : offset > 0 ? " ahead" : " behind");
   const std::string clocks = (ids.size() > 1 ? "the clocks of " : "the clock of ") + NameNodes(ids);
-  return {.kind = "CLOCK",
+  return {.kind = Kind::kClock,
           .description = (ids.size() > 1 ? clocks + " are " : NameNodes(ids) + " is ") + how,
           .advice = std::string("fix NTP on ") + (ids.size() > 1 ? "these hosts" : "that host") +
                     ". Consistency is not affected, but log timestamps are skewed: use `quorate "
@@ -178,8 +178,8 @@ void FindLossyLinks(const Histories& nodes, Findings& findings) {
     const PingLosses there = CountPingLosses(a, b.id(), window);
     const PingLosses back = CountPingLosses(b, a.id(), window);
     const bool undisturbed = window + kPingTimeoutSeconds >= kLossWindow &&
-                             !HasFindingFor(findings, a.id(), {"STOOD STILL"}) &&
-                             !HasFindingFor(findings, b.id(), {"STOOD STILL"});
+                             !HasFindingFor(findings, a.id(), {Kind::kStoodStill}) &&
+                             !HasFindingFor(findings, b.id(), {Kind::kStoodStill});
     if (IsLossy(there) || IsLossy(back)) {
       total.lost += there.lost + back.lost;
       total.pings += there.pings + back.pings;
@@ -192,7 +192,7 @@ void FindLossyLinks(const Histories& nodes, Findings& findings) {
   });
   if (ends.empty()) return;
   findings.push_back(
-      {"LOSSY LINK",
+      {Kind::kLossyLink,
        names + ": " +
            (total.lost > 0
                 ? std::to_string(std::lround(total.lost)) + " of " +
@@ -223,7 +223,7 @@ void FindClockSkew(const Histories& nodes, Findings& findings) {
   for (const NodeHistory* node : undecided) {
     const auto [peer, offset] = *ClockOffsetsOf(nodes, *node).begin();
     const auto other = std::ranges::find(nodes, peer, &NodeHistory::id);
-    if (HasFindingFor(findings, peer, {"CLOCK"}) || ClockJumped(*other)) continue;
+    if (HasFindingFor(findings, peer, {Kind::kClock}) || ClockJumped(*other)) continue;
     if (MatchesAnotherClock(nodes, *node)) continue;
     std::set<std::uint64_t> suspects = {node->id()};
     if (!MatchesAnotherClock(nodes, *other)) suspects.insert(peer);

@@ -236,7 +236,7 @@ void FindLargeRequests(const Histories& nodes, Findings& findings) {
             : rate + " by " + operation + ", " + display::Bytes(static_cast<std::uint64_t>(each)) +
                   " per request";
   findings.push_back(
-      {scans ? "HUGE SCAN" : "LARGE VALUES",
+      {scans ? Kind::kHugeScan : Kind::kLargeValues,
        "client \"" + Escape(client) + "\": " + how,
        scans ? "scan smaller ranges, scan at off-peak times, or scan on a learner (--node, --read "
                "eventual)"
@@ -258,13 +258,13 @@ void FindHotClients(const Histories& nodes, Findings& findings) {
                        !IsBaselineLoad(nodes, "key", key);
   const std::string key_name = "\"" + Escape(key.name) + "\"";
   if (hot_key && !one_process && process.all > 0) {
-    findings.push_back({"HOT KEY",
+    findings.push_back({Kind::kHotKey,
                         key_name + ": " + DescribeRate(key) + ", from several clients, mostly \"" +
                             Escape(program.name) + "\"",
                         kHotKeyAdvice,
                         {}});
   } else if (hot_key || !impact.empty()) {
-    findings.push_back({"HOT CLIENT",
+    findings.push_back({Kind::kHotClient,
                         "\"" +
                             Escape(one_process ? SplitAtSpace(process.name).second : program.name) +
                             "\": " + DescribeRate(client) + (hot_key ? ", key " + key_name : "") +

@@ -1,6 +1,5 @@
 // Rules for single nodes: leadership, disks, staleness and certificates.
 #include <algorithm>
-#include <array>
 #include <cmath>
 #include <map>
 
@@ -72,12 +71,12 @@ std::size_t SteadySeconds(const Histories& nodes) {
   return restarted ? 0 : shortest - std::min(shortest, kBootstrapSeconds);
 }
 
-// A freeze, a missing learner and the mistakes of clients cause no elections.
-bool MayCauseElections(const Finding& finding) {
-  constexpr std::array kUnrelated = {
-      "FROZEN",        "NEVER STARTED", "DENIED", "LOGIN FAILURES",  "TLS FAILURES",
-      "WRONG CLIENTS", "BAD REQUESTS",  "QUOTA",  "READS COMPACTED", "LEASE LIMIT"};
-  return std::ranges::none_of(kUnrelated, [&](const char* kind) { return finding.kind == kind; });
+bool ExplainsTimeouts(const Finding& finding) {
+  return TraitsOf(finding.kind).explains != Explains::kNothing;
+}
+
+bool ExplainsElections(const Finding& finding) {
+  return TraitsOf(finding.kind).explains == Explains::kElectionsAndTimeouts;
 }
 
 }  // namespace
@@ -88,7 +87,7 @@ void FindNoLeader(const Histories& nodes, Findings& findings) {
       nodes, [](const NodeHistory& node) { return node.status() != nullptr; });
   if (known || answering == 0) return;
   findings.push_back(
-      {"NO LEADER",
+      {Kind::kNoLeader,
        std::to_string(answering) + " of " + std::to_string(nodes.size()) +
            " nodes respond, but none is the leader: writes and strong reads are unavailable",
        "restore connectivity between a majority of the voters. See the other findings and `quorate "
@@ -103,19 +102,19 @@ void FindFullDisks(const Histories& nodes, Findings& findings) {
     // A busy disk may need a second for an fsync and still make progress.
     if (disk.stuck && node.Sum("/syncs/count", kStuckSeconds) == 0) {
       findings.push_back(
-          {"DISK STUCK",
+          {Kind::kDiskStuck,
            NameOf(node) + ": a log write is stalled",
            "check the disk (dmesg, iostat -x 1). The node resumes when the disk responds",
            {node.id()}});
     }
     if (disk.full) {
-      findings.push_back({"DISK FULL",
+      findings.push_back({Kind::kDiskFull,
                           NameOf(node) + " rejects writes: " + disk.full_reason,
                           "free up space on that disk. Writes resume automatically",
                           {node.id()}});
     } else if (disk.database_full) {
       findings.push_back(
-          {"DATABASE FULL",
+          {Kind::kDatabaseFull,
            NameOf(node) + " accepts only deletes: the database exceeds its size limit",
            DatabaseSizeAdvice(node),
            {node.id()}});
@@ -151,7 +150,7 @@ void FindSlowDisks(const Histories& nodes, Findings& findings) {
     const std::string others =
         !faster.empty() ? FormatMsOrSeconds(Microseconds(best)) + " on " + NameNodes(faster)
                         : FormatMsOrSeconds(Microseconds(before)) + " a few minutes ago";
-    findings.push_back({"SLOW DISK",
+    findings.push_back({Kind::kSlowDisk,
                         NameOf(node) + ": fsync takes " +
                             FormatMsOrSeconds(Microseconds(own->second)) + ", " + others +
                             (node.is_leader() ? "; this slows all writes"
@@ -182,7 +181,7 @@ void FindStaleNodes(const Histories& nodes, Findings& findings) {
     if (cause != findings.end()) {
       cause->description += "; node " + std::to_string(node.id()) + " has " + staleness;
     } else {
-      findings.push_back({"STALE",
+      findings.push_back({Kind::kStale,
                           "node " + std::to_string(node.id()) + ": " + staleness,
                           "check the node's replication and apply lag in `quorate status`. Clients "
                           "that need fresh data should use --read bounded:TIME",
@@ -199,7 +198,7 @@ void FindExpiringCertificates(const Histories& nodes, Findings& findings) {
     if (authority && *authority < kWarningDays) {
       const long days = std::lround(std::floor(*authority));
       findings.push_back(
-          {"CERTIFICATE",
+          {Kind::kCertificate,
            NameOf(node) + ": a CA certificate that it relies on " +
                (days < 0 ? "has expired" : "expires in " + std::to_string(days) + " days"),
            "find the CA in the node's log, then rotate it (docs/operations/tls.md) or remove it "
@@ -210,7 +209,7 @@ void FindExpiringCertificates(const Histories& nodes, Findings& findings) {
     if (!left || *left >= kWarningDays || left == authority) continue;
     const long days = std::lround(std::floor(*left));
     findings.push_back(
-        {"CERTIFICATE",
+        {Kind::kCertificate,
          NameOf(node) + (days < 0
                              ? ": its certificate has expired, so new TLS connections fail"
                              : ": its certificate expires in " + std::to_string(days) + " days"),
@@ -224,12 +223,8 @@ void FindExpiringCertificates(const Histories& nodes, Findings& findings) {
 // requests explains.
 void FindUnexplainedInstability(const Histories& nodes, Findings& findings) {
   if (HadLargeRequests(nodes)) return;
-  const bool timeouts_explained = std::ranges::any_of(findings, MayCauseElections);
-  // Heavy clients rarely cause elections, and SteadySeconds() allows for stalls.
-  const bool changes_explained = std::ranges::any_of(findings, [](const Finding& finding) {
-    return MayCauseElections(finding) && finding.kind != "STOOD STILL" &&
-           finding.kind != "HUGE SCAN" && !finding.kind.starts_with("HOT ");
-  });
+  const bool timeouts_explained = std::ranges::any_of(findings, ExplainsTimeouts);
+  const bool changes_explained = std::ranges::any_of(findings, ExplainsElections);
   const std::size_t steady = SteadySeconds(nodes);
   double changes = 0;
   double late = 0;
@@ -240,13 +235,13 @@ void FindUnexplainedInstability(const Histories& nodes, Findings& findings) {
     requests += node.Sum("/writes/count", 10) + node.Sum("/reads/count", 10);
   }
   if (!changes_explained && changes >= 3) {
-    findings.push_back({"UNREST",
+    findings.push_back({Kind::kUnrest,
                         std::to_string(std::lround(changes)) + " leader changes in the last minute",
                         "search the node logs for \"because\" to find the reason for each election",
                         {}});
   } else if (!timeouts_explained && late >= 1 && late > kTolerableTimeoutShare * requests) {
     findings.push_back(
-        {"TIME-OUTS",
+        {Kind::kTimeouts,
          std::to_string(std::lround(late)) + " requests timed out in the last 10 seconds",
          "run `quorate trace` to list them, and `quorate trace ID` to see the slow stage",
          {}});
@@ -263,7 +258,7 @@ void FindUncheckedMembers(const Histories& nodes, Findings& findings) {
     if (!seen && !HasFindingFor(findings, peer.id)) unseen.insert(peer.id);
   }
   if (unseen.empty()) return;
-  findings.push_back({"UNCHECKED",
+  findings.push_back({Kind::kUnchecked,
                       NameNodes(unseen) + " could not be examined: no known client address leads " +
                           (unseen.size() == 1 ? "to it" : "to them") + " from this host",
                       "add each member's client address to --endpoints, or use --route. A client "

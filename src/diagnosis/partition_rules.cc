@@ -165,7 +165,7 @@ void FindIsolatedNodes(const Histories& nodes, Directions& directions, Findings&
     how += NameNodes(reach.peers);
     if (reach.silence >= kSilentMs) how += " for " + DescribeSilence(reach.silence, reach.at_least);
     const std::string name = NameNodes({node.id()});
-    findings.push_back({.kind = "ISOLATED",
+    findings.push_back({.kind = Kind::kIsolated,
                         .description = name + " is isolated: " + std::move(how),
                         .advice = "check the firewall, routes and network interface of that host, "
                                   "and search its log for rejected peer connections",
@@ -211,7 +211,7 @@ void FindPartition(Directions& directions, Findings& findings) {
     names += (names.empty() ? "" : " | ") + NameNodes(group);
     all.insert(group.begin(), group.end());
   }
-  findings.push_back({.kind = "PARTITION",
+  findings.push_back({.kind = Kind::kPartition,
                       .description = "these groups are isolated from each other: " + names,
                       .advice = kFirewallAdvice,
                       .nodes = all,
@@ -221,7 +221,7 @@ void FindPartition(Directions& directions, Findings& findings) {
 Finding DescribeBrokenLink(const Direction& broken, const Direction& reverse) {
   const NodeIds ends = {broken.from->id(), broken.to->id()};
   if (reverse.broken()) {
-    return {.kind = "NO LINK",
+    return {.kind = Kind::kNoLink,
             .description = NameNodes(ends) + " have not heard from each other for " +
                            DescribeSilence(std::min(broken.silence, reverse.silence),
                                            PredatesHistory(broken) || PredatesHistory(reverse)),
@@ -232,7 +232,7 @@ Finding DescribeBrokenLink(const Direction& broken, const Direction& reverse) {
   const std::string id = std::to_string(broken.from->id());
   const std::string from = (broken.from->is_leader() ? "leader " : "node ") + id;
   const std::string to = NameNodes({broken.to->id()});
-  return {.kind = "ONE-WAY",
+  return {.kind = Kind::kOneWay,
           .description = broken.refused
                              ? from + " cannot connect to " + to +
                                    ", but connections in the other direction work"

@@ -55,13 +55,15 @@ void FindZoneMajority(const Histories& nodes, Findings& findings) {
   if (zones.size() < 2) return;
   for (const auto& [zone, ids] : zones) {
     if (2 * ids.size() <= voters) continue;
-    findings.push_back({"ZONE MAJORITY",
-                        "zone " + Escape(zone) + " holds " + std::to_string(ids.size()) + " of " +
-                            std::to_string(voters) + " voters (" + FormatNodeIds(ids) +
-                            "): if it fails, writes and strong reads stop in all zones",
-                        "spread the voters over three or more zones, with fewer than half of them "
-                        "in each (`quorate member add`, `promote` and `demote`)",
-                        ids});
+    findings.push_back(
+        {.kind = Kind::kZoneMajority,
+         .description = "zone " + Escape(zone) + " holds " + std::to_string(ids.size()) + " of " +
+                        std::to_string(voters) + " voters (" + FormatNodeIds(ids) +
+                        "): if it fails, writes and strong reads stop in all zones",
+         .advice = "spread the voters over three or more zones, with fewer than half of them "
+                   "in each (`quorate member add`, `promote` and `demote`)",
+         .nodes = ids,
+         .needs_quorum = true});
   }
 }
 
@@ -80,7 +82,7 @@ void FindDisplacedLeader(const Histories& nodes, Findings& findings) {
   const bool explained = !peer->not_leader_reason.empty();
   const std::string name = "node " + std::to_string(preferred);
   findings.push_back(
-      {"LEADER PRIORITY",
+      {Kind::kLeaderPriority,
        name + " has the highest priority (" + std::to_string(highest) + "), but node " +
            std::to_string(leader->id) + " leads: " +
            (explained ? Escape(peer->not_leader_reason)

@@ -4,7 +4,6 @@
 #include <array>
 #include <cmath>
 #include <map>
-#include <string_view>
 
 #include "src/diagnosis/diagnosis.h"
 #include "src/format/escape.h"
@@ -35,70 +34,72 @@ constexpr RejectionThreshold kFrequentMistake{.seconds = 5, .count = 50, .share 
 
 struct RejectionRule {
   const char* cause;  // as in /history
-  const char* kind;
+  Kind kind;
   RejectionThreshold threshold;
   const char* advice;
-  bool is_symptom = false;  // omitted if another finding names a node or the missing leader
+  bool is_symptom = false;    // omitted if another finding names a node or the missing leader
+  bool needs_quorum = false;  // see Finding
 };
 
 constexpr std::array kRejectionRules = std::to_array<RejectionRule>({
-    {"internal", "INTERNAL ERRORS", kLimitReached,
-     "read the node's log, check its disk (dmesg), and run `quorate verify`"},
-    {"no_quorum", "NO QUORUM", kPersistent,
+    {"internal", Kind::kInternalErrors, kLimitReached,
+     "read the node's log, check its disk (dmesg), and run `quorate verify`", /*is_symptom=*/false,
+     /*needs_quorum=*/true},
+    {"no_quorum", Kind::kNoQuorum, kPersistent,
      "check that the node can reach the leader and a majority of the voters (`quorate status`)",
      true},
-    {"connections", "CONNECTION LIMIT", kLimitReached,
+    {"connections", Kind::kConnectionLimit, kLimitReached,
      "find the clients that hold many connections (`ss -tn`), or restart the node with a higher "
      "--max-connections"},
-    {"sessions", "SESSION LIMIT", kLimitReached,
+    {"sessions", Kind::kSessionLimit, kLimitReached,
      "make clients reuse and close their sessions, or shorten their session TTL. Abandoned "
      "sessions expire after that TTL"},
-    {"leases", "LEASE LIMIT", kLimitReached,
+    {"leases", Kind::kLeaseLimit, kLimitReached,
      "let keys with a similar lifetime share one lease, and revoke unused leases. `quorate lease "
      "list` shows their owners"},
-    {"watches", "WATCH LIMIT", kLimitReached,
+    {"watches", Kind::kWatchLimit, kLimitReached,
      "watch a prefix instead of many single keys, or spread the watchers over more nodes"},
-    {"scans", "SCAN LIMIT", kRepeatedMistake,
+    {"scans", Kind::kScanLimit, kRepeatedMistake,
      "make the client finish its scans before it opens more. `quorate trace` names the client"},
-    {"http", "HTTP LIMIT", kLimitReached,
+    {"http", Kind::kHttpLimit, kLimitReached,
      "see which limit quorate_http_rejections_total counts. Spread the HTTP clients over more "
      "nodes, or raise --max-http-streams if the limit is on streams"},
-    {"etcd", "ETCD LIMIT", kLimitReached,
+    {"etcd", Kind::kEtcdLimit, kLimitReached,
      "see which limit quorate_etcd_rejections_total counts. Spread the etcd clients over more "
      "nodes, or raise --max-etcd-connections if the limit is on connections"},
-    {"upgrade", "UPGRADE PENDING", kLimitReached,
+    {"upgrade", Kind::kUpgradePending, kLimitReached,
      "upgrade or start the member that the error names, or release its hold. Do not use the "
      "feature until then"},
-    {"overload", "OVERLOADED", kPersistent,
+    {"overload", Kind::kOverloaded, kPersistent,
      "reduce the rate or concurrency of the clients that `quorate trace` lists. If another finding "
      "names a slow disk or link, fix that first"},
-    {"quota", "QUOTA", kRepeatedMistake,
+    {"quota", Kind::kQuota, kRepeatedMistake,
      "reduce this user's load, or see `quorate user list` and raise the quota with `quorate user "
      "set NAME --limits`"},
-    {"stale", "READS REJECTED", kPersistent,
+    {"stale", Kind::kReadsRejected, kPersistent,
      "choose a staleness bound above the node's BOUND in `quorate status`, allow the reads to "
      "wait, or send them to the leader",
      true},
-    {"tls", "TLS FAILURES", kRepeatedMistake,
+    {"tls", Kind::kTlsFailures, kRepeatedMistake,
      "find the client's address in the node's log, and correct its certificate or TLS settings "
      "(docs/operations/tls.md)"},
-    {"authentication", "LOGIN FAILURES", kRepeatedMistake,
+    {"authentication", Kind::kLoginFailures, kRepeatedMistake,
      "find the client's address in the node's log. Correct its credentials, or block it if it is "
      "unknown"},
-    {"permission", "DENIED", kRepeatedMistake,
+    {"permission", Kind::kDenied, kRepeatedMistake,
      "run `quorate trace` to list the requests, then correct the client or grant the permission "
      "with `quorate role set`"},
-    {"wrong_cluster", "WRONG CLIENTS", kRepeatedMistake,
+    {"wrong_cluster", Kind::kWrongClients, kRepeatedMistake,
      "check the clients' endpoints and --cluster-id. After a restore, clients must discard their "
      "session tokens"},
-    {"compacted", "READS COMPACTED", kRepeatedMistake,
+    {"compacted", Kind::kReadsCompacted, kRepeatedMistake,
      "run `quorate trace` to find the clients. Make them use newer tokens, or raise the retention "
      "and the size limit with `quorate history on`"},
-    {"expired", "SLOW CLIENTS", kFrequentMistake,
+    {"expired", Kind::kSlowClients, kFrequentMistake,
      "run `quorate trace` to find the clients, and check them for pauses. If watches fail with "
      "COMPACTED, raise --watch-bytes",
      true},
-    {"invalid", "BAD REQUESTS", kFrequentMistake,
+    {"invalid", Kind::kBadRequests, kFrequentMistake,
      "run `quorate trace` or read the node's log to find the client, and correct its requests"},
 });
 
@@ -155,27 +156,33 @@ Finding DescribeHandshake(const FailedHandshake& failure, std::uint64_t suspect)
                                              "remove " +
                                                  id + "`, which does not affect that node";
   if (failure.wrong_directory && failure.to->met) {
-    return {"PEER REJECTED",
-            description,
-            "start node " + culprit +
-                " with its latest data directory. If that is lost, start it with --join and an "
-                "empty one, and run `quorate member replace " +
-                culprit + "`",
-            {suspect}};
+    return {
+        .kind = Kind::kPeerRejected,
+        .description = description,
+        .advice = "start node " + culprit +
+                  " with its latest data directory. If that is lost, start it with --join and an "
+                  "empty one, and run `quorate member replace " +
+                  culprit + "`",
+        .nodes = {suspect},
+        .needs_quorum = true};
   }
   if (!failure.other_cluster) {
-    return {"PEER REJECTED",
-            description,
-            "check the certificates, peer address and data directory of node " + culprit +
-                ", whose log has the details" + undo,
-            {suspect}};
+    return {.kind = Kind::kPeerRejected,
+            .description = description,
+            .advice = "check the certificates, peer address and data directory of node " + culprit +
+                      ", whose log has the details" + undo,
+            .nodes = {suspect},
+            .needs_quorum = !failure.to->met};
   }
-  return {"WRONG CLUSTER",
-          description,
+  return {
+      .kind = Kind::kWrongCluster,
+      .description = description,
+      .advice =
           "check the addresses in `quorate member list`, and the --join, --cluster and --data-dir "
           "of node " +
-              culprit + undo,
-          {suspect}};
+          culprit + undo,
+      .nodes = {suspect},
+      .needs_quorum = true};
 }
 
 // One node's rejections of one cause within the window.
@@ -224,24 +231,30 @@ void ApplyRejectionRule(const Histories& nodes, const RejectionRule& rule, Findi
     message = summary.message;
   }
   if (ids.empty()) return;
-  findings.push_back({rule.kind,
-                      NameNodes(ids) + " rejected " + std::to_string(std::lround(count)) +
-                          " requests or connections in the last " +
-                          std::to_string(kRejectionWindowSeconds) +
-                          " seconds. The latest error: " + Escape(message),
-                      rule.advice, ids});
+  findings.push_back({.kind = rule.kind,
+                      .description = NameNodes(ids) + " rejected " +
+                                     std::to_string(std::lround(count)) +
+                                     " requests or connections in the last " +
+                                     std::to_string(kRejectionWindowSeconds) +
+                                     " seconds. The latest error: " + Escape(message),
+                      .advice = rule.advice,
+                      .nodes = ids,
+                      .needs_quorum = rule.needs_quorum});
 }
 
 Finding DescribeNeverStarted(const PeerStatus& peer) {
   const std::string id = std::to_string(peer.id);
-  return {"NEVER STARTED",
-          "member " + id + " at " + Escape(peer.address) + " was added, but has never been reached",
-          "run `quorate member add " + id + "=" + Escape(peer.address) +
+  return {.kind = Kind::kNeverStarted,
+          .description = "member " + id + " at " + Escape(peer.address) +
+                         " was added, but has never been reached",
+          .advice =
+              "run `quorate member add " + id + "=" + Escape(peer.address) +
               "` (with --learner if it must not vote), which shows how to start the node and waits "
               "for it. If the node is running, check its log, address and firewall. To cancel, run "
               "`quorate member remove " +
               id + "`",
-          {peer.id}};
+          .nodes = {peer.id},
+          .needs_quorum = true};
 }
 
 }  // namespace
@@ -249,11 +262,13 @@ Finding DescribeNeverStarted(const PeerStatus& peer) {
 void FindFrozenCluster(const Histories& nodes, Findings& findings) {
   const NodeStatus* status = NewestStatus(nodes);
   if (status == nullptr || !status->frozen) return;
-  findings.push_back({"FROZEN",
-                      "the cluster is frozen and rejects all writes",
-                      "run `quorate freeze off`, unless the cluster was frozen to move its data to "
-                      "a new cluster",
-                      {}});
+  findings.push_back(
+      {.kind = Kind::kFrozen,
+       .description = "the cluster is frozen and rejects all writes",
+       .advice = "run `quorate freeze off`, unless the cluster was frozen to move its data to "
+                 "a new cluster",
+       .nodes = {},
+       .needs_quorum = true});
 }
 
 // Each finding names the node that takes part in the most failed handshakes.
@@ -280,9 +295,9 @@ void FindMissingMembers(const Histories& nodes, Findings& findings) {
   if (status == nullptr) return;
   if (status->cluster_id == 0) {
     if (status->not_ready_reason.empty() || status->peers.empty()) return;
-    std::erase_if(findings, [](const Finding& finding) { return finding.kind == "NO LEADER"; });
+    std::erase_if(findings, [](const Finding& finding) { return finding.kind == Kind::kNoLeader; });
     findings.insert(findings.begin(),
-                    {"NOT BOOTSTRAPPED",
+                    {Kind::kNotBootstrapped,
                      "node " + std::to_string(status->id) +
                          " serves no requests: " + Escape(status->not_ready_reason),
                      "start every initial member with --bootstrap and the same --cluster",
@@ -303,7 +318,7 @@ void FindUnfinishedChange(const Histories& nodes, Findings& findings) {
   const NodeStatus* newest = NewestStatus(nodes);
   for (const NodeHistory& node : nodes) {
     if (node.status() != newest || !HeldFor(node, kLastingSeconds, joint)) continue;
-    findings.push_back({"CHANGE STUCK",
+    findings.push_back({Kind::kChangeStuck,
                         "a change of voters has not finished. Until it does, writes need a "
                         "majority of both the old and the new voters",
                         "start or reconnect the voters that `quorate status` shows as unreachable. "
@@ -326,7 +341,7 @@ void FindUnreadyNodes(const Histories& nodes, Findings& findings) {
       continue;
     }
     findings.push_back(
-        {lost ? "STATE LOST" : "NOT READY",
+        {lost ? Kind::kStateLost : Kind::kNotReady,
          "node " + std::to_string(node.id()) +
              (lost ? " is rebuilding its database: " : " cannot serve current data: ") +
              Escape(status->not_ready_reason),
@@ -345,7 +360,7 @@ void FindBrokenForwarding(const Histories& nodes, Findings& findings) {
     if (status == nullptr || status->not_ready_reason.empty()) continue;
     if (HasFindingFor(findings, node.id()) || !HeldFor(node, kLastingSeconds, fails)) continue;
     findings.push_back(
-        {"NO FORWARDING",
+        {Kind::kNoForwarding,
          "node " + std::to_string(node.id()) + " is not ready: " + Escape(status->not_ready_reason),
          "check the network to that address, and the leader's --max-connections. A "
          "leader of an older release is reached at its client address",
@@ -355,8 +370,8 @@ void FindBrokenForwarding(const Histories& nodes, Findings& findings) {
 
 void FindRejectedRequests(const Histories& nodes, Findings& findings) {
   const bool explained = std::ranges::any_of(findings, [](const Finding& finding) {
-    return !finding.nodes.empty() || finding.kind == "NO LEADER" ||
-           finding.kind == "NOT BOOTSTRAPPED";
+    return !finding.nodes.empty() || finding.kind == Kind::kNoLeader ||
+           finding.kind == Kind::kNotBootstrapped;
   });
   for (const RejectionRule& rule : kRejectionRules) {
     if (!rule.is_symptom || !explained) ApplyRejectionRule(nodes, rule, findings);
@@ -371,11 +386,11 @@ void FindNodesThatRejectDoctor(const Histories& nodes, Findings& findings) {
     const bool full = error.cause == ErrorCause::kConnectionLimit;
     if (!full && error.code != ErrorCode::kWrongCluster) continue;
     std::erase_if(findings, [&](const Finding& finding) {
-      return finding.kind == "DOWN" && finding.address == node.address();
+      return finding.kind == Kind::kDown && finding.address == node.address();
     });
     const auto limit =
-        std::ranges::find(kRejectionRules, std::string_view("connections"), &RejectionRule::cause);
-    findings.push_back({full ? limit->kind : "WRONG CLUSTER",
+        std::ranges::find(kRejectionRules, Kind::kConnectionLimit, &RejectionRule::kind);
+    findings.push_back({full ? limit->kind : Kind::kWrongCluster,
                         Escape(error.detail),
                         full ? limit->advice : "list the endpoints of only one cluster",
                         {node.id()}});

@@ -26,12 +26,15 @@ void FindReplicaMismatch(const Histories& nodes, Findings& findings) {
   }
   if (suspects.empty()) return;
   findings.push_back(
-      {"REPLICA MISMATCH",
-       suspects.size() == 1
-           ? "node " + FormatNodeIds(suspects) + " held different data from nodes " +
-                 FormatNodeIds(disagreements[*suspects.begin()]) + " at the last check"
-           : "nodes " + FormatNodeIds(suspects) + " held different data at the last check",
-       "run `quorate verify` to list the differing keys and the repair steps", suspects});
+      {.kind = Kind::kReplicaMismatch,
+       .description =
+           suspects.size() == 1
+               ? "node " + FormatNodeIds(suspects) + " held different data from nodes " +
+                     FormatNodeIds(disagreements[*suspects.begin()]) + " at the last check"
+               : "nodes " + FormatNodeIds(suspects) + " held different data at the last check",
+       .advice = "run `quorate verify` to list the differing keys and the repair steps",
+       .nodes = suspects,
+       .needs_quorum = true});
 }
 
 }  // namespace quorate::diagnosis

@@ -135,7 +135,7 @@ void FindClusterCrashLoop(const Histories& nodes, Findings& findings) {
     if (separate.empty() || ago - separate.back() > kSimultaneousStopsMs) separate.push_back(ago);
   }
   if (crashed.size() < 2 || !IsFrequent(separate)) return;
-  findings.push_back({"CRASH LOOP",
+  findings.push_back({Kind::kCrashLoop,
                       NameNodes(crashed) + " crashed " + DescribeStopTimes(times) +
                           DescribeDownNow(nodes, crashed),
                       kCrashAdvice, crashed});
@@ -225,18 +225,18 @@ std::optional<Stop> CurrentStopOf(const Histories& nodes, const NodeHistory& nod
 void FindRestartLoops(const Histories& nodes, Findings& findings) {
   FindClusterCrashLoop(nodes, findings);
   for (const NodeHistory& node : nodes) {
-    if (HasFindingFor(findings, node.id(), {"CRASH LOOP"})) continue;
+    if (HasFindingFor(findings, node.id(), {Kind::kCrashLoop})) continue;
     const std::string name = NameNodes({node.id()});
     const std::vector<double> crashes = StopTimes(nodes, node, StopCause::kCrash);
     const std::vector<double> shutdowns = StopTimes(nodes, node, StopCause::kShutdown);
     if (IsCrashLoop(crashes)) {
       findings.push_back(
-          {"CRASH LOOP",
+          {Kind::kCrashLoop,
            name + " crashed " + DescribeStopTimes(crashes) + DescribeDownNow(nodes, {node.id()}),
            kCrashAdvice,
            {node.id()}});
     } else if (IsFrequent(shutdowns)) {
-      findings.push_back({"RESTART LOOP",
+      findings.push_back({Kind::kRestartLoop,
                           name + " was shut down cleanly " + DescribeStopTimes(shutdowns) +
                               DescribeDownNow(nodes, {node.id()}),
                           "unless this is intended, find the sender of SIGTERM: a supervisor, a "
@@ -250,19 +250,19 @@ void FindUnreachableNodes(const Histories& nodes, Findings& findings) {
   const std::set<std::uint64_t> unlocated = UnlocatedMembers(nodes);
   const std::string lost = "no responding node is connected to " + NameNodes(unlocated);
   if (!unlocated.empty() && std::ranges::count(nodes, 0U, &NodeHistory::id) == 0) {
-    findings.push_back({"DOWN", lost + ", for which no client address is known",
+    findings.push_back({Kind::kDown, lost + ", for which no client address is known",
                         "check the process, its log and its network. Add its client address to "
                         "--endpoints for details",
                         unlocated});
   }
   for (const NodeHistory& node : nodes) {
     if (node.status() != nullptr ||
-        HasFindingFor(findings, node.id(), {"CRASH LOOP", "RESTART LOOP"})) {
+        HasFindingFor(findings, node.id(), {Kind::kCrashLoop, Kind::kRestartLoop})) {
       continue;
     }
     const Error& error = node.report().status.error();
     const bool silent = error.code == ErrorCode::kDeadline;
-    Finding finding{silent ? "SILENT" : "DOWN",
+    Finding finding{silent ? Kind::kSilent : Kind::kDown,
                     "node " + (node.id() != 0 ? std::to_string(node.id()) : "?") + " at " +
                         node.address() +
                         (silent ? " accepts connections but does not respond"

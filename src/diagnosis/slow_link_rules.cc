@@ -117,7 +117,7 @@ void FindSlowLinks(const Histories& nodes, Findings& findings) {
       links, [&](const MeasuredLink& link) { return !ExpectedOfSlowLink(link, links); });
   const bool suggest_transfer = others > 1 && leader_ends.size() == others && any_healthy;
   findings.push_back(
-      {"SLOW LINK",
+      {Kind::kSlowLink,
        names + ": round trip " + FormatMsOrSeconds(Microseconds(slowest.first)) + ", " +
            FormatMsOrSeconds(Microseconds(slowest.second)) +
            " on other links or earlier; disks are not the cause",

@@ -77,7 +77,7 @@ void FindPauses(const Histories& nodes, Findings& findings) {
       window = " in the last minute";
     }
     if (stalls.empty()) continue;
-    findings.push_back({.kind = "STOOD STILL",
+    findings.push_back({.kind = Kind::kStoodStill,
                         .description = NameOf(node) + " " + stalls.append(window),
                         .advice =
                             "check whether the process or its host was paused, swapping or "

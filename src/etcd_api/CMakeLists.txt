@@ -1,15 +1,20 @@
-set(ETCD_PB ${QUORATE_GENERATED}/src/etcd_api/proto/etcd.pb)
+foreach(name etcd etcd_auth etcd_cluster etcd_common etcd_concurrency etcd_kv etcd_lease etcd_watch)
+  list(APPEND ETCD_PROTOS ${CMAKE_CURRENT_SOURCE_DIR}/proto/${name}.proto)
+  list(APPEND ETCD_PB ${QUORATE_GENERATED}/src/etcd_api/proto/${name}.pb.cc ${QUORATE_GENERATED}/src/etcd_api/proto/${name}.pb.h)
+endforeach()
 add_custom_command(
-  OUTPUT ${ETCD_PB}.cc ${ETCD_PB}.h
-  COMMAND protobuf::protoc --proto_path=${PROJECT_SOURCE_DIR} --cpp_out=${QUORATE_GENERATED} ${CMAKE_CURRENT_SOURCE_DIR}/proto/etcd.proto
-  DEPENDS proto/etcd.proto
+  OUTPUT ${ETCD_PB}
+  COMMAND protobuf::protoc --proto_path=${PROJECT_SOURCE_DIR} --cpp_out=${QUORATE_GENERATED} ${ETCD_PROTOS}
+  DEPENDS ${ETCD_PROTOS}
   VERBATIM)
-add_library(quorate_etcd_proto STATIC ${ETCD_PB}.cc ${ETCD_PB}.h)
+add_library(quorate_etcd_proto STATIC ${ETCD_PB})
+# As one file, the sources parse Protobuf's headers once, and can inline each other's parsers.
+set_target_properties(quorate_etcd_proto PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 0)
 target_include_directories(quorate_etcd_proto SYSTEM PUBLIC ${QUORATE_GENERATED})
 target_link_libraries(quorate_etcd_proto PUBLIC protobuf::libprotobuf-lite)
 
 include(gateway/schema.cmake)
-quorate_list_proto_fields(${CMAKE_CURRENT_SOURCE_DIR}/proto/etcd.proto ${QUORATE_GENERATED}/src/etcd_api/gateway/schema.inc)
+quorate_list_proto_fields("${ETCD_PROTOS}" ${QUORATE_GENERATED}/src/etcd_api/gateway/schema.inc)
 
 quorate_library(quorate_etcd_api
   api.cc call_plan.cc counted_call.cc dev_history.cc dispatcher.cc node_monitor.cc probes.cc queued_call.cc

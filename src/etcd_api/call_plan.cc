@@ -16,7 +16,7 @@ namespace {
 using http_api::Lane;
 
 // The weight and the memory of one comparison or operation.
-constexpr std::size_t kTxnPartBytes = 1 << 10;
+constexpr std::size_t kTxnPartBytes = 512;
 // The memory of a call includes the copies of a request up to this size.
 constexpr std::size_t kFreeRequestBytes = 512;
 
@@ -25,7 +25,7 @@ struct RequestShape {
   bool writes = false;
   bool has_range = false;
   bool returns_values = false;
-  bool serializable = false;
+  bool serializable = false;  // a Range, or any read of a Txn
 };
 
 // True if the message has this field, with a value that is not zero or empty.
@@ -41,6 +41,7 @@ bool HasField(std::string_view message, int number) {
 void AddToShape(std::uint64_t kind, std::string_view request, RequestShape& shape) {
   if (kind == pb::RequestOp::kRequestRangeFieldNumber) {
     shape.returns_values = true;
+    shape.serializable |= HasField(request, pb::RangeRequest::kSerializableFieldNumber);
     shape.has_range |= HasField(request, pb::RangeRequest::kRangeEndFieldNumber);
   } else if (kind == pb::RequestOp::kRequestPutFieldNumber) {
     shape.writes = true;
@@ -92,7 +93,6 @@ RequestShape ShapeOf(std::string_view method, std::string_view request) {
     AddToShape(pb::RequestOp::kRequestPutFieldNumber, request, shape);
   } else if (name == "Range") {
     AddToShape(pb::RequestOp::kRequestRangeFieldNumber, request, shape);
-    shape.serializable = HasField(request, pb::RangeRequest::kSerializableFieldNumber);
   } else if (name == "DeleteRange") {
     AddToShape(pb::RequestOp::kRequestDeleteRangeFieldNumber, request, shape);
   } else if (name == "Txn") {
@@ -107,15 +107,25 @@ RequestShape ShapeOf(std::string_view method, std::string_view request) {
   return shape;
 }
 
-http_api::CallPlan LaneOf(const RequestShape& shape, std::size_t request_bytes) {
+Lane LaneOf(const RequestShape& shape, std::size_t weight) {
+  if (shape.has_range && !shape.writes) return Lane::kList;
+  if (weight > http_api::kMaxSmallWeight) return Lane::kBulk;
+  if (!shape.has_range && !shape.returns_values) return Lane::kSmall;
+  if (shape.writes) return Lane::kUpdate;
+  return shape.serializable && shape.parts == 0 ? Lane::kLocal : Lane::kLookup;
+}
+
+http_api::CallPlan CallPlanOf(std::string_view method, const RequestShape& shape,
+                              std::size_t request_bytes) {
+  if (IsUrgentMethod(method)) return {};
   const std::size_t weight = request_bytes + shape.parts * kTxnPartBytes;
-  if (shape.has_range && !shape.writes) return {Lane::kList, {weight, false}};
-  if (shape.has_range) {
-    return {Lane::kBulk, {weight + http_api::kRangeWeight, shape.returns_values}};
-  }
-  if (weight > http_api::kMaxSmallWeight) return {Lane::kBulk, {weight, shape.returns_values}};
-  if (shape.serializable) return {Lane::kLocal, {weight, true}};
-  return {shape.returns_values ? Lane::kLookup : Lane::kSmall, {weight, shape.returns_values}};
+  const Lane lane = LaneOf(shape, weight);
+  const bool reads = lane == Lane::kLookup || (lane == Lane::kList && !IsPolicyMethod(method));
+  return {lane,
+          {.weight = weight,
+           .returns_values = shape.returns_values && lane != Lane::kList,
+           .writes = shape.writes},
+          reads && !shape.serializable};
 }
 
 }  // namespace
@@ -138,8 +148,8 @@ tl::expected<RequestPlan, Status> PlanRequest(std::string_view method, std::stri
   }
   const std::size_t copies =
       request.size() > kFreeRequestBytes ? http_api::kRequestCopies * request.size() : 0;
-  return RequestPlan{IsUrgentMethod(method) ? http_api::CallPlan() : LaneOf(shape, request.size()),
-                     copies + shape.parts * kTxnPartBytes / 2};
+  return RequestPlan{CallPlanOf(method, shape, request.size()),
+                     copies + shape.parts * kTxnPartBytes};
 }
 
 }  // namespace quorate::etcd_api

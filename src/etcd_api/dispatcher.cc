@@ -78,7 +78,7 @@ Dispatcher::Dispatcher(const Node& node, std::size_t max_clients, CallCounters& 
       callers_(node, own_->client),
       probes_(node, own_->client, monitor_),
       request_ids_(std::random_device()()),
-      lanes_(node.loop) {
+      lanes_(node.loop, clients_->NewReadConfirmer()) {
   AddKvMethods(node, methods_);
   drain_watches_ = AddWatchMethods(
       node, counters, [this] { return monitor_.HasLostLeader(); }, methods_);

@@ -17,23 +17,22 @@ class QueuedCall final : public Call::Listener, public std::enable_shared_from_t
 
   void OnMessage(std::string_view message) override {
     if (std::exchange(received_, true)) return;
-    const auto plan = PlanRequest(method_.name, message);
+    auto plan = PlanRequest(method_.name, message);
     if (!plan) return exchange_->Fail(plan.error());
     exchange_->request_copies = memory::Charge(exchange_->call->memory());
     if (!exchange_->request_copies.TryResize(plan->memory_bytes)) {
       return exchange_->Fail(NoMemoryStatus());
     }
-    lane_ = plan->lane;
-    http_api::FairQueue* const queue = lanes_.queue(lane_);
-    if (queue == nullptr) return Start({}, message);
+    if (exchange_->requested_level) plan->is_strong_read = false;  // it needs its own certificate
     const HttpRequest& request = exchange_->call->request();
-    if (auto turn = queue->TryStart(request.sender(), plan->demand)) {
-      return Start(*std::move(turn), message);
+    if (auto admission = lanes_.TryStart(request.sender(), *plan)) {
+      return Start(*std::move(admission), message);
     }
     waiting_request_ = message;
-    queue->Wait(
-        request.sender(), plan->demand, Call::Clock::now() + exchange_->Timeout(),
-        [self = shared_from_this()](std::optional<Turn> turn) { self->OnTurn(std::move(turn)); });
+    lanes_.Wait(request.sender(), *plan, Call::Clock::now() + exchange_->Timeout(),
+                [self = shared_from_this()](std::optional<Admission> admission) {
+                  self->OnTurn(std::move(admission));
+                });
   }
   void OnEndOfRequests() override {
     if (!received_) exchange_->Fail(Status{Code::kInternal, "the call has no request message"});
@@ -49,19 +48,20 @@ class QueuedCall final : public Call::Listener, public std::enable_shared_from_t
   }
 
  private:
-  using Turn = http_api::FairQueue::Turn;
+  using Admission = http_api::Admission;
 
-  void OnTurn(std::optional<Turn> turn) {
+  void OnTurn(std::optional<Admission> admission) {
     if (exchange_->call->ended()) return;
-    if (turn) return Start(*std::move(turn), std::exchange(waiting_request_, {}));
+    if (admission) return Start(*std::move(admission), std::exchange(waiting_request_, {}));
     exchange_->Fail(EtcdError(Code::kResourceExhausted, "too many requests",
                               "the call waited too long behind others of its kind. Send fewer at "
                               "once, and read their responses"));
   }
 
-  void Start(Turn turn, std::string_view request) {
-    exchange_->turn = std::move(turn);
-    exchange_->lane_client = exchange_->user->For(lane_);
+  void Start(Admission admission, std::string_view request) {
+    exchange_->turn = std::move(admission.turn);
+    if (admission.confirmed) exchange_->strong_level = AtLeast(admission.confirmed->position());
+    exchange_->lane_client = exchange_->user->For(admission.lane);
     const std::shared_ptr<Listener> service = service_ = method_.start(exchange_);
     service->OnMessage(request);
   }
@@ -70,7 +70,6 @@ class QueuedCall final : public Call::Listener, public std::enable_shared_from_t
   const std::shared_ptr<Exchange> exchange_;
   const http_api::Lanes& lanes_;
   bool received_ = false;
-  http_api::Lane lane_ = http_api::Lane::kUrgent;
   std::string waiting_request_;
   std::shared_ptr<Listener> service_;
 };

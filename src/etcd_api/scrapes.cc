@@ -1,15 +1,22 @@
 #include "src/etcd_api/scrapes.h"
 
 #include <chrono>
+#include <optional>
 #include <utility>
 
 namespace quorate::etcd_api {
 namespace {
 
 constexpr std::chrono::milliseconds kPauseBetweenPages{200};
+constexpr std::chrono::milliseconds kPauseBetweenScrapes{4};
 
 HttpReply TooManyScrapesReply() {
   return {.status = 503, .body = "this node has no memory for further replies (--memory)\n"};
+}
+
+// Scrapes need no permission, so only small holders get scarce memory for them.
+bool HasRoomForScrape(const memory::Account& account, std::size_t bytes) {
+  return account.HasRoom(bytes) && (account.IsSmall(0) || !account.pool().IsScarce(account.port()));
 }
 
 }  // namespace
@@ -18,22 +25,40 @@ Scrapes::Scrapes(const Node& node, const http_api::Lanes& lanes)
     : node_(node),
       lanes_(lanes),
       pause_(node.loop, std::chrono::seconds(0)),
-      page_([this](SharedRead<Page>::Done done) { Render(std::move(done)); }) {}
+      page_([this](SharedRead<Page>::Done done) { Render(std::move(done)); }),
+      replies_(std::make_shared<http_api::FairQueue>(
+          node.loop, http_api::FairQueue::Limits{.total = 1, .per_connection = 1})) {}
 
 void Scrapes::Serve(const HttpRequest& request, HttpReplyCallback respond) {
   if (request.method != "GET" && request.method != "HEAD") {
     return respond(
         {.status = 405, .body = "Method Not Allowed\n", .headers = {{"Allow", "GET, HEAD"}}});
   }
-  page_.Then(
-      [this, sender = request.sender(), respond = std::move(respond)](const Result<Page>& page) {
-        if (!page) return respond(TooManyScrapesReply());
-        // Thousands of scrapes may have waited for this page, so its copies take turns.
-        lanes_.Convert(sender, (*page)->size(), [account = sender.account, text = *page, respond] {
-          if (!account->HasRoom(text->size())) return respond(TooManyScrapesReply());
-          respond({.content_type = "text/plain; version=0.0.4; charset=utf-8", .body = *text});
-        });
-      });
+  page_.Then([this, account = request.account, usage = request.usage,
+              respond = std::move(respond)](const Result<Page>& page) {
+    if (!page) return respond(TooManyScrapesReply());
+    latest_ = *page;
+    Enqueue({account, usage}, respond);
+  });
+}
+
+void Scrapes::Enqueue(const Sender& sender, const HttpReplyCallback& respond) {
+  using http_api::FairQueue;
+  auto start = [this, account = sender.account, usage = sender.usage,
+                respond](std::optional<FairQueue::Turn> turn) {
+    Reply({account, usage}, respond);
+    const auto pause =
+        std::make_shared<boost::asio::steady_timer>(node_.loop, kPauseBetweenScrapes);
+    pause->async_wait([pause, held = std::move(turn)](const boost::system::error_code&) {});
+  };
+  replies_->Wait(sender, {latest_->size()}, FairQueue::Clock::time_point::max(), std::move(start));
+}
+
+void Scrapes::Reply(const Sender& sender, const HttpReplyCallback& respond) const {
+  lanes_.Convert(sender, latest_->size(), [account = sender.account, text = latest_, respond] {
+    if (!HasRoomForScrape(*account, text->size())) return respond(TooManyScrapesReply());
+    respond({.content_type = "text/plain; version=0.0.4; charset=utf-8", .body = *text});
+  });
 }
 
 void Scrapes::Render(SharedRead<Page>::Done done) {

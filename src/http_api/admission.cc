@@ -13,11 +13,15 @@
 namespace quorate::http_api {
 namespace {
 
-// A transaction is parsed only in its turn. The leader makes callers take turns by its real cost.
-constexpr std::size_t kTransactionWeight = 32 << 10;
 // Parsed JSON is up to ten times as large as its text, but only a few long values fill a large
 // body.
 constexpr std::size_t kMaxParsedJsonBytes = 2 << 20;
+
+bool IsPlainStrongRead(const Parameters& parameters) {
+  const Level level = parameters.level();
+  return level.strong() && !level.token && level.on_unmet == OnUnmet::kWait &&
+         parameters.sla.empty() && parameters.node == 0;
+}
 
 CallPlan PlanOf(const Route& route, const Exchange& exchange) {
   const std::size_t bytes = exchange.request.body.size() + exchange.request.target.size();
@@ -29,13 +33,14 @@ CallPlan PlanOf(const Route& route, const Exchange& exchange) {
     const std::size_t subject = std::hash<std::string_view>()(exchange.request.target);
     const Lane lane = scans ? Lane::kScan : Lane::kLookup;
     return {level.strong() || level.bounded() ? lane : Lane::kLocal,
-            {scans ? kScanWeight : bytes, true, subject}};
+            {scans ? kScanWeight : bytes, true, subject},
+            IsPlainStrongRead(exchange.parameters)};
   }
-  if (handler == DeleteKeys || handler == RevokeLease) return {Lane::kBulk, {kRangeWeight, false}};
-  if (handler == ExecuteTransaction) return {Lane::kBulk, {bytes + kTransactionWeight, true}};
-  const bool returns_values = exchange.parameters.return_previous;
-  const bool small = bytes <= kMaxSmallWeight && !returns_values;
-  return {small ? Lane::kSmall : Lane::kBulk, {bytes, returns_values}};
+  const bool returns_values = handler == ExecuteTransaction || exchange.parameters.return_previous;
+  const bool plain = !returns_values && handler != DeleteKeys && handler != RevokeLease;
+  const Lane lane = plain ? Lane::kSmall : Lane::kUpdate;
+  return {bytes <= kMaxSmallWeight ? lane : Lane::kBulk,
+          {.weight = bytes, .returns_values = returns_values, .writes = true}};
 }
 
 std::size_t BytesOfCopies(const Route& route, const HttpRequest& request) {
@@ -56,33 +61,38 @@ void RejectAtLimit(const Exchange& exchange, HttpLoad& load, HttpLoad::Limit lim
   exchange.respond(OverloadedReply(reason));
 }
 
-void ServeInTurn(const Route& route, Exchange& exchange, Lane lane, FairQueue::Turn turn) {
-  exchange.respond.Hold(std::move(turn));
-  exchange.user_client = exchange.user_client->For(lane);
+void ServeInTurn(const Route& route, Exchange& exchange, Admission admission) {
+  exchange.respond.Hold(std::move(admission.turn));
+  exchange.user_client = exchange.user_client->For(admission.lane);
+  if (admission.confirmed) {
+    exchange.parameters.read = AtLeast(admission.confirmed->position());
+    exchange.parameters.node = admission.confirmed->certificate.node;
+    exchange.respond.Hold(std::move(admission.confirmed));
+  }
   Serve(route, exchange);
 }
 
 // A request waits for half of its deadline at most. With less time left, a write would often end
 // with an unknown outcome.
-void WaitForTurn(const Route& route, Exchange exchange, const CallPlan& plan, FairQueue& queue,
-                 HttpLoad& load) {
+void WaitForTurn(const Route& route, Exchange exchange, const CallPlan& plan, HttpLoad& load) {
   using std::chrono::milliseconds;
   const milliseconds requested = exchange.parameters.deadline;
   const milliseconds timeout = requested.count() != 0 ? requested : Options().timeout;
   const auto arrived = FairQueue::Clock::now();
   const HttpRequest& request = exchange.request;
-  queue.Wait(request.sender(), plan.demand, arrived + timeout / 2,
-             [&route, exchange = std::move(exchange), lane = plan.lane, &load, arrived,
-              timeout](std::optional<FairQueue::Turn> turn) mutable {
+  const Lanes& lanes = exchange.lanes;
+  lanes.Wait(request.sender(), plan, arrived + timeout / 2,
+             [&route, exchange = std::move(exchange), &load, arrived,
+              timeout](std::optional<Admission> admission) mutable {
                const auto waited =
                    std::chrono::floor<milliseconds>(FairQueue::Clock::now() - arrived);
-               if (!turn || waited > timeout / 2) {
+               if (!admission || waited > timeout / 2) {
                  return RejectAtLimit(exchange, load, HttpLoad::Limit::kRequests,
                                       "the request waited too long behind others of its kind. "
                                       "Send fewer at once, or use a longer deadline");
                }
                exchange.parameters.deadline = timeout - waited;
-               ServeInTurn(route, exchange, lane, *std::move(turn));
+               ServeInTurn(route, exchange, *std::move(admission));
              });
 }
 
@@ -101,12 +111,10 @@ void AdmitAndServe(const Route& route, Exchange exchange, HttpLoad& load) {
   }
   exchange.respond.Hold(std::move(copies));
   const CallPlan plan = PlanOf(route, exchange);
-  FairQueue* const queue = exchange.lanes.queue(plan.lane);
-  if (queue == nullptr) return Serve(route, exchange);
-  if (auto turn = queue->TryStart(exchange.request.sender(), plan.demand)) {
-    return ServeInTurn(route, exchange, plan.lane, *std::move(turn));
+  if (auto admission = exchange.lanes.TryStart(exchange.request.sender(), plan)) {
+    return ServeInTurn(route, exchange, *std::move(admission));
   }
-  WaitForTurn(route, std::move(exchange), plan, *queue, load);
+  WaitForTurn(route, std::move(exchange), plan, load);
 }
 
 }  // namespace quorate::http_api

@@ -90,9 +90,9 @@ Options ClientOptions(Options options) {
 HttpApi::HttpApi(boost::asio::io_context& loop, const Options& cluster,
                  http_api::AccessRules access_rules, HttpLoad& load)
     : load_(load),
-      lanes_(loop),
       clients_(
           std::make_shared<http_api::ClientPool>(loop, http_api::ClientOptions(cluster), load)),
+      lanes_(loop, clients_->NewReadConfirmer()),
       tls_enabled_(!cluster.tls.authority.empty()),
       access_rules_(std::move(access_rules)),
       request_ids_(std::random_device()()) {}

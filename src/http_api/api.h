@@ -57,8 +57,8 @@ class HttpApi {
 
  private:
   HttpLoad& load_;
-  const http_api::Lanes lanes_;
   const std::shared_ptr<http_api::ClientPool> clients_;
+  const http_api::Lanes lanes_;
   const bool tls_enabled_;  // without TLS, requests carry no user
   const http_api::AccessRules access_rules_;
   internal::RequestIdGenerator request_ids_;

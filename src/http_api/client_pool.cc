@@ -177,4 +177,11 @@ void ClientPool::ScheduleSweep() {
   });
 }
 
+std::shared_ptr<ReadConfirmer> ClientPool::NewReadConfirmer() {
+  const std::shared_ptr<UserClient> member = Get({}, {});
+  return std::make_shared<ReadConfirmer>(
+      member->loop(), std::shared_ptr<Client>(member, &member->client),
+      options_.endpoints.empty() ? "" : options_.endpoints.front());
+}
+
 }  // namespace quorate::http_api

@@ -33,6 +33,7 @@ class ClientPool : public std::enable_shared_from_this<ClientPool> {
   ClientPool(boost::asio::io_context& loop, Options options, HttpLoad& load);
 
   const Options& options() const { return options_; }
+  std::shared_ptr<ReadConfirmer> NewReadConfirmer();
   // `from` is the caller's address. While the pool is full, further users get temporary clients.
   // Returns null if a password would have to be verified while too many others are being verified.
   // Each of them has a connection of its own.

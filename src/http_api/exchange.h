@@ -27,9 +27,20 @@ class Responder {
             State{std::move(send), std::move(request_id), std::move(user_client)})) {}
 
   const std::string& request_id() const { return state_->request_id; }
-  // These two keep their arguments until the reply is sent.
+  // These keep their arguments until the reply is sent.
   void Hold(FairQueue::Turn turn) const { state_->turn = std::move(turn); }
   void Hold(memory::Charge charge) const { state_->charge = std::move(charge); }
+  void Hold(ReadConfirmer::Proof proof) const { state_->confirmed = std::move(proof); }
+  // Returns the certificate to report. A read that was confirmed before its turn has the freshness
+  // of that confirmation, and its own position.
+  ReadReply Certify(const ReadReply& read) const {
+    if (state_->confirmed == nullptr) return read;
+    ReadReply proof = *state_->confirmed;
+    proof.certificate.term = read.certificate.term;
+    proof.certificate.applied_index = read.certificate.applied_index;
+    proof.certificate.entry_term = read.certificate.entry_term;
+    return proof;
+  }
   void operator()(HttpReply reply) const {
     state_->charge = {};
     // A failure says nothing about the size of the values.
@@ -49,6 +60,7 @@ class Responder {
     std::shared_ptr<UserClient> user_client;
     FairQueue::Turn turn{};
     memory::Charge charge{};
+    ReadConfirmer::Proof confirmed{};
   };
   std::shared_ptr<State> state_;
 };

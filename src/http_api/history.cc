@@ -11,13 +11,13 @@
 namespace quorate::http_api {
 
 void GetHistory(const Exchange& exchange) {
-  exchange.client().AsyncReadHistory(exchange.read_options(),
-                                     [respond = exchange.respond](const Result<HistoryPage>& page) {
-                                       if (!page) return respond(ErrorReply(page.error()));
-                                       Json json;
-                                       AddHistoryStatus(json, page->status);
-                                       respond(JsonReadReply(std::move(json), *page));
-                                     });
+  exchange.client().AsyncReadHistory(
+      exchange.read_options(), [respond = exchange.respond](const Result<HistoryPage>& page) {
+        if (!page) return respond(ErrorReply(page.error()));
+        Json json;
+        AddHistoryStatus(json, page->status);
+        respond(JsonReadReply(std::move(json), respond.Certify(*page)));
+      });
 }
 
 void GetVersions(const Exchange& exchange) {
@@ -43,7 +43,7 @@ void GetVersions(const Exchange& exchange) {
         }
         json["more"] = page->more;
         json["floor"] = page->status.floor;
-        respond(JsonReadReply(std::move(json), *page));
+        respond(JsonReadReply(std::move(json), respond.Certify(*page)));
       });
 }
 

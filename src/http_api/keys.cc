@@ -189,7 +189,7 @@ void GetKey(const Exchange& exchange) {
         } else {
           reply.body = std::move(got->value);
         }
-        AddHeaders(reply, *got);
+        AddHeaders(reply, respond.Certify(*got));
         if (got->found) AddETag(reply, got->revision);
         AddRecordHeaders(reply, *got);
         respond(std::move(reply));

@@ -87,7 +87,7 @@ void GetLease(const Exchange& exchange) {
       json["more"] = !details->next.empty();
       if (!details->next.empty()) AddBytes(json, "next", details->next);
     }
-    respond(JsonReadReply(std::move(json), *details));
+    respond(JsonReadReply(std::move(json), respond.Certify(*details)));
   };
   Client& client = exchange.client();
   if (!parameters.with_keys) return client.AsyncReadLease(*id, exchange.read_options(), done);
@@ -98,18 +98,16 @@ void GetLeases(const Exchange& exchange) {
   const std::string text = exchange.parameters.after.value_or("0");
   const auto after = text == "0" ? 0 : LeaseIdOrReject(exchange, text);
   if (!after) return;
-  exchange.client().AsyncListLeases(*after, exchange.read_options(),
-                                    [respond = exchange.respond](const Result<LeasePage>& page) {
-                                      if (!page) return respond(ErrorReply(page.error()));
-                                      Json json;
-                                      json["leases"] = Json::array();
-                                      for (const LeaseInfo& lease : page->leases)
-                                        json["leases"].push_back(ToJson(lease));
-                                      json["more"] = page->next != 0;
-                                      if (page->next != 0)
-                                        json["next"] = std::to_string(page->next);
-                                      respond(JsonReadReply(std::move(json), *page));
-                                    });
+  exchange.client().AsyncListLeases(
+      *after, exchange.read_options(), [respond = exchange.respond](const Result<LeasePage>& page) {
+        if (!page) return respond(ErrorReply(page.error()));
+        Json json;
+        json["leases"] = Json::array();
+        for (const LeaseInfo& lease : page->leases) json["leases"].push_back(ToJson(lease));
+        json["more"] = page->next != 0;
+        if (page->next != 0) json["next"] = std::to_string(page->next);
+        respond(JsonReadReply(std::move(json), respond.Certify(*page)));
+      });
 }
 
 }  // namespace quorate::http_api

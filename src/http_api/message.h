@@ -25,7 +25,7 @@ struct HttpRequest {
   std::string_view body;
   std::vector<std::pair<std::string_view, std::string_view>> headers;
   boost::asio::ip::address remote_address;
-  // The user in the client certificate (storage/state/commands/access_control.h). Empty without a
+  // The user in the client certificate (storage/state/access/access_control.h). Empty without a
   // certificate.
   std::string user;
   bool secure = false;                         // arrived over TLS

@@ -85,7 +85,7 @@ class Scan : public std::enable_shared_from_this<Scan> {
         progress_.range(), progress_.options(),
         [self = shared_from_this(), respond = std::move(respond)](Result<ScanPage> page) {
           self->InTurn(std::move(page),
-                       [self, respond](auto& first) { respond(self->First(first)); });
+                       [self, respond](auto& first) { respond(self->First(first, respond)); });
         });
   }
 
@@ -113,7 +113,7 @@ class Scan : public std::enable_shared_from_this<Scan> {
            [self = shared_from_this(), next](auto& due) { next(self->Take(due)); });
   }
 
-  HttpReply First(Result<ScanPage>& page) {
+  HttpReply First(Result<ScanPage>& page, const Responder& respond) {
     if (!page) return ErrorReply(page.error());
     HttpChunk chunk = Take(page);
     if (chunk.then == HttpChunk::Then::kMore && !scanners_->AdmitLongScan(*scanner_)) {
@@ -123,7 +123,7 @@ class Scan : public std::enable_shared_from_this<Scan> {
       return reply;
     }
     HttpReply reply{.content_type = kNdjson, .body = std::move(chunk.bytes)};
-    AddHeaders(reply, *page);
+    AddHeaders(reply, respond.Certify(*page));
     if (chunk.then == HttpChunk::Then::kMore) {
       reply.next_chunk = [self = shared_from_this()](auto next) { self->Next(std::move(next)); };
     }
@@ -248,7 +248,7 @@ void GetListedKeys(const Exchange& exchange) {
     HttpReply reply{.content_type = kNdjson};
     for (const Json& item : ItemsToJson(keys, got->items)) reply.body += ToJsonLine(item);
     if (end_marker) reply.body += EndMarker(keys.size());
-    AddHeaders(reply, *got);
+    AddHeaders(reply, respond.Certify(*got));
     respond(std::move(reply));
   };
   exchange.client().AsyncMultiGet(parameters.keys, exchange.read_options(), done);

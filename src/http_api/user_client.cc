@@ -23,6 +23,7 @@ std::optional<std::size_t> LaneClientIndex(Lane lane) {
   if (lane == Lane::kBulk) return 1;
   if (lane == Lane::kWatch) return 2;
   if (lane == Lane::kLocal) return 3;
+  if (lane == Lane::kUpdate) return 4;
   return std::nullopt;
 }
 

@@ -68,7 +68,7 @@ class UserClient : public std::enable_shared_from_this<UserClient> {
   const ClientMemory memory_;
   const memory::Charge charge_;
   const Lifetime lifetime_;
-  std::array<std::shared_ptr<UserClient>, 4> lane_clients_;  // created on first use
+  std::array<std::shared_ptr<UserClient>, 5> lane_clients_;  // created on first use
   bool serves_one_lane_ = false;
   std::weak_ptr<WatchHub> shared_hub_;  // owned by its streams
   std::weak_ptr<UserClient> successor_;

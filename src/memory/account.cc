@@ -26,7 +26,9 @@ bool Account::HasRoomToKeep(std::size_t bytes) const {
 
 bool Account::IsModest(std::size_t bytes) const {
   if (held_ + bytes > modest_limit()) return false;
-  if (user_ != nullptr) return held_by_user() + bytes <= 2 * modest_limit();
+  if (user_ != nullptr) {
+    return held_by_user() + bytes <= 2 * modest_limit() && !HasTooManyConnections();
+  }
   return is_gateway_ || Clock::now() >= probation_ends_;
 }
 
@@ -47,22 +49,40 @@ bool Account::MustNotStall(std::size_t bytes) const {
   return MustShrink() || bytes > std::max(kSmallConnectionBytes, free / 8);
 }
 
+bool Account::HasTooManyConnections() const {
+  return overhead_of_user() > pool_->limit(Port::kSockets) / 2 &&
+         total_of_user() / kUserFactor > pool_->Available(Port::kSockets, Pool::kModestShare);
+}
+
 bool Account::IsBelowThreshold(std::size_t free) const {
-  return held_ / kConnectionFactor <= free && held_by_user() / kUserFactor <= free;
+  return held_ / kConnectionFactor <= free && CountedForUser() / kUserFactor <= free;
+}
+
+// A separate limit for the native port leaves out the cost of connections.
+std::size_t Account::CountedForUser() const {
+  return pool_->limit(port_) < pool_->limit(Port::kSockets) ? held_by_user() : total_of_user();
+}
+
+void Account::SetOverhead(std::size_t bytes) {
+  const std::size_t difference = bytes - std::exchange(overhead_, bytes);  // may wrap around
+  if (user_ != nullptr) user_->overhead.fetch_add(difference, std::memory_order_relaxed);
 }
 
 void Account::Report() {
   const std::size_t rounded = (held_ + kStepBytes - 1) / kStepBytes * kStepBytes;
   const std::size_t difference = rounded - std::exchange(reported_, rounded);  // may wrap around
   pool_->counter(port_).fetch_add(difference, std::memory_order_relaxed);
-  if (user_ != nullptr) user_->fetch_add(difference, std::memory_order_relaxed);
+  if (user_ != nullptr) user_->held.fetch_add(difference, std::memory_order_relaxed);
 }
 
 void Account::ChangeUser(std::string_view user) {
-  if (user_ != nullptr) user_->fetch_sub(reported_, std::memory_order_relaxed);
+  const std::size_t overhead = overhead_;
+  SetOverhead(0);
+  if (user_ != nullptr) user_->held.fetch_sub(reported_, std::memory_order_relaxed);
   user_name_ = user;
-  user_ = user.empty() ? nullptr : pool_->CounterOf(user);
-  if (user_ != nullptr) user_->fetch_add(reported_, std::memory_order_relaxed);
+  user_ = user.empty() ? nullptr : pool_->CountersOf(user);
+  if (user_ != nullptr) user_->held.fetch_add(reported_, std::memory_order_relaxed);
+  SetOverhead(overhead);
 }
 
 }  // namespace quorate::memory

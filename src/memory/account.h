@@ -19,6 +19,9 @@
 
 namespace quorate::memory {
 
+// With access control, all callers that are not users share one limit. No user can have this name.
+inline constexpr std::string_view kUnknownUser = "?";
+
 // The memory of one connection. An account and its charges belong to one thread.
 class Account {
  public:
@@ -36,6 +39,7 @@ class Account {
   static constexpr std::size_t kUserFactor = 3;
 
   Account(std::shared_ptr<Pool> pool, Port port) : pool_(std::move(pool)), port_(port) {}
+  ~Account() { SetOverhead(0); }
   Account(const Account&) = delete;
   Account& operator=(const Account&) = delete;
 
@@ -45,8 +49,14 @@ class Account {
     if (user != user_name_) ChangeUser(user);
   }
 
-  // A gateway reads its replies at once, and needs them to complete responses that hold memory.
+  // The fixed cost of the connection, which its port charges to the pool. It counts towards the
+  // user's threshold, but never stops a small holder.
+  void SetOverhead(std::size_t bytes);
+
+  // Only for the connections of a member's HTTP and etcd ports. Such a gateway reads its replies at
+  // once, and needs them to complete responses that hold memory.
   void MarkAsGateway() { is_gateway_ = true; }
+  bool is_gateway() const { return is_gateway_; }
 
   // Whether the connection may take `bytes` more. Ask before allocating, and then create a Charge.
   bool HasRoom(std::size_t bytes) const {
@@ -55,7 +65,10 @@ class Account {
   // The same for memory that stays in use indefinitely, such as that of a watch. A crowd could
   // otherwise occupy the last quarter of the pool for good.
   bool HasRoomToKeep(std::size_t bytes) const;
-  // Whether the connection would still be a modest holder with `bytes` more.
+  // Whether the connection would still be a small or a modest holder with `bytes` more.
+  bool IsSmall(std::size_t bytes) const {
+    return held_ + bytes <= kSmallConnectionBytes && held_by_user() + bytes <= kSmallUserBytes;
+  }
   bool IsModest(std::size_t bytes) const;
   std::size_t modest_limit() const;
   // Records that another limit has denied memory to the connection.
@@ -66,9 +79,12 @@ class Account {
   // Memory is scarce, and a stalled connection that holds `bytes` should be closed. Many equal
   // holders stop just below the threshold, and what they leave would never suffice for a reply.
   bool MustNotStall(std::size_t bytes) const;
+  // The user is above the threshold, and its connections to all ports alone fill half of the pool.
+  bool HasTooManyConnections() const;
 
   std::size_t held() const { return held_; }
   bool has_user() const { return user_ != nullptr; }
+  const std::string& user() const { return user_name_; }
   const Pool& pool() const { return *pool_; }
   Port port() const { return port_; }
 
@@ -87,11 +103,13 @@ class Account {
   void Report();
   void ChangeUser(std::string_view user);
   std::size_t held_by_user() const {
-    return user_ == nullptr ? 0 : user_->load(std::memory_order_relaxed);
+    return user_ == nullptr ? 0 : user_->held.load(std::memory_order_relaxed);
   }
-  bool IsSmall(std::size_t bytes) const {
-    return held_ + bytes <= kSmallConnectionBytes && held_by_user() + bytes <= kSmallUserBytes;
+  std::size_t overhead_of_user() const {
+    return user_ == nullptr ? 0 : user_->overhead.load(std::memory_order_relaxed);
   }
+  std::size_t total_of_user() const { return held_by_user() + overhead_of_user(); }
+  std::size_t CountedForUser() const;
   bool HasRoomAboveSmall(std::size_t bytes) const;
   std::size_t AvailableAboveSmall() const { return pool_->Available(port_, Pool::kModestShare); }
   bool IsBelowThreshold(std::size_t free) const;
@@ -99,9 +117,10 @@ class Account {
   const std::shared_ptr<Pool> pool_;
   const Port port_;
   std::string user_name_;
-  std::shared_ptr<Pool::Counter> user_;  // null without a user
+  std::shared_ptr<Pool::User> user_;  // null without a user
   std::size_t held_ = 0;
   std::size_t reported_ = 0;  // to the shared counters; at least held_
+  std::size_t overhead_ = 0;
   bool is_gateway_ = false;
   mutable Clock::time_point probation_ends_ = Clock::now() + kProbation;
 };

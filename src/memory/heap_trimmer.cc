@@ -62,7 +62,7 @@ void HeapTrimmer::Run(const std::stop_token& stop) const {
   std::uint64_t lowest = 0;  // resident memory since the last trim
   while (!stop.stop_requested()) {
     std::uint64_t resident = ResidentBytes();
-    if (resident > std::max(budget_ / 2, lowest + budget_ / 32)) {
+    if (resident > std::max(budget_ / 3 * 2, lowest + budget_ / 32)) {
       ReleaseFreePages();
       lowest = resident = ResidentBytes();
     }

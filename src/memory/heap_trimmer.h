@@ -16,7 +16,7 @@ std::uint64_t ResidentBytes();
 class HeapTrimmer {
  public:
   // Configures the allocator for `budget`, and starts a thread that returns free pages to the
-  // kernel whenever resident memory grows beyond half of it.
+  // kernel whenever resident memory grows beyond two thirds of it.
   explicit HeapTrimmer(std::uint64_t budget);
 
  private:

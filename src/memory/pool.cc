@@ -27,16 +27,16 @@ std::size_t Pool::Available(Port port, std::size_t sixteenths) const {
                   Remainder(limit(port) / 16 * sixteenths, used(port)));
 }
 
-std::shared_ptr<Pool::Counter> Pool::CounterOf(std::string_view user) {
+std::shared_ptr<Pool::User> Pool::CountersOf(std::string_view user) {
   const MutexLock lock(mutex_);
   if (users_.size() > 2 * users_after_sweep_) {
     std::erase_if(users_, [](const auto& entry) { return entry.second.expired(); });
     users_after_sweep_ = users_.size();
   }
-  std::weak_ptr<Counter>& known = users_[std::string(user)];
-  std::shared_ptr<Counter> counter = known.lock();
-  if (counter == nullptr) known = counter = std::make_shared<Counter>(0);
-  return counter;
+  std::weak_ptr<User>& known = users_[std::string(user)];
+  std::shared_ptr<User> counters = known.lock();
+  if (counters == nullptr) known = counters = std::make_shared<User>();
+  return counters;
 }
 
 }  // namespace quorate::memory

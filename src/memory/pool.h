@@ -46,15 +46,20 @@ class Pool {
  private:
   friend class Account;
 
+  struct User {
+    Counter held{0};
+    Counter overhead{0};  // see Account::SetOverhead()
+  };
+
   Counter& counter(Port port) const { return used_[static_cast<std::size_t>(port)]; }
-  // All accounts of a user share one counter, which lives as long as they do.
-  std::shared_ptr<Counter> CounterOf(std::string_view user);
+  // All accounts of a user share its counters, which live as long as they do.
+  std::shared_ptr<User> CountersOf(std::string_view user);
 
   const std::size_t limit_;
   const std::size_t native_limit_;
   mutable std::array<Counter, kPorts> used_{};
   Mutex mutex_;
-  std::map<std::string, std::weak_ptr<Counter>, std::less<>> users_ QUORATE_GUARDED_BY(mutex_);
+  std::map<std::string, std::weak_ptr<User>, std::less<>> users_ QUORATE_GUARDED_BY(mutex_);
   std::size_t users_after_sweep_ QUORATE_GUARDED_BY(mutex_) = 0;
 };
 

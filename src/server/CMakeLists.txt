@@ -42,7 +42,7 @@ quorate_library(quorate_server
   clients/client_acceptor.cc clients/client_connection.cc clients/client_registry.cc clients/memory_reclaimer.cc clients/connection_log.cc
   config/command_line.cc config/dev_mode.cc config/etcd_hints.cc config/flags.cc config/memory_flags.cc config/memory_limit.cc config/options.cc
   http/handshake_queue.cc http/http_connection.cc http/http_router.cc http/http_server.cc http/overview_feed.cc
-  http/reply_format.cc http/request_parser.cc
+  http/connection_shares.cc http/reply_format.cc http/request_parser.cc
   http2/grpc_call.cc http2/grpc_format.cc http2/header_block.cc http2/http2_connection.cc http2/plain_request.cc
   http2/session.cc http2/stream.cc
   leader_transfer/leader_transfer_policy.cc leader_transfer/slow_leader_monitor.cc
@@ -51,7 +51,7 @@ quorate_library(quorate_server
   metrics/etcd_families.cc metrics/family_builder.cc metrics/gateway_families.cc metrics/network_families.cc metrics/process_families.cc
   metrics/raft_families.cc metrics/request_families.cc metrics/state_families.cc metrics/storage_families.cc
   metrics/heavy_hitters.cc metrics/memory_families.cc metrics/metrics_page.cc metrics/rejections.cc metrics/slow_request_detector.cc
-  net/connection.cc net/exposure.cc net/listener.cc net/loop.cc net/transport_security.cc
+  net/connection.cc net/exposure.cc net/listener.cc net/loop.cc net/own_socket.cc net/transport_security.cc
   peer/handshake.cc peer/message_validation.cc peer/peer_inbound.cc peer/peer_lane.cc peer/peer_prober.cc
   peer/etcd_urls.cc peer/peer_transport.cc
   protocol/errors.cc protocol/member_list.cc protocol/membership_errors.cc protocol/operations.cc protocol/read_consistency.cc
@@ -59,8 +59,8 @@ quorate_library(quorate_server
   protocol/stages.cc protocol/command_traits.cc protocol/command_validation.cc protocol/known_fields.cc
   protocol/database_growth.cc protocol/leader_validation.cc protocol/write_errors.cc
   rpc/past_reads.cc rpc/record_lookup.cc service/history_handler.cc service/lease_handler.cc
-  rpc/read_executor.cc rpc/read_scheduler.cc rpc/request_memory.cc rpc/request_tracker.cc rpc/responder.cc rpc/session_tracker.cc
-  rpc/write_cost.cc rpc/write_scheduler.cc
+  rpc/read_executor.cc rpc/read_scheduler.cc rpc/request_memory.cc rpc/request_tracker.cc rpc/responder.cc
+  rpc/write_demand.cc rpc/write_pacer.cc rpc/write_proposer.cc rpc/write_scheduler.cc
   service/access_handler.cc service/get_handler.cc service/hello_handler.cc service/leader_transfer_handler.cc
   service/members_handler.cc service/multi_get_handler.cc service/observe_handler.cc service/scan_handler.cc
   service/client_handshake.cc service/request_dispatcher.cc

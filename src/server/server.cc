@@ -14,7 +14,7 @@
 #include "src/server/util/worker.h"
 #include "storage/files/checksummed_text.h"
 #include "storage/files/files.h"
-#include "storage/state/commands/access_control.h"
+#include "storage/state/access/access_control.h"
 
 namespace quorate::server {
 namespace {
@@ -323,6 +323,10 @@ void Server::Pump() {
   replica_->Pump();
   if (replica_->core().configuration_index() != routed_configuration_) UpdatePeerRoutes();
   if (etcd_) etcd_->OnPass(*replica_);
+  // Without delay, because a watch that starts before this is never charged to its user.
+  const auto access = replica_->state().access();
+  http_router_->access_rules().has_users->store(access != nullptr && access->enforced,
+                                                std::memory_order_relaxed);
   service_->OnPass();
 }
 
@@ -352,8 +356,6 @@ void Server::Sweep(raft::Time now) {
   transport_->SetStateHashes(verifier_->hashes());
   monitor_->Sweep(loop_delay, stall_meter_.Take());
   MarkRunning();
-  const auto access = replica_->state().access();
-  *http_router_->access_rules().has_users = access != nullptr && access->enforced;
   // The next sample of the history includes the HTTP port's counters, which have another thread.
   boost::asio::post(http_.io(), [this] {
     boost::asio::post(loop_.io(), [this, load = http_.load()] { metrics_.http = load; });
@@ -450,6 +452,10 @@ void Server::RequestRestart(const std::string& reason) {
 void Server::OnRemoved(const std::string& reason) {
   log_.Warn("this node is no longer a member, shutting down", {{"reason", reason}});
   Shutdown();
+}
+
+std::vector<Renewal> Server::HeldRenewals() {
+  return service_->HeldRenewals();
 }
 
 void Server::OnWrite(std::uint64_t ticket, const WriteResult& result) {

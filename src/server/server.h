@@ -106,6 +106,7 @@ class Server final : private Host {
   void Fatal(const std::string& reason) override;
   void RequestRestart(const std::string& reason) override;
   void OnRemoved(const std::string& reason) override;
+  std::vector<Renewal> HeldRenewals() override;
   void OnWrite(std::uint64_t ticket, const WriteResult& result) override;
   void OnRead(const Read& read) override;
   void OnSoftState(const raft::SoftState& state) override;

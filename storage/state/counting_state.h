@@ -53,7 +53,14 @@ class CountingKeySpace final : public KeySpace {
     work_.Write(1, key.size());
     keys_.Delete(key);
   }
-  Bytes FindShared(std::string_view value) const override { return keys_.FindShared(value); }
+  void PutShared(std::string_view key, const SharedRecord& record) override {
+    work_.Write(1, key.size() + record.value_bytes);
+    keys_.PutShared(key, record);
+  }
+  void PutSharedRow(std::string_view name, const Bytes& value) override {
+    work_.Write(1, name.size() + value.size());
+    keys_.PutSharedRow(name, value);
+  }
   void PutRow(std::string_view name, std::string_view value) override {
     work_.Write(1, name.size() + value.size());
     keys_.PutRow(name, value);

@@ -7,6 +7,7 @@
 #include "base/bytes.h"
 #include "storage/state/readable_state.h"
 #include "storage/state/state_machine.h"
+#include "storage/state/stored_record.h"
 
 namespace quorate::storage {
 
@@ -16,8 +17,16 @@ namespace quorate::storage {
 // A log entry writes each key at most once, because history has one row for a key and an index.
 class KeySpace : public ReadableState {
  public:
+  // Like Get(), for a caller that passes the record back if it writes the key. The key space then
+  // need not remember it for watchers.
+  virtual Result<std::optional<Record>> Peek(std::string_view key) const { return Get(key); }
   // A record with the mod_index of an earlier entry is no new version: only its TTL has changed.
   virtual void Put(std::string_view key, const RecordHead& head, std::string_view value) = 0;
+  // Like Put(), for a caller that has the key's current record.
+  virtual void ReplaceRecord(std::string_view key, const RecordHead& head, std::string_view value,
+                             const Record& /*current*/) {
+    Put(key, head, value);
+  }
   virtual void Delete(std::string_view key) = 0;
   // Like Delete(), for a caller that has the key's current record, which history then need not
   // read again.
@@ -32,10 +41,17 @@ class KeySpace : public ReadableState {
   virtual bool StepIsFull() const { return false; }
   // What the current entry has read and written so far, if this key space counts it.
   virtual Work work() const { return {}; }
-  // While an entry writes very much, values of kMinSharedBytes or more are stored in shared buffers.
-  // Returns that copy of `value` if it is the last such value that was written, or else nothing.
-  static constexpr std::size_t kMinSharedBytes = 8 << 10;
-  virtual Bytes FindShared(std::string_view /*value*/) const { return {}; }
+
+  // Like Put(), DeleteRecord() and PutRow(), but these may keep the buffer instead of a copy.
+  virtual void PutShared(std::string_view key, const SharedRecord& record) {
+    Put(key, record.head, record.value());
+  }
+  virtual void DeleteShared(std::string_view key, const SharedRecord& current) {
+    DeleteRecord(key, current.head, current.value());
+  }
+  virtual void PutSharedRow(std::string_view name, const Bytes& value) {
+    PutRow(name, value.view());
+  }
 
   // db/engine.h lists the kinds of rows.
   virtual void PutRow(std::string_view name, std::string_view value) = 0;

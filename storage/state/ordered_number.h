@@ -1,6 +1,7 @@
 // Big-endian encoding of numbers in row names, so that the rows sort in numeric order.
 #pragma once
 
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -10,7 +11,9 @@
 namespace quorate::storage {
 
 inline void AppendOrdered(std::string& out, std::uint64_t number) {
-  for (int shift = 56; shift >= 0; shift -= 8) out.push_back(static_cast<char>(number >> shift));
+  std::array<char, sizeof(number)> bytes{};
+  for (std::size_t i = bytes.size(); i-- > 0; number >>= 8) bytes[i] = static_cast<char>(number);
+  out.append(bytes.data(), bytes.size());
 }
 
 // Removes a number from the front of `in`. Returns nullopt if `in` is too short.

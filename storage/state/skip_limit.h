@@ -13,9 +13,8 @@
 
 namespace quorate::storage {
 
-// Applies to the cursors that this thread opens while it exists. They must not outlive it, and
-// older cursors must not move meanwhile. Where a cursor stops depends on compactions, so commands
-// must not use it.
+// Applies to the cursors that this thread opens while it exists. They must not outlive it. Counts
+// and stops depend on compactions, so no command's result may depend on them.
 class SkipLimit {
  public:
   static constexpr std::size_t kOnlyCount = 0;

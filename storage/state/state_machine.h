@@ -6,6 +6,7 @@
 //   skip_limit.h      counts and limits the deleted rows that a read steps over
 //   key_space.h       the interface through which commands write
 //   work.h            the work of a command and its limits; counting_state.h counts it
+//   allowance/        defers a command that needs more work than the leader reserved (allowance.h)
 //   history/          past versions of the keys under one prefix (history.h)
 //   ranges/           the parts of range transactions that change no state (range_shape.h)
 //   commands/         command execution, sessions, leases, TTL expiry and access control (execute.h)
@@ -71,8 +72,10 @@ enum class Outcome : std::uint8_t {
   kFutureIndex = 24,       // have: the highest index that the command could have named
   kNoHistory = 25,         // history is off, or does not cover the range
   kOtherPrefix = 26,       // history is already on for another prefix
+  // Never stored or sent to a client. have: 1 if the command exceeded its own allowance.
+  kDeferred = 27,
 };
-inline constexpr Outcome kLastOutcome = Outcome::kOtherPrefix;
+inline constexpr Outcome kLastOutcome = Outcome::kOtherPrefix;  // that a session can store
 
 // Decides what transactions do, and every node must decide alike: fixed for ever.
 inline constexpr std::size_t kMaxTransactionResultBytes = 1 << 20;
@@ -88,6 +91,11 @@ struct Applied {
   std::string result;       // an encoded wire::WriteResult; empty: nothing to say
   // What the command read and wrote, whatever its outcome. For scheduling and quotas: not stored.
   Work work{};
+  // Measured for commands that read ranges or the disk. These differ between nodes, so they may
+  // steer admission but never a result.
+  std::uint64_t skipped_rows = 0;  // deleted ones
+  std::uint64_t cpu_us = 0;
+  std::uint64_t elapsed_us = 0;  // includes waiting for a CPU or the disk
 };
 
 // Of a state machine's sessions, and of what else ends by the cluster clock.
@@ -124,6 +132,9 @@ struct Due {
   bool keys = false;                    // there is something to do for an Expire command
   bool leases = false;                  // likewise for an ExpireLeases command
   std::size_t history_steps = 0;        // the number of MaintainHistory commands to propose
+  // Lower bounds on the deadlines of all keys and of all leases.
+  std::uint64_t keys_from_us = 0;
+  std::uint64_t leases_from_us = 0;
 };
 
 // The storage engine's background work, for slowing writers down before it falls behind.
@@ -209,10 +220,6 @@ class StateMachine {
                                                     raft::Index /*index*/) const {
     return std::nullopt;
   }
-  // Reads an internal row, and fails instead of waiting for the disk. Any thread.
-  virtual Result<std::optional<std::string>> TryGetRow(std::string_view name) const {
-    return View()->GetRow(name);
-  }
   // A hint that Get() will soon be called for these keys. Never waits for the disk. Any thread.
   virtual void Prefetch(std::span<const std::string_view> /*keys*/) const {}
   virtual std::unique_ptr<StateView> View() const = 0;
@@ -270,6 +277,8 @@ class StateMachine {
   // is kCorrupt. kNoSpace: try again later. After a failure a part of it may be there, also at
   // `directory`.tmp. Cheap to write: files that do not change are linked. One at a time.
   virtual Result<raft::SnapshotMark> Checkpoint(const std::string& directory) = 0;
+  // True while a memtable is being written to the disk. Any thread.
+  virtual bool flushing() const { return false; }
 };
 
 // Opens, or makes, the state machine in a directory: RocksDB in the server, a model in the

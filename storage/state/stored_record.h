@@ -14,6 +14,7 @@
 #include <string>
 #include <string_view>
 
+#include "base/bytes.h"
 #include "base/result.h"
 #include "storage/state/record.h"
 
@@ -33,6 +34,22 @@ class RecordPrefix {
 };
 
 std::string EncodeRecord(const RecordHead& head, std::string_view value);
+
+// An encoded record in a buffer that the memtable and the change log can keep without a copy.
+struct SharedRecord {
+  // Shorter values are cheaper to copy.
+  static constexpr std::size_t kMinValueBytes = 512;
+
+  static SharedRecord Encode(const RecordHead& head, std::string_view value) {
+    return {head, Bytes::Concatenate(RecordPrefix(head).view(), value), value.size()};
+  }
+  std::string_view value() const { return stored.view().substr(stored.size() - value_bytes); }
+  Bytes ShareValue() const { return stored.Share(value()); }
+
+  RecordHead head;
+  Bytes stored;
+  std::size_t value_bytes = 0;
+};
 
 // Removes the head from the front of `stored`, which leaves the value. Returns nullopt if `stored`
 // is not a whole record.

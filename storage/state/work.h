@@ -1,5 +1,5 @@
-// The work of a command, and the limits on it. src/server/rpc/write_cost.h declares an upper bound
-// for each command, and tests/property/work_property_test.cc compares the two.
+// The work of a command, and the fixed limits on it. tests/property/work_property_test.cc compares
+// it with an upper bound for each command.
 #pragma once
 
 #include <cstddef>

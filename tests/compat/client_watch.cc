@@ -27,6 +27,7 @@ static_assert(std::is_same_v<decltype(quorate::ChangePage::trouble), std::string
                                         quorate::ScanOptions& scan) {
   watch.caller = read.caller = scan.caller = 1;
   watch.on_part = [](const std::vector<quorate::KeyChange>& /*part*/) {};
+  watch.offset = quorate::ChangePage().offset.value_or(quorate::EntryOffset{0, 0});  // 0.11.0
 }
 
 }  // namespace

@@ -7,19 +7,18 @@ import json
 import os
 import re
 import shlex
-import shutil
 import signal
 import subprocess
 import unittest
 
 from cluster import BIN, Cluster, free_ports, wait_until
-from support import CANNOT_CONNECT, COMPARE_FAILED, DEADLINE, NOT_FOUND, OK, OTHER, REFUSED, UNKNOWN, USAGE
+from command_line_support import PROOF, Programs
+from support import CANNOT_CONNECT, COMPARE_FAILED, DEADLINE, NOT_FOUND, OTHER, REFUSED, UNKNOWN, USAGE
 from wire import Connection, encode, in_session, open_session_command, put_command, transaction_command
 
 INTERRUPTED = 130
 
-# What JSON says of each answer, and of each error.
-PROOF = "index term node applied_index age_ms basis waited_ms token error"
+# The JSON fields of each error.
 REFUSAL = "error code class message maybe_applied attempts"
 EXPLANATION = """
 explain attempts address rung sent_ms took_ms refused detail view role leader decision reason applied commit local_age_ms
@@ -43,10 +42,6 @@ refusals_total disk_full disk_stuck disk_free_bytes database_bytes log_bytes log
 log_unflushed_bytes snapshot_fetching snapshots_taken_total snapshots_installed_total snapshot_kept_bytes client_memory_bytes
 client_memory_limit_bytes read_age_seconds reads_total request_duration_seconds
 watches cache_hits_total cache_misses_total pending_compaction_bytes
-"""
-LOG = """
-segments name sequence total log first last hard_state term vote terms configuration incarnation feature_version established
-voters members address tail state end entries index kind bytes segment offset
 """
 
 TRANSACTION = r"""# a comment
@@ -92,39 +87,6 @@ def as_file(node, path):
 
 def as_variables(node):
     return {f"QUORATE_{name.replace('-', '_').upper()}": value for name, value in settings(node).items()}
-
-
-class Programs(unittest.TestCase):
-    """Runs programs on `cluster` and compares what they say. Each difference is reported, and the test goes on."""
-
-    cluster = None
-
-    def program(self, name, line, code=OK, prints=None, says="", fields="", stdin="", env=()):
-        """`line`: the arguments as one types them. `prints`: all of its stdout but the end of the last line. `says`: a part of
-        stdout or stderr. `fields`: names in the JSON on stdout. Returns stdout."""
-        environment = {**os.environ, "QUORATE_ENDPOINTS": self.cluster.endpoints(), **dict(env)}
-        done = subprocess.run([BIN / name, *shlex.split(line)], input=stdin.encode(), capture_output=True, timeout=30,
-                              env=environment, check=False)
-        out, err = done.stdout.decode(errors="replace"), done.stderr.decode(errors="replace")
-        with self.subTest(f"{name} {line}"):
-            self.assertEqual(done.returncode, code, out[:500] + err[:500])
-            if prints is not None:
-                self.assertEqual(out.rstrip("\n"), prints)
-            self.assertIn(says, out + err)
-            self.check_fields(out, fields)
-        return out
-
-    def quorate(self, line, code=OK, **expected):
-        return self.program("quorate", line, code, **expected)
-
-    def quorated(self, line, code=OK, **expected):
-        return self.program("quorated", line, code, **expected)
-
-    def inspect(self, line, code=OK, **expected):
-        return self.program("quorate-inspect", line, code, **expected)
-
-    def check_fields(self, text, names):
-        self.assertEqual([name for name in names.split() if f'"{name}":' not in text], [], text[:2000])
 
 
 class ThreeNodes(Programs):
@@ -517,106 +479,6 @@ class ThreeNodes(Programs):
         self.assertEqual([name for name in METRICS.split() if f"quorate_{name}" not in answers["/metrics"][1]], [])
         for path in ("/cluster", "/cluster/history"):
             self.check_fields(node.http(path, timeout=30)[1], "node at_ms visibility members findings incidents requests")
-
-
-class HistoryAndLeases(Programs):
-    """Added in release 0.5.0."""
-
-    @classmethod
-    def setUpClass(cls):
-        cls.cluster = Cluster(1)
-        cls.addClassCleanup(cls.cluster.stop)
-        cls.cluster.__enter__()
-        cls.cluster.wait_ready()
-
-    def test_commands_and_fields(self):
-        status = "enabled prefix floor retention_ms max_bytes changes bytes removed_below"
-        self.quorate("--json history on --prefix h/ --retention 1h --max-bytes 1GiB --yes",
-                     fields=f"enabled prefix floor {PROOF}")
-        self.quorate("--json history status", fields=status)
-        self.quorate("--json lease grant 1h --id 7", fields=f"lease ttl_ms {PROOF}")
-        self.quorate("put h/k v --lease 7")
-        token = self.quorate("history token").strip()
-        self.quorate(f"--json get h/k --read as-of:{token}", fields="create_revision version lease fresh_index")
-        self.quorate("--json history show h/k --after 1 --limit 1",
-                     fields="index key deleted value create_revision version lease")
-        self.quorate("--json txn - --range", fields="results items count more previous_items",
-                     stdin="if\nlease h/k = 7\nthen\nget --prefix h/\nput h/k w --keep-lease --return-previous")
-        self.quorate(f"--json watch h/ --from {token} --limit 1 --previous",
-                     fields="previous previous_index previous_create_revision previous_version previous_lease")
-        self.quorate("--json status", fields=f"history {status} leases")
-        self.quorate("--json lease keep-alive 7 --once", fields="lease ttl_ms")
-        self.quorate("--json lease show 7 --keys", fields="lease ttl_ms remaining_ms keys key")
-        self.quorate("--json lease list", fields="lease ttl_ms remaining_ms")
-        for path, fields in (("history", status), ("history/keys/h/k", "versions more floor"), ("leases", "leases more"),
-                             ("leases/7?keys", "lease ttl_ms remaining_ms keys more")):
-            self.check_fields(self.cluster[1].http(f"/v1/{path}", timeout=15)[1], fields)
-        self.quorate("--json lease revoke 7", fields="lease deleted")
-        self.quorate("--json history compact", fields="floor")
-        self.quorate("--json history off --yes", fields="enabled")
-        self.assertEqual(self.cluster[1].terminate(), 0)
-        log = self.inspect(f"log {self.cluster[1].data_dir} --entries 1..")
-        commands = "history-on grant-lease range-transaction keep-lease revoke-lease compact-history history-off"
-        self.assertEqual([name for name in commands.split() if name not in log], [])
-
-
-class OneNode(Programs):
-    """What is done with the files of a node, and a new cluster from its backup."""
-
-    @classmethod
-    def setUpClass(cls):
-        cls.cluster = Cluster(1)
-        cls.addClassCleanup(cls.cluster.stop)
-        cls.cluster.__enter__()
-        cls.cluster.wait_ready()
-
-    def test_convert(self):
-        directory = self.cluster.directory / "etcd"
-        shutil.unpack_archive(os.path.join(os.path.dirname(__file__), "etcd-3.5.tar.xz"), directory)
-        self.program("quorate-convert", f"{directory}/data {directory}/backup -v")
-        self.program("quorate-convert", f"{directory}/data {directory}/backup", USAGE)
-        self.program("quorate-convert", f"{directory}/snapshot.db {directory}/backup --force --verbose --cluster-id 7 --json",
-                     fields="backup bytes cluster revision term floor changes keys leases users roles access_control"
-                            " warnings problems error")
-
-    def test_inspect(self):
-        node, directory = self.cluster[1], self.cluster[1].data_dir
-        backup = self.cluster.directory / "backup"
-        self.quorate("put k v")
-        self.quorate("snapshot")
-        self.quorate(f"backup {backup}")
-        self.inspect(f"--json backup {backup} --test-restore",
-                     fields="backup cluster index keys data_bytes leases users roles access_control restorable")
-        self.inspect("--help")
-        self.inspect("", USAGE)
-        self.inspect("nonsense", USAGE)
-        self.inspect(f"identity {directory}-none", USAGE)
-        for command in ("log", "snapshot", "backup"):
-            self.inspect(f"{command} --help")
-        self.inspect(f"--json identity {directory}",
-                     fields="directory in_use identity cluster node uuid restored_from format current database generation"
-                            " installed")
-
-        self.assertEqual(node.terminate(), 0)
-        self.inspect(f"log {directory}", says="last:")
-        self.inspect(f"--json log {directory} --entries 1..3 --limit 2", fields=LOG)
-        self.inspect(f"--json snapshot {directory} --verify",
-                     fields="database path files position verified kept_snapshots incoming_snapshot")
-        self.inspect(f"--json backup {backup} --verify",
-                     fields="backup file_bytes id cluster position configuration files verified")
-        self.restore(backup)
-
-    def restore(self, backup):
-        short = self.cluster.directory / "short"
-        short.write_bytes(backup.read_bytes()[:2000])
-        self.inspect(f"backup {short} --verify", 1)
-        node = self.cluster[1]
-        node.data_dir = self.cluster.directory / "restored"
-        self.quorated(shlex.join(node.command("--bootstrap", "--restore", str(short))[1:]), OTHER)
-        node.flags += ["--restore", str(backup)]
-        node.start(bootstrap=True)
-        self.cluster.wait_ready()
-        self.quorate("get k", prints="v")
 
 
 if __name__ == "__main__":

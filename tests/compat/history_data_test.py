@@ -1,4 +1,4 @@
-"""Directories and a backup of release 0.5.0 keep their history and leases. make_history_data.py recorded the expected output."""
+"""Older directories and backups keep their history and leases. make_history_data.py recorded the expected output."""
 
 import json
 import pathlib
@@ -9,15 +9,15 @@ import unittest
 from cluster import Cluster
 from kept import HERE, check_identical, kept_cluster, stable_output
 
-NAME = "data-0.5.0-history"
-
 
 class HistoryData(unittest.TestCase):
+    NAME = "data-0.5.0-history"
+
     def setUp(self):
         self.directory = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="quorate-compat-")))
-        with tarfile.open(HERE / f"{NAME}.tar.xz") as archive:
+        with tarfile.open(HERE / f"{self.NAME}.tar.xz") as archive:
             archive.extractall(self.directory)
-        self.recorded = json.loads((HERE / f"{NAME}.json").read_text("utf-8"))
+        self.recorded = json.loads((HERE / f"{self.NAME}.json").read_text("utf-8"))
 
     def check(self, cluster, part, *flags):
         self.assertTrue(self.recorded[part])
@@ -52,6 +52,10 @@ class HistoryData(unittest.TestCase):
             scan = next(command for command in self.recorded["past"] if "as-of" in command)
             self.assertIn(b"COMPACTED", cluster.quorate("--deadline", "10s", *scan.split())[2])
             self.check_new_writes(cluster)
+
+
+class DeferredWrites(HistoryData):
+    NAME = "data-0.11.0-history"
 
 
 if __name__ == "__main__":

@@ -39,6 +39,14 @@ def write(cluster):
     return [*revisions[1:], stable_output(cluster, "txn", "-", stdin=TRANSACTION)[0]["index"]]
 
 
+def write_deferred(cluster):
+    """Leaves a deferred attempt in the logs. A release that executed it would increment the counter twice."""
+    for number in range(12):
+        stable_output(cluster, "put", f"large/{number}", "-", stdin=b"x" * 1_000_000)
+    stable_output(cluster, "txn", "-", stdin=b"then\n incr plain/deferred\n del --from large/ --to large0\n")
+    assert "\nquorate_deferred_writes_total 0" not in cluster.leader().http("/metrics")[1]
+
+
 def record(cluster, revisions):
     """A backup keeps only the present."""
     parts = {"present": ["scan", "lease list", *(f"lease show {lease} --keys" for lease in LEASES)],
@@ -55,7 +63,9 @@ def main():
         directory = pathlib.Path(temporary)
         with kept_cluster(directory) as cluster:
             cluster.wait_ready()
-            recorded = record(cluster, write(cluster))
+            revisions = write(cluster)
+            write_deferred(cluster)
+            recorded = record(cluster, revisions)
             stable_output(cluster, "backup", directory / "backup")
         (HERE / f"{name}.json").write_text(json.dumps(recorded, indent=1) + "\n", encoding="utf-8")
         pack(directory, HERE / f"{name}.tar.xz")

@@ -1,24 +1,25 @@
 """A cluster with a member of an older release rejects history and leases, and names that member.
 
-The tests need that release's quorated in the directory QUORATE_OLD_BIN. data_test.py covers a member whose release is unknown.
+`./run platform upgrade` runs these tests. data_test.py covers a member whose release is unknown.
 """
 
-import os
-import pathlib
 import unittest
 
 from cluster import BIN, Cluster, wait_until
 from kept import check_identical
+from release_support import old_server
 
-OLD_BIN = os.environ.get("QUORATE_OLD_BIN")
+RELEASE = "21fcfb9"
 
 
-@unittest.skipUnless(OLD_BIN, "QUORATE_OLD_BIN is not set")
 class MixedCluster(unittest.TestCase):
+    def setUp(self):
+        self.old_binary = old_server(RELEASE)
+
     def test_the_old_member_is_named_until_it_is_upgraded(self):
         cluster = Cluster(3)
         old = cluster[3]
-        old.binary = pathlib.Path(OLD_BIN) / "quorated"
+        old.binary = self.old_binary
         self.enterContext(cluster).wait_ready()
         for leader in (old, cluster[1]):
             wait_until(lambda: cluster.quorate("leader", "move", leader.id)[0] == 0 and cluster.leader_id() == leader.id, 30,
@@ -37,7 +38,7 @@ class MixedCluster(unittest.TestCase):
 
     def test_an_old_node_cannot_list_sessions(self):
         cluster = Cluster(1)
-        cluster[1].binary = pathlib.Path(OLD_BIN) / "quorated"
+        cluster[1].binary = self.old_binary
         self.enterContext(cluster).wait_ready()
         for command in ("session list", "session list --lock a"):
             code, _, err = cluster.quorate(*command.split())

@@ -1,4 +1,4 @@
-"""Directories and backups of 21fcfb9 and 40d7a68 open intact: keys, TTLs, users and roles, through each node, with TLS."""
+"""Directories and backups of 21fcfb9 and later open intact: keys, TTLs, users and roles, through each node, with TLS."""
 
 import json
 import os
@@ -54,7 +54,8 @@ class SecureData(unittest.TestCase):
             self.assertEqual([pair for pair in zip(found, self.keys) if pair[0] != pair[1]][:3], [], f"through node {node.id}")
         for kind, expected in (("user", self.users), ("role", self.roles)):
             listed = self.ask(cluster, kind, "list")[0][f"{kind}s"]
-            self.assertEqual([{name: one[name] for name in expected[0]} for one in listed], expected)  # new fields may come
+            recorded = set().union(*expected)  # Later releases may add fields.
+            self.assertEqual([{name: one[name] for name in recorded & one.keys()} for one in listed], expected)
         check_identical(self, cluster)
         self.assertEqual(cluster.quorate("--deadline", "10s", "put", "shop/new", "value", env=self.shop)[0], 0)
         self.assertIn(b"DENIED", cluster.quorate("--deadline", "10s", "get", "bulk/00002", env=self.shop)[2])
@@ -77,6 +78,7 @@ class SecureDataWithHistory(SecureData):
 
     name = "data-40d7a68-killed"
     transaction_index = 60  # It deleted shop/gone and changed shop/cart.
+    previous_cart = "empty"
 
     def text(self, cluster, *arguments):
         code, out, err = cluster.quorate("--deadline", "10s", *arguments)
@@ -98,7 +100,8 @@ class SecureDataWithHistory(SecureData):
             versions = "".join(self.text(cluster, "--node", node.id, "history", "show", key)
                                for key in ("shop/cart", "shop/gone"))
             self.assertEqual(versions, (HERE / f"{self.name}.past").read_text("utf-8"), f"through node {node.id}")
-            for index, expected in ((self.transaction_index - 1, ["empty", "a"]), (self.transaction_index, ["paid", None])):
+            for index, expected in ((self.transaction_index - 1, [self.previous_cart, "a"]),
+                                    (self.transaction_index, ["paid", None])):
                 records = self.ask(cluster, "--node", node.id, "scan", "shop/", "--read", f"as-of:{index}")
                 values = {record["key"]: record["value"] for record in records}
                 self.assertEqual([values.get("shop/cart"), values.get("shop/gone")], expected, f"node {node.id}, index {index}")
@@ -111,6 +114,14 @@ class SecureDataWithHistory(SecureData):
         past_read = ("get", "shop/gone", "--read", f"as-of:{self.transaction_index - 1}")
         self.assertIn(b"COMPACTED", cluster.quorate("--deadline", "10s", *past_read)[2])
         self.check_lease(cluster)
+
+
+class SecureDataWithLargeValues(SecureDataWithHistory):
+    """Adds large values and their history, a backup role, and increments in a range transaction."""
+
+    name = "data-b9b3c01-killed"
+    transaction_index = 77
+    previous_cart = ",".join(map(str, range(3, 1501)))
 
 
 if __name__ == "__main__":

@@ -45,7 +45,9 @@ Result<std::unique_ptr<Cursor>> StateReader::NewCursor(Family family, std::strin
   if (view_may_expire && !MemtableLayers::View(layers_, [] {}).stack())
     stack.layers = {std::make_shared<Layer>(1)};
   return std::make_unique<MergedCursor>(std::move(stack), engine_, family, rocksdb::ReadOptions(),
-                                        first, last);
+                                        first, last,
+                                        view_may_expire ? nullptr : &layers_->EmptySpansOf(family),
+                                        view_may_expire ? nullptr : SpareOf(family));
 }
 
 }  // namespace quorate::storage

@@ -7,3 +7,6 @@ foreach(test reference links getting_started examples benchmarks)
     PROPERTIES TIMEOUT 300
                ENVIRONMENT "QUORATE_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY};PYTHONPATH=${PROJECT_SOURCE_DIR}/jepsen:${PROJECT_SOURCE_DIR};PYTHONDONTWRITEBYTECODE=1")
 endforeach()
+quorate_quick_tests(docs_links)
+quorate_test_needs(docs_links docs_benchmarks)
+quorate_test_needs(docs_getting_started docs_examples docs_reference PROGRAMS quorated quorate quorate-convert quorate-inspect)

@@ -8,7 +8,7 @@ from pathlib import Path
 from xml.etree import ElementTree
 
 import bench
-from perf import conditions, page, published, tables
+from perf import conditions, page, published, rounds, tables
 
 
 def saved(path):
@@ -19,6 +19,10 @@ class BenchmarkPage(unittest.TestCase):
     def test_the_generated_files_are_current(self):
         self.assertEqual(page.outdated(page.ROOT), [], "run PYTHONPATH=jepsen python3 -B -m perf.page")
         ElementTree.parse(page.ROOT / page.CHART)
+
+    def test_the_readme_gives_the_rate_of_puts_with_history(self):
+        rate = rounds.median(saved(page.RESULT)["state"]["history-puts"], "inside", published.RATE.figure)
+        self.assertIn(f"without history, and reach {tables.rounded(rate)} with it", (page.ROOT / page.README).read_text("utf-8"))
 
     def test_the_page_shows_every_published_row(self):
         self.assertEqual({workload.path[1] for workload in published.WORKLOADS}, {*bench.ROW_SETS["published"], "count-repeated"})

@@ -68,6 +68,11 @@ class HelpTexts(unittest.TestCase):
         self.assertGreater(len(commands), 40)
         self.assertEqual([command.name for command in commands if not has_own_example(command)], [])
 
+    def test_each_import_format_has_its_own_line(self):
+        table, = help_pages.option_table(help_pages.read_help(PROGRAMS, "quorate", "import"))
+        for name in ("etcd", "csv", "properties"):
+            self.assertIn(f".<br>{name}: ", table)
+
     def test_an_inherited_example_does_not_count(self):
         inherited = help_pages.Help(["quorate", "user", "add"], "", "", {}, "Examples:\n  quorate put colour green")
         self.assertFalse(has_own_example(inherited))

@@ -1,7 +1,17 @@
 # Real processes, used through the etcd port. The long checks with other programs are in judges/.
 
+set(virtual_tests cancellation lagging_node lease watch_restart)
+
 file(GLOB scripts CONFIGURE_DEPENDS *_test.py)
 foreach(script IN LISTS scripts)
-  string(REGEX REPLACE ".*/(.*)_test.py" "etcd_port_\\1" name ${script})
-  quorate_python_test(${name} ${script})
+  string(REGEX REPLACE ".*/(.*)_test.py" "\\1" name ${script})
+  if(name IN_LIST virtual_tests)
+    quorate_python_test(etcd_port_${name} ${script} VIRTUAL)
+  else()
+    quorate_python_test(etcd_port_${name} ${script})
+  endif()
 endforeach()
+
+quorate_test_needs(etcd_port_checkers PROGRAMS ${QUORATE_HARNESS_PROGRAMS})
+quorate_test_needs(etcd_port_convert PROGRAMS quorate-convert quorate-inspect)
+quorate_test_needs(etcd_port_differential PROGRAMS quorated-controls)

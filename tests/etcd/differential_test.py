@@ -18,6 +18,19 @@ from differential.writers import Completed, call_with_outcome, serial_order
 from processes import ROOT
 
 SEEDS, STEPS = (1, 2, 3), 100
+ATTEMPTS = 3
+
+
+def run_until_conclusive(seed, bug=""):
+    """A stalled machine can make one run inconclusive. If that persists, the server is the likely cause."""
+    for _ in range(ATTEMPTS):
+        counts = Counts()
+        try:
+            run_seed(seed, STEPS, counts, bug=bug)
+            return counts
+        except Inconclusive as reason:
+            print(f"seed {seed} is inconclusive: {reason}")
+    raise AssertionError(f"seed {seed} was inconclusive {ATTEMPTS} times")
 
 
 class WithEtcd(unittest.TestCase):
@@ -27,16 +40,12 @@ class WithEtcd(unittest.TestCase):
 
     def test_an_injected_bug_of_the_server_is_a_difference(self):
         with self.assertRaisesRegex(Difference, r"the (events of a watch|replies to \w+) differ"):
-            run_seed(SEEDS[0], STEPS, Counts(), bug="blind-put-under-prefix")
+            run_until_conclusive(SEEDS[0], bug="blind-put-under-prefix")
 
     def test_random_calls_get_the_same_replies(self):
         for seed in SEEDS:
             with self.subTest(f"./run etcd-differential --seeds {seed} --steps {STEPS}"):
-                counts = Counts()
-                try:
-                    run_seed(seed, STEPS, counts)
-                except Inconclusive as reason:
-                    self.skipTest(f"SKIPPED: seed {seed} is inconclusive: {reason}")
+                counts = run_until_conclusive(seed)
                 for what in ("calls", "events", "concurrent calls", "expired leases"):
                     self.assertGreater(counts[what], 0, what)
 

@@ -70,6 +70,12 @@ class SmallBudget(EtcdTest):
         self.check_small_calls(self.grpc())
         self.assertEqual(self.grpc().call("Range", key="big/01").kvs[0].value, VALUE)
 
+    def test_a_burst_of_writes_returns_more_values_than_fit_at_once(self):
+        client = self.grpc(window=1 << 28)
+        operations = [{"request_put": {"key": "small"}}, {"request_range": {"key": "big/00"}}]
+        for call in [client.start("Txn", success=operations) for _ in range(80)]:
+            self.assertTrue(call.result().responses[1].response_range.kvs[0].value == VALUE)
+
     def test_excess_writes_are_rejected_before_they_are_executed(self):
         greedy = self.grpc()
         calls = [greedy.start("Put", key=f"many/{number}", value=VALUE[:500_000]) for number in range(60)]
@@ -82,6 +88,30 @@ class SmallBudget(EtcdTest):
             except GrpcError as error:
                 self.assertTrue(error.code == RESOURCE_EXHAUSTED or call._state.reset == REFUSED_STREAM, error)
         self.assertEqual(greedy.call("Range", key="many/", range_end="many0", count_only=True).count, written)
+
+    def test_a_revision_larger_than_the_memory_arrives_in_consecutive_fragments(self):
+        call, jobs = self.grpc().call, {"key": "jobs/", "range_end": "jobs0"}
+        keys = [b"jobs/%02d" % number for number in range(60)]
+        for key in keys:
+            call("Put", key=key, value=VALUE)
+        stream = self.grpc().stream("Watch")
+        for filters in ([], ["NODELETE"]):
+            stream.send(create_request={**jobs, "prev_kv": True, "fragment": True, "filters": filters})
+            stream.receive()
+        call("Txn", success=[{"request_put": {"key": "jobs/z"}}, {"request_delete_range": {**jobs, "range_end": "jobs/a"}}])
+        call("Put", key="jobs/next")
+        events, unfinished = {0: [], 1: []}, None
+        while not all((b"jobs/next", 0) in seen for seen in events.values()):
+            reply = stream.receive()
+            self.assertFalse(reply.canceled, reply.cancel_reason)
+            self.assertIn(unfinished, (None, reply.watch_id))
+            unfinished = reply.watch_id if reply.fragment else None
+            if reply.fragment:
+                stream.send(create_request={"key": "idle"})
+            for event in reply.events:
+                events[reply.watch_id].append((event.kv.key, len(event.prev_kv.value) if event.prev_kv else 0))
+        self.assertEqual(events[1], [(b"jobs/z", 0), (b"jobs/next", 0)])
+        self.assertEqual(events[0], [(b"jobs/z", 0), *((key, len(VALUE)) for key in keys), (b"jobs/next", 0)])
 
     def test_a_large_transaction_has_the_same_response_in_json(self):
         def request(encode):

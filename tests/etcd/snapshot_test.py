@@ -54,7 +54,7 @@ class SnapshotTest(EtcdTest):
     def restore(self, snapshot):
         """Returns a client of an etcd that runs on the snapshot."""
         if not shutil.which("etcd"):
-            self.skipTest("etcd is not installed (Debian: etcd-server)")
+            self.skipTest("etcd is not installed (./run setup peers)")
         ports = free_ports(2)
         client, peer = (f"http://127.0.0.1:{port}" for port in ports)
         member = ["--data-dir=data", f"--initial-cluster=default={peer}", f"--initial-advertise-peer-urls={peer}"]
@@ -115,9 +115,7 @@ class ThreeNodes(SnapshotTest):
             return snapshot.revision == revision and snapshot
         snapshot = wait_until(attempt, 30, "no snapshot directly follows the deletion")
         self.assertEqual(list(snapshot.keys(deleted=True)), [b"gone"])
-        if shutil.which("etcd"):
-            self.assertEqual([event.kv.key for event in watch(self.restore(snapshot), snapshot.revision).receive().events],
-                             [b"gone"])
+        self.assertEqual([event.kv.key for event in watch(self.restore(snapshot), snapshot.revision).receive().events], [b"gone"])
 
     def test_etcd_continues_from_a_snapshot(self):
         lease = self.call("LeaseGrant", TTL=600).ID
@@ -198,7 +196,7 @@ class Degraded(SnapshotTest):
         self.assertEqual(self.call("HashKV").hash, expected)
 
         if shutil.disk_usage(self.cluster.directory).free >= 1 << 40:
-            return
+            self.skipTest("the full-disk check needs less than 1 TiB of free space")
         node = self.cluster[1]
         node.terminate()
         node.flags = [*node.flags, "--min-free-bytes", "1TiB"]
@@ -239,8 +237,6 @@ class Users(SnapshotTest):
         shop, = (role for role in snapshot.messages("authRoles", "Role") if role.name == b"shop")
         self.assertEqual([(one.key, one.range_end) for one in shop.permissions], [(b"/shop/", b"/shop0")])
         self.assertEqual(snapshot.buckets["auth"][b"authEnabled"], b"\1")
-        if not shutil.which("etcd"):
-            return
         etcd = self.restore(snapshot)
         self.grpc_error(INVALID_ARGUMENT, etcd.call, "Range", key="/shop/a")
         self.assertRaises(GrpcError, etcd.call, "Authenticate", name="anna", password="")

@@ -1,23 +1,22 @@
-"""Tokens during a rolling upgrade. The test needs the quorated of a release from 0.6 to 0.8 in the directory QUORATE_OLD_BIN."""
+"""Tokens during a rolling upgrade from a release that does not sign them. `./run platform upgrade` runs this test."""
 
-import os
-import pathlib
 import unittest
 
 from cluster import BIN, Cluster, wait_until
 from etcd_support import EtcdTest
+from release_support import old_server
 
-OLD_BIN = os.environ.get("QUORATE_OLD_BIN")
+RELEASE = "40d7a68"
 
 
-@unittest.skipUnless(OLD_BIN, "QUORATE_OLD_BIN is not set")
 class TokenUpgrade(EtcdTest):
     tls = True
 
     @classmethod
     def setUpClass(cls):
+        old_binary = old_server(RELEASE)
         cls.cluster = Cluster(3)
-        cls.cluster[3].binary = pathlib.Path(OLD_BIN) / "quorated"
+        cls.cluster[3].binary = old_binary
         cls.cluster.serve_etcd()
         cls.certs = cls.cluster.secure()
         cls.enterClassContext(cls.cluster).wait_ready()

@@ -16,6 +16,7 @@ function(quorate_fuzz name)
     add_test(NAME ${target} COMMAND ${target} --rounds ${ARG_ROUNDS}
              WORKING_DIRECTORY ${CMAKE_BINARY_DIR}/fuzz)
     set_tests_properties(${target} PROPERTIES TIMEOUT 300)
+    quorate_test_needs(${target} PROGRAMS ${target})
   endif()
 endfunction()
 
@@ -84,4 +85,5 @@ if(NOT QUORATE_FUZZ)
   find_package(Python3 REQUIRED COMPONENTS Interpreter)
   add_test(NAME libfuzzer COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/run.py --seconds 20)
   set_tests_properties(libfuzzer PROPERTIES TIMEOUT 300 SKIP_RETURN_CODE 77)
+  quorate_test_needs(libfuzzer)
 endif()

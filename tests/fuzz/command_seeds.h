@@ -70,7 +70,17 @@ inline std::vector<wire::Command> HistoryCommands() {
   grant(8);
   put("k3", 8);
   add().mutable_compact_history()->set_index(4);
-  add().mutable_revoke_lease()->set_id(8);
+  for (const std::uint32_t allowance : {8, 100}) {  // the first is deferred
+    wire::Command& revoke = add();
+    revoke.mutable_revoke_lease()->set_id(8);
+    revoke.set_allowance(allowance);
+    revoke.set_chain(1);
+    revoke.set_starts_chain(true);
+  }
+  wire::Expire::Key& named = *add().mutable_expire()->add_keys();
+  named.set_key("k1");
+  named.set_deadline_us(1);
+  add().mutable_expire_leases()->add_id(8);
   add().mutable_expire_leases();
   add().mutable_maintain_history();
   add().mutable_change_history()->set_disable(true);

@@ -14,22 +14,60 @@ set(application_tests
     kv/bank_example kv/core kv/durable_watch kv/job_queue_example kv/locks kv/past_reads kv/polls kv/retention
     kv/routing kv/transfers kv/watch)
 
+# Tests of memory, CPU time, speed, mounts and browsers prove nothing on virtual time, and shells cannot run on it.
+set(virtual_tests
+    cluster/hold cluster/recovery cluster/survivor cluster/zones
+    diagnosis/restarts diagnosis/verify
+    http/history_http
+    kv/deferral kv/polls kv/retention kv/routing kv/session kv/transfers kv/window)
+
 file(GLOB scripts CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} */*_test.py)
-list(REMOVE_ITEM scripts diagnosis/doctor_test.py)  # Its two classes are separate tests.
+# The classes of these files are separate tests.
+list(REMOVE_ITEM scripts diagnosis/doctor_test.py harness/report_browser_test.py)
 foreach(script IN LISTS scripts)
   string(REGEX REPLACE "_test\\.py$" "" test ${script})
   cmake_path(GET test FILENAME name)
   if(test IN_LIST application_tests)
-    quorate_python_test(application_${name} ${script})
+    string(PREPEND name application_)
   else()
-    quorate_python_test(integration_${name} ${script})
+    string(PREPEND name integration_)
+  endif()
+  if(test IN_LIST virtual_tests)
+    quorate_python_test(${name} ${script} VIRTUAL)
+  else()
+    quorate_python_test(${name} ${script})
+  endif()
+  if(test MATCHES "^harness/")
+    quorate_test_needs(${name} PROGRAMS ${QUORATE_HARNESS_PROGRAMS})
   endif()
 endforeach()
 quorate_python_test(integration_doctor diagnosis/doctor_test.py Faults)
 quorate_python_test(integration_doctor_healthy diagnosis/doctor_test.py Healthy)
+quorate_python_test(integration_report_browser harness/report_browser_test.py Use Clicks)
+quorate_python_test(integration_report_browser_speed harness/report_browser_test.py Speed)
 
-# It measures frames.
-set_tests_properties(integration_report_browser PROPERTIES RUN_SERIAL TRUE)
+quorate_quick_tests(integration_main_uses)
+
+quorate_test_needs(integration_access integration_freshness integration_kill integration_main_uses integration_report_browser
+                   integration_report_browser_speed integration_secure PROGRAMS ${QUORATE_HARNESS_PROGRAMS})
+quorate_test_needs(application_lab_page application_transact_workload application_verdict application_workload
+                   integration_jepsen integration_lab PROGRAMS quorated-controls)
+quorate_test_needs(application_dev integration_backup_series integration_inspect PROGRAMS quorate-inspect)
+quorate_test_needs(application_bank_example PROGRAMS example_bank_transfer)
+quorate_test_needs(application_bench PROGRAMS quorate-limits quorate-peer-load)
+quorate_test_needs(application_job_queue_example PROGRAMS example_job_queue)
+quorate_test_needs(application_locks PROGRAMS example_election)
+quorate_test_needs(application_regions PROGRAMS quorate-latency)
+quorate_test_needs(integration_examples PROGRAMS example_coroutine_pipeline example_follow_configuration example_hello
+                   example_lock_with_fencing example_sessions_across_processes example_sla)
+quorate_test_needs(integration_job_queue PROGRAMS quorate-job-queue)
+quorate_test_needs(integration_main_uses PROGRAMS example_hello example_readme ${QUORATE_SIMULATION_PROGRAMS})
+quorate_test_needs(integration_neighbours PROGRAMS quorate-bystander)
+quorate_test_needs(integration_trace PROGRAMS example_spans)
+quorate_test_needs(integration_verify PROGRAMS tamper-database)
+
+# The first measures frames. In the second, nodes must restart and serve between faults that are a second or two apart.
+set_tests_properties(integration_report_browser_speed integration_all_features PROPERTIES RUN_SERIAL TRUE)
 # These write at full speed. One of them at a time leaves enough of the CPU and the disk to the other tests.
 # The last three need that most, because their TLS handshakes have short deadlines.
 set_tests_properties(integration_disk integration_doctor_healthy integration_kill integration_large_commands integration_snapshot

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Checks the folder structure that the architecture page describes: dependencies, size and documented purpose."""
+"""Checks the folder structure that the source map describes: dependencies, size and documented purpose."""
 
 import collections
 import re
@@ -8,7 +8,7 @@ import unittest
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
-ARCHITECTURE = ROOT / "docs/internals/architecture.md"
+SOURCE_MAP = ROOT / "docs/internals/source-map.md"
 MAX_SOURCES_PER_FOLDER = 40
 SOURCE_SUFFIXES = (".cc", ".h", ".proto", ".py", ".js")
 TOP_LEVEL = "base client examples jepsen raft src storage tests tools".split()
@@ -59,7 +59,7 @@ MAY_USE = {
 # folder, and folders joined by "|" share a layer.
 LAYERS = {
     "client": "include retry|types call net operations core recipes . testing",
-    "storage/state": ". env|memory|history ranges commands watch db",
+    "storage/state": ". allowance|env|memory|history ranges|tombstones access commands watch db",
     "src/node": "read host data_dir apply snapshot|write expiry|log|recovery .",
     "src/http_api": "health|sharing . console",
     "src/etcd_api": "proto rpc auth|cluster|gateway|kv|lease|snapshot watch concurrency .",
@@ -67,7 +67,7 @@ LAYERS = {
                   "config status startup http http2 etcd lifecycle .",
     "tools": "common .|auth|backup|bench|cluster|doctor|export|import|kv|trace|verify",
     "jepsen/check": "history formats linearizability report invariants|isolation .",
-    "tests/whole": "world library|launcher .",
+    "jepsen/simulator": "world library|launcher",
     "tests/sim": "runtime disk state checkers plan node clients faults .",
 }
 
@@ -107,12 +107,14 @@ def forbidden_includes(root):
 
 
 def oversized_folders(root):
-    counts = collections.Counter(str(file.parent) for file in source_files(root))
+    """A folder of tests/unit is one program that covers many source folders, so it has no limit."""
+    counts = collections.Counter(str(file.parent) for file in source_files(root) if not file.is_relative_to("tests/unit"))
     return {folder: count for folder, count in counts.items() if count > MAX_SOURCES_PER_FOLDER}
 
 
 def undocumented_folders(root, page):
-    return sorted({str(file.parent) for file in source_files(root) if f"| `{file.parent}/` |" not in page})
+    folders = {str(file.parent) for file in source_files(root) if not file.is_relative_to("tests")}
+    return sorted(folders - set(re.findall(r"(?m)^\| \[?`([^`]+)/`", page)))
 
 
 class Repository(unittest.TestCase):
@@ -122,8 +124,8 @@ class Repository(unittest.TestCase):
     def test_folders_are_small(self):
         self.assertEqual(oversized_folders(ROOT), {})
 
-    def test_every_folder_has_a_row_in_the_architecture_page(self):
-        self.assertEqual(undocumented_folders(ROOT, ARCHITECTURE.read_text("utf-8")), [])
+    def test_every_folder_has_a_row_in_the_source_map(self):
+        self.assertEqual(undocumented_folders(ROOT, SOURCE_MAP.read_text("utf-8")), [])
 
 
 class InjectedViolations(unittest.TestCase):
@@ -157,6 +159,13 @@ class InjectedViolations(unittest.TestCase):
             self.write(f"raft/{number}.cc")
         self.assertEqual(oversized_folders(self.root), {"raft": MAX_SOURCES_PER_FOLDER + 1})
         self.assertEqual(undocumented_folders(self.root, "| `base/` | Primitives |"), ["raft"])
+
+    def test_tests_need_no_row_and_only_unit_tests_have_no_size_limit(self):
+        for number in range(MAX_SOURCES_PER_FOLDER + 1):
+            self.write(f"tests/unit/server/{number}.cc")
+            self.write(f"tests/etcd/{number}.py")
+        self.assertEqual(list(oversized_folders(self.root)), ["tests/etcd"])
+        self.assertEqual(undocumented_folders(self.root, ""), [])
 
 
 if __name__ == "__main__":

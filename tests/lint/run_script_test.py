@@ -76,6 +76,12 @@ class Dependencies(Machine):
         self.assertIn("etcd-server etcd-client redis-server", self.shell("./run bench --peers=etcd,redis --quick"))
         self.assertIn("quorate-peer-load", self.calls)
 
+    def test_the_server_with_injected_bugs_is_built_only_on_demand(self):
+        for words, built in (("test -w register", False), ("test --control=stale-read", True), ("controls", True)):
+            self.shell(f"source ./run help >/dev/null; exec() {{ :; }}; jepsen {words}")
+            self.assertIn("quorate-workload", self.calls)
+            self.assertEqual("quorated-controls" in self.calls, built)
+
     def test_the_server_needs_nghttp2(self):
         self.remove("nghttp2/nghttp2.h")
         self.assertIn("apt-get install libnghttp2-dev\n", self.shell("./run cluster --etcd", 1))

@@ -14,3 +14,6 @@ add_test(NAME model_members COMMAND ${QUORATE_LOW_PRIORITY} $<TARGET_FILE:quorat
 add_test(NAME model_leases COMMAND ${QUORATE_LOW_PRIORITY} $<TARGET_FILE:quorate-model-leases>)
 add_test(NAME model_polls COMMAND ${QUORATE_LOW_PRIORITY} $<TARGET_FILE:quorate-model-polls>)
 set_tests_properties(model_members model_leases model_polls PROPERTIES TIMEOUT ${QUORATE_LOW_PRIORITY_TIMEOUT})
+foreach(model members leases polls)
+  quorate_test_needs(model_${model} PROGRAMS quorate-model-${model})
+endforeach()

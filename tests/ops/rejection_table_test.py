@@ -30,13 +30,14 @@ def problems(rows, codes):
     listed_codes, findings, metrics, alerts = ({name for row in rows for name in row[column]} for column in range(4))
     rules, tests = RULES.read_text(encoding="utf-8"), read("tests/ops/*.yml")
     diagnosis, exported = read("src/diagnosis/*.cc"), read("src/server/metrics/*_families.cc")
-    kinds = set(re.findall(r'"([A-Z]{4}[A-Z ]*|NO[A-Z ]+|TLS [A-Z]+|BAD [A-Z]+)"', read("src/diagnosis/refusal_rules.cc")))
+    names = dict(re.findall(r'Row\(Kind::(\w+),\s+"(.+?)"', read("src/diagnosis/finding_kind.cc")))
+    kinds = {names[kind] for kind in re.findall(r"Kind::(\w+)", read("src/diagnosis/refusal_rules.cc"))}
     return [
         *(f"no row for {name}" for name in sorted((codes - listed_codes) | (kinds - findings))),
         *(f"no row for cause {name}" for name in causes() if f'quorate_rejections_total{{cause="{name}"}}' not in metrics),
-        *(f"no rule for cause {name}" for name in causes() if f'{{"{name}", "' not in diagnosis),
+        *(f"no rule for cause {name}" for name in causes() if f'{{"{name}", Kind::' not in diagnosis),
         *(f"no error code {name}" for name in listed_codes - codes),
-        *(f"no finding {name}" for name in findings if f'"{name}"' not in diagnosis),
+        *(f"no finding {name}" for name in findings if name not in names.values()),
         *(f"no metric {name}" for name in metrics - {"up"} if f'"{name.split("{")[0]}"' not in exported),
         *(f"no tested alert {name}" for name in alerts if f"alert: {name}\n" not in rules or name not in tests),
         *(f"incomplete row for {row[1][0]}" for row in rows if row[1] and not (row[2] and row[3]))]

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Run ./run cluster and ./run test in a fresh clone of HEAD, with the conda-forge environment of environment.yml.
+"""Run ./run cluster and ./run test --all in a fresh clone of HEAD, with the conda-forge environment of environment.yml.
 
 It needs git, and micromamba, mamba or conda. It downloads about 330 MB, builds everything, and uses the ports of ./run cluster.
 Examples:
@@ -43,7 +43,7 @@ def check(clone: Path, test_arguments: list[str]) -> None:
         run(clone, "build/release/bin/quorate", "get", "element/iron")
     finally:
         run(clone, "./run", "stop", "--wipe")
-    run(clone, "./run", "test", *test_arguments)
+    run(clone, "./run", "test", "--all", *test_arguments)
 
 
 def main() -> None:

@@ -3,6 +3,7 @@
 
 Each test upgrades with a hold, rolls back, upgrades again, releases the hold and ends with `quorate verify`. It takes about a
 minute. The older releases are built once from the git history, with the system's libraries, and kept in build/releases.
+The tests of mixed clusters in tests/compat and tests/etcd run too, each with its own release.
 QUORATE_BIN names a directory with the current programs, which are otherwise built.
 Examples:
   ./run platform upgrade
@@ -22,7 +23,9 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
 CACHE = ROOT / "build/releases"
-RELEASES = {"21fcfb9": 7, "40d7a68": 11}  # commit: its feature version
+RELEASES = {"21fcfb9": 7, "40d7a68": 11, "b9b3c01": 15}  # commit: its feature version
+# Each script asks for its release, and fails if that is not built.
+MIXED_RELEASE_TESTS = {"tests/compat/mixed_cluster_test.py": "21fcfb9", "tests/etcd/token_upgrade_test.py": "40d7a68"}
 HARNESS = [str(ROOT / "jepsen/run")] if "QUORATE_BIN" in os.environ else [str(ROOT / "run"), "jepsen"]
 # The time is only a limit, because the test ends with its last phase.
 TEST = "test -w all-features -n upgrade-trial,partitions --network proxy --hold 1.2s --rate 100 --time 300".split()
@@ -61,6 +64,15 @@ def run_test(commit: str, seed: int) -> str:
     return f"FAILED: nothing was checked by {', '.join(sorted(idle))}" if idle else ""
 
 
+def run_mixed_release_test(script: str, commit: str) -> str:
+    """Returns what is wrong, if anything."""
+    build(commit)
+    environment = {"QUORATE_BIN": str(ROOT / "build/release/bin"), **os.environ, "QUORATE_RELEASES": str(CACHE),
+                   "QUORATE_DEADLINE": "10s", "PYTHONPATH": f"{ROOT}/jepsen:{ROOT}/tests/integration"}
+    code = subprocess.run([sys.executable, "-B", str(ROOT / script), "-v"], env=environment, check=False).returncode
+    return f"FAILED with exit code {code}" if code else ""
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--from", dest="commits", nargs="+", choices=RELEASES, default=list(RELEASES), help="default: all")
@@ -69,13 +81,15 @@ def main() -> None:
     try:
         print("upgrade: preparing the dependencies and the current programs", flush=True)
         subprocess.run([*HARNESS, "--help"], stdout=subprocess.DEVNULL, check=True)
-        problems = {(commit, seed): run_test(commit, seed) for commit in options.commits for seed in options.seeds}
+        problems = {(commit, f"seed {seed}"): run_test(commit, seed) for commit in options.commits for seed in options.seeds}
+        problems |= {(commit, script): run_mixed_release_test(script, commit)
+                     for script, commit in MIXED_RELEASE_TESTS.items() if commit in options.commits}
     except (subprocess.CalledProcessError, FileNotFoundError) as error:
         sys.exit(f"upgrade: {error}")
     except KeyboardInterrupt:
         sys.exit(130)
-    for (commit, seed), problem in problems.items():
-        print(f"upgrade: from {commit}, seed {seed}: {problem or 'valid'}")
+    for (commit, test), problem in problems.items():
+        print(f"upgrade: from {commit}, {test}: {problem or 'valid'}")
     sys.exit(1 if any(problems.values()) else 0)
 
 

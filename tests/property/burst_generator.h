@@ -8,11 +8,11 @@
 #include <vector>
 
 #include "client/proto/wire.pb.h"
-#include "src/server/rpc/write_cost.h"
+#include "tests/property/work_bound.h"
 
 namespace quorate::property {
 
-inline constexpr server::CostLimits kScaledLimits{
+inline constexpr CostLimits kScaledLimits{
     .work = {.visited_keys = 24, .visited_bytes = 16 << 10, .step_keys = 8, .step_bytes = 2 << 10},
     .key_bytes = 16,
     .value_bytes = 2 << 10,

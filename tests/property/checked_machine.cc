@@ -1,6 +1,8 @@
 #include "tests/property/checked_machine.h"
 
 #include "base/assert.h"
+#include "src/server/rpc/write_demand.h"
+#include "storage/state/allowance/allowance.h"
 
 namespace quorate::property {
 namespace {
@@ -16,6 +18,19 @@ bool ExceedsBound(const storage::Work& work, const storage::Work& bound) {
          work.rows_written > bound.rows_written || work.bytes_written > bound.bytes_written;
 }
 
+// `reserved` is the cost that the scheduler charges. The read that exceeds it may be of any record.
+bool ExceedsReservation(const storage::Applied& applied, std::uint64_t reserved,
+                        const CostLimits& limits) {
+  // A value is read, rewritten, returned, and read and written again for the history.
+  constexpr std::uint64_t kCopies = 5;
+  const storage::Work& work = applied.work;
+  const std::uint64_t last_read =
+      applied.outcome == storage::Outcome::kDeferred ? limits.key_bytes + limits.value_bytes : 0;
+  return work.rows_read + work.rows_written > reserved ||
+         work.bytes_read + work.bytes_written >
+             kCopies * storage::kValueBytesPerUnit * reserved + last_read;
+}
+
 }  // namespace
 
 std::string WorkFinding(wire::Command::OperationCase operation) {
@@ -27,14 +42,14 @@ storage::Work CheckedMachine::Declare(const wire::Command& command, raft::Index 
   const auto access = access_.Get();
   std::string_view user;
   if (access != nullptr && access->enforced) user = command.user();
-  server::CostFacts facts{.history = history_.status(),
-                          .session = tracker_.OnAdmitted(command, index, user),
-                          .limits = limits_};
+  CostFacts facts{.history = history_.status(),
+                  .session = tracker_.OnAdmitted(command, index, user),
+                  .limits = limits_};
   if (access != nullptr) {
-    facts.checks_lease_keys = server::MayCheckLeaseKeys(
+    facts.checks_lease_keys = MayCheckLeaseKeys(
         command, *access, [this](std::string_view name) { return keys_.GetRow(name); });
   }
-  return server::WorstCaseWork(command, facts);
+  return WorstCaseWork(command, facts);
 }
 
 storage::Applied CheckedMachine::Apply(const raft::Entry& entry, Findings& findings) {
@@ -49,14 +64,38 @@ storage::Applied CheckedMachine::Apply(const raft::Entry& entry, Findings& findi
   QUORATE_ASSERT(applied && recorder_.status(), "a map never fails to answer");
   sessions_.WriteRows(keys_);
   history_.WriteRows(keys_);
-  tracker_.OnFinished(entry.index, &*applied);
+  tracker_.OnFinished(entry.index, *applied);
   if (ExceedsBound(applied->work, declared)) {
     findings.try_emplace(WorkFinding(parsed.operation_case()),
                          "entry " + std::to_string(entry.index) + " " +
                              DescribeWork(applied->work) + ", but declares that it " +
                              DescribeWork(declared));
   }
+  if (command != nullptr && command->allowance() != 0 &&
+      (expects_allowances_ || features_.Has(raft::feature::kAllowances))) {
+    const std::uint64_t reserved =
+        command->allowance() +
+        server::DemandOf(*command, entry.data.size(), history_.status(), /*enforced=*/true).fixed;
+    if (ExceedsReservation(*applied, reserved, limits_)) {
+      findings.try_emplace(kBeyondAllowance, "entry " + std::to_string(entry.index) +
+                                                 ", operation " +
+                                                 std::to_string(command->operation_case()) + ", " +
+                                                 DescribeWork(applied->work) + " at a cost of " +
+                                                 std::to_string(reserved));
+    }
+  }
   return *applied;
+}
+
+void CheckedMachine::Restore(raft::Index index) {
+  state_.at.index = index;
+  state_ = sim::Restored(state_);
+  sessions_.Clear();
+  const auto clock = state_.rows.find(storage::Sessions::kClockRow);
+  const bool loaded =
+      history_.Load(keys_, index) &&
+      (clock == state_.rows.end() || sessions_.LoadRow(clock->first, clock->second));
+  QUORATE_ASSERT(loaded, "a restored state can be loaded");
 }
 
 }  // namespace quorate::property

@@ -5,10 +5,10 @@
 #include <map>
 #include <string>
 
-#include "src/server/rpc/session_tracker.h"
-#include "src/server/rpc/write_cost.h"
 #include "storage/state/commands/execute.h"
 #include "storage/state/watch/change_recorder.h"
+#include "tests/property/session_tracker.h"
+#include "tests/property/work_bound.h"
 #include "tests/sim/state/model_keys.h"
 
 namespace quorate::property {
@@ -16,12 +16,18 @@ namespace quorate::property {
 // The first example of each kind of violation.
 using Findings = std::map<std::string, std::string>;
 
+inline constexpr const char* kBeyondAllowance = "work beyond the allowance";
+
 class CheckedMachine {
  public:
-  explicit CheckedMachine(const server::CostLimits& limits) : limits_(limits) {}
+  explicit CheckedMachine(const CostLimits& limits) : limits_(limits) {}
 
   // A violation is recorded as "work of N", where N is the operation's field in wire::Command.
   storage::Applied Apply(const raft::Entry& entry, Findings& findings);
+  // Continues from a restored backup of the state at `index`.
+  void Restore(raft::Index index);
+  // Checks allowances even at feature versions that ignore them, as a control.
+  void ExpectAllowances() { expects_allowances_ = true; }
 
   const sim::ModelState& state() const { return state_; }
   storage::SessionStats sessions() const { return sessions_.stats(); }
@@ -30,8 +36,9 @@ class CheckedMachine {
  private:
   storage::Work Declare(const wire::Command& command, raft::Index index);
 
-  const server::CostLimits limits_;
-  server::SessionTracker tracker_;
+  const CostLimits limits_;
+  bool expects_allowances_ = false;
+  SessionTracker tracker_;
   sim::ModelState state_;
   sim::ModelKeys keys_{state_};
   storage::Sessions sessions_;

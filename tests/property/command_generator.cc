@@ -110,6 +110,7 @@ wire::Command CommandGenerator::Command() {
   }
   if (OneIn(command.has_transaction() && !command.has_session() ? 3 : 200)) AddOpening(command);
   if (OneIn(2)) command.set_stamp_us(OneIn(20) ? 1 : model_.clock_us() + Below(kSecondUs / 10));
+  if (OneIn(3)) AddAllowance(command);
   if (extreme_stamps_ && OneIn(50)) command.set_stamp_us(OneOf({kHalf, kAllBits - 1, kAllBits}));
   return command;
 }
@@ -126,7 +127,7 @@ void CommandGenerator::FillOperation(wire::Command& command) {
   if (kind < 88) return Fill(*command.mutable_delete_range());
   if (kind < 92) return Fill(*command.mutable_change_access());
   if (kind < 98) {
-    command.mutable_expire();
+    Fill(*command.mutable_expire());
   } else if (kind < 99) {
     command.mutable_verify()->set_first(OneIn(2) ? "" : "k" + Key());
     command.mutable_verify()->set_last(OneIn(2) ? "" : OneOf<std::string>({"k", "r", "s"}) + Key());
@@ -286,6 +287,30 @@ void CommandGenerator::Fill(wire::Role& role) {
     grant.set_read(!OneIn(3));
     grant.set_write(!OneIn(4));
   }
+}
+
+// Some names are repeated, are not due, or have another deadline. They all fit into one step.
+void CommandGenerator::Fill(wire::Expire& expire) {
+  if (OneIn(3)) return;
+  for (const auto& [key, record] : model_.keys()) {
+    const bool due = record.head.deadline_us != 0 && record.head.deadline_us <= model_.clock_us();
+    if (!due && !OneIn(10)) continue;
+    for (std::uint64_t left = Below(3); left > 0 && expire.keys_size() < 7; --left) {
+      wire::Expire::Key& named = *expire.add_keys();
+      named.set_key(OneIn(10) ? Key() : key);
+      named.set_deadline_us(Number(record.head.deadline_us));
+    }
+  }
+}
+
+// The leader's own commands have none. The last chain rarely starts again, so it is usually broken
+// at a restart.
+void CommandGenerator::AddAllowance(wire::Command& command) {
+  if (command.has_expire() || command.has_expire_leases() || command.has_maintain_history()) return;
+  const auto random = static_cast<std::uint32_t>(Below(OneOf({8U, 32U, 64U, 400U, 20'000U})));
+  command.set_allowance(OneIn(10) ? kAmpleAllowance : random);
+  command.set_chain(OneOf({0U, 0U, 1U, 1U, 2U, ~0U}));
+  command.set_starts_chain(OneIn(command.chain() == ~0U ? 10 : 2));
 }
 
 void CommandGenerator::AddSession(wire::Command& command) {

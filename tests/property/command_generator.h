@@ -54,6 +54,8 @@ class CommandGenerator {
   void Fill(wire::ChangeAccess& change);
   void Fill(wire::Role& role);
   void Fill(wire::UpdateBackups& update);
+  void Fill(wire::Expire& expire);
+  void AddAllowance(wire::Command& command);
   void AddSession(wire::Command& command);
   void AddOpening(wire::Command& command);
   std::string OpeningToken();

@@ -64,6 +64,10 @@ void Step(const raft::Entry& entry, StateModel& model, Reached& reached) {
   reached.Count("history is switched off", before.enabled && !model.history().status().enabled);
   reached.Count("a lease expires with keys",
                 command.has_expire_leases() && model.keys().size() < keys);
+  const bool deletes_by_name =
+      model.feature_version() >= raft::feature::kAllowances && model.keys().size() < keys;
+  reached.Count("a named key expires", deletes_by_name && command.expire().keys_size() > 0);
+  reached.Count("a named lease expires", deletes_by_name && command.expire_leases().id_size() > 0);
   wire::WriteResult result;
   ASSERT_TRUE(result.ParseFromString(answer.result));
   reached.Count("a lease is revoked with keys", command.has_revoke_lease() && result.deleted() > 0);

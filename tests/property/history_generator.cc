@@ -18,7 +18,8 @@ void CommandGenerator::FillHistoryOperation(wire::Command& command) {
   if (kind < 80) return command.mutable_keep_lease()->set_id(LeaseId());
   if (kind < 84) return command.mutable_revoke_lease()->set_id(LeaseId());
   if (kind < 90) {
-    command.mutable_expire_leases();
+    wire::ExpireLeases& expire = *command.mutable_expire_leases();
+    for (std::uint64_t left = OneIn(2) ? 0 : Below(8); left > 0; --left) expire.add_id(LeaseId());
   } else {
     command.mutable_maintain_history();
   }

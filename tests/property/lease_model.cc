@@ -103,7 +103,9 @@ void LeaseModel::Execute(const wire::Command& command, const AccessModel& access
                          std::uint64_t clock_us, Keys& keys, storage::Applied& answer) {
   if (command.has_grant_lease()) return Grant(command, clock_us, answer);
   if (command.has_expire_leases()) {
+    const auto& named = command.expire_leases().id();
     for (const auto& [id, lease] : std::map(leases_)) {
+      if (!named.empty() && std::count(named.begin(), named.end(), id) == 0) continue;
       if (lease.deadline_us <= clock_us) End(id, keys);
     }
     return;

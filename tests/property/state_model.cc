@@ -23,6 +23,7 @@ constexpr std::uint32_t kBoundedWorkVersion = 12;
 constexpr std::uint32_t kRangeUpdatesVersion = 13;
 constexpr std::uint32_t kFirstRevisionVersion = 14;
 constexpr std::uint32_t kBackupRecordsVersion = 15;
+constexpr std::uint32_t kAllowanceVersion = 16;
 constexpr std::size_t kTokenBytes = 16;
 
 void Reject(Applied& answer, Outcome outcome, std::uint64_t have = 0) {
@@ -49,7 +50,8 @@ std::uint64_t AnswerBytes(const ModelSession& session) {
 
 }  // namespace
 
-Applied StateModel::Apply(const raft::Entry& entry) {
+Applied StateModel::Apply(const raft::Entry& entry, bool exceeds) {
+  exceeds_ = exceeds;
   Applied answer = Answer(entry);
   history_.EndEntry(entry.index, keys_);
   return answer;
@@ -75,8 +77,30 @@ Applied StateModel::Answer(const raft::Entry& entry) {
   if (feature_version_ < kOpeningVersion && command.has_close_session()) {
     command.mutable_close_session()->clear_token();
   }
+  if (feature_version_ < kAllowanceVersion) {
+    command.clear_allowance();
+    command.clear_chain();
+    if (command.has_expire()) command.mutable_expire()->Clear();
+    if (command.has_expire_leases()) command.mutable_expire_leases()->Clear();
+  }
+  allowance_left_ = command.allowance() != 0 ? command.allowance() : kAmpleAllowance;
+  exceeds_ = exceeds_ && allowance_left_ != kAmpleAllowance;
+  if (command.starts_chain()) broken_chains_.erase(command.chain());
+  if (broken_chains_.contains(command.chain())) {
+    Reject(answer, Outcome::kDeferred);
+    return answer;
+  }
+  ExecuteOnce(command, answer);
+  if (answer.outcome == Outcome::kDeferred && command.chain() != 0)
+    broken_chains_.insert(command.chain());
+  return answer;
+}
+
+void StateModel::ExecuteOnce(const wire::Command& command, Applied& answer) {
   if (!MayUseSession(command)) {
     Reject(answer, Outcome::kSessionExpired);
+  } else if (ExceedsForSession(command)) {
+    Reject(answer, Outcome::kDeferred, 1);
   } else if (command.has_opening() && feature_version_ >= kOpeningVersion) {
     ExecuteOpening(command, answer);
   } else if (command.has_session()) {
@@ -84,12 +108,58 @@ Applied StateModel::Answer(const raft::Entry& entry) {
   } else {
     Execute(command, answer);
   }
-  return answer;
+}
+
+// Such a command does not even renew its session.
+bool StateModel::ExceedsForSession(const wire::Command& command) {
+  constexpr std::size_t kShortResultBytes = 64;
+  const std::uint64_t id = SessionOf(command);
+  if (command.allowance() == 0 || id == 0 || id + 1 == 0) return false;
+  if (command.has_close_session()) return exceeds_;
+  const wire::SessionRef& ref = command.session();
+  std::uint64_t price = 0;
+  if (const ModelSession* const session = FindOpen(id)) {
+    for (const auto& [seq, stored] : session->answers) {
+      if (stored.result.size() <= kShortResultBytes) continue;
+      if (seq == (command.has_opening() ? 1 : ref.seq())) price += stored.result.size() / 128;
+      if (seq < ref.acked_below()) price += 4;
+    }
+  }
+  return !Spend(price);
+}
+
+bool StateModel::Spend(std::uint64_t price) {
+  if (price > allowance_left_) return false;
+  allowance_left_ -= price;
+  return true;
+}
+
+// Only permitted operations on keys and leases can exceed an allowance.
+bool StateModel::DefersOperation(const wire::Command& command) const {
+  return exceeds_ && access_.Permits(command) && !ManagesSessions(command) &&
+         !command.has_change_access() && !command.has_change_history() &&
+         !command.has_compact_history() && !command.has_update_backups() && !command.has_verify();
+}
+
+// Leaders name keys in the order of their deadlines, so the first that is not due ends the list.
+void StateModel::Expire(const wire::Expire& expire) {
+  const auto end = std::ranges::find_if(expire.keys(), [this](const wire::Expire::Key& named) {
+    return named.deadline_us() > clock_us_;
+  });
+  std::erase_if(keys_, [&](const auto& key) {
+    const std::uint64_t deadline_us = key.second.head.deadline_us;
+    const auto names = [&](const wire::Expire::Key& named) {
+      return named.key() == key.first && named.deadline_us() == deadline_us;
+    };
+    return deadline_us != 0 && deadline_us <= clock_us_ &&
+           (expire.keys().empty() || std::any_of(expire.keys().begin(), end, names));
+  });
 }
 
 void StateModel::Restore(bool restart_clock) {
   while (!sessions_.empty()) Erase(sessions_.begin()->first);
   cancelled_tokens_.clear();
+  broken_chains_.clear();
   const auto has_ttl = [](const auto& key) { return key.second.head.deadline_us != 0; };
   const bool needs_clock =
       std::ranges::any_of(keys_, has_ttl) || !leases_.all().empty() || history_.status().floor != 0;
@@ -97,7 +167,7 @@ void StateModel::Restore(bool restart_clock) {
   history_.Restore(keys_);
 }
 
-bool StateModel::MayUseSession(const wire::Command& command) {
+std::uint64_t StateModel::SessionOf(const wire::Command& command) const {
   std::uint64_t id = command.session().id();
   if (command.has_keep_session()) id = command.keep_session().id();
   if (command.has_close_session()) id = command.close_session().id();
@@ -105,6 +175,11 @@ bool StateModel::MayUseSession(const wire::Command& command) {
   if (command.has_opening() && feature_version_ >= kOpeningVersion) {
     id = SessionWith(command.opening().token());
   }
+  return id;
+}
+
+bool StateModel::MayUseSession(const wire::Command& command) {
+  const std::uint64_t id = SessionOf(command);
   if (access_.index == 0 || !sessions_.contains(id)) return true;
   std::string& owner = sessions_[id].user;
   if (!access_.enforced && owner.empty()) owner = command.user();
@@ -144,6 +219,7 @@ void StateModel::ExecuteInSession(const wire::Command& command, Applied& answer)
     return Reject(answer, Outcome::kTooManyPending, AnswerBytes(*session));
   }
   if (PassesGuard(command, answer)) Execute(command, answer);
+  if (answer.outcome == Outcome::kDeferred) return;
   session->last_seq = std::max<std::uint64_t>(session->last_seq, ref.seq());
   answers[ref.seq()] = answer;
 }
@@ -194,7 +270,7 @@ std::uint64_t StateModel::SessionWith(const std::string& token) const {
   return 0;
 }
 
-bool StateModel::PassesGuard(const wire::Command& command, Applied& answer) const {
+bool StateModel::PassesGuard(const wire::Command& command, Applied& answer) {
   const std::string& key = command.session().guard_key();
   if (key.empty() || feature_version_ < kGuardVersion) return true;
   wire::Command read;
@@ -204,24 +280,25 @@ bool StateModel::PassesGuard(const wire::Command& command, Applied& answer) cons
     Reject(answer, Outcome::kDenied);
     return false;
   }
+  const std::size_t value_bytes = keys_.contains(key) ? keys_.at(key).value->size() : 0;
+  if (!Spend(24 + key.size() / 32 + value_bytes / 128)) {
+    Reject(answer, Outcome::kDeferred, 1);
+    return false;
+  }
   if (keys_.contains(key) && keys_.at(key).head.owner == command.session().id()) return true;
   Reject(answer, Outcome::kLockLost);
   return false;
 }
 
 void StateModel::Execute(const wire::Command& command, Applied& answer) {
+  if (DefersOperation(command)) return Reject(answer, Outcome::kDeferred, 1);
   if (NeedsHistoryVersion(command)) return ExecuteHistoryFeature(command, answer);
   if (command.has_update_backups()) return UpdateBackups(command, answer);
   if (!access_.Permits(command)) return Reject(answer, Outcome::kDenied);
   if (ManagesSessions(command)) return ManageSessions(command, answer);
   if (command.has_change_access()) return ChangeAccess(command.change_access(), answer);
   if (command.has_verify()) return;
-  if (command.has_expire()) {
-    std::erase_if(keys_, [this](const auto& key) {
-      return key.second.head.deadline_us != 0 && key.second.head.deadline_us <= clock_us_;
-    });
-    return;
-  }
+  if (command.has_expire()) return Expire(command.expire());
   ExecuteOnKeys(command, ContextOf(command, answer.index), keys_, answer);
 }
 
@@ -269,6 +346,9 @@ void StateModel::ExecuteHistoryFeature(const wire::Command& command, Applied& an
   if (!access_.Permits(command)) return Reject(answer, Outcome::kDenied);
   if (command.has_range_transaction()) {
     ExecuteOnRanges(command.range_transaction(), ContextOf(command, answer.index), keys_, answer);
+    if (answer.outcome == Outcome::kTooMuchVisited && command.allowance() != 0) {
+      Reject(answer, Outcome::kDeferred, 1);
+    }
   } else if (command.has_change_history()) {
     wire::ChangeHistory change = command.change_history();
     if (feature_version_ >= kRangeUpdatesVersion && history_.status().enabled &&

@@ -6,7 +6,7 @@
 //
 // This folder compares the real state machine with this model under random commands. Reading order:
 //
-//   state_model.h            this file: sessions and the cluster clock
+//   state_model.h            this file: sessions, deferrals and the cluster clock
 //   key_model.h              keys (model_record.h) and transactions
 //   range_model.h            range transactions
 //   history_model.h          past states, the floor and the retention
@@ -17,11 +17,13 @@
 //   flush_race_test.cc       a flush at each lock of the applier, by means of pauses.h
 //   work_property_test.cc    declared against counted work, and what users can do to others' leases
 //   checked_machine.h        the checks of that test; burst_generator.h makes its commands
+//   work_bound.h             the declared work, with session_tracker.h
 #pragma once
 
 #include <cstdint>
 #include <deque>
 #include <map>
+#include <set>
 #include <string>
 
 #include "raft/entry.h"
@@ -41,9 +43,15 @@ struct ModelSession {
   std::string token{};  // of its opening write
 };
 
+// No command reads enough to exceed this allowance.
+inline constexpr std::uint32_t kAmpleAllowance = 0xffff'ffff;
+
 class StateModel {
  public:
-  storage::Applied Apply(const raft::Entry& entry);
+  // The price of an operation depends on index rows, which the model lacks. `exceeds` tells it that
+  // the allowance is too small. The model decides whether that defers the command, and what
+  // follows.
+  storage::Applied Apply(const raft::Entry& entry, bool exceeds = false);
   // A restored backup has no sessions. Its clock may restart if nothing depends on it.
   void Restore(bool restart_clock);
 
@@ -60,12 +68,18 @@ class StateModel {
   storage::Applied Answer(const raft::Entry& entry);
   WriteContext ContextOf(const wire::Command& command, raft::Index index) const;
   void ExecuteHistoryFeature(const wire::Command& command, storage::Applied& answer);
+  void ExecuteOnce(const wire::Command& command, storage::Applied& answer);
+  bool ExceedsForSession(const wire::Command& command);
+  bool Spend(std::uint64_t price);
+  bool DefersOperation(const wire::Command& command) const;
+  void Expire(const wire::Expire& expire);
+  std::uint64_t SessionOf(const wire::Command& command) const;
   bool MayUseSession(const wire::Command& command);
   void ExecuteInSession(const wire::Command& command, storage::Applied& answer);
   void ExecuteOpening(const wire::Command& command, storage::Applied& answer);
   void CloseByToken(const wire::CloseSession& close, storage::Applied& answer);
   std::uint64_t SessionWith(const std::string& token) const;
-  bool PassesGuard(const wire::Command& command, storage::Applied& answer) const;
+  bool PassesGuard(const wire::Command& command, storage::Applied& answer);
   void Execute(const wire::Command& command, storage::Applied& answer);
   void ManageSessions(const wire::Command& command, storage::Applied& answer);
   void ChangeAccess(const wire::ChangeAccess& change, storage::Applied& answer);
@@ -78,6 +92,9 @@ class StateModel {
   Keys keys_;
   std::map<std::uint64_t, ModelSession> sessions_;
   std::deque<std::string> cancelled_tokens_;
+  std::set<std::uint32_t> broken_chains_;
+  bool exceeds_ = false;              // of the current entry
+  std::uint64_t allowance_left_ = 0;  // likewise
   AccessModel access_;
   HistoryModel history_;
   LeaseModel leases_;

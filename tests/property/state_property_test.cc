@@ -13,9 +13,10 @@
 #include <thread>
 #include <tuple>
 
-#include "storage/state/commands/access_control.h"
+#include "storage/state/access/access_control.h"
 #include "storage/state/db/database.h"
 #include "storage/state/db/state_digest.h"
+#include "tests/property/checked_machine.h"
 #include "tests/property/command_generator.h"
 #include "tests/property/count_checks.h"
 #include "tests/property/history_checks.h"
@@ -269,7 +270,10 @@ class Scenario {
   }
 
   void Append(const raft::Entry& entry) {
-    const Applied answer = model_.Apply(entry);
+    Findings findings;
+    const bool exceeds = in_memory_.Apply(entry, findings).outcome == storage::Outcome::kDeferred;
+    EXPECT_EQ(findings, Findings());
+    const Applied answer = model_.Apply(entry, exceeds);
     timeline_.steps.push_back({entry, answer, model_.keys(), model_.history().status()});
   }
 
@@ -290,6 +294,7 @@ class Scenario {
     const raft::Configuration configuration = ConfigurationWith(model_.feature_version());
     ASSERT_NO_FATAL_FAILURE(first.Install(source.state(), &configuration));
     ASSERT_NO_FATAL_FAILURE(source.Install(source.state(), &configuration));
+    in_memory_.Restore(timeline_.last());
     model_.Restore(/*restart_clock=*/first.state().sessions().clock_us == 0);
     timeline_.steps.back().keys = model_.keys();
     timeline_.steps.back().history = model_.history().status();
@@ -297,6 +302,7 @@ class Scenario {
 
   std::mt19937_64 random_;
   StateModel model_;
+  CheckedMachine in_memory_{kCostLimits};  // prices the commands, and never restarts
   CommandGenerator generator_;
   Timeline timeline_;
   storage::TemporaryDirectory root_{"property"};

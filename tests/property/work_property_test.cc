@@ -1,9 +1,10 @@
-// No command may do more work than it declares (src/server/rpc/write_cost.h), and no user may harm
+// No command may do more work than it declares (work_bound.h), and no user may harm
 // another through a lease. Feature version 11 has both kinds of fault, and serves as the control.
 #include <gtest/gtest.h>
 
 #include <algorithm>
 #include <map>
+#include <random>
 #include <set>
 #include <string>
 
@@ -44,13 +45,18 @@ std::map<std::uint64_t, LeasedKeys> KeysByLease(const sim::ModelState& state) {
 // The checks of leases know only the commands, their outcomes and the keys.
 class BurstRun {
  public:
-  BurstRun(std::uint32_t feature_version, std::uint64_t seed) {
+  BurstRun(std::uint32_t feature_version, std::uint64_t seed, bool allowances = false)
+      : random_(seed) {
+    machine_.ExpectAllowances();
     machine_.Apply({1, ++index_, raft::EntryKind::kConfiguration,
                     Bytes::Copy(ConfigurationWith(feature_version).Encode())},
                    findings_);
     BurstGenerator generator(seed);
     for (int burst = 0; burst < 400; ++burst) {
-      for (const wire::Command& command : generator.Next(index_ + 1)) Apply(command);
+      for (wire::Command& command : generator.Next(index_ + 1)) {
+        if (allowances && random_() % 2 == 0) AddAllowanceOrNames(command);
+        Apply(command);
+      }
     }
   }
 
@@ -58,6 +64,23 @@ class BurstRun {
   const std::map<std::string, int>& situations() const { return situations_; }
 
  private:
+  void AddAllowanceOrNames(wire::Command& command) {
+    if (!command.has_expire() && !command.has_expire_leases()) {
+      const std::uint64_t most = std::uint64_t{16} << random_() % 8;
+      return command.set_allowance(static_cast<std::uint32_t>(1 + random_() % most));
+    }
+    if (command.has_expire_leases()) {
+      for (const auto& [id, keys] : KeysByLease(machine_.state()))
+        command.mutable_expire_leases()->add_id(id);
+      return;
+    }
+    for (const auto& [key, record] : machine_.state().data) {
+      wire::Expire::Key& named = *command.mutable_expire()->add_keys();
+      named.set_key(key);
+      named.set_deadline_us(record.deadline_us);
+    }
+  }
+
   void Apply(const wire::Command& command) {
     const bool ends_leases = command.has_revoke_lease() || command.has_expire_leases();
     std::map<std::uint64_t, LeasedKeys> before;
@@ -72,6 +95,7 @@ class BurstRun {
     const auto owner = owners_.find(command.keep_lease().id() + command.revoke_lease().id());
     const bool is_owner = owner != owners_.end() && owner->second == command.user();
     if (is_owner && applied.outcome != Outcome::kDone &&
+        (applied.outcome != Outcome::kDeferred || command.allowance() == 0) &&
         applied.outcome != Outcome::kLeaseNotFound) {
       Find(kOwnerLockedOut);
     }
@@ -111,6 +135,7 @@ class BurstRun {
     findings_.try_emplace(violation, "entry " + std::to_string(index_));
   }
 
+  std::mt19937_64 random_;
   CheckedMachine machine_{kScaledLimits};
   raft::Index index_ = 0;
   std::map<std::uint64_t, std::string> owners_;
@@ -129,16 +154,53 @@ TEST(WorkProperty, BurstsAtTheLimitsStayWithinTheirBoundsAndHarmNoOtherUser) {
   for (const auto& [situation, count] : reached) EXPECT_GT(count, 3) << situation;
 }
 
+TEST(WorkProperty, BurstsStayWithinTheirAllowances) {
+  for (std::uint64_t seed = 1; seed <= 4; ++seed) {
+    EXPECT_EQ(BurstRun(raft::kFeatureVersion, seed, /*allowances=*/true).findings(), Findings())
+        << "seed " << seed;
+  }
+}
+
+TEST(WorkProperty, IgnoredAllowancesAreDetected) {
+  const BurstRun run(raft::feature::kAllowances - 1, 1, /*allowances=*/true);
+  EXPECT_TRUE(run.findings().contains(kBeyondAllowance));
+}
+
+TEST(WorkProperty, BoundsFollowThePrefixAndTheRanges) {
+  const storage::HistoryStatus history{.enabled = true, .prefix = "h/"};
+  wire::Command command;
+  const auto nested = [&] {
+    return command.mutable_range_transaction()->add_otherwise()->mutable_transaction()->add_then();
+  };
+  const auto work = [&] { return WorstCaseWork(command, {history}); };
+  command.mutable_put()->set_key("other");
+  EXPECT_EQ(work().rows_read, 0U);
+  command.mutable_put()->set_key("h/k");
+  EXPECT_GT(work().bytes_written, wire::kMaxStoredValueBytes);
+  wire::KeyRange& range = *nested()->mutable_read()->mutable_range();
+  EXPECT_LT(work().rows_read, 10U);
+  range.set_last("");
+  EXPECT_GT(work().rows_read, wire::kMaxVisitedKeys);
+  EXPECT_EQ(work().rows_written, 0U);
+  for (int i = 0; i < 9; ++i) nested()->mutable_delete_()->mutable_range()->set_last("");
+  EXPECT_LT(work().rows_written, 6 * wire::kMaxVisitedKeys);
+}
+
 TEST(WorkProperty, EveryKindOfCommandStaysWithinItsBound) {
   StateModel model;
   CommandGenerator generator(1, model);
-  CheckedMachine machine(server::kCostLimits);
+  CheckedMachine machine(kCostLimits);
   Findings findings;
+  std::map<std::uint64_t, int> deferrals;  // by Applied::have
   for (raft::Index index = 1; index <= 10'000; ++index) {
     const raft::Entry entry = generator.Next(index);
-    model.Apply(entry);
-    machine.Apply(entry, findings);
+    const storage::Applied applied = machine.Apply(entry, findings);
+    const bool deferred = applied.outcome == Outcome::kDeferred;
+    ASSERT_EQ(model.Apply(entry, deferred).outcome, applied.outcome) << "at index " << index;
+    if (deferred) ++deferrals[applied.have];
   }
+  EXPECT_GT(deferrals[0], 50) << "in a broken chain";
+  EXPECT_GT(deferrals[1], 50) << "over the allowance";
   EXPECT_EQ(findings, Findings());
 }
 

@@ -1,21 +1,5 @@
-# The deterministic simulator: the real core, log and replica driver, compiled again with the known bugs of
-# raft/injected_bugs.h, so that they exist in no other binary. RocksDB is not linked: the state machine is a model.
-#
-# A library of its own, since tests/controls links the same objects into a server.
-foreach(library quorate_base quorate_raft quorate_files quorate_log quorate_commands quorate_node)
-  get_target_property(folder ${library} SOURCE_DIR)
-  get_target_property(sources ${library} SOURCES)
-  # The tests supply their own assert.cc, and the two recovery files need RocksDB.
-  list(REMOVE_ITEM sources assert.cc recovery/force_new_cluster.cc recovery/restore.cc)
-  list(TRANSFORM sources PREPEND ${folder}/)
-  list(APPEND CONTROLLED ${sources})
-endforeach()
-add_library(quorate_controlled OBJECT ${CONTROLLED})
-quorate_compile_as_one(quorate_controlled)
-target_include_directories(quorate_controlled PUBLIC ${PROJECT_SOURCE_DIR})
-target_compile_definitions(quorate_controlled PUBLIC QUORATE_INJECT_BUGS)
-target_link_libraries(quorate_controlled PUBLIC quorate_proto)
-
+# The deterministic simulator: the real core, log and replica driver, with their injected bugs. RocksDB is not linked: the
+# state machine is a model.
 quorate_library(quorate_simulated
   runner.cc world.cc world_history.cc world_latency.cc
   checkers/assert.cc checkers/committed_log.cc checkers/durable_record.cc checkers/expiry_audit.cc checkers/freshness_audit.cc
@@ -29,7 +13,7 @@ quorate_library(quorate_simulated
   plan/controls.cc plan/crash_points.cc plan/plan.cc runtime/regions.cc plan/shrink.cc
   runtime/event_queue.cc runtime/random.cc runtime/trace.cc
   state/model_keys.cc state/model_state.cc state/model_state_machine.cc)
-target_link_libraries(quorate_simulated PUBLIC quorate_controlled)
+target_link_libraries(quorate_simulated PUBLIC ${QUORATE_CONTROLLED})
 # These files use names that collide with those in the other files.
 set_source_files_properties(checkers/invariants.cc state/model_state.cc disk/virtual_disk.cc disk/watched_files.cc
                             PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
@@ -42,6 +26,7 @@ quorate_optimize(1 quorate-sim)
 function(quorate_simulation name)
   add_test(NAME ${name} COMMAND ${QUORATE_LOW_PRIORITY} $<TARGET_FILE:quorate-sim> ${ARGN})
   set_tests_properties(${name} PROPERTIES TIMEOUT ${QUORATE_LOW_PRIORITY_TIMEOUT} RESOURCE_LOCK simulator COST 300)
+  quorate_test_needs(${name} PROGRAMS quorate-sim)
 endfunction()
 
 quorate_simulation(sim_seeds --seeds 1..300)

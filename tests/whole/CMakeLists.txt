@@ -1,31 +1,16 @@
-# The whole-system simulation behind `jepsen/run test --simulate`. It is never installed.
-# A sanitizer replaces the same functions of the C library.
-if(NOT CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64 OR QUORATE_SANITIZE)
-  add_custom_target(quorate-simulate)
+# Tests of the whole-system simulation in jepsen/simulator.
+if(NOT TARGET quorate-simulation)
+  add_test(NAME whole_simulation COMMAND ${CMAKE_COMMAND} -E echo "SKIPPED: the simulation needs x86-64 without sanitizers")
+  set_tests_properties(whole_simulation PROPERTIES SKIP_REGULAR_EXPRESSION SKIPPED)
+  quorate_test_needs(whole_simulation)
   return()
 endif()
 
-quorate_library(quorate_world
-  world/descriptors.cc world/kernel.cc world/links.cc world/network.cc world/scheduler.cc world/shared_memory.cc world/world.cc)
-
-add_library(quorate-simulation MODULE
-  library/clocks.cc library/disk.cc library/files.cc library/harness_calls.cc library/host.cc library/locks.cc
-  library/open_files.cc library/polling.cc library/power_cut.cc library/processes.cc library/sockets.cc
-  library/syscalls.cc library/threads.cc library/turn.cc)
-quorate_compile_as_one(quorate-simulation)
-target_link_libraries(quorate-simulation PRIVATE quorate_world ${CMAKE_DL_LIBS})
-set_target_properties(quorate-simulation PROPERTIES PREFIX "" LIBRARY_OUTPUT_DIRECTORY ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
-set_target_properties(quorate_world quorate-simulation PROPERTIES POSITION_INDEPENDENT_CODE ON CXX_VISIBILITY_PRESET hidden)
-
-add_executable(quorate-simulate launcher/isolation.cc launcher/main.cc launcher/supervisor.cc launcher/watchdog.cc)
-quorate_compile_as_one(quorate-simulate)
-quorate_optimize(0 quorate-simulate)
-target_link_libraries(quorate-simulate PRIVATE quorate_world nlohmann_json::nlohmann_json)
-add_dependencies(quorate-simulate quorate-simulation)
-
 # They only compute, and no result depends on real time.
-foreach(test calls controls replay world)
+foreach(test allowances calls controls replay world)
   add_test(NAME whole_${test} COMMAND ${QUORATE_LOW_PRIORITY} ${Python3_EXECUTABLE} -u ${CMAKE_CURRENT_SOURCE_DIR}/${test}_test.py -v)
   set_tests_properties(whole_${test} PROPERTIES TIMEOUT ${QUORATE_LOW_PRIORITY_TIMEOUT} COST 300 RESOURCE_LOCK whole ENVIRONMENT
     "QUORATE_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY};PYTHONDONTWRITEBYTECODE=1;PYTHONPATH=${PROJECT_SOURCE_DIR}/jepsen")
+  quorate_test_needs(whole_${test} PROGRAMS ${QUORATE_CLUSTER_PROGRAMS} ${QUORATE_HARNESS_PROGRAMS} ${QUORATE_SIMULATION_PROGRAMS}
+                                            quorate-job-queue quorated-controls)
 endforeach()

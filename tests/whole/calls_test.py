@@ -32,7 +32,8 @@ class Calls(unittest.TestCase):
         """Other toolchains use other harmless functions, so only a build that rejects warnings needs a review of all."""
         for program in PROGRAMS:
             new = {name for name in unreviewed(BIN / program) if BLOCKING.search(name) or os.environ.get("QUORATE_WERROR")}
-            self.assertEqual(new, set(), f"{program}: replace these in tests/whole/library, or add them to reviewed_calls.txt")
+            self.assertEqual(new, set(),
+                             f"{program}: replace these in jepsen/simulator/library, or add them to reviewed_calls.txt")
 
     def test_a_blocking_call_is_noticed(self):
         self.assertIn("sigsuspend", filter(BLOCKING.search, unreviewed(shutil.which("timeout"))))

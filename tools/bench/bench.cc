@@ -503,7 +503,7 @@ Command AddBench(Syntax app) {
   AddLoadOptions(bench, *arguments);
   AddWatchOptions(bench, *arguments);
   AddDataOptions(bench, *arguments);
-  AddLevelOptions(bench, arguments->read);
+  AddLevelOptions(bench, arguments->read, ReadLevels::kAll);
   bench
       .Flag("--snapshot", arguments->snapshot,
             "Read as of the state after preloading, instead of at --read. The keys need history")

@@ -25,11 +25,14 @@ ReadOptions ReadArguments::options(const Settings& settings) const {
   return options;
 }
 
-void AddLevelOptions(Syntax command, ReadArguments& arguments) {
+void AddLevelOptions(Syntax command, ReadArguments& arguments, ReadLevels levels) {
+  const std::string last_levels =
+      levels == ReadLevels::kAll ? "eventual, or as-of:TOKEN or as-of:INDEX for keys that have history"
+                                 : "or eventual";
   command
       .Option("--read", arguments.read,
-              "Set the read level: strong, bounded:200ms, bounded:200ms,lag=10, session:TOKEN, "
-              "eventual, or as-of:TOKEN or as-of:INDEX for keys that have history. Combine bounded and session as bounded:200ms,session:TOKEN")
+              "Set the read level: strong, bounded:200ms, bounded:200ms,lag=10, session:TOKEN, " +
+                  last_levels + ". Combine bounded and session as bounded:200ms,session:TOKEN")
       .Check([](const std::string& text) { return Complaint(ParseLevel(text)); }, "LEVEL")
       .Environment("QUORATE_READ")
       .ShowDefault();
@@ -44,7 +47,7 @@ void AddLevelOptions(Syntax command, ReadArguments& arguments) {
 }
 
 void AddReadOptions(Syntax command, ReadArguments& arguments) {
-  AddLevelOptions(command, arguments);
+  AddLevelOptions(command, arguments, ReadLevels::kAll);
   command
       .Option("--sla", arguments.sla,
               "List read levels in order of preference, with latency budgets: 'strong@20ms > "

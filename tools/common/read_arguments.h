@@ -20,8 +20,11 @@ struct ReadArguments {
   const std::string& name() const { return sla.empty() ? read : sla; }  // as it was asked for
 };
 
+// Only reads of keys can ask for an earlier state with as-of.
+enum class ReadLevels { kAll, kWithoutAsOf };
+
 // --read and --on-unmet. What makes no sense is a usage error that says why.
-void AddLevelOptions(Syntax command, ReadArguments& arguments);
+void AddLevelOptions(Syntax command, ReadArguments& arguments, ReadLevels levels);
 // These, --sla and --explain.
 void AddReadOptions(Syntax command, ReadArguments& arguments);
 

@@ -10,7 +10,7 @@
 #include "src/etcd_access/policy.h"
 #include "src/etcd_format/schema.h"
 #include "src/etcd_format/stored.pb.h"
-#include "storage/state/commands/access_control.h"
+#include "storage/state/access/access_control.h"
 #include "tools/convert/etcd_file.h"
 
 namespace quorate::convert {

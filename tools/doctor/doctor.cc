@@ -23,6 +23,7 @@ using diagnosis::Finding;
 using diagnosis::Findings;
 using diagnosis::Histories;
 using diagnosis::Incident;
+using diagnosis::Kind;
 using diagnosis::NodeHistory;
 
 struct DoctorOptions {
@@ -31,19 +32,20 @@ struct DoctorOptions {
 };
 
 void Print(const Finding& finding) {
-  std::printf("%s%s%s %s\n    Do: %s\n", Colour(STDOUT_FILENO, "31").c_str(), finding.kind.c_str(),
-              NoColour(STDOUT_FILENO).c_str(), finding.description.c_str(), finding.advice.c_str());
+  std::printf("%s%s%s %s\n    Do: %s\n", Colour(STDOUT_FILENO, "31").c_str(),
+              DisplayName(finding.kind), NoColour(STDOUT_FILENO).c_str(),
+              finding.description.c_str(), finding.advice.c_str());
 }
 
 Json AsJson(const Finding& finding) {
-  return {{"finding", finding.kind},
+  return {{"finding", DisplayName(finding.kind)},
           {"what", finding.description},
           {"do", finding.advice},
           {"nodes", finding.nodes}};
 }
 
 Json AsJson(const Incident& incident) {
-  return {{"incident", incident.kind},
+  return {{"incident", DisplayName(incident.kind)},
           {"what", incident.description},
           {"nodes", incident.nodes},
           {"ended_ms_ago", std::llround(incident.ended_ago.count())},
@@ -56,7 +58,7 @@ void PrintIncidents(const std::vector<Incident>& incidents) {
   if (incidents.empty()) return;
   std::printf("\nIncidents of the last ten minutes that have ended:\n");
   for (const Incident& incident : incidents) {
-    std::string kind = incident.kind;
+    std::string kind = DisplayName(incident.kind);
     for (char& c : kind) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
     const std::string ago = diagnosis::FormatDuration(incident.ended_ago) + " ago";
     const std::string when = incident.duration.count() > 0
@@ -104,7 +106,7 @@ void AddMissingHistories(const std::vector<NodeDocument>& documents, Findings& f
   }
   if (missing.empty()) return;
   findings.push_back(
-      {"UNCHECKED", "the history of " + diagnosis::NameNodes(missing) + " could not be read",
+      {Kind::kUnchecked, "the history of " + diagnosis::NameNodes(missing) + " could not be read",
        "see the errors above. With access control, doctor needs an administrator", missing});
 }
 
@@ -121,7 +123,7 @@ ExitCode RunDoctor(const Settings& settings, const DoctorOptions& options) {
   const Histories nodes(documents.begin(), documents.end());
   Findings findings = Diagnose(nodes);
   const auto is_reminder = [](const Finding& finding) {
-    return finding.kind == "VERSION HELD" || finding.kind == "BACKUP OVERDUE";
+    return finding.kind == Kind::kVersionHeld || finding.kind == Kind::kBackupOverdue;
   };
   if (std::ranges::all_of(findings, is_reminder)) AddMissingHistories(documents, findings);
   for (const NodeDocument& node : documents) {

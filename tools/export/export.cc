@@ -173,7 +173,7 @@ Command AddExport(Syntax app) {
       .Flag("--omit-attached", arguments->omit_attached,
             "Omit keys that are attached to a lease, or to a session as locks are")
       .NotInConfig();
-  AddLevelOptions(command, arguments->read);
+  AddLevelOptions(command, arguments->read, ReadLevels::kAll);
   command.Footer(
       "Dropped TTLs, attached keys and skipped keys are counted on stderr, with --json as "
       "one object.\n"

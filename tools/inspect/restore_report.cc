@@ -7,7 +7,7 @@
 #include "client/common/scratch_directory.h"
 #include "src/node/recovery/recover.h"
 #include "src/node/recovery/restore.h"
-#include "storage/state/commands/access_control.h"
+#include "storage/state/access/access_control.h"
 #include "storage/state/db/database.h"
 #include "tools/common/progress.h"
 #include "tools/common/status_line.h"

@@ -296,7 +296,7 @@ void DeclareHistoryOff(Syntax off, HistoryArguments& arguments) {
 }
 
 void DeclareHistoryStatus(Syntax status, HistoryArguments& arguments) {
-  AddLevelOptions(status, arguments.read);
+  AddLevelOptions(status, arguments.read, ReadLevels::kWithoutAsOf);
   status.Footer(
       "The floor is the oldest index that can be read.\n"
       "Examples:\n"
@@ -305,7 +305,7 @@ void DeclareHistoryStatus(Syntax status, HistoryArguments& arguments) {
 }
 
 void DeclareHistoryToken(Syntax token, HistoryArguments& arguments) {
-  AddLevelOptions(token, arguments.read);
+  AddLevelOptions(token, arguments.read, ReadLevels::kWithoutAsOf);
   token.Footer(
       "All reads with --read as-of:TOKEN see that one state, on any node.\n"
       "Examples:\n"
@@ -332,7 +332,7 @@ void DeclareHistoryShow(Syntax show, HistoryArguments& arguments) {
       .Check(ErrorOfParser(ParseWatchFrom), "TOKEN|INDEX")
       .NotInConfig();
   show.Option("--limit", arguments.limit, "Stop after this many versions").Positive().NotInConfig();
-  AddLevelOptions(show, arguments.read);
+  AddLevelOptions(show, arguments.read, ReadLevels::kWithoutAsOf);
   show.Footer(
       "Each version is one line of tab-separated fields, oldest first: the index, put or del,\n"
       "and for a put the version number and the value, escaped as in `quorate scan`.\n"

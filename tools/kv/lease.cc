@@ -215,7 +215,7 @@ void DeclareLeaseRevoke(Syntax revoke, LeaseArguments& arguments) {
 void DeclareLeaseShow(Syntax show, LeaseArguments& arguments) {
   AddLeaseOption(show, "id", arguments.id, "Lease id").Required();
   show.Flag("--keys", arguments.keys, "Also list the attached keys").NotInConfig();
-  AddLevelOptions(show, arguments.read);
+  AddLevelOptions(show, arguments.read, ReadLevels::kWithoutAsOf);
   show.Footer(
       "Exit codes: 0 found, 3 lease not found.\n"
       "Examples:\n"
@@ -224,7 +224,7 @@ void DeclareLeaseShow(Syntax show, LeaseArguments& arguments) {
 }
 
 void DeclareLeaseList(Syntax list, LeaseArguments& arguments) {
-  AddLevelOptions(list, arguments.read);
+  AddLevelOptions(list, arguments.read, ReadLevels::kWithoutAsOf);
   list.Footer(
       "Each lease is one line of tab-separated fields: id, TTL, remaining time, and owner if any.\n"
       "Examples:\n"

@@ -109,7 +109,7 @@ Command AddScan(Syntax app) {
       .Excludes("--limit")
       .Excludes("--keys-only")
       .NotInConfig();
-  AddLevelOptions(scan, arguments->read);
+  AddLevelOptions(scan, arguments->read, ReadLevels::kAll);
   scan.Footer(
       "Keys are read at one index and printed in order as KEY<tab>VALUE lines. Special and "
       "invisible\n"

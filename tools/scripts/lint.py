@@ -121,7 +121,7 @@ def compiled(root: Path, build: Path, new: set[Path]) -> dict[Path, list[Path]]:
         parts = [unit]
         if unit.parent.name == "Unity":
             parts = [Path(part) for part in INCLUDED.findall(unit.read_text("utf-8"))]
-            unit = build / "lint" / unit.parent.parent.with_suffix(".cc").name
+            unit = build / "lint" / f"{unit.parent.parent.stem}_{unit.stem}.cc"
             entry["command"] = entry["command"].replace(entry["file"], str(unit))
             entry["file"] = str(unit)
         wanted = new.difference(*units.values())

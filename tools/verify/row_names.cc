@@ -43,6 +43,8 @@ std::string DescribeRow(std::string_view name) {
   if (name == "h/new") return "history: marker of a cluster that has never held a key";
   if (name == "lease/count") return "leases: count";
   if (name == "backup/record") return "backups: the last one and the expected interval";
+  if (ConsumeRowPrefix(name, "session/deferred/"))
+    return "deferred writes: chain " + BigEndianText(name);
   if (ConsumeRowPrefix(name, "h/p")) return DescribePastRow(name);
   if (ConsumeRowPrefix(name, "lease/owner/")) return "leases: count of user " + Escape(name);
   for (const std::string_view prefix : {"h/c", "h/m", "lease/head/", "lease/key/", "lease/due/"}) {

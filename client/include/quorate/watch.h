@@ -43,7 +43,13 @@ struct KeyChange {
 // The default of WatchOptions::max_age and MirrorOptions::max_age.
 inline constexpr std::chrono::milliseconds kDefaultWatchMaxAge{3000};
 
-// A page always ends with a whole log entry, however large that is.
+// A position within the changes of one log entry. The default is its start.
+struct EntryOffset {
+  std::uint32_t changes = 0;  // of the watched range, before this position
+  std::uint32_t hint = 0;     // saves the node from counting them
+};
+
+// A page ends with a whole log entry, however large that is, unless WatchOptions::offset is set.
 struct ChangePage {
   std::vector<KeyChange> changes{};  // empty if nothing changed up to `next`
   Token next{};                      // all changes up to here were delivered; resume from it
@@ -54,6 +60,8 @@ struct ChangePage {
   // Empty unless no node could prove that its data is younger than WatchOptions::max_age. The page
   // is still correct, but later changes may exist.
   std::string trouble{};
+  // Set if the entry after `next` is unfinished. Pass it as WatchOptions::offset for the rest.
+  std::optional<EntryOffset> offset{};
 };
 
 struct WatchOptions {
@@ -83,6 +91,9 @@ struct WatchOptions {
   // client's loop with each part but the last, so that the program can count the memory and cancel
   // the watch. It must not throw or block.
   std::function<void(const std::vector<KeyChange>& part)> on_part{};
+  // If set, each part of a large write is a page of its own, and the first page starts at this
+  // position in the entry after `from`.
+  std::optional<EntryOffset> offset{};
 
   WatchOptions& From(const Token& value) { return from = value, *this; }
   WatchOptions& Previous(bool value = true) { return previous = value, *this; }

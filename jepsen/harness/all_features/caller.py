@@ -131,8 +131,10 @@ class Caller:
         """Returns those that are still unanswered."""
         requests = [messages.write_request(_encoded(entry, acked_below), DEADLINE_MS) for entry in entries]
         try:
+            after_gap = False  # only then may an ordered write be out of order
             for entry, reply in zip(entries, self._call(self.nodes[self._target], requests)):
-                self._record_reply(entry, reply)
+                self._record_reply(entry, reply, after_gap)
+                after_gap |= "answer" not in entry
         except (wire.NotSent, wire.Lost) as error:
             for entry in entries:
                 entry["last_error"] = str(error)
@@ -142,8 +144,8 @@ class Caller:
             self._target = (self._target + 1) % len(self.nodes)
         return pending
 
-    def _record_reply(self, entry: Json, reply: wire.Reply) -> None:
-        index = reply.certificate.applied_index
+    def _record_reply(self, entry: Json, reply: wire.Reply, after_gap: bool) -> None:
+        index = 0 if after_gap and reply.code == Code.OUT_OF_ORDER else reply.certificate.applied_index
         # Releases without these commands refuse them before the log.
         unknown_command = entry["command"]["kind"] in ("revoke", "verify") and reply.code in (Code.UNSUPPORTED, Code.INVALID)
         if (index and reply.code != Code.OVERLOADED) or unknown_command:
@@ -218,4 +220,5 @@ def _encoded(entry: Json, acked_below: int) -> bytes:
     if not entry["session"]:
         return command
     guard_key = entry["command"].get("guard", "").encode() or None
-    return wire.in_session(command, entry["session"], entry["seq"], acked_below, guard_key=guard_key)
+    ordered = entry["command"].get("ordered", False)
+    return wire.in_session(command, entry["session"], entry["seq"], acked_below, ordered, guard_key)

@@ -21,6 +21,12 @@ EXPIRING_KEYS = [f"{EXPIRING}{number:02}" for number in range(20)]
 LEVELS = (wire.STRONG, wire.STRONG, wire.EVENTUAL, wire.bounded(0.2), wire.bounded(0.05, on_unmet="serve"))
 
 
+def over_allowance(key: str, operation: Json) -> list[Json]:
+    """A put, and a transaction that reads it too often for any first allowance. The leader must propose that again."""
+    return [{"kind": "put", "key": key, "value": "v<600000>"},
+            {"kind": "transaction", "if": [{"key": key, "is": ">", "mod_index": 0}] * 12, "then": [operation], "else": []}]
+
+
 class Writer:
     """All kinds of writes, on keys that it shares with the other writers."""
 
@@ -30,8 +36,9 @@ class Writer:
         self._revisions: dict[str, int] = {}  # of its own last writes, so that some comparisons hold
 
     def step(self) -> None:
-        scenarios = (self._single, self._transaction, self._range_delete, self._expiring, self._during_flush, self._boundary)
-        self.chance.choices(scenarios, (32, 24, 8, 12, 20, 4))[0]()
+        scenarios = (self._single, self._transaction, self._range_delete, self._expiring, self._during_flush, self._boundary,
+                     self._pipeline)
+        self.chance.choices(scenarios, (32, 24, 8, 12, 20, 4, 10))[0]()
 
     def send(self, *commands: Json) -> list[Json]:
         if not self._session:
@@ -101,6 +108,14 @@ class Writer:
                       "else": [{"kind": "increment", "key": LEFTOVERS, "by": 1}, *puts]}
         drain = [{"kind": "delete_range", "first": key, "last": key + "~", "max_keys": 1} for key in keys]
         self.send(large, *[fill, *drain] * 20)  # in one pipeline, so that the flush begins and ends during the rounds
+
+    def _pipeline(self) -> None:
+        """Writes in an ordered or a plain session, often behind one that is deferred."""
+        commands = [self._operation(("put", "delete", "increment", "append")) for _ in range(6)]
+        if self.chance.random() < 0.5:
+            commands[1:2] = over_allowance(f"{LARGE}{self.chance.randrange(3)}", commands[1])
+        ordered = self.chance.random() < 0.7
+        self.send(*({**command, "ordered": ordered} for command in commands))
 
     def _boundary(self) -> None:
         """A session with an extreme sequence number and an answer too long for the session's own row. The command is repeated."""

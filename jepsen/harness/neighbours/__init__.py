@@ -3,6 +3,7 @@
     settings.py          users, prefixes and limits, and the names of the bursts
     run.py               set-up, the clients' processes, and the samples of resident memory
     etcd_bystander.py    the bystander on the etcd port. The other one is jepsen/workload/bystander.cc
+    fleet.py             the many leases that each bystander renews
     neighbour.py         the neighbour's process, which runs one burst after another
     bursts.py            what each kind of burst sends
     traffic.py           how it is sent: in order, as a flood, or without reading the replies

@@ -8,7 +8,7 @@ from harness.neighbours import gateway_requests as gateway, native_requests as n
 from harness.neighbours.channels import NativeChannel
 from harness.neighbours.gateway_requests import Generators, etcd, etcd_range, http
 from harness.neighbours.settings import DEVICE, GUEST, LODGER, MIB
-from harness.neighbours.stock import BIG, JOBS, OWN, Request, SCRATCH, SECOND, Stock
+from harness.neighbours.stock import BIG, JOBS, MANY, OWN, Request, SCRATCH, SECOND, Stock
 from harness.neighbours.traffic import Traffic
 
 GENERATORS: dict[str, Generators] = {"native": native.GENERATORS, "http": gateway.HTTP_GENERATORS,
@@ -16,6 +16,7 @@ GENERATORS: dict[str, Generators] = {"native": native.GENERATORS, "http": gatewa
 ADMINISTRATIVE = native.ADMINISTRATIVE | gateway.ADMINISTRATIVE
 LISTED_IDS = 16  # the most leases of others that one burst uses
 GUESSED_SESSIONS = 1000
+DELETED_KEYS = 30_000
 WRONG_PASSWORDS = 10  # the limit per minute
 
 
@@ -63,7 +64,8 @@ class Burst:
     def _operations(self) -> str:
         names = operation_names(self.port, self.stock.access_control)
         for name in self.chance.sample(names, len(names)):
-            self.traffic.in_order(self.port, self._requests(name), depth=8)  # the limit on scan pages
+            # 8 is the limit on scan pages. At that depth, the guessed sessions would take hundreds of round trips.
+            self.traffic.in_order(self.port, self._requests(name), depth=GUESSED_SESSIONS if name.endswith("_session") else 8)
         return f"each form of {len(names)} operations once"
 
     def _flood(self) -> str:
@@ -81,6 +83,36 @@ class Burst:
         self.traffic.park(self.port, [[scrape] * 100] * connections)
         self.traffic.flood(self.port, [scrape], connections, 1)
         return f"{connections} connections repeat scrapes, and as many never read theirs"
+
+    # Commands whose size does not reveal their work.
+
+    def _overruns(self) -> str:
+        deleted = [f"{JOBS}{number:06}" for number in range(self.stock.scaled(DELETED_KEYS))]
+        self.traffic.in_order("native", native.fill(deleted, b""))
+        self.traffic.in_order("native", [native.range_write([{"delete": {"range": own.bounds(JOBS)}}])])
+        connections, depth = self.chance.choice(((1, 600), (4, 150), (32, 20)))
+        cheap, *kinds = self._native_overruns() if self.port == "native" else self._etcd_overruns()
+        for requests in kinds:
+            self.traffic.flood(self.port, cheap + requests, connections, self.stock.scaled(depth), share=len(kinds))
+        return f"short commands on large values, long ranges and {len(deleted)} deleted keys, each on {connections} connections"
+
+    def _native_overruns(self) -> list[list[Request]]:
+        """Returns cheap commands, and those on large values, on a long range and on deleted keys."""
+        return [[native.write("put", {"key": f"{SCRATCH}cheap"})],
+                [native.write("cas", {"key": key, "expected_value": b"x"}) for key in self.stock.big_keys(own.BIG_KEYS)],
+                [native.range_write([{"read": {"range": own.bounds(MANY), "count_only": True}}])],
+                [native.range_write([], [{"range": own.bounds(JOBS), "count": 0}]),
+                 native.write("delete_range", {**own.bounds(JOBS), "max_keys": 1})]]
+
+    def _etcd_overruns(self) -> list[list[Request]]:
+        put = {"key": gateway.etcd_key(f"{SCRATCH}cheap")}
+
+        def put_if(**comparison: object) -> Request:
+            return etcd(self.port, "Txn", {"compare": [comparison], "success": [{"request_put": put}]})
+        return [[etcd(self.port, "Put", put)],
+                [put_if(key=gateway.etcd_key(key), target="VALUE", value=b"x") for key in self.stock.big_keys(own.BIG_KEYS)],
+                [put_if(**etcd_range(MANY), target="VERSION", result="GREATER", version=0)],
+                [put_if(**etcd_range(JOBS), target="VERSION", version=0), etcd(self.port, "DeleteRange", etcd_range(JOBS))]]
 
     # Clients that do not read.
 

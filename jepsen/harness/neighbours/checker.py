@@ -1,14 +1,16 @@
 """Checks the journal: in a healthy cluster, the bystanders lose nothing and are served promptly, and memory stays in budget."""
 
 import collections
+import itertools
 import math
+import statistics
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from typing import Any, NamedTuple
 
 from harness import outcome
 from harness.neighbours.health import Health, SECOND
-from harness.neighbours.settings import MIB, NATIVE_KINDS
+from harness.neighbours.settings import CONCURRENT_PUTS, MIB, NATIVE_KINDS
 
 Json = dict[str, Any]
 BYSTANDERS = ("native", "etcd")
@@ -16,6 +18,11 @@ LISTED = 20  # violations of each row
 # Once these bursts are prepared, they send only requests that need a few rows each.
 CHEAP_BURSTS = {f"native-{kind}" for kind in NATIVE_KINDS}
 CHEAP_ROWS = 1000  # per log entry, on average
+# Between members. The etcd bystander may use a follower, which forwards its calls.
+ROUND_TRIPS = {"native": 1, "etcd": 2}
+TWO_STEP_CALLS = {"connect", "lock", "Lock"}
+MAX_THROUGHPUT_LOSS = 2 / 3
+THROUGHPUT_PERIOD = 3 * SECOND  # the shortest one measured, so that one call within its limit cannot fail the check
 
 
 @dataclass(frozen=True)
@@ -23,8 +30,13 @@ class Limits:
     """Times are in microseconds."""
 
     ttl: int
-    call: int | None  # None: latency is not checked
+    call: int | None  # None: latency and throughput are not checked
     memory_bytes: int
+    round_trip: int = 0
+
+    def of_call(self, call: Json) -> float:
+        round_trips = ROUND_TRIPS[call["who"]] * (2 if call["call"] in TWO_STEP_CALLS else 1)
+        return float((self.call or math.inf) + round_trips * self.round_trip + call.get("bytes", 0) / MIB * SECOND)
 
 
 class Violation(NamedTuple):
@@ -67,10 +79,7 @@ class Checker:
                 self._row("memory", self._excesses(), len(self._entries["memory", "harness"]),
                           f"resident memory peaked at {peak // MIB} of {self._limits.memory_bytes // MIB} MiB")]
         if self._limits.call:
-            waits = [*self._call_waits(calls), *(wait for who in BYSTANDERS for wait in self._event_waits(who))]
-            slowest = max((wait.size for wait in waits), default=0)
-            rows.append(self._row("latency", [wait for wait in waits if wait.size > self._limits.call], len(waits),
-                                  f"the slowest call or event took {slowest / 1000:.0f} ms"))
+            rows += [self._latency_row(calls), *self._throughput_rows(calls)]
         if work := list(self._cheap_work()):
             rows.append(self._row("work", [one for one in work if one.size > CHEAP_ROWS], len(work),
                                   f"cheap requests visited at most {max(one.size for one in work):.0f} rows per log entry"))
@@ -88,10 +97,10 @@ class Checker:
         """A fault excuses a loss if it could have prevented the renewals, which began one TTL before the last sighting."""
         last_held: dict[str, int] = {}
         for entry in self._entries["hold", who]:
-            what, at = entry["what"], entry["at"]
+            what, at, ttl = entry["what"], entry["at"], entry.get("ttl", self._limits.ttl)
             if entry["held"]:
                 last_held[what] = at
-            elif (since := last_held.pop(what, None)) is not None and self._health.covers(since - self._limits.ttl, at):
+            elif (since := last_held.pop(what, None)) is not None and self._health.covers(since - ttl, at):
                 yield Violation(since, at, f"the {who} bystander lost its {what}", f"{who} {what}")
 
     def _lost_writes(self, who: str) -> Iterator[Violation]:
@@ -122,17 +131,42 @@ class Checker:
                           f"the {call['who']} bystander's {call['call']} failed with {call['error']}", call["who"])
                 for call in calls if call["error"]]
 
-    @staticmethod
-    def _call_waits(calls: list[Json]) -> Iterator[Violation]:
-        for call in calls:
-            if not call["error"]:
-                yield _wait(call["invoked"], call["at"], call["who"], call["call"])
+    def _latency_row(self, calls: list[Json]) -> Json:
+        waits = [*(call for call in calls if not call["error"]), *(wait for who in BYSTANDERS for wait in self._event_waits(who))]
+        small, large = (max((_wait(one).size for one in waits if ("bytes" in one) == is_large), default=0) / 1000
+                        for is_large in (False, True))
+        return self._row("latency", [_wait(one) for one in waits if _wait(one).size > self._limits.of_call(one)], len(waits),
+                         f"the slowest small call or event took {small:.0f} ms, and the slowest list {large:.0f} ms")
 
-    def _event_waits(self, who: str) -> Iterator[Violation]:
+    def _event_waits(self, who: str) -> Iterator[Json]:
         writes = {write["number"]: write for write in self._entries["write", who]}
         for event in self._entries["event", who]:
             if (write := writes.get(event["number"])) and self._health.covers(write["invoked"], event["at"]):
-                yield _wait(write["at"], event["at"], who, "watch event")
+                yield {**event, "call": "watch event", "invoked": write["at"]}
+
+    def _throughput_rows(self, calls: list[Json]) -> list[Json]:
+        """There is no row if faults or the end of the run left nothing to compare."""
+        if not (periods := list(self._burst_periods())):
+            return []
+        first_burst = self._bursts[0]["at"]
+        losses = []
+        for who in BYSTANDERS:
+            puts = [call for call in calls if call["who"] == who and call["call"] == CONCURRENT_PUTS and not call["error"]]
+            if not (usual := _typical_rate([put for put in puts if put["at"] < first_burst])):
+                return [self._row("throughput", [], 0, "")] if self._health.covers(0, first_burst) else []
+            for start, end in periods:
+                rate = sum(put["count"] for put in puts if start < put["at"] <= end) * SECOND / (end - start)
+                sentence = f"the {who} bystander's throughput fell from {usual:.0f} to {rate:.0f} puts a second"
+                losses.append(Violation(start, end, sentence, who, 1 - rate / usual))
+        return [self._row("throughput", [loss for loss in losses if loss.size > MAX_THROUGHPUT_LOSS], len(losses),
+                          f"the bystanders kept at least {1 - max(loss.size for loss in losses):.0%} of their throughput")]
+
+    def _burst_periods(self) -> Iterator[tuple[int, int]]:
+        stop = min((entry["at"] for entry in self._entries["stop", "harness"]), default=math.inf)
+        for burst in self._bursts:
+            start, end = burst["at"], min(max(burst["until"], burst["at"] + THROUGHPUT_PERIOD), stop)
+            if end - start >= THROUGHPUT_PERIOD and self._health.covers(start, end):
+                yield start, end
 
     def _excesses(self) -> list[Violation]:
         """No fault excuses these."""
@@ -149,8 +183,15 @@ class Checker:
             for node, last in {entry["node"]: entry for entry in samples}.items():
                 first = next(entry for entry in samples if entry["node"] == node)
                 if last["applied"] > first["applied"] and last["rows"] > first["rows"]:
-                    rows = (last["rows"] - first["rows"]) / (last["applied"] - first["applied"])
+                    rows = (last["rows"] - first["rows"]) / self._entries_between(first, last)
                     yield Violation(first["at"], last["at"], f"node {node} visited {rows:.0f} rows per log entry", "work", rows)
+
+    def _entries_between(self, first: Json, last: Json) -> float:
+        """Omits the bystanders' concurrent writes, which would dilute the average. A lagging node has not applied them all."""
+        applied = last["applied"] - first["applied"]
+        concurrent = sum(call.get("count", 0) for call in self._all("call")
+                         if not call["error"] and first["at"] < call["invoked"] and call["at"] < last["at"])
+        return float(max(applied - concurrent, applied / 10))
 
     def _bursts_during(self, start: int, end: int) -> list[str]:
         return [burst["name"] for burst in self._bursts if burst["at"] <= end and start <= burst["until"]]
@@ -179,5 +220,12 @@ class Checker:
         return dict(outcome.row("bursts", "unknown" if not sent + answered else True, detail, len(self._bursts)))
 
 
-def _wait(start: int, end: int, who: str, what: str) -> Violation:
+def _typical_rate(puts: list[Json]) -> float:
+    """Returns puts per second, or 0 if unknown. It is a median, so that a slow start does not lower the requirement."""
+    rates = [put["count"] * SECOND / (put["at"] - previous["at"]) for previous, put in itertools.pairwise(puts)]
+    return statistics.median(rates) if rates else 0
+
+
+def _wait(call: Json) -> Violation:
+    start, end, who, what = call["invoked"], call["at"], call["who"], call["call"]
     return Violation(start, end, f"the {who} bystander's {what} took {(end - start) / SECOND:.2f} s", who, end - start)

@@ -14,10 +14,11 @@ from typing import Any
 from etcd_client import GrpcClient, GrpcError, Message, prefix_end
 from harness.all_features.caller import tls_context
 from harness.neighbours.journal import Journal
-from harness.neighbours.settings import DEVICE
+from harness.neighbours.settings import CONCURRENT_PUTS, DEVICE
 
 WRITE_PAUSE, CHECK_PAUSE, LIST_PAUSE = 0.05, 0.4, 1.0  # seconds
 EMPTY_LEASE_TIME = 0.3  # seconds between a grant and the lease's first key
+START_PAUSE = 0.1       # seconds before each thread, so that the handshakes of all clients do not coincide
 FINAL_PATIENCE = 30     # seconds
 NOT_FOUND = 5
 FAILURES = (GrpcError, OSError, EOFError)
@@ -58,10 +59,14 @@ class Caller:
 
     def call(self, method: str, **fields: Any) -> Any:
         """Returns None if the lease has ended, which is a loss and not a failed call."""
-        client = self.connected()
-        return self._timed(method, lambda: client.call(method, **fields))
+        return self.measure(method, lambda client: client.call(method, **fields))
 
-    def _timed(self, name: str, call: Callable[[], Message | None]) -> Message | None:
+    def measure(self, name: str, calls: Callable[[GrpcClient], Any], **details: int) -> Any:
+        """Records the calls as one, with these further fields."""
+        client = self.connected()
+        return self._timed(name, lambda: calls(client), **details)
+
+    def _timed(self, name: str, call: Callable[[], Any], **details: int) -> Any:
         invoked, reply = self._journal.now(), None
         try:
             reply = call()
@@ -70,8 +75,37 @@ class Caller:
                 self._journal.record("call", call=name, invoked=invoked, error=str(error) or repr(error))
                 self.disconnect()
                 raise Failed from None
-        self._journal.record("call", call=name, invoked=invoked, error="")
+        self._journal.record("call", call=name, invoked=invoked, error="", **details)
         return reply
+
+
+class LeaseGroup:
+    """A part of the fleet, which is renewed at once on one stream. A lease that has ended leaves it."""
+
+    def __init__(self, journal: Journal, what: str) -> None:
+        self._journal, self._what = journal, what
+        self._leases, self._ttl_us = journal.settings["fleet"][what], journal.settings["fleet_ttl_ms"] * 1000
+        self._due = 0
+        # The groups take turns, because this process needs longer to send and decode them together than the node to serve them.
+        groups = list(journal.settings["fleet"])
+        self._period = self._ttl_us // 3
+        self._phase = self._period * groups.index(what) // len(groups)
+        self._record(True)
+
+    def renew_if_due(self, caller: Caller) -> None:
+        if self._leases and (now := self._journal.now()) >= self._due:
+            alive = caller.measure(f"renewal of {self._what}", self._renew, count=len(self._leases))
+            self._record(alive == self._leases)
+            self._leases, self._due = alive, now + self._period - (now - self._phase) % self._period
+
+    def _renew(self, client: GrpcClient) -> list[int]:
+        stream = client.stream("LeaseKeepAlive")
+        for lease in self._leases:
+            stream.send(ID=lease, last=lease == self._leases[-1])
+        return sorted(reply.ID for reply in (stream.receive() for _ in self._leases) if reply.TTL > 0)
+
+    def _record(self, held: bool) -> None:
+        self._journal.record("hold", what=self._what, held=held, ttl=self._ttl_us)
 
 
 class Bystander:
@@ -89,7 +123,9 @@ class Bystander:
     def run(self) -> None:
         self._start(self._watch, WRITE_PAUSE, threading.Event())
         steps = ((self._write, WRITE_PAUSE), (self._hold, CHECK_PAUSE), (self._visit, LIST_PAUSE),
-                 *[(self._read, LIST_PAUSE * len(self._journal.settings["nodes"]) / 2)] * len(self._journal.settings["nodes"]))
+                 *[(self._read, LIST_PAUSE * len(self._journal.settings["nodes"]) / 2)] * len(self._journal.settings["nodes"]),
+                 (self._write_concurrently, self._journal.settings["writers_pause_ms"] / 1000),
+                 *((LeaseGroup(self._journal, what).renew_if_due, WRITE_PAUSE) for what in self._journal.settings["fleet"]))
         threads = [self._start(step, pause, self._stopping) for step, pause in steps]
         sys.stdin.read()
         self._stopping.set()
@@ -113,6 +149,7 @@ class Bystander:
                 traceback.print_exc()
                 os._exit(1)
         thread = threading.Thread(target=repeat, args=(Caller(self._journal, next(self._first_nodes)),), daemon=True)
+        time.sleep(START_PAUSE)
         thread.start()
         return thread
 
@@ -126,6 +163,14 @@ class Bystander:
             caller.call("Put", key=f"{self._prefix}log/{number}", value="entry")
             self._journal.record("write", number=number, invoked=invoked)
             self._last_write = number
+
+    def _write_concurrently(self, caller: Caller) -> None:
+        keys = [f"{self._prefix}state/{number}" for number in range(self._journal.settings["writers"])]
+
+        def put_all(client: GrpcClient) -> None:
+            for stream in [client.start("Put", key=key, value="up") for key in keys]:
+                stream.finish()
+        caller.measure(CONCURRENT_PUTS, put_all, count=len(keys))
 
     def _watch(self, caller: Caller) -> None:
         if not self._position:
@@ -164,7 +209,9 @@ class Bystander:
 
     def _read(self, caller: Caller) -> None:
         """There is one such thread for each node."""
-        caller.call("Range", key=f"{self._prefix}catalogue/", range_end=prefix_end(f"{self._prefix}catalogue/"))
+        prefix = f"{self._prefix}catalogue/"
+        caller.measure("list", lambda client: client.call("Range", key=prefix, range_end=prefix_end(prefix)),
+                       bytes=self._journal.settings["catalogue_bytes"])
 
     def _hold(self, caller: Caller) -> None:
         if not self._lease:

@@ -10,7 +10,7 @@ from harness.neighbours.stock import Stock
 from harness.neighbours.traffic import Traffic
 
 RETRY_PAUSE = 0.3     # seconds
-START_DELAY = 1.0     # seconds in which the bystanders acquire what they hold
+START_DELAY = 3.0     # seconds in which the bystanders acquire what they hold, and show their undisturbed throughput
 OVERLAP_CHANCE = 0.2  # that a burst continues during the next one, unless the bursts were selected
 
 

@@ -23,6 +23,10 @@ SETTLE = 2.0          # seconds for which the cluster must have been healthy
 BURST_SECONDS = 5.0   # longer than the bystanders' TTL
 UNTIMED_TIMEOUT = 30  # seconds
 
+# Each bystander sends this many puts at once, awaits them and pauses. The load is light, because the nodes share its CPUs.
+WRITERS, WRITERS_PAUSE_MS = 24, 100
+CONCURRENT_PUTS = "concurrent puts"  # the name of that call in the journal
+
 PORTS = ("native", "http", "etcd", "json")  # The last is the JSON API of the etcd port.
 KINDS_PER_PORT = {"operations": "every operation once, in its most expensive forms",
                   "flood": "three operations, repeated as fast as they are answered",
@@ -36,8 +40,9 @@ NATIVE_KINDS = {"predicted-ids": "leases with the IDs that the cluster may choos
                 "lease-churn": "every lease request for another user's lease that once had many keys",
                 "listed-ids": "every lease request for each lease that can be listed or guessed"}
 JSON_KINDS = {"scrapes": "many scrapes of /metrics, some of which are never read"}
+OVERRUN_KINDS = {"overruns": "short commands that visit large values, long ranges or deleted keys, among cheap ones"}
 BURSTS = (*(f"{port}-{kind}" for kind in KINDS_PER_PORT for port in PORTS), *(f"native-{kind}" for kind in NATIVE_KINDS),
-          *(f"json-{kind}" for kind in JSON_KINDS))
+          *(f"json-{kind}" for kind in JSON_KINDS), "native-overruns", "etcd-overruns")
 
 
 @dataclass(frozen=True)
@@ -50,8 +55,12 @@ class Options:
 
     @property
     def ttl(self) -> int:
-        """Of all that the bystanders hold, in seconds."""
+        """Of all that the bystanders hold except their fleets, in seconds."""
         return 8 if self.untimed else 3
+
+    @property
+    def fleet_ttl(self) -> int:
+        return 30 if self.untimed else 10
 
     def arguments(self) -> list[str]:
         return [*(["--bursts", self.bursts] if self.bursts else []), "--memory", f"{self.memory_mib}MiB",
@@ -63,7 +72,7 @@ def password(user: str, old: bool = False) -> str:
 
 
 def describe_bursts() -> dict[str, str]:
-    return {name: (KINDS_PER_PORT | NATIVE_KINDS | JSON_KINDS)[name.partition("-")[2]] for name in BURSTS}
+    return {name: (KINDS_PER_PORT | NATIVE_KINDS | JSON_KINDS | OVERRUN_KINDS)[name.partition("-")[2]] for name in BURSTS}
 
 
 def choose_bursts(patterns: str, seed: int, access_control: bool) -> list[str]:

@@ -1,4 +1,4 @@
-"""Runs a test deterministically on virtual time. tests/whole/ has the simulation itself.
+"""Runs a test deterministically on virtual time. jepsen/simulator/ has the simulation itself.
 
     conditions.py    the stalls, delays and storage sizes that a seed chooses
     launcher.py      runs a command in a simulation

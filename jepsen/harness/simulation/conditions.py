@@ -15,7 +15,7 @@ MAX_RATE_OF_SLOW_DISKS = 200
 
 @dataclass(frozen=True)
 class Conditions:
-    """tests/whole/world/world.h explains the fields."""
+    """jepsen/simulator/world/world.h explains the fields."""
 
     seed: int
     preempt_one_in: int

@@ -1,4 +1,4 @@
-"""Runs Python in a simulation, through quorate-simulate (tests/whole/launcher/)."""
+"""Runs Python in a simulation, through quorate-simulate (jepsen/simulator/launcher/)."""
 
 import dataclasses
 import functools
@@ -9,7 +9,7 @@ import shutil
 import subprocess
 import sys
 import tempfile
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from pathlib import Path
 from typing import Any
 
@@ -26,8 +26,9 @@ SOURCES = ("jepsen/**/*.py", "client/proto/*.proto", "src/etcd_*/**/*.proto")
 # Paths and variables reach the nodes' logs and memory layout, so they are the same for every user and checkout.
 INSIDE = Path("/dev/shm")
 OUT = INSIDE / "out"
+SOURCE = INSIDE / "source"
 ENVIRONMENT = {"PATH": "/usr/bin:/bin", "LANG": "C.UTF-8", "TZ": "UTC0", "TMPDIR": INSIDE, "MALLOC_ARENA_MAX": 1,
-               "PYTHONHASHSEED": 0, "PYTHONPATH": INSIDE / "source/jepsen", "QUORATE_BIN": INSIDE / "bin",
+               "PYTHONHASHSEED": 0, "PYTHONPATH": SOURCE / "jepsen", "QUORATE_BIN": INSIDE / "bin",
                "LD_PRELOAD": INSIDE / "bin/quorate-simulation.so"}
 
 
@@ -62,16 +63,20 @@ def frozen_sources() -> "tempfile.TemporaryDirectory[str]":
         target.parent.mkdir(parents=True, exist_ok=True)
         shutil.copyfile(source, target)
     subprocess.run([interpreter(), "-S", "-m", "compileall", "-q", "--invalidation-mode", "unchecked-hash",
-                    "-d", str(INSIDE / "source"), copy.name], env={"PYTHONHASHSEED": "0"}, check=True)
+                    "-d", str(SOURCE), copy.name], env={"PYTHONHASHSEED": "0"}, check=True)
     return copy
 
 
 def run(arguments: list[str], conditions: Conditions, directory: Path, on_poll: Callable[[], None] = lambda: None,
-        stop_at: float | None = None) -> Exit:
-    """`directory` appears as OUT and receives the LOG. An exception from `on_poll` ends the simulation."""
+        stop_at: float | None = None, source: Path | None = None, variables: Mapping[str, str] | None = None) -> Exit:
+    """`directory` appears as OUT and receives the LOG. An exception from `on_poll` ends the simulation.
+
+    `source` appears as SOURCE in place of the frozen harness, and `variables` extend the ENVIRONMENT."""
+    environment = {**ENVIRONMENT, **(variables or {})}
     settings = {"command": [interpreter(), "-B", "-S", *arguments], "conditions": dataclasses.asdict(conditions),
-                "environment": [f"{name}={value}" for name, value in ENVIRONMENT.items()], "log": str(OUT / LOG),
-                "mounts": {"source": frozen_sources().name, "bin": str(BIN.resolve()), OUT.name: str(directory)},
+                "environment": [f"{name}={value}" for name, value in environment.items()], "log": str(OUT / LOG),
+                "mounts": {SOURCE.name: str(source or frozen_sources().name), "bin": str(BIN.resolve()),
+                           OUT.name: str(directory)},
                 "halt_us": None if stop_at is None else round(stop_at * 1e6)}
     with subprocess.Popen([*DIE_WITH_PARENT, str(PROGRAM)], stdin=subprocess.PIPE, stdout=subprocess.PIPE, bufsize=0) as process:
         try:

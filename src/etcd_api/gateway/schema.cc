@@ -7,7 +7,7 @@
 namespace quorate::etcd_api::gateway {
 namespace {
 
-// One declaration of etcd.proto. A message has only `scope`, and an enum value has no `type`.
+// One declaration of the schema. A message has only `scope`, and an enum value has no `type`.
 struct Declaration {
   std::string_view scope;
   std::string_view type{};
@@ -62,7 +62,7 @@ class Schema {
   }
 
  private:
-  // Throws if etcd.proto uses a type that FieldKind lacks.
+  // Throws if the schema uses a type that FieldKind lacks.
   Field MakeField(const Declaration& row) const {
     Field field{row.name, ToCamelCase(row.name), row.number, row.repeated};
     for (const auto& [name, kind] : kScalarKinds) {

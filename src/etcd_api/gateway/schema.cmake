@@ -1,8 +1,12 @@
-# Lists the fields and enum values of a .proto file as macro calls, from which schema.cc builds the tables of the JSON API.
+# Lists the fields and enum values of .proto files as macro calls, from which schema.cc builds the tables of the JSON API.
 # Protobuf lite keeps no field names at run time.
-function(quorate_list_proto_fields proto output)
-  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${proto})
-  file(READ ${proto} text)
+function(quorate_list_proto_fields protos output)
+  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${protos})
+  set(text "")
+  foreach(proto IN LISTS protos)
+    file(READ ${proto} part)
+    string(APPEND text "${part}\n")
+  endforeach()
   string(REGEX REPLACE "//[^\n]*" "" text "${text}")
   set(word "[A-Za-z0-9_.]+")
   string(REGEX MATCHALL "(message|enum|oneof) ${word} {|}|(repeated )?(${word} )?${word} = [0-9]+" tokens "${text}")

@@ -33,7 +33,7 @@ struct Freshness {
 
 Freshness FreshnessOf(const Exchange& exchange, bool serializable) {
   if (exchange.requested_level) return {*exchange.requested_level};
-  if (!serializable || exchange.node.serializable.strong()) return {kStrong};
+  if (!serializable || exchange.node.serializable.strong()) return {exchange.strong_level};
   const ReportedState::Gap gap = exchange.node.reported.gap();
   return {exchange.node.serializable & gap.ToLevel(ReportedState::Clock::now()), gap};
 }
@@ -42,7 +42,8 @@ ReadOptions LocalReadOptions(const Exchange& exchange, const Level& level) {
   auto options = exchange.options<ReadOptions>();
   options.level = level;
   options.node = exchange.node.id;
-  if (level.bounded() || (level.token && !exchange.requested_level)) {
+  const bool confirmed = !exchange.strong_level.strong();
+  if (level.bounded() || (level.token && !exchange.requested_level && !confirmed)) {
     options.timeout = std::max(options.timeout / 2, std::chrono::milliseconds(1));
   }
   if (level.bounded()) options.timeout = std::min(options.timeout, kMaxBoundWait);
@@ -188,10 +189,10 @@ void ReadOnlyTxn::Start() {
   frames_.clear();
   Enter(request_, response_);
   view_ = std::make_shared<View>(exchange_, lists_);
-  view_->get_node = exchange_->node.id;
   view_->operations =
       static_cast<std::size_t>(std::max({request_.success_size(), request_.failure_size(), 1}));
-  if (!level_.max_age && !level_.token && MayReadLaterState()) return Continue();
+  const bool is_met = !level_.max_age && (!level_.token || !exchange_->strong_level.strong());
+  if (is_met && MayReadLaterState()) return Continue();
   const std::vector<std::string> keys = KeysToPrefetch(request_, *exchange_->keys);
   if (keys.empty() || level_.as_of) return FindState();
   exchange_->client().AsyncMultiGet(keys, LocalReadOptions(*exchange_, level_),

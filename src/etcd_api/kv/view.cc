@@ -20,6 +20,8 @@ constexpr std::uint64_t kFirstPageItems = 500;
 constexpr std::uint64_t kLaterPageItems = 100'000;
 constexpr std::size_t kMaxCheckpoints = 1'024;
 constexpr std::chrono::milliseconds kMemoryPollInterval{50};
+// A follower normally applies an entry about when the leader's reply arrives.
+constexpr std::chrono::milliseconds kMaxWaitForEntry{100};
 // A larger response is sorted and encoded in steps, between which other calls are served.
 constexpr std::size_t kPieceBytes = 256 << 10;
 constexpr std::size_t kRecordsSortedPerStep = 2'048;
@@ -50,6 +52,7 @@ class Execution : public std::enable_shared_from_this<Execution> {
   void StartOver();
   void AwaitMemory(std::size_t bytes, Call::Clock::time_point deadline);
   void Get(const Part& part);
+  void GetAt(std::uint64_t node);
   void OnGet(Result<GetReply>& reply);
   void Scan(const Part& part, const std::string& last);
   void OnPage(ScanPage& page);
@@ -145,12 +148,21 @@ void Execution::Get(const Part& part) {
     ++part_;
     return Continue();
   }
-  auto options = exchange_.options<ReadOptions>();
-  options.level = AsOf(RevisionOf(part));
-  options.node = view_->get_node;
-  exchange_.client().AsyncGet(
-      part.keys.first, options,
-      [self = shared_from_this()](Result<GetReply> reply) { self->OnGet(reply); });
+  GetAt(view_->lags ? view_->leader : exchange_.node.id);
+}
+
+void Execution::GetAt(std::uint64_t node) {
+  const Part& part = parts_[part_];
+  auto options = exchange_.options<ReadOptions>().Level(AsOf(RevisionOf(part))).Node(node);
+  const bool has_fallback = view_->leader != 0 && view_->leader != node;
+  if (has_fallback) options.timeout = std::min(options.timeout, kMaxWaitForEntry);
+  exchange_.user->For(http_api::Lane::kLocal)
+      ->client.AsyncGet(part.keys.first, options,
+                        [self = shared_from_this(), has_fallback](Result<GetReply> reply) {
+                          if (reply || !has_fallback) return self->OnGet(reply);
+                          self->view_->lags = true;
+                          self->Continue();
+                        });
 }
 
 void Execution::OnGet(Result<GetReply>& reply) {

@@ -35,6 +35,8 @@ struct Lists {
   ListMemory::Shared memory;
   CountCache counts;
   std::size_t txns_with_values = 0;  // running, and without deferred gets (write_plan.h)
+  // By caller: the running writes whose replies may have values.
+  std::map<std::uint64_t, std::size_t> replies_with_values;
 };
 using ListsPtr = std::shared_ptr<Lists>;
 
@@ -54,8 +56,9 @@ struct View {
   std::size_t operations = 1;
   // If 0, the first page is read from this node's current state, and sets it.
   std::uint64_t revision = 0;
-  std::uint64_t get_node = 0;  // serves single keys. Ranges are always read at this node
-  ReadReply proof{};           // of a reply that had the state at `revision`
+  std::uint64_t leader = 0;  // if not 0, it serves single keys in case this node lags
+  bool lags = false;
+  ReadReply proof{};  // of a reply that had the state at `revision`
   std::map<std::string, std::optional<Item>> prefetched;  // single keys, at `revision`
 };
 using ViewPtr = std::shared_ptr<View>;

@@ -94,7 +94,24 @@ std::vector<Part> SplitAtWrites(Range rest, std::span<const KeyOrRange* const> w
   return parts;
 }
 
+bool BranchReturnsValues(const Operations& branch, Deferral deferral) {
+  if (deferral == Deferral::kEverything) return false;
+  return std::any_of(branch.begin(), branch.end(), [deferral](const pb::RequestOp& operation) {
+    if (operation.has_request_range()) {
+      return deferral == Deferral::kNothing || !operation.request_range().range_end().empty();
+    }
+    return operation.request_put().prev_kv() || operation.request_delete_range().prev_kv() ||
+           BranchReturnsValues(operation.request_txn().success(), deferral) ||
+           BranchReturnsValues(operation.request_txn().failure(), deferral);
+  });
+}
+
 }  // namespace
+
+bool MayReturnValues(const pb::TxnRequest& request, Defer defer) {
+  return BranchReturnsValues(request.success(), DeferralOf(request.success(), defer)) ||
+         BranchReturnsValues(request.failure(), DeferralOf(request.failure(), defer));
+}
 
 RangeTransaction ToNative(const pb::TxnRequest& request, const KeySpace& keys, Defer defer) {
   return ToNativeTxn(request, keys, DeferralOf(request.success(), defer),

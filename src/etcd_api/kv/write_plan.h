@@ -19,7 +19,7 @@ namespace quorate::etcd_api::kv {
 enum class Defer : std::uint8_t {
   kNothing,
   // Reads of single keys in a branch without writes. This is the usual way to fetch a value after a
-  // failed comparison, and a node disconnects a client with many large write replies at once.
+  // failed comparison, and large write replies delay the other callers of their connection.
   kGetsWithoutWrites,
   kEverything,
 };
@@ -29,6 +29,8 @@ enum class Deferral : std::uint8_t { kNothing, kGets, kEverything };
 
 // The request must be valid.
 RangeTransaction ToNative(const pb::TxnRequest& request, const KeySpace& keys, Defer defer);
+// Whether the reply to that transaction may have values.
+bool MayReturnValues(const pb::TxnRequest& request, Defer defer);
 
 // The response to a transaction that ToNative() has built.
 class TxnOutcome {

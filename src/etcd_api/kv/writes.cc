@@ -6,6 +6,7 @@
 #include <memory>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "client/proto/limits.h"
 #include "src/etcd_api/kv/responses.h"
@@ -20,8 +21,11 @@ namespace {
 // reads.
 constexpr int kMaxWriteAttempts = 5;
 // This many transactions at a time get the values of a failed comparison with their reply. That
-// saves a request, and their replies stay far below the size at which a node disconnects the port.
+// saves a request. The others read them at this node, so that large values delay no other write.
 constexpr std::size_t kMaxTxnsWithValues = 2;
+// A caller's further writes that may return values use the connection for large messages. Their
+// sizes are unknown until they arrive, and the replies to other callers would wait behind them.
+constexpr std::size_t kMaxSharedRepliesWithValues = 4;
 
 // Each step takes a revision. If one fails after others, the error reports an unknown outcome.
 void DeleteInSteps(const ExchangePtr& exchange, const pb::DeleteRangeRequest& request) {
@@ -38,6 +42,15 @@ void DeleteInSteps(const ExchangePtr& exchange, const pb::DeleteRangeRequest& re
       });
 }
 
+std::size_t ValueBytesOf(const std::vector<RangeResult>& results) {
+  std::size_t bytes = 0;
+  for (const RangeResult& result : results) {
+    for (const Item& item : result.items) bytes += item.value.size();
+    bytes += ValueBytesOf(result.results);
+  }
+  return bytes;
+}
+
 class WritingTxn : public std::enable_shared_from_this<WritingTxn> {
  public:
   WritingTxn(ExchangePtr exchange, ListsPtr lists, pb::TxnRequest request, Form form)
@@ -49,6 +62,8 @@ class WritingTxn : public std::enable_shared_from_this<WritingTxn> {
   void Start();
 
  private:
+  Client& BeginAttempt();
+  void EndAttempt();
   void OnRejected(const Error& error);
   void OnExecuted(RangeTransactionReply reply);
   void ReadDeferred(std::size_t position);
@@ -58,24 +73,40 @@ class WritingTxn : public std::enable_shared_from_this<WritingTxn> {
   const ListsPtr lists_;
   const pb::TxnRequest request_;
   const Form form_;
+  const std::uint64_t caller_ = exchange_->call->request().caller();
   Defer defer_ = Defer::kGetsWithoutWrites;
   int attempts_ = 0;
   std::unique_ptr<TxnOutcome> outcome_;
   ViewPtr view_;
 };
 
-void WritingTxn::Start() {
-  if (exchange_->call->ended()) return;
+// Decides what is deferred, and returns the client for the attempt.
+Client& WritingTxn::BeginAttempt() {
   ++attempts_;
   if (defer_ != Defer::kEverything) {
     defer_ =
         lists_->txns_with_values < kMaxTxnsWithValues ? Defer::kNothing : Defer::kGetsWithoutWrites;
   }
   if (defer_ == Defer::kNothing) ++lists_->txns_with_values;
-  exchange_->client().AsyncExecuteRange(
+  const bool in_burst = MayReturnValues(request_, defer_) &&
+                        ++lists_->replies_with_values[caller_] > kMaxSharedRepliesWithValues;
+  return in_burst ? exchange_->user->For(http_api::Lane::kBulk)->client : exchange_->client();
+}
+
+void WritingTxn::EndAttempt() {
+  if (defer_ == Defer::kNothing) --lists_->txns_with_values;
+  if (MayReturnValues(request_, defer_) && --lists_->replies_with_values[caller_] == 0) {
+    lists_->replies_with_values.erase(caller_);
+  }
+}
+
+void WritingTxn::Start() {
+  if (exchange_->call->ended()) return;
+  Client& client = BeginAttempt();
+  client.AsyncExecuteRange(
       ToNative(request_, *exchange_->keys, defer_), exchange_->options<WriteOptions>(),
       [self = shared_from_this()](Result<RangeTransactionReply> reply) {
-        if (self->defer_ == Defer::kNothing) --self->lists_->txns_with_values;
+        self->EndAttempt();
         reply ? self->OnExecuted(std::move(*reply)) : self->OnRejected(reply.error());
       });
 }
@@ -99,10 +130,15 @@ void WritingTxn::OnRejected(const Error& error) {
 void WritingTxn::OnExecuted(RangeTransactionReply reply) {
   view_ = std::make_shared<View>(exchange_, lists_);
   view_->revision = reply.write.revision;
-  view_->get_node = reply.write.certificate.node;  // the leader has applied the entry already
+  view_->leader = reply.write.certificate.node;
   view_->proof.certificate = reply.write.certificate;
   view_->proof.token = reply.write.token;
-  outcome_ = std::make_unique<TxnOutcome>(request_, *exchange_->keys, defer_, std::move(reply));
+  // Values for which the caller has no room now are read again once it has.
+  const std::size_t bytes = ValueBytesOf(reply.results);
+  const bool fits =
+      bytes <= http_api::kMaxSmallWeight || exchange_->call->memory()->HasRoom(2 * bytes);
+  outcome_ = std::make_unique<TxnOutcome>(request_, *exchange_->keys,
+                                          fits ? defer_ : Defer::kEverything, std::move(reply));
   view_->changed_keys = outcome_->changed_keys();
   view_->operations = std::max<std::size_t>(outcome_->deferred().size(), 1);
   ReadDeferred(0);

@@ -15,17 +15,21 @@ namespace {
 
 // The memory of one keep-alive in flight. That of the stream includes the first.
 constexpr std::size_t kRenewalBytes = 1 << 10;
+// A connection may have this many, whatever the others hold.
+constexpr std::size_t kGuaranteedRenewals = 256;
 
 // Responses keep the order of the requests, as in etcd. The client library repeats a keep-alive
 // until its timeout, so the stream survives a change of leader. The dispatcher applies `hasleader`.
 class KeepAliveStream final : public Call::Listener,
                               public std::enable_shared_from_this<KeepAliveStream> {
  public:
-  explicit KeepAliveStream(ExchangePtr exchange)
+  KeepAliveStream(ExchangePtr exchange, std::shared_ptr<KeepAliveCounts> counts)
       : exchange_(std::move(exchange)),
         usage_(exchange_->call->request().usage),
+        user_(usage_->user),
+        counts_(std::move(counts)),
         memory_(exchange_->call->memory()) {}
-  ~KeepAliveStream() override { usage_->keep_alives -= renewals_.size(); }
+  ~KeepAliveStream() override { Count(0); }
   KeepAliveStream(const KeepAliveStream&) = delete;
   KeepAliveStream& operator=(const KeepAliveStream&) = delete;
 
@@ -35,7 +39,6 @@ class KeepAliveStream final : public Call::Listener,
       return exchange_->Fail(
           Status{Code::kInternal, "the request is not a valid Protobuf message"});
     }
-    ++usage_->keep_alives;
     Renew(renewals_.emplace_back(Renewal{request.id()}));
     Advance();
   }
@@ -87,30 +90,64 @@ class KeepAliveStream final : public Call::Listener,
     Call& call = *exchange_->call;
     for (; !renewals_.empty() && renewals_.front().done; renewals_.pop_front()) {
       const Renewal& renewal = renewals_.front();
-      --usage_->keep_alives;
       pb::LeaseKeepAliveResponse response;
       exchange_->SetLatestHeader(renewal.revision, *response.mutable_header());
       response.set_id(renewal.id);
       response.set_ttl(renewal.ttl.count());
       call.Send(response.SerializeAsString());
     }
+    Count(renewals_.size());
     if (requests_ended_ && renewals_.empty()) return call.Finish({});
-    const bool has_room = memory_.TryResize(renewals_.size() * kRenewalBytes) &&
-                          usage_->keep_alives < kMaxKeepAlivesInFlight;
+    const bool has_room = TryCharge(renewals_.size() * kRenewalBytes) && HasShare();
     call.PauseReading((!renewals_.empty() && !has_room) || !call.writable());
+  }
+
+  void Count(std::size_t renewals) {
+    const std::size_t change = renewals - std::exchange(counted_, renewals);  // may wrap around
+    usage_->keep_alives += change;
+    counts_->total += change;
+    if (!user_.empty() && (counts_->by_user[user_] += change) == 0) counts_->by_user.erase(user_);
+  }
+
+  bool HasShare() const {
+    if (usage_->keep_alives < kGuaranteedRenewals) return true;
+    const auto user = counts_->by_user.find(user_);
+    const std::size_t held = user != counts_->by_user.end() ? user->second : usage_->keep_alives;
+    return (held + counts_->total) * kRenewalBytes < kKeepAliveMemoryBytes;
+  }
+
+  // Other calls may have taken the connection's memory. Keep-alives then use the reserve, and
+  // leave half of it to health checks and administration.
+  bool TryCharge(std::size_t bytes) {
+    if (memory_.TryResize(bytes)) {
+      reserve_ = {};
+      return true;
+    }
+    const std::shared_ptr<memory::Pool>& pool = exchange_->node.pools.reserve;
+    if (reserve_.account() == nullptr) {
+      reserve_ = memory::Charge(std::make_shared<memory::Account>(pool, memory::Port::kEtcd));
+      reserve_.account()->SetUser(user_);
+    }
+    return reserve_.TryResize(bytes - memory_.bytes()) &&
+           pool->used() < pool->limit(memory::Port::kEtcd) / 2;
   }
 
   const ExchangePtr exchange_;
   const std::shared_ptr<ConnectionUsage> usage_;
+  const std::string user_;
+  const std::shared_ptr<KeepAliveCounts> counts_;
+  std::size_t counted_ = 0;
   memory::Charge memory_;
+  memory::Charge reserve_;
   std::deque<Renewal> renewals_;  // handlers refer to the elements that are not done
   bool requests_ended_ = false;
 };
 
 }  // namespace
 
-std::shared_ptr<Call::Listener> StartKeepAlive(ExchangePtr exchange) {
-  return std::make_shared<KeepAliveStream>(std::move(exchange));
+std::shared_ptr<Call::Listener> StartKeepAlive(ExchangePtr exchange,
+                                               std::shared_ptr<KeepAliveCounts> counts) {
+  return std::make_shared<KeepAliveStream>(std::move(exchange), std::move(counts));
 }
 
 }  // namespace quorate::etcd_api::lease_service

@@ -2,17 +2,26 @@
 #pragma once
 
 #include <cstddef>
+#include <map>
 #include <memory>
+#include <string>
 
 #include "src/etcd_api/rpc/call.h"
 #include "src/etcd_api/rpc/exchange.h"
 
 namespace quorate::etcd_api::lease_service {
 
-// A connection renews this many leases at once, or one for each of its streams. It reads further
-// requests as those complete.
-inline constexpr std::size_t kMaxKeepAlivesInFlight = 256;
+// The memory for all keep-alives in flight. A user, or without one a connection, may have as much
+// as it leaves free. Its streams read further requests as earlier ones complete.
+inline constexpr std::size_t kKeepAliveMemoryBytes = 32 << 20;
 
-std::shared_ptr<Call::Listener> StartKeepAlive(ExchangePtr exchange);
+// The keep-alives in flight on one port.
+struct KeepAliveCounts {
+  std::size_t total = 0;
+  std::map<std::string, std::size_t> by_user;
+};
+
+std::shared_ptr<Call::Listener> StartKeepAlive(ExchangePtr exchange,
+                                               std::shared_ptr<KeepAliveCounts> counts);
 
 }  // namespace quorate::etcd_api::lease_service

@@ -52,7 +52,8 @@ void Revoke(const ExchangePtr& exchange, pb::LeaseRevokeRequest& request) {
 }
 
 ReadOptions LeaseReadOptions(const Exchange& exchange) {
-  return exchange.options<ReadOptions>().Level(exchange.requested_level.value_or(kStrong));
+  return exchange.options<ReadOptions>().Level(
+      exchange.requested_level.value_or(exchange.strong_level));
 }
 
 // A response whose last field is a list, which is encoded page by page.
@@ -162,7 +163,10 @@ void ListLeases(const ExchangePtr& exchange, std::uint64_t after,
 void AddLeaseMethods(const Node& /*node*/, MethodTable& table) {
   table.AddUnary<pb::LeaseGrantRequest>("/etcdserverpb.Lease/LeaseGrant", lease_service::Grant);
   table.AddUnary<pb::LeaseRevokeRequest>("/etcdserverpb.Lease/LeaseRevoke", lease_service::Revoke);
-  table.Add("/etcdserverpb.Lease/LeaseKeepAlive", {.start = lease_service::StartKeepAlive});
+  const auto counts = std::make_shared<lease_service::KeepAliveCounts>();
+  table.Add("/etcdserverpb.Lease/LeaseKeepAlive", {.start = [counts](ExchangePtr exchange) {
+              return lease_service::StartKeepAlive(std::move(exchange), counts);
+            }});
   table.AddUnary<pb::LeaseTimeToLiveRequest>(
       "/etcdserverpb.Lease/LeaseTimeToLive",
       [](const ExchangePtr& exchange, pb::LeaseTimeToLiveRequest& request) {

@@ -27,10 +27,11 @@ struct Exchange {
   std::string request_id;
   std::optional<Level> requested_level{};  // from the metadata `quorate-read`
   bool requires_leader = false;            // from the metadata `hasleader`
-  // These three are set when a call with one request gets its turn (queued_call.h).
+  // These four are set when a call with one request gets its turn (queued_call.h).
   std::shared_ptr<http_api::UserClient> lane_client{};
   mutable http_api::FairQueue::Turn turn{};  // a call that goes on to wait ends it early
   memory::Charge request_copies{};
+  Level strong_level = kStrong;  // makes a read linearizable; a token once it has been confirmed
   Cancellation cancellation = Cancellation::Make();  // of the native calls that use options()
 
   Client& client() const { return (lane_client != nullptr ? lane_client : user)->client; }

@@ -53,6 +53,7 @@ void ChangeWindow::Append(ChangePage page) {
     memory_.Resize(memory_.bytes() + bytes);
   }
   through_ = std::max(through_, page.next.index);
+  offset_ = page.offset;
 }
 
 void ChangeWindow::Trim(std::size_t bytes) {

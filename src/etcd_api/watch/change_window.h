@@ -67,6 +67,8 @@ class ChangeWindow {
   const memory::Charge& memory() const { return memory_; }
   std::uint64_t after() const { return after_; }
   std::uint64_t through() const { return through_; }
+  // Set if the window ends with a part of the revision after through().
+  const std::optional<EntryOffset>& offset() const { return offset_; }
 
   // The page must start at or before through(). Changes that the window has had are skipped.
   void Append(ChangePage page);
@@ -96,6 +98,7 @@ class ChangeWindow {
   const bool previous_;
   std::uint64_t after_;
   std::uint64_t through_;
+  std::optional<EntryOffset> offset_;
   std::deque<Entry> entries_;
   memory::Charge memory_;
   // The keys and serial numbers of the oldest entries. LookUp() adds the others when it needs them.

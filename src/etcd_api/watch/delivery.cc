@@ -16,6 +16,8 @@ constexpr std::size_t kWorkPerStep = 64;
 constexpr std::size_t kMaxProgressRequests = 256;
 // Leaves room for the header and for the framing of each event.
 constexpr std::size_t kMaxRevisionBytes = kMaxResponseMessageBytes / 2;
+// The memory for one part of a large revision and for its fragments.
+constexpr std::size_t kPartBytes = 4 * kEventBytesPerMessage;
 constexpr std::uint64_t kNoLimit = std::numeric_limits<std::uint64_t>::max();
 // After a conversion from etcd, revisions jump by at least this much.
 constexpr std::uint64_t kMinRevisionJump = 1'000'000'000;
@@ -55,6 +57,7 @@ void Delivery::Add(WatchSpec spec, Registry::Slot slot) {
 void Delivery::Remove(std::int64_t id) {
   const Watches::iterator watch = by_id_.extract(id).mapped();
   if (watch->list == &idle_) watch->feed->Forget(watch->ticket);
+  FinishRevision();
   watch->list->erase(watch);
 }
 
@@ -86,6 +89,10 @@ bool Delivery::Pump() {
       ReleasePages();
       return false;
     }
+    if (unfinished_) {
+      if (!ContinueRevision(unfinished_->watch)) return false;
+      continue;
+    }
     if (held_at_ != Limit()) {
       held_at_ = Limit();
       while (!held_.empty()) Move(held_.begin(), due_);
@@ -111,7 +118,7 @@ bool Delivery::Pump() {
 // Events.
 
 bool Delivery::Attach(Watches::iterator watch) {
-  if (denied_ || watch->needed_bytes || watch->compacted_at != 0) return false;
+  if (denied_ || unfinished_ || watch->needed_bytes || watch->compacted_at != 0) return false;
   watch->feed = hub_.Join(watch->spec.interest, watch->position, watch->position >= revision_);
   if (watch->feed != nullptr) Move(watch, due_);
   return watch->feed != nullptr;
@@ -125,6 +132,8 @@ void Delivery::ServeArrived(Watches::iterator watch) {
   const bool small = last_page_->memory().bytes() <= kSmallPageBytes;
   max_fetches_ = small ? std::min(2 * max_fetches_, Fetcher::kMaxPerConnection) : 1;
   MoveToFront(watch);
+  // No other watch can use a page that lacks a part of a revision.
+  if (unfinished_ || last_page_->offset()) return SendPart(watch, *std::exchange(last_page_, {}));
   ServeBehind(watch);
 }
 
@@ -183,12 +192,7 @@ bool Delivery::SendEvents(Watches::iterator watch, ChangeWindow& window) {
     End(watch, "the events of one revision are too large for one message");
     return false;
   }
-  if (selection.bytes > kSmallPageBytes && !responder_.memory()->HasRoom(selection.bytes)) {
-    Starve(watch, 2 * selection.bytes);  // for the page and the message
-    return false;
-  }
-  watch->needed_bytes.reset();
-  watch->starved_at.reset();
+  if (!AdmitMessage(watch, selection.bytes)) return false;
   responder_.Events(spec.id, selection.through, selection.events, spec.fragments);
   watch->position = selection.through;
   watch->last_event = std::max(watch->last_event, selection.last_event);
@@ -198,32 +202,86 @@ bool Delivery::SendEvents(Watches::iterator watch, ChangeWindow& window) {
   return false;
 }
 
+// Returns false if the watch has to wait.
+bool Delivery::ContinueRevision(Watches::iterator watch) {
+  if (permissions_read_ != nullptr) return false;
+  if (watch->list != &arrived_ && watch->list != &behind_) return false;
+  watch->list == &arrived_ ? ServeArrived(watch) : ServeBehind(watch);
+  return true;
+}
+
+// Later revisions in the page of the last part are fetched again.
+void Delivery::SendPart(Watches::iterator watch, ChangeWindow& page) {
+  if (!hub_.Allows(watch->spec.interest.range)) return End(watch, kDeniedReason);
+  const std::uint64_t revision = (unfinished_ ? watch->position : page.through()) + 1;
+  const Selection selection = page.Select(watch->spec.interest, revision - 1, revision, floor_);
+  work_ += selection.examined;
+  if (selection.incomplete) {
+    watch->compacted_at = revision + 1;
+    return;
+  }
+  if (!AdmitMessage(watch, selection.bytes)) return;
+  const bool last = page.through() >= revision;
+  responder_.Part(watch->spec.id, revision, selection.events, last);
+  watch->position = last ? revision : revision - 1;
+  watch->last_event = std::max(watch->last_event, selection.last_event);
+  if (last) {
+    FinishRevision();
+    if (!Attach(watch)) Move(watch, behind_);
+  } else if (const auto& offset = page.offset()) {
+    unfinished_ = {watch, *offset};
+  }
+}
+
+// The stream's requests have waited.
+void Delivery::FinishRevision() {
+  if (std::exchange(unfinished_, std::nullopt)) (*schedule_)();
+}
+
+// Starves the watch if there is no room. Many fragments need a margin, because each is admitted
+// separately, at a lower threshold.
+bool Delivery::AdmitMessage(Watches::iterator watch, std::size_t bytes) {
+  const std::size_t margin = watch->spec.fragments && bytes > kPartBytes ? bytes : 0;
+  if (bytes > kSmallPageBytes && !responder_.memory()->HasRoom(bytes + margin)) {
+    Starve(watch, 2 * bytes);  // for the page and the message
+    return false;
+  }
+  watch->needed_bytes.reset();
+  watch->starved_at.reset();
+  return true;
+}
+
 void Delivery::Fetch(Watches::iterator watch) {
   last_page_.reset();
   memory::Charge reserved(responder_.memory());
   const std::size_t bytes = watch->needed_bytes.value_or(0);
   if (!TryHoldPage(reserved, bytes)) return Starve(watch, bytes);
   Move(watch, fetching_);
-  watch->fetch =
-      hub_.fetcher().Fetch(watch->spec.interest, watch->position, std::move(reserved),
-                           [this, watch](const Result<std::shared_ptr<ChangeWindow>>& page) {
-                             watch->fetch.reset();
-                             watch->page = page.value_or(nullptr);
-                             if (!page) watch->error = std::make_unique<Error>(page.error());
-                             Move(watch, arrived_);
-                             (*schedule_)();
-                           });
+  std::optional<EntryOffset> offset;
+  if (watch->spec.fragments) offset = unfinished_ ? unfinished_->offset : EntryOffset();
+  watch->fetch = hub_.fetcher().Fetch(
+      watch->spec.interest, watch->position, std::move(reserved),
+      [this, watch](const Result<std::shared_ptr<ChangeWindow>>& page) {
+        watch->fetch.reset();
+        watch->page = page.value_or(nullptr);
+        if (!page) watch->error = std::make_unique<Error>(page.error());
+        Move(watch, arrived_);
+        (*schedule_)();
+      },
+      offset);
 }
 
 // No connection can hold much more than half of the pool, so waiting for that would be in vain.
 void Delivery::Starve(Watches::iterator watch, std::size_t bytes) {
   last_page_.reset();
+  if (watch->spec.fragments) bytes = std::min(bytes, kPartBytes);
   const memory::Account& account = *responder_.memory();
   if (bytes > account.pool().limit(account.port()) / 2)
     return End(watch, NoMemoryError(bytes).detail);
   watch->feed.reset();
   watch->needed_bytes = bytes;
   Move(watch, starved_);
+  if (unfinished_) ReleasePages();  // the other watches cannot send theirs before it
 }
 
 void Delivery::RetryStarved(Clock::time_point now) {
@@ -271,6 +329,7 @@ void Delivery::OnCompacted(Watch& watch, std::uint64_t floor) {
     watch.compacted_at = floor;
   } else {
     watch.position = skipped - 1;
+    FinishRevision();  // it precedes the start, so no fragment has been sent
   }
 }
 

@@ -42,6 +42,10 @@ class Delivery {
 
   std::size_t size() const { return by_id_.size(); }
   bool Has(std::int64_t id) const { return by_id_.contains(id); }
+  // A watch is sending a revision in parts. Clients join only consecutive fragments, so the stream
+  // must send nothing else.
+  bool IsWithinRevision() const { return unfinished_.has_value(); }
+  bool IsCatchingUp() const { return !behind_.empty() || !fetching_.empty() || !arrived_.empty(); }
 
   // The revision of the latest state, to which Add() and RequestProgress() refer.
   std::uint64_t revision() const { return revision_; }
@@ -84,15 +88,23 @@ class Delivery {
     std::optional<Clock::time_point> starved_at{};
   };
 
+  struct UnfinishedRevision {
+    Watches::iterator watch;
+    EntryOffset offset;  // in the revision after its position
+  };
+
   static void Move(Watches::iterator watch, Watches& to);
   void MoveToFront(Watches::iterator watch);
-  bool IsCatchingUp() const { return !behind_.empty() || !fetching_.empty() || !arrived_.empty(); }
   void ReleasePages();
   bool Attach(Watches::iterator watch);
   void ServeArrived(Watches::iterator watch);
   void ServeBehind(Watches::iterator watch);
   void ServeDue(Watches::iterator watch);
   bool SendEvents(Watches::iterator watch, ChangeWindow& window);
+  bool ContinueRevision(Watches::iterator watch);
+  void SendPart(Watches::iterator watch, ChangeWindow& page);
+  void FinishRevision();
+  bool AdmitMessage(Watches::iterator watch, std::size_t bytes);
   void Fetch(Watches::iterator watch);
   void Starve(Watches::iterator watch, std::size_t bytes);
   void End(Watches::iterator watch, std::string_view reason);
@@ -122,6 +134,7 @@ class Delivery {
   Watches held_;     // they have reached `held_at_`, and wait until progress has been sent
   std::unordered_map<std::int64_t, Watches::iterator> by_id_;
   std::uint64_t held_at_ = 0;
+  std::optional<UnfinishedRevision> unfinished_;  // no other watch is served meanwhile
 
   std::shared_ptr<ChangeWindow> last_page_;  // it may serve other watches too
   // It grows while pages are small. Large ones are fetched one by one, as the client reads them.

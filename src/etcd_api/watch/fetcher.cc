@@ -9,19 +9,32 @@ Fetcher::~Fetcher() {
 }
 
 Fetcher::Pending Fetcher::Fetch(const Interest& interest, std::uint64_t position,
-                                memory::Charge reserved, Callback done) {
+                                memory::Charge reserved, Callback done,
+                                std::optional<EntryOffset> offset) {
   auto callback = std::make_shared<const Callback>(std::move(done));
-  Key key{position, interest.range.first, interest.range.last, interest.previous};
+  Key key{position, interest.range.first, interest.range.last, interest.previous,
+          offset ? std::optional(offset->changes) : std::nullopt};
+  const auto rest = resting_.find(key);
+  const bool starts = rest == resting_.end() ? !reads_.contains(key)
+                                             : rest->second.reader.lock() == reserved.account();
+  // A watch that has waited for memory is running out of time.
+  if (rest != resting_.end() && reserved.bytes() > 0) rest->second.ticks = 1;
   ReadPtr& read = reads_[key];
-  if (read == nullptr) {
-    const AccountPtr account = reserved.account();
-    read = std::make_shared<Read>(Read{std::move(key), std::move(reserved)});
-    connections_[account].queued.emplace_back(read);
-    Update(account);
+  if (read == nullptr)
+    read = std::make_shared<Read>(Read{std::move(key), std::move(reserved), offset});
+  if (starts) {
+    resting_.erase(read->key);
+    Enqueue(read);
   }
   read->callbacks.emplace_back(callback);
   StartReads();
   return callback;
+}
+
+void Fetcher::Enqueue(const ReadPtr& read) {
+  const AccountPtr account = read->reserved.account();
+  connections_[account].queued.emplace_back(read);
+  Update(account);
 }
 
 // Gives the connection a turn if it can use one, and forgets it if it has no reads.
@@ -51,7 +64,7 @@ void Fetcher::StartReads() {
 }
 
 void Fetcher::Start(const ReadPtr& read) {
-  const auto& [position, first, last, previous] = read->key;
+  const auto& [position, first, last, previous, skipped] = read->key;
   const AccountPtr account = read->reserved.account();
   ++connections_.at(account).running;
   ++running_;
@@ -61,7 +74,8 @@ void Fetcher::Start(const ReadPtr& read) {
                    .answer_at = position + 1,
                    .cancellation = read->cancellation,
                    .previous = previous,
-                   .caller = reinterpret_cast<std::uintptr_t>(account.get())},
+                   .caller = reinterpret_cast<std::uintptr_t>(account.get()),
+                   .offset = read->offset},
                   std::move(read->reserved),
                   [weak = weak_from_this(), read, account](Result<ChangePage> page) {
                     if (const auto self = weak.lock()) self->OnPage(read, account, std::move(page));
@@ -69,12 +83,16 @@ void Fetcher::Start(const ReadPtr& read) {
 }
 
 void Fetcher::OnPage(const ReadPtr& read, const AccountPtr& account, Result<ChangePage> page) {
-  if (!read->callbacks.empty()) reads_.erase(read->key);  // or Prune() has done so
+  if (!read->callbacks.empty()) {  // otherwise Prune() has removed it
+    reads_.erase(read->key);
+    if (page && !read->offset && page->changes.size() > kManyChanges)
+      resting_[read->key] = {kRestTicks, account};
+  }
   --running_;
   --connections_.at(account).running;
   Update(account);
   StartReads();
-  const auto& [position, first, last, previous] = read->key;
+  const auto& [position, first, last, previous, skipped] = read->key;
   Result<std::shared_ptr<ChangeWindow>> window;
   if (page) {
     window = std::make_shared<ChangeWindow>(keys_, Range{first, last}, position, previous, account);
@@ -97,6 +115,11 @@ void Fetcher::Prune() {
   for (auto& [account, connection] : connections_) {
     std::erase_if(connection.queued, [](const auto& read) { return read.expired(); });
   }
+  for (auto& [key, rest] : resting_) {
+    if (--rest.ticks == 0 && reads_.contains(key)) Enqueue(reads_.at(key));
+  }
+  if (std::erase_if(resting_, [](const auto& entry) { return entry.second.ticks == 0; }) > 0)
+    StartReads();
 }
 
 }  // namespace quorate::etcd_api::watch

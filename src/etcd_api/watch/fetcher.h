@@ -8,6 +8,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <tuple>
 #include <utility>
@@ -25,6 +26,10 @@ class Fetcher : public std::enable_shared_from_this<Fetcher> {
   // The number of pages that are read at once.
   static constexpr std::size_t kMaxPerConnection = 16;
   static constexpr std::size_t kMaxRunning = 1'024;
+  // A page with more changes is read again only after this many calls of Prune(). Watches that
+  // arrive one after another then share the read, which occupies the thread for a long time.
+  static constexpr std::size_t kManyChanges = 16'384;
+  static constexpr int kRestTicks = 8;
 
   using Callback = std::function<void(const Result<std::shared_ptr<ChangeWindow>>&)>;
   // Owns the callback, which is not called after this has been released.
@@ -38,28 +43,38 @@ class Fetcher : public std::enable_shared_from_this<Fetcher> {
 
   // Reads the next page after `position`. The account of `reserved` identifies the connection, and
   // pays for the page unless another has asked for it first. See ReadChargedPage() for the errors.
+  // With an `offset`, a large revision arrives in parts.
   [[nodiscard]] Pending Fetch(const Interest& interest, std::uint64_t position,
-                              memory::Charge reserved, Callback done);
-  // Cancels the reads that no stream awaits.
+                              memory::Charge reserved, Callback done,
+                              std::optional<EntryOffset> offset = {});
+  // Cancels the reads that no stream awaits, and starts those that have rested.
   void Prune();
 
  private:
   using AccountPtr = std::shared_ptr<memory::Account>;
-  // The position, the range, and whether previous values are needed.
-  using Key = std::tuple<std::uint64_t, std::string, std::string, bool>;
+  // The position, the range, whether previous values are needed, and the changes to skip.
+  using Key =
+      std::tuple<std::uint64_t, std::string, std::string, bool, std::optional<std::uint32_t>>;
   struct Read {
     Key key;
     memory::Charge reserved;  // until it starts
+    std::optional<EntryOffset> offset;
     Cancellation cancellation = Cancellation::Make();
     std::vector<std::weak_ptr<const Callback>> callbacks{};
   };
   using ReadPtr = std::shared_ptr<Read>;
+  struct Rest {
+    int ticks = 0;
+    // This connection ends the rest if it asks again, as it does for each of its other watches.
+    std::weak_ptr<memory::Account> reader;
+  };
   struct Connection {
     std::deque<std::weak_ptr<Read>> queued;
     std::size_t running = 0;
     bool has_turn = false;  // it is in `turns_`
   };
 
+  void Enqueue(const ReadPtr& read);
   void Update(const AccountPtr& account);
   void StartReads();
   void Start(const ReadPtr& read);
@@ -68,6 +83,7 @@ class Fetcher : public std::enable_shared_from_this<Fetcher> {
   const std::shared_ptr<Source> source_;
   const std::shared_ptr<const KeySpace> keys_;
   std::map<Key, ReadPtr> reads_;  // those that are awaited
+  std::map<Key, Rest> resting_;
   std::map<AccountPtr, Connection> connections_;
   std::deque<AccountPtr> turns_;  // the connections that may start a read
   std::size_t running_ = 0;

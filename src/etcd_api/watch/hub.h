@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "src/etcd_api/rpc/key_space.h"
+#include "src/etcd_api/watch/catch_up_queue.h"
 #include "src/etcd_api/watch/change_window.h"
 #include "src/etcd_api/watch/feed.h"
 #include "src/etcd_api/watch/fetcher.h"
@@ -49,6 +50,7 @@ class Hub : public std::enable_shared_from_this<Hub> {
   // only for a watch that has caught up, because later watches depend on it.
   std::shared_ptr<Feed> Join(const Interest& interest, std::uint64_t position, bool caught_up);
   Fetcher& fetcher() { return *fetcher_; }
+  CatchUpQueue& catch_up() { return *catch_up_; }
 
   Clock::time_point fresh_at() const { return source_->fresh_at(); }
   // Renews fresh_at() if no feed does.
@@ -69,6 +71,7 @@ class Hub : public std::enable_shared_from_this<Hub> {
   const std::shared_ptr<const KeySpace> keys_;
   const std::shared_ptr<memory::Pool> pool_;
   const std::shared_ptr<Fetcher> fetcher_ = std::make_shared<Fetcher>(source_, keys_);
+  const std::shared_ptr<CatchUpQueue> catch_up_ = std::make_shared<CatchUpQueue>();
   const Cancellation cancellation_ = Cancellation::Make();
   Permissions permissions_;
   std::map<FeedKey, std::weak_ptr<Feed>> feeds_;  // owned by their watches

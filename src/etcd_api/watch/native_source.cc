@@ -115,6 +115,7 @@ class NativeSource final : public Source, public std::enable_shared_from_this<Na
     options.cancellation = request.cancellation;
     options.answer_at = request.answer_at;
     options.caller = request.caller;
+    options.offset = request.offset;
     options.on_part = [on_growth = request.on_growth,
                        bytes = std::size_t{0}](const std::vector<KeyChange>& part) mutable {
       bytes += MemoryOf(part);

@@ -2,9 +2,11 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <map>
 #include <memory>
 #include <string>
+#include <utility>
 
 #include "src/etcd_api/watch/source.h"
 
@@ -14,6 +16,10 @@ inline constexpr std::size_t kMaxWatchesPerStream = 50'000;
 inline constexpr std::size_t kMaxWatchesPerNode = 200'000;
 // For the range bounds of all watches of a node.
 inline constexpr std::size_t kMaxWatchKeyBytes = std::size_t{64} << 20;
+// A user, or without access control a connection, may have this much even if others have reached
+// the node's limits. Memory still limits the sum.
+inline constexpr std::size_t kReservedWatches = 1'000;
+inline constexpr std::size_t kReservedWatchKeyBytes = 256 << 10;
 
 class Registry : public std::enable_shared_from_this<Registry> {
  public:
@@ -24,12 +30,19 @@ class Registry : public std::enable_shared_from_this<Registry> {
   explicit Registry(std::size_t& watches) : watches_(watches) {}
 
   // The error names the limit that the watch would exceed.
-  tl::expected<Slot, std::string> Admit(const Permissions& permissions, const Range& range);
+  tl::expected<Slot, std::string> Admit(const Permissions& permissions, const Range& range,
+                                        std::uint64_t connection);
 
  private:
+  using Holder = std::pair<std::string, std::uint64_t>;  // a user, or else a connection
+  struct Usage {
+    std::size_t watches = 0;
+    std::size_t key_bytes = 0;
+  };
+
   std::size_t& watches_;
   std::size_t key_bytes_ = 0;
-  std::map<std::string, std::size_t> by_user_;
+  std::map<Holder, Usage> holders_;
 };
 
 }  // namespace quorate::etcd_api::watch

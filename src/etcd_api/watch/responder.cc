@@ -88,9 +88,19 @@ void Responder::Progress(std::int64_t id, std::uint64_t revision) {
 
 void Responder::Events(std::int64_t id, std::uint64_t revision,
                        std::span<const std::string_view> events, bool fragments) {
+  if (events.empty()) return;
+  if (fragments) return Part(id, revision, events, /*last=*/true);
+  Begin(id, revision);
+  Send(events);
+}
+
+void Responder::Part(std::int64_t id, std::uint64_t revision,
+                     std::span<const std::string_view> events, bool last) {
+  // A filter may leave no event for the response that completes the earlier fragments.
+  if (events.empty() && last && response_.fragment()) return Progress(id, revision);
   while (!events.empty()) {
-    const std::size_t count = fragments ? FragmentLength(events) : events.size();
-    Begin(id, revision).set_fragment(count < events.size());
+    const std::size_t count = FragmentLength(events);
+    Begin(id, revision).set_fragment(!last || count < events.size());
     Send(events.first(count));
     events = events.subspan(count);
   }

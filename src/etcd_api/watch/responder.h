@@ -39,6 +39,9 @@ class Responder {
   // Sends one message, or consecutive fragments if they are allowed and the events are large.
   void Events(std::int64_t id, std::uint64_t revision, std::span<const std::string_view> events,
               bool fragments);
+  // Sends some events of a revision as fragments. No other response may precede the `last` part.
+  void Part(std::int64_t id, std::uint64_t revision, std::span<const std::string_view> events,
+            bool last);
   // Ends the call, so that the client resumes its watches on a new one.
   void Abort(const Error& error);
 

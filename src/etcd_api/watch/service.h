@@ -6,6 +6,7 @@
 //   staleness.h       its end when the data is stale
 //   delivery.h        the watches of one call: their events and progress
 //   responder.h       the responses of one call
+//   catch_up_queue.h  the turns of calls that are behind
 //   invalid_token.h   a call whose token is invalid
 //   hub.h             what the calls of one user share: feeds, reads and permissions
 //   fetcher.h         the pages of watches that are behind

@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -37,6 +38,7 @@ struct PageRequest {
   Cancellation cancellation{};
   bool previous = false;
   std::uint64_t caller = 0;
+  std::optional<EntryOffset> offset{};  // as in WatchOptions
   // Called while a large revision arrives, with the MemoryOf() all its changes so far.
   std::function<void(std::size_t bytes)> on_growth{};
 };

@@ -97,9 +97,11 @@ Stream::Request Stream::ParseCreation(const pb::WatchCreateRequest& create) cons
 
 void Stream::Schedule() {
   if (std::exchange(scheduled_, true)) return;
-  boost::asio::post(exchange_->node.loop, [weak = weak_from_this()] {
+  auto run = [weak = weak_from_this()] {
     if (const auto self = weak.lock()) self->Run();
-  });
+  };
+  if (delivery_.IsCatchingUp()) return hub_->catch_up().Add(exchange_->node.loop, std::move(run));
+  boost::asio::post(exchange_->node.loop, std::move(run));
 }
 
 void Stream::Run() {
@@ -113,7 +115,8 @@ void Stream::Run() {
 }
 
 void Stream::ExecuteRequests() {
-  while (!requests_.empty() && state_read_ == nullptr && responder_.ready()) {
+  while (!requests_.empty() && state_read_ == nullptr && responder_.ready() &&
+         !delivery_.IsWithinRevision()) {
     if (failure_) return responder_.Abort(*failure_);
     if (covered_ == 0 && requests_.front().kind != pb::WatchRequest::kCancelRequest) {
       covered_ = requests_.size();
@@ -162,7 +165,8 @@ void Stream::Create(Request request) {
         "this stream has reached its limit of " + std::to_string(kMaxWatchesPerStream) + " watches",
         revision);
   }
-  auto slot = registry_->Admit(hub_->permissions(), spec.interest.range);
+  auto slot = registry_->Admit(hub_->permissions(), spec.interest.range,
+                               exchange_->call->request().caller());
   if (!slot) return responder_.Refused(slot.error(), revision);
   if (spec.id == 0) {
     while (delivery_.Has(next_id_)) ++next_id_;
@@ -184,7 +188,7 @@ void Stream::Drain() {
 
 void Stream::Stop() {
   if (exchange_->call->ended()) return;
-  delivery_.SendLastProgress();
+  if (!delivery_.IsWithinRevision()) delivery_.SendLastProgress();
   exchange_->Fail(EtcdError(Code::kUnavailable, "server stopped"));
 }
 
@@ -194,7 +198,7 @@ void Stream::OnTick(Clock::time_point now, bool lost_leader) {
   }
   if (staleness_.enabled()) hub_->KeepFresh();
   delivery_.RetryStarved(now);
-  if (now >= progress_at_ && responder_.ready()) {
+  if (now >= progress_at_ && responder_.ready() && !delivery_.IsWithinRevision()) {
     progress_at_ = now + kProgressInterval;
     delivery_.SendPeriodicProgress();
   }

@@ -100,7 +100,7 @@ Json MembersJson(const ClusterData& data, const Histories& nodes, std::size_t se
 Json FindingsJson(const Histories& nodes) {
   Json list = Json::array();
   for (const diagnosis::Finding& finding : diagnosis::Diagnose(nodes)) {
-    list.push_back({{"finding", finding.kind},
+    list.push_back({{"finding", DisplayName(finding.kind)},
                     {"what", finding.description},
                     {"do", finding.advice},
                     {"nodes", finding.nodes}});
@@ -111,7 +111,7 @@ Json FindingsJson(const Histories& nodes) {
 Json IncidentsJson(const Histories& nodes) {
   Json list = Json::array();
   for (const diagnosis::Incident& incident : diagnosis::EndedIncidents(nodes)) {
-    list.push_back({{"incident", incident.kind},
+    list.push_back({{"incident", DisplayName(incident.kind)},
                     {"what", incident.description},
                     {"nodes", incident.nodes},
                     {"ended_ms_ago", std::llround(incident.ended_ago.count())},

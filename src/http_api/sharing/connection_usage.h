@@ -15,14 +15,16 @@ struct ConnectionUsage {
   static constexpr std::size_t kFirstReplyBytes = 512 << 10;
   static constexpr std::size_t kMaxReplyBytes = 2 << 20;
 
-  void RecordReply(std::size_t bytes) {
-    expected_reply_bytes = std::clamp(bytes, expected_reply_bytes / 2, kMaxReplyBytes);
+  void RecordReply(std::size_t bytes, bool of_write) {
+    std::size_t& expected = of_write ? expected_write_reply_bytes : expected_reply_bytes;
+    expected = std::clamp(bytes, expected / 2, kMaxReplyBytes);
   }
 
   std::string user;  // empty unless access control identifies the caller
   std::size_t expected_reply_bytes = kFirstReplyBytes;
-  std::size_t unsent_bytes = 0;  // of all HTTP/2 streams
-  std::size_t keep_alives = 0;   // of etcd leases, in flight
+  std::size_t expected_write_reply_bytes = 0;  // the leader paces writes that return much
+  std::size_t unsent_bytes = 0;                // of all HTTP/2 streams
+  std::size_t keep_alives = 0;                 // of etcd leases, in flight
 };
 
 // The connection that a call came from.

@@ -22,7 +22,7 @@ FairQueue::Turn& FairQueue::Turn::operator=(Turn&& other) noexcept {
   End();
   queue_ = std::move(other.queue_);
   usage_ = std::move(other.usage_);
-  place_ = other.place_;
+  place_ = std::move(other.place_);
   reply_ = std::move(other.reply_);
   return *this;
 }
@@ -36,16 +36,21 @@ void FairQueue::Turn::End() {
 
 void FairQueue::Turn::EndWithReply(std::size_t bytes) {
   if (usage_ != nullptr && place_.demand.returns_values) {
-    usage_->RecordReply(bytes);
+    usage_->RecordReply(bytes, place_.demand.writes);
     if (const auto queue = queue_.lock()) queue->RecordReply(place_.demand.subject, bytes);
   }
   End();
 }
 
+std::size_t FairQueue::ExpectedReply(const ConnectionUsage& usage, const Demand& demand) {
+  if (!demand.returns_values) return 0;
+  return demand.writes ? usage.expected_write_reply_bytes : usage.expected_reply_bytes;
+}
+
 std::optional<FairQueue::Turn> FairQueue::TryStart(const Sender& sender, const Demand& demand) {
-  if (!ready_.empty() || running_.weight >= limits_.total) return std::nullopt;
   Flow& flow = FlowOf(sender);
-  if (flow.waiting.empty() && MayRun(flow, demand)) return Run(flow, demand);
+  const bool has_room = (ready_.empty() && running_.weight < limits_.total) || MayUseReserve(flow);
+  if (has_room && flow.waiting.empty() && MayRun(flow, demand)) return Run(flow, demand);
   Update(flow);
   return std::nullopt;
 }
@@ -71,7 +76,7 @@ FairQueue::Flow& FairQueue::FlowOf(const Sender& sender) {
 }
 
 std::size_t FairQueue::WeightOf(const Flow& flow, const Demand& demand) const {
-  const std::size_t reply = demand.returns_values ? flow.usage->expected_reply_bytes : 0;
+  const std::size_t reply = ExpectedReply(*flow.usage, demand);
   return std::max(demand.weight + reply, limits_.min_weight);
 }
 
@@ -96,7 +101,14 @@ bool FairQueue::MayRun(const Flow& flow, const Demand& demand) const {
   if (flow.running.weight >= limits_.per_connection) return false;
   if (!demand.returns_values) return true;
   if (flow.running.weight == 0 && flow.usage->unsent_bytes < kSmallBacklogBytes) return true;
-  return flow.account->HasRoom(flow.usage->expected_reply_bytes);
+  return flow.account->HasRoom(ExpectedReply(*flow.usage, demand));
+}
+
+// A holder may have as much as it leaves free. Without a user, each connection is a holder.
+bool FairQueue::MayUseReserve(const Flow& flow) const {
+  const auto user = running_by_user_.find(flow.usage->user);
+  const std::size_t held = user != running_by_user_.end() ? user->second : flow.running.weight;
+  return held + std::max(running_.weight, limits_.total) < limits_.total + limits_.reserve;
 }
 
 // While memory is scarce, a reservation that is only a guess would crowd out the connection's other
@@ -106,11 +118,15 @@ FairQueue::Turn FairQueue::Run(Flow& flow, const Demand& demand) {
   turn.queue_ = weak_from_this();
   turn.usage_ = flow.usage;
   turn.place_ = {WeightOf(flow, demand), running_.epoch, flow.running.epoch, demand};
+  if (limits_.reserve > 0 && !flow.usage->user.empty()) {
+    turn.place_.user = flow.usage->user;
+    running_by_user_[turn.place_.user] += turn.place_.weight;
+  }
   for (Running* running : {&running_, &flow.running}) {
     running->weight += turn.place_.weight;
     running->progressed = true;
   }
-  const std::size_t reply = demand.returns_values ? flow.usage->expected_reply_bytes : 0;
+  const std::size_t reply = ExpectedReply(*flow.usage, demand);
   const memory::Account& account = *flow.account;
   if (reply >= kMinReservedReplyBytes && !account.pool().IsScarce(account.port()) &&
       account.HasRoom(reply)) {
@@ -125,6 +141,9 @@ void FairQueue::Release(const ConnectionUsage* usage, const Turn::Place& place) 
     if (running.epoch == epoch) running.weight -= place.weight;
   };
   release(running_, place.queue_epoch);
+  if (!place.user.empty() && (running_by_user_[place.user] -= place.weight) == 0) {
+    running_by_user_.erase(place.user);
+  }
   if (const auto found = flows_.find(usage); found != flows_.end()) {
     release(found->second.running, place.flow_epoch);
     Update(found->second);

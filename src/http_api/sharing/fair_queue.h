@@ -1,6 +1,6 @@
 // Limits the calls that a port has in flight to the cluster, and lets its connections take turns.
 //
-// A call has a weight in bytes, which stands for its request, its expected reply and its work.
+// A call has a weight in bytes, which stands for its request and its expected reply.
 // Calls that do not fit wait here, and start by weighted fair queuing. A light call thus overtakes
 // the heavy calls of other connections, and then waits behind a bounded amount of their work.
 #pragma once
@@ -34,6 +34,7 @@ class FairQueue : public std::enable_shared_from_this<FairQueue> {
     std::size_t total = 0;
     std::size_t per_connection = 0;
     std::size_t min_weight = 0;
+    std::size_t reserve = 0;  // beyond `total`, for the users and connections that hold little
   };
   struct Demand {
     std::size_t weight = 0;
@@ -41,6 +42,7 @@ class FairQueue : public std::enable_shared_from_this<FairQueue> {
     // If not 0, a hash of what a read asks for. If its last reply was small, it goes first, even
     // from a new connection.
     std::size_t subject = 0;
+    bool writes = false;
   };
 
   // The place of one running call. It may outlive the queue.
@@ -63,6 +65,7 @@ class FairQueue : public std::enable_shared_from_this<FairQueue> {
       std::uint64_t queue_epoch = 0;
       std::uint64_t flow_epoch = 0;
       Demand demand{};
+      std::string user{};  // under which it counts in `running_by_user_`
     };
 
     std::weak_ptr<FairQueue> queue_;
@@ -75,6 +78,8 @@ class FairQueue : public std::enable_shared_from_this<FairQueue> {
 
   FairQueue(boost::asio::io_context& loop, const Limits& limits)
       : loop_(loop), limits_(limits), timer_(loop) {}
+
+  static std::size_t ExpectedReply(const ConnectionUsage& usage, const Demand& demand);
 
   // Returns nullopt if the call must Wait().
   std::optional<Turn> TryStart(const Sender& sender, const Demand& demand);
@@ -114,6 +119,7 @@ class FairQueue : public std::enable_shared_from_this<FairQueue> {
   std::size_t LikelyWeightOf(const Flow& flow, const Demand& demand) const;
   void RecordReply(std::size_t subject, std::size_t bytes);
   bool MayRun(const Flow& flow, const Demand& demand) const;
+  bool MayUseReserve(const Flow& flow) const;
   Turn Run(Flow& flow, const Demand& demand);
   void Release(const ConnectionUsage* usage, const Turn::Place& place);
   void Update(Flow& flow);
@@ -131,6 +137,7 @@ class FairQueue : public std::enable_shared_from_this<FairQueue> {
   // The flows whose first call waits only for the total limit, by virtual finish time.
   std::multimap<std::uint64_t, Flow*> ready_;
   std::map<std::string, std::size_t> ready_by_user_;
+  std::map<std::string, std::size_t> running_by_user_;  // weights, if there is a reserve
   std::uint64_t virtual_time_ = 0;  // the weight that each ready flow would have received so far
   std::array<std::size_t, kRememberedSubjects> small_subjects_{};  // each at its own remainder
   bool start_posted_ = false;

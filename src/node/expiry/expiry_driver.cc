@@ -4,25 +4,34 @@
 #include <utility>
 #include <vector>
 
+#include "src/node/expiry/expiry_plan.h"
+
 namespace quorate::server {
 
 void ExpiryDriver::Tick(raft::Time now) {
   const raft::Term term = deps_.writes.LeadingTerm();
   if (!keeper_.Look(term, sessions(), now, frozen()) || deps_.writes.stopped()) return;
   const std::uint64_t clock_us = keeper_.Stamp(term, now);
-  auto due = std::make_shared<storage::Due>();
-  auto find_due = [state = deps_.applier.shared_state(), due, clock_us] {
-    *due = state->DueAt(clock_us, SessionKeeper::kMaxNamed);
+  std::vector<HeldRenewal> held;
+  for (Renewal& renewal : deps_.host.HeldRenewals()) {
+    const std::uint64_t received_us = keeper_.Stamp(term, renewal.received);
+    renewal.queued = renewal.queued || deps_.writes.throttled();
+    held.push_back({std::move(renewal), received_us});
+  }
+  auto plan = std::make_shared<ExpiryPlan>();
+  auto make_plan = [state = deps_.applier.shared_state(), plan, clock_us, held = std::move(held)] {
+    *plan = PlanExpiry(*state, clock_us, held);
   };
   // Only the applying thread may read the session table.
-  deps_.applier.RunQuery(std::move(find_due), [this, due] { ProposeExpiry(*due); });
+  deps_.applier.RunQuery(std::move(make_plan), [this, plan] { ProposeExpiry(std::move(*plan)); });
 }
 
-void ExpiryDriver::ProposeExpiry(const storage::Due& due) {
+void ExpiryDriver::ProposeExpiry(ExpiryPlan plan) {
   if (deps_.writes.stopped()) return;
   // Clients cannot write to a frozen cluster, so nothing expires until it is thawed.
-  const std::vector<Bytes> commands = keeper_.Propose(
-      deps_.writes.LeadingTerm(), frozen() ? storage::Due() : due, sessions(), deps_.host.Now());
+  const std::vector<Bytes> commands =
+      keeper_.Propose(deps_.writes.LeadingTerm(), frozen() ? ExpiryPlan() : std::move(plan),
+                      sessions(), deps_.host.Now());
   if (commands.empty()) return;
   for (const Bytes& command : commands) {
     deps_.writes.Add(

@@ -2,7 +2,8 @@
 // due and proposes commands that remove it, so every replica expires it at the same log index.
 //
 // Read in this order:
-//   session_keeper.h   the cluster clock, and the rules for what to propose and when
+//   session_keeper.h   the cluster clock, and the rules for when to propose
+//   expiry_plan.h      what to propose
 //   expiry_driver.h    connects those rules to the state machine and the write path
 #pragma once
 
@@ -48,7 +49,7 @@ class ExpiryDriver {
   std::uint64_t ClusterClock() const;
 
  private:
-  void ProposeExpiry(const storage::Due& due);
+  void ProposeExpiry(ExpiryPlan plan);
   storage::SessionStats sessions() const { return deps_.applier.state().sessions(); }
   bool frozen() const { return deps_.core.configuration().frozen; }
 

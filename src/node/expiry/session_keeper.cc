@@ -6,6 +6,7 @@
 #include "base/little_endian.h"
 #include "client/proto/wire.pb.h"
 #include "raft/injected_bugs.h"
+#include "src/node/expiry/expiry_plan.h"
 #include "src/node/read/freshness.h"
 
 namespace quorate::server {
@@ -58,7 +59,7 @@ bool SessionKeeper::Look(raft::Term term, const storage::SessionStats& stats, ra
   return asking_;
 }
 
-std::vector<Bytes> SessionKeeper::Propose(raft::Term term, const storage::Due& due,
+std::vector<Bytes> SessionKeeper::Propose(raft::Term term, ExpiryPlan plan,
                                           const storage::SessionStats& stats, raft::Time now) {
   std::vector<Bytes> commands;
   if (term != term_) return commands;  // leadership has changed since Look()
@@ -66,29 +67,11 @@ std::vector<Bytes> SessionKeeper::Propose(raft::Term term, const storage::Due& d
   const bool needs_stamp =
       std::exchange(stamp_due_, false) ||
       Stamp(term, now) >= stats.clock_us + static_cast<std::uint64_t>(kStampEvery.count());
-  wire::Command command;
-  bool expire_keys = due.keys;
-  QUORATE_INJECTED_BUG(kKeysNeverExpire) expire_keys = false;
-  if (expire_keys) {
-    command.mutable_expire();
-    commands.push_back(Encode(command, term, now));
+  if (needs_stamp && plan.commands.empty()) plan.commands.emplace_back().mutable_end_sessions();
+  for (wire::Command& command : plan.commands) {
+    commands.push_back(Encode(std::move(command), term, now));
   }
-  bool expire_leases = due.leases;
-  QUORATE_INJECTED_BUG(kLeasesNeverExpire) expire_leases = false;
-  if (expire_leases) {
-    command.mutable_expire_leases();
-    commands.push_back(Encode(command, term, now));
-  }
-  if (due.history_steps > 0) {
-    command.mutable_maintain_history();
-    commands.insert(commands.end(), due.history_steps, Encode(command, term, now));
-  }
-  const bool has_stamp = due.keys || expire_leases || due.history_steps > 0;
-  if (!due.sessions.empty() || (needs_stamp && !has_stamp)) {
-    command.mutable_end_sessions()->mutable_id()->Assign(due.sessions.begin(), due.sessions.end());
-    commands.push_back(Encode(command, term, now));
-  }
-  more_ = due.keys || expire_leases || due.sessions.size() == kMaxNamed;
+  more_ = plan.more;
   proposed_ = commands.size();
   return commands;
 }

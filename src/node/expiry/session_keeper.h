@@ -17,6 +17,8 @@ class Command;
 
 namespace quorate::server {
 
+struct ExpiryPlan;
+
 // The cluster clock is the largest stamp in the log. While a leader leads, it goes on from there by
 // the leader's own CLOCK_BOOTTIME, less what that may be fast by; between leaders it stands still.
 // So between two stamps it never counts more time than has passed, whoever made them: nothing ever
@@ -34,8 +36,6 @@ class SessionKeeper {
   // Of a longer time between two looks no more counts: the clock may have leapt, or else the
   // leader stood still, and nobody could renew anything.
   static constexpr raft::Duration kLongestGap{2'000'000};
-  // In one command, which is to stay small.
-  static constexpr std::size_t kMaxNamed = 1'000;
 
   // The leader of `term` has applied an entry of that term, so all stamps of earlier leaders: the
   // state's clock is `clock_us`. Only the first call of a term counts.
@@ -48,7 +48,7 @@ class SessionKeeper {
   bool Look(raft::Term term, const storage::SessionStats& stats, raft::Time now,
             bool frozen = false);
   // The commands to propose; Proposed() must hear what became of each.
-  std::vector<Bytes> Propose(raft::Term term, const storage::Due& due,
+  std::vector<Bytes> Propose(raft::Term term, ExpiryPlan plan,
                              const storage::SessionStats& stats, raft::Time now);
   void Proposed(bool executed, const storage::SessionStats& stats, raft::Time now);
   // Whether the last of those commands was rejected for lack of disk space.

@@ -11,8 +11,10 @@
 #include <cstdint>
 #include <functional>
 #include <string>
+#include <vector>
 
 #include "raft/raft.h"
+#include "src/node/host/renewal.h"
 #include "src/node/host/snapshot_messages.h"
 #include "src/node/read/read_path.h"
 #include "storage/state/state_machine.h"
@@ -74,6 +76,9 @@ class Host {
   virtual void RequestRestart(const std::string& reason) = 0;
   // This member has been removed from the cluster and may shut down. Called at most once.
   virtual void OnRemoved(const std::string& reason) = 0;
+
+  // The renewals among the unanswered writes. Expiry spares what they renew in time.
+  virtual std::vector<Renewal> HeldRenewals() { return {}; }
 
   virtual void OnWrite(std::uint64_t ticket, const WriteResult& result) = 0;
   virtual void OnRead(const Read& read) = 0;

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "raft/injected_bugs.h"
-#include "storage/state/commands/access_control.h"
+#include "storage/state/access/access_control.h"
 
 namespace quorate::server {
 namespace {

@@ -11,7 +11,7 @@
 //   catch_up.h                     waits for current permissions before a denial
 //   redaction.h                    removes unreadable data from replies to writes
 //
-// Users, roles and the permissions for keys are in storage/state/commands/access_control.h.
+// Users, roles and the permissions for keys are in storage/state/access/access_control.h.
 #pragma once
 
 #include <boost/asio/io_context.hpp>

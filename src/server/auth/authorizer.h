@@ -1,5 +1,5 @@
 // Authorizes requests and enforces per-user limits, based on the users and roles in the replicated
-// state (storage/state/commands/access_control.h). Until access control is enforced, every client
+// state (storage/state/access/access_control.h). Until access control is enforced, every client
 // may do everything.
 #pragma once
 
@@ -14,7 +14,7 @@
 #include "src/server/auth/pending_access.h"
 #include "src/server/auth/quotas.h"
 #include "src/server/protocol/request.h"
-#include "storage/state/commands/access_control.h"
+#include "storage/state/access/access_control.h"
 
 namespace quorate::server {
 

@@ -1,9 +1,10 @@
 #include "src/server/auth/certificate_authentication.h"
 
 #include "src/server/net/connection.h"
+#include "src/server/net/own_socket.h"
 #include "src/server/net/transport_security.h"
 #include "src/server/protocol/errors.h"
-#include "storage/state/commands/access_control.h"
+#include "storage/state/access/access_control.h"
 
 namespace quorate::server {
 
@@ -19,6 +20,12 @@ Validation<wire::Error> AuthenticateViaMember(Client& client, const std::string&
   }
   client.user = user == kAnonymousViaMember ? "" : user;
   return {};
+}
+
+bool IsPortOfMember(const Client& client) {
+  const tls::Stream& stream = client.connection->stream();
+  if (stream.secure()) return TransportSecurity::UserOf(stream) == storage::AccessPolicy::kPeerUser;
+  return client.memory->is_gateway() || IsFromThisProcess(stream.socket());
 }
 
 }  // namespace quorate::server

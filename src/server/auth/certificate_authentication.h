@@ -22,4 +22,8 @@ void AuthenticateByCertificate(Client& client, const wire::HelloRequest& hello);
 // because its HTTP gateway has already authenticated that user. Other clients get DENIED.
 Validation<wire::Error> AuthenticateViaMember(Client& client, const std::string& user);
 
+// Whether a connected gateway is a member's HTTP or etcd port. With TLS, its certificate proves
+// that. Without TLS, it must have come through the peer port, or from this process.
+bool IsPortOfMember(const Client& client);
+
 }  // namespace quorate::server

@@ -19,8 +19,8 @@ namespace quorate::server {
 class FairShare {
  public:
   // No request is rejected while the whole queue is smaller than kQueueBytes. A request counts as
-  // its size plus kRequestBytes.
-  static constexpr std::size_t kQueueBytes = 4 << 20;
+  // its size plus kRequestBytes. It stays for a whole commit, so the queue must hold a burst.
+  static constexpr std::size_t kQueueBytes = 16 << 20;
   static constexpr std::size_t kRequestBytes = 1 << 10;
 
   // Counts a request as queued until it is destroyed.

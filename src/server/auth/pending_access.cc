@@ -8,7 +8,7 @@
 #include "client/proto/field_cursor.h"
 #include "client/proto/wire.pb.h"
 #include "storage/log/log.h"
-#include "storage/state/commands/access_control.h"
+#include "storage/state/access/access_control.h"
 
 namespace quorate::server {
 namespace {

@@ -47,6 +47,7 @@ void ClientAcceptor::Adopt(const std::shared_ptr<Connection>& connection,
     return connection->CloseAfterFlush();
   }
   const std::shared_ptr<ClientConnection> client = Register(connection);
+  client->memory->MarkAsGateway();  // the peer port is for members
   connection->HandOver(*client, wire::kMaxClientFrameBytes, kClientAckTimeout);
   client->OnFrame(hello);
 }
@@ -62,6 +63,7 @@ std::shared_ptr<ClientConnection> ClientAcceptor::Register(std::shared_ptr<Conne
   client->memory = std::make_shared<memory::Account>(deps_.pools.clients, memory::Port::kNative);
   client->reserve = std::make_shared<memory::Account>(deps_.pools.reserve, memory::Port::kNative);
   client->socket_memory = memory::Charge(sockets_, deps_.clients.socket_bytes());
+  client->memory->SetOverhead(deps_.clients.socket_bytes());
   client->connection->ChargeTo(client->memory);
   return client;
 }

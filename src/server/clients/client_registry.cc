@@ -8,6 +8,7 @@
 #include "src/server/metrics/metrics.h"
 #include "src/server/protocol/errors.h"
 #include "src/server/protocol/service_limits.h"
+#include "src/server/rpc/request_memory.h"
 
 namespace quorate::server {
 namespace {
@@ -37,6 +38,7 @@ void ClientRegistry::Remove(ClientConnection& client) {
   if (!client.hello_done) handshaking_.erase(client.handshaking_position);
   client.cursors.clear();
   client.socket_memory = {};
+  client.memory->SetOverhead(0);
   if (client.watches > 0) orphaned_watches_ = true;
   deps_.authorizer.ReleaseClient(client);
   std::exchange(client.connection, nullptr)->CloseAfterFlush();
@@ -75,8 +77,14 @@ std::size_t ClientRegistry::max_connections() const {
 }
 
 Validation<wire::Error> ClientRegistry::ValidateShare(const ClientConnection& client) const {
+  const auto access = deps_.authorizer.enforced_access();
+  if (access == nullptr) return {};
+  ChargeToUser(client, access.get());
+  if (!client.memory->is_gateway() && client.memory->HasTooManyConnections()) {
+    return tl::make_unexpected(OutOfMemory(*client.memory));
+  }
   const std::size_t shared = max_connections() - max_connections() / 16;
-  if (clients_.size() <= shared || deps_.authorizer.enforced_access() == nullptr) return {};
+  if (clients_.size() <= shared) return {};
   const auto own = std::ranges::count_if(
       clients_, [&](const auto& other) { return other->hello_done && other->user == client.user; });
   if (own < kFewConnections) return {};

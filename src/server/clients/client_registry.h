@@ -50,7 +50,8 @@ class ClientRegistry {
   // Evicts connections that do not finish their TLS handshake or hello, so that they cannot lock
   // out other clients. Returns whether another connection fits.
   bool EvictStalledHandshakes();
-  // With access control, a user who has many connections cannot take the last free ones.
+  // With access control, a user who has many connections cannot take the last free ones, or the
+  // last free memory. This charges the connection to its user.
   Validation<wire::Error> ValidateShare(const ClientConnection& client) const;
   // Closes silent and stalled connections, and drops idle cursors and buffers.
   void Sweep(raft::Time now);

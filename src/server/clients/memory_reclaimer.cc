@@ -25,16 +25,16 @@ bool MustEndWatches(const memory::Pool& pool, const ClientRegistry& clients) {
   return watch_bytes > pool.limit(memory::Port::kNative) / 16 * (memory::Pool::kLargeShare - 1);
 }
 
-// Requests in flight end by themselves. Watches and unfinished transfers wait for the client. The
-// watches of a gateway belong to many callers, whom its port limits.
+// Requests in flight end by themselves. Watches and unfinished transfers wait for the client. A
+// member's port limits its callers one by one, and closing its connection would fail them all.
 bool HoldsIdleMemory(const ClientConnection& client, raft::Time now, bool end_watches) {
   const auto transferring = client.connection->transferring_since();
   const memory::Account& account = *client.memory;
+  if (account.is_gateway()) return false;
   if (transferring && now - *transferring > kMaxScarceTransfer) {
     return account.MustNotStall(account.held());
   }
-  return end_watches && !client.is_gateway && client.watch_bytes > account.held() / 2 &&
-         account.MustShrink();
+  return end_watches && client.watch_bytes > account.held() / 2 && account.MustShrink();
 }
 
 }  // namespace

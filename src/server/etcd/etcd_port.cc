@@ -79,9 +79,10 @@ storage::Status EtcdPort::Start(std::unique_ptr<Listener> listener,
     WarnIfNotCertified(options_.advertised, *own, log_);
   node_->credentials = [member_security] { return member_security.credentials(); };
   node_->client_options = client_options;
-  api_ = std::make_unique<EtcdApi>(*node_, std::move(access_rules), max_clients, counters_);
+  api_ = std::make_unique<EtcdApi>(*node_, access_rules, max_clients, counters_);
   metrics_.etcd.calls = counters_;
-  storage::Status started = server_.Start(std::move(listener), security, *api_);
+  storage::Status started =
+      server_.Start(std::move(listener), security, *api_, access_rules.has_users);
   running_ = started.has_value();
   return started;
 }

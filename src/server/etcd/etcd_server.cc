@@ -7,6 +7,7 @@
 
 #include "src/etcd_api/api.h"
 #include "src/http_api/replies.h"
+#include "src/server/http/connection_shares.h"
 #include "src/server/http/http_server.h"
 #include "src/server/http2/handler.h"
 #include "src/server/http2/http2_connection.h"
@@ -43,6 +44,7 @@ class EtcdServer::Impl final : public Http2Handler {
     return EtcdApi::IsLongRunning(request);
   }
   void Serve(const HttpRequest& request, HttpReplyCallback respond) override {
+    if (has_users != nullptr && *has_users && request.path() == "/metrics") ChargeToViewer(request);
     api->Handle(request, std::move(respond));
   }
   HttpReply ErrorReply(unsigned status, std::string_view code,
@@ -51,6 +53,7 @@ class EtcdServer::Impl final : public Http2Handler {
   }
 
   EtcdApi* api = nullptr;
+  std::shared_ptr<const std::atomic<bool>> has_users;
   HttpServer http;
 
  private:
@@ -86,7 +89,9 @@ const HttpLoad& EtcdServer::load() const {
 }
 
 storage::Status EtcdServer::Start(std::unique_ptr<Listener> listener,
-                                  const TransportSecurity& security, EtcdApi& api) {
+                                  const TransportSecurity& security, EtcdApi& api,
+                                  std::shared_ptr<const std::atomic<bool>> has_users) {
+  impl_->has_users = std::move(has_users);
   impl_->api = &api;
   return impl_->http.Start(std::move(listener), security);
 }

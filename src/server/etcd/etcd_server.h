@@ -1,6 +1,7 @@
 // The etcd port, which serves gRPC and HTTP requests and passes them to src/etcd_api.
 #pragma once
 
+#include <atomic>
 #include <boost/asio/io_context.hpp>
 #include <cstddef>
 #include <memory>
@@ -29,9 +30,9 @@ class EtcdServer {
   // only the port's thread may use it.
   const HttpLoad& load() const;
 
-  // `api` must exist until Stop() has returned.
+  // `api` must exist until Stop() has returned. `has_users` is as in http_api::AccessRules.
   storage::Status Start(std::unique_ptr<Listener> listener, const TransportSecurity& security,
-                        EtcdApi& api);
+                        EtcdApi& api, std::shared_ptr<const std::atomic<bool>> has_users = nullptr);
   // Ends the open streams, waits up to 500 ms for watches and other calls, and joins the thread.
   // Must be called from another thread.
   void Stop();

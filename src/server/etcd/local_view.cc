@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "base/bytes.h"
-#include "storage/state/commands/access_control.h"
+#include "storage/state/access/access_control.h"
 #include "storage/state/commands/lease_rows.h"
 #include "storage/state/history/read_history.h"
 #include "storage/state/stored_record.h"

@@ -14,14 +14,18 @@ void HandshakeQueue::ScheduleTurn() {
 }
 
 void HandshakeQueue::RunTurn(Clock::time_point scheduled_at) {
+  // An iteration that takes less has run no other handler.
+  constexpr std::chrono::microseconds kIdleIteration{10};
   const Clock::time_point start = now_();
-  const Clock::time_point end = start + (start - scheduled_at);
-  while (true) {
+  const Clock::duration others = start - scheduled_at;
+  owed_ -= others;
+  if (others >= kIdleIteration && owed_.count() > 0) return ScheduleTurn();
+  do {
     steps_.front()();
     steps_.pop_front();
-    if (steps_.empty()) return;
-    if (now_() >= end) return ScheduleTurn();
-  }
+  } while (!steps_.empty() && now_() < start + others);
+  owed_ = steps_.empty() ? Clock::duration(0) : (now_() - start) / 2;
+  if (!steps_.empty()) ScheduleTurn();
 }
 
 }  // namespace quorate::server

@@ -11,8 +11,9 @@
 namespace quorate::server {
 
 // A step of a handshake can take milliseconds, and a large reply needs many iterations of the loop.
-// Each iteration therefore runs one step, and further ones only for as long as the other handlers
-// took. Neither a burst of connections nor a flood of requests can then starve the other.
+// A turn therefore runs one step, and further ones only for as long as the other handlers took.
+// While those have work, they get at least a third of the time. Neither a burst of connections nor
+// a flood of requests can then starve the other.
 class HandshakeQueue {
  public:
   using Clock = std::chrono::steady_clock;
@@ -33,6 +34,7 @@ class HandshakeQueue {
   boost::asio::io_context& loop_;
   const std::function<Clock::time_point()> now_;
   std::deque<std::function<void()>> steps_;  // not empty while a turn is scheduled or running
+  Clock::duration owed_{0};                  // to the other handlers, before the next turn
 };
 
 }  // namespace quorate::server

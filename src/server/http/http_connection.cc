@@ -81,6 +81,7 @@ void HttpConnection::ContinueHandshake() {
   }
   request_.user = TransportSecurity::UserOf(stream_);
   request_.secure = stream_.secure();
+  account_->StartProbation();  // again, because a crowd's handshakes can outlast it
   AwaitRequest();
 }
 

@@ -58,7 +58,7 @@ class HttpConnection final : public PortConnection,
   void Drain() override;
   void Close() override;
 
-  const memory::Account& account() const override { return *account_; }
+  memory::Account& account() const override { return *account_; }
   std::size_t held_bytes() const override;
   const tls::Stream& stream() const { return stream_; }
   const HttpRequest& request() const { return request_; }

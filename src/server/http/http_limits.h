@@ -14,6 +14,8 @@ inline constexpr std::size_t kHttpSpareConnections = 1'000;
 // Requests to /v1/ in flight, without event streams. They may also use half of the unused places
 // for streams. The remaining spare connections are reserved for probes and metrics.
 inline constexpr std::size_t kHttpMaxRequests = 900;
+// The last sixteenth of the connections is for users who have at most this many.
+inline constexpr std::size_t kHttpFewConnections = 16;
 // Connections in a TLS handshake or in the middle of a header. They hold more memory than idle
 // ones.
 inline constexpr std::size_t kHttpMaxIncomplete = 1'000;

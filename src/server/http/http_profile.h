@@ -29,7 +29,7 @@ struct HttpProfile {
   // from HttpLoad::max_streams and kHttpMaxRequests.
   std::optional<std::size_t> max_connections{};
   std::uint64_t max_body_bytes = kHttpMaxBodyBytes;
-  std::size_t connection_bytes = kHttpConnectionBytes;
+  std::size_t connection_bytes = kHttpConnectionBytes;  // with the costliest version of HTTP
   // Selects the requests that may use the memory reserve.
   bool (*is_urgent)(const HttpRequest&) = HttpApi::IsUrgent;
 

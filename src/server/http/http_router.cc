@@ -9,6 +9,7 @@
 #include "src/http_api/preconditions.h"
 #include "src/node/replica.h"
 #include "src/server/config/options.h"
+#include "src/server/http/connection_shares.h"
 #include "src/server/http/page.h"
 #include "src/server/net/listener.h"
 #include "src/server/net/transport_security.h"
@@ -16,7 +17,7 @@
 #include "src/server/startup/recovery.h"
 #include "src/server/status/monitor.h"
 #include "src/server/util/clock.h"
-#include "storage/state/commands/access_control.h"
+#include "storage/state/access/access_control.h"
 
 namespace quorate::server {
 namespace {
@@ -135,6 +136,7 @@ Validation<HttpReply> HttpRouter::ValidateBodyAllowed(const HttpRequest& request
 void HttpRouter::Route(const HttpRequest& request, HttpReplyCallback respond) {
   if (HttpApi::Owns(request.path())) return api_.Handle(request, std::move(respond));
   if (request.method != "GET" && request.method != "HEAD") return respond(OnlyGetAndHeadReply());
+  if (*api_.access_rules().has_users) ChargeToViewer(request);
   if (ShowsKeysOrLogs(request.path())) {
     if (const auto valid = http_api::ValidateHostHeader(request, api_.access_rules()); !valid) {
       return respond({.status = 403, .body = std::string(valid.error()) + "\n"});

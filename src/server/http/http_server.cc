@@ -11,6 +11,7 @@
 
 #include "src/http_api/api.h"
 #include "src/http_api/replies.h"
+#include "src/server/http/connection_shares.h"
 #include "src/server/http/http_limits.h"
 #include "src/server/util/clock.h"
 #include "src/server/util/worker.h"
@@ -58,9 +59,9 @@ void HttpServer::Stop() {
 void HttpServer::SetLimits() {
   account_ = load_.NewAccount();
   reserve_account_ = load_.NewReserveAccount();
-  connection_bytes_ =
-      profile_.connection_bytes + (security_.options().enabled() ? kHttpTlsBytes : 0);
-  const std::size_t affordable = account_->pool().limit(load_.port) / 3 / connection_bytes_;
+  tls_bytes_ = security_.options().enabled() ? kHttpTlsBytes : 0;
+  const std::size_t affordable =
+      account_->pool().limit(load_.port) / 3 / (profile_.connection_bytes + tls_bytes_);
   connection_limit_ = std::min(
       affordable, profile_.max_connections.value_or(load_.max_streams + kHttpSpareConnections));
   const std::size_t spare = std::min(kHttpSpareConnections, affordable / 2);
@@ -70,9 +71,40 @@ void HttpServer::SetLimits() {
 
 // At the limit, the connection that has been idle longest is closed, so that idle clients cannot
 // lock out others, especially probes.
+// If large users keep the last sixteenth busy, a few newcomers may exceed the limit until their
+// users are known.
+bool HttpServer::MakeRoom() {
+  if (load_.connections < connection_limit_) return true;
+  CloseExcess();
+  const ConnectionCensus census = CountConnections(connections_);
+  if (census.of_large_users > connection_limit_ - connection_limit_ / 16) {
+    if (census.longest_idle != nullptr) {
+      census.longest_idle->Close();
+      return true;
+    }
+    if (load_.connections < connection_limit_ + kHttpFewConnections) return true;
+  }
+  return CloseOldest(Stage::kIdle) || CloseOldest(Stage::kIncomplete);
+}
+
+// A newcomer of a large user is closed itself, and one of a small user displaces another.
+void HttpServer::CloseExcess() {
+  while (load_.connections > connection_limit_) {
+    const ConnectionCensus census = CountConnections(connections_);
+    if (census.identified <= connection_limit_ || census.newest == nullptr) return;
+    load_.CountRejection(HttpLoad::Limit::kConnections);
+    (census.longest_idle != nullptr ? census.longest_idle : census.newest)->Close();
+  }
+}
+
+void HttpServer::ChargeOverhead(PortConnection& connection, std::size_t bytes) {
+  const bool has_room = account_->pool().Available(load_.port) >= bytes;
+  connection.overhead = memory::Charge(has_room ? account_ : reserve_account_, bytes);
+  connection.account().SetOverhead(bytes);
+}
+
 void HttpServer::Accept(boost::asio::ip::tcp::socket socket) {
-  const bool full = load_.connections >= connection_limit_;
-  if (full && !CloseOldest(Stage::kIdle) && !CloseOldest(Stage::kIncomplete)) {
+  if (!MakeRoom()) {
     load_.CountRejection(HttpLoad::Limit::kConnections);
     return;  // dropping the socket closes it
   }
@@ -81,8 +113,7 @@ void HttpServer::Accept(boost::asio::ip::tcp::socket socket) {
       io_, owner, profile_, load_, security_.Accept(std::move(socket), profile_.port));
   PortConnection::List& list = connections(connection->stage());
   connection->position = list.insert(list.end(), connection);
-  const bool has_room = account_->pool().Available(load_.port) >= connection_bytes_;
-  connection->overhead = memory::Charge(has_room ? account_ : reserve_account_, connection_bytes_);
+  ChargeOverhead(*connection, kHttpConnectionBytes + tls_bytes_);
   ++load_.connections;
   connection->Start();
   if (handshakes_.size() >= kHttpMaxQueuedHandshakes) {
@@ -105,12 +136,15 @@ void HttpServer::OnHttp2(HttpConnection& connection, tls::Stream stream, std::st
   Owner& owner = *this;
   const auto successor = profile_.http2(owner, std::move(stream), std::move(input));
   successor->position = connection.position;  // both are idle
-  successor->overhead = std::move(connection.overhead);
+  connection.overhead = {};
+  ChargeOverhead(*successor, profile_.connection_bytes + tls_bytes_);
   *successor->position = successor;
   successor->Start();
 }
 
 void HttpServer::OnClosed(PortConnection& connection) {
+  connection.overhead = {};
+  connection.account().SetOverhead(0);
   connections(connection.stage()).erase(connection.position);
   if (--load_.connections == 0 && stopping_) io_.stop();
 }
@@ -138,6 +172,7 @@ void HttpServer::Sweep() {
   if (requests_full || load_.connections >= connection_limit_) {
     ForEachConnection([now](PortConnection& connection) { connection.CloseIfStalled(now); });
   }
+  CloseExcess();
   ReclaimMemory(now);
   sweep_timer_.expires_after(kHttpSweepInterval);
   sweep_timer_.async_wait([this](const boost::system::error_code& error) {
@@ -145,7 +180,7 @@ void HttpServer::Sweep() {
   });
 }
 
-// Closes stalled connections, the largest first, while memory is scarce.
+// Closes stalled and surplus connections, the largest first, while memory is scarce.
 void HttpServer::ReclaimMemory(PortConnection::Clock::time_point now) {
   const memory::Pool& pool = account_->pool();
   if (!pool.IsScarce(load_.port)) return;
@@ -157,6 +192,7 @@ void HttpServer::ReclaimMemory(PortConnection::Clock::time_point now) {
   for (const auto& [bytes, connection] : holders) {
     if (!pool.IsScarce(load_.port)) return;
     if (connection->account().MustNotStall(bytes)) connection->CloseIfStalled(now);
+    if (IsSurplusConnection(*connection, now)) connection->Close();
   }
 }
 
@@ -196,10 +232,16 @@ Validation<HttpReply> HttpServer::ValidateCapacity(const HttpConnection& connect
   }
   const std::size_t limit = request_limit_ + (load_.stream_limit - load_.streams) / 2;
   if (load_.requests < limit || profile_.is_urgent(connection.request())) return {};
+  if (IsFromSmallUser(connection.request())) return {};
   return RejectOverLimit(
       connection, HttpLoad::Limit::kRequests,
       fmt::format("this node has reached its limit of {} HTTP requests in flight. Retry later",
                   limit));
+}
+
+// The validator also charges the connection to its user, whom a new connection does not have yet.
+bool HttpServer::IsFromSmallUser(const HttpRequest& request) const {
+  return validate_body_(request) && request.account->has_user() && request.account->IsSmall(0);
 }
 
 void HttpServer::Serve(const HttpRequest& request, HttpReplyCallback respond) {

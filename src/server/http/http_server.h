@@ -5,6 +5,7 @@
 //   http_limits.h       the limits and timeouts
 //   http_profile.h      the settings with which the etcd port uses the same server
 //   http_connection.h   one connection, which uses request_parser.h and reply_format.h
+//   connection_shares.h keeps connections for the users who have few
 //   handshake_queue.h   keeps TLS handshakes from delaying established connections
 //   http_router.h       maps paths to handlers. The /v1/ API is in src/http_api
 //   overview_feed.h     the /cluster document, which describes all members
@@ -79,6 +80,10 @@ class HttpServer final : private HttpConnection::Owner {
   }
   void SetLimits();
   void Accept(boost::asio::ip::tcp::socket socket);
+  void ChargeOverhead(PortConnection& connection, std::size_t bytes);
+  bool MakeRoom();
+  void CloseExcess();
+  bool IsFromSmallUser(const HttpRequest& request) const;
   bool CloseOldest(Stage stage);
   void ForEachConnection(const std::function<void(PortConnection&)>& visit);
   void Sweep();
@@ -98,7 +103,7 @@ class HttpServer final : private HttpConnection::Owner {
   HandshakeQueue handshakes_{io_};
   std::unique_ptr<Listener> listener_;
   TransportSecurity security_;
-  std::size_t connection_bytes_ = 0;
+  std::size_t tls_bytes_ = 0;  // of each connection
   std::size_t connection_limit_ = 0;
   std::size_t request_limit_ = 0;  // while all places for streams are in use
   // These two hold the overhead of the connections.

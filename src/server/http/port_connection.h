@@ -50,23 +50,29 @@ class PortConnection {
   virtual void Drain() = 0;
   virtual void Close() = 0;
 
-  virtual const memory::Account& account() const = 0;
+  virtual memory::Account& account() const = 0;
   // Also counts the memory that the connection shares with others.
   virtual std::size_t held_bytes() const { return account().held(); }
   Stage stage() const { return stage_; }
+  Clock::time_point opened_at() const { return opened_at_; }
+  bool used() const { return used_; }  // it has had a request
 
   List::iterator position{};  // in the port's list
   memory::Charge overhead;    // of the idle connection, which the port's own account holds
 
  protected:
   Port& port() const { return port_; }
+  void MarkUsed() { used_ = true; }
   void SetStage(Stage stage) {
+    if (stage == Stage::kBusy) MarkUsed();
     if (stage != stage_) port_.OnStageChanged(*this, std::exchange(stage_, stage));
   }
 
  private:
   Port& port_;
   Stage stage_ = Stage::kIdle;
+  const Clock::time_point opened_at_ = Clock::now();
+  bool used_ = false;
 };
 
 }  // namespace quorate::server

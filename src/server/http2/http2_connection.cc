@@ -94,6 +94,7 @@ void Http2Connection::Turn() {
   if (!stream_.socket().is_open()) return;
   turn_pending_ = true;
   if (readable_ && session_.wants_input() && !Read()) return Close();
+  if (session_.has_streams()) MarkUsed();
   session_.RunStreams();
   if (writable_ && !Write()) return Close();
   if (writable_ && session_.finished()) {

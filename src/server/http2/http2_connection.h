@@ -31,7 +31,7 @@ class Http2Connection final : public PortConnection,
   void CloseIfStalled(Clock::time_point now) override;
   void Drain() override { session_.Drain(); }
   void Close() override;
-  const memory::Account& account() const override { return *session_.account(); }
+  memory::Account& account() const override { return *session_.account(); }
 
  private:
   void DescribeCaller(HttpRequest& request) const override;

@@ -78,6 +78,7 @@ struct Metrics {
   Rejections rejections{};
   // Retried writes of a session that were answered with the stored result.
   std::uint64_t deduplicated_writes = 0;
+  std::uint64_t deferred_writes = 0;
   std::uint64_t write_rows = 0;  // read or written by the writes that this node proposed
   // These three are copied from the state machine's counters.
   std::uint64_t expired_leases = 0;

@@ -34,6 +34,10 @@ void AddSessions(Families& all, const Metrics& metrics, const wire::NodeStatus& 
   Counter(all, "quorate_write_rows_total",
           "Database rows read or written by the client writes that this node handled as the leader",
           AsDouble(metrics.write_rows));
+  Counter(all, "quorate_deferred_writes_total",
+          "Write attempts that this leader repeated, because they or an earlier write of their "
+          "sender exceeded an allowance",
+          AsDouble(metrics.deferred_writes));
   Counter(all, "quorate_repeated_writes_total",
           "Retried session writes that were deduplicated and answered with the result of an "
           "earlier attempt",

@@ -1,7 +1,7 @@
 #include "src/server/net/exposure.h"
 
 #include "src/server/net/transport_security.h"
-#include "storage/state/commands/access_control.h"
+#include "storage/state/access/access_control.h"
 
 namespace quorate::server {
 

@@ -12,6 +12,9 @@ namespace {
 // Heartbeats and replies are sent only at the end of a pass, and one handler may take thousands of
 // pipelined requests. So a pass is limited in time as well as in handlers.
 constexpr raft::Duration kMaxPassTime{10'000};
+// A step of a TLS handshake can take milliseconds. If those filled most of a pass, the peers'
+// messages would wait behind busy clients for long enough to cause an election.
+constexpr raft::Duration kMaxHandshakeTime = kMaxPassTime / 2;
 
 }  // namespace
 
@@ -69,10 +72,13 @@ void Loop::BeginSoon(std::shared_ptr<Connection> connection) {
 
 // The newest first: in a flood, whoever came long ago has given up by its turn.
 void Loop::BeginSome() {
+  if (beginning_.empty()) return;
+  const raft::Time end = BootTime() + kMaxHandshakeTime;
   for (int i = 0; i < kMaxBeginningsPerPass && !beginning_.empty(); ++i) {
     const std::shared_ptr<Connection> connection = std::move(beginning_.back());
     beginning_.pop_back();
     connection->Begin();
+    if (BootTime() >= end) return;
   }
 }
 

@@ -6,7 +6,7 @@
 
 #include "client/proto/frame.h"
 #include "src/server/util/clock.h"
-#include "storage/state/commands/access_control.h"
+#include "storage/state/access/access_control.h"
 
 namespace quorate::server {
 namespace {

@@ -48,7 +48,7 @@ class TransportSecurity {
   // Wraps an accepted socket. The TLS handshake rejects bad certificates before the stream can be
   // read, but it lets plaintext through: the caller must also use one of the validators below.
   tls::Stream Accept(boost::asio::ip::tcp::socket socket, Port port) const;
-  // The user that the other side's certificate names (storage/state/commands/access_control.h).
+  // The user that the other side's certificate names (storage/state/access/access_control.h).
   // Empty if it presented no certificate.
   static std::string UserOf(const tls::Stream& stream);
   // Rejects a plaintext connection if TLS is required.

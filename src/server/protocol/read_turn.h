@@ -12,7 +12,7 @@ namespace quorate::server {
 struct ReadTurn {
   // A connection, and on that of a gateway one of its callers.
   using Caller = std::pair<const Client*, std::uint64_t>;
-  // A user, or without access control a caller.
+  // A user, or without access control a connection or a caller of a member's port.
   using Owner = std::pair<std::string, Caller>;
 
   Owner owner;
@@ -24,7 +24,9 @@ inline ReadTurn ReadTurnOf(const Request& request) {
   const Client& client = *request.client;
   const ReadTurn::Caller caller{&client, client.is_gateway ? request.caller : 0};
   const bool has_user = client.memory != nullptr && client.memory->has_user();
-  return {has_user ? ReadTurn::Owner(client.user, {}) : ReadTurn::Owner({}, caller), caller};
+  if (has_user) return {ReadTurn::Owner(client.user, {}), caller};
+  const bool is_port = client.memory != nullptr && client.memory->is_gateway();
+  return {ReadTurn::Owner({}, is_port ? caller : ReadTurn::Caller(&client, 0)), caller};
 }
 
 }  // namespace quorate::server

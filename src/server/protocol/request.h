@@ -77,10 +77,10 @@ class Client {
   bool is_new = true;  // no request has been answered yet
   std::size_t in_flight_bytes = 0;
   std::size_t in_flight_requests = 0;
-  std::size_t ordered_writes = 0;  // pending writes other than keep-alives
-  std::size_t queued_writes = 0;   // in the WriteScheduler
-  std::size_t scans_running = 0;   // includes abandoned scans until their disk jobs end
-  std::size_t record_bytes = 0;    // about the largest record that it has lately read from the disk
+  std::size_t ordered_writes = 0;    // pending writes other than keep-alives
+  std::size_t scheduled_writes = 0;  // those of them that the WriteScheduler knows
+  std::size_t scans_running = 0;     // includes abandoned scans until their disk jobs end
+  std::size_t record_bytes = 0;  // about the largest record that it has lately read from the disk
   std::map<std::uint64_t, Cursor> cursors;
 };
 

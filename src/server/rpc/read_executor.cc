@@ -161,6 +161,9 @@ void ReadExecutor::SubmitToReadPath(PendingRequest& pending) {
 }
 
 void ReadExecutor::OnPass() {
+  for (auto next = awaiting_place_.begin(); next != awaiting_place_.end();) {
+    AssignPlaces((next++)->first);
+  }
   if (to_prefetch_.empty()) return;
   std::array<std::string_view, kMaxPrefetches> keys;
   std::size_t count = 0;
@@ -179,7 +182,25 @@ void ReadExecutor::OnRead(PendingRequest& pending) {
   deps_.requests.Release(pending.ticket);
 }
 
+void ReadExecutor::AssignPlaces(const Client* client) {
+  const auto line = awaiting_place_.find(client);
+  if (line == awaiting_place_.end()) return;
+  for (std::deque<std::uint64_t>& tickets = line->second; !tickets.empty(); tickets.pop_front()) {
+    PendingRequest* const pending = deps_.requests.Find(tickets.front());
+    if (pending == nullptr) continue;  // its deadline has passed
+    const Lookup::Place place = pending->lookup->TakePlace(pending->request, deps_.responder);
+    if (place == Lookup::Place::kLater) return;
+    place == Lookup::Place::kTaken ? ReadDisk(*pending) : deps_.requests.Release(pending->ticket);
+  }
+  awaiting_place_.erase(line);
+}
+
 void ReadExecutor::ReadDisk(PendingRequest& pending) {
+  if (pending.lookup->NeedsPlace()) {
+    const Client* const client = pending.request.client.get();
+    awaiting_place_[client].push_back(pending.ticket);
+    return AssignPlaces(client);
+  }
   pending.on_disk_since = BootTime();
   if (scheduler_.MayStartAtOnce()) return StartJob(pending);
   const ReadScheduler::Source source = SourceOf(pending);
@@ -246,6 +267,7 @@ void ReadExecutor::StartJob(PendingRequest& pending) {
           client->record_bytes = std::max(lookup->result_bytes_, client->record_bytes / 8 * 7);
         }
         OnReadDisk(ticket, *lookup);
+        AssignPlaces(client.get());
         StartWaitingJobs();
       });
 }

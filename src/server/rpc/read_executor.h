@@ -5,6 +5,8 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <deque>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string_view>
@@ -54,6 +56,13 @@ class Lookup {
   virtual std::size_t DiskCost() const { return 1; }
   // Returns false if the lookup needs the disk.
   virtual bool ReadMemory(const storage::StateMachine& state) = 0;
+  // A lookup may need one of a few places of its connection. It asks after its confirmation, and
+  // waits in line until it gets one. With kNever, it has rejected the request.
+  enum class Place : std::uint8_t { kTaken, kLater, kNever };
+  virtual bool NeedsPlace() const { return false; }
+  virtual Place TakePlace(const Request& /*request*/, Responder& /*responder*/) {
+    return Place::kTaken;
+  }
   // The read worker calls these three. ReadDisk() does a bounded amount of work.
   virtual void ReadDisk(const std::shared_ptr<const storage::StateMachine>& state) = 0;
   virtual std::size_t ResultBytes() const = 0;  // the memory of what it has read
@@ -133,7 +142,8 @@ class ReadExecutor {
   std::uint64_t RemainingTtl(std::uint64_t deadline_us) const;
   Responder& responder() { return deps_.responder; }
 
-  // Prefetches the records of the reads that began to wait in this pass of the event loop.
+  // Assigns free places, and prefetches the records of the reads that began to wait in this pass of
+  // the event loop.
   void OnPass();
   // Call it once a second.
   void Sweep();
@@ -145,6 +155,7 @@ class ReadExecutor {
   void Reply(const Request& request, const Read& read, Lookup& lookup);
   void ChargeQuota(const Client& client, std::size_t paid, Lookup& lookup);
   void ReadDisk(PendingRequest& pending);
+  void AssignPlaces(const Client* client);
   void StartWaitingJobs();
   void StartJob(PendingRequest& pending);
   static bool Reserve(Client& client, Lookup& lookup);
@@ -154,6 +165,7 @@ class ReadExecutor {
 
   const Deps deps_;
   ReadScheduler scheduler_;
+  std::map<const Client*, std::deque<std::uint64_t>> awaiting_place_;  // tickets
   std::uint64_t pass_ = 0;                    // of the event loop, at the last read from memory
   std::uint64_t bytes_in_pass_ = 0;           // read from memory during `pass_`
   std::vector<std::uint64_t> to_prefetch_;    // tickets

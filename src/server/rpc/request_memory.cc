@@ -1,18 +1,15 @@
 #include "src/server/rpc/request_memory.h"
 
-#include <string>
 #include <string_view>
 
 #include "client/proto/wire.pb.h"
-#include "storage/state/commands/access_control.h"
+#include "storage/state/access/access_control.h"
 
 namespace quorate::server {
 namespace {
 
 constexpr std::size_t kRequestStateBytes = 1 << 10;  // its PendingRequest, Lookup and timers
 constexpr std::size_t kSmallGatewayBytes = 64 << 10;
-// All callers that are not users share one limit. No user can have this name.
-const std::string kUnknownUser = "?";
 
 bool IsEssential(const Request& request, const storage::AccessPolicy* access) {
   if (request.observes_keys) return false;
@@ -30,7 +27,9 @@ bool IsEssential(const Request& request, const storage::AccessPolicy* access) {
 
 void ChargeToUser(const Client& client, const storage::AccessPolicy* access) {
   std::string_view user;
-  if (access != nullptr) user = access->HasUser(client.user) ? client.user : kUnknownUser;
+  if (access != nullptr) {
+    user = access->HasUser(client.user) ? std::string_view(client.user) : memory::kUnknownUser;
+  }
   client.memory->SetUser(user);
   client.reserve->SetUser(user);
 }
@@ -40,7 +39,7 @@ void ChargeToUser(const Client& client, const storage::AccessPolicy* access) {
 bool HasRoomFor(const Client& client, std::size_t bytes) {
   const memory::Account& account = *client.memory;
   if (account.HasRoom(bytes)) return true;
-  return client.is_gateway && !account.has_user() && bytes <= kSmallGatewayBytes &&
+  return account.is_gateway() && !account.has_user() && bytes <= kSmallGatewayBytes &&
          bytes <= account.pool().Available(account.port());
 }
 

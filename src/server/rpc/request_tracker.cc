@@ -20,7 +20,7 @@ constexpr std::size_t kMaxTraceBytes = 64;
 // While the node has this many requests, each connection may have only a few.
 constexpr std::size_t kManyWaiting = 1 << 20;
 constexpr std::size_t kFewRequests = 16;
-// Further denials are sent without a confirmation.
+// Further denials are sent without a confirmation, except to clients that hold little.
 constexpr std::size_t kMaxWaitingDenials = 16'384;
 // The precision of deadlines. The waiting requests are not scanned more often than this.
 constexpr raft::Duration kExpirySpacing{5'000};
@@ -102,10 +102,14 @@ Validation<wire::Error> RequestTracker::ValidateInFlight(const Request& request)
 }
 
 void RequestTracker::Deny(const Request& request, const storage::AccessPolicy& access) {
-  if (stopping_ || catch_up_.waiting() >= kMaxWaitingDenials) {
+  Client& client = *request.client;
+  ChargeToUser(client, &access);
+  const bool has_place = catch_up_.waiting() < kMaxWaitingDenials || client.memory->IsSmall(0);
+  if (stopping_ || !has_place || !HasRoomFor(client, RequestBytes(request))) {
     return responder_.Reject(request, Authorizer::DeniedError(request, access));
   }
-  catch_up_.Then([this, request, index = access.index](bool caught_up) {
+  const auto charge = std::make_shared<memory::Charge>(ChargeFor(request));
+  catch_up_.Then([this, request, charge, index = access.index](bool caught_up) {
     const auto current = authorizer_.enforced_access();
     const bool confirmed = caught_up && current != nullptr && current->index == index;
     responder_.Reject(request, confirmed ? Authorizer::DeniedError(request, *current)

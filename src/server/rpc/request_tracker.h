@@ -7,9 +7,10 @@
 //   read_scheduler.h    shares the read worker between users
 //   past_reads.h        the checks and views for reads of keys that have history
 //   record_lookup.h     reads single keys, at the current or an earlier index
-//   write_scheduler.h   decides when costly writes enter the log, with the help of
-//   write_cost.h          an upper bound for the cost of a command
-//   session_tracker.h     what earlier writes of a session add to that cost
+//   write_proposer.h    takes validated writes to the log, and proposes deferred ones again
+//   write_scheduler.h   decides when they enter the log, with the help of
+//   write_demand.h        the first allowance of a command
+//   write_lane.h          the users' turns
 #pragma once
 
 #include <cstddef>
@@ -17,6 +18,7 @@
 #include <memory>
 #include <string>
 
+#include "src/node/host/renewal.h"
 #include "src/node/read/read_path.h"
 #include "src/server/auth/fair_share.h"
 #include "src/server/protocol/request.h"
@@ -40,9 +42,12 @@ class CatchUp;
 class Authorizer;
 class Lookup;
 
-struct QueuedWrite {
+struct ScheduledWrite {
   std::string command;       // encoded
-  ScopedCount client_count;  // counts in Client::queued_writes
+  ScopedCount client_count;  // counts in Client::scheduled_writes
+  Renewal renewal;
+  std::shared_ptr<const void> session_sender;  // keeps an ordered session with one sender
+  bool deferred = false;                       // at least once
 };
 
 // A request that waits for the replica or the disk. It counts against the limits until it is
@@ -55,8 +60,8 @@ struct PendingRequest {
   memory::Charge memory;
   FairShare::Reservation share;
 
-  // Set while a write waits in the WriteScheduler, and null once it was passed to the replica.
-  std::unique_ptr<QueuedWrite> queued;
+  std::unique_ptr<ScheduledWrite> scheduled;  // null if the write bypasses the WriteScheduler
+  bool queued = false;        // the write waits there, so no entry in the log can execute it
   ScopedCount client_writes;  // counts in Client::ordered_writes
   bool may_overtake = false;  // Replica::WriteKind::may_overtake
   std::uint64_t session = 0;  // that the write uses or keeps alive
@@ -102,6 +107,14 @@ class RequestTracker {
   // Call it once the request has been answered.
   void Release(Ticket ticket) { waiting_.Free(ticket); }
 
+  // Visits the requests that wait.
+  template <typename Visit>
+  void ForEach(const Visit& visit) {
+    waiting_.ForEach([&](Ticket /*ticket*/, const PendingRequest& pending) { visit(pending); });
+  }
+  // Rejects a request other than a read, because its deadline has passed. Release() must follow.
+  void RejectExpired(const PendingRequest& pending);
+
   // Call it once a second. Frees the memory that a past burst of requests has left.
   void Sweep() { waiting_.Shrink(); }
 
@@ -123,7 +136,6 @@ class RequestTracker {
 
  private:
   Validation<wire::Error> ValidateInFlight(const Request& request) const;
-  void RejectExpired(const PendingRequest& pending);
 
   const ServiceLimits& limits_;
   Authorizer& authorizer_;

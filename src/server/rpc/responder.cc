@@ -68,6 +68,8 @@ bool Responder::AdmitBody(const Request& request, std::size_t bytes) {
   // A scan has moved its cursor. The read executor had reserved the memory for its page.
   if (request.type == wire::FrameType::kScan) return true;
   if (request.type == wire::FrameType::kWrite) {
+    // A member's port has other callers. Its further large writes are held back instead.
+    if (client.memory->is_gateway()) return true;
     const auto blocked = client.connection->transferring_since();
     const bool idle = blocked && BootTime() - *blocked > kMaxUnreadResultTime;
     if (idle || bytes > client.memory->pool().Available(memory::Port::kNative)) {

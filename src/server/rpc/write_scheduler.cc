@@ -1,165 +1,223 @@
 #include "src/server/rpc/write_scheduler.h"
 
 #include <algorithm>
+#include <utility>
 
 namespace quorate::server {
 namespace {
 
-constexpr auto kLargeClass = static_cast<std::size_t>(WriteClass::kLarge);
+constexpr std::uint64_t kMaxSmallCost = 4'000;
+constexpr std::uint64_t kMaxLargeCost = 192'000;
+
+// The writes behind a deferred one are often like it. Without a surcharge, they would exceed their
+// allowances one by one, a round trip apart.
+constexpr std::uint64_t kFirstSurcharge = 2'000;
+
+std::uint64_t RaisedSurcharge(std::uint64_t surcharge) {
+  return std::clamp(8 * surcharge, kFirstSurcharge, kMaxLargeCost);
+}
+
+// Each window of cheap writes divides a large surcharge by about nine. A small one fades slowly.
+std::uint64_t LoweredSurcharge(std::uint64_t surcharge) {
+  constexpr std::uint64_t kScale = 24'000;
+  if (surcharge > kFirstSurcharge) return surcharge * kScale / (surcharge + kScale);
+  return surcharge - std::min<std::uint64_t>(surcharge, 1);
+}
 
 }  // namespace
 
-WriteClass WriteScheduler::ClassOf(std::uint64_t cost, bool renews) {
-  if (cost > kMaxSmallCost) return WriteClass::kLarge;
-  return renews ? WriteClass::kRenewal : WriteClass::kSmall;
-}
-
-bool WriteScheduler::Add(const Sender& sender, Ticket ticket, std::uint64_t cost, WriteClass type) {
-  const auto number = static_cast<std::size_t>(type);
-  Write write{ticket, std::min(cost, kLimits.at(number)), number};
-  DemoteIfDue(sender, write);
-  const auto [queue, added] = queues_.try_emplace(sender);
-  Queue& state = queue->second;
-  state.trusted = sender.trusted;
-  if (added && !sender.user.empty()) {
-    state.user = &users_[sender.user];
-    ++state.user->queues;
+std::optional<WriteScheduler::Start> WriteScheduler::Add(const Sender& sender, Ticket ticket,
+                                                         const WriteDemand& demand) {
+  const Write write{ticket, demand};
+  Queue& queue = QueueOf(sender, write);
+  const auto [lane, cost] = ChargeOf(write, queue.surcharge);
+  if (queue.writes.empty() && !queue.broken && lane != kBulk && IsOpen(lane) &&
+      lanes_.at(lane).IsFree(queue.user->shares.at(lane), cost)) {
+    return Run(queue, write);
   }
-  const bool has_turn =
-      classes_.at(write.type).ready.empty() || (state.running == 0 && write.type != kLargeClass);
-  if (state.writes.empty() && has_turn && !MustRest(state, write) && Fits(state, write)) {
-    Start(queue, write);
-    return true;
-  }
-  state.writes.push_back(write);
+  queue.writes.push_back(write);
   ++queued_;
   Update(queue);
-  return false;
-}
-
-std::optional<WriteScheduler::Ticket> WriteScheduler::Next() {
-  for (Class& one : classes_) {
-    if (one.ready.empty()) continue;
-    const auto [turn, queue] = *one.ready.begin();
-    const Write write = queue->second.writes.front();
-    // No queued write overtakes one that does not fit, which would otherwise starve.
-    if (!Fits(queue->second, write)) continue;
-    one.virtual_time = std::max(one.virtual_time, turn) + write.cost / one.ready.size();
-    one.ready.erase(one.ready.begin());
-    queue->second.ready = false;
-    queue->second.writes.pop_front();
-    --queued_;
-    Start(queue, write);
-    Update(queue);
-    return write.ticket;
-  }
   return std::nullopt;
 }
 
-void WriteScheduler::SetTime(raft::Time now, bool flushing) {
-  now_ = now;
-  const raft::Time over = flushing ? now - kMaxFlushWait : now;
-  while (!resting_.empty() && resting_.begin()->first <= over) {
-    Queue& rested = resting_.extract(resting_.begin()).mapped()->second;
-    --rested.rests;
-    if (rested.user != nullptr) --rested.user->rests;
-    for (auto queue = queues_.begin(); queue != queues_.end();) Update(queue++);
+std::optional<WriteScheduler::Start> WriteScheduler::Next() {
+  const bool bulk_is_due =
+      (open_.bulk || draining_) && lanes_[kBulk].IsIdle() && lanes_[kBulk].HasTurns();
+  draining_ = draining_ && bulk_is_due;
+  for (const LaneId lane : {kRenewal, kSmall, kLarge, kOverrun, kBulk}) {
+    if (!IsOpen(lane)) continue;
+    const std::optional<Queue*> next = lanes_.at(lane).NextTurn();
+    if (!next) continue;
+    Queue& queue = **next;
+    LeaveLane(queue);
+    const Start start = Run(queue, queue.writes.front());
+    queue.writes.pop_front();
+    --queued_;
+    Update(queue);
+    if (lane == kBulk) draining_ = false;
+    return start;
+  }
+  draining_ = bulk_is_due;
+  return std::nullopt;
+}
+
+void WriteScheduler::SetOpenLanes(OpenLanes open) {
+  open_ = open;
+  for (const LaneId lane : {kLarge, kOverrun}) {
+    lanes_.at(lane).set_window(static_cast<std::uint64_t>(kLargeWindow * open.width));
   }
 }
 
-// A rest that is overdue waits for a flush, which wakes nobody.
-raft::Time WriteScheduler::NextDeadline() const {
-  constexpr raft::Duration kFlushPollInterval = std::chrono::milliseconds(20);
-  if (resting_.empty()) return raft::Time::max();
-  const raft::Time end = resting_.begin()->first;
-  return end <= now_ ? now_ + kFlushPollInterval : end;
+// A bulk write alternates with a window of large ones, so that no cheap write waits for both.
+// It keeps its turn if those start a flush, or it could starve.
+bool WriteScheduler::IsOpen(LaneId lane) const {
+  if (lane == kBulk) return (open_.bulk || draining_) && !HasLargeWrites();
+  if (lane == kOverrun && !open_.overrun) return false;
+  return lane <= kSmall || (open_.large && lanes_[kBulk].IsIdle() && !draining_);
 }
 
-void WriteScheduler::StartRest(Queues::iterator queue, raft::Duration duration) {
-  resting_.emplace(now_ + std::min(duration, kMaxRest), queue);
-  ++queue->second.rests;
-  if (queue->second.user != nullptr) ++queue->second.user->rests;
-  std::erase_if(classes_.at(kLargeClass).ready, [](const auto& entry) {
-    Queue& waiting = entry.second->second;
-    waiting.ready = !MustRest(waiting, waiting.writes.front());
-    return !waiting.ready;
-  });
+WriteScheduler::Expense WriteScheduler::ExpenseOf(Ticket ticket) const {
+  const auto found = running_.find(ticket);
+  if (found == running_.end()) return Expense::kOrdinary;
+  const LaneId lane = found->second.charge.lane;
+  if (lane == kBulk) return Expense::kBulk;
+  return lane == kOverrun ? Expense::kOverrun : Expense::kOrdinary;
 }
 
-std::optional<std::string> WriteScheduler::Finish(Ticket ticket, std::uint64_t counted_cost) {
-  const auto found = running_.empty() ? running_.end() : running_.find(ticket);
-  const std::uint64_t worst_case = found == running_.end() ? 0 : found->second.write.cost;
-  if (counted_cost >= std::max(kCautionCost, worst_case / kCautionShare)) {
-    cautious_until_ = now_ + kCautionTime;
-  }
-  if (found == running_.end()) return std::nullopt;
-  const auto [queue, write, charged, since] = found->second;
-  running_.erase(found);
-  classes_.at(write.type).running_cost -= charged;
-  Queue& state = queue->second;
-  --state.running;
-  if (state.trusted && counted_cost > kMaxSmallCost) {
-    std::erase_if(demoted_until_, [this](const auto& entry) { return entry.second <= now_; });
-    demoted_until_[queue->first.user] = now_ + kDemotionTime;
-  }
-  if (counted_cost >= kRestCost) StartRest(queue, now_ - since);
-  std::optional<std::string> user = queue->first.user;
+const std::string* WriteScheduler::UserOf(Ticket ticket) const {
+  const auto found = running_.find(ticket);
+  return found == running_.end() ? nullptr : &found->second.queue->key->first.user;
+}
+
+void WriteScheduler::Finish(Ticket ticket, std::uint64_t used) {
+  const std::optional<Running> ended = Release(ticket);
+  if (!ended) return;
+  Queue& queue = *ended->queue;
+  const std::uint64_t needed = 2 * used - std::min(2 * used, ended->write.demand.allowance);
+  // Work that the allowance has not counted makes the sender's next writes dearer.
+  const bool uncounted = used > 2 * (ended->charge.cost + ended->bonus) + kMaxSmallCost;
+  queue.surcharge = std::clamp(needed, LoweredSurcharge(queue.surcharge),
+                               uncounted ? kMaxLargeCost : queue.surcharge);
   Update(queue);
-  return user;
+}
+
+bool WriteScheduler::Defer(Ticket ticket, bool exceeded) {
+  std::optional<Running> ended = Release(ticket);
+  if (!ended) return false;
+  Queue& queue = *ended->queue;
+  queue.broken = true;
+  WriteDemand& demand = ended->write.demand;
+  if (exceeded) {
+    ended->write.exceeded = true;
+    demand.allowance = std::max(8 * demand.allowance, 3 * ended->allowance);
+    queue.surcharge = RaisedSurcharge(queue.surcharge);
+  }
+  Queue& next = QueueOf(queue.key->first, ended->write);
+  (&next == &queue ? queue.deferred : next.writes).push_back(ended->write);
+  ++queued_;
+  if (&next != &queue) Update(next);
+  Update(queue);
+  return true;
+}
+
+void WriteScheduler::Pause(Ticket ticket) {
+  const std::optional<Running> ended = Release(ticket);
+  if (!ended) return;
+  Queue& queue = *ended->queue;
+  queue.writes.push_front(ended->write);
+  ++queued_;
+  queue.paused = true;
+  paused_.push_back(&queue);
+  Update(queue);
+}
+
+void WriteScheduler::ResumeAll() {
+  for (Queue* const queue : std::exchange(paused_, {})) {
+    queue->paused = false;
+    Update(*queue);
+  }
 }
 
 void WriteScheduler::FinishAll() {
   while (!running_.empty()) Finish(running_.begin()->first);
 }
 
-void WriteScheduler::DemoteIfDue(const Sender& sender, Write& write) const {
-  if (!sender.trusted) return;
-  const auto until = demoted_until_.find(sender.user);
-  if (until == demoted_until_.end() || until->second <= now_) return;
-  write = {write.ticket, kLimits.at(kLargeClass), kLargeClass};
+WriteScheduler::Charge WriteScheduler::ChargeOf(const Write& write, std::uint64_t surcharge) {
+  const WriteDemand& demand = write.demand;
+  const std::uint64_t cost = demand.fixed + demand.allowance + surcharge;
+  if (cost > kMaxLargeCost) return {kBulk, kMaxLargeCost};
+  if (cost > kMaxSmallCost)
+    return {write.exceeded || 2 * surcharge > cost ? kOverrun : kLarge, cost};
+  return {demand.renews ? kRenewal : kSmall, cost};
 }
 
-std::uint64_t WriteScheduler::ChargeFor(const Write& write) const {
-  const bool discounted = now_ >= cautious_until_ && write.cost <= kMaxDiscountedCost;
-  return discounted ? write.cost / kDiscount : write.cost;
+WriteScheduler::Queue& WriteScheduler::QueueOf(const Sender& sender, const Write& write) {
+  const int kind =
+      sender.ordered ? 0 : 2 * ChargeOf(write, 0).lane + (write.demand.has_range ? 1 : 0);
+  const auto [entry, added] = queues_.try_emplace({sender, kind});
+  Queue& queue = entry->second;
+  if (!added) return queue;
+  queue.key = &entry->first;
+  queue.user = sender.user.empty() ? &queue.anonymous : &users_[sender.user];
+  ++queue.user->queues;
+  return queue;
 }
 
-bool WriteScheduler::Fits(const Queue& queue, const Write& write) const {
-  const std::uint64_t limit = kLimits.at(write.type);
-  const std::uint64_t extra = queue.running == 0 && write.type != kLargeClass ? limit / 2 : 0;
-  return classes_.at(write.type).running_cost + ChargeFor(write) <= limit + extra;
+WriteScheduler::Start WriteScheduler::Run(Queue& queue, const Write& write) {
+  Running running{&queue, write, ChargeOf(write, queue.surcharge)};
+  const auto [lane, cost] = running.charge;
+  lanes_.at(lane).Take(queue.user->shares.at(lane), cost);
+  if (lane != kBulk && write.demand.allowance != 0) {
+    running.bonus = spare_ / 4;
+    spare_ -= running.bonus;
+    running.allowance = write.demand.allowance + queue.surcharge + running.bonus;
+  }
+  running_.emplace(write.ticket, running);
+  const bool first = queue.running++ == 0;
+  if (first) {
+    if (free_chains_.empty()) free_chains_.push_back(++chains_);
+    queue.chain = free_chains_.back();
+    free_chains_.pop_back();
+  }
+  return {write.ticket, static_cast<std::uint32_t>(running.allowance), queue.chain, first};
 }
 
-bool WriteScheduler::MustRest(const Queue& queue, const Write& write) {
-  if (queue.trusted && queue.running >= kMaxTrustedWrites) return true;
-  return write.type == kLargeClass && (queue.user != nullptr ? queue.user->rests : queue.rests) > 0;
+std::optional<WriteScheduler::Running> WriteScheduler::Release(Ticket ticket) {
+  const auto found = running_.empty() ? running_.end() : running_.find(ticket);
+  if (found == running_.end()) return std::nullopt;
+  const Running running = found->second;
+  running_.erase(found);
+  Queue& queue = *running.queue;
+  const auto [lane, cost] = running.charge;
+  lanes_.at(lane).Release(queue.user->shares.at(lane), cost);
+  spare_ += running.bonus;
+  if (--queue.running == 0) free_chains_.push_back(queue.chain);
+  return running;
 }
 
-void WriteScheduler::Start(Queues::iterator queue, const Write& write) {
-  const std::uint64_t charged = ChargeFor(write);
-  running_.emplace(write.ticket, Running{queue, write, charged, now_});
-  classes_.at(write.type).running_cost += charged;
-  ++queue->second.running;
+void WriteScheduler::LeaveLane(Queue& queue) {
+  if (!queue.place) return;
+  const auto [lane, place] = *queue.place;
+  lanes_.at(lane).Leave(queue.user->shares.at(lane), place);
+  queue.place.reset();
 }
 
-void WriteScheduler::Update(Queues::iterator queue) {
-  Queue& state = queue->second;
-  if (state.writes.empty()) {
-    if (state.running > 0 || state.rests > 0) return;
-    if (state.user != nullptr && --state.user->queues == 0) users_.erase(queue->first.user);
-    queues_.erase(queue);
+void WriteScheduler::Update(Queue& queue) {
+  if (queue.running == 0) {
+    queue.writes.splice(queue.writes.begin(), queue.deferred);
+    queue.broken = false;
+  }
+  if (queue.running == 0 && queue.writes.empty()) {
+    if (--queue.user->queues == 0) users_.erase(queue.key->first.user);
+    queues_.erase(queues_.find(*queue.key));
     return;
   }
-  if (state.ready) return;
-  Write& write = state.writes.front();
-  DemoteIfDue(queue->first, write);
-  if (MustRest(state, write)) return;
-  Class& type = classes_.at(write.type);
-  std::uint64_t& next = (state.user != nullptr ? state.user->turns : state.turns).at(write.type);
-  const std::uint64_t turn = std::max(next, type.virtual_time);
-  next = turn + write.cost;
-  type.ready.emplace(turn, queue);
-  state.ready = true;
+  if (queue.writes.empty() || queue.broken || queue.paused) return LeaveLane(queue);
+  const auto [lane, cost] = ChargeOf(queue.writes.front(), queue.surcharge);
+  if (queue.place && queue.place->first == lane && queue.place->second->cost == cost) return;
+  LeaveLane(queue);
+  queue.place.emplace(lane, lanes_.at(lane).Wait(queue.user->shares.at(lane), {&queue, cost}));
 }
 
 }  // namespace quorate::server

@@ -1,149 +1,144 @@
-// Decides when writes enter the log. Entries are applied in order, so every write waits for all
-// entries before it. The scheduler bounds the worst-case cost (write_cost.h) of those entries.
+// Decides when writes enter the log, and with which allowance. Every write waits for all entries
+// before it, so the scheduler bounds their work. It reserves a small allowance for each, which the
+// state machine enforces. A write that exceeds it is deferred, and starts again with a larger one.
 //
-// Renewals, small writes and large writes have separate limits, so none of them waits in a queue
-// for writes of another class. Within a class, users take turns by cost (start-time fair queuing),
-// and so do the connections of one user.
+// The reserved cost selects the lane, so cheap writes never queue behind another sender's expensive
+// ones. Only the bulk lane's writes have no allowance, and they run one at a time.
 #pragma once
 
 #include <array>
-#include <chrono>
+#include <compare>
 #include <cstddef>
 #include <cstdint>
 #include <list>
 #include <map>
 #include <optional>
 #include <string>
-#include <tuple>
 #include <unordered_map>
+#include <vector>
 
-#include "raft/types.h"
+#include "src/server/rpc/write_demand.h"
+#include "src/server/rpc/write_lane.h"
 
 namespace quorate::server {
-
-enum class WriteClass : std::uint8_t { kRenewal, kSmall, kLarge };
 
 // For the event loop's thread.
 class WriteScheduler {
  public:
   using Ticket = std::uint64_t;
 
-  static constexpr std::uint64_t kMaxSmallCost = 32'000;
-  // By class, the cost that may be in the log. A single write always fits. A sender with nothing in
-  // the log may add a renewal or a small write up to one and a half times the limit.
-  static constexpr std::array<std::uint64_t, 3> kLimits = {128'000, 320'000, 384'000};
-
-  // Most values are far below the maximum size. Costs up to kMaxDiscountedCost are therefore
-  // divided by kDiscount, except for kCautionTime after a write whose counted cost reached
-  // kCautionCost and 1/kCautionShare of its worst case. A batch of small values stays below that.
-  static constexpr std::uint64_t kDiscount = 6;
-  static constexpr std::uint64_t kMaxDiscountedCost = 256'000;
-  static constexpr std::uint64_t kCautionCost = 1'000;
-  static constexpr std::uint64_t kCautionShare = 16;
-  static constexpr raft::Duration kCautionTime = std::chrono::minutes(1);
-
-  // After a write whose counted cost reached kRestCost, the next large write of its user waits for
-  // as long as that one took, up to kMaxRest. Others get several turns meanwhile.
-  static constexpr std::uint64_t kRestCost = 128'000;
-  static constexpr raft::Duration kMaxRest = std::chrono::seconds(1);
-  // A rest lasts up to this much longer while the write is being flushed. Another such write would
-  // block the applier until the flush ends.
-  static constexpr raft::Duration kMaxFlushWait = std::chrono::seconds(5);
-
-  // The keep-alive of a lease may have to check the lease's keys, but that rarely takes long. Such
-  // writes are trusted: their cost omits the check, and a user may have kMaxTrustedWrites in the
-  // log. If the counted cost of one exceeds kMaxSmallCost, that user's are large for kDemotionTime.
-  static constexpr std::size_t kMaxTrustedWrites = 4;
-  static constexpr raft::Duration kDemotionTime = std::chrono::minutes(1);
-
-  // The writes of one sender start in order.
   struct Sender {
     std::uint64_t connection = 0;
     std::uint64_t caller = 0;  // of a gateway
-    // Writes that may overtake others have a sender for each class.
-    std::optional<WriteClass> unordered{};
-    std::string user{};    // empty: the sender takes turns on its own
-    bool trusted = false;  // each user has one such sender
-    friend bool operator<(const Sender& a, const Sender& b) {
-      return std::tie(a.connection, a.caller, a.unordered, a.user, a.trusted) <
-             std::tie(b.connection, b.caller, b.unordered, b.user, b.trusted);
-    }
+    bool ordered = true;       // its writes take effect in order
+    std::string user{};        // empty: the sender has a share of its own
+    // NOLINTNEXTLINE(modernize-use-nullptr): clang-tidy 14 misreads the generated comparison
+    friend auto operator<=>(const Sender&, const Sender&) = default;
+  };
+  // A write that may enter the log. The other fields are those of wire::Command.
+  struct Start {
+    Ticket ticket = 0;
+    std::uint32_t allowance = 0;
+    std::uint32_t chain = 0;
+    bool starts_chain = false;
+  };
+  // An overrun is large only because it, or its sender's recent writes, needed more than declared.
+  enum class Expense : std::uint8_t { kOrdinary, kOverrun, kBulk };
+  struct OpenLanes {
+    bool large = true;  // overruns need it too
+    bool overrun = true;
+    bool bulk = true;
+    double width = 1;  // the usable part of the windows for large writes and overruns
   };
 
-  // `renews` is true for a keep-alive or a single touch.
-  static WriteClass ClassOf(std::uint64_t cost, bool renews);
+  // If the write cannot start now, Next() returns it later.
+  std::optional<Start> Add(const Sender& sender, Ticket ticket, const WriteDemand& demand);
+  std::optional<Start> Next();
+  // No write starts in a closed lane.
+  void SetOpenLanes(OpenLanes open);
+  bool HasLargeWrites() const { return !lanes_[kLarge].IsIdle() || !lanes_[kOverrun].IsIdle(); }
 
-  // Returns true if the write may enter the log now. Otherwise it is queued, and Next() returns it
-  // later.
-  bool Add(const Sender& sender, Ticket ticket, std::uint64_t cost, WriteClass type);
-  // Returns a queued write that may enter the log now.
-  std::optional<Ticket> Next();
-  // Ends the rests and the caution whose time is over. Call it before Next().
-  void SetTime(raft::Time now, bool flushing = false);
-  // The end of the next rest.
-  raft::Time NextDeadline() const;
-  // Records that a started write was executed, rejected or dropped. Returns its user, if the ticket
-  // is known. Call SetTime() first if `counted_cost` reaches kCautionCost.
-  std::optional<std::string> Finish(Ticket ticket, std::uint64_t counted_cost = 0);
+  // Each started write ends with one of these three. Unknown tickets are ignored.
+  // It was executed, rejected or dropped. `used` is the result of UsedBy().
+  void Finish(Ticket ticket, std::uint64_t used = 0);
+  // It is queued again. `exceeded` is false if it only followed a deferred write in its chain.
+  // Returns false if the ticket is unknown.
+  bool Defer(Ticket ticket, bool exceeded);
+  // It has not entered the log after all, and its sender waits until ResumeAll().
+  void Pause(Ticket ticket);
+  void ResumeAll();
   // Finishes all started writes. After a change of leader their outcome may never be reported.
   void FinishAll();
 
+  // Returns null unless the write has started.
+  const std::string* UserOf(Ticket ticket) const;
+  Expense ExpenseOf(Ticket ticket) const;
   std::size_t queued() const { return queued_; }
 
  private:
+  static constexpr std::uint64_t kLargeWindow = 288'000;
+
+  enum LaneId : std::uint8_t { kRenewal, kSmall, kLarge, kOverrun, kBulk, kLaneCount };
   struct Write {
     Ticket ticket = 0;
-    std::uint64_t cost = 0;
-    std::size_t type = 0;  // a WriteClass
+    WriteDemand demand;
+    bool exceeded = false;  // an earlier allowance
   };
-  using Turns = std::array<std::uint64_t, 3>;  // by class, the virtual time of the next turn
+  struct Queue;
+  using Lane = WriteLane<Queue*>;
   struct User {
-    Turns turns{};
+    std::array<Lane::Share, kLaneCount> shares{};
     std::size_t queues = 0;
-    std::size_t rests = 0;  // of all those queues
   };
+  // An unordered sender has a queue for each kind of write.
+  using QueueKey = std::pair<Sender, int>;
   struct Queue {
-    std::list<Write> writes;
-    std::size_t running = 0;
-    std::size_t rests = 0;  // its entries in resting_
-    bool ready = false;     // it is in Class::ready
-    bool trusted = false;
+    const QueueKey* key = nullptr;
     User* user = nullptr;
-    Turns turns{};  // used if there is no user
+    User anonymous;
+    std::list<Write> writes;
+    std::list<Write> deferred;  // these return to `writes` once none is running
+    std::size_t running = 0;
+    std::uint64_t surcharge = 0;  // added to each write, since recent ones were expensive
+    std::uint32_t chain = 0;      // while writes are running
+    bool broken = false;          // the state machine defers the rest of the chain
+    bool paused = false;
+    std::optional<std::pair<LaneId, Lane::Place>> place;
   };
-  using Queues = std::map<Sender, Queue>;
-  struct Class {
-    // Queues whose first write waits only for this class's limit, by the virtual time of their
-    // turn.
-    std::multimap<std::uint64_t, Queues::iterator> ready;
-    std::uint64_t running_cost = 0;
-    std::uint64_t virtual_time = 0;
+  struct Charge {
+    LaneId lane = kSmall;
+    std::uint64_t cost = 0;
   };
   struct Running {
-    Queues::iterator queue;
+    Queue* queue = nullptr;
     Write write;
-    std::uint64_t charged = 0;
-    raft::Time since;
+    Charge charge;
+    std::uint64_t bonus = 0;
+    std::uint64_t allowance = 0;
   };
 
-  void DemoteIfDue(const Sender& sender, Write& write) const;
-  std::uint64_t ChargeFor(const Write& write) const;
-  bool Fits(const Queue& queue, const Write& write) const;
-  static bool MustRest(const Queue& queue, const Write& write);
-  void StartRest(Queues::iterator queue, raft::Duration duration);
-  void Start(Queues::iterator queue, const Write& write);
+  static Charge ChargeOf(const Write& write, std::uint64_t surcharge);
+  bool IsOpen(LaneId lane) const;
+  Queue& QueueOf(const Sender& sender, const Write& write);
+  Start Run(Queue& queue, const Write& write);
+  std::optional<Running> Release(Ticket ticket);
+  void LeaveLane(Queue& queue);
   // Lets the queue's first write wait for its turn, or removes a queue that is no longer needed.
-  void Update(Queues::iterator queue);
+  void Update(Queue& queue);
 
-  Queues queues_;  // of senders that rest, or have queued or running writes
+  std::array<Lane, kLaneCount> lanes_{Lane(600'000), Lane(600'000), Lane(kLargeWindow),
+                                      Lane(kLargeWindow), Lane(0)};
+  OpenLanes open_;
+  bool draining_ = false;  // the next bulk write waits for the large writes that have started
+  // Each allowance gets a part of what is left here, so light loads are rarely deferred.
+  std::uint64_t spare_ = 160'000;
+  std::map<QueueKey, Queue> queues_;
   std::map<std::string, User> users_;
-  std::array<Class, 3> classes_;
   std::unordered_map<Ticket, Running> running_;
-  std::multimap<raft::Time, Queues::iterator> resting_;  // by the end of the rest
-  std::map<std::string, raft::Time> demoted_until_;      // by user
+  std::vector<Queue*> paused_;
+  std::vector<std::uint32_t> free_chains_;
+  std::uint32_t chains_ = 0;
   std::size_t queued_ = 0;
-  raft::Time now_{0};
-  raft::Time cautious_until_{0};
 };
 
 }  // namespace quorate::server

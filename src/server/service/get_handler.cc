@@ -9,7 +9,7 @@
 #include "src/server/rpc/record_lookup.h"
 #include "src/server/rpc/request_tracker.h"
 #include "src/server/rpc/responder.h"
-#include "storage/state/commands/access_control.h"
+#include "storage/state/access/access_control.h"
 #include "storage/state/state_machine.h"
 
 namespace quorate::server {

@@ -6,6 +6,7 @@
 
 #include "client/proto/frame.h"
 #include "src/node/replica.h"
+#include "src/server/auth/certificate_authentication.h"
 #include "src/server/protocol/errors.h"
 #include "src/server/protocol/service_limits.h"
 #include "src/server/rpc/request_tracker.h"
@@ -34,7 +35,7 @@ wire::HelloReply HelloHandler::Handle(const wire::Frame& frame, Client& client,
   if (auto valid = ParseHello(frame, request); valid) {
     client.name = request.client();
     client.is_gateway = request.gateway();
-    if (client.is_gateway) client.memory->MarkAsGateway();
+    if (client.is_gateway && IsPortOfMember(client)) client.memory->MarkAsGateway();
     client.wants_member_notices = request.member_notices();
   } else {
     *reply.mutable_error() = std::move(valid.error());

@@ -11,7 +11,7 @@
 #include "src/server/rpc/read_executor.h"
 #include "src/server/rpc/request_tracker.h"
 #include "src/server/rpc/responder.h"
-#include "storage/state/commands/access_control.h"
+#include "storage/state/access/access_control.h"
 #include "storage/state/counting_state.h"
 #include "storage/state/history/read_history.h"
 

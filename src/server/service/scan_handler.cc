@@ -10,6 +10,7 @@
 #include <string_view>
 #include <utility>
 
+#include "client/common/validation.h"
 #include "client/proto/limits.h"
 #include "src/server/protocol/errors.h"
 #include "src/server/protocol/scan_page_writer.h"
@@ -18,7 +19,7 @@
 #include "src/server/rpc/request_tracker.h"
 #include "src/server/rpc/responder.h"
 #include "src/server/util/clock.h"
-#include "storage/state/commands/access_control.h"
+#include "storage/state/access/access_control.h"
 #include "storage/state/counting_state.h"
 #include "storage/state/history/history_rows.h"
 #include "storage/state/history/read_history.h"
@@ -70,7 +71,8 @@ constexpr std::size_t kMaxReadBytes = 1 << 20;
 // take an empty first page of the current state for an empty range.
 constexpr std::size_t kMaxDeletedPerJob = 16'384;
 constexpr std::size_t kCursorBytes = 1 << 10;  // without its bounds
-constexpr std::size_t kMaxRunningScans = 8;    // per connection
+// Scans stop waiting for a place once all cursors of the connection have been idle this long.
+constexpr raft::Duration kMaxWaitForIdleCursors{1'000'000};
 
 Cursor::Content ContentOf(const wire::ScanRequest& scan) {
   using enum Cursor::Content;
@@ -218,16 +220,27 @@ bool IsViewOf(const std::shared_ptr<storage::StateView>& view, const storage::St
   return std::get_deleter<ViewOwner>(view)->state.get() == &state;
 }
 
+wire::Error ScanLimitError(std::size_t open, std::size_t limit) {
+  return MakeError(wire::TOO_MANY, wire::CAUSE_SCAN_LIMIT,
+                   fmt::format("{} scans are open on this connection, and the limit is {}. Finish "
+                               "a scan first",
+                               open, limit),
+                   OverLimit{open, limit});
+}
+
+// A scan has a place from the first read of its first page until its cursor ends.
 class PageLookup final : public Lookup {
  public:
   // `cursor_id` identifies the cursor if more pages follow. With 0, the page names the next key.
   PageLookup(std::shared_ptr<Client> client, Cursor from, std::uint64_t cursor_id,
-             std::shared_ptr<SharedCounter> counter)
+             std::shared_ptr<SharedCounter> counter, std::size_t max_open)
       : client_(std::move(client)),
-        running_(client_->scans_running),
         from_(std::move(from)),
         cursor_id_(cursor_id),
-        counter_(std::move(counter)) {}
+        counter_(std::move(counter)),
+        max_open_(max_open) {
+    if (from_.view != nullptr) running_.emplace(client_->scans_running);
+  }
   PageLookup(PageLookup&&) = default;
   // A later page that was rejected, for example for lack of memory, may be requested again.
   ~PageLookup() override {
@@ -243,6 +256,22 @@ class PageLookup final : public Lookup {
   std::size_t DiskCost() const override { return 1 + from_.max_items / 8; }
   bool ReadMemory(const storage::StateMachine& /*state*/) override { return false; }
 
+  bool NeedsPlace() const override { return !running_; }
+  Place TakePlace(const Request& request, Responder& responder) override {
+    const std::size_t open = client_->cursors.size() + client_->scans_running;
+    if (open < max_open_) {
+      running_.emplace(client_->scans_running);
+      return Place::kTaken;
+    }
+    if (client_->scans_running > 0) return Place::kLater;
+    const auto is_active = [since = BootTime() - kMaxWaitForIdleCursors](const auto& cursor) {
+      return cursor.second.last_used > since;
+    };
+    if (std::ranges::any_of(client_->cursors, is_active)) return Place::kLater;
+    responder.Reject(request, ScanLimitError(open, max_open_));
+    return Place::kNever;
+  }
+
   void ReadDisk(const std::shared_ptr<const storage::StateMachine>& state) override {
     if (!unfinished) BeginPage(state);
     ++work.lookups;
@@ -256,6 +285,7 @@ class PageLookup final : public Lookup {
 
   void Reply(const Request& request, const Read& read, ReadExecutor& reads) override {
     replied_ = true;
+    running_.reset();
     if (!available_) return reads.Reject(request, std::move(available_.error()));
     if (page_.next && cursor_id_ == 0) {
       page_.items.SetResume(*page_.next);
@@ -323,10 +353,11 @@ class PageLookup final : public Lookup {
   }
 
   std::shared_ptr<Client> client_;
-  ScopedCount running_;
+  std::optional<ScopedCount> running_;
   Cursor from_;
   std::uint64_t cursor_id_;
   std::shared_ptr<SharedCounter> counter_;
+  std::size_t max_open_;
   std::shared_ptr<storage::StateView> view_;
   EncodedPage page_;
   Validation<wire::Error> available_;
@@ -367,14 +398,15 @@ void ScanHandler::Handle(const wire::Frame& frame, Request request) {
   request.level = Level::kEventual;
   if (first_page && !deps_.reads.Parse(request, scan.freshness(), need)) return;
   if (!deps_.requests.Admit(request, scan.header())) return;
-  if (auto valid = ValidateScanLimits(*client, first_page); !valid) {
-    return deps_.responder.Reject(request, std::move(valid.error()));
+  const std::size_t max_open = deps_.limits.max_cursors;
+  if (first_page && client->cursors.size() >= max_open) {
+    return deps_.responder.Reject(request, ScanLimitError(client->cursors.size(), max_open));
   }
   if (first_page) {
     const std::uint64_t cursor_id = scan.single_page() ? 0 : ++last_cursor_;
     return deps_.reads.Start(
         std::move(request), need,
-        PageLookup(client, FirstPage(scan, need.as_of()), cursor_id, counter_));
+        PageLookup(client, FirstPage(scan, need.as_of()), cursor_id, counter_, max_open));
   }
   // A later page reads the cursor's view, regardless of later commits.
   Cursor cursor = std::move(client->cursors.extract(scan.cursor()).mapped());
@@ -383,20 +415,7 @@ void ScanHandler::Handle(const wire::Frame& frame, Request request) {
   request.scanned_bytes = cursor.bytes;
   deps_.reads.StartOnDisk(
       std::move(request), read,
-      std::make_shared<PageLookup>(client, std::move(cursor), scan.cursor(), counter_));
-}
-
-Validation<wire::Error> ScanHandler::ValidateScanLimits(const Client& client,
-                                                        bool opens_cursor) const {
-  const std::size_t open = client.cursors.size() + client.scans_running;
-  const bool full = opens_cursor && open >= deps_.limits.max_cursors;
-  if (!full && client.scans_running < kMaxRunningScans) return {};
-  return tl::make_unexpected(
-      MakeError(wire::TOO_MANY, wire::CAUSE_SCAN_LIMIT,
-                fmt::format("{} scans are open on this connection, and the limits are {} cursors "
-                            "and {} concurrent pages. Finish a scan first",
-                            open, deps_.limits.max_cursors, kMaxRunningScans),
-                OverLimit{open, deps_.limits.max_cursors}));
+      std::make_shared<PageLookup>(client, std::move(cursor), scan.cursor(), counter_, max_open));
 }
 
 }  // namespace quorate::server

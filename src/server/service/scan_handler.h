@@ -4,7 +4,6 @@
 #include <cstdint>
 #include <memory>
 
-#include "client/common/validation.h"
 #include "client/proto/frame.h"
 #include "client/proto/wire.pb.h"
 #include "src/server/protocol/request.h"
@@ -31,8 +30,6 @@ class ScanHandler {
   void Handle(const wire::Frame& frame, Request request);
 
  private:
-  Validation<wire::Error> ValidateScanLimits(const Client& client, bool opens_cursor) const;
-
   const Deps deps_;
   const std::shared_ptr<SharedCounter> counter_;
   // All clients share this counter, so that none can mistake another client's cursor for its own.

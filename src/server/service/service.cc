@@ -102,6 +102,10 @@ void Service::AnnounceMembers() {
   handshake_->AnnounceMembers();
 }
 
+std::vector<Renewal> Service::HeldRenewals() const {
+  return components_->write.HeldRenewals();
+}
+
 void Service::OnWrite(std::uint64_t ticket, const WriteResult& result) {
   components_->write.OnWrite(ticket, result);
 }
@@ -140,6 +144,7 @@ void Service::OnDeadline(raft::Time now) {
   components_->requests.Expire(
       now, [this](PendingRequest& expired) { components_->reads.RejectExpired(expired); });
   components_->watch.OnDeadline(now);
+  if (now >= components_->write.NextDeadline()) components_->write.OnPass();
 }
 
 void Service::Sweep(raft::Time now) {

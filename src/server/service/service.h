@@ -33,10 +33,12 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/result.h"
 #include "raft/types.h"
 #include "src/memory/pool.h"
+#include "src/node/host/renewal.h"
 #include "src/server/auth/pending_access.h"
 #include "src/server/net/transport_security.h"
 #include "src/server/peer/read_origins.h"
@@ -99,6 +101,7 @@ class Service {
   void SetLimits(const ServiceLimits& limits) { limits_ = limits; }
 
   // The Server forwards these results from the replica.
+  std::vector<Renewal> HeldRenewals() const;
   void OnWrite(std::uint64_t ticket, const WriteResult& result);
   void OnRead(const Read& read);
   // Call it after each pass of the replica.

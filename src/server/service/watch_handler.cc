@@ -17,7 +17,7 @@
 #include "src/server/rpc/request_tracker.h"
 #include "src/server/rpc/responder.h"
 #include "src/server/util/clock.h"
-#include "storage/state/commands/access_control.h"
+#include "storage/state/access/access_control.h"
 #include "storage/state/counting_state.h"
 #include "storage/state/state_machine.h"
 #include "storage/state/watch/change_log.h"

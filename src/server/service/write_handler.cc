@@ -9,7 +9,6 @@
 #include <string>
 #include <utility>
 
-#include "base/assert.h"
 #include "client/proto/limits.h"
 #include "client/proto/message_reuse.h"
 #include "src/node/replica.h"
@@ -19,14 +18,12 @@
 #include "src/server/net/connection.h"
 #include "src/server/protocol/command_traits.h"
 #include "src/server/protocol/command_validation.h"
-#include "src/server/protocol/database_growth.h"
 #include "src/server/protocol/errors.h"
 #include "src/server/protocol/leader_validation.h"
 #include "src/server/protocol/session_memory.h"
 #include "src/server/protocol/write_errors.h"
 #include "src/server/rpc/request_tracker.h"
 #include "src/server/rpc/responder.h"
-#include "src/server/rpc/write_cost.h"
 #include "src/server/sessions/session_directory.h"
 #include "src/server/util/clock.h"
 
@@ -36,32 +33,6 @@ namespace {
 // Includes writes whose deadline has passed, until their turn comes.
 constexpr std::size_t kMaxQueuedWrites = 1 << 20;
 constexpr std::size_t kShortResultBytes = 16 << 10;
-constexpr std::uint64_t kBulkWriteBytes = 16 << 20;
-// What every log entry costs, in the unit of CostOf().
-constexpr std::uint64_t kEntryCost = 8;
-// A put up to this cost is not scheduled. Its work is proportional to its size, so the limits on
-// pending requests bound it.
-constexpr std::uint64_t kMaxUnscheduledCost = 64;
-// A write that moves no more than this is charged only for its request, so keep-alives are free.
-constexpr std::uint64_t kMaxUnchargedBytes = 1 << 10;
-
-// `user` is empty while access control is off.
-ReserveUse ReserveUseOf(const wire::Command& command, std::string_view user,
-                        const Replica& replica) {
-  const DiskSpaceMonitor& disk = replica.disk();
-  if (!disk.database_full()) return {};
-  const storage::HeldResponses held = replica.state().ResponsesHeldBy(user, command.session().id());
-  return {.reserve_bytes = disk.DatabaseReserveBytes(),
-          .grown_bytes = disk.GrowthWhileFull(),
-          .response_bytes = ChargedResponseBytes(replica.state().sessions().response_bytes, held)};
-}
-
-Replica::WriteKind KindOf(const wire::Command& command, const storage::HistoryStatus& history,
-                          const ReserveUse& use) {
-  return {.stamped = NeedsStamp(command),
-          .adds = MayGrowDatabase(command, history, use),
-          .accepted_when_frozen = OperationOf(command)->accepted_when_frozen};
-}
 
 // The command names a user only while access control is on.
 SessionMemory SessionMemoryOf(const wire::Command& command, const storage::StateMachine& state,
@@ -111,13 +82,6 @@ bool CompleteCommand(wire::Command& command, const Replica& replica) {
   if (!command.has_update_backups()) return false;
   command.mutable_update_backups()->set_now_us(static_cast<std::uint64_t>(WallClock().count()));
   return true;
-}
-
-// The result is appended to an encoded command. Protobuf fields may come in any order.
-std::string EncodeUser(const std::string& user) {
-  wire::Command named;
-  named.set_user(user);
-  return named.SerializeAsString();
 }
 
 // Without TLS, passwords would travel in plaintext and any client could claim any name.
@@ -171,7 +135,7 @@ void WriteHandler::Handle(const wire::Frame& frame, Request request) {
       return reject(std::move(valid.error()));
     }
   }
-  if (IsPipelined(command_.session()) && leading_term_ != 0) {
+  if (IsPipelined(command_.session()) && deps_.authorizer.is_leader()) {
     const SessionMemory memory =
         SessionMemoryOf(command_, deps_.replica.state(), deps_.limits.max_session_bytes);
     if (auto valid = ValidateSessionMemory(command_.session(), memory); !valid) {
@@ -181,10 +145,10 @@ void WriteHandler::Handle(const wire::Frame& frame, Request request) {
   if (auto valid = ValidateAtLeader(command_, deps_.replica.core()); !valid) {
     return reject(std::move(valid.error()));
   }
-  if (scheduler_.queued() >= kMaxQueuedWrites && !IsKeepAlive(command_)) {
+  if (proposer_.queued() >= kMaxQueuedWrites && !IsKeepAlive(command_)) {
     return reject(MakeError(wire::OVERLOADED,
                             "too many writes are queued on this node. Back off and retry",
-                            OverLimit{scheduler_.queued(), kMaxQueuedWrites}));
+                            OverLimit{proposer_.queued(), kMaxQueuedWrites}));
   }
   PendingRequest& pending = deps_.requests.Track(std::move(request));
   pending.session =
@@ -195,131 +159,19 @@ void WriteHandler::Handle(const wire::Frame& frame, Request request) {
   }
   // This is needed even without users, because access control may be turned on before the reply.
   if (command_.has_delete_range()) pending.range_first = command_.delete_range().first();
-  Schedule(pending, reduced.empty() ? frame.body : reduced, access.get());
-}
-
-WriteHandler::Cost WriteHandler::DeclaredCost(const PendingRequest& pending,
-                                              std::size_t encoded_bytes,
-                                              const storage::AccessPolicy* access) {
-  CostFacts facts{.history = history_,
-                  .session = sessions_.OnAdmitted(command_, pending.ticket, command_.user())};
-  if (access != nullptr && (!command_.has_put() || command_.put().lease() != 0)) {
-    facts.checks_lease_keys = MayCheckLeaseKeys(command_, *access, [this](std::string_view name) {
-      return deps_.replica.state().TryGetRow(name);
-    });
-  }
-  const bool trusted = IsKeepAlive(command_) && std::exchange(facts.checks_lease_keys, false);
-  storage::Work work = WorstCaseWork(command_, facts);
-  work.Write(0, 2 * encoded_bytes);  // to the log and to the followers
-  return {kEntryCost + CostOf(work), trusted};
-}
-
-// The writes of one connection stay in order, except for keep-alives and those of a gateway.
-void WriteHandler::Schedule(PendingRequest& pending, std::string_view encoded,
-                            const storage::AccessPolicy* access) {
-  Client& client = *pending.request.client;
-  const auto [cost, trusted] = DeclaredCost(pending, encoded.size(), access);
-  const bool keep_alive = IsKeepAlive(command_);
-  pending.may_overtake = command_.has_touch() && (client.is_gateway || client.ordered_writes == 0);
-  if (!keep_alive) pending.client_writes = ScopedCount(client.ordered_writes);
-  if (command_.has_put() && cost <= kMaxUnscheduledCost &&
-      (client.queued_writes == 0 || client.is_gateway)) {
-    return Propose(pending, command_, encoded);
-  }
-  const WriteClass type = WriteScheduler::ClassOf(cost, keep_alive || command_.has_touch());
-  WriteScheduler::Sender sender{.connection = reinterpret_cast<std::uintptr_t>(&client)};
-  if (client.is_gateway) sender.caller = header_.caller();
-  if (client.is_gateway || keep_alive) sender.unordered = type;
-  if (access != nullptr && client.user != storage::AccessPolicy::kPeerUser)
-    sender.user = client.user;
-  if (trusted) sender = {.user = client.user, .trusted = true};
-  if (scheduler_.Add(sender, pending.ticket, cost, type))
-    return Propose(pending, command_, encoded);
-  pending.queued = std::make_unique<QueuedWrite>(QueuedWrite{
-      .command = std::string(encoded), .client_count = ScopedCount(client.queued_writes)});
-  ProposeQueued();
-}
-
-void WriteHandler::OnPass() {
-  const raft::Raft& core = deps_.replica.core();
-  const raft::Term term = core.role() == raft::Role::kLeader ? core.term() : 0;
-  if (std::exchange(leading_term_, term) != term) {
-    scheduler_.FinishAll();
-    sessions_.Clear();
-  }
-  UpdateSchedulerTime();
-  if (term != 0) history_ = deps_.replica.state().history();
-  ProposeQueued();
-}
-
-void WriteHandler::UpdateSchedulerTime() {
-  if (bulk_write_ != 0 && deps_.replica.state().flushed().index >= bulk_write_) bulk_write_ = 0;
-  scheduler_.SetTime(BootTime(), /*flushing=*/bulk_write_ != 0);
-}
-
-void WriteHandler::ProposeQueued() {
-  while (const auto ticket = scheduler_.Next()) {
-    PendingRequest* const pending = deps_.requests.Find(*ticket);
-    if (pending == nullptr) {  // its deadline has passed
-      scheduler_.Finish(*ticket);
-      sessions_.OnFinished(*ticket, nullptr);
-      continue;
-    }
-    const std::unique_ptr<QueuedWrite> queued = std::move(pending->queued);
-    const bool parsed = wire::ParseCommand(queued->command, command_);
-    QUORATE_ASSERT(parsed, "a queued command was parsed before");
-    // The user's password or the leader may have changed while the write waited.
-    auto valid = deps_.authorizer.Reauthorize(pending->request);
-    if (valid) valid = ValidateAtLeader(command_, deps_.replica.core());
-    if (valid) {
-      Propose(*pending, command_, queued->command);
-      continue;
-    }
-    deps_.responder.Reject(pending->request, std::move(valid.error()));
-    deps_.requests.Release(*ticket);
-    scheduler_.Finish(*ticket);
-    sessions_.OnFinished(*ticket, nullptr);
-  }
-}
-
-void WriteHandler::Propose(const PendingRequest& pending, const wire::Command& command,
-                           std::string_view encoded) {
-  if (proposed_access_ || deps_.authorizer.MayHaveUsers()) {
-    encoded = command_with_user_.assign(encoded).append(EncodeUser(pending.request.client->user));
-  }
-  if (command.has_change_access() && deps_.authorizer.is_leader()) proposed_access_ = true;
-  std::string_view user;
-  if (deps_.replica.disk().database_full() && deps_.authorizer.enforced_access() != nullptr) {
-    user = pending.request.client->user;
-  }
-  Replica::WriteKind kind = KindOf(command, history_, ReserveUseOf(command, user, deps_.replica));
-  kind.may_overtake = pending.may_overtake;
-  deps_.replica.Write(encoded, kind, pending.ticket);
-}
-
-// The scheduler and the user's quota see the work that the state machine has counted.
-void WriteHandler::Account(std::uint64_t ticket, const PendingRequest* pending,
-                           const WriteResult& result) {
-  const storage::Work& work = result.applied.work;
-  deps_.metrics.write_rows += work.rows_read + work.rows_written;
-  sessions_.OnFinished(ticket, result.status == WriteStatus::kApplied ? &result.applied : nullptr);
-  if (work.bytes_written >= kBulkWriteBytes) bulk_write_ = result.applied.index;
-  if (CostOf(work) >= WriteScheduler::kCautionCost) UpdateSchedulerTime();
-  const std::optional<std::string> user = scheduler_.Finish(ticket, CostOf(work));
-  if (!user || user->empty()) return;
-  const std::uint64_t paid = pending == nullptr ? 0 : pending->request.bytes;
-  const std::uint64_t bytes = work.bytes_read + work.bytes_written;
-  if (bytes > std::max(paid, kMaxUnchargedBytes)) deps_.authorizer.Charge(*user, bytes - paid);
+  proposer_.Add(pending, command_, reduced.empty() ? frame.body : reduced);
 }
 
 void WriteHandler::OnWrite(std::uint64_t ticket, const WriteResult& result) {
+  if (proposer_.OnAttempt(ticket, result.applied)) return;
   PendingRequest* const pending = deps_.requests.Find(ticket);
-  Account(ticket, pending, result);
   if (pending == nullptr) return;  // its deadline has passed
   Request& request = pending->request;
   request.index = result.applied.index;
   const auto reject = [&](wire::Error error) { deps_.responder.Reject(request, std::move(error)); };
-  switch (result.status) {
+  // Only the leader that proposed a deferred write proposes it again.
+  const bool deferred = result.applied.outcome == storage::Outcome::kDeferred;
+  switch (deferred ? WriteStatus::kNotLeader : result.status) {
     case WriteStatus::kNotLeader:
       reject(deps_.responder.NotLeaderError("this node is not the leader"));
       break;
@@ -415,9 +267,11 @@ bool WriteHandler::MayShowLength(const PendingRequest& pending,
 }
 
 // A read can be rejected when its turn comes, but an applied write cannot. A client that lets long
-// replies pile up is therefore disconnected, which tells it that the outcome is unknown.
+// replies pile up is therefore disconnected, which tells it that the outcome is unknown. A
+// gateway's connection stays open for its other callers, and its queued writes wait instead.
 bool WriteHandler::CloseIfRepliesUnread(const Request& request, const storage::Applied& applied) {
-  if (applied.result.empty() || !request.client->connection) return false;
+  if (applied.result.empty() || request.client->memory->is_gateway() || !request.client->connection)
+    return false;
   const std::size_t queued = request.client->connection->queued_bytes();
   // Replies to reads may fill the limit, which must not end the connection at the next small write.
   const std::size_t limit =
@@ -440,7 +294,9 @@ wire::Error WriteHandler::DiskFullError() const {
           "not enough space for writes, as reported by node {} ({} bytes are free there): {}. Run "
           "`quorate status` to find the full nodes. Writes resume when space is freed{}",
           deps_.replica.core().id(), free, deps_.replica.disk().NoSpaceReason(),
-          history_.enabled ? ". History keeps deleted values until `quorate history compact`" : ""),
+          deps_.replica.state().history().enabled
+              ? ". History keeps deleted values until `quorate history compact`"
+              : ""),
       FreeSpace{free});
 }
 

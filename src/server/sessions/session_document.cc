@@ -22,16 +22,9 @@ std::optional<SessionQuery> ParseOwnersRange(std::string_view range) {
   return SessionQuery{.first = *std::move(first), .last = *std::move(last)};
 }
 
-nlohmann::json SessionRowJson(const SessionPage::Row& row,
-                              const std::optional<SessionDirectory::Facts>& facts) {
-  nlohmann::json json = {{"keys", nlohmann::json::array()}, {"more_keys", row.more_keys}};
-  for (const SessionPage::Key& key : row.keys) {
-    json["keys"].push_back({{"key_base64", EncodeBase64(key.name)},
-                            {"value_base64", EncodeBase64(key.value)},
-                            {"index", key.revision}});
-  }
-  if (row.id == 0) return json;
-  json["id"] = row.id;
+nlohmann::json SessionFactsJson(const SessionPage::Row& row,
+                                const std::optional<SessionDirectory::Facts>& facts) {
+  nlohmann::json json = {{"id", row.id}};
   if (!facts) return json;
   if (!row.user.empty()) json["user"] = row.user;
   if (!facts->address.empty()) json["address"] = facts->address;
@@ -40,6 +33,36 @@ nlohmann::json SessionRowJson(const SessionPage::Row& row,
   json["age_at_least"] = !facts->exact;
   json["ttl_ms"] = row.ttl_us / 1'000;
   return json;
+}
+
+// A tree of JSON values for a thousand keys would occupy the event loop for many milliseconds.
+// Base64 needs no escaping.
+void AppendSessionRow(const SessionPage::Row& row, const SessionFactsOf& facts_of,
+                      std::string& out) {
+  if (row.id == 0) {
+    out += '{';
+  } else {
+    out += SessionFactsJson(row, facts_of(row))
+               .dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+    out.back() = ',';  // reopens the object
+  }
+  out += R"("keys":[)";
+  for (const SessionPage::Key& key : row.keys) {
+    if (out.back() != '[') out += ',';
+    out.append(R"({"index":)").append(std::to_string(key.revision));
+    out.append(R"(,"key_base64":")").append(EncodeBase64(key.name));
+    out.append(R"(","value_base64":")").append(EncodeBase64(key.value)).append(R"("})");
+  }
+  out.append(R"(],"more_keys":)").append(row.more_keys ? "true}" : "false}");
+}
+
+// Returns an empty name after the last page.
+std::string NextSessionDocument(const SessionQuery& query, const SessionPage& page) {
+  if (page.next_key && *page.next_key < query.last) {
+    return std::string(kOwnersDocument) + EncodeBase64(*page.next_key) + ":" +
+           EncodeBase64(query.last);
+  }
+  return page.next_id ? std::string(kSessionsDocument) + std::to_string(*page.next_id) : "";
 }
 
 }  // namespace
@@ -57,15 +80,15 @@ std::optional<SessionQuery> ParseSessionQuery(std::string_view name) {
 
 std::string FormatSessionDocument(const SessionQuery& query, const SessionPage& page,
                                   const SessionFactsOf& facts_of) {
-  nlohmann::json json;
-  nlohmann::json& rows = json["sessions"] = nlohmann::json::array();
-  for (const SessionPage::Row& row : page.rows) rows.push_back(SessionRowJson(row, facts_of(row)));
-  if (page.next_id) json["next"] = std::string(kSessionsDocument) + std::to_string(*page.next_id);
-  if (page.next_key && *page.next_key < query.last) {
-    json["next"] = std::string(kOwnersDocument) + EncodeBase64(*page.next_key) + ":" +
-                   EncodeBase64(query.last);
+  const std::string next = NextSessionDocument(query, page);
+  std::string out = next.empty() ? "{" : R"({"next":")" + next + R"(",)";
+  out += R"("sessions":[)";
+  for (const SessionPage::Row& row : page.rows) {
+    if (out.back() != '[') out += ',';
+    AppendSessionRow(row, facts_of, out);
   }
-  return json.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+  out += "]}";
+  return out;
 }
 
 }  // namespace quorate::server

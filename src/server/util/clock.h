@@ -9,6 +9,7 @@
 
 #include <time.h>
 
+#include "base/cpu_time.h"
 #include "raft/types.h"
 #include "src/node/host/steady_clock.h"
 
@@ -25,14 +26,6 @@ inline raft::Time BootTime() {
     return std::chrono::duration_cast<raft::Time>(std::chrono::seconds(now.tv_sec) +
                                                   std::chrono::nanoseconds(now.tv_nsec));
   });
-}
-
-// Returns the CPU time that the calling thread has used.
-inline raft::Duration ThreadCpuTime() {
-  timespec used{};
-  clock_gettime(CLOCK_THREAD_CPUTIME_ID, &used);
-  return std::chrono::duration_cast<raft::Duration>(std::chrono::seconds(used.tv_sec) +
-                                                    std::chrono::nanoseconds(used.tv_nsec));
 }
 
 // Returns the time since the Unix epoch, which may be wrong and may jump. Thread-safe.

@@ -11,6 +11,8 @@ namespace {
 constexpr int kRestFactor = 4;
 // How much of an idle period later batches may count as their pause.
 constexpr raft::Duration kSavedRest{500'000};
+// All users' events wait during a pause, so one slow reply must not cause a long one.
+constexpr raft::Duration kMaxWatchPause{80'000};
 constexpr raft::Duration kWindow{10'000};
 constexpr raft::Duration kDirectPerWindow{4'000};
 
@@ -23,7 +25,9 @@ void WatchQueue::Push(Watch watch) {
 
 void WatchBudget::OnBatch(raft::Time now, raft::Duration used, bool finished) {
   paid_until_ = std::max(paid_until_, now - kSavedRest) + (kRestFactor + 1) * used;
-  next_batch_ = std::max(paid_until_, now + (finished ? kRestFactor : 1) * used);
+  paid_until_ = std::min(paid_until_, now + kMaxWatchPause);
+  const raft::Duration pause = std::min((finished ? kRestFactor : 1) * used, kMaxWatchPause);
+  next_batch_ = std::max(paid_until_, now + pause);
 }
 
 bool WatchBudget::MayReplyDirectly(raft::Time now) {
@@ -32,6 +36,13 @@ bool WatchBudget::MayReplyDirectly(raft::Time now) {
     direct_used_ = raft::Duration(0);
   }
   return direct_used_ < kDirectPerWindow;
+}
+
+// A long reply extends its window. The next one would otherwise open a new window, and a series of
+// large pages would block the loop.
+void WatchBudget::OnDirectReply(raft::Duration took) {
+  direct_used_ += took;
+  if (2 * took > kWindow) window_end_ += took + std::min(kRestFactor * took, kSavedRest);
 }
 
 }  // namespace quorate::server

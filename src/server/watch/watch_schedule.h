@@ -40,7 +40,7 @@ class WatchBudget {
 
   // If it returns false, the watch has to be queued.
   bool MayReplyDirectly(raft::Time now);
-  void OnDirectReply(raft::Duration took) { direct_used_ += took; }
+  void OnDirectReply(raft::Duration took);
 
  private:
   raft::Time next_batch_{0};

@@ -17,6 +17,7 @@
 #include "client/proto/limits.h"
 #include "client/proto/message_reuse.h"
 #include "storage/state/backup_row.h"
+#include "storage/state/commands/deferral.h"
 #include "storage/state/commands/execute_range_transaction.h"
 #include "storage/state/commands/execute_transaction.h"
 #include "storage/state/commands/execute_value.h"
@@ -134,7 +135,7 @@ bool IsBlind(const wire::Command& command, const MutationContext& context) {
 Status ExecuteWrite(const wire::Command& command, const MutationContext& context,
                     Applied& applied) {
   if (IsBlind(command, context)) {
-    if (context.has_leases) QUORATE_RETURN_IF_ERROR(context.DetachFromLease(command.put().key()));
+    QUORATE_RETURN_IF_ERROR(context.DetachFromLease(command.put().key()));
     context.keys.Put(command.put().key(), {.mod_index = applied.index}, command.put().value());
     applied.found =
         !context.features.Has(raft::feature::kRangeUpdates) || !context.keys.PutCreatedKey();
@@ -260,8 +261,8 @@ Status Dispatch(const wire::Command& command, const MutationContext& context, co
     case wire::Command::kVerify:
       return {};  // the database hashes its state after this entry
     case wire::Command::kExpire:
-      return beside.deadlines.Expire(context.clock_us, context.features, context.NewStep(),
-                                     context.keys);
+      return beside.deadlines.Expire(command.expire(), context.clock_us, context.features,
+                                     context.NewStep(), context.keys);
     case wire::Command::kChangeAccess:
       ExecuteAccessChange(command, context.keys, beside, applied);
       return {};
@@ -303,7 +304,8 @@ Status ExecuteIfAllowed(const wire::Command& command, const MutationContext& con
     applied.outcome = Outcome::kDenied;
     return {};
   }
-  return Dispatch(command, context, beside, access, applied);
+  const auto dispatch = [&] { return Dispatch(command, context, beside, access, applied); };
+  return ReadsBeforeWriting(command) ? RunOrDefer(context, applied, dispatch) : dispatch();
 }
 
 // Older releases skip the unknown field, so a guard key counts only once every member knows it.
@@ -319,14 +321,15 @@ Status ExecuteGuarded(const wire::Command& command, const MutationContext& conte
     return {};
   }
   const wire::SessionRef& session = command.session();
-  const Result<std::optional<Record>> found = context.keys.Get(session.guard_key());
-  if (!found) return Forward(found);
-  const std::optional<Record>& guard = *found;
-  if (guard && guard->owner == session.id()) {
-    return ExecuteIfAllowed(command, context, beside, access, applied);
-  }
-  applied.outcome = Outcome::kLockLost;
-  return {};
+  QUORATE_RETURN_IF_ERROR(RunOrDefer(context, applied, [&]() -> Status {
+    const Result<std::optional<Record>> found = context.keys.Get(session.guard_key());
+    if (!found) return Forward(found);
+    const std::optional<Record>& guard = *found;
+    if (!guard || guard->owner != session.id()) applied.outcome = Outcome::kLockLost;
+    return {};
+  }));
+  if (applied.outcome != Outcome::kDone) return {};
+  return ExecuteIfAllowed(command, context, beside, access, applied);
 }
 
 // The transaction is seq 1 of the session that has the command's token. A retry finds that session,
@@ -361,7 +364,8 @@ Status ExecuteOpening(const wire::Command& command, MutationContext context, Ses
   first.set_id(applied.index);
   const Result<bool> admitted = sessions.Admit(first, share, context.keys, applied);
   if (!admitted) return Forward(admitted);
-  if (*admitted) QUORATE_RETURN_IF_ERROR(ExecuteWrite(command, context, applied));
+  const auto execute = [&] { return ExecuteWrite(command, context, applied); };
+  if (*admitted) QUORATE_RETURN_IF_ERROR(RunOrDefer(context, applied, execute));
   if (applied.outcome != Outcome::kDone) {
     return sessions.Close(applied.index, context.NewStep(), context.keys);
   }
@@ -376,6 +380,11 @@ Status ExecuteOnce(const wire::Command& command, const MutationContext& context,
   if (access != nullptr && !MayUseSession(command, *access, context.features, sessions)) {
     applied.outcome = Outcome::kSessionExpired;
     return {};
+  }
+  if (context.meter != nullptr) {
+    const std::uint64_t id = SessionOf(command, context.features, sessions);
+    QUORATE_RETURN_IF_ERROR(PayForSession(command, id, context, sessions, applied));
+    if (applied.outcome == Outcome::kDeferred) return {};
   }
   if (IsOpening(command, context.features)) {
     return ExecuteOpening(command, context, sessions, access, applied);
@@ -392,15 +401,23 @@ Status ExecuteOnce(const wire::Command& command, const MutationContext& context,
   QUORATE_RETURN_IF_ERROR(IsGuarded(command, context.features)
                               ? ExecuteGuarded(command, context, beside, access, applied)
                               : ExecuteIfAllowed(command, context, beside, access, applied));
-  sessions.Keep(command.session(), context.keys, applied);
+  if (applied.outcome != Outcome::kDeferred)
+    sessions.Keep(command.session(), context.keys, applied);
   return {};
 }
 
-Status ExecuteCommand(const wire::Command& command, KeySpace& keys, const Beside& beside,
+Status ExecuteCommand(const wire::Command& command, KeySpace& unmetered, const Beside& beside,
                       Applied& applied) {
   if (command.stamp_us() != 0) beside.sessions.AdvanceClock(command.stamp_us());
+  if (beside.sessions.chains().Defers(command)) {
+    applied.outcome = Outcome::kDeferred;
+    return {};
+  }
+  const std::uint64_t allowance = AllowanceOf(command, beside.features, applied.index);
+  MeteredKeys meter(unmetered, allowance);
+  KeySpace& keys = allowance != 0 ? meter : unmetered;
   const std::shared_ptr<const AccessPolicy> access = beside.access.Get();
-  VisitBudget visits(beside.limits);
+  VisitBudget visits(allowance != 0 ? meter.Narrow(beside.limits) : beside.limits);
   LeaseAccess leases(keys, {access.get(), command.user(), beside.features}, visits);
   std::uint64_t copied_bytes = 0;
   const MutationContext context{.keys = keys,
@@ -414,13 +431,17 @@ Status ExecuteCommand(const wire::Command& command, KeySpace& keys, const Beside
                                 .clock_us = beside.sessions.clock_us(),
                                 .history = beside.history.status(),
                                 .has_leases = !beside.leases.empty(),
-                                .copied_bytes = copied_bytes};
+                                .copied_bytes = copied_bytes,
+                                .meter = allowance != 0 ? &meter : nullptr};
   QUORATE_RETURN_IF_ERROR(ExecuteOnce(command, context, beside, access.get(), applied));
   const Work counted = keys.work();
   // A range transaction also visits its own staged writes.
   const std::uint64_t read = std::max<std::uint64_t>(counted.bytes_read, visits.bytes());
   applied.work.Read(counted.rows_read, read + copied_bytes);
   applied.work.Write(counted.rows_written, counted.bytes_written);
+  if (command.chain() != 0 && beside.features.Has(raft::feature::kAllowances)) {
+    beside.sessions.chains().Update(command.chain(), applied.outcome == Outcome::kDeferred, keys);
+  }
   return {};
 }
 

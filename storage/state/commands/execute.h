@@ -5,6 +5,7 @@
 //   execute_value.h               put, delete, compare-and-set, increment, append and touch
 //   execute_transaction.h         transactions
 //   execute_range_transaction.h   range transactions, built from the parts in ../ranges/
+//   deferral.h                    runs the steps of a command within its allowance
 //   read_keys.h                   the keys that a command reads, to load them in advance
 //   step_budget.h                 the limits of commands that delete keys in steps
 //   ttl_expiry.h                  expiry of keys that have a time to live
@@ -18,14 +19,14 @@
 //   lease_rights.h                who may use a lease, as far as its owner decides that
 //   lease_access.h                who may use a lease, as far as its keys decide that
 //   lease_page.h                  lists leases and their keys
-//   access_control.h              users, roles and permissions
+//   ../access/access_control.h    users, roles and permissions
 //   ../backup_row.h               the record of the last backup
-//   scratch_map.h                 a map for the short-lived data of one command
+//   ../scratch_map.h              a map for the short-lived data of one command
 #pragma once
 
 #include "client/proto/wire.pb.h"
 #include "raft/entry.h"
-#include "storage/state/commands/access_control.h"
+#include "storage/state/access/access_control.h"
 #include "storage/state/commands/features.h"
 #include "storage/state/commands/leases.h"
 #include "storage/state/commands/ttl_expiry.h"

@@ -44,7 +44,7 @@ class RangeExecution {
   Checked<> Run(const wire::RangeDelete& deletion, wire::RangeOperationResult& result);
   Checked<> Run(const wire::RangeRead& read, wire::RangeOperationResult& result);
   Checked<> Change(const wire::RangePut& put, StagedWrite& key, wire::RangeOperationResult& result);
-  Checked<> Select(const wire::RangeRead& read, RangeSelector& selector) const;
+  Checked<> Select(const wire::RangeRead& read, RangeSelector& selector);
   Checked<> AddItem(std::string key, Record record, wire::RangeOperationResult& result);
 
   const MutationContext& context_;
@@ -120,9 +120,7 @@ Checked<> RangeExecution::Run(const wire::RangeDelete& deletion,
     if (!added) return false;
     StagedWrite* const staged = has_updates_ ? staged_.Find(key) : nullptr;
     // An earlier delete may have covered the key too.
-    if (staged == nullptr && !staged_.Add(key, {.previous = Record{head, std::string(value)}})) {
-      return true;
-    }
+    if (staged == nullptr && !staged_.AddDeletion(key, head, value)) return true;
     result.set_count(result.count() + 1);
     if (deletion.return_previous()) {
       added = AddItem(std::string(key), {head, std::string(value)}, result);
@@ -135,7 +133,7 @@ Checked<> RangeExecution::Run(const wire::RangeDelete& deletion,
   return added;
 }
 
-Checked<> RangeExecution::Select(const wire::RangeRead& read, RangeSelector& selector) const {
+Checked<> RangeExecution::Select(const wire::RangeRead& read, RangeSelector& selector) {
   if (read.as_of() != 0) {
     return reader_.ForEachAsOf(read.range(), read.as_of(), [&](const PastKey& past) {
       if (past.head) selector.Add(past.key, *past.head, past.value);
@@ -182,13 +180,17 @@ Checked<> RangeExecution::AddItem(std::string key, Record record,
 
 // Watchers see the changes in this order.
 void RangeExecution::Commit() {
-  staged_.Consume([this](const std::string& key, const StagedWrite& write) {
+  const auto commit = [this](const std::string& key, const StagedWrite& write) {
     if (write.previous) context_.RemoveIndexRows(key, *write.previous);
     if (write.head) {
-      context_.Write(key, *write.head, write.value());
+      context_.Write(key, *write.head, write.value(), write.previous ? &*write.previous : nullptr);
     } else if (write.previous) {
       context_.keys.DeleteRecord(key, *write.previous, write.previous->value);
     }
+  };
+  staged_.Consume(commit, [this](std::string_view key, const SharedRecord& deleted) {
+    context_.RemoveIndexRows(key, deleted.head);
+    context_.keys.DeleteShared(key, deleted);
   });
 }
 

@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "base/assert.h"
-#include "storage/state/commands/scratch_map.h"
+#include "storage/state/scratch_map.h"
 #include "storage/state/ranges/range_compare.h"
 
 namespace quorate::storage {
@@ -16,13 +16,17 @@ namespace {
 // What the operations of one transaction have done so far: the keys see it when all of it is done.
 class Staged final : public KeySpace {
  public:
-  Staged(KeySpace& keys, std::uint64_t& copied_bytes) : keys_(keys), copied_bytes_(copied_bytes) {}
+  explicit Staged(const MutationContext& context)
+      : keys_(context.keys), copied_bytes_(context.copied_bytes), meter_(context.meter) {}
 
   Result<std::optional<Record>> Get(std::string_view key) const override {
     const std::optional<Record>* const staged = records_.Find(key);
     if (staged == nullptr) return keys_.Get(key);
     const std::optional<Record>& record = *staged;
     if (record) copied_bytes_ += record->value.size();
+    if (record && meter_ != nullptr) {
+      QUORATE_RETURN_IF_ERROR(meter_->Spend(record->value.size() / kValueBytesPerUnit));
+    }
     return record;
   }
   Result<std::optional<std::string>> GetRow(std::string_view) const override {
@@ -66,6 +70,7 @@ class Staged final : public KeySpace {
  private:
   KeySpace& keys_;
   std::uint64_t& copied_bytes_;
+  const MeteredKeys* const meter_;
   ScratchMap<std::optional<Record>> records_;
   ScratchMap<std::optional<std::string>> rows_;
 };
@@ -121,7 +126,7 @@ Result<OperationOutcome> Execute(const wire::Transaction& command, const Mutatio
     if (!one) return OperationOutcome{.outcome = Outcome::kNotANumber, .have = (*present)->mod_index};
     holds = holds && *one;
   }
-  Staged staged(change.keys, change.copied_bytes);
+  Staged staged(change);
   const MutationContext inside = change.With(staged);
   std::size_t bytes = 0;
   for (const wire::Operation& operation : holds ? command.then() : command.otherwise()) {

@@ -176,7 +176,8 @@ std::optional<Result<OperationOutcome>> ExecuteOneOf(const Message& message,
 }  // namespace
 
 Status MutationContext::DetachFromLease(std::string_view key) const {
-  if (!has_leases || !features.Has(raft::feature::kBoundedWork) || !history.Covers(key)) return {};
+  if (!has_leases && meter == nullptr) return {};
+  if (!features.Has(raft::feature::kBoundedWork) || !history.Covers(key)) return {};
   QUORATE_INJECTED_BUG(kBlindPutUnderPrefix) return {};
   const RecordLookup found = keys.Get(key);
   if (!found) return Forward(found);
@@ -185,9 +186,9 @@ Status MutationContext::DetachFromLease(std::string_view key) const {
   return {};
 }
 
-void MutationContext::Write(std::string_view key, const RecordHead& head,
-                            std::string_view value) const {
-  keys.Put(key, head, value);
+void MutationContext::Write(std::string_view key, const RecordHead& head, std::string_view value,
+                            const Record* current) const {
+  current != nullptr ? keys.ReplaceRecord(key, head, value, *current) : keys.Put(key, head, value);
   if (head.owner != 0) keys.PutRow(Sessions::AttachedRow(head.owner, key), {});
   if (head.deadline_us != 0) ttl_expiry.Add(head.deadline_us, key, keys);
   if (head.lease != 0) keys.PutRow(lease_rows::Key(head.lease, key), {});

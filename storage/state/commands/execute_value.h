@@ -7,6 +7,7 @@
 #include <string_view>
 
 #include "client/proto/wire.pb.h"
+#include "storage/state/allowance/allowance.h"
 #include "storage/state/commands/features.h"
 #include "storage/state/commands/lease_access.h"
 #include "storage/state/commands/step_budget.h"
@@ -27,14 +28,17 @@ struct MutationContext {
   std::uint64_t session = 0;   // the command's session, or 0
   std::uint64_t clock_us = 0;  // the cluster clock when the command is executed
   const HistoryStatus& history;
-  bool has_leases = false;      // any lease exists
-  std::uint64_t& copied_bytes;  // of values that never reach the key space, which counts the rest
+  bool has_leases = false;       // any lease exists
+  std::uint64_t& copied_bytes;   // of values that never reach the key space, which counts the rest
+  MeteredKeys* meter = nullptr;  // null if the command has no allowance
 
   // Removes the key's row in its lease before a put that need not read the record. It does so only
-  // if the key has history, where the record is read anyway.
+  // if the key has history, where the record is read anyway. An allowance pays for that read.
   Status DetachFromLease(std::string_view key) const;
   // Writes a record, and the rows that index it by session, deadline and lease.
-  void Write(std::string_view key, const RecordHead& head, std::string_view value) const;
+  // `current` is the replaced record, if the caller has it.
+  void Write(std::string_view key, const RecordHead& head, std::string_view value,
+             const Record* current = nullptr) const;
   // Removes those rows of a record that is about to be replaced or deleted.
   void RemoveIndexRows(std::string_view key, const RecordHead& head) const;
   // Older releases skip the unknown field, so a put's lease counts only once every member knows it.
@@ -49,8 +53,8 @@ struct MutationContext {
   StepBudget NewStep() const { return {features, limits}; }
   // The same command, working on `other` instead of `keys`.
   MutationContext With(KeySpace& other) const {
-    return {other, ttl_expiry, leases,   visits,  limits,     features,
-            index, session,    clock_us, history, has_leases, copied_bytes};
+    return {other,   ttl_expiry, leases,  visits,     limits,       features, index,
+            session, clock_us,   history, has_leases, copied_bytes, meter};
   }
 };
 

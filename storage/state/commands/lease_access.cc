@@ -73,22 +73,14 @@ Checked<> LeaseAccess::CheckWritesAllKeys(const Lease& lease, LeaseUse use) {
   return {};
 }
 
-Result<AttachedRecord> ReadAttached(const ReadableState& state, std::uint64_t id,
-                                    std::string_view key) {
+Result<std::optional<RecordHead>> ReadAttached(const ReadableState& state, std::uint64_t id,
+                                               std::string_view key, VisitBudget& budget) {
   const Result<std::optional<Record>> found = state.Get(key);
   if (!found) return Forward(found);
   const std::optional<Record>& record = *found;
-  AttachedRecord read{std::nullopt, key.size() + (record ? record->value.size() : 0)};
-  if (record && record->lease == id) read.head = *record;
-  return read;
-}
-
-Result<std::optional<RecordHead>> ReadAttached(const ReadableState& state, std::uint64_t id,
-                                               std::string_view key, VisitBudget& budget) {
-  const Result<AttachedRecord> read = ReadAttached(state, id, key);
-  if (!read) return Forward(read);
-  budget.Spend(read->bytes);
-  return read->head;
+  budget.Spend(key.size() + (record ? record->value.size() : 0));
+  if (!record || record->lease != id) return std::nullopt;
+  return std::optional<RecordHead>(*record);
 }
 
 }  // namespace quorate::storage

@@ -43,14 +43,8 @@ class LeaseAccess {
   std::map<std::uint64_t, std::string> usable_owners_;  // by the id of a lease that has passed
 };
 
-// The record that a row of a lease names.
-struct AttachedRecord {
-  std::optional<RecordHead> head;  // nullopt if the key is no longer attached to that lease
-  std::size_t bytes = 0;           // of the key and the value that were read
-};
-Result<AttachedRecord> ReadAttached(const ReadableState& state, std::uint64_t id,
-                                    std::string_view key);
-// Also counts the record, and returns its head. The caller checks the budget.
+// Reads and counts the record that a row of a lease names. Returns nullopt if the key is no longer
+// attached to that lease. The caller checks the budget.
 Result<std::optional<RecordHead>> ReadAttached(const ReadableState& state, std::uint64_t id,
                                                std::string_view key, VisitBudget& budget);
 

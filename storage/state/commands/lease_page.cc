@@ -54,26 +54,29 @@ Status ListLeases(const ReadableState& state, const LeaseQuery& query, wire::Lea
 
 // Only `readable` keys are examined, so next_key reveals no other key.
 Status ListLeaseKeys(const ReadableState& state, const wire::LeaseRequest& request,
-                     const KeySet& readable, wire::LeasePage& page) {
+                     const UserKeys& readable, wire::LeasePage& page) {
   std::string last_key = request.after_key();
   const Result<std::unique_ptr<Cursor>> opened =
       lease_rows::KeysFrom(state, request.id(), last_key + '\0');
   if (!opened) return Forward(opened);
   Cursor& rows = **opened;
   VisitBudget examined;
-  for (const KeySet::Span& span : readable.spans()) {
-    const std::string first_row = lease_rows::Key(request.id(), span.first);
-    if (rows.Valid() && rows.key() < first_row) rows.Seek(first_row);
-    for (; rows.Valid() && span.EndsAfter(lease_rows::KeyAt(rows)); rows.Next()) {
-      if (FillsLeasePage(examined)) {
-        page.set_next_key(last_key);
-        return {};
-      }
-      last_key = lease_rows::KeyAt(rows);
-      const auto head = ReadAttached(state, request.id(), last_key, examined);
-      if (!head) return Forward(head);
-      if (head->has_value()) page.add_keys(last_key);
+  while (rows.Valid()) {
+    const KeySet::Span* const span = readable.FindFrom(lease_rows::KeyAt(rows));
+    if (span == nullptr) break;
+    if (lease_rows::KeyAt(rows) < span->first) {
+      rows.Seek(lease_rows::Key(request.id(), span->first));
+      continue;
     }
+    if (FillsLeasePage(examined)) {
+      page.set_next_key(last_key);
+      return {};
+    }
+    last_key = lease_rows::KeyAt(rows);
+    const auto head = ReadAttached(state, request.id(), last_key, examined);
+    if (!head) return Forward(head);
+    if (head->has_value()) page.add_keys(last_key);
+    rows.Next();
   }
   return rows.status();
 }
@@ -86,9 +89,9 @@ Checked<> DescribeLease(const ReadableState& state, const LeaseQuery& query,
   if (!lease) return Forward(lease);
   AddLease(*lease, query.clock_us, page);
   if (!query.request.with_keys()) return {};
-  const KeySet readable = query.access != nullptr
-                              ? query.access->GrantedKeys(query.user, Permission::kRead)
-                              : KeySet::All();
+  const AccessPolicy unenforced;
+  const AccessPolicy& policy = query.access != nullptr ? *query.access : unenforced;
+  const UserKeys readable(policy.grants(), query.user, Permission::kRead);
   QUORATE_RETURN_IF_ERROR(ListLeaseKeys(state, query.request, readable, page));
   return {};
 }

@@ -5,7 +5,7 @@
 #include <string_view>
 
 #include "client/proto/wire.pb.h"
-#include "storage/state/commands/access_control.h"
+#include "storage/state/access/access_control.h"
 #include "storage/state/commands/features.h"
 #include "storage/state/readable_state.h"
 

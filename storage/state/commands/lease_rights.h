@@ -6,13 +6,11 @@
 #pragma once
 
 #include <cstdint>
-#include <functional>
-#include <map>
 #include <optional>
-#include <string>
 #include <string_view>
 
-#include "storage/state/commands/access_control.h"
+#include "storage/state/access/access_control.h"
+#include "storage/state/access/grant_index.h"
 #include "storage/state/commands/features.h"
 
 namespace quorate::storage {
@@ -37,19 +35,18 @@ class LeaseRights {
   LeaseUse UseOf(std::string_view owner);
   bool MayHoldKey(std::string_view owner, std::string_view key) const;
   // The keys that the user may write. Requires restricted().
-  const KeySet& Writable();
+  const UserKeys& Writable();
 
  private:
   bool enforced() const { return access_ != nullptr && access_->enforced; }
   // False if the lease was granted without a user, or if its owner has been removed.
   bool OwnerCounts(std::string_view owner) const;
-  LeaseUse CompareWith(std::string_view owner);
+  LeaseUse CompareWith(std::string_view owner) const;
 
   const AccessPolicy* access_;
   std::string_view user_;
   Features features_;
-  std::optional<KeySet> writable_;  // listed when first needed
-  std::map<std::string, LeaseUse, std::less<>> use_by_owner_;
+  std::optional<UserKeys> writable_;
 };
 
 }  // namespace quorate::storage

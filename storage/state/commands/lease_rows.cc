@@ -13,9 +13,11 @@ constexpr std::string_view kLeaseHeadRows = "lease/head/";
 constexpr std::string_view kLeaseKeyRows = "lease/key/";
 constexpr std::string_view kLeaseOwnerRows = "lease/owner/";
 
-std::string Numbered(std::string_view prefix, std::uint64_t number) {
-  std::string name(prefix);
-  AppendOrdered(name, number);
+std::string Numbered(std::string_view prefix, std::uint64_t number, std::string_view suffix = {}) {
+  std::string name;
+  name.reserve(prefix.size() + sizeof(number) + suffix.size());
+  AppendOrdered(name.append(prefix), number);
+  name.append(suffix);
   return name;
 }
 
@@ -30,7 +32,7 @@ std::string Head(std::uint64_t id) {
 }
 
 std::string Key(std::uint64_t id, std::string_view key) {
-  return Numbered(kLeaseKeyRows, id).append(key);
+  return Numbered(kLeaseKeyRows, id, key);
 }
 
 std::string Owner(std::string_view user) {
@@ -88,7 +90,12 @@ Result<Lease> HeadAt(const Cursor& cursor) {
 
 Result<std::unique_ptr<Cursor>> KeysFrom(const ReadableState& state, std::uint64_t id,
                                          std::string_view key) {
-  return state.NewCursor(Family::kRows, Key(id, key), PrefixEnd(Key(id, {})));
+  return KeysThrough(state, id, key, id);
+}
+
+Result<std::unique_ptr<Cursor>> KeysThrough(const ReadableState& state, std::uint64_t id,
+                                            std::string_view key, std::uint64_t last_id) {
+  return state.NewCursor(Family::kRows, Key(id, key), PrefixEnd(Key(last_id, {})));
 }
 
 std::string_view KeyAt(const Cursor& cursor) {

@@ -58,6 +58,9 @@ Result<Lease> HeadAt(const Cursor& cursor);
 
 Result<std::unique_ptr<Cursor>> KeysFrom(const ReadableState& state, std::uint64_t id,
                                          std::string_view key);
+// Like KeysFrom(), but continues with the leases up to `last_id`.
+Result<std::unique_ptr<Cursor>> KeysThrough(const ReadableState& state, std::uint64_t id,
+                                            std::string_view key, std::uint64_t last_id);
 std::string_view KeyAt(const Cursor& cursor);
 
 }  // namespace lease_rows

@@ -2,8 +2,12 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <iterator>
 #include <limits>
+#include <map>
 #include <memory>
+#include <set>
+#include <span>
 #include <string>
 #include <utility>
 #include <vector>
@@ -13,25 +17,25 @@
 #include "raft/injected_bugs.h"
 #include "storage/state/commands/execute_value.h"
 #include "storage/state/commands/lease_access.h"
+#include "storage/state/ranges/record_run.h"
 #include "storage/state/stored_record.h"
 
 namespace quorate::storage {
 
 // What one command deletes of a lease. It is read before anything changes.
 struct LeaseRemoval {
-  struct Row {
-    std::string key;
-    std::optional<RecordHead> head;  // nullopt if the key is no longer attached
-  };
   Lease lease;
-  std::vector<Row> rows{};
+  RecordRun rows{};                       // the record of a stale row has no lease
+  bool keeps_keys = false;                // only the stale rows are deleted
   std::optional<std::string> next_key{};  // the first key that is left for a later command
 };
 
 namespace {
 
-// This decides what commands do, so it can never change.
+// These two decide what commands do, so they can never change.
 constexpr std::uint64_t kFirstGeneratedLeaseId = std::uint64_t{1} << 62;
+// Stale rows need no atomic removal, so expiry spreads them over several short commands.
+constexpr std::size_t kStaleRowSteps = 8;
 
 constexpr std::uint64_t kNoLeaseDeadline = std::numeric_limits<std::uint64_t>::max();
 
@@ -96,48 +100,103 @@ void WriteOwnedLeases(std::string_view owner, std::uint64_t count, KeySpace& row
   rows.PutRow(lease_rows::Owner(owner), stored);
 }
 
-// Leaves the keys to a later step, in which they may all fit.
-void KeepOnlyStaleRows(LeaseRemoval& removal) {
-  const auto is_attached = [](const LeaseRemoval::Row& row) { return row.head.has_value(); };
-  const auto first = std::ranges::find_if(removal.rows, is_attached);
-  if (first != removal.rows.end()) removal.next_key = first->key;
-  std::erase_if(removal.rows, is_attached);
+// Updates each owner's row once, for the leases that are removed completely.
+Status ReleaseOwnedLeases(std::span<const LeaseRemoval> removals, KeySpace& rows) {
+  std::map<std::string_view, std::uint64_t> released;
+  for (const LeaseRemoval& removal : removals) {
+    if (!removal.next_key) ++released[removal.lease.owner];
+  }
+  for (const auto& [owner, count] : released) {
+    const Result<std::uint64_t> owned = ReadOwnedLeases(rows, owner);
+    if (!owned) return Forward(owned);
+    WriteOwnedLeases(owner, *owned - count, rows);
+  }
+  return {};
 }
 
-Result<LeaseRemoval> PlanRemoval(Lease lease, const MutationContext& context, VisitBudget& budget) {
-  const auto opened = lease_rows::KeysFrom(context.keys, lease.id, lease.next_key);
-  if (!opened) return Forward(opened);
+// `rows` covers the lease's keys, and has not passed the first that is left.
+Result<LeaseRemoval> PlanRemoval(Lease lease, Cursor& rows, const MutationContext& context,
+                                 VisitBudget& budget) {
+  const std::string prefix = lease_rows::Key(lease.id, {});
+  const std::string first = prefix + lease.next_key;
+  if (rows.Valid() && rows.key() < first) rows.Seek(first);
   LeaseRemoval removal{std::move(lease)};
-  Cursor& rows = **opened;
-  for (; rows.Valid(); rows.Next()) {
+  std::optional<std::string> first_attached;
+  for (; rows.Valid() && rows.key().starts_with(prefix); rows.Next()) {
     const std::string_view key = lease_rows::KeyAt(rows);
-    const Result<AttachedRecord> read = ReadAttached(context.keys, removal.lease.id, key);
-    if (!read) return Forward(read);
-    const bool outdated = !read->head && context.features.Has(raft::feature::kBoundedWork);
-    if (!(outdated ? budget.SpendOutdated(1, read->bytes) : budget.Spend(read->bytes))) {
+    const Result<std::optional<Record>> found = context.keys.Peek(key);
+    if (!found) return Forward(found);
+    const std::optional<Record>& record = *found;
+    const bool attached = record && record->lease == removal.lease.id;
+    const bool outdated = !attached && context.features.Has(raft::feature::kBoundedWork);
+    const std::size_t bytes = key.size() + (record ? record->value.size() : 0);
+    if (!(outdated ? budget.SpendOutdated(1, bytes) : budget.Spend(bytes))) {
       removal.next_key = key;
       break;
     }
-    removal.rows.push_back({std::string(key), read->head});
+    if (record && attached) {
+      removal.rows.Append(key, *record, record->value);
+      if (!first_attached) first_attached = key;
+    } else {
+      removal.rows.Append(key, {.mod_index = context.index}, {});
+    }
   }
   QUORATE_RETURN_IF_ERROR(rows.status());
-  if (budget.too_many_outdated()) KeepOnlyStaleRows(removal);
+  removal.rows.ShrinkToFit();
+  // The keys are left to a later step, in which they may all fit.
+  removal.keeps_keys = budget.too_many_outdated();
+  if (removal.keeps_keys && first_attached) removal.next_key = std::move(first_attached);
   return removal;
 }
 
-// Returns the number of deleted keys. Each row is freed at once, because the keys may be long.
+// Only the first lease may be left unfinished. A later one that does not fit waits for the next
+// command, where its keys may fit into one step. Returns false in that case.
+Result<bool> AddRemoval(Lease lease, Cursor& rows, const MutationContext& context,
+                        std::vector<LeaseRemoval>& removals) {
+  Result<LeaseRemoval> removal = PlanRemoval(std::move(lease), rows, context, context.visits);
+  if (!removal) return Forward(removal);
+  if (removal->next_key && !removals.empty()) return false;
+  removals.push_back(std::move(*removal));
+  return true;
+}
+
+// A lease may have been renewed or revoked since the leader named it. A new cursor costs more than
+// the rest of a removal, so each run of ascending IDs shares one.
+Result<std::vector<LeaseRemoval>> PlanNamedExpiry(const wire::ExpireLeases& command,
+                                                  const MutationContext& context) {
+  context.visits.LimitOutdatedRows(context.limits.visited_keys / kStaleRowSteps);
+  std::vector<LeaseRemoval> removals;
+  std::set<std::uint64_t> seen;
+  std::unique_ptr<Cursor> rows;
+  auto run_end = command.id().begin();
+  for (auto next = run_end; next != command.id().end() && context.visits.Check(); ++next) {
+    const std::uint64_t id = *next;
+    Result<std::optional<Lease>> found = lease_rows::Find(context.keys, id);
+    if (!found) return Forward(found);
+    std::optional<Lease>& lease = *found;
+    if (!lease || lease->deadline_us > context.clock_us || !seen.insert(id).second) continue;
+    if (next >= run_end) {
+      run_end = std::is_sorted_until(next, command.id().end());
+      auto opened = lease_rows::KeysThrough(context.keys, id, lease->next_key, *std::prev(run_end));
+      if (!opened) return Forward(opened);
+      rows = std::move(*opened);
+    }
+    QUORATE_RETURN_IF_ERROR(AddRemoval(std::move(*lease), *rows, context, removals));
+  }
+  return removals;
+}
+
+// Returns the number of deleted keys.
 std::uint64_t DeleteLeasedKeys(LeaseRemoval& removal, const MutationContext& context) {
   std::uint64_t deleted = 0;
-  for (LeaseRemoval::Row& planned : removal.rows) {
-    const LeaseRemoval::Row row = std::move(planned);
-    if (!row.head) {
-      context.keys.DeleteRow(lease_rows::Key(removal.lease.id, row.key));
-      continue;
-    }
-    context.RemoveIndexRows(row.key, *row.head);
-    context.keys.Delete(row.key);
+  removal.rows.Consume([&](std::string_view key, const SharedRecord& record) {
+    if (record.head.lease == 0)
+      return context.keys.DeleteRow(lease_rows::Key(removal.lease.id, key));
+    if (removal.keeps_keys) return;
+    context.RemoveIndexRows(key, record.head);
+    context.keys.DeleteShared(key, record);
     ++deleted;
-  }
+  });
   return deleted;
 }
 
@@ -174,7 +233,7 @@ Checked<> Leases::Execute(const wire::Command& command, const MutationContext& c
   if (command.has_grant_lease()) return Grant(command, context, result);
   if (command.has_keep_lease()) return Keep(command.keep_lease().id(), context, result);
   if (command.has_revoke_lease()) return Revoke(command.revoke_lease().id(), context, result);
-  QUORATE_RETURN_IF_ERROR(Expire(context));
+  QUORATE_RETURN_IF_ERROR(Expire(command.expire_leases(), context));
   return {};
 }
 
@@ -219,16 +278,18 @@ Checked<> Leases::Revoke(std::uint64_t id, const MutationContext& context,
   Checked<Lease> lease = context.leases.FindToRevoke(id);
   if (!lease) return Forward(lease);
   VisitBudget budget(context.limits);
-  Result<LeaseRemoval> removal = PlanRemoval(std::move(*lease), context, budget);
+  auto rows = lease_rows::KeysFrom(context.keys, id, lease->next_key);
+  if (!rows) return Forward(rows);
+  Result<LeaseRemoval> removal = PlanRemoval(std::move(*lease), **rows, context, budget);
   if (!removal) return Forward(removal);
+  rows->reset();  // a cursor must not outlive a write
   result.set_deleted(DeleteLeasedKeys(*removal, context));
-  QUORATE_RETURN_IF_ERROR(End(*removal, context));
+  End(*removal, context);
+  QUORATE_RETURN_IF_ERROR(ReleaseOwnedLeases({&*removal, 1}, context.keys));
   WriteCount(context.keys);
   return {};
 }
 
-// Only the first lease may be left unfinished. A later one that does not fit waits for the next
-// command, where its keys may fit into one step.
 Result<std::vector<LeaseRemoval>> Leases::PlanExpiry(const MutationContext& context) {
   const auto opened = lease_rows::DueFrom(context.keys, next_deadline_us_);
   if (!opened) return Forward(opened);
@@ -241,30 +302,35 @@ Result<std::vector<LeaseRemoval>> Leases::PlanExpiry(const MutationContext& cont
     if (!found) return Forward(found);
     std::optional<Lease>& lease = *found;
     if (!lease) return FailForm();
-    Result<LeaseRemoval> removal = PlanRemoval(std::move(*lease), context, context.visits);
-    if (!removal) return Forward(removal);
-    if (removal->next_key && !removals.empty()) break;
-    removals.push_back(std::move(*removal));
+    const auto keys = lease_rows::KeysFrom(context.keys, due.id, lease->next_key);
+    if (!keys) return Forward(keys);
+    const Result<bool> added = AddRemoval(std::move(*lease), **keys, context, removals);
+    if (!added) return Forward(added);
+    if (!*added) break;
   }
   QUORATE_RETURN_IF_ERROR(rows.status());
   next_deadline_us_ = rows.Valid() ? lease_rows::DueAt(rows).deadline_us : kNoLeaseDeadline;
   return removals;
 }
 
-Status Leases::Expire(const MutationContext& context) {
-  Result<std::vector<LeaseRemoval>> removals = PlanExpiry(context);
+Status Leases::Expire(const wire::ExpireLeases& command, const MutationContext& context) {
+  const bool named = command.id_size() > 0 && context.features.Has(raft::feature::kAllowances);
+  Result<std::vector<LeaseRemoval>> removals =
+      named ? PlanNamedExpiry(command, context) : PlanExpiry(context);
   if (!removals) return Forward(removals);
+  QUORATE_RETURN_IF_ERROR(ReleaseOwnedLeases(*removals, context.keys));
   for (LeaseRemoval& removal : *removals) {
     if (!removal.lease.ended) ++expired_;
     DeleteLeasedKeys(removal, context);
-    QUORATE_RETURN_IF_ERROR(End(removal, context));
+    End(removal, context);
   }
   if (!removals->empty()) WriteCount(context.keys);
+  if (named) QUORATE_RETURN_IF_ERROR(HasDue(context.clock_us, context.keys));  // raises the bound
   return {};
 }
 
 // A lease that still has keys stays due, so that the leader proposes the next step.
-Status Leases::End(const LeaseRemoval& removal, const MutationContext& context) {
+void Leases::End(const LeaseRemoval& removal, const MutationContext& context) {
   Lease lease = removal.lease;
   context.keys.DeleteRow(lease_rows::Due(lease.deadline_us, lease.id));
   if (lease.ended) --ending_;
@@ -273,15 +339,10 @@ Status Leases::End(const LeaseRemoval& removal, const MutationContext& context) 
     lease.ended = true;
     lease.next_key = *removal.next_key;
     ++ending_;
-    Store(lease, context.keys);
-    return {};
+    return Store(lease, context.keys);
   }
-  const Result<std::uint64_t> owned = ReadOwnedLeases(context.keys, lease.owner);
-  if (!owned) return Forward(owned);
-  WriteOwnedLeases(lease.owner, *owned - 1, context.keys);
   context.keys.DeleteRow(lease_rows::Head(lease.id));
   --count_;
-  return {};
 }
 
 void Leases::Store(const Lease& lease, KeySpace& rows) {

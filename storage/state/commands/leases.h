@@ -38,6 +38,7 @@ class Leases {
   bool empty() const { return count_ == 0; }
   // The number of leases whose expiry this instance has applied.
   std::uint64_t expired() const { return expired_; }
+  std::uint64_t next_deadline_us() const { return next_deadline_us_; }
   // True if an ExpireLeases command has work to do at `clock_us`. It usually reads nothing.
   Result<bool> HasDue(std::uint64_t clock_us, const ReadableState& state);
 
@@ -51,9 +52,9 @@ class Leases {
   Checked<> Keep(std::uint64_t id, const MutationContext& context, wire::WriteResult& result);
   Checked<> Revoke(std::uint64_t id, const MutationContext& context, wire::WriteResult& result);
   Result<std::vector<LeaseRemoval>> PlanExpiry(const MutationContext& context);
-  Status Expire(const MutationContext& context);
+  Status Expire(const wire::ExpireLeases& command, const MutationContext& context);
   // Updates the lease's own rows after its keys have been deleted. Call WriteCount() afterwards.
-  Status End(const LeaseRemoval& removal, const MutationContext& context);
+  void End(const LeaseRemoval& removal, const MutationContext& context);
   void Store(const Lease& lease, KeySpace& rows);
   void WriteCount(KeySpace& rows) const;
 

@@ -9,6 +9,7 @@
 #include "base/varint.h"
 #include "client/proto/limits.h"
 #include "raft/injected_bugs.h"
+#include "storage/state/allowance/allowance.h"
 #include "storage/state/ordered_number.h"
 #include "storage/state/stored_record.h"
 
@@ -149,6 +150,7 @@ void Sessions::Clear() {
   ledger_->Clear();
   long_result_bytes_ = 0;
   tokens_ = {};
+  chains_ = {};
   open_ = clock_us_ = 0;
   orphaned_rows_.clear();
   touched_.clear();
@@ -161,6 +163,7 @@ bool Sessions::LoadRow(std::string_view name, std::string_view value) {
     clock_us_ = LoadInt<std::uint64_t>(value);
     return true;
   }
+  if (name.starts_with(BrokenChains::kRowPrefix)) return chains_.LoadRow(name);
   const bool head = name.starts_with(kHead);
   if (!head && !name.starts_with(kResult)) return tokens_.LoadRow(name, value);
   name.remove_prefix(head ? kHead.size() : kResult.size());
@@ -307,6 +310,27 @@ bool Sessions::RepeatsLongResult(const wire::Command& command) const {
   };
   return (command.has_opening() && is_long(tokens_.SessionOf(command.opening().token()), 1)) ||
          (command.has_session() && is_long(command.session().id(), command.session().seq()));
+}
+
+std::uint64_t Sessions::PriceOfResults(std::uint64_t id, std::uint64_t seq,
+                                       std::uint64_t acked_below) {
+  Session* const session = FindOpen(id);
+  if (session == nullptr || session->long_bytes == 0) return 0;
+  const SessionResponse* const repeated = session->answers.Find(seq);
+  std::uint64_t price = repeated == nullptr ? 0 : repeated->long_bytes / kValueBytesPerUnit;
+  for (const SessionResponse& answer : session->answers.all()) {
+    if (answer.seq >= acked_below) break;
+    if (answer.long_bytes != 0) price += kRowPrice;
+  }
+  return price;
+}
+
+Status Sessions::ReadAttachedKeys(std::uint64_t id, StepBudget step, const ReadableState& state) {
+  const std::string prefix = AttachedRow(id, {});
+  const auto rows = state.RowNames(prefix, AttachedRow(id + 1, {}), step.keys_left());
+  if (!rows) return Forward(rows);
+  for (const std::string& row : *rows) QUORATE_RETURN_IF_ERROR(state.Get(row.substr(prefix.size())));
+  return {};
 }
 
 Result<bool> Sessions::Admit(const wire::SessionRef& ref, Share share, KeySpace& rows,

@@ -13,6 +13,7 @@
 
 #include "client/proto/wire.pb.h"
 #include "storage/state/key_space.h"
+#include "storage/state/allowance/broken_chains.h"
 #include "storage/state/commands/features.h"
 #include "storage/state/commands/opening_tokens.h"
 #include "storage/state/commands/response_ledger.h"
@@ -50,11 +51,12 @@ struct Session {
 //   session/head/ID                    everything but long results
 //   session/result/ID SEQ              a long result: written once, not with every batch
 //
-// opening_tokens.h has two more kinds of rows.
+// opening_tokens.h and broken_chains.h have three more kinds of rows.
 // IDs and SEQs are as in ordered_number.h. Not thread-safe: the applier's.
 class Sessions {
  public:
   const OpeningTokens& tokens() const { return tokens_; }
+  BrokenChains& chains() { return chains_; }
   // As of the last WriteRows(). Any thread.
   const ResponseLedger& ledger() const { return *ledger_; }
 
@@ -83,6 +85,12 @@ class Sessions {
   void Keep(const wire::SessionRef& ref, KeySpace& rows, const Applied& applied);
   // True if Admit() may have to read the row of a long result for this command.
   bool RepeatsLongResult(const wire::Command& command) const;
+
+  // The price (allowance.h) of repeating the result of `seq`, and of removing those below
+  // `acked_below`.
+  std::uint64_t PriceOfResults(std::uint64_t id, std::uint64_t seq, std::uint64_t acked_below);
+  // Reads what Close() would read, and changes nothing.
+  static Status ReadAttachedKeys(std::uint64_t id, StepBudget step, const ReadableState& state);
 
   // Opens the session of an opening write whose token no session has. If it returns false,
   // `applied` has the reason.
@@ -140,6 +148,7 @@ class Sessions {
   std::size_t long_result_bytes_ = 0;  // the part of usage_ that is not in memory
   std::unique_ptr<ResponseLedger> ledger_ = std::make_unique<ResponseLedger>();
   OpeningTokens tokens_;
+  BrokenChains chains_;
   // Since the last WriteRows().
   std::vector<std::string> orphaned_rows_;  // found by LoadRow()
   std::vector<std::uint64_t> touched_;

@@ -22,6 +22,7 @@ class StepBudget {
   // The record that reaches the limit is still processed, so every step makes progress.
   bool has_bytes_left() const { return bytes_ > 0; }
 
+  void LimitBytes(std::size_t bytes) { bytes_ = std::min(bytes_, bytes); }
   void SpendKeys(std::size_t keys) { keys_ -= std::min(keys_, keys); }
   // `bytes` is the size of a key and its value.
   void SpendBytes(std::size_t bytes) { bytes_ -= std::min(bytes_, bytes); }

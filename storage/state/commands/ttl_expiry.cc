@@ -75,23 +75,55 @@ Result<bool> TtlExpiry::HasDueKeys(std::uint64_t clock_us, KeySpace& keys) {
   return next_deadline_us_ <= clock_us;
 }
 
-Status TtlExpiry::Expire(std::uint64_t clock_us, Features features, StepBudget step,
-                         KeySpace& keys) {
+Status TtlExpiry::ForEach(const ReadableState& state, std::uint64_t from_us,
+                          const std::function<bool(std::uint64_t, std::string_view)>& visit) {
+  const auto opened = state.NewCursor(Family::kRows, DeadlineRow(from_us, {}), kDeadlineRowsEnd);
+  if (!opened) return Forward(opened);
+  Cursor& rows = **opened;
+  for (; rows.Valid(); rows.Next()) {
+    std::string_view key = rows.key();
+    const std::uint64_t deadline_us = ConsumeDeadline(key);
+    if (!visit(deadline_us, key)) break;
+  }
+  return rows.status();
+}
+
+Status TtlExpiry::Expire(const wire::Expire& command, std::uint64_t clock_us, Features features,
+                         StepBudget step, KeySpace& keys) {
+  if (command.keys_size() > 0 && features.Has(raft::feature::kAllowances)) {
+    std::vector<std::string> named;
+    for (const wire::Expire::Key& one : command.keys()) {
+      if (one.deadline_us() != 0) named.push_back(DeadlineRow(one.deadline_us(), one.key()));
+    }
+    if (command.max_bytes() != 0) step.LimitBytes(command.max_bytes());
+    QUORATE_RETURN_IF_ERROR(ExpireRows(named, clock_us, features, step, keys));
+    QUORATE_RETURN_IF_ERROR(HasDueKeys(clock_us, keys));  // raises next_deadline_us_
+    return {};
+  }
   // One extra row is read to learn the next deadline.
-  auto rows =
+  const auto rows =
       keys.RowNames(DeadlineRow(next_deadline_us_, {}), kDeadlineRowsEnd, step.keys_left() + 1);
   if (!rows) return Forward(rows);
-  next_deadline_us_ = kNoDeadline;
+  const Result<std::uint64_t> next_us = ExpireRows(*rows, clock_us, features, step, keys);
+  if (!next_us) return Forward(next_us);
+  next_deadline_us_ = *next_us;
+  return {};
+}
+
+Result<std::uint64_t> TtlExpiry::ExpireRows(const std::vector<std::string>& rows,
+                                            std::uint64_t clock_us, Features features,
+                                            StepBudget step, KeySpace& keys) {
+  std::uint64_t next_us = kNoDeadline;
   std::size_t expired = 0;
   // A key with a long value may have many outdated rows, so each key is read once.
   std::map<std::string_view, std::optional<RecordHead>> heads;
   std::size_t processed = 0;
-  for (; processed < rows->size(); ++processed) {
-    std::string_view key = (*rows)[processed];
+  for (; processed < rows.size(); ++processed) {
+    std::string_view key = rows[processed];
     const std::uint64_t deadline_us = ConsumeDeadline(key);
     const bool full = processed == step.keys_left() || !step.has_bytes_left() || keys.StepIsFull();
     if (deadline_us > clock_us || full) {
-      next_deadline_us_ = deadline_us;
+      next_us = deadline_us;
       break;
     }
     const auto [current, first_row] = heads.try_emplace(key);
@@ -109,9 +141,9 @@ Status TtlExpiry::Expire(std::uint64_t clock_us, Features features, StepBudget s
     DeleteExpiredKey(key, *head, features, keys);
     head.reset();
   }
-  for (std::size_t i = 0; i < processed; ++i) keys.DeleteRow((*rows)[i]);
+  for (std::size_t i = 0; i < processed; ++i) keys.DeleteRow(rows[i]);
   expired_keys_ += expired;
-  return {};
+  return next_us;
 }
 
 }  // namespace quorate::storage

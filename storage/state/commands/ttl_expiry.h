@@ -6,9 +6,12 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <string>
 #include <string_view>
+#include <vector>
 
+#include "client/proto/wire.pb.h"
 #include "storage/state/commands/features.h"
 #include "storage/state/commands/step_budget.h"
 #include "storage/state/key_space.h"
@@ -46,14 +49,23 @@ class TtlExpiry {
   std::uint64_t next_deadline_us() const { return next_deadline_us_; }
   // True if Expire() has work to do. Reads the index only if next_deadline_us() has been reached.
   Result<bool> HasDueKeys(std::uint64_t clock_us, KeySpace& keys);
-  // Deletes the keys that are due, earliest deadline first, until the step is full.
-  Status Expire(std::uint64_t clock_us, Features features, StepBudget step, KeySpace& keys);
+  // Visits the index from the deadline `from_us` on, until `visit` returns false. Any thread.
+  static Status ForEach(const ReadableState& state, std::uint64_t from_us,
+                        const std::function<bool(std::uint64_t, std::string_view)>& visit);
+  // Deletes the keys that are due until the step is full: those that the command names, or else
+  // those with the earliest deadlines.
+  Status Expire(const wire::Expire& command, std::uint64_t clock_us, Features features,
+                StepBudget step, KeySpace& keys);
   // The number of keys that this instance has deleted.
   std::uint64_t expired_keys() const { return expired_keys_; }
   // How long after its deadline the first key of the latest deletion was deleted.
   std::uint64_t lag_us() const { return lag_us_; }
 
  private:
+  // Returns the deadline of the first row that is left, or kNoDeadline.
+  Result<std::uint64_t> ExpireRows(const std::vector<std::string>& rows, std::uint64_t clock_us,
+                                   Features features, StepBudget step, KeySpace& keys);
+
   std::uint64_t next_deadline_us_ = 0;
   std::uint64_t expired_keys_ = 0;
   std::uint64_t lag_us_ = 0;

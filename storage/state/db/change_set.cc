@@ -17,11 +17,14 @@ constexpr std::size_t kMaxKeptValueBytes = 16 << 10;
 constexpr std::size_t kMaxUnsortedChanges = 256;
 // Only commands that write many keys reach this size.
 constexpr std::size_t kMaxBufferBytes = 4 << 20;
+constexpr std::size_t kMaxBufferChanges = 4096;
 
 }  // namespace
 
 StoredChange& ChangeSet::Add(Family family, std::string_view key) {
-  if (buffer_bytes_ > kMaxBufferBytes && overflow_sink_) {
+  // After the first overflow, short parts reuse the memory of their changes.
+  const std::size_t max_changes = overflowed_ ? kMaxKeptChanges : kMaxBufferChanges;
+  if ((buffer_bytes_ > kMaxBufferBytes || count_ >= max_changes) && overflow_sink_) {
     overflow_sink_(changes());
     EmptyBuffer();
     overflowed_ = true;
@@ -36,24 +39,29 @@ StoredChange& ChangeSet::Add(Family family, std::string_view key) {
   return change;
 }
 
-void ChangeSet::FinishPut(StoredChange& change) {
-  bytes_ += change.stored.size();
-  buffer_bytes_ += change.stored.size();
-  if (!overflowed_ || change.stored.size() < kMinSharedBytes) return;
-  change.shared = Bytes::Copy(change.stored);
-  last_shared_ = change.shared;
+void ChangeSet::SetValue(StoredChange& change, std::string_view head, std::string_view tail) {
+  const std::size_t size = head.size() + tail.size();
+  bytes_ += size;
+  buffer_bytes_ += size;
+  change.stored.append(head).append(tail);
 }
 
-Bytes ChangeSet::FindShared(std::string_view value) const {
-  const std::string_view stored = last_shared_.view();
-  if (!stored.ends_with(value)) return {};
-  return last_shared_.Share(stored.substr(stored.size() - value.size()));
+void ChangeSet::ShareValue(StoredChange& change, const Bytes& stored) {
+  bytes_ += stored.size();
+  buffer_bytes_ += stored.size();
+  change.shared = stored;
+}
+
+void ChangeSet::PutShared(std::string_view key, const SharedRecord& record) {
+  ShareValue(Add(Family::kRecords, key), record.stored);
+}
+
+void ChangeSet::PutSharedRow(std::string_view name, const Bytes& value) {
+  ShareValue(Add(Family::kRows, name), value);
 }
 
 void ChangeSet::Put(std::string_view key, const RecordHead& head, std::string_view value) {
-  StoredChange& change = Add(Family::kRecords, key);
-  change.stored.append(RecordPrefix(head).view()).append(value);
-  FinishPut(change);
+  SetValue(Add(Family::kRecords, key), RecordPrefix(head).view(), value);
 }
 
 void ChangeSet::Delete(std::string_view key) {
@@ -62,9 +70,7 @@ void ChangeSet::Delete(std::string_view key) {
 }
 
 void ChangeSet::PutRow(std::string_view name, std::string_view value) {
-  StoredChange& change = Add(Family::kRows, name);
-  change.stored.append(value);
-  FinishPut(change);
+  SetValue(Add(Family::kRows, name), {}, value);
 }
 
 void ChangeSet::DeleteRow(std::string_view name) {
@@ -76,7 +82,7 @@ void ChangeSet::Clear() {
   DropPreloaded();
   EmptyBuffer();
   bytes_ = 0;
-  if (std::exchange(overflowed_, false)) last_shared_ = {};
+  overflowed_ = false;
 }
 
 void ChangeSet::EmptyBuffer() {
@@ -86,7 +92,7 @@ void ChangeSet::EmptyBuffer() {
   }
   for (StoredChange& change : std::span(changes_).first(std::min(count_, changes_.size()))) {
     if (change.stored.capacity() > kMaxKeptValueBytes) std::string().swap(change.stored);
-    if (overflowed_) change.shared = {};
+    if (!change.shared.empty()) change.shared = {};
   }
   for (SortedChanges& sorted : sorted_) {
     if (sorted.covered > 0) sorted = {};
@@ -119,7 +125,7 @@ const StoredChange* ChangeSet::FindChange(Family family, std::string_view name) 
 Result<std::optional<Record>> ChangeSet::Get(std::string_view key) const {
   if (const StoredChange* const change = FindChange(Family::kRecords, key)) {
     if (change->deleted) return std::nullopt;
-    std::optional<Record> record = DecodeRecord(change->stored);
+    std::optional<Record> record = DecodeRecord(change->value());
     if (!record) return FailForm();
     return record;
   }
@@ -132,7 +138,7 @@ Result<std::optional<Record>> ChangeSet::Get(std::string_view key) const {
 Result<std::optional<std::string>> ChangeSet::GetRow(std::string_view name) const {
   const StoredChange* const change = FindChange(Family::kRows, name);
   if (change == nullptr) return state_.GetRow(name);
-  return change->deleted ? std::nullopt : std::optional(change->stored);
+  return change->deleted ? std::nullopt : std::optional<std::string>(change->value());
 }
 
 // An error is not reported here. It recurs if the command really reads the key.
@@ -155,7 +161,7 @@ Result<std::unique_ptr<Cursor>> ChangeSet::NewCursor(Family family, std::string_
   if (!cursor || newest.empty()) return cursor;
   const auto stored_of = [this](std::size_t at) {
     const StoredChange& change = changes_[at];
-    return change.deleted ? std::nullopt : std::optional<std::string_view>(change.stored);
+    return change.deleted ? std::nullopt : std::optional(change.value());
   };
   using Overlay = OverlayCursor<decltype(SortedChanges::newest), decltype(stored_of)>;
   return std::make_unique<Overlay>(std::move(*cursor), newest, stored_of, first, last);

@@ -31,10 +31,12 @@ class ChangeSet final : public KeySpace {
   void Delete(std::string_view key) override;
   void PutRow(std::string_view name, std::string_view value) override;
   void DeleteRow(std::string_view name) override;
-  Bytes FindShared(std::string_view value) const override;
+  void PutShared(std::string_view key, const SharedRecord& record) override;
+  void PutSharedRow(std::string_view name, const Bytes& value) override;
 
-  // While a sink is set, a buffer that exceeds a few MiB is passed to it and emptied. The sink must
-  // add the changes to the state. Requires that no key is preloaded.
+  // While a sink is set, a buffer that exceeds a few MiB or thousands of changes is passed to it
+  // and emptied, and after that each few hundred changes. The sink must add the changes to the
+  // state. Requires that no key is preloaded.
   using Sink = std::function<void(std::span<const StoredChange>)>;
   void SetOverflowSink(Sink sink) { overflow_sink_ = std::move(sink); }
 
@@ -59,7 +61,8 @@ class ChangeSet final : public KeySpace {
   };
 
   StoredChange& Add(Family family, std::string_view key);
-  void FinishPut(StoredChange& change);
+  void SetValue(StoredChange& change, std::string_view head, std::string_view tail);
+  void ShareValue(StoredChange& change, const Bytes& stored);
   void EmptyBuffer();
   const SortedChanges& Sorted(Family family) const;
   // Returns null if the name has no buffered change.
@@ -72,7 +75,6 @@ class ChangeSet final : public KeySpace {
   std::size_t buffer_bytes_ = 0;  // the memory of changes()
   Sink overflow_sink_;
   bool overflowed_ = false;
-  Bytes last_shared_;
   mutable std::array<SortedChanges, 2> sorted_;  // by family
   std::vector<std::pair<std::string_view, std::optional<Record>>> preloaded_;
 };

@@ -79,10 +79,6 @@ class Database final : public StateMachine {
                                             raft::Index index) const override {
     return TryReadReplaced(*layers_, *engine_, key, index);
   }
-  Result<std::optional<std::string>> TryGetRow(std::string_view name) const override {
-    NoWaiting memory_only;
-    return reader_.GetRow(name);
-  }
   void Prefetch(std::span<const std::string_view> keys) const override { reader_.Prefetch(keys); }
   std::unique_ptr<StateView> View() const override {
     return std::make_unique<DatabaseView>(engine_, layers_);
@@ -107,6 +103,7 @@ class Database final : public StateMachine {
   }
   Status Flush() override { return flusher_.Flush(); }
   EngineLoad load() const override { return flusher_.load(); }
+  bool flushing() const override { return layers_->frozen_bytes() > 0; }
   MemoryUse memory() const override;
   EngineStats stats() const override {
     return {record_lookups_.total(), engine_->block_lookups.total(),
@@ -147,10 +144,10 @@ Result<std::vector<Applied>> Database::Apply(std::span<const raft::Entry> entrie
   if (entries.empty()) return std::vector<Applied>();
   QUORATE_ASSERT(entries.front().index > applied().index, "entries are applied once and in order");
   if (!apply_status_) return Forward(apply_status_);
-  QUORATE_RETURN_IF_ERROR(flusher_.WaitForCapacity());
+  QUORATE_RETURN_IF_ERROR(flusher_.BeginBatch());
   Result<std::vector<Applied>> results = applier_.Apply(entries, Cost::kMayReadDisk);
   if (!results) apply_status_ = Forward(results);
-  if (results) flusher_.FlushIfOverfull();
+  if (results) flusher_.EndBatch();
   return results;
 }
 

@@ -12,7 +12,7 @@
 //   flusher.h sst_ingester.h         flushing memtables to RocksDB
 //   recent_changes_file.h            the recent changes that each flush saves for watchers
 //   reclaimer.h                      compactions that free disk space, with garbage_estimator.h and
-//                                    reclaim_plan.h
+//                                    ../tombstones/reclaim_plan.h
 //   state_hasher.h state_digest.h    hashing the state for Verify commands
 //   published_position.h             a log position that other threads read without a lock
 #pragma once

@@ -17,7 +17,7 @@
 #include "base/little_endian.h"
 #include "storage/state/env/engine_log.h"
 #include "storage/state/env/page_cache.h"
-#include "storage/state/db/reclaim_plan.h"
+#include "storage/state/tombstones/reclaim_plan.h"
 #include "storage/state/env/table_samples.h"
 
 namespace quorate::storage {
@@ -114,6 +114,8 @@ Result<std::unique_ptr<Engine>> OpenWith(const std::string& path, const Database
                                              /*num_shard_bits=*/2);
   rocksdb::ColumnFamilyOptions family = FamilyOptions(engine->block_cache);
   family.sst_partitioner_factory = engine->splitter;
+  family.table_properties_collector_factories.push_back(
+      NewPausingCollectorFactory(engine->compaction_pause));
   std::vector<rocksdb::ColumnFamilyHandle*> handles;
   OpenedDb db = nullptr;
   const rocksdb::Status status =

@@ -23,6 +23,7 @@
 #include <rocksdb/advanced_cache.h>  // defines Cache since RocksDB 8
 #endif
 
+#include <array>
 #include <atomic>
 #include <cstdint>
 #include <memory>
@@ -33,12 +34,14 @@
 #include "base/result.h"
 #include "raft/configuration.h"
 #include "raft/types.h"
+#include "storage/state/env/background_pause.h"
 #include "storage/state/env/background_rate_limiter.h"
 #include "storage/state/db/database.h"
 #include "storage/state/db/memtable_layers.h"
 #include "storage/state/env/table_splitter.h"
 #include "storage/state/memory/lookup_counter.h"
 #include "storage/state/stored_record.h"
+#include "storage/state/tombstones/slow_ranges.h"
 
 namespace quorate::storage {
 
@@ -80,6 +83,9 @@ class EngineListener final : public rocksdb::EventListener {
 struct Engine {
   std::shared_ptr<EngineListener> listener = std::make_shared<EngineListener>();
   std::shared_ptr<TableSplitter> splitter = std::make_shared<TableSplitter>();
+  const std::shared_ptr<BackgroundPause> compaction_pause =
+      std::make_shared<BackgroundPause>(std::chrono::milliseconds(10));
+  mutable BackgroundPause flush_pause{std::chrono::milliseconds(50)};
   std::shared_ptr<rocksdb::Cache> block_cache;
   mutable LookupCounter block_lookups;
   std::unique_ptr<rocksdb::DB> db;
@@ -97,6 +103,9 @@ struct Engine {
   rocksdb::ColumnFamilyHandle& Of(Family family) const {
     return family == Family::kRecords ? *data : *meta;
   }
+  SlowRanges& SlowRangesOf(Family family) const {
+    return slow_ranges_[static_cast<std::size_t>(family)];
+  }
   Result<raft::Position> Position() const;
   // The last configuration applied; nothing if none has been.
   Result<std::optional<raft::Configuration>> Configuration() const;
@@ -109,6 +118,7 @@ struct Engine {
   std::unique_lock<std::mutex> KeepFiles() const { return std::unique_lock(keep_files_); }
 
  private:
+  mutable std::array<SlowRanges, 2> slow_ranges_;
   mutable std::mutex going_on_;  // locked before keep_files_
   mutable std::mutex keep_files_;
 };

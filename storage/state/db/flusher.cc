@@ -15,6 +15,10 @@ namespace {
 
 constexpr std::chrono::milliseconds kCompactionPollInterval{20};
 constexpr std::chrono::milliseconds kThrottleStep{2};
+// Only a batch with a large command adds more to a layer.
+constexpr std::uint64_t kMaxOrdinaryGrowth = 6 << 20;
+// One such command may exceed the planned memory by this much before it waits for a flush.
+constexpr std::uint64_t kMaxExcessBytes = 32 << 20;
 
 }  // namespace
 
@@ -37,18 +41,68 @@ std::int64_t Flusher::Level0Files() const {
   return engine_->listener->failed() ? 0 : engine_->listener->pace().level0_files();
 }
 
+std::uint64_t Flusher::ThrottledBytes() const {
+  const std::uint64_t bytes = layers_->active_bytes();
+  return bytes - std::min(bytes, exempt_bytes_.load());
+}
+
 ApplyThrottle Flusher::Throttle() const {
-  return {layer_bytes_, layers_->active_bytes(), Level0Files()};
+  return {layer_bytes_, ThrottledBytes(), Level0Files()};
 }
 
 bool Flusher::HasCapacity() const {
   return layers_->active_bytes() < layer_bytes_ && Level0Files() < kSlowdownFiles;
 }
 
+// Background work that is already behind is never suspended.
+Status Flusher::BeginBatch() {
+  const bool compactions_behind = Level0Files() >= kSlowdownFiles;
+  if (compactions_behind) engine_->compaction_pause->Cancel(Clock::now());
+  QUORATE_RETURN_IF_ERROR(WaitForCapacity());
+  bytes_at_begin_ = layers_->active_bytes();
+  const Clock::time_point now = Clock::now();
+  if (!compactions_behind) engine_->compaction_pause->BeginBatch(now);
+  if (ThrottledBytes() < layer_bytes_) engine_->flush_pause.BeginBatch(now);
+  return {};
+}
+
+void Flusher::EndBatch() {
+  const Clock::time_point now = Clock::now();
+  engine_->compaction_pause->EndBatch(now);
+  engine_->flush_pause.EndBatch(now);
+  if (layers_->active_bytes() > bytes_at_begin_ + kMaxOrdinaryGrowth) ExemptBatch();
+  if (!IsOverfull(layers_->active_bytes())) return;
+  reclaimer_.OnMemtableFull();
+  StartFlush();
+}
+
+// Another thread may have frozen the layer since the batch ended.
+void Flusher::ExemptBatch() {
+  const MutexLock lock(mutex_);
+  if (layers_->frozen_bytes() == 0 || HoldsLargeCommand()) return;
+  const std::uint64_t bytes = layers_->active_bytes();
+  exempt_bytes_ = bytes - std::min(bytes, bytes_at_begin_);
+}
+
+bool Flusher::HoldsLargeCommand() const {
+  return exempt_bytes_ > 0 || IsOverfull(layers_->frozen_bytes());
+}
+
+bool Flusher::Freeze() {
+  if (!layers_->Freeze()) return false;
+  exempt_bytes_ = 0;
+  return true;
+}
+
+void Flusher::HurryFlush() const {
+  engine_->flush_pause.Cancel(Clock::now());
+  engine_->listener->pace().Boost();
+}
+
 // Sleeps in short steps, so that the end of a flush or compaction ends the delay.
 Status Flusher::WaitForCapacity() {
   if (HasCapacity()) return {};
-  const std::uint64_t bytes = layers_->active_bytes();
+  const std::uint64_t bytes = ThrottledBytes();
   const std::uint64_t added = bytes - (bytes >= bytes_before_batch_ ? bytes_before_batch_ : 0);
   while (true) {
     QUORATE_RETURN_IF_ERROR(FreezeIfFull());
@@ -57,7 +111,7 @@ Status Flusher::WaitForCapacity() {
     std::this_thread::sleep_for(std::min<ApplyThrottle::Seconds>(left, kThrottleStep));
   }
   batch_start_ = Clock::now();
-  bytes_before_batch_ = layers_->active_bytes();
+  bytes_before_batch_ = ThrottledBytes();
   return {};
 }
 
@@ -66,9 +120,10 @@ Status Flusher::FreezeIfFull() {
   if (layers_->active_bytes() < layer_bytes_) return {};
   reclaimer_.OnMemtableFull();
   const MutexLock lock(mutex_);
-  while (!layers_->Freeze()) {
-    engine_->listener->pace().Boost();
-    if (last_status_ && layers_->active_bytes() < ApplyThrottle::HardLimit(layer_bytes_)) return {};
+  while (!Freeze()) {
+    if (last_status_ && ThrottledBytes() < layer_bytes_) return {};
+    HurryFlush();
+    if (last_status_ && ThrottledBytes() < ApplyThrottle::HardLimit(layer_bytes_)) return {};
     QUORATE_RETURN_IF_ERROR(FlushOnce());
   }
   flush_requested_ = true;
@@ -82,25 +137,20 @@ bool Flusher::IsOverfull(std::uint64_t bytes) const {
   return bytes > ApplyThrottle::HardLimit(layer_bytes_) + kMargin;
 }
 
-void Flusher::FlushIfOverfull() {
-  if (!IsOverfull(layers_->active_bytes())) return;
-  reclaimer_.OnMemtableFull();
-  StartFlush();
-}
-
 // It polls, because mutex_ must not be locked during a batch.
 void Flusher::WaitForFrozenLayer(std::uint64_t max_bytes) {
-  const std::uint64_t planned_bytes = 2 * ApplyThrottle::HardLimit(layer_bytes_);
+  const std::uint64_t planned_bytes =
+      2 * ApplyThrottle::HardLimit(layer_bytes_) + (HoldsLargeCommand() ? 0 : kMaxExcessBytes);
   while (layers_->frozen_bytes() > max_bytes && layers_->bytes() > planned_bytes &&
          !last_attempt_failed_) {
-    engine_->listener->pace().Boost();
+    HurryFlush();
     std::this_thread::sleep_for(kThrottleStep);
   }
 }
 
 void Flusher::StartFlush() {
   const MutexLock lock(mutex_);
-  layers_->Freeze();
+  Freeze();
   flush_requested_ = true;
   changed_.notify_all();
 }
@@ -112,7 +162,7 @@ Status Flusher::Flush() {
     if (layers_->has_abandoned_entry()) {
       return Fail(ErrorCode::kIo, "cannot flush the database after a command has failed");
     }
-    layers_->Freeze();
+    Freeze();
     QUORATE_RETURN_IF_ERROR(FlushOnce());
   }
   return {};
@@ -141,6 +191,8 @@ void Flusher::Run(const std::stop_token& stop) {
     last_status_ = std::move(status);
     ++attempts_;
     changed_.notify_all();
+    if (exempt_bytes_ > 0 && IsOverfull(layers_->active_bytes()) && Freeze())
+      flush_requested_ = true;
   }
 }
 

@@ -24,7 +24,7 @@ namespace quorate::storage {
 class ChangeLog;
 class SstIngester;
 
-// Thread-safe, except that only the applier calls WaitForCapacity().
+// Thread-safe, except that only the applier reports its batches.
 class Flusher {
  public:
   // A layer is full at `layer_bytes`. `on_ingested` is called on the flusher's thread after RocksDB
@@ -40,14 +40,14 @@ class Flusher {
   // The applier calls this before each batch. It freezes the active layer if that is full, and
   // delays the caller while flushes or compactions are behind (env/apply_throttle.h). Fails with
   // kNoSpace if there is no disk space to flush the previous layer.
-  Status WaitForCapacity();
-  // True if WaitForCapacity() would return at once.
+  Status BeginBatch();
+  // True if BeginBatch() would return at once.
   bool HasCapacity() const;
   // The applier calls this after a batch. If a large command has overfilled the active layer, its
   // flush starts at once, so that the next large command need not wait for all of it.
-  void FlushIfOverfull();
-  // Waits while a layer of more than `max_bytes` is frozen and both layers together exceed twice
-  // the hard limit, unless the flush has failed. The applier may call it during a batch.
+  void EndBatch();
+  // Waits while a layer of more than `max_bytes` is frozen and both layers together are too large,
+  // unless the flush has failed. The applier may call it during a batch.
   void WaitForFrozenLayer(std::uint64_t max_bytes);
   EngineLoad load() const { return {.write_pressure = Throttle().pressure()}; }
   void ReclaimSpace() { reclaimer_.OnLowDiskSpace(); }
@@ -61,6 +61,12 @@ class Flusher {
   std::int64_t Level0Files() const;
   ApplyThrottle Throttle() const;
   bool IsOverfull(std::uint64_t bytes) const;
+  std::uint64_t ThrottledBytes() const;
+  void ExemptBatch();
+  bool HoldsLargeCommand() const;
+  bool Freeze() QUORATE_REQUIRES(mutex_);
+  Status WaitForCapacity();
+  void HurryFlush() const;
   Status FreezeIfFull();
   void StartFlush();
   // Requests a flush and waits until the next attempt has finished. Releases mutex_ while it waits.
@@ -76,6 +82,10 @@ class Flusher {
   const std::function<void(const Layer&)> on_ingested_;
   PublishedPosition flushed_;
   std::atomic<bool> last_attempt_failed_{false};
+  // What one large command has added to the active layer during a flush. It is not throttled,
+  // because small writes would then wait for the whole flush.
+  std::atomic<std::uint64_t> exempt_bytes_{0};
+  std::uint64_t bytes_at_begin_ = 0;  // of the active layer, in BeginBatch()
   // When WaitForCapacity() last returned, and the size of the layer then. Used by the applier only.
   Clock::time_point batch_start_;
   std::uint64_t bytes_before_batch_ = 0;

@@ -187,6 +187,7 @@ TableInfos GarbageEstimator::AfterFlush(const std::shared_ptr<MemtableLayers>& l
     flushed.samples = SampleMemtable(memtable);
   }
   if (flushed.samples.empty()) return tables_;
+  std::ranges::sort(flushed.samples, {}, &Sample::key);
   flushed.first = flushed.last = flushed.samples.front().key;
   const auto cover = [&](const std::string& key) {
     if (key < flushed.first) flushed.first = key;

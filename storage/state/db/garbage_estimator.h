@@ -9,7 +9,7 @@
 
 #include "storage/state/db/engine.h"
 #include "storage/state/db/memtable_layers.h"
-#include "storage/state/db/reclaim_plan.h"
+#include "storage/state/tombstones/reclaim_plan.h"
 
 namespace quorate::storage {
 

@@ -104,6 +104,7 @@ void MemtableLayers::PutGroup(std::span<const StoredChange> changes, raft::Index
   }
   for (std::size_t i = 0; i < changes.size(); ++i) {
     const StoredChange& change = changes[i];
+    if (!change.deleted) EmptySpansOf(change.family).OnPut(change.key);
     if (!change.shared.empty()) {
       (*active_)[change.family].PutShared(change.key, hashes.at(i), at, change.shared, newest_view);
       continue;

@@ -24,6 +24,7 @@
 #include "storage/state/db/published_position.h"
 #include "storage/state/memory/memtable.h"
 #include "storage/state/readable_state.h"
+#include "storage/state/tombstones/empty_spans.h"
 
 namespace quorate::storage {
 
@@ -33,7 +34,9 @@ struct StoredChange {
   bool deleted = false;
   std::string key;
   std::string stored;
-  Bytes shared{};  // empty, or a copy of `stored` that the memtable keeps instead of its own
+  Bytes shared{};  // replaces `stored` unless it is empty, and the memtable keeps it without a copy
+
+  std::string_view value() const { return shared.empty() ? stored : shared.view(); }
 };
 
 // One memtable for each family. A layer is immutable once it is frozen.
@@ -78,6 +81,9 @@ class MemtableLayers {
   // part of it and must never reach the disk.
   void AbandonEntry();
   bool has_abandoned_entry() const;
+  // For the writer only. The spans describe the layers and RocksDB together, as the writer sees
+  // them.
+  EmptySpans& EmptySpansOf(Family family) { return empty_spans_[static_cast<std::size_t>(family)]; }
 
   // Freezes the active layer. Returns false if it has an abandoned entry, or if another layer is
   // still frozen. In the latter case it does not wait for the batch.
@@ -196,6 +202,7 @@ class MemtableLayers {
   std::list<ViewState> views_ QUORATE_GUARDED_BY(mutex_);  // oldest first
   // The log index of each view.
   std::multiset<raft::Index> view_indexes_ QUORATE_GUARDED_BY(mutex_);
+  std::array<EmptySpans, 2> empty_spans_;
   PublishedPosition applied_;
   // The number of the last layer whose ingestion has begun.
   std::atomic<std::uint64_t> ingest_started_{0};

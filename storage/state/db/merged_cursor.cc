@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "base/assert.h"
-#include "storage/state/db/limited_iterator.h"
 #include "storage/state/memory/prefetch.h"
 
 namespace quorate::storage {
@@ -15,6 +14,14 @@ constexpr std::size_t kFirstBatchKeys = 8;
 constexpr std::size_t kMaxBatchKeys = 64;
 constexpr std::size_t kUsualRecordBytes = 256;
 constexpr std::size_t kBlockPrefetchBytes = 1024;
+// A move consults the empty spans each time it has stepped over this many deleted rows.
+constexpr std::uint64_t kSkipsPerLeap = 16;
+
+std::unique_ptr<TableIterator> TakeSpare(SpareIterator* spare,
+                                         const std::vector<std::shared_ptr<const Layer>>& layers) {
+  if (spare == nullptr || spare->oldest_layer != layers.back()->number) return nullptr;
+  return std::move(spare->iterator);
+}
 
 }  // namespace
 
@@ -89,41 +96,70 @@ void MemtableCursor::ResolveVersions() {
 
 MergedCursor::MergedCursor(MemtableLayers::Stack stack, const Engine& engine, Family family,
                            const rocksdb::ReadOptions& read, std::string_view first,
-                           std::string_view last)
-    : layers_(std::move(stack.layers)), last_(last), upper_bound_(last_) {
+                           std::string_view last, EmptySpans* empty_spans, SpareIterator* spare)
+    : layers_(std::move(stack.layers)),
+      last_(last),
+      spare_(spare),
+      rocksdb_(engine, family, read, last,
+               /*pauses=*/empty_spans != nullptr, TakeSpare(spare, layers_)),
+      slow_ranges_(engine.SlowRangesOf(family)),
+      empty_spans_(empty_spans),
+      puts_at_start_(empty_spans != nullptr ? empty_spans->puts() : 0),
+      stretch_{std::string(first)} {
   QUORATE_ASSERT(!layers_.empty(), "without its layers a cursor would miss recent writes");
   for (const auto& layer : layers_) {
     memtables_.emplace_back((*layer)[family], *stack.mutex, stack.at.index, first);
   }
-  rocksdb::ReadOptions bounded = read;
-  if (!last.empty()) bounded.iterate_upper_bound = &upper_bound_;
-  rocksdb_ = NewLimitedIterator(engine, family, bounded);
-  rocksdb_->Seek(rocksdb::Slice(first));
+  rocksdb_.Seek(first);
   LoadRocksDbRecord();
   FindNextLive();
 }
 
+MergedCursor::~MergedCursor() {
+  ReportStretch();
+  if (spare_ != nullptr) *spare_ = {std::move(rocksdb_).Release(), layers_.back()->number};
+}
+
 void MergedCursor::Next() {
+  ++stretch_.live_rows;
   SkipCurrentKey();
   FindNextLive();
 }
 
 void MergedCursor::Seek(std::string_view target) {
-  for (MemtableCursor& table : memtables_) table.Seek(target);
-  if (rocksdb_key_ && *rocksdb_key_ < target) {
-    rocksdb_->Seek(rocksdb::Slice(target));
+  ReportStretch();
+  stretch_ = {std::string(target), rocksdb_.skipped()};
+  // A seek searches every table, and one step often suffices, as for a lease with one key. A cursor
+  // with empty spans pauses among deleted rows, so its step is short.
+  if (empty_spans_ != nullptr && rocksdb_key_ && *rocksdb_key_ < target) {
+    rocksdb_.Next();
     LoadRocksDbRecord();
   }
+  SeekSources(target);
   FindNextLive();
 }
 
+void MergedCursor::SeekSources(std::string_view target) {
+  for (MemtableCursor& table : memtables_) table.Seek(target);
+  if (rocksdb_.paused() ? rocksdb_.key() <= target : rocksdb_key_ && *rocksdb_key_ < target) {
+    rocksdb_.Seek(target);
+    LoadRocksDbRecord();
+  }
+}
+
 // Moves to the smallest key that is not deleted. If several sources have a key, the newest one
-// wins.
+// wins. A paused RocksDB continues only when the memtables have caught up with it.
 void MergedCursor::FindNextLive() {
+  Crossing crossing{rocksdb_.skipped()};
   while (true) {
     source_ = nullptr;
     for (MemtableCursor& table : memtables_) {
       if (table.Valid() && (source_ == nullptr || table.key() < source_->key())) source_ = &table;
+    }
+    if (rocksdb_.paused() && (source_ == nullptr || rocksdb_.key() <= source_->key())) {
+      valid_ = Leap(rocksdb_.key(), crossing);
+      if (!valid_) return;
+      continue;
     }
     if (rocksdb_key_ && (source_ == nullptr || *rocksdb_key_ < source_->key())) {
       source_ = nullptr;
@@ -139,10 +175,41 @@ void MergedCursor::FindNextLive() {
       stored_ = *stored;
       return;
     }
-    valid_ = MaySkipTombstone(*rocksdb_, key_);
+    if (empty_spans_ != nullptr && rocksdb_.skipped() - crossing.skipped >= kSkipsPerLeap) {
+      valid_ = Leap(key_, crossing);
+    } else {
+      valid_ = rocksdb_.MaySkip(key_);
+      if (valid_) SkipCurrentKey();
+    }
     if (!valid_) return;
-    SkipCurrentKey();
   }
+}
+
+// Records that the move has found no live row below `name`, and continues after the spans that are
+// known from there on. Returns false if the cursor ends.
+bool MergedCursor::Leap(std::string_view name, Crossing& crossing) {
+  if (!rocksdb_.status().ok()) return false;  // live rows may have been missed
+  if (crossing.from && empty_spans_->puts() == puts_at_start_) {
+    empty_spans_->Add(*crossing.from, name, rocksdb_.skipped() - crossing.skipped);
+  }
+  EmptySpans::Chain chain = empty_spans_->Follow(name, last_);
+  stretch_.leapt_rows += chain.rows;
+  crossing.skipped = rocksdb_.skipped();
+  if (!last_.empty() && chain.end >= last_) return false;
+  SeekSources(crossing.from.emplace(std::move(chain.end)));
+  return true;
+}
+
+// Rows that were leapt over count too, because scans still pay for them, and their spans take
+// memory. The range ends where RocksDB is, which runs ahead of the memtables.
+void MergedCursor::ReportStretch() {
+  const std::uint64_t rows = rocksdb_.skipped() - stretch_.skipped_before + stretch_.leapt_rows;
+  if (rows < std::max(SlowRange::kMinRows, stretch_.live_rows)) return;
+  const bool at_end = rocksdb_.exhausted() || (!valid_ && empty_spans_ != nullptr);
+  slow_ranges_.Add({.span = {stretch_.first, at_end ? last_ : std::string(rocksdb_.key())},
+                    .rows = rows,
+                    .skipped = rows,
+                    .in_memtables = rocksdb_.skipped_in_memtables() > 0});
 }
 
 // Advances every source that is at the current key. RocksDB supplies the key only if no memtable
@@ -154,15 +221,15 @@ void MergedCursor::SkipCurrentKey() {
     }
     if (rocksdb_key_ != key_) return;
   }
-  rocksdb_->Next();
+  rocksdb_.Next();
   LoadRocksDbRecord();
 }
 
 void MergedCursor::LoadRocksDbRecord() {
   rocksdb_key_.reset();
-  if (!rocksdb_->Valid()) return;
-  rocksdb_key_ = rocksdb_->key().ToStringView();
-  rocksdb_value_ = rocksdb_->value().ToStringView();
+  if (!rocksdb_.Valid()) return;
+  rocksdb_key_ = rocksdb_.key();
+  rocksdb_value_ = rocksdb_.value();
   // The following records are adjacent in the block, but RocksDB finds each only through its
   // predecessor, which costs one cache miss after another.
   Prefetch(rocksdb_value_.data() + kBlockPrefetchBytes,
@@ -170,7 +237,7 @@ void MergedCursor::LoadRocksDbRecord() {
 }
 
 Status MergedCursor::status() const {
-  return rocksdb_->status().ok() ? Status() : FailRocksDb(rocksdb_->status(), "scanning");
+  return rocksdb_.status().ok() ? Status() : FailRocksDb(rocksdb_.status(), "scanning");
 }
 
 }  // namespace quorate::storage

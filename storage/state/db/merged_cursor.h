@@ -4,6 +4,7 @@
 #include <rocksdb/db.h>
 
 #include <cstddef>
+#include <cstdint>
 #include <memory>
 #include <optional>
 #include <string>
@@ -13,6 +14,7 @@
 #include "base/result.h"
 #include "client/common/mutex.h"
 #include "storage/state/db/engine.h"
+#include "storage/state/db/limited_iterator.h"
 #include "storage/state/db/memtable_layers.h"
 
 namespace quorate::storage {
@@ -59,13 +61,18 @@ class MemtableCursor {
   std::size_t next_ = 0;
 };
 
-// Merges the memtable layers with RocksDB and skips deleted keys.
+// Merges the memtable layers with RocksDB and skips deleted keys. It reports a range that consists
+// mostly of those to the engine's SlowRanges.
 class MergedCursor final : public Cursor {
  public:
   // Covers [first, last), where an empty `last` means no upper bound. The snapshot in `read` must
-  // outlive the cursor.
+  // outlive the cursor. Only a cursor over the newest state may have `empty_spans`. It seeks over
+  // them, adds to them, and never stops at a SkipLimit. It may also have a `spare`, which must
+  // outlive it.
   MergedCursor(MemtableLayers::Stack stack, const Engine& engine, Family family,
-               const rocksdb::ReadOptions& read, std::string_view first, std::string_view last);
+               const rocksdb::ReadOptions& read, std::string_view first, std::string_view last,
+               EmptySpans* empty_spans = nullptr, SpareIterator* spare = nullptr);
+  ~MergedCursor() override;
 
   bool Valid() const override { return valid_; }
   std::string_view key() const override { return key_; }
@@ -75,15 +82,35 @@ class MergedCursor final : public Cursor {
   Status status() const override;
 
  private:
+  // The progress of one move through deleted rows.
+  struct Crossing {
+    std::uint64_t skipped = 0;          // the iterator's count at `from`
+    std::optional<std::string> from{};  // no live row lies between it and the sources
+  };
+  // What the cursor has passed since it was opened, or since the last Seek().
+  struct Stretch {
+    std::string first;
+    std::uint64_t skipped_before = 0;
+    std::uint64_t live_rows = 0;
+    std::uint64_t leapt_rows = 0;
+  };
+
+  void SeekSources(std::string_view target);
   void FindNextLive();
+  bool Leap(std::string_view name, Crossing& crossing);
+  void ReportStretch();
   void SkipCurrentKey();
   void LoadRocksDbRecord();
 
   const std::vector<std::shared_ptr<const Layer>> layers_;
   const std::string last_;
-  const rocksdb::Slice upper_bound_;
+  SpareIterator* const spare_;
   std::vector<MemtableCursor> memtables_;  // newest first
-  std::unique_ptr<rocksdb::Iterator> rocksdb_;
+  LimitedIterator rocksdb_;
+  SlowRanges& slow_ranges_;
+  EmptySpans* const empty_spans_;
+  const std::uint64_t puts_at_start_;  // of empty_spans_
+  Stretch stretch_;
   MemtableCursor* source_ = nullptr;  // the cursor with the current key; null for rocksdb_
   std::optional<std::string_view> rocksdb_key_;  // nullopt at the end of rocksdb_
   std::string_view rocksdb_value_;

@@ -3,6 +3,7 @@
 #include <pthread.h>
 #include <rocksdb/convenience.h>
 #include <rocksdb/version.h>
+#include <sys/resource.h>
 
 #include <algorithm>
 #include <condition_variable>
@@ -11,7 +12,9 @@
 #include <vector>
 
 #include "client/common/mutex.h"
+#include "storage/state/db/limited_iterator.h"
 #include "storage/state/env/table_deletion_guard.h"
+#include "storage/state/tombstones/long_runs.h"
 
 namespace quorate::storage {
 namespace {
@@ -20,7 +23,8 @@ using std::chrono::seconds;
 using Step = FamilyReclaimer::Step;
 
 constexpr ReclaimPolicy kBusy{.per_deleted = 4, .per_overwritten = 0, .min_garbage = 1 << 20};
-constexpr ReclaimPolicy kNormal{.per_deleted = 12, .per_overwritten = 4, .min_garbage = 256 << 10};
+constexpr ReclaimPolicy kNormal{
+    .per_deleted = 12, .per_overwritten = 4, .min_garbage = 256 << 10, .anticipates_reads = true};
 constexpr ReclaimPolicy kLowSpace{
     .per_deleted = 32, .per_overwritten = 32, .min_garbage = 16 << 10};
 
@@ -29,6 +33,10 @@ constexpr seconds kPauseAfterFailure{10};
 constexpr seconds kMinFlushInterval{5};
 constexpr seconds kLowSpaceDuration{5};
 constexpr seconds kBusyDuration{10};
+
+// These limit the flushes and compactions of slow ranges, whatever clients read.
+constexpr seconds kSlowRangeInterval{5};
+constexpr std::uint64_t kSlowRangeBytesPerSecond = 1 << 20;
 
 }  // namespace
 
@@ -44,14 +52,71 @@ Step FamilyReclaimer::Run(ReclaimPolicy policy, const std::stop_token& stop) {
   if (engine_.db->GetEnv()->GetFreeSpace(engine_.db->GetName(), &free).ok()) {
     policy.free_bytes = free;
   }
-  const std::optional<ReclaimPlan> plan = PlanReclaim(estimator_.tables(), policy);
-  if (!plan) {
-    return PlanReclaim(estimator_.AfterFlush(layers_), policy) ? Step::kNeedsFlush : Step::kIdle;
+  if (const auto plan = PlanReclaim(estimator_.tables(), policy)) return TryExecute(*plan);
+  const TableInfos after_flush = estimator_.AfterFlush(layers_);
+  ChooseSlowRange(after_flush, policy);
+  const Step step = CompactSlowRange(policy);
+  const bool waits = step == Step::kIdle || step == Step::kBlocked;
+  return waits && PlanReclaim(after_flush, policy) ? Step::kNeedsFlush : step;
+}
+
+void FamilyReclaimer::ChooseSlowRange(const TableInfos& after_flush, const ReclaimPolicy& policy) {
+  if (slow_range_ || std::chrono::steady_clock::now() < next_slow_range_) return;
+  const auto pays = [&](const SlowRange& range) { return PlanFor(range, policy).has_value(); };
+  slow_range_ = engine_.SlowRangesOf(family_).Take(pays);
+  if (!slow_range_ && policy.anticipates_reads && family_ == Family::kRecords) {
+    if (auto run = FindLongRun(after_flush); run && pays(*run)) slow_range_ = std::move(run);
   }
-  if (WaitsForSnapshot(*plan)) return Step::kBlocked;
+  awaited_flush_ = slow_range_ && slow_range_->in_memtables ? layers_->applied().index : 0;
+}
+
+Step FamilyReclaimer::CompactSlowRange(const ReclaimPolicy& policy) {
+  if (!slow_range_) return Step::kIdle;
+  if (engine_.Position().value_or(raft::Position()).index < awaited_flush_)
+    return Step::kNeedsFlush;
+  SlowRange range = std::move(*slow_range_);
+  slow_range_.reset();
+  range.in_memtables = false;
+  next_slow_range_ = std::chrono::steady_clock::now() + kSlowRangeInterval;
+  if (!HasTombstones(range)) return Step::kIdle;
+  const std::optional<ReclaimPlan> plan = PlanFor(range, policy);
+  if (!plan) {
+    engine_.SlowRangesOf(family_).Add(std::move(range));
+    return Step::kIdle;
+  }
+  const Step step = TryExecute(*plan);
+  if (step == Step::kBlocked) {
+    slow_range_ = std::move(range);
+  } else {
+    next_slow_range_ += seconds(plan->output_bytes / kSlowRangeBytesPerSecond);
+  }
+  return step;
+}
+
+std::optional<ReclaimPlan> FamilyReclaimer::PlanFor(const SlowRange& range,
+                                                    const ReclaimPolicy& policy) const {
+  if (range.in_memtables && range.Budget() < layers_->active_bytes()) return std::nullopt;
+  KeySpan span{range.span.first, std::nullopt};
+  if (!range.span.last.empty()) span.end = range.span.last;
+  return PlanSpan(estimator_.tables(), span, range.Budget(), policy);
+}
+
+// Another compaction may have removed them since the reads.
+bool FamilyReclaimer::HasTombstones(const SlowRange& range) const {
+  rocksdb::ReadOptions read;
+  read.fill_cache = false;
+  const SkipLimit limit(SlowRange::kMinRows / 2);
+  LimitedIterator row(engine_, family_, read, range.span.last, /*pauses=*/false);
+  row.Seek(range.span.first);
+  for (std::uint64_t live = 0; row.Valid() && live < 2 * range.rows; ++live) row.Next();
+  return limit.stop(family_).has_value();
+}
+
+Step FamilyReclaimer::TryExecute(const ReclaimPlan& plan) {
+  if (WaitsForSnapshot(plan)) return Step::kBlocked;
   // The free space does not show a quota. Only an attempt to allocate does.
-  if (failed_ && !engine_.HasRoom(plan->output_bytes + 1, /*try_it=*/true)) return Step::kFailed;
-  const Step step = Execute(*plan);
+  if (failed_ && !engine_.HasRoom(plan.output_bytes + 1, /*try_it=*/true)) return Step::kFailed;
+  const Step step = Execute(plan);
   failed_ = step == Step::kFailed;
   if (step == Step::kCompacted) awaited_sequence_.reset();
   return step;
@@ -148,6 +213,10 @@ void Reclaimer::OnMemtableFull() {
 void Reclaimer::Run(const std::stop_token& stop) {
   ::pthread_setname_np(::pthread_self(), "reclaim");
   StepBack();
+  // Reclaiming gets a third of a thread's usual share of a busy CPU. It needs that much, because it
+  // can hold up other compactions. On Linux, this affects only the calling thread.
+  constexpr int kNiceIncrement = 5;
+  ::setpriority(PRIO_PROCESS, 0, ::getpriority(PRIO_PROCESS, 0) + kNiceIncrement);
   Mutex mutex;
   std::condition_variable_any never_notified;
   const MutexLock lock(mutex);

@@ -3,6 +3,7 @@
 // RocksDB compacts only when new tables pile up, and never compacts tombstones that were ingested
 // into its last level. A background thread therefore estimates the garbage (garbage_estimator.h),
 // picks a key range where enough of it has collected (reclaim_plan.h), and compacts that range.
+// It also compacts ranges whose deleted rows take little space but slow reads down (slow_ranges.h).
 #pragma once
 
 #include <atomic>
@@ -17,7 +18,7 @@
 #include "storage/state/db/engine.h"
 #include "storage/state/db/garbage_estimator.h"
 #include "storage/state/db/memtable_layers.h"
-#include "storage/state/db/reclaim_plan.h"
+#include "storage/state/tombstones/reclaim_plan.h"
 
 namespace quorate::storage {
 
@@ -38,6 +39,11 @@ class FamilyReclaimer {
   Step Run(ReclaimPolicy policy, const std::stop_token& stop);
 
  private:
+  void ChooseSlowRange(const TableInfos& after_flush, const ReclaimPolicy& policy);
+  Step CompactSlowRange(const ReclaimPolicy& policy);
+  std::optional<ReclaimPlan> PlanFor(const SlowRange& range, const ReclaimPolicy& policy) const;
+  bool HasTombstones(const SlowRange& range) const;
+  Step TryExecute(const ReclaimPlan& plan);
   bool MaySplit() const;
   bool WaitsForSnapshot(const ReclaimPlan& plan);
   Step Execute(const ReclaimPlan& plan);
@@ -49,6 +55,9 @@ class FamilyReclaimer {
   GarbageEstimator estimator_;
   std::optional<std::uint64_t> awaited_sequence_;  // snapshots older than this must end
   bool failed_ = false;
+  std::optional<SlowRange> slow_range_;  // the next one to compact
+  raft::Index awaited_flush_ = 0;        // its deletions end at this index
+  std::chrono::steady_clock::time_point next_slow_range_;
 };
 
 // Runs the background thread. Thread-safe. The destructor permanently cancels all of the engine's

@@ -24,11 +24,13 @@ Status Remove(const Engine& engine, Family family) {
 }
 
 // The table is frozen, so its values are read in place.
-rocksdb::Status AddSorted(const Memtable& table, rocksdb::SstFileWriter& file) {
+rocksdb::Status AddSorted(const Memtable& table, const BackgroundPause& pause,
+                          rocksdb::SstFileWriter& file) {
   constexpr std::size_t kPrefetchDistance = 8;
   constexpr std::size_t kPrefetchBytes = 256;
   Mutex unshared_mutex;  // there is no writer to exclude
   Memtable::Run keys;
+  pause.Wait();
   const auto runs = table.SortedRuns(unshared_mutex);
   // The last runs are the shortest.
   for (std::size_t i = runs.size(); i-- > 0;) keys = Memtable::Merge(*runs[i], keys);
@@ -37,6 +39,7 @@ rocksdb::Status AddSorted(const Memtable& table, rocksdb::SstFileWriter& file) {
     if (i + kPrefetchDistance < keys.size()) {
       keys[i + kPrefetchDistance].key->PrefetchData(kPrefetchBytes);
     }
+    pause.Wait();
     const rocksdb::Slice key(keys[i].key->text());
     const auto stored = keys[i].key->newest->stored();
     status = stored ? file.Put(key, *stored) : file.Delete(key);
@@ -67,7 +70,7 @@ Status SstIngester::WriteSst(const Layer& layer, Family family) {
   rocksdb::SstFileWriter file(rocksdb::EnvOptions(options), options, &handle,
                               /*invalidate_page_cache=*/false, rocksdb::Env::IO_HIGH);
   auto status = file.Open(path);
-  if (status.ok()) status = AddSorted(layer[family], file);
+  if (status.ok()) status = AddSorted(layer[family], engine_.flush_pause, file);
   if (status.ok()) status = file.Finish();  // also syncs the file
   if (!status.ok()) return FailRocksDb(status, "writing " + path);
   rocksdb::IngestExternalFileArg& argument = files_.emplace_back();

@@ -1,14 +1,17 @@
 #include "storage/state/db/state_applier.h"
 
 #include <algorithm>
+#include <chrono>
 #include <memory>
 #include <utility>
 
 #include "base/assert.h"
+#include "base/cpu_time.h"
 #include "client/proto/limits.h"
 #include "storage/state/backup_row.h"
 #include "storage/state/commands/read_keys.h"
 #include "storage/state/env/page_cache.h"
+#include "storage/state/skip_limit.h"
 #include "storage/state/stored_record.h"
 
 namespace quorate::storage {
@@ -86,7 +89,9 @@ Due StateApplier::DueAt(std::uint64_t clock_us, std::size_t max_sessions) {
   Due due{.sessions = sessions_.Due(clock_us, max_sessions),
           .keys = ttl_expiry_.HasDueKeys(clock_us, changes_).value_or(true),
           .leases = leases_.HasDue(clock_us, changes_).value_or(true),
-          .history_steps = history_.DueSteps(clock_us)};
+          .history_steps = history_.DueSteps(clock_us),
+          .keys_from_us = ttl_expiry_.next_deadline_us(),
+          .leases_from_us = leases_.next_deadline_us()};
   Publish();
   return due;
 }
@@ -140,6 +145,7 @@ Result<std::vector<Applied>> StateApplier::ApplyBatch(std::span<const raft::Entr
                                                       StateMachine::Cost cost) {
   const bool memory_only = cost == StateMachine::Cost::kMemoryOnly;
   const MutexLock batch(layers_.batch_mutex());
+  const StateReader::Batch reads(reader_);
   const std::size_t max_bytes = memory_only ? kMaxBytesAtOnce : kMaxBatchBytes;
   std::vector<Applied> results;
   results.reserve(entries.size());
@@ -205,15 +211,27 @@ Result<Applied> StateApplier::ApplyEntry(const raft::Entry& entry, const wire::C
 // The changes of a large command go to the memtable in parts, so that they are in memory only once.
 Result<Applied> StateApplier::ApplyUnboundedEntry(const raft::Entry& entry,
                                                   const wire::Command* command) {
-  // A transaction may stage 128 long values before it writes the first.
-  if (command != nullptr && command->has_transaction()) wait_for_flush_(2 * wire::kMaxVisitedBytes);
+  // A transaction may stage 128 long values before it writes the first, unless it has an allowance.
+  if (command != nullptr && command->has_transaction() && command->allowance() == 0) {
+    wait_for_flush_(2 * wire::kMaxVisitedBytes);
+  }
   changes_.SetOverflowSink([this, index = entry.index](std::span<const StoredChange> changes) {
-    wait_for_flush_(0);
+    if (recorder_.work().bytes_written > kMaxBatchBytes / 2) wait_for_flush_(0);
     layers_.WriteAhead(changes, index);
   });
+  const SkipLimit skips(SkipLimit::kOnlyCount);
+  const auto started = ThreadCpuTime();
+  const auto started_at = std::chrono::steady_clock::now();
   Result<Applied> applied = ApplyEntry(entry, command);
   changes_.SetOverflowSink(nullptr);
-  if (!applied) layers_.AbandonEntry();
+  if (!applied) {
+    layers_.AbandonEntry();
+    return applied;
+  }
+  applied->skipped_rows = skips.skipped();
+  applied->cpu_us = static_cast<std::uint64_t>((ThreadCpuTime() - started).count());
+  applied->elapsed_us = static_cast<std::uint64_t>((std::chrono::steady_clock::now() - started_at) /
+                                                   std::chrono::microseconds(1));
   return applied;
 }
 
@@ -243,6 +261,7 @@ void StateApplier::StartDiskReads(std::span<const raft::Entry> entries) {
 // Returns nullopt if that needs the disk or exceeds kMaxBytesAtOnce.
 std::optional<std::size_t> StateApplier::PreloadReads(const wire::Command& command,
                                                       std::size_t encoded_bytes) {
+  if (sessions_.chains().Defers(command)) return encoded_bytes;
   if (sessions_.RepeatsLongResult(command)) return std::nullopt;
   read_keys_.clear();
   if (!ListReadKeys(command, history_.status(), read_keys_)) return std::nullopt;

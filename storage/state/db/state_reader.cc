@@ -100,11 +100,11 @@ Result<std::optional<std::string>> StateReader::GetRow(std::string_view name) co
 // The layers are taken before RocksDB is read, so a flush in between hides nothing.
 Result<std::unique_ptr<Cursor>> StateReader::NewCursor(Family family, std::string_view first,
                                                        std::string_view last) const {
-  // Commands mostly list rows in order to delete them, so their blocks are not needed again.
-  const auto read = family == Family::kRows ? CachedReadOptions() : rocksdb::ReadOptions();
   MemtableLayers::Stack stack = layers_->Current();
   stack.at.index = Memtable::kNewest;  // including what the current entry has written ahead
-  return std::make_unique<MergedCursor>(std::move(stack), engine_, family, read, first, last);
+  return std::make_unique<MergedCursor>(std::move(stack), engine_, family, rocksdb::ReadOptions(),
+                                        first, last, &layers_->EmptySpansOf(family),
+                                        SpareOf(family));
 }
 
 }  // namespace quorate::storage

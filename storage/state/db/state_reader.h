@@ -1,6 +1,7 @@
 // Reads the latest state on behalf of the commands that are being applied.
 #pragma once
 
+#include <array>
 #include <memory>
 #include <optional>
 #include <span>
@@ -9,6 +10,7 @@
 
 #include "storage/state/db/engine.h"
 #include "storage/state/db/memtable_layers.h"
+#include "storage/state/db/table_iterator.h"
 #include "storage/state/memory/record_cache.h"
 
 namespace quorate::storage {
@@ -30,6 +32,22 @@ rocksdb::ReadOptions CachedReadOptions();
 // the layers may use it, so the state cannot change during a read.
 class StateReader final : public ReadableState {
  public:
+  // Cursors reuse RocksDB's iterators while this exists, and must not outlive it. An iterator keeps
+  // compacted tables on the disk, so it is not kept for longer.
+  class Batch {
+   public:
+    explicit Batch(const StateReader& reader) : reader_(reader) {
+      reader_.spares_ = spares_.data();
+    }
+    ~Batch() { reader_.spares_ = nullptr; }
+    Batch(const Batch&) = delete;
+    Batch& operator=(const Batch&) = delete;
+
+   private:
+    const StateReader& reader_;
+    std::array<SpareIterator, 2> spares_;
+  };
+
   // `cache` is consulted only for keys that are in no layer.
   StateReader(const Engine& engine, std::shared_ptr<MemtableLayers> layers,
               const RecordCache& cache)
@@ -44,9 +62,14 @@ class StateReader final : public ReadableState {
   void Prefetch(std::span<const std::string_view> keys) const;
 
  private:
+  SpareIterator* SpareOf(Family family) const {
+    return spares_ == nullptr ? nullptr : &spares_[static_cast<std::size_t>(family)];
+  }
+
   const Engine& engine_;
   const std::shared_ptr<MemtableLayers> layers_;
   const RecordCache& cache_;
+  mutable SpareIterator* spares_ = nullptr;  // by family
 };
 
 }  // namespace quorate::storage

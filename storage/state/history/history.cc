@@ -126,8 +126,17 @@ void History::AddChange(std::string_view key, const RecordHead* previous,
   value_.clear();
   if (previous != nullptr) value_.append(RecordPrefix(*previous).view()).append(previous_value);
   rows.PutRow(name_, value_);
-  const std::uint64_t bytes = ChangeBytes(key, name_, value_);
+  AddChangeRow(key, ChangeBytes(key, name_, value_), rows);
+}
 
+void History::AddChange(std::string_view key, const SharedRecord& previous, KeySpace& rows) {
+  name_.clear();
+  AppendPastRow(name_, key, index_);
+  rows.PutSharedRow(name_, previous.stored);
+  AddChangeRow(key, ChangeBytes(key, name_, previous.stored.view()), rows);
+}
+
+void History::AddChangeRow(std::string_view key, std::uint64_t bytes, KeySpace& rows) {
   name_.clear();
   AppendChangeRow(name_, index_, entry_changes_++);
   value_.clear();

@@ -54,6 +54,7 @@ class History {
   // the key was absent.
   void AddChange(std::string_view key, const RecordHead* previous, std::string_view previous_value,
                  KeySpace& rows);
+  void AddChange(std::string_view key, const SharedRecord& previous, KeySpace& rows);
   // A cluster is new from its first entry until a key changes, history is switched on, or it is
   // restored. All its states are empty, so a history that is switched on then has the floor 1.
   void set_new_cluster(bool is_new) { new_cluster_ = is_new; }
@@ -76,6 +77,7 @@ class History {
   std::size_t DueSteps(std::uint64_t clock_us);
 
  private:
+  void AddChangeRow(std::string_view key, std::uint64_t bytes, KeySpace& rows);
   void OnNewIncarnation(raft::Index index, KeySpace& rows);
   void RaiseFloor(raft::Index floor);
   void WriteState(KeySpace& rows);

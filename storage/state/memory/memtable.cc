@@ -77,6 +77,21 @@ void SortByPrefixes(std::span<Memtable::SortKey> keys, std::size_t offset) {
   }
 }
 
+// A large command writes its keys in ascending order. If they are the majority, they include the
+// middle key, and only the others need sorting.
+void SortRun(Memtable::Run& run) {
+  const auto middle = run.begin() + static_cast<std::ptrdiff_t>(run.size() / 2);
+  const auto end = std::is_sorted_until(middle, run.end(), Memtable::Less);
+  auto begin = middle;
+  while (begin != run.begin() && Memtable::Less(*(begin - 1), *begin)) --begin;
+  if (end - begin == std::ssize(run)) return;
+  if (2 * (end - begin) < std::ssize(run)) return SortByPrefixes(run, 0);
+  Memtable::Run others(run.begin(), begin);
+  others.insert(others.end(), end, run.end());
+  SortByPrefixes(others, 0);
+  run = Memtable::Merge({begin, end}, others);
+}
+
 SipKey RandomSipKey() {
   std::random_device random;
   std::uniform_int_distribution<std::uint64_t> word;
@@ -295,7 +310,7 @@ bool Memtable::SortNewKeys(Mutex& mutex, std::size_t max_keys) const {
   Run run;
   run.reserve(unsorted.size());
   for (const Key* key : unsorted) run.push_back(MakeSortKey(key));
-  SortByPrefixes(run, 0);
+  SortRun(run);
   // Runs of similar size are merged, so each key is merged O(log n) times however often this is
   // called.
   while (!runs_.empty() && runs_.back()->size() < 2 * run.size()) {

@@ -5,6 +5,7 @@
 //   visit_budget.h         the limits on the records that one command visits
 //   range_reader.h         reads current and past ranges within those limits
 //   staged_writes.h        the writes of a transaction, and reads that see them
+//   record_run.h           the compact form of its last deletions
 //   gap_skipping_state.h   keeps many ranges from crossing the same tombstones
 //   range_compare.h        comparisons
 //   range_selector.h       the filters, the order and the limit of a read

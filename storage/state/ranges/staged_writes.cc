@@ -6,8 +6,27 @@
 
 namespace quorate::storage {
 
-// The hint makes each insertion of a range delete take constant time.
 bool StagedWrites::Add(std::string_view key, StagedWrite write) {
+  IndexDeletions();
+  return Insert(key, std::move(write));
+}
+
+bool StagedWrites::AddDeletion(std::string_view key, const RecordHead& head,
+                               std::string_view value) {
+  if (!deletions_.CanAppend(key)) IndexDeletions();
+  if (writes_.contains(key)) return false;
+  deletions_.Append(key, head, value);
+  return true;
+}
+
+void StagedWrites::IndexDeletions() {
+  deletions_.Consume([this](std::string_view key, const SharedRecord& record) {
+    Insert(key, {.previous = Record{record.head, std::string(record.value())}});
+  });
+}
+
+// The hint makes each insertion of a range delete take constant time.
+bool StagedWrites::Insert(std::string_view key, StagedWrite write) {
   const auto added = writes_.emplace_hint(writes_.end(), key, std::move(write));
   if (writes_.size() == in_order_.size()) return false;
   in_order_.push_back(added);
@@ -18,7 +37,8 @@ bool StagedWrites::Add(std::string_view key, StagedWrite write) {
 // A key that the transaction has created and deleted again hides none.
 Checked<> StagedWrites::ForEach(
     const RangeReader& reader, const wire::KeyRange& range,
-    const std::function<void(std::string_view, const RecordHead&, std::string_view)>& visit) const {
+    const std::function<void(std::string_view, const RecordHead&, std::string_view)>& visit) {
+  IndexDeletions();
   auto next = writes_.lower_bound(range.first());
   const auto visit_next = [&] {
     const auto& [key, write] = *next++;

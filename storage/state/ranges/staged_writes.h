@@ -12,6 +12,7 @@
 
 #include "client/proto/wire.pb.h"
 #include "storage/state/ranges/range_reader.h"
+#include "storage/state/ranges/record_run.h"
 
 namespace quorate::storage {
 
@@ -35,10 +36,12 @@ class StagedWrites {
  public:
   using Map = std::map<std::string, StagedWrite, std::less<>>;
 
-  // Returns false, and changes nothing, if the key already has a write.
+  // These two return false, and change nothing, if the key already has a write.
   bool Add(std::string_view key, StagedWrite write);
+  bool AddDeletion(std::string_view key, const RecordHead& head, std::string_view value);
   // Returns null if the key has no write.
   StagedWrite* Find(std::string_view key) {
+    IndexDeletions();
     const auto found = writes_.find(key);
     return found == writes_.end() ? nullptr : &found->second;
   }
@@ -46,21 +49,27 @@ class StagedWrites {
   // Visits all records of the range in key order, as they will be after the writes.
   Checked<> ForEach(const RangeReader& reader, const wire::KeyRange& range,
                     const std::function<void(std::string_view key, const RecordHead& head,
-                                             std::string_view value)>& visit) const;
+                                             std::string_view value)>& visit);
 
-  // Visits the writes in the order of the calls to Add(). Each is freed after its visit, so that a
-  // large transaction is not in memory twice.
+  // Visits the writes in the order in which they were added. Each is freed after its visit, so that
+  // a large transaction is not in memory twice. Deletions may go to either visitor.
   template <typename Visit>
-  void Consume(const Visit& visit) {
+  void Consume(const Visit& visit, const RecordRun::Visitor& visit_deletion) {
     for (const Map::iterator write : std::exchange(in_order_, {})) {
       visit(write->first, write->second);
       writes_.erase(write);
     }
+    deletions_.Consume(visit_deletion);
   }
 
  private:
+  bool Insert(std::string_view key, StagedWrite write);
+  void IndexDeletions();
+
   Map writes_;
   std::vector<Map::iterator> in_order_;
+  // The newest writes, if they are deletions. They enter the map only for a later operation.
+  RecordRun deletions_;
 };
 
 }  // namespace quorate::storage

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstddef>
+#include <optional>
 
 #include "client/proto/limits.h"
 #include "storage/state/ranges/refusal.h"
@@ -32,6 +33,9 @@ class VisitBudget {
     outdated_bytes_ += bytes;
     return within_limits();
   }
+  // Lowers the limit on outdated rows to `rows` plus one for each key. A step that stops there and
+  // is repeated visits its keys again, which then at most doubles the work.
+  void LimitOutdatedRows(std::size_t rows) { outdated_beyond_keys_ = rows; }
   Checked<> Check() const {
     if (within_limits()) return {};
     return Refuse(Outcome::kTooMuchVisited);
@@ -40,7 +44,8 @@ class VisitBudget {
   std::size_t keys() const { return keys_; }
   std::size_t bytes() const { return bytes_; }
   bool too_many_outdated() const {
-    return outdated_rows_ > max_keys_ || outdated_bytes_ > max_bytes_;
+    return outdated_rows_ > max_keys_ || outdated_bytes_ > max_bytes_ ||
+           (outdated_beyond_keys_ && outdated_rows_ > keys_ + *outdated_beyond_keys_);
   }
 
  private:
@@ -50,6 +55,7 @@ class VisitBudget {
 
   std::size_t max_keys_ = wire::kMaxVisitedKeys;
   std::size_t max_bytes_ = wire::kMaxVisitedBytes;
+  std::optional<std::size_t> outdated_beyond_keys_;
   std::size_t keys_ = 0;
   std::size_t bytes_ = 0;
   std::size_t outdated_rows_ = 0;

@@ -15,6 +15,12 @@ namespace {
 constexpr std::size_t kMaxKnownValueBytes = 64 << 10;
 // So are all records under the prefix, once an entry has read this much.
 constexpr std::size_t kMaxKnownBytes = 4 << 20;
+// Once an entry has written this much, the memtable and the log share its long values.
+constexpr std::size_t kMaxCopiedBytes = 2 << 20;
+
+bool StartsWith(std::string_view value, std::string_view start) {
+  return value.data() == start.data() ? value.size() >= start.size() : value.starts_with(start);
+}
 
 }  // namespace
 
@@ -35,32 +41,67 @@ Result<std::optional<Record>> ChangeRecorder::Get(std::string_view key) const {
   return found;
 }
 
+bool ChangeRecorder::ShouldShare(std::string_view value) const {
+  return value.size() >= SharedRecord::kMinValueBytes &&
+         keys_.work().bytes_written > kMaxCopiedBytes;
+}
+
+Bytes ChangeRecorder::Store(std::string_view key, const RecordHead& head, std::string_view value) {
+  if (!ShouldShare(value)) {
+    keys_.Put(key, head, value);
+    return {};
+  }
+  const SharedRecord record = SharedRecord::Encode(head, value);
+  keys_.PutShared(key, record);
+  return record.ShareValue();
+}
+
+Bytes ChangeRecorder::AddToHistory(std::string_view key, const RecordHead* previous,
+                                   std::string_view value) {
+  if (previous == nullptr || !ShouldShare(value)) {
+    history_.AddChange(key, previous, value, keys_);
+    return {};
+  }
+  const SharedRecord record = SharedRecord::Encode(*previous, value);
+  history_.AddChange(key, record, keys_);
+  return record.ShareValue();
+}
+
 void ChangeRecorder::Put(std::string_view key, const RecordHead& head, std::string_view value) {
   history_.set_new_cluster(false);
   created_key_ = false;
   // A record with an older mod_index only got a new TTL, which is no change.
-  if (head.mod_index != index_) return keys_.Put(key, head, value);
-  if (history_.Covers(key)) return PutCovered(key, head, value);
-  keys_.Put(key, NextVersion(head, nullptr), value);
-  log_.Add({index_, key, value, KnownValue(key)}, {.value = SharedCopy(value)});
+  if (head.mod_index != index_) {
+    Store(key, head, value);
+    return;
+  }
+  if (history_.Covers(key)) {
+    std::string buffer;
+    return PutCovered(key, head, value, ReadReplaced(key, buffer));
+  }
+  const SharedValues shared{.value = Store(key, NextVersion(head, nullptr), value)};
+  log_.Add({index_, key, value, KnownValue(key)}, shared);
+}
+
+void ChangeRecorder::ReplaceRecord(std::string_view key, const RecordHead& head,
+                                   std::string_view value, const Record& current) {
+  if (head.mod_index != index_ || !history_.Covers(key)) return Put(key, head, value);
+  history_.set_new_cluster(false);
+  PutCovered(key, head, value, Replaced{current, current.value});
 }
 
 void ChangeRecorder::PutCovered(std::string_view key, const RecordHead& head,
-                                std::string_view value) {
-  std::string buffer;
-  const std::optional<Replaced> replaced = ReadReplaced(key, buffer);
+                                std::string_view value, const std::optional<Replaced>& replaced) {
   const RecordHead* const previous = replaced ? &replaced->head : nullptr;
   created_key_ = previous == nullptr;
   const RecordHead counted = NextVersion(head, previous);
   KeyChange change{index_, key, value, std::nullopt, WatchedMeta(&counted), WatchedMeta(previous)};
   if (replaced) change.previous = replaced->value;
   const std::string_view previous_value = change.previous.value_or("");
-  history_.AddChange(key, previous, previous_value, keys_);
-  SharedValues shared{.previous = SharedCopy(previous_value)};
-  keys_.Put(key, counted, value);
-  shared.value = SharedCopy(value);
+  SharedValues shared{.previous = AddToHistory(key, previous, previous_value)};
+  shared.value = Store(key, counted, value);
   // After an append, or a put that keeps the value, the log needs only one of the two buffers.
-  if (!shared.previous.empty() && shared.value.view().starts_with(previous_value)) {
+  if (!shared.previous.empty() && !shared.value.empty() && StartsWith(value, previous_value)) {
     shared.previous = shared.value.Share(shared.value.view().substr(0, previous_value.size()));
   }
   log_.Add(change, shared);
@@ -83,12 +124,21 @@ void ChangeRecorder::DeleteRecord(std::string_view key, const RecordHead& head,
   SharedValues shared;
   if (history_.Covers(key)) {
     change.previous_record = WatchedMeta(&head);
-    history_.AddChange(key, &head, value, keys_);
-    shared.previous = SharedCopy(value);
+    shared.previous = AddToHistory(key, &head, value);
   } else if (value.size() > kMaxKnownValueBytes) {
     change.previous.reset();
   }
   log_.Add(change, shared);
+  keys_.Delete(key);
+}
+
+void ChangeRecorder::DeleteShared(std::string_view key, const SharedRecord& current) {
+  if (!history_.Covers(key) || !ShouldShare(current.value())) {
+    return DeleteRecord(key, current.head, current.value());
+  }
+  history_.AddChange(key, current, keys_);
+  log_.Add({index_, key, std::nullopt, current.value(), std::nullopt, WatchedMeta(&current.head)},
+           {.previous = current.ShareValue()});
   keys_.Delete(key);
 }
 

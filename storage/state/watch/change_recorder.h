@@ -8,10 +8,10 @@
 #include <string>
 #include <string_view>
 
-#include "storage/state/commands/scratch_map.h"
 #include "storage/state/counting_state.h"
 #include "storage/state/history/history.h"
 #include "storage/state/key_space.h"
+#include "storage/state/scratch_map.h"
 #include "storage/state/watch/change_log.h"
 
 namespace quorate::storage {
@@ -35,6 +35,7 @@ class ChangeRecorder final : public KeySpace {
   const Status& status() const { return status_; }
 
   Result<std::optional<Record>> Get(std::string_view key) const override;
+  Result<std::optional<Record>> Peek(std::string_view key) const override { return keys_.Get(key); }
   Result<std::optional<std::string>> GetRow(std::string_view name) const override {
     return keys_.GetRow(name);
   }
@@ -44,8 +45,11 @@ class ChangeRecorder final : public KeySpace {
   }
 
   void Put(std::string_view key, const RecordHead& head, std::string_view value) override;
+  void ReplaceRecord(std::string_view key, const RecordHead& head, std::string_view value,
+                     const Record& current) override;
   void Delete(std::string_view key) override;
   void DeleteRecord(std::string_view key, const RecordHead& head, std::string_view value) override;
+  void DeleteShared(std::string_view key, const SharedRecord& current) override;
   bool PutCreatedKey() const override { return created_key_; }
   bool StepIsFull() const override;
   Work work() const override { return keys_.work(); }
@@ -59,12 +63,14 @@ class ChangeRecorder final : public KeySpace {
   };
 
   std::optional<std::string_view> KnownValue(std::string_view key) const;
-  Bytes SharedCopy(std::string_view value) const {
-    return value.size() < kMinSharedBytes ? Bytes() : keys_.FindShared(value);
-  }
+  bool ShouldShare(std::string_view value) const;
+  // These two return the value if they have stored it in a shared buffer, and otherwise nothing.
+  Bytes Store(std::string_view key, const RecordHead& head, std::string_view value);
+  Bytes AddToHistory(std::string_view key, const RecordHead* previous, std::string_view value);
   // The value is in `known_` or in `buffer`.
   std::optional<Replaced> ReadReplaced(std::string_view key, std::string& buffer);
-  void PutCovered(std::string_view key, const RecordHead& head, std::string_view value);
+  void PutCovered(std::string_view key, const RecordHead& head, std::string_view value,
+                  const std::optional<Replaced>& replaced);
 
   CountingKeySpace keys_;
   ChangeLog& log_;

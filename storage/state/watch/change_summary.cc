@@ -56,11 +56,19 @@ std::vector<bool> ChooseGaps(const std::vector<ChangedSpan>& spans, std::size_t 
 
 void ChangeSummary::Generation::Add(std::string_view first, std::string_view last,
                                     raft::Index index) {
-  const auto sorted_end = spans.begin() + static_cast<std::ptrdiff_t>(sorted);
-  const auto next = std::partition_point(spans.begin(), sorted_end,
-                                         [&](const ChangedSpan& span) { return span.last < last; });
-  if (next != sorted_end && next->first <= first) {
-    next->index = std::max(next->index, index);
+  const auto covers = [&](std::size_t at) {
+    return at < sorted && last <= spans[at].last && spans[at].first <= first;
+  };
+  bool covered = covers(recent);  // consecutive changes are often close together
+  if (!covered) {
+    const auto next =
+        std::partition_point(spans.begin(), spans.begin() + static_cast<std::ptrdiff_t>(sorted),
+                             [&](const ChangedSpan& span) { return span.last < last; });
+    recent = static_cast<std::size_t>(next - spans.begin());
+    covered = covers(recent);
+  }
+  if (covered) {
+    spans[recent].index = std::max(spans[recent].index, index);
     return;
   }
   spans.push_back({std::string(first), std::string(last), index});

@@ -47,6 +47,7 @@ class ChangeSummary {
 
     std::vector<ChangedSpan> spans;
     std::size_t sorted = 0;  // the first spans are in order and disjoint
+    std::size_t recent = 0;  // the result of the last search among them
   };
 
   raft::Index start_;

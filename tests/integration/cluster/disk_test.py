@@ -128,13 +128,13 @@ class FullDisks(unittest.TestCase):
 
     def fill_up(self):
         """By writes of its own: the data itself outgrows the disk."""
-        for _ in range(6):
+        for _ in range(30):
             code, _, err = self.cluster.quorate("bench", "--workload", "put", "--value-size", "16384", "--keys", "100000",
                                                 "--no-preload", "--clients", "32", "--duration", "4s", "--warmup", "0s",
                                                 "--seed", str(time.monotonic_ns() % 10**6), timeout=60)
             if any(node.says("disk_full") for node in self.cluster):
                 return
-        self.skipTest(f"SKIPPED: the disks never filled up: {code} {err}")
+        self.fail(f"the disks never filled up: {code} {err}")
 
     def test_kill_9_on_full_disks(self):
         for node in self.cluster:

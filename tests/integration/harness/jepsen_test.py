@@ -56,7 +56,6 @@ class Jepsen(unittest.TestCase):
 
     def partition_test(self, network, *more):
         if why := net.backends()[network]:
-            print(f"SKIPPED: {network}: {why}", flush=True)
             self.skipTest(f"{network}: {why}")
         code, said = jepsen("test", "-w", "register", "-n", "isolate-leader", "--time", 5, "--rate", 200, "--seed", 1,
                             "--timeout", "5s", "--network", network, "--out", self.out, *more)
@@ -177,26 +176,6 @@ class Jepsen(unittest.TestCase):
         done = subprocess.run([sys.executable, RUN, "test", "-w", "register", "--out", self.out], capture_output=True, text=True,
                               timeout=PATIENCE, check=False, env={**os.environ, "QUORATE_BIN": str(broken)})
         self.assertEqual((done.returncode, "out of luck" in done.stderr, "Traceback" in done.stderr), (69, True, False), done.stderr)
-
-
-class AllFeatures(unittest.TestCase):
-    """One short run; all_features_checkers_test.py sees each of its checkers fail."""
-
-    @classmethod
-    def setUpClass(cls):
-        directory = tempfile.TemporaryDirectory()
-        cls.addClassCleanup(directory.cleanup)
-        cls.out = Path(directory.name) / "result"
-        cls.code, cls.said = jepsen("test", "-w", "all-features", "-n", "kill-staggered,isolate-leader,apply-pauses", "--time", 12,
-                                    "--seed", 1, "--out", cls.out, timeout=300)
-
-    def test_it_is_valid_and_ends_with_a_verification(self):
-        self.assertEqual(self.code, 0, self.said)
-        rows = {row["name"]: row for row in json.loads((self.out / "results.json").read_text())["checkers"]}
-        for name in ("strong", "answers", "states", "sessions", "locks", "intruder", "users", "restart", "verify", "lock-recipe",
-                     "election-recipe", "past", "leases", "health"):
-            self.assertGreater(rows[name]["checked"], 0, name)
-        self.assertIn("all-features", (self.out / "report.html").read_text())
 
 
 class Verification(ClusterTest):

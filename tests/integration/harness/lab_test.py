@@ -297,6 +297,7 @@ class Bug(unittest.TestCase):
     def cured(self, lab):
         """By the page's button, which is there once nothing else is broken."""
         if not browser.find():
+            print("SKIPPED: the button that removes a bug needs Chromium")
             lab.order("bug", name="")
             return
         lab.order("heal")
@@ -310,6 +311,7 @@ class Bug(unittest.TestCase):
     def outlived(self, lab):
         """By a page, which then says so whatever one presses."""
         if not browser.find():
+            print("SKIPPED: the page of a stopped lab needs Chromium")
             yield
             return
         with visit(lab) as page:

@@ -27,6 +27,10 @@ def call(invoked, returned, error="", who="native"):
     return entry("call", returned, who, call="put", invoked=invoked, error=error)
 
 
+def puts(seconds, who="native", count=24):
+    return entry("call", seconds, who, call=settings.CONCURRENT_PUTS, invoked=seconds - 0.01, error="", count=count)
+
+
 def write(number, seconds, who="native"):
     return entry("write", seconds, who, number=number, invoked=seconds - 0.01)
 
@@ -48,7 +52,8 @@ def samples(seconds, leaders=(1, 1), applied=(9, 9)):
             for node, (leader, index) in enumerate(zip(leaders, applied), 1)]
 
 
-def valid_journal():
+def valid_journal(slowed=""):
+    """The bystanders write 48 times a second, and during the burst 17 times, or 15 if `slowed` names them."""
     journal = [entry("burst", 1, "neighbour", number=1, name="native-lease-churn"),
                entry("burst-detail", 2, "neighbour", number=1, detail=""),
                entry("burst-end", 60, "neighbour", number=1, sent={"put": 1}, replies={"put OK": 1}),
@@ -56,6 +61,7 @@ def valid_journal():
     for who in ("native", "etcd"):
         journal += [entry("watch", 0, who), entry("hold", 1, who, what="lock", held=True), call(1, 2, who=who), write(1, 2, who),
                     entry("event", 2.1, who, number=1), entry("listing", 60, who, invoked=59, numbers=[1, 2, 3])]
+        journal += [puts(0.1, who), puts(0.6, who), *(puts(at, who, 15 if who == slowed else 17) for at in range(2, 61))]
     return journal
 
 
@@ -73,7 +79,7 @@ class Rules(unittest.TestCase):
 
     def test_a_run_at_the_limits_is_valid(self):
         self.assert_fails(None)
-        self.assertEqual(set(check(valid_journal())), {"losses", "calls", "latency", "memory", "work", "bursts"})
+        self.assertEqual(set(check(valid_journal())), {"losses", "calls", "latency", "throughput", "memory", "work", "bursts"})
 
     def test_each_loss_is_reported_with_its_burst(self):
         for who in ("native", "etcd"):
@@ -106,6 +112,40 @@ class Rules(unittest.TestCase):
         self.assert_fails("latency", write(2, 20), entry("event", 21.1, number=2))
         self.assert_fails(None, call(9, 13), write(2, 9), entry("event", 13, number=2), history=self.FAULT)
         self.assert_fails(None, call(20, 40), limits=Limits(LIMITS.ttl, None, LIMITS.memory_bytes))
+
+    def test_a_call_has_its_round_trips(self):
+        distant = Limits(LIMITS.ttl, SECOND, LIMITS.memory_bytes, round_trip=65_000)
+        for who, name, limit in (("native", "put", 1.065), ("etcd", "Put", 1.13), ("etcd", "Lock", 1.26)):
+            self.assert_fails(None, call(20, 20 + limit, who=who) | {"call": name}, limits=distant)
+            self.assert_fails("latency", call(20, 20.001 + limit, who=who) | {"call": name}, limits=distant)
+
+    def test_a_large_call_has_a_second_per_mebibyte_and_must_not_fail(self):
+        large = {"bytes": 4 * MIB}
+        self.assert_fails(None, call(20, 25) | large)
+        self.assert_fails("latency", call(20, 25.1) | large)
+        self.assert_fails("calls", call(20, 21, "DEADLINE") | large)
+
+    def test_a_fault_excuses_the_fleet_for_its_own_ttl(self):
+        for seconds, expected in ((24, None), (25, "losses")):
+            self.assert_fails(expected, *(one | {"ttl": 10 * SECOND} for one in loss("own leases", seconds)), history=self.FAULT)
+
+    def test_less_than_a_third_of_the_throughput(self):
+        for who in ("native", "etcd"):
+            row = check(valid_journal(slowed=who))["throughput"]
+            self.assertIs(row["valid"], False)
+            self.assertIn(f"native-lease-churn, the {who} bystander's throughput fell from 48 to 15", row["detail"])
+            self.assertNotIn("throughput", check(valid_journal(slowed=who), self.FAULT))
+
+    def test_throughput_counts_for_each_burst_until_the_load_stops(self):
+        burst = (entry("burst", 61, "neighbour", number=2, name="etcd-flood"), call(65, 66))
+        self.assert_fails("throughput", *burst)
+        self.assert_fails(None, *burst, entry("stop", 62, "harness"))
+
+    def test_throughput_needs_an_undisturbed_measurement(self):
+        self.assertEqual(check([one for one in valid_journal() if one != puts(0.1)])["throughput"]["valid"], "unknown")
+
+    def test_the_bystanders_writes_do_not_dilute_the_work(self):
+        self.assert_fails("work", puts(4.5, count=1000), work(5, 1300, 2 * 10**6))
 
     def test_no_fault_excuses_memory(self):
         self.assert_fails("memory", entry("memory", 11, "harness", node=2, bytes=512 * MIB + 1), history=self.FAULT)

@@ -8,11 +8,11 @@ import tempfile
 import unittest
 from pathlib import Path
 
-from harness.neighbours import bursts, checker
+from harness.neighbours import bursts, checker, fleet
 from processes import ROOT
 
 BURSTS = ("native-operations,http-operations,etcd-operations,native-listed-ids,native-lease-churn,native-predicted-ids,"
-          "native-idle-watches,etcd-slow-readers,etcd-lagging-watches,native-old-password")
+          "native-idle-watches,etcd-slow-readers,etcd-lagging-watches,native-old-password,native-overruns,etcd-overruns")
 # The replies to a request that a node could not understand.
 MALFORMED = {"native": {"INVALID", "PROTOCOL", "UNSUPPORTED"}, "http": {"400", "405", "415"}, "etcd": {"12", "13"}}
 
@@ -36,6 +36,12 @@ class ShortRun(unittest.TestCase):
         self.assertNotIn("latency", rows)
         self.assertEqual(rows["bursts"]["checked"], len(BURSTS.split(",")))
         self.assertIn("native-lease-churn", (self.out / "report.html").read_text())
+
+    def test_the_fleets_were_renewed(self):
+        journal = [json.loads(line) for line in (self.out / "neighbours.jsonl").read_text().splitlines()]
+        calls = {(entry["who"], entry["call"]) for entry in journal if entry["f"] == "call" and not entry["error"]}
+        names = (checker.CONCURRENT_PUTS, *(f"renewal of {kind}" for kind in fleet.KINDS))
+        self.assertLessEqual({(who, name) for who in checker.BYSTANDERS for name in names}, calls)
 
     def test_the_nodes_understood_every_operation(self):
         journal = [json.loads(line) for line in (self.out / "neighbours.jsonl").read_text().splitlines()]

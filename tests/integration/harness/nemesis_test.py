@@ -336,8 +336,7 @@ class EveryNemesis(unittest.TestCase):
         self.other_leader(slow[0].id)
 
     def test_resets(self):
-        if "reset" not in self.network.kinds:
-            self.skipTest(f"SKIPPED: the {self.network.backend} network cannot reset connections")
+        self.assertIn("reset", self.network.kinds)
         self.begin("resets")
         for _ in range(20):
             self.assertTrue(0 < self.nemesis.step() < 1)

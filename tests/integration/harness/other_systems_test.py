@@ -88,12 +88,12 @@ class Databases(unittest.TestCase):
         self.assertIn("needs Quorate nodes", run("--database", folder, "-n", "disk-full", "--out", self.path / "x").stderr)
         self.assertIn("does not exist", run("--database", self.path).stderr)
 
-    @unittest.skipUnless(shutil.which("redis-server"), "SKIPPED: needs Redis (apt-get install redis-server)")
+    @unittest.skipUnless(shutil.which("redis-server"), "SKIPPED: needs Redis (./run setup peers)")
     def test_a_replica_of_redis_serves_old_values(self) -> None:
         self.judge("redis", "primary", 0, "--time", 2, "--rate", 200)
         self.shows_a_stale_read("redis", "replica", "isolate-leader")
 
-    @unittest.skipUnless(shutil.which("etcd"), "SKIPPED: needs etcd (apt-get install etcd-server)")
+    @unittest.skipUnless(shutil.which("etcd"), "SKIPPED: needs etcd (./run setup peers)")
     def test_serializable_reads_of_etcd_are_old_where_a_node_slept(self) -> None:
         self.shows_a_stale_read("etcd", "serializable", "pause-one")
 

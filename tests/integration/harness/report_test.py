@@ -419,15 +419,18 @@ class Staleness(ReportTest):
 
 
 class Speed(ReportTest):
-    def test_a_minute_of_two_thousand_operations_a_second_renders_within_seconds(self):
+    def test_a_minute_of_two_thousand_operations_a_second_renders_about_as_fast_as_it_is_generated(self):
+        """The limit is a ratio of CPU times, because seconds would measure the machine."""
+        generating = time.process_time()
         history, results = sample.generate(self.path, seconds=60, rate=2300, clients=24, violation=True)
+        generating = time.process_time() - generating
         begin, used = time.monotonic(), time.process_time()
         read = render(history, results, self.path / "report.html")
         used = time.process_time() - used
-        print(f"{read.total:,} operations: {time.monotonic() - begin:.1f} s, {used:.1f} s of them CPU; "
+        print(f"{read.total:,} operations: {time.monotonic() - begin:.1f} s, {used:.1f} s of them CPU ({generating:.1f} s to generate); "
               f"{(self.path / 'report.html').stat().st_size / 1e6:.1f} MB")
         self.assertGreater(read.total, 100_000)
-        self.assertLess(used, 12)
+        self.assertLess(used, 3 * generating)
 
 
 class Sample(ReportTest):

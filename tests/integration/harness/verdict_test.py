@@ -67,6 +67,7 @@ RECORDED = {
     "ack-before-sync": (LOST, "strong:log-diverged strong:wrong-value exactly-once:lost-write exactly-once:wrong-sum "
                               "strong:stale-read strong:write-order eventual: certificates:log-diverged certificates:"),
     "no-dedupe": ("Writes took effect twice", "exactly-once:duplicate"),
+    "deferred-twice": ("Writes took effect twice", "exactly-once:duplicate"),
     "wrong-error-class": ("Writes took effect twice", "exactly-once:duplicate"),
     "session-expires-early": ("Keys disappeared before", "expiry:expired-early"),
     "keys-never-expire": ("Keys outlived", "expiry:expired-late"),
@@ -162,7 +163,7 @@ class Headlines(VerdictTest):
                          "each needs a property")
 
     def test_every_injected_bug_has_its_headline(self):
-        names = {*plan.controls(), *plan.client_controls(), *controls.REAL}
+        names = {*plan.controls(), *plan.client_controls(), *controls.REAL} - set(injected.HARMLESS)
         for table in (controls.RECIPES, injected.EXPECTED, RECORDED):
             self.assertEqual(set(table), names)
         for name, (headline, pairs) in RECORDED.items():

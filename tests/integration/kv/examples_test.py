@@ -18,8 +18,6 @@ class Examples(ClusterTest):
         result = subprocess.run([BIN / f"example_{name}", self.cluster.endpoints(), *arguments], capture_output=True, text=True,
                                 timeout=timeout)
         said = result.stdout + result.stderr
-        if result.returncode != 0 and "UNSUPPORTED" in said:
-            self.skipTest(f"this server cannot do that: {said}")
         self.assertEqual(result.returncode, 0, said)
         return result.stdout
 

@@ -5,7 +5,7 @@ import re
 import unittest
 
 import wire
-from history_wire import EVENTUAL, HEADER, Client, as_of, delete_operation, grant, put, put_operation, revoke, transaction
+from history_wire import EVENTUAL, Client, as_of, delete_operation, grant, put, put_operation, revoke, transaction
 from perf.command import peak_mib
 from support import ClusterTest
 
@@ -13,6 +13,8 @@ MIB = 1 << 20
 BUDGET_MIB = 512
 # Caches and client buffers are almost empty here, so the commands must leave their part of the budget free.
 LIMIT_MIB = BUDGET_MIB - 128
+# The leader rests after each of the largest commands, and waits for its flush. A pipeline of them shares one deadline.
+HEADER = wire.encode((1, 60_000))
 
 
 def write_all(connection, commands):

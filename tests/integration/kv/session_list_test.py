@@ -6,7 +6,7 @@ import unittest
 
 import wire
 from cluster import wait_until
-from locks_test import HOLD, Process
+from lock_support import HOLD, Process
 from security_support import ADMIN, GUEST, SHOP, SecureCluster
 from support import OK, USAGE, ClusterTest
 

@@ -1,6 +1,7 @@
 #include "tests/sim/checkers/expiry_audit.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "base/little_endian.h"
 #include "storage/state/commands/sessions.h"
@@ -10,6 +11,13 @@ namespace {
 
 SimTime Micros(std::uint64_t micros) {
   return SimTime{static_cast<std::int64_t>(micros)};
+}
+
+bool ExpiryCovers(const wire::Expire& command, std::string_view key, std::uint64_t deadline_us) {
+  return command.keys().empty() ||
+         std::ranges::any_of(command.keys(), [&](const wire::Expire::Key& named) {
+           return named.key() == key && named.deadline_us() == deadline_us;
+         });
 }
 
 }  // namespace
@@ -50,10 +58,21 @@ void ExpiryAudit::Execute(raft::Index index, std::uint64_t clock_us, const wire:
   }
 }
 
-void ExpiryAudit::Expire(const Invariants& log, raft::Index index, std::uint64_t clock_us) {
+// A key may fall due after the leader has chosen the names. The next round must then name it,
+// because simulated nodes hold no renewals.
+void ExpiryAudit::Expire(const Invariants& log, raft::Index index, std::uint64_t clock_us,
+                         const wire::Expire& command) {
   for (auto it = keys_.begin(); it != keys_.end();) {
-    const auto& [key, lifetime] = *it;
+    auto& [key, lifetime] = *it;
     if (lifetime.deadline_us == 0 || lifetime.deadline_us > clock_us) {
+      ++it;
+      continue;
+    }
+    if (names_enabled_ && !ExpiryCovers(command, key, lifetime.deadline_us)) {
+      if (std::exchange(lifetime.passed_over, true)) {
+        Violate("keys-go-when-their-time-is-up-and-only-they",
+                key + " is due, and was left out again at index " + std::to_string(index));
+      }
       ++it;
       continue;
     }

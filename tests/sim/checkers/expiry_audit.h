@@ -32,9 +32,11 @@ class ExpiryAudit {
   // after the entry.
   void OnConfiguration(const raft::Configuration& configuration) {
     ttl_enabled_ = configuration.feature_version >= 6;
+    names_enabled_ = configuration.feature_version >= 16;
   }
   void Execute(raft::Index index, std::uint64_t clock_us, const wire::Command& command);
-  void Expire(const Invariants& log, raft::Index index, std::uint64_t clock_us);
+  void Expire(const Invariants& log, raft::Index index, std::uint64_t clock_us,
+              const wire::Expire& command);
   // Reports a violation unless exactly the expected keys remain, with the expected deadlines.
   void Check(const ModelState& state) const;
 
@@ -44,11 +46,13 @@ class ExpiryAudit {
   struct KeyLifetime {
     std::uint64_t deadline_us = 0;  // on the cluster clock, or 0 without a TTL
     SimTime not_before{0};          // the earliest allowed expiry in true time, if known
+    bool passed_over = false;       // it was due at an Expire that did not name it
   };
 
   KeyLifetime LifetimeFor(raft::Index index, std::uint64_t clock_us, std::uint64_t ttl_us) const;
 
   bool ttl_enabled_ = false;
+  bool names_enabled_ = false;
   std::map<raft::Index, SimTime> sent_;
   std::map<std::string, KeyLifetime, std::less<>> keys_;
   std::uint64_t expired_ = 0;

@@ -69,6 +69,11 @@ void LeaseAudit::Execute(const AppliedEntry& step, const wire::Command& command)
     const auto remaining = ListLeases(step.state);
     for (auto& [id, lease] : live_) {
       if (remaining.contains(id)) continue;
+      const auto& named = command.expire_leases().id();
+      if (!named.empty() && std::count(named.begin(), named.end(), id) == 0) {
+        Violate("leases-follow-the-log",
+                "entry " + std::to_string(index) + " ends a lease that it does not name");
+      }
       lease.expired_at = index;
       expired_.push_back(lease);
     }

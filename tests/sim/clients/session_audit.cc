@@ -95,7 +95,7 @@ void SessionAudit::Step(const Invariants& log, raft::Index index, const wire::Co
     case wire::Command::kCloseSession:
       return End(command.close_session().id());
     case wire::Command::kExpire:
-      return expiry_.Expire(log, index, clock_us_);
+      return expiry_.Expire(log, index, clock_us_, command.expire());
     case wire::Command::kEndSessions:
       for (const std::uint64_t id : command.end_sessions().id()) {
         if (!sessions_[id].alive || sessions_[id].deadline_us > clock_us_) continue;

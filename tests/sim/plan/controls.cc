@@ -300,6 +300,9 @@ Plan MakePlan(std::uint64_t seed, const ControlCase& control) {
   }
   if (control.control == InjectedBug::kInstallNotAtomic) {
     plan.faults.weights[static_cast<std::size_t>(Fault::kPowerCut)] = 16;
+    // The bug shows only if the power fails before the next flush replaces the installed file.
+    plan.replica.flush_bytes = 16 << 10;
+    plan.flush_mean = Seconds(2);
   }
   if (control.control == InjectedBug::kFoundByMajority) favour(Fault::kWipePair);
   if (control.control == InjectedBug::kIndexesAgain) favour(Fault::kRestore);

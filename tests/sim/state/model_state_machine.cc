@@ -147,7 +147,9 @@ storage::Due ModelStateMachine::DueAt(std::uint64_t clock_us, std::size_t max_se
   return {.sessions = sessions_.Due(clock_us, max_sessions),
           .keys = deadlines_.HasDueKeys(clock_us, keys).value(),
           .leases = leases_.HasDue(clock_us, keys).value(),
-          .history_steps = history_.DueSteps(clock_us)};
+          .history_steps = history_.DueSteps(clock_us),
+          .keys_from_us = deadlines_.next_deadline_us(),
+          .leases_from_us = leases_.next_deadline_us()};
 }
 
 std::unique_ptr<storage::StateView> ModelStateMachine::View() const {

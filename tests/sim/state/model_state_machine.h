@@ -17,7 +17,7 @@
 #include <vector>
 
 #include "client/proto/wire.pb.h"
-#include "storage/state/commands/access_control.h"
+#include "storage/state/access/access_control.h"
 #include "storage/state/commands/leases.h"
 #include "storage/state/history/history.h"
 #include "storage/state/watch/change_log.h"

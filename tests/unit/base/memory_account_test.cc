@@ -47,6 +47,20 @@ TEST_F(MemoryAccount, AUserGainsNothingFromMoreConnectionsOrPorts) {
   EXPECT_TRUE(Open("other")->HasRoom(12 * kMebibyte));
 }
 
+TEST_F(MemoryAccount, ConnectionsCountTowardsTheirUsersShare) {
+  const Charge sockets(Open("", Port::kSockets), 44 * kMebibyte);
+  auto connections = Open();
+  connections->SetOverhead(sockets.bytes());
+  connections->SetUser("hog");
+  const auto hog = Open("hog");
+  EXPECT_TRUE(hog->HasTooManyConnections());
+  EXPECT_TRUE(hog->HasRoom(1000));
+  EXPECT_FALSE(hog->HasRoom(kMebibyte));
+  EXPECT_TRUE(Open("other")->HasRoom(10 * kMebibyte));
+  connections.reset();
+  EXPECT_TRUE(hog->HasRoom(kMebibyte));
+}
+
 TEST_F(MemoryAccount, SmallHoldersOutlastManyLargeOnes) {
   std::vector<Charge> hogs(20);
   for (Charge& hog : hogs) hog = Fill(Open());

@@ -1,7 +1,8 @@
-// Recorded histories of other systems, with known verdicts. They lie beside the project, not in it.
+// Recorded histories of other systems, with known verdicts. They are not in the repository:
+// the environment variable QUORATE_HISTORIES names their directory.
 #include <gtest/gtest.h>
 
-#include <filesystem>
+#include <cstdlib>
 
 #include "jepsen/check/check.h"
 #include "jepsen/check/corpus.h"
@@ -10,9 +11,9 @@ namespace quorate::check::check_corpus_test {
 namespace {
 
 TEST(Corpus, VerdictsAreAsExpected) {
-  const std::string directory = QUORATE_HISTORIES;
-  if (!std::filesystem::exists(std::filesystem::path(directory) / "verdicts.txt")) {
-    GTEST_SKIP() << "no recorded histories in " << directory;
+  const char* const directory = std::getenv("QUORATE_HISTORIES");
+  if (directory == nullptr || *directory == '\0') {
+    GTEST_SKIP() << "no recorded histories: QUORATE_HISTORIES is not set";
   }
   std::string error;
   const std::vector<CorpusEntry> entries = ReadCorpus(directory, error);

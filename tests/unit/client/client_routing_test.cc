@@ -166,6 +166,27 @@ TEST(ClientRouting, AKeepAliveReturnsToALeaderThatAnsweredLate) {
   EXPECT_GT(redirects, 0);
 }
 
+TEST(ClientRouting, ARepeatableWriteStaysWithALeaderThatAnswersPings) {
+  const FakeNode other({.id = 2}, testing::Refuse(wire::NOT_LEADER));
+  const FakeNode busy({.id = 1,
+                       .leader = MakeHint(1, ""),
+                       .members = {MakeHint(2, other.address())},
+                       .confirmation_us = 100},
+                      [](FakeSession& session, const FakeRequest& request) {
+                        if (request.type != wire::FrameType::kPing) return;
+                        wire::PingReply reply;
+                        reply.mutable_leader()->set_node_id(1);
+                        std::string frame;
+                        wire::AppendFrame(frame, request.type, wire::kFlagReply, request.id, reply,
+                                          std::string_view());
+                        session.Raw(std::move(frame));
+                      });
+  Client client(At({busy.address()}).Timeout(1s));
+  const auto opened = client.OpenSession();
+  ASSERT_FALSE(opened);
+  EXPECT_EQ(opened.error().attempts, 1) << opened.error().detail;
+}
+
 TEST(ClientRouting, AReadLeavesANodeThatAnswersOnlyPings) {
   const FakeNode other({.id = 2}, KeyValueScript(2));
   const FakeNode stuck({.id = 1,

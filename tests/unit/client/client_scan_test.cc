@@ -54,6 +54,34 @@ TEST(ClientScan, PagesFollowTheCursorOnItsConnection) {
   EXPECT_EQ(second->certificate.applied_index, 9u);
 }
 
+// Like an older node, this one names no cause.
+TEST(ClientScan, WaitsForAPlaceAtTheLimit) {
+  int open = 0;
+  FakeNode node({}, [&open](FakeSession& session, const FakeRequest& request) {
+    const bool first = request.scan().cursor() == 0;
+    if (first && open == 4) return session.Refuse(request, wire::TOO_MANY);
+    open += first ? 1 : -1;
+    wire::ScanPage page;
+    page.set_cursor(first ? 77 : 0);
+    session.Reply(request, Success(1, 9), page.SerializeAsString());
+  });
+  Client client(At({node.address()}));
+  std::vector<std::future<Result<ScanPage>>> scans(300);
+  for (auto& scan : scans) {
+    scan = client.AsyncScanAll(Range::Prefix("a"), ScanOptions().Timeout(20s),
+                               boost::asio::use_future);
+  }
+  for (auto& scan : scans) EXPECT_TRUE(scan.get());
+}
+
+TEST(ClientScan, ReportsTheLimitAtItsDeadline) {
+  FakeNode node({}, Refuse(wire::TOO_MANY));
+  Client client(At({node.address()}));
+  const auto page = client.Scan(Range::Prefix("a"), ScanOptions().Timeout(1s));
+  ASSERT_FALSE(page);
+  EXPECT_EQ(page.error().code, ErrorCode::kTooMany);
+}
+
 TEST(ClientScan, ACursorDiesWithItsConnection) {
   FakeNode node({}, [](FakeSession& session, const FakeRequest& request) {
     wire::ScanPage page;

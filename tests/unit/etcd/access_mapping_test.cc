@@ -9,7 +9,7 @@
 #include "src/etcd_access/bcrypt.h"
 #include "src/etcd_access/policy.h"
 #include "src/server/protocol/required_feature.h"
-#include "storage/state/commands/access_control.h"
+#include "storage/state/access/access_control.h"
 
 namespace quorate::etcd_access::access_mapping_test {
 namespace {

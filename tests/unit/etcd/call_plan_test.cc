@@ -19,7 +19,7 @@ TEST(CallPlan, KeepsSmallWritesApartFromLargeMessages) {
   pb::PutRequest put;
   EXPECT_EQ(LaneOf("Put", put), Lane::kSmall);
   put.set_prev_kv(true);
-  EXPECT_EQ(LaneOf("Put", put), Lane::kLookup);
+  EXPECT_EQ(LaneOf("Put", put), Lane::kUpdate);
   put.set_value(std::string(http_api::kMaxSmallWeight, 'v'));
   EXPECT_EQ(LaneOf("Put", put), Lane::kBulk);
   pb::RangeRequest range;
@@ -36,9 +36,23 @@ TEST(CallPlan, LooksIntoNestedTransactions) {
   nested.add_compare()->set_range_end("z");
   EXPECT_EQ(LaneOf("Txn", txn), Lane::kList);
   nested.add_success()->mutable_request_put();
-  EXPECT_EQ(LaneOf("Txn", txn), Lane::kBulk);
+  EXPECT_EQ(LaneOf("Txn", txn), Lane::kUpdate);
   for (int i = 0; i < 4'096; ++i) nested.add_failure();
   EXPECT_FALSE(PlanRequest("/etcdserverpb.KV/Txn", txn.SerializeAsString()));
+}
+
+TEST(CallPlan, OnlyStrongReadsAwaitAConfirmation) {
+  pb::TxnRequest txn;
+  const auto is_strong_read = [&txn] {
+    return PlanRequest("/etcdserverpb.KV/Txn", txn.SerializeAsString()).value().is_strong_read;
+  };
+  pb::RangeRequest& range = *txn.add_success()->mutable_request_range();
+  EXPECT_TRUE(is_strong_read());
+  range.set_serializable(true);
+  EXPECT_FALSE(is_strong_read());
+  range.set_serializable(false);
+  txn.add_failure()->mutable_request_put();
+  EXPECT_FALSE(is_strong_read());
 }
 
 }  // namespace quorate::etcd_api::call_plan_test

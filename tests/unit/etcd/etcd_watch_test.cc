@@ -183,6 +183,34 @@ TEST(EtcdWatch, ConnectionsDoNotWaitForEachOthersPages) {
   EXPECT_EQ(source->requests.back().first.after, 100U);
 }
 
+TEST(EtcdWatch, LateConnectionsShareOneReadOfALargeRevision) {
+  const auto source = std::make_shared<FakeSource>();
+  const auto fetcher = std::make_shared<watch::Fetcher>(source, std::make_shared<KeySpace>("p/"));
+  const std::uint64_t revision =
+      source->Put(std::vector<std::string>(watch::Fetcher::kManyChanges + 1, "k"));
+  std::vector<watch::Fetcher::Pending> pending;
+  int pages = 0;
+  const auto fetch = [&](const FakeCall& call) {
+    pending.push_back(fetcher->Fetch({.range = Range::Prefix("p/")}, revision - 1,
+                                     memory::Charge(call.memory()),
+                                     [&](const auto& page) { pages += page ? 1 : 0; }));
+  };
+  const FakeCall first;
+  for (int watches = 0; watches < 2; ++watches) {
+    fetch(first);
+    ASSERT_EQ(source->requests.size(), 1U) << "the reader's own watches do not wait";
+    source->AnswerPage(0);
+  }
+  for (int tick = 0; tick < watch::Fetcher::kRestTicks; ++tick) {
+    fetch(FakeCall());
+    EXPECT_TRUE(source->requests.empty());
+    fetcher->Prune();
+  }
+  ASSERT_EQ(source->requests.size(), 1U);
+  source->AnswerPage(0);
+  EXPECT_EQ(pages, 2 + watch::Fetcher::kRestTicks);
+}
+
 TEST(EtcdWatch, AStreamThatIsNotWritableHoldsNoPage) {
   Port port;
   port.source->Put({"a"}, std::string(1 << 20, 'v'));
@@ -233,6 +261,21 @@ TEST(EtcdWatch, ARevisionThatCanNeverFitEndsOnlyItsWatch) {
   EXPECT_NE(told.find("canceled the next events need"), std::string::npos) << told;
   EXPECT_NE(told.find("19@14 +19;"), std::string::npos) << told;
   EXPECT_EQ(port.watches, 19U);
+}
+
+TEST(EtcdWatch, TheNodesLimitsLeaveAShareToOthers) {
+  for (const std::size_t key_bytes : {1U, 4'000U}) {
+    for (const std::string user : {"", "guest"}) {
+      std::size_t watches = 0;
+      const auto registry = std::make_shared<watch::Registry>(watches);
+      const Range range{std::string(key_bytes, 'k'), ""};
+      std::vector<watch::Registry::Slot> slots;
+      while (auto slot = registry->Admit({.user = user}, range, 1)) slots.push_back(*slot);
+      EXPECT_EQ(watches, std::min(watch::kMaxWatchesPerNode, watch::kMaxWatchKeyBytes / key_bytes));
+      EXPECT_EQ(registry->Admit({.user = user}, range, 2).has_value(), user.empty());
+      EXPECT_TRUE(registry->Admit({.user = "shop"}, range, 3));
+    }
+  }
 }
 
 TEST(EtcdWatch, WatchesAndFeedsAreCharged) {

@@ -49,7 +49,7 @@ class FairQueueTest : public ::testing::Test {
   const FairQueue::Clock::time_point now_ = FairQueue::Clock::now();
   boost::asio::io_context loop_;
   const std::shared_ptr<memory::Pool> pool_ = std::make_shared<memory::Pool>(64 * kMiB);
-  const std::shared_ptr<FairQueue> queue_ =
+  std::shared_ptr<FairQueue> queue_ =
       std::make_shared<FairQueue>(loop_, FairQueue::Limits{4 * kMiB, 2 * kMiB, 1});
   std::string started_;
   std::deque<FairQueue::Turn> turns_;
@@ -86,6 +86,21 @@ TEST_F(FairQueueTest, TheConnectionsOfAUserShareTheirTurns) {
   EndOldest();
   EndOldest();
   EXPECT_EQ(started_, "gggggb");
+}
+
+TEST_F(FairQueueTest, TheReserveIsForUsersWhoHoldLittle) {
+  queue_ = std::make_shared<FairQueue>(loop_, FairQueue::Limits{4 * kMiB, 2 * kMiB, 1, kMiB});
+  for (int i = 0; i < 100; ++i) Send(Connect("greedy"), 'g');
+  for (int i = 0; i < 1'000; ++i) Send(Connect("bystander"), 'b', {1 << 10, false});
+  EXPECT_EQ(started_, "gggg" + std::string(512, 'b'));
+}
+
+TEST_F(FairQueueTest, ANewConnectionStartsAllItsSmallWrites) {
+  const HttpRequest writer = Connect();
+  for (int i = 0; i < 300; ++i) {
+    Send(writer, 'w', {.weight = 100, .returns_values = true, .writes = true});
+  }
+  EXPECT_EQ(started_.size(), 300U);
 }
 
 TEST_F(FairQueueTest, ExpectsRepliesLikeTheEarlierOnes) {

@@ -1,6 +1,8 @@
 // The log on a real disk, where it uses O_DIRECT and preallocates space without writing.
+#include <fcntl.h>
 #include <gtest/gtest.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include <atomic>
 #include <cstdlib>
@@ -79,9 +81,11 @@ TEST_F(LogOnDisk, ASegmentPreparedInAHurryIsAllocatedAndZeroed) {
 }
 
 TEST_F(LogOnDisk, TheWriterHurriesSegmentPreparation) {
-  if (!files_->Open(directory_ + "/probe", OpenMode::kCreate).value()->Reserve(kPage).value()) {
-    GTEST_SKIP() << "this file system reserves no room";
-  }
+  const int probe = ::creat((directory_ + "/probe").c_str(), 0600);
+  ASSERT_GE(probe, 0);
+  const bool can_reserve = ::fallocate(probe, 0, 0, kPage) == 0;
+  ::close(probe);
+  if (!can_reserve) GTEST_SKIP() << "this file system cannot preallocate space";
   constexpr std::uint64_t kLong = 128 << 20;
   SpareSegments spare(*files_, directory_, kLong);
   std::atomic<std::uint64_t> reached{0};

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "client/proto/wire.pb.h"
+#include "src/node/expiry/expiry_plan.h"
 #include "src/node/expiry/session_keeper.h"
 
 namespace quorate::server::maintenance_proposals_test {
@@ -15,12 +16,19 @@ using Operations = std::vector<wire::Command::OperationCase>;
 constexpr raft::Term kTerm = 3;
 constexpr raft::Time kNow{1'500'000};
 
-Operations Propose(SessionKeeper& keeper, const storage::Due& due,
+ExpiryPlan PlanOf(bool leases, int history_steps) {
+  ExpiryPlan plan{.more = leases};
+  if (leases) plan.commands.emplace_back().mutable_expire_leases();
+  for (int i = 0; i < history_steps; ++i) plan.commands.emplace_back().mutable_maintain_history();
+  return plan;
+}
+
+Operations Propose(SessionKeeper& keeper, const ExpiryPlan& plan,
                    const storage::SessionStats& stats) {
   keeper.Lead(kTerm, 0, raft::Time{0});
   Operations operations;
   if (!keeper.Look(kTerm, stats, kNow)) return operations;
-  for (const Bytes& encoded : keeper.Propose(kTerm, due, stats, kNow)) {
+  for (const Bytes& encoded : keeper.Propose(kTerm, plan, stats, kNow)) {
     wire::Command command;
     EXPECT_TRUE(command.ParseFromString(std::string(encoded.view())));
     EXPECT_GT(command.stamp_us(), 0U);
@@ -41,7 +49,7 @@ TEST(MaintenanceProposals, TheClockRunsOnlyWhileLeasesOrHistoryNeedIt) {
 
 TEST(MaintenanceProposals, DueWorkCarriesTheStamp) {
   SessionKeeper keeper;
-  EXPECT_EQ(Propose(keeper, {.sessions = {}, .leases = true, .history_steps = 2}, {.leases = 1}),
+  EXPECT_EQ(Propose(keeper, PlanOf(/*leases=*/true, 2), {.leases = 1}),
             (Operations{wire::Command::kExpireLeases, wire::Command::kMaintainHistory,
                         wire::Command::kMaintainHistory}));
 }
@@ -49,7 +57,7 @@ TEST(MaintenanceProposals, DueWorkCarriesTheStamp) {
 TEST(MaintenanceProposals, OnlyABacklogOfHistoryShortensThePause) {
   for (const bool backlog : {false, true}) {
     SessionKeeper keeper;
-    Propose(keeper, {.sessions = {}, .history_steps = 1}, {.history_pending = true});
+    Propose(keeper, PlanOf(/*leases=*/false, 1), {.history_pending = true});
     keeper.Proposed(/*executed=*/true, {.history_pending = true, .history_backlog = backlog}, kNow);
     EXPECT_EQ(keeper.NextLook(), backlog ? kNow : kNow + SessionKeeper::kLookEvery);
   }

@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "client/proto/wire.pb.h"
+#include "src/node/expiry/expiry_plan.h"
 
 namespace quorate::server::session_keeper_test {
 namespace {
@@ -16,6 +17,14 @@ wire::Command Parse(const Bytes& command) {
   wire::Command parsed;
   EXPECT_TRUE(parsed.ParseFromString(std::string(command.view())));
   return parsed;
+}
+
+ExpiryPlan Ending(const std::vector<std::uint64_t>& sessions, bool keys = false) {
+  ExpiryPlan plan{.more = keys};
+  if (keys) plan.commands.emplace_back().mutable_expire();
+  wire::EndSessions& end = *plan.commands.emplace_back().mutable_end_sessions();
+  for (const std::uint64_t id : sessions) end.add_id(id);
+  return plan;
 }
 
 TEST(SessionKeeper, StampsOnlyWhileItLeadsAndNeverFast) {
@@ -105,14 +114,14 @@ TEST(SessionKeeper, LooksWhileThereAreSessionsAndProposesOneAtATime) {
   keeper.Proposed(/*executed=*/true, open, At(2'000'000));
   ASSERT_TRUE(keeper.Look(2, open, At(2'100'000)));
   const auto due =
-      keeper.Propose(2, {.sessions = {7, 9}}, {.open = 2, .clock_us = 2'000'000}, At(2'100'000));
+      keeper.Propose(2, Ending({7, 9}), {.open = 2, .clock_us = 2'000'000}, At(2'100'000));
   ASSERT_EQ(due.size(), 1U);
   EXPECT_EQ(Parse(due[0]).end_sessions().id_size(), 2);
   const storage::SessionStats ending{.open = 0, .ending = 1, .clock_us = 2'000'000};
   keeper.Proposed(/*executed=*/true, ending, At(2'150'000));
   EXPECT_EQ(keeper.NextLook(), At(2'150'000)) << "keys are left: it goes on at once";
   ASSERT_TRUE(keeper.Look(2, ending, At(2'150'000)));
-  EXPECT_EQ(keeper.Propose(2, {.sessions = {9}}, ending, At(2'150'000)).size(), 1U);
+  EXPECT_EQ(keeper.Propose(2, Ending({9}), ending, At(2'150'000)).size(), 1U);
   keeper.Proposed(/*executed=*/false, ending, At(2'160'000));
   EXPECT_EQ(keeper.NextLook(), At(2'150'000) + SessionKeeper::kLookEvery) << "refused: not at once";
   EXPECT_FALSE(keeper.Look(0, open, At(3'000'000)));
@@ -134,7 +143,7 @@ TEST(SessionKeeper, ProposesTheEndOfKeysBesideThatOfSessions) {
   keeper.Proposed(/*executed=*/true, keys, At(10'150'000));
   EXPECT_GT(keeper.NextLook(), At(10'150'000));
   ASSERT_TRUE(keeper.Look(2, keys, At(11'000'000)));
-  const auto both = keeper.Propose(2, {.sessions = {7}, .keys = true}, keys, At(11'000'000));
+  const auto both = keeper.Propose(2, Ending({7}, /*keys=*/true), keys, At(11'000'000));
   ASSERT_EQ(both.size(), 2U);
   EXPECT_TRUE(Parse(both[0]).has_expire());
   EXPECT_EQ(Parse(both[0]).stamp_us(), 10'989'000U);
@@ -161,7 +170,7 @@ TEST(SessionKeeper, WhatAnEarlierTermAskedForIsForgotten) {
   keeper.Lead(2, 0, At(0));
   ASSERT_TRUE(keeper.Look(2, open, At(0)));
   keeper.Lead(4, 0, At(1));
-  EXPECT_TRUE(keeper.Propose(0, {.sessions = {1}}, open, At(2)).empty());
+  EXPECT_TRUE(keeper.Propose(0, Ending({1}), open, At(2)).empty());
   EXPECT_TRUE(keeper.Look(4, open, At(3)));
 }
 

@@ -1,4 +1,4 @@
-// Tests how the commands for history, range transactions and leases are checked and scheduled.
+// Tests how the commands for history, range transactions and leases are checked.
 #include <gtest/gtest.h>
 
 #include "client/proto/limits.h"
@@ -10,7 +10,6 @@
 #include "src/server/protocol/database_growth.h"
 #include "src/server/protocol/required_feature.h"
 #include "src/server/protocol/write_errors.h"
-#include "src/server/rpc/write_cost.h"
 
 namespace quorate::server::history_admission_test {
 namespace {
@@ -106,24 +105,6 @@ TEST(HistoryAdmission, AKeepAliveInASessionKeepsItsPlace) {
   EXPECT_TRUE(IsKeepAlive(command));
   command.mutable_session();
   EXPECT_FALSE(IsKeepAlive(command));
-}
-
-TEST(HistoryAdmission, CostsFollowThePrefixAndTheRanges) {
-  const storage::HistoryStatus history{.enabled = true, .prefix = "h/"};
-  wire::Command command;
-  const auto work = [&] { return WorstCaseWork(command, {history}); };
-  command.mutable_put()->set_key("other");
-  EXPECT_EQ(work().rows_read, 0U);
-  command.mutable_put()->set_key("h/k");
-  EXPECT_GT(work().bytes_written, wire::kMaxStoredValueBytes);
-  wire::KeyRange& range = *NestedOperation(command).mutable_read()->mutable_range();
-  EXPECT_LT(work().rows_read, 10U);
-  range.set_last("");
-  EXPECT_GT(work().rows_read, wire::kMaxVisitedKeys);
-  EXPECT_EQ(work().rows_written, 0U);
-  for (int i = 0; i < 9; ++i)
-    NestedOperation(command).mutable_delete_()->mutable_range()->set_last("");
-  EXPECT_LT(work().rows_written, 6 * wire::kMaxVisitedKeys);
 }
 
 TEST(HistoryAdmission, ErrorsAreCountedUnderTheirCause) {

@@ -12,7 +12,7 @@
 #include "client/tls/password.h"
 #include "src/server/auth/password_authenticator.h"
 #include "src/server/auth/redaction.h"
-#include "storage/state/commands/access_control.h"
+#include "storage/state/access/access_control.h"
 
 namespace quorate::server::pending_access_test {
 namespace {

@@ -8,7 +8,7 @@
 #include "src/server/auth/fair_share.h"
 #include "src/server/net/exposure.h"
 #include "src/server/net/transport_security.h"
-#include "storage/state/commands/access_control.h"
+#include "storage/state/access/access_control.h"
 
 namespace quorate::server::quotas_test {
 namespace {
@@ -94,6 +94,12 @@ TEST_F(FairShareTest, OnlyTheFloodingUserIsRejected) {
   EXPECT_EQ(Flood("shop", kWholeQueue), kWholeQueue / 2 + 1);
   reservations_.clear();
   EXPECT_TRUE(shares_.Admit("batch", kNow));
+}
+
+TEST_F(FairShareTest, OrdinaryBurstsFitWhileNothingCommits) {
+  EXPECT_TRUE(shares_.Admit("shop", kNow));
+  for (int put = 0; put < 300; ++put) reservations_.push_back(shares_.Reserve("batch", 20'000));
+  EXPECT_EQ(Flood("batch", 5'000), 5'000U);
 }
 
 TEST_F(FairShareTest, AnIdleUserNeedsNoShare) {

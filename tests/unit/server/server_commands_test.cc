@@ -10,6 +10,7 @@ class ServerCommands : public ::testing::Test {
  protected:
   void SetUp() override {
     nodes_ = ClusterOptions(1, directory_.path());
+    nodes_[0].replica.raft.feature_hold = feature_hold_;
     server_ = std::make_unique<TestServer>(nodes_[0]);
     ASSERT_EQ(server_->error(), "");
     ASSERT_EQ(WaitForLeader(nodes_), 1U);
@@ -74,6 +75,7 @@ class ServerCommands : public ::testing::Test {
     return false;
   }
 
+  std::uint32_t feature_hold_ = 0;
   TempDir directory_;
   std::vector<ServerOptions> nodes_;
   std::unique_ptr<TestServer> server_;
@@ -395,8 +397,37 @@ TEST_F(ServerCommands, ClosingASessionTakesItsKeysAtOnce) {
   EXPECT_EQ(CodeOf(close), wire::SESSION_EXPIRED);
 }
 
+TEST_F(ServerCommands, WritesWaitWhileLongRepliesAreUnread) {
+  Write(Put("big", std::string(900'000, 'x')));
+  wire::Command command;
+  command.mutable_transaction()->add_then()->set_get("big");
+  RawClient lazy(nodes_[0].client_address.port);
+  lazy.Hello();
+  constexpr std::uint64_t kSent = 100;
+  std::string frames;
+  for (std::uint64_t i = 1; i <= kSent; ++i) {
+    if (i == kSent) command = Put("last", "");
+    wire::AppendFrame(frames, wire::FrameType::kWrite, 0, i, wire::RequestHeader(),
+                      command.SerializeAsString());
+  }
+  ASSERT_TRUE(lazy.SendBytes(frames));
+  // Each of these round trips would let at least one of the other client's writes complete.
+  for (std::uint64_t i = 0; i < 2 * kSent; ++i) ASSERT_EQ(CodeOf(Increment("n", 1)), wire::OK);
+  EXPECT_FALSE(Exists("last"));
+  for (std::uint64_t i = 0; i < kSent; ++i) {
+    const auto reply = lazy.Receive();
+    ASSERT_TRUE(reply && reply->type == wire::FrameType::kWrite) << "the connection stays open";
+  }
+}
+
+// These writes are never deferred, so they all enter the log before the first reply.
+class ServerCommandsWithoutAllowances : public ServerCommands {
+ protected:
+  ServerCommandsWithoutAllowances() { feature_hold_ = raft::feature::kAllowances - 1; }
+};
+
 // What was done cannot be denied, and the memory for answers has a limit.
-TEST_F(ServerCommands, WhoLetsLongAnswersPileUpIsCutOff) {
+TEST_F(ServerCommandsWithoutAllowances, WhoLetsLongAnswersPileUpIsCutOff) {
   Write(Put("big", std::string(900'000, 'x')));
   wire::Command get;
   get.mutable_transaction()->add_then()->set_get("big");

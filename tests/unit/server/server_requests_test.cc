@@ -236,6 +236,32 @@ TEST_F(ServerRequests, ScansGoOnAtOneIndex) {
   EXPECT_EQ(client.Call(wire::FrameType::kScan, request, {}).error().code(), wire::TOO_MANY);
 }
 
+TEST_F(ServerRequests, ConcurrentScansWaitForAPlaceUnlessAllCursorsAreAbandoned) {
+  Start();
+  RawClient client(port());
+  client.Hello();
+  for (const char* key : {"a", "b"}) client.Put(key, "v");
+  for (const auto& [page_items, expected] : {std::pair(10U, 300), std::pair(1U, 16)}) {
+    wire::ScanRequest scan;
+    scan.mutable_freshness()->set_max_age_us(0);
+    scan.set_max_items(page_items);
+    std::string burst;
+    for (int i = 0; i < 300; ++i) {
+      wire::AppendFrame(burst, wire::FrameType::kScan, 0, 1000 + i, scan, std::string_view());
+    }
+    ASSERT_TRUE(client.SendBytes(burst));
+    int served = 0;
+    for (int i = 0; i < 300; ++i) {
+      const auto answer = client.Receive();
+      ASSERT_TRUE(answer) << i;
+      const auto header = answer->Header<wire::ReplyHeader>();
+      EXPECT_TRUE(!header.has_error() || header.error().code() == wire::TOO_MANY);
+      if (!header.has_error()) ++served;
+    }
+    EXPECT_EQ(served, expected);
+  }
+}
+
 TEST_F(ServerRequests, AScanPageFitsIntoAFrameWhateverItHolds) {
   Start();
   RawClient client(port());

@@ -217,6 +217,27 @@ TEST(WatchQueue, UsersTakeTurnsHoweverManyConnectionsTheyHave) {
     EXPECT_EQ(queue.Pop().request.client->user, user);
 }
 
+TEST(WatchQueue, OnlyAMembersPortGetsATurnForEachCaller) {
+  for (const bool is_port : {false, true}) {
+    const auto gateway = std::make_shared<SilentClient>();
+    const auto other = std::make_shared<SilentClient>();
+    gateway->is_gateway = true;
+    gateway->memory = std::make_shared<memory::Account>(std::make_shared<memory::Pool>(1 << 20),
+                                                        memory::Port::kNative);
+    if (is_port) gateway->memory->MarkAsGateway();
+    WatchQueue queue;
+    for (std::uint64_t caller = 0; caller <= 10; ++caller) {
+      Watch watch;
+      watch.request.client = caller < 10 ? gateway : other;
+      watch.request.caller = caller;
+      queue.Push(std::move(watch));
+    }
+    int earlier = 0;
+    while (queue.Pop().request.client != other) ++earlier;
+    EXPECT_EQ(earlier, is_port ? 10 : 1);
+  }
+}
+
 TEST(WatchBudget, AnEndlessBacklogGetsAboutAFifthOfTheTime) {
   WatchBudget budget;
   const raft::Time start = std::chrono::hours(1);
@@ -227,6 +248,24 @@ TEST(WatchBudget, AnEndlessBacklogGetsAboutAFifthOfTheTime) {
     used += WatchBudget::kBatchDuration;
   }
   EXPECT_NEAR(std::chrono::duration<double>(used).count(), 2, 0.2);
+}
+
+TEST(WatchBudget, OneSlowBatchCausesNoLongPause) {
+  WatchBudget budget;
+  const raft::Time now = std::chrono::hours(1);
+  budget.OnBatch(now, std::chrono::milliseconds(300), /*finished=*/true);
+  EXPECT_GT(budget.next_batch(), now);
+  EXPECT_LT(budget.next_batch(), now + std::chrono::milliseconds(100));
+}
+
+TEST(WatchBudget, LongDirectRepliesDoNotFollowEachOther) {
+  constexpr raft::Duration kLong{30'000};
+  WatchBudget budget;
+  ASSERT_TRUE(budget.MayReplyDirectly(raft::Time(0)));
+  budget.OnDirectReply(kLong);
+  EXPECT_FALSE(budget.MayReplyDirectly(kLong));
+  EXPECT_FALSE(budget.MayReplyDirectly(4 * kLong));
+  EXPECT_TRUE(budget.MayReplyDirectly(6 * kLong));
 }
 
 TEST(WatchBudget, DirectAnswersPauseUntilTheNextWindow) {

@@ -5,9 +5,28 @@ namespace quorate::server::write_order_test {
 
 class Gateway : public SingleServerTest {
  protected:
-  // Pipelines more range deletes than the scheduler starts at once, and then a put.
+  // Deletes the key "last" after a comparison that reads more than any first allowance permits.
+  static wire::Command ExpensiveDelete() {
+    wire::Command command;
+    for (int i = 0; i < 20; ++i) {
+      wire::Compare& compare = *command.mutable_transaction()->add_compare();
+      compare.set_key("large");
+      compare.set_mod_index(0);
+    }
+    command.mutable_transaction()->add_otherwise()->mutable_delete_()->set_key("last");
+    return command;
+  }
+
+  void StartWithLargeValue() {
+    Start();
+    RawClient client(port());
+    client.Hello();
+    ASSERT_FALSE(client.Put("large", std::string(1'000'000, 'v')).has_error());
+  }
+
+  // Pipelines expensive deletes, and then a put.
   bool PutOvertakesDeletes(const std::string& name, bool gateway) {
-    constexpr std::uint64_t kDeletes = 100;
+    constexpr std::uint64_t kDeletes = 10;
     RawClient client(port());
     wire::HelloRequest hello;
     hello.set_protocol(wire::kProtocolVersion);
@@ -17,8 +36,7 @@ class Gateway : public SingleServerTest {
     EXPECT_TRUE(client.Receive());
 
     std::string frames;
-    wire::Command command;
-    command.mutable_delete_range()->set_max_keys(1'000);
+    wire::Command command = ExpensiveDelete();
     for (std::uint64_t id = 1; id <= kDeletes + 1; ++id) {
       if (id > kDeletes) command.mutable_put()->set_key("last");
       wire::AppendFrame(frames, wire::FrameType::kWrite, 0, id, wire::RequestHeader(),
@@ -29,9 +47,9 @@ class Gateway : public SingleServerTest {
     return !client.Get("last").found();
   }
 
-  // Pipelines the range deletes of one caller, and then one of `caller`. Returns how many replies
-  // precede its reply.
-  std::uint64_t RepliesBeforeLastDelete(std::uint64_t caller) {
+  // Pipelines the expensive deletes of one caller, and then `last` for `caller`. Returns how many
+  // replies precede its reply.
+  std::uint64_t RepliesBeforeLastDelete(std::uint64_t caller, const wire::Command& last) {
     RawClient client(port());
     wire::HelloRequest hello;
     hello.set_protocol(wire::kProtocolVersion);
@@ -40,14 +58,12 @@ class Gateway : public SingleServerTest {
     EXPECT_TRUE(client.Receive());
 
     std::string frames;
-    wire::Command command;
-    command.mutable_range_transaction()->add_then()->mutable_delete_()->mutable_range()->set_last(
-        "");
+    const wire::Command command = ExpensiveDelete();
     wire::RequestHeader header;
     for (std::uint64_t id = 1; id <= kQueued + 1; ++id) {
       header.set_caller(id > kQueued ? caller : 1);
       wire::AppendFrame(frames, wire::FrameType::kWrite, 0, id, header,
-                        command.SerializeAsString());
+                        (id > kQueued ? last : command).SerializeAsString());
     }
     client.SendBytes(frames);
     std::uint64_t before = 0;
@@ -62,16 +78,21 @@ class Gateway : public SingleServerTest {
 };
 
 TEST_F(Gateway, IsDeclaredInTheHandshakeAndNotByTheName) {
-  Start();
+  StartWithLargeValue();
   EXPECT_FALSE(PutOvertakesDeletes("etcd migration", false));
   EXPECT_FALSE(PutOvertakesDeletes("http", false));
   EXPECT_TRUE(PutOvertakesDeletes("proxy", true));
 }
 
 TEST_F(Gateway, ItsCallersTakeTurns) {
-  Start();
-  EXPECT_EQ(RepliesBeforeLastDelete(1), kQueued);
-  EXPECT_LE(RepliesBeforeLastDelete(2), 2);
+  StartWithLargeValue();
+  wire::Command cheap;
+  cheap.mutable_delete_()->set_key("last");
+  EXPECT_EQ(RepliesBeforeLastDelete(1, ExpensiveDelete()), kQueued);
+  EXPECT_LE(RepliesBeforeLastDelete(2, cheap), 2);
+  // Each deferred attempt takes a turn too.
+  constexpr std::uint64_t kMaxDeferrals = 4;
+  EXPECT_LE(RepliesBeforeLastDelete(2, ExpensiveDelete()), 2 + kMaxDeferrals);
 }
 
 }  // namespace quorate::server::write_order_test

@@ -1,214 +1,311 @@
-// Expensive writes of one client must not delay the writes of others.
+// Cheap writes share a round trip, and expensive ones do not delay the writes of others.
 #include "src/server/rpc/write_scheduler.h"
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <chrono>
+#include <map>
+#include <random>
+#include <set>
+#include <utility>
 #include <vector>
 
 #include "client/proto/wire.pb.h"
 #include "src/server/auth/quotas.h"
-#include "src/server/rpc/session_tracker.h"
+#include "src/server/rpc/write_pacer.h"
 
 namespace quorate::server::write_scheduler_test {
 namespace {
 
+using namespace std::chrono_literals;
+using Expense = WriteScheduler::Expense;
+using Sender = WriteScheduler::Sender;
 using Tickets = std::vector<WriteScheduler::Ticket>;
 
-using Sender = WriteScheduler::Sender;
-using enum WriteClass;
-using std::chrono::milliseconds;
+constexpr WriteDemand kCheap{.fixed = 8, .allowance = 160};
+constexpr WriteDemand kTouch{.fixed = 8, .allowance = 160, .renews = true};
+constexpr WriteDemand kLarge{.fixed = 10'000, .allowance = 160};
+constexpr WriteDemand kHeavy{.fixed = 1'000'000};
 
-constexpr std::uint64_t kHeavy = 1'000'000;
-constexpr std::uint64_t kRewrite = 8'000;
-constexpr raft::Time kStart = std::chrono::hours(1);
+// A scheduler, and a log that defers commands as the state machine does. Tickets count from 0.
+struct Leader {
+  void Add(const Sender& sender, int count, const WriteDemand& demand, std::uint64_t need = 30) {
+    for (int i = 0; i < count; ++i) {
+      needs.push_back(need);
+      if (const auto start = scheduler.Add(sender, needs.size() - 1, demand)) log.push_back(*start);
+      StartQueued();
+    }
+  }
+  void StartQueued() {
+    while (const auto start = scheduler.Next()) log.push_back(*start);
+  }
+  // Applies the first entries of the log, and returns the executed writes.
+  Tickets Commit(std::size_t count = SIZE_MAX) {
+    Tickets executed;
+    count = std::min(count, log.size());
+    for (std::size_t i = 0; i < count; ++i) {
+      const WriteScheduler::Start entry = log[i];
+      if (entry.starts_chain) broken.erase(entry.chain);
+      const bool follows = broken.contains(entry.chain);
+      if (follows || (entry.allowance != 0 && needs[entry.ticket] > entry.allowance)) {
+        broken.insert(entry.chain);
+        EXPECT_TRUE(scheduler.Defer(entry.ticket, !follows));
+      } else {
+        scheduler.Finish(entry.ticket, needs[entry.ticket]);
+        executed.push_back(entry.ticket);
+      }
+    }
+    log.erase(log.begin(), log.begin() + static_cast<std::ptrdiff_t>(count));
+    StartQueued();
+    return executed;
+  }
+  int RoundTrips() {
+    int rounds = 0;
+    for (; !log.empty(); ++rounds) Commit();
+    EXPECT_EQ(scheduler.queued(), 0U);
+    return rounds;
+  }
+  bool LastIsInLog() const { return log.back().ticket == needs.size() - 1; }
 
-Tickets StartAll(WriteScheduler& scheduler) {
-  Tickets started;
-  while (const auto ticket = scheduler.Next()) started.push_back(*ticket);
-  return started;
-}
-
-// Adds writes of one sender until one is queued. Returns how many have started.
-std::uint64_t Fill(WriteScheduler& scheduler, const Sender& sender, std::uint64_t first_ticket) {
-  std::uint64_t started = 0;
-  while (scheduler.Add(sender, first_ticket + started, kRewrite, kSmall)) ++started;
-  return started;
-}
-
-WriteClass ClassOf(const wire::Command& command, const SessionFacts& session = {}) {
-  return WriteScheduler::ClassOf(CostOf(WorstCaseWork(command, {{}, session})), false);
-}
-
-TEST(WriteCost, EveryWriteOfOneKeyIsSmall) {
-  const storage::HistoryStatus history{.enabled = true};
-  wire::Command command;
-  command.mutable_session()->set_guard_key("lock");
-  command.mutable_put()->set_return_previous(true);
-  EXPECT_LE(CostOf(WorstCaseWork(command, {history})), WriteScheduler::kMaxSmallCost);
-  command.mutable_append();
-  EXPECT_LE(CostOf(WorstCaseWork(command, {history})), WriteScheduler::kMaxSmallCost);
-  command.mutable_revoke_lease();
-  EXPECT_EQ(ClassOf(command), kLarge);
-}
-
-TEST(SessionTracker, OnlyRisingSeqsAreCertainlyNew) {
-  SessionTracker tracker;
-  const auto admit = [&](std::uint64_t id, std::uint64_t seq, std::uint64_t acked_below = 0) {
-    wire::Command command;
-    command.mutable_session()->set_id(id);
-    command.mutable_session()->set_seq(seq);
-    command.mutable_session()->set_acked_below(acked_below);
-    return tracker.OnAdmitted(command, 1);
-  };
-  EXPECT_FALSE(admit(7, 2).may_be_retry);
-  EXPECT_TRUE(admit(7, 2).may_be_retry);
-  EXPECT_TRUE(admit(7, 1).may_be_retry);
-  EXPECT_FALSE(admit(7, 3).may_be_retry);
-  EXPECT_FALSE(admit(8, 1).may_be_retry);
-  EXPECT_EQ(admit(7, 4, 3).acknowledged, 3);
-  EXPECT_EQ(admit(7, 5, 4).acknowledged, 1);
-  tracker.OnFinished(1, nullptr);
-  EXPECT_EQ(admit(7, 6, 4).acknowledged, 4);
-}
-
-TEST(SessionTracker, ACloseIsSmallOnlyIfThisLeaderSawAllWritesOfTheSession) {
-  SessionTracker tracker;
-  wire::Command opening;
-  opening.mutable_opening()->set_token("token");
-  opening.mutable_transaction()->add_then()->mutable_put()->set_attach(true);
-  tracker.OnAdmitted(opening, 1);
-  storage::Applied applied;
-  applied.index = 7;
-  tracker.OnFinished(1, &applied);
-  wire::Command close;
-  close.mutable_close_session()->set_id(7);
-  close.mutable_close_session()->set_token("another");
-  EXPECT_EQ(ClassOf(close, tracker.OnAdmitted(close, 2)), kLarge);
-  close.mutable_close_session()->set_token("token");
-  EXPECT_EQ(ClassOf(close, tracker.OnAdmitted(close, 3)), kSmall);
-  tracker.Clear();
-  EXPECT_EQ(ClassOf(close, tracker.OnAdmitted(close, 4)), kLarge);
-}
-
-TEST(WriteScheduler, PipelinesSmallTransactions) {
   WriteScheduler scheduler;
-  for (std::uint64_t ticket = 1; ticket <= 1000; ++ticket) {
-    ASSERT_TRUE(scheduler.Add({1}, ticket, 1'600, kSmall));
+  std::vector<std::uint64_t> needs;
+  std::vector<WriteScheduler::Start> log;
+  std::set<std::uint32_t> broken;
+};
+
+TEST(WriteScheduler, CheapWritesShareARoundTripAlsoAfterAnExpensiveOne) {
+  Leader leader;
+  leader.Add({1}, 1, kCheap, 500'000);
+  EXPECT_LE(leader.RoundTrips(), 3);
+  leader.Add({1}, 2'000, kCheap);
+  EXPECT_EQ(leader.RoundTrips(), 1);
+}
+
+TEST(WriteScheduler, ALightLoadIsNotDeferred) {
+  Leader leader;
+  leader.Add({1}, 4, kCheap, 12'000);
+  EXPECT_EQ(leader.RoundTrips(), 1);
+}
+
+TEST(WriteScheduler, WritesJustAboveTheFirstAllowanceMeetNoCliff) {
+  for (const bool ordered : {false, true}) {
+    Leader leader;
+    leader.Add({.ordered = ordered}, 300, kCheap, 900);
+    EXPECT_LE(leader.RoundTrips(), 3);
   }
 }
 
-TEST(WriteScheduler, RunsHeavyWritesOneByOneAndKeepsTheOrderOfASender) {
-  WriteScheduler scheduler;
-  const Sender shop{.user = "shop"};
-  EXPECT_TRUE(scheduler.Add(shop, 1, kHeavy, kLarge));
-  EXPECT_FALSE(scheduler.Add(shop, 2, kHeavy, kLarge));
-  EXPECT_FALSE(scheduler.Add(shop, 3, 10, kRenewal));
-  EXPECT_FALSE(scheduler.Add(shop, 4, kHeavy, kLarge));
-  EXPECT_EQ(StartAll(scheduler), Tickets{});
-  EXPECT_EQ(scheduler.Finish(1), "shop");
-  EXPECT_EQ(StartAll(scheduler), (Tickets{2, 3}));
-  scheduler.FinishAll();
-  EXPECT_EQ(StartAll(scheduler), Tickets{4});
-  EXPECT_EQ(scheduler.queued(), 0);
-  EXPECT_FALSE(scheduler.Finish(2));
+TEST(WriteScheduler, TheWorkOfOneRoundTripIsBounded) {
+  for (const std::uint64_t need : {150, 3'000, 12'000, 100'000}) {
+    Leader leader;
+    for (std::uint64_t i = 0; i < 50; ++i) {
+      leader.Add({.connection = i, .user = "guest"}, 100, kCheap, need);
+    }
+    while (!leader.log.empty()) ASSERT_LE(leader.Commit().size() * need, 900'000U);
+  }
 }
 
-TEST(WriteScheduler, ATouchDoesNotWaitForOtherConnectionsOfItsUser) {
-  WriteScheduler scheduler;
+TEST(WriteScheduler, EachWriteIsExecutedOnceAndInItsSendersOrder) {
+  std::mt19937 random(1);
+  Leader leader;
+  std::vector<std::uint64_t> senders;
+  std::map<std::uint64_t, Tickets> sent;
+  std::map<std::uint64_t, Tickets> executed;
+  while (senders.size() < 20'000 || !leader.log.empty()) {
+    for (auto count = random() % 8; count > 0 && senders.size() < 20'000; --count) {
+      const std::uint64_t id = random() % 6;
+      sent[id].push_back(senders.size());
+      senders.push_back(id);
+      const std::uint64_t need = random() % 40 == 0 ? 30U << (random() % 15) : 30;
+      leader.Add({id, 0, id != 0, id < 3 ? "shop" : ""}, 1, random() % 4 ? kCheap : kTouch, need);
+    }
+    for (const auto ticket : leader.Commit(random() % 12)) {
+      executed[senders[ticket]].push_back(ticket);
+    }
+  }
+  std::ranges::sort(executed[0]);
+  EXPECT_EQ(executed, sent);
+}
+
+TEST(WriteScheduler, ADeferralDoesNotAffectTheOtherCallersOfAGateway) {
+  Leader leader;
+  leader.Add({1, 1, false, "shop"}, 10, kCheap, 500'000);
+  leader.Add({1, 2, false, "shop"}, 1, kCheap);
+  EXPECT_EQ(leader.Commit(), Tickets{10});
+}
+
+TEST(WriteScheduler, AFullShareLeavesRoomForRenewalsAndForOtherUsers) {
+  Leader leader;
   for (std::uint64_t i = 1; i <= 200; ++i) {
-    const Sender sender{.connection = i, .user = "shop"};
-    scheduler.Add(sender, i, i % 2 == 0 ? kHeavy : WriteScheduler::kMaxSmallCost,
-                  i % 2 == 0 ? kLarge : kSmall);
+    leader.Add({.connection = i, .user = "shop"}, 100, i % 2 == 0 ? kHeavy : kCheap);
   }
-  EXPECT_TRUE(scheduler.Add({.connection = 201, .user = "shop"}, 201, kRewrite, kRenewal));
+  leader.Add({.connection = 201, .user = "shop"}, 1'000, kTouch);
+  EXPECT_TRUE(leader.LastIsInLog());
+  leader.Add({.user = "guest"}, 1'000, kCheap);
+  EXPECT_TRUE(leader.LastIsInLog());
 }
 
 TEST(WriteScheduler, AUserGetsOneTurnHoweverManyConnectionsItHas) {
-  WriteScheduler scheduler;
-  for (std::uint64_t i = 1; i <= 60; ++i) {
-    EXPECT_EQ(scheduler.Add({.connection = i, .user = "guest"}, i, kHeavy, kLarge), i == 1);
-  }
-  for (std::uint64_t i = 1; i < 50; ++i) {
-    scheduler.Finish(i);
-    ASSERT_EQ(StartAll(scheduler), Tickets{i + 1});
-  }
-  EXPECT_FALSE(scheduler.Add({.user = "shop"}, 100, kHeavy, kLarge));
-  scheduler.Finish(50);
-  EXPECT_EQ(StartAll(scheduler), Tickets{100});
-}
-
-TEST(WriteScheduler, TheCallersOfAGatewayTakeTurns) {
-  WriteScheduler scheduler;
-  for (std::uint64_t ticket = 1; ticket <= 1000; ++ticket) {
-    scheduler.Add({.connection = 1, .caller = 1}, ticket, kRewrite, kSmall);
-  }
-  EXPECT_GT(scheduler.queued(), 0);
-  EXPECT_TRUE(scheduler.Add({.connection = 1, .caller = 2}, 1001, kRewrite, kSmall));
+  Leader leader;
+  for (std::uint64_t i = 0; i < 60; ++i) leader.Add({.connection = i, .user = "guest"}, 1, kHeavy);
+  for (std::uint64_t i = 0; i < 50; ++i) ASSERT_EQ(leader.Commit(), Tickets{i});
+  leader.Add({.user = "shop"}, 1, kHeavy);
+  EXPECT_EQ(leader.Commit(), Tickets{50});
+  EXPECT_EQ(leader.Commit(), Tickets{60});
 }
 
 TEST(WriteScheduler, ABackloggedSenderIsNotStarvedByNewOnes) {
-  WriteScheduler scheduler;
-  for (std::uint64_t ticket = 1; ticket <= 3; ++ticket) scheduler.Add({1}, ticket, kHeavy, kLarge);
-  std::uint64_t running = 1;
-  for (std::uint64_t ticket = 10; running != 3; ++ticket) {
-    ASSERT_LT(ticket, 20);
-    scheduler.Add({ticket}, ticket, kHeavy, kLarge);
-    scheduler.Finish(running);
-    running = StartAll(scheduler).at(0);
+  Leader leader;
+  leader.Add({1}, 3, kHeavy);
+  for (std::uint64_t connection = 10; leader.Commit() != Tickets{2}; ++connection) {
+    ASSERT_LT(connection, 20);
+    leader.Add({connection}, 1, kHeavy);
   }
 }
 
-TEST(WriteScheduler, ChargesTheFullCostAfterLargeWork) {
+TEST(WriteScheduler, UncountedWorkNarrowsOnlyItsSendersWindow) {
+  Leader leader;
+  leader.Add({1}, 2, {.fixed = 8}, 50'000);
+  leader.Commit(1);
+  leader.Add({1}, 100, {.fixed = 8});
+  EXPECT_LE(leader.log.size(), 3U);
+  leader.Add({2}, 100, {.fixed = 8});
+  EXPECT_TRUE(leader.LastIsInLog());
+}
+
+TEST(WriteScheduler, ARestingLaneAndAPausedSenderKeepTheirWrites) {
   WriteScheduler scheduler;
-  scheduler.SetTime(kStart);
-  scheduler.Finish(0, WriteScheduler::kCautionCost);
-  EXPECT_EQ(Fill(scheduler, {1}, 1), WriteScheduler::kLimits[1] / kRewrite);
-  scheduler.SetTime(kStart + WriteScheduler::kCautionTime);
+  const auto next = [&] { return scheduler.Next().value_or(WriteScheduler::Start()).ticket; };
+  EXPECT_FALSE(scheduler.Add({.user = "shop"}, 1, kHeavy));
+  scheduler.SetOpenLanes({.bulk = false});
+  EXPECT_FALSE(scheduler.Next());
+  scheduler.SetOpenLanes({});
+  EXPECT_EQ(next(), 1U);
+  scheduler.Pause(1);
+  EXPECT_FALSE(scheduler.Add({.user = "shop"}, 2, kCheap));
+  EXPECT_EQ(next(), 0U);
+  scheduler.ResumeAll();
+  EXPECT_EQ(next(), 1U);
+  EXPECT_EQ(next(), 2U);
+  EXPECT_EQ(*scheduler.UserOf(1), "shop");
   scheduler.FinishAll();
-  EXPECT_EQ(StartAll(scheduler).size(), 1);
-  EXPECT_GT(Fill(scheduler, {1}, 1000), 200);
+  EXPECT_FALSE(scheduler.Defer(2, true)) << "an earlier leader's write is not proposed again";
 }
 
-TEST(WriteScheduler, ABatchOfSmallValuesKeepsTheDiscount) {
-  const auto admitted_after = [](std::uint64_t worst_case) {
-    WriteScheduler scheduler;
-    scheduler.SetTime(kStart);
-    EXPECT_TRUE(scheduler.Add({2}, 0, worst_case, WriteScheduler::ClassOf(worst_case, false)));
-    scheduler.Finish(0, 2 * WriteScheduler::kCautionCost);
-    return Fill(scheduler, {1}, 1);
+TEST(WriteScheduler, LargeAndBulkWritesAlternate) {
+  Leader leader;
+  leader.Add({1}, 2, kHeavy);
+  leader.Add({2}, 1, kLarge);
+  leader.Add({3}, 1, kCheap);
+  EXPECT_EQ(leader.Commit(), (Tickets{0, 3}));
+  leader.Add({2}, 1, kLarge);
+  leader.scheduler.SetOpenLanes({.bulk = false});  // too late, because it has its turn
+  EXPECT_EQ(leader.Commit(), Tickets{2});
+  EXPECT_EQ(leader.Commit(), Tickets{1});
+  EXPECT_EQ(leader.Commit(), Tickets{4});
+}
+
+TEST(WriteScheduler, OnlyUndeclaredWorkIsAnOverrun) {
+  Leader leader;
+  leader.Add({1}, 1, kLarge, 50'000);
+  EXPECT_EQ(leader.scheduler.ExpenseOf(0), Expense::kOrdinary);
+  leader.scheduler.SetOpenLanes({.overrun = false});
+  EXPECT_EQ(leader.Commit(), Tickets());
+  leader.Add({2}, 1, kLarge);
+  EXPECT_EQ(leader.Commit(), Tickets{1}) << "a declared write does not rest";
+  leader.scheduler.SetOpenLanes({});
+  leader.StartQueued();
+  EXPECT_EQ(leader.scheduler.ExpenseOf(0), Expense::kOverrun);
+}
+
+// Returns the share of the applier's time that an endless series of such writes gets.
+double ShareOfApplier(Expense expense, raft::Duration each) {
+  WritePacer pacer;
+  raft::Duration busy{0};
+  for (raft::Time now{0}; now < 100s;) {
+    const WriteScheduler::OpenLanes open = pacer.Open(/*flushing=*/false, now);
+    const bool runs = expense == Expense::kBulk ? open.bulk : open.overrun;
+    now += runs ? each : 100us;
+    if (!runs) continue;
+    busy += each;
+    pacer.OnApplied(expense, each, now);
+  }
+  return busy / std::chrono::duration<double>(100s);
+}
+
+TEST(WritePacer, ExpensiveWritesLeaveMostOfTheTimeToOthers) {
+  for (const raft::Duration each : {1ms, 30ms, 400ms}) {
+    EXPECT_NEAR(ShareOfApplier(Expense::kOrdinary, each), 1, 0.01);
+    EXPECT_NEAR(ShareOfApplier(Expense::kOverrun, each), 0.2, 0.01);
+    EXPECT_NEAR(ShareOfApplier(Expense::kBulk, each), 1.0 / 3, 0.01);
+  }
+}
+
+TEST(WritePacer, OnlyABacklogOfLargeWritesNarrowsTheirWindow) {
+  WritePacer pacer;
+  const auto window_at = [&](raft::Time now) {
+    Leader leader;
+    leader.scheduler.SetOpenLanes(pacer.Open(/*flushing=*/false, now));
+    leader.Add({1}, 100, kLarge);
+    return leader.log.size();
   };
-  EXPECT_GT(admitted_after(kHeavy), 200);
-  EXPECT_EQ(admitted_after(kRewrite), WriteScheduler::kLimits[1] / kRewrite);
+  const std::size_t full = window_at(0s);
+  pacer.OnProgress(5, 0, /*has_large_writes=*/false, 0s);
+  pacer.OnProgress(5, 5, /*has_large_writes=*/true, 1s);
+  pacer.OnProgress(9, 5, /*has_large_writes=*/true, 2s);
+  EXPECT_EQ(window_at(2s), full) << "a slow commit is no backlog";
+  const raft::Time late = 2s + 2 * WritePacer::kTargetBacklog;
+  pacer.OnProgress(20, 9, /*has_large_writes=*/true, late);
+  EXPECT_EQ(window_at(late), 0U);
+  EXPECT_EQ(window_at(late + WritePacer::kTargetBacklog), full / 2);
+  pacer.OnProgress(20, 20, /*has_large_writes=*/false, 1h);
+  EXPECT_GT(window_at(1h + WritePacer::kMaxRest), 0U);
+  EXPECT_EQ(window_at(1h + 3s), full);
 }
 
-TEST(WriteScheduler, ASenderRestsAfterAVeryLargeWrite) {
-  WriteScheduler scheduler;
-  scheduler.SetTime(kStart);
-  EXPECT_TRUE(scheduler.Add({1}, 1, kHeavy, kLarge));
-  EXPECT_FALSE(scheduler.Add({1}, 2, kHeavy, kLarge));
-  scheduler.SetTime(kStart + milliseconds(300));
-  scheduler.Finish(1, WriteScheduler::kRestCost);
-  EXPECT_EQ(StartAll(scheduler), Tickets{});
-  EXPECT_TRUE(scheduler.Add({2}, 3, kHeavy, kLarge));
-  scheduler.Finish(3);
-  scheduler.SetTime(kStart + milliseconds(599));
-  EXPECT_EQ(StartAll(scheduler), Tickets{});
-  scheduler.SetTime(kStart + milliseconds(600));
-  EXPECT_EQ(StartAll(scheduler), Tickets{2});
+TEST(WritePacer, LargeWritesWaitOnlyForTheFlushOfAVeryLargeOne) {
+  WritePacer pacer;
+  pacer.OnApplied(Expense::kBulk, 1ms, 10s, 64 << 20);
+  EXPECT_FALSE(pacer.Open(/*flushing=*/true, 11s).large);
+  EXPECT_TRUE(WritePacer(pacer).Open(/*flushing=*/true, 10s + WritePacer::kMaxFlushWait).large);
+  EXPECT_TRUE(pacer.Open(/*flushing=*/false, 11s).large);
+  EXPECT_FALSE(pacer.Open(/*flushing=*/false, 11s).bulk);
+  EXPECT_TRUE(pacer.Open(/*flushing=*/true, 12s).large);
 }
 
-TEST(WriteScheduler, AllConnectionsOfAUserRestUntilItsVeryLargeWriteIsFlushed) {
-  WriteScheduler scheduler;
-  scheduler.SetTime(kStart);
-  EXPECT_TRUE(scheduler.Add({.connection = 1, .user = "guest"}, 1, kHeavy, kLarge));
-  EXPECT_FALSE(scheduler.Add({.connection = 2, .user = "guest"}, 2, kHeavy, kLarge));
-  scheduler.Finish(1, WriteScheduler::kRestCost);
-  scheduler.SetTime(kStart + WriteScheduler::kMaxRest, /*flushing=*/true);
-  EXPECT_EQ(StartAll(scheduler), Tickets{});
-  EXPECT_TRUE(scheduler.Add({.connection = 1, .user = "guest"}, 3, kRewrite, kSmall));
-  scheduler.SetTime(kStart + WriteScheduler::kMaxFlushWait, /*flushing=*/true);
-  EXPECT_EQ(StartAll(scheduler), Tickets{2});
+TEST(WritePacer, AShortBurstNeedsNoRestAndEveryWaitEnds) {
+  WritePacer pacer;
+  raft::Time now = 10s;
+  for (int i = 0; i < 300; ++i) pacer.OnApplied(Expense::kOverrun, 400us, now);
+  EXPECT_TRUE(pacer.Open(/*flushing=*/false, now).overrun);
+  for (const Expense expense : {Expense::kOverrun, Expense::kBulk})
+    pacer.OnApplied(expense, 1h, now);
+  now += WritePacer::kMaxRest;
+  EXPECT_TRUE(pacer.Open(/*flushing=*/true, now).overrun);
+  EXPECT_FALSE(pacer.Open(/*flushing=*/true, now).bulk);
+  EXPECT_TRUE(pacer.Open(/*flushing=*/true, now + WritePacer::kMaxFlushWait).bulk);
+}
+
+TEST(WriteDemand, WithoutAllowancesTheWindowsOfFeatureVersion11Remain) {
+  wire::Command command;
+  const auto window = [&command] {
+    Leader leader;
+    leader.Add({1}, 10'000, DemandOf(command, 100, {.enabled = true}, /*enforced=*/false));
+    return leader.log.size();
+  };
+  command.mutable_keep_lease();
+  EXPECT_EQ(window(), 10'000U);
+  command.mutable_increment();
+  EXPECT_GE(window(), 1'152U);
+  command.mutable_append();
+  EXPECT_GE(window(), 192U);
+  command.mutable_delete_range();
+  EXPECT_GE(window(), 6U);
+  for (int i = 0; i < 128; ++i) command.mutable_transaction()->add_then()->set_get("k");
+  EXPECT_GE(window(), 9U);
+  for (int i = 0; i < 4'000; ++i) command.mutable_range_transaction()->add_then()->mutable_put();
+  EXPECT_GE(window(), 3U);
 }
 
 TEST(TouchedBytes, DelayAUserByAtMostOneSecondButNotItsKeepAlives) {
@@ -221,53 +318,6 @@ TEST(TouchedBytes, DelayAUserByAtMostOneSecondButNotItsKeepAlives) {
   EXPECT_FALSE(quotas.AdmitRequest(user, 1, kNow + std::chrono::milliseconds(900)));
   EXPECT_TRUE(quotas.AdmitRequest(user, 0, kNow + std::chrono::milliseconds(900)));
   EXPECT_TRUE(quotas.AdmitRequest(user, 1, kNow + std::chrono::milliseconds(1100)));
-}
-
-TEST(SessionTracker, AnotherUserCannotChangeWhatIsKnownOfASession) {
-  SessionTracker tracker;
-  wire::Command command;
-  command.mutable_session()->set_id(7);
-  command.mutable_session()->set_seq(1);
-  tracker.OnAdmitted(command, 1, "shop");
-  command.mutable_session()->set_seq(1'000);
-  for (std::uint64_t id = 7; id < 3 * wire::kMaxSessions; ++id) {
-    command.mutable_session()->set_id(id);
-    tracker.OnAdmitted(command, 2, "guest");
-    if (id != 7) continue;
-    command.mutable_session()->set_seq(2);
-    EXPECT_FALSE(tracker.OnAdmitted(command, 3, "shop").may_be_retry);
-  }
-  command.mutable_session()->set_id(7);
-  EXPECT_TRUE(tracker.OnAdmitted(command, 4, "shop").may_be_retry);
-}
-
-TEST(WriteScheduler, TrustedKeepAlivesAreRenewalsUntilOneWasLarge) {
-  WriteScheduler scheduler;
-  scheduler.SetTime(kStart);
-  const Sender guest{.user = "guest", .trusted = true};
-  ASSERT_TRUE(scheduler.Add({1}, 1'000, kHeavy, kLarge));
-  for (std::uint64_t ticket = 1; ticket <= 100; ++ticket) {
-    EXPECT_EQ(scheduler.Add(guest, ticket, 50, kRenewal), ticket <= 4);
-  }
-  EXPECT_EQ(StartAll(scheduler), Tickets{});
-  scheduler.Finish(1, 50);
-  EXPECT_EQ(StartAll(scheduler), Tickets{5});
-  for (std::uint64_t ticket = 2; ticket <= 5; ++ticket) scheduler.Finish(ticket, 100'000);
-  EXPECT_EQ(StartAll(scheduler), Tickets{});
-  EXPECT_TRUE(scheduler.Add({.user = "shop", .trusted = true}, 200, 50, kRenewal));
-  scheduler.Finish(1'000);
-  EXPECT_EQ(StartAll(scheduler), Tickets{6});
-}
-
-TEST(WriteScheduler, TheEndOfARestIsADeadline) {
-  WriteScheduler scheduler;
-  scheduler.SetTime(kStart);
-  ASSERT_TRUE(scheduler.Add({1}, 1, kHeavy, kLarge));
-  scheduler.SetTime(kStart + milliseconds(10));
-  scheduler.Finish(1, kHeavy);
-  EXPECT_EQ(scheduler.NextDeadline(), kStart + milliseconds(20));
-  scheduler.SetTime(scheduler.NextDeadline());
-  EXPECT_EQ(scheduler.NextDeadline(), raft::Time::max());
 }
 
 }  // namespace

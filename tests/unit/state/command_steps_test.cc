@@ -146,6 +146,27 @@ TEST_F(CommandStepsTest, ALeaseIsSplitOnlyIfItExceedsTheVisitedBytesAlone) {
   EXPECT_TRUE(keys_.records.empty() && keys_.rows.empty());
 }
 
+TEST_F(CommandStepsTest, ExpiryRemovesStaleRowsInShortStepsAndThenAllKeysAtOnce) {
+  constexpr std::size_t kStepRows = 12'500;
+  features_ = Features(raft::feature::kAllowances);
+  Apply(GrantCommand(1));
+  for (const char* key : {"a", "z"}) Attach(key, 1, 2);
+  for (std::size_t i = 0; i < 2 * kStepRows + 10; ++i) {
+    keys_.rows.emplace(lease_rows::Key(1, "stale" + std::to_string(i)), "");
+  }
+  wire::Command command;
+  command.mutable_expire_leases()->add_id(1);
+  for (int step = 0; step < 2; ++step) {
+    const std::size_t before = keys_.rows.size();
+    Apply(At(10 * kSecond, command));
+    EXPECT_EQ(before - keys_.rows.size(), kStepRows + 1);  // one more for the key before them
+    EXPECT_EQ(keys_.records.size(), 2);
+    EXPECT_EQ(leases_.live(), 0);
+  }
+  Apply(command);
+  EXPECT_TRUE(keys_.records.empty() && keys_.rows.empty());
+}
+
 TEST_F(CommandStepsTest, LimitsTheLeasesOfAUserAndOfTheCluster) {
   Apply(AccessOnCommand());
   AppendVarints(keys_.rows[std::string(lease_rows::kCount)], wire::kMaxLeases - 3, 0U);

@@ -84,6 +84,42 @@ TEST_F(LargeCommandsTest, WatchersAndHistoryGetAllValuesFromOneCopy) {
   ExpectPastValues(index);
 }
 
+TEST_F(LargeCommandsTest, RangeDeletesReportEachValueOnce) {
+  const wire::RangeOperation all = DeleteOp(Under("k"));
+  const wire::RangeOperation most = DeleteOp(Between("k", KeyAt(kKeys - 10)));
+  for (const bool with_history : {false, true}) {
+    if (with_history) EnableHistory();
+    for (const Operations& deletes :
+         {Operations{all}, Operations{most, all}, Operations{most, ReadOp(Key("k")), all}}) {
+      Fill();
+      const raft::Index index = Apply(Do(deletes)).index;
+      ASSERT_TRUE(db_->Flush());
+      ExpectChanges(index, /*deleted=*/true);
+      EXPECT_EQ(Value(KeyAt(kKeys - 1)), "(none)");
+      if (with_history) ExpectPastValues(index - 1);
+    }
+  }
+}
+
+TEST_F(LargeCommandsTest, ADeleteOfManyShortAndLongValuesSurvivesARestart) {
+  constexpr std::size_t kMany = 8'000;
+  const auto value_at = [](std::size_t i) {
+    return std::string(i * 37 % 1'100, static_cast<char>(i));
+  };
+  EnableHistory();
+  for (std::size_t i = 0; i < kMany; ++i) Apply(PutCommand(KeyAt(i), value_at(i)));
+  ASSERT_TRUE(db_->Flush());
+  const raft::Index index = Apply(Do({DeleteOp(Under("k"))})).index;
+  Restart();
+  const auto view = db_->View();
+  EXPECT_EQ(view->Keys("k", "l", 1).value(), Names());
+  for (std::size_t i = 0; i < kMany; ++i) {
+    const auto record = GetAsOf(*view, KeyAt(i), index - 1).value().record;
+    ASSERT_TRUE(record && record->value == value_at(i) && record->mod_index == index - kMany + i)
+        << i;
+  }
+}
+
 TEST_F(LargeCommandsTest, ARevocationReportsAllPreviousValues) {
   for (const bool with_history : {false, true}) {
     if (with_history) EnableHistory();

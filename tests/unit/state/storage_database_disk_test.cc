@@ -548,6 +548,26 @@ TEST_F(FullDiskTest, ALateFlushSlowsApplyingDownBeforeItStopsIt) {
   EXPECT_EQ(db_->load().write_pressure, 0);
 }
 
+TEST_F(FullDiskTest, OneLargeCommandDuringAFlushDelaysNoSmallWrite) {
+  const auto put = [&](std::size_t bytes) {
+    const raft::Index index = db_->applied().index + 1;
+    return db_->Apply(std::vector{PutEntry(index, std::to_string(index), std::string(bytes, 'x'))});
+  };
+  files_->SetStuck(true);
+  while (!db_->flushing() && put(100'000)) {
+  }
+  EXPECT_TRUE(put(20 << 20));
+  EXPECT_TRUE(put(10));
+  EXPECT_EQ(db_->load().write_pressure, 0);
+  EXPECT_EQ(db_->flushed().index, 0);
+  files_->SetStuck(false);
+  // Both layers are flushed without another write.
+  for (int i = 0; i < 6'000 && db_->flushed() != db_->applied(); ++i) {
+    std::this_thread::sleep_for(std::chrono::milliseconds(10));
+  }
+  EXPECT_EQ(db_->flushed().index, db_->applied().index);
+}
+
 TEST_F(FullDiskTest, AFlushFailsAndIsDoneAgain) {
   ASSERT_TRUE(db_->Apply(std::vector{Entry(1)}));
   files_->SetFull(true);

@@ -312,13 +312,16 @@ TEST_F(DatabaseTest, MemoryOnlySaysSoWhenItDoesNotKnow) {
   ASSERT_TRUE(db_->Flush());
   // The operating system is free to keep, or to read again, what it was asked to drop.
   bool unknown = false;
+  bool dropped = false;
   for (int attempt = 0; attempt < 10 && !unknown; ++attempt) {
     Open();  // nothing in RocksDB's cache
-    if (!DropFromMemory(path_)) GTEST_SKIP() << "this file system keeps its files in memory";
+    if (!DropFromMemory(path_)) continue;
+    dropped = true;
     const auto cold = db_->Get("a", Cost::kMemoryOnly);
     ASSERT_TRUE(cold);
     unknown = !cold->has_value();
   }
+  if (!dropped) GTEST_SKIP() << "this file system keeps its files in memory";
   EXPECT_TRUE(unknown);
   EXPECT_EQ(Value("a"), std::string(100, 'x'));
   const auto warm = db_->Get("a", Cost::kMemoryOnly);

@@ -40,7 +40,7 @@ TEST(DoctorHistory, ReportsRemovalThatIsAMinuteBehind) {
   EXPECT_TRUE(FindingsOf({.removal_delay = 90, .frozen = true}).empty());
   const Findings findings = FindingsOf({.removal_delay = 90});
   ASSERT_EQ(findings.size(), 1U);
-  EXPECT_EQ(findings[0].kind, "HISTORY BACKLOG");
+  EXPECT_STREQ(DisplayName(findings[0].kind), "HISTORY BACKLOG");
 }
 
 TEST(DoctorHistory, ReportsASizeLimitOnlyIfItShortensTheRetention) {

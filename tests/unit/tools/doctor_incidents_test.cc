@@ -84,8 +84,8 @@ class DoctorIncidents : public ::testing::Test {
   static std::string Summary(const List& list) {
     std::string text;
     for (const auto& one : list) {
-      text += (text.empty() ? "" : "; ") + one.kind + (one.nodes.empty() ? "" : " ") +
-              FormatNodeIds(one.nodes);
+      text += (text.empty() ? "" : "; ") + std::string(DisplayName(one.kind)) +
+              (one.nodes.empty() ? "" : " ") + FormatNodeIds(one.nodes);
     }
     return text;
   }
@@ -227,7 +227,8 @@ TEST_F(DoctorIncidents, FaultsAtTheStartOfTheHistoryHaveLowerBounds) {
   Set(3, kSeconds - 1, 40, "/stall_ms", 280);
   Set(1, kSeconds - 1, 25, "/frozen", true);
   ASSERT_EQ(Ended(), "FROZEN; STOOD STILL 3; SLOW DISK 2; NO LINK 1 and 3");
-  for (const Incident& incident : Incidents()) EXPECT_TRUE(incident.at_least) << incident.kind;
+  for (const Incident& incident : Incidents())
+    EXPECT_TRUE(incident.at_least) << DisplayName(incident.kind);
 }
 
 TEST_F(DoctorIncidents, ACrashLoopMayPredateTheHistory) {
@@ -342,7 +343,11 @@ TEST_F(DoctorIncidents, MembershipCommandsWaitForAQuorum) {
   Set(3, 9, 0, "/leader", 0);
   Findings findings = Found();
   EXPECT_EQ(Summary(findings), "NO LEADER; DOWN 1; DOWN 2");
-  findings.push_back({"NEVER STARTED", "", "run `quorate member remove 4`", {4}});
+  findings.push_back({.kind = Kind::kNeverStarted,
+                      .description = "",
+                      .advice = "run `quorate member remove 4`",
+                      .nodes = {4},
+                      .needs_quorum = true});
   CompleteAdvice(Histories(nodes_.begin(), nodes_.end()), findings);
   EXPECT_TRUE(findings.back().advice.starts_with("restore a majority first"));
 }

@@ -1,10 +1,17 @@
 // Tests the rules of `quorate doctor` for rejected requests and members.
 #include <gtest/gtest.h>
 
+#include <array>
+
 #include "src/diagnosis/diagnosis.h"
 
 namespace quorate::diagnosis::doctor_refusals_test {
 namespace {
+
+constexpr std::array kCauses = {
+    "overload",      "quota",   "connections", "sessions",       "watches",    "scans", "no_quorum",
+    "stale",         "upgrade", "internal",    "authentication", "permission", "tls",   "expired",
+    "wrong_cluster", "invalid", "http",        "etcd",           "compacted",  "leases"};
 
 class DoctorRefusals : public ::testing::Test {
  protected:
@@ -57,7 +64,7 @@ class DoctorRefusals : public ::testing::Test {
   std::string Kinds() {
     std::string text;
     for (const Finding& finding : Diagnose(Histories(nodes_.begin(), nodes_.end()))) {
-      text += finding.kind + "(" + FormatNodeIds(finding.nodes) + ")";
+      text += std::string(DisplayName(finding.kind)) + "(" + FormatNodeIds(finding.nodes) + ")";
     }
     return text;
   }
@@ -66,15 +73,47 @@ class DoctorRefusals : public ::testing::Test {
 };
 
 TEST_F(DoctorRefusals, ReportsRejectionsOnlyWhileTheyLast) {
-  for (const char* cause :
-       {"overload",       "quota",      "connections", "sessions",  "watches",
-        "scans",          "no_quorum",  "stale",       "upgrade",   "internal",
-        "authentication", "permission", "tls",         "expired",   "wrong_cluster",
-        "invalid",        "http",       "etcd",        "compacted", "leases"}) {
+  for (const char* cause : kCauses) {
     EXPECT_TRUE(AfterRejections(cause, 200, 8).ends_with("(2)")) << cause;
     EXPECT_EQ(AfterRejections(cause, 5000, 1), "") << cause;
     EXPECT_EQ(AfterRejections(cause, 200, 8, 10), "") << cause;
   }
+}
+
+TEST_F(DoctorRefusals, NoRejectionHidesLeaderChanges) {
+  for (const char* cause : kCauses) {
+    const std::string rejection = AfterRejections(cause, 200, 8);
+    ASSERT_NE(rejection, "") << cause;
+    Set(2, "/leader_changes", 1, 3);
+    EXPECT_EQ(Kinds(), rejection + "UNREST()") << cause;
+  }
+}
+
+TEST_F(DoctorRefusals, OnlyRejectionsOfAnImpairedNodeExplainTimeouts) {
+  const std::set<std::string> explaining = {"internal", "no_quorum", "overload", "stale"};
+  for (const char* cause : kCauses) {
+    const std::string rejection = AfterRejections(cause, 200, 8);
+    Set(2, "/late", 100, 3);
+    EXPECT_EQ(Kinds(), rejection + (explaining.contains(cause) ? "" : "TIME-OUTS()")) << cause;
+  }
+}
+
+TEST_F(DoctorRefusals, DefersOnlyAdviceThatNeedsALeader) {
+  for (std::uint64_t id = 1; id <= 3; ++id) {
+    status(id).role = "follower";
+    status(id).frozen = true;
+    Set(id, "/leader", 0, kSeconds);
+  }
+  status(1).peers.push_back(
+      {.id = 4, .address = "host", .connected = false, .met = false, .state = ""});
+  RejectHandshake(3, 1, 5);
+  Set(2, "/rejections/internal", {{"count", 200}}, 8);
+  Set(2, "/rejections/http", {{"count", 200}}, 8);
+  std::set<Kind> deferred;
+  for (const Finding& finding : Diagnose(Histories(nodes_.begin(), nodes_.end()))) {
+    if (finding.advice.starts_with("restore a majority first")) deferred.insert(finding.kind);
+  }
+  EXPECT_EQ(deferred, (std::set{Kind::kFrozen, Kind::kNeverStarted, Kind::kInternalErrors}));
 }
 
 TEST_F(DoctorRefusals, IgnoresOccasionalMistakesAndBackPressure) {

@@ -93,7 +93,8 @@ class Doctor : public ::testing::Test {
   // "SLOW DISK, CLOCK"
   std::string Kinds() {
     std::string kinds;
-    for (const Finding& finding : Found()) kinds += (kinds.empty() ? "" : ", ") + finding.kind;
+    for (const Finding& finding : Found())
+      kinds += (kinds.empty() ? "" : ", ") + std::string(DisplayName(finding.kind));
     return kinds;
   }
   Findings Found() { return Diagnose(Histories(views_.begin(), views_.end())); }
@@ -107,7 +108,7 @@ TEST_F(Doctor, NamesTheReplicaThatDiffersFromBothOthers) {
   }
   const Findings found = Diagnose(Histories(views_.begin(), views_.end()));
   ASSERT_EQ(found.size(), 1U);
-  EXPECT_EQ(found[0].kind, "REPLICA MISMATCH");
+  EXPECT_STREQ(DisplayName(found[0].kind), "REPLICA MISMATCH");
   EXPECT_EQ(found[0].nodes, std::set<std::uint64_t>{2});
 }
 

@@ -51,7 +51,7 @@ class DoctorZones : public ::testing::Test {
   std::string Report() {
     std::string text;
     for (const Finding& finding : Diagnose(Histories(nodes_.begin(), nodes_.end()))) {
-      text += finding.kind + " " + finding.description + "\n";
+      text += std::string(DisplayName(finding.kind)) + " " + finding.description + "\n";
     }
     return text;
   }

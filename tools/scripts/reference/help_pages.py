@@ -11,6 +11,7 @@ from .markdown import code, fenced, full_stop, prose, sentence, table
 
 DESCRIPTION_COLUMN = 30  # src/flags/help_layout.cc
 SECTIONS = ("Positionals:", "Options:", "Subcommands:")
+READ_OPTION = "--read"  # Many commands have it, so the CLI page describes it in one section.
 
 
 @dataclasses.dataclass
@@ -22,6 +23,14 @@ class Entry:
     @property
     def names(self) -> list[str]:
         return self.signature.split()[0].split(",")
+
+    def add_line(self, line: str) -> None:
+        """Continues the description. A line that explains one of the option's {choices} stays a separate line."""
+        choices = re.findall(r"\w+", self.signature.partition("{")[2].partition("}")[0])
+        if self.description and line.startswith(tuple(f"{choice}: " for choice in choices)):
+            self.description = f"{full_stop(self.description)}\n{line}"
+        else:
+            self.description = f"{self.description} {line}".strip()
 
 
 @dataclasses.dataclass
@@ -51,7 +60,7 @@ def parse_entries(lines: list[str]) -> list[Entry]:
     entries: list[Entry] = []
     for line, following in zip(lines, [*lines[1:], ""]):
         if not line[:DESCRIPTION_COLUMN].strip():
-            entries[-1].description = f"{entries[-1].description} {line.strip()}".strip()
+            entries[-1].add_line(line.strip())
         elif following and not following[:DESCRIPTION_COLUMN].strip():  # The signature is too long for its column.
             entries.append(Entry(line.strip(), ""))
         else:
@@ -104,8 +113,9 @@ def parse_option(entry: Entry) -> Option:
 
 def option_row(entry: Entry) -> list[str]:
     option = parse_option(entry)
+    description = "The [read level](#read-levels)." if READ_OPTION in option.names else prose(option.description)
     return [", ".join(map(code, option.names)), code(option.kind), code(option.default), code(option.variable),
-            prose(option.description)]
+            description.replace("\n", "<br>")]
 
 
 def option_table(help_text: Help) -> list[str]:
@@ -126,6 +136,17 @@ def command_section(help_text: Help) -> list[str]:
     return blocks + ([fenced(help_text.footer)] if help_text.footer else [])
 
 
+def read_levels_section(commands: list[Help]) -> list[str]:
+    """Has one row for each set of commands that accept the same levels."""
+    groups: dict[str, list[str]] = {}
+    for command in commands:
+        for entry in command.sections.get("Options", []):
+            if READ_OPTION in entry.names:
+                groups.setdefault(parse_option(entry).description, []).append(code(" ".join(command.command[1:])))
+    rows = ([", ".join(names), prose(description)] for description, names in groups.items())
+    return ["## Read levels", table(["Commands", code(READ_OPTION)], rows)]
+
+
 def configuration_page(programs: Path) -> list[str]:
     server = read_help(programs, "quorated")
     return ["# Server configuration",
@@ -143,4 +164,4 @@ def cli_page(programs: Path) -> list[str]:
             "and [`quorate-convert`](#quorate-convert). "
             "The options of `quorate` itself apply to all of its commands. The [CLI guide](../guides/cli.md) is an introduction, "
             "and [errors](errors.md) explains the exit codes.",
-            *(block for command in commands for block in command_section(command))]
+            *(block for command in commands for block in command_section(command)), *read_levels_section(commands)]

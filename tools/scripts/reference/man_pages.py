@@ -83,7 +83,8 @@ def option_list(entries: list[Entry]) -> list[str]:
     for option in map(parse_option, entries):
         ranged = re.fullmatch(r"([A-Z]+):(\d.*)", option.kind.removeprefix("TEXT:"))  # such as SIZE:4KiB..1GiB
         kind, allowed = ranged.groups() if ranged else (option.kind.removeprefix("TEXT:"), "")
-        lines += [".TP", f"{', '.join(map(bold, option.names))} {italic(kind)}".rstrip(), prose(option.description)]
+        lines += [".TP", f"{', '.join(map(bold, option.names))} {italic(kind)}".rstrip(),
+                  "\n.br\n".join(map(prose, option.description.splitlines()))]
         for label, fact in (("Range", allowed), ("Default", option.default), ("Environment", option.variable)):
             lines += [".br", f"{label}: {literal(fact)}"] if fact else []
     return lines

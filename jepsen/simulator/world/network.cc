@@ -1,0 +1,202 @@
+#include "jepsen/simulator/world/network.h"
+
+#include <algorithm>
+#include <cerrno>
+#include <utility>
+
+namespace quorate::whole {
+namespace {
+
+// The kernel's default range, which the harness avoids.
+constexpr std::uint64_t kFirstEphemeralPort = 32'768;
+constexpr std::uint64_t kEphemeralPorts = 61'000 - kFirstEphemeralPort;
+constexpr std::uint64_t kSplitOneIn = 64;
+constexpr std::uint64_t kLateOneIn = 2'000;
+constexpr Time kMaxLateness = 20ms;
+// Each further attempt waits about twice as long, as on Linux.
+constexpr Time kFirstRetransmission = 200ms;
+constexpr Time kFirstSynRetransmission = 1s;
+
+}  // namespace
+
+bool Network::Bind(Descriptor& descriptor, std::uint16_t port) {
+  if (listeners_.contains(port)) return false;
+  while (port == 0 || listeners_.contains(port)) {
+    port = static_cast<std::uint16_t>(kFirstEphemeralPort + ports_assigned_++ % kEphemeralPorts);
+  }
+  descriptor.socket().port = port;
+  return true;
+}
+
+bool Network::Listen(Descriptor& descriptor) {
+  Socket& socket = descriptor.socket();
+  if (socket.port == 0) Bind(descriptor, 0);
+  if (listeners_.emplace(socket.port, &descriptor).first->second != &descriptor) return false;
+  socket.state = Socket::State::kListening;
+  machines_[socket.port] = descriptor.owner->machine;
+  return true;
+}
+
+void Network::Connect(Descriptor& descriptor, std::uint16_t port) {
+  Socket& socket = descriptor.socket();
+  if (socket.port == 0) Bind(descriptor, 0);
+  socket.state = Socket::State::kConnecting;
+  socket.peer_port = port;
+  socket.route = {descriptor.owner->machine, machines_[port], port};
+  Transmit(descriptor, Packet::Type::kSyn);
+}
+
+std::size_t Network::Send(Descriptor& descriptor, std::string_view bytes) {
+  Socket& socket = descriptor.socket();
+  bytes = bytes.substr(0, socket.window);
+  if (bytes.empty()) return 0;
+  socket.window -= bytes.size();
+  const std::size_t split = chance_.OneIn(kSplitOneIn) ? chance_.Below(bytes.size()) : 0;
+  if (split > 0) Transmit(descriptor, Packet::Type::kData, bytes.substr(0, split));
+  Transmit(descriptor, Packet::Type::kData, bytes.substr(split));
+  return bytes.size();
+}
+
+void Network::Consume(Descriptor& descriptor, std::size_t bytes) {
+  descriptor.socket().received.erase(0, bytes);
+  Descriptor* const peer = descriptors_.Find(descriptor.socket().peer);
+  if (peer == nullptr) return;
+  if (peer->socket().window == 0) descriptors_.Notify(*peer);
+  peer->socket().window += bytes;
+}
+
+void Network::SendFin(Descriptor& descriptor) {
+  if (!std::exchange(descriptor.socket().sent_fin, true)) Transmit(descriptor, Packet::Type::kFin);
+}
+
+void Network::Close(Descriptor& descriptor, bool silently) {
+  const Socket& socket = descriptor.socket();
+  if (socket.state == Socket::State::kListening) listeners_.erase(socket.port);
+  for (const DescriptorId waiting : socket.backlog) Close(*descriptors_.Find(waiting), silently);
+  if (socket.state == Socket::State::kConnected && !silently) {
+    const bool aborted =
+        socket.resets_on_close || !socket.received.empty() || descriptor.owner == nullptr;
+    aborted ? Transmit(descriptor, Packet::Type::kReset) : SendFin(descriptor);
+  }
+  descriptors_.Remove(descriptor);
+}
+
+Time Network::NextArrival() {
+  const Time jitter = chance_.OneIn(kLateOneIn) ? kMaxLateness : latency_;
+  return clock_.now() + latency_ + chance_.Below(jitter);
+}
+
+void Network::Transmit(Descriptor& from, Packet::Type type, std::string_view data) {
+  Socket& socket = from.socket();
+  socket.last_arrival = std::max(
+      socket.last_arrival, NextArrival() + links_.Delay(socket.route, data.size(), clock_.now()));
+  in_flight_.emplace(socket.last_arrival,
+                     Packet{type, from.id, socket.peer, socket.route, SharedString(data)});
+}
+
+Time Network::DeliverDue() {
+  while (!in_flight_.empty()) {
+    if (in_flight_.begin()->first > clock_.now()) return in_flight_.begin()->first;
+    Arrive(std::move(in_flight_.extract(in_flight_.begin()).mapped()));
+  }
+  return kNever;
+}
+
+void Network::Arrive(Packet packet) {
+  if (packet.type == Packet::Type::kRetransmit) return Retransmit(packet.from);
+  if (const auto held = unacknowledged_.find(packet.from); held != unacknowledged_.end()) {
+    return held->second.packets.push_back(std::move(packet));
+  }
+  const Passage passage = links_.Pass(packet.route);
+  if (passage == Passage::kOpen) return Deliver(packet);
+  if (passage == Passage::kRejected) {
+    Break(packet.to, ECONNRESET);
+    return Break(packet.from, ECONNRESET);
+  }
+  ScheduleRetransmission(unacknowledged_[packet.from] = {clock_.now(), {packet}});
+}
+
+void Network::ScheduleRetransmission(const Unacknowledged& held) {
+  const Packet& first = held.packets.front();
+  const bool handshake = first.type == Packet::Type::kSyn || first.type == Packet::Type::kSynAck;
+  Time due =
+      2 * clock_.now() - held.since + (handshake ? kFirstSynRetransmission : kFirstRetransmission);
+  Descriptor* const sender = descriptors_.Find(first.from);
+  if (sender != nullptr && sender->socket().user_timeout != 0s)
+    due = std::min(due, held.since + sender->socket().user_timeout);
+  if (due > clock_.now()) {
+    in_flight_.emplace(due, Packet{Packet::Type::kRetransmit, first.from, first.to});
+  } else {
+    Break(first.from, ETIMEDOUT);  // The packets stay held, so that no later one overtakes them.
+  }
+}
+
+void Network::Retransmit(DescriptorId sender) {
+  Unacknowledged& held = unacknowledged_.at(sender);
+  const Passage passage = links_.Pass(held.packets.front().route);
+  if (passage == Passage::kDropped) return ScheduleRetransmission(held);
+  SharedVector<Packet> packets = std::move(held.packets);
+  unacknowledged_.erase(sender);
+  for (Packet& packet : packets)
+    passage == Passage::kOpen ? Deliver(packet) : Arrive(std::move(packet));
+}
+
+void Network::Break(DescriptorId id, int error) {
+  Descriptor* const descriptor = descriptors_.Find(id);
+  if (descriptor == nullptr || descriptor->socket().state == Socket::State::kBroken) return;
+  Socket& socket = descriptor->socket();
+  socket.error =
+      socket.state == Socket::State::kConnecting && error == ECONNRESET ? ECONNREFUSED : error;
+  socket.state = Socket::State::kBroken;
+  descriptors_.Notify(*descriptor);
+}
+
+void Network::ResetConnections(MachineId from, MachineId to) {
+  for (auto& [id, descriptor] : descriptors_.all()) {
+    const Socket* const socket = descriptor.As<Socket>();
+    if (socket == nullptr || socket->route.dialled_port == 0) continue;
+    if (socket->route.from != from || socket->route.to != to) continue;
+    Break(id, ECONNRESET);
+    Break(socket->peer, ECONNRESET);
+  }
+}
+
+bool Network::Admit(DescriptorId client) {
+  Descriptor* const caller = descriptors_.Find(client);
+  const auto listener = listeners_.find(caller != nullptr ? caller->socket().peer_port : 0);
+  if (listener == listeners_.end()) return false;
+  Descriptor& server = descriptors_.Add(
+      nullptr, Socket{.state = Socket::State::kConnected,
+                      .port = listener->first,
+                      .peer_port = caller->socket().port,
+                      .peer = client,
+                      .route = {listener->second->owner->machine, caller->owner->machine},
+                      .window = window_});
+  Transmit(server, Packet::Type::kSynAck);
+  listener->second->socket().backlog.push_back(server.id);
+  descriptors_.Notify(*listener->second);
+  return true;
+}
+
+void Network::Deliver(const Packet& packet) {
+  using enum Packet::Type;
+  if (packet.type == kSyn && Admit(packet.from)) return;
+  Descriptor* const target = descriptors_.Find(packet.to);
+  if (target == nullptr || target->socket().state == Socket::State::kBroken) {
+    if (packet.type == kFin || packet.type == kReset) return;
+    in_flight_.emplace(NextArrival(), Packet{kReset, 0, packet.from});
+    return;
+  }
+  Socket& socket = target->socket();
+  if (packet.type == kReset) return Break(packet.to, socket.received_fin ? EPIPE : ECONNRESET);
+  if (packet.type == kSynAck) {
+    socket.state = Socket::State::kConnected;
+    socket.peer = packet.from;
+    socket.window = window_;
+  }
+  if (packet.type == kFin) socket.received_fin = true;
+  socket.received += packet.data;
+  descriptors_.Notify(*target);
+}
+
+}  // namespace quorate::whole

@@ -1,0 +1,219 @@
+#include "src/node/expiry/expiry_plan.h"
+
+#include <algorithm>
+#include <memory>
+#include <string_view>
+#include <unordered_map>
+#include <utility>
+
+#include "client/common/fnv.h"
+#include "raft/injected_bugs.h"
+#include "storage/state/commands/lease_rights.h"
+#include "storage/state/commands/lease_rows.h"
+#include "storage/state/commands/sessions.h"
+#include "storage/state/commands/ttl_expiry.h"
+
+namespace quorate::server {
+namespace {
+
+// A round has one more step for each kLagPerStepUs by which its first deadline has passed. Large
+// rounds delay all writes, so beyond kQuickSteps it grows ten times more slowly. The largest round
+// removes more than one user's writes of a round trip can add.
+constexpr std::uint64_t kLagPerStepUs = 100'000;
+constexpr std::size_t kQuickSteps = 8;
+constexpr std::size_t kMaxRoundSteps = 32;
+constexpr std::size_t kMaxLeaseSteps = 3;
+// For steps that cannot share a limit on their bytes.
+constexpr std::size_t kMaxFullSteps = 4;
+constexpr std::size_t kMaxRoundBytes = 16 << 20;  // of the expired keys and their values
+constexpr std::size_t kMaxNamedBytes = 1 << 20;
+// Below feature::kAllowances, a command removes whatever is due by the time it is proposed. It
+// therefore waits while a queued renewal is needed within this time.
+constexpr std::uint64_t kUnnamedMarginUs = 1'000'000;
+
+class ExpiryPlanner {
+ public:
+  ExpiryPlanner(const storage::StateMachine& state, std::uint64_t clock_us,
+                const std::vector<HeldRenewal>& held);
+
+  void AddKeys(std::uint64_t from_us, ExpiryPlan& plan) const;
+  void AddLeases(std::uint64_t from_us, ExpiryPlan& plan) const;
+  void AddSessions(const std::vector<std::uint64_t>& due, ExpiryPlan& plan) const;
+
+ private:
+  using Index = std::unordered_multimap<std::uint64_t, const HeldRenewal*>;
+
+  template <typename Permitted>
+  static bool IsRenewed(const Index& index, std::uint64_t id, std::uint64_t deadline_us,
+                        const Permitted& permitted) {
+    const auto [first, last] = index.equal_range(id);
+    return std::any_of(first, last, [&](const auto& entry) {
+      return entry.second->received_us <= deadline_us && permitted(entry.second->renewal.user);
+    });
+  }
+  bool MayRenewLease(std::string_view user, std::uint64_t id) const;
+  std::size_t StepsFor(std::uint64_t deadline_us) const {
+    const std::uint64_t lag_us = clock_us_ - std::min(clock_us_, deadline_us);
+    const std::uint64_t more = lag_us / kLagPerStepUs;
+    return std::min<std::uint64_t>({1 + more, kQuickSteps + more / 10, kMaxRoundSteps});
+  }
+
+  const std::unique_ptr<storage::StateView> view_;
+  const std::shared_ptr<const storage::AccessPolicy> access_;
+  const storage::Features features_;
+  const bool names_;  // commands can name keys and leases
+  const std::uint64_t clock_us_;
+  const std::uint64_t until_us_;
+  // Each renewal in the log lets a command without names reach one row further.
+  std::size_t extra_rows_ = 0;
+  std::unordered_map<std::uint64_t, std::uint64_t> keys_;  // the first arrival, by a key's hash
+  Index leases_;
+  Index sessions_;
+};
+
+ExpiryPlanner::ExpiryPlanner(const storage::StateMachine& state, std::uint64_t clock_us,
+                             const std::vector<HeldRenewal>& held)
+    : view_(state.BulkView()),
+      access_(state.access()),
+      features_(state.configuration()),
+      names_(features_.Has(raft::feature::kAllowances)),
+      clock_us_(clock_us),
+      until_us_(names_ ? clock_us : clock_us + kUnnamedMarginUs) {
+  for (const HeldRenewal& one : held) {
+    if (one.renewal.session != 0) sessions_.emplace(one.renewal.session, &one);
+    // Without allowances, a renewal in the log is never deferred, and so precedes the expiry.
+    if (!names_ && !one.renewal.queued) {
+      extra_rows_ += 1 + one.renewal.keys.size();
+      continue;
+    }
+    if (one.renewal.lease != 0) leases_.emplace(one.renewal.lease, &one);
+    for (const std::uint64_t key : one.renewal.keys) {
+      std::uint64_t& first_us = keys_.try_emplace(key, one.received_us).first->second;
+      first_us = std::min(first_us, one.received_us);
+    }
+  }
+}
+
+// Admission has checked the permission for a key. If the index cannot be read, a command without
+// names reports the error.
+void ExpiryPlanner::AddKeys(std::uint64_t from_us, ExpiryPlan& plan) const {
+  std::vector<wire::Command> steps;
+  std::size_t max_steps = 1;
+  std::size_t count = 0;
+  std::size_t bytes = 0;
+  bool spared = false;
+  const auto add = [&](std::uint64_t deadline_us, std::string_view key) {
+    if (deadline_us > until_us_) return false;
+    const auto renewed = keys_.find(Fnv1a64(key));
+    if (renewed != keys_.end() && renewed->second <= deadline_us) return spared = true;
+    if (count == 0) max_steps = StepsFor(deadline_us);
+    if (count++ % storage::kMaxStepKeys == 0) steps.emplace_back();
+    wire::Expire::Key& named = *steps.back().mutable_expire()->add_keys();
+    named.set_deadline_us(deadline_us);
+    named.set_key(std::string(key));
+    bytes += key.size();
+    return count < max_steps * storage::kMaxStepKeys + extra_rows_ &&
+           (bytes < kMaxNamedBytes || !names_);
+  };
+  const storage::Status read = storage::TtlExpiry::ForEach(*view_, from_us, add);
+  if (!names_ || !read) {
+    steps.assign(
+        spared ? 0 : std::clamp<std::size_t>(steps.size(), 1, std::min(max_steps, kMaxFullSteps)),
+        {});
+  }
+  for (wire::Command& step : steps) {
+    wire::Expire& expire = *step.mutable_expire();
+    if (names_) expire.set_max_bytes(static_cast<std::uint32_t>(kMaxRoundBytes / steps.size()));
+    plan.commands.push_back(std::move(step));
+    plan.more = true;
+  }
+}
+
+// Where the answer depends on the lease's keys, the renewal itself will decide.
+bool ExpiryPlanner::MayRenewLease(std::string_view user, std::uint64_t id) const {
+  const auto lease = storage::lease_rows::Find(*view_, id).value_or(std::nullopt);
+  if (!lease) return true;
+  storage::LeaseRights rights(access_.get(), user, features_);
+  return !lease->ended && rights.UseOf(lease->owner) != storage::LeaseUse::kNever;
+}
+
+// One command takes all steps, so that they share the visit limits.
+void ExpiryPlanner::AddLeases(std::uint64_t from_us, ExpiryPlan& plan) const {
+  wire::Command command;
+  wire::ExpireLeases& expire = *command.mutable_expire_leases();
+  const auto rows = storage::lease_rows::DueFrom(*view_, from_us);
+  std::size_t room = 1;
+  bool spared = false;
+  for (; rows && (*rows)->Valid() && room > 0; (*rows)->Next()) {
+    const storage::lease_rows::DueLease due = storage::lease_rows::DueAt(**rows);
+    if (due.deadline_us > until_us_) break;
+    const auto permitted = [&](std::string_view user) { return MayRenewLease(user, due.id); };
+    if (IsRenewed(leases_, due.id, due.deadline_us, permitted)) {
+      spared = true;
+      continue;
+    }
+    if (expire.id().empty()) {
+      room =
+          std::min(kMaxLeaseSteps, StepsFor(due.deadline_us)) * storage::kMaxStepKeys + extra_rows_;
+    }
+    expire.add_id(due.id);
+    --room;
+  }
+  if (!names_) expire.clear_id();
+  if (spared && expire.id().empty()) return;
+  // Ascending IDs are cheaper to remove. The oldest stays first, because only the first is sure to
+  // make progress.
+  auto& ids = *expire.mutable_id();
+  if (!ids.empty()) std::sort(ids.begin() + 1, ids.end());
+  plan.commands.push_back(std::move(command));
+  plan.more = true;
+}
+
+// Sessions that have already ended come last, because they may have any number of keys left.
+void ExpiryPlanner::AddSessions(const std::vector<std::uint64_t>& due, ExpiryPlan& plan) const {
+  std::vector<std::uint64_t> ids;
+  std::vector<std::uint64_t> ended;
+  for (const std::uint64_t id : due) {
+    if (ids.size() == storage::kMaxStepKeys) break;
+    const storage::Session session =
+        storage::Sessions::ReadHead(*view_, id).value_or(std::nullopt).value_or(storage::Session());
+    const auto permitted = [&](std::string_view user) {
+      return access_ == nullptr || !access_->enforced || user == session.user;
+    };
+    if (session.ended) {
+      ended.push_back(id);
+    } else if (!IsRenewed(sessions_, id, session.deadline_us, permitted)) {
+      ids.push_back(id);
+    }
+  }
+  ids.insert(ids.end(), ended.begin(), ended.end());
+  if (ids.empty()) return;
+  ids.resize(std::min(ids.size(), storage::kMaxStepKeys));
+  wire::Command command;
+  command.mutable_end_sessions()->mutable_id()->Assign(ids.begin(), ids.end());
+  const bool backlog = !ended.empty() || ids.size() > storage::kMaxStepKeys / kMaxFullSteps;
+  plan.commands.insert(plan.commands.end(), backlog ? kMaxFullSteps : 1, command);
+  plan.more = plan.more || backlog;
+}
+
+}  // namespace
+
+ExpiryPlan PlanExpiry(storage::StateMachine& state, std::uint64_t clock_us,
+                      const std::vector<HeldRenewal>& held) {
+  storage::Due due = state.DueAt(clock_us, wire::kMaxSessions);
+  QUORATE_INJECTED_BUG(kKeysNeverExpire) due.keys = false;
+  QUORATE_INJECTED_BUG(kLeasesNeverExpire) due.leases = false;
+  ExpiryPlan plan;
+  if (due.keys || due.leases || !due.sessions.empty()) {
+    const ExpiryPlanner planner(state, clock_us, held);
+    if (due.keys) planner.AddKeys(due.keys_from_us, plan);
+    if (due.leases) planner.AddLeases(due.leases_from_us, plan);
+    planner.AddSessions(due.sessions, plan);
+  }
+  for (std::size_t step = 0; step < due.history_steps; ++step) {
+    plan.commands.emplace_back().mutable_maintain_history();
+  }
+  return plan;
+}
+
+}  // namespace quorate::server

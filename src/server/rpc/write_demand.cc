@@ -1,0 +1,175 @@
+#include "src/server/rpc/write_demand.h"
+
+#include <algorithm>
+
+#include "client/common/fnv.h"
+#include "client/proto/wire.pb.h"
+#include "storage/state/allowance/allowance.h"
+#include "storage/state/commands/execute_value.h"
+#include "storage/state/ranges/range_shape.h"
+
+namespace quorate::server {
+namespace {
+
+constexpr std::uint64_t kEntryCost = 8;
+// A first allowance covers 16 KiB, the keys that the command names, and about ten in each range.
+constexpr std::uint64_t kBaseAllowance = 128;
+constexpr std::uint64_t kKeyAllowance = 32;
+constexpr std::uint64_t kRangeAllowance = 256;
+// Administrative commands: one that copies the policy, and one that may end every session.
+constexpr std::uint64_t kPolicyCost = 16'000;
+constexpr std::uint64_t kUnboundedCost = 1'000'000;
+
+// The estimates without allowances. One user gets at least the windows of feature version 11.
+constexpr std::uint64_t kKeyEstimate = 160;
+constexpr std::uint64_t kRewriteEstimate = 800;
+constexpr std::uint64_t kRangeEstimate = 30'000;
+constexpr std::uint64_t kMaxEstimate = 64'000;
+
+struct WriteShape {
+  std::uint64_t keys = 0;
+  std::uint64_t rewrites = 0;  // those of the keys whose stored value is written again
+  std::uint64_t ranges = 0;
+  std::uint64_t administration = 0;  // a cost
+};
+
+// `write` is a command or an operation of a transaction.
+template <typename Message>
+WriteShape ShapeOfSingle(const Message& write, const storage::HistoryStatus& history) {
+  const wire::Put& put = write.put();
+  const bool blind = write.has_put() && !storage::ReadsOldRecord(put) && put.lease() == 0 &&
+                     !history.Covers(put.key());
+  return {.keys = blind ? 0U : 1U, .rewrites = write.has_append() || write.has_touch() ? 1U : 0U};
+}
+
+WriteShape ShapeOfTransaction(const wire::Transaction& transaction,
+                              const storage::HistoryStatus& history) {
+  WriteShape shape;
+  for (const auto* branch : {&transaction.then(), &transaction.otherwise()}) {
+    WriteShape sum;
+    for (const wire::Operation& operation : *branch) {
+      const WriteShape one = ShapeOfSingle(operation, history);
+      sum.keys += one.keys;
+      sum.rewrites += one.rewrites;
+    }
+    shape.keys = std::max(shape.keys, sum.keys);
+    shape.rewrites = std::max(shape.rewrites, sum.rewrites);
+  }
+  shape.keys += static_cast<std::uint64_t>(transaction.compare_size());
+  return shape;
+}
+
+WriteShape ShapeOfRangeTransaction(const wire::RangeTransaction& transaction) {
+  WriteShape shape;
+  const auto add = [&shape](const wire::KeyRange& range) {
+    ++(range.has_last() ? shape.ranges : shape.keys);
+    return true;
+  };
+  storage::AllParts(
+      transaction, [&](const wire::RangeCompare& compare) { return add(compare.range()); },
+      [&](const wire::RangeOperation& operation) {
+        if (operation.put().keep_value()) ++shape.rewrites;
+        return add(operation.has_read() ? operation.read().range() : operation.delete_().range());
+      });
+  return shape;
+}
+
+WriteShape ShapeOfWrite(const wire::Command& command, const storage::HistoryStatus& history) {
+  switch (command.operation_case()) {
+    case wire::Command::kPut:
+    case wire::Command::kDelete:
+    case wire::Command::kCompareAndSet:
+    case wire::Command::kIncrement:
+    case wire::Command::kAppend:
+    case wire::Command::kTouch:
+      return ShapeOfSingle(command, history);
+    case wire::Command::kTransaction:
+      return ShapeOfTransaction(command.transaction(), history);
+    case wire::Command::kRangeTransaction:
+      return ShapeOfRangeTransaction(command.range_transaction());
+    case wire::Command::kDeleteRange:
+    case wire::Command::kRevokeLease:
+      return {.ranges = 1};
+    case wire::Command::kCloseSession:
+      return {.keys = 2};
+    case wire::Command::kChangeAccess:
+      return {.administration =
+                  command.change_access().removed_users().empty() ? kPolicyCost : kUnboundedCost};
+    case wire::Command::kRevokeSessions:
+    case wire::Command::kEndSessions:
+    case wire::Command::kExpire:
+    case wire::Command::kExpireLeases:
+    case wire::Command::kMaintainHistory:
+      return {.administration = kUnboundedCost};
+    case wire::Command::kOpenSession:
+    case wire::Command::kKeepSession:
+    case wire::Command::kGrantLease:
+    case wire::Command::kKeepLease:
+    case wire::Command::kChangeHistory:
+    case wire::Command::kCompactHistory:
+    case wire::Command::kUpdateBackups:
+    case wire::Command::kVerify:
+    case wire::Command::OPERATION_NOT_SET:
+      break;
+  }
+  return {};
+}
+
+}  // namespace
+
+WriteDemand DemandOf(const wire::Command& command, std::size_t encoded_bytes,
+                     const storage::HistoryStatus& history, bool enforced) {
+  const WriteShape shape = ShapeOfWrite(command, history);
+  const std::uint64_t request = encoded_bytes / storage::kValueBytesPerUnit;
+  // The puts of a plain transaction may read nothing, so no allowance pays for their rows.
+  const auto operations = static_cast<std::uint64_t>(
+      std::max(command.transaction().then_size(), command.transaction().otherwise_size()));
+  WriteDemand demand{
+      .fixed = kEntryCost + request + storage::kRowPrice * operations + shape.administration,
+      .renews = command.has_keep_session() || command.has_keep_lease() || command.has_touch(),
+      .has_range = shape.ranges > 0};
+  if (!enforced) {
+    demand.fixed = std::min(kMaxEstimate, demand.fixed + kKeyEstimate * shape.keys +
+                                              kRewriteEstimate * shape.rewrites +
+                                              kRangeEstimate * shape.ranges);
+  } else if (!command.has_put() || command.has_session() || shape.keys > 0) {
+    // A value usually replaces one of a similar size, which a comparison may read once more.
+    const std::uint64_t replaced = request / 4 + request * (shape.keys > 1 ? 2 : 1);
+    demand.allowance =
+        kBaseAllowance + kKeyAllowance * shape.keys + kRangeAllowance * shape.ranges + replaced;
+  }
+  return demand;
+}
+
+// The CPU time counts with a margin, because caches and machines differ.
+std::uint64_t UsedBy(const storage::Applied& applied) {
+  const std::uint64_t counted = storage::kRecordPrice * applied.work.rows_read +
+                                applied.work.bytes_read / storage::kValueBytesPerUnit;
+  return std::max(counted + applied.skipped_rows, applied.cpu_us / 4);
+}
+
+Renewal RenewalOf(const wire::Command& command) {
+  Renewal renewal{
+      .session = command.has_keep_session() ? command.keep_session().id() : command.session().id(),
+      .lease = command.keep_lease().id()};
+  const auto add = [&renewal](const auto& write, bool touches) {
+    if (touches || write.ttl_us() != 0) renewal.keys.push_back(Fnv1a64(write.key()));
+    return true;
+  };
+  const auto add_single = [&add](const auto& write) {
+    add(write.put(), false);
+    add(write.touch(), write.has_touch());
+  };
+  add_single(command);
+  add(command.compare_and_set(), false);
+  std::ranges::for_each(command.transaction().then(), add_single);
+  std::ranges::for_each(command.transaction().otherwise(), add_single);
+  storage::AllParts(
+      command.range_transaction(), [](const wire::RangeCompare&) { return true; },
+      [&](const wire::RangeOperation& operation) {
+        return add(operation.put(), operation.put().update() == wire::RangePut::TOUCH);
+      });
+  return renewal;
+}
+
+}  // namespace quorate::server

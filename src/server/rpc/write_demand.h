@@ -1,0 +1,34 @@
+// What a write asks of the scheduler, as far as the command alone shows it. Costs are in the unit
+// of storage/state/allowance/allowance.h. tests/property compares them with the counted work.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+
+#include "src/node/host/renewal.h"
+#include "storage/state/state_machine.h"
+
+namespace quorate::wire {
+class Command;
+}  // namespace quorate::wire
+
+namespace quorate::server {
+
+struct WriteDemand {
+  std::uint64_t fixed = 0;      // the cost that does not depend on stored data
+  std::uint64_t allowance = 0;  // for the rest. 0: the command gets none, and is never deferred
+  bool renews = false;          // a keep-alive or a single touch
+  bool has_range = false;
+};
+
+// `enforced` is false below raft::feature::kAllowances. The whole cost is then a fixed estimate.
+WriteDemand DemandOf(const wire::Command& command, std::size_t encoded_bytes,
+                     const storage::HistoryStatus& history, bool enforced);
+
+// What a command has used, including deleted rows and CPU time, which no allowance can count.
+std::uint64_t UsedBy(const storage::Applied& applied);
+
+// The session, the lease and the keys that the command may renew.
+Renewal RenewalOf(const wire::Command& command);
+
+}  // namespace quorate::server

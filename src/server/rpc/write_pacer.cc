@@ -1,0 +1,70 @@
+#include "src/server/rpc/write_pacer.h"
+
+#include <algorithm>
+
+namespace quorate::server {
+namespace {
+
+// Overruns skip this much rest, so that a short burst is not slowed down.
+constexpr raft::Duration kOverrunCredit = std::chrono::milliseconds(750);
+constexpr std::chrono::duration<double> kTimeToWiden{3};
+constexpr std::uint64_t kLongFlushBytes = 32 << 20;
+// Large writes then get a turn. It starts narrow, because the followers' flushes may end later.
+constexpr raft::Duration kTurnAfterLongFlush = std::chrono::milliseconds(500);
+constexpr double kWidthAfterLongFlush = 0.2;
+
+}  // namespace
+
+void WritePacer::OnApplied(WriteScheduler::Expense expense, raft::Duration elapsed, raft::Time now,
+                           std::uint64_t written_bytes) {
+  if (written_bytes >= kLongFlushBytes) long_flush_until_ = now + kMaxFlushWait;
+  if (expense == WriteScheduler::Expense::kBulk) {
+    bulk_from_ = now + std::min(kMaxRest, 2 * elapsed);
+    flush_seen_at_ = raft::Time::max();
+  } else if (expense == WriteScheduler::Expense::kOverrun) {
+    overrun_from_ =
+        std::min(std::max(overrun_from_, now - kOverrunCredit) + 5 * elapsed, now + kMaxRest);
+  }
+}
+
+// A window always admits one write, so the excess also becomes a rest.
+void WritePacer::OnProgress(raft::Index commit, raft::Index applied, bool has_large_writes,
+                            raft::Time now) {
+  if (probe_ && applied >= probe_->index) {
+    const raft::Duration waited = now - probe_->committed_at;
+    if (waited > kTargetBacklog) {
+      Narrow(WidthAt(now) * (kTargetBacklog / std::chrono::duration<double>(waited)), now);
+      large_from_ = now + std::min(kMaxRest, waited - kTargetBacklog);
+    }
+    probe_.reset();
+  }
+  if (!probe_ && has_large_writes && commit > applied) probe_ = {commit, now};
+}
+
+// The applier blocks if the next memtable fills during a flush. One bulk write can do that during
+// any flush, and large writes during the long one that follows a very large write.
+WriteScheduler::OpenLanes WritePacer::Open(bool flushing, raft::Time now) {
+  if (!flushing) long_flush_until_ = raft::Time::min();
+  if (now < long_flush_until_) {
+    Narrow(kWidthAfterLongFlush, now);
+    bulk_from_ = std::max(bulk_from_, now + kTurnAfterLongFlush);
+  }
+  const bool large = now >= std::max(large_from_, long_flush_until_);
+  const bool rested = now >= bulk_from_;
+  flush_seen_at_ = rested && flushing ? std::min(flush_seen_at_, now) : raft::Time::max();
+  return {.large = large,
+          .overrun = now >= overrun_from_,
+          .bulk = rested && (!flushing || now - flush_seen_at_ >= kMaxFlushWait),
+          .width = WidthAt(now)};
+}
+
+double WritePacer::WidthAt(raft::Time now) const {
+  return std::min(1.0, width_ + (now - narrowed_at_) / kTimeToWiden);
+}
+
+void WritePacer::Narrow(double width, raft::Time now) {
+  width_ = width;
+  narrowed_at_ = now;
+}
+
+}  // namespace quorate::server

@@ -1,0 +1,263 @@
+#include "src/server/rpc/write_proposer.h"
+
+#include <algorithm>
+#include <chrono>
+
+#include "base/assert.h"
+#include "base/varint.h"
+#include "client/proto/field_tags.h"
+#include "client/proto/message_reuse.h"
+#include "src/node/replica.h"
+#include "src/server/auth/authorizer.h"
+#include "src/server/metrics/metrics.h"
+#include "src/server/net/connection.h"
+#include "src/server/protocol/command_traits.h"
+#include "src/server/protocol/database_growth.h"
+#include "src/server/protocol/leader_validation.h"
+#include "src/server/rpc/request_tracker.h"
+#include "src/server/rpc/responder.h"
+#include "src/server/util/clock.h"
+
+namespace quorate::server {
+namespace {
+
+// A put that reads nothing is not scheduled up to this cost. Its work is proportional to its size,
+// so the limits on pending requests bound it.
+constexpr std::uint64_t kMaxUnscheduledCost = 48;
+// A write that moves no more than this is charged only for its request, so keep-alives are free.
+constexpr std::uint64_t kMaxUnchargedBytes = 1 << 10;
+// What a user's quota pays for a deleted row that a command steps over.
+constexpr std::uint64_t kBytesPerSkippedRow = 32;
+
+// Neither the end of a flush or a rest, nor a client that reads its replies causes a pass.
+constexpr raft::Duration kQueuePollInterval = std::chrono::milliseconds(10);
+
+// `user` is empty while access control is off.
+ReserveUse ReserveUseOf(const wire::Command& command, std::string_view user,
+                        const Replica& replica) {
+  const DiskSpaceMonitor& disk = replica.disk();
+  if (!disk.database_full()) return {};
+  const storage::HeldResponses held = replica.state().ResponsesHeldBy(user, command.session().id());
+  return {.reserve_bytes = disk.DatabaseReserveBytes(),
+          .grown_bytes = disk.GrowthWhileFull(),
+          .response_bytes = ChargedResponseBytes(replica.state().sessions().response_bytes, held)};
+}
+
+Replica::WriteKind KindOf(const wire::Command& command, const storage::HistoryStatus& history,
+                          const ReserveUse& use) {
+  return {.stamped = NeedsStamp(command),
+          .adds = MayGrowDatabase(command, history, use),
+          .accepted_when_frozen = OperationOf(command)->accepted_when_frozen};
+}
+
+// The writes of one connection stay in order, except for keep-alives and those of a gateway.
+WriteScheduler::Sender SenderOfWrite(const Request& request, const wire::Command& command) {
+  constexpr std::uint64_t kMaxDeclaredCallers = 61;
+  const Client& client = *request.client;
+  WriteScheduler::Sender sender{
+      .connection = reinterpret_cast<std::uintptr_t>(&client),
+      .caller = client.is_gateway ? request.caller : 0,
+      .ordered = command.session().ordered() || !(client.is_gateway || IsKeepAlive(command))};
+  if (command.user() != storage::AccessPolicy::kPeerUser) sender.user = command.user();
+  if (!client.is_gateway || client.memory->is_gateway()) return sender;
+  // Any client can declare callers. They get one share together, under a name that no user has,
+  // and their number is limited because each sender can exceed an allowance once.
+  sender.caller %= kMaxDeclaredCallers;
+  if (sender.user.empty()) sender.user = '\0' + client.address;
+  return sender;
+}
+
+// The result of a write cannot be rejected, so writes wait while replies pile up. Deferred ones
+// wait sooner, because their results may be large.
+bool HasUnreadReplies(const PendingRequest& pending, const ServiceLimits& limits) {
+  const Connection* const connection = pending.request.client->connection.get();
+  const std::size_t limit = limits.pause_output_bytes / (pending.scheduled->deferred ? 4 : 1);
+  return connection != nullptr && connection->queued_bytes() > limit;
+}
+
+// Protobuf fields may come in any order.
+void AppendNumberField(std::string& command, int number, std::uint64_t value) {
+  if (value != 0) storage::AppendVarints(command, wire::VarintTag(number), value);
+}
+
+void AppendUserField(std::string& command, std::string_view user) {
+  if (user.empty()) return;
+  storage::AppendVarints(command, wire::BytesTag(wire::Command::kUserFieldNumber), user.size());
+  command.append(user);
+}
+
+}  // namespace
+
+bool WriteProposer::HasAllowances() const {
+  return deps_.replica.core().configuration().feature_version >= raft::feature::kAllowances;
+}
+
+void WriteProposer::Add(PendingRequest& pending, const wire::Command& command,
+                        std::string_view encoded) {
+  Client& client = *pending.request.client;
+  const WriteDemand demand = DemandOf(command, encoded.size(), history_, HasAllowances());
+  const bool keep_alive = IsKeepAlive(command);
+  pending.may_overtake = command.has_touch() && !command.session().ordered() &&
+                         (client.is_gateway || client.ordered_writes == 0);
+  if (!keep_alive) pending.client_writes = ScopedCount(client.ordered_writes);
+  if (command.has_put() && !command.has_session() && demand.allowance == 0 &&
+      demand.fixed <= kMaxUnscheduledCost && (client.scheduled_writes == 0 || client.is_gateway)) {
+    return Propose(pending, command, encoded, {});
+  }
+  pending.scheduled = std::make_unique<ScheduledWrite>();
+  ScheduledWrite& write = *pending.scheduled;
+  write.command = encoded;
+  write.renewal = RenewalOf(command);
+  if (!keep_alive) write.client_count = ScopedCount(client.scheduled_writes);
+  Sender sender = SenderOfWrite(pending.request, command);
+  if (command.session().ordered()) {
+    const std::shared_ptr<const Sender> shared = SenderOfSession(command.session().id(), sender);
+    sender = *shared;
+    write.session_sender = shared;
+  }
+  if (const auto start = scheduler_.Add(sender, pending.ticket, demand)) {
+    return Propose(pending, command, encoded, *start);
+  }
+  pending.queued = true;
+  ProposeQueued();
+}
+
+// An ordered session may use several connections, and a deferral must not reorder its writes.
+std::shared_ptr<const WriteScheduler::Sender> WriteProposer::SenderOfSession(std::uint64_t id,
+                                                                             const Sender& first) {
+  if (session_senders_.size() > sweep_sessions_at_) {
+    std::erase_if(session_senders_, [](const auto& entry) { return entry.second.expired(); });
+    sweep_sessions_at_ = 2 * session_senders_.size() + 1;
+  }
+  std::weak_ptr<const Sender>& known = session_senders_[{first.user, id}];
+  std::shared_ptr<const Sender> sender = known.lock();
+  if (sender == nullptr) known = sender = std::make_shared<const Sender>(first);
+  return sender;
+}
+
+void WriteProposer::OnPass() {
+  const raft::Raft& core = deps_.replica.core();
+  const raft::Term term = core.role() == raft::Role::kLeader ? core.term() : 0;
+  if (std::exchange(leading_term_, term) != term) {
+    scheduler_.FinishAll();
+    pacer_ = {};
+  }
+  if (term != 0) history_ = deps_.replica.state().history();
+  if (const bool large = scheduler_.HasLargeWrites() && HasAllowances();
+      large || pacer_.probing()) {
+    const raft::Time now = BootTime();
+    pacer_.OnProgress(core.commit(), deps_.replica.state().applied().index, large, now);
+    UpdateOpenLanes(now);
+  }
+  if (scheduler_.queued() == 0) {
+    next_poll_ = raft::Time::max();
+    pacer_.OnQueueEmpty();
+    return;
+  }
+  ProposeQueued();
+}
+
+void WriteProposer::UpdateOpenLanes(raft::Time now) {
+  scheduler_.SetOpenLanes(pacer_.Open(leading_term_ != 0 && deps_.replica.state().flushing(), now));
+}
+
+void WriteProposer::ProposeQueued() {
+  const raft::Time now = BootTime();
+  if (now >= next_poll_) {
+    scheduler_.ResumeAll();
+    next_poll_ = raft::Time::max();
+  }
+  next_poll_ = std::min({next_poll_, now + kQueuePollInterval, pacer_.EndOfBulkRest(now)});
+  UpdateOpenLanes(now);
+  while (const auto start = scheduler_.Next()) {
+    PendingRequest* const pending = deps_.requests.Find(start->ticket);
+    if (pending != nullptr && HasUnreadReplies(*pending, deps_.limits)) {
+      scheduler_.Pause(start->ticket);
+    } else if (pending != nullptr && Revalidate(*pending, now)) {
+      Propose(*pending, queued_command_, pending->scheduled->command, *start);
+    } else {
+      deps_.requests.Release(start->ticket);
+      scheduler_.Finish(start->ticket);
+    }
+  }
+}
+
+// Parses the write into queued_command_, or rejects it.
+bool WriteProposer::Revalidate(PendingRequest& pending, raft::Time now) {
+  if (pending.request.client->connection == nullptr) return false;  // the client has given up
+  if (now >= pending.request.deadline) {
+    deps_.requests.RejectExpired(pending);
+    return false;
+  }
+  const bool parsed = wire::ParseCommand(pending.scheduled->command, queued_command_);
+  QUORATE_ASSERT(parsed, "a queued command was parsed before");
+  // The user's password or the leader may have changed while the write waited.
+  auto valid = deps_.authorizer.Reauthorize(pending.request);
+  if (valid) valid = ValidateAtLeader(queued_command_, deps_.replica.core());
+  if (valid) return true;
+  deps_.responder.Reject(pending.request, std::move(valid.error()));
+  return false;
+}
+
+void WriteProposer::Propose(PendingRequest& pending, const wire::Command& command,
+                            std::string_view encoded, const WriteScheduler::Start& start) {
+  pending.queued = false;
+  const std::string& user = pending.request.client->user;
+  entry_.clear();
+  if (proposed_access_ || deps_.authorizer.MayHaveUsers()) AppendUserField(entry_, user);
+  if (start.chain != 0 && HasAllowances()) {
+    AppendNumberField(entry_, wire::Command::kAllowanceFieldNumber, start.allowance);
+    AppendNumberField(entry_, wire::Command::kChainFieldNumber, start.chain);
+    AppendNumberField(entry_, wire::Command::kStartsChainFieldNumber, start.starts_chain ? 1 : 0);
+  }
+  if (!entry_.empty()) encoded = entry_.insert(0, encoded);
+  if (command.has_change_access() && deps_.authorizer.is_leader()) proposed_access_ = true;
+  const bool by_user =
+      deps_.replica.disk().database_full() && deps_.authorizer.enforced_access() != nullptr;
+  const ReserveUse use = ReserveUseOf(command, by_user ? user : std::string_view(), deps_.replica);
+  Replica::WriteKind kind = KindOf(command, history_, use);
+  kind.may_overtake = pending.may_overtake;
+  deps_.replica.Write(encoded, kind, pending.ticket);
+}
+
+// The scheduler and the user's quota see the work that the state machine has counted.
+bool WriteProposer::OnAttempt(std::uint64_t ticket, const storage::Applied& applied) {
+  PendingRequest* const pending = deps_.requests.Find(ticket);
+  const storage::Work& work = applied.work;
+  deps_.metrics.write_rows += work.rows_read + work.rows_written;
+  if (applied.elapsed_us > 0) {
+    const raft::Time now = BootTime();
+    pacer_.OnApplied(scheduler_.ExpenseOf(ticket), raft::Duration(applied.elapsed_us), now,
+                     work.bytes_written);
+    UpdateOpenLanes(now);
+  }
+  const std::uint64_t paid = pending == nullptr ? 0 : pending->request.bytes;
+  const std::uint64_t bytes =
+      work.bytes_read + work.bytes_written + kBytesPerSkippedRow * applied.skipped_rows;
+  if (bytes > std::max(paid, kMaxUnchargedBytes)) {
+    if (const std::string* const user = scheduler_.UserOf(ticket)) {
+      deps_.authorizer.Charge(*user, bytes - paid);
+    }
+  }
+  if (applied.outcome != storage::Outcome::kDeferred) {
+    scheduler_.Finish(ticket, UsedBy(applied));
+    return false;
+  }
+  ++deps_.metrics.deferred_writes;
+  if (pending != nullptr) pending->queued = pending->scheduled->deferred = true;
+  return scheduler_.Defer(ticket, /*exceeded=*/applied.have != 0);
+}
+
+std::vector<Renewal> WriteProposer::HeldRenewals() const {
+  std::vector<Renewal> held;
+  deps_.requests.ForEach([&held](const PendingRequest& pending) {
+    if (pending.scheduled == nullptr || pending.scheduled->renewal.empty()) return;
+    Renewal& renewal = held.emplace_back(pending.scheduled->renewal);
+    renewal.received = pending.request.received;
+    renewal.user = pending.request.client->user;
+    renewal.queued = pending.queued;
+  });
+  return held;
+}
+
+}  // namespace quorate::server

@@ -1,0 +1,82 @@
+// Takes validated writes through the WriteScheduler to the log, and proposes deferred ones again. A
+// command enters the log as the client encoded it. The node only appends its own fields.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "client/proto/wire.pb.h"
+#include "raft/types.h"
+#include "src/server/rpc/write_pacer.h"
+#include "src/server/rpc/write_scheduler.h"
+
+namespace quorate::server {
+
+class Authorizer;
+class Replica;
+class RequestTracker;
+class Responder;
+struct Metrics;
+struct PendingRequest;
+struct ServiceLimits;
+
+// For the event loop's thread. The dependencies must outlive it.
+class WriteProposer {
+ public:
+  struct Deps {
+    Replica& replica;
+    Metrics& metrics;
+    const ServiceLimits& limits;
+    Authorizer& authorizer;
+    RequestTracker& requests;
+    Responder& responder;
+  };
+  explicit WriteProposer(const Deps& deps) : deps_(deps) {}
+
+  // `command` names its user only while access control is on.
+  void Add(PendingRequest& pending, const wire::Command& command, std::string_view encoded);
+  // Records the end of an attempt. Returns true if the write will be proposed again.
+  bool OnAttempt(std::uint64_t ticket, const storage::Applied& applied);
+  // Proposes the queued writes whose turn has come. Call it after each pass of the replica.
+  void OnPass();
+  // When OnPass() must be called at the latest.
+  raft::Time NextDeadline() const { return next_poll_; }
+
+  std::vector<Renewal> HeldRenewals() const;
+  std::size_t queued() const { return scheduler_.queued(); }
+
+ private:
+  using Sender = WriteScheduler::Sender;
+
+  bool HasAllowances() const;
+  std::shared_ptr<const Sender> SenderOfSession(std::uint64_t id, const Sender& first);
+  void UpdateOpenLanes(raft::Time now);
+  void ProposeQueued();
+  bool Revalidate(PendingRequest& pending, raft::Time now);
+  void Propose(PendingRequest& pending, const wire::Command& command, std::string_view encoded,
+               const WriteScheduler::Start& start);
+
+  const Deps deps_;
+  WriteScheduler scheduler_;
+  WritePacer pacer_;
+  // The sender of each ordered session that has unanswered writes, by user and ID.
+  std::map<std::pair<std::string, std::uint64_t>, std::weak_ptr<const Sender>> session_senders_;
+  std::size_t sweep_sessions_at_ = 0;  // a size of that map
+  // These two buffers are reused to avoid allocations.
+  wire::Command queued_command_;
+  std::string entry_;
+  // This node has proposed a change of users or roles. The Authorizer sees such a change only at
+  // the end of the pass, when it reaches the log.
+  bool proposed_access_ = false;
+  raft::Time next_poll_ = raft::Time::max();
+  raft::Term leading_term_ = 0;     // as of the last pass, or 0 if this node did not lead
+  storage::HistoryStatus history_;  // as of the last pass in which this node led
+};
+
+}  // namespace quorate::server

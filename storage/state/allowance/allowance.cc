@@ -1,0 +1,87 @@
+#include "storage/state/allowance/allowance.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace quorate::storage {
+namespace {
+
+class MeteredCursor final : public Cursor {
+ public:
+  MeteredCursor(std::unique_ptr<Cursor> cursor, Family family, const MeteredKeys& meter)
+      : cursor_(std::move(cursor)), family_(family), meter_(meter) {
+    Pay();
+  }
+
+  bool Valid() const override { return paid_ && cursor_->Valid(); }
+  std::string_view key() const override { return cursor_->key(); }
+  std::string_view stored() const override { return cursor_->stored(); }
+  void Next() override {
+    cursor_->Next();
+    Pay();
+  }
+  void Seek(std::string_view target) override {
+    cursor_->Seek(target);
+    Pay();
+  }
+  Status status() const override { return paid_ ? cursor_->status() : paid_; }
+
+ private:
+  // A cursor that has failed pays nothing, because a deferral would hide this node's error.
+  void Pay() {
+    if (cursor_->Valid()) {
+      paid_ = meter_.Spend(PriceOfRead(family_, key().size(), stored().size()));
+    } else if (cursor_->status()) {
+      paid_ = meter_.Spend(kRowPrice);
+    }
+  }
+
+  const std::unique_ptr<Cursor> cursor_;
+  const Family family_;
+  const MeteredKeys& meter_;
+  Status paid_;
+};
+
+}  // namespace
+
+Status MeteredKeys::Spend(std::uint64_t price) const {
+  if (!metering_) return {};
+  exceeded_ = exceeded_ || price > left_;
+  if (exceeded_) return Fail(ErrorCode::kInvalid, "the command exceeds its allowance");
+  left_ -= price;
+  return {};
+}
+
+WorkLimits MeteredKeys::Narrow(WorkLimits limits) const {
+  limits.visited_keys = std::min<std::uint64_t>(limits.visited_keys, left_ / kRowPrice);
+  limits.visited_bytes =
+      std::min<std::uint64_t>(limits.visited_bytes, 2 * left_ * kValueBytesPerUnit);
+  return limits;
+}
+
+Result<std::optional<Record>> MeteredKeys::Get(std::string_view key) const {
+  Result<std::optional<Record>> found = keys_.Get(key);
+  if (!found) return found;
+  const std::optional<Record>& record = *found;
+  const std::size_t bytes = record ? record->value.size() : 0;
+  QUORATE_RETURN_IF_ERROR(Spend(PriceOfRead(Family::kRecords, key.size(), bytes)));
+  return found;
+}
+
+Result<std::optional<std::string>> MeteredKeys::GetRow(std::string_view name) const {
+  Result<std::optional<std::string>> found = keys_.GetRow(name);
+  if (!found) return found;
+  const std::optional<std::string>& row = *found;
+  QUORATE_RETURN_IF_ERROR(Spend(PriceOfRead(Family::kRows, name.size(), row ? row->size() : 0)));
+  return found;
+}
+
+Result<std::unique_ptr<Cursor>> MeteredKeys::NewCursor(Family family, std::string_view first,
+                                                       std::string_view last) const {
+  QUORATE_RETURN_IF_ERROR(Spend(0));  // A caller may not have checked its other cursor yet.
+  Result<std::unique_ptr<Cursor>> opened = keys_.NewCursor(family, first, last);
+  if (!opened || !metering_) return opened;
+  return std::make_unique<MeteredCursor>(std::move(*opened), family, *this);
+}
+
+}  // namespace quorate::storage

@@ -1,0 +1,98 @@
+// Enforces the allowance that the leader writes into a command.
+//
+// A command reads everything that it needs before its first write. Each of those reads is priced as
+// if the command went on to replace the row, so the allowance also bounds the writes. The read that
+// exceeds it fails, and the command ends without a change. One unit is about a microsecond of work.
+//
+// The prices and the reads of each command decide which commands are deferred. Changing either
+// needs a feature version.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "storage/state/key_space.h"
+
+namespace quorate::storage {
+
+inline constexpr std::uint64_t kRecordPrice = 24;
+inline constexpr std::uint64_t kRowPrice = 4;
+inline constexpr std::uint64_t kValueBytesPerUnit = 128;
+inline constexpr std::uint64_t kKeyBytesPerUnit = 32;  // index rows and history repeat a key
+
+constexpr std::uint64_t PriceOfRead(Family family, std::size_t name_bytes,
+                                    std::size_t value_bytes) {
+  return family == Family::kRecords
+             ? kRecordPrice + name_bytes / kKeyBytesPerUnit + value_bytes / kValueBytesPerUnit
+             : kRowPrice + (name_bytes + value_bytes) / kValueBytesPerUnit;
+}
+
+// Serves one command. It passes everything on unpriced, except during Run().
+class MeteredKeys final : public KeySpace {
+ public:
+  MeteredKeys(KeySpace& keys, std::uint64_t allowance) : keys_(keys), left_(allowance) {}
+
+  // Prices the reads of `step` until its first write. If exceeded() is true afterwards, the step
+  // has written nothing, and its status has no meaning.
+  template <typename Step>
+  Status Run(const Step& step) {
+    metering_ = true;
+    Status status = step();
+    metering_ = false;
+    return status;
+  }
+  bool exceeded() const { return exceeded_; }
+  // Fails once the allowance is exceeded.
+  Status Spend(std::uint64_t price) const;
+  // Lowers the visit limits, which also count the staged writes of a range transaction.
+  WorkLimits Narrow(WorkLimits limits) const;
+
+  Result<std::optional<Record>> Get(std::string_view key) const override;
+  Result<std::optional<std::string>> GetRow(std::string_view name) const override;
+  Result<std::unique_ptr<Cursor>> NewCursor(Family family, std::string_view first,
+                                            std::string_view last) const override;
+
+  void Put(std::string_view key, const RecordHead& head, std::string_view value) override {
+    if (StartWriting()) keys_.Put(key, head, value);
+  }
+  void ReplaceRecord(std::string_view key, const RecordHead& head, std::string_view value,
+                     const Record& current) override {
+    if (StartWriting()) keys_.ReplaceRecord(key, head, value, current);
+  }
+  void Delete(std::string_view key) override {
+    if (StartWriting()) keys_.Delete(key);
+  }
+  void DeleteRecord(std::string_view key, const RecordHead& head, std::string_view value) override {
+    if (StartWriting()) keys_.DeleteRecord(key, head, value);
+  }
+  void DeleteShared(std::string_view key, const SharedRecord& current) override {
+    if (StartWriting()) keys_.DeleteShared(key, current);
+  }
+  void PutRow(std::string_view name, std::string_view value) override {
+    if (StartWriting()) keys_.PutRow(name, value);
+  }
+  void DeleteRow(std::string_view name) override {
+    if (StartWriting()) keys_.DeleteRow(name);
+  }
+  bool PutCreatedKey() const override { return keys_.PutCreatedKey(); }
+  bool StepIsFull() const override { return keys_.StepIsFull(); }
+  Work work() const override { return keys_.work(); }
+
+ private:
+  // A step that has written can no longer be deferred, and a deferred one must not write.
+  bool StartWriting() {
+    metering_ = metering_ && exceeded_;
+    return !metering_;
+  }
+
+  KeySpace& keys_;
+  mutable std::uint64_t left_;
+  mutable bool exceeded_ = false;
+  bool metering_ = false;
+};
+
+}  // namespace quorate::storage

@@ -1,0 +1,63 @@
+#include "storage/state/commands/deferral.h"
+
+#include <limits>
+
+namespace quorate::storage {
+
+std::uint64_t AllowanceOf(const wire::Command& command, Features features, raft::Index index) {
+  if (command.allowance() == 0 || !features.Has(raft::feature::kAllowances)) return 0;
+  QUORATE_INJECTED_BUG(kSmallAllowances) {
+    const std::uint64_t random = (index * 0x9e3779b97f4a7c15) >> 40;
+    if (random % 3 == 0) return 1 + random % (random % 5 == 0 ? 101 : 29);
+  }
+  return command.allowance();
+}
+
+bool ReadsBeforeWriting(const wire::Command& command) {
+  switch (command.operation_case()) {
+    case wire::Command::kPut:
+    case wire::Command::kDelete:
+    case wire::Command::kCompareAndSet:
+    case wire::Command::kIncrement:
+    case wire::Command::kAppend:
+    case wire::Command::kTouch:
+    case wire::Command::kTransaction:
+    case wire::Command::kDeleteRange:
+    case wire::Command::kRangeTransaction:
+    case wire::Command::kGrantLease:
+    case wire::Command::kKeepLease:
+    case wire::Command::kRevokeLease:
+      return true;
+    case wire::Command::kOpenSession:
+    case wire::Command::kKeepSession:
+    case wire::Command::kCloseSession:
+    case wire::Command::kEndSessions:
+    case wire::Command::kRevokeSessions:
+    case wire::Command::kExpire:
+    case wire::Command::kExpireLeases:
+    case wire::Command::kChangeAccess:
+    case wire::Command::kChangeHistory:
+    case wire::Command::kCompactHistory:
+    case wire::Command::kMaintainHistory:
+    case wire::Command::kUpdateBackups:
+    case wire::Command::kVerify:
+    case wire::Command::OPERATION_NOT_SET:
+      break;
+  }
+  return false;
+}
+
+Status PayForSession(const wire::Command& command, std::uint64_t id, const MutationContext& context,
+                     Sessions& sessions, Applied& applied) {
+  constexpr std::uint64_t kLast = std::numeric_limits<std::uint64_t>::max();
+  if (id == 0 || id == kLast) return {};
+  return RunOrDefer(context, applied, [&]() -> Status {
+    const wire::SessionRef& ref = command.session();
+    const bool closes = command.has_close_session();
+    QUORATE_RETURN_IF_ERROR(context.meter->Spend(sessions.PriceOfResults(
+        id, command.has_opening() ? 1 : ref.seq(), closes ? kLast : ref.acked_below())));
+    return closes ? Sessions::ReadAttachedKeys(id, context.NewStep(), context.keys) : Status();
+  });
+}
+
+}  // namespace quorate::storage

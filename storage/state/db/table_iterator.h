@@ -1,0 +1,60 @@
+// A RocksDB iterator that owns its upper bound, so that it can serve one range after another.
+#pragma once
+
+#include <rocksdb/db.h>
+
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "storage/state/db/engine.h"
+
+namespace quorate::storage {
+
+class TableIterator {
+ public:
+  // An empty `last` means no upper bound.
+  TableIterator(const Engine& engine, Family family, const rocksdb::ReadOptions& read,
+                std::string_view last)
+      : engine_(engine), family_(family), last_(last), bound_(last_), read_(read) {
+    if (!last.empty()) read_.iterate_upper_bound = &bound_;
+    Open();
+  }
+  TableIterator(const TableIterator&) = delete;
+  TableIterator& operator=(const TableIterator&) = delete;
+
+  rocksdb::Iterator& rows() const { return *rows_; }
+
+  // A seek must follow these two. RocksDB lets a bound change, but neither appear nor disappear.
+  bool TrySetBound(std::string_view last) {
+    if (last.empty() != last_.empty()) return false;
+    bound_ = last_.assign(last);
+    return true;
+  }
+  // Without a snapshot, the iterator may then also see newer flushes.
+  void SetFillsCache(bool fills) {
+    if (std::exchange(read_.fill_cache, fills) != fills) Open();
+  }
+
+ private:
+  void Open() { rows_.reset(engine_.db->NewIterator(read_, &engine_.Of(family_))); }
+
+  const Engine& engine_;
+  const Family family_;
+  std::string last_;
+  rocksdb::Slice bound_;
+  rocksdb::ReadOptions read_;
+  std::unique_ptr<rocksdb::Iterator> rows_;
+};
+
+// Keeps the iterator of a closed cursor for the next one. Opening an iterator and loading a block
+// of each table costs far more than the rest of a short range.
+struct SpareIterator {
+  std::unique_ptr<TableIterator> iterator;
+  // The iterator has all layers before this one, and is outdated once that layer is dropped.
+  std::uint64_t oldest_layer = 0;
+};
+
+}  // namespace quorate::storage

@@ -1,0 +1,99 @@
+"""Writes that exceed their allowance are repeated by the leader. Clients see neither a duplicate, a reordering nor an expiry."""
+
+import re
+import time
+import unittest
+
+from cluster import wait_until
+from harness.neighbours.channels import NativeChannel
+from harness.neighbours.native_requests import write
+from support import NOT_FOUND, OK, ClusterTest
+
+SECOND = 1_000_000
+
+
+def expensive(*operations, reads=8, **more):
+    """A short transaction that reads this many megabytes first."""
+    compare = [{"key": "large", "relation": "GREATER", "mod_index": 0}] * reads
+    return write("transaction", {"compare": compare, "then": list(operations)}, **more)
+
+
+def append(key, number, **more):
+    fields = {"key": key, "value": f"{number},"}
+    return expensive({"append": fields}, **more) if number % 20 == 0 else write("append", fields, **more)
+
+
+class Deferrals(ClusterTest):
+    def setUp(self):
+        self.leader = self.cluster.leader()
+        self.channel = self.connect()
+        self.call(write("put", {"key": "large", "value": bytes(1_000_000)}))
+
+    def connect(self):
+        channel = NativeChannel(self.leader.address, None)
+        self.addCleanup(channel.socket.raw.close)
+        return channel
+
+    def call(self, request):
+        header, _ = self.channel.call(request, "WriteResult")
+        self.assertNotIn("error", header)
+        return header.mod_index
+
+    def expect_success(self, channel, requests):
+        codes = set()
+        channel.receive(requests, lambda _, code: codes.add(code))
+        self.assertEqual(codes, {"OK"})
+
+    def expect_appended(self, key, count):
+        self.assertEqual(self.expect(OK, "get", key).decode().strip(), "".join(f"{number}," for number in range(count)))
+
+    def deferrals(self):
+        return int(re.search(r"\nquorate_deferred_writes_total (\d+)", self.leader.http("/metrics")[1])[1])
+
+    def test_a_connection_keeps_its_order(self):
+        before = self.deferrals()
+        requests = [expensive({"put": {"key": "list", "value": "overwritten"}}), write("put", {"key": "list"}),
+                    *(append("list", number) for number in range(100))]
+        self.channel.send(requests)
+        self.expect_success(self.channel, requests)
+        self.expect_appended("list", 100)
+        self.assertGreater(self.deferrals(), before)
+        self.expect(OK, "verify")
+
+    def test_the_retries_of_an_ordered_session_meet_its_deferred_attempts(self):
+        session = self.call(write("open_session", {"ttl_us": 60 * SECOND}))
+        requests = [append("once", number, session={"id": session, "seq": number + 1, "ordered": True}) for number in range(60)]
+        channels = self.channel, self.connect()
+        for channel in channels:
+            channel.send(requests)
+        for channel in channels:
+            self.expect_success(channel, requests)
+        self.expect_appended("once", 60)
+
+    def test_queued_renewals_spare_only_what_they_renew(self):
+        """The renewals wait behind writes whose replies the client does not read yet."""
+        ttl = 3 * SECOND
+        session = self.call(write("open_session", {"ttl_us": ttl}))
+        self.call(write("grant_lease", {"id": 7, "ttl_us": ttl}))
+        self.call(write("put", {"key": "leased", "lease": 7}))
+        for key in "renewed", "forgotten":
+            self.call(write("put", {"key": key, "ttl_us": ttl}))
+        requests = [expensive({"get": "large"}, reads=4)] * 30
+        requests += [write("touch", {"key": "renewed"}), write("keep_lease", {"id": 7}, session={"id": session, "seq": 1}),
+                     write("put", {"key": "last"})]
+        self.channel.send(requests)
+        wait_until(lambda: self.quorate("get", "forgotten")[0] == NOT_FOUND, 15, "the expiry of the other key")
+        time.sleep(1)
+        self.expect(NOT_FOUND, "get", "last")
+        self.expect_success(self.channel, requests)
+        self.expect(OK, "get", "leased")
+        self.expect(OK, "get", "renewed")
+
+    def test_a_client_cannot_choose_its_allowance_or_chain(self):
+        for field in "allowance", "chain", "starts_chain":
+            header, _ = self.channel.call(write("put", {"key": "k"}, **{field: 1}), "WriteResult")
+            self.assertEqual(str(header.error.code), "UNSUPPORTED")
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,30 @@
+"""A small CMake project that uses the repository's CMake functions. It is configured, but never compiled."""
+
+import os
+import subprocess
+import tempfile
+import unittest
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parents[2]
+
+
+class ProjectTest(unittest.TestCase):
+    def create(self, files, commands):
+        directory = tempfile.TemporaryDirectory(prefix="quorate-cmake-")
+        self.addCleanup(directory.cleanup)
+        self.source = Path(directory.name).resolve()
+        self.build = self.source / "build"
+        for name in files.split():
+            (self.source / name).parent.mkdir(exist_ok=True)
+            (self.source / name).touch()
+            os.utime(self.source / name, (1e9, 1e9))
+        (self.source / "CMakeLists.txt").write_text(f"""
+            cmake_minimum_required(VERSION 3.25)
+            project(sample CXX)
+            enable_testing()
+            set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
+            include("{ROOT}/cmake/Targets.cmake")
+            include("{ROOT}/tests/registration.cmake")
+            {commands}""")
+        subprocess.run(["cmake", "-G", "Ninja", "-S", self.source, "-B", self.build], check=True, stdout=subprocess.DEVNULL)

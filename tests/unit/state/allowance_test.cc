@@ -1,0 +1,111 @@
+// The exact allowances that commands need. They decide what a log does, so a change to any number
+// here needs a feature version.
+#include <gtest/gtest.h>
+
+#include "tests/unit/state/range_command_test.h"
+
+namespace quorate::storage::range_commands::allowance_test {
+namespace {
+
+wire::Command InChain(std::uint32_t chain, std::uint32_t allowance, wire::Command command) {
+  command.set_chain(chain);
+  command.set_allowance(allowance);
+  return command;
+}
+
+class AllowanceTest : public RangeCommandTest {
+ protected:
+  void SetUp() override {
+    RangeCommandTest::SetUp();
+    SetFeatureVersion(raft::feature::kAllowances);
+  }
+  // Executes the command with the smallest allowance that suffices, and returns that.
+  std::uint32_t Needed(wire::Command command) {
+    for (std::uint32_t allowance = 1; allowance < 1'000; ++allowance) {
+      command.set_allowance(allowance);
+      const Applied applied = Apply(command);
+      if (applied.outcome == Outcome::kDone) return allowance;
+      EXPECT_EQ(applied.work.rows_written, 0U);
+      if (applied.outcome != Outcome::kDeferred) break;
+    }
+    return 0;
+  }
+};
+
+TEST_F(AllowanceTest, PricesOfSingleKeys) {
+  EXPECT_EQ(Needed(PutCommand("k", std::string(11'000, 'v'))), 1U) << "it reads nothing";
+  EXPECT_EQ(Needed(DeleteCommand("k")), 109U);
+  EXPECT_EQ(Needed(IncrementCommand("n", 1)), 24U);
+  EXPECT_EQ(Needed(AppendCommand(std::string(320, 'k'), "v")), 34U);
+  Must(HistoryOnCommand("h/"));
+  EXPECT_EQ(Needed(PutCommand("h/k", "v")), 24U);
+}
+
+TEST_F(AllowanceTest, PricesOfTransactionsAndRanges) {
+  wire::Command staged;
+  *staged.mutable_transaction()->add_then()->mutable_put() =
+      PutCommand("k", std::string(1'280, 'v')).put();
+  staged.mutable_transaction()->add_then()->set_get("k");
+  EXPECT_EQ(Needed(staged), 10U);
+  EXPECT_EQ(Needed(If({CountIs(Key("k"), 1)}, {PutOp("k")})), 68U);
+  Fill("h/", 10);
+  const raft::Index before = Must(HistoryOnCommand("h/"));
+  EXPECT_EQ(Needed(Do({DeleteOp(Under("h/"))})), 244U);
+  EXPECT_EQ(Needed(Do({ReadOp(Under("h/"), before)})), 48U);
+}
+
+TEST_F(AllowanceTest, PricesOfLeases) {
+  EXPECT_EQ(Needed(GrantCommand(7)), 4U);
+  EXPECT_EQ(Needed(Do({PutOp("k", "v", 7)})), 28U);
+  Fill("a", 19, 7);
+  wire::Command command;
+  command.mutable_keep_lease()->set_id(7);
+  EXPECT_EQ(Needed(command), 4U);
+  command.mutable_revoke_lease()->set_id(7);
+  EXPECT_EQ(Needed(command), 568U);
+}
+
+TEST_F(AllowanceTest, PricesOfSessions) {
+  const raft::Index id = Must(OpenCommand(kSecond));
+  wire::Command put = PutCommand("lock", std::string(1'280, 'v'));
+  put.mutable_put()->set_attach(true);
+  put.mutable_put()->set_return_previous(true);
+  EXPECT_EQ(Needed(InSession(id, 1, put)), 24U);
+  EXPECT_EQ(Needed(InSession(id, 2, put)), 34U);
+  EXPECT_EQ(Needed(InSession(id, 2, put)), 10U) << "a retry reads the stored result";
+  wire::Command guarded = InSession(id, 3, IncrementCommand("n", 1));
+  guarded.mutable_session()->set_guard_key("lock");
+  guarded.mutable_session()->set_ordered(true);
+  EXPECT_EQ(Needed(guarded), 58U);
+  wire::Command close;
+  close.mutable_close_session()->set_id(id);
+  EXPECT_EQ(Needed(close), 46U);
+}
+
+TEST_F(AllowanceTest, AnOverrunReadsOnlyOneLargeValue) {
+  const std::string large(100'000, 'v');
+  Must(HistoryOnCommand("h/"));
+  const raft::Index before = Must(PutCommand("h/k", large));
+  Must(PutCommand("h/k", large));
+  const Applied applied = Apply(InChain(0, 100, Do({ReadOp(Under("h/"), before)})));
+  EXPECT_EQ(applied.outcome, Outcome::kDeferred);
+  EXPECT_LT(applied.work.bytes_read, 2 * large.size());
+}
+
+TEST_F(AllowanceTest, AChainStaysBrokenAcrossARestartUntilItStartsAgain) {
+  EXPECT_EQ(OutcomeOf(InChain(1, 1, AppendCommand("k", "a"))), Outcome::kDeferred);
+  Restart();
+  wire::Command next = InChain(1, 0, AppendCommand("k", "b"));
+  const Applied unread = Apply(next);
+  EXPECT_EQ(unread.outcome, Outcome::kDeferred);
+  EXPECT_EQ(unread.work.rows_read, 0U);
+  Must(InChain(2, 100, AppendCommand("k", "c")));
+  next.set_starts_chain(true);
+  Must(next);
+  Restart();
+  Must(InChain(1, 100, AppendCommand("k", "d")));
+  EXPECT_EQ(Value("k"), "cbd");
+}
+
+}  // namespace
+}  // namespace quorate::storage::range_commands::allowance_test
