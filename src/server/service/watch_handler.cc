@@ -22,6 +22,7 @@
 #include "storage/state/state_machine.h"
 #include "storage/state/watch/change_log.h"
 #include "storage/state/watch/watch_page.h"
+#include "storage/state/work.h"
 
 namespace quorate::server {
 namespace {
@@ -31,11 +32,13 @@ constexpr std::size_t kMaxWatches = 250'000;
 constexpr std::size_t kWatchesDespiteLimit = 10'000;
 // A watch's deadline only limits how long it is held. A page from history rows gets this much time.
 constexpr raft::Duration kHistoryReadTime = std::chrono::seconds(10);
-// A watch that has queued for history rows this long after its deadline gets an empty page. Its
+// A watch that has queued for an expensive page this long after its deadline gets an empty one. Its
 // client would soon give up on the request, and pages for such requests would crowd out all others.
-constexpr raft::Duration kMaxHistoryDelay = std::chrono::seconds(1);
+constexpr raft::Duration kMaxQueueDelay = std::chrono::seconds(1);
 // The Lookup::DiskCost() of a page from history rows.
 constexpr std::size_t kHistoryPageCost = 64;
+// The allowance for the changes of one entry. Expiry and native range deletes stay within it.
+constexpr std::size_t kAllowedEntryChanges = storage::kMaxStepKeys;
 
 Validation<wire::Error> ValidateWatch(const wire::WatchRequest& request) {
   const std::size_t longest = std::max(request.first().size(), request.last().size());
@@ -87,7 +90,7 @@ wire::Error WatchCompactedError(raft::Index requested, const storage::WatchProgr
 }  // namespace
 
 // Reads the changes since the watch's `from`. If there are none, the watch is held again. It is
-// queued instead if it needs the history rows, or if the budget for direct replies is exhausted.
+// queued instead if its page is expensive, or if the budget for direct replies is exhausted.
 class WatchHandler::ChangesLookup final : public Lookup {
  public:
   // `request` is the watch's own, which has been moved out of it.
@@ -119,10 +122,12 @@ class WatchHandler::ChangesLookup final : public Lookup {
       return true;
     }
     SkipForgotten(state.changes());
+    const std::size_t allowance = source_ == Source::kLarge ? SIZE_MAX : kAllowedEntryChanges;
     progress_ = handler_.last_page_.Fill(state.changes(), WatchedRangeOf(watch_), watch_.from,
-                                         at.index, page_);
+                                         at.index, page_, allowance);
     RecheckCompaction(state.changes());
     work.Read(progress_.scanned, progress_.bytes);
+    if (progress_.deferred) queue_ = &handler_.large_;
     if (progress_.compacted_through != 0) queue_ = &handler_.behind_;
     return true;
   }
@@ -149,8 +154,9 @@ class WatchHandler::ChangesLookup final : public Lookup {
   void DropResult() override { wire::WatchPage().Swap(&page_); }
 
   void Reply(const Request& request, const Read& read, ReadExecutor& reads) override {
-    if (queue_ != nullptr) return handler_.Enqueue(TakeWatch(request), *queue_);
-    if (progress_.compacted_through != 0) {
+    if (queue_ != nullptr) {
+      handler_.Enqueue(TakeWatch(request), *queue_);
+    } else if (progress_.compacted_through != 0) {
       const auto age = handler_.deps_.replica.reads().AgeAt(at.index, read.judged);
       reads.responder().Reject(request, WatchCompactedError(watch_.from, progress_, age));
     } else if (MustWait()) {
@@ -240,7 +246,7 @@ void WatchHandler::Handle(const wire::Frame& frame, Request request) {
   if (watch_request.has_from()) *freshness.mutable_token() = watch_request.from();
   if (!deps_.reads.Parse(request, freshness, need)) return;
   if (!deps_.requests.Admit(request, watch_request.header())) return;
-  const std::size_t count = held_.size() + ready_.size() + behind_.size();
+  const std::size_t count = waiting();
   if (count >= kMaxWatches && request.client->watches >= kWatchesDespiteLimit) {
     return deps_.responder.Reject(
         request,
@@ -292,39 +298,46 @@ void WatchHandler::OnPass() {
   const storage::StateMachine& state = deps_.replica.state();
   const raft::Index applied = state.applied().index;
   changed_ = !held_.empty() && applied > held_.matched();
-  if (!changed_ && ready_.empty()) return;
+  if (!changed_ && !HasQueued()) return;
   const raft::Time started_at = BootTime();
   if (started_at < budget_.next_batch()) return;
   const raft::Duration used = ThreadCpuTime();
   std::vector<Watch> affected;
   changed_ = changed_ && !held_.Match(state.changes(), applied, affected);
   for (Watch& watch : affected) ready_.Push(std::move(watch));
+  ServeBatch(ready_, Source::kBatch);
+  ServeBatch(large_, Source::kLarge);
+  budget_.OnBatch(BootTime(), ThreadCpuTime() - used, !changed_ && !HasQueued());
+}
+
+void WatchHandler::ServeBatch(WatchQueue& queue, Source source) {
   raft::Time now = BootTime();
-  for (const raft::Time end = now + WatchBudget::kBatchDuration; !ready_.empty() && now < end;) {
-    Resume(ready_.Pop(), now, Source::kBatch);
+  for (const raft::Time end = now + WatchBudget::kBatchDuration; !queue.empty() && now < end;) {
+    ResumeNext(queue, now, source);
     now = BootTime();
   }
-  budget_.OnBatch(now, ThreadCpuTime() - used, !changed_ && ready_.empty());
 }
 
 raft::Time WatchHandler::NextDeadline() const {
   if (MayReadHistory()) return raft::Time(0);
-  const bool waiting = changed_ || !ready_.empty();
+  const bool waiting = changed_ || HasQueued();
   return waiting ? std::min(budget_.next_batch(), held_.NextDeadline()) : held_.NextDeadline();
 }
 
 void WatchHandler::OnDeadline(raft::Time now) {
-  if (changed_ || !ready_.empty()) OnPass();
-  for (int i = 0; i < kMaxHistoryReads && MayReadHistory(); ++i) ReadHistory(now);
+  if (changed_ || HasQueued()) OnPass();
+  for (int i = 0; i < kMaxHistoryReads && MayReadHistory(); ++i) {
+    ResumeNext(behind_, now, Source::kHistory);
+  }
   std::vector<Watch> expired;
   held_.TakeExpired(now, expired);
   for (Watch& watch : expired) Resume(std::move(watch), now, Source::kDirect);
 }
 
-void WatchHandler::ReadHistory(raft::Time now) {
-  Watch watch = behind_.Pop();
-  const bool overdue = now > watch.request.deadline + kMaxHistoryDelay;
-  Resume(std::move(watch), now, overdue ? Source::kNone : Source::kHistory);
+void WatchHandler::ResumeNext(WatchQueue& queue, raft::Time now, Source source) {
+  Watch watch = queue.Pop();
+  const bool overdue = source != Source::kBatch && now > watch.request.deadline + kMaxQueueDelay;
+  Resume(std::move(watch), now, overdue ? Source::kNone : source);
 }
 
 void WatchHandler::Resume(Watch watch, raft::Time now, Source source) {
@@ -341,10 +354,10 @@ void WatchHandler::Stop() {
     held_.TakeExpired(raft::Time::max(), batch);
     for (Watch& watch : batch) ready_.Push(std::move(watch));
   }
-  while (!ready_.empty()) {
-    Watch watch = ready_.Pop();
+  while (HasQueued()) {
+    Watch watch = (ready_.empty() ? large_ : ready_).Pop();
     watch.request.deadline = BootTime();
-    Resume(std::move(watch), BootTime(), Source::kBatch);
+    Resume(std::move(watch), BootTime(), Source::kLarge);
   }
   while (!behind_.empty()) deps_.responder.Reject(behind_.Pop().request, ShuttingDown());
 }

@@ -2,6 +2,9 @@
 // then gets a reply and sends the next request. The node therefore buffers nothing for a slow
 // client, which only has a position in the state machine's ChangeLog.
 //
+// Like a write, a page first gets a small allowance. A watch whose next entry exceeds it waits in a
+// queue of its own, so that the watchers of one large delete do not delay all other events.
+//
 // Changes that the ChangeLog has forgotten come from the history rows. Only a few such requests
 // are passed to the ReadExecutor at a time. The others wait here, where they can get an empty page.
 #pragma once
@@ -43,7 +46,9 @@ class WatchHandler {
   void OnPass();
   raft::Time NextDeadline() const;
   void OnDeadline(raft::Time now);
-  std::size_t waiting() const { return held_.size() + ready_.size() + behind_.size(); }
+  std::size_t waiting() const {
+    return held_.size() + ready_.size() + large_.size() + behind_.size();
+  }
   void DropOrphans() { held_.DropOrphans(); }
   // Replies to all watches. Call it after RequestTracker::Stop().
   void Stop();
@@ -57,6 +62,7 @@ class WatchHandler {
   enum class Source : std::uint8_t {
     kDirect,   // in memory, outside a batch (see WatchBudget)
     kBatch,    // in memory, within a batch
+    kLarge,    // the same without an allowance
     kHistory,  // on the read worker
     kNone,     // the reply is an empty page at the watcher's position
   };
@@ -68,11 +74,14 @@ class WatchHandler {
   bool MayReadHistory() const {
     return !behind_.empty() && history_reads_.use_count() <= kMaxHistoryReads;
   }
-  void ReadHistory(raft::Time now);
+  bool HasQueued() const { return !ready_.empty() || !large_.empty(); }
+  void ServeBatch(WatchQueue& queue, Source source);
+  void ResumeNext(WatchQueue& queue, raft::Time now, Source source);
 
   const Deps deps_;
   WatchSet held_;
   WatchQueue ready_;
+  WatchQueue large_;   // these have exceeded the allowance
   WatchQueue behind_;  // these need the history rows
   // Each lookup that reads them shares this, and may outlive the handler.
   const std::shared_ptr<const bool> history_reads_ = std::make_shared<const bool>(true);

@@ -96,6 +96,11 @@ PageBuilder::Step PageBuilder::Offer(raft::Index index, std::string_view key) {
     EndWithinEntry();
     return Step::kStop;
   }
+  if (static_cast<std::size_t>(page_.changes_size() - changes_before_) >= limits_.entry_changes) {
+    EndBeforeEntry();
+    progress_.deferred = page_.changes().empty();
+    return Step::kStop;
+  }
   return Step::kAdd;
 }
 
@@ -147,16 +152,17 @@ void PageBuilder::AddPreviousOnly(const KeyChange& change) {
 
 // Only the first entry of a page may be partial. A later one moves to the next page.
 void PageBuilder::EndWithinEntry() {
-  progress_.next = entry_ - 1;
-  if (changes_before_ > 0) {
-    page_.mutable_changes()->DeleteSubrange(changes_before_,
-                                            page_.changes_size() - changes_before_);
-  } else if (range_.partial) {
-    page_.set_partial(true);
-  } else {
-    page_.clear_changes();
-    progress_.compacted_through = entry_;
+  if (changes_before_ == 0 && range_.partial) {
+    progress_.next = entry_ - 1;
+    return page_.set_partial(true);
   }
+  if (changes_before_ == 0) progress_.compacted_through = entry_;
+  EndBeforeEntry();
+}
+
+void PageBuilder::EndBeforeEntry() {
+  progress_.next = entry_ - 1;
+  page_.mutable_changes()->DeleteSubrange(changes_before_, page_.changes_size() - changes_before_);
 }
 
 }  // namespace quorate::storage

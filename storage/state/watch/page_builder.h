@@ -50,6 +50,7 @@ class PageBuilder {
   bool WantsPrevious(const KeyChange& change) const;
   void AddPreviousOnly(const KeyChange& change);
   void EndWithinEntry();
+  void EndBeforeEntry();
 
   const WatchedRange range_;
   const PageLimits limits_;

@@ -44,15 +44,17 @@ Result<WatchProgress> FillDurablePage(const ChangeLog& changes, const ReadableSt
 }
 
 WatchProgress WatchPageCache::Fill(const ChangeLog& changes, const WatchedRange& range,
-                                   raft::Index after, raft::Index through, wire::WatchPage& page) {
+                                   raft::Index after, raft::Index through, wire::WatchPage& page,
+                                   std::size_t entry_changes) {
   const auto request = std::tie(after, through, range.first, range.last, range.with_previous,
-                                range.partial, range.allow_split);
+                                range.partial, range.allow_split, entry_changes);
   if (request_ && *request_ == request) {
     page = page_;
     progress_.scanned = 0;
     return progress_;
   }
-  progress_ = FillPage(changes, range, after, through, page, {}, &index_);
+  progress_ =
+      FillPage(changes, range, after, through, page, {.entry_changes = entry_changes}, &index_);
   // If the values cost more than the search, building the page again is as cheap as copying it.
   constexpr std::size_t kBytesPerScannedChange = 1 << 10;
   if (progress_.bytes > kBytesPerScannedChange * (progress_.scanned + 1)) {
@@ -60,7 +62,7 @@ WatchProgress WatchPageCache::Fill(const ChangeLog& changes, const WatchedRange&
     return progress_;
   }
   request_.emplace(after, through, range.first, range.last, range.with_previous, range.partial,
-                   range.allow_split);
+                   range.allow_split, entry_changes);
   // The copy is a new message, because a reused one keeps the largest buffer of each of its fields.
   wire::WatchPage(page).Swap(&page_);
   return progress_;

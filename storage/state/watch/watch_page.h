@@ -43,7 +43,7 @@ struct WatchedRange {
   bool Contains(std::string_view key) const { return key >= first && (last.empty() || key < last); }
 };
 
-// The defaults fill at most one frame. A page makes progress with any limits.
+// The defaults fill at most one frame. A page makes progress with any limits but the last.
 struct PageLimits {
   std::size_t page_bytes = 256 << 10;  // a page ends with the entry that reaches this size
   // An entry that changed more than this continues in the next page.
@@ -55,6 +55,8 @@ struct PageLimits {
   std::size_t read_bytes = 8 << 20;
   // After this many changes, a page that holds few of them looks for the others by key.
   std::size_t scanned_before_search = 32;
+  // A page ends before an entry that would add more changes than this, even if it is the first.
+  std::size_t entry_changes = SIZE_MAX;
 };
 
 struct WatchProgress {
@@ -66,6 +68,7 @@ struct WatchProgress {
   // For a partial page from history rows: the number of the entry's first change that remains.
   std::uint32_t position = 0;
   bool below_floor = false;  // `compacted_through` is the history's floor
+  bool deferred = false;     // the page is empty because of PageLimits::entry_changes
   std::size_t scanned = 0;   // the changes that were examined, inside or outside the range
   std::size_t bytes = 0;     // about the encoded size of the page
 };
@@ -91,11 +94,12 @@ class WatchPageCache {
  public:
   // Like FillPage(), but reuses the previous page if the arguments are the same.
   WatchProgress Fill(const ChangeLog& changes, const WatchedRange& range, raft::Index after,
-                     raft::Index through, wire::WatchPage& page);
+                     raft::Index through, wire::WatchPage& page,
+                     std::size_t entry_changes = PageLimits().entry_changes);
 
  private:
   using Request = std::tuple<raft::Index, raft::Index, std::string, std::string, bool,
-                             std::optional<SkippedChanges>, bool>;
+                             std::optional<SkippedChanges>, bool, std::size_t>;
 
   std::optional<Request> request_;
   WatchProgress progress_;

@@ -66,6 +66,28 @@ TEST(WatchPageCache, ReusesAPageOnlyForTheSameRequest) {
   EXPECT_EQ(told(log, {"a", "b", true}, 0, 2), (Lines{"1 put a", "previous"}));
 }
 
+TEST(WatchPageCache, DefersAnEntryThatExceedsTheAllowanceWithinTheRange) {
+  ChangeLog log(0, 1 << 20);
+  log.Add({1, "a", "1", std::nullopt});
+  for (const char* key : {"a", "b", "c"}) log.Add({2, key, std::nullopt, "1"});
+  WatchPageCache cache;
+  wire::WatchPage page;
+  const WatchProgress before = cache.Fill(log, {}, 0, 2, page, 2);
+  EXPECT_EQ(Told(page), Lines{"1 put a"});
+  EXPECT_TRUE(before.next == 1 && !before.deferred);
+
+  const WatchedRange in_parts{.first = "", .last = "", .partial = SkippedChanges{.entry = 2}};
+  for (const WatchedRange& range : {WatchedRange(), in_parts}) {
+    const WatchProgress at_entry = cache.Fill(log, range, 1, 2, page, 2);
+    EXPECT_TRUE(at_entry.deferred && at_entry.compacted_through == 0);
+    EXPECT_TRUE(page.changes().empty() && !page.partial());
+    EXPECT_FALSE(cache.Fill(log, range, 1, 2, page).deferred);
+    EXPECT_EQ(page.changes_size(), 3);
+  }
+  EXPECT_EQ(cache.Fill(log, {"b", ""}, 1, 2, page, 2).next, 2U);
+  EXPECT_EQ(Told(page), (Lines{"2 del b", "2 del c"}));
+}
+
 // Every thousandth entry also changes two quiet keys, which sort between the busy ones. The changes
 // fill about 100 blocks.
 void AddBusyChanges(ChangeLog& log, const std::string& quiet) {
