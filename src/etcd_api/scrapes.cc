@@ -1,7 +1,9 @@
 #include "src/etcd_api/scrapes.h"
 
+#include <boost/asio/steady_timer.hpp>
 #include <chrono>
 #include <optional>
+#include <string>
 #include <utility>
 
 namespace quorate::etcd_api {
@@ -24,8 +26,13 @@ bool HasRoomForScrape(const memory::Account& account, std::size_t bytes) {
 Scrapes::Scrapes(const Node& node, const http_api::Lanes& lanes)
     : node_(node),
       lanes_(lanes),
-      pause_(node.loop, std::chrono::seconds(0)),
-      page_([this](SharedRead<Page>::Done done) { Render(std::move(done)); }),
+      page_(node.loop, kPauseBetweenPages,
+            [&node](HttpReplyCallback done) {
+              node.read_metrics([done = std::move(done)](std::string text) {
+                done({.content_type = "text/plain; version=0.0.4; charset=utf-8",
+                      .body = std::move(text)});
+              });
+            }),
       replies_(std::make_shared<http_api::FairQueue>(
           node.loop, http_api::FairQueue::Limits{.total = 1, .per_connection = 1})) {}
 
@@ -34,10 +41,9 @@ void Scrapes::Serve(const HttpRequest& request, HttpReplyCallback respond) {
     return respond(
         {.status = 405, .body = "Method Not Allowed\n", .headers = {{"Allow", "GET, HEAD"}}});
   }
-  page_.Then([this, account = request.account, usage = request.usage,
-              respond = std::move(respond)](const Result<Page>& page) {
-    if (!page) return respond(TooManyScrapesReply());
-    latest_ = *page;
+  page_.Get([this, account = request.account, usage = request.usage,
+             respond = std::move(respond)](const http_api::SharedPage::Page& page) {
+    latest_ = page;
     Enqueue({account, usage}, respond);
   });
 }
@@ -51,23 +57,13 @@ void Scrapes::Enqueue(const Sender& sender, const HttpReplyCallback& respond) {
         std::make_shared<boost::asio::steady_timer>(node_.loop, kPauseBetweenScrapes);
     pause->async_wait([pause, held = std::move(turn)](const boost::system::error_code&) {});
   };
-  replies_->Wait(sender, {latest_->size()}, FairQueue::Clock::time_point::max(), std::move(start));
+  replies_->Wait(sender, {latest_->body.size()}, FairQueue::Clock::time_point::max(),
+                 std::move(start));
 }
 
 void Scrapes::Reply(const Sender& sender, const HttpReplyCallback& respond) const {
-  lanes_.Convert(sender, latest_->size(), [account = sender.account, text = latest_, respond] {
-    if (!HasRoomForScrape(*account, text->size())) return respond(TooManyScrapesReply());
-    respond({.content_type = "text/plain; version=0.0.4; charset=utf-8", .body = *text});
-  });
-}
-
-void Scrapes::Render(SharedRead<Page>::Done done) {
-  pause_.async_wait([this, done = std::move(done)](const boost::system::error_code& error) {
-    if (error) return;
-    node_.read_metrics([this, done](std::string text) {
-      pause_.expires_after(kPauseBetweenPages);
-      done(std::make_shared<const std::string>(std::move(text)));
-    });
+  lanes_.Convert(sender, latest_->body.size(), [account = sender.account, page = latest_, respond] {
+    respond(HasRoomForScrape(*account, page->body.size()) ? *page : TooManyScrapesReply());
   });
 }
 

@@ -1,20 +1,17 @@
 // Serves /metrics. It needs no user, no quorum and no history.
 #pragma once
 
-#include <boost/asio/steady_timer.hpp>
 #include <memory>
-#include <string>
 
 #include "src/etcd_api/rpc/node.h"
-#include "src/etcd_api/rpc/shared_read.h"
 #include "src/http_api/message.h"
 #include "src/http_api/sharing/lanes.h"
+#include "src/http_api/sharing/shared_page.h"
 
 namespace quorate::etcd_api {
 
-// Each scrape gets a page that was rendered after it arrived. Rendering occupies the node's event
-// loop, so scrapes share pages, and a pause follows each page. Sending occupies the port's thread,
-// so the replies take turns, with a shorter pause.
+// Scrapes share their pages. Sending occupies the port's thread, so the replies take turns, with a
+// short pause.
 class Scrapes {
  public:
   Scrapes(const Node& node, const http_api::Lanes& lanes);
@@ -22,17 +19,13 @@ class Scrapes {
   void Serve(const HttpRequest& request, HttpReplyCallback respond);
 
  private:
-  using Page = std::shared_ptr<const std::string>;
-
   void Enqueue(const Sender& sender, const HttpReplyCallback& respond);
   void Reply(const Sender& sender, const HttpReplyCallback& respond) const;
-  void Render(SharedRead<Page>::Done done);
 
   const Node& node_;
   const http_api::Lanes& lanes_;
-  boost::asio::steady_timer pause_;
-  SharedRead<Page> page_;
-  Page latest_;
+  http_api::SharedPage page_;
+  http_api::SharedPage::Page latest_;
   const std::shared_ptr<http_api::FairQueue> replies_;
 };
 

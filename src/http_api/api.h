@@ -48,6 +48,7 @@ class HttpApi {
   // The options with which this node connects to the members as itself.
   const Options& client_options() const { return clients_->options(); }
   const http_api::AccessRules& access_rules() const { return access_rules_; }
+  const http_api::Lanes& lanes() const { return lanes_; }
   // Applies the AccessRules. The error is the 403 reply. Handle() also does this, but a server can
   // call it earlier to avoid reading the body.
   Validation<HttpReply> ValidateCaller(const HttpRequest& request) const;

@@ -39,10 +39,10 @@ KINDS_PER_PORT = {"operations": "every operation once, in its most expensive for
 NATIVE_KINDS = {"predicted-ids": "leases with the IDs that the cluster may choose next, and then grants without an ID",
                 "lease-churn": "every lease request for another user's lease that once had many keys",
                 "listed-ids": "every lease request for each lease that can be listed or guessed"}
-JSON_KINDS = {"scrapes": "many scrapes of /metrics, some of which are never read"}
+SCRAPE_KINDS = {"scrapes": "many scrapes of /metrics, some of which are never read"}
 OVERRUN_KINDS = {"overruns": "short commands that visit large values, long ranges or deleted keys, among cheap ones"}
 BURSTS = (*(f"{port}-{kind}" for kind in KINDS_PER_PORT for port in PORTS), *(f"native-{kind}" for kind in NATIVE_KINDS),
-          *(f"json-{kind}" for kind in JSON_KINDS), "native-overruns", "etcd-overruns")
+          "json-scrapes", "http-scrapes", "native-overruns", "etcd-overruns")
 
 
 @dataclass(frozen=True)
@@ -72,7 +72,7 @@ def password(user: str, old: bool = False) -> str:
 
 
 def describe_bursts() -> dict[str, str]:
-    return {name: (KINDS_PER_PORT | NATIVE_KINDS | JSON_KINDS | OVERRUN_KINDS)[name.partition("-")[2]] for name in BURSTS}
+    return {name: (KINDS_PER_PORT | NATIVE_KINDS | SCRAPE_KINDS | OVERRUN_KINDS)[name.partition("-")[2]] for name in BURSTS}
 
 
 def choose_bursts(patterns: str, seed: int, access_control: bool) -> list[str]:

@@ -2,6 +2,7 @@
 
 #include <boost/asio/ip/host_name.hpp>
 #include <boost/asio/post.hpp>
+#include <chrono>
 #include <set>
 #include <utility>
 
@@ -71,6 +72,8 @@ std::set<std::string> OwnHostNames(const ServerOptions& options) {
   return names;
 }
 
+// Rendering the metrics takes a few milliseconds.
+constexpr std::chrono::milliseconds kPauseBetweenMetricsPages{20};
 constexpr std::string_view kPageFolder = "/page/";
 
 // The seconds of history in the overview at this path, or 0 for other paths.
@@ -121,7 +124,9 @@ HttpRouter::HttpRouter(const Deps& deps)
            {.allow_remote = deps.options.http_api,
             .host_names = OwnHostNames(deps.options),
             .certificate_names = [security = deps.security] { return security.HostNames(); }},
-           deps.load) {}
+           deps.load),
+      metrics_(deps.http_io, kPauseBetweenMetricsPages,
+               [this](HttpReplyCallback done) { RenderMetrics(std::move(done)); }) {}
 
 void HttpRouter::OnServing(Node node) {
   node_.emplace(std::move(node));
@@ -150,12 +155,28 @@ void HttpRouter::Route(const HttpRequest& request, HttpReplyCallback respond) {
     respond(http_api::EvaluateForRead(preconditions, std::nullopt).value_or(std::move(page)));
   };
   if (auto file = PageFileReply(request.path())) return finish(*std::move(file));
+  if (request.path() == "/metrics") return ServeMetrics(request, std::move(finish));
   const bool allowed = http_api::IsAllowedAddress(request.remote_address, api_.access_rules());
   boost::asio::post(loop_io_, [this, path = std::string(request.path()), user = request.user,
-                               load = load_, allowed, finish = std::move(finish)] {
+                               allowed, finish = std::move(finish)] {
     const std::size_t seconds = OverviewSeconds(path);
     if (seconds != 0 && node_) return FeedFor(user, allowed).Serve(seconds, finish);
-    finish(ServePage(path, user, load));
+    finish(ServePage(path, user));
+  });
+}
+
+// The replies take turns with the port's other work, because the page is large.
+void HttpRouter::ServeMetrics(const HttpRequest& request, HttpReplyCallback respond) {
+  metrics_.Get([this, account = request.account, usage = request.usage,
+                respond = std::move(respond)](const http_api::SharedPage::Page& page) {
+    api_.lanes().Convert({account, usage}, page->body.size(), [page, respond] { respond(*page); });
+  });
+}
+
+void HttpRouter::RenderMetrics(HttpReplyCallback done) {
+  boost::asio::post(loop_io_, [this, load = load_, done = std::move(done)] {
+    if (!node_) return done(NotServingYet());
+    done({200, "text/plain; version=0.0.4; charset=utf-8", node_->monitor.MetricsPage(load)});
   });
 }
 
@@ -176,15 +197,12 @@ OverviewFeed& HttpRouter::FeedFor(const std::string& user, bool allowed_address)
   return feeds_.try_emplace({visibility, options.sign_in.user}, options, visibility).first->second;
 }
 
-HttpReply HttpRouter::ServePage(std::string_view path, const std::string& user,
-                                const HttpLoad& load) const {
-  if (!node_) {
-    if (path == "/healthz") return {.body = "ok\n"};
-    return {.status = 503, .body = "not serving yet: " + progress_.Describe() + "\n"};
-  }
-  if (path == "/metrics") {
-    return {200, "text/plain; version=0.0.4; charset=utf-8", node_->monitor.MetricsPage(load)};
-  }
+HttpReply HttpRouter::NotServingYet() const {
+  return {.status = 503, .body = "not serving yet: " + progress_.Describe() + "\n"};
+}
+
+HttpReply HttpRouter::ServePage(std::string_view path, const std::string& user) const {
+  if (!node_) return path == "/healthz" ? HttpReply{.body = "ok\n"} : NotServingYet();
   if (path == "/healthz") return ServeHealth();
   if (path == "/readyz") return ServeReadiness();
   return ServeDocument(path, user);

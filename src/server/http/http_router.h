@@ -15,6 +15,7 @@
 #include "client/common/validation.h"
 #include "src/http_api/api.h"
 #include "src/http_api/message.h"
+#include "src/http_api/sharing/shared_page.h"
 #include "src/server/http/overview_feed.h"
 #include "src/server/peer/forwarding_table.h"
 
@@ -67,8 +68,12 @@ class HttpRouter {
   void Route(const HttpRequest& request, HttpReplyCallback respond);
 
  private:
+  // These two run on the HTTP thread.
+  void ServeMetrics(const HttpRequest& request, HttpReplyCallback respond);
+  void RenderMetrics(HttpReplyCallback done);
   // These run on the event loop thread.
-  HttpReply ServePage(std::string_view path, const std::string& user, const HttpLoad& load) const;
+  HttpReply ServePage(std::string_view path, const std::string& user) const;
+  HttpReply NotServingYet() const;
   OverviewFeed& FeedFor(const std::string& user, bool allowed_address);
   HttpReply ServeHealth() const;
   HttpReply ServeReadiness() const;
@@ -77,9 +82,10 @@ class HttpRouter {
 
   boost::asio::io_context& loop_io_;
   const StartupProgress& progress_;
-  const HttpLoad& load_;      // used by the HTTP thread
-  HttpApi api_;               // used by the HTTP thread
-  std::optional<Node> node_;  // used by the event loop thread
+  const HttpLoad& load_;          // used by the HTTP thread
+  HttpApi api_;                   // used by the HTTP thread
+  http_api::SharedPage metrics_;  // used by the HTTP thread
+  std::optional<Node> node_;      // used by the event loop thread
   // By visibility and user. Used by the event loop thread.
   std::map<std::pair<http_api::Visibility, std::string>, OverviewFeed> feeds_;
 };

@@ -1,0 +1,63 @@
+#include "src/http_api/sharing/shared_page.h"
+
+#include <gtest/gtest.h>
+
+#include <string>
+#include <vector>
+
+namespace quorate::http_api::shared_page_test {
+namespace {
+
+using namespace std::chrono_literals;
+using Bodies = std::vector<std::string>;
+
+// Its renderings end when the test says so.
+struct Port {
+  explicit Port(std::chrono::milliseconds pause)
+      : page(loop, pause,
+             [this](HttpReplyCallback done) { renderings.push_back(std::move(done)); }) {}
+
+  void Request(int count) {
+    for (int i = 0; i < count; ++i) {
+      page.Get([this](const SharedPage::Page& got) { delivered.push_back(got->body); });
+    }
+    Poll();
+  }
+  void Finish(const std::string& body) {
+    renderings.back()({.body = body});
+    Poll();
+  }
+  void Poll() {
+    loop.restart();
+    loop.poll();
+  }
+
+  boost::asio::io_context loop{1};
+  SharedPage page;
+  std::vector<HttpReplyCallback> renderings;
+  Bodies delivered;
+};
+
+TEST(SharedPage, RequestsShareTheFirstRenderingThatStartsAfterThem) {
+  Port port(0ms);
+  port.Request(2);
+  port.Request(3);
+  EXPECT_EQ(port.renderings.size(), 1);
+  port.Finish("old");
+  EXPECT_EQ(port.delivered, Bodies(2, "old"));
+  port.Finish("new");
+  EXPECT_EQ(port.delivered, (Bodies{"old", "old", "new", "new", "new"}));
+  EXPECT_EQ(port.renderings.size(), 2);
+}
+
+TEST(SharedPage, APauseFollowsEachRendering) {
+  Port port(1h);
+  port.Request(1);
+  port.Finish("page");
+  port.Request(1);
+  EXPECT_EQ(port.renderings.size(), 1);
+  EXPECT_EQ(port.delivered, Bodies{"page"});
+}
+
+}  // namespace
+}  // namespace quorate::http_api::shared_page_test
