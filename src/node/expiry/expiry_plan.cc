@@ -26,7 +26,7 @@ constexpr std::size_t kMaxLeaseSteps = 3;
 // For steps that cannot share a limit on their bytes.
 constexpr std::size_t kMaxFullSteps = 4;
 constexpr std::size_t kMaxRoundBytes = 16 << 20;  // of the expired keys and their values
-constexpr std::size_t kMaxNamedBytes = 1 << 20;
+constexpr std::size_t kMaxNamedBytes = 1 << 20;   // of one step. At most kQuickSteps are that long
 // Below feature::kAllowances, a command removes whatever is due by the time it is proposed. It
 // therefore waits while a queued renewal is needed within this time.
 constexpr std::uint64_t kUnnamedMarginUs = 1'000'000;
@@ -100,20 +100,29 @@ void ExpiryPlanner::AddKeys(std::uint64_t from_us, ExpiryPlan& plan) const {
   std::vector<wire::Command> steps;
   std::size_t max_steps = 1;
   std::size_t count = 0;
-  std::size_t bytes = 0;
+  std::size_t step_bytes = 0;
+  std::size_t round_bytes = 0;
   bool spared = false;
+  const auto is_full = [&](const wire::Command& step) {
+    return static_cast<std::size_t>(step.expire().keys_size()) == storage::kMaxStepKeys ||
+           (names_ && step_bytes >= kMaxNamedBytes);
+  };
   const auto add = [&](std::uint64_t deadline_us, std::string_view key) {
     if (deadline_us > until_us_) return false;
     const auto renewed = keys_.find(Fnv1a64(key));
     if (renewed != keys_.end() && renewed->second <= deadline_us) return spared = true;
-    if (count == 0) max_steps = StepsFor(deadline_us);
-    if (count++ % storage::kMaxStepKeys == 0) steps.emplace_back();
+    if (count++ == 0) max_steps = StepsFor(deadline_us);
+    if (steps.empty() || is_full(steps.back())) {
+      steps.emplace_back();
+      step_bytes = 0;
+    }
     wire::Expire::Key& named = *steps.back().mutable_expire()->add_keys();
     named.set_deadline_us(deadline_us);
     named.set_key(std::string(key));
-    bytes += key.size();
+    step_bytes += key.size();
+    round_bytes += key.size();
     return count < max_steps * storage::kMaxStepKeys + extra_rows_ &&
-           (bytes < kMaxNamedBytes || !names_);
+           (round_bytes < std::min(max_steps, kQuickSteps) * kMaxNamedBytes || !names_);
   };
   const storage::Status read = storage::TtlExpiry::ForEach(*view_, from_us, add);
   if (!names_ || !read) {

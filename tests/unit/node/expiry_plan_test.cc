@@ -148,6 +148,15 @@ TEST_F(ExpiryPlanTest, RoundsGrowWithTheLag) {
   ExpectKeysAndLeases(100);
 }
 
+TEST_F(ExpiryPlanTest, RoundsOfLongKeysGrowToo) {
+  constexpr std::size_t kKeysPerStep = 256;
+  for (std::uint64_t id = 1; id <= 4 * kKeysPerStep + 5; ++id) {
+    AddKey(Numbered(id).append(wire::kMaxKeyBytes - Numbered(id).size(), 'k'));
+  }
+  Round({});
+  EXPECT_EQ(Round({}, kSecond / 4).size(), 5U);
+}
+
 TEST_F(ExpiryPlanTest, AStepStopsAtItsShareOfTheBytes) {
   for (const char* key : {"a", "b", "c"}) AddKey(key, std::string(100, 'v'));
   server::ExpiryPlan plan = server::PlanExpiry(*db_, kDeadline, {});
