@@ -108,10 +108,13 @@ void WriteProposer::Add(PendingRequest& pending, const wire::Command& command,
   ScheduledWrite& write = *pending.scheduled;
   write.command = encoded;
   write.renewal = RenewalOf(command);
+  const bool is_first = client.scheduled_writes == 0;
   if (!keep_alive) write.client_count = ScopedCount(client.scheduled_writes);
   Sender sender = SenderOfWrite(pending.request, command);
-  if (command.session().ordered()) {
-    const std::shared_ptr<const Sender> shared = SenderOfSession(command.session().id(), sender);
+  const wire::SessionRef& session = command.session();
+  if (const auto shared = session.ordered()
+                              ? shared_senders_.OfSession(session.id(), sender, is_first)
+                              : shared_senders_.OfConnection(sender)) {
     sender = *shared;
     write.session_sender = shared;
   }
@@ -120,19 +123,6 @@ void WriteProposer::Add(PendingRequest& pending, const wire::Command& command,
   }
   pending.queued = true;
   ProposeQueued();
-}
-
-// An ordered session may use several connections, and a deferral must not reorder its writes.
-std::shared_ptr<const WriteScheduler::Sender> WriteProposer::SenderOfSession(std::uint64_t id,
-                                                                             const Sender& first) {
-  if (session_senders_.size() > sweep_sessions_at_) {
-    std::erase_if(session_senders_, [](const auto& entry) { return entry.second.expired(); });
-    sweep_sessions_at_ = 2 * session_senders_.size() + 1;
-  }
-  std::weak_ptr<const Sender>& known = session_senders_[{first.user, id}];
-  std::shared_ptr<const Sender> sender = known.lock();
-  if (sender == nullptr) known = sender = std::make_shared<const Sender>(first);
-  return sender;
 }
 
 void WriteProposer::OnPass() {

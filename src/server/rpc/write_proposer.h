@@ -4,15 +4,13 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <map>
-#include <memory>
 #include <string>
 #include <string_view>
-#include <utility>
 #include <vector>
 
 #include "client/proto/wire.pb.h"
 #include "raft/types.h"
+#include "src/server/rpc/shared_senders.h"
 #include "src/server/rpc/write_pacer.h"
 #include "src/server/rpc/write_scheduler.h"
 
@@ -55,7 +53,6 @@ class WriteProposer {
   using Sender = WriteScheduler::Sender;
 
   bool HasAllowances() const;
-  std::shared_ptr<const Sender> SenderOfSession(std::uint64_t id, const Sender& first);
   void UpdateOpenLanes(raft::Time now);
   void ProposeQueued();
   bool Revalidate(PendingRequest& pending, raft::Time now);
@@ -65,9 +62,7 @@ class WriteProposer {
   const Deps deps_;
   WriteScheduler scheduler_;
   WritePacer pacer_;
-  // The sender of each ordered session that has unanswered writes, by user and ID.
-  std::map<std::pair<std::string, std::uint64_t>, std::weak_ptr<const Sender>> session_senders_;
-  std::size_t sweep_sessions_at_ = 0;  // a size of that map
+  SharedSenders shared_senders_;
   // These two buffers are reused to avoid allocations.
   wire::Command queued_command_;
   std::string entry_;

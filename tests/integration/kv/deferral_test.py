@@ -70,6 +70,21 @@ class Deferrals(ClusterTest):
             self.expect_success(channel, requests)
         self.expect_appended("once", 60)
 
+    def test_a_session_that_moves_keeps_the_order_of_its_new_connection(self):
+        """The session's first write waits behind writes whose replies the old connection does not read yet."""
+        session = {"id": self.call(write("open_session", {"ttl_us": 60 * SECOND})), "ordered": True}
+        old = [*[expensive({"get": "large"}, reads=4)] * 30,
+               write("append", {"key": "moved", "value": "0,"}, session={**session, "seq": 1})]
+        new = [append("moved", 1, session={**session, "seq": 2}), append("moved", 2)]
+        before, channel = self.deferrals(), self.connect()
+        self.channel.send(old)
+        wait_until(lambda: self.deferrals() > before, 15, "a deferral")
+        channel.send(new)
+        self.expect(NOT_FOUND, "get", "moved")
+        self.expect_success(self.channel, old)
+        self.expect_success(channel, new)
+        self.expect_appended("moved", 3)
+
     def test_queued_renewals_spare_only_what_they_renew(self):
         """The renewals wait behind writes whose replies the client does not read yet."""
         ttl = 3 * SECOND
