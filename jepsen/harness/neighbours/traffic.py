@@ -31,6 +31,8 @@ RETRY_PAUSE = 0.05  # seconds
 def _tls(certs: str, user: str, http2: bool) -> ssl.SSLContext:
     context = tls_context(Path(certs), user)
     context.set_alpn_protocols(["h2" if http2 else "http/1.1"])
+    # The system's preference would change a burst's size: P-384 costs both sides over 30 times as much, on the same CPUs.
+    context.set_ecdh_curve("prime256v1")
     return context
 
 
