@@ -42,7 +42,7 @@ void Scrapes::Serve(const HttpRequest& request, HttpReplyCallback respond) {
         {.status = 405, .body = "Method Not Allowed\n", .headers = {{"Allow", "GET, HEAD"}}});
   }
   page_.Get([this, account = request.account, usage = request.usage,
-             respond = std::move(respond)](const http_api::SharedPage::Page& page) {
+             respond = std::move(respond)](const std::shared_ptr<const HttpReply>& page) {
     latest_ = page;
     Enqueue({account, usage}, respond);
   });

@@ -24,8 +24,8 @@ class Scrapes {
 
   const Node& node_;
   const http_api::Lanes& lanes_;
-  http_api::SharedPage page_;
-  http_api::SharedPage::Page latest_;
+  http_api::SharedPage<HttpReply> page_;
+  std::shared_ptr<const HttpReply> latest_;
   const std::shared_ptr<http_api::FairQueue> replies_;
 };
 

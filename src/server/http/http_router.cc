@@ -168,7 +168,7 @@ void HttpRouter::Route(const HttpRequest& request, HttpReplyCallback respond) {
 // The replies take turns with the port's other work, because the page is large.
 void HttpRouter::ServeMetrics(const HttpRequest& request, HttpReplyCallback respond) {
   metrics_.Get([this, account = request.account, usage = request.usage,
-                respond = std::move(respond)](const http_api::SharedPage::Page& page) {
+                respond = std::move(respond)](const std::shared_ptr<const HttpReply>& page) {
     api_.lanes().Convert({account, usage}, page->body.size(), [page, respond] { respond(*page); });
   });
 }

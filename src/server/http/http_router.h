@@ -82,10 +82,10 @@ class HttpRouter {
 
   boost::asio::io_context& loop_io_;
   const StartupProgress& progress_;
-  const HttpLoad& load_;          // used by the HTTP thread
-  HttpApi api_;                   // used by the HTTP thread
-  http_api::SharedPage metrics_;  // used by the HTTP thread
-  std::optional<Node> node_;      // used by the event loop thread
+  const HttpLoad& load_;                     // used by the HTTP thread
+  HttpApi api_;                              // used by the HTTP thread
+  http_api::SharedPage<HttpReply> metrics_;  // used by the HTTP thread
+  std::optional<Node> node_;                 // used by the event loop thread
   // By visibility and user. Used by the event loop thread.
   std::map<std::pair<http_api::Visibility, std::string>, OverviewFeed> feeds_;
 };

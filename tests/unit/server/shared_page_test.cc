@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include <functional>
 #include <string>
 #include <vector>
 
@@ -10,21 +11,21 @@ namespace {
 
 using namespace std::chrono_literals;
 using Bodies = std::vector<std::string>;
+using Done = std::function<void(std::string)>;
 
 // Its renderings end when the test says so.
 struct Port {
   explicit Port(std::chrono::milliseconds pause)
-      : page(loop, pause,
-             [this](HttpReplyCallback done) { renderings.push_back(std::move(done)); }) {}
+      : page(loop, pause, [this](Done done) { renderings.push_back(std::move(done)); }) {}
 
   void Request(int count) {
     for (int i = 0; i < count; ++i) {
-      page.Get([this](const SharedPage::Page& got) { delivered.push_back(got->body); });
+      page.Get([this](const auto& got) { delivered.push_back(*got); });
     }
     Poll();
   }
   void Finish(const std::string& body) {
-    renderings.back()({.body = body});
+    renderings.back()(body);
     Poll();
   }
   void Poll() {
@@ -33,8 +34,8 @@ struct Port {
   }
 
   boost::asio::io_context loop{1};
-  SharedPage page;
-  std::vector<HttpReplyCallback> renderings;
+  SharedPage<std::string> page;
+  std::vector<Done> renderings;
   Bodies delivered;
 };
 
