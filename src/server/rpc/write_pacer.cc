@@ -20,6 +20,7 @@ void WritePacer::OnApplied(WriteScheduler::Expense expense, raft::Duration elaps
   if (written_bytes >= kLongFlushBytes) long_flush_until_ = now + kMaxFlushWait;
   if (expense == WriteScheduler::Expense::kBulk) {
     bulk_from_ = now + std::min(kMaxRest, 2 * elapsed);
+    overrun_from_ = std::max(overrun_from_, now + std::min(kMaxRest / 2, elapsed));
     flush_seen_at_ = raft::Time::max();
   } else if (expense == WriteScheduler::Expense::kOverrun) {
     overrun_from_ =

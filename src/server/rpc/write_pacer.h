@@ -18,7 +18,8 @@ class WritePacer {
   // Committed entries should wait no longer for the applier. A longer backlog adds no throughput.
   static constexpr raft::Duration kTargetBacklog = std::chrono::milliseconds(40);
 
-  // Bulk writes get a third of the applier's time, and overruns a fifth.
+  // Bulk writes get a third of the applier's time, and overruns a fifth. Overruns share the first
+  // half of a bulk write's rest, so that a call of several steps does not wait for both.
   void OnApplied(WriteScheduler::Expense expense, raft::Duration elapsed, raft::Time now,
                  std::uint64_t written_bytes = 0);
   // Times one committed entry after another. Call it while large writes are in the log, and while

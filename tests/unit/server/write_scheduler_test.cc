@@ -274,6 +274,14 @@ TEST(WritePacer, LargeWritesWaitOnlyForTheFlushOfAVeryLargeOne) {
   EXPECT_TRUE(pacer.Open(/*flushing=*/true, 12s).large);
 }
 
+TEST(WritePacer, OverrunsDoNotFollowABulkWriteAtOnceAndPrecedeTheNextOne) {
+  WritePacer pacer;
+  pacer.OnApplied(Expense::kBulk, 300ms, 10s);
+  EXPECT_FALSE(pacer.Open(/*flushing=*/false, 10s + 299ms).overrun);
+  EXPECT_TRUE(pacer.Open(/*flushing=*/false, 10s + 300ms).overrun);
+  EXPECT_FALSE(pacer.Open(/*flushing=*/false, 10s + 300ms).bulk);
+}
+
 TEST(WritePacer, AShortBurstNeedsNoRestAndEveryWaitEnds) {
   WritePacer pacer;
   raft::Time now = 10s;
