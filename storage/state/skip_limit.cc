@@ -24,6 +24,10 @@ SkipLimit* SkipLimit::Current() {
   return SkipLimitOfThread();
 }
 
+std::optional<std::string> SkipLimit::TakeStop(Family family) {
+  return std::exchange(stops_[static_cast<std::size_t>(family)], std::nullopt);
+}
+
 void SkipLimit::StopAt(Family family, std::string_view name) {
   std::optional<std::string>& stop = stops_[static_cast<std::size_t>(family)];
   if (!stop || name < *stop) stop = name;

@@ -31,6 +31,8 @@ class SkipLimit {
   const std::optional<std::string>& stop(Family family) const {
     return stops_[static_cast<std::size_t>(family)];
   }
+  // Also forgets it. A caller with several cursors calls it after each move, to learn whose it is.
+  std::optional<std::string> TakeStop(Family family);
 
   // For cursors.
 

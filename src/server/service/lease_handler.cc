@@ -13,12 +13,14 @@
 #include "src/server/rpc/responder.h"
 #include "storage/state/commands/lease_page.h"
 #include "storage/state/counting_state.h"
+#include "storage/state/ranges/resumable_state.h"
 
 namespace quorate::server {
 namespace {
 
 // The Lookup::DiskCost() of a page of leases or keys.
 constexpr std::size_t kLeasePageCost = 128;
+constexpr std::size_t kMaxDeletedLeaseRowsPerJob = 8'192;
 
 // The permission to see a lease depends on its keys, so it is decided together with the read.
 class LeaseLookup final : public Lookup {
@@ -39,18 +41,13 @@ class LeaseLookup final : public Lookup {
   }
 
   void ReadDisk(const std::shared_ptr<const storage::StateMachine>& state) override {
-    page_.Clear();
-    const std::unique_ptr<storage::StateView> view = state->View();
-    at = view->at();
-    const auto access = state->access();
-    const storage::LeaseQuery query{
-        .request = request_,
-        .access = access != nullptr && access->enforced ? access.get() : nullptr,
-        .user = user_,
-        .clock_us = std::max(clock_us_, state->sessions().clock_us),
-        .features = storage::Features(state->configuration())};
-    const auto outcome = storage::ReadLeasePage(storage::CountingState(*view, work), query, page_);
+    if (!unfinished) Begin(state);
+    const storage::Result<storage::Outcome> outcome = Attempt();
     work.lookups += static_cast<std::uint64_t>(page_.keys_size());
+    unfinished = source_.progress.paused;
+    if (unfinished) return DropResult();
+    source_.view.reset();
+    source_ = {};
     if (outcome) {
       outcome_ = *outcome;
     } else {
@@ -77,12 +74,45 @@ class LeaseLookup final : public Lookup {
   }
 
  private:
+  // What the jobs of one page share.
+  struct Source {
+    std::shared_ptr<const storage::StateMachine> state;  // keeps the view's files
+    std::unique_ptr<storage::StateView> view;
+    std::shared_ptr<const storage::AccessPolicy> access;
+    storage::Features features;
+    storage::ResumableState::Progress progress;
+  };
+
+  void Begin(const std::shared_ptr<const storage::StateMachine>& state) {
+    source_.state = state;
+    source_.view = state->View();
+    source_.access = state->access();
+    source_.features = storage::Features(state->configuration());
+    at = source_.view->at();
+    clock_us_ = std::max(clock_us_, state->sessions().clock_us);
+  }
+
+  storage::Result<storage::Outcome> Attempt() {
+    page_.Clear();
+    const storage::AccessPolicy* const access = source_.access.get();
+    const storage::LeaseQuery query{
+        .request = request_,
+        .access = access != nullptr && access->enforced ? access : nullptr,
+        .user = user_,
+        .clock_us = clock_us_,
+        .features = source_.features};
+    const storage::CountingState counted(*source_.view, work);
+    const storage::ResumableState rows(counted, kMaxDeletedLeaseRowsPerJob, source_.progress);
+    return storage::ReadLeasePage(rows, query, page_);
+  }
+
   const Replica& replica_;
   wire::LeaseRequest request_;
   std::string user_;
   std::uint64_t clock_us_ = 0;
   storage::Outcome outcome_ = storage::Outcome::kDone;
   wire::LeasePage page_;
+  Source source_;
 };
 
 }  // namespace

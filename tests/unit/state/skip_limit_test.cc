@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "storage/state/ranges/resumable_state.h"
 #include "tests/unit/state/storage_command_test.h"
 
 namespace quorate::storage::skip_limit_test {
@@ -52,6 +53,22 @@ class DeletedKeys : public CommandTest {
     }
     EXPECT_EQ(keys, kept_);
     EXPECT_GE(total.skipped(), 1000 - kept_.size());
+    ExpectResumableRead(*view);
+  }
+
+  void ExpectResumableRead(const ReadableState& view) {
+    ResumableState::Progress progress;
+    Result<std::vector<std::string>> keys;
+    std::size_t attempts = 0;
+    do {
+      const SkipLimit total(SkipLimit::kOnlyCount);
+      keys = ResumableState(view, kLimit, progress).Keys("", "", SIZE_MAX);
+      EXPECT_EQ(keys.has_value(), !progress.paused);
+      EXPECT_LE(total.skipped(), 4 * kLimit);
+      ASSERT_LT(++attempts, 100U);
+    } while (progress.paused);
+    EXPECT_EQ(keys.value(), kept_);
+    EXPECT_GT(attempts, 5U);
   }
 
   std::vector<std::string> kept_;
