@@ -157,8 +157,8 @@ bool Core::OnReply(Connection& connection, Call& call, const wire::Frame& frame)
     return true;
   }
   auto fresh = ValidateFreshness(call, header.certificate());
-  if (call.read.checks_restore) {
-    fresh = restores_.FinishCheck(call, TokenOf(decoder_.TakeCertificate(), pool_.cluster_id()));
+  if (call.read.checks_restore || (fresh && call.read.implicit_token)) {
+    fresh = restores_.ValidateAnswer(call, TokenOf(decoder_.TakeCertificate(), pool_.cluster_id()));
   }
   if (!fresh) {
     OnRefusal(connection, call, std::move(*fresh.error()));

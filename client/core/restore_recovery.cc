@@ -1,5 +1,6 @@
 #include "client/core/restore_recovery.h"
 
+#include <string>
 #include <utility>
 
 namespace quorate::internal {
@@ -16,8 +17,17 @@ bool RestoreRecovery::StartCheck(Call& call, const Error& refusal) const {
   return true;
 }
 
-Validation<ErrorPtr> RestoreRecovery::FinishCheck(const Call& call, const Token& position) {
+Validation<ErrorPtr> RestoreRecovery::ValidateAnswer(const Call& call, const Token& position) {
   const Token& before = call.read.seen;
+  if (seen_.IsSuperseded(position)) {
+    return Rejected(MakeError(
+        ErrorCode::kNotCaughtUp, ErrorClass::kNotExecuted,
+        "the node answered at index " + std::to_string(position.index) +
+            " of a cluster that is older than one that this client has used. Stop the cluster from "
+            "before the restore, or call Forget() to return to it",
+        position.index, before.index));
+  }
+  if (!call.read.checks_restore) return {};
   if (SameHistory(before, position) && position.index >= before.index) return {};
   if (!seen_.Replace(before, position)) return {};
   Error error = MakeError(ErrorCode::kDiverged, ErrorClass::kFinal,

@@ -3,6 +3,9 @@
 // A node answers DIVERGED to a token of another incarnation, but that node may itself be left over
 // from before a restore. The read is therefore repeated as a strong read without the token. Its
 // certificate names the incarnation that has a quorum, and its answer satisfies every level.
+//
+// The cluster from before the restore may have a quorum too. The client never recovers to an
+// incarnation that it has left, or whose indexes show that it is an earlier one.
 #pragma once
 
 #include <cstdint>
@@ -23,8 +26,9 @@ class RestoreRecovery {
 
   // Returns true if it has changed a rejected read, which must then be sent again.
   bool StartCheck(Call& call, const Error& refusal) const;
-  // For the answer to such a read. Only the first read that finds a new incarnation fails.
-  Validation<ErrorPtr> FinishCheck(const Call& call, const Token& position);
+  // For the answer to a read with session guarantees. Only the first read that finds a new
+  // incarnation fails for good.
+  Validation<ErrorPtr> ValidateAnswer(const Call& call, const Token& position);
 
  private:
   const Options& options_;

@@ -1,6 +1,18 @@
 #include "client/types/seen.h"
 
+#include <cstdint>
+
 namespace quorate::internal {
+namespace {
+
+// A restored cluster starts in a later block of indexes (raft::kHistoryIndexes). Two restores
+// within a minute may share one.
+bool IsEarlierIncarnation(const Token& a, const Token& b) {
+  constexpr std::uint64_t kBlock = std::uint64_t{1} << 27;
+  return !SameHistory(a, b) && a.index / kBlock < b.index / kBlock;
+}
+
+}  // namespace
 
 bool SameHistory(const Token& a, const Token& b) {
   const auto agree = [](std::uint64_t x, std::uint64_t y) { return x == 0 || y == 0 || x == y; };
@@ -36,6 +48,8 @@ void Seen::Include(const Token& token) {
   if (!token) return;
   const std::lock_guard lock(mutex_);
   if (!SameHistory(token, token_) || token.index > token_.index) unconfirmed_ = true;
+  if (!SameHistory(token, token_)) left_ = {};
+  if (!SameHistory(token, token_) && !SameHistory(token, foreign_)) foreign_ = {};
   token_ = SameHistory(token, token_) ? Later(token, token_) : token;
 }
 
@@ -44,17 +58,25 @@ bool Seen::HasUnconfirmedToken() const {
   return unconfirmed_;
 }
 
+bool Seen::IsSuperseded(const Token& position) const {
+  const std::lock_guard lock(mutex_);
+  const bool was_left = !SameHistory(position, token_) && left_ && SameHistory(position, left_);
+  return was_left || IsEarlierIncarnation(position, token_) ||
+         IsEarlierIncarnation(position, foreign_);
+}
+
 // A write to the restored cluster may have been acknowledged after the read that found it.
 bool Seen::Replace(const Token& old, const Token& restored) {
   const std::lock_guard lock(mutex_);
   if (!SameHistory(old, token_)) return false;
+  left_ = token_;
   token_ = SameHistory(restored, foreign_) ? Later(restored, foreign_) : restored;
   return true;
 }
 
 void Seen::Forget() {
   const std::lock_guard lock(mutex_);
-  token_ = {};
+  token_ = foreign_ = left_ = {};
   unconfirmed_ = false;
 }
 

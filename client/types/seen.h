@@ -24,6 +24,8 @@ class Seen {
   void Include(const Token& token);
   // True from Include() until a reply shows that the cluster has the caller's token.
   bool HasUnconfirmedToken() const;
+  // True if a reply has come from a later incarnation than that of `position`.
+  bool IsSuperseded(const Token& position) const;
   // Moves on to `restored`. Returns false if the client has already left the incarnation of `old`.
   bool Replace(const Token& old, const Token& restored);
   void Forget();
@@ -32,6 +34,7 @@ class Seen {
   mutable std::mutex mutex_;
   Token token_;
   Token foreign_;  // the latest reply from another incarnation
+  Token left_;     // of the incarnation before the last restore
   bool unconfirmed_ = false;
 };
 

@@ -36,12 +36,13 @@ class Restore : public ::testing::Test {
     if (named != 0 && (named != incarnation || answers_as_leftover)) {
       return session.Refuse(request, wire::DIVERGED);
     }
-    wire::ReplyHeader header = testing::Success(1, 100 / incarnation);
+    wire::ReplyHeader header = testing::Success(1, first_index + 100 / incarnation);
     header.mutable_certificate()->set_incarnation(incarnation);
     session.Reply(request, header);
   }
 
   std::atomic<std::uint64_t> incarnation = 1;
+  std::atomic<std::uint64_t> first_index = 0;
   std::atomic<bool> answers_as_leftover = false;
   std::atomic<int> restores = 0;
   FakeNode node{{}, [this](auto& session, const auto& request) { this->Answer(session, request); }};
@@ -94,6 +95,32 @@ TEST_F(Restore, OnlyAQuorumIsBelieved) {
   ASSERT_TRUE(client.Get("k"));
   answers_as_leftover = true;
   EXPECT_TRUE(client.Get("k", {.level = kEventual}));
+  EXPECT_EQ(client.Seen().incarnation, 1U);
+  EXPECT_EQ(restores, 0);
+}
+
+TEST_F(Restore, TheClientDoesNotReturnToTheIncarnationThatItLeft) {
+  Client client(options);
+  ASSERT_TRUE(client.Get("k"));
+  incarnation = 2;
+  ASSERT_FALSE(client.Get("k"));
+  incarnation = 1;
+  const auto got = client.Get("k", {.timeout = milliseconds(300)});
+  ASSERT_FALSE(got);
+  EXPECT_NE(got.error().code, ErrorCode::kDiverged);
+  EXPECT_EQ(client.Seen().incarnation, 2U);
+  EXPECT_EQ(restores, 1);
+  client.Forget();
+  EXPECT_EQ(client.Get("k").value().token.incarnation, 1U);
+}
+
+TEST_F(Restore, AClientThatBeganAfterItNeverUsesTheEarlierCluster) {
+  first_index = std::uint64_t{1} << 27;
+  Client client(options);
+  ASSERT_TRUE(client.Get("k"));
+  first_index = 0;
+  incarnation = 2;
+  EXPECT_FALSE(client.Get("k", {.timeout = milliseconds(300)}));
   EXPECT_EQ(client.Seen().incarnation, 1U);
   EXPECT_EQ(restores, 0);
 }
