@@ -126,6 +126,11 @@ bool WaitsForSilentNode(const Call& call) {
   return call.in_flight() && call.connection().last_received() < call.attempt.sent_at;
 }
 
+// A dial after a timeout is patient. It goes on without the calls that another node could serve.
+bool MayLeaveDial(const Call& call, const NodeTable& nodes) {
+  return call.awaited_node().dial_timeouts > 0 && !call.pinned() && nodes.CountInUse() > 1;
+}
+
 // Another attempt would only queue behind this one, whose reply would then be ignored.
 bool WaitsForBusyLeader(const Call& call, const Node* leader) {
   const Connection& connection = call.connection();
@@ -138,6 +143,7 @@ bool WaitsForBusyLeader(const Call& call, const Node* leader) {
 Router::Router(const Options& options, NodeTable& nodes, ConnectionPool& pool,
                CallScheduler& scheduler, Completer& completer, std::uint64_t seed)
     : default_timeout_(options.timeout),
+      dial_timeout_(options.dial_timeout),
       nodes_(nodes),
       pool_(pool),
       scheduler_(scheduler),
@@ -252,6 +258,7 @@ void Router::RouteTo(Call& call, Node& node, TimePoint now) {
   pool_.EnsureConnected(node, now);
   if (pool_.CanSend(node, call)) return Send(call, node, now);
   call.SetConnecting(node);
+  if (MayLeaveDial(call, nodes_)) scheduler_.WakeAt(call, now + dial_timeout_);
 }
 
 void Router::Send(Call& call, Node& node, TimePoint now) {
@@ -432,8 +439,12 @@ void Router::OnWake(Call& call, TimePoint now) {
       if (call.is_watch()) return watches_.OnOverdue(call, now);
       if (WaitsForSilentNode(call)) OnSilence(call, now);
       return;
-    case CallState::kQueued:
     case CallState::kConnecting:
+      if (!MayLeaveDial(call, nodes_)) return;
+      nodes_.Suspect(call.awaited_node(), now + dial_timeout_);
+      call.SetUnrouted();
+      return Route(call, now);
+    case CallState::kQueued:
       return;
   }
 }

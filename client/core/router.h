@@ -106,6 +106,7 @@ class Router final : private WatchRouter::Host {
   void SuspectSilentNode(const Connection& connection, TimePoint now);
 
   const std::chrono::milliseconds default_timeout_;
+  const std::chrono::milliseconds dial_timeout_;
   NodeTable& nodes_;
   ConnectionPool& pool_;
   CallScheduler& scheduler_;

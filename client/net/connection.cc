@@ -73,13 +73,22 @@ std::chrono::nanoseconds Connection::StartPhase(std::chrono::milliseconds min_ti
   timer_.async_wait([self = shared_from_this(), time, now](const error_code& error) {
     const auto keep = self->guard_.lock();
     if (error || !keep || self->state_ == State::kReady || self->phase_started_ != now) return;
-    self->Break(ErrorCode::kDeadline, "no answer within " + std::to_string(time.count()) + " ms");
+    if (self->state_ == State::kBroken) return;
+    self->CloseSocket();
+    self->owner_.OnBroken(*self, {.code = ErrorCode::kDeadline,
+                                  .text = "no answer within " + std::to_string(time.count()) + " ms",
+                                  .dial_timed_out = true});
   });
   return took;
 }
 
+// Connecting again costs little, and ends sooner than TCP's own backoff once the network has healed.
+std::chrono::milliseconds Connection::ConnectTimeout() const {
+  return std::clamp(settings_.patience, settings_.dial_timeout, 2 * settings_.dial_timeout);
+}
+
 void Connection::Dial() {
-  StartPhase();
+  StartPhase(ConnectTimeout());
   last_used_ = phase_started_;
   const Parsed<HostPort> address = ParseHostPort(settings_.dial_address);
   if (!address || !ParseHostPort(settings_.address)) {
@@ -95,7 +104,7 @@ void Connection::Dial() {
 
 // The phase's timer reports a timeout, so the dialer's own is slightly longer.
 void Connection::Connect(HostPort address) {
-  const auto timeout = settings_.dial_timeout + std::chrono::milliseconds(10);
+  const auto timeout = ConnectTimeout() + std::chrono::milliseconds(10);
   dialer_.Dial({std::move(address), timeout, settings_.failures},
                [self = shared_from_this()](const std::string& failure, Dialer::Socket socket) {
                  const auto keep = self->guard_.lock();
@@ -116,7 +125,7 @@ void Connection::OnConnected(Dialer::Socket connected) {
 }
 
 void Connection::Secure() {
-  StartPhase();
+  StartPhase(settings_.patience);
   stream_ =
       settings_.security->Dial(std::move(stream_.socket()), ParseHostPort(settings_.address)->host);
   stream_.AsyncHandshake([self = shared_from_this()](const error_code& error) {
@@ -133,7 +142,7 @@ void Connection::OnSecure(const error_code& error) {
   const auto endpoint = stream_.socket().remote_endpoint(gone);
   if (gone) return Break(ErrorCode::kCannotConnect, gone.message());
   stream_ = tls::Stream(tls::Stream::Socket(loop_));
-  StartPhase();
+  StartPhase(ConnectTimeout());
   Connect({endpoint.address().to_string(), endpoint.port()});
 }
 
@@ -141,7 +150,7 @@ void Connection::Greet() {
   const bool has_password = stream_.secure() && !settings_.sign_in.secret.empty();
   if (has_password && spare() && !owner_.MaySignIn()) settings_.purpose = Purpose::kProbe;
   sent_password_ = has_password && !probe();
-  transport_time_ = StartPhase(sent_password_ ? kSignIn : std::chrono::milliseconds(0));
+  transport_time_ = StartPhase(sent_password_ ? std::max(kSignIn, settings_.patience) : settings_.patience);
   state_ = State::kHello;
   wire::HelloRequest hello;
   hello.set_probe(probe());

@@ -26,6 +26,7 @@ struct Breakage {
   std::string text;
   ErrorCause cause = ErrorCause::kNone;
   std::optional<ErrorCode> because{};
+  bool dial_timed_out = false;
 };
 
 // The result of a handshake or a ping.
@@ -79,6 +80,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
     bool gateway = false;
     SignIn sign_in;
     std::chrono::milliseconds dial_timeout{0};
+    std::chrono::milliseconds patience{0};  // replaces dial_timeout if it is longer
     std::size_t failures = 0;  // of the node's dials, in a row
     const TlsDialer* security = nullptr;  // lives as long as the owner
     Purpose purpose = Purpose::kRequests;
@@ -152,7 +154,8 @@ class Connection : public std::enable_shared_from_this<Connection> {
   void Secure();
   void OnSecure(const boost::system::error_code& error);
   // Starts the next phase of the dial, and returns the time that the previous one took.
-  std::chrono::nanoseconds StartPhase(std::chrono::milliseconds min_timeout = {});
+  std::chrono::nanoseconds StartPhase(std::chrono::milliseconds min_timeout);
+  std::chrono::milliseconds ConnectTimeout() const;
   void Greet();
   void Read();
   void OnRead(const boost::system::error_code& error, std::size_t bytes);

@@ -100,6 +100,7 @@ void ConnectionPool::Dial(Node& node, Connection::Purpose purpose) {
   const auto gateway_timeout = nodes_.nodes().size() == 1 ? kOnlyNodeTimeout : kMemberTimeout;
   const auto dial_timeout =
       options_.gateway ? std::max(options_.dial_timeout, gateway_timeout) : options_.dial_timeout;
+  const auto patience = nodes_.Patience(node, dial_timeout);
   const auto failures = static_cast<std::size_t>(node.dial_failures);
   ConnectionOwner& owner = *this;
   node.connection =
@@ -112,6 +113,7 @@ void ConnectionPool::Dial(Node& node, Connection::Purpose purpose) {
                                                         .gateway = options_.gateway,
                                                         .sign_in = options_.sign_in,
                                                         .dial_timeout = dial_timeout,
+                                                        .patience = patience,
                                                         .failures = failures,
                                                         .security = &tls_,
                                                         .purpose = purpose});
@@ -231,6 +233,7 @@ std::optional<Breakage> ConnectionPool::OnHello(Connection& connection,
   node->feature_version = hello.feature_version();
   node->former = false;
   node->dial_failures = 0;
+  node->dial_timeouts = 0;
   node->trouble.text.clear();
   node->founding = bootstrapping;
   if (bootstrapping) node->retry_at = Clock::now() + kBootstrapPollInterval;

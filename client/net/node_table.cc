@@ -12,6 +12,11 @@ using std::chrono::milliseconds;
 namespace {
 constexpr milliseconds kFirstRedial{20};
 constexpr milliseconds kMaxRedial{200};
+// A node that refuses a connection has spent nothing on it. One that is too slow may be busy with
+// the handshakes of many clients, and would never finish if they all kept starting again.
+constexpr milliseconds kFirstPauseAfterTimeout{250};
+constexpr milliseconds kMaxPauseAfterTimeout{1000};
+constexpr milliseconds kMaxPatience{16'000};
 constexpr milliseconds kAfterDenial{1000};
 
 bool IsListed(const Node& node, const Membership& membership) {
@@ -219,10 +224,19 @@ TimePoint NodeTable::NextDial() const {
   return next;
 }
 
+milliseconds NodeTable::Patience(const Node& node, milliseconds dial_timeout) {
+  if (node.dial_timeouts == 0) return milliseconds(0);
+  return BackOff(4 * std::min(dial_timeout, kMaxPatience), kMaxPatience, node.dial_timeouts, random_);
+}
+
 void NodeTable::DialFailed(Node& node, Breakage breakage, TimePoint now) {
   ++node.dial_failures;
   node.round_trip.Forget();
   node.retry_at = now + BackOff(kFirstRedial, kMaxRedial, node.dial_failures, random_);
+  if (breakage.dial_timed_out) {
+    node.retry_at =
+        now + BackOff(kFirstPauseAfterTimeout, kMaxPauseAfterTimeout, ++node.dial_timeouts, random_);
+  }
   // It will not change its mind soon, and once all have said so, no call need wait.
   if (breakage.code == ErrorCode::kDenied) node.retry_at = now + kAfterDenial;
   node.trouble = std::move(breakage);

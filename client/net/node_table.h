@@ -23,6 +23,7 @@ struct Node {
   std::uint64_t id = 0;                    // 0: not known yet
   std::shared_ptr<Connection> connection;  // null: not dialled
   int dial_failures = 0;                   // in a row
+  int dial_timeouts = 0;                   // since the last handshake
   TimePoint retry_at{};                    // not dialled before
   TimePoint suspect_until{};               // silent, or going away: asked only for want of others
   TimePoint silent_at = TimePoint::max();  // a reply after this time ends the suspicion
@@ -105,6 +106,8 @@ class NodeTable {
   // When the first of the nodes may be dialled again.
   TimePoint NextDial() const;
 
+  // For each phase of the next handshake. Zero unless an earlier one has timed out.
+  std::chrono::milliseconds Patience(const Node& node, std::chrono::milliseconds dial_timeout);
   void DialFailed(Node& node, Breakage breakage, TimePoint now);
 
   // No node is connected, and all have refused: waiting for them is hopeless. Silent ones may yet

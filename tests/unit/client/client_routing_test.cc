@@ -71,6 +71,12 @@ TEST(ClientRouting, ReadsMoveToANearerMemberThatWasLearned) {
   EXPECT_GT(near.requests(), 0);
 }
 
+TEST(ClientRouting, AHandshakeThatTimedOutIsRepeatedWithMorePatience) {
+  const FakeNode slow({.hello_delay = 300ms}, KeyValueScript(1));
+  Client client(At({slow.address()}).DialTimeout(100ms).Timeout(60s));
+  EXPECT_TRUE(client.Get("k", {.level = kEventual}));
+}
+
 TEST(ClientRouting, NewWritesAvoidASilentLeaderAndEarlierOnesStayUnknown) {
   const FakeNode next({.id = 2}, KeyValueScript(2));
   FakeNode silent({.id = 1,
