@@ -224,7 +224,10 @@ void ReadRows(Source& source, RecordSink& sink, const Layout& layout) {
     if (!sink.Add({.key = *std::move(key), .value = *std::move(value), .line = resume_line}))
       return;
   }
-  if (!reader.failure().empty()) sink.Fail(line, reader.failure());
+  if (!reader.failure().empty()) return sink.Fail(line, reader.failure());
+  if (layout.header && layout.separator == '\t' && number == 1) {
+    sink.Warn(1, "the table has only a header. Use --format lines if this line is a record");
+  }
 }
 
 void ReadTable(Source& source, RecordSink& sink, std::string_view separators) {
@@ -259,7 +262,7 @@ std::optional<std::string> DetectCsv(const Source::Head& head) {
 std::optional<std::string> DetectTsv(const Source::Head& head) {
   const auto rows = CompleteRowsOf(head, '\t', false);
   const auto layout = FindHeader(rows, '\t');
-  if (!layout || layout->preamble_rows == rows.size()) return std::nullopt;
+  if (!layout) return std::nullopt;
   if (layout->preamble_rows > 1 && LooksLikeScanOutput(head)) return std::nullopt;
   return DescribeLayout(*layout);
 }

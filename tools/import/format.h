@@ -35,6 +35,7 @@ struct FormatOptions {
   // The format was detected, not given by the user. Ambiguous input then stops the import with an
   // error that names both interpretations.
   bool guessed = false;
+  bool json_lines = false;  // the format is jsonl
 };
 
 struct Format {

@@ -152,6 +152,21 @@ Validation<> ValidateFirstObject(const JsonLayout& layout, bool may_be_error) {
                              "If the field names are the keys, extract the object with jq '.[0]'");
 }
 
+// Whether the input that would be read as a map begins with a record that lacks its key or value.
+bool BeginsWithIncompleteRecord(const JsonLayout& layout, const Source::Head& head) {
+  const auto is_field = [](const auto& member) {
+    return IsOneOf(member.first, {"key", "key_base64", "value", "value_base64"});
+  };
+  const auto& members = layout.first.members;
+  const auto fields = static_cast<std::size_t>(std::ranges::count_if(members, is_field));
+  if (layout.shape != JsonShape::kMembers || fields == 0) return false;
+  if (fields + (layout.first.Has("ttl_ms") ? 1 : 0) == members.size()) return true;
+  const std::size_t second_line = head.text.find("\n{");
+  if (!layout.by_lines || second_line == std::string_view::npos) return false;
+  const std::optional<JsonObject> second = ParseObject(head.text.substr(second_line + 1));
+  return second && DialectOf(*second) != nullptr;
+}
+
 bool AddObject(const JsonObject& object, const JsonDialect* dialect, bool by_lines,
                DumpCheck& check, RecordSink& sink) {
   if (!check.OnObject(object, *dialect)) return false;
@@ -188,6 +203,12 @@ void ReadJson(Source& source, RecordSink& sink, const FormatOptions& options,
   if (options.guessed || !layout.by_lines) {
     const auto valid = ValidateFirstObject(layout, options.guessed || dialect != nullptr);
     if (!valid) return sink.Fail(layout.first.line, valid.error());
+  }
+  if (dialect == nullptr && (options.guessed || options.json_lines) &&
+      BeginsWithIncompleteRecord(layout, source.LookAhead())) {
+    return sink.Fail(layout.first.line, "the record needs a key and a value, but has only " +
+                                            MemberNames(layout.first) +
+                                            ". Use --format json to import these fields as keys");
   }
   DumpCheck check(sink, options.guessed, options.guessed && layout.in_array && dialect == nullptr);
   JsonStreamReader reader(
@@ -274,13 +295,16 @@ const Format kJsonLinesFormat = {
     .name = "jsonl",
     .description = "one JSON object per line, with key and value (or key_base64, value_base64)",
     .detect = [](const Source::Head& head) { return DetectPlainJson(head, true); },
-    .read = [](Source& source, RecordSink& sink,
-               const FormatOptions& options) { ReadJson(source, sink, options, nullptr); },
+    .read =
+        [](Source& source, RecordSink& sink, const FormatOptions& options) {
+          ReadJson(source, sink, {.guessed = options.guessed, .json_lines = true}, nullptr);
+        },
     .may_be_empty = true};
 const Format kJsonFormat = {
     .name = "json",
     .description = "an array of such objects, or one object that maps keys to values",
     .detect = [](const Source::Head& head) { return DetectPlainJson(head, false); },
-    .read = kJsonLinesFormat.read};
+    .read = [](Source& source, RecordSink& sink,
+               const FormatOptions& options) { ReadJson(source, sink, options, nullptr); }};
 
 }  // namespace quorate::tools

@@ -61,6 +61,12 @@ bool IsCapitalised(std::string_view text) {
   return text.size() > 1 && text[0] >= 'A' && text[0] <= 'Z' && text[1] >= 'a' && text[1] <= 'z';
 }
 
+// The export of an empty table has only this line.
+bool IsHeader(const std::string& key, const std::string& value) {
+  return AsciiLowerCase(value) == "value" &&
+         (value != "value" || IsOneOf(AsciiLowerCase(key), {"name", "id"}));
+}
+
 // A spreadsheet saves a title as a row with one filled cell, which also reads as a key with an
 // empty value. Returns false if the first line is probably a title or a header. The output of
 // `scan` must stay importable, so it only gets a warning.
@@ -70,9 +76,10 @@ bool CheckFirstLine(const Source::Head& head, bool from_scan, RecordSink& sink) 
   std::uint64_t number = 1;
   while (source.ReadLine(first) && IsBlankLine(first)) ++number;
   std::string second;
-  if (!source.ReadLine(second)) return true;
+  const bool alone = !source.ReadLine(second);
   const std::string key = first.substr(0, first.find('\t'));
   const std::string value = first.substr(std::min(key.size() + 1, first.size()));
+  if (alone && !IsHeader(key, value)) return true;
   const bool title = IsBlankLine(value) && !second.starts_with(key);
   const bool header = AsciiLowerCase(value) == "value" && !second.ends_with(value);
   if (!title && !header) return true;
@@ -83,7 +90,7 @@ bool CheckFirstLine(const Source::Head& head, bool from_scan, RecordSink& sink) 
   const bool edited = !from_scan || head.text.find('\r') != std::string_view::npos ||
                       AsciiLowerCase(second) == "key\tvalue";
   const std::string what = title ? "a title" : "a header";
-  if (likely && edited) {
+  if (alone || (likely && edited)) {
     sink.Fail(number, "this line looks like " + what +
                           ": delete it, or use --format lines if it is a record");
     return false;

@@ -244,6 +244,16 @@ TEST(ImportDetection, ExportsCanHaveAnyFileName) {
   EXPECT_EQ(ReadNamed("app.properties", "a:1,2\n").records, (Pairs{{"a", "1,2"}}));
 }
 
+TEST(ImportDetection, AHeaderOrAnIncompleteRecordIsNoData) {
+  for (const char* text : {"key,value\n", "key\tvalue\n", "Key\tValue\r\n", "name\tvalue\n"}) {
+    EXPECT_EQ(Read(text).records, Pairs{}) << text;
+  }
+  ExpectFailures({{"{\"key\":\"a\"}\n", "needs a key and a value"},
+                  {"{\"value\":\"1\"}\n{\"key\":\"b\",\"value\":\"2\"}\n", "needs a key"}});
+  EXPECT_EQ(Read(R"({"key":"a"})", "json").records, (Pairs{{"key", "a"}}));
+  EXPECT_EQ(Read(R"({"host":"h","key":"k"})").records, (Pairs{{"host", "h"}, {"key", "k"}}));
+}
+
 TEST(ImportDetection, TitlesAndHeadersAboveTabSeparatedLines) {
   ExpectFailures({{"Shop settings\t\n\t\na\t1\n", "title"},
                   {"Settings\t\r\na\t1\r\n", "title"},
