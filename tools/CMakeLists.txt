@@ -2,7 +2,8 @@
 quorate_library(quorate_tools
   completion.cc foreign_usage.cc
   auth/certificate_authority.cc auth/certs.cc auth/session.cc auth/session_list.cc auth/users_and_roles.cc
-  backup/backup.cc backup/backup_file.cc backup/backup_series.cc backup/directory_lock.cc backup/read_back.cc
+  backup/backup.cc backup/backup_file.cc backup/backup_series.cc backup/backup_source.cc
+  backup/directory_lock.cc backup/read_back.cc
   bench/bench.cc bench/load.cc bench/watch_load.cc bench/workload.cc
   cluster/freeze.cc cluster/leader_transfer.cc cluster/member_change.cc cluster/member_format.cc cluster/member_join.cc
   cluster/expect_backups.cc cluster/membership.cc cluster/status.cc

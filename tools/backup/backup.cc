@@ -20,6 +20,7 @@
 #include "storage/files/posix_file_system.h"
 #include "tools/backup/backup_file.h"
 #include "tools/backup/backup_series.h"
+#include "tools/backup/backup_source.h"
 #include "tools/backup/directory_lock.h"
 #include "tools/common/certificate_warning.h"
 #include "tools/common/command.h"
@@ -144,19 +145,22 @@ struct Failure {
   ExitCode code = kExitOther;
   std::string text;
   std::optional<Error> refusal;  // set: that is what a node, or the client library, says
+  bool of_node = false;          // another attempt may succeed
 };
 
 tl::unexpected<Failure> Refused(const Error& error) {
-  return tl::make_unexpected(Failure{ToExitCode(error), error.detail, error});
+  return tl::make_unexpected(Failure{ToExitCode(error), error.detail, error,
+                                     /*of_node=*/error.code != ErrorCode::kDenied});
 }
 
-tl::unexpected<Failure> Failed(const storage::Error& error) {
+tl::unexpected<Failure> Failed(const storage::Error& error, bool of_node = false) {
   const bool usage = error.code == storage::ErrorCode::kExists;
-  return tl::make_unexpected(Failure{usage ? kExitUsage : kExitOther, error.message, std::nullopt});
+  return tl::make_unexpected(
+      Failure{usage ? kExitUsage : kExitOther, error.message, std::nullopt, of_node});
 }
 
 tl::unexpected<Failure> Nonsense(const std::string& text) {
-  return tl::make_unexpected(Failure{kExitOther, text, std::nullopt});
+  return tl::make_unexpected(Failure{kExitOther, text, std::nullopt, /*of_node=*/true});
 }
 
 // The files of a snapshot in pieces, in the order of a backup.
@@ -223,17 +227,29 @@ class Backup {
   tl::expected<std::uint64_t, Failure> Write() {
     // Before a node is put to work for it.
     if (const auto claimed = ClaimTarget(); !claimed) return Failed(claimed.error());
-    const auto node = Choose();
-    if (!node) return tl::make_unexpected(node.error());
-    auto taken =
-        client_.TakeStorageSnapshot(
-            OptionsFor(settings_, *node, kSnapshotTimeout, arguments_.behind_is_fine));
+    source_.emplace(client_, settings_, interrupt_);
+    std::optional<Failure> first;  // the best member's failure says most
+    for (;;) {
+      const Result<std::uint64_t> node = source_->Next();
+      if (!node) return first ? tl::make_unexpected(*first) : Refused(node.error());
+      auto written = WriteFrom(*node);
+      if (written || !written.error().of_node || streamed_ || interrupt_.raised()) return written;
+      if (!first) first = written.error();
+      if (settings_.verbose && !settings_.json) PrintError(written.error().text);
+    }
+  }
+
+  tl::expected<std::uint64_t, Failure> WriteFrom(std::uint64_t node) {
+    auto taken = source_->Await(client_.AsyncTakeStorageSnapshot(
+        OptionsFor(settings_, node, kSnapshotTimeout, arguments_.behind_is_fine),
+        boost::asio::use_future));
     if (!taken) return Refused(Compared(taken.error()));
     taken_ = *taken;
     if (const auto fetched = FetchManifest(); !fetched) {
       return tl::make_unexpected(fetched.error());
     }
     if (const auto named = NameFile(); !named) return Failed(named.error());
+    streamed_ = arguments_.to_stdout;
     auto file = BackupFile::Create(*files_, path_, arguments_.force, manifest_);
     if (!file) return Failed(file.error());
     if (const auto fetched = FetchFiles(**file); !fetched) {
@@ -262,7 +278,9 @@ class Backup {
 
   // A failure is only a warning: the cluster may lack a quorum, or run an older release.
   bool RecordInCluster() {
-    const auto recorded = client_.RecordBackup(taken_, {.timeout = kRecordBackupTimeout});
+    const auto recorded = client_.RecordBackup(
+        taken_, {.timeout = std::max<std::chrono::milliseconds>(kRecordBackupTimeout,
+                                                                settings_.deadline())});
     // With --json, a streamed backup's stderr holds only the report.
     if (!recorded && !(settings_.json && arguments_.to_stdout)) {
       PrintError("the backup is complete, but the cluster has not recorded it: " +
@@ -274,40 +292,17 @@ class Backup {
   PrunedBackups Prune() {
     interrupt_.SetHandler(nullptr);  // From here on, it is safe to exit at any moment.
     if (!series_ || arguments_.keep == 0 || interrupt_.raised()) return {};
-    PrunedBackups pruned = series_->Prune(arguments_.keep, manifest_.mark.position.index);
+    PrunedBackups pruned = series_->Prune(arguments_.keep, manifest_);
     for (const std::string& warning : pruned.warnings) PrintError(warning);
     return pruned;
-  }
-
-  // The node that has applied most, and of equals rather one that does not lead.
-  tl::expected<std::uint64_t, Failure> Choose() {
-    const std::vector<NodeReport> nodes = AskAfterBootstrap(client_, settings_);
-    if (settings_.node != 0) {
-      const auto chosen = std::ranges::find(nodes, settings_.node, &NodeReport::id);
-      if (chosen != nodes.end() && !chosen->status) return Refused(chosen->status.error());
-      return settings_.node;
-    }
-    const NodeReport* best = nullptr;
-    const auto rank = [](const NodeReport& report) {
-      return std::pair(report.status->applied, report.status->role != "leader");
-    };
-    for (const NodeReport& report : nodes) {
-      if (!report.status) continue;
-      if (best == nullptr || rank(report) > rank(*best)) best = &report;
-    }
-    if (best != nullptr) return best->id;
-    if (nodes.empty()) return Nonsense("no endpoints are configured");
-    const auto waiting = std::ranges::find(nodes, ErrorCode::kNoLeader, [](const NodeReport& node) {
-      return node.status.error().code;
-    });
-    return Refused((waiting != nodes.end() ? *waiting : nodes.front()).status.error());
   }
 
   // A node that is behind may not know how far: others do.
   Error Compared(Error refusal) {
     if (refusal.code != ErrorCode::kNotCaughtUp) return refusal;
+    constexpr std::chrono::seconds kCheck{2};
     std::uint64_t commit = 0;
-    for (const NodeReport& report : AskEverybody(client_, settings_.endpoints)) {
+    for (const NodeReport& report : AskEverybody(client_, settings_.endpoints, {.timeout = kCheck})) {
       if (report.status) commit = std::max(commit, report.status->commit);
     }
     if (commit > refusal.have) {
@@ -326,15 +321,16 @@ class Backup {
     std::string encoded;
     while (encoded.size() < taken_.manifest_bytes) {
       const auto start = std::chrono::steady_clock::now();
-      const auto part = client_.ReadSnapshot(
-          {.snapshot = taken_.id, .file = std::nullopt, .offset = encoded.size()}, PieceOptions());
+      const auto part = source_->Await(client_.AsyncReadSnapshot(
+          {.snapshot = taken_.id, .file = std::nullopt, .offset = encoded.size()}, PieceOptions(),
+          boost::asio::use_future));
       if (!part) return Refused(part.error());
       if (part->empty()) return Nonsense("the node's manifest is shorter than its reported size");
       encoded += *part;
       round_trip_ = TimeSince(start);
     }
     auto manifest = storage::Manifest::Decode(encoded);
-    if (!manifest) return Failed(manifest.error());
+    if (!manifest) return Failed(manifest.error(), /*of_node=*/true);
     if (manifest->id != taken_.id || manifest->mark.position.index != taken_.index) {
       return Nonsense("the node sent the manifest of another snapshot");
     }
@@ -364,14 +360,16 @@ class Backup {
                                        boost::asio::use_future)});
       }
       if (asked.empty()) return {};
-      const Result<std::string> part = asked.front().reply.get();
+      const Result<std::string> part = source_->Await(std::move(asked.front().reply));
       if (!part) return Refused(part.error());
       if (part->size() != asked.front().bytes) {
         return Nonsense("a snapshot file is truncated on the node: check its disk for corruption");
       }
       window.OnChunk(TimeSince(asked.front().at));
       asked.pop_front();
-      if (const auto written = file.Append(*part); !written) return Failed(written.error());
+      if (const auto written = file.Append(*part); !written) {
+        return Failed(written.error(), written.error().code == storage::ErrorCode::kCorrupt);
+      }
       received += part->size();
       progress.Update(received / kUnit, received);
     }
@@ -441,6 +439,8 @@ class Backup {
   std::string path_ = arguments_.file;  // With --dir, it is empty until NameFile().
   std::unique_ptr<storage::FileLock> directory_lock_;
   std::optional<BackupSeries> series_;
+  std::optional<BackupSource> source_;
+  bool streamed_ = false;  // stdout has had bytes, so no other attempt can follow
   SnapshotTaken taken_;
   storage::Manifest manifest_;
   TransferWindow::Duration round_trip_{0};  // of the last request for the manifest
@@ -487,9 +487,10 @@ Command AddBackup(Syntax app) {
             "Allow a backup from a lagging node, which may lack recent writes")
       .NotInConfig();
   backup.Footer(
-      "Without --node, the backup comes from the most up-to-date node, preferably a follower. A "
+      "Without --node, the backup comes from the healthiest node, preferably a follower. If that "
       "node\n"
-      "that has not caught up rejects the request. All data is verified against its checksums.\n"
+      "lags, fails or makes no progress, the others are tried, and all again until --deadline.\n"
+      "All data is verified against its checksums.\n"
       "The backup is written to FILE.tmp, synced, read back and renamed. Only then does the cluster\n"
       "record it, and --keep remove older files that --dir created for this cluster.\n"
       "In a pipeline, use `set -o pipefail` to detect an incomplete backup.\n"

@@ -9,6 +9,7 @@
 
 #include "base/crc32c.h"
 #include "storage/files/backup.h"
+#include "storage/files/files.h"
 #include "tools/backup/read_back.h"
 
 namespace quorate::tools {
@@ -55,6 +56,11 @@ std::string DirectoryOf(const std::string& path) {
 
 }  // namespace
 
+storage::Status SyncBackupDirectory(storage::FileSystem& files, const std::string& path) {
+  const storage::Status synced = files.SyncDirectory(path);
+  return !synced && synced.error().code == storage::ErrorCode::kInvalid ? storage::Status() : synced;
+}
+
 storage::Status BackupFile::Check(storage::FileSystem& files, const std::string& path,
                                   bool replace) {
   if (path == kStdout) return {};
@@ -86,7 +92,15 @@ BackupFile::BackupFile(storage::FileSystem& files, std::string path, bool replac
       bytes_(header_.size() + manifest.bytes()) {}
 
 BackupFile::~BackupFile() {
-  if (lock_ != nullptr) static_cast<void>(files_.Remove(temporary_));
+  if (lock_ == nullptr) return;
+  file_.reset();
+  static_cast<void>(files_.Remove(temporary_));
+  Unlock();
+}
+
+void BackupFile::Unlock() {
+  static_cast<void>(files_.Remove(path_ + std::string(kBackupLockSuffix)));
+  lock_.reset();
 }
 
 storage::Status BackupFile::Begin() {
@@ -102,19 +116,15 @@ storage::Status BackupFile::Begin() {
                                                            std::to_string(bytes_) + " bytes, and " +
                                                            std::to_string(*room) + " are free");
   }
-  // What a writer that was killed has left is not locked any more, and is written over: taking the
-  // lock empties it.
-  auto lock = files_.Lock(temporary_);
+  auto lock = files_.Lock(path_ + std::string(kBackupLockSuffix));
   if (!lock && lock.error().code == storage::ErrorCode::kLocked) {
     return storage::Fail(storage::ErrorCode::kExists,
                          "another backup to " + path_ + " is in progress");
   }
   if (!lock) return Explain(lock.error());
   lock_ = std::move(*lock);
-  const storage::Result<bool> made = files_.Exists(temporary_);
-  if (!made) return storage::Forward(made);
-  auto file =
-      files_.Open(temporary_, *made ? storage::OpenMode::kReadWrite : storage::OpenMode::kCreate);
+  QUORATE_RETURN_IF_ERROR(storage::RemoveIfExists(files_, temporary_));  // of a killed writer
+  auto file = files_.Open(temporary_, storage::OpenMode::kCreate);
   if (!file) return Explain(file.error());
   file_ = std::move(*file);
   return Write(header_);
@@ -178,6 +188,7 @@ storage::Status BackupFile::Finish() {
   }
   if (const storage::Status synced = file_->Sync(); !synced) return Explain(synced.error());
   if (path_ == kStdout) return {};
+  file_.reset();
   if (const storage::Status verified = ReadBackBackup(files_, temporary_); !verified) {
     return storage::Fail(verified.error().code,
                          "reading " + temporary_ + " back failed, so it was discarded. Check its " +
@@ -185,8 +196,8 @@ storage::Status BackupFile::Finish() {
   }
   QUORATE_RETURN_IF_ERROR(Check(files_, path_, replace_));  // it may have come meanwhile
   QUORATE_RETURN_IF_ERROR(files_.Rename(temporary_, path_));
-  lock_.reset();
-  return files_.SyncDirectory(DirectoryOf(path_));
+  Unlock();
+  return SyncBackupDirectory(files_, DirectoryOf(path_));
 }
 
 storage::Status BackupFile::Explain(const storage::Error& error) const {

@@ -1,5 +1,6 @@
 // tools/backup: `quorate backup` and `quorate snapshot`. Read backup.cc (the commands) first.
-// read_back.h verifies a stored file. backup_series.h and directory_lock.h implement --dir.
+// backup_source.h chooses the member, and read_back.h verifies a stored file.
+// backup_series.h and directory_lock.h implement --dir.
 //
 // The file that a backup is written to (its form: storage/files/backup.h).
 #pragma once
@@ -19,6 +20,11 @@ namespace quorate::tools {
 // what is cut short is no backup, and each reader of one notices.
 inline constexpr const char* kStdout = "-";
 inline constexpr std::string_view kPartialBackupSuffix = ".tmp";
+// The lock has a file of its own, because on SMB it forbids I/O through other descriptors.
+inline constexpr std::string_view kBackupLockSuffix = ".tmp.lock";
+
+// Like FileSystem::SyncDirectory(), but succeeds on network file systems that have no such call.
+storage::Status SyncBackupDirectory(storage::FileSystem& files, const std::string& path);
 
 // Written as PATH.tmp, and given its name once it is whole and durable: whatever goes wrong, PATH
 // is as it was before, and PATH.tmp is gone. Not thread-safe.
@@ -50,6 +56,7 @@ class BackupFile {
              const storage::Manifest& manifest);
 
   storage::Status Begin();
+  void Unlock();
   storage::Status Write(std::string_view bytes);
   storage::Status CheckCompleted();
   storage::Status Explain(const storage::Error& error) const;

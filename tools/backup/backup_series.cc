@@ -63,9 +63,11 @@ storage::Result<std::string> BackupSeries::PrepareNext(std::time_t now) {
   std::set<std::pair<std::uint64_t, std::string>> complete;
   std::uint64_t highest = 0;
   for (const std::string& name : *names) {
-    const bool partial = name.ends_with(kPartialBackupSuffix);
-    const auto number = SeriesNumber(
-        cluster_id_, partial ? name.substr(0, name.size() - kPartialBackupSuffix.size()) : name);
+    const std::string_view suffix =
+        name.ends_with(kBackupLockSuffix) ? kBackupLockSuffix : kPartialBackupSuffix;
+    const bool partial = name.ends_with(suffix);
+    const auto number =
+        SeriesNumber(cluster_id_, partial ? name.substr(0, name.size() - suffix.size()) : name);
     if (!number) continue;
     highest = std::max(highest, *number);
     const std::string path = directory_ + name;
@@ -88,7 +90,8 @@ std::vector<std::string> BackupSeries::NewestFirst(std::uint64_t new_index,
   std::multimap<std::uint64_t, std::string> by_index;
   std::uint64_t previous = 0;
   for (const std::string& path : earlier_) {
-    const std::uint64_t index = ReadIndex(path).value_or(previous);
+    const auto mark = ReadMark(path);
+    const std::uint64_t index = mark ? mark->position.index : previous;
     if (index > new_index) {
       pruned.warnings.push_back(path +
                                 " does not count towards --keep: it is ahead of this "
@@ -105,51 +108,56 @@ std::vector<std::string> BackupSeries::NewestFirst(std::uint64_t new_index,
   return paths;
 }
 
-PrunedBackups BackupSeries::Prune(std::size_t keep, std::uint64_t new_index) const {
+PrunedBackups BackupSeries::Prune(std::size_t keep, const storage::Manifest& newest) const {
   PrunedBackups pruned;
-  const std::vector<std::string> paths = NewestFirst(new_index, pruned);
-  auto path = paths.begin();
-  for (std::size_t good = 1; good < keep && path != paths.end(); ++path) {
-    if (const storage::Status verified = Verify(*path)) {
-      ++good;
-    } else {
-      pruned.warnings.push_back(*path +
+  std::set<std::uint64_t> covered{newest.mark.configuration.incarnation};  // by a good backup
+  std::size_t good = 1;
+  for (const std::string& path : NewestFirst(newest.mark.position.index, pruned)) {
+    const auto mark = ReadMark(path);
+    const bool last_of_incarnation = mark && !covered.contains(mark->configuration.incarnation);
+    if (good >= keep && !last_of_incarnation) {
+      Remove(path, pruned);
+    } else if (const storage::Status verified = Verify(path); !verified) {
+      pruned.warnings.push_back(path +
                                 " does not count towards --keep: " + verified.error().message);
-    }
-  }
-  for (; path != paths.end(); ++path) {
-    if (const storage::Status removed = Remove(*path)) {
-      pruned.removed.push_back(*path);
     } else {
-      pruned.warnings.push_back(*path + " was not removed: " + removed.error().message);
+      if (mark) covered.insert(mark->configuration.incarnation);
+      if (++good <= keep) continue;
+      pruned.warnings.push_back(path +
+                                " was not removed: it is the newest backup from before a restore, "
+                                "and that cluster may still be in use. Rename or delete it");
     }
   }
   return pruned;
 }
 
-storage::Result<std::uint64_t> BackupSeries::ReadIndex(const std::string& path) const {
+storage::Result<raft::SnapshotMark> BackupSeries::ReadMark(const std::string& path) const {
   const auto file = files_.Open(path, storage::OpenMode::kReadOnly);
   if (!file) return storage::Forward(file);
   if ((*file)->Size().value_or(1) == 0)
     return storage::Fail(storage::ErrorCode::kCorrupt, "it is empty");
   const auto contents = storage::OpenBackup(**file);
   if (!contents) return storage::Forward(contents);
-  if (contents->manifest.PublicClusterId() == cluster_id_)
-    return contents->manifest.mark.position.index;
+  if (contents->manifest.PublicClusterId() == cluster_id_) return contents->manifest.mark;
   return storage::Fail(storage::ErrorCode::kMismatch,
                        "it is a backup of another cluster. Rename it");
 }
 
 storage::Status BackupSeries::Verify(const std::string& path) const {
-  if (const auto own = ReadIndex(path); !own) return storage::Forward(own);
+  if (const auto own = ReadMark(path); !own) return storage::Forward(own);
   return ReadBackBackup(files_, path);
 }
 
 // A file that is unreadable or has another format may be valuable, so it stays.
-storage::Status BackupSeries::Remove(const std::string& path) const {
-  const auto own = ReadIndex(path);
-  if (!own && own.error().code != storage::ErrorCode::kCorrupt) return storage::Forward(own);
-  return files_.Remove(path);
+void BackupSeries::Remove(const std::string& path, PrunedBackups& pruned) const {
+  const auto own = ReadMark(path);
+  const bool may_be_valuable = !own && own.error().code != storage::ErrorCode::kCorrupt;
+  const storage::Status removed = may_be_valuable ? storage::Forward(own) : files_.Remove(path);
+  if (removed) {
+    pruned.removed.push_back(path);
+  } else {
+    pruned.warnings.push_back(path + " was not removed: " + removed.error().message);
+  }
 }
 
 }  // namespace quorate::tools

@@ -14,12 +14,13 @@
 
 #include "base/file_system.h"
 #include "base/result.h"
+#include "storage/files/manifest.h"
 
 namespace quorate::tools {
 
 struct PrunedBackups {
   std::vector<std::string> removed;   // paths
-  std::vector<std::string> warnings;  // one for each file that is unusable or cannot be removed
+  std::vector<std::string> warnings;  // one for each file that is unusable or is not removed
 };
 
 // The caller must hold the directory's lock. Only regular files with this cluster's names are
@@ -31,15 +32,16 @@ class BackupSeries {
   // Removes the partial files of killed runs, and returns the path for the next backup.
   storage::Result<std::string> PrepareNext(std::time_t now);
   // Call this once that backup is complete. It keeps the new backup and the `keep` - 1 newest
-  // others that pass verification, and removes those that are older than all of them.
-  PrunedBackups Prune(std::size_t keep, std::uint64_t new_index) const;
+  // others that pass verification, and removes those that are older than all of them. The newest
+  // backup of each other incarnation stays too, because that cluster may still be in use.
+  PrunedBackups Prune(std::size_t keep, const storage::Manifest& newest) const;
 
  private:
   std::vector<std::string> NewestFirst(std::uint64_t new_index, PrunedBackups& pruned) const;
   // Fails unless the file is a backup of this cluster.
-  storage::Result<std::uint64_t> ReadIndex(const std::string& path) const;
+  storage::Result<raft::SnapshotMark> ReadMark(const std::string& path) const;
   storage::Status Verify(const std::string& path) const;
-  storage::Status Remove(const std::string& path) const;
+  void Remove(const std::string& path, PrunedBackups& pruned) const;
 
   storage::FileSystem& files_;
   const std::string directory_;  // ends with a slash

@@ -10,6 +10,7 @@
 #include <system_error>
 #include <thread>
 
+#include "tools/backup/backup_file.h"
 #include "tools/common/output.h"
 
 namespace quorate::tools {
@@ -45,7 +46,7 @@ storage::Status CreateDirectoriesDurably(storage::FileSystem& files,
     QUORATE_RETURN_IF_ERROR(CreateDirectoriesDurably(files, path.parent_path()));
   }
   QUORATE_RETURN_IF_ERROR(files.CreateDirectory(path));
-  return files.SyncDirectory(path / "..");
+  return SyncBackupDirectory(files, path / "..");
 }
 
 }  // namespace

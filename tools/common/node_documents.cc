@@ -23,14 +23,6 @@ void ParseNodeDocument(Result<std::string> document, NodeDocument& node) {
 
 }  // namespace
 
-Options DiagnosticClientOptions(const Settings& settings) {
-  constexpr std::chrono::milliseconds kMaxTimeout{2000};
-  Options options = settings.client_options();
-  options.timeout = std::min(options.timeout, kMaxTimeout);
-  options.dial_timeout = std::min(options.dial_timeout, kMaxTimeout);
-  return options;
-}
-
 std::vector<NodeDocument> FetchNodeDocuments(Client& client, const std::vector<NodeReport>& reports,
                                              const std::string& document) {
   std::vector<std::future<Result<std::string>>> documents;

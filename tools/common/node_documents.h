@@ -12,10 +12,6 @@ namespace quorate::tools {
 
 using diagnosis::NodeDocument;
 
-// Client options with timeouts of at most 2 s. A node that needs longer to report on itself counts
-// as unhealthy.
-Options DiagnosticClientOptions(const Settings& settings);
-
 // Requests `document` from all nodes in parallel and waits for them. Returns one element for each
 // element of `reports`, in the same order.
 std::vector<NodeDocument> FetchNodeDocuments(Client& client, const std::vector<NodeReport>& reports,

@@ -11,10 +11,11 @@ namespace quorate::tools {
 namespace {
 
 // Asks all at once: an unreachable node must not hold up the others.
-std::vector<NodeReport> Ask(Client& client, const std::vector<Member>& members) {
+std::vector<NodeReport> Ask(Client& client, const std::vector<Member>& members,
+                            const CallOptions& options) {
   std::vector<std::future<Result<NodeStatus>>> replies;
   for (const Member& member : members) {
-    replies.push_back(client.AsyncStatus(member.address, {}, boost::asio::use_future));
+    replies.push_back(client.AsyncStatus(member.address, options, boost::asio::use_future));
   }
   std::vector<NodeReport> reports;
   for (std::size_t i = 0; i < members.size(); ++i) {
@@ -45,14 +46,15 @@ void DropUnusedDefaults(std::vector<NodeReport>& reports) {
 
 }  // namespace
 
-std::vector<NodeReport> AskEverybody(Client& client, const std::vector<std::string>& endpoints) {
+std::vector<NodeReport> AskEverybody(Client& client, const std::vector<std::string>& endpoints,
+                                     const CallOptions& options) {
   std::vector<Member> members;
   for (const std::string& endpoint : endpoints) {
     const bool twice = std::ranges::any_of(
         members, [&](const Member& member) { return member.address == endpoint; });
     if (!twice) members.push_back({.address = endpoint});
   }
-  std::vector<NodeReport> reports = Ask(client, members);
+  std::vector<NodeReport> reports = Ask(client, members, options);
   std::set<std::uint64_t> ids;
   std::set<std::string> addresses;
   for (const NodeReport& report : reports) {
@@ -70,7 +72,7 @@ std::vector<NodeReport> AskEverybody(Client& client, const std::vector<std::stri
       learned.push_back(std::move(member));
     }
   }
-  for (NodeReport& report : Ask(client, learned)) reports.push_back(std::move(report));
+  for (NodeReport& report : Ask(client, learned, options)) reports.push_back(std::move(report));
   // Two addresses of one node are one node: the one that works stays.
   std::ranges::stable_sort(reports, {}, [](const NodeReport& report) {
     return std::pair(report.id == 0 ? ~std::uint64_t{0} : report.id, !report.status.has_value());
@@ -83,25 +85,33 @@ std::vector<NodeReport> AskEverybody(Client& client, const std::vector<std::stri
   return reports;
 }
 
+std::vector<NodeReport> AskBootstrapped(Client& client, const Settings& settings,
+                                        const CallOptions& options) {
+  std::vector<NodeReport> reports = AskEverybody(client, settings.endpoints, options);
+  for (NodeReport& report : reports) {
+    if (!report.status || report.status->cluster_id != 0) continue;
+    Error error;
+    error.code = ErrorCode::kNoLeader;
+    error.error_class = ErrorClass::kNotExecuted;
+    const std::string& reason = report.status->not_ready_reason;
+    error.detail = "node " + std::to_string(report.id) + " is not ready: " +
+                   (reason.empty() ? "it does not know its cluster yet" : reason);
+    report.status = tl::make_unexpected(std::move(error));
+  }
+  return reports;
+}
+
 std::vector<NodeReport> AskAfterBootstrap(Client& client, const Settings& settings) {
   constexpr std::chrono::milliseconds kPoll{50};
   const auto deadline = std::chrono::steady_clock::now() + settings.deadline();
   for (;;) {
-    std::vector<NodeReport> reports = AskEverybody(client, settings.endpoints);
+    std::vector<NodeReport> reports = AskBootstrapped(client, settings);
     bool waiting = false;
     bool usable = false;
-    for (NodeReport& report : reports) {
-      if (!report.status || (settings.node != 0 && report.id != settings.node)) continue;
-      const bool early = report.status->cluster_id == 0;
-      (early ? waiting : usable) = true;
-      if (!early) continue;
-      Error error;
-      error.code = ErrorCode::kNoLeader;
-      error.error_class = ErrorClass::kNotExecuted;
-      const std::string& reason = report.status->not_ready_reason;
-      error.detail = "node " + std::to_string(report.id) + " is not ready: " +
-                     (reason.empty() ? "it does not know its cluster yet" : reason);
-      report.status = tl::make_unexpected(std::move(error));
+    for (const NodeReport& report : reports) {
+      if (settings.node != 0 && report.id != settings.node) continue;
+      usable = usable || report.status.has_value();
+      waiting = waiting || (!report.status && report.status.error().code == ErrorCode::kNoLeader);
     }
     if (usable || !waiting || std::chrono::steady_clock::now() >= deadline) return reports;
     std::this_thread::sleep_for(kPoll);

@@ -191,7 +191,7 @@ void PrintNodeErrors(const std::vector<NodeDocument>& documents) {
 }
 
 ExitCode Trace(const Settings& settings, const std::string& request_id) {
-  Client client(DiagnosticClientOptions(settings));
+  Client client(settings.client_options());
   const std::vector<NodeReport> nodes = AskEverybody(client, settings.endpoints);
   const std::vector<NodeDocument> documents =
       FetchNodeDocuments(client, nodes, request_id.empty() ? "requests" : "requests/" + request_id);

@@ -91,6 +91,14 @@ class Series(ClusterTest):
         self.assertEqual(self.files(), {from_copy, pathlib.Path(report["file"])})
         self.assertEqual([warning.split()[0] for warning in report["warnings"]], [str(from_copy)])
 
+    def test_the_newest_backup_of_another_incarnation_stays(self):
+        restored, newest = self.backup(), self.backup()
+        with Cluster(1, flags=["--restore", str(restored)]) as copy:
+            copy.wait_ready()
+            reports = [json.loads(copy.quorate("--json", "backup", "--dir", self.directory, "--keep", 1)[1]) for _ in range(2)]
+        self.assertEqual(self.files(), {newest, pathlib.Path(reports[1]["file"])})
+        self.assertEqual([warning.split()[0] for warning in reports[1]["warnings"]], [str(newest)])
+
     def test_damaged_files_do_not_displace_good_ones(self):
         good, flipped, truncated, empty = (self.backup() for _ in range(4))
         corrupt(flipped)
