@@ -96,7 +96,7 @@ start_node() {
 # http_get PORT PATH: prints the status code, then the body; 000 if there is no answer within 2 s.
 http_get() {
   if [ -d "$certs" ]; then
-    curl -s -m 2 --cacert "$certs/authority.crt" -w '%{stderr}%{http_code}\n' "https://127.0.0.1:$1$2" 2>&1 |
+    curl -s -m 2 --noproxy '*' --cacert "$certs/authority.crt" -w '%{stderr}%{http_code}\n' "https://127.0.0.1:$1$2" 2>&1 |
       awk '/^[0-9]+$/ { code = $0; next } { text = text "\n" $0 } END { print code text }'
     return
   fi
