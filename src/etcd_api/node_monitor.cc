@@ -20,6 +20,12 @@ Status HistoryOffStatus() {
                   "the etcd API needs history, which is off. Run `quorate history on`");
 }
 
+Status NoAnswerStatus(const Error& cause) {
+  Status error = OwnError(Code::kUnavailable, "this node is starting, stopping or overloaded");
+  error.detail = ToString(cause);
+  return error;
+}
+
 }  // namespace
 
 NodeMonitor::NodeMonitor(const Node& node, Client& client, std::function<void()> on_poll)
@@ -35,24 +41,32 @@ NodeMonitor::NodeMonitor(const Node& node, Client& client, std::function<void()>
 
 bool NodeMonitor::Meets(Requirements requirements) {
   KeepPolling();
-  return ValidateNode(requirements.leader) && (keys_ || !requirements.history);
+  return ValidateNode(requirements) && (keys_ || !requirements.history);
 }
 
 void NodeMonitor::Confirm(Requirements requirements, Done done) {
   status_read_.Then([this, requirements, done = std::move(done)](const Result<NodeStatus>& status) {
-    if (!status) {
-      Status error = OwnError(Code::kUnavailable, "this node is starting, stopping or overloaded");
-      error.detail = ToString(status.error());
-      return done(tl::make_unexpected(std::move(error)));
-    }
+    if (!status) return done(tl::make_unexpected(NoAnswerStatus(status.error())));
     LearnStatus(*status);
-    if (const auto valid = ValidateNode(requirements.leader); !valid) return done(valid);
+    if (const auto valid = ValidateNode(requirements); !valid) return done(valid);
     if (keys_ || !requirements.history) return done({});
     history_read_.Then([this, done](const Result<HistoryPage>& page) {
       if (page) LearnHistory(page->certificate.applied_index, page->status);
       if (keys_) return done({});
       const bool off = page || page.error().code == ErrorCode::kUnsupported;
       done(tl::make_unexpected(off ? HistoryOffStatus() : ToStatus(page.error())));
+    });
+  });
+}
+
+void NodeMonitor::ConfirmAlive(Done done) {
+  status_read_.Then([this, done = std::move(done)](const Result<NodeStatus>& status) {
+    if (!status) return done(tl::make_unexpected(NoAnswerStatus(status.error())));
+    LearnStatus(*status);
+    if (keys_ || status->leader == 0) return done({});
+    Confirm({.history = true}, [done](const Validation<Status>& valid) {
+      const bool history_off = !valid && valid.error().code == Code::kFailedPrecondition;
+      done(history_off ? valid : Validation<Status>());
     });
   });
 }
@@ -106,15 +120,20 @@ bool NodeMonitor::IsOutOfTouch() const {
   return !status_ || !status_->age || *status_->age > kOutOfTouchAge;
 }
 
-Validation<Status> NodeMonitor::ValidateNode(bool requires_leader) const {
-  if (!status_ || status_->applied == 0 || status_->cluster_id == 0) {
+Validation<Status> NodeMonitor::ValidateNode(Requirements requirements) const {
+  if (!status_ || status_->cluster_id == 0) {
     return tl::make_unexpected(
         OwnError(Code::kUnavailable, "this node has not joined a cluster yet"));
   }
   if (status_->member == "none") {
     return tl::make_unexpected(OwnError(Code::kUnavailable, "this node is not a cluster member"));
   }
-  if (requires_leader && status_->leader == 0 && IsOutOfTouch()) {
+  // A member that crashed before its first flush has an empty state until it learns of a commit.
+  if (status_->applied == 0 && (requirements.history || requirements.leader)) {
+    return tl::make_unexpected(OwnError(
+        Code::kUnavailable, "this node has no data until it reaches a quorum and applies its log"));
+  }
+  if (requirements.leader && status_->leader == 0 && IsOutOfTouch()) {
     return tl::make_unexpected(NoLeaderStatus("this node has lost contact with the leader"));
   }
   return {};

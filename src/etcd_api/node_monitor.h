@@ -36,6 +36,9 @@ class NodeMonitor {
   // Continues polling for another minute.
   void KeepPolling() { idle_polls_ = 0; }
 
+  // Fails only if the node does not answer, or if the cluster says that history is off.
+  void ConfirmAlive(Done done);
+
   // True if this node has had no leader for longer than an election takes.
   bool HasLostLeader() const;
 
@@ -50,7 +53,7 @@ class NodeMonitor {
   void LearnHistory(std::uint64_t index, const HistoryStatus& history);
   void SchedulePoll();
   void Poll();
-  Validation<Status> ValidateNode(bool requires_leader) const;
+  Validation<Status> ValidateNode(Requirements requirements) const;
   bool IsOutOfTouch() const;
 
   const std::function<void()> on_poll_;

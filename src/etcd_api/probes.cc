@@ -80,15 +80,18 @@ void Probes::Serve(const HttpRequest& request, HttpReplyCallback respond) {
   });
 }
 
+// With `serializable` it is the liveness probe of kubeadm, for which a quorum must not matter.
 void Probes::ServeHealth(std::string_view target, HttpReplyCallback respond) {
-  Check(HasProbeParameter(target, "serializable=true"),
-        [this, needs_space = !HasProbeParameter(target, "exclude=NOSPACE"),
-         respond = std::move(respond)](const Validation<Status>& healthy) {
-          if (needs_space && monitor_.out_of_space()) return respond(HealthReply("ALARM NOSPACE"));
-          if (healthy) return respond(HealthReply(""));
-          const Status& error = healthy.error();
-          respond(HealthReply(error.no_leader ? "RAFT NO LEADER" : error.message));
-        });
+  const auto reply = [this, needs_space = !HasProbeParameter(target, "exclude=NOSPACE"),
+                      respond = std::move(respond)](const Validation<Status>& healthy) {
+    if (needs_space && monitor_.out_of_space()) return respond(HealthReply("ALARM NOSPACE"));
+    if (healthy) return respond(HealthReply(""));
+    const Status& error = healthy.error();
+    respond(HealthReply(error.no_leader ? "RAFT NO LEADER" : error.message));
+  };
+  if (!HasProbeParameter(target, "serializable=true")) return Check(/*serializable=*/false, reply);
+  monitor_.KeepPolling();
+  monitor_.ConfirmAlive(reply);
 }
 
 void Probes::AddMethods(MethodTable& table) {

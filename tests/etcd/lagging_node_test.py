@@ -83,7 +83,9 @@ class Reads(LaggingNodeTest):
         self.assertEqual(client.call("Range", {"quorate-read": "eventual"}, key="primary").kvs[0].value, b"old")
         for keys in {}, {"range_end": "q"}:
             self.grpc_error(UNAVAILABLE, client.call, "Range", {"grpc-timeout": "400m"}, key="primary", serializable=True, **keys)
-        self.assertEqual(self.gateway(self.follower).request("/health?serializable=true", method="GET")[0], 503)
+        self.assertEqual(self.gateway(self.follower).request("/health", method="GET")[0], 503)
+        # kubeadm restarts a member that fails this probe, so it must not depend on a quorum.
+        self.assertEqual(self.gateway(self.follower).request("/health?serializable=true", method="GET")[0], 200)
         self.cluster.network.heal()
         self.cluster.wait_ready()
         self.assertEqual(client.call("Range", key="primary", serializable=True).kvs[0].value, b"new")

@@ -34,7 +34,7 @@ struct Node {
   Level serializable = kEventual;  // the level of `serializable` reads
   // For memory that belongs to no connection. A call has its own account: Call::memory().
   memory::Pools pools{};
-  // Why writes do not reach the leader from this node, or an empty string.
+  // Why this node has stalled, or why its writes do not reach the leader, or an empty string.
   std::function<std::string()> forwarding_failure = [] { return std::string(); };
   std::chrono::seconds token_ttl{0};  // of the tokens that Authenticate issues; 0: unlimited
   // The node's current member certificate and the cluster's CAs. Null without them.
