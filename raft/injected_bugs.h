@@ -167,6 +167,8 @@ enum class InjectedBug {
   kOnlyVotersCampaign,
   // A leader that has lost its quorum never steps down, and so keeps reporting that it is ready.
   kReadyWithoutQuorum,
+  // A node ignores its stalled threads.
+  kUnwatchedThreads,
 
   // ---- Leader leases ----
   // A lease starts at the end of its round instead of the beginning.

@@ -237,6 +237,10 @@ void Stream::ObservePeer(PeerObserver observer) {
   if (session_ != nullptr) session_->peer_observer = std::move(observer);
 }
 
+bool Stream::handshake_begun() const {
+  return session_ != nullptr && session_->ssl != nullptr;
+}
+
 Stream::HandshakeStatus Stream::Handshake() {
   if (ready_) return HandshakeStatus::kDone;
   if (!socket_.is_open()) return HandshakeStatus::kFailed;

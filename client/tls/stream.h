@@ -70,6 +70,8 @@ class Stream {
 
   enum class HandshakeStatus : std::uint8_t { kDone, kWantsRead, kWantsWrite, kFailed };
   bool ready() const { return ready_; }
+  // False while an accepted connection has cost nothing but its socket.
+  bool handshake_begun() const;
   // Advances the handshake as far as possible without blocking. Takes up to a few tenths of a
   // millisecond.
   HandshakeStatus Handshake();

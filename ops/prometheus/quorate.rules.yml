@@ -117,6 +117,14 @@ groups:
           summary: "A disk write on {{ $labels.instance }} is stuck"
           description: "The write has been pending for at least 30 seconds. The node resumes when the disk responds."
           runbook: docs/operations/failover.md#disk-failures
+      - alert: QuorateThreadStalled
+        expr: quorate_thread_stalled_seconds{thread!="log"} > 0
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "The {{ $labels.thread }} thread of {{ $labels.instance }} has stalled"
+          description: "It has made no progress for at least 30 seconds. Check the node's disk, and restart the node if the disk works."
+          runbook: docs/operations/failover.md#disk-failures
       - alert: QuorateDiskFull
         expr: quorate_disk_free_bytes and (quorate_disk_full == 1 or quorate_database_full == 1)
         labels: {severity: critical}

@@ -14,7 +14,9 @@ void DropSymptoms(Findings& findings) {
     const bool cut = kind == Kind::kIsolated || kind == Kind::kNoLink || kind == Kind::kOneWay;
     return std::ranges::any_of(finding.nodes, [&](std::uint64_t node) {
       return (unreachable && HasFindingFor(all, node, {Kind::kNeverStarted})) ||
-             (cut && HasFindingFor(all, node, {Kind::kPeerRejected, Kind::kWrongCluster}));
+             (cut &&
+              HasFindingFor(all, node,
+                            {Kind::kPeerRejected, Kind::kWrongCluster, Kind::kReleaseTooOld}));
     });
   });
 }
@@ -32,7 +34,9 @@ Findings Diagnose(const Histories& nodes) {
                           FindUnfinishedChange,
                           FindFrozenCluster,
                           FindMissingMembers,
+                          FindLostDirectories,
                           FindFullDisks,
+                          FindStalledThreads,
                           FindCutLinks,
                           FindPauses,
                           FindSlowDisks,

@@ -9,6 +9,7 @@
 //   restart_rules.cc    nodes that are down or keep restarting
 //   stall_rules.cc      processes that stall
 //   node_rules.cc       leadership, lagging nodes, disks, certificates
+//   thread_rules.cc     stalled threads, and data directories that are gone
 //   replica_rules.cc    replicas whose data differs
 //   partition_rules.cc  isolated nodes, partitions, cut and one-way links
 //   link_rules.cc       lossy links, clock skew
@@ -68,6 +69,8 @@ void FindUnreachableNodes(const Histories& nodes, Findings& findings);
 void FindNoLeader(const Histories& nodes, Findings& findings);
 void FindReplicaMismatch(const Histories& nodes, Findings& findings);
 void FindFullDisks(const Histories& nodes, Findings& findings);
+void FindStalledThreads(const Histories& nodes, Findings& findings);
+void FindLostDirectories(const Histories& nodes, Findings& findings);
 void FindPauses(const Histories& nodes, Findings& findings);
 void FindSlowDisks(const Histories& nodes, Findings& findings);
 void FindCutLinks(const Histories& nodes, Findings& findings);

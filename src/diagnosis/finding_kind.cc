@@ -24,6 +24,8 @@ constexpr std::array kKinds = {
     Row(Kind::kStoodStill, "STOOD STILL", Explains::kTimeouts, Node::kPoorLeader),
     Row(Kind::kPeerRejected, "PEER REJECTED", Explains::kElectionsAndTimeouts, Node::kPoorLeader),
     Row(Kind::kWrongCluster, "WRONG CLUSTER", Explains::kElectionsAndTimeouts, Node::kPoorLeader),
+    Row(Kind::kReleaseTooOld, "RELEASE TOO OLD", Explains::kElectionsAndTimeouts,
+        Node::kPoorLeader),
     Row(Kind::kNeverStarted, "NEVER STARTED", Explains::kNothing, Node::kPoorLeader),
     Row(Kind::kChangeStuck, "CHANGE STUCK", Explains::kElectionsAndTimeouts, Node::kMayLead),
     Row(Kind::kStale, "STALE", Explains::kElectionsAndTimeouts, Node::kPoorLeader),
@@ -37,6 +39,8 @@ constexpr std::array kKinds = {
 
     // Disks and memory
     Row(Kind::kDiskStuck, "DISK STUCK", Explains::kElectionsAndTimeouts, Node::kPoorLeader),
+    Row(Kind::kThreadStalled, "THREAD STALLED", Explains::kElectionsAndTimeouts, Node::kPoorLeader),
+    Row(Kind::kDirectoryLost, "DIRECTORY LOST", Explains::kElectionsAndTimeouts, Node::kPoorLeader),
     Row(Kind::kDiskFull, "DISK FULL", Explains::kElectionsAndTimeouts, Node::kPoorLeader),
     Row(Kind::kSlowDisk, "SLOW DISK", Explains::kElectionsAndTimeouts, Node::kPoorLeader),
     Row(Kind::kDatabaseFull, "DATABASE FULL", Explains::kElectionsAndTimeouts, Node::kPoorLeader),

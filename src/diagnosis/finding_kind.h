@@ -17,6 +17,7 @@ enum class Kind : std::uint8_t {
   kStoodStill,
   kPeerRejected,
   kWrongCluster,
+  kReleaseTooOld,
   kNeverStarted,
   kChangeStuck,
   kStale,
@@ -30,6 +31,8 @@ enum class Kind : std::uint8_t {
 
   // Disks and memory
   kDiskStuck,
+  kThreadStalled,
+  kDirectoryLost,
   kDiskFull,
   kSlowDisk,
   kDatabaseFull,

@@ -124,6 +124,7 @@ struct FailedHandshake {
   bool other_cluster = false;
   bool wrong_directory = false;
   std::string reason;
+  bool too_old = false;  // the release of `to`
 };
 
 std::vector<FailedHandshake> FailedHandshakes(const Histories& nodes) {
@@ -139,7 +140,8 @@ std::vector<FailedHandshake> FailedHandshakes(const Histories& nodes) {
         return !TextField(FindPeer(sample, peer.id), "rejection").empty();
       });
       if (!other_cluster && !lasts) continue;
-      failures.push_back({node.id(), &peer, other_cluster, wrong_directory, reason});
+      failures.push_back({node.id(), &peer, other_cluster, wrong_directory, reason,
+                          node.LinkTo(peer.id)->contains("too_old")});
     }
   }
   return failures;
@@ -155,6 +157,15 @@ Finding DescribeHandshake(const FailedHandshake& failure, std::uint64_t suspect)
                                            : ". If the address is wrong, run `quorate member "
                                              "remove " +
                                                  id + "`, which does not affect that node";
+  if (failure.too_old) {
+    return {.kind = Kind::kReleaseTooOld,
+            .description = "node " + id + " at " + Escape(failure.to->address) +
+                           " runs a release that does not support the cluster's feature version, "
+                           "and its data may be wrong",
+            .advice = "stop node " + id +
+                      " and install the newer release there again. It then rebuilds its database",
+            .nodes = {suspect}};
+  }
   if (failure.wrong_directory && failure.to->met) {
     return {
         .kind = Kind::kPeerRejected,
@@ -274,6 +285,7 @@ void FindFrozenCluster(const Histories& nodes, Findings& findings) {
 // Each finding names the node that takes part in the most failed handshakes.
 void FindRejectedPeers(const Histories& nodes, Findings& findings) {
   std::vector<FailedHandshake> failures = FailedHandshakes(nodes);
+  std::ranges::stable_partition(failures, &FailedHandshake::too_old);
   while (!failures.empty()) {
     std::map<std::uint64_t, std::size_t> involved;
     for (const FailedHandshake& failure : failures) {
@@ -281,7 +293,8 @@ void FindRejectedPeers(const Histories& nodes, Findings& findings) {
       ++involved[failure.to->id];
     }
     const FailedHandshake& first = failures.front();
-    const bool blame_sender = first.to->met && involved[first.from] > involved[first.to->id];
+    const bool blame_sender =
+        !first.too_old && first.to->met && involved[first.from] > involved[first.to->id];
     const std::uint64_t suspect = blame_sender ? first.from : first.to->id;
     findings.push_back(DescribeHandshake(first, suspect));
     std::erase_if(failures, [suspect](const FailedHandshake& failure) {

@@ -39,8 +39,8 @@ const std::vector<std::string>& KnownVariables() {
       // quorate::testing
       "QUORATED_BINARY",
       // Set by `quorate lock` for its child process, or used by tests.
-      "QUORATE_FENCING_TOKEN", "QUORATE_BIN", "QUORATE_HOOK", "QUORATE_LEADER_CHANGES",
-      "QUORATE_LONG", "QUORATE_PROPERTY_SEEDS"};
+      "QUORATE_FENCING_TOKEN", "QUORATE_BIN", "QUORATE_HOOK", "QUORATE_HANG",
+      "QUORATE_LEADER_CHANGES", "QUORATE_LONG", "QUORATE_PROPERTY_SEEDS"};
   return names;
 }
 

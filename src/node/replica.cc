@@ -4,6 +4,7 @@
 #include <limits>
 #include <utility>
 
+#include "base/feature_version.h"
 #include "client/proto/wire.pb.h"
 #include "src/node/recovery/repair.h"
 #include "storage/state/access/access_control.h"
@@ -159,6 +160,14 @@ void Replica::OnPeerFeatures(raft::NodeId peer, std::uint32_t features, std::uin
 // One pass: everything taken up since the last one becomes one proposal, one read request, one
 // Ready.
 void Replica::Pump() {
+  // This precedes the log write, so that the data stays as it is.
+  if (const std::uint32_t version = core_.configuration().feature_version;
+      version > raft::kFeatureVersion) {
+    return host_.Fatal(
+        storage::ValidateFeatureVersion("the cluster", version, raft::kFeatureVersion)
+            .error()
+            .message);
+  }
   const raft::Time now = host_.Now();
   reads_.NoteClock(host_.ClockJumps());
   writes_.ProposeQueued(now);
@@ -279,6 +288,10 @@ void Replica::Quarantine(const std::string& why) {
 
 void Replica::DamagedState(const std::string& why) {
   if (!storage::OthersHoldCopies(core_.configuration(), core_.id())) return Quarantine(why);
+  RebuildState(why);
+}
+
+void Replica::RebuildState(const std::string& why) {
   const storage::Status marked = storage::MarkDatabaseCorrupt(files_, directory_, why);
   if (!marked) return host_.Fatal(why);  // it will be found again
   host_.RequestRestart(why +

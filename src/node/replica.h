@@ -156,6 +156,8 @@ class Replica final : private Applier::Listener,
   void Quarantine(const std::string& why);
   // The database is damaged. If others have copies, it starts again, to get one of them.
   void DamagedState(const std::string& why);
+  // The database may be wrong, and others have copies. It starts again with an empty one.
+  void RebuildState(const std::string& why);
   // The cluster goes on without this data directory for good, as its log says, or a peer.
   void Removed(const std::string& why);
   // Its disk fails: it ends.

@@ -40,18 +40,19 @@ quorate_library(quorate_server
   auth/fair_share.cc auth/guess_limiter.cc auth/password_authenticator.cc auth/password_checker.cc
   auth/pending_access.cc auth/quotas.cc auth/redaction.cc
   clients/client_acceptor.cc clients/client_connection.cc clients/client_registry.cc clients/memory_reclaimer.cc clients/connection_log.cc
-  config/command_line.cc config/dev_mode.cc config/etcd_hints.cc config/flags.cc config/memory_flags.cc config/memory_limit.cc config/options.cc
+  config/command_line.cc config/descriptor_plan.cc config/dev_mode.cc config/etcd_hints.cc config/flags.cc config/memory_flags.cc config/memory_limit.cc config/options.cc
   http/handshake_queue.cc http/http_connection.cc http/http_router.cc http/http_server.cc http/overview_feed.cc
   http/connection_shares.cc http/reply_format.cc http/request_parser.cc
   http2/grpc_call.cc http2/grpc_format.cc http2/header_block.cc http2/http2_connection.cc http2/plain_request.cc
   http2/session.cc http2/stream.cc
   leader_transfer/leader_transfer_policy.cc leader_transfer/slow_leader_monitor.cc
-  leader_transfer/preferred_leader_monitor.cc leader_transfer/preferred_leader_policy.cc
+  leader_transfer/preferred_leader_monitor.cc leader_transfer/preferred_leader_policy.cc leader_transfer/stalled_leader_policy.cc
   lifecycle/certificate_watcher.cc lifecycle/config_reloader.cc lifecycle/shutdown_sequence.cc lifecycle/signal_handler.cc
+  lifecycle/stall_handler.cc
   metrics/etcd_families.cc metrics/family_builder.cc metrics/gateway_families.cc metrics/network_families.cc metrics/process_families.cc
   metrics/raft_families.cc metrics/request_families.cc metrics/state_families.cc metrics/storage_families.cc
   metrics/heavy_hitters.cc metrics/memory_families.cc metrics/metrics_page.cc metrics/rejections.cc metrics/slow_request_detector.cc
-  net/connection.cc net/exposure.cc net/listener.cc net/loop.cc net/own_socket.cc net/transport_security.cc
+  net/connection.cc net/exposure.cc net/handshake_order.cc net/listener.cc net/loop.cc net/own_socket.cc net/transport_security.cc
   peer/handshake.cc peer/message_validation.cc peer/peer_inbound.cc peer/peer_lane.cc peer/peer_prober.cc
   peer/etcd_urls.cc peer/peer_transport.cc
   protocol/errors.cc protocol/member_list.cc protocol/membership_errors.cc protocol/operations.cc protocol/read_consistency.cc
@@ -67,12 +68,12 @@ quorate_library(quorate_server
   service/service.cc service/snapshot_handler.cc service/status_handler.cc service/watch_handler.cc service/write_handler.cc
   service/session_handler.cc sessions/session_directory.cc sessions/session_document.cc sessions/session_page.cc
   net/client_certificates.cc status/certificate_report.cc
-  startup/force_new_cluster.cc startup/join.cc startup/listeners.cc startup/peer_routes.cc startup/recovery.cc
+  startup/force_new_cluster.cc startup/join.cc startup/listeners.cc startup/mistakes.cc startup/peer_routes.cc startup/recovery.cc
   startup/join_responder.cc status/key_count_worker.cc status/restart_log.cc status/stall_meter.cc
   status/monitor.cc status/replica_verifier.cc status/role_reporter.cc status/stats_history.cc status/status.cc
   tracing/collector_url.cc tracing/otlp_exporter.cc tracing/read_index_log.cc tracing/request_log.cc tracing/request_spans.cc
   tracing/resource.cc tracing/retry_after.cc tracing/span_queue.cc tracing/tracer.cc
-  util/logger.cc util/worker.cc
+  util/log_output.cc util/logger.cc util/watchdog.cc util/worker.cc
   watch/watch_schedule.cc watch/watch_set.cc
   ${OTLP_PB}.cc ${OTLP_PB}.h
   HEADERS <boost/asio/io_context.hpp> <boost/asio/ip/tcp.hpp> <boost/asio/steady_timer.hpp> <boost/asio/write.hpp>

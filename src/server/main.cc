@@ -1,11 +1,9 @@
 #include <pthread.h>
 #include <sys/prctl.h>
-#include <sys/resource.h>
 #include <sys/stat.h>
 #include <sysexits.h>
 #include <unistd.h>
 
-#include <algorithm>
 #include <csignal>
 #include <cstdio>
 #include <cstdlib>
@@ -18,61 +16,14 @@
 #include "client/proto/protobuf_log.h"
 #include "src/memory/heap_trimmer.h"
 #include "src/server/config/command_line.h"
+#include "src/server/config/descriptor_plan.h"
 #include "src/server/config/dev_mode.h"
-#include "src/server/http/http_limits.h"
 #include "src/server/lifecycle/signal_handler.h"
 #include "src/server/server.h"
 
 namespace {
 
 using namespace quorate::server;  // NOLINT(google-build-using-namespace)
-
-// Each connection is a descriptor, and so is each file of the log and the database. Returns how
-// many this process may have open.
-std::size_t RaiseFileLimit() {
-  rlimit limit{};
-  if (getrlimit(RLIMIT_NOFILE, &limit) != 0) return 0;
-  limit.rlim_cur = limit.rlim_max;
-  setrlimit(RLIMIT_NOFILE, &limit);
-  if (getrlimit(RLIMIT_NOFILE, &limit) != 0) return 0;
-  return limit.rlim_cur;
-}
-
-// Clients must leave descriptors for files: a node that cannot open its next log file must end.
-// The etcd port may have a third of the descriptors. If clients and event streams do not both fit,
-// each may have half of the rest.
-void LimitConnections(std::size_t files, ServerOptions& options, Logger& log) {
-  constexpr std::size_t kFilesAndPeers = 1024 + kHttpSpareConnections;
-  constexpr std::size_t kFewest = 64;
-  const auto without = [](std::size_t all, std::size_t taken) {
-    return std::max(all, taken + kFewest) - taken;
-  };
-  ServiceLimits& limits = options.service;
-  std::size_t sockets = without(files, kFilesAndPeers);
-  if (options.etcd.enabled()) {
-    std::size_t& etcd = options.etcd.max_connections;
-    const std::size_t share = std::max(sockets / 3, kFewest);
-    if (etcd > share) {
-      log.Info("etcd connection limit reduced below --max-etcd-connections by the open file limit",
-               {{"max_etcd_connections", etcd}, {"taken", share}, {"open_files", files}});
-      etcd = share;
-    }
-    sockets = without(sockets, etcd);
-  }
-  const std::size_t streams = without(sockets, std::min(limits.max_connections, sockets / 2));
-  if (options.max_http_streams > streams) {
-    log.Info("event stream limit reduced below --max-http-streams by the open file limit",
-             {{"max_http_streams", options.max_http_streams}, {"taken", streams}, {"open_files", files}});
-    options.max_http_streams = streams;
-  }
-  const std::size_t room = without(sockets, options.max_http_streams);
-  if (limits.max_connections <= room) return;
-  log.Warn(
-      "connection limit reduced below --max-connections: raise the open file limit (ulimit -Hn, "
-      "LimitNOFILE=)",
-      {{"max_connections", limits.max_connections}, {"taken", room}, {"open_files", files}});
-  limits.max_connections = room;
-}
 
 // What a supervisor would do, in place: the same program, arguments and process id. As safe as
 // kill -9, which is what it is to everybody else.
@@ -106,8 +57,7 @@ void PrintBanner(const std::string& banner, LogFormat format, const Logger& log)
   std::fflush(stdout);
 }
 
-int Serve(ServerOptions options, int argc, char** argv, std::size_t files) {
-  Logger log(options.log_format, options.log_level, options.id);
+int Serve(ServerOptions options, int argc, char** argv, std::size_t files, Logger& log) {
   if (!options.log_file.empty()) {
     if (const auto why = log.WriteTo(options.log_file)) {
       std::fprintf(stderr, "quorated: --log-file: %s\n", why->c_str());
@@ -115,18 +65,17 @@ int Serve(ServerOptions options, int argc, char** argv, std::size_t files) {
     }
   }
   options.restart = [&](const std::string& why) { StartAnew(argv, why, log); };
-  LimitConnections(files, options, log);
+  FitToFileLimit(files, options, log);
   options.reload = [&, argc] {
     auto again = ReadOptions(argc, argv);
-    if (again) LimitConnections(files, *again, log);
+    if (again) FitToFileLimit(files, *again, log);
     return again;
   };
   const auto fail = [&](const quorate::storage::Error& error) {
     // One line for whoever typed the command; machines that read JSON get JSON.
     if (options.log_format == LogFormat::kJson) {
       log.Error("cannot start", {{"reason", error.message}});
-    } else {
-      log.Flush();
+    } else if (log.Flush()) {
       std::fprintf(stderr, "quorated: %s\n", error.message.c_str());
     }
     return ExitCode(error.code);
@@ -164,5 +113,9 @@ int main(int argc, char** argv) {
   const std::size_t files = RaiseFileLimit();
   const CommandLine command_line = ParseCommandLine(argc, argv);
   if (!command_line.options) return command_line.exit_code;
-  return Serve(*command_line.options, argc, argv, files);
+  const ServerOptions& options = *command_line.options;
+  Logger log(options.log_format, options.log_level, options.id);
+  const int code = Serve(options, argc, argv, files, log);
+  if (!log.Flush()) std::_Exit(code);
+  return code;
 }

@@ -76,6 +76,7 @@ Server::Server(const ServerOptions& options, TransportSecurity security,
 // The other threads stop before any field is destroyed. The HTTP thread uses the router, and the
 // workers use the replica's log and state machine.
 Server::~Server() {
+  watchdog_.Stop();
   http_.Stop();
   if (etcd_) etcd_->JoinThreads();
   loop_.JoinWorkers();
@@ -93,6 +94,7 @@ storage::Status Server::StartHttp() {
   http_.load().pools = pools_;
   http_.load().max_clients = MaxApiClients(options_);
   http_.load().max_streams = options_.max_http_streams;
+  http_.SetSpareConnections(options_.http_spare_connections);
   http_router_ = std::make_unique<HttpRouter>(
       HttpRouter::Deps{options_, security_, loop_.io(), http_.io(), http_.load(), progress_,
                        listeners_.client->bound(), forwarding_});
@@ -210,6 +212,8 @@ void Server::CreateComponents() {
   preferred_leader_ = std::make_unique<PreferredLeaderMonitor>(
       PreferredLeaderMonitor::Deps{*replica_, *transport_, *slow_leader_, log_}, options_.zone,
       options_.leader_priority);
+  stalls_ = std::make_unique<StallHandler>(
+      StallHandler::Deps{*replica_, *transport_, *service_, *preferred_leader_, metrics_, log_});
   reloader_ = std::make_unique<ConfigReloader>(
       ConfigReloader::Deps{options_, loop_, log_, certificates_, *service_, *slow_leader_,
                            *preferred_leader_, tracer_.get()});
@@ -247,11 +251,15 @@ storage::Status Server::StartEtcdPort() {
   if (!etcd_) return {};
   etcd_->OnPass(*replica_);
   etcd_->SetMetricsPage([this] { return monitor_->EtcdMetricsPage(); });
-  etcd_->SetForwardingCheck([this] { return forwarding_probe_->failure(); });
+  etcd_->SetForwardingCheck([this] {
+    const std::string stall = watchdog_.delays().DescribeStall();
+    return stall.empty() ? forwarding_probe_->failure() : stall;
+  });
   auto status = etcd_->Start(std::move(listeners_.etcd), security_, etcd_security_,
                              http_router_->client_options(), http_router_->access_rules(),
                              MaxApiClients(options_));
   if (!status) return status;
+  watchdog_.Watch(kEtcdThread, etcd_->io());
   log_.Info("serving the etcd API", {{"address", options_.etcd.address.ToString()},
                                      {"url", options_.etcd.url()},
                                      {"serializable", ToString(options_.etcd.serializable)}});
@@ -268,7 +276,13 @@ void Server::OnDevHistory(const Validation<>& enabled) {
 
 // A scrape first fetches the etcd port's counters, which have another thread.
 void Server::ServeHttp(const HttpRequest& request, HttpReplyCallback respond) {
-  if (!etcd_ || request.path() != "/metrics")
+  const std::string_view path = request.path();
+  if (path != "/metrics" && path != "/readyz" && path != "/healthz") {
+    return http_router_->Route(request, std::move(respond));
+  }
+  const ThreadDelays delays = watchdog_.delays();
+  if (auto reply = ReplyForStalledLoop(delays, path)) return respond(*std::move(reply));
+  if (!etcd_ || path != "/metrics" || delays.IsStalled(kEtcdThread))
     return http_router_->Route(request, std::move(respond));
   etcd_->SampleMetrics(http_.io(), [this, request, respond = std::move(respond)] {
     http_router_->Route(request, respond);
@@ -306,9 +320,13 @@ storage::Status Server::Run() {
     if (options_.on_serving) options_.on_serving();
   }
   next_sweep_ = BootTime() + kServerSweepInterval;
+  watchdog_.Watch(kLoopThread, loop_.io());
+  watchdog_.Watch("http", http_.io());
+  watchdog_.Start();
   loop_.PumpSoon();
   loop_.Run({[this] { Pump(); }, [this] { return NextDeadline(); },
              [this](raft::Time now) { OnDeadline(now); }});
+  watchdog_.Stop();
   loop_.JoinWorkers();
   restart_log_->MarkStopped(std::chrono::system_clock::now());
   log_.Info("stopped");
@@ -341,10 +359,16 @@ void Server::OnDeadline(raft::Time now) {
   service_->OnDeadline(now);
   if (now >= next_ping_) {
     next_ping_ = now + kPeerPingInterval;
+    HandleStalls(now);
     transport_->Ping();
     if (forwarding_probe_ && !shutdown_->started()) forwarding_probe_->Tick();
   }
   if (now >= next_sweep_) Sweep(now);
+}
+
+// A shutdown stops some of the threads, and has a deadline of its own.
+void Server::HandleStalls(raft::Time now) {
+  shutdown_->started() ? watchdog_.Stop() : stalls_->Tick(watchdog_.delays(), now);
 }
 
 // Periodic work, once a second.

@@ -13,7 +13,7 @@
 //   http/ status/       the HTTP port, and the reports that a node gives about itself
 //   etcd/ http2/        the etcd port, and its HTTP/2 connections
 //   metrics/ tracing/   Prometheus metrics, the request log and OpenTelemetry traces
-//   util/               clocks, logging and worker threads
+//   util/               clocks, logging, worker threads and their watchdog
 #pragma once
 
 #include <memory>
@@ -33,6 +33,7 @@
 #include "src/server/lifecycle/config_reloader.h"
 #include "src/server/lifecycle/shutdown_sequence.h"
 #include "src/server/lifecycle/signal_handler.h"
+#include "src/server/lifecycle/stall_handler.h"
 #include "src/server/metrics/metrics.h"
 #include "src/server/net/loop.h"
 #include "src/server/net/transport_security.h"
@@ -91,6 +92,7 @@ class Server final : private Host {
   raft::Time NextDeadline() const;
   void OnDeadline(raft::Time now);
   void Sweep(raft::Time now);
+  void HandleStalls(raft::Time now);
   void MarkRunning();
   void UpdatePeerRoutes();
   void SaveEtcdUrls();
@@ -136,8 +138,9 @@ class Server final : private Host {
       forwarding_probe_;  // null without --http-api and --etcd-addr
   HttpServer http_;
   const std::unique_ptr<EtcdPort> etcd_;  // null if that port is off
-  Listeners listeners_;                   // each is moved to its component when that starts
-  Recovered recovered_;                   // its log and state machine are moved to replica_
+  Watchdog watchdog_{log_};
+  Listeners listeners_;  // each is moved to its component when that starts
+  Recovered recovered_;  // its log and state machine are moved to replica_
 
   // Created after recovery.
   std::unique_ptr<RestartLog> restart_log_;
@@ -150,6 +153,7 @@ class Server final : private Host {
   std::unique_ptr<PeerTransport> transport_;
   std::unique_ptr<SlowLeaderMonitor> slow_leader_;
   std::unique_ptr<PreferredLeaderMonitor> preferred_leader_;
+  std::unique_ptr<StallHandler> stalls_;
   std::unique_ptr<ConfigReloader> reloader_;
   std::unique_ptr<Monitor> monitor_;
   std::unique_ptr<ShutdownSequence> shutdown_;

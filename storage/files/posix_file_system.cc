@@ -14,6 +14,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "base/progress.h"
 #include "storage/files/direct_file.h"
 #include "storage/files/posix_file_system.h"
 
@@ -70,6 +71,7 @@ class PosixFile final : public File {
   PosixFile(Descriptor fd, std::string path) : fd_(std::move(fd)), path_(std::move(path)) {}
 
   Result<std::string> Read(std::uint64_t offset, std::size_t size) const override {
+    NoteProgress();
     std::string data;
     // A file is not read through the cache while it is written past it (open(2) on O_DIRECT).
     if (const DirectFile* direct = direct_for_readers_.load(std::memory_order_acquire)) {
@@ -92,6 +94,7 @@ class PosixFile final : public File {
   }
 
   Status WriteNext(std::uint64_t offset, std::string_view data) override {
+    NoteProgress();
     if (!std::exchange(asked_for_direct_, true) && Size().value_or(0) >= kLeastDirectBytes) {
       direct_ = DirectFile::Reopen(fd_.get());
       direct_for_readers_.store(direct_.get(), std::memory_order_release);
@@ -104,6 +107,7 @@ class PosixFile final : public File {
   }
 
   Status Write(std::uint64_t offset, std::string_view data) override {
+    NoteProgress();
     if (direct_ != nullptr) direct_->InvalidateTail();
     while (!data.empty()) {
       const ssize_t n = ::pwrite(fd_.get(), data.data(), data.size(), static_cast<off_t>(offset));
@@ -124,6 +128,7 @@ class PosixFile final : public File {
   }
 
   Status Sync() override {
+    NoteProgress();
     if (::fdatasync(fd_.get()) != 0) return FailErrno("sync", path_);
     return {};
   }
@@ -182,6 +187,7 @@ std::string HolderOf(int fd) {
 class PosixFileSystem final : public FileSystem {
  public:
   Result<std::unique_ptr<File>> Open(const std::string& path, OpenMode mode) override {
+    NoteProgress();
     Descriptor fd(::open(path.c_str(), OpenFlags(mode) | O_CLOEXEC, kFileMode));
     if (!fd.ok()) return FailErrno("open", path);
     return std::make_unique<PosixFile>(std::move(fd), path);
@@ -231,6 +237,7 @@ class PosixFileSystem final : public FileSystem {
   }
 
   Status Remove(const std::string& path) override {
+    NoteProgress();
     if (::unlink(path.c_str()) != 0) return FailErrno("remove", path);
     return {};
   }
@@ -241,10 +248,12 @@ class PosixFileSystem final : public FileSystem {
   }
 
   Status SyncDirectory(const std::string& path) override {
+    NoteProgress();
     const Descriptor fd(::open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
     if (!fd.ok()) return FailErrno("open directory", path);
-    if (::fsync(fd.get()) != 0) return FailErrno("sync directory", path);
-    return {};
+    if (::fsync(fd.get()) == 0) return {};
+    if (errno != EINVAL) return FailErrno("sync directory", path);
+    return Fail(ErrorCode::kInvalid, "the file system of " + path + " cannot sync a directory");
   }
 
   Result<std::uint64_t> FreeBytes(const std::string& path) override {

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/feature_version.h"
 #include "raft/injected_bugs.h"
 #include "storage/log/log_scan.h"
 
@@ -18,6 +19,7 @@ class Recovery {
 
   Result<RecoveredLog> Run() {
     QUORATE_RETURN_IF_ERROR(scan_.Run());
+    QUORATE_RETURN_IF_ERROR(ValidateVersion());
     if (scan_.damage()) return tl::make_unexpected(scan_.DamageError());
     for (const SpareName name : {SpareName::kPrepared, SpareName::kRecycled}) {
       QUORATE_RETURN_IF_ERROR(RemoveSpare(files_, directory_, name));
@@ -29,6 +31,17 @@ class Recovery {
   }
 
  private:
+  // It precedes every change. To this release, the records of a later one may look damaged.
+  Status ValidateVersion() const {
+    if (!scan_.replay()) return {};
+    const auto& configurations = scan_.replay()->configurations();
+    std::uint32_t version = configurations.base().feature_version;
+    for (const auto& [index, configuration] : configurations.changes()) {
+      version = std::max(version, configuration.feature_version);
+    }
+    return ValidateFeatureVersion(directory_, version, raft::kFeatureVersion);
+  }
+
   // Makes the last segment on the disk what was read from it: records up to `end`, then zeros as
   // far as an interrupted write may have reached.
   Status FinishTail() {

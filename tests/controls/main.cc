@@ -58,6 +58,8 @@ constexpr std::array kControls = {
           "a write that may still commit is reported as NOT_LEADER (not executed)"},
     Named{"ready-without-quorum", InjectedBug::kReadyWithoutQuorum,
           "a leader that has lost its quorum does not step down, and stays ready"},
+    Named{"unwatched-threads", InjectedBug::kUnwatchedThreads,
+          "a node whose database hangs keeps leading, and stays ready"},
     Named{"expired-view", InjectedBug::kNone,
           "a range delete misses keys on one replica if a flush ends at the wrong moment",
           quorate::storage::InjectExpiredView},

@@ -166,6 +166,8 @@ tests:
       - {series: 'quorate_disk_free_bytes{job="q", instance="b"}', values: 1e8x160}
       - {series: 'quorate_disk_full{job="q", instance="b"}', values: 1x160}
       - {series: 'quorate_disk_stuck{job="q", instance="b"}', values: 1x160}
+      - {series: 'quorate_thread_stalled_seconds{job="q", instance="a", thread="flush"}', values: 3+15x160}
+      - {series: 'quorate_thread_stalled_seconds{job="q", instance="b", thread="log"}', values: 3+15x160}
       - {series: 'quorate_client_memory_bytes{job="q", instance="a"}', values: 250e6x160}
       - {series: 'quorate_client_memory_limit_bytes{job="q", instance="a"}', values: 256e6x160}
       - {series: 'quorate_refusals_total{job="q", instance="a", reason="OVERLOADED"}', values: 0+100x160}
@@ -184,6 +186,7 @@ tests:
           - {labels: '{alertname="QuorateDiskNearlyFull", instance="b"}', value: 1}
           - {labels: '{alertname="QuorateDiskFull", instance="b"}', value: 1}
           - {labels: '{alertname="QuorateDiskStuck", instance="b"}', value: 1}
+          - {labels: '{alertname="QuorateThreadStalled", instance="a"}', value: 1}
           - {labels: '{alertname="QuorateClientMemory", instance="a"}', value: 1}
           - {labels: '{alertname="QuorateRefusals", instance="a"}', value: 1}
           - {labels: '{alertname="QuorateSlowRequests", instance="a"}', value: 1}

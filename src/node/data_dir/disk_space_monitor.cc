@@ -44,6 +44,9 @@ std::uint64_t DiskSpaceMonitor::FreeBytesNeeded() const {
 }
 
 std::string DiskSpaceMonitor::DescribeShortage() const {
+  if (!usage_.directory_error.empty()) {
+    return "the data directory is missing or inaccessible (" + usage_.directory_error + ")";
+  }
   if (IsOutOfSpace(Consumer::kLog) || IsOutOfSpace(Consumer::kNextSegment)) {
     return "no space for another log segment";
   }
@@ -69,7 +72,14 @@ void DiskSpaceMonitor::UpdateFullReason(raft::Time now) {
     if (now - *space_available_since_ < limits_.check_interval / 2) return;
   }
   const bool was_full = full();
+  const bool was_lost = !directory_error_.empty();
   usage_.full_reason = std::move(shortage);
+  directory_error_ = usage_.directory_error.empty() ? "" : usage_.full_reason;
+  if (!directory_error_.empty()) {
+    if (!was_lost) deps_.reporter.Warn(directory_error_ + ". This node rejects writes");
+    return;
+  }
+  if (was_lost && !full()) return deps_.reporter.Info("the data directory is accessible again");
   if (full() == was_full) return;
   if (was_full) return deps_.reporter.Info("disk space recovered, accepting writes again");
   deps_.reporter.Warn("the disk of " + log_path_ + " is full: " + usage_.full_reason +
@@ -98,7 +108,8 @@ std::string DiskSpaceMonitor::NoSpaceReason() const {
            " bytes, and the limit is " + std::to_string(limits_.max_database_bytes) +
            " (--max-database-bytes)";
   }
-  return full() ? usage_.full_reason : "too many nodes have full disks to form a quorum";
+  return full() ? usage_.full_reason
+                : "too many nodes have full or unusable disks to form a quorum";
 }
 
 }  // namespace quorate::server

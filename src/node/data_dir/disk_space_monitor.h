@@ -23,6 +23,7 @@ struct DiskUsage {
   std::uint64_t free_bytes = 0;
   std::uint64_t snapshot_bytes = 0;  // snapshots that are kept for peers and clients
   std::string full_reason;           // why entries are rejected, or empty if they are accepted
+  std::string directory_error;       // why the free space could not be measured
 };
 
 // The decision rests on the last disk check, on the write attempts since then, and on the
@@ -71,7 +72,11 @@ class DiskSpaceMonitor {
   void UpdateDatabaseFull();
 
   const DiskUsage& usage() const { return usage_; }
+  // True if entries are rejected, for one of the next two reasons.
   bool full() const { return !usage_.full_reason.empty(); }
+  bool out_of_space() const { return full() && directory_error_.empty(); }
+  // Empty unless the data directory is gone or inaccessible.
+  const std::string& directory_error() const { return directory_error_; }
   // True from when the database exceeds its limit until it is a sixteenth below the limit again.
   bool database_full() const { return database_full_; }
   // The space that a full database grants to the side effects of the writes that it still accepts.
@@ -98,6 +103,7 @@ class DiskSpaceMonitor {
   raft::Time next_check_{0};
   std::uint64_t written_since_check_ = 0;
   DiskUsage usage_;
+  std::string directory_error_;  // changes together with `full_reason`
   bool database_full_ = false;
   std::uint64_t smallest_while_full_ = 0;  // the current size if the database is not full
   std::array<ConsumerState, 3> consumers_;

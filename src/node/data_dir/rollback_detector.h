@@ -1,5 +1,6 @@
 // Detects a peer whose data directory was replaced by an older copy, before that peer votes again.
-// The detector remembers the last start that it saw of each directory. Event loop only.
+// The detector remembers the last start that it saw of each directory, and whether a release that
+// is too old for the cluster has used it. Event loop only.
 #pragma once
 
 #include <cstdint>
@@ -29,6 +30,10 @@ class RollbackDetector {
   // Rejects the process `boot_id` from now on, because it has lost entries that it acknowledged.
   // The mark is not saved.
   void MarkRolledBack(const raft::Uuid& directory, std::uint64_t boot_id);
+  // Such a release may have misapplied the log. Returns true if Encode() should be saved again.
+  bool MarkOldRelease(const raft::Uuid& directory, const storage::BootHistory& history);
+  // True if the directory still has a database that such a release has used.
+  bool NeedsRebuild(const raft::Uuid& directory, const storage::BootHistory& history) const;
 
  private:
   struct SeenBoot {
@@ -37,6 +42,7 @@ class RollbackDetector {
   };
   std::map<raft::Uuid, SeenBoot> last_seen_;
   std::map<raft::Uuid, std::uint64_t> rolled_back_;
+  std::map<raft::Uuid, std::uint64_t> old_release_at_;  // the number of its last start
 };
 
 struct RollbackState {
@@ -45,9 +51,9 @@ struct RollbackState {
 };
 
 // Call at each start with a random `boot_id`. If the disk is full, the start is not counted and the
-// node continues without a boot history.
+// node continues without a boot history. `rebuilds` says that the database has been emptied.
 storage::Result<RollbackState> RecoverRollbackState(storage::FileSystem& files,
                                                     const storage::DataDir& directory,
-                                                    std::uint64_t boot_id);
+                                                    std::uint64_t boot_id, bool rebuilds = false);
 
 }  // namespace quorate::server

@@ -47,7 +47,7 @@ void LogRetention::StartCheck() {
   checking_ = true;
   deps_.disk.BeginCheck();
   auto check = std::make_shared<Check>();
-  check->disk_full = deps_.disk.full();
+  check->disk_full = deps_.disk.out_of_space();
   check->log_start = deps_.core.log().start().index;
   check->needed = NeededByFollowers();
   check->pinned = PinnedBySnapshots();
@@ -70,7 +70,9 @@ void LogRetention::Measure(Check& check, const storage::StateMachine& state) con
   usage.log = log.stats();
   usage.flushed = state.flushed().index;
   usage.database_bytes = state.disk_bytes();
-  usage.free_bytes = deps_.files.FreeBytes(deps_.directory.log_path()).value_or(0);
+  const storage::Result<std::uint64_t> free = deps_.files.FreeBytes(deps_.directory.log_path());
+  usage.free_bytes = free.value_or(0);
+  if (!free) usage.directory_error = free.error().message;
   usage.log_bytes_unflushed = log.BytesAfter(usage.flushed);
 
   const raft::Index start = check.log_start;
@@ -109,7 +111,7 @@ void LogRetention::OnChecked(Check& check) {
 
   // A flush also helps when space is short: more of the log can be compacted, and deletes shrink
   // the database. It must have enough space itself, because a failed flush stops the database.
-  const bool needs_space = disk.full() || disk.database_full();
+  const bool needs_space = disk.out_of_space() || disk.database_full();
   const std::uint64_t unflushed = disk.usage().log_bytes_unflushed;
   const bool frees_space = needs_space && unflushed > 0 && disk.usage().free_bytes > unflushed;
   if (unflushed >= limits_.flush_bytes || frees_space) FlushDatabase();

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "base/feature_version.h"
 #include "storage/files/backup.h"
 #include "storage/files/files.h"
 #include "storage/files/input_file.h"
@@ -50,7 +51,10 @@ Result<std::unique_ptr<DataDir>> RestoreBackup(FileSystem& files, const std::str
   if (!file) return Forward(file);
   const Result<BackupContents> contents = OpenBackup(**file);
   if (!contents) return Forward(contents);
-  QUORATE_RETURN_IF_ERROR(ValidateFeatureHold(feature_hold, contents->manifest.mark.configuration));
+  const raft::Configuration& previous = contents->manifest.mark.configuration;
+  QUORATE_RETURN_IF_ERROR(
+      ValidateFeatureVersion(backup_path, previous.feature_version, raft::kFeatureVersion));
+  QUORATE_RETURN_IF_ERROR(ValidateFeatureHold(feature_hold, previous));
   QUORATE_RETURN_IF_ERROR(VerifyBackup(**file, *contents));
   const raft::SnapshotMark start{contents->manifest.mark.position, configuration};
   const auto make = [&](const std::string& log_path) -> Status {

@@ -48,7 +48,10 @@ std::uint64_t GroupMemoryLimit(const fs::path& root, const std::string& membersh
   for (std::string id, controllers, path; std::getline(lines, id, ':') &&
                                           std::getline(lines, controllers, ':') &&
                                           std::getline(lines, path);) {
-    if (controllers.empty()) least = std::min(least, LowestLimit(root, path, "memory.max"));
+    if (controllers.empty()) {
+      least = std::min(
+          {least, LowestLimit(root, path, "memory.max"), LowestLimit(root, path, "memory.high")});
+    }
     if (("," + controllers + ",").find(",memory,") == std::string::npos) continue;
     for (const fs::path& mount : {root / "memory", root / controllers}) {
       least = std::min(least, LowestLimit(mount, path, "memory.limit_in_bytes"));

@@ -72,6 +72,11 @@ struct ServerOptions {
   // Maps advertised client addresses to the addresses that the HTTP API connects to.
   std::map<std::string, std::string> http_api_routes;
   std::size_t max_http_streams = 10'000;
+  // FitToFileLimit() may lower these. A port closes a new connection at once if the process has as
+  // many descriptors open as its number says.
+  std::size_t http_spare_connections = 1'000;  // besides the streams
+  std::size_t client_descriptors = SIZE_MAX;   // for the client and etcd ports
+  std::size_t http_descriptors = SIZE_MAX;
   EtcdOptions etcd;
   TlsOptions tls;
   bool insecure = false;  // allows bootstrapping an open cluster that other machines can reach

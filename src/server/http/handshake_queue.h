@@ -4,9 +4,10 @@
 #include <boost/asio/io_context.hpp>
 #include <chrono>
 #include <cstddef>
-#include <deque>
 #include <functional>
 #include <utility>
+
+#include "src/server/net/handshake_order.h"
 
 namespace quorate::server {
 
@@ -23,18 +24,32 @@ class HandshakeQueue {
                           std::function<Clock::time_point()> now = Clock::now)
       : loop_(loop), now_(std::move(now)) {}
 
-  // Runs `step` later, after all earlier steps.
-  void Add(std::function<void()> step);
+  // Both run `step` later, as HandshakeOrder says. A first step has a test for its abandonment.
+  void Add(std::function<void()> step) { Push({std::move(step), nullptr}); }
+  void AddFirst(std::function<void()> step, std::function<bool()> is_abandoned) {
+    Push({std::move(step), std::move(is_abandoned)});
+  }
+  // Calls `done` after the turn that leaves fewer than `size` steps, of which there must be more.
+  void WhenBelow(std::size_t size, std::function<void()> done);
   std::size_t size() const { return steps_.size(); }
 
  private:
+  struct Step {
+    std::function<void()> run;
+    std::function<bool()> is_abandoned;
+  };
+
+  void Push(Step step);
   void ScheduleTurn();
   void RunTurn(Clock::time_point scheduled_at);
 
   boost::asio::io_context& loop_;
   const std::function<Clock::time_point()> now_;
-  std::deque<std::function<void()>> steps_;  // not empty while a turn is scheduled or running
-  Clock::duration owed_{0};                  // to the other handlers, before the next turn
+  HandshakeOrder<Step> steps_;
+  bool has_turn_ = false;  // one is scheduled or running
+  std::size_t awaited_size_ = 0;
+  std::function<void()> on_size_;
+  Clock::duration owed_{0};  // to the other handlers, before the next turn
 };
 
 }  // namespace quorate::server

@@ -63,14 +63,27 @@ void HttpConnection::Start() {
 void HttpConnection::AwaitHandshake(tls::Stream::Socket::wait_type readiness) {
   stream_.socket().async_wait(readiness, [self = shared_from_this()](const error_code& error) {
     if (error) return self->Close();
-    self->owner_.handshakes().Add([weak = self->weak_from_this()] {
-      if (const auto connection = weak.lock()) connection->ContinueHandshake();
-    });
+    self->QueueHandshake();
+  });
+}
+
+// The wait for the first turn does not count against the client.
+void HttpConnection::QueueHandshake() {
+  const auto step = [weak = weak_from_this()] {
+    if (const auto connection = weak.lock()) connection->ContinueHandshake();
+  };
+  if (stream_.handshake_begun()) return owner_.handshakes().Add(step);
+  SetTimeout(kHttpIdleTimeout);
+  owner_.handshakes().AddFirst(step, [weak = weak_from_this()] {
+    const auto connection = weak.lock();
+    return connection == nullptr || IsAbandonedHandshake(connection->stream_);
   });
 }
 
 void HttpConnection::ContinueHandshake() {
   if (!stream_.socket().is_open()) return;
+  if (IsAbandonedHandshake(stream_)) return Close();
+  if (!stream_.handshake_begun()) SetTimeout(kHttpHandshakeTimeout);
   using Progress = tls::Stream::HandshakeStatus;
   const Progress progress = stream_.Handshake();
   if (progress == Progress::kWantsRead) return AwaitHandshake(tls::Stream::Socket::wait_read);

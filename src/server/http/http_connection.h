@@ -72,6 +72,7 @@ class HttpConnection final : public PortConnection,
   void SetTimeout(Clock::duration time) { deadline_ = Clock::now() + time; }
 
   void AwaitHandshake(tls::Stream::Socket::wait_type readiness);
+  void QueueHandshake();
   void ContinueHandshake();
 
   void AwaitRequest();

@@ -63,8 +63,8 @@ void HttpServer::SetLimits() {
   const std::size_t affordable =
       account_->pool().limit(load_.port) / 3 / (profile_.connection_bytes + tls_bytes_);
   connection_limit_ = std::min(
-      affordable, profile_.max_connections.value_or(load_.max_streams + kHttpSpareConnections));
-  const std::size_t spare = std::min(kHttpSpareConnections, affordable / 2);
+      affordable, profile_.max_connections.value_or(load_.max_streams + spare_connections_));
+  const std::size_t spare = std::min(spare_connections_, affordable / 2);
   load_.stream_limit = std::min(load_.max_streams, affordable - spare);
   request_limit_ = spare * kHttpMaxRequests / kHttpSpareConnections;
 }
@@ -116,9 +116,10 @@ void HttpServer::Accept(boost::asio::ip::tcp::socket socket) {
   ChargeOverhead(*connection, kHttpConnectionBytes + tls_bytes_);
   ++load_.connections;
   connection->Start();
-  if (handshakes_.size() >= kHttpMaxQueuedHandshakes) {
+  const std::size_t max_queued = std::min(kHttpMaxQueuedHandshakes, connection_limit_ / 4 + 1);
+  if (handshakes_.size() >= max_queued) {
     listener_->Pause();
-    handshakes_.Add([this] { listener_->Resume(); });
+    handshakes_.WhenBelow(max_queued, [this] { listener_->Resume(); });
   }
 }
 

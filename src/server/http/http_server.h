@@ -28,6 +28,7 @@
 #include "src/http_api/message.h"
 #include "src/server/http/handshake_queue.h"
 #include "src/server/http/http_connection.h"
+#include "src/server/http/http_limits.h"
 #include "src/server/http/http_profile.h"
 #include "src/server/http/port_connection.h"
 #include "src/server/net/listener.h"
@@ -54,6 +55,8 @@ class HttpServer final : private HttpConnection::Owner {
   boost::asio::io_context& io() { return io_; }
   // After Start(), only the HTTP thread may use it.
   HttpLoad& load() { return load_; }
+  // Before Start(). Replaces kHttpSpareConnections.
+  void SetSpareConnections(std::size_t connections) { spare_connections_ = connections; }
   storage::Status Start(std::unique_ptr<Listener> listener, const TransportSecurity& security = {});
   // Waits up to 500 ms for replies in progress, then joins the HTTP thread. Must be called from
   // another thread.
@@ -104,6 +107,7 @@ class HttpServer final : private HttpConnection::Owner {
   std::unique_ptr<Listener> listener_;
   TransportSecurity security_;
   std::size_t tls_bytes_ = 0;  // of each connection
+  std::size_t spare_connections_ = kHttpSpareConnections;
   std::size_t connection_limit_ = 0;
   std::size_t request_limit_ = 0;  // while all places for streams are in use
   // These two hold the overhead of the connections.

@@ -31,6 +31,12 @@ void PreferredLeaderMonitor::SetPriority(std::uint32_t priority) {
   deps_.transport.placement().priority = priority;
 }
 
+void PreferredLeaderMonitor::SetStalling(bool stalling) {
+  stalling_ = stalling;
+  Fitness& fitness = deps_.transport.placement().fitness;
+  if (stalling && fitness != Fitness::kDiskFull) fitness = Fitness::kDiskStalled;
+}
+
 bool PreferredLeaderMonitor::Sweep(raft::Time now) {
   Placement& own = deps_.transport.placement();
   own.reaches = ReachedMembers(now);
@@ -74,8 +80,9 @@ std::set<raft::NodeId> PreferredLeaderMonitor::ReachedMembers(raft::Time now) co
 Fitness PreferredLeaderMonitor::OwnFitness(const Placement& placement, raft::Time now) const {
   const Replica& replica = deps_.replica;
   const raft::Raft& core = replica.core();
+  if (!replica.disk().directory_error().empty()) return Fitness::kDiskStalled;
   if (core.disk_full() || replica.disk().database_full()) return Fitness::kDiskFull;
-  if (core.DiskStuck(now)) return Fitness::kDiskStalled;
+  if (core.DiskStuck(now) || stalling_) return Fitness::kDiskStalled;
   if (placement.suspended_for.count() > 0) return Fitness::kSuspended;
   if (!core.configuration().established || core.state_lost()) return Fitness::kCatchingUp;
   const auto reached = [&](raft::NodeId id) -> std::uint64_t {

@@ -26,6 +26,8 @@ class PreferredLeaderMonitor {
   PreferredLeaderMonitor(const Deps& deps, const std::string& zone, std::uint32_t priority);
 
   void SetPriority(std::uint32_t priority);
+  // Whether a thread is slow to make progress. The peers learn of that with the next ping.
+  void SetStalling(bool stalling);
   // Called once a second, after SlowLeaderMonitor::Sweep(). Returns true if it started a transfer.
   bool Sweep(raft::Time now);
   // Tells the peers at once that this node must not become the leader. No Sweep() may follow.
@@ -40,6 +42,7 @@ class PreferredLeaderMonitor {
 
   const Deps deps_;
   PreferredLeaderPolicy policy_;
+  bool stalling_ = false;
 };
 
 }  // namespace quorate::server

@@ -5,6 +5,7 @@
 //   leader_transfer_policy.h    decides when a leader is too slow, and which voter takes over
 //   preferred_leader_monitor.h  reports this node's priority and fitness, starts the transfer
 //   preferred_leader_policy.h   decides when a voter with a higher priority takes over
+//   stalled_leader_policy.h     decides who takes over from a leader with a stalled thread
 //
 // The transfer itself is Raft::TransferLeadership() in raft/leader_transfer.cc. An operator's
 // request for one is served by src/server/service/leader_transfer_handler.cc.

@@ -29,7 +29,8 @@ void ConfigReloader::Reload() {
 
 void ConfigReloader::ReopenLogFile() {
   if (deps_.options.log_file.empty()) return;
-  const auto error = deps_.log.WriteTo(deps_.options.log_file);
+  constexpr std::chrono::milliseconds kMaxLoopDelay{100};
+  const auto error = deps_.log.WriteTo(deps_.options.log_file, kMaxLoopDelay);
   if (error)
     deps_.log.Error("SIGHUP: cannot reopen the log file, keeping the old one",
                     {{"reason", *error}});

@@ -4,6 +4,7 @@
 //   shutdown_sequence.h     this file: graceful shutdown after a signal or removal
 //   config_reloader.h       configuration reload (SIGHUP)
 //   certificate_watcher.h   TLS certificate reload and expiry warnings
+//   stall_handler.h         what a node does about a stalled thread
 #pragma once
 
 #include <boost/asio/steady_timer.hpp>

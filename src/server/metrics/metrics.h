@@ -29,6 +29,7 @@
 #include "src/server/protocol/operations.h"
 #include "src/server/protocol/stages.h"
 #include "src/server/util/histogram.h"
+#include "src/server/util/watchdog.h"
 #include "storage/state/engine_stats.h"
 
 namespace quorate::server {
@@ -116,8 +117,10 @@ struct Metrics {
   // Both are copied from the Raft core.
   bool joint_configuration = false;
   bool state_lost = false;
-  HttpLoad http{};     // copied from the HTTP thread
-  EtcdMetrics etcd{};  // copied from the thread of the etcd port
+  std::string directory_error;  // DiskSpaceMonitor::directory_error()
+  ThreadDelays threads;         // copied from the watchdog
+  HttpLoad http{};              // copied from the HTTP thread
+  EtcdMetrics etcd{};           // copied from the thread of the etcd port
 
   void CountRejection(const wire::Error& error) {
     ++refusals[static_cast<std::size_t>(error.code())];

@@ -52,7 +52,14 @@ std::string FormatMetrics(const Metrics& metrics, const wire::NodeStatus& status
   families::AddEtcd(all, metrics.etcd);
   families::AddLinks(all, links);
   families::AddProcess(all, metrics);
+  families::AddThreads(all, metrics.threads);
   families::AddMemory(all, metrics);
+  return SerializeFamilies(std::move(all));
+}
+
+std::string FormatStallMetrics(const ThreadDelays& threads) {
+  families::Families all;
+  families::AddThreads(all, threads);
   return SerializeFamilies(std::move(all));
 }
 

@@ -13,7 +13,9 @@ namespace quorate::server {
 // current state.
 std::string FormatMetrics(const Metrics& metrics, const wire::NodeStatus& status,
                           const PeerQueues& peer_queues, const PeerProber& links = {});
-// The same for the etcd port, under etcd's names.
+// The part of that page which needs no event loop.
+std::string FormatStallMetrics(const ThreadDelays& threads);
+// Renders the page of the etcd port, under etcd's names.
 std::string FormatEtcdMetrics(const Metrics& metrics, const wire::NodeStatus& status,
                               const PeerProber& links);
 

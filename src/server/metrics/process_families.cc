@@ -52,4 +52,15 @@ void AddProcess(Families& all, const Metrics& metrics) {
         CountEntries("/proc/self/task"));
 }
 
+void AddThreads(Families& all, const ThreadDelays& threads) {
+  MetricFamily& stalled =
+      Family(all, "quorate_thread_stalled_seconds",
+             "Seconds for which a thread has had work and made no progress, or 0 if less than 3",
+             MetricType::Gauge);
+  for (const auto& [thread, delay] : threads.all()) {
+    const std::chrono::duration<double> seconds = delay;
+    AddGauge(stalled, delay < ThreadDelays::kStalled ? 0 : seconds.count(), {{"thread", thread}});
+  }
+}
+
 }  // namespace quorate::server::families

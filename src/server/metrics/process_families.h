@@ -7,5 +7,6 @@
 namespace quorate::server::families {
 
 void AddProcess(Families& all, const Metrics& metrics);
+void AddThreads(Families& all, const ThreadDelays& threads);
 
 }  // namespace quorate::server::families

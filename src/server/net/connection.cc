@@ -74,6 +74,7 @@ void Connection::HandOver(ConnectionEvents& events, std::size_t max_frame_bytes,
 
 void Connection::Begin() {
   if (state_ == State::kClosed || state_ == State::kLingering) return;
+  if (IsAbandonedHandshake(stream_)) return Fail("the client gave up before the TLS handshake");
   switch (stream_.Handshake()) {
     case tls::Stream::HandshakeStatus::kDone:
       if (!output_.empty()) Output();

@@ -13,6 +13,7 @@
 #include "client/tls/stream.h"
 #include "raft/types.h"
 #include "src/memory/account.h"
+#include "src/server/net/handshake_order.h"
 
 namespace quorate::server {
 
@@ -71,6 +72,8 @@ class Connection : public std::enable_shared_from_this<Connection> {
   void Flush();
   // For the loop, when it is this connection's turn: a step of the TLS handshake.
   void Begin();
+  // True if Begin() would only close it, or do nothing.
+  bool IsAbandoned() { return state_ == State::kClosed || IsAbandonedHandshake(stream_); }
   // Writes what the kernel takes now, from within a handler. No event follows from it.
   void FlushNow();
 

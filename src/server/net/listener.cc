@@ -78,6 +78,11 @@ void Listener::Resume() {
   if (acceptor_.is_open()) AcceptNext();
 }
 
+// The kernel assigns the lowest free number, so those from the limit on remain for other uses.
+void Listener::Admit(Tcp::socket socket) {
+  if (std::cmp_less(socket.native_handle(), descriptor_limit_)) accepted_(std::move(socket));
+}
+
 // With one connection per turn of a busy thread, a burst of connections would delay later ones.
 void Listener::AcceptWaiting() {
   constexpr int kMaxBatch = 64;
@@ -85,7 +90,7 @@ void Listener::AcceptWaiting() {
     boost::system::error_code error;
     Tcp::socket socket = acceptor_.accept(error);
     if (error) return;
-    accepted_(std::move(socket));
+    Admit(std::move(socket));
   }
 }
 
@@ -94,7 +99,7 @@ void Listener::AcceptNext() {
   acceptor_.async_accept([this](const boost::system::error_code& error, Tcp::socket socket) {
     if (!acceptor_.is_open() || error == boost::asio::error::operation_aborted) return;
     if (!error) {
-      accepted_(std::move(socket));
+      Admit(std::move(socket));
       AcceptWaiting();
       return AcceptNext();
     }

@@ -26,6 +26,8 @@ class Listener {
 
   storage::Status Start(Accepted accepted);
   void Stop();
+  // Closes each new connection at once while the process has this many descriptors open.
+  void SetDescriptorLimit(std::size_t limit) { descriptor_limit_ = limit; }
   // Leaves further connections in the kernel's backlog. Only `accepted` may call it, and exactly
   // one Resume() must follow after `accepted` has returned.
   void Pause() { paused_ = true; }
@@ -38,12 +40,14 @@ class Listener {
       : acceptor_(io), retry_(io), bound_(endpoint) {}
   void AcceptNext();
   void AcceptWaiting();
+  void Admit(boost::asio::ip::tcp::socket socket);
 
   boost::asio::ip::tcp::acceptor acceptor_;
   boost::asio::steady_timer retry_;
   const boost::asio::ip::tcp::endpoint bound_;
   Accepted accepted_;
   bool paused_ = false;
+  std::size_t descriptor_limit_ = SIZE_MAX;
 };
 
 // "127.0.0.1:7001"

@@ -23,7 +23,8 @@ Loop::Loop() : armed_for_(raft::Time::max()), receive_buffer_(kReceiveBytes) {
                                                       "snapshot"};
   for (std::size_t lane = 0; lane < kLanes; ++lane) {
     workers_[lane] = std::make_unique<Worker>(
-        kNames[lane], [this](std::function<void()> done) { FinishFromThread(std::move(done)); });
+        kNames[lane], [this](std::function<void()> done) { FinishFromThread(std::move(done)); },
+        /*watched=*/true);
   }
 }
 
@@ -67,17 +68,15 @@ void Loop::FlushNow() {
 }
 
 void Loop::BeginSoon(std::shared_ptr<Connection> connection) {
-  beginning_.push_back(std::move(connection));
+  const bool begun = connection->stream().handshake_begun();
+  beginning_.Add(std::move(connection), begun);
 }
 
-// The newest first: in a flood, whoever came long ago has given up by its turn.
 void Loop::BeginSome() {
   if (beginning_.empty()) return;
   const raft::Time end = BootTime() + kMaxHandshakeTime;
   for (int i = 0; i < kMaxBeginningsPerPass && !beginning_.empty(); ++i) {
-    const std::shared_ptr<Connection> connection = std::move(beginning_.back());
-    beginning_.pop_back();
-    connection->Begin();
+    beginning_.Take([](const auto& connection) { return connection->IsAbandoned(); })->Begin();
     if (BootTime() >= end) return;
   }
 }

@@ -3,6 +3,7 @@
 //   loop.h                this file: the event loop
 //   listener.h            a listening socket
 //   connection.h          a connection that carries frames
+//   handshake_order.h     which TLS handshake goes next
 //   transport_security.h  TLS on the node's ports
 //   exposure.h            whether the ports are open to unauthenticated access
 //   blocking_dial.h       outgoing connections during startup
@@ -26,6 +27,7 @@
 
 #include "raft/types.h"
 #include "src/node/host/host.h"
+#include "src/server/net/handshake_order.h"
 #include "src/server/util/worker.h"
 
 namespace quorate::server {
@@ -91,7 +93,7 @@ class Loop {
   std::uint64_t pass_ = 0;
   std::vector<std::shared_ptr<Connection>> dirty_;
   std::vector<std::shared_ptr<Connection>> flushing_;
-  std::vector<std::shared_ptr<Connection>> beginning_;
+  HandshakeOrder<std::shared_ptr<Connection>> beginning_;
   std::vector<char> receive_buffer_;
 
   std::mutex finished_mutex_;

@@ -2,9 +2,11 @@
 
 #include <spdlog/fmt/fmt.h>
 
+#include <algorithm>
 #include <utility>
 
 #include "client/proto/frame.h"
+#include "src/node/recovery/repair.h"
 #include "src/server/peer/peer_transport.h"
 #include "storage/files/checksummed_text.h"
 
@@ -101,7 +103,38 @@ Validation<HandshakeRejection> ValidateInitialMember(const peer::PeerHello& hell
                   sender, hello.from()));
 }
 
+// The only voter has no copy to rebuild from.
+Validation<HandshakeRejection> ValidateDatabase(const peer::PeerHello& hello,
+                                                const storage::BootHistory& boot_history,
+                                                const KnownMembers& known,
+                                                const RollbackDetector& rollback_detector) {
+  if (auto valid = ValidateRelease(hello.from(), ReleaseFeaturesOf(hello), known); !valid) {
+    return RejectHello(peer::RELEASE_TOO_OLD, std::move(valid.error()));
+  }
+  if (!rollback_detector.NeedsRebuild(UuidOf(hello), boot_history) ||
+      !storage::OthersHoldCopies(known.active, hello.from())) {
+    return {};
+  }
+  return RejectHello(peer::MUST_REBUILD,
+                     PeerName(hello.from()) +
+                         " has run a release that is too old for the cluster, so its database may "
+                         "be wrong and must be rebuilt");
+}
+
 }  // namespace
+
+std::uint32_t ReleaseFeaturesOf(const peer::PeerHello& hello) {
+  return std::max(hello.release_feature_version(), hello.feature_version());
+}
+
+Validation<std::string> ValidateRelease(raft::NodeId peer, std::uint32_t features,
+                                        const KnownMembers& known) {
+  if (features >= known.required_features) return {};
+  return tl::make_unexpected(fmt::format(
+      "the release of {} is too old: it does not support feature version {}, which the cluster "
+      "uses. Install the newer release there again",
+      PeerName(peer), known.required_features));
+}
 
 Validation<HandshakeRejection> ValidateHandshake(const peer::PeerHello& hello,
                                                  const storage::BootHistory& boot_history,
@@ -126,7 +159,7 @@ Validation<HandshakeRejection> ValidateHandshake(const peer::PeerHello& hello,
     if (auto valid = ValidateInitialMember(hello, known); !valid) return valid;
   }
   const Validation<> history = rollback_detector.ValidateBootHistory(uuid, boot_history);
-  if (history) return {};
+  if (history) return ValidateDatabase(hello, boot_history, known, rollback_detector);
   return RejectHello(
       peer::ROLLED_BACK,
       fmt::format("the data directory of {} was rolled back to an older copy: {}. The node has "
@@ -145,6 +178,9 @@ Validation<HandshakeRejection> ValidateJoinRequest(const peer::PeerHello& hello,
     return RejectHello(
         peer::NOT_A_MEMBER,
         "the contacted node is lagging or has no leader, and cannot confirm the membership yet");
+  }
+  if (auto valid = ValidateRelease(hello.from(), ReleaseFeaturesOf(hello), known); !valid) {
+    return RejectHello(peer::RELEASE_TOO_OLD, std::move(valid.error()));
   }
   const raft::Member* member = known.active.Find(hello.from());
   if (member == nullptr) {

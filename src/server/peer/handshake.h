@@ -27,6 +27,8 @@ struct KnownMembers {
   bool initial_member = true;
   // Upper bound on the staleness of the configurations. Empty if there is no bound.
   std::optional<raft::Duration> age{};
+  // A release below this feature version would misapply the log or misread the data.
+  std::uint32_t required_features = 0;
 
   // True if this node's data directory belongs to an established cluster or was created to join
   // one.
@@ -47,6 +49,10 @@ Validation<HandshakeRejection> ValidateHandshake(const peer::PeerHello& hello,
                                                  const PeerIdentity& self,
                                                  const KnownMembers& known,
                                                  const RollbackDetector& rollback_detector);
+// Run by both nodes. `features` is what the release of `peer` supports, whatever its hold.
+Validation<std::string> ValidateRelease(raft::NodeId peer, std::uint32_t features,
+                                        const KnownMembers& known);
+std::uint32_t ReleaseFeaturesOf(const peer::PeerHello& hello);
 // Run by the accepting node instead of ValidateHandshake() if PeerHello.join is set. Valid if the
 // cluster expects a new data directory under the sender's id. A node with a stale configuration
 // rejects the request: if the id had been taken since, the new directory would be unusable.

@@ -13,7 +13,8 @@ namespace {
 constexpr std::size_t kMaxQueuedPongBytes = 4 << 10;
 
 storage::BootHistory BootHistoryOf(const peer::PeerHello& hello) {
-  storage::BootHistory boot_history{hello.starts(), {hello.lives().begin(), hello.lives().end()}};
+  storage::BootHistory boot_history{
+      hello.starts(), {hello.lives().begin(), hello.lives().end()}, hello.rebuilt_at()};
   if (boot_history.boot_ids.empty()) boot_history.boot_ids.push_back(hello.boot_id());
   return boot_history;
 }
@@ -101,11 +102,17 @@ void PeerInbound::OnHello(const wire::Frame& frame) {
   }
   const auto valid =
       ValidateHandshake(hello, boot_history, context.self, known, transport_.rollback_detector_);
+  if (!valid && valid.error().refusal == peer::RELEASE_TOO_OLD &&
+      transport_.rollback_detector_.MarkOldRelease({hello.uuid_high(), hello.uuid_low()},
+                                                   boot_history)) {
+    context.events.OnRollbackDetectorChanged(transport_.rollback_detector_);
+  }
   if (!valid) return reject(valid.error());
   Answer(valid);
   from_ = hello.from();
   uuid_ = {hello.uuid_high(), hello.uuid_low()};
   boot_id_ = boot_history.boot_id();
+  features_ = ReleaseFeaturesOf(hello);
   lane_ = hello.lane();
   client_address_ = hello.client_address();
   peer_address_ = hello.peer_address();

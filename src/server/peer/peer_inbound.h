@@ -20,6 +20,7 @@ class PeerInbound final : private ConnectionEvents {
   raft::NodeId from() const { return from_; }
   const raft::Uuid& uuid() const { return uuid_; }
   std::uint64_t boot_id() const { return boot_id_; }
+  std::uint32_t features() const { return features_; }  // of its release
   peer::Lane lane() const { return lane_; }
   const std::string& client_address() const { return client_address_; }
   const std::string& peer_address() const { return peer_address_; }
@@ -47,6 +48,7 @@ class PeerInbound final : private ConnectionEvents {
   raft::NodeId from_ = raft::kNoNode;
   raft::Uuid uuid_;
   std::uint64_t boot_id_ = 0;
+  std::uint32_t features_ = 0;
   peer::Lane lane_ = peer::CONTROL;
   std::string client_address_;
   std::string peer_address_;

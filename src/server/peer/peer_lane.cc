@@ -190,6 +190,7 @@ void PeerLane::Greet(Dialer::Socket socket) {
   hello.set_release_feature_version(raft::kFeatureVersion);
   hello.set_origin(context_.self.origin);
   hello.set_starts(context_.self.boot_history.starts);
+  hello.set_rebuilt_at(context_.self.boot_history.rebuilt_at);
   for (const std::uint64_t boot_id : context_.self.boot_history.boot_ids) hello.add_lives(boot_id);
   const KnownMembers known = context_.events.Members();
   hello.set_settled(known.Settled());
@@ -212,6 +213,7 @@ void PeerLane::OnFrame(const wire::Frame& frame) {
 void PeerLane::OnHelloReply(const peer::PeerHelloReply& reply) {
   if (reply.refusal() == peer::ROLLED_BACK) context_.events.OnRolledBack(reply.message());
   if (reply.refusal() == peer::REMOVED) context_.events.OnRemovedByPeers(reply.message());
+  if (reply.refusal() == peer::MUST_REBUILD) context_.events.OnMustRebuild(reply.message());
   if (reply.refusal() != peer::NONE) {
     backoff_ = kMaxBackoff;
     return GiveUp("rejected: " + reply.message(), RejectionOf(reply, context_.self));
@@ -220,6 +222,8 @@ void PeerLane::OnHelloReply(const peer::PeerHelloReply& reply) {
     backoff_ = kMaxBackoff;
     return GiveUp(valid.error(), {.reason = valid.error(), .wrong_directory = true});
   }
+  peer_features_ = reply.feature_version();
+  if (!CheckRelease()) return;
   timer_.cancel();
   state_ = State::kOpen;
   if (lane_ == peer::CONTROL) context_.prober.SetRejection(peer_, {});
@@ -227,12 +231,19 @@ void PeerLane::OnHelloReply(const peer::PeerHelloReply& reply) {
   if (target_ < addresses_.size() && target().address == dialled_) {
     targets_.resize(addresses_.size());  // drops the fallback
   }
-  peer_features_ = reply.feature_version();
   backoff_ = kFirstBackoff;
   context_.forwarding->Set(peer_, reply.accepts_gateways() ? dialled_.ToString() : "");
   context_.events.OnPeerIdentified(peer_, reply.client_address());
   context_.events.OnPeerEtcdUrl(peer_, reply.etcd_url());
   LogOnce("connected", false);
+}
+
+bool PeerLane::CheckRelease() {
+  const auto valid = ValidateRelease(peer_, peer_features_, context_.events.Members());
+  if (valid) return true;
+  backoff_ = kMaxBackoff;
+  GiveUp(valid.error(), {.reason = valid.error(), .too_old = true});
+  return false;
 }
 
 void PeerLane::OnPong(const wire::Frame& frame) {

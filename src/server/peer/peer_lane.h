@@ -32,6 +32,8 @@ class PeerLane final : private ConnectionEvents {
   void Nudge();
   // The peer is about to start listening, so the lane dials now and retries quickly.
   void RestartBackoff();
+  // Gives the connection up, and returns false, if the peer's release is too old for the cluster.
+  bool CheckRelease();
 
   // The address that last worked, or else the first one.
   HostPort address() const { return reached_.value_or(addresses_.front()); }

@@ -26,6 +26,7 @@ struct LinkRejection {
   std::string reason{};  // empty if the last attempt succeeded or had no answer
   bool other_cluster = false;
   bool wrong_directory = false;  // one side does not use the data directory that is on record
+  bool too_old = false;          // the peer's release, for the cluster's feature version
 };
 
 // The link to one peer, as seen from this node. A recent `last_heard` without a recent `last_pong`

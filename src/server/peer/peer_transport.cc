@@ -85,6 +85,20 @@ void PeerTransport::Sweep(raft::Time now) {
   }
   context_.prober.Sweep(now);
   DisconnectRemovedMembers();
+  DisconnectOldReleases();
+}
+
+// This node may have learned of the feature version only after the handshake.
+void PeerTransport::DisconnectOldReleases() {
+  const KnownMembers known = context_.events.Members();
+  std::erase_if(inbound_, [&known](const std::unique_ptr<PeerInbound>& inbound) {
+    return inbound->greeted() && inbound->features() < known.required_features;
+  });
+  for (const auto& [id, peer] : peers_) {
+    for (PeerLane* const lane : {peer.control.get(), peer.append.get(), peer.snapshot.get()}) {
+      if (lane->open()) lane->CheckRelease();
+    }
+  }
 }
 
 // Usually the log tells a member that it has been removed. One that never got so far would wait for

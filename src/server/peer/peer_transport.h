@@ -83,6 +83,8 @@ class PeerEvents {
   virtual void OnRollbackDetectorChanged(const RollbackDetector& rollback_detector) = 0;
   // A peer reports that this node's data directory was rolled back to an older state.
   virtual void OnRolledBack(const std::string& reason) = 0;
+  // A peer reports that a release that is too old has used this node's database.
+  virtual void OnMustRebuild(const std::string& /*reason*/) {}
   // A peer reports that this node's data directory was removed from the cluster.
   virtual void OnRemovedByPeers(const std::string& reason) = 0;
 };
@@ -175,6 +177,7 @@ class PeerTransport {
   void Accept(boost::asio::ip::tcp::socket socket);
   bool DropOldestUnidentified();
   void DisconnectRemovedMembers();
+  void DisconnectOldReleases();
   void ReportOverflow(raft::NodeId id, Peer& peer);
   // Called by PeerInbound.
   void OnJoinAdmitted(raft::NodeId id);

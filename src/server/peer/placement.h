@@ -21,11 +21,11 @@ enum class Fitness : std::uint8_t {
   kFit = 1,
   kCatchingUp = 2,
   kShuttingDown = 3,
-  kDiskFull = 4,  // or the database is over its limit
-  kDiskStalled = 5,
-  kSlow = 6,       // as the leader, it would transfer leadership for slowness
-  kSuspended = 7,  // it did so recently
-  kIsolated = 8,   // from a majority of the voters
+  kDiskFull = 4,     // or the database is over its limit
+  kDiskStalled = 5,  // or one of its threads is, or its data directory is gone
+  kSlow = 6,         // as the leader, it would transfer leadership for slowness
+  kSuspended = 7,    // it did so recently
+  kIsolated = 8,     // from a majority of the voters
   kLast = kIsolated,
 };
 

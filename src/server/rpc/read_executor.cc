@@ -79,6 +79,10 @@ bool ReadExecutor::Parse(Request& request, const wire::Freshness& freshness, Rea
     return false;
   }
   request.level = LevelOf(need);
+  if (stall_error_ && request.level != Level::kEventual && need.on_unmet != OnUnmet::kServeAnyway) {
+    deps_.responder.Reject(request, *stall_error_);
+    return false;
+  }
   return true;
 }
 

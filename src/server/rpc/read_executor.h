@@ -147,6 +147,8 @@ class ReadExecutor {
   void OnPass();
   // Call it once a second.
   void Sweep();
+  // While it is set, Parse() rejects with it the reads that need more than the local state.
+  void SetStallError(std::optional<wire::Error> error) { stall_error_ = std::move(error); }
 
  private:
   bool TryReplyFromMemory(const Request& request, const Read& read, Lookup& lookup);
@@ -165,6 +167,7 @@ class ReadExecutor {
 
   const Deps deps_;
   ReadScheduler scheduler_;
+  std::optional<wire::Error> stall_error_;
   std::map<const Client*, std::deque<std::uint64_t>> awaiting_place_;  // tickets
   std::uint64_t pass_ = 0;                    // of the event loop, at the last read from memory
   std::uint64_t bytes_in_pass_ = 0;           // read from memory during `pass_`

@@ -3,6 +3,7 @@
 #include <spdlog/fmt/fmt.h>
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 #include "client/proto/frame.h"
@@ -159,6 +160,27 @@ void Service::Sweep(raft::Time now) {
   clients_->Sweep(now);
   reclaimer_->OnPass();
   if (clients_->TakeOrphanedWatches()) components_->watch.DropOrphans();
+}
+
+// This node may never learn the outcome of its old writes. Without their connections, clients send
+// those of a session to the new leader.
+void Service::SetStall(const std::string& reason, raft::Time now) {
+  constexpr std::chrono::seconds kMaxWriteAge{1};
+  if (reason.empty()) return components_->reads.SetStallError(std::nullopt);
+  const wire::Error error =
+      MakeError(wire::NOT_CAUGHT_UP, "this node has stalled: " + reason + ". Use another node",
+                NotCaughtUp{deps_.replica.state().applied().index, deps_.replica.core().commit()});
+  components_->reads.SetStallError(error);
+  std::set<std::shared_ptr<Client>> writers;
+  components_->requests.ForEach([&](const PendingRequest& pending) {
+    const Request& request = pending.request;
+    if (request.type == wire::FrameType::kWrite && now - request.received > kMaxWriteAge) {
+      writers.insert(request.client);
+    }
+  });
+  for (const std::shared_ptr<Client>& writer : writers) {
+    if (writer->connection != nullptr) writer->Close(error);
+  }
 }
 
 void Service::StopAccepting() {

@@ -118,6 +118,9 @@ class Service {
   // changes of users and roles.
   void Sweep(raft::Time now);
 
+  // While `reason` is not empty, sends the clients to other nodes. Call it several times a second.
+  void SetStall(const std::string& reason, raft::Time now);
+
   // Stops accepting connections and requests. Admitted requests continue.
   void StopAccepting();
   // Poll it every few milliseconds after StopAccepting(). Returns true once closing the connections

@@ -287,6 +287,10 @@ bool WriteHandler::CloseIfRepliesUnread(const Request& request, const storage::A
 }
 
 wire::Error WriteHandler::DiskFullError() const {
+  if (const std::string& lost = deps_.replica.disk().directory_error(); !lost.empty()) {
+    return MakeError(wire::NOT_NOW, fmt::format("node {} rejects writes, because {}",
+                                                deps_.replica.core().id(), lost));
+  }
   const std::uint64_t free = deps_.replica.disk().usage().free_bytes;
   return MakeError(
       wire::DISK_FULL,

@@ -49,6 +49,9 @@ storage::Result<Listeners> BindListeners(const ServerOptions& options,
     status = bind(*etcd_io, options.etcd.address, "--etcd-addr", listeners.etcd);
   }
   if (!status) return storage::Forward(status);
+  listeners.client->SetDescriptorLimit(options.client_descriptors);
+  listeners.http->SetDescriptorLimit(options.http_descriptors);
+  if (listeners.etcd) listeners.etcd->SetDescriptorLimit(options.client_descriptors);
   const auto reachable = [](const auto& listener) {
     return listener != nullptr && !listener->bound().address().is_loopback();
   };

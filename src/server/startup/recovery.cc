@@ -16,6 +16,7 @@
 #include "src/node/recovery/restore.h"
 #include "src/server/startup/force_new_cluster.h"
 #include "src/server/startup/join.h"
+#include "src/server/startup/mistakes.h"
 #include "src/server/util/clock.h"
 #include "storage/files/backup.h"
 #include "storage/files/copy_on_write.h"
@@ -180,6 +181,11 @@ storage::Result<std::unique_ptr<DataDir>> OpenDirectory(storage::FileSystem& fil
       WarnOfClusterMismatch(options, log);
     const auto restored = ValidateRestoreFlag(files, options, **opened, log);
     if (!restored) return tl::make_unexpected(restored.error());
+    if (options.bootstrap) {
+      log.Warn(
+          "--bootstrap is set, although this node has data. Remove the setting, or the node will "
+          "start empty if it loses its data directory");
+    }
     return opened;
   }
   if (opened.error().code != storage::ErrorCode::kNotFound) return opened;
@@ -290,6 +296,8 @@ storage::Result<Recovered> Recover(const ServerOptions& given, std::uint64_t clu
   if (auto status = ValidateDataDirPermissions(options.data_dir); !status) {
     return tl::make_unexpected(status.error());
   }
+  QUORATE_RETURN_IF_ERROR(ValidateDataDirLasts(options));
+  WarnOfMemoryLimit(options, log);
   Recovered result;
   result.files = storage::MakePosixFileSystem();
   if (auto status = ForceNewClusterIfRequested(*result.files, options, RandomUuid(), log, progress);
@@ -327,7 +335,16 @@ storage::Result<Recovered> Recover(const ServerOptions& given, std::uint64_t clu
   }
   result.origin = {.cluster_id = result.directory->identity().kept_cluster_id,
                    .first_index = FirstIndexNow(result.state->history())};
-  auto evidence = RecoverRollbackState(*result.files, *result.directory, RandomUuid().low);
+  const bool restored = result.log.recovery.base_configuration.incarnation == 0 &&
+                        result.log.recovery.configurations.empty();
+  if (restored &&
+      result.state->applied().index > result.origin.first_index + raft::kHistoryIndexes) {
+    log.Warn(
+        "this machine's clock is behind that of the backup, so the restored cluster may repeat "
+        "indexes. Correct the clock, and restore again");
+  }
+  auto evidence =
+      RecoverRollbackState(*result.files, *result.directory, RandomUuid().low, node->damaged);
   if (!evidence) return storage::Forward(evidence);
   result.evidence = std::move(*evidence);
   if (options.tls.enabled()) {

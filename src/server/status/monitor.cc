@@ -80,9 +80,10 @@ std::string Monitor::ForwardingFailure() const {
 
 wire::NodeStatus Monitor::Status() const {
   const bool open = IsOpenToAll(deps_.exposure, deps_.replica.state().access().get());
-  return BuildStatus({deps_.replica, deps_.transport, deps_.service, deps_.preferred_leader,
-                      deps_.etcd_urls, deps_.started, open, ForwardingFailure()},
-                     BootTime());
+  return BuildStatus(
+      {deps_.replica, deps_.transport, deps_.service, deps_.preferred_leader, deps_.etcd_urls,
+       deps_.started, open, ForwardingFailure(), deps_.metrics.threads.DescribeStall()},
+      BootTime());
 }
 
 std::string Monitor::MetricsPage(const HttpLoad& http) {
@@ -163,6 +164,7 @@ void Monitor::Sweep(raft::Duration loop_delay, const LoopStalls& stalls) {
   deps_.metrics.resident_bytes = memory::ResidentBytes();
   deps_.metrics.joint_configuration = deps_.replica.core().configuration().joint();
   deps_.metrics.state_lost = deps_.replica.core().state_lost();
+  deps_.metrics.directory_error = deps_.replica.disk().directory_error();
   history_.Record({deps_.metrics, Status(), deps_.transport.prober(),
                    deps_.service.request_log().top_load(), BootTime(), loop_delay, stalls,
                    !ForwardingFailure().empty()});

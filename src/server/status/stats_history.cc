@@ -169,6 +169,7 @@ Json PeerStatsJson(const wire::NodeStatus& status, const PeerProber& prober, raf
       if (!link.rejection.reason.empty()) json["rejection"] = link.rejection.reason;
       if (link.rejection.other_cluster) json["other_cluster"] = true;
       if (link.rejection.wrong_directory) json["wrong_directory"] = true;
+      if (link.rejection.too_old) json["too_old"] = true;
     }
     peers.push_back(std::move(json));
   }
@@ -261,6 +262,12 @@ void StatsHistory::Record(const Sources& from) {
   AddCapacityFields(from.metrics, second);
   if (from.metrics.joint_configuration) second["joint"] = true;
   if (from.metrics.state_lost) second["state_lost"] = true;
+  for (const auto& [thread, delay] : from.metrics.threads.Stalled()) {
+    second["stalled_threads"][thread] = delay.count();
+  }
+  if (!from.metrics.directory_error.empty()) {
+    second["directory_error"] = from.metrics.directory_error;
+  }
   if (from.cannot_forward) second["cannot_forward"] = true;
   if (!from.metrics.differing_peers.empty()) {
     second["differing_peers"] = from.metrics.differing_peers;

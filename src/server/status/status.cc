@@ -46,9 +46,12 @@ std::string NotFounded(const raft::Raft& core, const PeerTransport& transport) {
 }
 
 // Why the node would answer 503 at /readyz; empty if it is ready.
-std::string NotReady(const Replica& replica, const PeerTransport& transport, raft::Time now) {
+std::string NotReady(const StatusSources& from, raft::Time now) {
+  const Replica& replica = from.replica;
   const raft::Raft& core = replica.core();
-  if (!core.configuration().established) return NotFounded(core, transport);
+  if (!core.configuration().established) return NotFounded(core, from.transport);
+  if (!replica.disk().directory_error().empty()) return replica.disk().directory_error();
+  if (!from.stall.empty() && !core.DiskStuck(now)) return from.stall;
   if (core.leader() == raft::kNoNode) {
     return "no leader is known: an election is in progress, or a majority is unreachable";
   }
@@ -115,8 +118,10 @@ void AddDisk(const Replica& replica, raft::Time now, wire::NodeStatus& status) {
   status.set_database_full(replica.disk().database_full());
   status.set_flushed_index(use.flushed);
   status.set_disk_free_bytes(use.free_bytes);
-  status.set_disk_full(!use.full_reason.empty());
-  status.set_disk_full_reason(use.full_reason);
+  if (replica.disk().out_of_space()) {
+    status.set_disk_full(true);
+    status.set_disk_full_reason(use.full_reason);
+  }
   status.set_disk_stuck(replica.core().DiskStuck(now));
   status.set_snapshot_kept_bytes(use.snapshot_bytes);
   status.set_snapshots_taken(replica.counters().snapshots_taken);
@@ -185,7 +190,7 @@ wire::NodeStatus BuildStatus(const StatusSources& from, raft::Time now) {
   status.set_zone(placement.zone);
   status.set_leader_priority(placement.priority);
   status.set_priority_suspended_ms(static_cast<std::uint64_t>(placement.suspended_for.count() / 1000));
-  status.set_not_ready_reason(NotReady(from.replica, from.transport, now));
+  status.set_not_ready_reason(NotReady(from, now));
   if (status.not_ready_reason().empty()) status.set_not_ready_reason(from.forwarding_failure);
   if (status.not_ready_reason().empty()) status.set_not_ready_reason(SilentLeader(core, now));
   status.set_ready(status.not_ready_reason().empty());

@@ -23,6 +23,7 @@ struct StatusSources {
   raft::Time started{0};
   bool open_to_all = false;
   std::string forwarding_failure{};  // see ForwardingProbe
+  std::string stall{};               // ThreadDelays::DescribeStall()
 };
 
 // `now` must have been read for this purpose: the age is counted from it.

@@ -3,6 +3,7 @@
 //   clock.h       this file: the node's clocks
 //   logger.h      structured logging, with rate limits
 //   worker.h      threads for blocking work
+//   watchdog.h    finds the threads that make no progress
 //   slots.h       a table of objects with handles that are never reused
 //   histogram.h   histograms with exponential buckets
 #pragma once

@@ -2,15 +2,14 @@
 
 #include <spdlog/async_logger.h>
 #include <spdlog/details/thread_pool.h>
-#include <spdlog/sinks/basic_file_sink.h>
-#include <spdlog/sinks/dist_sink.h>
 #include <spdlog/sinks/ringbuffer_sink.h>
-#include <spdlog/sinks/stdout_sinks.h>
 
 #include <chrono>
 #include <ctime>
 #include <nlohmann/json.hpp>
 #include <utility>
+
+#include "src/server/util/log_output.h"
 
 namespace quorate::server {
 namespace {
@@ -65,12 +64,11 @@ Logger::Logger(LogFormat format, spdlog::level::level_enum level, raft::NodeId n
       node_(node),
       threads_(std::make_shared<spdlog::details::thread_pool>(kQueuedLines, 1)),
       recent_(std::make_shared<spdlog::sinks::ringbuffer_sink_mt>(kRecentLines)),
-      sinks_(std::make_shared<spdlog::sinks::dist_sink_mt>()) {
-  logger_ = std::make_shared<spdlog::async_logger>("quorated", sinks_, threads_,
+      output_(std::make_shared<LogOutput>()) {
+  logger_ = std::make_shared<spdlog::async_logger>("quorated", output_, threads_,
                                                    spdlog::async_overflow_policy::overrun_oldest);
   logger_->set_level(level);
-  logger_->flush_on(spdlog::level::trace);
-  WriteTo(std::make_shared<spdlog::sinks::stderr_sink_mt>());
+  recent_->set_pattern(kLine);
 }
 
 Logger::Logger(LogFormat format, spdlog::level::level_enum level, raft::NodeId node,
@@ -86,18 +84,9 @@ Logger::~Logger() {
   threads_.reset();
 }
 
-void Logger::WriteTo(spdlog::sink_ptr target) {
-  sinks_->set_sinks({std::move(target), recent_});
-  sinks_->set_pattern(kLine);
-}
-
-std::optional<std::string> Logger::WriteTo(const std::string& file) {
-  try {
-    WriteTo(std::make_shared<spdlog::sinks::basic_file_sink_mt>(file));
-  } catch (const spdlog::spdlog_ex& error) {
-    return error.what();
-  }
-  return std::nullopt;
+std::optional<std::string> Logger::WriteTo(const std::string& file,
+                                           std::chrono::milliseconds patience) {
+  return output_->SwitchTo(file, patience);
 }
 
 std::string Logger::Recent() const {
@@ -123,15 +112,18 @@ void Logger::Error(std::string_view message, Fields fields) const {
   Log(spdlog::level::err, message, fields);
 }
 
-void Logger::Flush() const {
-  logger_->flush();
-  if (threads_ == nullptr) return;
-  // The queue belongs to another thread; what it holds now is written within a moment unless stderr
-  // is blocked.
+bool Logger::Flush() const {
+  if (threads_ == nullptr) {
+    logger_->flush();
+    return true;
+  }
+  const std::uint64_t logged = lines_;
   const auto give_up = std::chrono::steady_clock::now() + kOneSecond;
-  while (threads_->queue_size() > 0 && std::chrono::steady_clock::now() < give_up) {
+  while (output_->finished_lines() + threads_->overrun_counter() < logged) {
+    if (std::chrono::steady_clock::now() >= give_up) return false;
     std::this_thread::sleep_for(std::chrono::milliseconds(1));
   }
+  return true;
 }
 
 void Logger::Log(spdlog::level::level_enum level, std::string_view message,
@@ -153,7 +145,10 @@ void Logger::Log(spdlog::level::level_enum level, std::string_view message,
                        std::string_view(name.data(), name.size()), node_, term, message);
     for (const Field& field : fields) line += fmt::format(" {}={}", field.key, TextValue(field));
   }
-  logger_->log(level, spdlog::string_view_t(line.data(), line.size()));
+  const spdlog::string_view_t text(line.data(), line.size());
+  if (recent_ != nullptr) recent_->log(spdlog::details::log_msg("", level, text));
+  ++lines_;
+  logger_->log(level, text);
 }
 
 bool LogLimit::Allow(raft::Time now, std::uint64_t& left_out) {

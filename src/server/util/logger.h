@@ -4,6 +4,7 @@
 #include <spdlog/logger.h>
 
 #include <atomic>
+#include <chrono>
 #include <concepts>
 #include <cstdint>
 #include <initializer_list>
@@ -22,12 +23,12 @@ class thread_pool;
 }
 namespace spdlog::sinks {
 template <typename Mutex>
-class dist_sink;
-template <typename Mutex>
 class ringbuffer_sink;
 }  // namespace spdlog::sinks
 
 namespace quorate::server {
+
+class LogOutput;
 
 enum class LogFormat { kText, kJson };
 
@@ -66,8 +67,9 @@ class Logger {
   void SetLevel(spdlog::level::level_enum level) { logger_->set_level(level); }
   void SetFormat(LogFormat format) { format_.store(format, std::memory_order_relaxed); }
   // Instead of stderr. Opens the file anew each time, for whoever has moved it away. Returns why it
-  // cannot: then all stays as it was.
-  std::optional<std::string> WriteTo(const std::string& file);
+  // cannot within `patience`: then all stays as it was.
+  std::optional<std::string> WriteTo(const std::string& file,
+                                     std::chrono::milliseconds patience = std::chrono::seconds(30));
   // The last lines written, some hundreds.
   std::string Recent() const;
   void SetTerm(raft::Term term) { term_.store(term, std::memory_order_relaxed); }
@@ -78,13 +80,13 @@ class Logger {
   void Warn(std::string_view message, Fields fields = {}) const;
   void Warn(std::string_view message, std::span<const Field> fields) const;
   void Error(std::string_view message, Fields fields = {}) const;
-  // Waits until what was logged is written: before the process ends.
-  void Flush() const;
+  // Waits until what was logged is written: before the process ends. Returns false if the output
+  // has been blocked for a second. The destructor would then block too.
+  bool Flush() const;
 
  private:
   void Log(spdlog::level::level_enum level, std::string_view message,
            std::span<const Field> fields) const;
-  void WriteTo(spdlog::sink_ptr target);
 
   std::atomic<LogFormat> format_;
   const raft::NodeId node_;
@@ -92,7 +94,8 @@ class Logger {
   std::shared_ptr<spdlog::details::thread_pool> threads_;
   // Null where a test has given a sink.
   std::shared_ptr<spdlog::sinks::ringbuffer_sink<std::mutex>> recent_;
-  std::shared_ptr<spdlog::sinks::dist_sink<std::mutex>> sinks_;
+  std::shared_ptr<LogOutput> output_;
+  mutable std::atomic<std::uint64_t> lines_{0};
   std::shared_ptr<spdlog::logger> logger_;
 };
 

@@ -3,7 +3,10 @@
 #include <pthread.h>
 #include <signal.h>
 
+#include <optional>
 #include <utility>
+
+#include "base/progress.h"
 
 namespace quorate::server {
 namespace {
@@ -34,8 +37,12 @@ std::thread StartThread(const char* name, std::function<void()> main) {
   });
 }
 
-Worker::Worker(const char* name, Finished finished)
-    : finished_(std::move(finished)), thread_(StartThread(name, [this] { Main(); })) {}
+Worker::Worker(const char* name, Finished finished, bool watched)
+    : finished_(std::move(finished)), thread_(StartThread(name, [this, name, watched] {
+        std::optional<WatchedThread> watch;
+        if (watched) watch.emplace(name);
+        Main();
+      })) {}
 
 Worker::~Worker() {
   {
@@ -70,6 +77,7 @@ void Worker::Main() {
       batch.swap(queue_);
     }
     for (Job& job : batch) {
+      const ThreadBusy busy(true);
       job.work();
       finished_(std::move(job.done));
     }

@@ -18,7 +18,8 @@ class Worker {
   using Finished = std::function<void(std::function<void()> done)>;
 
   // `finished` is called on the worker's thread with each job's `done`. `name`: as above.
-  Worker(const char* name, Finished finished);
+  // Requests depend on a `watched` worker (watchdog.h).
+  Worker(const char* name, Finished finished, bool watched = false);
   // Finishes what is queued, then joins.
   ~Worker();
   Worker(const Worker&) = delete;

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "base/feature_version.h"
 #include "client/common/mutex.h"
 #include "storage/state/db/cached_past.h"
 #include "storage/state/db/database_view.h"
@@ -269,6 +270,8 @@ Result<std::unique_ptr<StateMachine>> OpenDatabase(const std::string& path,
   if (!applied) return Forward(applied);
   Result<std::optional<raft::Configuration>> configuration = (*engine)->Configuration();
   if (!configuration) return Forward(configuration);
+  QUORATE_RETURN_IF_ERROR(ValidateFeatureVersion(
+      path, *configuration ? (*configuration)->feature_version : 0, raft::kFeatureVersion));
   auto database =
       std::make_unique<Database>(std::move(*engine), options, *applied, std::move(*configuration));
   QUORATE_RETURN_IF_ERROR(database->Load());

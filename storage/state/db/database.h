@@ -43,6 +43,7 @@ struct DatabaseOptions {
   // The rate at which a Verify command reads the state, in bytes per second; 0: unlimited.
   std::uint64_t verify_rate = 64 << 20;
   rocksdb::Env* env = nullptr;  // for tests that fill the disk; null: the real one. Outlives it
+  std::size_t max_open_tables = 512;
 };
 
 // The raft log is the log: what is in memory only is applied again after a crash.

@@ -77,15 +77,16 @@ rocksdb::ColumnFamilyOptions FamilyOptions(const std::shared_ptr<rocksdb::Cache>
 }
 
 // Tuned for little CPU and memory: two background threads, no statistics.
-rocksdb::DBOptions EngineOptions(std::shared_ptr<EngineListener> listener, rocksdb::Env* env) {
+rocksdb::DBOptions EngineOptions(std::shared_ptr<EngineListener> listener,
+                                 const DatabaseOptions& options) {
   rocksdb::DBOptions db;
-  db.env = env != nullptr ? env : PageCacheEnv();
+  db.env = options.env != nullptr ? options.env : PageCacheEnv();
   db.create_if_missing = true;
   db.create_missing_column_families = true;
   db.avoid_flush_during_shutdown = true;
   db.enable_write_thread_adaptive_yield = false;
   db.max_background_jobs = 2;
-  db.max_open_files = 512;
+  db.max_open_files = static_cast<int>(options.max_open_tables);
   // Or a flush would hold up the log's own syncs, at its end at the latest.
   db.bytes_per_sync = 1 << 20;
   db.strict_bytes_per_sync = true;
@@ -119,7 +120,7 @@ Result<std::unique_ptr<Engine>> OpenWith(const std::string& path, const Database
   std::vector<rocksdb::ColumnFamilyHandle*> handles;
   OpenedDb db = nullptr;
   const rocksdb::Status status =
-      open(EngineOptions(engine->listener, options.env),
+      open(EngineOptions(engine->listener, options),
            {{rocksdb::kDefaultColumnFamilyName, family}, {kMetaFamily, family}}, &handles, &db);
   if (!status.ok()) return FailRocksDb(status, "opening " + path);
   engine->db = std::unique_ptr<rocksdb::DB>(std::move(db));

@@ -7,6 +7,7 @@
 #include <string>
 #include <utility>
 
+#include "base/progress.h"
 #include "storage/state/db/recent_changes_file.h"
 #include "storage/state/db/sst_ingester.h"
 
@@ -109,6 +110,7 @@ Status Flusher::WaitForCapacity() {
     const ApplyThrottle::Seconds left = Throttle().Delay(added) - (Clock::now() - batch_start_);
     if (left.count() <= 0) break;
     std::this_thread::sleep_for(std::min<ApplyThrottle::Seconds>(left, kThrottleStep));
+    NoteProgress();
   }
   batch_start_ = Clock::now();
   bytes_before_batch_ = ThrottledBytes();
@@ -145,6 +147,7 @@ void Flusher::WaitForFrozenLayer(std::uint64_t max_bytes) {
          !last_attempt_failed_) {
     HurryFlush();
     std::this_thread::sleep_for(kThrottleStep);
+    NoteProgress();
   }
 }
 
@@ -172,6 +175,7 @@ Status Flusher::FlushOnce() {
   const std::uint64_t before = attempts_;
   flush_requested_ = true;
   changed_.notify_all();
+  const ThreadBusy waits_for_flush(false);
   changed_.wait(mutex_, [&]() QUORATE_REQUIRES(mutex_) { return attempts_ > before; });
   return last_status_;
 }
@@ -179,6 +183,7 @@ Status Flusher::FlushOnce() {
 void Flusher::Run(const std::stop_token& stop) {
   ::pthread_setname_np(::pthread_self(), "flush");
   StepBack();
+  const WatchedThread watched("flush");
   SstIngester ingester(*engine_);
   const auto requested = [this]() QUORATE_REQUIRES(mutex_) { return flush_requested_; };
   const MutexLock lock(mutex_);
@@ -199,6 +204,7 @@ void Flusher::Run(const std::stop_token& stop) {
 Status Flusher::IngestFrozen(SstIngester& ingester, const std::stop_token& stop) {
   const std::shared_ptr<const Layer> layer = layers_->frozen();
   if (layer == nullptr) return {};
+  const ThreadBusy busy(true);
   WaitForCompactions(stop);
   BackgroundRateLimiter& limiter = engine_->listener->pace();
   limiter.BeginFlush(*engine_->db, layer->bytes());
@@ -215,11 +221,15 @@ Status Flusher::IngestFrozen(SstIngester& ingester, const std::stop_token& stop)
   return {};
 }
 
-// RocksDB itself never delays an ingested file, however many it has.
+// RocksDB itself never delays an ingested file, however many it has. Its threads are not watched,
+// so their writes count as this thread's progress.
 void Flusher::WaitForCompactions(const std::stop_token& stop) const {
+  const auto limiter = engine_->listener->pace().limiter();
   while (CountLevel0Files(*engine_->db) >= kMaxFiles && !engine_->listener->failed() &&
          !stop.stop_requested()) {
+    const std::int64_t written = limiter->GetTotalBytesThrough();
     std::this_thread::sleep_for(kCompactionPollInterval);
+    if (limiter->GetTotalBytesThrough() != written) NoteProgress();
   }
 }
 

@@ -4,6 +4,7 @@
 
 #include <string>
 
+#include "base/progress.h"
 #include "client/common/mutex.h"
 #include "storage/state/env/table_deletion_guard.h"
 
@@ -40,6 +41,7 @@ rocksdb::Status AddSorted(const Memtable& table, const BackgroundPause& pause,
       keys[i + kPrefetchDistance].key->PrefetchData(kPrefetchBytes);
     }
     pause.Wait();
+    NoteProgress();
     const rocksdb::Slice key(keys[i].key->text());
     const auto stored = keys[i].key->newest->stored();
     status = stored ? file.Put(key, *stored) : file.Delete(key);

@@ -7,6 +7,7 @@
 
 #include "base/assert.h"
 #include "base/cpu_time.h"
+#include "base/progress.h"
 #include "client/proto/limits.h"
 #include "storage/state/backup_row.h"
 #include "storage/state/commands/read_keys.h"
@@ -218,6 +219,7 @@ Result<Applied> StateApplier::ApplyUnboundedEntry(const raft::Entry& entry,
   changes_.SetOverflowSink([this, index = entry.index](std::span<const StoredChange> changes) {
     if (recorder_.work().bytes_written > kMaxBatchBytes / 2) wait_for_flush_(0);
     layers_.WriteAhead(changes, index);
+    NoteProgress();
   });
   const SkipLimit skips(SkipLimit::kOnlyCount);
   const auto started = ThreadCpuTime();

@@ -5,6 +5,8 @@
 #include <thread>
 #include <utility>
 
+#include "base/progress.h"
+
 namespace quorate::storage {
 namespace {
 
@@ -78,7 +80,9 @@ bool BackgroundPause::IsActive(Clock::time_point now) const {
 
 void BackgroundPause::Wait() const {
   if (std::max(until_.load(), extended_until_.load()) == Clock::time_point()) return;
-  while (IsActive(Clock::now())) std::this_thread::sleep_for(std::chrono::milliseconds(5));
+  for (; IsActive(Clock::now()); NoteProgress()) {
+    std::this_thread::sleep_for(std::chrono::milliseconds(5));
+  }
 }
 
 std::shared_ptr<rocksdb::TablePropertiesCollectorFactory> NewPausingCollectorFactory(

@@ -10,6 +10,7 @@
 #include <cstring>
 #include <utility>
 
+#include "base/progress.h"
 #include "client/common/mutex.h"
 #include "storage/state/env/sequential_reads.h"
 #include "storage/state/env/table_deletion_guard.h"
@@ -36,6 +37,7 @@ class TableFile final : public rocksdb::FSRandomAccessFile {
   rocksdb::IOStatus Read(std::uint64_t offset, std::size_t size,
                          const rocksdb::IOOptions& /*options*/, rocksdb::Slice* result,
                          char* scratch, rocksdb::IODebugContext* /*debug*/) const override {
+    NoteProgress();
     *result = rocksdb::Slice();
     std::size_t done = 0;
     while (done < size) {

@@ -95,6 +95,13 @@ TEST_F(RollbackDetectorTest, RejectsOnlyTheProcessThatLostEntries) {
       << "its latest state was brought back";
 }
 
+TEST_F(RollbackDetectorTest, ARebuildIsRememberedOverLaterStarts) {
+  EXPECT_TRUE(detector_.MarkOldRelease(kDirectory, Start(1)));
+  EXPECT_TRUE(detector_.NeedsRebuild(kDirectory, Start(2)));
+  ASSERT_TRUE(storage::RecordBoot(files_, "data", 3, /*rebuilds=*/true));
+  EXPECT_FALSE(detector_.NeedsRebuild(kDirectory, Start(4)));
+}
+
 TEST(SteadyClockTest, NeverGoesBack) {
   SteadyClock clock;
   Time underlying{std::chrono::hours(2)};

@@ -38,6 +38,12 @@ TEST_F(GroupLimits, Version1MayShareAHierarchy) {
   EXPECT_EQ(GroupMemoryLimit(root_, "3:cpu,memory:/service\n"), 1000U);
 }
 
+TEST_F(GroupLimits, Version2ThrottlesAtMemoryHigh) {
+  Write("slice/service/memory.max", 2000);
+  Write("slice/memory.high", 1000);
+  EXPECT_EQ(GroupMemoryLimit(root_, "0::/slice/service\n"), 1000U);
+}
+
 TEST_F(GroupLimits, AContainerSeesOnlyItsSubtree) {
   Write("memory/memory.limit_in_bytes", 2000);
   Write("memory/service/memory.limit_in_bytes", 1000);

@@ -76,6 +76,40 @@ TEST(PeerHandshake, WhoWasMadeToJoinIsSettledWhateverItHasReadSoFar) {
   EXPECT_FALSE((KnownMembers{bootstrapping, bootstrapping, /*initial_member=*/true}).Settled());
 }
 
+// Node 1's reply to node 2, in a cluster at feature version 12.
+peer::Refusal AnswerRelease(std::uint32_t held, std::uint32_t release,
+                            const storage::BootHistory& history = {1, {5}},
+                            const RollbackDetector& detector = {}) {
+  peer::PeerHello hello;
+  hello.set_protocol(wire::kProtocolVersion);
+  hello.set_from(2);
+  hello.set_to(1);
+  hello.set_uuid_high(kUuid.high);
+  hello.set_uuid_low(kUuid.low);
+  hello.set_settled(true);
+  hello.set_feature_version(held);
+  hello.set_release_feature_version(release);
+  PeerIdentity self;
+  self.node_id = 1;
+  const raft::Configuration members = Members(kUuid, true);
+  const KnownMembers known{.active = members, .committed = members, .required_features = 12};
+  return RefusalOf(ValidateHandshake(hello, history, self, known, detector));
+}
+
+TEST(PeerHandshake, TheReleaseCountsAndItsHoldDoesNot) {
+  EXPECT_EQ(AnswerRelease(/*held=*/11, /*release=*/0), peer::RELEASE_TOO_OLD);
+  EXPECT_EQ(AnswerRelease(/*held=*/12, /*release=*/0), peer::NONE);
+  EXPECT_EQ(AnswerRelease(/*held=*/7, /*release=*/12), peer::NONE);
+}
+
+TEST(PeerHandshake, ADatabaseThatAnOldReleaseHasUsedMustBeRebuilt) {
+  RollbackDetector detector;
+  detector.MarkOldRelease(kUuid, {2, {5, 6}});
+  detector = RollbackDetector::Decode(detector.Encode()).value();
+  EXPECT_EQ(AnswerRelease(12, 12, {3, {5, 6, 7}, /*rebuilt_at=*/1}, detector), peer::MUST_REBUILD);
+  EXPECT_EQ(AnswerRelease(12, 12, {4, {5, 6, 7, 8}, /*rebuilt_at=*/4}, detector), peer::NONE);
+}
+
 TEST(PeerHandshake, OnlyTheRetiredAreRefusedByAnEstablishedCluster) {
   raft::Configuration members = Members(kOther, true);
   EXPECT_EQ(Answer(members, /*settled=*/true), peer::NONE);
