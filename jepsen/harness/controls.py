@@ -25,6 +25,8 @@ RECIPES = {
     "blind-put-under-prefix": {"workload": "all-features", "nemeses": "none", "by": ["answers", "states"]},
     "lease-ends-early": {"workload": "all-features", "nemeses": "none", "by": ["leases"]},
     "ready-without-quorum": {"workload": "register", "nemeses": "isolate-leader", "hold": 8, "by": ["health"]},
+    "unwatched-threads": {"workload": "register", "nemeses": "file-hang,small-logs", "hold": 12, "seconds": 24, "simulated": True,
+                          "by": ["health", "availability"]},
     "expired-view": {"workload": "all-features", "nemeses": "apply-pauses", "rate": 200, "simulated": True,
                      "by": ["answers", "states", "replicas", "verify"]},
     "no-directory-sync": {"workload": "append", "nemeses": "outage", "by": ["nodes", "strong", "exactly-once"], "simulated": True},

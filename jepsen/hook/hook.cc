@@ -23,6 +23,8 @@
 #include <limits>
 #include <mutex>
 
+#include "jepsen/hook/file_hang.h"
+
 namespace {
 
 // The clock shows: true time + shift + (true time - since) * rate.
@@ -113,6 +115,7 @@ bool Divisible(off_t offset, std::size_t size) {
 
 ssize_t Write(int file, const void* data, std::size_t size, off_t offset) {
   static const auto write = Next<ssize_t(int, const void*, std::size_t, off_t)>("pwrite64");
+  quorate::hook::HangIfOrdered(quorate::hook::FileCall::kWrite, file);
   Orders* orders = Given();
   if (orders != nullptr && Divisible(offset, size) &&
       orders->tear.load(std::memory_order_relaxed) != 0) {
@@ -124,6 +127,7 @@ ssize_t Write(int file, const void* data, std::size_t size, off_t offset) {
 }
 
 int Sync(int file, const char* how) {
+  quorate::hook::HangIfOrdered(quorate::hook::FileCall::kSync, file);
   const Orders* orders = Given();
   const std::int64_t longer = orders == nullptr ? 0 : orders->sync_takes_ns.load();
   if (longer > 0) {

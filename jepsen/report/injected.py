@@ -18,6 +18,7 @@ EXPECTED = {
     "blind-put-under-prefix": ("answers", "states"),
     "lease-ends-early": ("leases",),
     "ready-without-quorum": ("ready-but-failing",),
+    "unwatched-threads": ("ready-but-failing", "availability"),
     "expired-view": ("answers", "states", "replicas", "verify"),
     "no-directory-sync": ("nodes", "lost-write", "log-diverged"),
     "watcher-stays": ("liveness",),

@@ -52,7 +52,7 @@ MAY_USE = {
     "tools/proxy": {"base", COMMON, WIRE},
     "examples": {"client"},
     "jepsen/check": set(),
-    "jepsen/hook": set(),
+    "jepsen/hook": {"jepsen/simulator"},
     "jepsen/workload": {"base", FLAGS, "client", COMMON},
 }
 # The subfolders of a component, lowest layer first. A subfolder may include only lower layers. "." is the component's own

@@ -11,7 +11,7 @@ from harness.simulation import conditions, trial
 from simulation_support import SimulationTest
 
 SEEDS = range(1, 41)
-SECONDS = {"watcher-stays": 24, "ready-without-quorum": 15, "keys-never-expire": 15, "leader-stays": 15}
+SECONDS = {"watcher-stays": 24, "unwatched-threads": 24, "ready-without-quorum": 15, "keys-never-expire": 15, "leader-stays": 15}
 
 
 def is_caught(name, seed):

@@ -308,6 +308,14 @@ class EveryNemesis(unittest.TestCase):
         for node in self.cluster:
             node.hook.slow_syncs(0)
 
+    def test_file_hang(self):
+        self.begin("file-hang")
+        hangs = self.nodes[0].hangs
+        hangs.begin("write", "log segments")
+        wait_until(lambda: self.cluster.quorate("put", "hang", "1") and hangs.blocked, PATIENCE, self.cluster.logs)
+        self.heal()
+        self.puts_work()
+
     def test_a_slow_leader_hands_over(self):
         """Its clock runs twice as fast, so that the half minute for which it must have led is over sooner."""
         if "slow-syncs" in self.reasons:

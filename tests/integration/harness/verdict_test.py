@@ -77,6 +77,7 @@ RECORDED = {
     "blind-put-under-prefix": ("Writes returned wrong results", "answers: states: watches: past: leases:"),
     "lease-ends-early": ("A lease ended too early", "leases: states: watches:"),
     "ready-without-quorum": ("A node reported ready", "availability: health:ready-but-failing"),
+    "unwatched-threads": ("A node reported ready", "health:ready-but-failing"),
     "expired-view": ("Replicas held different data", "states: replicas: verify:"),
     "no-directory-sync": ("A node exited unexpectedly", "availability: nodes:"),
     "watcher-stays": ("A watcher fell behind", "liveness:"),

@@ -1,0 +1,14 @@
+// Blocks one kind of call on one kind of file, for as long as the harness orders it.
+// jepsen/nemesis/hangs.py is the other end, and has the same layout and numbers.
+#pragma once
+
+#include <cstdint>
+
+namespace quorate::hook {
+
+enum class FileCall : std::uint8_t { kOpen = 1, kRead, kWrite, kSync, kRename, kUnlink };
+
+// Returns once no order covers this call on the open file.
+void HangIfOrdered(FileCall call, int file);
+
+}  // namespace quorate::hook

@@ -1,0 +1,77 @@
+"""One kind of file operation hangs, on one kind of file, at one node. jepsen/hook/file_hang.cc is the other end."""
+
+import mmap
+import struct
+
+from cluster import Cluster, Node
+from nemesis import Fault, Nemesis, _hook
+
+CALLS = ("open", "read", "write", "sync", "rename", "unlink")  # numbered from 1; "rename" includes hard links
+NUMBER = struct.Struct("Q")
+PATTERN = struct.Struct("240s")
+CALL_AT, BLOCKED_AT, PATTERN_AT = 0, NUMBER.size, 2 * NUMBER.size
+
+# For each kind of file, an fnmatch pattern with extensions, and the calls that a running node makes on it.
+FILES = {
+    "log segments": ("*/log?(/*)", CALLS),
+    "tables": ("*/db-+([0-9])/@(*.sst|new-*)", CALLS),
+    "database metadata": ("*/db-+([0-9])?(/@(MANIFEST-*|CURRENT|OPTIONS-*|LOG|recent-changes*))", ("open", "write", "sync", "rename")),
+    "node files": ("*/node+([0-9])?(/+([A-Z_])?(.tmp))", ("open", "write", "sync", "rename")),
+    "snapshots": ("*/snapshots?(/*)", ("open", "read", "sync", "rename", "unlink")),
+}
+WEIGHTS = (3, 5, 2, 1, 1)  # the last kinds are used only now and then
+
+
+class Hangs:
+    """The order that one node has mapped, over all its restarts."""
+
+    def __init__(self, node: Node) -> None:
+        path = node.data_dir.parent / f"node{node.id}.hang"
+        path.write_bytes(bytes(PATTERN_AT + PATTERN.size))
+        with open(path, "r+b") as file:
+            self._order = mmap.mmap(file.fileno(), 0)
+        node.environment["QUORATE_HANG"] = str(path)
+
+    def begin(self, call: str, files: str) -> None:
+        self.end()
+        NUMBER.pack_into(self._order, BLOCKED_AT, 0)
+        PATTERN.pack_into(self._order, PATTERN_AT, FILES[files][0].encode())
+        NUMBER.pack_into(self._order, CALL_AT, CALLS.index(call) + 1)
+
+    def end(self) -> None:
+        NUMBER.pack_into(self._order, CALL_AT, 0)
+
+    @property
+    def blocked(self) -> int:
+        """The number of calls that have had to wait since begin()."""
+        return int(NUMBER.unpack_from(self._order, BLOCKED_AT)[0])
+
+
+def prepare(cluster: Cluster) -> None:
+    """Gives each node its `hangs`. Call it before the nodes start."""
+    _hook.prepare(cluster)
+    for node in cluster:
+        node.hangs = Hangs(node)
+
+
+class FileHang(_hook.Hooked, Nemesis):
+    name = "file-hang"
+    help = "one node, usually the leader, hangs in every open, read, write, fsync, rename or unlink of one kind of file"
+    hold = (9.0, 12.0)
+    recovery = 7.0
+    node: Node | None = None
+
+    @classmethod
+    def prepare(cls, cluster: Cluster) -> None:
+        prepare(cluster)
+
+    def begin(self) -> Fault:
+        self.node = self.leader() if self.random.random() < 0.7 else self.some(1)[0]
+        files = self.random.choices(list(FILES), WEIGHTS)[0]
+        call = self.random.choice(FILES[files][1])
+        self.node.hangs.begin(call, files)
+        return Fault([self.node.id], f"every {call} of {files} hangs at node {self.node.id}")
+
+    def end(self) -> None:
+        if self.node:
+            self.node.hangs.end()

@@ -1,0 +1,134 @@
+"""A node runs, but a part of it does not work: a file, its log output, its descriptors or its data directory."""
+
+import contextlib
+import fcntl
+import json
+import os
+import random
+import resource
+import shutil
+import signal
+import socket
+import subprocess
+import time
+import unittest
+
+from cluster import BIN, Cluster, wait_until
+from metrics_support import total
+from nemesis import hangs
+from support import OK
+
+PATIENCE = 40  # seconds
+VALUE = random.Random(1).randbytes(200_000)
+
+
+def doctor(cluster):
+    return " ".join(cluster.quorate("doctor")[1].decode().split())
+
+
+class Hangs(unittest.TestCase):
+    def setUp(self):
+        self.cluster = Cluster(3, flags=["--memtable-bytes", "256KiB", "--election-timeout", "1s"])
+        hangs.prepare(self.cluster)
+        self.enterContext(self.cluster).wait_ready()
+        self.leader = self.cluster.leader()
+
+    def put(self):
+        return self.cluster.quorate("--deadline", "1s", "put", f"key{random.random()}", "-", stdin=VALUE)[0] == OK
+
+    def write_until(self, condition):
+        wait_until(lambda: [self.put(), condition()][1], PATIENCE, self.cluster.logs)
+
+    def test_a_leader_whose_flush_hangs_is_replaced_and_named(self):
+        self.leader.hangs.begin("sync", "tables")
+        self.write_until(lambda: self.cluster.leader_id() not in (None, self.leader.id))
+        wait_until(self.put, PATIENCE, self.cluster.logs)
+        self.assertEqual(self.leader.http("/readyz")[0], 503)
+        self.assertIn("flush thread", self.leader.http("/readyz")[1])
+        self.assertGreater(total(self.leader, "quorate_thread_stalled_seconds", thread="flush"), 0)
+        wait_until(lambda: f"THREAD STALLED node {self.leader.id}" in doctor(self.cluster), PATIENCE, lambda: doctor(self.cluster))
+
+        backup = json.loads(self.cluster.quorate("--json", "--deadline", "20s", "backup", self.cluster.directory / "backup")[1])
+        self.assertNotEqual(backup["node"], self.leader.id)
+        self.leader.hangs.end()
+        self.cluster.wait_ready()
+
+    def test_a_disk_that_all_members_share_causes_no_chain_of_elections(self):
+        term = self.leader.says("term")
+        for node in self.cluster:
+            node.hangs.begin("sync", "tables")
+        self.write_until(lambda: not any(node.ready() for node in self.cluster))
+        time.sleep(5)
+        self.assertLessEqual(max(node.says("term") for node in self.cluster), term + 1)
+        for node in self.cluster:
+            node.hangs.end()
+        self.cluster.wait_ready()
+
+    def test_a_backup_leaves_a_member_that_stops_making_progress(self):
+        self.assertTrue(self.put())
+        for node in self.cluster:
+            if node is not self.leader:  # which a backup avoids
+                node.hangs.begin("open", "snapshots")
+        code, out, error = self.cluster.quorate("--json", "backup", self.cluster.directory / "backup", timeout=2 * PATIENCE)
+        self.assertEqual(code, OK, error)
+        self.assertEqual(json.loads(out)["node"], self.leader.id)
+
+
+class OneNode(unittest.TestCase):
+    def setUp(self):
+        self.cluster = Cluster(1, flags=["--memtable-bytes", "256KiB"])
+        self.addCleanup(self.cluster.stop)
+        self.node = self.cluster[1]
+
+    def put(self):
+        return self.cluster.quorate("--deadline", "10s", "put", f"key{random.random()}", "-", stdin=VALUE)
+
+    def start(self, **options):
+        self.node.process = subprocess.Popen(self.node.command("--bootstrap"), **options)
+        self.cluster.wait_ready()
+
+    def test_blocked_log_output_stops_neither_service_nor_reload_nor_shutdown(self):
+        reader, writer = os.pipe()
+        self.addCleanup(os.close, reader)
+        self.addCleanup(os.close, writer)
+        os.write(writer, bytes(fcntl.fcntl(writer, fcntl.F_GETPIPE_SZ)))
+        self.start(stdout=subprocess.DEVNULL, stderr=writer)
+        self.node.signal(signal.SIGHUP)
+        self.cluster.quorate("doctor", "--bundle", self.cluster.directory / "bundle")
+        self.assertEqual(self.put()[0], OK)
+        self.assertEqual(self.node.terminate(PATIENCE), 0)
+
+    def test_leaked_connections_leave_descriptors_for_files(self):
+        with open(self.node.log_path, "wb") as log:
+            self.start(stdout=log, stderr=log, preexec_fn=lambda: resource.setrlimit(resource.RLIMIT_NOFILE, (256, 256)))
+        with contextlib.ExitStack() as leaked:
+            for _ in range(300):
+                with contextlib.suppress(OSError):
+                    connection = leaked.enter_context(socket.create_connection((self.node.host, self.node.http_port), 5))
+                    connection.sendall(b"GET /healthz HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n")
+                    connection.recv(4096)
+            for _ in range(10):
+                self.assertEqual(self.put()[0], OK, self.cluster.logs())
+            self.assertTrue(self.node.ready())
+
+    def test_a_removed_directory_is_not_called_a_full_disk(self):
+        self.cluster.__enter__().wait_ready()
+        shutil.rmtree(self.node.data_dir)
+        wait_until(lambda: "DIRECTORY LOST" in doctor(self.cluster), PATIENCE, lambda: doctor(self.cluster))
+        code, _, error = self.put()
+        self.assertNotEqual(code, OK)
+        self.assertIn(b"data directory is missing", error)
+        self.assertFalse(self.node.says("disk_full"))
+        self.assertFalse(self.node.ready())
+
+    def test_a_backup_waits_for_a_node_that_is_starting(self):
+        command = [BIN / "quorate", "--endpoints", self.cluster.endpoints(), "--deadline", "1m", "backup", self.cluster.directory / "file"]
+        with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT) as backup:
+            time.sleep(2)
+            self.cluster.__enter__()
+            output = backup.communicate(timeout=2 * PATIENCE)[0]
+        self.assertEqual(backup.returncode, OK, output)
+
+
+if __name__ == "__main__":
+    unittest.main()
