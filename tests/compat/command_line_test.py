@@ -41,7 +41,7 @@ role leader_changes_total log_sync_duration_seconds peer_lag_entries commit_inde
 refusals_total disk_full disk_stuck disk_free_bytes database_bytes log_bytes log_first_index log_cuts_total
 log_unflushed_bytes snapshot_fetching snapshots_taken_total snapshots_installed_total snapshot_kept_bytes client_memory_bytes
 client_memory_limit_bytes read_age_seconds reads_total request_duration_seconds
-watches cache_hits_total cache_misses_total pending_compaction_bytes
+watches cache_hits_total cache_misses_total pending_compaction_bytes thread_stalled_seconds
 """
 
 TRANSACTION = r"""# a comment

@@ -1,0 +1,162 @@
+#!/usr/bin/env python3
+"""Recovery from overload, on all three ports with TLS and passwords. It takes about six minutes, and needs a quiet machine.
+
+The capacity is measured first, with the same clients on this machine: reads per second, and new connections per second.
+A fleet then offers half of those reads, through as many connections as the cluster admits in five seconds. It must be back at
+99 % of its reads within 30 s after a restart of all nodes, a kill of the leader, and a spike of ten times as many clients.
+QUORATE_BIN names a directory with the programs, which are otherwise built.
+Examples:
+  ./run platform overload
+  ./run platform overload --ports native --events restart
+"""
+
+import argparse
+import contextlib
+import json
+import os
+import resource
+import statistics
+import subprocess
+import sys
+import threading
+import time
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parents[2]
+sys.path.insert(0, str(ROOT / "jepsen"))
+
+from cluster import BIN, Cluster  # noqa: E402
+from overload_fleet import KEY  # noqa: E402
+from processes import DIE_WITH_PARENT  # noqa: E402
+
+PORTS = ("native", "HTTP", "etcd")
+LIMIT, WINDOW, SPIKE, CONNECTING = 30, 5, 5, 5  # seconds
+SUCCESS = 0.99
+MAX_CLIENTS = 1000  # of `quorate bench`
+
+
+class Fleet:
+    """One process of clients, and the reads that succeeded in each of its seconds."""
+
+    def __init__(self, cluster, port, clients, rate=0, more=()):
+        command = [sys.executable, "-B", Path(__file__).with_name("overload_fleet.py"), port,
+                   ",".join(node.etcd_endpoint if port == "etcd" else f"{node.host}:{node.http_port}" for node in cluster)]
+        if port == "native":
+            command = [BIN / "quorate", "--json", "--endpoints", cluster.endpoints(), "bench", "--connections", clients,
+                       *"--workload get --keys 1 --no-preload --warmup 0s --duration 1h --interval 1s".split()]
+        environment = {**os.environ, **cluster.environment, "QUORATE_TLS_CERTIFICATE": "", "QUORATE_TLS_KEY": "",
+                       "QUORATE_USER": "fleet", "QUORATE_SECRET": (cluster.directory / "secret").read_text()}
+        self.rate, self.seconds = rate, []
+        self.process = subprocess.Popen([*DIE_WITH_PARENT, *map(str, [*command, "--clients", clients, "--rate", rate, *more])],
+                                        stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, env=environment)
+        self.reader = threading.Thread(target=self.read)
+        self.reader.start()
+
+    def read(self):
+        for line in self.process.stdout:
+            self.seconds.append((time.monotonic(), json.loads(line).get("ops_per_sec", 0)))
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *_):
+        self.process.kill()
+        self.reader.join()
+        self.process.communicate()
+
+    def await_recovery(self):
+        """Returns the seconds from now until the start of the first good window, or None."""
+        begun = time.monotonic()
+        while time.monotonic() < begun + LIMIT + WINDOW + 1:
+            time.sleep(0.2)
+            window = [(at, reads) for at, reads in self.seconds if at - 1 >= begun][-WINDOW:]
+            # A burst of late reads must not hide a second in which few succeeded.
+            shares = [reads / self.rate for _, reads in window]
+            if len(window) == WINDOW and statistics.mean(shares) >= SUCCESS and min(shares) >= 0.8:
+                return window[0][0] - 1 - begun
+        return None
+
+
+def measure(cluster, port, clients, *more):
+    with Fleet(cluster, port, clients, more=more) as fleet:
+        time.sleep(WINDOW + 2)
+        return statistics.median(reads for _, reads in fleet.seconds)
+
+
+def restart(cluster, _):
+    for node in cluster:
+        node.kill()
+    for node in cluster:
+        node.start()
+
+
+def kill_leader(cluster, _):
+    cluster.leader().kill()
+
+
+def spike(_, start_fleet):
+    with contextlib.ExitStack() as fleets:
+        for _ in range(9):
+            fleets.enter_context(start_fleet())
+        time.sleep(SPIKE)
+
+
+EVENTS = {"restart": restart, "leader-kill": kill_leader, "spike": spike}
+
+
+def check_port(cluster, port, events):
+    """Yields whether the fleet recovered from its own start, and from each event."""
+    reads, connections = measure(cluster, port, 16), measure(cluster, "HTTP", 8, "--reconnect")
+    clients = min(MAX_CLIENTS, round(connections * CONNECTING))
+    print(f"{port}: capacity {reads:.0f} reads/s and {connections:.0f} connections/s. "
+          f"The fleet has {clients} clients and offers {reads / 2:.0f} reads/s", flush=True)
+
+    def start_fleet():
+        return Fleet(cluster, port, clients, round(reads / 2))
+
+    with start_fleet() as fleet:
+        for event in ("start", *events):
+            EVENTS.get(event, lambda *_: None)(cluster, start_fleet)
+            took = fleet.await_recovery()
+            last = statistics.mean([reads for _, reads in fleet.seconds[-WINDOW:]] or [0]) / fleet.rate
+            print(f"{port}: {event}: " + (f"FAILED with {last:.0%} after {LIMIT} s" if took is None else f"recovered in {took:.0f} s"),
+                  flush=True)
+            yield took is not None
+            for node in cluster:
+                if not node.running:
+                    node.start()
+            cluster.wait_ready()
+
+
+def start_cluster(stack):
+    cluster = Cluster(3, flags=["--http-api"])
+    stack.callback(cluster.stop)
+    cluster.secure("--clients", "client")
+    cluster.serve_etcd()
+    cluster.__enter__().wait_ready()
+    cluster.enable_history("")
+    cluster.administer("put", KEY, "value")
+    cluster.restrict()
+    secret = cluster.directory / "secret"
+    secret.write_text(os.urandom(12).hex())
+    cluster.administer("user", "set", "fleet", "--roles", "clients", "--new-secret-file", str(secret))
+    return cluster
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("--ports", nargs="+", choices=PORTS, default=PORTS, help="default: all")
+    parser.add_argument("--events", nargs="+", choices=EVENTS, default=list(EVENTS), help="default: all")
+    options = parser.parse_args()
+    if "QUORATE_BIN" not in os.environ:
+        subprocess.run([ROOT / "run", "build"], check=True)
+    hard = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
+    resource.setrlimit(resource.RLIMIT_NOFILE, (hard, hard))
+    with contextlib.ExitStack() as stack:
+        cluster = start_cluster(stack)
+        results = [recovered for port in options.ports for recovered in check_port(cluster, port, options.events)]
+    sys.exit(0 if all(results) else 1)
+
+
+if __name__ == "__main__":
+    main()
