@@ -119,8 +119,8 @@ def check_port(cluster, port, events):
             EVENTS.get(event, lambda *_: None)(cluster, start_fleet)
             took = fleet.await_recovery()
             last = statistics.mean([reads for _, reads in fleet.seconds[-WINDOW:]] or [0]) / fleet.rate
-            print(f"{port}: {event}: " + (f"FAILED with {last:.0%} after {LIMIT} s" if took is None else f"recovered in {took:.0f} s"),
-                  flush=True)
+            verdict = f"FAILED with {last:.0%} after {LIMIT} s" if took is None else f"recovered in {took:.0f} s"
+            print(f"{port}: {event}: {verdict}", flush=True)
             yield took is not None
             for node in cluster:
                 if not node.running:

@@ -1,4 +1,4 @@
-"""A fleet of impatient HTTPS clients with a password, for overload.py. It prints its successes once a second, as `quorate bench` does.
+"""Impatient HTTPS clients with a password, for overload.py. Like `quorate bench`, it prints its successes once a second.
 
 Each client abandons a handshake after half a second and dials again within 200 ms, as deployed clients do.
 """
@@ -79,7 +79,7 @@ def main():
     parser.add_argument("port", choices=("HTTP", "etcd"))
     parser.add_argument("endpoints")
     parser.add_argument("--clients", type=int, required=True)
-    parser.add_argument("--rate", type=float, default=0, help="reads per second of the whole fleet (default: as many as possible)")
+    parser.add_argument("--rate", type=float, default=0, help="reads per second of all clients (default: unlimited)")
     parser.add_argument("--reconnect", action="store_true", help="use a new connection for each read")
     options = parser.parse_args()
     context = ssl.create_default_context(cafile=os.environ["QUORATE_TLS_AUTHORITY"])

@@ -46,7 +46,8 @@ class Hangs(unittest.TestCase):
         self.assertEqual(self.leader.http("/readyz")[0], 503)
         self.assertIn("flush thread", self.leader.http("/readyz")[1])
         self.assertGreater(total(self.leader, "quorate_thread_stalled_seconds", thread="flush"), 0)
-        wait_until(lambda: f"THREAD STALLED node {self.leader.id}" in doctor(self.cluster), PATIENCE, lambda: doctor(self.cluster))
+        finding = f"THREAD STALLED node {self.leader.id}"
+        wait_until(lambda: finding in doctor(self.cluster), PATIENCE, lambda: doctor(self.cluster))
 
         backup = json.loads(self.cluster.quorate("--json", "--deadline", "20s", "backup", self.cluster.directory / "backup")[1])
         self.assertNotEqual(backup["node"], self.leader.id)
@@ -122,7 +123,8 @@ class OneNode(unittest.TestCase):
         self.assertFalse(self.node.ready())
 
     def test_a_backup_waits_for_a_node_that_is_starting(self):
-        command = [BIN / "quorate", "--endpoints", self.cluster.endpoints(), "--deadline", "1m", "backup", self.cluster.directory / "file"]
+        command = [BIN / "quorate", "--endpoints", self.cluster.endpoints(), "--deadline", "1m",
+                   "backup", self.cluster.directory / "file"]
         with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT) as backup:
             time.sleep(2)
             self.cluster.__enter__()
