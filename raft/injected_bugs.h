@@ -169,6 +169,8 @@ enum class InjectedBug {
   kReadyWithoutQuorum,
   // A node ignores its stalled threads.
   kUnwatchedThreads,
+  // A write is executed again, although its idempotency key has a stored result.
+  kIgnoredIdempotencyKeys,
 
   // ---- Leader leases ----
   // A lease starts at the end of its round instead of the beginning.

@@ -70,7 +70,7 @@ int Main(int argc, char** argv) {
   for (const auto add :
        {AddGet, AddTransaction, AddLock, AddElect, AddScan, AddWatch, AddImport, AddExport, AddStatus,
         AddDoctor, AddVerify, AddTrace, AddLogs, AddSnapshot, AddBackup, AddExpectBackups,
-        AddFreeze, AddBench, AddCompletion}) {
+        AddFreeze, AddBench, AddTest, AddCompletion}) {
     commands.push_back(add(syntax));
   }
   for (const auto add : {AddHistory, AddLease, AddMember, AddLeader, AddCerts, AddAccess, AddSession}) {

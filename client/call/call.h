@@ -109,6 +109,7 @@ struct WriteProgress {
   std::size_t command_bytes = 0;  // of WriteRequest::command without a SessionRef; 0 until sent
   BootTime first_sent{};
   bool failed_in_log = false;  // in a session: the latest refusal is the command's result
+  bool has_idempotency_key = false;
 };
 
 // The attempt that was sent last.

@@ -105,6 +105,7 @@ Error NodeTooOldError(const Node& node, const Call& call) {
   const char* release = call.feature_version == wire::kHistoryVersion        ? "0.5.0"
                         : call.feature_version == wire::kRangeUpdatesVersion ? "0.8.0"
                         : call.feature_version == wire::kEtcdAccessVersion   ? "0.9.0"
+                        : call.feature_version == wire::kIdempotencyVersion  ? "0.12.0"
                                                                              : "0.10.0";
   return MakeError(ErrorCode::kUnsupported, ErrorClass::kFinal,
                    Name(node) + " (" + node.address + ") runs a release that does not support " +

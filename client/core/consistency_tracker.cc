@@ -105,6 +105,8 @@ void ConsistencyTracker::OnWrite(const Call& call, WriteReply& reply, std::uint6
     reply.token.term = 0;
   }
   seen_.Raise(reply.token);
+  // The result of an idempotency key may be older than this call.
+  if (reply.repeated && call.write.has_idempotency_key) return;
   anchors_.Add(reply.certificate.incarnation, reply.revision, call.write.first_sent);
 }
 

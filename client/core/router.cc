@@ -40,7 +40,7 @@ inline RetryFacts FactsOf(const Call& call, TimePoint now) {
           .once_per_node = call.once_per_node(),
           .persistent = call.persistent,
           .time_left = call.times.step_deadline - now,
-          .repeatable = call.operation.repeatable};
+          .repeatable = call.operation.repeatable || call.write.has_idempotency_key};
 }
 
 // Raises the level's token to what the client has seen. A token of another incarnation stays as the
@@ -373,10 +373,12 @@ void Router::OnRequestLost(Call& call, const Node& node, const Breakage& breakag
   const RetryDecision decision =
       policy_.OnConnectionLost(FactsOf(call, now), call.route.retry, maybe_sent);
   if (decision.action != RetryDecision::Action::kFail) return Retry(call, decision, now);
-  completer_.Fail(call, MakeError(ErrorCode::kConnectionLost, ErrorClass::kUnknown,
-                                  "the connection to " + Name(node) + " (" + node.address +
-                                      ") was lost before the reply arrived (" + breakage.text +
-                                      "): the write may have been applied. Read the key to check"));
+  completer_.Fail(
+      call, MakeError(ErrorCode::kConnectionLost, ErrorClass::kUnknown,
+                      "the connection to " + Name(node) + " (" + node.address +
+                          ") was lost before the reply arrived (" + breakage.text +
+                          "): the write may have been applied, or may still be. Only a session, "
+                          "an idempotency key or a condition makes a retry safe"));
 }
 
 void Router::OnNodeDown(const Node& node, const Breakage& breakage, TimePoint now) {

@@ -7,6 +7,7 @@
 #include <variant>
 
 #include "client/call/commands.h"
+#include "client/common/fnv.h"
 #include "client/operations/make_call.h"
 #include "client/proto/wire.pb.h"
 #include "client/types/errors.h"
@@ -58,6 +59,21 @@ std::string EncodeMessage(const Command& command) {
   return encoded;
 }
 
+// Protobuf fields may come in any order, so the key follows the encoded operation.
+void AddIdempotencyKey(internal::Call& call, const std::string& key) {
+  if (key.size() > wire::kMaxIdempotencyKeyBytes) {
+    return Reject(call, TooLarge("an idempotency key", key.size(), wire::kMaxIdempotencyKeyBytes));
+  }
+  std::string& command = std::get<internal::WriteRequest>(call.request).command;
+  Command field;
+  field.mutable_idempotency()->set_key(key);
+  field.mutable_idempotency()->set_fingerprint(Fnv1a64(command));
+  static_cast<void>(field.AppendToString(&command));
+  call.write.has_idempotency_key = true;
+  call.feature = "idempotency keys";
+  call.feature_version = wire::kIdempotencyVersion;
+}
+
 // `arguments` is the result of validating the operation's own arguments. `encode` is called only if
 // they and the options are valid.
 template <typename Encode>
@@ -84,6 +100,7 @@ CallPtr NewWrite(const Operation& operation, const WriteOptions& o, Validation<E
     request.command = encode();
     request.return_previous = o.return_previous;
     if (o.lease != 0) call->feature = internal::kLeasesFeature;
+    if (!o.idempotency_key.empty()) AddIdempotencyKey(*call, o.idempotency_key);
   }
   return call;
 }
@@ -95,7 +112,7 @@ CallPtr internal::NewHistoryVersionWrite(const Operation& operation, std::string
                                          const Command& command) {
   CallPtr call =
       NewWrite(operation, o, std::move(arguments), [&] { return EncodeMessage(command); });
-  call->feature = feature;
+  if (o.idempotency_key.empty()) call->feature = feature;
   return call;
 }
 
@@ -222,7 +239,7 @@ CallPtr internal::MakeReplaceKeepingTtl(std::string_view key, std::uint64_t revi
                           {wire::CompareAndSet::kKeepTtlFieldNumber, true}});
   });
   call->feature = "keeping a TTL";
-  call->feature_version = wire::kRangeUpdatesVersion;
+  call->feature_version = std::max(call->feature_version, wire::kRangeUpdatesVersion);
   return call;
 }
 
@@ -371,7 +388,7 @@ CallPtr AsyncCalls::MakeExecute(const Transaction& transaction, const WriteOptio
   CallPtr call = NewWrite(numbers ? kWithNumbers : kTransaction, o,
                           ValidateTransaction(transaction, bool(o.session)),
                           [&] { return Encode(transaction); });
-  if (leases) call->feature = internal::kLeasesFeature;
+  if (leases && o.idempotency_key.empty()) call->feature = internal::kLeasesFeature;
   const std::size_t bytes = BodyOf(call->request).size();
   if (bytes > wire::kMaxTransactionBytes) {
     Reject(*call, TooLarge("a transaction", bytes, wire::kMaxTransactionBytes));

@@ -3,6 +3,7 @@
 #include <string>
 #include <utility>
 
+#include "client/common/idempotency_key.h"
 #include "client/proto/limits.h"
 #include "client/recipes/calls.h"
 #include "client/recipes/composed_operation.h"
@@ -143,7 +144,9 @@ class AsyncCalls::DeleteAllOperation final : public internal::ComposedOperation<
 
  private:
   void Start() override {
-    SubmitStep(MakeDeleteRange(remaining_, wire::kMaxDeleteRangeKeys, options_),
+    WriteOptions step = options_;
+    step.idempotency_key = IdempotencyKeyOfStep(options_.idempotency_key, steps_++);
+    SubmitStep(MakeDeleteRange(remaining_, wire::kMaxDeleteRangeKeys, step),
                &DeleteAllOperation::OnStep);
   }
 
@@ -163,6 +166,7 @@ class AsyncCalls::DeleteAllOperation final : public internal::ComposedOperation<
   Range remaining_;
   const WriteOptions options_;
   std::uint64_t deleted_ = 0;
+  std::uint64_t steps_ = 0;
 };
 
 internal::ComposedOperationPtr<ScanSummary> AsyncCalls::MakeForEach(const Range& range,

@@ -1,8 +1,15 @@
 # quorate::testing, a throwaway cluster for the tests of applications. It is built only if it is linked or installed.
-add_library(quorate_testing STATIC cluster.cc node_process.cc)
+add_library(quorate_testing STATIC
+  cluster.cc network.cc process/node_process.cc
+  faults/calls.cc faults/fault.cc faults/holders.cc faults/injector.cc faults/report.cc faults/staleness.cc
+  relay/http_relay.cc relay/native_calls.cc relay/native_relay.cc relay/peer_link.cc relay/relay.cc relay/rest_calls.cc
+  relay/socket.cc)
+if(AS_ONE_FILE)
+  set_target_properties(quorate_testing PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 0)
+endif()
 add_library(quorate::testing ALIAS quorate_testing)
 target_include_directories(quorate_testing PRIVATE ${QUORATE_SOURCES})
-target_link_libraries(quorate_testing PUBLIC quorate_client)
+target_link_libraries(quorate_testing PUBLIC quorate_client PRIVATE quorate_proto)
 if(NOT QUORATE_INSTALL)
   set_target_properties(quorate_testing PROPERTIES EXCLUDE_FROM_ALL ON)
 endif()

@@ -6,7 +6,9 @@
 #include <utility>
 
 #include "client/common/quantity.h"
-#include "client/testing/node_process.h"
+#include "client/testing/faults/report.h"
+#include "client/testing/network.h"
+#include "client/testing/process/node_process.h"
 #include "quorate/testing.h"
 
 namespace quorate::testing {
@@ -34,6 +36,15 @@ Result<NodeStatus> Probe(const NodeProcess& node) {
   return Client({.endpoints = {node.endpoint()}, .timeout = kProbeTimeout}).Status(node.endpoint());
 }
 
+// A leader that has just been cut off still reports that it is ready.
+bool Confirms(const NodeProcess& node, const std::string& advertised) {
+  Client client({.endpoints = {node.endpoint()},
+                 .timeout = kProbeTimeout,
+                 .routes = {{advertised, node.endpoint()}}});
+  const Result<GetReply> got = client.Get("-", {.node = node.id()});
+  return got || got.error().error_class == ErrorClass::kFinal;
+}
+
 // It uses a client of its own, so that the test's client starts without a token or a connection.
 void EnableHistory(Options options, const HistoryOptions& history,
                    std::chrono::milliseconds timeout) {
@@ -49,6 +60,22 @@ void EnableHistory(Options options, const HistoryOptions& history,
   // The default must not break the tests of a server release without history.
   if (history.prefix.empty() && enabled.error().code == ErrorCode::kUnsupported) return;
   throw std::runtime_error("cannot enable history: " + ToString(enabled.error()));
+}
+
+std::uint64_t FaultSeedOf(const ClusterOptions& options) {
+  const char* const variable = std::getenv("QUORATE_FAULT_SEED");
+  if (options.fault_seed || variable == nullptr || *variable == '\0') {
+    return options.fault_seed.value_or(0);
+  }
+  if (const auto seed = ParseNumber<std::uint64_t>(variable)) return *seed;
+  throw std::runtime_error("QUORATE_FAULT_SEED is " + Quoted(variable) + ", but must be a number");
+}
+
+// The test's calls are not known in advance, so each kind is expected a few times.
+internal::FaultPlan PlanOfSeed(std::uint64_t seed) {
+  internal::FaultCounts candidates;
+  candidates.numbers.fill(4);
+  return internal::FaultPlan::OfSeed(seed, candidates);
 }
 
 std::string EndOfLog(const NodeProcess& node) {
@@ -78,6 +105,13 @@ struct Cluster::State {
     throw std::runtime_error(message);
   }
 
+  void Start(const std::vector<NodeProcess*>& started) {
+    for (NodeProcess* node : started) network->OpenPeerLinksTo(node->id());
+    for (NodeProcess* node : started) node->Start(command, network->VariablesOf(node->id()));
+    WaitForStart(started);
+    for (NodeProcess* node : started) network->OpenClientPorts(node->id());
+  }
+
   void WaitForStart(const std::vector<NodeProcess*>& started) {
     const bool need_ready = started.size() == nodes.size() || MajorityRunning();
     const auto is_up = [need_ready](const NodeProcess* node) {
@@ -95,10 +129,12 @@ struct Cluster::State {
   }
 
   std::chrono::milliseconds timeout{0};
+  std::uint64_t fault_seed = 0;
   std::vector<std::string> command;
   // Destroyed from the last to the first.
   std::unique_ptr<ScratchDirectory> directory;
   std::deque<NodeProcess> nodes;
+  std::unique_ptr<internal::Network> network;
   std::unique_ptr<Client> client;
 };
 
@@ -114,6 +150,7 @@ Cluster::Cluster(const ClusterOptions& options, const char* default_program)
   if (!directory) throw std::runtime_error(directory.error());
   state.directory = *std::move(directory);
   state.timeout = options.timeout;
+  state.fault_seed = FaultSeedOf(options);
 
   std::string members;
   std::vector<NodeProcess*> all;
@@ -123,32 +160,37 @@ Cluster::Cluster(const ClusterOptions& options, const char* default_program)
   }
   state.command = {program, "--bootstrap", "--cluster", members};
   state.command.insert(state.command.end(), options.flags.begin(), options.flags.end());
-  for (NodeProcess* node : all) node->Start(state.command);
-  state.WaitForStart(all);
-  state.client = std::make_unique<Client>(client_options());
+  state.network = std::make_unique<internal::Network>(state.nodes);
+  state.Start(all);
+  Options own = client_options();
+  own.name = internal::Injector::kExemptClient;
+  state.client = std::make_unique<Client>(own);
   if (options.history) EnableHistory(client_options(), *options.history, options.timeout);
+  if (state.fault_seed != 0) state.network->injector().Start(PlanOfSeed(state.fault_seed));
 }
 
 Cluster::~Cluster() = default;
 
 std::vector<std::string> Cluster::endpoints() const {
   std::vector<std::string> addresses(state_->nodes.size());
-  std::ranges::transform(state_->nodes, addresses.begin(), &NodeProcess::endpoint);
+  std::ranges::transform(state_->nodes, addresses.begin(),
+                         [this](const NodeProcess& node) { return endpoint(node.id()); });
   return addresses;
 }
 
 std::string Cluster::endpoint(std::uint64_t node) const {
-  return state_->Node(node).endpoint();
+  return state_->network->endpoint(state_->Node(node).id());
 }
 
 std::vector<std::string> Cluster::http_addresses() const {
   std::vector<std::string> addresses(state_->nodes.size());
-  std::ranges::transform(state_->nodes, addresses.begin(), &NodeProcess::http_address);
+  std::ranges::transform(state_->nodes, addresses.begin(),
+                         [this](const NodeProcess& node) { return http_address(node.id()); });
   return addresses;
 }
 
 std::string Cluster::http_address(std::uint64_t node) const {
-  return state_->Node(node).http_address();
+  return state_->network->http_address(state_->Node(node).id());
 }
 
 Options Cluster::client_options() const {
@@ -172,7 +214,9 @@ std::uint64_t Cluster::Leader() {
       if (!status || status->term < term) continue;
       if (status->term > term) leader = 0;  // A leader of an earlier term has been deposed.
       term = status->term;
-      if (status->role == "leader" && status->ready) leader = node.id();
+      if (status->role == "leader" && status->ready && Confirms(node, endpoint(node.id()))) {
+        leader = node.id();
+      }
     }
     return leader != 0;
   });
@@ -187,25 +231,50 @@ std::uint64_t Cluster::KillLeader() {
 }
 
 void Cluster::Kill(std::uint64_t node) {
-  NodeProcess& process = state_->Node(node);
-  process.Kill();
+  state_->Node(node).Kill();
+  state_->network->Close(node);
   // A write that client() sent over the dead connection would have an unknown outcome.
   WaitUntil(state_->timeout, [&] {
     return std::ranges::none_of(client().Members(), [&](const Member& member) {
-      return member.connected && member.address == process.endpoint();
+      return member.connected && member.address == endpoint(node);
     });
   });
 }
 
 void Cluster::Restart(std::uint64_t node) {
   Kill(node);
-  NodeProcess& process = state_->Node(node);
-  process.Start(state_->command);
-  state_->WaitForStart({&process});
+  state_->Start({&state_->Node(node)});
+}
+
+void Cluster::Partition(const std::vector<std::uint64_t>& side) {
+  for (const std::uint64_t node : side) state_->Node(node);
+  state_->network->Partition(side);
+}
+
+void Cluster::Lag(std::uint64_t node, std::chrono::milliseconds delay) {
+  state_->network->Lag(state_->Node(node).id(), delay);
+}
+
+void Cluster::LoseNextReply() {
+  state_->network->injector().SetLoseNextReply(true);
+}
+
+void Cluster::Heal() {
+  state_->network->Heal();
+}
+
+std::string Cluster::FaultReport() const {
+  if (state_->fault_seed == 0) return "no faults were injected: set QUORATE_FAULT_SEED\n";
+  return "faults of QUORATE_FAULT_SEED=" + std::to_string(state_->fault_seed) + ":\n" +
+         internal::FormatRun(state_->network->injector().Record());
 }
 
 std::string Cluster::Log(std::uint64_t node) const {
   return state_->Node(node).Log();
+}
+
+internal::Network& internal::NetworkOf(Cluster& cluster) {
+  return *cluster.state_->network;
 }
 
 }  // namespace quorate::testing

@@ -1,4 +1,4 @@
-// Switches history on for `quorated --dev --etcd-addr`, because the etcd API needs it.
+// Switches history on for `quorated --dev`, because the etcd API and Transact() need it.
 #pragma once
 
 #include <boost/asio/steady_timer.hpp>

@@ -41,7 +41,14 @@ class Responder {
     proof.certificate.entry_term = read.certificate.entry_term;
     return proof;
   }
+  // Returns a responder that only passes its reply to `next`, which may then call this one.
+  Responder Through(HttpReplyCallback next) const {
+    Responder inner(std::move(next), state_->request_id);
+    inner.state_->is_inner = true;
+    return inner;
+  }
   void operator()(HttpReply reply) const {
+    if (state_->is_inner) return state_->send(std::move(reply));
     state_->charge = {};
     // A failure says nothing about the size of the values.
     const bool failed = reply.status == 429 || reply.status >= 500;
@@ -61,6 +68,7 @@ class Responder {
     FairQueue::Turn turn{};
     memory::Charge charge{};
     ReadConfirmer::Proof confirmed{};
+    bool is_inner = false;
   };
   std::shared_ptr<State> state_;
 };
@@ -74,6 +82,7 @@ struct Exchange {
   const Lanes& lanes;
   Preconditions preconditions{};
   Cancellation cancellation{};  // of a write, whose attempts stop when its client leaves
+  std::string idempotency_key{};
 
   Client& client() const { return user_client->client; }
 
@@ -87,6 +96,7 @@ struct Exchange {
     options.cancellation = cancellation;
     options.traceparent = request.Header("traceparent");
     if constexpr (requires { options.caller; }) options.caller = request.caller();
+    if constexpr (requires { options.idempotency_key; }) options.idempotency_key = idempotency_key;
     return options;
   }
   ReadOptions read_options() const {

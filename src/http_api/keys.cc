@@ -1,5 +1,4 @@
 // Handlers for one key. Its ETag is the index of the write that produced its value.
-#include <memory>
 #include <optional>
 #include <utility>
 #include <vector>
@@ -117,40 +116,20 @@ WriteReply AsPlainWrite(const TransactionReply& executed) {
   return write;
 }
 
-struct ConditionalWrite {
-  std::shared_ptr<UserClient> user_client;
-  Preconditions preconditions;
-  Change change;
-  WriteOptions options;
-  Responder respond;
-};
-
-void ExecuteWrite(ConditionalWrite write) {
-  const auto done = [respond = write.respond,
-                     written = Written{write.change.kind, write.change.key}](
-                        const Result<TransactionReply>& executed) {
-    if (!executed) return respond(ErrorReply(executed.error()));
-    if (!executed->succeeded) return respond(ErrorReply(PreconditionFailed()));
-    respond(ReplyTo(written, AsPlainWrite(*executed)));
-  };
-  const Transaction transaction{.when = ComparisonsOf(write.preconditions, write.change.key),
-                                .then = {std::move(write.change)}};
-  write.user_client->client.AsyncExecute(transaction, write.options, done);
-}
-
-// A transaction cannot test for one of several ETags, so a strong read first selects the current
-// one. If the key changes after the read, its ETag is newer than any that the caller has seen.
-void SelectETagAndWrite(ConditionalWrite write, const ReadOptions& options) {
-  const std::string key = write.change.key;
-  Client& client = write.user_client->client;
-  client.AsyncGet(key, options, [write = std::move(write)](const Result<GetReply>& got) mutable {
-    if (!got) return write.respond(ErrorReply(got.error()));
-    const std::uint64_t current = got->found ? got->revision : 0;
-    std::optional<ETagList>& match = write.preconditions.match;
-    if (!match || !match->Matches(current)) return write.respond(ErrorReply(PreconditionFailed()));
-    match->revisions = {current};
-    ExecuteWrite(std::move(write));
-  });
+// All comparisons of a transaction must hold. With several ETags in If-Match, they therefore say
+// that the key has none of the acceptable ones, and the write is in the other branch.
+Transaction ConditionalWrite(Preconditions preconditions, Change change) {
+  std::optional<ETagList>& match = preconditions.match;
+  if (match && preconditions.none_match) {
+    std::erase_if(match->revisions, [&none_match = *preconditions.none_match](std::uint64_t one) {
+      return none_match.Matches(one);
+    });
+  }
+  if (!match || match->revisions.size() <= 1) {
+    return {.when = ComparisonsOf(preconditions, change.key), .then = {std::move(change)}};
+  }
+  return {.when = ComparisonsOf({.match = {}, .none_match = match}, change.key),
+          .otherwise = {std::move(change)}};
 }
 
 void WriteIf(const Exchange& exchange, Change::Kind kind) {
@@ -158,11 +137,14 @@ void WriteIf(const Exchange& exchange, Change::Kind kind) {
   change.by = exchange.parameters.incr.value_or(0);
   change.ttl = exchange.parameters.ttl.value_or(kNoTtl);
   change.lease = exchange.parameters.lease;
-  ConditionalWrite write{exchange.user_client, exchange.preconditions, std::move(change),
-                         exchange.write_options(), exchange.respond};
-  const std::optional<ETagList>& match = exchange.preconditions.match;
-  if (!match || match->revisions.size() <= 1) return ExecuteWrite(std::move(write));
-  SelectETagAndWrite(std::move(write), exchange.options<ReadOptions>());
+  const auto done = [respond = exchange.respond, written = Written{kind, exchange.key}](
+                        const Result<TransactionReply>& executed) {
+    if (!executed) return respond(ErrorReply(executed.error()));
+    if (executed->results.empty()) return respond(ErrorReply(PreconditionFailed()));
+    respond(ReplyTo(written, AsPlainWrite(*executed)));
+  };
+  exchange.client().AsyncExecute(ConditionalWrite(exchange.preconditions, std::move(change)),
+                                 exchange.write_options(), done);
 }
 
 void WriteKey(const Exchange& exchange, Change::Kind kind) {

@@ -17,6 +17,7 @@ bool IsRetryable(const Error& error) {
 
 unsigned StatusOf(const Error& error) {
   if (error.maybe_applied()) return 504;
+  if (error.cause == ErrorCause::kIdempotencyKeyReused) return 422;
   switch (error.code) {
     case ErrorCode::kInvalid:
     case ErrorCode::kUnknownNode:

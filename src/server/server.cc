@@ -310,8 +310,9 @@ storage::Status Server::Run() {
   }
   signals_.Start(
       {.shut_down = [this] { shutdown_->Start(); }, .reload = [this] { reloader_->Reload(); }});
-  if (etcd_ && options_.dev) {
-    // The port opens afterwards, so that its first call already succeeds.
+  const std::uint32_t hold = options_.replica.raft.feature_hold;
+  if (options_.dev && (hold == 0 || hold >= raft::feature::kHistory)) {
+    // The etcd port opens afterwards, so that its first call already succeeds.
     dev_history_ = std::make_unique<etcd_api::DevHistory>(
         loop_.io(), http_router_->client_options(),
         [this](const Validation<>& enabled) { OnDevHistory(enabled); });

@@ -74,8 +74,10 @@ enum class Outcome : std::uint8_t {
   kOtherPrefix = 26,       // history is already on for another prefix
   // Never stored or sent to a client. have: 1 if the command exceeded its own allowance.
   kDeferred = 27,
+  kIdempotencyKeyReused = 28,  // by a different write
+  kTooManyResults = 29,        // of idempotency keys. have: the bytes that this user holds
 };
-inline constexpr Outcome kLastOutcome = Outcome::kOtherPrefix;  // that a session can store
+inline constexpr Outcome kLastOutcome = Outcome::kTooManyResults;  // that a session can store
 
 // Decides what transactions do, and every node must decide alike: fixed for ever.
 inline constexpr std::size_t kMaxTransactionResultBytes = 1 << 20;
@@ -98,6 +100,13 @@ struct Applied {
   std::uint64_t elapsed_us = 0;  // includes waiting for a CPU or the disk
 };
 
+// The stored results of all idempotency keys.
+struct IdempotencyTotal {
+  std::uint64_t bytes = 0;
+  raft::Index oldest_index = 0;
+  std::uint64_t oldest_deadline_us = 0;
+};
+
 // Of a state machine's sessions, and of what else ends by the cluster clock.
 struct SessionStats {
   std::uint64_t open = 0;
@@ -113,6 +122,7 @@ struct SessionStats {
   bool history_pending = false;     // History::pending()
   bool history_backlog = false;     // History::backlog()
   std::uint64_t response_bytes = 0;  // the cached responses of all sessions
+  IdempotencyTotal idempotency{};
 };
 
 struct ResponseBytes {

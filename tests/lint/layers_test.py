@@ -49,6 +49,7 @@ MAY_USE = {
     "tools/convert": {"base", FLAGS, FORMAT, "storage/files", "storage/state", "src/etcd_access", "src/etcd_format", "tools",
                       "client", COMMON, WIRE},
     "tools/inspect": {"base", FLAGS, "raft", *STORAGE, "src/node", "tools", COMMON, WIRE},
+    "tools/app_test": {"tools", FLAGS, FORMAT, "client", COMMON, WIRE, "src/etcd_api"},
     "tools/proxy": {"base", COMMON, WIRE},
     "examples": {"client"},
     "jepsen/check": set(),

@@ -111,6 +111,7 @@ wire::Command CommandGenerator::Command() {
   if (OneIn(command.has_transaction() && !command.has_session() ? 3 : 200)) AddOpening(command);
   if (OneIn(2)) command.set_stamp_us(OneIn(20) ? 1 : model_.clock_us() + Below(kSecondUs / 10));
   if (OneIn(3)) AddAllowance(command);
+  if (OneIn(8)) AddIdempotencyKey(command);
   if (extreme_stamps_ && OneIn(50)) command.set_stamp_us(OneOf({kHalf, kAllBits - 1, kAllBits}));
   return command;
 }
@@ -311,6 +312,22 @@ void CommandGenerator::AddAllowance(wire::Command& command) {
   command.set_allowance(OneIn(10) ? kAmpleAllowance : random);
   command.set_chain(OneOf({0U, 0U, 1U, 1U, 2U, ~0U}));
   command.set_starts_chain(OneIn(command.chain() == ~0U ? 10 : 2));
+}
+
+// An Expire gets no key, and removes the stored results instead.
+void CommandGenerator::AddIdempotencyKey(wire::Command& command) {
+  if (command.has_expire() || OneIn(8)) {
+    const std::string user = command.user();
+    command.Clear();
+    command.set_user(OneIn(4) ? user : "");
+    return command.mutable_expire()->set_results(true);
+  }
+  wire::Idempotency& key = *command.mutable_idempotency();
+  key.set_key(OneIn(20) ? std::string(wire::kMaxIdempotencyKeyBytes, '\0')
+                        : std::to_string(Below(8)));
+  key.set_fingerprint(Number(0));
+  key.set_max_bytes(OneIn(4) ? Number(Below(1'000)) : 1 << 30);
+  key.set_lifetime_us(Below(2 * kSecondUs));
 }
 
 void CommandGenerator::AddSession(wire::Command& command) {

@@ -56,6 +56,7 @@ class CommandGenerator {
   void Fill(wire::UpdateBackups& update);
   void Fill(wire::Expire& expire);
   void AddAllowance(wire::Command& command);
+  void AddIdempotencyKey(wire::Command& command);
   void AddSession(wire::Command& command);
   void AddOpening(wire::Command& command);
   std::string OpeningToken();

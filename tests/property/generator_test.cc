@@ -44,6 +44,7 @@ void CountRangeParts(const wire::RangeTransaction& transaction,
 void Step(const raft::Entry& entry, StateModel& model, Reached& reached) {
   const storage::HistoryStatus before = model.history().status();
   const std::size_t keys = model.keys().size();
+  const std::uint64_t result_bytes = model.idempotency().bytes();
   const storage::Applied answer = model.Apply(entry);
   reached.outcomes.insert(answer.outcome);
   wire::Command command;
@@ -55,6 +56,9 @@ void Step(const raft::Entry& entry, StateModel& model, Reached& reached) {
   reached.Count("a repeated opening", command.has_opening() && answer.repeated);
   reached.Count("a guarded write", !command.session().guard_key().empty() &&
                                        model.feature_version() >= raft::feature::kGuardedWrites);
+  reached.Count("a repeated idempotency key",
+                answer.repeated && !command.has_session() && !command.has_opening());
+  reached.Count("results are forgotten", model.idempotency().bytes() < result_bytes);
   if (answer.repeated) return;
   const bool trims =
       command.has_maintain_history() && model.history().status().floor > before.floor;

@@ -24,6 +24,7 @@ constexpr std::uint32_t kRangeUpdatesVersion = 13;
 constexpr std::uint32_t kFirstRevisionVersion = 14;
 constexpr std::uint32_t kBackupRecordsVersion = 15;
 constexpr std::uint32_t kAllowanceVersion = 16;
+constexpr std::uint32_t kIdempotencyVersion = 17;
 constexpr std::size_t kTokenBytes = 16;
 
 void Reject(Applied& answer, Outcome outcome, std::uint64_t have = 0) {
@@ -82,6 +83,10 @@ Applied StateModel::Answer(const raft::Entry& entry) {
     command.clear_chain();
     if (command.has_expire()) command.mutable_expire()->Clear();
     if (command.has_expire_leases()) command.mutable_expire_leases()->Clear();
+  }
+  if (feature_version_ < kIdempotencyVersion) {
+    command.clear_idempotency();
+    if (command.has_expire()) command.mutable_expire()->clear_results();
   }
   allowance_left_ = command.allowance() != 0 ? command.allowance() : kAmpleAllowance;
   exceeds_ = exceeds_ && allowance_left_ != kAmpleAllowance;
@@ -143,6 +148,7 @@ bool StateModel::DefersOperation(const wire::Command& command) const {
 
 // Leaders name keys in the order of their deadlines, so the first that is not due ends the list.
 void StateModel::Expire(const wire::Expire& expire) {
+  if (expire.results()) return idempotency_.Forget(clock_us_);
   const auto end = std::ranges::find_if(expire.keys(), [this](const wire::Expire::Key& named) {
     return named.deadline_us() > clock_us_;
   });
@@ -161,8 +167,8 @@ void StateModel::Restore(bool restart_clock) {
   cancelled_tokens_.clear();
   broken_chains_.clear();
   const auto has_ttl = [](const auto& key) { return key.second.head.deadline_us != 0; };
-  const bool needs_clock =
-      std::ranges::any_of(keys_, has_ttl) || !leases_.all().empty() || history_.status().floor != 0;
+  const bool needs_clock = std::ranges::any_of(keys_, has_ttl) || !leases_.all().empty() ||
+                           history_.status().floor != 0 || idempotency_.bytes() > 0;
   if (restart_clock && !needs_clock) clock_us_ = 0;
   history_.Restore(keys_);
 }
@@ -292,6 +298,23 @@ bool StateModel::PassesGuard(const wire::Command& command, Applied& answer) {
 
 void StateModel::Execute(const wire::Command& command, Applied& answer) {
   if (DefersOperation(command)) return Reject(answer, Outcome::kDeferred, 1);
+  if (!UsesIdempotencyKey(command)) return ExecuteOperation(command, answer);
+  if (!idempotency_.Admit(command, answer)) return;
+  ExecuteOperation(command, answer);
+  idempotency_.Store(command, answer, clock_us_);
+}
+
+// Only permitted writes of keys and leases do.
+bool StateModel::UsesIdempotencyKey(const wire::Command& command) const {
+  const int operation = command.operation_case();
+  const bool writes =
+      (operation >= wire::Command::kPut && operation <= wire::Command::kDeleteRange) ||
+      command.has_touch() || command.has_range_transaction() || command.has_grant_lease() ||
+      command.has_keep_lease() || command.has_revoke_lease();
+  return command.has_idempotency() && !command.has_opening() && writes && access_.Permits(command);
+}
+
+void StateModel::ExecuteOperation(const wire::Command& command, Applied& answer) {
   if (NeedsHistoryVersion(command)) return ExecuteHistoryFeature(command, answer);
   if (command.has_update_backups()) return UpdateBackups(command, answer);
   if (!access_.Permits(command)) return Reject(answer, Outcome::kDenied);

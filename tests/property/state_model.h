@@ -11,6 +11,7 @@
 //   range_model.h            range transactions
 //   history_model.h          past states, the floor and the retention
 //   lease_model.h            leases
+//   idempotency_model.h      the stored results of idempotency keys
 //   access_model.h           users, roles and permissions
 //   command_generator.h      the random commands; generator_test.cc checks what they reach
 //   state_property_test.cc   the comparison, with history_checks.h
@@ -28,6 +29,7 @@
 
 #include "raft/entry.h"
 #include "tests/property/access_model.h"
+#include "tests/property/idempotency_model.h"
 #include "tests/property/key_model.h"
 
 namespace quorate::property {
@@ -61,6 +63,7 @@ class StateModel {
   const HistoryModel& history() const { return history_; }
   const LeaseModel& leases() const { return leases_; }
   const storage::BackupRecord& backups() const { return backups_; }
+  const IdempotencyModel& idempotency() const { return idempotency_; }
   std::uint64_t clock_us() const { return clock_us_; }
   std::uint32_t feature_version() const { return feature_version_; }
 
@@ -81,6 +84,8 @@ class StateModel {
   std::uint64_t SessionWith(const std::string& token) const;
   bool PassesGuard(const wire::Command& command, storage::Applied& answer);
   void Execute(const wire::Command& command, storage::Applied& answer);
+  void ExecuteOperation(const wire::Command& command, storage::Applied& answer);
+  bool UsesIdempotencyKey(const wire::Command& command) const;
   void ManageSessions(const wire::Command& command, storage::Applied& answer);
   void ChangeAccess(const wire::ChangeAccess& change, storage::Applied& answer);
   void UpdateBackups(const wire::Command& command, storage::Applied& answer);
@@ -99,6 +104,7 @@ class StateModel {
   HistoryModel history_;
   LeaseModel leases_;
   storage::BackupRecord backups_;
+  IdempotencyModel idempotency_;
   std::uint64_t clock_us_ = 0;
   std::uint32_t feature_version_ = 0;
 };

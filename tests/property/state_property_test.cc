@@ -87,6 +87,7 @@ void CheckSessionsAndUsers(StateMachine& state, const StateModel& model) {
   }
   EXPECT_EQ(state.sessions().clock_us, model.clock_us());
   EXPECT_EQ(state.sessions().open, open);
+  EXPECT_EQ(state.sessions().idempotency.bytes, model.idempotency().bytes());
   EXPECT_EQ(state.sessions().ending, model.sessions().size() - open);
   EXPECT_EQ(state.DueAt(soon, model.sessions().size() + 1).sessions, due);
   const storage::AccessPolicy access = state.access() ? *state.access() : storage::AccessPolicy();

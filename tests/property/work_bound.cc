@@ -57,6 +57,7 @@ class WorkBound {
     AddOperation(command);
     if (facts_.checks_lease_keys) ReadIndexed(Visit());
     if (command.has_session() || command.has_opening()) AddSession(command);
+    if (command.has_idempotency()) AddIdempotencyKey(command);
     if (command.allowance() != 0 && command.has_close_session()) AddPaymentForClose();
     return work_;
   }
@@ -117,6 +118,7 @@ class WorkBound {
 
   void AddOperation(const wire::Command& command);
   void AddSession(const wire::Command& command);
+  void AddIdempotencyKey(const wire::Command& command);
   void AddPaymentForClose();
   template <typename Message>
   void AddSingle(const Message& message);
@@ -350,6 +352,16 @@ void WorkBound::AddOperation(const wire::Command& command) {
     case wire::Command::OPERATION_NOT_SET:
       return;
   }
+}
+
+// It looks for a stored result under two names, and reads and writes two counts. The result of a
+// repeat, which a session may store again, can be that of any command.
+void WorkBound::AddIdempotencyKey(const wire::Command& command) {
+  const std::uint64_t name = command.user().size() + command.idempotency().key().size();
+  const std::uint64_t rows = 4 * (name + kUserRowOverhead);
+  const std::uint64_t result = wire::kMaxRangeResultBytes;
+  work_.Read(4, rows + 2 * result);
+  work_.Write(5, rows + result);
 }
 
 void WorkBound::AddSession(const wire::Command& command) {

@@ -50,6 +50,7 @@ Command AddVerify(Syntax app);      // verify/verify.cc
 Command AddTrace(Syntax app);       // trace.cc
 Command AddLogs(Syntax app);        // logs.cc
 Command AddBench(Syntax app);       // bench.cc
+Command AddTest(Syntax app);        // app_test/test_command.cc
 Command AddCompletion(Syntax app);  // completion.cc
 
 // These have commands of their own, which come first.

@@ -3,6 +3,7 @@
 #include <iostream>
 #include <utility>
 
+#include "client/common/idempotency_key.h"
 #include "src/format/arguments.h"
 #include "tools/common/output.h"
 #include "tools/common/progress.h"
@@ -77,7 +78,7 @@ void AddRangeOptions(Syntax command, Argument key, DeleteRangeArguments& argumen
 }
 
 ExitCode DeleteRange(const Settings& settings, Interrupt& interrupt, const std::string& key,
-                     const DeleteRangeArguments& arguments) {
+                     const DeleteRangeArguments& arguments, const std::string& idempotency_key) {
   Range left = MakeKeyRange(arguments.prefix.value_or(""), arguments.from.value_or(""),
                        arguments.to.value_or(""));
   if (!key.empty()) {
@@ -94,8 +95,10 @@ ExitCode DeleteRange(const Settings& settings, Interrupt& interrupt, const std::
   Client client(settings.client_options());
   Progress progress("deleting", 0, settings.verbose, " keys");
   std::uint64_t deleted = 0;
-  for (;;) {
-    const auto step = client.DeleteRange(left, arguments.step, WriteOptions{.node = settings.node});
+  for (std::uint64_t number = 0;; ++number) {
+    const auto step = client.DeleteRange(
+        left, arguments.step,
+        {.node = settings.node, .idempotency_key = IdempotencyKeyOfStep(idempotency_key, number)});
     if (!step) {
       progress.Clear();
       return BrokenOff(settings, deleted, left, &step.error());

@@ -19,6 +19,7 @@ namespace {
 struct LeaseArguments {
   std::uint64_t id = 0;
   std::string ttl;
+  std::string idempotency_key;
   bool once = false;
   bool keys = false;
   ReadArguments read;
@@ -45,7 +46,8 @@ ExitCode GrantOneLease(const Settings& settings, Interrupt& interrupt,
   ExplainInterruptedWrite(interrupt);
   Client client(settings.client_options());
   const Result<LeaseReply> reply = client.GrantLease(
-      *ParseLeaseTtl(arguments.ttl), {.node = settings.node, .lease = arguments.id});
+      *ParseLeaseTtl(arguments.ttl),
+      {.node = settings.node, .lease = arguments.id, .idempotency_key = arguments.idempotency_key});
   if (!reply) return Report(settings, LeaseIdJson(arguments.id), reply.error());
   return FinishLeaseChange(settings, *reply, std::to_string(reply->id));
 }
@@ -85,7 +87,8 @@ ExitCode RevokeOneLease(const Settings& settings, Interrupt& interrupt,
                         const LeaseArguments& arguments) {
   ExplainInterruptedWrite(interrupt);
   Client client(settings.client_options());
-  const Result<LeaseReply> reply = client.RevokeLease(arguments.id, {.node = settings.node});
+  const Result<LeaseReply> reply = client.RevokeLease(
+      arguments.id, {.node = settings.node, .idempotency_key = arguments.idempotency_key});
   if (!reply) return Report(settings, LeaseIdJson(arguments.id), reply.error());
   return FinishLeaseChange(settings, *reply,
                            "revoked lease " + std::to_string(reply->id) + " and deleted " +
@@ -182,6 +185,7 @@ void DeclareLeaseGrant(Syntax grant, LeaseArguments& arguments) {
       .Required()
       .NotInConfig();
   AddLeaseOption(grant, "--id", arguments.id, "Use this id instead of a generated one");
+  AddIdempotencyKeyOption(grant, arguments.idempotency_key);
   grant.Footer(
       "Attach keys with `quorate put KEY VALUE --lease ID`. They are deleted when the lease ends.\n"
       "Releases without leases cannot open the data of a cluster that has used them.\n"
@@ -205,6 +209,7 @@ void DeclareLeaseKeepAlive(Syntax keep, LeaseArguments& arguments) {
 
 void DeclareLeaseRevoke(Syntax revoke, LeaseArguments& arguments) {
   AddLeaseOption(revoke, "id", arguments.id, "Lease id").Required();
+  AddIdempotencyKeyOption(revoke, arguments.idempotency_key);
   revoke.Footer(
       "It requires permission to write all keys of the lease.\n"
       "Exit codes: 0 revoked, 3 lease not found, 8 outcome unknown.\n"

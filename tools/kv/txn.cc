@@ -110,9 +110,10 @@ auto ExecuteAnyKind(Client& client, const RangeTransaction& transaction, const W
 
 // `Kind` is Transaction or RangeTransaction.
 template <typename Kind>
-ExitCode ExecuteAndPrint(const Settings& settings, const Kind& transaction) {
+ExitCode ExecuteAndPrint(const Settings& settings, const Kind& transaction,
+                         const std::string& idempotency_key) {
   Client client(settings.client_options());
-  auto reply = ExecuteAnyKind(client, transaction, WriteOptions{.node = settings.node});
+  auto reply = ExecuteAnyKind(client, transaction, {.node = settings.node, .idempotency_key = idempotency_key});
   if (std::is_same_v<Kind, Transaction> && !reply && reply.error().code == ErrorCode::kTooLarge) {
     reply.error().detail += ". A range transaction (--range) has higher limits";
   }
@@ -134,6 +135,7 @@ ExitCode ExecuteAndPrint(const Settings& settings, const Kind& transaction) {
 struct TxnArguments {
   std::string file;
   bool range = false;
+  std::string idempotency_key;
 };
 
 ExitCode Txn(const Settings& settings, Interrupt& interrupt, const TxnArguments& arguments) {
@@ -142,8 +144,9 @@ ExitCode Txn(const Settings& settings, Interrupt& interrupt, const TxnArguments&
   const Result<AnyTransaction> transaction = ParseTransaction(*text, arguments.range);
   if (!transaction) return Report(settings, Json(), transaction.error());
   ExplainInterruptedWrite(interrupt);
-  return std::visit([&](const auto& kind) { return ExecuteAndPrint(settings, kind); },
-                    *transaction);
+  return std::visit(
+      [&](const auto& kind) { return ExecuteAndPrint(settings, kind, arguments.idempotency_key); },
+      *transaction);
 }
 
 }  // namespace
@@ -155,6 +158,7 @@ Command AddTransaction(Syntax app) {
   txn.Flag("--range", arguments->range,
            "Run a range transaction, with its higher limits, even if no line needs one")
       .NotInConfig();
+  AddIdempotencyKeyOption(txn, arguments->idempotency_key);
   txn.Footer(
       "File format:\n"
       "  # sell one item\n"

@@ -28,10 +28,15 @@ struct WriteArguments {
   std::optional<std::uint64_t> expect_index;
   std::optional<std::string> expect_value;
   bool expect_absent = false;
+  std::string idempotency_key;
   DeleteRangeArguments range;  // del
 
   WriteOptions options(const Settings& settings) const {
-    return {.return_previous = return_previous, .node = settings.node, .ttl = Ttl(), .lease = lease};
+    return {.return_previous = return_previous,
+            .node = settings.node,
+            .ttl = Ttl(),
+            .lease = lease,
+            .idempotency_key = idempotency_key};
   }
   std::chrono::milliseconds Ttl() const {
     if (ttl.empty()) return {};
@@ -85,7 +90,8 @@ ExitCode Put(const Settings& settings, Interrupt& interrupt, const WriteArgument
 
 ExitCode Delete(const Settings& settings, Interrupt& interrupt, const WriteArguments& arguments) {
   if (arguments.range.asked()) {
-    return DeleteRange(settings, interrupt, arguments.key, arguments.range);
+    return DeleteRange(settings, interrupt, arguments.key, arguments.range,
+                       arguments.idempotency_key);
   }
   ExplainInterruptedWrite(interrupt);
   Client client(settings.client_options());
@@ -140,7 +146,7 @@ ExitCode Append(const Settings& settings, Interrupt& interrupt, const WriteArgum
 ExitCode Touch(const Settings& settings, Interrupt& interrupt, const WriteArguments& arguments) {
   ExplainInterruptedWrite(interrupt);
   Client client(settings.client_options());
-  const auto reply = client.Touch(arguments.key, arguments.Ttl(), {.node = settings.node});
+  const auto reply = client.Touch(arguments.key, arguments.Ttl(), arguments.options(settings).Ttl({}));
   Json json = KeyJson(arguments.key);
   if (reply) json["found"] = reply->found;
   const ExitCode code = FinishWrite(settings, std::move(json), reply);
@@ -152,6 +158,7 @@ ExitCode Touch(const Settings& settings, Interrupt& interrupt, const WriteArgume
 using Runner = ExitCode (*)(const Settings&, Interrupt&, const WriteArguments&);
 
 Command Make(Syntax syntax, const std::shared_ptr<WriteArguments>& arguments, Runner runner) {
+  AddIdempotencyKeyOption(syntax, arguments->idempotency_key);
   return {.syntax = syntax,
           .run = [arguments, runner](const Settings& settings, Interrupt& interrupt) {
             return runner(settings, interrupt, *arguments);
@@ -225,6 +232,19 @@ Argument AddLeaseOption(Syntax command, const std::string& name, std::uint64_t& 
     return ParseLeaseId(text).map([](std::uint64_t number) { return std::to_string(number); });
   };
   return command.Option(name, id, description).Transform(in_decimal, "ID").NotInConfig();
+}
+
+// An empty key usually comes from an unset shell variable, and would make the retry unsafe.
+void AddIdempotencyKeyOption(Syntax command, std::string& key) {
+  const auto not_empty = [](const std::string& text) -> Parsed<std::string> {
+    if (text.empty()) return ParseFailure("the key is empty");
+    return text;
+  };
+  command
+      .Option("--idempotency-key", key,
+              "Make retries safe: for an hour, a repeat with this key only returns the first result")
+      .Transform(not_empty, "KEY")
+      .NotInConfig();
 }
 
 Json KeyJson(const std::string& key) {
@@ -328,7 +348,7 @@ Command AddIncrement(Syntax app) {
       "8 outcome unknown.\n"
       "Examples:\n"
       "  quorate incr visits\n"
-      "  quorate incr stock 12\n"
+      "  quorate incr stock 12 --idempotency-key delivery-17\n"
       "  quorate incr stock -- -3");
   return Make(incr, arguments, Increment);
 }

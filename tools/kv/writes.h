@@ -29,6 +29,8 @@ void ExplainInterruptedWrite(Interrupt& interrupt);
 Argument AddLeaseOption(Syntax command, const std::string& name, std::uint64_t& id,
                         const std::string& description);
 
+void AddIdempotencyKeyOption(Syntax command, std::string& key);
+
 Json KeyJson(const std::string& key);
 
 // Reports how a write went; `json` has what is to be said besides.

@@ -45,6 +45,9 @@ std::string DescribeRow(std::string_view name) {
   if (name == "backup/record") return "backups: the last one and the expected interval";
   if (ConsumeRowPrefix(name, "session/deferred/"))
     return "deferred writes: chain " + BigEndianText(name);
+  if (ConsumeRowPrefix(name, "idempotency/queue/"))
+    return "idempotency keys: the write at index " + BigEndianText(name);
+  if (ConsumeRowPrefix(name, "idempotency/")) return "idempotency keys: " + Escape(name);
   if (ConsumeRowPrefix(name, "h/p")) return DescribePastRow(name);
   if (ConsumeRowPrefix(name, "lease/owner/")) return "leases: count of user " + Escape(name);
   for (const std::string_view prefix : {"h/c", "h/m", "lease/head/", "lease/key/", "lease/due/"}) {

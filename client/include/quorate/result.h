@@ -100,6 +100,7 @@ enum class ErrorCause : std::uint8_t {
   kBelowFloor = 12,             // kCompacted: the revision is below the history floor
   kAlreadyCompacted = 13,       // kCompacted: CompactHistory() would lower the floor
   kDuplicateKey = 14,           // kInvalid: a range transaction writes a key twice
+  kIdempotencyKeyReused = 15,   // kInvalid: an earlier write with that key was different
 };
 
 struct LeaderHint {

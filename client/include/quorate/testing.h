@@ -23,6 +23,12 @@
 
 namespace quorate::testing {
 
+class Cluster;
+namespace internal {
+class Network;
+Network& NetworkOf(Cluster& cluster);  // for `quorate test`
+}  // namespace internal
+
 struct ClusterOptions {
   int nodes = 1;  // 1 to 7. A cluster needs three nodes to survive the loss of one.
   // The server program. If this is empty, the first of these applies: the environment variable
@@ -32,6 +38,9 @@ struct ClusterOptions {
   std::chrono::milliseconds timeout{30'000};  // Limits each wait for a node or a leader.
   // By default all keys have history, which Transact() and Snapshot() need. std::nullopt: none has.
   std::optional<HistoryOptions> history = HistoryOptions();
+  // Unless it is 0, the calls of all clients except client() get the faults of `quorate test`. The
+  // default is the environment variable QUORATE_FAULT_SEED, or else 0.
+  std::optional<std::uint64_t> fault_seed{};
 };
 
 // Runs quorated processes on free loopback ports, with their data in a temporary directory. Node
@@ -51,7 +60,7 @@ class Cluster {
   std::vector<std::string> http_addresses() const;
   std::string http_address(std::uint64_t node) const;
 
-  // The options of client(): all endpoints, and a timeout of 10 s.
+  // All endpoints, and a timeout of 10 s. client() has the same, and is exempt from seeded faults.
   Options client_options() const;
   Client& client();
 
@@ -65,6 +74,19 @@ class Cluster {
   // when it accepts connections if no majority is running.
   void Restart(std::uint64_t node);
 
+  // These two cut nodes off from the others, in addition to any earlier cut. Clients still reach
+  // all nodes.
+  void Partition(const std::vector<std::uint64_t>& side);
+  void Isolate(std::uint64_t node) { Partition({node}); }
+  // Delays everything that the other nodes send to this one.
+  void Lag(std::uint64_t node, std::chrono::milliseconds delay);
+  // The next write of a key is executed, and its connection breaks before the reply.
+  void LoseNextReply();
+  // Undoes the four above. It does not wait for the nodes to catch up.
+  void Heal();
+
+  // With a fault seed: lists the calls so far and explains their faults, for a failure message.
+  std::string FaultReport() const;
   // Returns the log of all runs of a node.
   std::string Log(std::uint64_t node) const;
 
@@ -72,6 +94,7 @@ class Cluster {
   [[gnu::abi_tag("boost_" BOOST_LIB_VERSION)]] Cluster(const ClusterOptions& options,
                                                        const char* default_program);
 
+  friend internal::Network& internal::NetworkOf(Cluster& cluster);
   struct State;
   std::unique_ptr<State> state_;
 };

@@ -43,6 +43,9 @@ struct WriteOptions {
   // With Options::gateway: any number that tells the gateway's callers apart. When the leader
   // queues writes, the callers take turns.
   std::uint64_t caller = 0;
+  // At most 255 bytes. For an hour, the same write with the same key receives the first result and
+  // is not executed again, even if another process of this user sends it.
+  std::string idempotency_key{};
 
   WriteOptions& Timeout(std::chrono::milliseconds value) { return timeout = value, *this; }
   WriteOptions& Session(const quorate::Session& value) { return session = value, *this; }
@@ -57,6 +60,7 @@ struct WriteOptions {
   WriteOptions& Ttl(std::chrono::milliseconds value) { return ttl = value, *this; }
   WriteOptions& Lease(std::uint64_t value) { return lease = value, *this; }
   WriteOptions& Caller(std::uint64_t value) { return caller = value, *this; }
+  WriteOptions& IdempotencyKey(std::string_view value) { return idempotency_key = value, *this; }
 };
 
 struct WriteReply {

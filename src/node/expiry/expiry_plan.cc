@@ -205,6 +205,15 @@ void ExpiryPlanner::AddSessions(const std::vector<std::uint64_t>& due, ExpiryPla
   plan.more = plan.more || backlog;
 }
 
+// The next round starts at once only if results are overdue, so that a round removes many.
+void AddIdempotencyResults(const storage::IdempotencyTotal& total, std::uint64_t clock_us,
+                           ExpiryPlan& plan) {
+  constexpr std::uint64_t kOverdueUs = 1'000'000;
+  if (total.bytes == 0 || total.oldest_deadline_us > clock_us) return;
+  plan.commands.emplace_back().mutable_expire()->set_results(true);
+  plan.more = plan.more || clock_us - total.oldest_deadline_us > kOverdueUs;
+}
+
 }  // namespace
 
 ExpiryPlan PlanExpiry(storage::StateMachine& state, std::uint64_t clock_us,
@@ -222,6 +231,7 @@ ExpiryPlan PlanExpiry(storage::StateMachine& state, std::uint64_t clock_us,
   for (std::size_t step = 0; step < due.history_steps; ++step) {
     plan.commands.emplace_back().mutable_maintain_history();
   }
+  AddIdempotencyResults(state.sessions().idempotency, clock_us, plan);
   return plan;
 }
 

@@ -55,7 +55,8 @@ bool SessionKeeper::Look(raft::Term term, const storage::SessionStats& stats, ra
   next_look_ = now + kLookEvery;
   if (asking_ || proposed_ > 0) return false;
   asking_ = stats.deadlines || stats.open + stats.ending > 0 ||
-            stats.leases + stats.ending_leases > 0 || stats.history_pending;
+            stats.leases + stats.ending_leases > 0 || stats.history_pending ||
+            stats.idempotency.bytes > 0;
   return asking_;
 }
 

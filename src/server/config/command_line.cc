@@ -329,6 +329,11 @@ void DeclareDisk(const Declaration& declare, Flags& flags) {
            "this size. Deletes are still accepted. 0 means no limit")
       .Size(0, kGiB * 1024 * 1024);
   declare
+      .Add("max-idempotency-bytes", flags.max_idempotency_bytes,
+           "Reject new idempotency keys while this node is the leader and the stored results of "
+           "the last hour take this much disk space")
+      .Size(1 << 10, kGiB * 1024);
+  declare
       .Add("snapshot-rate", flags.snapshot_rate,
            "Limit the rate at which this node fetches a snapshot, in bytes per second")
       .Size(64 * kKiB, 64 * kGiB);

@@ -222,6 +222,7 @@ void ConvertTuningFlags(const Flags& flags, FlagErrors& errors, ServerOptions& o
   if (flags.slow_request != kAutomatic) {
     options.service.slow_request = *ParseDuration(flags.slow_request);
   }
+  options.service.max_idempotency_bytes = *ParseSize(flags.max_idempotency_bytes);
   options.service.max_connections = flags.max_connections;
   options.max_http_streams = flags.max_http_streams;
   if (!flags.otlp_endpoint.empty()) {

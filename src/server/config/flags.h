@@ -61,6 +61,7 @@ struct Flags {
   std::string log_max = "1GiB";
   std::string min_free_bytes = "128MiB";
   std::string max_database_bytes = "0";
+  std::string max_idempotency_bytes = "1GiB";
   std::string snapshot_rate = "32MiB";
   std::string memory = "auto";
   std::string memtable_bytes = "auto";

@@ -83,6 +83,7 @@ struct Metrics {
   std::uint64_t write_rows = 0;  // read or written by the writes that this node proposed
   // These three are copied from the state machine's counters.
   std::uint64_t expired_leases = 0;
+  std::uint64_t idempotency_bytes = 0;
   std::uint64_t expired_keys = 0;
   std::uint64_t expiry_late_us = 0;
   // The index of the last Verify command for which the whole state was hashed.

@@ -78,6 +78,9 @@ void AddHistory(Families& all, const Metrics& metrics, const wire::NodeStatus& s
         AsDouble(status.leases()));
   Counter(all, "quorate_expired_leases_total", "Leases that ended because their TTL expired",
           AsDouble(metrics.expired_leases));
+  Gauge(all, "quorate_idempotency_bytes",
+        "Size of the stored results of idempotency keys, which --max-idempotency-bytes limits",
+        AsDouble(metrics.idempotency_bytes));
 }
 
 void AddBackups(Families& all, const wire::BackupStatus& backup) {

@@ -118,7 +118,7 @@ bool AttachesLease(const wire::Command& command) {
 bool NeedsStamp(const wire::Command& command) {
   const Operation* const operation = OperationOf(command);
   return (operation != nullptr && operation->needs_stamp) || command.has_session() ||
-         command.has_opening() || ChangesTtl(command);
+         command.has_opening() || command.has_idempotency() || ChangesTtl(command);
 }
 
 bool IsKeepAlive(const wire::Command& command) {

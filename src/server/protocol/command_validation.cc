@@ -14,6 +14,7 @@
 #include "src/server/protocol/errors.h"
 #include "src/server/protocol/known_fields.h"
 #include "src/server/protocol/operations.h"
+#include "storage/state/commands/deferral.h"
 #include "storage/state/ranges/range_shape.h"
 
 namespace quorate::server {
@@ -276,6 +277,17 @@ Validation<wire::Error> ValidateOpening(const Command& command) {
   return ValidateOpeningToken(command.opening().token());
 }
 
+Validation<wire::Error> ValidateIdempotency(const Command& command) {
+  if (!command.has_idempotency()) return {};
+  if (!storage::ReadsBeforeWriting(command) || command.has_opening()) {
+    return Invalid(
+        "an idempotency key applies only to writes of keys and leases, without `opening`");
+  }
+  const std::string& key = command.idempotency().key();
+  if (key.empty()) return Invalid("the idempotency key is empty");
+  return ValidateSize("idempotency key", key.size(), wire::kMaxIdempotencyKeyBytes);
+}
+
 Validation<wire::Error> Validate(const wire::CloseSession& close) {
   return close.token().empty() ? ValidateSessionId(close.id())
                                : ValidateOpeningToken(close.token());
@@ -452,6 +464,7 @@ Validation<wire::Error> ValidateCommand(const Command& command, std::string_view
   if (auto valid = ValidateOperation(command, encoded.size()); !valid) return valid;
   if (command.stamp_us() != 0) return Invalid("stamp_us is set by the leader, not by clients");
   if (!command.user().empty()) return Invalid("user is set by nodes, not by clients");
+  if (auto valid = ValidateIdempotency(command); !valid) return valid;
   if (command.has_opening()) return ValidateOpening(command);
   if (!command.has_session()) return {};
   if (OperationOf(command)->kind == Operation::Kind::kSession) {

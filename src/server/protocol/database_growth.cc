@@ -97,6 +97,7 @@ std::uint64_t ChargedResponseBytes(std::uint64_t total, const storage::HeldRespo
 
 bool MayGrowDatabase(const wire::Command& command, const storage::HistoryStatus& history,
                      const ReserveUse& use) {
+  if (command.has_idempotency() && use.grown_bytes > use.reserve_bytes) return true;
   return AddsData(command, history, use) || KeepsTooManyResponses(command, use);
 }
 

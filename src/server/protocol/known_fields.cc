@@ -65,6 +65,11 @@ bool KnowsOpening(std::string_view encoded) {
                            Varint(M::kOrOpenOnlyFieldNumber)});
 }
 
+bool KnowsIdempotency(std::string_view encoded) {
+  using M = wire::Idempotency;
+  return HasOnly(encoded, {Bytes(M::kKeyFieldNumber), Fixed64(M::kFingerprintFieldNumber)});
+}
+
 bool KnowsPut(std::string_view encoded) {
   using M = wire::Put;
   return HasOnly(encoded, {Bytes(M::kKeyFieldNumber), Bytes(M::kValueFieldNumber),
@@ -370,7 +375,7 @@ bool KnowsCommand(std::string_view encoded, wire::Command::OperationCase operati
       encoded,
       {Nested(operation, CheckOf(operation)), Nested(M::kSessionFieldNumber, KnowsSessionRef),
        Nested(M::kOpeningFieldNumber, KnowsOpening), Fixed64(M::kStampUsFieldNumber),
-       Bytes(M::kUserFieldNumber)},
+       Bytes(M::kUserFieldNumber), Nested(M::kIdempotencyFieldNumber, KnowsIdempotency)},
       IsDiscardedOperation);
 }
 

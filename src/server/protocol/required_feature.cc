@@ -27,6 +27,7 @@ bool HasInclusiveComparison(const Command& command) {
 // The checks are in descending order of their versions.
 RequiredFeature FeatureOfFields(const Command& command) {
   namespace feature = raft::feature;
+  if (command.has_idempotency()) return {feature::kIdempotencyKeys, "an idempotency key"};
   if (wire::GrantsBackup(command.change_access())) {
     return {feature::kBackupRecords, "the backup permission"};
   }

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <optional>
 
 #include "raft/types.h"
@@ -18,7 +19,8 @@ struct ServiceLimits {
   std::size_t pause_output_bytes = 4 << 20;
   std::size_t max_output_bytes = 16 << 20;
   std::size_t max_session_bytes = 320 << 20;  // see session_memory.h
-  raft::Duration hello_timeout{5'000'000};    // from connecting to the first frame
+  std::uint64_t max_idempotency_bytes = 1 << 30;
+  raft::Duration hello_timeout{5'000'000};  // from connecting to the first frame
   // A paused client is disconnected if it reads nothing for this long.
   raft::Duration stalled_timeout{20'000'000};
   raft::Duration partial_frame_timeout{30'000'000};  // measured from the last byte received

@@ -204,6 +204,17 @@ wire::Error WriteError(const storage::Applied& applied, const Request& request,
                        "history is already on for another prefix, which `quorate history status` "
                        "shows. To change the prefix, first run `quorate history off`, which "
                        "discards all past versions");
+    case Outcome::kIdempotencyKeyReused:
+      return MakeError(wire::INVALID, wire::CAUSE_IDEMPOTENCY_KEY_REUSED,
+                       "this idempotency key was already used for a different write. No changes "
+                       "were made: give each new write a new key");
+    case Outcome::kTooManyResults:
+      return MakeError(wire::TOO_MANY, wire::CAUSE_USER_QUOTA,
+                       fmt::format("the stored results of this user's idempotency keys take {} "
+                                   "bytes, and no more are available. No changes were made: wait "
+                                   "for old keys to expire, or raise --max-idempotency-bytes",
+                                   number),
+                       OverLimit{number, number});
     case Outcome::kSessionExpired:
     case Outcome::kLockLost:
     case Outcome::kSessionSeqGone:

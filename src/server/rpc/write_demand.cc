@@ -119,7 +119,8 @@ WriteShape ShapeOfWrite(const wire::Command& command, const storage::HistoryStat
 
 WriteDemand DemandOf(const wire::Command& command, std::size_t encoded_bytes,
                      const storage::HistoryStatus& history, bool enforced) {
-  const WriteShape shape = ShapeOfWrite(command, history);
+  WriteShape shape = ShapeOfWrite(command, history);
+  if (command.has_idempotency()) ++shape.keys;
   const std::uint64_t request = encoded_bytes / storage::kValueBytesPerUnit;
   // The puts of a plain transaction may read nothing, so no allowance pays for their rows.
   const auto operations = static_cast<std::uint64_t>(

@@ -77,7 +77,12 @@ bool FitHistoryToDatabase(wire::Command& command, const Replica& replica) {
 }
 
 // Lets the leader complete a command. Returns true if the command has changed.
-bool CompleteCommand(wire::Command& command, const Replica& replica) {
+bool CompleteCommand(wire::Command& command, const Replica& replica, const ServiceLimits& limits) {
+  if (command.has_idempotency()) {
+    command.mutable_idempotency()->set_max_bytes(limits.max_idempotency_bytes);
+    command.mutable_idempotency()->set_lifetime_us(wire::kIdempotencyLifetimeUs);
+    return true;
+  }
   if (command.has_change_history()) return FitHistoryToDatabase(command, replica);
   if (!command.has_update_backups()) return false;
   command.mutable_update_backups()->set_now_us(static_cast<std::uint64_t>(WallClock().count()));
@@ -128,7 +133,9 @@ void WriteHandler::Handle(const wire::Frame& frame, Request request) {
     request.operation = OperationOf(command_);
     reduced = command_.SerializeAsString();
   }
-  if (CompleteCommand(command_, deps_.replica)) reduced = command_.SerializeAsString();
+  if (CompleteCommand(command_, deps_.replica, deps_.limits)) {
+    reduced = command_.SerializeAsString();
+  }
   // An opening write may be a retry, which needs no further session.
   if (command_.has_open_session()) {
     if (auto valid = ValidateSessionCount(deps_.replica.state().sessions()); !valid) {

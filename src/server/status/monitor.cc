@@ -100,6 +100,7 @@ std::string Monitor::MetricsPage(const HttpLoad& http) {
   deps_.metrics.engine = deps_.replica.state().stats();
   const storage::SessionStats sessions = deps_.replica.state().sessions();
   deps_.metrics.expired_leases = sessions.expired_leases;
+  deps_.metrics.idempotency_bytes = sessions.idempotency.bytes;
   deps_.metrics.expired_keys = sessions.expired_keys;
   deps_.metrics.expiry_late_us = sessions.late_us;
   return FormatMetrics(deps_.metrics, Status(), queues, deps_.transport.prober());

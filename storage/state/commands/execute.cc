@@ -21,6 +21,7 @@
 #include "storage/state/commands/execute_range_transaction.h"
 #include "storage/state/commands/execute_transaction.h"
 #include "storage/state/commands/execute_value.h"
+#include "storage/state/commands/idempotency.h"
 
 namespace quorate::storage {
 namespace {
@@ -261,6 +262,9 @@ Status Dispatch(const wire::Command& command, const MutationContext& context, co
     case wire::Command::kVerify:
       return {};  // the database hashes its state after this entry
     case wire::Command::kExpire:
+      if (command.expire().results() && context.features.Has(raft::feature::kIdempotencyKeys)) {
+        return ForgetResults(context.clock_us, context.keys);
+      }
       return beside.deadlines.Expire(command.expire(), context.clock_us, context.features,
                                      context.NewStep(), context.keys);
     case wire::Command::kChangeAccess:
@@ -291,6 +295,20 @@ Status Dispatch(const wire::Command& command, const MutationContext& context, co
   return ExecuteWrite(command, context, applied);
 }
 
+// A write with an idempotency key is executed at most once while its result is stored.
+template <typename Function>
+Status ExecuteIdempotent(const wire::Command& command, const MutationContext& context,
+                         Applied& applied, const Function& execute) {
+  IdempotentWrite write(command, context.keys);
+  QUORATE_RETURN_IF_ERROR(RunOrDefer(context, applied, [&]() -> Status {
+    const Result<bool> admitted = write.Admit(applied);
+    if (!admitted) return Forward(admitted);
+    return *admitted ? execute() : Status();
+  }));
+  write.Store(applied, context.clock_us);
+  return {};
+}
+
 // Permissions are checked again here, because they may have changed since the request was admitted.
 Status ExecuteIfAllowed(const wire::Command& command, const MutationContext& context,
                         const Beside& beside, const AccessPolicy* access, Applied& applied) {
@@ -305,7 +323,11 @@ Status ExecuteIfAllowed(const wire::Command& command, const MutationContext& con
     return {};
   }
   const auto dispatch = [&] { return Dispatch(command, context, beside, access, applied); };
-  return ReadsBeforeWriting(command) ? RunOrDefer(context, applied, dispatch) : dispatch();
+  if (!ReadsBeforeWriting(command)) return dispatch();
+  if (command.has_idempotency() && context.features.Has(raft::feature::kIdempotencyKeys)) {
+    return ExecuteIdempotent(command, context, applied, dispatch);
+  }
+  return RunOrDefer(context, applied, dispatch);
 }
 
 // Older releases skip the unknown field, so a guard key counts only once every member knows it.

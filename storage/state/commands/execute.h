@@ -14,6 +14,7 @@
 //   session_responses.h           the cached responses of one session
 //   session_usage.h               per-user limits on sessions
 //   response_ledger.h             who holds cached responses, for the leader
+//   idempotency.h                 the stored results of writes with an idempotency key
 //   leases.h                      grant, keep-alive, revocation and expiry of leases
 //   lease_rows.h                  the rows that store leases
 //   lease_rights.h                who may use a lease, as far as its owner decides that

@@ -135,7 +135,8 @@ void GuessKeysOfRangeTransaction(std::string_view parts, std::vector<std::string
 
 bool ListReadKeys(const wire::Command& command, const HistoryStatus& history,
                   std::vector<std::string_view>& keys) {
-  if (command.has_opening()) return false;  // a failed opening write closes its session
+  if (command.has_opening()) return false;      // a failed opening write closes its session
+  if (command.has_idempotency()) return false;  // it reads rows
   const std::string_view guard_key = command.session().guard_key();
   if (!guard_key.empty()) keys.push_back(guard_key);
   if (command.has_transaction()) return ListKeysOfTransaction(command.transaction(), history, keys);

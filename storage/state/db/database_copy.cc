@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "storage/state/commands/idempotency.h"
 #include "storage/state/commands/leases.h"
 #include "storage/state/commands/sessions.h"
 #include "storage/state/commands/ttl_expiry.h"
@@ -27,8 +28,10 @@ Result<bool> KeepsClusterClock(const History& history, KeySpace& keys) {
   if (!index_read) return Forward(index_read);
   Leases leases;
   QUORATE_RETURN_IF_ERROR(leases.Load(keys));
+  const Result<IdempotencyTotal> results = ReadIdempotencyTotal(keys);
+  if (!results) return Forward(results);
   return ttl_expiry.next_deadline_us() != TtlExpiry::kNoDeadline || !leases.empty() ||
-         history.status().floor != 0;
+         history.status().floor != 0 || results->bytes != 0;
 }
 
 // Changes a database outside of the log, and leaves its position as it is.

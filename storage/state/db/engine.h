@@ -9,6 +9,7 @@
 //   meta            "session/..."    sessions.h
 //   meta            "deadline/..."   ttl_expiry.h
 //   meta            "h/..."          history_rows.h
+//   meta            "idempotency/..."  idempotency.h
 //   meta            "lease/..."      lease_rows.h
 //
 // Nothing is written to it but whole tables, taken in by both families at once (sst_ingester.h):

@@ -10,6 +10,7 @@
 #include "base/progress.h"
 #include "client/proto/limits.h"
 #include "storage/state/backup_row.h"
+#include "storage/state/commands/idempotency.h"
 #include "storage/state/commands/read_keys.h"
 #include "storage/state/env/page_cache.h"
 #include "storage/state/skip_limit.h"
@@ -70,6 +71,7 @@ Status StateApplier::Load() {
   QUORATE_RETURN_IF_ERROR(history_.Load(reader_, layers_.applied().index));
   QUORATE_RETURN_IF_ERROR(leases_.Load(reader_));
   QUORATE_RETURN_IF_ERROR(PublishBackups());
+  QUORATE_RETURN_IF_ERROR(LoadIdempotencyTotal());
   static_cast<void>(ttl_expiry_.HasDueKeys(0, changes_));  // a failure is retried later
   Publish();
   return {};
@@ -107,6 +109,7 @@ void StateApplier::Publish() {
   stats.expired_leases = leases_.expired();
   stats.history_pending = history_.pending();
   stats.history_backlog = history_.backlog();
+  stats.idempotency = idempotency_;
   const MutexLock lock(published_mutex_);
   published_stats_ = stats;
   published_history_ = history_.status();
@@ -117,6 +120,13 @@ Status StateApplier::PublishBackups() {
   if (!record) return Forward(record);
   const MutexLock lock(published_mutex_);
   published_backups_ = *record;
+  return {};
+}
+
+Status StateApplier::LoadIdempotencyTotal() {
+  const Result<IdempotencyTotal> total = ReadIdempotencyTotal(changes_);
+  if (!total) return Forward(total);
+  idempotency_ = *total;
   return {};
 }
 
@@ -200,6 +210,10 @@ Result<Applied> StateApplier::ApplyEntry(const raft::Entry& entry, const wire::C
   }
   if (command != nullptr && command->has_update_backups()) {
     QUORATE_RETURN_IF_ERROR(PublishBackups());
+  }
+  if (command != nullptr && (command->has_idempotency() || command->expire().results()) &&
+      applied->outcome != Outcome::kDeferred) {
+    QUORATE_RETURN_IF_ERROR(LoadIdempotencyTotal());
   }
   if (command != nullptr && command->has_verify() && applied->outcome == Outcome::kDone &&
       !applied->repeated) {

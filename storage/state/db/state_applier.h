@@ -60,6 +60,7 @@ class StateApplier {
   void WriteChanges(raft::Position position);
   void Publish();
   Status PublishBackups();
+  Status LoadIdempotencyTotal();
 
   const StateReader& reader_;
   MemtableLayers& layers_;
@@ -73,6 +74,7 @@ class StateApplier {
   TtlExpiry ttl_expiry_;
   History history_;
   Leases leases_;
+  IdempotencyTotal idempotency_;
   Features features_;
   ChangeRecorder recorder_;
 

@@ -105,7 +105,8 @@ ModelState Restored(ModelState state) {
   QUORATE_ASSERT(loaded, "the rows of the history and of leases can be read");
   history.Invalidate(keys);
   const bool keep_clock = HasRowWithPrefix(state, storage::TtlExpiry::kRowPrefix) ||
-                          !leases.empty() || history.status().floor != 0;
+                          HasRowWithPrefix(state, "idempotency/") || !leases.empty() ||
+                          history.status().floor != 0;
   std::erase_if(state.rows, [keep_clock](const auto& row) {
     if (keep_clock && row.first == storage::Sessions::kClockRow) return false;
     return row.first.starts_with(storage::Sessions::kAllRows);

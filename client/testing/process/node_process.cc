@@ -1,4 +1,4 @@
-#include "client/testing/node_process.h"
+#include "client/testing/process/node_process.h"
 
 #include <arpa/inet.h>
 #include <netinet/in.h>
@@ -96,13 +96,14 @@ NodeProcess::NodeProcess(std::uint64_t id, const ScratchDirectory& directory)
       log_file_(data_dir_ + ".log"),
       group_(directory.process_group()) {}
 
-void NodeProcess::Start(std::vector<std::string> command) {
+void NodeProcess::Start(std::vector<std::string> command,
+                        const std::vector<std::string>& variables) {
+  std::vector<std::string> environment = NodeEnvironment();
+  environment.insert(environment.end(), variables.begin(), variables.end());
   command.insert(command.end(), {"--id", std::to_string(id_), "--data-dir", data_dir_,
                                  "--client-addr", endpoint(), "--http-addr", http_address()});
-  const auto pid = SpawnProcess({.arguments = command,
-                                 .environment = NodeEnvironment(),
-                                 .output = log_file_,
-                                 .group = group_});
+  const auto pid = SpawnProcess(
+      {.arguments = command, .environment = environment, .output = log_file_, .group = group_});
   if (!pid) throw std::system_error(pid.error(), "cannot start " + command[0]);
   pid_ = *pid;
 }

@@ -42,8 +42,9 @@ class NodeProcess {
   const std::string& peer_address() const { return peer_port_.address(); }
   const std::string& http_address() const { return http_port_.address(); }
 
-  // `command` is the program, followed by the flags that all nodes share.
-  void Start(std::vector<std::string> command);
+  // `command` is the program, followed by the flags that all nodes share. `variables` are
+  // NAME=VALUE.
+  void Start(std::vector<std::string> command, const std::vector<std::string>& variables);
   void Kill();
   bool Running();
   std::string Log() const;

@@ -1,0 +1,83 @@
+// What a relay says about a call, whatever its protocol, and what is recorded of it.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "client/testing/faults/fault.h"
+#include "quorate/read.h"
+
+namespace quorate::testing::internal {
+
+using Clock = std::chrono::steady_clock;
+
+// Shortens a key or a value, and escapes what a terminal would not show.
+std::string Printable(std::string_view bytes, std::size_t max_bytes = 40);
+// The range of one key.
+Range RangeOfKey(std::string_view key);
+
+// The words for people. The operation and the key also identify the call in other runs.
+struct CallText {
+  std::string client;
+  std::string operation;
+  std::string key{};
+  std::string detail{};
+};
+
+struct WriteCall {
+  enum class Role : std::uint8_t {
+    kOwn,        // the program's own write
+    kAuxiliary,  // a step of a lock or a session, which is shown only with a fault
+    kKeepAlive,  // never lost, because its number depends on timing
+  };
+
+  CallText text;
+  Role role = Role::kOwn;
+  // The keys that it takes with a session, with a lease, or with a TTL and a condition.
+  std::vector<std::string> claims{};
+  std::vector<std::string> ttl_keys{};  // all keys that it gives a TTL
+  std::uint64_t session = 0;            // these two are renewed
+  std::uint64_t lease = 0;
+};
+
+struct WriteOutcome {
+  std::string text;
+  bool executed = false;    // it went through the log, even if its condition was false
+  bool succeeded = false;   // its claims are met
+  std::uint64_t index = 0;  // of the entry that this attempt has made, or 0 if that is not certain
+  std::chrono::microseconds opened_session_ttl{0};  // if it has opened the session `index`
+};
+
+struct ReadCall {
+  CallText text;
+  bool is_weak = false;  // otherwise the other fields have no meaning
+  Range range{};
+  std::vector<std::string> keys{};  // if not empty, only these keys of the range are read
+  std::optional<std::chrono::microseconds> max_age{};
+  std::uint64_t min_index = 0;
+};
+
+// The state that a weak read is to return, with what a lagging node would know of it.
+struct PastState {
+  std::uint64_t index = 0;
+  std::optional<std::chrono::microseconds> age;
+};
+
+// A relay imitates a follower of each node under this ID, plus that of the node.
+inline constexpr std::uint64_t kImitatedNodeOffset = 100;
+
+struct CallRecord {
+  Clock::duration at{};  // since the start of the run
+  CallText text;
+  std::string result = "no reply";
+  std::optional<Fault> fault{};
+  bool is_minor = false;
+
+  bool Has(FaultKind kind) const { return fault && fault->kind == kind; }
+};
+
+}  // namespace quorate::testing::internal

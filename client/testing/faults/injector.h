@@ -1,0 +1,101 @@
+// Records the calls that the relays see, chooses their faults, and carries out the waits.
+#pragma once
+
+#include <condition_variable>
+#include <cstdint>
+#include <deque>
+#include <initializer_list>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <string>
+#include <unordered_map>
+#include <vector>
+
+#include "client/testing/faults/calls.h"
+#include "client/testing/faults/fault.h"
+#include "client/testing/faults/holders.h"
+#include "client/testing/faults/staleness.h"
+
+namespace quorate::testing::internal {
+
+struct RunRecord {
+  std::vector<CallRecord> calls;  // the latest ones, and all that had a fault
+  FaultCounts candidates;
+
+  std::vector<Fault> Faults() const;
+};
+
+// A call in progress. Its fault never changes. Only the injector uses the rest.
+struct ActiveCall {
+  std::shared_ptr<CallRecord> record;  // null if the call is exempt, or no run has begun
+  std::optional<Fault> fault{};
+  Clock::time_point sent{};
+
+  bool Has(FaultKind kind) const { return fault && fault->kind == kind; }
+  bool NeverReachesTheClient() const {
+    return Has(FaultKind::kLostRequest) || Has(FaultKind::kLate);
+  }
+};
+
+// Thread-safe. Until Start(), it passes every call on.
+class Injector {
+ public:
+  // The calls of a client with this name get no faults, and every later read includes its writes.
+  static constexpr std::string_view kExemptClient = "quorate-fixture";
+
+  // The options must bypass the relays.
+  explicit Injector(const Options& cluster) : cluster_(cluster) {}
+
+  // No read is older than this moment.
+  void Start(FaultPlan plan);
+  // Ends all waits, for good.
+  void Stop();
+  RunRecord Record() const;
+  void SetLoseNextReply(bool lose);
+
+  // Blocks while the sender is paused. If NeverReachesTheClient(), the relay then breaks the
+  // client's connection.
+  ActiveCall BeginWrite(const WriteCall& write);
+  // Blocks while the write is late. Returns false if the relay must not send it to the node.
+  bool AwaitDelivery(ActiveCall& call);
+  // Returns false if the relay must break the connection instead of replying.
+  bool EndWrite(const ActiveCall& call, const WriteCall& write, const WriteOutcome& outcome);
+
+  // If it returns a state, the relay must read as of that.
+  std::optional<PastState> BeginRead(const ReadCall& read, int endpoint, ActiveCall& call);
+  void SetResult(const ActiveCall& call, std::string result);
+  // No later weak read at this endpoint is older than `index`.
+  void OnServed(int endpoint, std::uint64_t index) { staleness_.RaiseFloor(endpoint, index); }
+  bool treats_strong_reads_as_weak() const;
+
+  // For changes that a watch is about to deliver. A delay is carried out by AwaitWatchDelay().
+  ActiveCall BeginWatchEvent(const CallText& text, std::string result);
+  void AwaitWatchDelay();
+
+ private:
+  // Returns the hash that identifies the call.
+  std::uint32_t Add(const CallText& text, bool is_minor, ActiveCall& call);
+  void ChooseFault(std::initializer_list<FaultKind> kinds, std::uint32_t name, ActiveCall& call);
+  bool Considers(FaultKind kind) const;
+  void Pause(const Holder& holder);
+  bool Sleep(Clock::duration time);
+
+  Client cluster_;
+  Staleness staleness_{cluster_};
+  Holders holders_{cluster_};
+
+  mutable std::mutex mutex_;
+  std::condition_variable changed_;
+  std::optional<FaultPlan> plan_;
+  Clock::time_point started_;
+  bool stopped_ = false;
+  bool lose_next_reply_ = false;
+  std::optional<Holder> paused_;
+  std::uint64_t ended_writes_ = 0;
+  std::unordered_map<std::uint64_t, std::uint32_t> counts_;  // by the hash of operation and key
+  FaultCounts candidates_;
+  std::deque<std::shared_ptr<CallRecord>> calls_;
+};
+
+}  // namespace quorate::testing::internal

@@ -1,0 +1,93 @@
+#include "client/testing/faults/staleness.h"
+
+#include <algorithm>
+#include <iterator>
+
+#include "client/common/fnv.h"
+
+namespace quorate::testing::internal {
+
+void Staleness::AddAnchor(Clock::time_point time, std::uint64_t index) {
+  const std::lock_guard lock(mutex_);
+  InsertAnchor(time, index);
+}
+
+void Staleness::InsertAnchor(Clock::time_point time, std::uint64_t index) {
+  constexpr std::size_t kMaxAnchors = 100'000;
+  auto later = anchors_.upper_bound(index);
+  if (later != anchors_.begin() && std::prev(later)->second >= time) return;
+  while (later != anchors_.end() && later->second <= time) later = anchors_.erase(later);
+  anchors_[index] = time;
+  if (anchors_.size() > kMaxAnchors) anchors_.erase(anchors_.begin());
+}
+
+void Staleness::NoteTtl(const std::string& key) {
+  const std::lock_guard lock(mutex_);
+  ttl_keys_.insert(Fnv1a64(key));
+}
+
+void Staleness::RaiseFloor(int endpoint, std::uint64_t index) {
+  const std::lock_guard lock(mutex_);
+  floors_[endpoint] = std::max(floors_[endpoint], index);
+}
+
+void Staleness::RaiseAllFloors(std::uint64_t index) {
+  const std::lock_guard lock(mutex_);
+  common_floor_ = std::max(common_floor_, index);
+}
+
+// The lowest index that is known to include everything committed by `time`.
+std::uint64_t Staleness::OldestSince(Clock::time_point time) const {
+  auto oldest = anchors_.rbegin();
+  while (std::next(oldest) != anchors_.rend() && std::next(oldest)->second >= time) ++oldest;
+  return oldest->first;
+}
+
+// The first index of each version of the keys. Returns nullopt if there are too many to list.
+std::optional<std::vector<std::uint64_t>> Staleness::ListStates(const ReadCall& read, Token oldest,
+                                                                std::uint64_t newest) {
+  std::vector<std::uint64_t> states = {oldest.index};
+  if (oldest.index == newest) return states;
+  oldest.term = 0;
+  const Result<ChangePage> page =
+      cluster_.NextChanges(read.range, {.from = oldest, .answer_at = newest});
+  if (!page || page->next.index < newest) return std::nullopt;
+  for (const KeyChange& change : page->changes) {
+    if (change.revision > newest) break;
+    if (!read.keys.empty() && std::ranges::count(read.keys, change.key) == 0) continue;
+    const bool creates = change.record && change.record->version == 1;
+    if (!creates && ttl_keys_.contains(Fnv1a64(change.key))) states.clear();
+    if (states.empty() || states.back() != change.revision) states.push_back(change.revision);
+  }
+  return states;
+}
+
+std::optional<PastState> Staleness::StateFor(const ReadCall& read, int endpoint,
+                                             const Choose& choose) {
+  const Clock::time_point received = Clock::now();
+  const std::lock_guard lock(mutex_);
+  const Result<HistoryPage> now = cluster_.ReadHistory();
+  if (!now || !now->status.enabled) return std::nullopt;
+  const Range covered = Range::Prefix(now->status.prefix);
+  const bool ends_within =
+      covered.last.empty() || (!read.range.last.empty() && read.range.last <= covered.last);
+  if (read.range.first < covered.first || !ends_within) return std::nullopt;
+  const std::uint64_t newest = now->certificate.applied_index;
+  InsertAnchor(received, newest);
+  Token oldest = now->position();
+  oldest.index = std::max({common_floor_, floors_[endpoint], read.min_index, now->status.floor,
+                           read.max_age ? OldestSince(received - *read.max_age) : 0});
+  const auto states = oldest.index <= newest ? ListStates(read, oldest, newest) : std::nullopt;
+  if (!states) return std::nullopt;
+  const std::optional<std::uint32_t> variant = states->size() > 1 ? choose() : std::nullopt;
+  PastState state{.index = variant ? (*states)[*variant % (states->size() - 1)] : states->back(),
+                  .age = std::nullopt};
+  floors_[endpoint] = state.index;
+  if (const auto later = anchors_.upper_bound(state.index); later != anchors_.begin()) {
+    const Clock::duration age = received - std::min(received, std::prev(later)->second);
+    state.age = std::chrono::ceil<std::chrono::microseconds>(age);
+  }
+  return state;
+}
+
+}  // namespace quorate::testing::internal

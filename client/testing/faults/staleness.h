@@ -1,0 +1,52 @@
+// The states that a weak read may return: those that its bound and its token allow, and that are no
+// older than what its endpoint has served before.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <mutex>
+#include <optional>
+#include <string>
+#include <unordered_set>
+#include <vector>
+
+#include "client/testing/faults/calls.h"
+#include "quorate/client.h"
+
+namespace quorate::testing::internal {
+
+// Thread-safe. An endpoint is any number that tells the relays apart.
+class Staleness {
+ public:
+  // `cluster` must bypass the relays, and outlive this object.
+  explicit Staleness(Client& cluster) : cluster_(cluster) {}
+
+  // Everything that was committed by `time` is at or below `index`.
+  void AddAnchor(Clock::time_point time, std::uint64_t index);
+  // Past versions lack their TTL, so no read gets one of this key.
+  void NoteTtl(const std::string& key);
+  void RaiseFloor(int endpoint, std::uint64_t index);
+  void RaiseAllFloors(std::uint64_t index);
+
+  // If the keys have older versions that are allowed, `choose` may return a number that selects one
+  // of them. Otherwise the result is the oldest state that has the current versions, which leaves
+  // the most room for later reads. Without a result, the node itself must serve the read.
+  using Choose = std::function<std::optional<std::uint32_t>()>;
+  std::optional<PastState> StateFor(const ReadCall& read, int endpoint, const Choose& choose);
+
+ private:
+  void InsertAnchor(Clock::time_point time, std::uint64_t index);
+  std::uint64_t OldestSince(Clock::time_point time) const;
+  std::optional<std::vector<std::uint64_t>> ListStates(const ReadCall& read, Token oldest,
+                                                       std::uint64_t newest);
+
+  Client& cluster_;
+  std::mutex mutex_;
+  std::map<std::uint64_t, Clock::time_point> anchors_;  // the times rise with the indexes
+  std::unordered_set<std::uint64_t> ttl_keys_;          // hashes
+  std::map<int, std::uint64_t> floors_;
+  std::uint64_t common_floor_ = 1;
+};
+
+}  // namespace quorate::testing::internal

@@ -1,0 +1,186 @@
+#include "client/testing/relay/http_relay.h"
+
+#include <algorithm>
+#include <boost/asio/buffer.hpp>
+#include <boost/beast/core/string.hpp>
+#include <boost/beast/http/parser.hpp>
+#include <boost/beast/http/string_body.hpp>
+
+namespace quorate::testing::internal {
+namespace {
+
+namespace http = boost::beast::http;
+
+constexpr std::uint32_t kMaxHeadBytes = 128 << 10;  // these two are above the node's limits
+constexpr std::uint64_t kMaxBodyBytes = 64 << 20;
+constexpr std::string_view kLastChunk = "0\r\n\r\n";
+
+bool IsSameName(std::string_view a, std::string_view b) {
+  return boost::beast::iequals({a.data(), a.size()}, {b.data(), b.size()});
+}
+
+std::string Text(boost::beast::string_view text) {
+  return {text.data(), text.size()};
+}
+
+// Parses from `buffer` at `offset`, and receives into it, until `done`.
+template <typename Parser, typename Done>
+bool ParseUntil(Parser& parser, const Socket& from, std::string& buffer, std::size_t& offset,
+                const Done& done) {
+  while (!done()) {
+    boost::beast::error_code error = http::error::need_more;
+    if (offset < buffer.size()) {
+      error = {};
+      offset += parser.put(boost::asio::buffer(buffer) + offset, error);
+    }
+    if (error && (error != http::error::need_more || !from.Receive(buffer))) return false;
+  }
+  return true;
+}
+
+void CopyHeaders(const http::fields& fields, HttpMessage& message) {
+  for (const auto& field : fields) {
+    message.headers.emplace_back(Text(field.name_string()), Text(field.value()));
+  }
+}
+
+std::string FormatMessage(std::string text, const HttpMessage& message) {
+  for (const auto& [name, value] : message.headers) {
+    text.append("\r\n").append(name).append(": ").append(value);
+  }
+  return text.append("\r\n\r\n").append(message.body);
+}
+
+// Removes the request from `buffer`. After a failure, `buffer` has all that was received.
+bool ReadRequest(Socket& client, std::string& buffer, HttpExchange& exchange, bool& keep_alive) {
+  http::request_parser<http::string_body> parser;
+  parser.header_limit(kMaxHeadBytes);
+  parser.body_limit(kMaxBodyBytes);
+  std::size_t offset = 0;
+  if (!ParseUntil(parser, client, buffer, offset, [&] { return parser.is_header_done(); }))
+    return false;
+  CopyHeaders(parser.get().base(), exchange);
+  if (IsSameName(exchange.Header("Expect"), "100-continue")) {
+    client.Send("HTTP/1.1 100 Continue\r\n\r\n");
+    exchange.SetHeader("Expect", "");
+  }
+  if (!ParseUntil(parser, client, buffer, offset, [&] { return parser.is_done(); })) return false;
+  buffer.erase(0, offset);
+  keep_alive = parser.keep_alive() && parser.get().version() == 11;
+  exchange.method = Text(parser.get().method_string());
+  exchange.target = Text(parser.get().target());
+  exchange.version = parser.get().version() == 11 ? "HTTP/1.1" : "HTTP/1.0";
+  exchange.body = std::move(parser.get().body());
+  if (IsSameName(exchange.Header("Transfer-Encoding"), "chunked")) {
+    exchange.SetHeader("Transfer-Encoding", "");
+  }
+  exchange.SetHeader("Connection", keep_alive ? "" : "close");
+  return true;
+}
+
+}  // namespace
+
+std::string HttpMessage::Header(std::string_view name) const {
+  const auto found = std::ranges::find_if(
+      headers, [name](const auto& header) { return IsSameName(header.first, name); });
+  return found == headers.end() ? "" : found->second;
+}
+
+void HttpMessage::SetHeader(std::string_view name, std::string value) {
+  std::erase_if(headers, [name](const auto& header) { return IsSameName(header.first, name); });
+  if (!value.empty()) headers.emplace_back(name, std::move(value));
+}
+
+std::string HttpExchange::ClientName(std::string_view protocol) const {
+  return std::string(protocol) + " " + std::to_string(link_.number());
+}
+
+std::optional<HttpResponse> HttpExchange::Forward() {
+  HttpMessage request = *this;  // NOLINT(cppcoreguidelines-slicing)
+  request.SetHeader("Connection", "close");
+  if (!body.empty()) request.SetHeader("Content-Length", std::to_string(body.size()));
+  node_ = link_.Dial();
+  if (node_ == nullptr) return std::nullopt;
+  node_->Send(FormatMessage(method + " " + target + " " + version, request));
+  http::response_parser<http::string_body> parser;
+  parser.header_limit(kMaxHeadBytes);
+  parser.skip(true);
+  HttpResponse response;
+  std::size_t offset = 0;
+  if (!ParseUntil(parser, *node_, response.body, offset, [&] { return parser.is_header_done(); })) {
+    return std::nullopt;
+  }
+  response.status_line = response.body.substr(0, response.body.find('\r'));
+  response.status = parser.get().result_int();
+  response.body.erase(0, offset);
+  CopyHeaders(parser.get().base(), response);
+  response.is_stream =
+      method != "HEAD" && response.status != 304 && response.Header("Content-Length").empty();
+  while (!response.is_stream && node_->Receive(response.body)) continue;
+  // A successful stream has a first piece at once.
+  if (response.is_stream && response.body.empty() && method == "POST")
+    node_->Receive(response.body);
+  return response;
+}
+
+void HttpExchange::Reply(HttpResponse response,
+                         const std::function<bool(std::string_view)>& may_pass) {
+  response.SetHeader("Connection", Header("Connection"));
+  std::string piece = response.is_stream ? std::exchange(response.body, "") : "";
+  on_reply(response.body);
+  if (!link_.client().Send(FormatMessage(response.status_line, response))) return;
+  if (!response.is_stream) {
+    completed_ = response.body.empty() ||
+                 response.Header("Content-Length") == std::to_string(response.body.size());
+    return;
+  }
+  std::string end;
+  do {
+    on_reply(piece);
+    if ((may_pass && !may_pass(piece)) || !link_.client().Send(piece)) return;
+    end.append(std::exchange(piece, ""));
+    end.erase(0, end.size() - std::min(end.size(), kLastChunk.size()));
+  } while (node_->Receive(piece));
+  completed_ = end == kLastChunk;
+}
+
+void HttpExchange::RelayWrite(Injector& injector, const WriteCall& write,
+                              const std::function<WriteOutcome(const HttpResponse&)>& outcome_of) {
+  ActiveCall call = injector.BeginWrite(write);
+  if (call.NeverReachesTheClient()) link_.client().Break();
+  if (!injector.AwaitDelivery(call)) return;
+  std::optional<HttpResponse> response = Forward();
+  if (response && injector.EndWrite(call, write, outcome_of(*response)))
+    Reply(*std::move(response));
+}
+
+void HttpExchange::RelayWatch(Injector& injector, const CallText& text, std::string_view marker) {
+  std::optional<HttpResponse> response = Forward();
+  if (!response) return;
+  Reply(*std::move(response), [&](std::string_view piece) {
+    if (piece.find(marker) == std::string_view::npos) return true;
+    const ActiveCall event = injector.BeginWatchEvent(text, "changed");
+    if (event.Has(FaultKind::kDelayedWatch)) injector.AwaitWatchDelay();
+    return !event.Has(FaultKind::kBrokenWatch);
+  });
+}
+
+void HttpExchange::RelayUnchanged() {
+  if (std::optional<HttpResponse> response = Forward()) Reply(*std::move(response));
+}
+
+// The node itself answers what is no request.
+void RelayHttp(Link& link, std::string received, const std::function<void(HttpExchange&)>& handle) {
+  if (link.BeginsWithTls(received)) return link.PassThrough(received);
+  for (bool keep_alive = true; keep_alive;) {
+    HttpExchange exchange(link);
+    if (!ReadRequest(link.client(), received, exchange, keep_alive)) {
+      if (!received.empty()) link.PassThrough(received);
+      return;
+    }
+    handle(exchange);
+    keep_alive = keep_alive && exchange.completed();
+  }
+}
+
+}  // namespace quorate::testing::internal

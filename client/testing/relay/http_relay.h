@@ -1,0 +1,68 @@
+// Passes the HTTP/1.1 requests of one connection to a handler. Each request gets a connection of
+// its own to the node, whose end marks the end of the response.
+#pragma once
+
+#include <functional>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "client/testing/faults/injector.h"
+#include "client/testing/relay/relay.h"
+
+namespace quorate::testing::internal {
+
+struct HttpMessage {
+  std::vector<std::pair<std::string, std::string>> headers{};
+  std::string body{};
+
+  // Names are not case-sensitive. An absent header is empty, and setting it empty removes it.
+  std::string Header(std::string_view name) const;
+  void SetHeader(std::string_view name, std::string value);
+};
+
+struct HttpResponse : HttpMessage {
+  std::string status_line;
+  unsigned status = 0;
+  bool is_stream = false;  // `body` has only its first bytes, with their transfer encoding
+};
+
+// One request. A handler may change it before it is forwarded. Unless the handler replies, the
+// client's connection breaks.
+class HttpExchange : public HttpMessage {
+ public:
+  std::string method;
+  std::string target;
+  std::string version;
+  // Sees the body of the response, or each piece of it, before the client does.
+  std::function<void(std::string_view)> on_reply = [](std::string_view) {};
+
+  explicit HttpExchange(Link& link) : link_(link) {}
+
+  std::string ClientName(std::string_view protocol) const;
+  // Returns nullopt if the node does not answer.
+  std::optional<HttpResponse> Forward();
+  // `may_pass` is asked before each piece of a stream.
+  void Reply(HttpResponse response, const std::function<bool(std::string_view)>& may_pass = {});
+  // True if the response was sent whole, and the client can tell where it ends.
+  bool completed() const { return completed_; }
+
+  // These three do all of the above, with the injector's faults.
+  void RelayWrite(Injector& injector, const WriteCall& write,
+                  const std::function<WriteOutcome(const HttpResponse&)>& outcome_of);
+  // `marker` occurs in those pieces of the stream that have changes.
+  void RelayWatch(Injector& injector, const CallText& text, std::string_view marker);
+  void RelayUnchanged();
+
+ private:
+  Link& link_;
+  Socket* node_ = nullptr;
+  bool completed_ = false;
+};
+
+// Returns when the connection has ended. `received` has its first bytes.
+void RelayHttp(Link& link, std::string received, const std::function<void(HttpExchange&)>& handle);
+
+}  // namespace quorate::testing::internal

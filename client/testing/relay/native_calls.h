@@ -1,0 +1,24 @@
+// Describes the requests and replies of the native protocol to the injector.
+#pragma once
+
+#include <string>
+#include <string_view>
+
+#include "client/proto/wire.pb.h"
+#include "client/testing/faults/calls.h"
+
+namespace quorate::testing::internal {
+
+WriteCall DescribeCommand(const wire::Command& command, std::string client);
+WriteOutcome DescribeWriteReply(const wire::Command& command, const wire::ReplyHeader& header,
+                                std::string_view body);
+
+// Adds the level to `read`. With `all_are_weak`, a strong read counts as an eventual one.
+void DescribeLevel(const wire::Freshness& level, bool all_are_weak, ReadCall& read);
+// `is_get` says that the body is a value, and not a page.
+std::string DescribeReadReply(bool is_get, const wire::ReplyHeader& header, std::string_view body);
+
+// True for the keys of a lock's queue.
+bool IsLockInternal(std::string_view key);
+
+}  // namespace quorate::testing::internal

@@ -1,0 +1,198 @@
+#include "client/testing/relay/rest_calls.h"
+
+#include <algorithm>
+#include <charconv>
+#include <map>
+#include <sstream>
+
+#include "client/common/parse.h"
+#include "quorate/level.h"
+
+namespace quorate::testing::internal {
+namespace {
+
+constexpr std::string_view kKeyPath = "/v1/keys/";
+constexpr std::string_view kLeasePath = "/v1/leases/";
+
+std::string DecodePercent(std::string_view text) {
+  std::string bytes;
+  for (std::size_t at = 0; at < text.size(); ++at) {
+    const std::string_view digits = text.substr(at + 1, 2);
+    unsigned char byte = 0;
+    const bool is_escape =
+        text[at] == '%' && digits.size() == 2 &&
+        std::from_chars(digits.begin(), digits.end(), byte, 16).ptr == digits.end();
+    bytes += is_escape ? static_cast<char>(byte) : text[at];
+    if (is_escape) at += digits.size();
+  }
+  return bytes;
+}
+
+struct Target {
+  explicit Target(const std::string& text) : path(text.substr(0, text.find('?'))) {
+    std::istringstream query(text.substr(std::min(path.size() + 1, text.size())));
+    for (std::string part; std::getline(query, part, '&');) {
+      const std::string name = part.substr(0, part.find('='));
+      parameters.emplace(name, DecodePercent(part.substr(std::min(name.size() + 1, part.size()))));
+      if (name != "read" && name != "on-unmet") without_level += "&" + part;
+    }
+    if (path.starts_with(kKeyPath)) key = DecodePercent(path.substr(kKeyPath.size()));
+  }
+  bool Has(const std::string& name) const { return parameters.contains(name); }
+  std::string Get(const std::string& name) const {
+    return Has(name) ? parameters.find(name)->second : "";
+  }
+
+  std::string path;
+  std::string key;
+  std::multimap<std::string, std::string> parameters;
+  std::string without_level;  // the other parameters, each after an ampersand
+};
+
+std::uint64_t IndexOf(const HttpResponse& response) {
+  return ParseNumber<std::uint64_t>(response.Header("Quorate-Applied-Index")).value_or(0);
+}
+
+std::string DescribeResponse(const HttpResponse& response, const std::string& more = "") {
+  const std::uint64_t index = IndexOf(response);
+  return std::to_string(response.status) + more +
+         (index == 0 ? "" : " at index " + std::to_string(index));
+}
+
+// Reads.
+
+// A range that is too wide only allows less.
+ReadCall DescribeRead(const HttpExchange& exchange, const Target& target) {
+  ReadCall read{.text = {exchange.ClientName("http"), exchange.method, target.key},
+                .range = RangeOfKey(target.key)};
+  if (target.key.empty()) {
+    read.text.key = target.Get("prefix") + target.Get("from") + target.Get("key");
+    read.range = target.Has("prefix") ? Range::Prefix(target.Get("prefix"))
+                                      : Range{target.Get("from"), target.Get("to")};
+    const auto [first, last] = target.parameters.equal_range("key");
+    for (auto key = first; key != last; ++key) read.keys.push_back(key->second);
+  }
+  const Result<Level> level = ParseLevel(target.Get("read"));
+  if (!level || level->strong()) return read;
+  read.max_age = level->max_age;
+  read.min_index = level->token.value_or(Token()).index;
+  read.text.detail = "(" + Printable(target.Get("read"), 24) + ")";
+  // A count has its certificate in the body, and a plus sign may stand for a space.
+  read.is_weak = !level->as_of && !target.Has("node") && !target.Has("sla") &&
+                 !target.Has("count") && target.without_level.find('+') == std::string::npos;
+  return read;
+}
+
+// What a lagging follower would say about the same state.
+void ImitateFollower(const PastState& state, HttpResponse& response) {
+  const auto node = ParseNumber<std::uint64_t>(response.Header("Quorate-Node"));
+  if (!node) return;
+  response.SetHeader("Quorate-Node", std::to_string(*node + kImitatedNodeOffset));
+  response.SetHeader("Quorate-Basis", state.age ? "anchor" : "none");
+  response.SetHeader("Quorate-Fresh-Index", "");
+  response.SetHeader("Quorate-Age-Ms", "");
+  if (!state.age) return;
+  const std::int64_t us = state.age->count();
+  response.SetHeader("Quorate-Age-Ms",
+                     std::to_string(us / 1000) + "." + std::to_string(1000 + us % 1000).substr(1));
+}
+
+void RelayRead(HttpExchange& exchange, const Target& target, Injector& injector, int endpoint) {
+  const ReadCall read = DescribeRead(exchange, target);
+  ActiveCall call;
+  const std::optional<PastState> state = injector.BeginRead(read, endpoint, call);
+  if (state) {
+    exchange.target =
+        target.path + "?read=as-of:" + std::to_string(state->index) + target.without_level;
+  }
+  std::optional<HttpResponse> response = exchange.Forward();
+  if (!response) return;
+  if (state) ImitateFollower(*state, *response);
+  if (read.is_weak) injector.OnServed(endpoint, IndexOf(*response));
+  const bool has_value = response->status == 200 && !target.key.empty();
+  injector.SetResult(
+      call,
+      DescribeResponse(*response, has_value ? " '" + Printable(response->body, 20) + "'" : ""));
+  exchange.Reply(*std::move(response));
+}
+
+// Writes.
+
+// Finds the keys in the "then" of a transaction. They only label the call and suggest locks, which
+// the cluster then confirms, so a search is enough.
+std::vector<std::string> KeysOfTransaction(const std::string& body) {
+  constexpr std::size_t kMaxKeys = 128;
+  constexpr std::string_view kField = "\"key\"";
+  std::vector<std::string> keys;
+  std::size_t at = body.find("\"then\"");
+  while (keys.size() < kMaxKeys && (at = body.find(kField, at)) != std::string::npos) {
+    const std::size_t first = body.find('"', at += kField.size()) + 1;
+    keys.push_back(body.substr(first, body.find('"', first) - first));
+  }
+  return keys;
+}
+
+void DescribeTransaction(const std::string& body, WriteCall& write) {
+  const auto has = [&body](std::string_view field) {
+    return body.find(field) != std::string::npos;
+  };
+  const std::vector<std::string> keys = KeysOfTransaction(body);
+  write.text.operation = "txn";
+  write.text.key = keys.empty() ? "" : keys.front();
+  if (has("\"ttl_ms\"")) write.ttl_keys = keys;
+  if (has("\"lease\"") || (has("\"ttl_ms\"") && has("\"if\""))) write.claims = keys;
+}
+
+WriteCall DescribeWrite(const HttpExchange& exchange, const Target& target) {
+  WriteCall write{.text = {exchange.ClientName("http"), exchange.method, target.key}};
+  if (target.path == "/v1/txn") {
+    DescribeTransaction(exchange.body, write);
+  } else if (target.path.starts_with("/v1/leases")) {
+    const bool renews = exchange.method == "PATCH" && target.path.starts_with(kLeasePath);
+    write.text.key = "lease";
+    write.role = renews ? WriteCall::Role::kKeepAlive : WriteCall::Role::kAuxiliary;
+    if (!renews) return write;
+    write.lease = ParseNumber<std::uint64_t>(target.path.substr(kLeasePath.size())).value_or(0);
+  } else {
+    const bool creates =
+        exchange.Header("If-None-Match") == "*" || exchange.Header("If-Match") == "\"0\"";
+    write.text.detail =
+        Printable(target.without_level.substr(target.without_level.empty() ? 0 : 1), 24);
+    if (write.text.detail.empty() && !exchange.body.empty()) {
+      write.text.detail = "'" + Printable(exchange.body, 20) + "'";
+    }
+    if (target.Has("ttl")) write.ttl_keys = {target.key};
+    if (target.Has("lease") || (target.Has("ttl") && creates)) write.claims = {target.key};
+  }
+  return write;
+}
+
+// The result of an idempotency key may be that of an earlier attempt.
+WriteOutcome DescribeOutcome(const HttpResponse& response) {
+  const bool is_false = response.body.find("\"succeeded\":false") != std::string::npos;
+  const bool is_repeat = response.body.find("\"repeated\":true") != std::string::npos;
+  return {.text = DescribeResponse(response, is_repeat  ? " repeated"
+                                             : is_false ? " condition false"
+                                                        : ""),
+          .executed = IndexOf(response) != 0 || response.status == 412,
+          .succeeded = response.status == 200 && !is_false,
+          .index = is_repeat ? 0 : IndexOf(response)};
+}
+
+}  // namespace
+
+void RelayRestCall(HttpExchange& exchange, Injector& injector, int endpoint) {
+  const Target target(exchange.target);
+  const bool reads = exchange.method == "GET" || exchange.method == "HEAD";
+  if (reads && target.path == "/v1/watch") {
+    const CallText text{exchange.ClientName("http"), "watch",
+                        target.Get("prefix") + target.Get("key")};
+    return exchange.RelayWatch(injector, text, "event: change");
+  }
+  if (reads && target.path.starts_with("/v1/keys"))
+    return RelayRead(exchange, target, injector, endpoint);
+  if (reads || !target.path.starts_with("/v1/")) return exchange.RelayUnchanged();
+  exchange.RelayWrite(injector, DescribeWrite(exchange, target), DescribeOutcome);
+}
+
+}  // namespace quorate::testing::internal

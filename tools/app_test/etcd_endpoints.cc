@@ -1,0 +1,55 @@
+#include "tools/app_test/etcd_endpoints.h"
+
+#include <thread>
+#include <utility>
+
+#include "tools/app_test/etcd_json_relay.h"
+#include "tools/app_test/grpc_relay.h"
+
+namespace quorate::tools::app_test {
+namespace {
+
+constexpr int kEtcdEndpoints = 3;
+constexpr int kFirstEtcdEndpoint = 10;  // above the numbers of a test cluster's nodes
+
+}  // namespace
+
+EtcdEndpoints::EtcdEndpoints() {
+  for (int number = 0; number < kEtcdEndpoints; ++number) {
+    relays_.emplace_back(target(),
+                         [this, number](testing::internal::Link& link) { Serve(link, number); });
+  }
+}
+
+std::string EtcdEndpoints::CommaSeparated() const {
+  std::string addresses;
+  for (const auto& relay : relays_) addresses += (addresses.empty() ? "" : ",") + relay.address();
+  return addresses;
+}
+
+void EtcdEndpoints::Open(testing::internal::Injector& injector) {
+  injector_ = &injector;
+  for (auto& relay : relays_) relay.Open();
+}
+
+void EtcdEndpoints::Close() {
+  for (auto& relay : relays_) relay.Close();
+}
+
+// etcdctl uses the endpoint that answers first. The endpoints take turns in being that one, so that
+// successive calls reach different nodes, and a replay reaches the same ones.
+void EtcdEndpoints::Serve(testing::internal::Link& link, int number) {
+  constexpr std::chrono::milliseconds kHeadStart{50};
+  const int endpoint = kFirstEtcdEndpoint + number;
+  std::string received;
+  if (link.BeginsWithTls(received)) return link.PassThrough(received);
+  if (!received.starts_with("PRI")) {
+    return RelayHttp(link, std::move(received), [&](testing::internal::HttpExchange& exchange) {
+      RelayEtcdJson(exchange, *injector_, endpoint);
+    });
+  }
+  if (calls_ % kEtcdEndpoints != number) std::this_thread::sleep_for(kHeadStart);
+  RelayGrpc(link, std::move(received), *injector_, endpoint, [this] { ++calls_; });
+}
+
+}  // namespace quorate::tools::app_test

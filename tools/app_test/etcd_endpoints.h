@@ -1,0 +1,35 @@
+// Three relays before one etcd port, which imitate three nodes. A serializable read includes all
+// that its own node has reported, so a single endpoint could never be stale.
+#pragma once
+
+#include <atomic>
+#include <deque>
+#include <string>
+
+#include "client/testing/faults/injector.h"
+#include "client/testing/relay/relay.h"
+
+namespace quorate::tools::app_test {
+
+class EtcdEndpoints {
+ public:
+  // The address for the node's etcd port.
+  const std::string& target() const { return target_.address(); }
+  EtcdEndpoints();
+
+  const std::string& first() const { return relays_.front().address(); }
+  std::string CommaSeparated() const;
+  // `injector` must exist until Close().
+  void Open(testing::internal::Injector& injector);
+  void Close();
+
+ private:
+  void Serve(testing::internal::Link& link, int number);
+
+  const testing::internal::ReservedPort target_;
+  testing::internal::Injector* injector_ = nullptr;
+  std::atomic<int> calls_ = 0;
+  std::deque<testing::internal::Relay> relays_;
+};
+
+}  // namespace quorate::tools::app_test

@@ -1,0 +1,141 @@
+#include "tools/app_test/program.h"
+
+#include <sys/prctl.h>
+#include <sys/wait.h>
+
+#include <algorithm>
+#include <array>
+#include <filesystem>
+#include <fstream>
+#include <sstream>
+#include <stdexcept>
+#include <thread>
+
+#include "client/common/parse.h"
+#include "client/common/spawn.h"
+#include "src/flags/environment.h"
+
+namespace quorate::tools::app_test {
+namespace {
+
+namespace fs = std::filesystem;
+
+constexpr std::uintmax_t kMaxOutputBytes = 64 << 20;  // on the disk
+constexpr std::uintmax_t kShownOutputBytes = 4 << 10;
+
+// These would make a client address another cluster, or use TLS.
+constexpr std::array<std::string_view, 14> kForeignSettings = {
+    "QUORATE_TLS_",    "QUORATE_USER=",      "QUORATE_SECRET",    "QUORATE_CLUSTER_ID=",
+    "QUORATE_NODE=",   "QUORATE_ROUTE=",     "ETCDCTL_CACERT=",   "ETCDCTL_CERT=",
+    "ETCDCTL_KEY=",    "ETCDCTL_USER=",      "ETCDCTL_PASSWORD=", "ETCDCTL_DISCOVERY_SRV=",
+    "QUORATE_CONFIG=", "QUORATE_FAULT_SEED="};
+
+std::set<pid_t> OwnChildren() {
+  std::set<pid_t> children;
+  std::error_code ignored;
+  for (const fs::directory_entry& entry : fs::directory_iterator("/proc", ignored)) {
+    const auto pid = ParseNumber<pid_t>(entry.path().filename().string());
+    std::string line;
+    if (!pid || !std::getline(std::ifstream(entry.path() / "stat"), line, '\0')) continue;
+    std::string state;
+    pid_t parent = 0;
+    std::istringstream(line.substr(line.rfind(')') + 1)) >> state >> parent;
+    if (parent == ::getpid()) children.insert(*pid);
+  }
+  return children;
+}
+
+std::uintmax_t SizeOfFile(const std::string& path) {
+  std::error_code error;
+  const std::uintmax_t size = fs::file_size(path, error);
+  return error ? 0 : size;
+}
+
+std::string EndOfFile(const std::string& path) {
+  const std::uintmax_t size = SizeOfFile(path);
+  std::ifstream file(path, std::ios::binary);
+  std::string text(std::min(size, kShownOutputBytes), '\0');
+  file.seekg(static_cast<std::streamoff>(size - text.size()));
+  file.read(text.data(), std::ssize(text));
+  return size > text.size() ? text.substr(text.find('\n') + 1) : text;
+}
+
+std::string WithItem(const std::string& list, char separator, const std::string& item) {
+  return list.empty() ? item : list + separator + item;
+}
+
+}  // namespace
+
+std::string ProgramEnd::Describe() const {
+  if (kind == Kind::kHung) return "did not end within --timeout, and was killed";
+  return (kind == Kind::kExited ? "exited with " : "was ended by signal ") + std::to_string(code);
+}
+
+std::string OwnDirectory() {
+  std::error_code ignored;
+  return fs::read_symlink("/proc/self/exe", ignored).parent_path();
+}
+
+Programs::Programs(const std::map<std::string, std::string>& variables) {
+  std::map<std::string, std::string> own = variables;
+  own["PATH"] = WithItem(ReadVariable("PATH"), ':', OwnDirectory());
+  const std::string direct =
+      ReadVariable(ReadVariable("no_proxy").empty() ? "NO_PROXY" : "no_proxy");
+  own["no_proxy"] = own["NO_PROXY"] = direct == "*" ? direct : WithItem(direct, ',', "127.0.0.1");
+  for (char** entry = portability::Environment(); *entry != nullptr; ++entry) {
+    const std::string variable = *entry;
+    const auto is_foreign = [&variable](std::string_view name) {
+      return variable.starts_with(name);
+    };
+    if (own.contains(variable.substr(0, variable.find('=')))) continue;
+    if (std::ranges::none_of(kForeignSettings, is_foreign)) environment_.push_back(variable);
+  }
+  for (const auto& [name, value] : own)
+    environment_.push_back(std::string(name).append("=").append(value));
+  auto directory = ScratchDirectory::Create("quorate-test");
+  if (!directory) throw std::runtime_error(directory.error());
+  directory_ = *std::move(directory);
+  // The orphans of the programs now become children of this process.
+  ::prctl(PR_SET_CHILD_SUBREAPER, 1);
+  other_children_ = OwnChildren();
+}
+
+Programs::~Programs() {
+  for (bool found = true; found;) {
+    found = false;
+    for (const pid_t child : OwnChildren()) {
+      if (other_children_.contains(child) || ::kill(child, SIGKILL) != 0) continue;
+      ReapProcess(child);
+      found = true;
+    }
+  }
+  ::prctl(PR_SET_CHILD_SUBREAPER, 0);
+}
+
+// The shell searches PATH. If this process dies, the directory's watchdog ends the process group.
+ProgramEnd Programs::Run(const std::vector<std::string>& command, std::chrono::microseconds timeout,
+                         const std::function<bool()>& cancelled) {
+  constexpr std::chrono::milliseconds kPollInterval{2};
+  SpawnOptions options{.arguments = {"/bin/sh", "-c", "exec \"$@\"", "quorate test"},
+                       .environment = environment_,
+                       .output = directory_->path() + "/output" + std::to_string(++runs_),
+                       .group = directory_->process_group()};
+  options.arguments.insert(options.arguments.end(), command.begin(), command.end());
+  const auto pid = SpawnProcess(options);
+  if (!pid) throw std::system_error(pid.error(), "cannot start " + command.front());
+  const auto deadline = std::chrono::steady_clock::now() + timeout;
+  int status = 0;
+  while (::waitpid(*pid, &status, WNOHANG) == 0) {
+    if (cancelled() || std::chrono::steady_clock::now() >= deadline) {
+      return {ProgramEnd::Kind::kHung, 0, EndOfFile(options.output)};
+    }
+    std::error_code ignored;
+    if (SizeOfFile(options.output) > kMaxOutputBytes) fs::resize_file(options.output, 0, ignored);
+    std::this_thread::sleep_for(kPollInterval);
+  }
+  if (WIFEXITED(status))
+    return {ProgramEnd::Kind::kExited, WEXITSTATUS(status), EndOfFile(options.output)};
+  return {ProgramEnd::Kind::kSignalled, WTERMSIG(status), EndOfFile(options.output)};
+}
+
+}  // namespace quorate::tools::app_test

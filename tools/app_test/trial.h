@@ -1,0 +1,42 @@
+// tools/app_test: `quorate test`. The faults themselves are in client/testing. Reading order:
+//
+//   test_command.cc     the command and its flags
+//   search.h            runs the seeds, and shrinks the first failure
+//   trial.h             this file: one run of the program against a new node
+//   program.h           the program's processes
+//   verdict_report.h    the output
+//   etcd_endpoints.h    the relays of the etcd port: grpc_relay.h (with http2_frames.h) and
+//                       etcd_json_relay.h, which both use etcd_calls.h
+#pragma once
+
+#include <chrono>
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "client/testing/faults/injector.h"
+#include "tools/app_test/program.h"
+
+namespace quorate::tools::app_test {
+
+// With this exit code (EX_TEMPFAIL), a program says that it gave up after a permitted error.
+inline constexpr int kGaveUp = 75;
+
+struct TrialOptions {
+  std::vector<std::string> command;
+  std::string setup{};  // a shell command that runs first, without faults
+  std::chrono::microseconds timeout = std::chrono::minutes(1);
+  std::function<bool()> cancelled = [] { return false; };
+};
+
+struct Trial {
+  ProgramEnd end;
+  testing::internal::RunRecord run;
+
+  bool failed() const { return !end.ExitedWith(0) && !end.ExitedWith(kGaveUp); }
+};
+
+// Throws std::runtime_error if the node does not start, or the setup fails.
+Trial RunTrial(const TrialOptions& options, const testing::internal::FaultPlan& plan);
+
+}  // namespace quorate::tools::app_test
