@@ -5,16 +5,18 @@
 //   example_bank_transfer [HOST:PORT,...]
 #include <atomic>
 #include <iostream>
-#include <stdexcept>
 #include <string>
 #include <thread>
 #include <utility>
 #include <vector>
 
 #include "endpoints.h"
+#include "errors.h"
 #include "quorate/client.h"
 
 namespace {
+
+using examples::Checked;
 
 constexpr int kAccounts = 5;
 constexpr int kOpeningBalance = 100;
@@ -23,13 +25,6 @@ constexpr int kTransfersPerTeller = 25;
 
 std::string Account(int number) {
   return "bank/account/" + std::to_string(number % kAccounts);
-}
-
-// A real program would handle errors by their class. This one gives up.
-template <typename T>
-T Checked(quorate::Result<T> result) {
-  if (!result) throw std::runtime_error(ToString(result.error()));
-  return *std::move(result);
 }
 
 quorate::Token OpenAccounts(quorate::Client& client) {
@@ -82,7 +77,7 @@ void RunTeller(quorate::Client& client, int teller, Counts& counts) {
   }
 }
 
-bool RunBank(quorate::Client& client) {
+int RunBank(quorate::Client& client) {
   const quorate::Token opened = OpenAccounts(client);
   Counts counts;
   int total_during = 0;
@@ -104,7 +99,8 @@ bool RunBank(quorate::Client& client) {
   std::cout << Account(0) << " is " << now.value << ", and was " << then.value << " at revision "
             << opened.index << '\n';
   constexpr int kTotal = kAccounts * kOpeningBalance;
-  return counts.failed == 0 && total_during == kTotal && total_after == kTotal;
+  if (total_during != kTotal || total_after != kTotal) return 1;
+  return counts.failed == 0 ? 0 : examples::kGaveUp;
 }
 
 }  // namespace
@@ -112,7 +108,9 @@ bool RunBank(quorate::Client& client) {
 int main(int argc, char** argv) {
   quorate::Client client({.endpoints = examples::Endpoints(argc, argv)});
   try {
-    return RunBank(client) ? 0 : 1;
+    return RunBank(client);
+  } catch (const examples::Failure& failure) {
+    return examples::GiveUp(failure.error);
   } catch (const std::exception& error) {
     std::cerr << error.what() << '\n';
     return 1;

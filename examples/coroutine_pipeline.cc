@@ -12,6 +12,7 @@
 #include <string>
 
 #include "endpoints.h"
+#include "errors.h"
 #include "quorate/client.h"
 
 using boost::asio::awaitable;
@@ -26,6 +27,7 @@ constexpr const char* kCounter = "examples/counter";
 struct Progress {
   int workers = kWorkers;
   int failed = 0;
+  int exit_code = 0;
 };
 
 awaitable<void> Increment(quorate::Client& client, quorate::Session session, Progress& progress) {
@@ -33,7 +35,7 @@ awaitable<void> Increment(quorate::Client& client, quorate::Session session, Pro
   const auto once = quorate::WriteOptions().Session(session);
   for (int i = 0; i < kWritesEach; ++i) {
     const auto sum = co_await client.AsyncIncrement(kCounter, 1, once, use_awaitable);
-    if (!sum) ++progress.failed;
+    if (!sum && ++progress.failed == 1) progress.exit_code = examples::GiveUp(sum.error());
   }
   --progress.workers;
   if (progress.workers > 0) co_return;
@@ -46,8 +48,7 @@ awaitable<void> Increment(quorate::Client& client, quorate::Session session, Pro
 
 awaitable<void> Run(quorate::Client& client, Progress& progress) {
   const auto fail = [&](const quorate::Error& error) {
-    std::cerr << error.detail << '\n';
-    progress.failed = 1;
+    progress.exit_code = examples::GiveUp(error);
     client.Close();
   };
   const auto session = co_await client.AsyncOpenSession(use_awaitable);
@@ -72,5 +73,5 @@ int main(int argc, char** argv) {
   Progress progress;
   co_spawn(loop, Run(client, progress), boost::asio::detached);
   loop.run();
-  return progress.failed == 0 ? 0 : 1;
+  return progress.exit_code;
 }

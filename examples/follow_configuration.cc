@@ -8,17 +8,14 @@
 #include <string>
 
 #include "endpoints.h"
+#include "errors.h"
 #include "quorate/client.h"
 
 int main(int argc, char** argv) {
   using std::chrono::seconds;
   quorate::Client client({.endpoints = examples::Endpoints(argc, argv)});
-  const auto set_colour = [&client](const std::string& colour) {
-    const auto written = client.Put("service/colour", colour);
-    if (!written) std::cerr << ToString(written.error()) << '\n';
-    return written.has_value();
-  };
-  if (!set_colour("green")) return 1;
+  if (const auto put = client.Put("service/colour", "green"); !put)
+    return examples::GiveUp(put.error());
 
   std::promise<void> changed;
   const auto on_change = [&changed](const std::vector<quorate::KeyChange>& changes) {
@@ -37,7 +34,8 @@ int main(int argc, char** argv) {
   // Reads are served from local memory.
   std::cout << "initial value: " << configuration.Get("service/colour")->value << '\n';
 
-  if (!set_colour("blue")) return 1;
+  if (const auto put = client.Put("service/colour", "blue"); !put)
+    return examples::GiveUp(put.error());
   if (changed.get_future().wait_for(seconds(5)) != std::future_status::ready) return 1;
   const auto age = configuration.Age();
   std::cout << "current value: " << configuration.Get("service/colour")->value;

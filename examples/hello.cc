@@ -4,6 +4,7 @@
 #include <iostream>
 
 #include "endpoints.h"
+#include "errors.h"
 #include "quorate/client.h"
 
 using namespace std::chrono_literals;
@@ -31,12 +32,8 @@ int main(int argc, char** argv) {
   quorate::Client client({.endpoints = examples::Endpoints(argc, argv)});
 
   const auto put = client.Put("examples/hello", "world");
-  if (!put) {
-    // Every error says whether the write can have taken effect.
-    std::cerr << ToString(put.error().code) << " (" << ToString(put.error().error_class)
-              << "): " << put.error().detail << '\n';
-    return 1;
-  }
+  // Every error says whether the write can have taken effect.
+  if (!put) return examples::GiveUp(put.error());
   std::cout << "written at index " << put->revision << '\n';
 
   Print("strong  ", client.Get("examples/hello"));

@@ -10,18 +10,19 @@
 #include <cstring>
 #include <functional>
 #include <iostream>
-#include <stdexcept>
 #include <stop_token>
 #include <string>
 #include <thread>
 #include <utility>
 
 #include "endpoints.h"
+#include "errors.h"
 #include "quorate/client.h"
 
 namespace {
 
 using namespace std::chrono_literals;
+using examples::Checked;
 using quorate::Change;
 using quorate::Range;
 
@@ -36,13 +37,6 @@ constexpr const char* kClaims = "queue/example/claim/";
 constexpr const char* kDone = "queue/example/done/";
 constexpr const char* kAdded = "queue/example/added";
 constexpr const char* kCompleted = "queue/example/completed";
-
-// A real program would handle errors by their class. This one gives up.
-template <typename T>
-T Checked(quorate::Result<T> result) {
-  if (!result) throw std::runtime_error(ToString(result.error()));
-  return *std::move(result);
-}
 
 // Adds a job and counts it, if this scheduler still leads and the queue has room.
 bool Offer(quorate::Client& client, const quorate::ElectedLeader& leader, int job) {
@@ -151,6 +145,8 @@ int main(int argc, char** argv) {
       std::cerr << ToString(resigned.error()) << '\n';
     }
     return 0;
+  } catch (const examples::Failure& failure) {
+    return examples::GiveUp(failure.error);
   } catch (const std::exception& error) {
     std::cerr << error.what() << '\n';
     return 1;

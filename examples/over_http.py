@@ -6,29 +6,48 @@
 
 import base64
 import json
+import os
 import sys
+import time
 import uuid
 from email.message import Message
+from http.client import HTTPException
 from typing import Any
 from urllib.error import HTTPError
 from urllib.parse import quote
 from urllib.request import Request, urlopen
 
-NODE = sys.argv[1] if len(sys.argv) > 1 else "http://127.0.0.1:7201"
+NODE = sys.argv[1] if len(sys.argv) > 1 else f"http://{os.environ.get('QUORATE_HTTP', '127.0.0.1:7201')}"
+ATTEMPTS = 5
+GAVE_UP = 75  # the exit code that tells `quorate test` of a permitted error
+
+
+def send(request: Request) -> tuple[int | None, Message, bytes]:
+    """Returns the status, the headers and the body. The status is None if the connection broke."""
+    try:
+        with urlopen(request, timeout=10) as reply:
+            return reply.status, reply.headers, reply.read()
+    except HTTPError as error:
+        return error.code, error.headers, error.read()
+    except (OSError, HTTPException) as error:
+        return None, Message(), str(error).encode()
 
 
 def call(method: str, path: str, body: bytes | None = None, *, expect: int = 200, **fields: str) -> tuple[Message, bytes]:
-    """Returns the response's headers and body, and exits on an unexpected status. After a 504 a write may have taken effect.
-    After any other error it has not."""
-    request = Request(f"{NODE}/v1/{path}", body, {name.replace("_", "-"): value for name, value in fields.items()}, method=method)
-    try:
-        with urlopen(request, timeout=10) as reply:
-            status, header, answer = reply.status, reply.headers, reply.read()
-    except HTTPError as error:
-        status, header, answer = error.code, error.headers, error.read()
-    if status != expect:
-        sys.exit(f"{method} {path}: {status}, not {expect}: {answer.decode()}")
-    return header, answer
+    """Returns the response's headers and body, and exits on an unexpected status. After a 504 or a broken connection a write
+    may have been applied, or may still be. Every attempt has the same Idempotency-Key, so the write is executed once."""
+    headers = {name.replace("_", "-"): value for name, value in fields.items()}
+    if method != "GET":
+        headers["Idempotency-Key"] = str(uuid.uuid4())
+    for attempt in range(ATTEMPTS):
+        status, header, answer = send(Request(f"{NODE}/v1/{path}", body, headers, method=method))
+        if status == expect:
+            return header, answer
+        if status not in (None, 503, 504):
+            sys.exit(f"{method} {path}: {status}, not {expect}: {answer.decode()}")
+        time.sleep(0.05 * 2**attempt)
+    print(f"{method} {path}: no success in {ATTEMPTS} attempts: {answer.decode()}", file=sys.stderr)
+    sys.exit(GAVE_UP)
 
 
 def execute(transaction: dict[str, Any]) -> bool:
@@ -86,7 +105,7 @@ def lock() -> None:
 
 
 def once() -> None:
-    """An idempotent order. It may be retried safely, because a marker key records that it has been executed."""
+    """An order that may be repeated at any later time, because a marker key records that it has been executed."""
     call("PUT", "keys/examples/stock", b"10")
     name = f"examples/orders/{uuid.uuid4()}"
     order = {"if": [{"key": name, "exists": False}],

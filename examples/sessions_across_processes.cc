@@ -9,6 +9,7 @@
 #include <string>
 
 #include "endpoints.h"
+#include "errors.h"
 #include "quorate/client.h"
 
 using namespace std::chrono_literals;
@@ -18,10 +19,7 @@ namespace {
 int Write(const std::vector<std::string>& endpoints, int pipe) {
   quorate::Client client({.endpoints = endpoints});
   const auto put = client.Put("examples/cart", "3 apples");
-  if (!put) {
-    std::cerr << put.error().detail << '\n';
-    return 1;
-  }
+  if (!put) return examples::GiveUp(put.error());
   const std::string token = ToString(put->token);
   std::cout << "writer: index " << put->revision << ", token " << token << std::endl;
   return ::write(pipe, token.data(), token.size()) == static_cast<ssize_t>(token.size()) ? 0 : 1;
@@ -38,10 +36,7 @@ int Read(const std::vector<std::string>& endpoints, int pipe) {
   quorate::Client client({.endpoints = endpoints});
   client.Include(*token);  // from now on, all reads of this client see what the writer saw
   const auto got = client.Get("examples/cart", {.level = quorate::kEventual, .timeout = 1s});
-  if (!got) {
-    std::cerr << ToString(got.error()) << '\n';
-    return 1;
-  }
+  if (!got) return examples::GiveUp(got.error());
   std::cout << "reader: " << got->value << ", from node " << got->certificate.node << " at index "
             << got->certificate.applied_index << '\n';
   return got->certificate.applied_index >= token->index ? 0 : 1;

@@ -5,6 +5,7 @@
 #include <iostream>
 
 #include "endpoints.h"
+#include "errors.h"
 #include "quorate/client.h"
 
 using namespace std::chrono_literals;
@@ -17,15 +18,10 @@ int main(int argc, char** argv) {
     return 2;
   }
   quorate::Client client({.endpoints = examples::Endpoints(argc, argv)});
-  if (const auto put = client.Put("examples/price", "42"); !put) {
-    std::cerr << put.error().detail << '\n';
-    return 1;
-  }
+  if (const auto put = client.Put("examples/price", "42"); !put)
+    return examples::GiveUp(put.error());
   const auto got = client.Get("examples/price", {.sla = *sla, .timeout = 500ms, .explain = true});
-  if (!got) {
-    std::cerr << ToString(got.error()) << '\n';
-    return 1;
-  }
+  if (!got) return examples::GiveUp(got.error());
   std::cout << "requested " << ToString(*sla) << '\n'
             << "got " << got->value << " from step " << got->rung + 1 << ": "
             << ToString((*sla)[got->rung].level) << '\n';

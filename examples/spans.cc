@@ -6,6 +6,7 @@
 #include <iostream>
 
 #include "endpoints.h"
+#include "errors.h"
 #include "quorate/client.h"
 
 namespace {
@@ -37,5 +38,6 @@ int main(int argc, char** argv) {
       argc > 2 ? argv[2] : "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01";
   const auto put = client.Put("examples/traced", "yes", {.traceparent = traceparent});
   const auto got = client.Get("examples/traced", {.traceparent = traceparent});
-  return put && got ? 0 : 1;
+  if (!put) return examples::GiveUp(put.error());
+  return got ? 0 : examples::GiveUp(got.error());
 }
