@@ -92,6 +92,7 @@ bool RetryPolicy::IsTooLateToRetry(const RetryFacts& call, nanoseconds elapsed) 
 
 RetryDecision RetryPolicy::OnRefusal(const RetryFacts& call, RetryProgress& progress,
                                      const Error& refusal, bool names_itself) {
+  progress.unreachable_rounds = 0;
   if (call.session == RetryFacts::SessionUse::kCloses && progress.maybe_executed &&
       refusal.code == ErrorCode::kSessionExpired) {
     return {.action = RetryAction::kSucceed};

@@ -55,7 +55,7 @@ constexpr bool HasEffect(RetryFacts::Kind kind) {
 struct RetryProgress {
   int immediate_retries = 0;    // left before the next backoff
   int backoffs = 0;             // so far
-  int unreachable_rounds = 0;   // times that no suitable node could be dialled
+  int unreachable_rounds = 0;   // times in a row that no suitable node could be dialled
   bool maybe_executed = false;  // an abandoned attempt may have taken effect
 
   // Allows one immediate retry per known node. Called when a call or an SLA step starts.

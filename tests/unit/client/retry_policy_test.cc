@@ -211,6 +211,20 @@ TEST(RetryPolicy, DoesNotRepeatARejectedPassword) {
   EXPECT_EQ(when_all_deny(), Action::kFail);
 }
 
+TEST(RetryPolicy, AnAnswerStartsTheCountOfUnreachableRoundsAgain) {
+  RetryPolicy policy = NewPolicy();
+  RetryProgress progress = NewProgress();
+  const auto when_all_refuse = [&] {
+    return policy.OnNoNodeAvailable(kPlainWrite, progress, true, ErrorCode::kCannotConnect).action;
+  };
+  for (int restart = 0; restart < 10; ++restart) {
+    EXPECT_EQ(when_all_refuse(), Action::kWait) << restart;
+    policy.OnRefusal(kPlainWrite, progress, ErrorOf(ErrorCode::kNoLeader), true);
+  }
+  for (int round = 0; round < 3; ++round) EXPECT_EQ(when_all_refuse(), Action::kWait);
+  EXPECT_EQ(when_all_refuse(), Action::kFail);
+}
+
 TEST(RetryPolicy, BackoffDoublesUpToALimitWithJitter) {
   RetryPolicy policy = NewPolicy();
   RetryProgress progress = NewProgress();
