@@ -14,10 +14,10 @@ import subprocess
 import threading
 import time
 
+import installation
 import simulated
 
-ROOT = pathlib.Path(__file__).resolve().parent.parent
-BIN = pathlib.Path(os.environ.get("QUORATE_BIN", ROOT / "build" / "release" / "bin"))
+ROOT, BIN = installation.ROOT, installation.BIN
 # The kernel says nothing of a parent that ended before it was asked to: look once more, behind the request. And each client has a
 # connection to each node, of which a shell's usual limit on open files knows nothing.
 DIE_WITH_PARENT = ["setpriv", "--pdeathsig", "KILL", "--",

@@ -1,4 +1,4 @@
-# Debian packages, made by `./run package`: quorate-server, quorate-client and libquorate-dev. One component is one package.
+# Debian packages, made by `./run package`. One component is one package.
 include(GNUInstallDirs)
 
 # Full RELRO makes the relocation tables read-only after startup.
@@ -15,6 +15,17 @@ install(FILES server/quorated.service server/quorate-backup.service server/quora
 install(FILES client/completion.bash DESTINATION /usr/share/bash-completion/completions RENAME quorate
         COMPONENT tool EXCLUDE_FROM_ALL)
 
+# The harness keeps the layout of a checkout, with its programs in bin/ (jepsen/installation.py).
+set(harness COMPONENT harness EXCLUDE_FROM_ALL)
+file(STRINGS harness/programs.txt programs)
+list(TRANSFORM programs PREPEND ${CMAKE_RUNTIME_OUTPUT_DIRECTORY}/)
+install(PROGRAMS ${programs} DESTINATION lib/quorate/bin ${harness})
+install(DIRECTORY ../jepsen DESTINATION lib/quorate USE_SOURCE_PERMISSIONS ${harness}
+        REGEX "\\.(cc|h|md|txt)$|/__pycache__$" EXCLUDE)
+install(DIRECTORY ../client ../src DESTINATION lib/quorate ${harness} FILES_MATCHING PATTERN *.proto)
+install(PROGRAMS harness/quorate-harness TYPE BIN ${harness})
+install(FILES harness/quorate-harness.1 DESTINATION share/man/man1 ${harness})
+
 set(CPACK_GENERATOR DEB)
 set(CPACK_PACKAGE_DIRECTORY ${PROJECT_BINARY_DIR}/packages)
 set(CPACK_PROJECT_CONFIG_FILE ${CMAKE_CURRENT_SOURCE_DIR}/identity.cmake)
@@ -23,7 +34,7 @@ set(CPACK_PRE_BUILD_SCRIPTS ${CMAKE_CURRENT_SOURCE_DIR}/finish.cmake)
 set(CPACK_QUORATE_PROGRAMS ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
 set(CPACK_QUORATE_LIBDIR ${CMAKE_INSTALL_LIBDIR})
 set(CPACK_QUORATE_CROSSCOMPILING ${CMAKE_CROSSCOMPILING})
-set(CPACK_COMPONENTS_ALL server tool client server_symbols tool_symbols)
+set(CPACK_COMPONENTS_ALL server tool client harness server_symbols tool_symbols)
 set(CPACK_DEB_COMPONENT_INSTALL ON)
 set(CPACK_DEBIAN_FILE_NAME DEB-DEFAULT)
 set(CPACK_DEBIAN_PACKAGE_RELEASE 1)
@@ -52,12 +63,22 @@ This package contains the quorate command, which reads and writes keys, takes
 locks, imports data, creates backups and administers a Quorate cluster.")
 set(CPACK_DEBIAN_TOOL_PACKAGE_SHLIBDEPS ON)
 
+set(CPACK_DEBIAN_HARNESS_PACKAGE_NAME quorate-harness)
+set(CPACK_DEBIAN_HARNESS_PACKAGE_SECTION devel)
+set(CPACK_DEBIAN_HARNESS_DESCRIPTION "Raft-replicated key-value store (partition tests and lab)
+This package contains the quorate-harness command. It runs partition tests that
+check linearizability, and a lab for injecting faults from a web browser.")
+set(CPACK_DEBIAN_HARNESS_PACKAGE_SHLIBDEPS ON)
+set(version "${PROJECT_VERSION}-${CPACK_DEBIAN_PACKAGE_RELEASE}")
+set(CPACK_DEBIAN_HARNESS_PACKAGE_DEPENDS "python3 (>= 3.10), quorate-client (= ${version}), quorate-server (= ${version})")
+set(CPACK_DEBIAN_HARNESS_PACKAGE_SUGGESTS "iproute2, nftables")
+
 # finish.cmake fills these two components. CPack's own debug packages have wrong checksum files.
 foreach(component SERVER TOOL)
   set(package ${CPACK_DEBIAN_${component}_PACKAGE_NAME})
   set(CPACK_DEBIAN_${component}_SYMBOLS_PACKAGE_NAME ${package}-dbgsym)
   set(CPACK_DEBIAN_${component}_SYMBOLS_PACKAGE_SECTION debug)
-  set(CPACK_DEBIAN_${component}_SYMBOLS_PACKAGE_DEPENDS "${package} (= ${PROJECT_VERSION}-${CPACK_DEBIAN_PACKAGE_RELEASE})")
+  set(CPACK_DEBIAN_${component}_SYMBOLS_PACKAGE_DEPENDS "${package} (= ${version})")
   set(CPACK_DEBIAN_${component}_SYMBOLS_DESCRIPTION "debug symbols for ${package}
 This package contains the function names and line numbers that debuggers and
 profilers need for the programs in ${package}.")

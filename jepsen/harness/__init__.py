@@ -28,6 +28,10 @@ VALID, INVALID, UNKNOWN = 0, 1, 2
 USAGE, UNAVAILABLE, BUG, INTERRUPTED = 64, 69, 70, 130
 
 
+class Setting(str):
+    """A note that only records how the test was configured. A report folds these."""
+
+
 class HarnessError(Exception):
     """The test cannot be run, or not be judged; the message says why and what to do."""
 

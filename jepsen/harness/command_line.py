@@ -20,6 +20,7 @@ from harness.etcd import settings as etcd
 from harness.job_queue import settings as job_queue
 from harness.neighbours import settings as neighbours
 from harness.simulation import search
+from installation import COMMAND, with_command
 from names import unknown
 from net import NetworkError, profile
 from processes import BIN
@@ -71,9 +72,12 @@ node logs, repro.sh."""
 class Parser(argparse.ArgumentParser):
     """Exit 2 means "unknown" here."""
 
+    def format_help(self):
+        return with_command(super().format_help())
+
     def error(self, message):
         self.print_usage(sys.stderr)
-        self.exit(USAGE, f"jepsen/run: {message}\n")
+        self.exit(USAGE, f"{COMMAND}: {message}\n")
 
 
 def number(kind, least, most):
@@ -164,7 +168,7 @@ def as_json(parser):
 
 
 def parser_of_all():
-    parser = Parser(prog="jepsen/run", description=TOP, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser = Parser(prog=COMMAND, description=TOP, formatter_class=argparse.RawDescriptionHelpFormatter)
     commands = parser.add_subparsers(dest="command", required=True, metavar="COMMAND")
     add = lambda name, **rest: commands.add_parser(name, formatter_class=argparse.RawDescriptionHelpFormatter, **rest)
 
@@ -315,7 +319,7 @@ def test_plan(options):
             options.hold, options.time = recipe["hold"], max(options.time, recipe["seconds"])
     named = [word.strip() for word in options.nemesis.split(",")] if chosen else []  # what the user did not name may be left out
     if not (options.workload or options.database or options.simulate):
-        raise HarnessError("a workload is required: pass -w register, or see jepsen/run list", USAGE)
+        raise HarnessError(f"a workload is required: pass -w register, or see {COMMAND} list", USAGE)
     if options.endpoints and (options.database or options.control):
         raise HarnessError("--endpoints tests a running cluster and cannot be combined with --database or --control", USAGE)
     if options.secure and (options.endpoints or options.database):
@@ -351,7 +355,7 @@ def do_test(options):
     with results(options) as lines:
         code, directory = test.run(plan, options.out, named)
         if plan.control in controls.RECIPES and code != INVALID:
-            test.say(f"the injected bug was not detected in this run: jepsen/run controls {plan.control} retries until it is")
+            test.say(f"the injected bug was not detected in this run: {COMMAND} controls {plan.control} retries until it is")
         lines.append({"directory": str(directory), "seed": plan.seed, **json.loads((directory / "results.json").read_text("utf-8"))})
     return code
 
@@ -420,7 +424,7 @@ def do_kill_rounds(options):
 
 def do_serve(options):
     if not os.path.isdir(options.directory):
-        raise HarnessError(f"directory {options.directory} does not exist: jepsen/run test creates it")
+        raise HarnessError(f"directory {options.directory} does not exist: {COMMAND} test creates it")
     try:
         serve.serve(options.directory, options.port)
     except OSError as error:
@@ -470,22 +474,22 @@ def main(arguments=None):
     try:
         return do(options)
     except HarnessError as error:
-        print(f"jepsen/run: {error}", file=sys.stderr)
+        print(f"{COMMAND}: {error}", file=sys.stderr)
         return error.code
     except (ClusterError, NetworkError) as error:
-        print(f"jepsen/run: {error}", file=sys.stderr)
+        print(f"{COMMAND}: {error}", file=sys.stderr)
         return BUG
     except BrokenPipeError:  # whoever read what we say has gone
         os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
         return BUG
     except OSError as error:
         hint = f". Results are written to --out, and the nodes' data to {tempfile.gettempdir()} (TMPDIR)" if error.errno == errno.ENOSPC else ""
-        print(f"jepsen/run: {error}{hint}", file=sys.stderr)
+        print(f"{COMMAND}: {error}{hint}", file=sys.stderr)
         return BUG
     except KeyboardInterrupt:
-        print("jepsen/run: interrupted, all processes stopped", file=sys.stderr)
+        print(f"{COMMAND}: interrupted, all processes stopped", file=sys.stderr)
         return INTERRUPTED
     except Exception:  # pylint: disable=broad-except
         traceback.print_exc()
-        print("jepsen/run: this is a bug in the test harness, not in the cluster", file=sys.stderr)
+        print(f"{COMMAND}: this is a bug in the test harness, not in the cluster", file=sys.stderr)
         return BUG

@@ -15,6 +15,7 @@ RECIPES = {
                      "by": ["bounded", "certificates"]},
     "ack-before-sync": {"workload": "append", "nemeses": "outage", "by": ["strong", "exactly-once", "certificates"]},
     "no-dedupe": {"workload": "append", "nemeses": "isolate-leader,kill-leader", "by": ["exactly-once"]},
+    "ignored-idempotency-keys": {"workload": "idempotent", "nemeses": "none", "by": ["exactly-once"]},
     "deferred-twice": {"workload": "append", "nemeses": "none", "by": ["exactly-once"]},
     "wrong-error-class": {"workload": "append", "nemeses": "isolate-leader,blackhole-leader,kill-leader", "by": ["exactly-once"]},
     "session-expires-early": {"workload": "expiry", "nemeses": "none", "by": ["expiry"]},

@@ -7,8 +7,9 @@ import subprocess
 import sys
 from pathlib import Path
 
-from harness import BUG, HarnessError, INVALID, UNKNOWN, USAGE, VALID
-from processes import BIN, DIE_WITH_PARENT, ROOT, spawn
+from harness import BUG, HarnessError, INVALID, Setting, UNKNOWN, USAGE, VALID
+from installation import LAUNCHER
+from processes import BIN, DIE_WITH_PARENT, spawn
 from report import terminal
 from report.history import read_results
 from report.render import render
@@ -57,6 +58,7 @@ def amend(path, rows, notes, more=None):
     results["checkers"] += [{name: value for name, value in row.items() if name != "listed"} | {"by": "harness"} for row in rows]
     results["violations"] = [*results.get("violations", []), *(one for row in rows for one in row.get("listed", []))]
     results["notes"] = [*results.get("notes", []), *notes]
+    results["settings"] = [note for note in notes if isinstance(note, Setting)]
     verdicts = [results["valid"], *(row["valid"] for row in rows)]
     results["valid"] = False if False in verdicts else "unknown" if "unknown" in verdicts else True
     path.write_text(json.dumps(results | (more or {})) + "\n", encoding="utf-8")
@@ -70,7 +72,7 @@ def row(name, valid, detail, checked=1):
 def write_repro(directory, plan):
     script = Path(directory) / "repro.sh"
     how = "exactly, as long as the build is the same" if plan.simulate else "with the same seed, workload and faults. Leader elections may differ"
-    script.write_text(f"#!/bin/sh\n# Repeats the test {how}.\nexec {shlex.quote(str(ROOT / 'jepsen' / 'run'))} {shlex.join(plan.arguments())}"
+    script.write_text(f"#!/bin/sh\n# Repeats the test {how}.\nexec {shlex.quote(LAUNCHER)} {shlex.join(plan.arguments())}"
                       ' "$@"\n', encoding="utf-8")
     script.chmod(0o755)
 

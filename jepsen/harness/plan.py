@@ -19,6 +19,7 @@ from harness.database import Database
 from harness.etcd import settings as etcd
 from harness.job_queue import settings as job_queue
 from harness.neighbours import settings as neighbours
+from installation import REBUILD
 from names import unknown
 from net.profile import Placement, Profile
 from processes import BIN
@@ -184,7 +185,7 @@ def client_controls():
 def need_programs(*names):
     missing = [name for name in names if not (BIN / name).exists()]
     if missing:
-        raise HarnessError(f"{', '.join(missing)} not built in {BIN}: run ./run build")
+        raise HarnessError(f"{', '.join(missing)} not built in {BIN}: {REBUILD}")
 
 
 def check_workload(name):

@@ -28,9 +28,9 @@ from harness.neighbours import run as neighbours
 from harness.recording import Recording, Sampler, Stalls
 from harness.remote import RemoteCluster, RemoteSampler
 from harness.simulation import conditions, run as simulation
-from processes import INTERRUPTS, ROOT, undisturbed
+from installation import STORE
+from processes import INTERRUPTS, undisturbed
 
-STORE = ROOT / "store"
 START_TIMEOUT = 60
 HISTORY_RETENTION = "2s"  # short, so that old versions are removed during a test
 

@@ -45,6 +45,7 @@ def run(nodes: int, port: int, browser: bool, bug: str = "", out: str | None = N
                     cluster_copy.delete_counter_key(cluster)
                 with Session(cluster, machines, bug) as session, Commands(session, SessionSaver(session, out)) as server.commands:
                     open_page(f"http://127.0.0.1:{server.server_port}/", browser)
+                    print(addresses(cluster), flush=True)
                     server.serve_forever()
         except KeyboardInterrupt:
             pass
@@ -52,6 +53,12 @@ def run(nodes: int, port: int, browser: bool, bug: str = "", out: str | None = N
             if cluster:
                 cluster.stop()
     return 0
+
+
+def addresses(cluster: Cluster) -> str:
+    """The variables with which a user's own program finds the nodes."""
+    http = ",".join(f"{node.host}:{node.http_port}" for node in cluster)
+    return f"Your own programs can use the nodes:\n  QUORATE_ENDPOINTS={cluster.endpoints()}\n  QUORATE_HTTP={http}"
 
 
 def install_signal_handlers() -> None:

@@ -6,6 +6,7 @@ import struct
 import threading
 import time
 
+from installation import REBUILD
 from processes import BIN
 
 LIBRARY = BIN / "quorate-hook.so"
@@ -68,7 +69,7 @@ class Hooked:
 
 
 def unavailable():
-    return None if LIBRARY.exists() else f"{LIBRARY} is not built: run ./run build"
+    return None if LIBRARY.exists() else f"{LIBRARY} is not built: {REBUILD}"
 
 
 def prepare(cluster):

@@ -1,6 +1,7 @@
 """A DNS outage. Nodes dial each other by name, and quorate-dns-hook.so (jepsen/hook/dns_hook.cc) answers their lookups."""
 
 from cluster import Cluster, Node
+from installation import REBUILD
 from nemesis import Fault, Nemesis
 from net import Condition
 from processes import BIN
@@ -33,7 +34,7 @@ class DnsOutage(Nemesis):
 
     @classmethod
     def unavailable(cls, cluster: Cluster) -> str | None:
-        return super().unavailable(cluster) or (None if LIBRARY.exists() else f"{LIBRARY} is not built: run ./run build")
+        return super().unavailable(cluster) or (None if LIBRARY.exists() else f"{LIBRARY} is not built: {REBUILD}")
 
     @classmethod
     def prepare(cls, cluster: Cluster) -> None:

@@ -4,6 +4,7 @@ import json
 import subprocess
 import threading
 
+from installation import REBUILD
 from net import CLIENTS, OK, Network, NetworkError
 from processes import BIN, DIE_WITH_PARENT, spawn
 
@@ -11,7 +12,7 @@ TLS_KINDS = ("cut", "slow", "reset")  # the others lose whole frames
 
 
 def unavailable():
-    return None if (BIN / "quorate-proxy").exists() else f"{BIN / 'quorate-proxy'} is not built: run ./run build"
+    return None if (BIN / "quorate-proxy").exists() else f"{BIN / 'quorate-proxy'} is not built: {REBUILD}"
 
 
 class Proxy:

@@ -8,6 +8,7 @@ EXPECTED = {
     "last-contact": ("bounded", "certificates"),
     "ack-before-sync": ("lost-write", "log-diverged"),
     "no-dedupe": ("duplicate",),
+    "ignored-idempotency-keys": ("wrong-sum",),
     "deferred-twice": ("duplicate",),
     "wrong-error-class": ("not-failed", "duplicate"),  # a client that believes the error sends the write again
     "session-expires-early": ("expired-early",),

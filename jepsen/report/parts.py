@@ -106,12 +106,14 @@ def notes(history, results):
     if lies and words.verdict_of(results) == "valid":
         said.append(f"{words.plural(lies, 'read')} measured older here than the certificate claims, although the checkers found no "
                     f"violation. Either the report or a checker is wrong. Colour by measured age to find them.")
-    noted = results.get("notes")
-    said += [f"Checker note: {as_text(note)}." for note in noted[:20]] if isinstance(noted, list) else []
+    noted, settings = (found[:40] if isinstance(found := results.get(name), list) else [] for name in ("notes", "settings"))
+    said += [f"Checker note: {as_text(note)}." for note in noted if note not in settings][:20]
     if history.problem_count:
         said.append(f"{words.plural(history.problem_count, 'line')} of the history could not be used: "
                     + "; ".join(history.problems) + ("; …" if history.problem_count > len(history.problems) else "") + ".")
-    return "".join(f'<p class="note">{html.escape(note)}</p>' for note in said)
+    listed = "".join(f"<li>{html.escape(as_text(setting))}</li>" for setting in settings)
+    return ("".join(f'<p class="note">{html.escape(note)}</p>' for note in said)
+            + (listed and f'<details class="settings"><summary>Settings</summary><ul>{listed}</ul></details>'))
 
 
 def folded(section, is_open):

@@ -16,6 +16,7 @@ from pathlib import Path
 if not __package__:  # run as a file
     sys.path.insert(0, str(Path(__file__).resolve().parent.parent))
 
+from installation import COMMAND  # pylint: disable=wrong-import-position
 from report import words  # pylint: disable=wrong-import-position
 from report.history import as_text, count, read_results  # pylint: disable=wrong-import-position
 from report.parts import GLYPHS, total_violations, violations_of  # pylint: disable=wrong-import-position
@@ -68,7 +69,7 @@ def index(root):
     """The page that lists the runs."""
     runs = find_runs(root)
     rows = "".join(_row(Path(root), run) for run in runs)
-    shown = f"<ol>{rows}</ol>" if rows else "<p>No runs yet. Create one with <code>jepsen/run test</code> or <code>jepsen/run demo stale-read</code>.</p>"
+    shown = f"<ol>{rows}</ol>" if rows else f"<p>No runs yet. Create one with <code>{COMMAND} test</code> or <code>{COMMAND} demo stale-read</code>.</p>"
     return (f'<!doctype html><html lang="en"><head><meta charset="utf-8"><meta name="viewport" content="width=device-width">'
             f'<link rel="icon" href="data:,"><title>Runs – Quorate</title><style>{STYLE}</style></head><body><h1>Runs</h1>'
             f'<p>{words.plural(len(runs), "run")} in {html.escape(str(root))}, newest first</p>{shown}</body></html>')

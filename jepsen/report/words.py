@@ -4,6 +4,7 @@ import shlex
 from collections import Counter
 from pathlib import Path
 
+from installation import COMMAND
 from report import causes, injected
 from report.history import as_text, count
 
@@ -179,4 +180,4 @@ def repro(history):
     args = [as_text(a) for a in args]
     if args[0] == "test" and "--seed" not in args and history.header.get("seed") is not None:
         args += ["--seed", as_text(history.header["seed"])]
-    return shlex.join(["jepsen/run", *args])
+    return shlex.join([COMMAND, *args])

@@ -11,6 +11,8 @@ constexpr std::array kKinds = {
     Kind{"cas", "register", "compare-and-set by value and by revision, and reads", MakeCas},
     Kind{"append", "append", "appends that return the previous value, and reads", MakeAppend},
     Kind{"counter", "counter", "increments and reads", MakeCounter},
+    Kind{"idempotent", "counter", "increments that are retried with an idempotency key, and reads",
+         MakeIdempotentCounter},
     Kind{"set", "set", "inserts of new keys, and scans", MakeSet},
     Kind{"bank", "bank", "transactional transfers, and reads of all accounts", MakeBank},
     Kind{"transact", "ranges",

@@ -58,6 +58,7 @@ std::unique_ptr<Workload> MakeCas();
 std::unique_ptr<Workload> MakeMixed();
 std::unique_ptr<Workload> MakeAppend();
 std::unique_ptr<Workload> MakeCounter();
+std::unique_ptr<Workload> MakeIdempotentCounter();
 std::unique_ptr<Workload> MakeSet();
 std::unique_ptr<Workload> MakeBank();
 std::unique_ptr<Workload> MakeLock();

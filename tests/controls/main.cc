@@ -1,5 +1,5 @@
-// quorated-controls: `quorated` with one known bug, to see that tests from outside catch it. Never
-// installed.
+// quorated-controls: `quorated` with one known bug, to see that tests from outside catch it. Only
+// the harness's package has it.
 //
 //   quorated-controls --list
 //   quorated-controls --control NAME [options of quorated]
@@ -38,6 +38,8 @@ constexpr std::array kControls = {
     Named{"ack-before-sync", InjectedBug::kAckBeforeSync,
           "writes are acknowledged before fsync"},
     Named{"no-dedupe", InjectedBug::kNoDedupe, "a retried write of a session is executed again"},
+    Named{"ignored-idempotency-keys", InjectedBug::kIgnoredIdempotencyKeys,
+          "a write that is repeated with its idempotency key is executed again"},
     Named{"session-expires-early", InjectedBug::kSessionExpiresEarly,
           "sessions and keys expire after half their TTL"},
     Named{"keys-never-expire", InjectedBug::kKeysNeverExpire, "keys with a TTL never expire"},

@@ -21,7 +21,7 @@ from packages_backups import check_backups
 from packages_support import ROOT, ClusterError, Failure, System, expect, free_ports, run, step, wait_until
 
 PROGRAMS = ["quorate-client", "quorate-server"]
-NAMES = {*PROGRAMS, *(f"{name}-dbgsym" for name in PROGRAMS), "libquorate-dev"}
+NAMES = {*PROGRAMS, *(f"{name}-dbgsym" for name in PROGRAMS), "libquorate-dev", "quorate-harness"}
 # The project has no licence, and therefore no copyright file.
 MISSING_LICENCE = "no-copyright-file"
 # The first upload to Debian's archive must close a bug. These packages are not uploaded.
@@ -95,6 +95,16 @@ def check_library(system, package, node):
     expect(answer == "ok", f"the program could not read from the server: {answer}")
 
 
+def check_harness(system, package):
+    step("running a partition test and quorate test without a checkout")
+    system.apt("install", *system.copy_in([package]))
+    script = "cd /tmp && quorate-harness test -w register -n partitions,kill --time 5 && ls store/latest/report.html"
+    expect("VALID: /tmp/store/" in run(*system.command("sh", "-c", script, user="quorate")), "the partition test was not valid")
+    verdict = run(*system.command("quorate", "test", "--seeds", "3", "--", "sh", "-c", "quorate put k v || true", user="quorate"))
+    expect("PASSED" in verdict, f"quorate test did not pass:\n{verdict}")
+    system.apt("purge", "quorate-harness")
+
+
 def next_revision(package, directory):
     """Returns a copy of the package with a higher version."""
     unpacked = directory / package.stem
@@ -141,6 +151,7 @@ def check(files, archive, directory):
         expect(node.quorate("get", "colour") == "green", "the key was not stored")
         check_manual_pages_and_unit(system)
         check_library(system, packages["libquorate-dev"], node)
+        check_harness(system, packages["quorate-harness"])
         check_upgrade(system, programs, node, directory)
     with node.running():
         expect(node.quorate("get", "colour") == "green", "the upgraded server lost the key")

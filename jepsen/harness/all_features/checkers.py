@@ -1,7 +1,7 @@
 """Checks a journal (features.jsonl). No check depends on how fast the machine is.
 
-Writes are repeated within sessions until the log answers them, so each has a known index. Replaying them in that order gives the
-state at every index, which every answer, read and watch page must match.
+Writes are repeated in sessions or with idempotency keys until the log answers them, so each has a known index. Replaying them in
+that order gives the state at every index, which every answer, read and watch page must match.
 """
 
 import collections
@@ -77,16 +77,24 @@ def _matches(expected: Any, actual: Any) -> bool:
     return expected is None or expected == actual
 
 
+def _unique_name(write: Json) -> str | None:
+    """Writes of the same name are executed once."""
+    if key := write["command"].get("idempotency_key"):
+        return f"idempotency key {key}"
+    return f"seq {write['seq']} of session {write['session']}" if write["session"] else None
+
+
 def _answers(writes: list[Json], model: Model) -> Iterator[str]:
-    executed: dict[tuple[int, int], Json] = {}
+    executed: dict[str, Json] = {}
     for write in writes:
         command, answer, index = write["command"], write["answer"], write["index"]
-        if not write["session"] or command.get("key", "").startswith(LOCKS) or answer["code"] == "SESSION_EXPIRED":
+        name = _unique_name(write)
+        if not name or command.get("key", "").startswith(LOCKS) or answer["code"] == "SESSION_EXPIRED":
             continue
-        original = executed.setdefault((write["session"], write["seq"]), write)
+        original = executed.setdefault(name, write)
         if original is not write:
             if (original["index"], original["answer"]) != (index, answer):
-                yield f"seq {write['seq']} of session {write['session']} has two answers, at {original['index']} and {index}"
+                yield f"{name} has two answers, at {original['index']} and {index}"
             continue
         if history_checkers.is_unpredictable(write, model):
             continue

@@ -13,6 +13,7 @@ LONGEST_SESSION_US = 3_600_000_000
 SHORTEST_SESSION_US = 1_000_000
 HIGHEST_SEQ_VERSION = 8  # the feature version from which a seq may be 2**64 - 1
 GUARD_VERSION = 9  # the feature version from which guard keys count
+IDEMPOTENCY_VERSION = 17
 TEXT_KEYS = [f"{DATA}{group}/{number:02}" for group in ("a", "long-" + "p" * 80) for number in range(12)]
 NUMBER_KEYS = [f"{DATA}n/{number}" for number in range(6)]
 DATA_KEYS = sorted(TEXT_KEYS + NUMBER_KEYS)
@@ -37,8 +38,8 @@ class Writer:
 
     def step(self) -> None:
         scenarios = (self._single, self._transaction, self._range_delete, self._expiring, self._during_flush, self._boundary,
-                     self._pipeline)
-        self.chance.choices(scenarios, (32, 24, 8, 12, 20, 4, 10))[0]()
+                     self._pipeline, self._idempotent)
+        self.chance.choices(scenarios, (32, 24, 8, 12, 20, 4, 10, 8))[0]()
 
     def send(self, *commands: Json) -> list[Json]:
         if not self._session:
@@ -116,6 +117,19 @@ class Writer:
             commands[1:2] = over_allowance(f"{LARGE}{self.chance.randrange(3)}", commands[1])
         ordered = self.chance.random() < 0.7
         self.send(*({**command, "ordered": ordered} for command in commands))
+
+    def _idempotent(self) -> None:
+        """A write without a session, which is repeated after another one. At times its first attempt is deferred."""
+        if self.caller.journal.feature_version < IDEMPOTENCY_VERSION:
+            return
+        command = self._operation(("put", "delete", "cas", "increment", "append"))
+        if self.chance.random() < 0.2:
+            large, command = over_allowance(f"{LARGE}{self.chance.randrange(3)}", self._operation(("increment", "append")))
+            self.send(large)
+        command["idempotency_key"] = f"{self.chance.getrandbits(64):x}"
+        self.caller.write(command)
+        self._single()
+        self.caller.write(command)
 
     def _boundary(self) -> None:
         """A session with an extreme sequence number and an answer too long for the session's own row. The command is repeated."""

@@ -43,7 +43,9 @@ def abbreviate(data: bytes) -> str:
 
 
 def encode_command(command: Json) -> bytes:
-    return SCHEMA.encode("Command", {COMMAND_FIELDS.get(command["kind"], command["kind"]): _body(command)})
+    idempotency = {"key": command["idempotency_key"]} if "idempotency_key" in command else None
+    return SCHEMA.encode("Command", {COMMAND_FIELDS.get(command["kind"], command["kind"]): _body(command),
+                                     "idempotency": idempotency})
 
 
 def _user_change(command: Json) -> Json:

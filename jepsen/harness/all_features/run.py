@@ -12,7 +12,7 @@ from typing import Callable
 
 import wire
 from cluster import Cluster, ClusterError, Node, wait_until
-from harness import outcome
+from harness import Setting, outcome
 from harness.all_features import checkers, clients, history_clients, messages, recipes, settings
 from harness.all_features.caller import Abandoned, Caller, Journal, tls_context
 from harness.all_features.etcd_reader import EtcdReader
@@ -38,11 +38,11 @@ def prepare(plan: Plan, cluster: Cluster) -> list[str]:
     cluster.certify("--clients", f"writer,locker,{INTRUDER}")
     if not plan.old:  # an older release may not have the port
         cluster.serve_etcd()
-    notes = []
+    notes: list[str] = []
     for node in cluster:
         flags = settings.storage_flags(plan.seed, node.id, settings.OLD_MIN_MEMTABLE if plan.old else 0)
         node.flags += [*flags, "--http-api"]
-        notes.append(f"node {node.id} runs with {' '.join(flags)}")
+        notes.append(Setting(f"node {node.id} runs with {' '.join(flags)}"))
     return notes
 
 

@@ -70,6 +70,8 @@ def _put(stock: Stock) -> Iterator[Request]:
     for key in stock.scratch_keys():
         yield write("put", {"key": key, "value": value, "return_previous": True})
         yield write("put", {"key": key + "t", "ttl_us": 1000})
+        # The previous value is stored once, and every repetition reads it.
+        yield write("put", {"key": key, "return_previous": True}, idempotency={"key": key[-255:]})
     for lease in stock.leases:
         yield write("put", {"key": f"{PLAIN}attached/{lease}", "lease": lease})
 

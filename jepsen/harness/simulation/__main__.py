@@ -6,7 +6,7 @@ import os
 import sys
 from typing import Any
 
-from harness import HarnessError, command_line, fault_list, test
+from harness import HarnessError, Setting, command_line, fault_list, test
 from harness.simulation import launcher, run
 
 
@@ -16,7 +16,8 @@ def record() -> dict[str, Any]:
         rows, notes = test.record(plan, launcher.OUT, named, test.say)
     except HarnessError as error:
         return {"error": str(error), "code": error.code}
-    return {"rows": rows, "notes": notes, "faults": fault_list.show(test.schedule(plan))}
+    return {"rows": rows, "notes": notes, "settings": [note for note in notes if isinstance(note, Setting)],
+            "faults": fault_list.show(test.schedule(plan))}
 
 
 try:

@@ -4,6 +4,7 @@ import random
 from dataclasses import dataclass, replace
 
 from cluster import Cluster
+from harness import Setting
 from harness.all_features.settings import storage_flags
 from harness.plan import Plan
 
@@ -52,10 +53,10 @@ def choose_sizes(plan: Plan, cluster: Cluster) -> list[str]:
     """Call this before the nodes start. Returns notes for the results."""
     if plan.all_features or plan.old or "small-logs" in plan.nemeses:
         return []
-    notes = []
+    notes: list[str] = []
     for node in cluster:
         # These workloads expect a watch to be able to resume.
         flags = storage_flags(plan.seed, node.id, defaults=("--watch-bytes",))
         node.flags += flags
-        notes.append(f"node {node.id} runs with {' '.join(flags)}")
+        notes.append(Setting(f"node {node.id} runs with {' '.join(flags)}"))
     return notes

@@ -16,6 +16,7 @@ from typing import Any
 from harness import BUG, HarnessError, UNAVAILABLE
 from harness.simulation import debugger
 from harness.simulation.conditions import Conditions, of_seed
+from installation import REBUILD
 from processes import BIN, DIE_WITH_PARENT, ROOT
 
 PROGRAM = BIN / "quorate-simulate"
@@ -43,7 +44,7 @@ def check_machine() -> None:
     if (platform.system(), platform.machine()) != ("Linux", "x86_64"):
         raise HarnessError(f"a simulation needs Linux on x86-64, but this is {platform.system()} on {platform.machine()}")
     if not PROGRAM.exists():
-        raise HarnessError(f"{PROGRAM} is not built: run ./run build. A build with sanitizers cannot be simulated")
+        raise HarnessError(f"{PROGRAM} is not built: {REBUILD}. A build with sanitizers cannot be simulated")
 
 
 @functools.cache

@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from harness import BUG, HarnessError, USAGE
+from harness import BUG, HarnessError, Setting, USAGE
 from harness.plan import Plan
 from harness.simulation import conditions, launcher
 
@@ -60,4 +60,5 @@ def record(plan: Plan, directory: Path, tell: Callable[[str], None], cancelled: 
     if "error" in found:
         raise HarnessError(found["error"], found["code"])
     tell(f"simulated {ended.seconds:.1f} s, trace hash {ended.trace}")
-    return Recorded(found["rows"], [chosen.describe(), *found["notes"]], found["faults"], ended.trace, ended.seconds)
+    notes = [Setting(note) if note in found["settings"] else note for note in found["notes"]]
+    return Recorded(found["rows"], [Setting(chosen.describe()), *notes], found["faults"], ended.trace, ended.seconds)

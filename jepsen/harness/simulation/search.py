@@ -81,6 +81,7 @@ class Search:
         self._pending: Iterator[int] = iter(seeds)
         self._verdicts: collections.Counter[int] = collections.Counter()
         self._simulated, self._began = 0.0, time.monotonic()
+        self._shrinking: set[int] = set()
 
     def run(self, out: str | None) -> int:
         """Returns the exit code."""
@@ -112,8 +113,9 @@ class Search:
     def _progress(self) -> str:
         with self._lock:
             verdicts = "".join(f", {count:,} {WORDS[code]}" for code, count in sorted(self._verdicts.items()))
+            shrinking = ", ".join(f"seed {seed}" for seed in sorted(self._shrinking))
             return (f"{sum(self._verdicts.values()):,} of {self._total:,} seeds{verdicts}: {self._simulated / 3600:.2f} hours "
-                    f"simulated in {time.monotonic() - self._began:.0f} s")
+                    f"simulated in {time.monotonic() - self._began:.0f} s{shrinking and '. Shrinking '}{shrinking}")
 
     def _work(self, core: int, directory: Path) -> None:
         os.sched_setaffinity(0, {core})
@@ -132,13 +134,23 @@ class Search:
     def _attempt(self, plan: Plan) -> trial.Trial:
         return trial.attempt(plan, self._cancelled)
 
+    def _shrink(self, failed: trial.Trial) -> trial.Trial:
+        test.say(f"seed {failed.plan.seed}: shrinking {_size(failed)}")
+        with self._lock:
+            self._shrinking.add(failed.plan.seed)
+        try:
+            return Shrinker(failed, self._attempt).run()
+        finally:
+            with self._lock:
+                self._shrinking.remove(failed.plan.seed)
+
     def _save(self, failed: trial.Trial, directory: Path) -> None:
         plan = failed.plan
         test.say(f"seed {plan.seed}, {plan.workload}: {WORDS[failed.code]}: {failed.error or ', '.join(failed.checkers)}")
         directory.mkdir()
         outcome.write_repro(directory, plan)
         if failed.code == INVALID:
-            shrunk = Shrinker(failed, self._attempt).run()
+            shrunk = self._shrink(failed)
             (directory / "repro.sh").rename(directory / "original.sh")
             plan = shrunk.plan
             outcome.write_repro(directory, plan)

@@ -20,7 +20,7 @@ const SERIES_US = 5e6; // promises that are broken within it are one story
 const SLOWEST_US = 11e6; // that a message travels
 const BEFORE_US = 1e6; // the first fault, a replay begins
 const NEWS_US = 30e6;  // who opens the page later is not led to a broken promise
-const ENDED = ['The lab has stopped.', 'Start it again with ./run lab.', []];
+const ENDED = ['The lab has stopped.', 'Run its command again to start a new one.', []];
 const $ = (id) => document.getElementById(id);
 const past = new Past(), moment = new Moment(past, live);
 let chosen = 1, playing = null, picture = null, scrub = null, complaint = null, due = false, lag = Infinity, broken = 0, news = null, passed = 0, ended = false;

@@ -78,6 +78,8 @@ WRITES = [
            http=lambda t: http("PUT", f"keys/{t.key}2", header="If-None-Match: *\r\n"), etcd=etcd_update),
     *cases("increment", native=lambda t: write("increment", {"key": t.key, "by": 1}),
            http=lambda t: http("PATCH", f"keys/{t.key}", "incr=1")),
+    *cases("increment", "idempotent", native=lambda t: write("increment", {"key": t.key, "by": 1}, idempotency={"key": t.key}),
+           http=lambda t: http("PATCH", f"keys/{t.key}", "incr=1", header=f"Idempotency-Key: {t.key}\r\n")),
     *cases("append", native=lambda t: write("append", {"key": t.key, "value": b"2"}),
            http=lambda t: http("PATCH", f"keys/{t.key}", "append", b"2")),
     *cases("touch", native=lambda t: write("touch", {"key": t.key, "ttl_us": HOUR}),

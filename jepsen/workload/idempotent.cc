@@ -1,0 +1,55 @@
+// Increments that the caller repeats with an idempotency key. The history shows each as one
+// operation, so the checkers find any that counts twice.
+#include "jepsen/workload/keys.h"
+#include "jepsen/workload/workload.h"
+
+namespace quorate::workload {
+namespace {
+
+class IdempotentCounter : public Workload {
+ public:
+  awaitable<void> Next(Worker& worker) override {
+    if (worker.chance().Of(0.5)) {
+      co_await worker.Read(keys_.ForRead(worker.chance()), Form::kNumber);
+    } else {
+      co_await Add(worker, keys_.ForWrite(worker.chance()));
+    }
+  }
+
+  awaitable<void> Conclude(Worker& worker) override {
+    co_await ReadAll(worker, keys_.Recent(), Form::kNumber);
+  }
+
+ private:
+  // It repeats some successful attempts too, as if their reply had been lost.
+  awaitable<void> Add(Worker& worker, std::string key) {
+    constexpr int kAttempts = 3;
+    Operation operation = worker.Begin("add", key);
+    const auto by = static_cast<std::int64_t>(worker.chance().Below(9)) + 1;
+    operation["value"] = by;
+    WriteOptions options;
+    options.timeout = worker.run().settings.timeout;
+    options.idempotency_key = key + "/" + std::to_string(++adds_);
+    auto best = co_await worker.client().AsyncIncrement(key, by, options, use_awaitable);
+    for (int attempt = 1; attempt < kAttempts; ++attempt) {
+      if (best ? !worker.chance().Of(0.2) : !best.error().maybe_applied()) break;
+      // A rejected retry does not settle an earlier attempt.
+      auto reply = co_await worker.client().AsyncIncrement(key, by, options, use_awaitable);
+      if (reply) best = std::move(reply);
+    }
+    if (!best) co_return worker.Fail(std::move(operation), best.error());
+    operation["result"] = best->number;
+    worker.Succeed(std::move(operation), *best);
+  }
+
+  Keys keys_{"n", 10, 200};
+  std::uint64_t adds_ = 0;
+};
+
+}  // namespace
+
+std::unique_ptr<Workload> MakeIdempotentCounter() {
+  return std::make_unique<IdempotentCounter>();
+}
+
+}  // namespace quorate::workload
