@@ -131,7 +131,8 @@ void Dispatcher::Start(const std::shared_ptr<Call>& call) {
 
 void Dispatcher::CheckNode(const Pending& pending) {
   const NodeMonitor::Requirements requirements{.history = pending.method->needs == Needs::kHistory,
-                                               .leader = pending.exchange->requires_leader};
+                                               .leader = pending.exchange->requires_leader,
+                                               .data = pending.method->needs == Needs::kData};
   if (monitor_.Meets(requirements)) return Identify(pending);
   monitor_.Confirm(requirements, [this, pending](const Validation<Status>& valid) {
     valid ? Identify(pending) : pending.call->Finish(valid.error());

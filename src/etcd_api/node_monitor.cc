@@ -129,7 +129,7 @@ Validation<Status> NodeMonitor::ValidateNode(Requirements requirements) const {
     return tl::make_unexpected(OwnError(Code::kUnavailable, "this node is not a cluster member"));
   }
   // A member that crashed before its first flush has an empty state until it learns of a commit.
-  if (status_->applied == 0 && (requirements.history || requirements.leader)) {
+  if (status_->applied == 0 && (requirements.history || requirements.leader || requirements.data)) {
     return tl::make_unexpected(OwnError(
         Code::kUnavailable, "this node has no data until it reaches a quorum and applies its log"));
   }

@@ -23,6 +23,7 @@ class NodeMonitor {
   struct Requirements {
     bool history = false;
     bool leader = false;
+    bool data = false;
   };
   using Done = std::function<void(const Validation<Status>&)>;
 

@@ -75,7 +75,7 @@ int Serve(ServerOptions options, int argc, char** argv, std::size_t files, Logge
     // One line for whoever typed the command; machines that read JSON get JSON.
     if (options.log_format == LogFormat::kJson) {
       log.Error("cannot start", {{"reason", error.message}});
-    } else if (log.Flush()) {
+    } else if (log.Flush() || !options.log_file.empty()) {
       std::fprintf(stderr, "quorated: %s\n", error.message.c_str());
     }
     return ExitCode(error.code);

@@ -85,7 +85,7 @@ KnownMembers PeerDispatcher::Members() const {
   const raft::Raft& core = replica.core();
   return {core.configuration(), core.committed_configuration(), replica.IsFounder(),
           replica.reads().AgeAt(replica.state().applied().index, BootTime()),
-          RequiredFeatures(replica)};
+          RequiredFeatures(replica), core.log().start().index, replica.state().applied().index};
 }
 
 // The write is best effort. A crash may lose it, so nothing waits for it.

@@ -75,10 +75,21 @@ Error BackupSource::DescribeNoSource(const std::vector<NodeReport>& nodes) const
                      "no reachable node knows of node " + std::to_string(settings_.node));
 }
 
+// On a slow link, the source's status waits behind its data, unless it has its own connection.
+std::vector<NodeReport> BackupSource::Survey() {
+  std::vector<NodeReport> nodes = AskBootstrapped(client_, settings_, {.timeout = kSurveyTimeout});
+  const auto own = std::ranges::find(nodes, current_, &NodeReport::id);
+  if (own != nodes.end() && !own->status) {
+    Options options = settings_.client_options();
+    options.endpoints = {own->address};
+    own->status = Client(options).Status(own->address, {.timeout = kSurveyTimeout / 2});
+  }
+  return nodes;
+}
+
 // A member reports itself as unready if one of its threads makes no progress.
 std::optional<Error> BackupSource::Check() {
-  const std::vector<NodeReport> ranked =
-      RankSources(AskBootstrapped(client_, settings_, {.timeout = kSurveyTimeout}));
+  const std::vector<NodeReport> ranked = RankSources(Survey());
   const auto own = std::ranges::find(ranked, current_, &NodeReport::id);
   const bool answers = own != ranked.end();
   const bool has_better = settings_.node == 0 && !ranked.empty() && ranked.front().status->ready;

@@ -48,6 +48,7 @@ class BackupSource {
   static constexpr std::chrono::seconds kCheckInterval{1};
 
   std::optional<Error> Check();
+  std::vector<NodeReport> Survey();
   Error DescribeNoSource(const std::vector<NodeReport>& nodes) const;
 
   Client& client_;

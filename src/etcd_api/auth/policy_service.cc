@@ -82,7 +82,7 @@ void AddPolicyMethods(const Node& node, Client& own, Callers& callers, MethodTab
   const auto editor = std::make_shared<PolicyEditor>(node, own, callers);
   const auto add = [&]<typename Request>(std::string_view name,
                                          void (*serve)(PolicyEditor&, const ExchangePtr&, Request),
-                                         Needs needs = Needs::kNothing) {
+                                         Needs needs = Needs::kData) {
     const auto handler = [editor, serve](const ExchangePtr& exchange, Request& request) {
       serve(*editor, exchange, std::move(request));
     };

@@ -96,13 +96,13 @@ void AddAuthMethods(Callers& callers, http_api::ClientPool& clients, MethodTable
       [&callers, &clients](const ExchangePtr& exchange, const pb::AuthenticateRequest& request) {
         ServeAuthenticate(callers, clients, exchange, request);
       },
-      Needs::kNothing);
+      Needs::kData);
   table.AddUnary<pb::AuthStatusRequest>(
       "/etcdserverpb.Auth/AuthStatus",
       [&callers](const ExchangePtr& exchange, const pb::AuthStatusRequest& /*request*/) {
         ServeAuthStatus(callers, exchange);
       },
-      Needs::kNothing);
+      Needs::kData);
 }
 
 }  // namespace quorate::etcd_api

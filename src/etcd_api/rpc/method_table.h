@@ -13,7 +13,8 @@
 
 namespace quorate::etcd_api {
 
-enum class Needs : std::uint8_t { kHistory, kNothing };
+// Each includes those after it. kData: the node has applied some of its log.
+enum class Needs : std::uint8_t { kHistory, kData, kNothing };
 
 struct Method {
   Needs needs = Needs::kHistory;

@@ -34,7 +34,7 @@ void PreferredLeaderMonitor::SetPriority(std::uint32_t priority) {
 void PreferredLeaderMonitor::SetStalling(bool stalling) {
   stalling_ = stalling;
   Fitness& fitness = deps_.transport.placement().fitness;
-  if (stalling && fitness != Fitness::kDiskFull) fitness = Fitness::kDiskStalled;
+  if (stalling && !deps_.replica.core().disk_full()) fitness = Fitness::kDiskStalled;
 }
 
 bool PreferredLeaderMonitor::Sweep(raft::Time now) {
@@ -81,8 +81,9 @@ Fitness PreferredLeaderMonitor::OwnFitness(const Placement& placement, raft::Tim
   const Replica& replica = deps_.replica;
   const raft::Raft& core = replica.core();
   if (!replica.disk().directory_error().empty()) return Fitness::kDiskStalled;
-  if (core.disk_full() || replica.disk().database_full()) return Fitness::kDiskFull;
+  if (core.disk_full()) return Fitness::kDiskFull;
   if (core.DiskStuck(now) || stalling_) return Fitness::kDiskStalled;
+  if (replica.disk().database_full()) return Fitness::kDiskFull;
   if (placement.suspended_for.count() > 0) return Fitness::kSuspended;
   if (!core.configuration().established || core.state_lost()) return Fitness::kCatchingUp;
   const auto reached = [&](raft::NodeId id) -> std::uint64_t {

@@ -16,12 +16,14 @@ StalledLeaderPolicy::Decision StalledLeaderPolicy::Decide(const Input& input, ra
   return {.transfer_to = successor};
 }
 
-// A slow voter is still better than a stalled one.
+// A slow voter is still better than a stalled one. So is one whose database is over its limit,
+// which keeps up, unlike one with a full disk.
 void StalledLeaderPolicy::Observe(const Input& input, raft::Time now) {
   std::map<raft::NodeId, raft::Time> healthy;
   for (const auto& [id, voter] : input.others) {
     const bool works = voter.fitness == Fitness::kFit || voter.fitness == Fitness::kSlow ||
-                       voter.fitness == Fitness::kSuspended;
+                       voter.fitness == Fitness::kSuspended ||
+                       (voter.fitness == Fitness::kDiskFull && voter.keeps_up);
     if (works) healthy[id] = healthy_since_.try_emplace(id, now).first->second;
   }
   healthy_since_.swap(healthy);

@@ -6,6 +6,7 @@
 #include <functional>
 #include <memory>
 #include <string>
+#include <utility>
 
 #include "client/common/address.h"
 #include "base/result.h"
@@ -28,6 +29,10 @@ class Listener {
   void Stop();
   // Closes each new connection at once while the process has this many descriptors open.
   void SetDescriptorLimit(std::size_t limit) { descriptor_limit_ = limit; }
+  // True if the descriptor of this accepted socket shows that the limit is near.
+  bool IsNearLimit(boost::asio::ip::tcp::socket& socket) const {
+    return std::cmp_greater_equal(socket.native_handle(), descriptor_limit_ / 8 * 7);
+  }
   // Leaves further connections in the kernel's backlog. Only `accepted` may call it, and exactly
   // one Resume() must follow after `accepted` has returned.
   void Pause() { paused_ = true; }

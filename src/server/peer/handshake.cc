@@ -103,7 +103,8 @@ Validation<HandshakeRejection> ValidateInitialMember(const peer::PeerHello& hell
                   sender, hello.from()));
 }
 
-// The only voter has no copy to rebuild from.
+// The only voter has no copy to rebuild from. A majority that has run the old release together may
+// have the only copies of later writes.
 Validation<HandshakeRejection> ValidateDatabase(const peer::PeerHello& hello,
                                                 const storage::BootHistory& boot_history,
                                                 const KnownMembers& known,
@@ -115,10 +116,17 @@ Validation<HandshakeRejection> ValidateDatabase(const peer::PeerHello& hello,
       !storage::OthersHoldCopies(known.active, hello.from())) {
     return {};
   }
-  return RejectHello(peer::MUST_REBUILD,
-                     PeerName(hello.from()) +
-                         " has run a release that is too old for the cluster, so its database may "
-                         "be wrong and must be rebuilt");
+  const std::string reason =
+      PeerName(hello.from()) +
+      " has run a release that is too old for the cluster, so its database may be wrong";
+  if (known.applied >= hello.log_start()) {
+    return RejectHello(peer::MUST_REBUILD, reason + " and must be rebuilt");
+  }
+  return RejectHello(peer::CANNOT_REBUILD,
+                     reason + fmt::format(", but node {} is too far behind to rebuild it. If no "
+                                          "other member can, restore a backup, or keep the data "
+                                          "and run `quorate member replace {}`",
+                                          hello.to(), hello.to()));
 }
 
 }  // namespace

@@ -29,6 +29,9 @@ struct KnownMembers {
   std::optional<raft::Duration> age{};
   // A release below this feature version would misapply the log or misread the data.
   std::uint32_t required_features = 0;
+  // This node's own log and state.
+  raft::Index log_start = 0;
+  raft::Index applied = 0;
 
   // True if this node's data directory belongs to an established cluster or was created to join
   // one.

@@ -194,6 +194,7 @@ void PeerLane::Greet(Dialer::Socket socket) {
   for (const std::uint64_t boot_id : context_.self.boot_history.boot_ids) hello.add_lives(boot_id);
   const KnownMembers known = context_.events.Members();
   hello.set_settled(known.Settled());
+  hello.set_log_start(known.log_start);
   const raft::Member* self = known.active.Find(context_.self.node_id);
   if (self != nullptr) hello.set_peer_address(self->address);
   wire::AppendFrame(connection_->Output(), wire::FrameType::kPeerHello, 0, 0, hello,

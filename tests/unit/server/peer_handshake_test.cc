@@ -79,7 +79,7 @@ TEST(PeerHandshake, WhoWasMadeToJoinIsSettledWhateverItHasReadSoFar) {
 // Node 1's reply to node 2, in a cluster at feature version 12.
 peer::Refusal AnswerRelease(std::uint32_t held, std::uint32_t release,
                             const storage::BootHistory& history = {1, {5}},
-                            const RollbackDetector& detector = {}) {
+                            const RollbackDetector& detector = {}, raft::Index log_start = 0) {
   peer::PeerHello hello;
   hello.set_protocol(wire::kProtocolVersion);
   hello.set_from(2);
@@ -89,6 +89,7 @@ peer::Refusal AnswerRelease(std::uint32_t held, std::uint32_t release,
   hello.set_settled(true);
   hello.set_feature_version(held);
   hello.set_release_feature_version(release);
+  hello.set_log_start(log_start);
   PeerIdentity self;
   self.node_id = 1;
   const raft::Configuration members = Members(kUuid, true);
@@ -107,6 +108,8 @@ TEST(PeerHandshake, ADatabaseThatAnOldReleaseHasUsedMustBeRebuilt) {
   detector.MarkOldRelease(kUuid, {2, {5, 6}});
   detector = RollbackDetector::Decode(detector.Encode()).value();
   EXPECT_EQ(AnswerRelease(12, 12, {3, {5, 6, 7}, /*rebuilt_at=*/1}, detector), peer::MUST_REBUILD);
+  EXPECT_EQ(AnswerRelease(12, 12, {3, {5, 6, 7}}, detector, /*log_start=*/1), peer::CANNOT_REBUILD)
+      << "no state would be left from which its log could be replayed";
   EXPECT_EQ(AnswerRelease(12, 12, {4, {5, 6, 7, 8}, /*rebuilt_at=*/4}, detector), peer::NONE);
 }
 

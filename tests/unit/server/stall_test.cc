@@ -69,6 +69,14 @@ TEST_F(StalledLeader, ThePreferredHealthyVoterTakesOver) {
   EXPECT_EQ(Run(2s), 2U);
 }
 
+TEST_F(StalledLeader, AFullDatabaseDoesNotPreventTheTransfer) {
+  input.others[2].fitness = input.others[3].fitness = Fitness::kDiskFull;
+  input.others[3].keeps_up = false;
+  EXPECT_EQ(Run(10s), raft::kNoNode);
+  input.stalled = true;
+  EXPECT_EQ(Run(250ms), 2U);
+}
+
 TEST_F(StalledLeader, ASharedDiskCausesNoTransfer) {
   input.stalled = true;
   for (int round = 0; round < 20; ++round) {
