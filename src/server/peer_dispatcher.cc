@@ -83,9 +83,13 @@ void PeerDispatcher::OnGateway(const std::shared_ptr<Connection>& connection,
 KnownMembers PeerDispatcher::Members() const {
   const Replica& replica = deps_.replica;
   const raft::Raft& core = replica.core();
-  return {core.configuration(), core.committed_configuration(), replica.IsFounder(),
+  return {core.configuration(),
+          core.committed_configuration(),
+          replica.IsFounder(),
           replica.reads().AgeAt(replica.state().applied().index, BootTime()),
-          RequiredFeatures(replica), core.log().start().index, replica.state().applied().index};
+          RequiredFeatures(replica),
+          core.log().start().index,
+          replica.state().applied().index};
 }
 
 // The write is best effort. A crash may lose it, so nothing waits for it.

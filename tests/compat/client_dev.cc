@@ -16,4 +16,17 @@ void UseTheFixture() {
   cluster.Restart(cluster.KillLeader());
 }
 
+// Added in 0.12.0.
+void UseFaults() {
+  testing::Cluster cluster({.nodes = 3, .fault_seed = 7});
+  cluster.Partition({1, 2});
+  cluster.Isolate(1);
+  cluster.Lag(2, std::chrono::seconds(1));
+  cluster.LoseNextReply();
+  cluster.Heal();
+  const WriteOptions keyed[] = {{.idempotency_key = cluster.FaultReport()},
+                                WriteOptions().IdempotencyKey("key")};
+  static_cast<void>(cluster.client().Put("k", "v", keyed[0]));
+}
+
 }  // namespace quorate::compat_dev

@@ -72,7 +72,8 @@ def settings(node):
             "peer-addr": f"127.0.0.1:{node.peer_port}", "peer-route": f"{other}={address}",
             "http-addr": f"127.0.0.1:{node.http_port}", "log-level": "debug", "log-format": "json", "heartbeat": "50ms",
             "election-timeout": "1s", "segment-bytes": "4MiB", "log-retain": "8MiB", "log-max": "16MiB",
-            "min-free-bytes": "1MiB", "max-database-bytes": "1GiB", "snapshot-rate": "64MiB", "memtable-bytes": "8MiB",
+            "min-free-bytes": "1MiB", "max-database-bytes": "1GiB", "max-idempotency-bytes": "1GiB",
+            "snapshot-rate": "64MiB", "memtable-bytes": "8MiB",
             "cache-bytes": "8MiB", "max-connections": "100", "max-in-flight-bytes": "4MiB", "max-client-bytes": "16MiB",
             "slow-request": "2s", "memory": "1GiB"}
 

@@ -2,7 +2,11 @@
 
 add_executable(tamper-database ../support/tamper_database.cc)
 target_link_libraries(tamper-database PRIVATE quorate_state RocksDB::rocksdb)
-quorate_optimize(0 tamper-database)
+add_executable(illegal-faults ../support/illegal_faults.cc)
+target_link_libraries(illegal-faults PRIVATE quorate_app_test)
+add_executable(manual-patterns ../support/manual_patterns.cc)
+target_link_libraries(manual-patterns PRIVATE quorate_client)
+quorate_optimize(0 tamper-database illegal-faults manual-patterns)
 
 # SUBJECT/NAME_test.py becomes the ctest test integration_NAME. For these files, the name is application_NAME.
 set(application_tests
@@ -63,6 +67,9 @@ quorate_test_needs(integration_examples PROGRAMS example_coroutine_pipeline exam
 quorate_test_needs(integration_job_queue PROGRAMS quorate-job-queue)
 quorate_test_needs(integration_main_uses PROGRAMS example_hello example_readme ${QUORATE_SIMULATION_PROGRAMS})
 quorate_test_needs(integration_neighbours PROGRAMS quorate-bystander)
+file(GLOB examples RELATIVE ${PROJECT_SOURCE_DIR}/examples ${PROJECT_SOURCE_DIR}/examples/*.cc)
+list(TRANSFORM examples REPLACE "(.*)\\.cc" "example_\\1")
+quorate_test_needs(integration_program_faults PROGRAMS illegal-faults manual-patterns quorate-check quorate-workload ${examples})
 quorate_test_needs(integration_trace PROGRAMS example_spans)
 quorate_test_needs(integration_verify PROGRAMS tamper-database)
 
@@ -75,4 +82,4 @@ set_tests_properties(integration_disk integration_doctor_healthy integration_kil
                      PROPERTIES RESOURCE_LOCK full_load COST 100)
 # The longest start first.
 set_tests_properties(integration_doctor PROPERTIES COST 200)
-set_tests_properties(integration_jepsen integration_lab integration_nemesis PROPERTIES COST 80)
+set_tests_properties(integration_jepsen integration_lab integration_nemesis integration_program_faults PROPERTIES COST 80)

@@ -105,7 +105,8 @@ void HttpServer::ChargeOverhead(PortConnection& connection, std::size_t bytes) {
 
 void HttpServer::Accept(boost::asio::ip::tcp::socket socket) {
   // Closing two for each newcomer frees descriptors for the other ports too.
-  const bool gives_way = profile_.port == TransportSecurity::Port::kHttp && listener_->IsNearLimit(socket);
+  const bool gives_way =
+      profile_.port == TransportSecurity::Port::kHttp && listener_->IsNearLimit(socket);
   if (gives_way && CloseOldest(Stage::kIdle)) CloseOldest(Stage::kIdle);
   if (!MakeRoom()) {
     load_.CountRejection(HttpLoad::Limit::kConnections);

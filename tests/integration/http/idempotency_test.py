@@ -1,0 +1,125 @@
+"""Idempotency keys over HTTP and in the CLI. The workload `idempotent` tests them under partitions."""
+
+import http.client
+import json
+import os
+import unittest
+
+from cluster import Cluster, tls_environment, wait_until
+from support import COMPARE_FAILED, ClusterTest, USAGE
+
+
+def send(node, method, path, key, body=None, **headers):
+    """Returns the status, the confirmed key and the JSON body."""
+    connection = http.client.HTTPConnection(node.host, node.http_port, timeout=30)
+    try:
+        headers = {name.replace("_", "-"): value for name, value in headers.items()} | ({"Idempotency-Key": key} if key else {})
+        connection.request(method, f"/v1/{path}{'&' if '?' in path else '?'}deadline=20s", body, headers)
+        reply = connection.getresponse()
+        return reply.status, reply.headers["Idempotency-Key"], json.loads(reply.read())
+    finally:
+        connection.close()
+
+
+def result_of(reply):
+    status, key, body = reply
+    return status, key, {name: value for name, value in body.items() if name not in ("certificate", "token", "repeated")}
+
+
+def add(node, name, key, by=1):
+    return result_of(send(node, "PATCH", f"keys/{name}?incr={by}", key))
+
+
+class Repeats(ClusterTest):
+    def test_every_node_returns_the_first_result_even_after_a_crash(self):
+        first = add(self.cluster[1], "balance", "payment-1", 100)
+        self.assertEqual(first[:2], (200, "payment-1"))
+        self.assertEqual(add(self.cluster[2], "balance", None)[:2], (200, None))
+        for node in self.cluster:
+            node.kill()
+        for node in self.cluster:
+            node.start()
+        self.cluster.wait_ready()
+        for node in self.cluster:
+            self.assertEqual(add(node, "balance", "payment-1", 100), first)
+        self.assertEqual(add(self.cluster[3], "balance", '"payment-1"', 100)[2], first[2], "the draft quotes the key")
+        self.assertEqual(self.expect(0, "get", "balance").strip(), b"101")
+        self.expect(0, "verify")
+
+    def test_another_request_with_the_key_is_an_error(self):
+        self.assertEqual(add(self.cluster[1], "reused", "reused")[0], 200)
+        self.assertEqual(add(self.cluster[2], "reused", "reused", 2)[0], 422)
+        self.assertEqual(add(self.cluster[2], "other", "reused")[0], 422)
+        self.assertEqual(add(self.cluster[2], "reused", "k" * 256)[0], 400)
+        self.assertIn("already used", self.error_of(USAGE, "incr", "reused", "3", "--idempotency-key", "reused"))
+        self.assertEqual(self.expect(0, "get", "reused").strip(), b"1")
+
+    def test_every_kind_of_write_is_covered(self):
+        node = self.cluster[2]
+        transaction = json.dumps({"then": [{"operation": "incr", "key": "kinds/n"}]})
+        writes = [("PUT", "keys/kinds/a", "1", {}), ("PUT", "keys/kinds/b", "1", {"If_None_Match": "*"}),
+                  ("PUT", "keys/kinds/c", "1", {"If_Match": '"1", "2"'}), ("PATCH", "keys/kinds/a?append", "x", {}),
+                  ("PATCH", "keys/kinds/a?ttl=1h", None, {}), ("DELETE", "keys/kinds/b", None, {}),
+                  ("POST", "txn", transaction, {"Content_Type": "application/json"}),
+                  ("POST", "txn?range", transaction, {"Content_Type": "application/json"}),
+                  ("POST", "leases", '{"ttl_ms": 60000}', {"Content_Type": "application/json"}),
+                  ("DELETE", "keys?prefix=kinds/", None, {})]
+
+        def send_all():
+            replies = [result_of(send(node, method, path, f"kind-{number}", body, **headers))
+                       for number, (method, path, body, headers) in enumerate(writes)]
+            return [(status, key, body.get("error", {}).get("code") or body) for status, key, body in replies]
+        first = send_all()
+        self.assertEqual([status for status, _, _ in first if status >= 300], [412], first)
+        self.expect(0, "put", "kinds/c", "later")
+        self.assertEqual(send_all(), first)
+        self.assertEqual(self.expect(0, "scan", "--prefix", "kinds/", "--keys-only").split(), [b"kinds/c"])
+
+    def test_the_cli_repeats_a_failure_too(self):
+        swap = ("cas", "swap", "new", "--expect-value", "old", "--idempotency-key", "swap")
+        self.expect(COMPARE_FAILED, *swap)
+        self.expect(0, "put", "swap", "old")
+        self.expect(COMPARE_FAILED, *swap)
+        self.error_of(USAGE, "put", "swap", "x", "--idempotency-key", "")
+
+    def test_a_restore_keeps_the_keys_of_its_backup(self):
+        backup = self.cluster.directory / "keys.backup"
+        add(self.cluster[1], "restored", "before")
+        self.expect(0, "backup", backup)
+        add(self.cluster[1], "restored", "after")
+        with Cluster(1, flags=["--restore", str(backup)]) as restored:
+            restored.wait_ready()
+            self.assertEqual([add(restored[1], "restored", key)[0] for key in ("before", "after", "after")], [200] * 3)
+            self.assertEqual(restored.quorate("get", "restored")[1].strip(), b"2")
+
+
+class Limits(unittest.TestCase):
+    def test_a_held_cluster_ignores_the_header_and_rejects_the_flag(self):
+        with Cluster(1, flags=["--hold-feature-version", "16"]) as cluster:
+            cluster.wait_ready()
+            self.assertEqual([add(cluster[1], "n", "key")[:2] for _ in range(2)], [(200, None)] * 2)
+            self.assertIn(b"UNSUPPORTED", cluster.quorate("incr", "n", "--idempotency-key", "key")[2])
+            self.assertEqual(cluster.quorate("get", "n")[1].strip(), b"2")
+
+    def test_keys_belong_to_their_user_who_gets_a_share_of_the_limit(self):
+        cluster = Cluster(1, flags=["--max-idempotency-bytes", "2KiB"])
+        cluster.secure()
+        certs = cluster.certify("--clients", "other,stranger")
+        self.enterContext(cluster).wait_ready()
+        cluster.restrict()
+        cluster.administer("user", "set", "other", "--roles", "clients")
+
+        def increment(user, key):
+            code, out, error = cluster.quorate("incr", "n", "--idempotency-key", key,
+                                               env={**os.environ, **tls_environment(certs, user)})
+            return int(out) if code == 0 else error.decode()
+        replies = [increment("client", f"key-{number}") for number in range(25)]
+        accepted = [reply for reply in replies if isinstance(reply, int)]
+        self.assertIn("--max-idempotency-bytes", replies[-1])
+        self.assertEqual(increment("client", "key-0"), 1, "no key is forgotten early")
+        self.assertIn("DENIED", increment("stranger", "key-0"))
+        wait_until(lambda: increment("other", "key-0") == len(accepted) + 1, 10, "the other user's write")
+
+
+if __name__ == "__main__":
+    unittest.main()
