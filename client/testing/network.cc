@@ -10,7 +10,7 @@ namespace quorate::testing::internal {
 
 // A node's two ports share the number of their endpoint, because they are one node.
 Network::Network(const std::deque<NodeProcess>& nodes) {
-  Options direct{.endpoints = {}, .timeout = std::chrono::seconds(1), .name = "quorate-relay"};
+  Options direct{.endpoints = {}, .name = "quorate-relay", .timeout = std::chrono::seconds(1)};
   direct.session_guarantees = false;
   for (const NodeProcess& node : nodes) {
     const auto number = static_cast<int>(node.id());

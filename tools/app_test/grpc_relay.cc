@@ -126,7 +126,8 @@ class GrpcConnection {
         OnRange(frame, message.bytes);
         return true;
       }
-      Call call{request.method, {}, DescribeEtcdWrite(ClientName(), request.method, message.bytes)};
+      Call call{request.method};
+      call.write = DescribeEtcdWrite(ClientName(), request.method, message.bytes);
       if (!call.write) continue;
       const bool is_keep_alive = call.write->role == faults::WriteCall::Role::kKeepAlive;
       if (!is_keep_alive) on_call_();

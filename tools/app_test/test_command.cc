@@ -43,7 +43,8 @@ Parsed<std::pair<std::uint64_t, std::uint64_t>> ParseSeeds(std::string_view text
   const auto first = is_range ? ParseNumber<std::uint32_t>(text.substr(0, dots)) : 1;
   const auto last = ParseNumber<std::uint32_t>(is_range ? text.substr(dots + 2) : text);
   if (first && last && *first >= 1 && *first <= *last) return std::pair(*first, *last);
-  return ParseFailure(Quoted(text) + " is neither a number of seeds nor a range such as 21..200");
+  return tl::make_unexpected(Quoted(text) +
+                             " is neither a number of seeds nor a range such as 21..200");
 }
 
 // An empty text means all kinds.
@@ -53,7 +54,7 @@ Parsed<std::vector<FaultKind>> ParseKinds(std::string_view text) {
   if (text.empty()) return named.NonZero();
   for (const std::string_view name : SplitList(text)) {
     const Parsed<FaultKind> kind = ParseFaultKind(name);
-    if (!kind) return ParseFailure(kind.error());
+    if (!kind) return tl::make_unexpected(kind.error());
     named[*kind] = 1;
   }
   return named.NonZero();

@@ -95,7 +95,7 @@ Parsed<FaultKind> ParseFaultKind(std::string_view name) {
     if (TextOf(kind).name == name) return kind;
     names.append(names.empty() ? "" : ", ").append(TextOf(kind).name);
   }
-  return ParseFailure(Quoted(name) + " is not one of " + names);
+  return tl::make_unexpected(Quoted(name) + " is not one of " + names);
 }
 
 Parsed<std::vector<Fault>> ParseFaults(std::string_view text) {
@@ -107,7 +107,8 @@ Parsed<std::vector<Fault>> ParseFaults(std::string_view text) {
     const auto call = ParseNumber<std::uint32_t>(one.substr(colon + 1, dot - colon - 1));
     const auto variant = ParseNumber<std::uint32_t>(one.substr(dot + 1));
     if (!kind || !call || !variant) {
-      return ParseFailure(Quoted(one) + " is not a fault: copy the command from a failed test");
+      return tl::make_unexpected(Quoted(one) +
+                                 " is not a fault: copy the command from a failed test");
     }
     faults.push_back({*kind, *call, *variant});
   }

@@ -237,7 +237,7 @@ Argument AddLeaseOption(Syntax command, const std::string& name, std::uint64_t& 
 // An empty key usually comes from an unset shell variable, and would make the retry unsafe.
 void AddIdempotencyKeyOption(Syntax command, std::string& key) {
   const auto not_empty = [](const std::string& text) -> Parsed<std::string> {
-    if (text.empty()) return ParseFailure("the key is empty");
+    if (text.empty()) return tl::make_unexpected("the key is empty");
     return text;
   };
   command

@@ -120,7 +120,9 @@ class NativeConnection {
       case FrameType::kWatch: {
         const auto watch = Decode<wire::WatchRequest>(frame.header);
         if (!IsLockInternal(watch.first()) && !IsLockInternal(watch.last())) {
-          Track(frame, {.write = {.text = {client_, "watch", watch.first()}}});
+          Pending pending;
+          pending.write.text = {client_, "watch", watch.first()};
+          Track(frame, std::move(pending));
         }
         return node_.Send(bytes);
       }
@@ -130,7 +132,8 @@ class NativeConnection {
   }
 
   bool OnWrite(const Frame& frame, std::string_view bytes) {
-    Pending pending{.command = Decode<wire::Command>(frame.body)};
+    Pending pending;
+    pending.command = Decode<wire::Command>(frame.body);
     pending.write = DescribeCommand(pending.command, client_);
     pending.call = injector_.BeginWrite(pending.write);
     const bool breaks = pending.call.NeverReachesTheClient();
@@ -158,7 +161,7 @@ class NativeConnection {
     if (request.cursor() != 0) {
       const std::lock_guard lock(mutex_);
       if (const auto scan = cursors_.extract(request.cursor())) {
-        pending_[frame.request_id] = {.state = scan.mapped()};
+        pending_[frame.request_id].state = scan.mapped();
       }
     }
     if (request.cursor() != 0 || IsLockInternal(request.last())) return node_.Send(bytes);
@@ -170,7 +173,8 @@ class NativeConnection {
   template <typename Request>
   bool OnRead(const Frame& frame, std::string_view bytes, Request request, ReadCall read) {
     DescribeLevel(request.freshness(), injector_.treats_strong_reads_as_weak(), read);
-    Pending pending{.is_weak = read.is_weak};
+    Pending pending;
+    pending.is_weak = read.is_weak;
     const std::optional<PastState> state = pending.state =
         injector_.BeginRead(read, endpoint_, pending.call);
     Track(frame, std::move(pending));

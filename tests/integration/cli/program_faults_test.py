@@ -66,7 +66,7 @@ class Verdicts(ProgramTest):
     def test_the_etcd_port(self):
         script = 'etcdctl put k v || exit 75; [ "$(etcdctl get k --print-value-only --consistency %s)" = v ]'
         self.assertEqual(self.faults_of_failure(script % "s"), ["stale"])
-        self.assertIn("lost-reply", self.verdict(PASSED, script % "l" + "; right=$?; etcdctl put j v; exit $right", "--seeds", "8")["faults"])
+        self.assertIn("lost-reply", self.verdict(PASSED, "etcdctl put j v;" + script % "l", "--seeds", "8")["faults"])
 
     def test_runs_that_prove_nothing(self):
         self.assertEqual(self.verdict(INCONCLUSIVE, "true")["verdict"], "inconclusive")
@@ -111,11 +111,12 @@ class Advice(ProgramTest):
         self.assertLessEqual(set(self.EXPECTED), set(programs))
         # Most give up after any lost write, so that a passing run is not required of them.
         scripts = [f'said=$({program}); code=$?; echo "$said"; [ $code = 75 ] || '
-                   f'{{ [ $code = 0 ] && [[ $said = *"{self.EXPECTED.get(name, "")}"* ]]; }}' for name, program in programs.items()]
+                   f'{{ [ $code = 0 ] && [[ $said = *"{self.EXPECTED.get(name, "")}"* ]]; }}'
+                   for name, program in programs.items()]
         self.all_pass(scripts)
 
     def test_the_fencing_example_never_denies_a_write_that_was_applied(self):
-        self.all_pass(['example_lock_with_fencing | grep -q "while held: rejected" && quorate get examples/protected; [ $? != 0 ]'])
+        self.all_pass(['! { example_lock_with_fencing | grep "while held: rejected" && quorate get examples/protected; }'])
 
     def test_the_patterns_for_cpp(self):
         self.all_pass(["manual-patterns retries", "manual-patterns locks"], "8")
