@@ -161,7 +161,7 @@ void AddCommand(Json& json, std::string_view data) {
     json["seq"] = command.session().seq();
   }
   if (command.has_opening()) json["opens_session"] = true;
-  if (command.has_idempotency()) AddBytes(json, "idempotency_key", command.idempotency().key());
+  if (command.has_idempotency()) AddKey(json, "idempotency_key", command.idempotency().key());
   if (command.has_put()) {
     json["command"] = "put";
     AddKey(json, "key", command.put().key());

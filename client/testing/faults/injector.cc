@@ -131,8 +131,10 @@ void Injector::Pause(const Holder& holder) {
   paused_ = holder;
   lock.unlock();
   holders_.End(holder, [this](Clock::duration time) { return Sleep(time); });
-  Sleep(kHandover);
   lock.lock();
+  paused_ = Holder{.key = {}, .session = holder.session, .lease = holder.lease};  // The key is free.
+  changed_.notify_all();
+  changed_.wait_for(lock, kHandover, [this] { return stopped_; });
   paused_.reset();
   changed_.notify_all();
 }

@@ -65,7 +65,7 @@ ERRORS = {
                   "Acquire the lock again."),
     "CANNOT_CONNECT": (SAFE, "The client could reach no endpoint.", "Check the endpoints, the nodes and the TLS settings."),
     "CONNECTION_LOST": (UNKNOWN, "The connection broke after a write may have been sent.",
-                        "Read the key, or write in a session so that retries are safe."),
+                        "Retry only in a session, with an idempotency key or with a condition."),
     "CLOSED": (FINAL, "The application closed the client.", "Check the class of each write that was in flight."),
     "UNKNOWN_NODE": (FINAL, "The pinned node is not a known member.", "Run `quorate member list`."),
     "CANCELLED": (FINAL, "The application cancelled the call.", "Check the class if the call was a write."),
