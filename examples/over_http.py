@@ -33,7 +33,7 @@ def send(request: Request) -> tuple[int | None, Message, bytes]:
         return None, Message(), str(error).encode()
 
 
-def call(method: str, path: str, body: bytes | None = None, *, expect: int = 200, **fields: str) -> tuple[Message, bytes]:
+def call(method: str, path: str, body: bytes | None = None, *, or_absent: bool = False, **fields: str) -> tuple[Message, bytes]:
     """Returns the response's headers and body, and exits on an unexpected status. After a 504 or a broken connection a write
     may have been applied, or may still be. Every attempt has the same Idempotency-Key, so the write is executed once."""
     headers = {name.replace("_", "-"): value for name, value in fields.items()}
@@ -41,10 +41,10 @@ def call(method: str, path: str, body: bytes | None = None, *, expect: int = 200
         headers["Idempotency-Key"] = str(uuid.uuid4())
     for attempt in range(ATTEMPTS):
         status, header, answer = send(Request(f"{NODE}/v1/{path}", body, headers, method=method))
-        if status == expect:
-            return header, answer
+        if status == 200 or (status == 404 and or_absent):
+            return header, answer if status == 200 else b"(not found)"
         if status not in (None, 503, 504):
-            sys.exit(f"{method} {path}: {status}, not {expect}: {answer.decode()}")
+            sys.exit(f"{method} {path}: {status}: {answer.decode()}")
         time.sleep(0.05 * 2**attempt)
     print(f"{method} {path}: no success in {ATTEMPTS} attempts: {answer.decode()}", file=sys.stderr)
     sys.exit(GAVE_UP)
@@ -57,10 +57,10 @@ def execute(transaction: dict[str, Any]) -> bool:
 
 
 def hello() -> None:
-    """Reads at each consistency level. The response reports how fresh the value is."""
+    """Reads at each consistency level. The response reports how fresh it is. Without a token, a weak read may miss the write."""
     call("PUT", "keys/examples/hello", b"world")
     for level in ("strong", "bounded:200ms", "eventual"):
-        header, value = call("GET", f"keys/examples/hello?read={level}")
+        header, value = call("GET", f"keys/examples/hello?read={level}", or_absent=True)
         print(f"{level}: {value.decode()}, index {header['Quorate-Applied-Index']}, "
               f"at most {header['Quorate-Age-Ms']} ms old ({header['Quorate-Basis']})")
 
@@ -90,7 +90,7 @@ def ranges() -> None:
 
 def sla() -> None:
     """An SLA lists the preferred consistency level and its fallbacks."""
-    header, _ = call("GET", f"keys/examples/hello?sla={quote('strong@1s > bounded:1s@100ms > eventual')}")
+    header, _ = call("GET", f"keys/examples/hello?sla={quote('strong@1s > bounded:1s@100ms > eventual')}", or_absent=True)
     print(f"sla: from node {header['Quorate-Node']} ({header['Quorate-Basis']})")
 
 

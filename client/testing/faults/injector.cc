@@ -132,7 +132,8 @@ void Injector::Pause(const Holder& holder) {
   lock.unlock();
   holders_.End(holder, [this](Clock::duration time) { return Sleep(time); });
   lock.lock();
-  paused_ = Holder{.key = {}, .session = holder.session, .lease = holder.lease};  // The key is free.
+  paused_ =
+      Holder{.key = {}, .session = holder.session, .lease = holder.lease};  // The key is free.
   changed_.notify_all();
   changed_.wait_for(lock, kHandover, [this] { return stopped_; });
   paused_.reset();

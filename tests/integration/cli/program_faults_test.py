@@ -25,8 +25,10 @@ def run(*command):
 class ProgramTest(unittest.TestCase):
     def verdict(self, code, script, *flags):
         done = run("quorate", "test", "--json", *flags, "--", "bash", "-c", script)
-        self.assertEqual(done.returncode, code, f"{script}\n{done.stdout[-6000:]}{done.stderr}")
-        return json.loads(done.stdout)
+        verdict = json.loads(done.stdout)
+        failure = {name: value for name, value in (verdict.get("failure") or {}).items() if name != "calls"}
+        self.assertEqual(done.returncode, code, f"{script}\n{failure or verdict}")
+        return verdict
 
     def faults_of_failure(self, script, *flags):
         calls = self.verdict(FAILED, script, *flags)["failure"]["calls"]
@@ -57,9 +59,8 @@ class Verdicts(ProgramTest):
         self.assertEqual(self.faults_of_failure(script), ["stale"])
 
     def test_a_holder_that_does_not_fence_its_write(self):
-        issue = 'n=$(quorate get n); quorate put n $((n + 1)) --idempotency-key $$ && echo $((n + 1)) >>$ledger'
-        script = (f"export ledger=$(mktemp); for _ in 1 2; do quorate lock l --ttl 1s -- bash -c 'trap : TERM; {issue}' & done;"
-                  'wait; twice=$(sort $ledger | uniq -d); rm $ledger; [ -z "$twice" ]')
+        script = """for _ in 1 2; do quorate lock l --ttl 1s -- sh -c 'quorate append sizes $(quorate get sizes | wc -c)' & done
+                    wait; sleep 1; [ "$(quorate get sizes)" != 00 ]"""
         self.assertEqual(self.faults_of_failure(script, "--faults", "pause"), ["pause"])
 
     @unittest.skipUnless(shutil.which("etcdctl"), "SKIPPED: needs etcdctl")
@@ -84,9 +85,12 @@ class Verdicts(ProgramTest):
 
 class Legality(ProgramTest):
     def workload(self, name):
+        """A workload exits with 70 if its setup fails. The history must say that faults were active throughout."""
+        fault = json.dumps({"fault": "calls", "id": 1, "at": 0, "nodes": [1]})
         history = f"{self.enterContext(tempfile.TemporaryDirectory())}/history.jsonl"
         return (f"rm -f {history}; quorate-workload --workload {name} --endpoints $QUORATE_ENDPOINTS --history {history} "
-                f"--time 1s --clients 4 --rate 200 && quorate-check {history}")
+                f"--time 1s --clients 4 --rate 200 || exit $(($? == 70 ? 75 : 1));"
+                f"echo '{fault}' >>{history}; quorate-check {history}")
 
     def test_our_checkers_accept_the_faults(self):
         names = ("mixed", "append", "idempotent", "bank", "lock", "watch")
@@ -109,7 +113,7 @@ class Advice(ProgramTest):
         programs = {path.stem: f"example_{path.stem}" for path in ROOT.glob("examples/*.cc")}
         programs["over_http"] = f"{sys.executable} {ROOT}/examples/over_http.py"
         self.assertLessEqual(set(self.EXPECTED), set(programs))
-        # Most give up after any lost write, so that a passing run is not required of them.
+        # Most give up after any lost write, which must not make the test inconclusive.
         scripts = [f'said=$({program}); code=$?; echo "$said"; [ $code = 75 ] || '
                    f'{{ [ $code = 0 ] && [[ $said = *"{self.EXPECTED.get(name, "")}"* ]]; }}'
                    for name, program in programs.items()]

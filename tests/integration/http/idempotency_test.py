@@ -22,8 +22,9 @@ def send(node, method, path, key, body=None, **headers):
 
 
 def result_of(reply):
+    """Leaves out the fields that describe the node which answered."""
     status, key, body = reply
-    return status, key, {name: value for name, value in body.items() if name not in ("certificate", "token", "repeated")}
+    return status, key, {name: value for name, value in body.items() if name not in ("node", "term", "waited_ms", "repeated")}
 
 
 def add(node, name, key, by=1):
@@ -68,7 +69,7 @@ class Repeats(ClusterTest):
         def send_all():
             replies = [result_of(send(node, method, path, f"kind-{number}", body, **headers))
                        for number, (method, path, body, headers) in enumerate(writes)]
-            return [(status, key, body.get("error", {}).get("code") or body) for status, key, body in replies]
+            return [(status, key, body["error"]["code"] if body.get("error") else body) for status, key, body in replies]
         first = send_all()
         self.assertEqual([status for status, _, _ in first if status >= 300], [412], first)
         self.expect(0, "put", "kinds/c", "later")
