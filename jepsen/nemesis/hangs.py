@@ -67,11 +67,11 @@ class FileHang(_hook.Hooked, Nemesis):
         prepare(cluster)
 
     def begin(self) -> Fault:
-        self.node = self.leader() if self.random.random() < 0.7 else self.some(1)[0]
+        node = self.node = self.leader() if self.random.random() < 0.7 else self.some(1)[0]
         files = self.random.choices(list(FILES), WEIGHTS)[0]
         call = self.random.choice(FILES[files][1])
-        self.node.hangs.begin(call, files)
-        return Fault([self.node.id], f"every {call} of {files} hangs at node {self.node.id}")
+        node.hangs.begin(call, files)
+        return Fault([node.id], f"every {call} of {files} hangs at node {node.id}")
 
     def end(self) -> None:
         if self.node:
