@@ -59,15 +59,17 @@ std::string EncodeMessage(const Command& command) {
   return encoded;
 }
 
-// Protobuf fields may come in any order, so the key follows the encoded operation.
-void AddIdempotencyKey(internal::Call& call, const std::string& key) {
+// Protobuf fields may come in any order, so the key follows the encoded operation. The session is
+// part of the write, because another session must not believe that it has attached a key.
+void AddIdempotencyKey(internal::Call& call, const WriteOptions& o) {
+  const std::string& key = o.idempotency_key;
   if (key.size() > wire::kMaxIdempotencyKeyBytes) {
     return Reject(call, TooLarge("an idempotency key", key.size(), wire::kMaxIdempotencyKeyBytes));
   }
   std::string& command = std::get<internal::WriteRequest>(call.request).command;
   Command field;
   field.mutable_idempotency()->set_key(key);
-  field.mutable_idempotency()->set_fingerprint(Fnv1a64(command));
+  field.mutable_idempotency()->set_fingerprint(Fnv1a64(command) ^ (o.session ? o.session.id() : 0));
   static_cast<void>(field.AppendToString(&command));
   call.write.has_idempotency_key = true;
   call.feature = "idempotency keys";
@@ -100,7 +102,7 @@ CallPtr NewWrite(const Operation& operation, const WriteOptions& o, Validation<E
     request.command = encode();
     request.return_previous = o.return_previous;
     if (o.lease != 0) call->feature = internal::kLeasesFeature;
-    if (!o.idempotency_key.empty()) AddIdempotencyKey(*call, o.idempotency_key);
+    if (!o.idempotency_key.empty()) AddIdempotencyKey(*call, o);
   }
   return call;
 }

@@ -32,6 +32,12 @@ Parsed<std::string> ParseIdempotencyKey(const HttpRequest& request) {
   return ParseFailure("a write takes one Idempotency-Key of 1 to 255 bytes, such as a UUID");
 }
 
+// The other errors may come before the log, and so prove nothing about the key.
+bool IsStoredOutcome(unsigned status) {
+  return status < 300 || status == 404 || status == 409 || status == 410 || status == 412 ||
+         status == 422;
+}
+
 // A cluster below the feature version rejects the key with status 501, and executes nothing. The
 // header is then ignored, and the reply does not confirm it.
 void ServeIdempotent(RouteHandler handler, const Exchange& exchange) {
@@ -41,7 +47,9 @@ void ServeIdempotent(RouteHandler handler, const Exchange& exchange) {
   with_key.idempotency_key = *std::move(key);
   with_key.respond = exchange.respond.Through([handler, exchange](HttpReply reply) {
     if (reply.status == 501) return handler(exchange);
-    reply.headers.emplace_back(kIdempotencyKey, exchange.request.Header(kIdempotencyKey));
+    if (IsStoredOutcome(reply.status)) {
+      reply.headers.emplace_back(kIdempotencyKey, exchange.request.Header(kIdempotencyKey));
+    }
     exchange.respond(std::move(reply));
   });
   handler(with_key);

@@ -10,6 +10,8 @@ namespace {
 // Each write looks its claims up, so only the latest are kept.
 constexpr std::size_t kMaxClaims = 4;
 constexpr std::size_t kMaxRemembered = 10'000;  // sessions, and contended keys
+// A key with a longer TTL is more likely a marker or a cached value than a lock.
+constexpr std::chrono::minutes kMaxTtlOfLock{1};
 
 // etcd's locks and elections queue as NAME/LEASE, with the ID in hexadecimal.
 std::optional<Range> EtcdQueueOf(const std::string& key, std::uint64_t lease) {
@@ -50,7 +52,7 @@ std::optional<Holder> Holders::Find(const Claim& claim, bool& contended) {
   contended = contended_.contains(claim.key);
   if (got->ttl) {
     holder.time_left = *got->ttl;
-    return holder;
+    return holder.time_left <= kMaxTtlOfLock ? std::optional(holder) : std::nullopt;
   }
   if (got->lease == 0) {
     const auto ttl = session_ttls_.find(claim.session);

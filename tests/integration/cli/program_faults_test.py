@@ -63,6 +63,10 @@ class Verdicts(ProgramTest):
                     wait; sleep 1; [ "$(quorate get sizes)" != 00 ]"""
         self.assertEqual(self.faults_of_failure(script, "--faults", "pause"), ["pause"])
 
+    def test_a_long_ttl_is_no_lock(self):
+        script = "for _ in 1 2; do quorate cas marker x --expect-absent --ttl 1h; done; quorate put k v; quorate get marker"
+        self.verdict(INCONCLUSIVE, script, "--faults", "pause")
+
     @unittest.skipUnless(shutil.which("etcdctl"), "SKIPPED: needs etcdctl")
     def test_the_etcd_port(self):
         script = 'etcdctl put k v || exit 75; [ "$(etcdctl get k --print-value-only --consistency %s)" = v ]'

@@ -55,6 +55,9 @@ class Repeats(ClusterTest):
         self.assertIn("already used", self.error_of(USAGE, "incr", "reused", "3", "--idempotency-key", "reused"))
         self.assertEqual(self.expect(0, "get", "reused").strip(), b"1")
 
+    def test_a_rejection_before_the_log_confirms_nothing(self):
+        self.assertEqual(send(self.cluster[1], "PATCH", "keys/no-change", "rejected")[:2], (400, None))
+
     def test_every_kind_of_write_is_covered(self):
         node = self.cluster[2]
         transaction = json.dumps({"then": [{"operation": "incr", "key": "kinds/n"}]})

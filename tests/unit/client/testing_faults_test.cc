@@ -24,6 +24,17 @@ TEST(TestingFaults, ALostReplyLeavesAPlainWriteUnknown) {
   EXPECT_EQ(client.Increment("n", 1).value().number, 3);
 }
 
+TEST(TestingFaults, AnotherSessionCannotRepeatAWriteThatAttachedAKey) {
+  Cluster cluster;
+  const auto attach = [&client = cluster.client()](const Session& session) {
+    return client.Put("k", "v", {.session = session, .attach = true, .idempotency_key = "once"});
+  };
+  const Session first = cluster.client().OpenSession().value();
+  ASSERT_TRUE(attach(first));
+  EXPECT_TRUE(attach(first));
+  EXPECT_EQ(attach(cluster.client().OpenSession().value()).error().code, ErrorCode::kInvalid);
+}
+
 TEST(TestingFaults, AnIsolatedOrLaggingNodeIsStaleUntilItIsHealed) {
   Cluster cluster({.nodes = 3});
   const std::uint64_t follower = cluster.Leader() % 3 + 1;
