@@ -59,8 +59,29 @@ std::string EncodeMessage(const Command& command) {
   return encoded;
 }
 
-// Protobuf fields may come in any order, so the key follows the encoded operation. The session is
-// part of the write, because another session must not believe that it has attached a key.
+template <typename AnyTransaction>
+bool Attaches(const AnyTransaction& transaction) {
+  for (const auto* branch : {&transaction.then(), &transaction.otherwise()}) {
+    for (const auto& step : *branch) {
+      if (step.put().attach()) return true;
+      if constexpr (requires { step.transaction(); }) {
+        if (step.has_transaction() && Attaches(step.transaction())) return true;
+      }
+    }
+  }
+  return false;
+}
+
+// A repeat in another session must not report that it has attached a key.
+std::uint64_t FingerprintOf(const std::string& encoded, const WriteOptions& o) {
+  Command command;
+  const bool attaches =
+      o.session && (o.attach || !command.ParseFromString(encoded) ||
+                    Attaches(command.transaction()) || Attaches(command.range_transaction()));
+  return Fnv1a64(encoded) ^ (attaches ? o.session.id() : 0);
+}
+
+// Protobuf fields may come in any order, so the key follows the encoded operation.
 void AddIdempotencyKey(internal::Call& call, const WriteOptions& o) {
   const std::string& key = o.idempotency_key;
   if (key.size() > wire::kMaxIdempotencyKeyBytes) {
@@ -69,7 +90,7 @@ void AddIdempotencyKey(internal::Call& call, const WriteOptions& o) {
   std::string& command = std::get<internal::WriteRequest>(call.request).command;
   Command field;
   field.mutable_idempotency()->set_key(key);
-  field.mutable_idempotency()->set_fingerprint(Fnv1a64(command) ^ (o.session ? o.session.id() : 0));
+  field.mutable_idempotency()->set_fingerprint(FingerprintOf(command, o));
   static_cast<void>(field.AppendToString(&command));
   call.write.has_idempotency_key = true;
   call.feature = "idempotency keys";

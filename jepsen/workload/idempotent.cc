@@ -29,7 +29,7 @@ class IdempotentCounter : public Workload {
     operation["value"] = by;
     WriteOptions options;
     options.timeout = worker.run().settings.timeout;
-    options.idempotency_key = key + "/" + std::to_string(++adds_);
+    options.idempotency_key = run_ + std::to_string(++adds_);
     auto best = co_await worker.client().AsyncIncrement(key, by, options, use_awaitable);
     for (int attempt = 1; attempt < kAttempts; ++attempt) {
       if (best ? !worker.chance().Of(0.2) : !best.error().maybe_applied()) break;
@@ -42,7 +42,10 @@ class IdempotentCounter : public Workload {
     worker.Succeed(std::move(operation), *best);
   }
 
-  Keys keys_{"n", 10, 200};
+  Keys keys_{"i", 10, 200};
+  // A cluster may remember the keys of an earlier test.
+  const std::string run_ =
+      std::to_string(std::chrono::system_clock::now().time_since_epoch().count()) + "/";
   std::uint64_t adds_ = 0;
 };
 

@@ -285,7 +285,8 @@ void FindFrozenCluster(const Histories& nodes, Findings& findings) {
 // Each finding names the node that takes part in the most failed handshakes.
 void FindRejectedPeers(const Histories& nodes, Findings& findings) {
   std::vector<FailedHandshake> failures = FailedHandshakes(nodes);
-  std::ranges::stable_partition(failures, &FailedHandshake::too_old);
+  std::stable_partition(failures.begin(), failures.end(),
+                        [](const auto& one) { return one.too_old; });
   while (!failures.empty()) {
     std::map<std::uint64_t, std::size_t> involved;
     for (const FailedHandshake& failure : failures) {

@@ -39,7 +39,8 @@ class Recovery {
     for (const auto& [index, configuration] : configurations.changes()) {
       version = std::max(version, configuration.feature_version);
     }
-    return ValidateFeatureVersion(directory_, version, raft::kFeatureVersion);
+    const std::string log = "the log up to " + directory_ + "/" + SegmentName(scan_.end().segment);
+    return ValidateFeatureVersion(log, version, raft::kFeatureVersion);
   }
 
   // Makes the last segment on the disk what was read from it: records up to `end`, then zeros as

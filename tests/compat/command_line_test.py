@@ -127,6 +127,12 @@ class ThreeNodes(Programs):
         self.addCleanup(empty.stop)
         self.quorated(shlex.join(as_flags(empty[1])), OTHER, says="--bootstrap")
 
+    def test_idempotency_keys_and_tests_of_programs(self):
+        self.quorate("put idempotent 1 --idempotency-key compat")
+        self.quorate("test --seeds 1..2 --faults stale,lost-reply,lost-request,late,pause,delayed-watch,broken-watch "
+                     "--setup true --timeout 1m -- true", 4, says="INCONCLUSIVE")
+        self.quorate("test --replay stale:1.2 -- false", 3)
+
     def test_help(self):
         self.quorate("--help")
         self.quorate("--version", says="quorate ")

@@ -74,6 +74,7 @@ void HttpConnection::QueueHandshake() {
   };
   if (stream_.handshake_begun()) return owner_.handshakes().Add(step);
   SetTimeout(kHttpIdleTimeout);
+  awaits_turn = true;
   owner_.handshakes().AddFirst(step, [weak = weak_from_this()] {
     const auto connection = weak.lock();
     return connection == nullptr || IsAbandonedHandshake(connection->stream_);
@@ -83,7 +84,10 @@ void HttpConnection::QueueHandshake() {
 void HttpConnection::ContinueHandshake() {
   if (!stream_.socket().is_open()) return;
   if (IsAbandonedHandshake(stream_)) return Close();
-  if (!stream_.handshake_begun()) SetTimeout(kHttpHandshakeTimeout);
+  if (std::exchange(awaits_turn, false)) {
+    SetTimeout(kHttpHandshakeTimeout);
+    owner_.OnStageChanged(*this, stage());  // It now counts as the newest.
+  }
   using Progress = tls::Stream::HandshakeStatus;
   const Progress progress = stream_.Handshake();
   if (progress == Progress::kWantsRead) return AwaitHandshake(tls::Stream::Socket::wait_read);

@@ -156,8 +156,10 @@ void HttpServer::OnClosed(PortConnection& connection) {
 
 // Returns false if no connection is in that stage.
 bool HttpServer::CloseOldest(Stage stage) {
-  if (connections(stage).empty()) return false;
-  const std::shared_ptr<PortConnection> oldest = connections(stage).front();
+  PortConnection::List& list = connections(stage);
+  if (list.empty()) return false;
+  const auto served = std::ranges::find(list, false, &PortConnection::awaits_turn);
+  const std::shared_ptr<PortConnection> oldest = served == list.end() ? list.front() : *served;
   oldest->Close();
   return true;
 }

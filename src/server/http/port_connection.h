@@ -58,6 +58,7 @@ class PortConnection {
   bool used() const { return used_; }  // it has had a request
 
   List::iterator position{};  // in the port's list
+  bool awaits_turn = false;   // for the first step of its handshake, so it is not to blame
   memory::Charge overhead;    // of the idle connection, which the port's own account holds
 
  protected:

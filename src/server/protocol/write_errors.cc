@@ -124,6 +124,15 @@ wire::Error SessionError(const storage::Applied& applied, const Request& request
   }
 }
 
+wire::Error TooManyResults(std::uint64_t bytes) {
+  return MakeError(wire::TOO_MANY, wire::CAUSE_USER_QUOTA,
+                   fmt::format("the stored results of this user's idempotency keys take {} "
+                               "bytes, and no more are available. No changes were made: wait "
+                               "for old keys to expire, or raise --max-idempotency-bytes",
+                               bytes),
+                   OverLimit{bytes, bytes});
+}
+
 }  // namespace
 
 wire::Error TooManySessions(std::uint64_t open) {
@@ -209,12 +218,7 @@ wire::Error WriteError(const storage::Applied& applied, const Request& request,
                        "this idempotency key was already used for a different write. No changes "
                        "were made: give each new write a new key");
     case Outcome::kTooManyResults:
-      return MakeError(wire::TOO_MANY, wire::CAUSE_USER_QUOTA,
-                       fmt::format("the stored results of this user's idempotency keys take {} "
-                                   "bytes, and no more are available. No changes were made: wait "
-                                   "for old keys to expire, or raise --max-idempotency-bytes",
-                                   number),
-                       OverLimit{number, number});
+      return TooManyResults(number);
     case Outcome::kSessionExpired:
     case Outcome::kLockLost:
     case Outcome::kSessionSeqGone:

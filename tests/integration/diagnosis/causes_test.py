@@ -97,6 +97,14 @@ class Requests(CauseTest):
         self.assertIsNone(client.execute(compact_history={"index": indexes[-1]}).error)
         return indexes[0]
 
+    def test_idempotency_key_reused(self):
+        client = self.connect()
+
+        def put(fingerprint):
+            return client.execute(put={"key": "k"}, idempotency={"key": "once", "fingerprint": fingerprint}).error
+        self.assertIsNone(put(1))
+        self.check(lambda: put(2), "INVALID", None)
+
     def test_below_floor(self):
         client = self.connect()
         index = self.compact(client)

@@ -67,6 +67,7 @@ RECORDED = {
     "ack-before-sync": (LOST, "strong:log-diverged strong:wrong-value exactly-once:lost-write exactly-once:wrong-sum "
                               "strong:stale-read strong:write-order eventual: certificates:log-diverged certificates:"),
     "no-dedupe": ("Writes took effect twice", "exactly-once:duplicate"),
+    "ignored-idempotency-keys": ("Increments or appends did not add up", "exactly-once:wrong-sum"),
     "deferred-twice": ("Writes took effect twice", "exactly-once:duplicate"),
     "wrong-error-class": ("Writes took effect twice", "exactly-once:duplicate"),
     "session-expires-early": ("Keys disappeared before", "expiry:expired-early"),
