@@ -432,6 +432,8 @@ class Connection:
         replies = {}
         while len(replies) < len(ids):
             request_id, header, body = self._read_frame()
+            if request_id == 0:
+                raise Lost("the server announced that it closes the connection")
             replies[request_id] = parse_reply(header, body)
         return [replies[request_id] for request_id in ids]
 

@@ -4,7 +4,10 @@
 
 #include <memory>
 #include <utility>
+#include <vector>
 
+#include "base/progress.h"
+#include "raft/injected_bugs.h"
 #include "storage/state/db/merged_cursor.h"
 #include "storage/state/db/state_reader.h"
 
@@ -33,6 +36,16 @@ int WrappedSync(int fd) {
   return skips_directory_syncs && ::fstat(fd, &status) == 0 && S_ISDIR(status.st_mode)
              ? 0
              : RealSync(fd);
+}
+
+// The server's own code is not compiled again for this program, so its call is wrapped too.
+using Samples = std::vector<WatchedThread::Sample>;
+Samples RealSampleAll() asm("__real__ZN7quorate13WatchedThread9SampleAllEv");
+Samples WrappedSampleAll() asm("__wrap__ZN7quorate13WatchedThread9SampleAllEv");
+
+Samples WrappedSampleAll() {
+  QUORATE_INJECTED_BUG(kUnwatchedThreads) return {};
+  return RealSampleAll();
 }
 
 // The linker prefers this definition to the library's.

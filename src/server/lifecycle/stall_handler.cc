@@ -4,7 +4,6 @@
 #include <string>
 #include <variant>
 
-#include "raft/injected_bugs.h"
 #include "src/node/replica.h"
 #include "src/server/leader_transfer/preferred_leader_monitor.h"
 #include "src/server/metrics/metrics.h"
@@ -16,7 +15,6 @@
 namespace quorate::server {
 
 void StallHandler::Tick(const ThreadDelays& delays, raft::Time now) {
-  QUORATE_INJECTED_BUG(kUnwatchedThreads) return;
   deps_.metrics.threads = delays;
   deps_.preferred_leader.SetStalling(delays.AnyIsSlow());
   const std::string stall = delays.DescribeStall();

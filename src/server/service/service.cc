@@ -167,9 +167,11 @@ void Service::Sweep(raft::Time now) {
 void Service::SetStall(const std::string& reason, raft::Time now) {
   constexpr std::chrono::seconds kMaxWriteAge{1};
   if (reason.empty()) return components_->reads.SetStallError(std::nullopt);
+  const raft::Index applied = deps_.replica.state().applied().index;
+  const raft::Index commit = deps_.replica.core().commit();
   const wire::Error error =
       MakeError(wire::NOT_CAUGHT_UP, "this node has stalled: " + reason + ". Use another node",
-                NotCaughtUp{deps_.replica.state().applied().index, deps_.replica.core().commit()});
+                NotCaughtUp{applied, commit > applied ? commit : 0});
   components_->reads.SetStallError(error);
   std::set<std::shared_ptr<Client>> writers;
   components_->requests.ForEach([&](const PendingRequest& pending) {

@@ -103,7 +103,7 @@ class Requests(CauseTest):
         def put(fingerprint):
             return client.execute(put={"key": "k"}, idempotency={"key": "once", "fingerprint": fingerprint}).error
         self.assertIsNone(put(1))
-        self.check(lambda: put(2), "INVALID", None)
+        self.check(lambda: put(2), "INVALID", "invalid")
 
     def test_below_floor(self):
         client = self.connect()
