@@ -267,6 +267,7 @@ storage::Status Server::StartEtcdPort() {
 }
 
 void Server::OnDevHistory(const Validation<>& enabled) {
+  awaits_dev_history_ = false;
   if (shutdown_->started()) return;
   if (!enabled) log_.Warn("cannot switch history on", {{"reason", enabled.error()}});
   exit_status_ = StartEtcdPort();
@@ -279,6 +280,9 @@ void Server::ServeHttp(const HttpRequest& request, HttpReplyCallback respond) {
   const std::string_view path = request.path();
   if (path != "/metrics" && path != "/readyz" && path != "/healthz") {
     return http_router_->Route(request, std::move(respond));
+  }
+  if (path == "/readyz" && awaits_dev_history_) {
+    return respond({.status = 503, .body = "history is not on yet\n"});
   }
   const ThreadDelays delays = watchdog_.delays();
   if (auto reply = ReplyForStalledLoop(delays, path)) return respond(*std::move(reply));
@@ -313,6 +317,7 @@ storage::Status Server::Run() {
   const std::uint32_t hold = options_.replica.raft.feature_hold;
   if (options_.dev && (hold == 0 || hold >= raft::feature::kHistory)) {
     // The etcd port opens afterwards, so that its first call already succeeds.
+    awaits_dev_history_ = true;
     dev_history_ = std::make_unique<etcd_api::DevHistory>(
         loop_.io(), http_router_->client_options(),
         [this](const Validation<>& enabled) { OnDevHistory(enabled); });

@@ -16,6 +16,7 @@
 //   util/               clocks, logging, worker threads and their watchdog
 #pragma once
 
+#include <atomic>
 #include <memory>
 #include <string>
 
@@ -157,7 +158,8 @@ class Server final : private Host {
   std::unique_ptr<ConfigReloader> reloader_;
   std::unique_ptr<Monitor> monitor_;
   std::unique_ptr<ShutdownSequence> shutdown_;
-  std::unique_ptr<etcd_api::DevHistory> dev_history_;  // only with --dev and the etcd port
+  std::unique_ptr<etcd_api::DevHistory> dev_history_;  // only with --dev
+  std::atomic<bool> awaits_dev_history_ = false;       // The HTTP thread reads it.
 
   std::unique_ptr<HttpRouter> http_router_;  // created before recovery
 

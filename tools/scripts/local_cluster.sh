@@ -93,18 +93,6 @@ start_node() {
   echo $! >"$state/node$id.pid"
 }
 
-# http_get PORT PATH: prints the status code, then the body; 000 if there is no answer within 2 s.
-http_get() {
-  if [ -d "$certs" ]; then
-    curl -s -m 2 --noproxy '*' --cacert "$certs/authority.crt" -w '%{stderr}%{http_code}\n' "https://127.0.0.1:$1$2" 2>&1 |
-      awk '/^[0-9]+$/ { code = $0; next } { text = text "\n" $0 } END { print code text }'
-    return
-  fi
-  timeout 2 bash -c 'exec 3<>"/dev/tcp/127.0.0.1/$0" && printf "GET %s HTTP/1.0\r\n\r\n" "$1" >&3 && cat <&3' \
-    "$1" "$2" 2>/dev/null | tr -d '\r' | awk 'NR == 1 { print $2 } body { print } /^$/ { body = 1 } END { if (!NR) print "000" }' ||
-    true
-}
-
 # Every node answers, knows a leader that has committed, and holds what was committed.
 wait_ready() {
   local id answer deadline=$((SECONDS + 60))
