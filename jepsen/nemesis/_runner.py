@@ -90,7 +90,8 @@ class Runner:
                 for active in self._active:
                     if active.next_step is not None and active.next_step <= now:
                         self._step(active)
-                while pending and pending[-1].at <= now:
+                # A late runner begins faults that are already over. Each ends before the next begins.
+                while pending and pending[-1].at <= now and all(active.until > now for active in self._active):
                     self._begin(pending.pop(), pending)
                 moments = [active.until for active in self._active] + [event.at for event in pending[-1:]]
                 moments += [active.next_step for active in self._active if active.next_step is not None]

@@ -467,6 +467,13 @@ class EveryNemesis(unittest.TestCase):
         self.assertEqual((runner.errors, runner.ended), ([], []))
         self.cluster.wait_ready()
 
+    def test_overdue_faults_do_not_overlap(self):
+        lines = []
+        with Runner(self.cluster, [Event(-4, -3, "small-logs", "1"), Event(-2, -1, "small-logs", "2")], emit=lines.append) as runner:
+            runner.wait()
+        first, second = sorted((line for line in lines if "fault" in line), key=lambda line: line["id"])
+        self.assertLessEqual(first["until"], second["at"])
+
     def test_a_node_that_ended_by_itself_is_reported(self):
         with Runner(self.cluster, [Event(0, 60, "small-logs", "1")]) as runner:
             self.cluster[2].kill()
