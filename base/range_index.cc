@@ -19,6 +19,17 @@ void RangeIndex::Erase(Id id, std::string_view first) {
   Erase(root_, id, first);
 }
 
+// One path is enough, as in Find().
+bool RangeIndex::Overlaps(std::string_view first, std::string_view last) const {
+  for (const Node* node = root_.get(); node != nullptr;) {
+    const bool started = IsBelow(node->first, last);
+    if (started && IsBelow(first, node->last)) return true;
+    const bool left = !started || (node->left && IsBelow(first, node->left->largest_last));
+    node = left ? node->left.get() : node->right.get();
+  }
+  return false;
+}
+
 // If a range on the left ends after the key but does not contain it, it starts after the key, and
 // so do all ranges on the right. One path is therefore enough.
 std::optional<RangeIndex::Id> RangeIndex::Find(std::string_view key) const {

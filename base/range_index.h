@@ -22,6 +22,8 @@ class RangeIndex {
   void Erase(Id id, std::string_view first);
   // Any one of the ranges that contain `key`.
   std::optional<Id> Find(std::string_view key) const;
+  // True if any range has a key in common with [first, last).
+  bool Overlaps(std::string_view first, std::string_view last) const;
   // Returns an arbitrary range, or nullopt if the index is empty.
   std::optional<Id> Any() const { return root_ ? std::optional(root_->id) : std::nullopt; }
 

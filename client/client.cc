@@ -43,6 +43,8 @@ template void Submit(const std::shared_ptr<Core>&, CallPtr, Handler<TransactionR
                      const Cancellation&);
 template void Submit(const std::shared_ptr<Core>&, CallPtr, Handler<RevokeSessionsReply>,
                      const Cancellation&);
+template void Submit(const std::shared_ptr<Core>&, CallPtr, Handler<GlobalReply>,
+                     const Cancellation&);
 template void Submit(const std::shared_ptr<Core>&, CallPtr, Handler<DeleteRangeReply>,
                      const Cancellation&);
 template void Submit(const std::shared_ptr<Core>&, CallPtr, Handler<Session>, const Cancellation&);
@@ -374,6 +376,10 @@ Result<WriteReply> Client::RecordBackup(const SnapshotTaken& snapshot, const Cal
 
 Result<WriteReply> Client::ExpectBackups(std::chrono::seconds max_age, const CallOptions& o) {
   return Wait<WriteReply>(*loop_, core_, MakeExpectBackups(max_age, o));
+}
+
+Result<GlobalReply> Client::ChangeGlobal(const GlobalChange& change, const CallOptions& o) {
+  return Wait<GlobalReply>(*loop_, core_, MakeChangeGlobal(change, o));
 }
 
 // What was seen.

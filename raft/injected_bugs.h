@@ -172,6 +172,18 @@ enum class InjectedBug {
   // A write is executed again, although its idempotency key has a stored result.
   kIgnoredIdempotencyKeys,
 
+  // ---- Global prefixes ----
+  // A write follows its notice without waiting.
+  kNoWaitAfterNotice,
+  // A node reads locally although a write has been announced.
+  kIgnoredNotice,
+  // A node reads locally, however old its anchor is.
+  kLocalAtAnyAge,
+  // A node reads a key locally although the key can expire without a notice.
+  kLocalExpiringKeys,
+  // Range deletes are not announced.
+  kUnannouncedRanges,
+
   // ---- Leader leases ----
   // A lease starts at the end of its round instead of the beginning.
   kLeaseFromAnswer,

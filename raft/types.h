@@ -35,8 +35,9 @@ inline constexpr std::uint32_t kEtcdMigration = 14;  // range grants, bcrypt and
 inline constexpr std::uint32_t kBackupRecords = 15;  // also the backup permission
 inline constexpr std::uint32_t kAllowances = 16;     // deferred commands, and expiry by name
 inline constexpr std::uint32_t kIdempotencyKeys = 17;
+inline constexpr std::uint32_t kGlobalPrefixes = 18;
 }  // namespace feature
-inline constexpr std::uint32_t kFeatureVersion = 17;
+inline constexpr std::uint32_t kFeatureVersion = 18;
 
 // Time as the node itself measures it: microseconds of CLOCK_BOOTTIME, whose origin means nothing
 // to other nodes. The core never reads a clock; every input carries the time at which it was taken

@@ -23,6 +23,7 @@ quorate_library(quorate_commands
   state/ranges/range_compare.cc state/ranges/range_reader.cc state/ranges/range_selector.cc state/ranges/range_shape.cc
   state/ranges/gap_skipping_state.cc state/ranges/staged_writes.cc state/ranges/record_run.cc
   state/ranges/resumable_state.cc
+  state/global/global_state.cc state/global/notice_board.cc state/global/written_keys.cc
   state/history/history.cc state/history/history_rows.cc state/history/read_history.cc
   state/commands/lease_rights.cc state/counting_state.cc
   state/readable_state.cc state/stored_record.cc state/watch/change_recorder.cc

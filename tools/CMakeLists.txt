@@ -6,7 +6,7 @@ quorate_library(quorate_tools
   backup/directory_lock.cc backup/read_back.cc
   bench/bench.cc bench/load.cc bench/watch_load.cc bench/workload.cc
   cluster/freeze.cc cluster/leader_transfer.cc cluster/member_change.cc cluster/member_format.cc cluster/member_join.cc
-  cluster/expect_backups.cc cluster/membership.cc cluster/status.cc
+  cluster/expect_backups.cc cluster/global.cc cluster/membership.cc cluster/status.cc
   common/bulk_writer.cc common/certificate_warning.cc common/cluster_id.cc common/command.cc common/exit_code.cc common/interrupt.cc common/node_documents.cc
   common/nodes.cc common/output.cc common/page_reader.cc common/progress.cc common/read_arguments.cc common/request_ids.cc
   common/settings.cc common/status_line.cc

@@ -73,7 +73,7 @@ int Main(int argc, char** argv) {
         AddFreeze, AddBench, AddTest, AddCompletion}) {
     commands.push_back(add(syntax));
   }
-  for (const auto add : {AddHistory, AddLease, AddMember, AddLeader, AddCerts, AddAccess, AddSession}) {
+  for (const auto add : {AddHistory, AddGlobalPrefixes, AddLease, AddMember, AddLeader, AddCerts, AddAccess, AddSession}) {
     for (Command& command : add(syntax)) commands.push_back(std::move(command));
   }
   const Parsed<Program::NextStep> told = program.Parse(argc, argv);

@@ -74,7 +74,8 @@ using AnyHandler =
                  Handler<SnapshotTaken>, Handler<std::string>, Handler<MemberList>,
                  Handler<Leadership>, Handler<ChangePage>, Handler<Access>, Handler<OpenedSession>,
                  Handler<RangeTransactionReply>, Handler<HistoryReply>, Handler<HistoryPage>,
-                 Handler<LeaseReply>, Handler<LeaseDetails>, Handler<LeasePage>>;
+                 Handler<LeaseReply>, Handler<LeaseDetails>, Handler<LeasePage>,
+                 Handler<GlobalReply>>;
 
 // The position of a read in its SLA.
 struct SlaProgress {
@@ -220,7 +221,8 @@ struct Call {
     return scan != nullptr && scan->cursor;
   }
   bool wants_leader() const {
-    return has_effect() || read.level.strong() || operation.type == wire::FrameType::kMembers;
+    return has_effect() || (read.level.strong() && !read.level.local) ||
+           operation.type == wire::FrameType::kMembers;
   }
   // Each node is asked at most once. Then the read falls back to its next SLA step, or fails.
   bool once_per_node() const {

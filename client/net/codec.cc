@@ -61,6 +61,7 @@ void FillFreshness(wire::Freshness& freshness, const Call& call) {
   } else if (freshness.has_as_of()) {
     freshness.clear_as_of();
   }
+  freshness.set_local(level.local);
   freshness.set_on_unmet(static_cast<wire::OnUnmet>(level.on_unmet));
   freshness.set_explain(call.read.explanation != nullptr);
 }
@@ -231,7 +232,8 @@ Certificate Codec::TakeCertificate() const {
                   .basis = static_cast<Basis>(from.basis()),
                   .fresh_index = from.fresh_index(),
                   .waited = microseconds(from.waited_us()),
-                  .via_leader = from.via_leader()};
+                  .via_leader = from.via_leader(),
+                  .keys_current = from.keys_current()};
   if (from.has_age_us()) out.age = microseconds(from.age_us());
   return out;
 }
@@ -309,6 +311,14 @@ bool Codec::Take(const Call& call, const wire::Frame& frame, RevokeSessionsReply
   wire::WriteResult result;
   if (!Take(call, frame, out.write) || !ParseBody(frame, result)) return false;
   out.revoked = result.deleted();
+  return true;
+}
+
+bool Codec::Take(const Call& call, const wire::Frame& frame, GlobalReply& out) const {
+  wire::WriteResult result;
+  if (!Take(call, frame, out.write) || !ParseBody(frame, result)) return false;
+  out.prefixes.assign(result.global().prefixes().begin(), result.global().prefixes().end());
+  out.wait = std::chrono::microseconds(result.global().wait_us());
   return true;
 }
 

@@ -31,6 +31,7 @@ class Codec {
   bool Take(const Call& call, const wire::Frame& frame, OpenedSession& out) const;
   bool Take(const Call& call, const wire::Frame& frame, DeleteRangeReply& out) const;
   bool Take(const Call& call, const wire::Frame& frame, RevokeSessionsReply& out) const;
+  bool Take(const Call& call, const wire::Frame& frame, GlobalReply& out) const;
   bool Take(const Call& call, const wire::Frame& frame, GetReply& out) const;
   bool Take(const Call& call, const wire::Frame& frame, MultiGetReply& out) const;
   bool Take(const Call& call, const wire::Frame& frame, ScanPage& out) const;

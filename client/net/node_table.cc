@@ -171,7 +171,7 @@ void NodeTable::OnReadRefused(Node& node, const Level& level, const Error& refus
                       code == ErrorCode::kClockJump;
   if (!cut_off && !behind) return;
   ++revision_;
-  if (level.strong()) {
+  if (level.strong() && !level.local) {
     node.confirmation.reset();
   } else if (cut_off || refusal.because || level.on_unmet != OnUnmet::kRefuse) {
     // A healthy node also refuses a read that may not wait, and that costs little time.

@@ -115,6 +115,8 @@ NodeStatus DecodeNodeStatus(const wire::NodeStatus& from) {
                  .priority_suspended = milliseconds(from.priority_suspended_ms()),
                  .leases = from.leases(),
                  .etcd_url = from.etcd_url()};
+  out.global_wait = microseconds(from.global_wait_us());
+  out.open_notices = from.open_notices();
   out.feature_hold = from.feature_hold();
   if (from.has_history()) out.history = DecodeHistoryStatus(from.history());
   if (from.has_backup()) out.backup = DecodeBackupStatus(from.backup());

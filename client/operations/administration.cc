@@ -1,4 +1,4 @@
-// Calls that revoke sessions, verify replicas and record backups.
+// Calls that revoke sessions, verify replicas, record backups and change global prefixes.
 #include "quorate/administration.h"
 
 #include <algorithm>
@@ -80,6 +80,28 @@ internal::CallPtr AsyncCalls::MakeExpectBackups(std::chrono::seconds max_age,
   internal::CallPtr call = NewBackupsCall(command, o);
   if (seconds > wire::kMaxBackupAgeUs / kUsPerSecond) {
     Reject(*call, internal::Invalid("max_age must be 1 s to 365 days, or 0 to expect no backups"));
+  }
+  return call;
+}
+
+internal::CallPtr AsyncCalls::MakeChangeGlobal(const GlobalChange& change, const CallOptions& o) {
+  static_assert(kMinGlobalWait == std::chrono::microseconds(wire::kMinGlobalWaitUs) &&
+                kMaxGlobalWait == std::chrono::microseconds(wire::kMaxGlobalWaitUs));
+  static constexpr internal::Operation kChange{.name = "change_global", .repeatable = true};
+  constexpr std::uint32_t kGlobalPrefixesVersion = 18;
+  wire::Command command;
+  wire::ChangeGlobal& request = *command.mutable_change_global();
+  if (change.add) request.set_add(*change.add);
+  if (change.remove) request.set_remove(*change.remove);
+  request.set_wait_us(static_cast<std::uint64_t>(change.wait.count()));
+  internal::CallPtr call = NewCommandCall(kChange, command, o);
+  call->feature = "global prefixes";
+  call->feature_version = kGlobalPrefixesVersion;
+  const std::size_t bytes = request.add().size() + request.remove().size();
+  if (change.add && change.remove) {
+    Reject(*call, internal::Invalid("one change can either add or remove a prefix"));
+  } else if (bytes > wire::kMaxKeyBytes) {
+    Reject(*call, internal::TooLarge("a prefix", bytes, wire::kMaxKeyBytes));
   }
   return call;
 }

@@ -69,6 +69,8 @@ Level operator&(const Level& a, const Level& b) {
     both.max_lag = a.bounded() ? a.max_lag : b.max_lag;
   }
   if (!both.bounded()) both.max_lag = 0;
+  // Any other bound concerns the whole state.
+  both.local = both.strong() && (a.local || !a.max_age) && (b.local || !b.max_age);
   if (!a.token || (b.token && internal::SameHistory(*a.token, *b.token))) {
     both.token = a.token && b.token ? internal::Later(*a.token, *b.token) : b.token;
   } else if (b.token) {
@@ -93,6 +95,7 @@ std::optional<std::string> Wrong(const Level& level) {
   if (level.max_lag > 0 && !level.bounded()) {
     return "a lag without an age above 0 (combine lag with bounded:TIME)";
   }
+  if (level.local && !level.strong()) return "`local` without an age of 0 (use kStrongLocal)";
   if (level.token == kImpossible) {
     return "tokens from different clusters or incarnations, which no read can satisfy together";
   }
@@ -103,6 +106,7 @@ bool Implies(const Level& level, const Level& weaker) {
   if (weaker.as_of) return level.as_of && SameState(*level.as_of, *weaker.as_of);
   if (weaker.max_age) {
     if (!level.max_age || *level.max_age > *weaker.max_age) return false;
+    if (level.local && !weaker.local) return false;
     if (level.max_lag > weaker.max_lag && !level.strong()) return false;
   }
   if (!weaker.token || !*weaker.token) return true;
@@ -138,7 +142,7 @@ std::optional<std::string> Wrong(const Sla& sla) {
 
 std::string_view KindOf(const Level& level) {
   if (level.as_of) return "as-of";
-  if (level.strong()) return "strong";
+  if (level.strong()) return level.local ? "strong-local" : "strong";
   if (level.bounded()) return "bounded";
   return level.token && *level.token ? "session" : "eventual";
 }
@@ -213,6 +217,7 @@ std::string AsOfText(const Token& token) {
 // One part of a level, added to those before it.
 Result<Level> AddPart(const Level& before, std::string_view part) {
   if (part == "strong") return before & kStrong;
+  if (part == "strong-local") return before & kStrongLocal;
   if (part == "eventual") return before & kEventual;
   if (TakePrefix(part, "bounded:")) {
     const Result<Level> bound = ParseBound(part);
@@ -238,7 +243,7 @@ Result<Level> AddPart(const Level& before, std::string_view part) {
     return level;
   }
   return Refuse(Excerpt(part) +
-                " is not a read level: use strong, eventual, bounded:200ms, bounded:200ms,lag=10, session:TOKEN, "
+                " is not a read level: use strong, strong-local, eventual, bounded:200ms, bounded:200ms,lag=10, session:TOKEN, "
                 "as-of:TOKEN, as-of:INDEX, or a comma-separated combination");
 }
 
@@ -268,7 +273,7 @@ Result<Level> ParseLevel(std::string_view text) {
 
 std::string ToString(const Level& level) {
   std::string text;
-  if (level.strong()) text = "strong";
+  if (level.strong()) text = level.local ? "strong-local" : "strong";
   if (level.bounded()) text = "bounded:" + FormatDuration(*level.max_age);
   if (level.bounded() && level.max_lag > 0) text += ",lag=" + std::to_string(level.max_lag);
   if (level.token && *level.token) {

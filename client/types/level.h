@@ -19,7 +19,7 @@ namespace quorate::internal {
 std::optional<std::string> Wrong(const Level& level);
 std::optional<std::string> Wrong(const Sla& sla);
 
-// "strong", "bounded", "session", "eventual", "as-of".
+// "strong", "strong-local", "bounded", "session", "eventual", "as-of".
 std::string_view KindOf(const Level& level);
 
 // Whatever satisfies `level` satisfies `weaker`.

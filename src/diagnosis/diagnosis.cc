@@ -51,6 +51,7 @@ Findings Diagnose(const Histories& nodes) {
                           FindUnexplainedInstability,
                           FindNearlyFullDatabases,
                           FindHighMemory,
+                          FindShortGlobalWait,
                           FindHistoryBacklog,
                           FindShortenedRetention,
                           FindEtcdWithoutHistory,

@@ -90,6 +90,7 @@ constexpr std::array kKinds = {
     Row(Kind::kHistoryLimit, "HISTORY LIMIT", Explains::kNothing, Node::kMayLead),
     Row(Kind::kHistoryOff, "HISTORY OFF", Explains::kNothing, Node::kMayLead),
     Row(Kind::kBackupOverdue, "BACKUP OVERDUE", Explains::kNothing, Node::kMayLead),
+    Row(Kind::kGlobalWait, "GLOBAL WAIT", Explains::kNothing, Node::kMayLead),
     Row(Kind::kVersionHeld, "VERSION HELD", Explains::kNothing, Node::kMayLead),
     Row(Kind::kCertificate, "CERTIFICATE", Explains::kNothing, Node::kPoorLeader),
     Row(Kind::kClientCert, "CLIENT CERT", Explains::kNothing, Node::kMayLead),

@@ -82,6 +82,7 @@ enum class Kind : std::uint8_t {
   kHistoryLimit,
   kHistoryOff,
   kBackupOverdue,
+  kGlobalWait,
   kVersionHeld,
   kCertificate,
   kClientCert,

@@ -43,6 +43,7 @@ void AddCertificate(Object& json, const Certificate& certificate) {
   json["age_ms"] = InMilliseconds(certificate.age);
   if (certificate.lag > 0) json["lag"] = certificate.lag;
   json["basis"] = ToString(certificate.basis);
+  if (certificate.keys_current) json["keys_current"] = true;
   if (certificate.basis == Basis::kAsOf) json["fresh_index"] = certificate.fresh_index;
   json["waited_ms"] = Milliseconds(certificate.waited);
 }

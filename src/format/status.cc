@@ -108,6 +108,12 @@ class StatusWriter {
     if (status_.backup) json_["backup"] = BackupStatusJson(*status_.backup);
   }
 
+  void AddGlobalWait() {
+    if (status_.global_wait.count() == 0) return;
+    json_["global"] = {{"wait_us", status_.global_wait.count()},
+                       {"open_notices", status_.open_notices}};
+  }
+
   void AddEtcdUrl() {
     if (!status_.etcd_url.empty()) json_["etcd_url"] = status_.etcd_url;
   }
@@ -191,6 +197,7 @@ Json HttpStatusJson(const wire::NodeStatus& message) {
   writer.AddHistoryAndLeases();
   writer.AddEtcdUrl();
   writer.AddBackup();
+  writer.AddGlobalWait();
   return json;
 }
 
@@ -208,6 +215,7 @@ void AddCliStatus(Json& json, const NodeStatus& status, std::uint64_t lag) {
   writer.AddHistoryAndLeases();
   writer.AddEtcdUrl();
   writer.AddBackup();
+  writer.AddGlobalWait();
 }
 
 }  // namespace quorate

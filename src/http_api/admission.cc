@@ -19,7 +19,7 @@ constexpr std::size_t kMaxParsedJsonBytes = 2 << 20;
 
 bool IsPlainStrongRead(const Parameters& parameters) {
   const Level level = parameters.level();
-  return level.strong() && !level.token && level.on_unmet == OnUnmet::kWait &&
+  return level.strong() && !level.local && !level.token && level.on_unmet == OnUnmet::kWait &&
          parameters.sla.empty() && parameters.node == 0;
 }
 

@@ -115,6 +115,7 @@ void AddHeaders(HttpReply& reply, const Certificate& certificate, const Token& t
   if (certificate.age) headers.emplace_back("Quorate-Age-Ms", Milliseconds(*certificate.age));
   if (certificate.lag > 0) headers.emplace_back("Quorate-Lag", std::to_string(certificate.lag));
   headers.emplace_back("Quorate-Basis", ToString(certificate.basis));
+  if (certificate.keys_current) headers.emplace_back("Quorate-Keys-Current", "true");
   if (certificate.basis == Basis::kAsOf) {
     headers.emplace_back("Quorate-Fresh-Index", std::to_string(certificate.fresh_index));
   }

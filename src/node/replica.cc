@@ -6,6 +6,7 @@
 
 #include "base/feature_version.h"
 #include "client/proto/wire.pb.h"
+#include "src/node/read/local_read.h"
 #include "src/node/recovery/repair.h"
 #include "storage/state/access/access_control.h"
 
@@ -135,6 +136,15 @@ void Replica::ProposeVerification() {
   command.set_user(std::string(storage::AccessPolicy::kPeerUser));
   Write(command.SerializeAsString(), {.adds = false, .accepted_when_frozen = true},
         WritePath::kUnansweredTicket);
+}
+
+// The state machine may be ahead of the applier, but its notices are published only with a batch.
+void Replica::TryLocalRead(Read& read, std::span<const KeySet::Span> spans, raft::Time now) {
+  const storage::NoticeBoard* const board = state().notices();
+  if (board == nullptr) return;
+  reads_.NoteClock(host_.ClockJumps());
+  const raft::Index applied = applier_.applied();
+  server::TryLocalRead(read, spans, *board, applied, reads_.AgeAt(applied, now));
 }
 
 void Replica::WaitForRead(Read read) {

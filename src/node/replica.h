@@ -27,6 +27,7 @@
 #include <variant>
 #include <vector>
 
+#include "base/key_set.h"
 #include "raft/raft.h"
 #include "src/node/apply/applier.h"
 #include "src/node/data_dir/data_dir.h"
@@ -128,6 +129,8 @@ class Replica final : private Applier::Listener,
     reads_.NoteClock(host_.ClockJumps());
     return reads_.Decide(read, state().applied().index, now);
   }
+  // For a strong-local read of `spans`, before DecideRead() and with the same `now`.
+  void TryLocalRead(Read& read, std::span<const KeySet::Span> spans, raft::Time now);
   // ReadPath::DecideAgain().
   bool DecideAgain(Read& read, raft::Index index, raft::Time read_at) {
     reads_.NoteClock(host_.ClockJumps());

@@ -18,6 +18,8 @@ struct RecordHead {
   std::uint64_t version = 0;
   std::uint64_t lease = 0;  // the lease that the key is attached to, or 0
 
+  // True if the key can be deleted by a command that does not name it.
+  bool MayExpire() const { return owner != 0 || deadline_us != 0 || lease != 0; }
   friend bool operator==(const RecordHead&, const RecordHead&) = default;
 };
 

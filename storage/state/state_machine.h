@@ -9,6 +9,7 @@
 //   allowance/        defers a command that needs more work than the leader reserved (allowance.h)
 //   history/          past versions of the keys under one prefix (history.h)
 //   ranges/           the parts of range transactions that change no state (range_shape.h)
+//   global/           the global prefixes, and the notices of their writes (written_keys.h)
 //   commands/         command execution, sessions, leases, TTL expiry and access control (execute.h)
 //   watch/            the recent changes, for watches (change_log.h)
 //   db/               the implementation on RocksDB: applying, flushing, compacting (database.h)
@@ -39,6 +40,7 @@
 namespace quorate::storage {
 
 class ChangeLog;
+class NoticeBoard;
 struct AccessPolicy;
 struct StateDigests;
 
@@ -76,8 +78,10 @@ enum class Outcome : std::uint8_t {
   kDeferred = 27,
   kIdempotencyKeyReused = 28,  // by a different write
   kTooManyResults = 29,        // of idempotency keys. have: the bytes that this user holds
+  kTooManyPrefixes = 30,       // global ones
+  kUnannounced = 31,           // it may write a global key without a notice. Never stored
 };
-inline constexpr Outcome kLastOutcome = Outcome::kTooManyResults;  // that a session can store
+inline constexpr Outcome kLastOutcome = Outcome::kTooManyPrefixes;  // that a session can store
 
 // Decides what transactions do, and every node must decide alike: fixed for ever.
 inline constexpr std::size_t kMaxTransactionResultBytes = 1 << 20;
@@ -257,6 +261,9 @@ class StateMachine {
 
   // Who may do what, as of applied() or a little later; null: everybody everything. Any thread.
   virtual std::shared_ptr<const AccessPolicy> access() const { return nullptr; }
+
+  // Null if this state machine has no global prefixes. Any thread.
+  virtual const NoticeBoard* notices() const { return nullptr; }
 
   // What has been applied lately, up to applied() and perhaps beyond. Any thread.
   virtual const ChangeLog& changes() const = 0;

@@ -31,7 +31,7 @@ class SmallStateMachine {
     recorder_.BeginEntry(entry.index);
     const storage::Result<storage::Applied> answer =
         storage::Execute(entry, storage::ParseEntry(entry, command), recorder_,
-                         {sessions_, deadlines_, access_, history_, leases_, features_});
+                         {sessions_, deadlines_, access_, history_, leases_, global_, features_});
     QUORATE_ASSERT(answer && recorder_.status(), "no command makes the state unreadable");
     sessions_.WriteRows(keys_);
     history_.WriteRows(keys_);
@@ -68,6 +68,7 @@ class SmallStateMachine {
   storage::AccessStore access_;
   storage::History history_;
   storage::Leases leases_;
+  storage::GlobalState global_;
   storage::Features features_{raft::kFeatureVersion};
   storage::ChangeLog changes_{0, 4 << 10};
   storage::ChangeRecorder recorder_{keys_, changes_, history_};

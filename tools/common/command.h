@@ -60,6 +60,7 @@ std::vector<Command> AddCerts(Syntax app);   // certs.cc
 std::vector<Command> AddAccess(Syntax app);  // users_and_roles.cc
 std::vector<Command> AddSession(Syntax app);  // session.cc
 std::vector<Command> AddHistory(Syntax app);  // history.cc
+std::vector<Command> AddGlobalPrefixes(Syntax app);  // global.cc
 std::vector<Command> AddLease(Syntax app);    // lease.cc
 
 }  // namespace quorate::tools

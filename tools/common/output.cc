@@ -58,7 +58,7 @@ std::string Describe(const Certificate& certificate) {
            std::to_string(certificate.fresh_index) + ")";
   }
   if (certificate.basis == Basis::kNone && !certificate.age) return text + ", of unknown age";
-  text += ", " + Age(certificate);
+  text += (certificate.keys_current ? ", these keys current, others " : ", ") + Age(certificate);
   if (certificate.age && certificate.lag > 0) {
     text += " but for the last " + std::to_string(certificate.lag) +
             (certificate.lag == 1 ? " entry" : " entries");

@@ -27,7 +27,7 @@ ReadOptions ReadArguments::options(const Settings& settings) const {
 
 void AddLevelOptions(Syntax command, ReadArguments& arguments, ReadLevels levels) {
   const std::string last_levels =
-      levels == ReadLevels::kAll ? "eventual, or as-of:TOKEN or as-of:INDEX for keys that have history"
+      levels == ReadLevels::kAll ? "eventual, strong-local for global prefixes, or as-of:TOKEN or as-of:INDEX for keys that have history"
                                  : "or eventual";
   command
       .Option("--read", arguments.read,

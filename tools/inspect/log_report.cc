@@ -130,6 +130,27 @@ bool AddBackupsCommand(Json& json, const wire::Command& command) {
   return true;
 }
 
+// Returns false if the command is not about global prefixes.
+bool AddGlobalCommand(Json& json, const wire::Command& command) {
+  if (command.has_update_notices()) {
+    const wire::UpdateNotices& update = command.update_notices();
+    json["command"] = update.open().empty() ? "close-notices" : "notice";
+    for (const std::uint64_t notice : update.close()) json["notices"].push_back(notice);
+    for (const wire::UpdateNotices::Span& span : update.open()) {
+      json["keys"].push_back(Abbreviate(span.first(), kMaxKeyBytes) + ".." +
+                             Abbreviate(span.last(), kMaxKeyBytes));
+    }
+    return true;
+  }
+  if (!command.has_change_global()) return false;
+  const wire::ChangeGlobal& change = command.change_global();
+  json["command"] = "global";
+  if (change.has_add()) AddKey(json, "add", change.add());
+  if (change.has_remove()) AddKey(json, "remove", change.remove());
+  if (change.wait_us() != 0) json["wait_ms"] = change.wait_us() / 1000;
+  return true;
+}
+
 // Commands about sessions. False: it is none.
 bool AddSessionCommand(Json& json, const wire::Command& command) {
   if (command.has_open_session()) {
@@ -160,6 +181,7 @@ void AddCommand(Json& json, std::string_view data) {
     json["session"] = command.session().id();
     json["seq"] = command.session().seq();
   }
+  if (command.notice() != 0) json["notice"] = command.notice();
   if (command.has_opening()) json["opens_session"] = true;
   if (command.has_idempotency()) AddKey(json, "idempotency_key", command.idempotency().key());
   if (command.has_put()) {
@@ -209,7 +231,8 @@ void AddCommand(Json& json, std::string_view data) {
     json["comparisons"] = command.range_transaction().compare_size();
     AppendKeys(command.range_transaction(), json["keys"] = Json::array());
   } else if (!AddSessionCommand(json, command) && !AddHistoryCommand(json, command) &&
-             !AddLeaseCommand(json, command) && !AddBackupsCommand(json, command)) {
+             !AddLeaseCommand(json, command) && !AddBackupsCommand(json, command) &&
+             !AddGlobalCommand(json, command)) {
     json["command"] = "unknown: possibly written by a newer version";
   }
 }

@@ -43,6 +43,9 @@ std::string DescribeRow(std::string_view name) {
   if (name == "h/new") return "history: marker of a cluster that has never held a key";
   if (name == "lease/count") return "leases: count";
   if (name == "backup/record") return "backups: the last one and the expected interval";
+  if (name == "global/settings") return "global prefixes: settings";
+  if (ConsumeRowPrefix(name, "global/notice/"))
+    return "global prefixes: the notice at index " + BigEndianText(name);
   if (ConsumeRowPrefix(name, "session/deferred/"))
     return "deferred writes: chain " + BigEndianText(name);
   if (ConsumeRowPrefix(name, "idempotency/queue/"))

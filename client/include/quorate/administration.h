@@ -1,7 +1,9 @@
-// Arguments and replies of Client::RevokeSessions() and Client::StartVerification().
+// Arguments and replies of RevokeSessions(), StartVerification() and ChangeGlobal().
 #pragma once
 
+#include <chrono>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -27,6 +29,25 @@ struct RevokeSessionsReply {
 struct StateRange {
   std::string first{};
   std::string last{};
+};
+
+inline constexpr std::chrono::milliseconds kMinGlobalWait{10};
+inline constexpr std::chrono::milliseconds kMaxGlobalWait{2'000};
+
+// A change of the global prefixes, whose keys kStrongLocal reads locally. The default changes
+// nothing.
+struct GlobalChange {
+  std::optional<std::string> add{};     // empty: all keys. There can be 64 prefixes
+  std::optional<std::string> remove{};  // excludes `add`
+  // How long each write under any of the prefixes waits. 0: unchanged, and at first 250 ms.
+  std::chrono::microseconds wait{0};
+};
+
+// The settings after the change.
+struct GlobalReply {
+  std::vector<std::string> prefixes{};  // sorted
+  std::chrono::microseconds wait{0};    // 0 if there is no prefix
+  WriteReply write{};                   // `found`: the prefix was global before
 };
 
 }  // namespace quorate

@@ -269,6 +269,11 @@ class AsyncCalls {
                                 std::forward<CompletionToken>(token));
   }
   template <typename CompletionToken>
+  auto AsyncChangeGlobal(const GlobalChange& change, const CallOptions& o,
+                         CompletionToken&& token) {
+    return Initiate<GlobalReply>(MakeChangeGlobal(change, o), std::forward<CompletionToken>(token));
+  }
+  template <typename CompletionToken>
   auto AsyncStartVerification(const StateRange& range, const CallOptions& o,
                               CompletionToken&& token) {
     return Initiate<WriteReply>(MakeStartVerification(range, o),
@@ -443,6 +448,10 @@ class AsyncCalls {
     return AsyncExpectBackups(max_age, {}, std::forward<CompletionToken>(token));
   }
   template <typename CompletionToken>
+  auto AsyncChangeGlobal(const GlobalChange& change, CompletionToken&& token) {
+    return AsyncChangeGlobal(change, {}, std::forward<CompletionToken>(token));
+  }
+  template <typename CompletionToken>
   auto AsyncStartVerification(const StateRange& range, CompletionToken&& token) {
     return AsyncStartVerification(range, {}, std::forward<CompletionToken>(token));
   }
@@ -554,6 +563,7 @@ class AsyncCalls {
                                               const CallOptions& o);
   static internal::CallPtr MakeRecordBackup(const SnapshotTaken& snapshot, const CallOptions& o);
   static internal::CallPtr MakeExpectBackups(std::chrono::seconds max_age, const CallOptions& o);
+  static internal::CallPtr MakeChangeGlobal(const GlobalChange& change, const CallOptions& o);
   static internal::CallPtr MakeStartVerification(const StateRange& range, const CallOptions& o);
 
   // `call` is a CallPtr or a ComposedOperationPtr. It owns its arguments, because a lazy token such

@@ -34,6 +34,9 @@ struct Certificate {
   std::uint64_t fresh_index = 0;        // what the bound rests on
   std::chrono::microseconds waited{0};  // for a leader's confirmation or for apply
   bool via_leader = false;              // another node confirmed it
+  // kStrongLocal: no committed write to the keys of this read is missing. Other keys may be as old
+  // as `age`.
+  bool keys_current = false;
 };
 
 }  // namespace quorate

@@ -285,6 +285,8 @@ class Client : public AsyncLeaseCalls {
   Result<WriteReply> RecordBackup(const SnapshotTaken& snapshot, const CallOptions& o = {});
   // Makes backups overdue after `max_age`: 1 s to 365 days, or 0 for never. For administrators.
   Result<WriteReply> ExpectBackups(std::chrono::seconds max_age, const CallOptions& o = {});
+  // Changes or lists the global prefixes. For administrators.
+  Result<GlobalReply> ChangeGlobal(const GlobalChange& change, const CallOptions& o = {});
 
   // What this client has seen. Never wait; from any thread, handlers included.
 

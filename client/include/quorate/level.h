@@ -1,6 +1,7 @@
 // How fresh a read must be, and what to do if it cannot be had.
 //
 //   kStrong                         sees every write acknowledged before the read was asked for
+//   kStrongLocal                    the same for the keys read, and local under a global prefix
 //   StaleBy(200ms)                  at most 200 ms old
 //   StaleBy(200ms, 10)              all but the last 10 entries of what was committed 200 ms ago
 //   AtLeast(token)                  everything that the token has seen
@@ -35,6 +36,7 @@ struct Level {
   OnUnmet on_unmet = OnUnmet::kWait;
   // The state to read. It excludes max_age, a later `token`, and OnUnmet::kServeAnyway.
   std::optional<Token> as_of{};
+  bool local = false;  // only with a max_age of 0: see kStrongLocal
 
   constexpr bool strong() const { return max_age && max_age->count() == 0; }
   constexpr bool bounded() const { return max_age && max_age->count() > 0; }
@@ -46,6 +48,10 @@ struct Level {
 };
 
 inline constexpr Level kStrong{.max_age = std::chrono::microseconds(0)};
+// For Get(), MultiGet() and scans of one page. The nearest node answers alone if the keys are under
+// a global prefix (Client::ChangeGlobal()), cannot expire, and are not being written. Any other read
+// is an ordinary strong read. Unlike kStrong, it relies on the rates of the nodes' clocks.
+inline constexpr Level kStrongLocal{.max_age = std::chrono::microseconds(0), .local = true};
 inline constexpr Level kEventual{};
 
 constexpr Level StaleBy(std::chrono::microseconds age, std::uint64_t lag = 0) {
@@ -69,7 +75,7 @@ constexpr Level AsOf(std::uint64_t revision) {
 // reads of such a level fail with kInvalid.
 Level operator&(const Level& a, const Level& b);
 
-// "strong", "eventual", "bounded:200ms", "bounded:200ms,lag=10", "session:TOKEN",
+// "strong", "strong-local", "eventual", "bounded:200ms", "bounded:200ms,lag=10", "session:TOKEN",
 // "bounded:200ms,session:TOKEN", "as-of:TOKEN", "as-of:REVISION"; units us, ms, s, m, h. kInvalid:
 // the detail names the part that is wrong and what would be right.
 Result<Level> ParseLevel(std::string_view text);

@@ -113,6 +113,8 @@ struct NodeStatus {
   std::string etcd_url{};  // as in MemberInfo
   std::optional<BackupStatus> backup{};  // absent below feature version 15
   std::uint32_t feature_hold = 0;  // --hold-feature-version; 0: off
+  std::chrono::microseconds global_wait{0};  // 0: there is no global prefix
+  std::uint64_t open_notices = 0;            // writes of global keys that are waiting
 };
 
 // Snapshots.

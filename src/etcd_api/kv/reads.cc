@@ -81,7 +81,8 @@ void ReplyWithKey(const Exchange& exchange, Query& query, GetReply& reply) {
 
 void ReadKey(const ExchangePtr& exchange, Query query, const Freshness& freshness) {
   ReadOptions options = LocalReadOptions(*exchange, freshness.level);
-  if (freshness.level.strong()) options.node = 0;  // the leader needs fewer messages to confirm it
+  // The leader needs fewer messages to confirm it.
+  if (freshness.level.strong() && !freshness.level.local) options.node = 0;
   const std::string key = query.read.keys.first;
   exchange->client().AsyncGet(
       key, options,
@@ -152,6 +153,8 @@ class ReadOnlyTxn : public std::enable_shared_from_this<ReadOnlyTxn> {
 
   bool MayReadLaterState() const;
   void OnKeys(const std::vector<std::string>& keys, Result<MultiGetReply>& reply);
+  void FindLocalState(const KeyOrRange& range);
+  void UseState(const ReadReply& reply);
   void FindState();
   void OnState(const HistoryPage& state);
   void Enter(const pb::TxnRequest& request, pb::TxnResponse& response);
@@ -194,8 +197,18 @@ void ReadOnlyTxn::Start() {
   const bool is_met = !level_.max_age && (!level_.token || !exchange_->strong_level.strong());
   if (is_met && MayReadLaterState()) return Continue();
   const std::vector<std::string> keys = KeysToPrefetch(request_, *exchange_->keys);
+  if (keys.empty() && level_.local && form_ == Form::kOnlyOperation) {
+    const pb::RangeRequest& range = request_.success(0).request_range();
+    if (range.revision() == 0) {
+      return FindLocalState(Select(*exchange_->keys, range.key(), range.range_end()));
+    }
+  }
   if (keys.empty() || level_.as_of) return FindState();
-  exchange_->client().AsyncMultiGet(keys, LocalReadOptions(*exchange_, level_),
+  // A strong-local read proves nothing about the keys that later steps would read.
+  Level level = level_;
+  level.local =
+      level.local && request_.compare().empty() && std::ssize(keys) == request_.success_size();
+  exchange_->client().AsyncMultiGet(keys, LocalReadOptions(*exchange_, level),
                                     [self = shared_from_this(), keys](Result<MultiGetReply> reply) {
                                       self->OnKeys(keys, reply);
                                     });
@@ -208,14 +221,34 @@ void ReadOnlyTxn::OnKeys(const std::vector<std::string>& keys, Result<MultiGetRe
                                                            : exchange_->Fail(reply.error());
   }
   if (!MayKeepPrefetched(reply->items)) return FindState();
-  view_->revision = current_ = reply->certificate.applied_index;
-  view_->proof = static_cast<const ReadReply&>(*reply);
+  UseState(*reply);
   for (const std::string& key : keys) view_->prefetched.try_emplace(key);
   for (Item& item : reply->items) {
     std::optional<Item>& record = view_->prefetched[item.key];
     record = std::move(item);
   }
   Continue();
+}
+
+void ReadOnlyTxn::UseState(const ReadReply& reply) {
+  view_->revision = current_ = reply.certificate.applied_index;
+  view_->proof = reply;
+}
+
+// A scan of the keys finds a state in which the whole range is current.
+void ReadOnlyTxn::FindLocalState(const KeyOrRange& range) {
+  constexpr std::uint32_t kMaxLocalKeys = 1'000;
+  if (!range.last || SelectsNothing(range)) return FindState();
+  auto options = exchange_->options<ScanOptions>();
+  options.Level(level_).PageItems(kMaxLocalKeys).KeysOnly();
+  options.node = exchange_->node.id;
+  options.single_page = true;
+  exchange_->client().AsyncScan({range.first, *range.last}, options,
+                                [self = shared_from_this()](const Result<ScanPage>& page) {
+                                  if (!page) return self->exchange_->Fail(page.error());
+                                  self->UseState(*page);
+                                  self->Continue();
+                                });
 }
 
 void ReadOnlyTxn::FindState() {

@@ -18,10 +18,10 @@ constexpr std::chrono::milliseconds kMaxNativeTimeout{7'000};  // etcd's default
 constexpr std::chrono::milliseconds kMaxReplyMargin{250};
 
 // The headers of http_api::AddHeaders(), in the lower case that HTTP/2 requires.
-constexpr std::array<std::string_view, 9> kCertificateMetadata = {
-    "quorate-term",        "quorate-node",      "quorate-applied-index",
-    "quorate-age-ms",      "quorate-lag",       "quorate-basis",
-    "quorate-fresh-index", "quorate-waited-ms", "quorate-token"};
+constexpr std::array<std::string_view, 10> kCertificateMetadata = {
+    "quorate-term",  "quorate-node",        "quorate-applied-index", "quorate-age-ms",
+    "quorate-lag",   "quorate-basis",       "quorate-fresh-index",   "quorate-waited-ms",
+    "quorate-token", "quorate-keys-current"};
 
 }  // namespace
 

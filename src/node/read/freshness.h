@@ -34,6 +34,7 @@ struct ReadNeed {
   // The answer is the state at exactly min_index, so it does not matter what the node served before
   // a restart.
   bool exact = false;
+  bool local = false;  // strong-local: see local_read.h
 
   bool strong() const { return max_age && max_age->count() == 0; }
   raft::Index as_of() const { return exact ? min_index : 0; }  // 0: the current state

@@ -17,6 +17,7 @@
 #include "raft/raft.h"
 #include "raft/round_trip.h"
 #include "src/node/read/freshness.h"
+#include "storage/state/global/locality.h"
 
 namespace quorate::server {
 
@@ -37,6 +38,7 @@ struct Read {
 
   // Filled in here.
   Decision decision = Decision::kServedLocally;
+  storage::Locality locality = storage::Locality::kNotAsked;  // local_read.h sets it
   Refusal refusal;       // kRefused
   raft::Time judged{0};  // own clock; the state is read after this moment
   std::optional<Confirmation> confirmation;

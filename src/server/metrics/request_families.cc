@@ -124,8 +124,8 @@ void AddReads(Families& all, const Metrics& metrics) {
              MetricType::Counter);
   constexpr const char* kPaths[] = {"local", "waited", "confirmed", "served_unmet", "refused"};
   static_assert(std::size(kPaths) == kDecisions);
-  for (const Level level :
-       {Level::kStrong, Level::kBounded, Level::kSession, Level::kEventual, Level::kAsOf}) {
+  for (const Level level : {Level::kStrong, Level::kStrongLocal, Level::kBounded, Level::kSession,
+                            Level::kEventual, Level::kAsOf}) {
     const auto number = static_cast<std::size_t>(level);
     if (level != Level::kAsOf) {  // a past state has no age
       AddHistogram(ages, metrics.read_ages[number], kMicrosPerSecond, {{"level", ToString(level)}});

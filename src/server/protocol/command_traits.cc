@@ -89,6 +89,8 @@ std::string_view FirstKey(const wire::Command& command) {
     case wire::Command::kRevokeSessions:
     case wire::Command::kVerify:
     case wire::Command::kUpdateBackups:
+    case wire::Command::kChangeGlobal:
+    case wire::Command::kUpdateNotices:
     case wire::Command::kChangeHistory:
     case wire::Command::kCompactHistory:
     case wire::Command::kGrantLease:

@@ -371,6 +371,15 @@ Validation<wire::Error> Validate(const wire::UpdateBackups& update) {
                              age, wire::kMinBackupAgeUs, wire::kMaxBackupAgeUs));
 }
 
+Validation<wire::Error> Validate(const wire::ChangeGlobal& change) {
+  const std::uint64_t wait = change.wait_us();
+  if (wait != 0 && (wait < wire::kMinGlobalWaitUs || wait > wire::kMaxGlobalWaitUs)) {
+    return Invalid(fmt::format("wait_us is {}, but it must be {} to {}, or 0 to keep the wait",
+                               wait, wire::kMinGlobalWaitUs, wire::kMaxGlobalWaitUs));
+  }
+  return ValidateSize("prefix", change.add().size() + change.remove().size(), wire::kMaxKeyBytes);
+}
+
 Validation<wire::Error> ValidateLeaseTtl(std::uint64_t ttl_us) {
   if (ttl_us >= wire::kMinLeaseTtlUs && ttl_us <= wire::kMaxLeaseTtlUs) return {};
   return Invalid(fmt::format("ttl_us is {}, but a lease's TTL must be {} to {} us", ttl_us,
@@ -430,6 +439,10 @@ Validation<wire::Error> ValidateOperation(const Command& command, std::size_t en
       return ValidateLeaseId(command.keep_lease().id());
     case Command::kRevokeLease:
       return ValidateLeaseId(command.revoke_lease().id());
+    case Command::kChangeGlobal:
+      return Validate(command.change_global());
+    case Command::kUpdateNotices:
+      return Invalid("only the leader can announce writes. Send the write itself instead");
     case Command::kEndSessions:
       return Invalid("only the leader can expire sessions. Close the session instead");
     case Command::kExpire:

@@ -205,6 +205,12 @@ bool KnowsUpdateBackups(std::string_view encoded) {
                            Varint(M::kIndexFieldNumber), Varint(M::kNowUsFieldNumber)});
 }
 
+bool KnowsChangeGlobal(std::string_view encoded) {
+  using M = wire::ChangeGlobal;
+  return HasOnly(encoded, {Bytes(M::kAddFieldNumber), Bytes(M::kRemoveFieldNumber),
+                           Varint(M::kWaitUsFieldNumber)});
+}
+
 bool KnowsRevokeSessions(std::string_view encoded) {
   using M = wire::RevokeSessions;
   return HasOnly(encoded, {Varint(M::kIdFieldNumber), Bytes(M::kIdFieldNumber),
@@ -338,6 +344,9 @@ Check CheckOf(wire::Command::OperationCase operation) {
       return KnowsKeepLease;
     case wire::Command::kRevokeLease:
       return KnowsRevokeLease;
+    case wire::Command::kChangeGlobal:
+      return KnowsChangeGlobal;
+    case wire::Command::kUpdateNotices:
     case wire::Command::kExpire:
     case wire::Command::kMaintainHistory:
     case wire::Command::kExpireLeases:

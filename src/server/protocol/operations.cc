@@ -80,6 +80,8 @@ constexpr Operation kOperations[] = {
              {feature::kHistory, "a lease"}, Stamp::kNeeded, Frozen::kRejects),
     WriteRow("update_backups", Command::kUpdateBackups, kNonGrowingWrite,
              {feature::kBackupRecords, "the record of backups"}, Stamp::kNone, Frozen::kAccepts),
+    WriteRow("change_global", Command::kChangeGlobal, kNonGrowingWrite,
+             {feature::kGlobalPrefixes, "a global prefix"}, Stamp::kNone, Frozen::kAccepts),
     RequestRow("get", FrameType::kGet, kRead),
     RequestRow("multi_get", FrameType::kMultiGet, kRead),
     RequestRow("scan", FrameType::kScan, kRead),
@@ -107,8 +109,8 @@ const Operation* RowOf() {
 }  // namespace
 
 const char* ToString(Level level) {
-  constexpr const char* kNames[] = {"strong", "bounded", "session", "eventual",
-                                    "as-of",  "commit",  "none"};
+  constexpr const char* kNames[] = {"strong",   "strong-local", "bounded", "session",
+                                    "eventual", "as-of",        "commit",  "none"};
   static_assert(std::size(kNames) == kLevels);
   return kNames[static_cast<std::size_t>(level)];
 }
@@ -116,7 +118,7 @@ const char* ToString(Level level) {
 bool Operation::Supports(Level level) const {
   switch (kind) {
     case Kind::kRead:
-      if (level == Level::kAsOf) {
+      if (level == Level::kAsOf || level == Level::kStrongLocal) {
         return frame == FrameType::kGet || frame == FrameType::kMultiGet ||
                frame == FrameType::kScan;
       }
@@ -187,6 +189,9 @@ const Operation* OperationOf(const Command& command) {
       return RowOf<Command::kRevokeLease>();
     case Command::kUpdateBackups:
       return RowOf<Command::kUpdateBackups>();
+    case Command::kChangeGlobal:
+      return RowOf<Command::kChangeGlobal>();
+    case Command::kUpdateNotices:
     case Command::kEndSessions:
     case Command::kExpire:
     case Command::kMaintainHistory:

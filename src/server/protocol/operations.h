@@ -32,8 +32,17 @@ namespace quorate::server {
 
 // The consistency level of a request. Writes have kCommit. Other requests, such as status, and
 // those rejected before their level was parsed have kNone.
-enum class Level : std::uint8_t { kStrong, kBounded, kSession, kEventual, kAsOf, kCommit, kNone };
-inline constexpr std::size_t kLevels = 7;
+enum class Level : std::uint8_t {
+  kStrong,
+  kStrongLocal,
+  kBounded,
+  kSession,
+  kEventual,
+  kAsOf,
+  kCommit,
+  kNone
+};
+inline constexpr std::size_t kLevels = 8;
 const char* ToString(Level level);
 
 // The feature version (raft/types.h) that every member needs before a command may enter the log.

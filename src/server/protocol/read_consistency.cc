@@ -153,6 +153,30 @@ std::string DecisionReason(const Read& read) {
   return ReadRejectionReason(read);
 }
 
+// Follows the reason for the decision.
+const char* LocalityReason(storage::Locality locality) {
+  using enum storage::Locality;
+  switch (locality) {
+    case kNotAsked:
+      break;
+    case kLocal:
+      return ". The keys are current, because they are global and no write to them is announced";
+    case kNoPrefix:
+      return ". The read was not local, because a key is not under a global prefix";
+    case kOpenNotice:
+      return ". The read was not local, because a write that affects its keys is announced";
+    case kOldAnchor:
+      return ". The read was not local, because the node's state is older than the global wait";
+    case kTokenAhead:
+      return ". The read was not local, because the node had not applied the token";
+    case kMayExpire:
+      return ". The read was not local, because a key has a TTL, a lease or a session";
+    case kUnvisitedKeys:
+      return ". The read was not local, because it is a count or has more than one page";
+  }
+  return "";
+}
+
 // A read as of an index ignores the session token.
 const wire::Token& RequiredToken(const wire::Freshness& freshness) {
   return freshness.has_as_of() ? freshness.as_of() : freshness.token();
@@ -243,11 +267,13 @@ Validation<wire::Error> ParseFreshness(const wire::Freshness& freshness, const R
   need.min_term = token.term();
   need.incarnation = token.incarnation();
   need.exact = freshness.has_as_of();
+  need.local = freshness.local() && need.strong();
   return {};
 }
 
 Level LevelOf(const ReadNeed& need) {
   if (need.exact) return Level::kAsOf;
+  if (need.local) return Level::kStrongLocal;
   if (need.strong()) return Level::kStrong;
   if (need.max_age) return Level::kBounded;
   return need.min_index > 0 ? Level::kSession : Level::kEventual;
@@ -271,6 +297,7 @@ void FillCertificate(const Replica& replica, const Read& read, const Proof& proo
     return;
   }
   out.set_basis(ToWire(proof.basis));
+  out.set_keys_current(read.locality == storage::Locality::kLocal);
   if (proof.basis == Proof::Basis::kNone) return;
   out.set_age_us(Micros(proof.age));
   out.set_fresh_index(proof.fresh_index);
@@ -286,7 +313,8 @@ void FillExplanation(const Replica& replica, const Read& read, wire::Explanation
   out.set_role(raft::ToString(core.role()));
   out.set_leader(core.leader());
   out.set_decision(static_cast<wire::Decision>(read.decision));
-  out.set_reason(DecisionReason(read));
+  const bool failed_locally = read.refused() && read.locality == storage::Locality::kLocal;
+  out.set_reason(DecisionReason(read) + (failed_locally ? "" : LocalityReason(read.locality)));
   out.set_applied(applied);
   out.set_commit(core.commit());
   if (const auto age = reads.AgeAt(applied, read.judged)) out.set_local_age_us(Micros(*age));

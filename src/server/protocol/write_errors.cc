@@ -219,6 +219,16 @@ wire::Error WriteError(const storage::Applied& applied, const Request& request,
                        "were made: give each new write a new key");
     case Outcome::kTooManyResults:
       return TooManyResults(number);
+    case Outcome::kTooManyPrefixes:
+      return MakeError(wire::TOO_MANY,
+                       fmt::format("there can be at most {} global prefixes. Remove one, or use a "
+                                   "shorter prefix that covers several",
+                                   wire::kMaxGlobalPrefixes),
+                       OverLimit{wire::kMaxGlobalPrefixes + 1, wire::kMaxGlobalPrefixes});
+    case Outcome::kUnannounced:
+      return MakeError(wire::SUPERSEDED,
+                       "the global prefixes or the leader changed while the write was on its way, "
+                       "so it was not executed. Retry");
     case Outcome::kSessionExpired:
     case Outcome::kLockLost:
     case Outcome::kSessionSeqGone:

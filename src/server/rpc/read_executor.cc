@@ -10,6 +10,7 @@
 #include "base/assert.h"
 #include "client/proto/limits.h"
 #include "client/proto/wire.pb.h"
+#include "src/node/read/local_read.h"
 #include "src/node/replica.h"
 #include "src/server/auth/authorizer.h"
 #include "src/server/metrics/metrics.h"
@@ -78,6 +79,7 @@ bool ReadExecutor::Parse(Request& request, const wire::Freshness& freshness, Rea
                            "only gets, multi-gets and scans can read as of an index: omit as_of"));
     return false;
   }
+  need.local = need.local && request.operation->Supports(Level::kStrongLocal);
   request.level = LevelOf(need);
   if (stall_error_ && request.level != Level::kEventual && need.on_unmet != OnUnmet::kServeAnyway) {
     deps_.responder.Reject(request, *stall_error_);
@@ -92,7 +94,19 @@ bool ReadExecutor::Decide(Read& read, const Request& request) {
   return deps_.replica.DecideRead(read, request.received);
 }
 
-// Returns false if the lookup needs the disk.
+void ReadExecutor::TryLocalRead(Read& read, const Request& request, const Lookup& lookup) {
+  deps_.replica.TryLocalRead(read, lookup.Spans(), request.received);
+}
+
+void ReadExecutor::RepeatAsStrongRead(PendingRequest& pending) {
+  Lookup& lookup = *pending.lookup;
+  WithdrawLocalRead(pending.read, lookup.locality);
+  lookup.DropResult();
+  lookup.unfinished = false;
+  Decide(pending.read, pending.request) ? OnRead(pending) : SubmitToReadPath(pending);
+}
+
+// Returns false if ReadDisk() must continue the read.
 bool ReadExecutor::TryReplyFromMemory(const Request& request, const Read& read, Lookup& lookup) {
   if (read.refused()) {
     Reject(request, read);
@@ -105,7 +119,7 @@ bool ReadExecutor::TryReplyFromMemory(const Request& request, const Read& read, 
   const bool answered = lookup.ReadMemory(deps_.replica.state());
   bytes_in_pass_ += lookup.work.bytes_read;
   ChargeQuota(*request.client, request.bytes, lookup);
-  if (!answered) return false;
+  if (!answered || MustWithdrawLocalRead(read, lookup.locality)) return false;
   // The connection that uses up the pass waits until this reply is written. Otherwise the rest of
   // its pipeline would go to the read worker, where backpressure does not see the replies.
   if (bytes_in_pass_ >= kMaxBytesPerPass && CopiesValues(request)) {
@@ -200,6 +214,9 @@ void ReadExecutor::AssignPlaces(const Client* client) {
 }
 
 void ReadExecutor::ReadDisk(PendingRequest& pending) {
+  if (MustWithdrawLocalRead(pending.read, pending.lookup->locality)) {
+    return RepeatAsStrongRead(pending);
+  }
   if (pending.lookup->NeedsPlace()) {
     const Client* const client = pending.request.client.get();
     awaiting_place_[client].push_back(pending.ticket);
@@ -287,7 +304,8 @@ void ReadExecutor::OnReadDisk(std::uint64_t ticket, Lookup& lookup) {
     RejectExpired(*pending);
   } else if (!lookup.status) {
     RejectUnreadable(request, lookup.status.error());
-  } else if (lookup.dropped_ || lookup.unfinished) {
+  } else if (lookup.dropped_ || lookup.unfinished ||
+             MustWithdrawLocalRead(pending->read, lookup.locality)) {
     return ReadDisk(*pending);
   } else if (deps_.responder.AdmitLargeReply(request)) {
     // The result may have become older than the staleness bound while the worker was reading.

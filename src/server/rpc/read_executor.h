@@ -13,6 +13,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/key_set.h"
 #include "base/result.h"
 #include "raft/types.h"
 #include "src/memory/account.h"
@@ -51,6 +52,8 @@ class Lookup {
   virtual bool IsAllowed(const storage::AccessPolicy& access, const std::string& user) const = 0;
   // The key of a single-key lookup, and otherwise empty.
   virtual std::string_view SingleKey() const { return {}; }
+  // All keys on which the reply depends, for a strong-local read. Empty if it may not visit them.
+  virtual std::vector<KeySet::Span> Spans() const { return {}; }
   // The estimated cost of ReadDisk(), in units of single-key lookups. It limits the jobs on the
   // worker, and decides how much memory is reserved. The user pays for `work` instead.
   virtual std::size_t DiskCost() const { return 1; }
@@ -75,6 +78,7 @@ class Lookup {
   raft::Position at;        // the exact position of the state that was read
   ReadWork work;            // ReadMemory() and ReadDisk() add what they visit
   bool unfinished = false;  // ReadDisk() must be called again, and continues with the same state
+  storage::Locality locality = storage::Locality::kLocal;  // as far as the records have shown
 
  protected:
   // The memory of a Protobuf message for one record, besides its key and values.
@@ -112,6 +116,7 @@ class ReadExecutor {
     if (!AuthorizeKeys(request, lookup)) return;
     Read read;
     read.need = need;
+    if (need.local) TryLocalRead(read, request, lookup);
     const bool decided = Decide(read, request);
     if (decided && TryReplyFromMemory(request, read, lookup)) return;
     PendingRequest& pending = Track(std::move(request), read);
@@ -151,6 +156,8 @@ class ReadExecutor {
   void SetStallError(std::optional<wire::Error> error) { stall_error_ = std::move(error); }
 
  private:
+  void TryLocalRead(Read& read, const Request& request, const Lookup& lookup);
+  void RepeatAsStrongRead(PendingRequest& pending);
   bool TryReplyFromMemory(const Request& request, const Read& read, Lookup& lookup);
   // Returns false if it has denied the request.
   bool AuthorizeKeys(const Request& request, const Lookup& lookup);

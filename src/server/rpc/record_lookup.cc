@@ -42,6 +42,7 @@ bool RecordLookup::ReadWithoutView(const storage::StateMachine& state, std::stri
   if (found->at.index < history.floor) return false;
   at = found->at;
   record = std::move(found->record);
+  if (record && record->MayExpire()) locality = storage::Locality::kMayExpire;
   if (record) KeepReportedHead(*record, covered);
   return true;
 }
@@ -67,6 +68,7 @@ bool RecordLookup::ReadFromView(std::string_view key, std::optional<storage::Rec
     auto current = state.Get(key);
     if (!Succeeded(current)) return false;
     record = std::move(*current);
+    if (record && record->MayExpire()) locality = storage::Locality::kMayExpire;
     if (record) KeepReportedHead(*record, covered);
     return true;
   }

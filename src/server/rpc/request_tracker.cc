@@ -151,6 +151,13 @@ void RequestTracker::Expire(raft::Time now,
 
 void RequestTracker::RejectExpired(const PendingRequest& pending) {
   const Request& request = pending.request;
+  if (pending.queued && pending.scheduled->at_gate) {
+    return responder_.Reject(
+        request, MakeError(wire::OVERLOADED,
+                           "the deadline passed during the wait that global prefixes need before a "
+                           "write, and it was not executed. Use a longer deadline: `quorate global "
+                           "list` shows the wait"));
+  }
   if (pending.queued) {
     return responder_.Reject(
         request, MakeError(wire::OVERLOADED,

@@ -8,6 +8,7 @@
 //   past_reads.h        the checks and views for reads of keys that have history
 //   record_lookup.h     reads single keys, at the current or an earlier index
 //   write_proposer.h    takes validated writes to the log, and proposes deferred ones again
+//   notice_gate.h       holds the writes of global keys until their notices are old enough
 //   write_scheduler.h   decides when they enter the log, with the help of
 //   write_demand.h        the first allowance of a command
 //   write_lane.h          the users' turns
@@ -48,6 +49,8 @@ struct ScheduledWrite {
   Renewal renewal;
   std::shared_ptr<const void> session_sender;  // keeps an ordered session with one sender
   bool deferred = false;                       // at least once
+  bool at_gate = false;                        // the NoticeGate holds it
+  raft::Index notice = 0;                      // wire::Command::notice
 };
 
 // A request that waits for the replica or the disk. It counts against the limits until it is

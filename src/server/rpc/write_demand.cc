@@ -92,6 +92,9 @@ WriteShape ShapeOfWrite(const wire::Command& command, const storage::HistoryStat
       return {.ranges = 1};
     case wire::Command::kCloseSession:
       return {.keys = 2};
+    case wire::Command::kChangeGlobal:
+    case wire::Command::kUpdateNotices:
+      return {.administration = kPolicyCost};
     case wire::Command::kChangeAccess:
       return {.administration =
                   command.change_access().removed_users().empty() ? kPolicyCost : kUnboundedCost};

@@ -17,6 +17,7 @@
 #include "src/server/rpc/request_tracker.h"
 #include "src/server/rpc/responder.h"
 #include "src/server/util/clock.h"
+#include "storage/state/global/notice_board.h"
 
 namespace quorate::server {
 namespace {
@@ -31,6 +32,20 @@ constexpr std::uint64_t kBytesPerSkippedRow = 32;
 
 // Neither the end of a flush or a rest, nor a client that reads its replies causes a pass.
 constexpr raft::Duration kQueuePollInterval = std::chrono::milliseconds(10);
+
+// For the command that closes abandoned notices. No request has so low a ticket.
+constexpr std::uint64_t kClosingTicket = 1;
+
+// Returns null while there is no global prefix.
+std::shared_ptr<const storage::GlobalSettings> GlobalSettingsOf(const Replica& replica) {
+  const storage::NoticeBoard* const board = replica.state().notices();
+  return board == nullptr ? nullptr : board->settings();
+}
+
+const KeySet& KeysOf(const std::shared_ptr<const storage::GlobalSettings>& global) {
+  static const KeySet kNone({}, true);
+  return global == nullptr ? kNone : global->keys;
+}
 
 // `user` is empty while access control is off.
 ReserveUse ReserveUseOf(const wire::Command& command, std::string_view user,
@@ -100,7 +115,9 @@ void WriteProposer::Add(PendingRequest& pending, const wire::Command& command,
   pending.may_overtake = command.has_touch() && !command.session().ordered() &&
                          (client.is_gateway || client.ordered_writes == 0);
   if (!keep_alive) pending.client_writes = ScopedCount(client.ordered_writes);
+  const auto global = GlobalSettingsOf(deps_.replica);
   if (command.has_put() && !command.has_session() && demand.allowance == 0 &&
+      (global == nullptr || global->keys.Find(command.put().key()) == nullptr) &&
       demand.fixed <= kMaxUnscheduledCost && (client.scheduled_writes == 0 || client.is_gateway)) {
     return Propose(pending, command, encoded, {});
   }
@@ -118,6 +135,11 @@ void WriteProposer::Add(PendingRequest& pending, const wire::Command& command,
     sender = *shared;
     write.session_sender = shared;
   }
+  if (leading_term_ != 0 && (global != nullptr || gate_.HasWrites()) &&
+      gate_.Hold({pending.ticket, sender, demand}, command, KeysOf(global))) {
+    pending.queued = write.at_gate = true;
+    return ServeGate();
+  }
   if (const auto start = scheduler_.Add(sender, pending.ticket, demand)) {
     return Propose(pending, command, encoded, *start);
   }
@@ -128,11 +150,9 @@ void WriteProposer::Add(PendingRequest& pending, const wire::Command& command,
 void WriteProposer::OnPass() {
   const raft::Raft& core = deps_.replica.core();
   const raft::Term term = core.role() == raft::Role::kLeader ? core.term() : 0;
-  if (std::exchange(leading_term_, term) != term) {
-    scheduler_.FinishAll();
-    pacer_ = {};
-  }
+  if (std::exchange(leading_term_, term) != term) OnTermChanged();
   if (term != 0) history_ = deps_.replica.state().history();
+  if (gate_.NextDeadline() != raft::Time::max()) ServeGate();
   if (const bool large = scheduler_.HasLargeWrites() && HasAllowances();
       large || pacer_.probing()) {
     const raft::Time now = BootTime();
@@ -147,6 +167,52 @@ void WriteProposer::OnPass() {
   ProposeQueued();
 }
 
+// The next term's first entry closes all notices.
+void WriteProposer::OnTermChanged() {
+  scheduler_.FinishAll();
+  pacer_ = {};
+  for (const std::uint64_t ticket : std::exchange(gate_, {}).Waiting()) {
+    if (const PendingRequest* const pending = deps_.requests.Find(ticket)) {
+      deps_.responder.Reject(pending->request,
+                             deps_.responder.NotLeaderError("this node is not the leader"));
+    }
+    deps_.requests.Release(ticket);
+  }
+}
+
+void WriteProposer::ServeGate() {
+  const raft::Time now = BootTime();
+  while (const auto ticket = gate_.NextToAnnounce()) Announce(*ticket, now);
+  while (const auto write = gate_.NextToRelease(now)) {
+    PendingRequest* const pending = deps_.requests.Find(write->ticket);
+    if (pending == nullptr) {
+      Drop(write->ticket);
+      continue;
+    }
+    pending->scheduled->at_gate = false;
+    pending->scheduled->notice = write->notice;
+    if (const auto start = scheduler_.Add(write->sender, write->ticket, write->demand)) {
+      StartQueued(*start, now);
+    }
+  }
+  if (const auto notices = gate_.TakeAbandoned(now); !notices.empty()) {
+    deps_.replica.Write(EncodeClosing(notices), {.adds = false, .accepted_when_frozen = true},
+                        kClosingTicket);
+  }
+  if (scheduler_.queued() > 0) ProposeQueued();
+}
+
+// The notice has the write's ticket. A cluster that would reject the write rejects the notice, and
+// the client receives that error without a wait.
+void WriteProposer::Announce(std::uint64_t ticket, raft::Time now) {
+  PendingRequest* const pending = deps_.requests.Find(ticket);
+  if (pending == nullptr || !Revalidate(*pending, now)) return Drop(ticket);
+  Replica::WriteKind kind = KindOf(queued_command_, history_, {});
+  kind.stamped = false;
+  deps_.replica.Write(EncodeNotice(queued_command_, KeysOf(GlobalSettingsOf(deps_.replica))), kind,
+                      ticket);
+}
+
 void WriteProposer::UpdateOpenLanes(raft::Time now) {
   scheduler_.SetOpenLanes(pacer_.Open(leading_term_ != 0 && deps_.replica.state().flushing(), now));
 }
@@ -159,17 +225,25 @@ void WriteProposer::ProposeQueued() {
   }
   next_poll_ = std::min({next_poll_, now + kQueuePollInterval, pacer_.EndOfBulkRest(now)});
   UpdateOpenLanes(now);
-  while (const auto start = scheduler_.Next()) {
-    PendingRequest* const pending = deps_.requests.Find(start->ticket);
-    if (pending != nullptr && HasUnreadReplies(*pending, deps_.limits)) {
-      scheduler_.Pause(start->ticket);
-    } else if (pending != nullptr && Revalidate(*pending, now)) {
-      Propose(*pending, queued_command_, pending->scheduled->command, *start);
-    } else {
-      deps_.requests.Release(start->ticket);
-      scheduler_.Finish(start->ticket);
-    }
+  while (const auto start = scheduler_.Next()) StartQueued(*start, now);
+}
+
+void WriteProposer::StartQueued(const WriteScheduler::Start& start, raft::Time now) {
+  PendingRequest* const pending = deps_.requests.Find(start.ticket);
+  if (pending != nullptr && HasUnreadReplies(*pending, deps_.limits)) {
+    scheduler_.Pause(start.ticket);
+  } else if (pending != nullptr && Revalidate(*pending, now)) {
+    Propose(*pending, queued_command_, pending->scheduled->command, start);
+  } else {
+    Drop(start.ticket);
   }
+}
+
+// For a write that has been rejected, or whose client is gone.
+void WriteProposer::Drop(std::uint64_t ticket) {
+  deps_.requests.Release(ticket);
+  scheduler_.Finish(ticket);
+  gate_.End(ticket, /*applied=*/false);
 }
 
 // Parses the write into queued_command_, or rejects it.
@@ -200,6 +274,9 @@ void WriteProposer::Propose(PendingRequest& pending, const wire::Command& comman
     AppendNumberField(entry_, wire::Command::kChainFieldNumber, start.chain);
     AppendNumberField(entry_, wire::Command::kStartsChainFieldNumber, start.starts_chain ? 1 : 0);
   }
+  if (pending.scheduled != nullptr) {
+    AppendNumberField(entry_, wire::Command::kNoticeFieldNumber, pending.scheduled->notice);
+  }
   if (!entry_.empty()) encoded = entry_.insert(0, encoded);
   if (command.has_change_access() && deps_.authorizer.is_leader()) proposed_access_ = true;
   const bool by_user =
@@ -212,6 +289,15 @@ void WriteProposer::Propose(PendingRequest& pending, const wire::Command& comman
 
 // The scheduler and the user's quota see the work that the state machine has counted.
 bool WriteProposer::OnAttempt(std::uint64_t ticket, const storage::Applied& applied) {
+  const bool reached_log = applied.index != 0;
+  if (ticket == kClosingTicket) {
+    gate_.OnClosed(reached_log, BootTime());
+    return true;
+  }
+  if (reached_log && gate_.IsAnnouncing(ticket)) {
+    gate_.OnAnnounced(ticket, applied.index, raft::Duration(applied.have), BootTime());
+    return true;
+  }
   PendingRequest* const pending = deps_.requests.Find(ticket);
   const storage::Work& work = applied.work;
   deps_.metrics.write_rows += work.rows_read + work.rows_written;
@@ -231,6 +317,7 @@ bool WriteProposer::OnAttempt(std::uint64_t ticket, const storage::Applied& appl
   }
   if (applied.outcome != storage::Outcome::kDeferred) {
     scheduler_.Finish(ticket, UsedBy(applied));
+    gate_.End(ticket, reached_log);
     return false;
   }
   ++deps_.metrics.deferred_writes;

@@ -1,7 +1,9 @@
-// Takes validated writes through the WriteScheduler to the log, and proposes deferred ones again. A
-// command enters the log as the client encoded it. The node only appends its own fields.
+// Takes validated writes through the NoticeGate and the WriteScheduler to the log, and proposes
+// deferred ones again. A command enters the log as the client encoded it. The node only appends its
+// own fields.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <string>
@@ -10,6 +12,7 @@
 
 #include "client/proto/wire.pb.h"
 #include "raft/types.h"
+#include "src/server/rpc/notice_gate.h"
 #include "src/server/rpc/shared_senders.h"
 #include "src/server/rpc/write_pacer.h"
 #include "src/server/rpc/write_scheduler.h"
@@ -44,22 +47,28 @@ class WriteProposer {
   // Proposes the queued writes whose turn has come. Call it after each pass of the replica.
   void OnPass();
   // When OnPass() must be called at the latest.
-  raft::Time NextDeadline() const { return next_poll_; }
+  raft::Time NextDeadline() const { return std::min(next_poll_, gate_.NextDeadline()); }
 
   std::vector<Renewal> HeldRenewals() const;
-  std::size_t queued() const { return scheduler_.queued(); }
+  std::size_t queued() const { return scheduler_.queued() + gate_.size(); }
 
  private:
   using Sender = WriteScheduler::Sender;
 
   bool HasAllowances() const;
   void UpdateOpenLanes(raft::Time now);
+  void OnTermChanged();
+  void ServeGate();
+  void Announce(std::uint64_t ticket, raft::Time now);
   void ProposeQueued();
+  void StartQueued(const WriteScheduler::Start& start, raft::Time now);
+  void Drop(std::uint64_t ticket);
   bool Revalidate(PendingRequest& pending, raft::Time now);
   void Propose(PendingRequest& pending, const wire::Command& command, std::string_view encoded,
                const WriteScheduler::Start& start);
 
   const Deps deps_;
+  NoticeGate gate_;
   WriteScheduler scheduler_;
   WritePacer pacer_;
   SharedSenders shared_senders_;

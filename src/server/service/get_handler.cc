@@ -10,6 +10,7 @@
 #include "src/server/rpc/request_tracker.h"
 #include "src/server/rpc/responder.h"
 #include "storage/state/access/access_control.h"
+#include "storage/state/global/written_keys.h"
 #include "storage/state/state_machine.h"
 
 namespace quorate::server {
@@ -24,6 +25,7 @@ class KeyLookup final : public RecordLookup {
     key_ = owned_key_;
   }
   std::string_view SingleKey() const override { return key_; }
+  storage::Spans Spans() const override { return {storage::SpanOfKey(key_)}; }
   bool IsAllowed(const storage::AccessPolicy& access, const std::string& user) const override {
     return access.Allows(user, storage::Permission::kRead, key_);
   }

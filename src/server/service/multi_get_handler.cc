@@ -17,6 +17,7 @@
 #include "src/server/rpc/request_tracker.h"
 #include "src/server/rpc/responder.h"
 #include "storage/state/access/access_control.h"
+#include "storage/state/global/written_keys.h"
 #include "storage/state/state_machine.h"
 
 namespace quorate::server {
@@ -72,6 +73,11 @@ class KeysLookup final : public RecordLookup {
                        [&](const std::string& key) {
                          return access.Allows(user, storage::Permission::kRead, key);
                        });
+  }
+  storage::Spans Spans() const override {
+    storage::Spans spans;
+    for (const std::string& key : multi_get_->keys()) spans.push_back(storage::SpanOfKey(key));
+    return spans;
   }
   std::size_t DiskCost() const override {
     return static_cast<std::size_t>(multi_get_->keys_size());

@@ -105,6 +105,7 @@ struct EncodedPage {
   std::size_t absent = 0;           // these two are for a past state
   std::size_t skipped_bytes = 0;
   std::optional<std::string> paused_at;  // where the next job continues this page
+  bool may_expire = false;               // any of its records
 };
 
 // Adds a record unless the page is full. Returns whether another one may follow.
@@ -119,6 +120,7 @@ bool AddToPage(const Cursor& from, std::string_view key, const storage::RecordHe
     return false;
   }
   page.read_bytes += key.size() + value.size();
+  page.may_expire = page.may_expire || head.MayExpire();
   if (from.content == Cursor::Content::kRecords || from.content == Cursor::Content::kKeys) {
     if (page.count == 0) {  // the first record is the best guess at the others
       const std::size_t bytes = key.size() + sent.size() + ScanPageWriter::kItemOverhead;
@@ -252,6 +254,10 @@ class PageLookup final : public Lookup {
   bool IsAllowed(const storage::AccessPolicy& access, const std::string& user) const override {
     return access.Allows(user, storage::Permission::kRead, from_.next, from_.last);
   }
+  std::vector<KeySet::Span> Spans() const override {
+    if (from_.content == Cursor::Content::kTotal) return {};
+    return {{from_.next, from_.last}};
+  }
   // Stepping to the next record is much cheaper than a lookup.
   std::size_t DiskCost() const override { return 1 + from_.max_items / 8; }
   bool ReadMemory(const storage::StateMachine& /*state*/) override { return false; }
@@ -278,6 +284,8 @@ class PageLookup final : public Lookup {
     const std::string first = std::exchange(page_.paused_at, std::nullopt).value_or(from_.next);
     status = ReadPage(first, state);
     unfinished = page_.paused_at.has_value();
+    if (page_.may_expire) locality = storage::Locality::kMayExpire;
+    if (page_.next) locality = storage::Locality::kUnvisitedKeys;
   }
   std::size_t ResultBytes() const override { return page_.items.bytes(); }
   // Assigning an empty page would keep the buffer.

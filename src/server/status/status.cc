@@ -12,6 +12,7 @@
 #include "src/server/protocol/member_list.h"
 #include "src/server/service/service.h"
 #include "src/server/util/clock.h"
+#include "storage/state/global/notice_board.h"
 
 namespace quorate::server {
 namespace {
@@ -141,6 +142,15 @@ void AddBackupStatus(const Replica& replica, wire::NodeStatus& status) {
   backup.set_overdue(record.IsOverdue(now_us));
 }
 
+void AddGlobalStatus(const Replica& replica, wire::NodeStatus& status) {
+  const storage::NoticeBoard* const board = replica.state().notices();
+  if (board == nullptr) return;
+  status.set_open_notices(board->open_notices());
+  if (const auto settings = board->settings()) {
+    status.set_global_wait_us(static_cast<std::uint64_t>(settings->wait.count()));
+  }
+}
+
 void AddFetch(const SnapshotProgress& progress, wire::SnapshotFetch& fetch) {
   fetch.set_from(progress.from);
   fetch.set_index(progress.position.index);
@@ -199,6 +209,7 @@ wire::NodeStatus BuildStatus(const StatusSources& from, raft::Time now) {
     AddFetch(*progress, *status.mutable_snapshot());
   AddPeers(from, status);
   AddBackupStatus(from.replica, status);
+  AddGlobalStatus(from.replica, status);
   const storage::SessionStats sessions = from.replica.state().sessions();
   status.set_sessions(sessions.open);
   status.set_cluster_clock_us(sessions.clock_us);

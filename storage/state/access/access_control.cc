@@ -188,9 +188,11 @@ bool AccessPolicy::Allows(const wire::Command& command) const {
     case wire::Command::kExpire:
     case wire::Command::kExpireLeases:
     case wire::Command::kMaintainHistory:
+    case wire::Command::kUpdateNotices:
       return true;  // only the leader proposes these
     case wire::Command::kChangeHistory:
     case wire::Command::kChangeAccess:
+    case wire::Command::kChangeGlobal:
     case wire::Command::kRevokeSessions:
     case wire::Command::kVerify:
       return IsAdmin(user);

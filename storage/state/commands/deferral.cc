@@ -40,6 +40,8 @@ bool ReadsBeforeWriting(const wire::Command& command) {
     case wire::Command::kCompactHistory:
     case wire::Command::kMaintainHistory:
     case wire::Command::kUpdateBackups:
+    case wire::Command::kChangeGlobal:
+    case wire::Command::kUpdateNotices:
     case wire::Command::kVerify:
     case wire::Command::OPERATION_NOT_SET:
       break;

@@ -58,6 +58,8 @@ OperationGroup GroupOf(const wire::Command& command) {
     case wire::Command::kExpire:
     case wire::Command::kChangeAccess:
     case wire::Command::kUpdateBackups:
+    case wire::Command::kChangeGlobal:
+    case wire::Command::kUpdateNotices:
     case wire::Command::kVerify:
     case wire::Command::OPERATION_NOT_SET:
       break;
@@ -156,6 +158,13 @@ bool MayCompact(const wire::Command& command, const AccessPolicy* access, const 
 // Older members see a command without an operation, and every node must answer as they do.
 Outcome OutcomeOnOlderMembers(const AccessPolicy* access) {
   return access != nullptr && access->enforced ? Outcome::kDenied : Outcome::kRejected;
+}
+
+// For the operations outside OperationGroup::kHistoryFeature.
+bool IsKnownToAllMembers(const wire::Command& command, Features features) {
+  if (command.has_update_backups()) return features.Has(raft::feature::kBackupRecords);
+  return features.Has(raft::feature::kGlobalPrefixes) ||
+         !(command.has_change_global() || command.has_update_notices());
 }
 
 // Returns kDone if a command of OperationGroup::kHistoryFeature may be executed.
@@ -259,6 +268,12 @@ Status Dispatch(const wire::Command& command, const MutationContext& context, co
                                      context.keys, applied);
     case wire::Command::kUpdateBackups:
       return ExecuteBackupUpdate(command.update_backups(), context.keys, applied);
+    case wire::Command::kChangeGlobal:
+      beside.global.Execute(command.change_global(), context.keys, applied);
+      return {};
+    case wire::Command::kUpdateNotices:
+      beside.global.Execute(command.update_notices(), context.keys, applied);
+      return {};
     case wire::Command::kVerify:
       return {};  // the database hashes its state after this entry
     case wire::Command::kExpire:
@@ -315,7 +330,7 @@ Status ExecuteIfAllowed(const wire::Command& command, const MutationContext& con
   if (GroupOf(command) == OperationGroup::kHistoryFeature) {
     applied.outcome = AdmitHistoryFeature(command, beside, access);
     if (applied.outcome != Outcome::kDone) return {};
-  } else if (command.has_update_backups() && !beside.features.Has(raft::feature::kBackupRecords)) {
+  } else if (!IsKnownToAllMembers(command, beside.features)) {
     applied.outcome = OutcomeOnOlderMembers(access);
     return {};
   } else if (access != nullptr && !access->Allows(command)) {
@@ -455,7 +470,14 @@ Status ExecuteCommand(const wire::Command& command, KeySpace& unmetered, const B
                                 .has_leases = !beside.leases.empty(),
                                 .copied_bytes = copied_bytes,
                                 .meter = allowance != 0 ? &meter : nullptr};
-  QUORATE_RETURN_IF_ERROR(ExecuteOnce(command, context, beside, access.get(), applied));
+  if (beside.global.IsAnnounced(command)) {
+    QUORATE_RETURN_IF_ERROR(ExecuteOnce(command, context, beside, access.get(), applied));
+  } else {
+    applied.outcome = Outcome::kUnannounced;
+  }
+  if (command.notice() != 0 && applied.outcome != Outcome::kDeferred) {
+    beside.global.Close(command.notice(), keys);
+  }
   const Work counted = keys.work();
   // A range transaction also visits its own staged writes.
   const std::uint64_t read = std::max<std::uint64_t>(counted.bytes_read, visits.bytes());
@@ -490,6 +512,7 @@ const wire::Command* ParseEntry(const raft::Entry& entry, wire::Command& scratch
 Result<Applied> Execute(const raft::Entry& entry, const wire::Command* command, KeySpace& keys,
                         const Beside& beside) {
   Applied applied = NewApplied(entry);
+  beside.global.BeginEntry(entry.term, keys);
   // Older releases write keys without noting it, so only a cluster that never had one can be new.
   if (!beside.features.Has(raft::feature::kEtcdMigration)) beside.history.set_new_cluster(false);
   if (entry.kind == raft::EntryKind::kConfiguration) {

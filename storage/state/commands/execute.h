@@ -31,6 +31,7 @@
 #include "storage/state/commands/features.h"
 #include "storage/state/commands/leases.h"
 #include "storage/state/commands/ttl_expiry.h"
+#include "storage/state/global/global_state.h"
 #include "storage/state/history/history.h"
 #include "storage/state/key_space.h"
 #include "storage/state/commands/sessions.h"
@@ -44,6 +45,7 @@ struct Beside {
   AccessStore& access;
   History& history;
   Leases& leases;
+  GlobalState& global;
   Features& features;  // Execute() updates it at a configuration entry
   const WorkLimits& limits = kWorkLimits;
 };

@@ -147,7 +147,8 @@ bool ListReadKeys(const wire::Command& command, const HistoryStatus& history,
     keys.emplace_back(command.compare_and_set().key());
     return command.compare_and_set().lease() == 0;
   }
-  return ListKeyOfWrite(command, history, keys) || command.has_keep_session();
+  return ListKeyOfWrite(command, history, keys) || command.has_keep_session() ||
+         command.has_update_notices();
 }
 
 void GuessReadKeys(std::string_view encoded, const HistoryStatus& history,

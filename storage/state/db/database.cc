@@ -96,6 +96,7 @@ class Database final : public StateMachine {
   }
   HistoryStatus history() const override { return applier_.history(); }
   BackupRecord backups() const override { return applier_.backups(); }
+  const NoticeBoard* notices() const override { return &applier_.notices(); }
   std::shared_ptr<const AccessPolicy> access() const override { return applier_.access(); }
   const ChangeLog& changes() const override { return change_log_; }
   std::shared_ptr<const StateDigests> digests() const override { return hasher_.digests(); }

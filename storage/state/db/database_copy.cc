@@ -14,6 +14,7 @@
 #include "storage/state/db/engine.h"
 #include "storage/state/db/sst_ingester.h"
 #include "storage/state/db/state_reader.h"
+#include "storage/state/global/global_state.h"
 #include "storage/state/history/history.h"
 #include "storage/state/memory/record_cache.h"
 
@@ -121,6 +122,9 @@ Status AdoptDatabase(const std::string& path, const DatabaseOptions& options,
   History history;
   QUORATE_RETURN_IF_ERROR(history.Load(writer.keys(), at->index));
   history.Invalidate(writer.keys());
+  GlobalState global;
+  QUORATE_RETURN_IF_ERROR(global.Load(writer.keys()));
+  global.CloseAll(writer.keys());
   const Result<bool> keep_clock = KeepsClusterClock(history, writer.keys());
   if (!keep_clock) return Forward(keep_clock);
   QUORATE_RETURN_IF_ERROR(RemoveAllSessions(writer, *keep_clock, options.memtable_bytes));

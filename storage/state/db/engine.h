@@ -8,6 +8,7 @@
 //   meta            "backup/record"  backup_row.h
 //   meta            "session/..."    sessions.h
 //   meta            "deadline/..."   ttl_expiry.h
+//   meta            "global/..."     global_state.h
 //   meta            "h/..."          history_rows.h
 //   meta            "idempotency/..."  idempotency.h
 //   meta            "lease/..."      lease_rows.h

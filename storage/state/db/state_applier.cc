@@ -70,9 +70,11 @@ Status StateApplier::Load() {
       LoadRows(reader_, AccessStore::kRowPrefix, AccessStore::kRowsEnd, access_));
   QUORATE_RETURN_IF_ERROR(history_.Load(reader_, layers_.applied().index));
   QUORATE_RETURN_IF_ERROR(leases_.Load(reader_));
+  QUORATE_RETURN_IF_ERROR(global_.Load(reader_));
   QUORATE_RETURN_IF_ERROR(PublishBackups());
   QUORATE_RETURN_IF_ERROR(LoadIdempotencyTotal());
   static_cast<void>(ttl_expiry_.HasDueKeys(0, changes_));  // a failure is retried later
+  global_.Publish();
   Publish();
   return {};
 }
@@ -83,6 +85,7 @@ Result<std::vector<Applied>> StateApplier::Apply(std::span<const raft::Entry> en
     entries = entries.first(std::min(entries.size(), kMaxEntriesAtOnce));
   }
   Result<std::vector<Applied>> results = ApplyBatch(entries, cost);
+  if (results) global_.Publish();
   Publish();
   return results;
 }
@@ -197,8 +200,9 @@ Result<std::vector<Applied>> StateApplier::ApplyBatch(std::span<const raft::Entr
 
 Result<Applied> StateApplier::ApplyEntry(const raft::Entry& entry, const wire::Command* command) {
   recorder_.BeginEntry(entry.index);
-  Result<Applied> applied = Execute(
-      entry, command, recorder_, {sessions_, ttl_expiry_, access_, history_, leases_, features_});
+  Result<Applied> applied =
+      Execute(entry, command, recorder_,
+              {sessions_, ttl_expiry_, access_, history_, leases_, global_, features_});
   changes_.DropPreloaded();
   if (!recorder_.status()) return Forward(recorder_.status());
   if (!applied) return applied;

@@ -46,6 +46,7 @@ class StateApplier {
   BackupRecord backups() const;
   std::optional<raft::Configuration> configuration() const;
   std::shared_ptr<const AccessPolicy> access() const { return access_.Get(); }
+  const NoticeBoard& notices() const { return global_.board(); }
   const ResponseLedger& responses() const { return sessions_.ledger(); }
 
  private:
@@ -74,6 +75,7 @@ class StateApplier {
   TtlExpiry ttl_expiry_;
   History history_;
   Leases leases_;
+  GlobalState global_;
   IdempotencyTotal idempotency_;
   Features features_;
   ChangeRecorder recorder_;

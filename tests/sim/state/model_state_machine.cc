@@ -45,7 +45,7 @@ ModelStateMachine::ModelStateMachine(Surroundings surroundings, std::string dire
   }
   ModelKeys keys(state_);
   static_cast<void>(deadlines_.HasDueKeys(0, keys));
-  const bool loaded = history_.Load(keys, state_.at.index) && leases_.Load(keys);
+  const bool loaded = history_.Load(keys, state_.at.index) && leases_.Load(keys) && global_.Load(keys);
   QUORATE_ASSERT(loaded, "the rows of the history and of leases are read as they were written");
 }
 
@@ -71,7 +71,7 @@ Applied ModelStateMachine::ApplyOne(const raft::Entry& entry, storage::ChangeRec
   QUORATE_ASSERT(entry.index > state_.at.index, "entries are applied in order, each once");
   keys.BeginEntry(entry.index);
   auto executed = storage::Execute(entry, storage::ParseEntry(entry, command_), keys,
-                                   {sessions_, deadlines_, access_, history_, leases_, features_});
+                                   {sessions_, deadlines_, access_, history_, leases_, global_, features_});
   QUORATE_ASSERT(executed && keys.status(), "a map never fails to answer");
   Applied applied = std::move(*executed);
   if (entry.kind == raft::EntryKind::kConfiguration) {

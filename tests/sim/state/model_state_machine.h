@@ -103,6 +103,7 @@ class ModelStateMachine : public storage::StateMachine {
   storage::AccessStore access_;
   storage::History history_;
   storage::Leases leases_;
+  storage::GlobalState global_;
   storage::Features features_;
   wire::Command command_;
   std::uint64_t generation_ = 0;

@@ -65,7 +65,7 @@ class CommandStepsTest : public testing::Test {
     keys_.deleted = 0;
     const raft::Entry entry{1, ++index_, raft::EntryKind::kCommand, {}};
     return Execute(entry, &command, keys_,
-                   {sessions_, deadlines_, access_, history_, leases_, features_})
+                   {sessions_, deadlines_, access_, history_, leases_, global_, features_})
         .value();
   }
   // Stores a record of `bytes` bytes, including its key, that is attached to the lease.
@@ -81,6 +81,7 @@ class CommandStepsTest : public testing::Test {
   AccessStore access_;
   History history_;
   Leases leases_;
+  GlobalState global_;
   Features features_{raft::feature::kHistory};
 };
 

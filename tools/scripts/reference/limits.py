@@ -66,6 +66,11 @@ SECTIONS = {
         Limit("Backup chunks in progress on a node, unless for administrators", "src/server/service/snapshot_handler.cc",
               "kMaxPendingChunks", count, "`OVERLOADED`"),
         Limit("Longest interval of expected backups", WIRE, "kMaxBackupAgeUs", microseconds, "`INVALID`"),
+        Limit("Global prefixes", WIRE, "kMaxGlobalPrefixes", count, "`TOO_MANY`"),
+        Limit("Shortest wait of a global write", WIRE, "kMinGlobalWaitUs", microseconds, "`INVALID`"),
+        Limit("Longest wait of a global write", WIRE, "kMaxGlobalWaitUs", microseconds, "`INVALID`"),
+        Limit("Announced global writes of one user", "src/server/rpc/notice_gate.h", "kMaxNoticesPerUser", count,
+              "Further ones wait"),
     ],
     "History, range transactions and leases": [
         Limit("Encoded size of a range transaction", WIRE, "kMaxRangeTransactionBytes", size, "`TOO_LARGE`"),
