@@ -79,6 +79,20 @@ void CheckRevoking(Client& client) {
   CHECK("AsyncRevokeSessions", none && none->revoked == 0);
 }
 
+void CheckGlobalPrefixes(Client& client) {
+  const GlobalChange add{.add = "compat-global/", .remove = {}, .wait = kMinGlobalWait};
+  const Result<GlobalReply> added = client.ChangeGlobal(add);
+  CHECK("ChangeGlobal", added && added->prefixes.size() == 1 && added->wait < kMaxGlobalWait &&
+                            !added->write.found);
+  const auto got = client.Get("compat-global/key", {.level = kStrongLocal});
+  CHECK("kStrongLocal", got && kStrongLocal.local &&
+                            (got->certificate.keys_current || got->certificate.age == 0us));
+  CHECK("NodeStatus::global_wait",
+        NodeStatus{}.global_wait == 0us && NodeStatus{}.open_notices == 0);
+  SUCCEEDS("AsyncChangeGlobal",
+           client.AsyncChangeGlobal({.remove = add.add}, boost::asio::use_future).get());
+}
+
 void CheckBackupRecords(Client& client) {
   const auto taken = client.TakeStorageSnapshot();
   if (!SUCCEEDS("TakeStorageSnapshot", taken)) return;
@@ -169,4 +183,5 @@ void CheckLater(Client& client) {
   CheckRevoking(client);
   CheckVerification(client);
   CheckBackupRecords(client);
+  CheckGlobalPrefixes(client);
 }

@@ -127,6 +127,13 @@ class ThreeNodes(Programs):
         self.addCleanup(empty.stop)
         self.quorated(shlex.join(as_flags(empty[1])), OTHER, says="--bootstrap")
 
+    def test_global_prefixes(self):
+        self.quorate("global add compat-global/ --wait 20ms")
+        self.quorate("global list", says="compat-global/")
+        self.quorate("put compat-global/key 1")
+        self.quorate("get compat-global/key --read strong-local")
+        self.quorate("global remove compat-global/")
+
     def test_idempotency_keys_and_tests_of_programs(self):
         self.quorate("put idempotent 1 --idempotency-key compat")
         self.quorate("test --seeds 1..2 --faults stale,lost-reply,lost-request,late,pause,delayed-watch,broken-watch "

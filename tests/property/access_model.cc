@@ -151,12 +151,13 @@ bool AccessModel::MayWriteSomething(const std::string& user) const {
 
 bool AccessModel::Permits(const wire::Command& command) const {
   if (!enforced || command.has_end_sessions() || command.has_expire() ||
-      command.has_expire_leases() || command.has_maintain_history()) {
+      command.has_expire_leases() || command.has_maintain_history() ||
+      command.has_update_notices()) {
     return true;
   }
   const std::string& user = command.user();
   if (command.has_change_access() || command.has_verify() || command.has_revoke_sessions() ||
-      command.has_change_history()) {
+      command.has_change_history() || command.has_change_global()) {
     return IsAdministrator(user);
   }
   if (command.has_update_backups()) {

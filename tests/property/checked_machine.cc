@@ -60,7 +60,7 @@ storage::Applied CheckedMachine::Apply(const raft::Entry& entry, Findings& findi
   recorder_.BeginEntry(entry.index);
   const storage::Result<storage::Applied> applied = storage::Execute(
       entry, command, recorder_,
-      {sessions_, deadlines_, access_, history_, leases_, features_, limits_.work});
+      {sessions_, deadlines_, access_, history_, leases_, global_, features_, limits_.work});
   QUORATE_ASSERT(applied && recorder_.status(), "a map never fails to answer");
   sessions_.WriteRows(keys_);
   history_.WriteRows(keys_);
@@ -91,6 +91,7 @@ void CheckedMachine::Restore(raft::Index index) {
   state_.at.index = index;
   state_ = sim::Restored(state_);
   sessions_.Clear();
+  global_.CloseAll(keys_);
   const auto clock = state_.rows.find(storage::Sessions::kClockRow);
   const bool loaded =
       history_.Load(keys_, index) &&

@@ -46,6 +46,7 @@ class CheckedMachine {
   storage::AccessStore access_;
   storage::History history_;
   storage::Leases leases_;
+  storage::GlobalState global_;
   storage::Features features_;
   storage::ChangeLog changes_{0, 4 << 10};
   storage::ChangeRecorder recorder_{keys_, changes_, history_};

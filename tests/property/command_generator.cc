@@ -112,11 +112,18 @@ wire::Command CommandGenerator::Command() {
   if (OneIn(2)) command.set_stamp_us(OneIn(20) ? 1 : model_.clock_us() + Below(kSecondUs / 10));
   if (OneIn(3)) AddAllowance(command);
   if (OneIn(8)) AddIdempotencyKey(command);
+  AddNotice(command);
   if (extreme_stamps_ && OneIn(50)) command.set_stamp_us(OneOf({kHalf, kAllBits - 1, kAllBits}));
   return command;
 }
 
 void CommandGenerator::FillOperation(wire::Command& command) {
+  const GlobalModel& global = model_.global();
+  const bool known = model_.feature_version() >= raft::feature::kGlobalPrefixes;
+  if (OneIn(known ? 20 : 200)) return Fill(*command.mutable_change_global());
+  if (OneIn(!global.prefixes.empty() && global.notices.size() < 3 ? 2 : 60)) {
+    return Fill(*command.mutable_update_notices());
+  }
   if (OneIn(model_.feature_version() >= raft::feature::kHistory ? 2 : 10)) {
     return FillHistoryOperation(command);
   }
@@ -265,6 +272,37 @@ void CommandGenerator::Fill(wire::UpdateBackups& update) {
   update.set_index(Number(index_ - 1));
   if (OneIn(3)) return update.set_max_age_us(OneIn(3) ? 0 : Number(kSecondUs));
   if (!OneIn(10)) update.set_current_at_us(Number(index_ + Below(120)));
+}
+
+void CommandGenerator::Fill(wire::ChangeGlobal& change) {
+  const auto& prefixes = model_.global().prefixes;
+  if (OneIn(3)) change.set_wait_us(Number(OneOf({wire::kMinGlobalWaitUs, wire::kMaxGlobalWaitUs})));
+  if (OneIn(10)) return;
+  if (!prefixes.empty() && !OneIn(3)) return change.set_remove(*prefixes.begin());
+  change.set_add(OneIn(2) ? "k1" : Key());
+}
+
+void CommandGenerator::Fill(wire::UpdateNotices& update) {
+  const auto& notices = model_.global().notices;
+  if (!notices.empty() && (notices.size() > 4 || OneIn(8)))
+    update.add_close(notices.begin()->first);
+  if (OneIn(20)) return update.add_close(Number(index_));
+  if (!OneIn(4)) return static_cast<void>(update.add_open());
+  for (std::uint64_t left = 1 + Below(4); left > 0; --left) {
+    wire::UpdateNotices::Span& span = *update.add_open();
+    span.set_first(Key());
+    span.set_last(OneIn(2) ? span.first() + '\0' : Key());
+  }
+}
+
+// Mostly a notice that admits the command, if it needs one.
+void CommandGenerator::AddNotice(wire::Command& command) {
+  const GlobalModel& global = model_.global();
+  if (OneIn(50)) return command.set_notice(Number(index_ - 1));
+  if (global.Admits(command, 0)) return;
+  for (const auto& [notice, spans] : global.notices) {
+    if (OneIn(global.Admits(command, notice) ? 1 : 3)) return command.set_notice(notice);
+  }
 }
 
 void CommandGenerator::Fill(wire::Role& role) {

@@ -55,6 +55,9 @@ class CommandGenerator {
   void Fill(wire::Role& role);
   void Fill(wire::UpdateBackups& update);
   void Fill(wire::Expire& expire);
+  void Fill(wire::ChangeGlobal& change);
+  void Fill(wire::UpdateNotices& update);
+  void AddNotice(wire::Command& command);
   void AddAllowance(wire::Command& command);
   void AddIdempotencyKey(wire::Command& command);
   void AddSession(wire::Command& command);

@@ -47,12 +47,14 @@ void Step(const raft::Entry& entry, StateModel& model, Reached& reached) {
   const std::uint64_t result_bytes = model.idempotency().bytes();
   const storage::Applied answer = model.Apply(entry);
   reached.outcomes.insert(answer.outcome);
+  reached.Count("an unannounced write", answer.outcome == Outcome::kUnannounced);
   wire::Command command;
   if (entry.kind != raft::EntryKind::kCommand || answer.outcome != Outcome::kDone ||
       !command.ParseFromString(std::string(entry.data.view()))) {
     return;
   }
   reached.executed.insert(command.operation_case());
+  reached.Count("an announced write", command.notice() != 0 && !model.global().prefixes.empty());
   reached.Count("a repeated opening", command.has_opening() && answer.repeated);
   reached.Count("a guarded write", !command.session().guard_key().empty() &&
                                        model.feature_version() >= raft::feature::kGuardedWrites);
@@ -94,8 +96,8 @@ TEST(Generator, ReachesEveryCommandAndMostOutcomes) {
   }
   // These need thousands of sessions, users or leases. Unit tests cover them.
   const std::set<Outcome> limits = {Outcome::kTooManyPending, Outcome::kTooManySessions,
-                                    Outcome::kTooManyUsers, Outcome::kUserSessionLimit,
-                                    Outcome::kTooManyLeases};
+                                    Outcome::kTooManyUsers,   Outcome::kUserSessionLimit,
+                                    Outcome::kTooManyLeases,  Outcome::kTooManyPrefixes};
   for (int number = 0; number <= static_cast<int>(storage::kLastOutcome); ++number) {
     const auto outcome = static_cast<Outcome>(number);
     EXPECT_TRUE(reached.outcomes.contains(outcome) || limits.contains(outcome)) << number;

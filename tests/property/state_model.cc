@@ -25,6 +25,7 @@ constexpr std::uint32_t kFirstRevisionVersion = 14;
 constexpr std::uint32_t kBackupRecordsVersion = 15;
 constexpr std::uint32_t kAllowanceVersion = 16;
 constexpr std::uint32_t kIdempotencyVersion = 17;
+constexpr std::uint32_t kGlobalVersion = 18;
 constexpr std::size_t kTokenBytes = 16;
 
 void Reject(Applied& answer, Outcome outcome, std::uint64_t have = 0) {
@@ -63,6 +64,7 @@ Applied StateModel::Answer(const raft::Entry& entry) {
   answer.index = entry.index;
   answer.term = entry.term;
   answer.executed = {entry.index, entry.term};
+  global_.BeginEntry(entry.term);
   if (entry.kind == raft::EntryKind::kConfiguration) {
     feature_version_ = raft::Configuration::Decode(entry.data.view())->feature_version;
     leases_.set_feature_version(feature_version_);
@@ -95,7 +97,9 @@ Applied StateModel::Answer(const raft::Entry& entry) {
     Reject(answer, Outcome::kDeferred);
     return answer;
   }
-  ExecuteOnce(command, answer);
+  global_.Admits(command, command.notice()) ? ExecuteOnce(command, answer)
+                                            : Reject(answer, Outcome::kUnannounced);
+  if (answer.outcome != Outcome::kDeferred) global_.notices.erase(command.notice());
   if (answer.outcome == Outcome::kDeferred && command.chain() != 0)
     broken_chains_.insert(command.chain());
   return answer;
@@ -143,7 +147,8 @@ bool StateModel::Spend(std::uint64_t price) {
 bool StateModel::DefersOperation(const wire::Command& command) const {
   return exceeds_ && access_.Permits(command) && !ManagesSessions(command) &&
          !command.has_change_access() && !command.has_change_history() &&
-         !command.has_compact_history() && !command.has_update_backups() && !command.has_verify();
+         !command.has_compact_history() && !command.has_update_backups() && !command.has_verify() &&
+         !command.has_change_global() && !command.has_update_notices();
 }
 
 // Leaders name keys in the order of their deadlines, so the first that is not due ends the list.
@@ -166,6 +171,7 @@ void StateModel::Restore(bool restart_clock) {
   while (!sessions_.empty()) Erase(sessions_.begin()->first);
   cancelled_tokens_.clear();
   broken_chains_.clear();
+  global_.notices.clear();
   const auto has_ttl = [](const auto& key) { return key.second.head.deadline_us != 0; };
   const bool needs_clock = std::ranges::any_of(keys_, has_ttl) || !leases_.all().empty() ||
                            history_.status().floor != 0 || idempotency_.bytes() > 0;
@@ -317,12 +323,24 @@ bool StateModel::UsesIdempotencyKey(const wire::Command& command) const {
 void StateModel::ExecuteOperation(const wire::Command& command, Applied& answer) {
   if (NeedsHistoryVersion(command)) return ExecuteHistoryFeature(command, answer);
   if (command.has_update_backups()) return UpdateBackups(command, answer);
+  if (command.has_change_global() || command.has_update_notices()) {
+    return ExecuteGlobal(command, answer);
+  }
   if (!access_.Permits(command)) return Reject(answer, Outcome::kDenied);
   if (ManagesSessions(command)) return ManageSessions(command, answer);
   if (command.has_change_access()) return ChangeAccess(command.change_access(), answer);
   if (command.has_verify()) return;
   if (command.has_expire()) return Expire(command.expire());
   ExecuteOnKeys(command, ContextOf(command, answer.index), keys_, answer);
+}
+
+void StateModel::ExecuteGlobal(const wire::Command& command, Applied& answer) {
+  if (feature_version_ < kGlobalVersion) {
+    return Reject(answer, access_.enforced ? Outcome::kDenied : Outcome::kRejected);
+  }
+  if (!access_.Permits(command)) return Reject(answer, Outcome::kDenied);
+  command.has_change_global() ? global_.Execute(command.change_global(), answer)
+                              : global_.Execute(command.update_notices(), answer);
 }
 
 void StateModel::UpdateBackups(const wire::Command& command, Applied& answer) {

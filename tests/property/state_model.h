@@ -12,6 +12,7 @@
 //   history_model.h          past states, the floor and the retention
 //   lease_model.h            leases
 //   idempotency_model.h      the stored results of idempotency keys
+//   global_model.h           global prefixes and notices
 //   access_model.h           users, roles and permissions
 //   command_generator.h      the random commands; generator_test.cc checks what they reach
 //   state_property_test.cc   the comparison, with history_checks.h
@@ -29,6 +30,7 @@
 
 #include "raft/entry.h"
 #include "tests/property/access_model.h"
+#include "tests/property/global_model.h"
 #include "tests/property/idempotency_model.h"
 #include "tests/property/key_model.h"
 
@@ -64,6 +66,7 @@ class StateModel {
   const LeaseModel& leases() const { return leases_; }
   const storage::BackupRecord& backups() const { return backups_; }
   const IdempotencyModel& idempotency() const { return idempotency_; }
+  const GlobalModel& global() const { return global_; }
   std::uint64_t clock_us() const { return clock_us_; }
   std::uint32_t feature_version() const { return feature_version_; }
 
@@ -89,6 +92,7 @@ class StateModel {
   void ManageSessions(const wire::Command& command, storage::Applied& answer);
   void ChangeAccess(const wire::ChangeAccess& change, storage::Applied& answer);
   void UpdateBackups(const wire::Command& command, storage::Applied& answer);
+  void ExecuteGlobal(const wire::Command& command, storage::Applied& answer);
   std::uint64_t Revoke(const wire::RevokeSessions& revoke);
   ModelSession* FindOpen(std::uint64_t id);
   void Renew(ModelSession& session) const;
@@ -105,6 +109,7 @@ class StateModel {
   LeaseModel leases_;
   storage::BackupRecord backups_;
   IdempotencyModel idempotency_;
+  GlobalModel global_;
   std::uint64_t clock_us_ = 0;
   std::uint32_t feature_version_ = 0;
 };

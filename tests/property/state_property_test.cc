@@ -16,6 +16,8 @@
 #include "storage/state/access/access_control.h"
 #include "storage/state/db/database.h"
 #include "storage/state/db/state_digest.h"
+#include "storage/state/global/notice_board.h"
+#include "storage/state/global/written_keys.h"
 #include "tests/property/checked_machine.h"
 #include "tests/property/command_generator.h"
 #include "tests/property/count_checks.h"
@@ -95,6 +97,41 @@ void CheckSessionsAndUsers(StateMachine& state, const StateModel& model) {
   EXPECT_EQ(access.enforced, model.access().enforced);
   EXPECT_TRUE(Encoded(access.users) == Encoded(model.access().users));
   EXPECT_TRUE(Encoded(access.roles) == Encoded(model.access().roles));
+}
+
+void CheckNoticeBoard(const storage::NoticeBoard& board, const GlobalModel& model) {
+  EXPECT_EQ(board.open_notices(), model.notices.size());
+  for (int number = 0; number < 24; ++number) {
+    const std::string key = "k" + std::to_string(number);
+    const auto announces = [&](const auto& notice) { return model.Announces(notice.first, key); };
+    auto expected = storage::Locality::kLocal;
+    if (std::ranges::any_of(model.notices, announces)) expected = storage::Locality::kOpenNotice;
+    if (!model.IsGlobal(key)) expected = storage::Locality::kNoPrefix;
+    const KeySet::Span span = storage::SpanOfKey(key);
+    const raft::Duration wait(model.wait_us);
+    EXPECT_EQ(board.Judge({&span, 1}, wait), expected) << key;
+    EXPECT_NE(board.Judge({&span, 1}, wait + raft::Duration(1)), storage::Locality::kLocal);
+  }
+}
+
+// Judges an entry by its effects, whatever keys it declares. Returns a global key that it has
+// changed without a notice, although that key was absent or could not expire.
+std::optional<std::string> UnannouncedChange(const raft::Entry& entry, const GlobalModel& global,
+                                             const Keys& before, const Keys& after) {
+  wire::Command command;
+  if (!command.ParseFromString(std::string(entry.data.view()))) command.Clear();
+  for (const Keys* keys : {&before, &after}) {
+    for (const auto& [key, record] : *keys) {
+      const auto old = before.find(key);
+      const auto now = after.find(key);
+      const bool same = old != before.end() && now != after.end() &&
+                        old->second.head == now->second.head &&
+                        old->second.value == now->second.value;
+      if (same || !global.IsGlobal(key) || global.Announces(command.notice(), key)) continue;
+      if (old == before.end() || now != after.end() || !old->second.head.MayExpire()) return key;
+    }
+  }
+  return std::nullopt;
 }
 
 // One replica's database.
@@ -265,6 +302,7 @@ class Scenario {
       CheckSessionsAndUsers(instance->state(), model_);
       CheckHistoryAndLeases(instance->state(), model_);
       EXPECT_EQ(instance->state().backups(), model_.backups());
+      CheckNoticeBoard(*instance->state().notices(), model_.global());
       CheckPast(instance->state(), timeline_, random_);
     }
     ASSERT_EQ(small_.HashAt(timeline_.last()), large_.HashAt(timeline_.last()));
@@ -274,7 +312,11 @@ class Scenario {
     Findings findings;
     const bool exceeds = in_memory_.Apply(entry, findings).outcome == storage::Outcome::kDeferred;
     EXPECT_EQ(findings, Findings());
+    const GlobalModel global = model_.global();
     const Applied answer = model_.Apply(entry, exceeds);
+    EXPECT_EQ(UnannouncedChange(entry, global, timeline_.steps.back().keys, model_.keys()),
+              std::nullopt)
+        << "at index " << entry.index;
     timeline_.steps.push_back({entry, answer, model_.keys(), model_.history().status()});
   }
 
@@ -334,6 +376,16 @@ TEST(StateProperty, OnlyTheHistoryOfANewClusterBeginsAtIndexOne) {
   EXPECT_EQ(Scenario(4).RunOpening({"v14", "on", "off"}), 4U);
   EXPECT_EQ(Scenario(5).RunOpening({"v14", "restore"}), 3U);
   EXPECT_EQ(Scenario(6).RunOpening({"v13", "v14"}), 3U);
+}
+
+TEST(StateProperty, AnUnannouncedChangeIsDetected) {
+  StateModel model;
+  const raft::Entry put = storage::PutEntry(1, "k", "v");
+  model.Apply(put);
+  GlobalModel global;
+  global.prefixes.insert("k");
+  EXPECT_EQ(UnannouncedChange(put, global, {}, model.keys()), "k");
+  EXPECT_EQ(UnannouncedChange(put, global, model.keys(), {}), "k");
 }
 
 TEST(StateProperty, AWrongValueIsDetected) {

@@ -58,6 +58,7 @@ class WorkBound {
     if (facts_.checks_lease_keys) ReadIndexed(Visit());
     if (command.has_session() || command.has_opening()) AddSession(command);
     if (command.has_idempotency()) AddIdempotencyKey(command);
+    if (command.notice() != 0) WriteSmallRows(1);
     if (command.allowance() != 0 && command.has_close_session()) AddPaymentForClose();
     return work_;
   }
@@ -348,6 +349,12 @@ void WorkBound::AddOperation(const wire::Command& command) {
     case wire::Command::kUpdateBackups:
       work_.Read(1, kUserRowOverhead);
       return WriteSmallRows(1);
+    case wire::Command::kChangeGlobal:
+      result_bytes_ = wire::kMaxGlobalPrefixes * (limits_.key_bytes + kRowOverhead);
+      return work_.Write(1, result_bytes_);
+    case wire::Command::kUpdateNotices:
+      WriteSmallRows(1 + static_cast<std::uint64_t>(command.update_notices().close_size()));
+      return work_.Write(0, command.update_notices().ByteSizeLong());
     case wire::Command::kVerify:  // the hash is computed in the background
     case wire::Command::OPERATION_NOT_SET:
       return;

@@ -16,7 +16,7 @@ VALUE = os.urandom(64 << 10)
 HOUR_US = 3_600_000_000
 LEASE = 7
 COPIES, BATCH = 100, 10  # If each copy kept VALUE, the database would grow by three times the reserve.
-LEADERS_OWN = ("end_sessions", "expire", "maintain_history", "expire_leases")
+LEADERS_OWN = ("end_sessions", "expire", "maintain_history", "expire_leases", "update_notices")
 
 
 class FullDatabase(unittest.TestCase):
@@ -92,6 +92,7 @@ class WithoutHistory(FullDatabase):
             ("change_access", {"roles": [{"name": "role", "grants": [{"prefix": VALUE[:4096], "read": True}]}]}, Code.OK),
             ("verify", {"first": "ka", "last": "kb"}, Code.OK),
             ("update_backups", {"current_at_us": 1}, Code.OK),
+            ("change_global", {"remove": "k/"}, Code.OK),
             ("change_history", {"enable": "k/", "max_bytes": 0} if self.history else {"disable": True}, Code.OK),
             ("compact_history", {"index": 1 << 40}, Code.FUTURE_TOKEN if self.history else Code.INVALID),
             ("grant_lease", {"ttl_us": HOUR_US}, Code.DISK_FULL),

@@ -1,5 +1,5 @@
 """The lab's page as a newcomer uses it, with real clicks in headless Chromium. Set QUORATE_SCREENSHOTS to a directory to keep
-a picture of each layout. tests/integration/harness/lab_tour.py plays all eight scenes, which takes much longer."""
+a picture of each layout. tests/integration/harness/lab_tour.py plays all nine scenes, which takes much longer."""
 
 import os
 import tempfile
@@ -144,7 +144,7 @@ class Newcomer(unittest.TestCase):
                 self.page.run("scrollTo(0, 0); labels.length = 0")
                 self.page.wait("labels.length")
                 self.assertLessEqual({"faults", "leader", "node 3", *LEVELS}, set(self.page.run("labels")))
-                self.assertEqual(len(set(self.page.run(VISIBLE_SCENES))), 8)
+                self.assertEqual(len(set(self.page.run(VISIBLE_SCENES))), 9)
                 self.assertIn("Quorate", self.page.run("document.body.innerText"))
                 self.assertLessEqual(self.page.run("document.documentElement.scrollWidth"), width)
                 if directory := os.environ.get("QUORATE_SCREENSHOTS"):

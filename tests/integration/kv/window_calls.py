@@ -9,7 +9,7 @@ from harness.neighbours.stock import HOUR, bounds, end_of
 
 # For operators and diagnostics. No application sends them in bursts.
 ADMINISTRATIVE = {"change_access", "revoke_sessions", "verify", "change_history", "compact_history", "update_backups",
-                  "status", "observe", "snapshot", "snapshot_read", "members", "lead", "access"}
+                  "change_global", "status", "observe", "snapshot", "snapshot_read", "members", "lead", "access"}
 KEY, SESSION, OWN_LEASE, OWNERLESS_LEASE = "a key", "a session", "an own lease", "a lease without an owner"
 LEASES = (OWN_LEASE, OWNERLESS_LEASE)
 

@@ -1,0 +1,126 @@
+#include "src/server/rpc/notice_gate.h"
+
+#include <gtest/gtest.h>
+
+#include <chrono>
+#include <string>
+#include <vector>
+
+#include "client/proto/wire.pb.h"
+
+namespace quorate::server::notice_gate_test {
+namespace {
+
+using namespace std::chrono_literals;
+using Tickets = std::vector<NoticeGate::Ticket>;
+
+wire::Command Puts(const std::vector<std::string>& keys, std::uint64_t ordered_session = 0) {
+  wire::Command command;
+  for (const std::string& key : keys) {
+    command.mutable_transaction()->add_then()->mutable_put()->set_key(key);
+  }
+  command.mutable_session()->set_id(ordered_session);
+  command.mutable_session()->set_ordered(ordered_session != 0);
+  return command;
+}
+
+class NoticeGateTest : public testing::Test {
+ protected:
+  bool Hold(NoticeGate::Ticket ticket, const wire::Command& command,
+            const NoticeGate::Sender& sender = {.connection = 1}) {
+    return gate_.Hold({ticket, sender, {}}, command, global_);
+  }
+  // Each notice gets the index 1,000 above its ticket.
+  Tickets AnnounceAll(raft::Time now) {
+    Tickets tickets;
+    while (const auto ticket = gate_.NextToAnnounce()) {
+      gate_.OnAnnounced(*ticket, 1'000 + *ticket, 250ms, now);
+      tickets.push_back(*ticket);
+    }
+    return tickets;
+  }
+  Tickets Released(raft::Time now) {
+    Tickets tickets;
+    while (const auto write = gate_.NextToRelease(now)) tickets.push_back(write->ticket);
+    return tickets;
+  }
+
+  const KeySet global_{{{"g/", "g0"}}, true};
+  NoticeGate gate_;
+};
+
+TEST_F(NoticeGateTest, WritesWaitTogetherAndLongerThanTheClockError) {
+  EXPECT_TRUE(Hold(1, Puts({"g/a"})));
+  EXPECT_TRUE(Hold(2, Puts({"g/a"})));
+  EXPECT_FALSE(Hold(3, Puts({"other"})));
+  EXPECT_EQ(AnnounceAll(1s), (Tickets{1, 2}));
+  EXPECT_EQ(Released(1s + 250'251us), Tickets());
+  EXPECT_EQ(Released(gate_.NextDeadline()), (Tickets{1, 2}));
+  gate_.End(1, true);
+  gate_.End(2, true);
+  EXPECT_FALSE(gate_.HasWrites());
+  EXPECT_EQ(gate_.NextDeadline(), raft::Time::max());
+}
+
+TEST_F(NoticeGateTest, OnlyWritesWhoseOrderMattersFollow) {
+  wire::Command range;
+  range.mutable_delete_range()->set_first("x");
+  EXPECT_TRUE(Hold(1, Puts({"g/a", "mixed"}, 7)));
+  EXPECT_FALSE(Hold(2, Puts({"other"}, 8)));
+  EXPECT_FALSE(Hold(3, Puts({"mixed"}), {.connection = 2}));
+  EXPECT_TRUE(Hold(4, Puts({"mixed"})));
+  EXPECT_TRUE(Hold(5, Puts({"other"}, 7)));
+  EXPECT_TRUE(Hold(6, range));
+  EXPECT_TRUE(Hold(7, Puts({"y"})));
+  EXPECT_EQ(AnnounceAll(0s), Tickets{1});
+  EXPECT_EQ(Released(0s), Tickets());
+  EXPECT_EQ(Released(1s), (Tickets{1, 4, 5, 6, 7}));
+}
+
+TEST_F(NoticeGateTest, ARejectedNoticeFreesTheWritesBehindIt) {
+  Hold(1, Puts({"g/a"}, 7));
+  Hold(2, Puts({"other"}, 7));
+  EXPECT_EQ(gate_.NextToAnnounce(), 1U);
+  gate_.End(1, false);
+  EXPECT_EQ(Released(0s), Tickets{2});
+  EXPECT_TRUE(gate_.TakeAbandoned(0s).empty());
+}
+
+TEST_F(NoticeGateTest, EachUserHasALimitOfItsOwn) {
+  const std::size_t limit = NoticeGate::kMaxNoticesPerUser;
+  for (NoticeGate::Ticket ticket = 1; ticket <= limit + 1; ++ticket) {
+    Hold(ticket, Puts({"g/a"}), {.connection = ticket, .user = "busy"});
+  }
+  EXPECT_EQ(AnnounceAll(0s).size(), limit);
+  Hold(5'000, Puts({"g/a"}), {.connection = 5'000, .user = "quiet"});
+  EXPECT_EQ(AnnounceAll(0s), Tickets{5'000});
+  Released(1s);
+  gate_.End(1, true);
+  EXPECT_EQ(AnnounceAll(1s), Tickets{limit + 1});
+}
+
+TEST_F(NoticeGateTest, AnAbandonedNoticeIsClosedUntilThatSucceeds) {
+  Hold(1, Puts({"g/a"}));
+  AnnounceAll(0s);
+  Released(1s);
+  gate_.End(1, false);
+  EXPECT_EQ(gate_.TakeAbandoned(1s), Tickets{1'001});
+  gate_.OnClosed(false, 1s);
+  EXPECT_TRUE(gate_.TakeAbandoned(1s).empty());
+  EXPECT_EQ(gate_.TakeAbandoned(gate_.NextDeadline()), Tickets{1'001});
+  gate_.OnClosed(true, 2s);
+  EXPECT_EQ(gate_.NextDeadline(), raft::Time::max());
+}
+
+TEST_F(NoticeGateTest, ALongNoticeBecomesOneRange) {
+  std::vector<std::string> keys = {"other"};
+  for (int number = 10; number < 50; ++number) keys.push_back("g/" + std::to_string(number));
+  wire::Command notice;
+  ASSERT_TRUE(notice.ParseFromString(EncodeNotice(Puts(keys), global_)));
+  ASSERT_EQ(notice.update_notices().open_size(), 1);
+  EXPECT_EQ(notice.update_notices().open(0).first(), "g/10");
+  EXPECT_EQ(notice.update_notices().open(0).last(), std::string("g/49\0", 5));
+}
+
+}  // namespace
+}  // namespace quorate::server::notice_gate_test
