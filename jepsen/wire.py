@@ -203,6 +203,10 @@ def delete_range_command(begin, end, max_keys):
     return encode((7, encode((1, begin), (2, end), (3, max_keys))))
 
 
+def global_command(add=None, remove=None):
+    return encode((34, encode((1, add), (2, remove))))
+
+
 def open_session_command(ttl_us):
     return encode((8, encode((1, ttl_us))))
 
@@ -245,23 +249,26 @@ class Freshness:
     on_unmet: str = "wait"
     explain: bool = False
     as_of: Token | None = None
+    local: bool = False
 
     def encode(self):
         return encode((1, self.max_age_us), (2, self.max_lag), (3, self.token.encode() if self.token else None),
-                      (4, ON_UNMET[self.on_unmet]), (5, int(self.explain)), (6, self.as_of.encode() if self.as_of else None))
+                      (4, ON_UNMET[self.on_unmet]), (5, int(self.explain)), (6, self.as_of.encode() if self.as_of else None),
+                      (7, 1 if self.local else None))
 
     @property
     def name(self):
         if self.as_of:
             return "as-of"
         if self.max_age_us == 0:
-            return "strong"
+            return "strong-local" if self.local else "strong"
         if self.max_age_us is not None:
             return "bounded"
         return "session" if self.token else "eventual"
 
 
 STRONG, EVENTUAL = Freshness(max_age_us=0), Freshness()
+STRONG_LOCAL = Freshness(max_age_us=0, local=True)
 
 
 def bounded(seconds, lag=None, on_unmet="wait"):
@@ -295,6 +302,7 @@ class Certificate:
     via_leader: bool = False
     lag: int = 0
     incarnation: int = 0
+    keys_current: bool = False
 
 
 @dataclass
@@ -344,7 +352,7 @@ def parse_certificate(data):
     return Certificate(node=first(fields, 1), term=first(fields, 2), applied_index=first(fields, 3),
                        age_us=first(fields, 5, None), basis=BASIS[first(fields, 6)], waited_us=first(fields, 8),
                        entry_term=first(fields, 4), fresh_index=first(fields, 7), via_leader=bool(first(fields, 9)),
-                       lag=first(fields, 10), incarnation=first(fields, 11))
+                       lag=first(fields, 10), incarnation=first(fields, 11), keys_current=bool(first(fields, 12)))
 
 
 def parse_reply(header, body):

@@ -41,7 +41,8 @@ bool IsWhollyIndexed(const History& history) {
       history.operations.begin(), history.operations.end(), [&](const Operation& op) {
         const bool compared_somewhere = op.compared_unequal && history.model == Model::kRegister &&
                                         history.failure(op).have == kAbsent;
-        return compared_somewhere ||
+        // Local reads are not ordered by their indexes.
+        return compared_somewhere || op.local ||
                (LacksIndex(op) && (!op.is_read() || op.level == Level::kStrong));
       });
 }

@@ -29,6 +29,7 @@ LEVELS = "strong,bounded:200ms,session,eventual"
 # The workloads that need history.
 HISTORY_PREFIXES = {"transact": "txn/", neighbours.NAME: neighbours.HISTORY_PREFIX, job_queue.NAME: job_queue.HISTORY_PREFIX,
                     **dict.fromkeys(etcd.WORKLOADS, etcd.HISTORY_PREFIX)}
+UNBOUNDED_CLOCKS = ("boot-jump", "boot-strobe", "boot-rate")
 RETRY_ROUND_TRIPS = 4  # of a request that must connect, follow a redirect and wait for a majority; an election takes as many
 
 
@@ -98,6 +99,10 @@ class Plan:
     @property
     def job_queue(self):
         return self.workload == job_queue.NAME
+
+    @property
+    def reads_locally(self):
+        return self.workload == "global" or "strong-local" in self.read
 
     @property
     def untimed(self):
@@ -307,6 +312,8 @@ def unsuitable(plan, names):
         reasons |= neighbours.unsuitable(names)
     if plan.job_queue:
         reasons |= job_queue.unsuitable(names)
+    if plan.reads_locally:
+        reasons |= {name: "strong-local reads rely on clock rates" for name in names if name in UNBOUNDED_CLOCKS}
     if plan.workload in HISTORY_PREFIXES and "upgrade" in names:
         reasons["upgrade"] = f"{plan.workload} needs history, which rules out older releases"
     return reasons

@@ -199,6 +199,8 @@ def _carry_out(plan, directory, recording, named, tell):
             cluster.route_to_spares()
         if plan.secure:
             cluster.restrict()
+        if plan.secure and plan.reads_locally and not _own_clients(plan):  # its clients change the global prefixes
+            cluster.administer("user", "set", "client", "--roles", "clients,operators")
         if plan.workload in plans.HISTORY_PREFIXES and not plan.endpoints:
             cluster.enable_history(plans.HISTORY_PREFIXES[plan.workload], _retention(plan))
         if plan.endpoints:  # one is enough to find all

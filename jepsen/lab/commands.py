@@ -7,7 +7,7 @@ from typing import Any, Callable, Iterator, Sequence, TypeVar
 import wire
 from cluster import Node
 from harness import plan
-from lab import bugs, lock
+from lab import bugs, global_key, lock
 from lab.machines import STATES
 from lab.reader import BOUNDS_US, ERRORS, KEY, LEVELS, Operation, read, state_of
 from lab.session import Session
@@ -74,6 +74,7 @@ class Commands:
             "write": (self._write, {"node", "key", "value", "redirect"}),
             "read": (self._read, {"node", "key", "level"}),
             "lock": (self._lock, {"node"}),
+            "global": (self._global_key, {"leader", "node"}),
             "bound": (self._bound, {"max_age_us"}),
             "bug": (self._bug, {"name"}),
             "save": (self._save, set())}
@@ -201,6 +202,16 @@ class Commands:
     def _lock(self, request: Json) -> Json:
         try:
             return lock.run_demo(self.cluster[one_of(self.nodes, request, "node")])
+        except lock.Interrupted as reason:
+            raise BadCommand(f"interrupted: {reason}") from None
+
+    def _global_key(self, request: Json) -> Json:
+        leader, reader = (self.cluster[one_of(self.nodes, request, name)] for name in ("leader", "node"))
+
+        def cut_off() -> None:
+            self._node({"node": reader.id, "do": "isolate"})
+        try:
+            return global_key.run_demo(leader, reader, cut_off)
         except lock.Interrupted as reason:
             raise BadCommand(f"interrupted: {reason}") from None
 

@@ -176,6 +176,13 @@ class BootRate(_BootClock):
         return f"runs at {1 + rate:g} of its speed"
 
 
+class BootDrift(BootRate):
+    name = "boot-drift"
+    help = "the boot clock of some nodes runs up to 0.1% faster or slower, which every guarantee permits"
+    rates = (0.00099, -0.00099)
+    of = "clock"
+
+
 class BootSlow(BootRate):
     name = "boot-slow"
     help = "the leader's boot clock runs at a tenth of its speed, beyond the drift bound (bounded reads are expected to be invalid)"

@@ -8,6 +8,7 @@ import net
 from cluster import Cluster, ClusterError, wait_until
 from net.profile import Placement
 from processes import undisturbed
+from regions.operations import GLOBAL_PREFIX
 
 TIMEOUT = 30  # seconds for each step
 
@@ -25,10 +26,16 @@ def deploy(placement: Placement, log_directory: Path) -> Iterator[Cluster]:
             cluster.wait_ready(TIMEOUT)
             if placement.learners:
                 add_learners(cluster)
+            cluster.administer("global", "add", GLOBAL_PREFIX, "--wait", f"{global_wait_ms(placement)}ms")
             yield cluster
     finally:
         if cluster:
             cluster.stop()
+
+
+def global_wait_ms(placement: Placement) -> int:
+    """The default wait, unless the longest round trip needs more."""
+    return max(250, round(placement.profile.longest_ms) + 100)
 
 
 def add_learners(cluster: Cluster) -> None:

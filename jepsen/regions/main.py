@@ -97,6 +97,7 @@ def suggestions(cluster: Cluster, placement: Placement, directory: Path) -> str:
         scripts.append(script.name)
     commands = [f"{scripts[0]} put colour green", *(f"{script} get colour --explain" for script in scripts),
                 f"{scripts[-1]} get colour --read bounded:250ms --explain",
+                f"{scripts[-1]} get global/{placement.region_of(1)} --read strong-local --explain",
                 f"{scripts[-1]} bench --workload get --read eventual --keys 100 --clients 4 --duration 3s",
                 f"{scripts[0]} status", f"{scripts[0]} doctor", f"{scripts[0]} leader move {placement.voters}"]
     return "\n".join([f"\nThe cluster is running, with the leader in {placement.region_of(1)}. Each script runs the CLI from one "

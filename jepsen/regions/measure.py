@@ -10,7 +10,7 @@ from typing import Callable, Iterator
 
 from cluster import Cluster
 from net.profile import Placement
-from regions.operations import LOCK, OWN_WRITE, PUT, READS, Operation
+from regions.operations import GLOBAL_PUT, LOCAL_READS, LOCK, OWN_WRITE, PUT, READS, Operation
 from regions.probe import Probe, Sample
 from regions.results import Measurement, Round, summarize
 
@@ -37,12 +37,13 @@ class Measurer:
                 list(pool.map(work, probes))
 
             everywhere("Connect", self._warm_up)
-            for read in READS:
+            for read in (*READS, *LOCAL_READS):
                 if any(read.node_for(self._placement, region) is not None for region in regions):
                     with self._background_writes() if read.during_writes else contextlib.nullcontext():
                         everywhere(read.title, lambda probe: self._read(probe, read))
             everywhere(f"{PUT.title}, and {OWN_WRITE.title.lower()}", self._put_and_read)
             everywhere(LOCK.title, self._lock)
+            everywhere(GLOBAL_PUT.title, self._put_global)
         problems = [f"{error} ({count} {'call' if count == 1 else 'calls'})" for error, count in Counter(self._errors).items()]
         if self._cluster[self._leader].says("term") != term:
             problems.append("The leader changed during the measurement, so the figures are unreliable. See the node logs")
@@ -54,12 +55,13 @@ class Measurer:
     def _warm_up(self, probe: Probe) -> None:
         """Lets the client connect and find the leader. Only failures are reported."""
         key = probe.region
-        self._note_errors("Connect", probe, probe.call(f"put {key} 0", f"get {key} eventual", *[f"get {key} strong"] * 2))
+        self._note_errors("Connect", probe, probe.call(f"put {GLOBAL_PUT.prefix}{key} 0", f"put {key} 0", f"get {key} eventual",
+                                                       *[f"get {key} strong"] * 2))
 
     def _read(self, probe: Probe, read: Operation) -> None:
         node = read.node_for(self._placement, probe.region)
         if node is not None:
-            calls = self._repeat(lambda _: probe.call(f"get {probe.region} {read.level} {node}"))
+            calls = self._repeat(lambda _: probe.call(f"get {read.prefix}{probe.region} {read.level} {node}"))
             self._record(read, probe, [got for got, in calls])
 
     def _put_and_read(self, probe: Probe) -> None:
@@ -71,6 +73,10 @@ class Measurer:
         calls = self._repeat(once)
         self._record(PUT, probe, [put for put, _ in calls])
         self._record(OWN_WRITE, probe, [got for _, got in calls])
+
+    def _put_global(self, probe: Probe) -> None:
+        calls = self._repeat(lambda number: probe.call(f"put {GLOBAL_PUT.prefix}{probe.region} {number}"))
+        self._record(GLOBAL_PUT, probe, [put for put, in calls])
 
     def _lock(self, probe: Probe) -> None:
         calls = self._repeat(lambda number: probe.call(f"lock locks/{self._leader}/{probe.region}/{number}"))

@@ -50,6 +50,7 @@ def render(report: Report) -> str:
 <p>Each latency is the median of {report.samples} calls by the C++ client, which is given all endpoints. The age is the median
 proven age in the freshness certificates. The limit is the lowest latency that the operation's guarantee allows.
 Writes go through the leader, so they take the round trip to the leader plus the leader's round trip to a majority.
+Strong-local reads of global keys trust clock rates, and the writes of those keys wait for them.
 All processes ran on one machine, and <code>quorate-proxy</code> added the delays.</p>
 </html>
 """

@@ -7,7 +7,9 @@ LEGEND = """\
 latency  The median, in ms. "!" marks failed calls.
 limit    The physical limit: no store that distrusts clocks can answer sooner with this guarantee.
 age      The median proven age of the data, in ms, from the freshness certificates.
-Writes go through the leader, so they take the round trip to the leader plus the leader's round trip to a majority."""
+Writes go through the leader, so they take the round trip to the leader plus the leader's round trip to a majority.
+Global keys are under a global prefix. Their reads trust clock rates, and the age concerns only the other keys. Their writes
+pay for that with the prefix's wait and a second round trip to a majority."""
 
 Row = tuple[str, list[str]]  # a title, and COLUMNS for each region
 

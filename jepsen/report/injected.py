@@ -10,6 +10,11 @@ EXPECTED = {
     "no-dedupe": ("duplicate",),
     "ignored-idempotency-keys": ("wrong-sum",),
     "deferred-twice": ("duplicate",),
+    "no-wait-after-notice": ("stale-read",),
+    "ignored-notice": ("stale-read",),
+    "local-at-any-age": ("stale-read",),
+    "unannounced-ranges": ("stale-read",),
+    "local-expiring-keys": ("stale-read",),
     "wrong-error-class": ("not-failed", "duplicate"),  # a client that believes the error sends the write again
     "session-expires-early": ("expired-early",),
     "keys-never-expire": ("expired-late",),

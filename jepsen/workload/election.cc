@@ -116,7 +116,7 @@ class ElectionWorkload : public Workload {
   }
 
   awaitable<void> Next(Worker& worker) override {
-    co_await worker.Read(kElectionKey, Form::kText, /*strong=*/true);
+    co_await worker.Read(kElectionKey, Form::kText, kStrong);
     co_await AskForLeader(worker);
     if (worker.chance().Of(0.05)) co_return co_await DeleteHoldersKey(worker, kElectionKey);
     const bool stalls = worker.chance().Of(0.02);

@@ -11,6 +11,13 @@ using std::chrono::milliseconds;
 
 class Expiry : public Workload {
  public:
+  // Keys that can expire must never be read locally. Those that have expired may be.
+  awaitable<std::string> Prepare(Worker& worker) override {
+    const auto is_local = [](const ReadLevel& one) { return one.level.local; };
+    if (std::ranges::none_of(worker.run().settings.levels, is_local)) co_return std::string();
+    co_return co_await AddGlobalPrefix(worker, "e");
+  }
+
   awaitable<void> Next(Worker& worker) override {
     if (keys_.empty() || worker.chance().Of(0.2)) {
       co_await Write(worker, "e" + std::to_string(next_++));

@@ -108,7 +108,7 @@ class LockWorkload : public Workload {
 
   awaitable<void> Next(Worker& worker) override {
     const std::string lock = LockKey(worker.chance().Below(kLocks));
-    co_await worker.Read(lock, Form::kText, /*strong=*/true);
+    co_await worker.Read(lock, Form::kText, kStrong);
     const double choice = worker.chance().Uniform();
     if (choice < 0.05) {
       co_await DeleteHoldersKey(worker, lock);
@@ -121,7 +121,7 @@ class LockWorkload : public Workload {
 
   awaitable<void> Conclude(Worker& worker) override {
     for (std::uint64_t number = 0; number < kLocks; ++number) {
-      co_await worker.Read(LockKey(number), Form::kText, /*strong=*/true);
+      co_await worker.Read(LockKey(number), Form::kText, kStrong);
     }
   }
 

@@ -26,6 +26,7 @@ Operation ToJson(const Certificate& certificate) {
   json["fresh_index"] = certificate.fresh_index;
   json["waited_us"] = certificate.waited.count();
   json["via_leader"] = certificate.via_leader;
+  if (certificate.keys_current) json["keys_current"] = true;
   return json;
 }
 
@@ -142,9 +143,10 @@ void Worker::Refuse(Operation operation, const char* code, const std::string& de
   run_.recorder.End(operation);
 }
 
-ReadOptions Worker::ChooseRead(Operation& operation) {
+ReadOptions Worker::ChooseRead(Operation& operation, std::optional<Level> strong) {
   const Settings& settings = run_.settings;
-  const ReadLevel& chosen = settings.levels[chance_.Below(settings.levels.size())];
+  const ReadLevel chosen =
+      strong ? ReadLevel{"strong", *strong} : settings.levels[chance_.Below(settings.levels.size())];
   const bool session = chosen.name == "session";
   ReadOptions options;
   options.timeout = settings.timeout;
@@ -157,6 +159,10 @@ ReadOptions Worker::ChooseRead(Operation& operation) {
     // The library's own guarantee, and a token that is asked for, must come to the same.
     options.session_guarantees = chance_.Of(0.5);
     if (seen && !*options.session_guarantees) options.level = AtLeast(seen);
+  }
+  if (options.level.local) {
+    operation["local"] = true;
+    options.session_guarantees = chance_.Of(0.25);
   }
   if (options.level.max_age) operation["max_age_us"] = options.level.max_age->count();
   if (options.level.max_lag > 0) operation["max_lag"] = options.level.max_lag;
@@ -173,14 +179,14 @@ ReadOptions Worker::ChooseRead(Operation& operation) {
   return options;
 }
 
-awaitable<void> Worker::Read(std::string key, Form form, bool strong) {
+awaitable<void> Worker::Read(std::string key, Form form, std::optional<Level> strong) {
   Operation operation = Begin("read", key);
   ReadOptions options;
-  if (strong) {
+  if (strong && !strong->local) {
     operation["level"] = "strong";
     options.timeout = run_.settings.timeout;
   } else {
-    options = ChooseRead(operation);
+    options = ChooseRead(operation, strong);
   }
   const auto got = co_await client_->AsyncGet(key, options, use_awaitable);
   if (!got) co_return Fail(std::move(operation), got.error());

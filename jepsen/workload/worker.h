@@ -70,9 +70,10 @@ class Worker {
   // Reads and writes, as the settings and chance will have them.
 
   // Level, node and what to do if it cannot be met; the operation says so.
-  ReadOptions ChooseRead(Operation& operation);
-  // A whole read of one key, strong or as chance will have it.
-  awaitable<void> Read(std::string key, Form form, bool strong = false);
+  // `strong`, which may also be kStrongLocal, replaces the levels of the settings.
+  ReadOptions ChooseRead(Operation& operation, std::optional<Level> strong = {});
+  // A whole read of one key. With kStrong, it is not pinned to a node either.
+  awaitable<void> Read(std::string key, Form form, std::optional<Level> strong = {});
   // Every second worker's writes are exactly-once; the operation says which command it is.
   awaitable<WriteOptions> ChooseWrite(Operation& operation);
 

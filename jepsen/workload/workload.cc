@@ -28,6 +28,9 @@ constexpr std::array kKinds = {
     Kind{"expiry", "expiry", "keys with a TTL, read until long after they expire", MakeExpiry},
     Kind{"watch", "watch", "writes and deletes, resumed watches, and long-lived watches and Mirrors",
          MakeWatch},
+    Kind{"global", "register",
+         "strong-local gets, multi-gets and scans, writes, and changes of the global prefixes",
+         MakeGlobal},
     Kind{"mixed", "register", "register, cas and Update operations on the same few keys", MakeMixed},
 };
 
@@ -44,7 +47,7 @@ const Kind* KindNamed(std::string_view name) {
 }
 
 awaitable<void> ReadAll(Worker& worker, std::vector<std::string> keys, Form form) {
-  for (const std::string& key : keys) co_await worker.Read(key, form, true);
+  for (const std::string& key : keys) co_await worker.Read(key, form, kStrong);
 }
 
 }  // namespace quorate::workload

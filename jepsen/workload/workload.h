@@ -52,7 +52,11 @@ const Kind* KindNamed(std::string_view name);
 // Strong reads of these keys by one worker.
 awaitable<void> ReadAll(Worker& worker, std::vector<std::string> keys, Form form);
 
+// Returns why it failed, or an empty string.
+awaitable<std::string> AddGlobalPrefix(Worker& worker, std::string prefix);
+
 // One for each file.
+std::unique_ptr<Workload> MakeGlobal();
 std::unique_ptr<Workload> MakeRegister();
 std::unique_ptr<Workload> MakeCas();
 std::unique_ptr<Workload> MakeMixed();

@@ -213,6 +213,8 @@ class Line {
         return json_.Unsigned(op.max_lag);
       case Tag("min_index"):
         return json_.Unsigned(op.min_index);
+      case Tag("local"):
+        return json_.Bool(op.local);
       case Tag("on_unmet"):
         return ReadOnUnmet(json_, op.on_unmet);
       case Tag("node"):
@@ -340,6 +342,8 @@ class Line {
         return json_.Unsigned(certificate.waited_us);
       case Tag("basis"):
         return ReadBasis(json_, certificate.basis);
+      case Tag("keys_current"):
+        return json_.Bool(certificate.keys_current);
       case Tag("via_leader"):
         return json_.Bool(certificate.via_leader);
       default:

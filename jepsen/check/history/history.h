@@ -81,6 +81,7 @@ std::string ModelNames();
 struct Certificate {
   bool present = false;
   bool via_leader = false;
+  bool keys_current = false;
   Basis basis = Basis::kMissing;
   std::uint32_t node = 0;         // 0: absent
   Value incarnation = kNil;       // kNil: absent
@@ -110,6 +111,7 @@ struct Operation {
   Outcome outcome = Outcome::kInfo;
   Level level = Level::kStrong;
   OnUnmet on_unmet = OnUnmet::kWait;
+  bool local = false;  // the level is strong-local
   bool has_result = false;
   // A cas that answered that it compared unequal: it took place, and changed nothing.
   bool compared_unequal = false;
@@ -134,6 +136,8 @@ struct Operation {
 
   bool ok() const { return outcome == Outcome::kOk; }
   bool is_read() const { return function == Function::kRead; }
+  // A strong-local read that its node answered alone.
+  bool is_local_read() const { return local && certificate.keys_current; }
   bool acquires() const { return function == Function::kAcquire || function == Function::kCampaign; }
   bool releases() const { return function == Function::kRelease || function == Function::kResign; }
   bool is_page() const { return function == Function::kWatch || function == Function::kFollow; }

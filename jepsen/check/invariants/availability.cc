@@ -93,6 +93,7 @@ class StrongReads {
     for (const Position at : index.by_invocation()) {
       const Operation& op = index.operation(at);
       if (!op.is_read() || op.level != Level::kStrong || op.on_unmet == OnUnmet::kServe) continue;
+      if (op.is_local_read()) continue;  // it shows no majority
       tried_.push_back(at);
       if (op.ok()) served_.push_back(op.returned);
     }

@@ -24,6 +24,7 @@ bool MayRestOn(const Operation& op, Basis basis) {
   if (op.is_page()) return basis != Basis::kCommit;
   if (!op.is_read()) return basis == Basis::kCommit;
   if (basis == Basis::kCommit) return false;
+  if (op.is_local_read()) return true;
   if (op.on_unmet == OnUnmet::kServe || op.level == Level::kSession ||
       op.level == Level::kEventual) {
     return true;

@@ -36,7 +36,7 @@ class Freshness {
   void Strong() {
     const Timed timed(findings_, "strong");
     for (const Position at : index_.reads(Level::kStrong)) {
-      if (Op(at).on_unmet != OnUnmet::kServe) Within("strong", at, 0, 0);
+      if (Op(at).on_unmet != OnUnmet::kServe && !Op(at).is_local_read()) Within("strong", at, 0, 0);
     }
     // Between writes the order of indices respects real time too; and a read cannot show an index
     // that a later write was given.

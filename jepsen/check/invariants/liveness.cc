@@ -82,8 +82,8 @@ class Liveness {
     std::vector<Period> periods;
     for (const Position at : index_.by_return()) {
       const Operation& op = Op(at);
-      const bool strong =
-          op.is_read() && op.level == Level::kStrong && op.on_unmet != OnUnmet::kServe;
+      const bool strong = op.is_read() && op.level == Level::kStrong &&
+                          op.on_unmet != OnUnmet::kServe && !op.is_local_read();
       if (!op.ok() || !(strong || IsAnsweredWrite(op))) continue;
       if (periods.empty() || op.returned - periods.back().to > kLongestServiceGap) {
         periods.push_back({op.returned, op.returned});

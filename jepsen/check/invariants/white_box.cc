@@ -74,6 +74,7 @@ void CheckWhiteBox(const History& history, const WhiteBoxOptions& options, Repor
       break;
   }
   CheckFreshness(index, findings, report);
+  CheckLocalReads(index, findings);
   CheckExactlyOnce(index, findings);
   CheckCertificates(index, findings);
   CheckRefusals(index, options, findings);

@@ -38,6 +38,8 @@ void CheckWhiteBox(const History& history, const WhiteBoxOptions& options, Repor
 
 // freshness.cc: strong, bounded, session and eventual, as far as indices tell; and staleness.
 void CheckFreshness(const Index& index, Findings& findings, Report& report);
+// local_reads.cc: strong-local reads. It adds a row only if there are any.
+void CheckLocalReads(const Index& index, Findings& findings);
 // values_*.cc: each answer is the state at its index; what happened twice, or should not have.
 // Also places writes in the index that only reads prove.
 void CheckRegisters(Index& index, Findings& findings);

@@ -34,6 +34,7 @@ class Journal:
         self.has_range_updates = False  # every member also knows updates in range transactions, and keep_ttl
         self.has_etcd_access = False  # and range grants, bcrypt hashes and etcd's names
         self.has_backup_records = False
+        self.has_global_prefixes = False
         self.abandoned = threading.Event()
         self._entries: list[Json] = []
         self._lock = threading.Lock()
@@ -184,6 +185,8 @@ class Caller:
         reply = self.call_once(node, _read_request(wanted, level))
         while reply and reply.ok:
             entry.setdefault("index", reply.certificate.applied_index)
+            if reply.certificate.keys_current:
+                entry["keys_current"] = True
             if level.as_of:
                 entry.setdefault("applied", reply.certificate.fresh_index)
                 entry["as_of"] = level.as_of.index

@@ -110,11 +110,14 @@ def _answers(writes: list[Json], model: Model) -> Iterator[str]:
 def _states(reads: list[Json], model: Model) -> Iterator[str]:
     for read in reads:
         where = f"node {read['node']} at index {read['index']}"
-        if read["level"] == "strong" and read["index"] < read["after"]:
+        if read["level"] in ("strong", "strong-local") and "keys_current" not in read and read["index"] < read["after"]:
             yield f"{where} served a strong read after index {read['after']} had been acknowledged"
         asked = read["keys"] if "keys" in read else model.keys(read["first"], read["last"])
         for key in sorted({*asked, *read["items"]}):
             record, shown = model.get(key, read["index"]), read["items"].get(key)
+            latest = model.get(key, max(read["index"], read["after"])) if "keys_current" in read else record
+            if latest is not record and (latest or shown):
+                yield f"{where} read {key} locally, although it had changed by the acknowledged index {read['after']}"
             shows_ttl = "as_of" not in read and read.get("via") != "etcd"
             expected = [record.value, record.mod_index, record.ttl.ttl_us > 0 if shows_ttl else None] if record else None
             if record and shown and "metadata" in read:

@@ -19,6 +19,10 @@ NUMBER_KEYS = [f"{DATA}n/{number}" for number in range(6)]
 DATA_KEYS = sorted(TEXT_KEYS + NUMBER_KEYS)
 LEFTOVERS = f"{QUEUE}leftovers"
 EXPIRING_KEYS = [f"{EXPIRING}{number:02}" for number in range(20)]
+# Writes under these prefixes wait, so the wait is short and each covers few keys.
+GLOBAL_PREFIXES = (f"{DATA}a/1", f"{DATA}n/0", f"{EXPIRING}1")
+GLOBAL_WAIT_US = 60_000
+GLOBAL_KEYS = [key for key in DATA_KEYS + EXPIRING_KEYS if key.startswith(GLOBAL_PREFIXES)]
 LEVELS = (wire.STRONG, wire.STRONG, wire.EVENTUAL, wire.bounded(0.2), wire.bounded(0.05, on_unmet="serve"))
 
 
@@ -158,6 +162,10 @@ class Reader:
         wanted: list[Json] = [{"keys": chance.sample(keys, 5)}, dict(zip(("first", "last"), sorted(chance.sample(keys, 2)))),
                               {"first": PREFIX, "last": END}]
         self.caller.read(chance.choice(self.caller.nodes), chance.choice(LEVELS), chance.choices(wanted, (50, 49, 1))[0])
+        if self.caller.journal.has_global_prefixes:
+            key = chance.choice(GLOBAL_KEYS)
+            self.caller.read(chance.choice(self.caller.nodes), wire.STRONG_LOCAL,
+                             chance.choice(({"keys": [key]}, {"first": key, "last": key + "~"})))
 
 
 class Watcher:
@@ -213,6 +221,9 @@ class Administrator:
 
     def step(self) -> None:
         chance = self.caller.chance
+        if self.caller.journal.has_global_prefixes:
+            change = {chance.choice(("add", "add", "remove")): chance.choice(GLOBAL_PREFIXES), "wait_us": GLOBAL_WAIT_US}
+            self.caller.write({"kind": "change_global", "fields": change})
         action = chance.choice(("set_user", "revoke", "verify", "compare", "compare", "snapshot"))
         if action == "set_user":
             self.caller.write({"kind": action, "name": f"spare{chance.randrange(3)}",

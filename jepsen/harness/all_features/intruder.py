@@ -48,7 +48,7 @@ def history_attempts(index: int) -> dict[str, Request]:
     commands: list[messages.Json] = [
         {"kind": "range_transaction", "if": [], "then": [{"kind": "delete", "first": key, "previous": True}], "else": []},
         {"kind": "change_history", "enable": False}, {"kind": "compact", "past": 0},
-        {"kind": "update_backups", "fields": {"current_at_us": 1}},
+        {"kind": "update_backups", "fields": {"current_at_us": 1}}, {"kind": "change_global", "fields": {"add": key}},
         *({"kind": kind, "lease": 1, "ttl_us": 1_000_000} for kind in ("grant_lease", "keep_lease", "revoke_lease"))]
     return {**{one["kind"]: messages.write_request(messages.encode_command(one), DEADLINE_MS) for one in commands},
             "as-of read": messages.get_request(key, wire.as_of(max(1, index)), DEADLINE_MS),

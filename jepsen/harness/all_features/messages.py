@@ -77,6 +77,7 @@ def _body(command: Json) -> Json:
         "set_user": lambda: _user_change(command),
         "verify": lambda: dict(first=command["first"]),
         "update_backups": lambda: command["fields"],
+        "change_global": lambda: command["fields"],
         "revoke": lambda: dict(id=None if command.get("id") is None else [command["id"]], owner=command.get("owner", "")),
         "range_transaction": lambda: _transaction(command, _range_comparison, _range_operation),
         "change_history": lambda: (dict(enable=HISTORY, retention_us=command["retention_us"]) if command["enable"] else

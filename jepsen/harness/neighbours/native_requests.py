@@ -27,7 +27,7 @@ READS = {"get": (wire.GET, "GetRequest"), "multi_get": (wire.MULTI_GET, "MultiGe
          "status": (wire.STATUS, ""), "observe": (wire.OBSERVE, ""), "snapshot": (wire.SNAPSHOT, ""), "access": (ACCESS, "")}
 # These are sent only under access control, which must deny them.
 ADMINISTRATIVE = {"change_access", "revoke_sessions", "verify", "change_history", "compact_history", "observe", "snapshot",
-                  "snapshot_read", "lead", "update_backups"}
+                  "snapshot_read", "lead", "update_backups", "change_global"}
 
 
 def write(name: str, fields: Json, **more: Any) -> Request:
@@ -62,7 +62,7 @@ def lease_requests(lease: int) -> list[Request]:
 
 
 def _levels(stock: Stock) -> list[Json]:
-    return [STRONG, {}, {"as_of": {"index": stock.index}}]
+    return [STRONG, {**STRONG, "local": True}, {}, {"as_of": {"index": stock.index}}]
 
 
 def _put(stock: Stock) -> Iterator[Request]:
@@ -72,6 +72,7 @@ def _put(stock: Stock) -> Iterator[Request]:
         yield write("put", {"key": key + "t", "ttl_us": 1000})
         # The previous value is stored once, and every repetition reads it.
         yield write("put", {"key": key, "return_previous": True}, idempotency={"key": key[-255:]})
+        yield write("put", {"key": f"{own.GLOBAL}{key}"[:4096], "value": value})
     for lease in stock.leases:
         yield write("put", {"key": f"{PLAIN}attached/{lease}", "lease": lease})
 
@@ -195,6 +196,7 @@ GENERATORS: dict[str, Callable[[Stock], Iterable[Request]]] = {
     "keep_lease": lambda stock: [write("keep_lease", {"id": lease}) for lease in stock.leases],
     "revoke_lease": _revoke_lease,
     "update_backups": lambda _: [write("update_backups", {field: SECOND}) for field in ("current_at_us", "max_age_us")],
+    "change_global": lambda _: [write("change_global", {"add": ""})],
     "get": lambda stock: [read("get", stock.big_key(), freshness=level) for level in _levels(stock)],
     "multi_get": lambda stock: [read("multi_get", freshness=level, keys=keys) for level in _levels(stock)
                                 for keys in (stock.many_keys(1000), stock.big_keys(1000))],

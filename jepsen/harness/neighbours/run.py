@@ -72,6 +72,7 @@ class Run:
             self._create_users()
             self._log_in_everywhere()
         self._store_data()
+        self._cluster.administer("global", "add", own.GLOBAL)
         with contextlib.ExitStack() as on_failure:
             on_failure.callback(self.__exit__)
             self._spawn_clients()

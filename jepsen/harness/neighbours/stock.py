@@ -9,6 +9,7 @@ from harness.neighbours.settings import GUEST, HISTORY_PREFIX
 
 OWN = f"{HISTORY_PREFIX}{GUEST}/"  # has history, so all ports can use it
 PLAIN = f"{GUEST}/"                # has none
+GLOBAL = f"{PLAIN}global/"         # a global prefix
 # The set-up fills the first two ranges, and no burst deletes their keys.
 BIG, MANY, JOBS, SCRATCH = (f"{OWN}{name}/" for name in ("big", "many", "jobs", "scratch"))
 BIG_KEYS, BIG_BYTES, MANY_KEYS = 100, 1_000_000, 90_000
