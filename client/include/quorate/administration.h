@@ -32,7 +32,7 @@ struct StateRange {
 };
 
 inline constexpr std::chrono::milliseconds kMinGlobalWait{10};
-inline constexpr std::chrono::milliseconds kMaxGlobalWait{2'000};
+inline constexpr std::chrono::milliseconds kMaxGlobalWait{1'000};
 
 // A change of the global prefixes, whose keys kStrongLocal reads locally. The default changes
 // nothing.

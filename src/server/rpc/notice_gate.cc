@@ -13,7 +13,7 @@ namespace quorate::server {
 namespace notice_gate {
 namespace {
 
-// A longer notice is widened to one range, which bounds its work on every member.
+// A longer notice is widened to one range for each prefix, which bounds its work on every member.
 constexpr std::size_t kMaxSpans = 16;
 constexpr raft::Duration kClosingRetry = std::chrono::milliseconds(100);
 
@@ -26,6 +26,28 @@ NoticeGate::Sender AccountOf(const NoticeGate::Sender& sender) {
 bool IsSingleKey(const KeySet::Span& span) {
   return span.last.size() == span.first.size() + 1 && span.last.back() == '\0' &&
          span.last.starts_with(span.first);
+}
+
+storage::Spans WidenWithinPrefixes(const storage::Spans& spans, const KeySet& global) {
+  storage::Spans wide;
+  for (const KeySet::Span& span : spans) {
+    if (!wide.empty() && global.FindFrom(wide.back().first) == global.FindFrom(span.first)) {
+      wide.back().last = span.last;
+    } else {
+      wide.push_back(span);
+    }
+  }
+  return wide;
+}
+
+std::size_t HashOf(const KeySet& keys) {
+  constexpr std::size_t kFactor = 1'000'003;
+  const std::hash<std::string> hash;
+  std::size_t all = 0;
+  for (const KeySet::Span& span : keys.spans()) {
+    all = (all * kFactor + hash(span.first)) * kFactor + hash(span.last);
+  }
+  return all;
 }
 
 template <typename Item>
@@ -41,8 +63,9 @@ Item TakeFront(std::deque<Item>& items) {
 // If the prefixes have changed so that the write needs no notice, it gets one on all keys.
 std::string EncodeNotice(const wire::Command& write, const KeySet& global) {
   storage::Spans spans = KeySet(storage::SpansToAnnounce(write, global), /*join=*/true).spans();
-  if (spans.size() > notice_gate::kMaxSpans) spans.front().last = spans.back().last;
-  if (spans.size() > notice_gate::kMaxSpans || spans.empty()) spans.resize(1);
+  if (spans.size() > notice_gate::kMaxSpans)
+    spans = notice_gate::WidenWithinPrefixes(spans, global);
+  if (spans.empty()) spans.resize(1);
   wire::Command command;
   for (KeySet::Span& span : spans) {
     wire::UpdateNotices::Span& open = *command.mutable_update_notices()->add_open();
@@ -59,7 +82,10 @@ std::string EncodeClosing(const std::vector<raft::Index>& notices) {
 }
 
 NoticeGate::Footprint NoticeGate::FootprintOf(const wire::Command& command, const KeySet& global) {
-  Footprint footprint;
+  Footprint footprint{.names = {},
+                      .prefixes = notice_gate::HashOf(global),
+                      .session = command.session().id(),
+                      .closed_session = command.close_session().id()};
   if (command.session().ordered()) footprint.names.push_back(command.session().id());
   if (command.has_change_access() || command.has_change_history() || command.has_change_global()) {
     return footprint;  // these affect every key, but write none
@@ -72,7 +98,25 @@ NoticeGate::Footprint NoticeGate::FootprintOf(const wire::Command& command, cons
   return footprint;
 }
 
+void NoticeGate::Line::Add(const Footprint& footprint) {
+  names.insert(footprint.names.begin(), footprint.names.end());
+  ranges += footprint.has_range ? 1 : 0;
+  prefixes.insert(footprint.prefixes);
+  sessions.insert(footprint.session);
+}
+
+void NoticeGate::Line::Remove(const Footprint& footprint) {
+  for (const std::size_t name : footprint.names) names.erase(names.find(name));
+  ranges -= footprint.has_range ? 1 : 0;
+  prefixes.erase(prefixes.find(footprint.prefixes));
+  sessions.erase(sessions.find(footprint.session));
+}
+
+// After a change of the prefixes, a held write may have omitted any key.
 bool NoticeGate::Line::Blocks(const Footprint& later) const {
+  if (prefixes.empty()) return false;
+  if (*prefixes.begin() != later.prefixes || *prefixes.rbegin() != later.prefixes) return true;
+  if (later.closed_session != 0 && sessions.contains(later.closed_session)) return true;
   if (later.has_range) return !names.empty();
   return std::ranges::any_of(
       later.names, [this](std::size_t name) { return ranges > 0 || names.contains(name); });
@@ -84,13 +128,12 @@ bool NoticeGate::Hold(const Write& write, const wire::Command& command, const Ke
   if (!needs_notice && line == lines_.end()) return false;
   Footprint footprint = FootprintOf(command, global);
   if (!needs_notice && !line->second.Blocks(footprint)) return false;
-  Held& held = held_[write.ticket] = {write, std::move(footprint), Stage::kReady, needs_notice};
   if (write.sender.ordered) {
     Line& own = lines_[write.sender];
     own.tickets.push_back(write.ticket);
-    own.names.insert(held.footprint.names.begin(), held.footprint.names.end());
-    own.ranges += held.footprint.has_range ? 1 : 0;
+    own.Add(footprint);
   }
+  Held& held = held_[write.ticket] = {write, std::move(footprint), Stage::kReady, needs_notice};
   if (!needs_notice) return true;
   held.stage = Stage::kOverQuota;
   Quota& quota = quotas_[notice_gate::AccountOf(write.sender)];
@@ -156,10 +199,8 @@ void NoticeGate::Advance(const Sender& sender) {
 }
 
 void NoticeGate::LeaveLine(Held& held) {
-  Line& line = lines_.at(held.write.sender);
-  for (const std::size_t name : held.footprint.names) line.names.erase(line.names.find(name));
-  line.ranges -= held.footprint.has_range ? 1 : 0;
-  held.footprint = {};
+  if (held.footprint) lines_.at(held.write.sender).Remove(*held.footprint);
+  held.footprint.reset();
 }
 
 void NoticeGate::End(Ticket ticket, bool applied) {

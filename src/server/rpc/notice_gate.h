@@ -2,7 +2,7 @@
 // no place in the WriteScheduler meanwhile, so other writes pass them.
 //
 // A write of the same connection waits behind a held one only if their order matters: both are in
-// one ordered session, or may write the same key.
+// one ordered session, they may write the same key, or it closes the held one's session.
 #pragma once
 
 #include <cstddef>
@@ -10,6 +10,7 @@
 #include <deque>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <unordered_map>
 #include <unordered_set>
@@ -75,10 +76,13 @@ class NoticeGate {
   struct Footprint {
     std::vector<std::size_t> names;  // hashes of keys, and of the ordered session
     bool has_range = false;
+    std::size_t prefixes = 0;  // a hash of those that decided which keys are omitted
+    std::uint64_t session = 0;
+    std::uint64_t closed_session = 0;
   };
   struct Held {
     Write write;
-    Footprint footprint;
+    std::optional<Footprint> footprint;  // until the write leaves its line
     Stage stage = Stage::kReady;
     bool needs_notice = false;
   };
@@ -87,7 +91,11 @@ class NoticeGate {
     std::deque<Ticket> tickets;
     std::unordered_multiset<std::size_t> names;
     std::size_t ranges = 0;
+    std::multiset<std::size_t> prefixes;
+    std::multiset<std::uint64_t> sessions;
 
+    void Add(const Footprint& footprint);
+    void Remove(const Footprint& footprint);
     bool Blocks(const Footprint& later) const;
   };
   struct Quota {

@@ -3,6 +3,7 @@
 import http.client
 import json
 import os
+import ssl
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
@@ -78,7 +79,8 @@ class Global(ClusterTest):
         reply = wait_until(lambda: local_reply("get", "g/flag"), PATIENCE, "no local get")
         self.assertEqual((reply["value"], reply["basis"]), ("on", "anchor"))
         self.assertGreater(reply["age_ms"], 0)
-        wait_until(lambda: local_reply("get", "g/flag", "g/absent"), PATIENCE, "no local multi-get")
+        self.expect(0, "put", "g/second", "on")
+        wait_until(lambda: local_reply("get", "g/flag", "g/second"), PATIENCE, "no local multi-get")
         self.assertNotIn("keys_current", self.json("get", "g/flag", "--node", self.follower.id))
         self.assertIn("keys_current", wait_until(
             lambda: (got := self.json("get", "g/flag", "--sla", "strong-local@1s > eventual")).get("keys_current") and got,
@@ -153,7 +155,7 @@ class Global(ClusterTest):
     def test_a_backup_keeps_the_settings_but_no_notice(self):
         backup = self.cluster.directory / "global.backup"
         self.expect(0, "put", "g/kept", "1")
-        self.expect(0, "global", "add", "g/", "--wait", "2s")
+        self.expect(0, "global", "add", "g/", "--wait", "1s")
         self.addCleanup(self.expect, 0, "--deadline", "30s", "global", "add", "g/", "--wait", f"{WAIT_US}us")
         with ThreadPoolExecutor(1) as pool:
             writes = pool.submit(self.connect().write, wire.put_command(b"g/kept", b"2"), DEADLINE_MS)
@@ -163,7 +165,7 @@ class Global(ClusterTest):
         with Cluster(1, flags=["--restore", str(backup)]) as restored:
             restored.wait_ready()
             await_local(restored[1], b"g/kept")
-            self.assertEqual(restored[1].status()["global"], {"wait_us": 2_000_000, "open_notices": 0})
+            self.assertEqual(restored[1].status()["global"], {"wait_us": 1_000_000, "open_notices": 0})
 
     def test_a_write_survives_a_leader_transfer(self):
         with ThreadPoolExecutor(1) as pool:
@@ -178,7 +180,9 @@ class Global(ClusterTest):
 class Permissions(unittest.TestCase):
     def test_only_administrators_manage_prefixes_and_a_revoked_user_reads_nowhere(self):
         cluster = Cluster(3)
-        cluster.secure()
+        certs = cluster.secure()
+        client = ssl.create_default_context(cafile=certs / "authority.crt")
+        client.load_cert_chain(certs / "client.crt", certs / "client.key")
         with cluster:
             cluster.wait_ready()
             cluster.restrict()
@@ -187,10 +191,10 @@ class Permissions(unittest.TestCase):
                 code, out, _ = cluster.quorate("--json", "global", *words)
                 self.assertEqual(json.loads(out)["error"]["code"], "DENIED", code)
             for node in cluster:
-                await_local(node, b"g/k", tls=node.tls)
+                await_local(node, b"g/k", tls=client)
             operator = {**os.environ, **cluster.operator}
             self.assertEqual(cluster.quorate("role", "set", "clients", "--grant", "read:x", env=operator)[0], 0)
-            self.assertFalse(any(is_local(node, b"g/k", tls=node.tls) for node in cluster))
+            self.assertFalse(any(is_local(node, b"g/k", tls=client) for node in cluster))
 
 
 if __name__ == "__main__":

@@ -131,6 +131,21 @@ TEST(Values, ComparisonsSeeWhatWasKnownBefore) {
           "an absent key, but");
 }
 
+TEST(LocalReads, MayLackOnlyWritesToOtherKeys) {
+  const auto reads = [](int count, const std::string& result, int revision, int index) {
+    HistoryBuilder lines("register");
+    lines.Write(0, 10, 1, 1).Write(20, 30, 2, 3).Read("strong", 40, 50, "2", 3, 9);
+    for (int i = 0; i < count; ++i) {
+      lines.Read("strong", 100, 110, result, revision, index, R"(,"local":true)",
+                 R"(,"basis":"anchor","age_us":5000,"keys_current":true)");
+    }
+    return lines;
+  };
+  ExpectValid(reads(10, "2", 3, 4));
+  EXPECT_EQ(reads(10, "1", 1, 2).RunCheckers().verdict(), Verdict::kInvalid);
+  EXPECT_EQ(reads(9, "2", 3, 4).RunCheckers().verdict(), Verdict::kUnknown);
+}
+
 TEST(Bounded, MissesNothingOlder) {
   const auto read = [](Time at, const std::string& bound) {
     return HistoryBuilder("register").Write(0, 10, 1, 1).Read("bounded", at, at + 10, "null", 0, 0, bound);

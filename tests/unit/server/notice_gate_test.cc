@@ -77,6 +77,24 @@ TEST_F(NoticeGateTest, OnlyWritesWhoseOrderMattersFollow) {
   EXPECT_EQ(Released(1s), (Tickets{1, 4, 5, 6, 7}));
 }
 
+TEST_F(NoticeGateTest, AWriteFollowsAlthoughItsPrefixWasRemoved) {
+  Hold(1, Puts({"g/a"}));
+  EXPECT_TRUE(gate_.Hold({2, {.connection = 1}, {}}, Puts({"g/a"}), KeySet({}, true)));
+  AnnounceAll(0s);
+  EXPECT_EQ(Released(1s), (Tickets{1, 2}));
+}
+
+TEST_F(NoticeGateTest, ASessionClosesAfterItsWrites) {
+  wire::Command write = Puts({"g/a"}, 7);
+  write.mutable_session()->set_ordered(false);
+  Hold(1, write);
+  wire::Command close;
+  close.mutable_close_session()->set_id(8);
+  EXPECT_FALSE(Hold(2, close));
+  close.mutable_close_session()->set_id(7);
+  EXPECT_TRUE(Hold(3, close));
+}
+
 TEST_F(NoticeGateTest, ARejectedNoticeFreesTheWritesBehindIt) {
   Hold(1, Puts({"g/a"}, 7));
   Hold(2, Puts({"other"}, 7));
@@ -112,12 +130,13 @@ TEST_F(NoticeGateTest, AnAbandonedNoticeIsClosedUntilThatSucceeds) {
   EXPECT_EQ(gate_.NextDeadline(), raft::Time::max());
 }
 
-TEST_F(NoticeGateTest, ALongNoticeBecomesOneRange) {
-  std::vector<std::string> keys = {"other"};
+TEST_F(NoticeGateTest, ALongNoticeBecomesOneRangeForEachPrefix) {
+  const KeySet global({{"g/", "g0"}, {"m/", "m0"}, {"z/", "z0"}}, true);
+  std::vector<std::string> keys = {"other", "z/a"};
   for (int number = 10; number < 50; ++number) keys.push_back("g/" + std::to_string(number));
   wire::Command notice;
-  ASSERT_TRUE(notice.ParseFromString(EncodeNotice(Puts(keys), global_)));
-  ASSERT_EQ(notice.update_notices().open_size(), 1);
+  ASSERT_TRUE(notice.ParseFromString(EncodeNotice(Puts(keys), global)));
+  ASSERT_EQ(notice.update_notices().open_size(), 2);
   EXPECT_EQ(notice.update_notices().open(0).first(), "g/10");
   EXPECT_EQ(notice.update_notices().open(0).last(), std::string("g/49\0", 5));
 }

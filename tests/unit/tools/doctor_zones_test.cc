@@ -70,6 +70,21 @@ TEST_F(DoctorZones, DistanceIsHealthyWithOrWithoutLabels) {
   }
 }
 
+TEST_F(DoctorZones, ReportsAGlobalWaitThatIsTooShortForAMember) {
+  using std::chrono::milliseconds;
+  Build("ABC", /*labelled=*/true);
+  for (const std::uint64_t id : {1U, 2U, 3U}) {
+    status(id).ready = true;
+    status(id).uptime = std::chrono::hours(1);
+    status(id).local_bound = milliseconds(id == 3 ? 170 : 95);
+  }
+  EXPECT_EQ(Report(), "") << "there is no global prefix";
+  for (const std::uint64_t id : {1U, 2U, 3U}) status(id).global_wait = milliseconds(250);
+  EXPECT_EQ(Report(), "");
+  for (const std::uint64_t id : {1U, 2U, 3U}) status(id).global_wait = milliseconds(100);
+  EXPECT_TRUE(Report().starts_with("GLOBAL WAIT node 3 ")) << Report();
+}
+
 TEST_F(DoctorZones, ComparesLinksWithinZones) {
   Build("AABBC", /*labelled=*/true);
   SetRoundTrip(3, 4, 120, 30'000);
