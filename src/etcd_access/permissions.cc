@@ -22,8 +22,9 @@ struct Bounds {
 
 std::optional<Bounds> BoundsOf(const RangeGrant& grant, std::string_view prefix) {
   const bool starts_inside = grant.first.starts_with(prefix);
-  const std::string key = starts_inside ? grant.first.substr(prefix.size()) : "";
+  std::string key = starts_inside ? grant.first.substr(prefix.size()) : "";
   if (!grant.last) return key.empty() ? std::nullopt : std::optional(Bounds{key, ""});
+  if (key.empty()) key = kZeroByte;
   const std::string& last = *grant.last;
   if (!starts_inside && grant.first > prefix) return std::nullopt;
   // This includes the end at the lowest key, which etcd would read as no end.
@@ -35,9 +36,7 @@ std::optional<Bounds> BoundsOf(const RangeGrant& grant, std::string_view prefix)
 }
 
 std::optional<Bounds> BoundsOf(const Grant& grant, std::string_view prefix) {
-  auto bounds = BoundsOf(RangeGrant{grant.prefix, PrefixEnd(grant.prefix)}, prefix);
-  if (bounds && bounds->key.empty()) bounds->key = kZeroByte;
-  return bounds;
+  return BoundsOf(RangeGrant{grant.prefix, PrefixEnd(grant.prefix)}, prefix);
 }
 
 std::optional<std::string> AsKeyPrefix(const Permission& permission) {
@@ -56,8 +55,9 @@ std::optional<std::string> NativeEnd(std::string_view range_end, std::string_vie
 }  // namespace
 
 bool CoversNoKey(const Permission& permission) {
-  if (permission.range_end.empty()) return permission.key.empty();
-  return permission.range_end != kZeroByte && permission.range_end <= permission.key;
+  if (permission.key.empty()) return true;  // etcd compares it as the highest key
+  const std::string& end = permission.range_end;
+  return !end.empty() && end != kZeroByte && end <= permission.key;
 }
 
 Validation<> AddPermission(const Permission& permission, std::string_view prefix, Role& role) {
@@ -88,10 +88,11 @@ Validation<> AddPermission(const Permission& permission, std::string_view prefix
 
 tl::expected<bool, std::string> RemovePermission(const Permission& keys, std::string_view prefix,
                                                  Role& role) {
+  const std::string_view key = keys.key.empty() ? kZeroByte : std::string_view(keys.key);
   bool clipped = false;
   const auto matches = [&](const auto& grant) {
     const std::optional<Bounds> bounds = BoundsOf(grant, prefix);
-    if (!bounds || bounds->key != keys.key || bounds->range_end != keys.range_end) return false;
+    if (!bounds || bounds->key != key || bounds->range_end != keys.range_end) return false;
     clipped = clipped || bounds->clipped;
     return true;
   };

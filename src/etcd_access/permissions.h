@@ -23,6 +23,7 @@ struct Permission {
   friend bool operator==(const Permission&, const Permission&) = default;
 };
 
+// Current releases of etcd reject such a permission. Older ones store it, and it allows nothing.
 bool CoversNoKey(const Permission& permission);
 // Adds a grant for exactly the same etcd keys, or leaves the role unchanged.
 Validation<> AddPermission(const Permission& permission, std::string_view prefix, Role& role);

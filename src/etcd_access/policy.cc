@@ -28,7 +28,12 @@ void ConvertRole(const EtcdRole& from, std::string_view prefix, Conversion& to) 
   if (!IsValidUserName(from.name)) return report(kUserNameRule);
   Role role = NewRole(from.name);
   for (const Permission& permission : from.permissions) {
-    if (CoversNoKey(permission)) continue;
+    if (CoversNoKey(permission)) {
+      to.warnings.push_back("role " + Shown(from.name) + ": the permission from " +
+                            Shown(permission.key) + " to " + Shown(permission.range_end) +
+                            " allows nothing in etcd, and is left out");
+      continue;
+    }
     const Validation<> added = AddPermission(permission, prefix, role);
     if (!added) report("permission on " + Shown(permission.key) + ": " + added.error());
   }
@@ -99,7 +104,10 @@ Policy ToEtcd(const Access& access, std::string_view history_prefix) {
       if (ordinary_roles.contains(name)) roles.insert(name);
     }
     if (IsAdministrator(access, user)) roles.emplace(kRoot);
-    policy.users.push_back({user.name, user.bcrypt_hash, {roles.begin(), roles.end()}});
+    policy.users.push_back({user.name,
+                            user.bcrypt_hash,
+                            {roles.begin(), roles.end()},
+                            user.has_secret && user.bcrypt_hash.empty()});
   }
   std::ranges::sort(policy.users, {}, &EtcdUser::name);
   std::ranges::sort(policy.roles, {}, &EtcdRole::name);

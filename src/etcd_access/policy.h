@@ -28,6 +28,7 @@ struct EtcdUser {
   std::string name{};
   std::string password_hash{};  // bcrypt; empty: no password
   std::vector<std::string> roles{};
+  bool has_native_password = false;  // etcd cannot verify it, but must accept a new one
 
   friend bool operator==(const EtcdUser&, const EtcdUser&) = default;
 };
@@ -43,6 +44,7 @@ struct Policy {
 struct Conversion {
   AccessChange change{};
   std::vector<std::string> problems{};  // a printable line for each part that `change` lacks
+  std::vector<std::string> warnings{};  // likewise, for those that have no effect
 };
 
 // A role without permissions, as RoleAdd creates it.

@@ -30,9 +30,10 @@ class OneNode(Programs):
         shutil.unpack_archive(os.path.join(os.path.dirname(__file__), "etcd-3.5.tar.xz"), directory)
         self.program("quorate-convert", f"{directory}/data {directory}/backup -v")
         self.program("quorate-convert", f"{directory}/data {directory}/backup", USAGE)
-        self.program("quorate-convert", f"{directory}/snapshot.db {directory}/backup --force --verbose --cluster-id 7 --json",
+        self.program("quorate-convert", f"{directory}/snapshot.db {directory}/backup --force --verbose --cluster-id 7 --json"
+                     " --accept-corrupt-alarm",
                      fields="backup bytes cluster revision term floor changes keys leases users roles access_control"
-                            " warnings problems error")
+                            " abort_bump warnings problems error")
 
     def test_inspect(self):
         node, directory = self.cluster[1], self.cluster[1].data_dir

@@ -11,7 +11,7 @@ import unittest
 from pathlib import Path
 
 from cluster import Cluster, wait_until
-from etcd_builder import STORED, EtcdBuilder, revision_key, with_trailer
+from etcd_builder import STORED, EtcdBuilder, revision_key, wal_segment, with_trailer
 from etcd_client import b64
 from etcd_support import EtcdTest
 from processes import BIN, ROOT
@@ -110,6 +110,27 @@ class RealFiles(Conversion):
         client.call("Range", app, key="single")
         self.grpc_error(DENIED, client.call, "Range", app, key="single2")
         self.grpc_error(DENIED, client.call, "Put", app, key="single")
+
+    def test_files_of_etcd_3_6_and_3_7(self):
+        shutil.unpack_archive(ROOT / "tests/compat/etcd-3.6-3.7.tar.xz", self.directory)
+        for version in ("3.6.14", "3.7.1"):
+            self.convert(self.directory / f"etcd-{version}.db")
+            pairs = self.restore().call("Range", **ALL).kvs
+            expected = json.loads((self.directory / f"etcd-{version}.json").read_text())["kvs"]
+            self.assertEqual([{**pair, "key": b64(pair.key), "value": b64(pair.value)} for pair in pairs], expected)
+
+    def test_a_grant_with_an_empty_key_allows_nothing(self):
+        etcd = EtcdBuilder()
+        etcd.put(b"secret")
+        permissions = [{"type": "READWRITE", "key": b"", "range_end": end} for end in (b"", b"\0", b"z")]
+        etcd.buckets.update(
+            auth={b"authEnabled": b"\1"}, authRoles={b"app": STORED.encode("Role", {"name": "app", "permissions": permissions})},
+            authUsers={b"client": STORED.encode("User", {"name": "client", "roles": ["app"]}),
+                       b"root": STORED.encode("User", {"name": "root", "roles": ["root"]})})
+        self.assertEqual(str(self.convert(etcd.encode())["warnings"]).count("allows nothing"), 3)
+        client = self.restore()
+        for method in ("Range", "Put", "DeleteRange"):
+            self.grpc_error(DENIED, client.call, method, key="secret")
 
     def test_a_locked_database(self):
         data = self.unpack("3.5")[0] / "data"
@@ -262,6 +283,18 @@ class RestoredCluster(Conversion):
         self.assertGreater(client.call("Put", key="a").header.revision, bumped + 10**9)
 
 
+class Checkpoints(Conversion):
+    def test_a_lease_keeps_its_remaining_time_and_the_abort_bump_suffices(self):
+        etcd = EtcdBuilder()
+        etcd.buckets["lease"][struct.pack(">q", 9)] = STORED.encode("Lease", {"id": 9, "ttl": 10**6, "remaining_ttl": 600})
+        report = self.convert(etcd.encode())
+        client = self.restore()
+        lease = client.call("LeaseTimeToLive", ID=9)
+        self.assertEqual((lease.grantedTTL, 500 < lease.TTL <= 600), (10**6, True))
+        self.assertEqual(client.call("LeaseKeepAlive", ID=9).TTL, 10**6)
+        self.assertGreater(report["revision"] + report["abort_bump"], lease.header.revision + 10**10)
+
+
 class UnusualInput(Conversion):
     def example(self, page_size=4096):
         """With 4 KiB pages, the leaves of the keys are pages 2 and 3, and their branch is page 4."""
@@ -299,6 +332,52 @@ class UnusualInput(Conversion):
                              ("not an etcd snapshot", other.encode()), ("member/snap/db", self.directory),
                              ("does not exist", self.directory / "none")):
             self.assertIn(text, self.convert(source, code=USAGE)["error"])
+
+    def test_archives(self):
+        (self.backup.parent.parent / "snapshot.db").write_bytes(self.example())
+        for form in ("zip", "tar"):
+            archive = shutil.make_archive(self.directory / "out/archive", form, self.directory, "snapshot.db")
+            data = Path(archive).read_bytes()
+            Path(archive).unlink()
+            self.assertIn(f"is a {form} archive", self.convert(data, code=USAGE)["error"])
+
+    def test_a_corruption_alarm(self):
+        etcd = EtcdBuilder()
+        etcd.buckets["alarm"] = {STORED.encode("Alarm", {"member_id": 10, "type": "NOSPACE"}): b""}
+        self.convert(etcd.encode())
+        etcd.buckets["alarm"][STORED.encode("Alarm", {"member_id": 11, "type": "CORRUPT"})] = b""
+        self.assertRegex(self.convert(etcd.encode(), code=FAILED)["problems"][0], "CORRUPT alarm for member 0*b,")
+        self.assertIn("CORRUPT", self.convert(etcd.encode(), "--accept-corrupt-alarm")["warnings"][0])
+
+    def test_requests_that_exceed_the_default_limits(self):
+        def warnings(puts, size):
+            etcd = EtcdBuilder()
+            for number in range(puts):
+                etcd.put(b"%d" % number, bytes(size), sub=number)
+            for number in range(puts):
+                etcd.delete(b"%d" % number, sub=number)
+            return str(self.convert(etcd.encode(), "--cluster-id", "1")["warnings"])
+        self.assertEqual(warnings(128, 1000), "[]")
+        self.assertRegex(warnings(129, 1), "revision 2 is a transaction of 129 puts.*--etcd-max-txn-ops")
+        self.assertIn("over 1.5 MiB", warnings(2, 1 << 20))
+
+    def test_a_followers_directory(self):
+        def warns(*records):
+            data, etcd = self.directory / "data/member", EtcdBuilder()
+            etcd.buckets["meta"] = {b"consistent_index": struct.pack(">Q", 9)}
+            for path, content in (("snap/db", etcd.encode()), (f"wal/{0:016x}-{0:016x}.wal", wal_segment(*records))):
+                (data / path).parent.mkdir(parents=True, exist_ok=True)
+                (data / path).write_bytes(content)
+            return "was a follower" in str(self.convert(data.parent)["warnings"])
+
+        def voted(term, member):
+            return "STATE", "WalState", {"term": term, "vote": member}
+        own, entry = ("METADATA", "WalMetadata", {"member_id": 1, "cluster_id": 5}), ("ENTRY", "WalEntry", {"term": 2})
+        self.assertFalse(warns(own, voted(2, 1), entry))
+        self.assertFalse(warns(own, voted(2, 1), entry, voted(3, 1)), "the leader has lost its majority")
+        self.assertTrue(warns(own, voted(2, 7), entry))
+        self.assertTrue(warns(own, voted(2, 7), entry, voted(3, 1)), "the follower has campaigned alone")
+        self.assertTrue(warns(own, voted(2, 1), entry, voted(3, 7)), "the leader has handed over")
 
     def test_all_problems_are_listed(self):
         etcd = EtcdBuilder()

@@ -18,6 +18,20 @@ def with_trailer(data):
     return data + hashlib.sha256(data).digest()
 
 
+def wal_segment(*records):
+    """Each record is its type, the name of its message, and the fields."""
+    segment, crc = b"", 0xFFFFFFFF
+    for kind, name, fields in records:
+        data = STORED.encode(name, fields)
+        for byte in data:
+            crc ^= byte
+            for _ in range(8):
+                crc = crc >> 1 ^ 0x82F63B78 * (crc & 1)
+        record = STORED.encode("WalRecord", {"type": kind, "crc": crc ^ 0xFFFFFFFF, "data": data})
+        segment += struct.pack("<Q", len(record)) + record + bytes(-len(record) % 8)
+    return segment
+
+
 def node(kind, pairs, flags=0):
     """Returns a page without its header. The values of a branch are page numbers."""
     elements, data = b"", b""

@@ -233,7 +233,8 @@ class Users(SnapshotTest):
         administrator.call("UserGrantRole", user="bob", role="shop")
         snapshot = Snapshot(receive_blobs(administrator.start("Snapshot")))
         users = {user.name: (user.password[:2], user.options.no_password) for user in snapshot.messages("authUsers", "User")}
-        self.assertEqual((users[b"anna"], users[b"bob"]), ((b"", True), (b"$2", False)))
+        self.assertEqual((users[b"anna"], users[b"bob"]), ((b"", False), (b"$2", False)))  # Anna can get a new password.
+        self.assertEqual(users[b"operator"], (b"", True))
         shop, = (role for role in snapshot.messages("authRoles", "Role") if role.name == b"shop")
         self.assertEqual([(one.key, one.range_end) for one in shop.permissions], [(b"/shop/", b"/shop0")])
         self.assertEqual(snapshot.buckets["auth"][b"authEnabled"], b"\1")

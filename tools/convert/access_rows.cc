@@ -102,6 +102,7 @@ Result<AccessRows> ConvertAccess(const BoltReader& file, std::uint64_t revision)
 
   etcd_access::Conversion conversion = etcd_access::ToNative(policy, /*history_prefix=*/"");
   access.problems = std::move(conversion.problems);
+  access.warnings = std::move(conversion.warnings);
   wire::Command command;
   *command.mutable_change_access() = internal::ToWire(conversion.change);
   RowCollector rows(access.rows);

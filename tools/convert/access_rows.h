@@ -17,6 +17,7 @@ struct AccessRows {
   std::size_t roles = 0;
   std::map<std::string, std::string> rows{};  // empty if etcd has neither users nor roles
   std::vector<std::string> problems{};
+  std::vector<std::string> warnings{};
 };
 
 // The policy counts as changed at `revision`.

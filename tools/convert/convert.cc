@@ -1,5 +1,6 @@
 #include "tools/convert/convert.h"
 
+#include <chrono>
 #include <filesystem>
 #include <random>
 #include <system_error>
@@ -8,6 +9,7 @@
 #include "client/common/scratch_directory.h"
 #include "storage/files/backup.h"
 #include "storage/files/files.h"
+#include "storage/files/first_index.h"
 #include "storage/files/posix_file_system.h"
 #include "tools/backup/backup_file.h"
 #include "tools/common/progress.h"
@@ -52,6 +54,15 @@ Status ChooseClusterId(const ConvertOptions& options, const Input& input, Conver
             "Compare it with `etcdctl endpoint status -w fields`, and correct it with --cluster-id"
           : "the file has no cluster ID, so a new one was chosen. To keep one, pass --cluster-id");
   return {};
+}
+
+// The first index grows faster than a cluster writes. A revision that is ahead of it, as after an
+// earlier abort, needs a margin of its own.
+std::uint64_t AbortBump(std::uint64_t revision) {
+  constexpr std::chrono::seconds kPeriod = std::chrono::days(kAbortDays);
+  const auto later = std::chrono::system_clock::now() + kPeriod;
+  const std::uint64_t margin = storage::kConvertedIndexesPerSecond * kPeriod.count();
+  return storage::FirstIndexAfterConversion(revision, later) + margin - revision;
 }
 
 // Returns the size of the backup.
@@ -107,7 +118,7 @@ Status Convert(const ConvertOptions& options, ConvertReport& report) {
   const Result<Input> input = OpenEtcdInput(*files, options.input, options.verbose);
   if (!input) return Forward(input);
   QUORATE_RETURN_IF_ERROR(CheckOutput(*files, options, *input));
-  Result<Survey> survey = SurveyInput(*input, options.verbose);
+  Result<Survey> survey = SurveyInput(*input, options.accept_corrupt_alarm, options.verbose);
   if (!survey) return Forward(survey);
   report.survey = std::move(*survey);
   if (!report.survey.problems.empty()) {
@@ -116,6 +127,7 @@ Status Convert(const ConvertOptions& options, ConvertReport& report) {
   }
   QUORATE_RETURN_IF_ERROR(ChooseClusterId(options, *input, report));
   QUORATE_RETURN_IF_ERROR(WriteBackup(*files, options, *input, report));
+  report.abort_bump = AbortBump(report.survey.position.index);
   if (report.state.orphans > 0) {
     report.survey.warnings.push_back(
         "keys whose lease does not exist never expire, as in etcd, and now have no lease: " +

@@ -3,7 +3,7 @@
 //   convert.h        this file: the whole conversion; main.cc is its command line
 //   input.h          opens and checks the input
 //   bolt_reader.h, etcd_file.h, wal_reader.h   parse it
-//   survey.h         the first pass, with access_rows.h for users and roles
+//   survey.h         the first pass, with request_survey.h, and access_rows.h for users and roles
 //   derived_id.h     the cluster ID of a snapshot
 //   state_writer.h   the second pass
 #pragma once
@@ -16,11 +16,14 @@
 
 namespace quorate::convert {
 
+inline constexpr int kAbortDays = 30;
+
 struct ConvertOptions {
   std::string input;
   std::string backup;
   std::uint64_t cluster_id = 0;  // 0: take it from the input
   bool force = false;
+  bool accept_corrupt_alarm = false;
   bool verbose = false;
 };
 
@@ -29,6 +32,8 @@ struct ConvertReport {
   WrittenState state;
   std::uint64_t cluster_id = 0;
   std::uint64_t backup_bytes = 0;
+  // Raises etcd's revision above any that the converted cluster reports within kAbortDays.
+  std::uint64_t abort_bump = 0;
 };
 
 // After an error, no file has changed, and the report has any problems that caused it.

@@ -41,11 +41,20 @@ Result<EtcdMeta> ReadEtcdMeta(const BoltReader& file) {
     return {};
   };
   QUORATE_RETURN_IF_ERROR(file.ForEach(etcd_format::kMetaBucket, read));
+  const auto read_alarm = [&](std::string_view key, std::string_view /*value*/) -> Status {
+    etcd_format::stored::Alarm alarm;
+    if (!ParseStored(key, alarm)) return Damaged("it contains an invalid alarm");
+    if (alarm.type() == etcd_format::stored::Alarm::CORRUPT)
+      meta.corrupt_member = alarm.member_id();
+    return {};
+  };
+  QUORATE_RETURN_IF_ERROR(file.ForEach(etcd_format::kAlarmBucket, read_alarm));
   return meta;
 }
 
 Result<std::uint64_t> ForEachEtcdChange(const BoltReader& file,
-                                        const std::function<Status(const EtcdChange&)>& visit) {
+                                        const std::function<Status(const EtcdChange&)>& visit,
+                                        const std::function<void(std::uint64_t)>& visit_bump) {
   etcd_format::stored::KeyValue pair;
   EtcdChange change;
   const auto read = [&](std::string_view name, std::string_view stored) -> Status {
@@ -55,8 +64,10 @@ Result<std::uint64_t> ForEachEtcdChange(const BoltReader& file,
     change.revision = at->main;
     change.progress += sizeof(etcd_format::LeafElement) + name.size() + stored.size();
     const bool parsed = ParseStored(stored, pair);
-    // An empty record only raises the revision, as after `etcdutl --bump-revision`.
-    if (parsed && pair.key().empty() && pair.version() == 0) return {};
+    if (parsed && pair.key().empty() && pair.version() == 0) {
+      if (visit_bump) visit_bump(at->main);
+      return {};
+    }
     if (!parsed || pair.key().empty() || !(at->tombstone || IsPutAt(pair, at->main))) {
       return Damaged("the record of revision " + std::to_string(at->main) + " is invalid");
     }
@@ -76,7 +87,7 @@ Status ForEachEtcdLease(const BoltReader& file, const std::function<void(EtcdLea
     if (id == 0 || !ParseStored(stored, lease) || static_cast<std::uint64_t>(lease.id()) != id) {
       return Damaged("it contains an invalid lease");
     }
-    visit({id, lease.ttl()});
+    visit({id, lease.ttl(), lease.remaining_ttl()});
     return {};
   };
   return file.ForEach(etcd_format::kLeaseBucket, read);

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -12,10 +13,11 @@
 namespace quorate::convert {
 
 struct EtcdMeta {
-  std::uint64_t applied_index = 0;  // in etcd's log
-  std::uint64_t term = 0;           // etcd 3.4 stores none
-  std::uint64_t compacted = 0;      // includes a compaction that has not finished
-  std::string storage_version;      // empty before etcd 3.6
+  std::uint64_t applied_index = 0;              // in etcd's log
+  std::uint64_t term = 0;                       // etcd 3.4 stores none
+  std::uint64_t compacted = 0;                  // includes a compaction that has not finished
+  std::string storage_version;                  // empty before etcd 3.6
+  std::optional<std::uint64_t> corrupt_member;  // named by a CORRUPT alarm
 };
 Result<EtcdMeta> ReadEtcdMeta(const BoltReader& file);
 
@@ -30,13 +32,16 @@ struct EtcdChange {
 
   bool deleted() const { return head.version == 0; }
 };
-// Visits all stored changes, oldest first. Returns the highest revision, or 0.
+// Visits all stored changes, oldest first. Returns the highest revision, or 0. `visit_bump` gets
+// the revisions that changed no key, as after `etcdutl --bump-revision`.
 Result<std::uint64_t> ForEachEtcdChange(const BoltReader& file,
-                                        const std::function<Status(const EtcdChange&)>& visit);
+                                        const std::function<Status(const EtcdChange&)>& visit,
+                                        const std::function<void(std::uint64_t)>& visit_bump = {});
 
 struct EtcdLease {
   std::uint64_t id = 0;
   std::int64_t ttl_seconds = 0;
+  std::int64_t remaining_seconds = 0;  // at etcd's last checkpoint; 0: the whole TTL
 };
 // Visits the leases in the order of their IDs, taken as unsigned.
 Status ForEachEtcdLease(const BoltReader& file, const std::function<void(EtcdLease)>& visit);

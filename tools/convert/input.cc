@@ -46,9 +46,20 @@ Result<std::shared_ptr<std::FILE>> LockDatabase(const std::string& path) {
                                       "file from `etcdctl snapshot save`");
 }
 
+const char* FindArchiveFormat(std::string_view head) {
+  constexpr std::size_t kTarMagicAt = 257;
+  if (head.starts_with("PK\x03\x04")) return "zip";
+  return head.size() > kTarMagicAt && head.substr(kTarMagicAt).starts_with("ustar") ? "tar"
+                                                                                    : nullptr;
+}
+
 std::string DescribeWrongFile(const storage::File& file) {
   const std::string head = file.Read(0, 512).value_or("");
   if (head.empty()) return "is empty. Check whether the command that produced it failed";
+  if (const char* const archive = FindArchiveFormat(head)) {
+    return "is a " + std::string(archive) +
+           " archive. Extract it, and name the snapshot or data directory that it contains";
+  }
   if (const Compression* const packed = FindCompression(head)) {
     return "is compressed with " + std::string(packed->name) + ". Unpack it, or run " +
            std::string(packed->decompress_command) + " FILE | quorate-convert - BACKUP";

@@ -44,7 +44,8 @@ void PrintAsJson(const ConvertOptions& options, const Status& status, const Conv
             {"leases", survey.leases.size()},
             {"users", survey.access.users},
             {"roles", survey.access.roles},
-            {"access_control", survey.access.enforced}};
+            {"access_control", survey.access.enforced},
+            {"abort_bump", report.abort_bump}};
   }
   json["warnings"] = survey.warnings;
   json["problems"] = survey.problems;
@@ -75,7 +76,12 @@ void PrintAsText(const ConvertOptions& options, const Status& status, const Conv
             << "leases:    " << Grouped(survey.leases.size()) << '\n'
             << "users:     " << Grouped(survey.access.users) << '\n'
             << "roles:     " << Grouped(survey.access.roles) << '\n'
-            << "Copy the backup to every node, and start each with --bootstrap --restore.\n";
+            << "Copy the backup to every node, and start each with --bootstrap --restore.\n"
+            << "If you abort the move after a node has started, do not start the old etcd again:\n"
+            << "its watchers would miss writes. Within " << kAbortDays
+            << " days, restore its database instead with\n"
+            << "  etcdutl snapshot restore ... --mark-compacted --bump-revision "
+            << report.abort_bump << '\n';
 }
 
 int ExitCodeOf(const Status& status) {
@@ -88,7 +94,7 @@ int ExitCodeOf(const Status& status) {
 
 int Main(int argc, char** argv) {
   CLI::App app(
-      "Convert the data of etcd 3.4 to 3.6 into a backup for quorated --bootstrap --restore.",
+      "Convert the data of etcd 3.4 to 3.7 into a backup for quorated --bootstrap --restore.",
       "quorate-convert");
   UseHelpLayout(app);
   ConvertOptions options;
@@ -107,6 +113,8 @@ int Main(int argc, char** argv) {
         return std::string(ParseClusterId(text) != 0 ? "" : "expected a nonzero 64-bit number");
       });
   app.add_flag("--force", options.force, "Overwrite an existing backup");
+  app.add_flag("--accept-corrupt-alarm", options.accept_corrupt_alarm,
+               "Convert although etcd has found that its members' data differs");
   app.add_flag("--json", json, "Print the result as one JSON object");
   app.add_flag("-v,--verbose", options.verbose, "Show progress even if stderr is not a terminal");
   app.footer(

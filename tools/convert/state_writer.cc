@@ -150,15 +150,21 @@ class VersionWriter {
   std::uint64_t revision_ = 0;
 };
 
-// The cluster clock starts at 0, so each lease has its whole TTL left. etcd records no owners.
+std::uint64_t ToLeaseMicros(std::int64_t seconds) {
+  constexpr std::uint64_t kSecondUs = 1'000'000;
+  const auto valid = std::clamp<std::int64_t>(seconds, wire::kMinLeaseTtlUs / kSecondUs,
+                                              wire::kMaxLeaseTtlUs / kSecondUs);
+  return static_cast<std::uint64_t>(valid) * kSecondUs;
+}
+
+// The cluster clock starts at 0, so a deadline is the time that is left. etcd records no owners.
 Status AddLeases(const std::vector<EtcdLease>& leases, Sorter& rows) {
   if (leases.empty()) return {};
-  constexpr std::uint64_t kSecondUs = 1'000'000;
-  for (const auto& [id, ttl_seconds] : leases) {
-    const auto seconds = std::clamp<std::int64_t>(ttl_seconds, wire::kMinLeaseTtlUs / kSecondUs,
-                                                  wire::kMaxLeaseTtlUs / kSecondUs);
-    const std::uint64_t ttl_us = static_cast<std::uint64_t>(seconds) * kSecondUs;
-    const storage::Lease lease{.id = id, .ttl_us = ttl_us, .deadline_us = ttl_us};
+  for (const auto& [id, ttl_seconds, remaining_seconds] : leases) {
+    const std::uint64_t ttl_us = ToLeaseMicros(ttl_seconds);
+    const std::uint64_t left_us =
+        remaining_seconds > 0 ? std::min(ToLeaseMicros(remaining_seconds), ttl_us) : ttl_us;
+    const storage::Lease lease{.id = id, .ttl_us = ttl_us, .deadline_us = left_us};
     QUORATE_RETURN_IF_ERROR(rows.Add(lease_rows::Head(id), lease_rows::Encode(lease)));
     QUORATE_RETURN_IF_ERROR(rows.Add(lease_rows::Due(lease.deadline_us, id), {}));
   }

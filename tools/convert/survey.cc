@@ -9,7 +9,9 @@
 #include "client/common/fnv.h"
 #include "client/proto/limits.h"
 #include "src/format/escape.h"
+#include "storage/files/checksummed_text.h"
 #include "tools/common/progress.h"
+#include "tools/convert/request_survey.h"
 
 namespace quorate::convert {
 namespace {
@@ -35,8 +37,12 @@ class ChangeSurvey {
  public:
   explicit ChangeSurvey(std::uint64_t compacted) : compacted_(compacted) {}
 
+  void AddRevision(std::uint64_t revision) {
+    if (revision == compacted_) has_compacted_revision_ = true;
+  }
+
   void Add(const EtcdChange& change) {
-    if (change.revision == compacted_) has_compacted_revision_ = true;
+    AddRevision(change.revision);
     if (change.revision >= compacted_) kept_.push_back(change.revision);
     if (kept_.size() > kMaxConvertedChanges) {
       dropped_through_ = std::max(dropped_through_, kept_.front());
@@ -75,13 +81,18 @@ class ChangeSurvey {
 Status SurveyChanges(const Input& input, bool verbose, Survey& survey) {
   ChangeSurvey changes(input.meta.compacted);
   tools::Progress progress("checking", input.database.bytes(), verbose, " MiB");
-  const auto last = ForEachEtcdChange(input.database, [&](const EtcdChange& change) {
+  RequestSurvey requests;
+  const auto add = [&](const EtcdChange& change) {
     changes.Add(change);
+    requests.Add(change);
     progress.Update(change.progress >> 20, change.progress);
     return Status();
-  });
+  };
+  const auto last = ForEachEtcdChange(input.database, add,
+                                      [&](std::uint64_t bumped) { changes.AddRevision(bumped); });
   if (!last) return Forward(last);
   changes.Report(survey);
+  requests.Report(survey.warnings);
   const auto revision = std::max<std::uint64_t>({*last, input.meta.compacted, 1});
   const std::uint64_t term = std::max(input.meta.term, input.wal.term);
   if (std::max(revision, term) > kMaxPosition) {
@@ -105,14 +116,19 @@ Status SurveyLeases(const Input& input, Survey& survey) {
 
 void SurveyFormat(const Input& input, Survey& survey) {
   const std::string& version = input.meta.storage_version;
-  if (!version.empty() && !version.starts_with("3.5.") && !version.starts_with("3.6.")) {
+  if (!version.empty() && !version.starts_with("3.5.") && !version.starts_with("3.6.") &&
+      !version.starts_with("3.7.")) {
     survey.problems.push_back("the storage version is " + QuoteKey(version) +
-                              ", and only 3.4 to 3.6 are supported. See `etcdutl migrate`");
+                              ", and only 3.4 to 3.7 are supported. See `etcdutl migrate`");
   }
   if (input.wal.first_unapplied != 0) {
     survey.warnings.emplace_back(
         "etcd's log ends with requests that are not in its database. Unless this member was the "
         "leader and stopped last, another member may have newer data");
+  } else if (input.wal.was_follower()) {
+    survey.warnings.emplace_back(
+        "this member was a follower when it stopped, so it may lack the last writes. Convert the "
+        "directory of the leader, which must stop last");
   } else if (input.wal.cluster_id == 0 && input.path.ends_with("snap/db")) {
     survey.warnings.emplace_back(
         "there is no readable log in member/wal. If etcd crashed, its last writes may be missing");
@@ -121,6 +137,14 @@ void SurveyFormat(const Input& input, Survey& survey) {
     survey.warnings.emplace_back(
         "one meta page is damaged, so etcd's last writes may be missing. Check the revision");
   }
+}
+
+void SurveyAlarms(const EtcdMeta& meta, bool accept_corrupt, Survey& survey) {
+  if (!meta.corrupt_member) return;
+  (accept_corrupt ? survey.warnings : survey.problems)
+      .push_back("etcd has a CORRUPT alarm for member " + storage::Hex(*meta.corrupt_member) +
+                 ", so its members' data differs. Compare them with `etcdctl endpoint hashkv "
+                 "--cluster`, and convert an intact one with --accept-corrupt-alarm");
 }
 
 }  // namespace
@@ -135,18 +159,20 @@ std::string QuoteKey(std::string_view key) {
          (key.size() > kQuotedKeyBytes ? "'..." : "'");
 }
 
-Result<Survey> SurveyInput(const Input& input, bool verbose) {
+Result<Survey> SurveyInput(const Input& input, bool accept_corrupt, bool verbose) {
   Survey survey;
   SurveyFormat(input, survey);
+  SurveyAlarms(input.meta, accept_corrupt, survey);
   QUORATE_RETURN_IF_ERROR(SurveyChanges(input, verbose, survey));
   QUORATE_RETURN_IF_ERROR(SurveyLeases(input, survey));
   Result<AccessRows> access = ConvertAccess(input.database, survey.position.index);
   if (!access) return Forward(access);
   survey.problems.insert(survey.problems.end(), access->problems.begin(), access->problems.end());
+  survey.warnings.insert(survey.warnings.end(), access->warnings.begin(), access->warnings.end());
   survey.access = std::move(*access);
   if (survey.access.enforced) {
     survey.warnings.emplace_back(
-        "authentication is enabled, and Quorate enforces it only if its members have "
+        "authentication is enabled, so the nodes serve no client unless they have member "
         "certificates (--tls-certificate). See docs/guides/moving-from-etcd.md");
   }
   return survey;

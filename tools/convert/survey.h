@@ -19,7 +19,8 @@ struct Survey {
   std::vector<std::string> warnings;
 };
 
-Result<Survey> SurveyInput(const Input& input, bool verbose);
+// With `accept_corrupt`, a CORRUPT alarm is only a warning.
+Result<Survey> SurveyInput(const Input& input, bool accept_corrupt, bool verbose);
 
 // Whether the change is within Quorate's limits for keys and values.
 bool FitsLimits(const EtcdChange& change);

@@ -20,21 +20,32 @@ void NoteUnapplied(std::uint64_t index, std::uint64_t applied, WalSummary& summa
   if (index > applied && summary.first_unapplied == 0) summary.first_unapplied = index;
 }
 
+void NoteState(const etcd_format::stored::WalState& state, WalSummary& summary) {
+  summary.term = state.term();
+  summary.commit = state.commit();
+  if (state.vote() != summary.member_id) {
+    summary.own_votes_since = 0;
+  } else if (summary.own_votes_since == 0) {
+    summary.own_votes_since = state.term();
+  }
+}
+
 void Summarize(const WalRecord& record, std::uint64_t applied, WalSummary& summary) {
   if (record.type() == WalRecord::METADATA) {
     etcd_format::stored::WalMetadata metadata;
-    if (metadata.ParseFromString(record.data())) summary.cluster_id = metadata.cluster_id();
+    if (!metadata.ParseFromString(record.data())) return;
+    summary.cluster_id = metadata.cluster_id();
+    summary.member_id = metadata.member_id();
   } else if (record.type() == WalRecord::STATE) {
     etcd_format::stored::WalState state;
-    if (!state.ParseFromString(record.data())) return;
-    summary.term = state.term();
-    summary.commit = state.commit();
+    if (state.ParseFromString(record.data())) NoteState(state, summary);
   } else if (record.type() == WalRecord::SNAPSHOT) {
     etcd_format::stored::WalSnapshot snapshot;
     if (snapshot.ParseFromString(record.data())) NoteUnapplied(snapshot.index(), applied, summary);
   } else if (record.type() == WalRecord::ENTRY) {
     etcd_format::stored::WalEntry entry;
     if (!entry.ParseFromString(record.data())) return;
+    summary.last_entry_term = entry.term();
     // An entry replaces those at and after its index.
     if (entry.index() <= summary.first_unapplied) summary.first_unapplied = 0;
     if (entry.type() == 0 && !entry.data().empty()) NoteUnapplied(entry.index(), applied, summary);

@@ -204,7 +204,7 @@ Edit Plan(const Context& context, const pb::AuthRoleGrantPermissionRequest& requ
   }
   const etcd_access::Permission permission{
       static_cast<etcd_access::PermissionType>(asked.permtype()), asked.key(), asked.range_end()};
-  if (asked.key().empty() || etcd_access::CoversNoKey(permission)) {
+  if (etcd_access::CoversNoKey(permission)) {
     return InvalidManagement("the key is empty, or range_end does not follow it");
   }
   auto role = FindRole(context.access, request.name());

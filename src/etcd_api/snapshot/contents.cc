@@ -108,7 +108,8 @@ std::string EncodeStoredUser(const etcd_access::EtcdUser& user) {
   stored.set_name(user.name);
   stored.set_password(user.password_hash);
   for (const std::string& role : user.roles) stored.add_roles(role);
-  stored.mutable_options()->set_no_password(user.password_hash.empty());
+  stored.mutable_options()->set_no_password(user.password_hash.empty() &&
+                                            !user.has_native_password);
   return stored.SerializeAsString();
 }
 

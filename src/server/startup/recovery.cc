@@ -20,6 +20,7 @@
 #include "src/server/util/clock.h"
 #include "storage/files/backup.h"
 #include "storage/files/copy_on_write.h"
+#include "storage/files/first_index.h"
 #include "storage/files/posix_file_system.h"
 
 namespace quorate::server {
@@ -249,23 +250,11 @@ storage::Result<storage::RecoveredNode> RecoverWhenDiskHasSpace(Recovered& node,
   }
 }
 
-// A restored cluster must not reuse an index that the original may have assigned after the backup.
-// The first index therefore grows with the current minute, faster than any cluster can write.
-//
-// After a conversion from etcd it grows more slowly, and has 14 digits until 2068. Some etcd
-// clients round longer numbers, such as those that use Lua's JSON encoder.
 raft::Index FirstIndexNow(const storage::HistoryStatus& history) {
-  constexpr std::chrono::sys_days kEpoch = std::chrono::year(2020) / 1 / 1;
-  const auto elapsed = std::chrono::system_clock::now() - kEpoch;
-  const auto seconds = static_cast<raft::Index>(
-      std::max<std::int64_t>(std::chrono::floor<std::chrono::seconds>(elapsed).count(), 0));
-  const raft::Index first = seconds / 60 * raft::kHistoryIndexes;
-  if (!history.awaits_first_entry()) return first;
-  constexpr raft::Index kConvertedIndexesPerSecond = 1 << 16;
-  constexpr raft::Index kFifteenDigits = 100'000'000'000'000;
-  constexpr raft::Index kMinJump = 1'000'000'000;  // src/etcd_api/watch/delivery.cc relies on it
-  const raft::Index lowest = history.imported_through + kMinJump;
-  return std::max(lowest, lowest < kFifteenDigits ? seconds * kConvertedIndexesPerSecond : first);
+  const auto now = std::chrono::system_clock::now();
+  return history.awaits_first_entry()
+             ? storage::FirstIndexAfterConversion(history.imported_through, now)
+             : storage::FirstIndexAfterRestore(now);
 }
 
 }  // namespace
