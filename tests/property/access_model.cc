@@ -149,6 +149,10 @@ bool AccessModel::MayWriteSomething(const std::string& user) const {
   return !GrantedRanges(*this, user, /*write=*/true).empty();
 }
 
+bool AccessModel::MayReadSomething(const std::string& user) const {
+  return IsAdministrator(user) || !GrantedRanges(*this, user, /*write=*/false).empty();
+}
+
 bool AccessModel::Permits(const wire::Command& command) const {
   if (!enforced || command.has_end_sessions() || command.has_expire() ||
       command.has_expire_leases() || command.has_maintain_history() ||

@@ -18,6 +18,7 @@ struct AccessModel {
   bool IsAdministrator(const std::string& user) const;
   bool May(const std::string& user, bool write, const wire::KeyRange& range) const;
   bool MayWriteSomething(const std::string& user) const;
+  bool MayReadSomething(const std::string& user) const;
   // The rules that depend on a lease or on the history's prefix are not included.
   bool Permits(const wire::Command& command) const;
   // Executes the change, and sets `outcome` and `have` in `answer`.

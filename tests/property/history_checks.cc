@@ -203,14 +203,13 @@ wire::LeasePage ExpectedLeases(const StateModel& model, const std::string& user,
   wire::LeasePage page;
   for (const auto& [id, lease] : model.leases().all()) {
     if (request.id() != 0 && request.id() != id) continue;
-    if (model.leases().CheckUse(id, {user, model.access(), model.keys()}) !=
-        storage::Outcome::kDone) {
-      continue;
-    }
+    const bool may_use = model.leases().CheckUse(id, {user, model.access(), model.keys()}) ==
+                         storage::Outcome::kDone;
+    if (!may_use && (request.id() == 0 || !model.access().MayReadSomething(user))) continue;
     wire::LeasePage::Lease& listed = *page.add_leases();
     listed.set_id(id);
     listed.set_ttl_us(lease.ttl_us);
-    listed.set_owner(lease.owner);
+    if (may_use) listed.set_owner(lease.owner);
     if (lease.deadline_us > model.clock_us()) {
       listed.set_remaining_us(std::min(lease.deadline_us - model.clock_us(), lease.ttl_us));
     }

@@ -21,6 +21,10 @@ std::uint64_t MinElapsedMicros(raft::Time since, raft::Time now) {
   return static_cast<std::uint64_t>((span - ClockError(span)).count());
 }
 
+bool HasLifetimes(const storage::SessionStats& stats) {
+  return stats.deadlines || stats.open + stats.ending > 0 || stats.leases + stats.ending_leases > 0;
+}
+
 }  // namespace
 
 void SessionKeeper::Lead(raft::Term term, std::uint64_t clock_us, raft::Time now) {
@@ -54,9 +58,7 @@ bool SessionKeeper::Look(raft::Term term, const storage::SessionStats& stats, ra
   looked_at_ = now;
   next_look_ = now + kLookEvery;
   if (asking_ || proposed_ > 0) return false;
-  asking_ = stats.deadlines || stats.open + stats.ending > 0 ||
-            stats.leases + stats.ending_leases > 0 || stats.history_pending ||
-            stats.idempotency.bytes > 0;
+  asking_ = HasLifetimes(stats) || stats.history_pending || stats.idempotency.bytes > 0;
   return asking_;
 }
 
@@ -65,9 +67,10 @@ std::vector<Bytes> SessionKeeper::Propose(raft::Term term, ExpiryPlan plan,
   std::vector<Bytes> commands;
   if (term != term_) return commands;  // leadership has changed since Look()
   asking_ = false;
+  const raft::Duration interval = HasLifetimes(stats) ? kStampEvery : kIdleStampEvery;
   const bool needs_stamp =
       std::exchange(stamp_due_, false) ||
-      Stamp(term, now) >= stats.clock_us + static_cast<std::uint64_t>(kStampEvery.count());
+      Stamp(term, now) >= stats.clock_us + static_cast<std::uint64_t>(interval.count());
   if (needs_stamp && plan.commands.empty()) plan.commands.emplace_back().mutable_end_sessions();
   for (wire::Command& command : plan.commands) {
     commands.push_back(Encode(std::move(command), term, now));

@@ -23,7 +23,7 @@ struct ExpiryPlan;
 // the leader's own CLOCK_BOOTTIME, less what that may be fast by; between leaders it stands still.
 // So between two stamps it never counts more time than has passed, whoever made them: nothing ever
 // ends early. Each change of leader makes it late by the time without one, and by what had passed
-// since the last stamp: at most kStampEvery. The clock also stands still while clients cannot renew
+// since the last stamp: at most kStampEvery or kIdleStampEvery. The clock also stands still while clients cannot renew
 // anything: while the cluster is frozen, and while full disks keep commands out of the log.
 //
 // For the loop's thread. Whether this node leads, and in which term, is asked of the core each
@@ -33,6 +33,9 @@ class SessionKeeper {
   // How often it looks who is due, and the clock is put on record while nobody else does.
   static constexpr raft::Duration kLookEvery{250'000};
   static constexpr raft::Duration kStampEvery{1'000'000};
+  // Replaces kStampEvery while only history and idempotency keys need the clock. They tolerate a
+  // late clock, and each stamp raises the revision that etcd's clients see.
+  static constexpr raft::Duration kIdleStampEvery{60'000'000};
   // Of a longer time between two looks no more counts: the clock may have leapt, or else the
   // leader stood still, and nobody could renew anything.
   static constexpr raft::Duration kLongestGap{2'000'000};

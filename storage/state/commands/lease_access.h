@@ -27,6 +27,8 @@ class LeaseAccess {
 
   bool restricted() const { return rights_.restricted(); }
 
+  // Checks no permission.
+  Checked<Lease> FindLive(std::uint64_t id) const;
   Checked<Lease> FindToUse(std::uint64_t id);
   Checked<Lease> FindToRevoke(std::uint64_t id);
   Checked<> CheckUse(const Lease& lease);
@@ -34,7 +36,6 @@ class LeaseAccess {
   Checked<> CheckAttach(std::uint64_t id, std::string_view key);
 
  private:
-  Checked<Lease> FindLive(std::uint64_t id) const;
   Checked<> CheckWritesAllKeys(const Lease& lease, LeaseUse use);
 
   const ReadableState& state_;

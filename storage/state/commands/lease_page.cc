@@ -81,17 +81,22 @@ Status ListLeaseKeys(const ReadableState& state, const wire::LeaseRequest& reque
   return rows.status();
 }
 
+// A user who may read some key sees the TTL of any lease, but only its users see the owner.
 Checked<> DescribeLease(const ReadableState& state, const LeaseQuery& query,
                         wire::LeasePage& page) {
   VisitBudget budget;
   LeaseAccess access(state, {query.access, query.user, query.features}, budget);
-  const Checked<Lease> lease = access.FindToUse(query.request.id());
+  Checked<Lease> lease = access.FindLive(query.request.id());
   if (!lease) return Forward(lease);
-  AddLease(*lease, query.clock_us, page);
-  if (!query.request.with_keys()) return {};
   const AccessPolicy unenforced;
   const AccessPolicy& policy = query.access != nullptr ? *query.access : unenforced;
   const UserKeys readable(policy.grants(), query.user, Permission::kRead);
+  if (Checked<> use = access.CheckUse(*lease); !use) {
+    if (readable.empty() || !RefusalOf(use)) return use;
+    lease->owner.clear();
+  }
+  AddLease(*lease, query.clock_us, page);
+  if (!query.request.with_keys()) return {};
   QUORATE_RETURN_IF_ERROR(ListLeaseKeys(state, query.request, readable, page));
   return {};
 }

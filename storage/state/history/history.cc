@@ -206,8 +206,12 @@ std::size_t History::DueSteps(std::uint64_t clock_us) {
                                          1 + state_.status.changes / wire::kMaxTrimmedChanges);
     return std::min(steps, kMaxStepsPerRound);
   }
+  // An idle store removes its marks in batches, because each command raises etcd's revision.
+  constexpr std::uint64_t kMaxDelayUs = 60'000'000;
+  const std::uint64_t delay_us = std::min(
+      {state_.status.retention_us / 60 / kMarkIntervalUs * kMarkIntervalUs, kMaxDelayUs, clock_us});
   const bool due =
-      NeedsTrimming() || IsObsolete(state_.oldest_mark, clock_us) || NeedsMark(clock_us);
+      NeedsTrimming() || IsObsolete(state_.oldest_mark, clock_us - delay_us) || NeedsMark(clock_us);
   return due ? 1 : 0;
 }
 

@@ -38,13 +38,23 @@ Operations Propose(SessionKeeper& keeper, const ExpiryPlan& plan,
 }
 
 TEST(MaintenanceProposals, TheClockRunsOnlyWhileLeasesOrHistoryNeedIt) {
-  for (const auto& stats :
-       {storage::SessionStats{.leases = 1}, storage::SessionStats{.history_pending = true}}) {
+  const auto stamps_in_130_seconds = [](storage::SessionStats stats) {
     SessionKeeper keeper;
-    EXPECT_EQ(Propose(keeper, {}, stats), Operations{wire::Command::kEndSessions});
-  }
-  SessionKeeper idle;
-  EXPECT_EQ(Propose(idle, {}, {}), Operations());
+    keeper.Lead(kTerm, 0, raft::Time{0});
+    int stamps = 0;
+    for (raft::Time now{0}; now <= std::chrono::seconds(130); now += SessionKeeper::kLookEvery) {
+      if (!keeper.Look(kTerm, stats, now) || keeper.Propose(kTerm, {}, stats, now).empty())
+        continue;
+      ++stamps;
+      stats.clock_us = keeper.Stamp(kTerm, now);
+      keeper.Proposed(/*executed=*/true, stats, now);
+    }
+    return stamps;
+  };
+  EXPECT_GE(stamps_in_130_seconds({.leases = 1}), 100);
+  EXPECT_GE(stamps_in_130_seconds({.open = 1}), 100);
+  EXPECT_EQ(stamps_in_130_seconds({.history_pending = true}), 2);
+  EXPECT_EQ(stamps_in_130_seconds({}), 0);
 }
 
 TEST(MaintenanceProposals, DueWorkCarriesTheStamp) {
