@@ -8,7 +8,7 @@ quorate_library(quorate_tools
   cluster/freeze.cc cluster/leader_transfer.cc cluster/member_change.cc cluster/member_format.cc cluster/member_join.cc
   cluster/expect_backups.cc cluster/global.cc cluster/membership.cc cluster/status.cc
   common/bulk_writer.cc common/certificate_warning.cc common/cluster_id.cc common/command.cc common/exit_code.cc common/interrupt.cc common/node_documents.cc
-  common/nodes.cc common/output.cc common/page_reader.cc common/progress.cc common/read_arguments.cc common/request_ids.cc
+  common/nodes.cc common/output.cc common/plaintext_sign_in.cc common/page_reader.cc common/progress.cc common/read_arguments.cc common/request_ids.cc
   common/settings.cc common/status_line.cc
   doctor/bundle.cc doctor/doctor.cc
   export/consul_limits.cc export/export.cc export/record_writer.cc export/spreadsheet.cc

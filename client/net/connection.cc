@@ -147,7 +147,11 @@ void Connection::OnSecure(const error_code& error) {
 }
 
 void Connection::Greet() {
-  const bool has_password = stream_.secure() && !settings_.sign_in.secret.empty();
+  error_code gone;
+  if (settings_.sign_in_without_tls && stream_.socket().remote_endpoint(gone).address().is_loopback()) {
+    stream_.TrustNetwork();
+  }
+  const bool has_password = stream_.confidential() && !settings_.sign_in.secret.empty();
   if (has_password && spare() && !owner_.MaySignIn()) settings_.purpose = Purpose::kProbe;
   sent_password_ = has_password && !probe();
   transport_time_ = StartPhase(sent_password_ ? std::max(kSignIn, settings_.patience) : settings_.patience);
@@ -160,7 +164,7 @@ void Connection::Greet() {
   hello.set_gateway(settings_.gateway);
   hello.set_client(settings_.client_name.substr(0, kMaxClientNameBytes));
   // A node that does not speak TLS gets no secret.
-  if (stream_.secure() && !probe()) {
+  if (stream_.confidential() && !probe()) {
     hello.set_user(settings_.sign_in.user);
     hello.set_secret(settings_.sign_in.secret);
     hello.set_token_key(settings_.sign_in.token_key);

@@ -79,6 +79,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
     std::string client_name;
     bool gateway = false;
     SignIn sign_in;
+    bool sign_in_without_tls = false;
     std::chrono::milliseconds dial_timeout{0};
     std::chrono::milliseconds patience{0};  // replaces dial_timeout if it is longer
     std::size_t failures = 0;  // of the node's dials, in a row

@@ -103,20 +103,21 @@ void ConnectionPool::Dial(Node& node, Connection::Purpose purpose) {
   const auto patience = nodes_.Patience(node, dial_timeout);
   const auto failures = static_cast<std::size_t>(node.dial_failures);
   ConnectionOwner& owner = *this;
-  node.connection =
-      std::make_shared<Connection>(loop_, owner, guard_,
-                                   Connection::Settings{.address = node.address,
-                                                        .dial_address = DialAddress(node),
-                                                        .serial = next_serial_++,
-                                                        .cluster_id = options_.cluster_id,
-                                                        .client_name = options_.name,
-                                                        .gateway = options_.gateway,
-                                                        .sign_in = options_.sign_in,
-                                                        .dial_timeout = dial_timeout,
-                                                        .patience = patience,
-                                                        .failures = failures,
-                                                        .security = &tls_,
-                                                        .purpose = purpose});
+  node.connection = std::make_shared<Connection>(
+      loop_, owner, guard_,
+      Connection::Settings{.address = node.address,
+                           .dial_address = DialAddress(node),
+                           .serial = next_serial_++,
+                           .cluster_id = options_.cluster_id,
+                           .client_name = options_.name,
+                           .gateway = options_.gateway,
+                           .sign_in = options_.sign_in,
+                           .sign_in_without_tls = options_.sign_in_without_tls,
+                           .dial_timeout = dial_timeout,
+                           .patience = patience,
+                           .failures = failures,
+                           .security = &tls_,
+                           .purpose = purpose});
   node.connection->Dial();
 }
 

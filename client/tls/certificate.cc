@@ -1,6 +1,7 @@
 #include "client/tls/certificate.h"
 
 #include <arpa/inet.h>
+#include <openssl/err.h>
 #include <openssl/x509v3.h>
 
 #include <algorithm>
@@ -188,6 +189,29 @@ Validation<> ValidateCertificate(X509& certificate, const VerifyPolicy& policy) 
                              ", not to member " + std::to_string(policy.member));
 }
 
+namespace {
+
+bool IsSignedByItself(const X509* certificate) {
+  if (certificate == nullptr) return true;
+  const std::unique_ptr<X509, decltype(&X509_free)> copy(X509_dup(certificate), &X509_free);
+  ERR_set_mark();
+  const bool matches = X509_verify(copy.get(), X509_get0_pubkey(certificate)) == 1;
+  ERR_pop_to_mark();
+  return matches;
+}
+
+// Any of those that the certificate has may be the cause.
+std::string NameUsageExtensions(const X509* certificate) {
+  std::string names;
+  for (const int extension : {NID_ext_key_usage, NID_key_usage, NID_netscape_cert_type}) {
+    if (certificate == nullptr || X509_get_ext_by_NID(certificate, extension, -1) < 0) continue;
+    names.append(names.empty() ? "" : " or ").append(OBJ_nid2sn(extension));
+  }
+  return names;
+}
+
+}  // namespace
+
 std::string DescribeVerifyError(const X509* certificate, int verify_error) {
   const Certificate described = certificate != nullptr ? Describe(*certificate) : Certificate{};
   switch (verify_error) {
@@ -197,7 +221,9 @@ std::string DescribeVerifyError(const X509* certificate, int verify_error) {
       return "is not valid before " + FormatDate(described.not_before) +
              " (check the system clock)";
     case X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT:
-      return "is self-signed and not issued by a trusted CA";
+      return IsSignedByItself(certificate) ? "is self-signed and not issued by a trusted CA"
+                                           : "has the subject of its issuer (" + described.issuer +
+                                                 "), and no trusted CA is known to have signed it";
     case X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN:
     case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT:
     case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY:
@@ -207,7 +233,8 @@ std::string DescribeVerifyError(const X509* certificate, int verify_error) {
     case X509_V_ERR_CERT_REVOKED:
       return "has been revoked";
     case X509_V_ERR_INVALID_PURPOSE:
-      return "is not valid for this side of the connection (extendedKeyUsage)";
+      return "is not valid for this side of the connection (" + NameUsageExtensions(certificate) +
+             ")";
     default:
       return std::string("is not good for this connection: ") +
              X509_verify_cert_error_string(verify_error);

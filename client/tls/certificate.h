@@ -39,7 +39,8 @@ struct VerifyPolicy {
   std::string cluster{};       // must identify a member of this cluster, unless empty
   std::uint64_t member = 0;    // required member id, or 0 for any member
   bool allow_clients = false;  // also accepts clients of `cluster`
-  // The peer is a client of no cluster, named by its common name. Any URI is ignored.
+  // The peer is a client of no cluster, named by its common name. Any URI is ignored, and the
+  // exceptions of etcd_certificates.h apply.
   bool by_common_name = false;
 
   // "quorate://CLUSTER" accepts any member of that cluster. Any other name is a required host.

@@ -7,6 +7,7 @@
 #include <cstring>
 
 #include "client/tls/alpn.h"
+#include "client/tls/etcd_certificates.h"
 #include "client/tls/revocation.h"
 
 namespace quorate::tls {
@@ -178,6 +179,10 @@ int Stream::Session::OnCertificate(int preverified, X509_STORE_CTX* store) {
     session.rejected = true;
     return 0;
   };
+  if (preverified != 1 && session.policy.by_common_name && IsToleratedByEtcd(store)) {
+    X509_STORE_CTX_set_error(store, X509_V_OK);
+    return 1;
+  }
   if (RevocationCallback(preverified, store) != 1) {
     return reject(DescribeVerifyError(certificate, X509_STORE_CTX_get_error(store)));
   }

@@ -81,6 +81,9 @@ class Stream {
   // The following functions require ready().
 
   bool secure() const { return session_ != nullptr; }
+  // True if passwords may travel on it: it is secure, or its owner trusts the network.
+  bool confidential() const { return secure() || network_trusted_; }
+  void TrustNetwork() { network_trusted_ = true; }
   // Empty if the other side presented no certificate.
   const std::optional<Certificate>& peer_certificate() const;
 
@@ -199,6 +202,7 @@ class Stream {
 
   Socket socket_;
   std::unique_ptr<Session> session_;  // null for plaintext
+  bool network_trusted_ = false;
   bool ready_ = true;
   bool has_buffered_data_ = false;
   bool peer_is_plaintext_ = false;

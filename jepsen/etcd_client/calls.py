@@ -14,7 +14,7 @@ SCHEMA = proto_schema.load("src/etcd_api/proto/etcd.proto")
 USER_METHODS = "UserAdd UserGet UserList UserDelete UserChangePassword UserGrantRole UserRevokeRole"
 ROLE_METHODS = "RoleAdd RoleGet RoleList RoleDelete RoleGrantPermission RoleRevokePermission"
 SERVICES = {
-    "etcdserverpb.KV": "Range Put DeleteRange Txn Compact",
+    "etcdserverpb.KV": "Range RangeStream Put DeleteRange Txn Compact",
     "etcdserverpb.Watch": "Watch",
     "etcdserverpb.Lease": "LeaseGrant LeaseRevoke LeaseKeepAlive LeaseTimeToLive LeaseLeases",
     "etcdserverpb.Cluster": "MemberList",
@@ -26,7 +26,13 @@ SERVICES = {
 PATHS = {method: f"/{service}/{method}" for service, methods in SERVICES.items() for method in methods.split()}
 MESSAGE_NAMES = {"Compact": "Compaction", "Observe": "Leader", "Check": "HealthCheck",
                  **{method: f"Auth{method}" for method in f"{USER_METHODS} {ROLE_METHODS}".split()}}
+GRPC_ONLY = {"RangeStream"}
 UNKNOWN = 2
+
+
+def request_type(name: str) -> str:
+    """`name` is a method after MESSAGE_NAMES."""
+    return "RangeRequest" if name == "RangeStream" else f"{name}Request"
 
 
 class GrpcError(Exception):
@@ -50,7 +56,7 @@ class Stream:
         return self._state.headers
 
     def send(self, last: bool = False, **fields: Any) -> None:
-        message = SCHEMA.encode(f"{self._name}Request", fields) if fields else b""
+        message = SCHEMA.encode(request_type(self._name), fields) if fields else b""
         self.send_bytes(struct.pack(">BI", 0, len(message)) + message, last)
 
     def send_bytes(self, data: bytes, last: bool = False) -> None:
@@ -104,7 +110,7 @@ class GrpcClient:
 
     def stream(self, method: str, metadata: Mapping[str, str] | None = None) -> Stream:
         """Opens a call. `method` may also be a complete path."""
-        name = method.rsplit("/", 1)[-1]
+        name = "Check" if method.startswith("/grpc.health.") else method.rsplit("/", 1)[-1]
         headers = {":path": PATHS.get(method, method), **self.metadata, **(metadata or {})}
         return Stream(self.connection, list(headers.items()), MESSAGE_NAMES.get(name, name), self.timeout)
 

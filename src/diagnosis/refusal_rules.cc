@@ -30,6 +30,8 @@ constexpr RejectionThreshold kLimitReached{.seconds = 2, .count = 2, .share = 0,
 constexpr RejectionThreshold kPersistent{.seconds = 5, .count = 5, .share = 0.01, .quiet = 3};
 // A misconfigured client, as opposed to a person who mistypes a password.
 constexpr RejectionThreshold kRepeatedMistake{.seconds = 3, .count = 10, .share = 0, .quiet = 10};
+// One call of a client that retries its handshake with a backoff.
+constexpr RejectionThreshold kRetriedMistake{.seconds = 2, .count = 3, .share = 0, .quiet = 10};
 constexpr RejectionThreshold kFrequentMistake{.seconds = 5, .count = 50, .share = 0.05, .quiet = 5};
 
 struct RejectionRule {
@@ -80,7 +82,7 @@ constexpr std::array kRejectionRules = std::to_array<RejectionRule>({
      "choose a staleness bound above the node's BOUND in `quorate status`, allow the reads to "
      "wait, or send them to the leader",
      true},
-    {"tls", Kind::kTlsFailures, kRepeatedMistake,
+    {"tls", Kind::kTlsFailures, kRetriedMistake,
      "find the client's address in the node's log, and correct its certificate or TLS settings "
      "(docs/operations/tls.md)"},
     {"authentication", Kind::kLoginFailures, kRepeatedMistake,

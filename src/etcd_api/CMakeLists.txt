@@ -17,7 +17,7 @@ include(gateway/schema.cmake)
 quorate_list_proto_fields("${ETCD_PROTOS}" ${QUORATE_GENERATED}/src/etcd_api/gateway/schema.inc)
 
 quorate_library(quorate_etcd_api
-  api.cc call_plan.cc counted_call.cc dev_history.cc dispatcher.cc node_monitor.cc probes.cc queued_call.cc
+  api.cc call_plan.cc counted_call.cc dev_history.cc dispatcher.cc health_watch.cc node_monitor.cc probes.cc queued_call.cc
   scrapes.cc serializable_level.cc unimplemented.cc
   auth/callers.cc auth/policy_editor.cc auth/policy_rules.cc auth/policy_service.cc auth/service.cc auth/token.cc auth/token_authority.cc
   cluster/maintenance.cc cluster/member_list.cc cluster/service.cc
@@ -25,7 +25,8 @@ quorate_library(quorate_etcd_api
   concurrency/waiting_call.cc
   gateway/error_reply.cc gateway/gateway.cc gateway/json_call.cc gateway/json_reader.cc gateway/json_writer.cc
   gateway/routes.cc gateway/schema.cc
-  kv/compaction.cc kv/comparison.cc kv/count_cache.cc kv/list_memory.cc kv/page_queue.cc kv/query.cc kv/reads.cc
+  kv/compaction.cc kv/comparison.cc kv/count_cache.cc kv/list_memory.cc kv/page_queue.cc kv/query.cc
+  kv/range_stream.cc kv/read_level.cc kv/reads.cc
   kv/responses.cc kv/selection.cc kv/service.cc kv/validation.cc kv/view.cc kv/write_errors.cc
   kv/write_plan.cc kv/writes.cc
   lease/keep_alive.cc lease/revision.cc lease/service.cc

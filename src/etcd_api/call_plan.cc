@@ -93,6 +93,9 @@ RequestShape ShapeOf(std::string_view method, std::string_view request) {
     AddToShape(pb::RequestOp::kRequestPutFieldNumber, request, shape);
   } else if (name == "Range") {
     AddToShape(pb::RequestOp::kRequestRangeFieldNumber, request, shape);
+  } else if (name == "RangeStream") {
+    AddToShape(pb::RequestOp::kRequestRangeFieldNumber, request, shape);
+    shape.has_range = true;
   } else if (name == "DeleteRange") {
     AddToShape(pb::RequestOp::kRequestDeleteRangeFieldNumber, request, shape);
   } else if (name == "Txn") {

@@ -24,7 +24,8 @@ bool IsLongRunningMethod(std::string_view method) {
   return method == "/etcdserverpb.Watch/Watch" || method == "/etcdserverpb.Lease/LeaseKeepAlive" ||
          method == "/v3lockpb.Lock/Lock" || method == "/v3electionpb.Election/Campaign" ||
          method == "/v3electionpb.Election/Observe" ||
-         method == "/etcdserverpb.Maintenance/Snapshot";
+         method == "/etcdserverpb.Maintenance/Snapshot" ||
+         method == "/etcdserverpb.KV/RangeStream" || method == "/grpc.health.v1.Health/Watch";
 }
 
 bool IsWatchingMethod(std::string_view method) {
@@ -76,7 +77,7 @@ Dispatcher::Dispatcher(const Node& node, std::size_t max_clients, CallCounters& 
       own_(clients_->Get({}, {})),
       monitor_(node, own_->client, [this] { SweepStreams(); }),
       callers_(node, own_->client),
-      probes_(node, own_->client, monitor_),
+      probes_(node, own_->client, monitor_, [this] { return DeniesEveryone(); }),
       request_ids_(std::random_device()()),
       lanes_(node.loop, clients_->NewReadConfirmer()) {
   AddKvMethods(node, methods_);
@@ -139,10 +140,21 @@ void Dispatcher::CheckNode(const Pending& pending) {
   });
 }
 
+bool Dispatcher::DeniesEveryone() const {
+  return *has_users_ && !callers_.supports_users();
+}
+
 void Dispatcher::Identify(const Pending& pending) {
   if (pending.method->needs == Needs::kHistory) pending.exchange->keys = monitor_.keys();
+  // After PERMISSION_DENIED, `etcdctl endpoint health` would report a healthy node.
+  if (pending.method->needs == Needs::kHistory && DeniesEveryone()) {
+    return pending.call->Finish(NoMemberTlsStatus());
+  }
   const HttpRequest& request = pending.call->request();
-  if (callers_.tls_enabled() && IgnoresToken(pending.method->name)) {
+  // While access control is off, a node without TLS ignores passwords.
+  const bool ignores_password = node_.client_options.sign_in_without_tls && !*has_users_ &&
+                                http_api::HasBasicAuthorization(request);
+  if (callers_.supports_users() && (IgnoresToken(pending.method->name) || ignores_password)) {
     return StartMethod(pending, http_api::CertificateCredentialsOf(request));
   }
   if (const auto identity = callers_.Identify(request)) return StartMethod(pending, *identity);

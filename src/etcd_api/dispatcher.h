@@ -51,6 +51,8 @@ class Dispatcher {
 
   std::shared_ptr<CountedCall> Count(const std::shared_ptr<Call>& call, const Method* method);
   void CheckNode(const Pending& pending);
+  // True if access control is on, but the members have no certificates.
+  bool DeniesEveryone() const;
   void Identify(const Pending& pending);
   void StartMethod(const Pending& pending, const Callers::Identity& identity);
   void SweepStreams();

@@ -59,11 +59,17 @@ void NodeMonitor::Confirm(Requirements requirements, Done done) {
   });
 }
 
-void NodeMonitor::ConfirmAlive(Done done) {
+void NodeMonitor::ConfirmAnswering(Done done) {
   status_read_.Then([this, done = std::move(done)](const Result<NodeStatus>& status) {
     if (!status) return done(tl::make_unexpected(NoAnswerStatus(status.error())));
     LearnStatus(*status);
-    if (keys_ || status->leader == 0) return done({});
+    done({});
+  });
+}
+
+void NodeMonitor::ConfirmAlive(Done done) {
+  ConfirmAnswering([this, done = std::move(done)](const Validation<Status>& answering) {
+    if (!answering || keys_ || !status_ || status_->leader == 0) return done(answering);
     Confirm({.history = true}, [done](const Validation<Status>& valid) {
       const bool history_off = !valid && valid.error().code == Code::kFailedPrecondition;
       done(history_off ? valid : Validation<Status>());

@@ -37,6 +37,8 @@ class NodeMonitor {
   // Continues polling for another minute.
   void KeepPolling() { idle_polls_ = 0; }
 
+  // Fails only if the node does not answer.
+  void ConfirmAnswering(Done done);
   // Fails only if the node does not answer, or if the cluster says that history is off.
   void ConfirmAlive(Done done);
 
@@ -45,6 +47,7 @@ class NodeMonitor {
 
   // Null while history is off. The pointer changes only if the prefix does.
   const std::shared_ptr<const KeySpace>& keys() const { return keys_; }
+  bool is_learner() const { return status_ && status_->member == "learner"; }
   bool out_of_space() const {
     return status_ && (status_->disk.full || status_->disk.database_full);
   }

@@ -1,9 +1,15 @@
 #include "src/etcd_api/probes.h"
 
+#include <algorithm>
+#include <array>
 #include <chrono>
+#include <memory>
 #include <string>
 #include <utility>
+#include <vector>
 
+#include "src/etcd_api/auth/callers.h"
+#include "src/etcd_api/health_watch.h"
 #include "src/etcd_api/rpc/version.h"
 #include "src/http_api/replies.h"
 
@@ -13,12 +19,69 @@ namespace {
 constexpr std::chrono::seconds kProbeReadTimeout{2};
 constexpr std::chrono::milliseconds kProbeCatchUpTimeout{500};
 
-// `parameter` has the form NAME=VALUE.
+struct NamedCheck {
+  std::string_view root;
+  std::string_view name;
+  Probes::Kind kind;
+};
+
+constexpr std::array kNamedChecks = std::to_array<NamedCheck>({
+    {"/livez", "serializable_read", Probes::Kind::kAlive},
+    {"/readyz", "data_corruption", Probes::Kind::kCorruption},
+    {"/readyz", "serializable_read", Probes::Kind::kSerializable},
+    {"/readyz", "linearizable_read", Probes::Kind::kLinearizable},
+    {"/readyz", "non_learner", Probes::Kind::kNonLearner},
+});
+
+bool IsOwnPathOf(const NamedCheck& check, std::string_view path) {
+  return path.starts_with(check.root) && path.substr(check.root.size()).starts_with('/') &&
+         path.substr(check.root.size() + 1) == check.name;
+}
+
+// Collects the results of concurrent checks, and replies after the last.
+class CheckReport {
+ public:
+  CheckReport(bool verbose, HttpReplyCallback respond)
+      : verbose_(verbose), respond_(std::move(respond)) {}
+
+  std::size_t Expect() {
+    ++pending_;
+    lines_.emplace_back();
+    return lines_.size() - 1;
+  }
+  void Add(std::size_t place, std::string_view name, const Validation<Status>& result) {
+    lines_[place].append(result ? "[+]" : "[-]").append(name);
+    lines_[place] += result ? " ok\n" : " failed: " + result.error().message + '\n';
+    failed_ = failed_ || !result;
+    Release();
+  }
+  // The creator calls it once, after the last Expect().
+  void Release() {
+    if (--pending_ > 0) return;
+    std::string body;
+    for (const std::string& line : lines_) body += verbose_ || failed_ ? line : "";
+    respond_({.status = failed_ ? 503U : 200U, .body = body + (failed_ ? "" : "ok\n")});
+  }
+
+ private:
+  const bool verbose_;
+  const HttpReplyCallback respond_;
+  std::vector<std::string> lines_;
+  std::size_t pending_ = 1;
+  bool failed_ = false;
+};
+
+// `parameter` has the form NAME=VALUE, or NAME= for any value or none.
 bool HasProbeParameter(std::string_view target, std::string_view parameter) {
   const std::size_t mark = target.find('?');
   if (mark == std::string_view::npos) return false;
   const std::string query = '&' + std::string(target.substr(mark + 1)) + '&';
-  return query.find('&' + std::string(parameter) + '&') != std::string::npos;
+  if (!parameter.ends_with('=')) {
+    return query.find('&' + std::string(parameter) + '&') != std::string::npos;
+  }
+  return query.find('&' + std::string(parameter)) != std::string::npos ||
+         query.find('&' + std::string(parameter.substr(0, parameter.size() - 1)) + '&') !=
+             std::string::npos;
 }
 
 // Scripts compare the whole body, so it has no line break at its end.
@@ -39,14 +102,17 @@ HttpReply VersionReply(const std::string& version) {
   Json json;
   json["etcdserver"] = version;
   json["etcdcluster"] = ClusterVersionOf(version);
+  json["storage"] = ClusterVersionOf(version);
   return ProbeReply(json, 200);
 }
 
 }  // namespace
 
-Probes::Probes(const Node& node, Client& own, NodeMonitor& monitor)
+Probes::Probes(const Node& node, Client& own, NodeMonitor& monitor,
+               std::function<bool()> denies_everyone)
     : node_(node),
       monitor_(monitor),
+      denies_everyone_(std::move(denies_everyone)),
       strong_read_([&node, &own](SharedRead<HistoryPage>::Done done) {
         own.AsyncReadHistory({.timeout = kProbeReadTimeout, .node = node.id}, std::move(done));
       }),
@@ -63,7 +129,10 @@ Probes::Probes(const Node& node, Client& own, NodeMonitor& monitor)
       }) {}
 
 bool Probes::Owns(std::string_view path) {
-  return path == "/version" || path == "/health" || path == "/livez" || path == "/readyz";
+  return path == "/version" || path == "/health" ||
+         std::ranges::any_of(kNamedChecks, [path](const NamedCheck& check) {
+           return path == check.root || IsOwnPathOf(check, path);
+         });
 }
 
 void Probes::Serve(const HttpRequest& request, HttpReplyCallback respond) {
@@ -73,11 +142,44 @@ void Probes::Serve(const HttpRequest& request, HttpReplyCallback respond) {
   }
   const std::string_view path = request.path();
   if (path == "/version") return respond(VersionReply(node_.version));
-  if (path == "/livez") return respond({.body = "ok\n"});
   if (path == "/health") return ServeHealth(request.target, std::move(respond));
-  Check(/*serializable=*/false, [respond = std::move(respond)](const Validation<Status>& ready) {
-    respond({.status = ready ? 200U : 503U, .body = (ready ? "ok" : ready.error().message) + '\n'});
-  });
+  ServeChecks(request, std::move(respond));
+}
+
+// A learner serves every call, so non_learner fails only at its own path.
+void Probes::ServeChecks(const HttpRequest& request, HttpReplyCallback respond) {
+  const auto report = std::make_shared<CheckReport>(HasProbeParameter(request.target, "verbose="),
+                                                    std::move(respond));
+  for (const NamedCheck& check : kNamedChecks) {
+    const bool is_own_path = IsOwnPathOf(check, request.path());
+    const bool included = request.path() == check.root &&
+                          !HasProbeParameter(request.target, "exclude=" + std::string(check.name));
+    if (!is_own_path && !included) continue;
+    RunCheck(check.kind, [report, &check, is_own_path,
+                          place = report->Expect()](const Validation<Status>& result) {
+      const bool omitted = !result && check.kind == Kind::kNonLearner && !is_own_path;
+      omitted ? report->Release() : report->Add(place, check.name, result);
+    });
+  }
+  report->Release();
+}
+
+void Probes::RunCheck(Kind kind, NodeMonitor::Done done) {
+  monitor_.KeepPolling();
+  switch (kind) {
+    case Kind::kAlive:
+      return monitor_.ConfirmAnswering(std::move(done));
+    case Kind::kCorruption:  // A node with a corrupt database fails the reads until it is rebuilt.
+      return done({});
+    case Kind::kSerializable:
+    case Kind::kLinearizable:
+      return Check(kind == Kind::kSerializable, std::move(done));
+    case Kind::kNonLearner:
+      return monitor_.ConfirmAnswering([this, done](const Validation<Status>& valid) {
+        if (!valid || !monitor_.is_learner()) return done(valid);
+        done(tl::make_unexpected(OwnError(Code::kUnavailable, "this node is a learner")));
+      });
+  }
 }
 
 // With `serializable` it is the liveness probe of kubeadm, for which a quorum must not matter.
@@ -106,9 +208,18 @@ void Probes::AddMethods(MethodTable& table) {
     });
   };
   table.AddUnary<pb::HealthCheckRequest>("/grpc.health.v1.Health/Check", check, Needs::kNothing);
+  const auto is_serving = [this](const std::function<void(bool)>& done) {
+    Check(/*serializable=*/true,
+          [done](const Validation<Status>& serving) { done(serving.has_value()); });
+  };
+  table.Add("/grpc.health.v1.Health/Watch",
+            {.needs = Needs::kNothing, .start = [is_serving](ExchangePtr exchange) {
+               return StartHealthWatch(std::move(exchange), is_serving);
+             }});
 }
 
 void Probes::Check(bool serializable, NodeMonitor::Done done) {
+  if (denies_everyone_()) return done(tl::make_unexpected(NoMemberTlsStatus()));
   monitor_.KeepPolling();
   monitor_.Confirm({.history = true, .leader = !serializable},
                    [this, serializable, done = std::move(done)](const Validation<Status>& valid) {

@@ -12,7 +12,6 @@ struct UnservedMethod {
 };
 
 constexpr std::array kUnservedMethods = std::to_array<UnservedMethod>({
-    {"KV/RangeStream", "Use Range with a limit, or `quorate scan`"},
     {"Maintenance/Downgrade",
      "`quorate status` shows the members' versions, and the manual's page on upgrades describes "
      "rollbacks"},

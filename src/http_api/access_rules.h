@@ -37,6 +37,10 @@ Validation<const char*> ValidateAccess(const HttpRequest& request, const AccessR
 std::optional<SignIn> CredentialsOf(const HttpRequest& request);
 // The same, without regard to the Authorization header.
 SignIn CertificateCredentialsOf(const HttpRequest& request);
+// True if a gateway with these options can pass its callers' identities on to the nodes.
+inline bool SupportsUsers(const Options& options) {
+  return !options.tls.authority.empty() || options.sign_in_without_tls;
+}
 bool HasBasicAuthorization(const HttpRequest& request);
 
 }  // namespace quorate::http_api

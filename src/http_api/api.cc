@@ -93,7 +93,8 @@ HttpApi::HttpApi(boost::asio::io_context& loop, const Options& cluster,
       clients_(
           std::make_shared<http_api::ClientPool>(loop, http_api::ClientOptions(cluster), load)),
       lanes_(loop, clients_->NewReadConfirmer()),
-      tls_enabled_(!cluster.tls.authority.empty()),
+      supports_users_(http_api::SupportsUsers(cluster)),
+      ignores_credentials_(cluster.sign_in_without_tls),
       access_rules_(std::move(access_rules)),
       request_ids_(std::random_device()()) {}
 
@@ -111,14 +112,20 @@ void HttpApi::ChargeToUser(const HttpRequest& request) const {
   }
 }
 
+std::optional<SignIn> HttpApi::IdentifyCaller(const HttpRequest& request) const {
+  if (!supports_users_) return SignIn{};
+  const bool ignores = ignores_credentials_ && !*access_rules_.has_users;
+  return ignores ? http_api::CertificateCredentialsOf(request) : http_api::CredentialsOf(request);
+}
+
 void HttpApi::Handle(const HttpRequest& request, HttpReplyCallback respond) {
   std::string id(internal::TruncateRequestId(request.Header("X-Request-Id")));
   if (id.empty()) id = request_ids_.Next();
   const auto reject = [&](HttpReply reply) { http_api::Responder(respond, id)(std::move(reply)); };
   if (auto valid = ValidateCaller(request); !valid) return reject(std::move(valid.error()));
-  auto credentials = tls_enabled_ ? http_api::CredentialsOf(request) : SignIn{};
+  auto credentials = IdentifyCaller(request);
   if (!credentials) return reject(http_api::MalformedCredentialsReply(request));
-  if (tls_enabled_ && !request.secure) respond = http_api::WithoutChallenge(std::move(respond));
+  if (supports_users_ && !request.secure) respond = http_api::WithoutChallenge(std::move(respond));
   const std::shared_ptr<http_api::UserClient> user_client =
       clients_->Get(*credentials, request.remote_address);
   if (user_client == nullptr) {

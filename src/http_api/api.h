@@ -57,10 +57,14 @@ class HttpApi {
   void Handle(const HttpRequest& request, HttpReplyCallback respond);
 
  private:
+  // Returns nullopt if the credentials are malformed.
+  std::optional<SignIn> IdentifyCaller(const HttpRequest& request) const;
+
   HttpLoad& load_;
   const std::shared_ptr<http_api::ClientPool> clients_;
   const http_api::Lanes lanes_;
-  const bool tls_enabled_;  // without TLS, requests carry no user
+  const bool supports_users_;       // otherwise, requests carry no user
+  const bool ignores_credentials_;  // while access control is off, like any node without TLS
   const http_api::AccessRules access_rules_;
   internal::RequestIdGenerator request_ids_;
 };

@@ -89,6 +89,7 @@ int Serve(ServerOptions options, int argc, char** argv, std::size_t files, Logge
     }
     scratch = *std::move(created);
     options.data_dir = scratch->path() + "/data";
+    options.tls.trusts_network = MayHaveUsersWithoutTls(options);
     options.on_serving = [&] { PrintBanner(DevModeBanner(options), options.log_format, log); };
   }
   const quorate::memory::HeapTrimmer trimmer(options.memory.budget);

@@ -95,6 +95,11 @@ storage::Status Server::StartHttp() {
   http_.load().max_clients = MaxApiClients(options_);
   http_.load().max_streams = options_.max_http_streams;
   http_.SetSpareConnections(options_.http_spare_connections);
+  http_.ObserveTlsRejections([this](const std::string& reason) {
+    boost::asio::post(loop_.io(), [this, message = "HTTP port: " + reason] {
+      metrics_.rejections.Count(RejectionCause::kTls, message);
+    });
+  });
   http_router_ = std::make_unique<HttpRouter>(
       HttpRouter::Deps{options_, security_, loop_.io(), http_.io(), http_.load(), progress_,
                        listeners_.client->bound(), forwarding_});
@@ -305,12 +310,8 @@ storage::Status Server::Run() {
           "require mutual TLS or enable access control: see docs/operations/tls.md and "
           "docs/operations/access-control.md"}});
   }
-  if (const auto access = replica_->state().access();
-      access && access->enforced && !security_.enabled()) {
-    log_.Warn("access control is on, but nobody can authenticate without member certificates",
-              {{"way_out",
-                "set --tls-authority, --tls-certificate and --tls-key on every node: see "
-                "docs/operations/tls.md"}});
+  if (const auto valid = security_.ValidateForUsers(replica_->state().access().get()); !valid) {
+    log_.Warn(valid.error());
   }
   signals_.Start(
       {.shut_down = [this] { shutdown_->Start(); }, .reload = [this] { reloader_->Reload(); }});

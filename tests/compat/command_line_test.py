@@ -451,7 +451,7 @@ class ThreeNodes(Programs):
 
     def test_etcd_token_ttl(self):
         node = shlex.join(as_flags(self.cluster[1])) + " --etcd-addr db1:2379"
-        self.program("quorated", f"{node} --etcd-token-ttl 720h --print-config", says="720h")
+        self.program("quorated", f"{node} --etcd-token-ttl 720h --etcd-max-txn-ops 2048 --print-config", says="720h")
         self.program("quorated", f"{node} --print-config", env={"QUORATE_ETCD_TOKEN_TTL": "720h"}, says="720h")
 
     def test_etcd_certificates_and_version(self):

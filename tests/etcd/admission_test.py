@@ -49,7 +49,7 @@ class TwoNodes(EtcdTest):
 
     def test_probes_and_unserved_methods(self):
         status, _, body = self.gateway().request("/version", method="GET")
-        self.assertEqual((status, json.loads(body)), (200, {"etcdserver": "3.5.30", "etcdcluster": "3.5.0"}))
+        self.assertEqual((status, json.loads(body)), (200, {"etcdserver": "3.6.14", "etcdcluster": "3.6.0", "storage": "3.6.0"}))
         status, _, body = self.gateway().request("/v3/cluster/member/add", {})
         self.assertEqual((status, json.loads(body)["code"]), (501, UNIMPLEMENTED))
         self.assertIn("quorate member add", json.loads(body)["message"])

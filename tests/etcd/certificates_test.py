@@ -16,6 +16,12 @@ from etcd_client import GrpcClient, GrpcError
 
 EC_KEY = ("ec", "-pkeyopt", "ec_paramgen_curve:P-256")
 HOSTS = "IP:127.0.0.1,DNS:etcd.example"
+ONLY_FOR_ETCD = {
+    "openssl-recipe": {"key": ("rsa:2048",), "extensions": ["keyUsage=keyEncipherment,dataEncipherment"]},
+    "cfssl": {"subject": "/CN=ca", "extensions": ["authorityKeyIdentifier=none"]},
+    "any-usage": {"extensions": ["extendedKeyUsage=anyExtendedKeyUsage"]},
+    "netscape": {"extensions": ["nsCertType=server"]},
+}
 
 
 @unittest.skipUnless(shutil.which("openssl"), "the openssl program is not installed")
@@ -34,13 +40,14 @@ class Certificates(unittest.TestCase):
     def add_flags(self, *flags):
         self.node.flags = [*self.node.flags, *map(str, flags)]
 
-    def issue(self, name, subject=None, ca="ca", names=None, is_ca=False, days=100, key=EC_KEY):
+    def issue(self, name, subject=None, ca="ca", names=None, is_ca=False, days=100, key=EC_KEY, extensions=()):
         command = ["openssl", "req", "-config", "/dev/null", "-x509", "-utf8", "-nodes", "-newkey", *key, "-days", str(days),
                    "-keyout", f"{name}.key", "-out", f"{name}.crt", "-subj", subject or f"/CN={name}",
                    "-addext", f"basicConstraints=critical,CA:{str(is_ca).upper()}"]
         command += ["-addext", "keyUsage=critical,digitalSignature,keyCertSign"] if is_ca else []  # as kubeadm's CA has
         command += ["-CA", f"{ca}.crt", "-CAkey", f"{ca}.key"] if ca else []
         command += ["-addext", f"subjectAltName={names}"] if names else []
+        command += [word for extension in extensions for word in ("-addext", extension)]
         subprocess.run(command, cwd=self.certs, check=True, capture_output=True, timeout=60)
         return name
 
@@ -106,8 +113,61 @@ class Certificates(unittest.TestCase):
         members = json.load(self.request(client, Host="etcd.example"))["members"]
         self.assertEqual(members[0]["clientURLs"], [f"https://{self.node.etcd_endpoint}"])
         self.assertEqual(self.request(client, Host="other.example").status, 403)
-        self.assertEqual(json.load(self.request(None, "/version")), {"etcdserver": "3.6.7", "etcdcluster": "3.6.0"})
+        self.assertEqual(json.load(self.request(None, "/version")),
+                         {"etcdserver": "3.6.7", "etcdcluster": "3.6.0", "storage": "3.6.0"})
+        self.assertEqual(self.request(None, "/readyz/serializable_read").status, 200)
         self.assertEqual(self.grpc(client).call("Status").version, "3.6.7")
+
+    def is_accepted(self, holder):
+        try:
+            return self.request(holder).status == 200
+        except OSError:
+            return False
+
+    def test_certificates_that_only_etcd_accepts(self):
+        self.cluster.secure()
+        self.start("--etcd-tls-authority", self.certs / "ca.crt")
+        for name, options in ONLY_FOR_ETCD.items():
+            with self.subTest(name):
+                self.assertTrue(self.is_accepted(self.issue(name, **options)))
+                if "subject" not in options:  # The other ports keep OpenSSL's rules.
+                    self.issue(name, ca="authority", names="URI:quorate://test/client/client", **options)
+                    self.assertRaises(OSError, self.request, name, "/healthz", self.node.http_port, "authority")
+
+    def test_their_signatures_chains_and_dates_are_still_verified(self):
+        self.start("--etcd-tls-authority", self.certs / "ca.crt")
+        self.issue("impostor", "/CN=ca", ca=None, is_ca=True)
+        self.issue("leaf")
+        for name, options in ONLY_FOR_ETCD.items():
+            with self.subTest(name):
+                self.assertFalse(self.is_accepted(self.issue(name, ca="impostor", **options)), "signature")
+                self.assertFalse(self.is_accepted(self.issue(name, ca=None, **options)), "self-signed")
+                self.issue(name, ca="leaf", **options)
+                self.append(f"{name}.crt", "leaf.crt")
+                self.assertFalse(self.is_accepted(name), "the issuer is no CA")
+                self.sign_again(self.issue(name, **options), 1)
+                self.assertTrue(self.is_accepted(name))
+                self.sign_again(name, -1)
+                self.assertFalse(self.is_accepted(name), "expired")
+        for options in ({}, ONLY_FOR_ETCD["cfssl"]):
+            extensions = (*options.get("extensions", ()), "extendedKeyUsage=serverAuth")
+            self.assertFalse(self.is_accepted(self.issue("server-only", **{**options, "extensions": extensions})))
+
+    def sign_again(self, name, days):
+        """With a negative number of days, the certificate has expired."""
+        (self.certs / "extensions").write_text("authorityKeyIdentifier=none\n")
+        command = ["openssl", "x509", "-in", f"{name}.crt", "-CA", "ca.crt", "-CAkey", "ca.key", "-days", str(days),
+                   "-extfile", "extensions"]
+        done = subprocess.run(command, cwd=self.certs, check=True, capture_output=True, timeout=60)
+        (self.certs / f"{name}.crt").write_bytes(done.stdout)
+
+    def test_doctor_names_the_reason_for_rejected_handshakes(self):
+        def reported():
+            self.assertFalse(self.is_accepted("server-only"))
+            return [line for line in self.cluster.quorate("doctor")[1].decode().splitlines() if "TLS" in line]
+        self.start("--etcd-tls-authority", self.certs / "ca.crt")
+        self.issue("server-only", extensions=["extendedKeyUsage=serverAuth"])
+        self.assertRegex(wait_until(reported, 60, self.cluster.logs)[0], "etcd port: .*extendedKeyUsage")
 
     def test_the_common_name_is_a_user_and_never_a_member(self):
         self.cluster.secure()
@@ -158,10 +218,14 @@ class Certificates(unittest.TestCase):
         self.node.terminate()
         self.node.flags, self.node.tls = flags, None
         self.node.start()
-        self.cluster.wait_ready()
         wait_until(lambda: "nobody can authenticate" in self.node.log_text(), 30, self.cluster.logs)
+        wait_until(lambda: "serving the etcd API" in self.node.log_text().rpartition("nobody can")[2], 30, self.cluster.logs)
+        wait_until(lambda: self.node.status()["leader"], 30, self.cluster.logs)
+        status, reason = self.node.http("/readyz", timeout=30)
+        self.assertEqual((status, "--tls-certificate" in reason), (503, True))
+        self.assertEqual([self.request(None, path).status for path in ("/health", "/readyz", "/livez")], [503, 503, 200])
         self.assertRaisesRegex(GrpcError, "quorate certs create", self.grpc().call, "Authenticate", name="a", password="b")
-        self.assertNotEqual(self.put(None), "ok")
+        self.assertIn("--tls-certificate", self.put(None))  # etcdctl would take a denial for health
 
     def test_reload_and_expiry(self):
         self.cluster.secure()

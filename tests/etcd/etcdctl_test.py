@@ -41,7 +41,7 @@ class Etcdctl(EtcdTest):
     def test_members(self):
         listed = self.etcdctl("member", "list")
         self.assertEqual(listed.count("started"), 3, listed)
-        self.assertIn("3.5.30", self.etcdctl("endpoint", "status"))
+        self.assertIn("3.6.14", self.etcdctl("endpoint", "status"))
 
 
 if __name__ == "__main__":

@@ -12,7 +12,7 @@ class JsonApi(EtcdTest):
 
     def test_a_leader_election(self):
         api, key = self.gateway(), b64("/service/leader")
-        self.assertEqual(json.loads(api.request("/version", method="GET")[2])["etcdcluster"], "3.5.0")
+        self.assertEqual(json.loads(api.request("/version", method="GET")[2])["etcdcluster"], "3.6.0")
         self.assertEqual(api.call("cluster/member/list")["members"][0]["clientURLs"], [f"http://{self.cluster[1].etcd_endpoint}"])
         watch = api.stream("watch", {"create_request": {"key": key}})
         self.addCleanup(watch.close)

@@ -37,8 +37,8 @@ class Flags(unittest.TestCase):
                                ("--advertise-etcd-addr a:1", "requires --etcd-addr"),
                                ("--etcd-addr a:1 --advertise-etcd-addr 0.0.0.0:1", "wildcard"),
                                ("--etcd-addr a:1 --advertise-etcd-addr unix://a:1", "unknown scheme"),
-                               ("--etcd-version 3.5", "such as 3.5.30"),
-                               ("--etcd-version 3.5.30-x", "such as 3.5.30"),
+                               ("--etcd-version 3.5", "such as 3.6.14"),
+                               ("--etcd-version 3.5.30-x", "such as 3.6.14"),
                                ("--etcd-tls-authority a", "requires --etcd-tls-certificate"),
                                ("--etcd-tls-certificate a", "requires --etcd-tls-key"),
                                ("--etcd-tls-certificate a --etcd-tls-key b", "requires --etcd-addr"),
@@ -108,7 +108,7 @@ class ThreeNodes(EtcdTest):
             native = node.status()
             status = client.call("Status")
             self.assertEqual((status.version, status.header.member_id, status.header.cluster_id),
-                             ("3.5.30", node.id, int(native["cluster_id"], 16)))
+                             ("3.6.14", node.id, int(native["cluster_id"], 16)))
             self.assertGreaterEqual(status.header.raft_term, native["term"])
             self.assertGreaterEqual(status.raftAppliedIndex, native["applied"])
             self.assertGreater(status.dbSize, 0)

@@ -8,6 +8,7 @@
 #include "client/common/route.h"
 #include "tools/common/certificate_warning.h"
 #include "tools/common/cluster_id.h"
+#include "tools/common/plaintext_sign_in.h"
 
 namespace quorate::tools {
 
@@ -76,6 +77,7 @@ Options Settings::client_options() const {
   if (traceparent.empty() && inherited != nullptr) options.traceparent = inherited;
   // A node far away needs longer for its greeting; but one that is gone must leave time for others.
   options.dial_timeout = std::clamp(options.timeout / 4, milliseconds(500), milliseconds(5000));
+  options.sign_in_without_tls = NeedsPlaintextSignIn(options);
   return options;
 }
 

@@ -160,6 +160,8 @@ struct Options {
   // After a restore from a backup, one read fails with kDiverged and later ones succeed. If this is
   // off, reads fail until Client::Forget().
   bool recover_after_restore = true;
+  // Sends `sign_in` in plaintext to nodes on loopback. Only `quorated --dev` accepts that.
+  bool sign_in_without_tls = false;
 
   Options& Endpoints(std::vector<std::string> value) { return endpoints = std::move(value), *this; }
   Options& ClusterId(std::uint64_t value) { return cluster_id = value, *this; }

@@ -122,7 +122,8 @@ class Burst:
             return [native.read("get", key) for key in self.stock.big_keys(own.BIG_KEYS)]
         if self.port == "http":
             return [http("GET /v1/keys", f"/v1/keys?prefix={BIG}")]
-        return [etcd(self.port, "Range", etcd_range(BIG))]
+        methods = ("Range", "RangeStream") if self.port == "etcd" else ("Range",)
+        return [etcd(self.port, method, etcd_range(BIG)) for method in methods]
 
     def _slow_readers(self) -> str:
         self._any_node()

@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterable, Iterator
 from typing import Any
 
 from etcd_client import b64
-from etcd_client.calls import MESSAGE_NAMES, SCHEMA
+from etcd_client.calls import GRPC_ONLY, MESSAGE_NAMES, SCHEMA, request_type
 from harness.neighbours import stock as own
 from harness.neighbours.settings import GUEST, HISTORY_PREFIX
 from harness.neighbours.stock import BIG, JOBS, MANY, OWN, OWN_LEASE, Request, SCRATCH, SPARE_LEASE, Stock
@@ -78,7 +78,7 @@ def etcd(port: str, method: str, *messages: Json) -> Request:
     if port == "json":
         body = "\n".join(json.dumps(message, default=b64) for message in messages)
         return Request(method, http("POST", f"/v3/{JSON_PATHS[method]}", body.encode()).data)
-    encoded = (SCHEMA.encode(f"{MESSAGE_NAMES.get(method, method)}Request", message) for message in messages)
+    encoded = (SCHEMA.encode(request_type(MESSAGE_NAMES.get(method, method)), message) for message in messages)
     return Request(method, b"".join(struct.pack(">BI", 0, len(message)) + message for message in encoded))
 
 
@@ -107,6 +107,8 @@ ETCD_FORMS: dict[str, Callable[[Stock], Iterable[Json]]] = {
     "Range": lambda stock: [{**etcd_range(MANY), "sort_target": "MOD", "sort_order": "DESCEND", "limit": 1},
                             {**etcd_range(OWN), "count_only": True}, {**etcd_range(MANY), "revision": stock.index},
                             etcd_range(BIG)],
+    "RangeStream": lambda stock: [{**etcd_range(MANY), "revision": stock.index}, {**etcd_range(OWN), "limit": 1},
+                                  etcd_range(BIG)],
     "Put": lambda stock: [{"key": etcd_key(key), "value": stock.value(), "prev_kv": True} for key in stock.scratch_keys()[:2]],
     "DeleteRange": lambda _: [{**etcd_range(prefix), "prev_kv": True} for prefix in (JOBS, SCRATCH)],
     "Txn": _etcd_transactions,
@@ -146,4 +148,4 @@ ETCD_FORMS: dict[str, Callable[[Stock], Iterable[Json]]] = {
 def etcd_generators(port: str) -> Generators:
     def generator(method: str) -> Callable[[Stock], list[Request]]:
         return lambda stock: [etcd(port, method, message) for message in ETCD_FORMS[method](stock)]
-    return {method: generator(method) for method in ETCD_FORMS}
+    return {method: generator(method) for method in ETCD_FORMS if port == "etcd" or method not in GRPC_ONLY}

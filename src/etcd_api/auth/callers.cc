@@ -53,7 +53,7 @@ Status TooManyPasswordsStatus() {
 }
 
 Callers::Callers(const Node& node, Client& own)
-    : tls_enabled_(!node.client_options.tls.authority.empty()),
+    : supports_users_(http_api::SupportsUsers(node.client_options)),
       tokens_(node),
       access_read_([&node, &own](SharedRead<Access>::Done done) {
         own.AsyncReadAccess({.timeout = kAccessReadTimeout, .node = node.id}, std::move(done));
@@ -63,7 +63,7 @@ Callers::Callers(const Node& node, Client& own)
       }) {}
 
 std::optional<Callers::Identity> Callers::Identify(const HttpRequest& request) {
-  if (!tls_enabled_) return SignIn{};
+  if (!supports_users_) return SignIn{};
   const std::string_view token = TokenOf(request);
   if (token.empty()) return IdentifyWithoutToken(request);
   if (!enforced_) return std::nullopt;  // the token suggests that this has changed

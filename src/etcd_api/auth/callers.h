@@ -28,7 +28,7 @@ class Callers {
   Callers(const Node& node, Client& own);
 
   // Without member certificates there are no users, and every call acts as the node.
-  bool tls_enabled() const { return tls_enabled_; }
+  bool supports_users() const { return supports_users_; }
   TokenAuthority& tokens() { return tokens_; }
 
   // Returns nullopt if the known keys do not confirm the request's token. Confirm() then decides.
@@ -48,7 +48,7 @@ class Callers {
   bool MayBeNewer(const HttpRequest& request);
   Identity VerifyToken(const HttpRequest& request, std::string_view token);
 
-  const bool tls_enabled_;
+  const bool supports_users_;
   TokenAuthority tokens_;
   SharedRead<Access> access_read_;
   SharedRead<HistoryPage> catch_up_;  // a strong read at this node

@@ -66,7 +66,7 @@ void PolicyEditor::Read(const ExchangePtr& exchange, SharedRead<Access>::Done do
 // Only administrators get a place in the queue.
 void PolicyEditor::Submit(Job job) {
   const ExchangePtr exchange = job.exchange;
-  if (!callers_.tls_enabled()) return exchange->Fail(NoMemberTlsStatus());
+  if (!callers_.supports_users()) return exchange->Fail(NoMemberTlsStatus());
   if (!exchange->call->request().secure) {
     return exchange->Fail(
         OwnError(Code::kFailedPrecondition,

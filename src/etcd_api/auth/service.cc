@@ -4,6 +4,7 @@
 #include <memory>
 #include <utility>
 
+#include "client/proto/limits.h"
 #include "client/types/sign_in.h"
 #include "src/etcd_api/auth/token_authority.h"
 
@@ -63,16 +64,18 @@ void CheckPassword(TokenAuthority& tokens, http_api::ClientPool& clients,
 
 void ServeAuthenticate(Callers& callers, http_api::ClientPool& clients, const ExchangePtr& exchange,
                        const pb::AuthenticateRequest& request) {
-  const SignIn credentials{.user = request.name(), .secret = request.password()};
+  // Older releases of etcd accept longer passwords, of which bcrypt uses only 72 bytes.
+  const SignIn credentials{.user = request.name(),
+                           .secret = request.password().substr(0, wire::kMaxSecretBytes)};
   const auto serve = [&callers, &clients, exchange, credentials](const Result<Access>& access) {
     if (!access) return exchange->Fail(access.error());
     if (!access->enforced) return exchange->Fail(AuthNotEnabledStatus());
-    if (!callers.tls_enabled()) return exchange->Fail(NoMemberTlsStatus());
+    if (!callers.supports_users()) return exchange->Fail(NoMemberTlsStatus());
     if (!exchange->call->ended()) CheckPassword(callers.tokens(), clients, exchange, credentials);
   };
   // A client that is told that access control is off does not ask again.
   callers.ReadAccess([&callers, serve](const Result<Access>& access) {
-    const bool may_be_stale = access && !access->enforced && callers.tls_enabled();
+    const bool may_be_stale = access && !access->enforced && callers.supports_users();
     may_be_stale ? callers.CatchUpAndReadAccess(serve) : serve(access);
   });
 }

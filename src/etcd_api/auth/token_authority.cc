@@ -62,6 +62,7 @@ void TokenAuthority::RefreshCredentials() {
 // Returns a time in the past unless a member of this cluster made the signature.
 std::chrono::sys_seconds TokenAuthority::VerifySignature(const TokenClaims& claims,
                                                          std::string_view key) const {
+  if (credentials_ == nullptr) return {};
   const auto signature = DecodeBase64(claims.signature);
   const auto& own = credentials_->own_certificate();
   if (!signature || !own || !own->identity) return {};

@@ -67,6 +67,13 @@ void ReplyWithStatus(const Exchange& exchange, const NodeStatus& status) {
   response.set_raftterm(status.term);
   response.set_raftappliedindex(status.applied);
   response.set_islearner(status.member != "voter");
+  response.set_storageversion(ClusterVersionOf(exchange.node.version));
+  // Without a limit, the disk is the quota.
+  const DiskStatus& disk = status.disk;
+  response.set_dbsizequota(static_cast<std::int64_t>(disk.max_database_bytes != 0
+                                                         ? disk.max_database_bytes
+                                                         : disk.database_bytes + disk.free_bytes));
+  response.mutable_downgradeinfo();
   if (status.leader == 0) response.add_errors("etcdserver: no leader");
   for (const std::uint64_t member : MembersOutOfSpace(status)) {
     response.add_errors("memberID:" + std::to_string(member) + " alarm:NOSPACE ");

@@ -1,7 +1,6 @@
 #include "src/etcd_api/kv/reads.h"
 
 #include <algorithm>
-#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -10,6 +9,7 @@
 #include <vector>
 
 #include "src/etcd_api/kv/comparison.h"
+#include "src/etcd_api/kv/read_level.h"
 #include "src/etcd_api/kv/responses.h"
 #include "src/etcd_api/kv/selection.h"
 #include "src/etcd_api/kv/validation.h"
@@ -17,38 +17,10 @@
 namespace quorate::etcd_api::kv {
 namespace {
 
-// A node tries to prove a bound for this long at most, and for half of the call's time. The client
-// then receives UNAVAILABLE before its own deadline, and can ask another node.
-constexpr std::chrono::milliseconds kMaxBoundWait{1000};
 // A read of the current state starts again if a compaction passes its revision.
 constexpr int kMaxReadAttempts = 10;
 // No memory account pays for prefetched records, so larger ones are read again one by one.
 constexpr std::size_t kMaxPrefetchedBytes = 64 << 10;
-
-// The level of a read, and the reported state that it includes for being serializable.
-struct Freshness {
-  Level level;
-  ReportedState::Gap gap{};
-};
-
-Freshness FreshnessOf(const Exchange& exchange, bool serializable) {
-  if (exchange.requested_level) return {*exchange.requested_level};
-  if (!serializable || exchange.node.serializable.strong()) return {exchange.strong_level};
-  const ReportedState::Gap gap = exchange.node.reported.gap();
-  return {exchange.node.serializable & gap.ToLevel(ReportedState::Clock::now()), gap};
-}
-
-ReadOptions LocalReadOptions(const Exchange& exchange, const Level& level) {
-  auto options = exchange.options<ReadOptions>();
-  options.level = level;
-  options.node = exchange.node.id;
-  const bool confirmed = !exchange.strong_level.strong();
-  if (level.bounded() || (level.token && !exchange.requested_level && !confirmed)) {
-    options.timeout = std::max(options.timeout / 2, std::chrono::milliseconds(1));
-  }
-  if (level.bounded()) options.timeout = std::min(options.timeout, kMaxBoundWait);
-  return options;
-}
 
 // Unlike in etcd, a transaction that only compares is linearizable.
 bool IsSerializable(const pb::TxnRequest& request) {

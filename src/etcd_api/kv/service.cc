@@ -2,8 +2,10 @@
 
 #include <memory>
 #include <string_view>
+#include <utility>
 
 #include "src/etcd_api/kv/compaction.h"
+#include "src/etcd_api/kv/range_stream.h"
 #include "src/etcd_api/kv/reads.h"
 #include "src/etcd_api/kv/validation.h"
 #include "src/etcd_api/kv/view.h"
@@ -14,6 +16,9 @@ namespace kv {
 namespace {
 
 void HandleTxn(const ExchangePtr& exchange, const ListsPtr& lists, pb::TxnRequest& request) {
+  if (const auto valid = Validate(request, exchange->node.max_txn_operations); !valid) {
+    return exchange->Fail(valid.error());
+  }
   if (HasWrites(request.success()) || HasWrites(request.failure())) {
     HandleWritingTxn(exchange, lists, request);
   } else {
@@ -38,7 +43,13 @@ void AddKvMethods(const Node& /*node*/, MethodTable& table) {
   kv::AddValidated(table, "/etcdserverpb.KV/Range", lists, kv::HandleRange);
   kv::AddValidated(table, "/etcdserverpb.KV/Put", lists, kv::HandlePut);
   kv::AddValidated(table, "/etcdserverpb.KV/DeleteRange", lists, kv::HandleDeleteRange);
-  kv::AddValidated(table, "/etcdserverpb.KV/Txn", lists, kv::HandleTxn);
+  table.AddUnary<pb::TxnRequest>("/etcdserverpb.KV/Txn",
+                                 [lists](const ExchangePtr& exchange, pb::TxnRequest& request) {
+                                   kv::HandleTxn(exchange, lists, request);
+                                 });
+  table.Add("/etcdserverpb.KV/RangeStream", {.start = [lists](ExchangePtr exchange) {
+              return kv::StartRangeStream(std::move(exchange), lists);
+            }});
   table.AddUnary<pb::CompactionRequest>("/etcdserverpb.KV/Compact", kv::HandleCompact);
 }
 

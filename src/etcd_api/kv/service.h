@@ -1,4 +1,4 @@
-// The KV service: Range, Put, DeleteRange, Txn and Compact. Reading order:
+// The KV service: Range, RangeStream, Put, DeleteRange, Txn and Compact. Reading order:
 //
 //   validation.h     the rules that a request must follow, whatever the state is
 //   selection.h      the native form of a key or a range
@@ -9,7 +9,9 @@
 //   count_cache.h    remembers how many keys a paged list has left
 //   view.h           one state of the store, and the execution of queries on it
 //   responses.h      turns results into etcd's messages
+//   read_level.h     the level at which a call reads
 //   reads.h          Range, and Txn without writes
+//   range_stream.h   RangeStream
 //   write_plan.h     translates a Txn with writes, and its results
 //   write_errors.h   the error of a rejected write
 //   writes.h         Put, DeleteRange, and Txn with writes

@@ -11,7 +11,6 @@
 namespace quorate::etcd_api::kv {
 namespace {
 
-constexpr int kMaxListLength = 128;
 constexpr std::string_view kTooManyOperations = "too many operations in txn request";
 
 Validation<Status> Malformed(std::string_view text, std::string detail = {}) {
@@ -45,7 +44,9 @@ Validation<Status> ValidateOperation(const pb::RequestOp& operation, int max_len
 Validation<Status> ValidateTxn(const pb::TxnRequest& request, int max_length, std::size_t& parts) {
   const int longest =
       std::max({request.compare_size(), request.success_size(), request.failure_size()});
-  if (longest > max_length) return Malformed(kTooManyOperations);
+  if (longest > max_length) {
+    return Malformed(kTooManyOperations, "--etcd-max-txn-ops raises the limit");
+  }
   parts += static_cast<std::size_t>(request.compare_size() + request.success_size() +
                                     request.failure_size());
   if (parts > wire::kMaxRangeTransactionParts) {
@@ -87,9 +88,9 @@ Validation<Status> Validate(const pb::DeleteRangeRequest& request) {
   return ValidateKey(request.key());
 }
 
-Validation<Status> Validate(const pb::TxnRequest& request) {
+Validation<Status> Validate(const pb::TxnRequest& request, int max_operations) {
   std::size_t parts = 0;
-  return ValidateTxn(request, kMaxListLength, parts);
+  return ValidateTxn(request, max_operations, parts);
 }
 
 bool HasWrites(const Operations& operations) {

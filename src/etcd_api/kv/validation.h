@@ -13,7 +13,8 @@ using Operations = google::protobuf::RepeatedPtrField<pb::RequestOp>;
 Validation<Status> Validate(const pb::RangeRequest& request);
 Validation<Status> Validate(const pb::PutRequest& request);
 Validation<Status> Validate(const pb::DeleteRangeRequest& request);
-Validation<Status> Validate(const pb::TxnRequest& request);
+// `max_operations` applies to each list of comparisons or operations.
+Validation<Status> Validate(const pb::TxnRequest& request, int max_operations);
 
 // True if there is a put or a delete at any depth.
 bool HasWrites(const Operations& operations);

@@ -42,6 +42,7 @@ struct Node {
   // True once every member can verify signed tokens.
   std::function<bool()> signs_tokens{};
   std::string version{kEtcdVersion};  // the etcd release that the port reports
+  int max_txn_operations = 128;       // in one list of a Txn
   Store* store = nullptr;             // for snapshots and hashes
   // Renders /metrics, and later passes the text to its argument on the thread of `loop`.
   std::function<void(std::function<void(std::string)>)> read_metrics{};

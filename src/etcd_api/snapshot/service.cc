@@ -18,11 +18,9 @@ constexpr std::size_t kSnapshotBlobBytes = 32 << 10;  // as in etcd
 // A client may take longer for one part of the file only while no other snapshot waits.
 constexpr std::chrono::seconds kSnapshotPartTimeout{10};
 
-std::vector<std::string> EncodeBlobs(const pb::ResponseHeader& header, std::string_view bytes,
+std::vector<std::string> EncodeBlobs(pb::SnapshotResponse response, std::string_view bytes,
                                      std::uint64_t remaining) {
   std::vector<std::string> messages;
-  pb::SnapshotResponse response;
-  *response.mutable_header() = header;
   while (!bytes.empty()) {
     response.mutable_blob()->assign(bytes.substr(0, kSnapshotBlobBytes));
     bytes.remove_prefix(response.blob().size());
@@ -32,7 +30,11 @@ std::vector<std::string> EncodeBlobs(const pb::ResponseHeader& header, std::stri
   return messages;
 }
 
-storage::Status SendSnapshot(StoreTask& task, Scratch& scratch, JobQueue& queue) {
+storage::Status SendSnapshot(StoreTask& task, Scratch& scratch, JobQueue& queue,
+                             const std::string& version) {
+  pb::SnapshotResponse common;
+  *common.mutable_header() = task.header;
+  common.set_version(version);
   SnapshotFile file(scratch);
   const auto put = [&](std::string_view bucket, std::string_view key, std::string_view value) {
     return task.job.Check().and_then([&] { return file.Put(bucket, key, value); });
@@ -50,7 +52,7 @@ storage::Status SendSnapshot(StoreTask& task, Scratch& scratch, JobQueue& queue)
   };
   const auto send = [&](std::string_view bytes, std::uint64_t remaining) -> storage::Status {
     QUORATE_RETURN_IF_ERROR(task.job.Flush(patience));
-    task.job.Send(EncodeBlobs(task.header, bytes, remaining));
+    task.job.Send(EncodeBlobs(common, bytes, remaining));
     return {};
   };
   return file.Write(may_continue, send);
@@ -61,8 +63,9 @@ storage::Status SendSnapshot(StoreTask& task, Scratch& scratch, JobQueue& queue)
 void AddSnapshotMethods(MethodTable& table) {
   const auto snapshots = std::make_shared<JobQueue>("etcd snapshot", kSnapshotWorkers);
   const auto start_snapshot = [snapshots](const ExchangePtr& exchange) {
-    const auto work = [&store = *exchange->node.store, &queue = *snapshots](StoreTask& task) {
-      return StoreStatus(SendSnapshot(task, store, queue));
+    const auto work = [&store = *exchange->node.store, &queue = *snapshots,
+                       version = ClusterVersionOf(exchange->node.version)](StoreTask& task) {
+      return StoreStatus(SendSnapshot(task, store, queue, version));
     };
     return StartStoreCall(exchange, {.queue = *snapshots, .is_backup = true, .work = work});
   };

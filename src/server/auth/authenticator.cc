@@ -25,7 +25,8 @@ Validation<wire::Error> ValidateHelloUser(const Client& client, const std::strin
 }
 
 Validation<wire::Error> ValidateHelloPassword(const Client& client, const std::string& password) {
-  if (client.connection->stream().secure() && password.size() <= wire::kMaxSecretBytes) return {};
+  if (client.connection->stream().confidential() && password.size() <= wire::kMaxSecretBytes)
+    return {};
   return tl::make_unexpected(MakeError(
       wire::INVALID,
       fmt::format("a password requires TLS and is limited to {} bytes", wire::kMaxSecretBytes)));
@@ -46,7 +47,10 @@ Validation<wire::Error> ValidateTokenKey(const wire::User* user, const std::stri
 void Authenticator::Authenticate(const std::shared_ptr<Client>& client,
                                  const wire::HelloRequest& hello, const Done& done) {
   AuthenticateByCertificate(*client, hello);
-  if (hello.user().empty()) return done({});
+  // Other members do not recognize the gateway of a throwaway node, which names anonymous callers.
+  const bool stays_anonymous = hello.user() == kAnonymousViaMember && !client->via_member &&
+                               !client->connection->stream().secure();
+  if (hello.user().empty() || stays_anonymous) return done({});
   if (auto valid = ValidateHelloUser(*client, hello.user()); !valid) return done(std::move(valid));
   const Proof proof{.password = hello.secret(),
                     .token_key = hello.secret().empty() ? hello.token_key() : ""};

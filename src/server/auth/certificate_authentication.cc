@@ -9,7 +9,11 @@
 namespace quorate::server {
 
 void AuthenticateByCertificate(Client& client, const wire::HelloRequest& hello) {
-  client.user = TransportSecurity::UserOf(client.connection->stream());
+  const tls::Stream& stream = client.connection->stream();
+  const bool is_own =
+      !stream.secure() && stream.confidential() && IsFromThisProcess(stream.socket());
+  client.user =
+      is_own ? std::string(storage::AccessPolicy::kPeerUser) : TransportSecurity::UserOf(stream);
   client.via_member = client.user == storage::AccessPolicy::kPeerUser && !hello.user().empty();
 }
 

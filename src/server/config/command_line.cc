@@ -9,6 +9,7 @@
 
 #include "client/common/address.h"
 #include "client/common/route.h"
+#include "client/proto/limits.h"
 #include "src/flags/program.h"
 #include "src/http_api/host_names.h"
 #include "src/server/config/dev_mode.h"
@@ -248,6 +249,10 @@ void DeclareEtcd(const Declaration& declare, Flags& flags) {
                        etcd_api::kEtcdVersion))
       .Transform(ReadEtcdVersion, "3.MINOR.PATCH")
       .HiddenWhileEmpty();
+  declare
+      .Add("etcd-max-txn-ops", flags.etcd_max_txn_ops,
+           "Limit the comparisons, and the operations of each branch, in an etcd transaction")
+      .Between(1, wire::kMaxRangeTransactionParts);
   declare
       .Add("max-etcd-connections", flags.max_etcd_connections,
            "Limit the number of connections to the etcd port")

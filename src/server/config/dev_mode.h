@@ -17,4 +17,7 @@ Parsed<Flags> WithDevDefaults(Flags flags,
 // Returns the lines that tell the user how to try the node.
 std::string DevModeBanner(const ServerOptions& options);
 
+// True for --dev without TLS, if every port is on loopback.
+bool MayHaveUsersWithoutTls(const ServerOptions& options);
+
 }  // namespace quorate::server

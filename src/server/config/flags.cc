@@ -163,6 +163,7 @@ void ConvertEtcdFlags(const Flags& flags, FlagErrors& errors, ServerOptions& opt
   etcd.serializable = *etcd_api::ParseSerializableLevel(flags.etcd_serializable);
   etcd.token_ttl = std::chrono::ceil<std::chrono::seconds>(*ParseDuration(flags.etcd_token_ttl));
   if (!flags.etcd_version.empty()) etcd.version = flags.etcd_version;
+  etcd.max_txn_operations = static_cast<int>(flags.etcd_max_txn_ops);
   etcd.max_connections = flags.max_etcd_connections;
   etcd.advertised.address = etcd.address;
   if (!flags.advertise_etcd_addr.empty()) {
@@ -294,6 +295,7 @@ std::vector<std::string> UnusedEtcdFlags(const Flags& flags) {
     unused.emplace_back("etcd-serializable");
   if (*ParseDuration(flags.etcd_token_ttl) != *ParseDuration(defaults.etcd_token_ttl))
     unused.emplace_back("etcd-token-ttl");
+  if (flags.etcd_max_txn_ops != defaults.etcd_max_txn_ops) unused.emplace_back("etcd-max-txn-ops");
   if (flags.max_etcd_connections != defaults.max_etcd_connections)
     unused.emplace_back("max-etcd-connections");
   if (!flags.etcd_version.empty()) unused.emplace_back("etcd-version");

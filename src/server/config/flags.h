@@ -32,6 +32,7 @@ struct Flags {
   std::string advertise_etcd_addr;
   std::string etcd_serializable = "eventual";
   std::string etcd_token_ttl = "24h";
+  std::size_t etcd_max_txn_ops = 128;
   std::string etcd_version;
   std::string etcd_tls_authority;
   std::string etcd_tls_certificate;

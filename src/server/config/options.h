@@ -40,6 +40,7 @@ struct EtcdOptions {
   quorate::Level serializable = quorate::kEventual;  // the level of `serializable` reads
   std::size_t max_connections = 10'000;
   std::chrono::seconds token_ttl{0};  // 0: unlimited
+  int max_txn_operations = 128;
   std::string version{etcd_api::kEtcdVersion};
   TlsOptions tls{};  // if enabled, replaces the node's on this port
 

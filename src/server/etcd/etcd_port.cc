@@ -37,9 +37,17 @@ EtcdPort::EtcdPort(const ServerOptions& options, const Logger& log, boost::asio:
                                                           .pools = pools,
                                                           .token_ttl = options_.token_ttl});
   node_->version = options_.version;
-  node_->signs_tokens = [this] { return signs_tokens_.load(); };
+  node_->max_txn_operations = options_.max_txn_operations;
+  node_->signs_tokens = [this, has_key = options.tls.enabled()] {
+    return has_key && signs_tokens_.load();
+  };
   node_->store = &store_;
   metrics_.etcd = {.max_connections = options_.max_connections};
+  server_.ObserveTlsRejections([this](const std::string& reason) {
+    boost::asio::post(loop_, [&metrics = metrics_, message = "etcd port: " + reason] {
+      metrics.rejections.Count(RejectionCause::kTls, message);
+    });
+  });
 }
 
 EtcdPort::~EtcdPort() {

@@ -31,7 +31,8 @@ class EtcdServer::Impl final : public Http2Handler {
   void StartCall(const std::shared_ptr<etcd_api::Call>& call) override { api->Start(call); }
   bool IsStreamingMethod(std::string_view method) const override {
     return method.ends_with("/Watch") || method.ends_with("/LeaseKeepAlive") ||
-           method.ends_with("/Observe") || method.ends_with("/Snapshot");
+           method.ends_with("/Observe") || method.ends_with("/Snapshot") ||
+           method.ends_with("/RangeStream");
   }
   bool IsUrgent(const HttpRequest& request) const override { return EtcdApi::IsUrgent(request); }
   bool EndsAtShutdown(const HttpRequest& request) const override {
@@ -86,6 +87,10 @@ boost::asio::io_context& EtcdServer::io() {
 
 const HttpLoad& EtcdServer::load() const {
   return impl_->http.load();
+}
+
+void EtcdServer::ObserveTlsRejections(std::function<void(std::string)> observer) {
+  impl_->http.ObserveTlsRejections(std::move(observer));
 }
 
 storage::Status EtcdServer::Start(std::unique_ptr<Listener> listener,

@@ -4,7 +4,9 @@
 #include <atomic>
 #include <boost/asio/io_context.hpp>
 #include <cstddef>
+#include <functional>
 #include <memory>
+#include <string>
 
 #include "base/result.h"
 #include "src/http_api/load.h"
@@ -30,6 +32,8 @@ class EtcdServer {
   // only the port's thread may use it.
   const HttpLoad& load() const;
 
+  // See HttpServer::ObserveTlsRejections().
+  void ObserveTlsRejections(std::function<void(std::string)> observer);
   // `api` must exist until Stop() has returned. `has_users` is as in http_api::AccessRules.
   storage::Status Start(std::unique_ptr<Listener> listener, const TransportSecurity& security,
                         EtcdApi& api, std::shared_ptr<const std::atomic<bool>> has_users = nullptr);

@@ -48,6 +48,7 @@ HttpConnection::HttpConnection(boost::asio::io_context& io, Owner& owner,
       parser_(profile.max_body_bytes) {
   request_.account = account_;
   request_.usage = std::make_shared<ConnectionUsage>();
+  request_.secure = stream_.ready() && stream_.confidential();
   error_code ignored;
   request_.remote_address = stream_.socket().remote_endpoint(ignored).address();
   stream_.socket().set_option(boost::asio::ip::tcp::no_delay(true), ignored);
@@ -93,11 +94,11 @@ void HttpConnection::ContinueHandshake() {
   if (progress == Progress::kWantsRead) return AwaitHandshake(tls::Stream::Socket::wait_read);
   if (progress == Progress::kWantsWrite) return AwaitHandshake(tls::Stream::Socket::wait_write);
   if (progress == Progress::kFailed) {
-    owner_.OnHandshakeFailed(*this, stream_.DescribeError({}));
+    owner_.OnHandshakeFailed(*this, stream_);
     return Close();
   }
   request_.user = TransportSecurity::UserOf(stream_);
-  request_.secure = stream_.secure();
+  request_.secure = stream_.confidential();
   account_->StartProbation();  // again, because a crowd's handshakes can outlast it
   AwaitRequest();
 }

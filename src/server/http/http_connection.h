@@ -41,7 +41,7 @@ class HttpConnection final : public PortConnection,
     // Called for a complete request, before Serve(). An error is sent as the reply.
     virtual Validation<HttpReply> ValidateCapacity(const HttpConnection& connection) = 0;
     virtual void Serve(const HttpRequest& request, HttpReplyCallback respond) = 0;
-    virtual void OnHandshakeFailed(const HttpConnection& connection, const std::string& reason) = 0;
+    virtual void OnHandshakeFailed(const HttpConnection& connection, const tls::Stream& stream) = 0;
     // The client has sent the HTTP/2 preface. The connection does nothing after this call.
     virtual void OnHttp2(HttpConnection& connection, tls::Stream stream, std::string input) = 0;
     virtual HandshakeQueue& handshakes() = 0;

@@ -56,6 +56,7 @@ Options ClusterOptionsOf(const HttpRouter::Deps& deps) {
   Options options;
   options.endpoints = {ApiEndpoint(deps.options, deps.client_endpoint)};
   options.tls = ApiClientTls(deps.security);
+  options.sign_in_without_tls = deps.options.tls.trusts_network;
   options.routes = deps.options.http_api_routes;
   options.member_address = [table = deps.forwarding](std::uint64_t id) { return table->Find(id); };
   return options;

@@ -133,8 +133,10 @@ void HttpServer::OnStageChanged(PortConnection& connection, Stage before) {
   if (connections(Stage::kIncomplete).size() > kHttpMaxIncomplete) CloseOldest(Stage::kIncomplete);
 }
 
-void HttpServer::OnHandshakeFailed(const HttpConnection& connection, const std::string& reason) {
+void HttpServer::OnHandshakeFailed(const HttpConnection& connection, const tls::Stream& stream) {
+  const std::string reason = stream.DescribeError({});
   LogRejection(connection.request(), reason);
+  if (stream.rejected()) on_tls_rejection_(reason);
 }
 
 void HttpServer::OnHttp2(HttpConnection& connection, tls::Stream stream, std::string input) {
@@ -208,7 +210,9 @@ void HttpServer::ReclaimMemory(PortConnection::Clock::time_point now) {
 Validation<const char*> HttpServer::ValidateAccess(const tls::Stream& stream,
                                                    const HttpRequest& request) {
   auto valid = security_.ValidateHttpAccess(stream, request.path(), profile_.port);
-  if (!valid) LogRejection(request, valid.error());
+  if (valid) return valid;
+  LogRejection(request, valid.error());
+  on_tls_rejection_(valid.error());
   return valid;
 }
 

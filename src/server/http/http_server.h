@@ -57,6 +57,11 @@ class HttpServer final : private HttpConnection::Owner {
   HttpLoad& load() { return load_; }
   // Before Start(). Replaces kHttpSpareConnections.
   void SetSpareConnections(std::size_t connections) { spare_connections_ = connections; }
+  // Before Start(). `observer` runs on the HTTP thread, with the reason for each client that is
+  // rejected for its TLS settings.
+  void ObserveTlsRejections(std::function<void(std::string)> observer) {
+    on_tls_rejection_ = std::move(observer);
+  }
   storage::Status Start(std::unique_ptr<Listener> listener, const TransportSecurity& security = {});
   // Waits up to 500 ms for replies in progress, then joins the HTTP thread. Must be called from
   // another thread.
@@ -72,7 +77,7 @@ class HttpServer final : private HttpConnection::Owner {
   Validation<HttpReply> ValidateCapacity(const HttpConnection& connection) override;
   void Serve(const HttpRequest& request, HttpReplyCallback respond) override;
   void OnStageChanged(PortConnection& connection, Stage before) override;
-  void OnHandshakeFailed(const HttpConnection& connection, const std::string& reason) override;
+  void OnHandshakeFailed(const HttpConnection& connection, const tls::Stream& stream) override;
   void OnHttp2(HttpConnection& connection, tls::Stream stream, std::string input) override;
   void OnClosed(PortConnection& connection) override;
   HandshakeQueue& handshakes() override { return handshakes_; }
@@ -99,6 +104,7 @@ class HttpServer final : private HttpConnection::Owner {
   const BodyValidator validate_body_;
   const HttpProfile profile_;
   const Logger& log_;
+  std::function<void(std::string)> on_tls_rejection_ = [](const std::string&) {};
   LogLimit rejection_log_limit_{10};
   HttpLoad load_;  // outlives the handlers in `io_`, which count in it
   boost::asio::io_context io_{1};

@@ -74,7 +74,7 @@ void Http2Connection::Close() {
 void Http2Connection::DescribeCaller(HttpRequest& request) const {
   request.remote_address = remote_address_;
   request.user = user_;
-  request.secure = stream_.secure();
+  request.secure = stream_.confidential();
 }
 
 Validation<const char*> Http2Connection::ValidateAccess(const HttpRequest& request) {

@@ -31,6 +31,7 @@ bool IsTlsHandshake(std::size_t length) {
 storage::Result<TransportSecurity> TransportSecurity::Open(const TlsOptions& options,
                                                            raft::NodeId id) {
   TransportSecurity security;
+  security.options_.trusts_network = options.trusts_network;
   if (!options.enabled()) return security;
   auto credentials = tls::ReloadableCredentials::Open(options.files);
   if (!credentials) return storage::Fail(storage::ErrorCode::kInvalid, credentials.error());
@@ -56,7 +57,11 @@ storage::Result<TransportSecurity> TransportSecurity::Open(const TlsOptions& opt
 }
 
 tls::Stream TransportSecurity::Accept(Tcp::socket socket, Port port) const {
-  if (credentials_ == nullptr) return tls::Stream(std::move(socket));
+  if (credentials_ == nullptr) {
+    tls::Stream plain(std::move(socket));
+    if (options_.trusts_network) plain.TrustNetwork();
+    return plain;
+  }
   boost::system::error_code ignored;
   const auto host = socket.remote_endpoint(ignored).address();
   const char* const name = port == Port::kEtcd ? "etcd" : port == Port::kHttp ? "HTTP" : "client";
@@ -102,7 +107,9 @@ Validation<const char*> TransportSecurity::ValidateHttpAccess(const tls::Stream&
     return {};
   }
   if (port == Port::kEtcd) {
-    if (path == "/version" || path == "/health" || path == "/livez" || path == "/readyz") return {};
+    if (path == "/version" || path == "/health" || path.starts_with("/livez") ||
+        path.starts_with("/readyz"))
+      return {};
     return tl::make_unexpected(
         "a client certificate is required, except for /version, /health, /livez and /readyz");
   }
@@ -119,6 +126,14 @@ Validation<> TransportSecurity::ValidateMemberId(const tls::Stream& stream,
   return tl::make_unexpected(
       fmt::format("the peer has the certificate of member {}, but claims to be member {}",
                   certificate->identity->member, member));
+}
+
+Validation<const char*> TransportSecurity::ValidateForUsers(
+    const storage::AccessPolicy* access) const {
+  if (access == nullptr || !access->enforced || enabled() || options_.trusts_network) return {};
+  return tl::make_unexpected(
+      "access control is on, but nobody can authenticate without member certificates. Set "
+      "--tls-authority, --tls-certificate and --tls-key on every node (docs/operations/tls.md)");
 }
 
 tls::Stream TransportSecurity::Dial(Tcp::socket socket, raft::NodeId member, bool plain) const {

@@ -17,6 +17,10 @@
 #include "raft/types.h"
 #include "src/server/net/client_certificates.h"
 
+namespace quorate::storage {
+struct AccessPolicy;
+}
+
 namespace quorate::server {
 
 // True if the length field of a connection's first frame is really the start of a TLS handshake.
@@ -29,6 +33,9 @@ struct TlsOptions {
   bool allow_plaintext = false;  // for migrating a running cluster to or from TLS
   // If true, a client without a certificate gets only the health probes and the metrics.
   bool require_client_certificate = true;
+  // Without TLS, passwords may travel in plaintext. Only for --dev, while every port is on
+  // loopback.
+  bool trusts_network = false;
   bool enabled() const { return !files.ca.empty() || !files.certificate.empty(); }
 };
 
@@ -58,6 +65,9 @@ class TransportSecurity {
                                              Port port) const;
   // ValidateEncryption(), and a peer's certificate must name the `member` that it claims to be.
   Validation<> ValidateMemberId(const tls::Stream& stream, raft::NodeId member) const;
+
+  // Fails if `access`, which may be null, is enforced but no user can authenticate at this node.
+  Validation<const char*> ValidateForUsers(const storage::AccessPolicy* access) const;
 
   // Wraps a socket connected to `member`, or to any member of the cluster if that is 0. `plain`
   // skips TLS.

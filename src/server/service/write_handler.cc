@@ -93,7 +93,7 @@ bool CompleteCommand(wire::Command& command, const Replica& replica, const Servi
 Validation<wire::Error> ValidateAccessChangeUsesTls(const wire::Command& command,
                                                     const Client& client) {
   const Connection* const connection = client.connection.get();
-  const bool secure = connection != nullptr && connection->stream().secure();
+  const bool secure = connection != nullptr && connection->stream().confidential();
   if (!command.has_change_access() || secure) return {};
   return tl::make_unexpected(MakeError(wire::DENIED,
                                        "access control requires TLS: configure certificates on all "

@@ -79,11 +79,18 @@ std::string Monitor::ForwardingFailure() const {
 }
 
 wire::NodeStatus Monitor::Status() const {
-  const bool open = IsOpenToAll(deps_.exposure, deps_.replica.state().access().get());
-  return BuildStatus(
+  const auto access = deps_.replica.state().access();
+  const bool open = IsOpenToAll(deps_.exposure, access.get());
+  wire::NodeStatus status = BuildStatus(
       {deps_.replica, deps_.transport, deps_.service, deps_.preferred_leader, deps_.etcd_urls,
        deps_.started, open, ForwardingFailure(), deps_.metrics.threads.DescribeStall()},
       BootTime());
+  if (deps_.securities.empty()) return status;
+  if (const auto valid = deps_.securities.front()->ValidateForUsers(access.get()); !valid) {
+    status.set_not_ready_reason(valid.error());
+    status.set_ready(false);
+  }
+  return status;
 }
 
 std::string Monitor::MetricsPage(const HttpLoad& http) {

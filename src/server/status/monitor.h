@@ -59,7 +59,7 @@ class Monitor {
     Exposure exposure = Exposure::kClosed;
     const RestartLog* restart_log = nullptr;
     const http_api::ForwardingProbe* forwarding = nullptr;  // null if neither gateway is on
-    std::vector<const TransportSecurity*> securities{};
+    std::vector<const TransportSecurity*> securities{};     // the members' own comes first
   };
   explicit Monitor(const Deps& deps) : deps_(deps) {}
 

@@ -191,7 +191,7 @@ class Generators(unittest.TestCase):
 
     def test_every_etcd_method_has_one(self):
         self.assertEqual(set(bursts.GENERATORS["etcd"]), set(calls.PATHS))
-        self.assertEqual(set(gateway_requests.JSON_PATHS), set(calls.PATHS))
+        self.assertEqual(set(gateway_requests.JSON_PATHS), set(calls.PATHS) - calls.GRPC_ONLY)
 
     def test_each_generates_its_own_operation(self):
         for port, generators in bursts.GENERATORS.items():

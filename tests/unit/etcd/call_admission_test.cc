@@ -93,7 +93,7 @@ TEST_F(CallAdmission, UnservedMethodsNameACommandAndShareOneCounter) {
   const std::size_t labels = counters_.methods.size();
   EXPECT_EQ(Run("/etcdserverpb.Cluster/MemberAdd").message,
             "quorate: MemberAdd is not implemented. Use `quorate member add`");
-  EXPECT_EQ(Run("/etcdserverpb.KV/RangeStream").code, Code::kUnimplemented);
+  EXPECT_EQ(Run("/etcdserverpb.Maintenance/Downgrade").code, Code::kUnimplemented);
   EXPECT_EQ(Run("").code, Code::kUnimplemented);
   EXPECT_EQ(counters_.methods.size(), labels);
   EXPECT_EQ(Ended("other", Code::kUnimplemented), 3);
