@@ -77,6 +77,7 @@ class Store:
             self.cluster.at_stop.append(member.kill)
         self.password = secrets.token_hex(8)
         self.credentials = {}  # etcdctl's flags
+        self.abort_bump = None  # from the converter
 
     def close(self):
         self.cluster.stop()
@@ -204,12 +205,23 @@ class Store:
         begun, backup = time.monotonic(), self.directory / "converted.backup"
         source = (end_etcd or self.stop_etcd)()
         stopping = time.monotonic() - begun
-        run(BIN / "quorate-convert", *source, backup)
+        self.abort_bump = json.loads(run(BIN / "quorate-convert", "--json", "--force", *source, backup))["abort_bump"]
         for node in self.cluster:
             node.start(bootstrap=True, backup=backup)
             time.sleep(stagger)
         self.cluster.wait_ready(TIMEOUT)
         print(f"NOTE  the move to Quorate took {time.monotonic() - begun:.1f} s, of which etcd needed {stopping:.1f} s to stop")
+
+    def abort_move(self, database):
+        """Returns to etcd's own data. `database` is the snapshot that was converted, or the leader's database."""
+        stop(self.cluster)
+        copy = shutil.copy(database, self.directory / "abort.db")
+        for member in self.members:
+            shutil.rmtree(member.data_dir)
+            member.token = "aborted"
+            run("etcdutl", "snapshot", "restore", copy, "--skip-hash-check", *member.identity(),
+                "--bump-revision", self.abort_bump, "--mark-compacted")
+        self.start_etcd()
 
     def move_to_etcd(self, bump=True):
         """Without `bump`, a client may have seen a revision above the snapshot's, and its watch may then miss changes."""
