@@ -126,6 +126,11 @@ storage::Status Server::RecoverWhileServingHttp() {
   recovery.join();
   if (!recovered) return tl::make_unexpected(recovered.error());
   recovered_ = std::move(*recovered);
+  // The operator of a move from etcd must learn of this while etcd can still be started again.
+  const auto usable = security_.ValidateForUsers(recovered_.state->access().get());
+  if (!usable && recovered_.state->history().awaits_first_entry()) {
+    return storage::Fail(storage::ErrorCode::kInvalid, usable.error());
+  }
   return {};
 }
 

@@ -132,6 +132,15 @@ class RealFiles(Conversion):
         for method in ("Range", "Put", "DeleteRange"):
             self.grpc_error(DENIED, client.call, method, key="secret")
 
+    def test_users_need_member_certificates(self):
+        self.convert(self.unpack("3.5")[0] / "data")
+        cluster = Cluster(1, flags=("--restore", str(self.backup)))
+        self.addCleanup(cluster.stop)
+        done = subprocess.run(cluster[1].command("--bootstrap"), capture_output=True, text=True, timeout=60)
+        self.assertEqual((done.returncode, "--tls-certificate" in done.stderr), (USAGE, True), done.stderr)
+        cluster.secure()
+        cluster.__enter__().wait_ready()
+
     def test_a_locked_database(self):
         data = self.unpack("3.5")[0] / "data"
         with open(data / "member/snap/db") as database:

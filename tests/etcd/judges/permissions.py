@@ -21,8 +21,8 @@ GRANTS = {  # Each grant is in a role of its own.
 KEYS = [b"\0", b"a", b"a\xff", b"b", b"b\0", b"c", b"e", b"\xff"]
 SPANS = [{"key": key, "range_end": end} for key in KEYS for end in (b"", b"\0", *(end for end in KEYS if end > key))]
 # The differences that docs/reference/etcd-api.md lists. None gives access to a key.
-WIDER = {"Compact", "Alarm", "LeaseTimeToLive with keys"}
-NARROWER = {"LeaseGrant", "LeaseTimeToLive", "LeaseTimeToLive with keys", "LeaseKeepAlive", "Put with ignore_value"}
+WIDER = {"Compact", "LeaseTimeToLive with keys"}
+NARROWER = {"LeaseGrant", "LeaseTimeToLive"}
 
 
 def add_users(root):

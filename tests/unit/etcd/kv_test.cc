@@ -63,9 +63,9 @@ TEST(KvValidation, RejectsUnknownSortTargetsAndTooManyParts) {
     pb::TxnRequest& nested = *txn.add_success()->mutable_request_txn();
     for (int j = 0; j < 63; ++j) nested.add_compare()->set_key("a");
   }
-  EXPECT_TRUE(Validate(txn));
+  EXPECT_TRUE(Validate(txn, 128));
   txn.add_compare()->set_key("a");
-  EXPECT_FALSE(Validate(txn));
+  EXPECT_FALSE(Validate(txn, 128));
 }
 
 TEST(KvComparison, LeaseIdsAreSigned) {
