@@ -56,6 +56,7 @@ RECOVERY = Property("Availability after faults", "availability", "faults", "Stro
 NO_ERRORS = Property("Availability without faults", "availability", "operations", "Errors are rare while no fault is active",
                      excused=("availability",))
 OTHERS = (
+    Property("Strong-local reads that were local", "local-reads", "reads", "Enough reads were local to test that level"),
     Property("Bounded staleness", "bounded", "reads", "Bounded reads are no older than their bound",
              (), WRONG_STATE, WRONG_STATE),
     Property("Read-your-writes and monotonic reads", "session", "reads", "Session reads include all that their client has seen",

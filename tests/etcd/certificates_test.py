@@ -147,19 +147,22 @@ class Certificates(unittest.TestCase):
                 self.assertFalse(self.is_accepted(name), "the issuer is no CA")
                 self.sign_again(self.issue(name, **options), 1)
                 self.assertTrue(self.is_accepted(name))
-                self.sign_again(name, -1)
+                self.sign_again(name, 0)
                 self.assertFalse(self.is_accepted(name), "expired")
         for options in ({}, ONLY_FOR_ETCD["cfssl"]):
             extensions = (*options.get("extensions", ()), "extendedKeyUsage=serverAuth")
             self.assertFalse(self.is_accepted(self.issue("server-only", **{**options, "extensions": extensions})))
 
     def sign_again(self, name, days):
-        """With a negative number of days, the certificate has expired."""
+        """With 0 days, the certificate has expired afterwards."""
+        def openssl(words, stdin=b""):
+            return subprocess.run(["openssl", "x509", "-copy_extensions", "copy", *words.split()], input=stdin, cwd=self.certs,
+                                  check=True, capture_output=True, timeout=60).stdout
         (self.certs / "extensions").write_text("authorityKeyIdentifier=none\n")
-        command = ["openssl", "x509", "-in", f"{name}.crt", "-CA", "ca.crt", "-CAkey", "ca.key", "-days", str(days),
-                   "-extfile", "extensions"]
-        done = subprocess.run(command, cwd=self.certs, check=True, capture_output=True, timeout=60)
-        (self.certs / f"{name}.crt").write_bytes(done.stdout)
+        request = openssl(f"-x509toreq -in {name}.crt -key {name}.key")
+        signed = openssl(f"-req -CA ca.crt -CAkey ca.key -days {days} -extfile extensions", request)
+        (self.certs / f"{name}.crt").write_bytes(signed)
+        time.sleep(0 if days else 1.1)
 
     def test_doctor_names_the_reason_for_rejected_handshakes(self):
         def reported():

@@ -137,7 +137,7 @@ class RealFiles(Conversion):
         cluster = Cluster(1, flags=("--restore", str(self.backup)))
         self.addCleanup(cluster.stop)
         done = subprocess.run(cluster[1].command("--bootstrap"), capture_output=True, text=True, timeout=60)
-        self.assertEqual((done.returncode, "--tls-certificate" in done.stderr), (USAGE, True), done.stderr)
+        self.assertEqual((done.returncode, "--tls-certificate" in done.stderr), (FAILED, True), done.stderr)
         cluster.secure()
         cluster.__enter__().wait_ready()
 
