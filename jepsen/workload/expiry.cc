@@ -9,17 +9,26 @@ namespace {
 
 using std::chrono::milliseconds;
 
+struct ExpiryMix {
+  double writes = 0.2;
+  std::uint64_t ttl_range_ms = 3'000;
+  std::size_t tracked_keys = 1'000;
+};
+// A stale local read shows only if a key is read twice right after it has expired.
+constexpr ExpiryMix kAroundExpiry{.writes = 0.03, .ttl_range_ms = 50, .tracked_keys = 2};
+
 class Expiry : public Workload {
  public:
   // Keys that can expire must never be read locally. Those that have expired may be.
   awaitable<std::string> Prepare(Worker& worker) override {
     const auto is_local = [](const ReadLevel& one) { return one.level.local; };
     if (std::ranges::none_of(worker.run().settings.levels, is_local)) co_return std::string();
+    mix_ = kAroundExpiry;
     co_return co_await AddGlobalPrefix(worker, "e");
   }
 
   awaitable<void> Next(Worker& worker) override {
-    if (keys_.empty() || worker.chance().Of(0.2)) {
+    if (keys_.empty() || worker.chance().Of(mix_.writes)) {
       co_await Write(worker, "e" + std::to_string(next_++));
     } else {
       co_await worker.Read(keys_[worker.chance().Below(keys_.size())], Form::kText);
@@ -31,11 +40,9 @@ class Expiry : public Workload {
   }
 
  private:
-  static constexpr std::size_t kMaxTrackedKeys = 1'000;
-
   awaitable<void> Write(Worker& worker, std::string key) {
     Operation operation = worker.Begin("write", key);
-    const milliseconds ttl(50 + worker.chance().Below(3'000));
+    const milliseconds ttl(50 + worker.chance().Below(mix_.ttl_range_ms));
     operation["value"] = key;
     operation["ttl_us"] = std::chrono::microseconds(ttl).count();
     WriteOptions options = co_await worker.ChooseWrite(operation);
@@ -44,9 +51,10 @@ class Expiry : public Workload {
     if (!reply) co_return worker.Fail(std::move(operation), reply.error());
     worker.Succeed(std::move(operation), *reply);
     keys_.push_back(std::move(key));
-    if (keys_.size() > kMaxTrackedKeys) keys_.pop_front();
+    if (keys_.size() > mix_.tracked_keys) keys_.pop_front();
   }
 
+  ExpiryMix mix_;
   std::deque<std::string> keys_;
   std::uint64_t next_ = 0;
 };

@@ -134,7 +134,7 @@ class Users(EtcdTest):
 
     def test_wrong_passwords_lock_the_user_out(self):
         password = self.set_user("carl")
-        for name, wrong in (("operator", ""), ("*", "x"), ("", ""), ("nobody", "x"), ("carl", "x" * 300)):
+        for name, wrong in (("operator", ""), ("*", "x"), ("", ""), ("nobody", "x"), ("nobody", "x" * 300)):
             self.fails(WRONG_PASSWORD, self.token, name, wrong)
         self.fails(WRONG_PASSWORD, self.grpc(user=None).call, "Range", {"authorization": "Basic " + b64("carl:x")}, key="a")
         client = self.grpc(user=None)

@@ -15,6 +15,15 @@ bool IsMonitoredStage(std::string_view operation, Outcome outcome, Stage stage) 
   return (operation == "put" && !read_only) || (operation == "get" && !write_only);
 }
 
+// Few clusters have global prefixes, so their histograms exist only once they are used.
+bool IsUnused(const LatencyHistogram& histogram, Level level,
+              const Operation* operation = nullptr) {
+  const bool is_global =
+      level == Level::kStrongLocal ||
+      (operation != nullptr && operation->command == wire::Command::kChangeGlobal);
+  return is_global && histogram.counts == LatencyHistogram().counts;
+}
+
 }  // namespace
 
 void AddRequests(Families& all, const Metrics& metrics) {
@@ -27,7 +36,7 @@ void AddRequests(Families& all, const Metrics& metrics) {
       Family(all, "quorate_request_timeouts_total",
              "Requests that failed because their deadline passed, by operation and level",
              MetricType::Counter);
-  // All series exist from the start, because an alert would miss the event that creates one.
+  // The series exist from the start, because an alert would miss the event that creates one.
   for (std::size_t number = 0; number < metrics.requests.size(); ++number) {
     const Operation& operation = Operations()[number];
     const Metrics::Requests& counted = metrics.requests[number];
@@ -35,7 +44,9 @@ void AddRequests(Families& all, const Metrics& metrics) {
       const auto level = static_cast<Level>(level_index);
       if (!operation.Supports(level)) continue;
       const Labels labels = {{"operation", operation.name}, {"level", ToString(level)}};
-      AddHistogram(requests, counted.latency[level_index], kMicrosPerSecond, labels);
+      if (!IsUnused(counted.latency[level_index], level, &operation)) {
+        AddHistogram(requests, counted.latency[level_index], kMicrosPerSecond, labels);
+      }
       AddCounter(timeouts, static_cast<double>(counted.timeouts[level_index]), labels);
     }
   }
@@ -127,7 +138,8 @@ void AddReads(Families& all, const Metrics& metrics) {
   for (const Level level : {Level::kStrong, Level::kStrongLocal, Level::kBounded, Level::kSession,
                             Level::kEventual, Level::kAsOf}) {
     const auto number = static_cast<std::size_t>(level);
-    if (level != Level::kAsOf) {  // a past state has no age
+    // A past state has no age.
+    if (level != Level::kAsOf && !IsUnused(metrics.read_ages[number], level)) {
       AddHistogram(ages, metrics.read_ages[number], kMicrosPerSecond, {{"level", ToString(level)}});
     }
     for (std::size_t path = 0; path < kDecisions; ++path) {

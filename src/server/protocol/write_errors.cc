@@ -225,10 +225,6 @@ wire::Error WriteError(const storage::Applied& applied, const Request& request,
                                    "shorter prefix that covers several",
                                    wire::kMaxGlobalPrefixes),
                        OverLimit{wire::kMaxGlobalPrefixes + 1, wire::kMaxGlobalPrefixes});
-    case Outcome::kUnannounced:
-      return MakeError(wire::SUPERSEDED,
-                       "the global prefixes or the leader changed while the write was on its way, "
-                       "so it was not executed. Retry");
     case Outcome::kSessionExpired:
     case Outcome::kLockLost:
     case Outcome::kSessionSeqGone:

@@ -208,6 +208,13 @@ void WriteHandler::OnWrite(std::uint64_t ticket, const WriteResult& result) {
       reject(ShuttingDown());
       break;
     case WriteStatus::kApplied:
+      // A certificate would tell the client that the write has used its number in the session.
+      if (result.applied.outcome == storage::Outcome::kUnannounced) {
+        reject(MakeError(wire::SUPERSEDED,
+                         "the global prefixes or the leader changed while the write was on its "
+                         "way, so it was not executed. Retry"));
+        break;
+      }
       RecordSessionUse(*pending, result.applied);
       Reply(*pending, result.applied);
       break;

@@ -218,8 +218,11 @@ class Permissions(NodesTest):
         self.assertEqual(cluster.quorate("role", "set", "clients", "--grant", "read,write:h/mine/", env=cluster.operator)[0], 0)
 
         for reply in (user.read(b"h/theirs/a", level), user.read_keys([b"h/mine/a", b"h/theirs/a"], level),
-                      next(user.pages(b"h/", b"h0", level)), user.history(b"h/theirs/a"), user.leases(1)):
+                      next(user.pages(b"h/", b"h0", level)), user.history(b"h/theirs/a")):
             self.expect(reply, Code.DENIED)
+        shown = user.leases(1)  # A reader sees the TTL, but neither owner nor keys.
+        self.expect(shown, Code.OK)
+        self.assertEqual([word in shown.body for word in (b"operator", b"theirs")], [False, False])
         for command in (h.history_on(b"h/"), h.history_off(), h.compact(), h.keep(1), h.revoke(1),
                         h.put(b"h/mine/b", b"", lease=1), h.transaction(h.read_operation(b"h/", b"h0")),
                         h.transaction(h.put_operation(b"h/mine/b"), h.delete_operation(b"h/t", b"h/u"))):

@@ -285,7 +285,7 @@ TEST_F(LeaseCommandTest, OthersNeedWritePermissionOnAllItsKeys) {
   EXPECT_EQ(AllKeys(), Names{"b"});
 }
 
-TEST_F(LeaseCommandTest, UsersSeeOnlyLeasesThatTheyMayUseAndKeysThatTheyMayRead) {
+TEST_F(LeaseCommandTest, UsersListOnlyLeasesThatTheyMayUseAndKeysThatTheyMayRead) {
   Must(AccessOnCommand());
   Must(By("b", GrantCommand(1)));
   Must(By("b", GrantCommand(2)));
@@ -299,7 +299,9 @@ TEST_F(LeaseCommandTest, UsersSeeOnlyLeasesThatTheyMayUseAndKeysThatTheyMayRead)
   EXPECT_EQ(AttachedKeys(2, "blind"), Names{});
   wire::LeaseRequest request;
   request.set_id(1);
-  EXPECT_EQ(Read(request, "a"), Outcome::kDenied);
+  EXPECT_EQ(Read(request, "stranger"), Outcome::kDenied);
+  EXPECT_EQ(Read(request, "reader"), Outcome::kDone);
+  EXPECT_EQ(page_.leases(0).owner(), "");
   request.set_id(3);
   EXPECT_EQ(Read(request, "root"), Outcome::kLeaseNotFound);
 }

@@ -14,7 +14,7 @@ ERRORS = {
     "NO_LEADER": (SAFE, "The node knows no leader.", "Retry. If it persists, check that a majority can reach each other."),
     "OVERLOADED": (SAFE, "A queue is full, or the user exceeded a rate limit.", "Retry with backoff, or send less at once."),
     "SHUTTING_DOWN": (SAFE, "The node is shutting down.", "Use another node."),
-    "SUPERSEDED": (SAFE, "A new leader replaced the write's log entry.", "Retry."),
+    "SUPERSEDED": (SAFE, "A new leader or global prefix overtook the write.", "Retry."),
     "DISK_FULL": (SAFE, "No quorum has free disk space, or the database reached its size limit.",
                   "Free space or delete keys. See [capacity planning](../operations/capacity-planning.md)."),
     "NOT_NOW": (SAFE, "A membership change or leader transfer is not possible yet, or the leader has lost its data directory.",
