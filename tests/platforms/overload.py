@@ -80,7 +80,8 @@ class Fleet:
 def measure(cluster, port, clients, *more):
     with Fleet(cluster, port, clients, more=more) as fleet:
         time.sleep(WINDOW + 2)
-        return statistics.median(reads for _, reads in fleet.seconds)
+        capacity = statistics.median([reads for _, reads in fleet.seconds] or [0])
+    return capacity or sys.exit(f"no read succeeds through the {port} port\n{cluster.logs()}")
 
 
 def restart(cluster, _):
@@ -129,7 +130,7 @@ def check_port(cluster, port, events):
 
 
 def start_cluster(stack):
-    cluster = Cluster(3, flags=["--http-api"])
+    cluster = Cluster(3, flags=["--http-api", "--tls-clients", "any"])
     stack.callback(cluster.stop)
     cluster.secure("--clients", "client")
     cluster.serve_etcd()
