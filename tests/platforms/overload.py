@@ -46,7 +46,7 @@ class Fleet:
                        *"--workload get --keys 1 --no-preload --warmup 0s --duration 1h --interval 1s".split()]
         environment = {**os.environ, **cluster.environment, "QUORATE_TLS_CERTIFICATE": "", "QUORATE_TLS_KEY": "",
                        "QUORATE_USER": "fleet", "QUORATE_SECRET": (cluster.directory / "secret").read_text()}
-        self.rate, self.seconds = rate, []
+        self.rate, self.seconds, self.errors = rate, [], None
         self.process = subprocess.Popen([*DIE_WITH_PARENT, *map(str, [*command, "--clients", clients, "--rate", rate, *more])],
                                         stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, env=environment)
         self.reader = threading.Thread(target=self.read)
@@ -54,7 +54,9 @@ class Fleet:
 
     def read(self):
         for line in self.process.stdout:
-            self.seconds.append((time.monotonic(), json.loads(line).get("ops_per_sec", 0)))
+            second = json.loads(line)
+            self.errors = second.get("errors_by_code")
+            self.seconds.append((time.monotonic(), second.get("ops_per_sec", 0)))
 
     def __enter__(self):
         return self
@@ -107,20 +109,24 @@ EVENTS = {"restart": restart, "leader-kill": kill_leader, "spike": spike}
 
 def check_port(cluster, port, events):
     """Yields whether the fleet recovered from its own start, and from each event."""
-    reads, connections = measure(cluster, port, 16), measure(cluster, "HTTP", 8, "--reconnect")
-    clients = min(MAX_CLIENTS, round(connections * CONNECTING))
+    # A machine may prefer a costly key exchange, with which Python's threads would overload their own process.
+    more = () if port == "native" else ("--curve", "prime256v1")
+    reads, connections = measure(cluster, port, 16, *more), measure(cluster, "HTTP", 8, "--reconnect", *more)
+    per_client = len(cluster.nodes) if port == "native" else 1  # The library connects to every node.
+    clients = min(MAX_CLIENTS, round(connections * CONNECTING / per_client))
     print(f"{port}: capacity {reads:.0f} reads/s and {connections:.0f} connections/s. "
           f"The fleet has {clients} clients and offers {reads / 2:.0f} reads/s", flush=True)
 
     def start_fleet():
-        return Fleet(cluster, port, clients, round(reads / 2))
+        return Fleet(cluster, port, clients, round(reads / 2), more)
 
     with start_fleet() as fleet:
         for event in ("start", *events):
             EVENTS.get(event, lambda *_: None)(cluster, start_fleet)
             took = fleet.await_recovery()
             last = statistics.mean([reads for _, reads in fleet.seconds[-WINDOW:]] or [0]) / fleet.rate
-            verdict = f"FAILED with {last:.0%} after {LIMIT} s" if took is None else f"recovered in {took:.0f} s"
+            failure = f"FAILED with {last:.0%} after {LIMIT} s. Errors in the last second: {fleet.errors}"
+            verdict = failure if took is None else f"recovered in {took:.0f} s"
             print(f"{port}: {event}: {verdict}", flush=True)
             yield took is not None
             for node in cluster:

@@ -5,12 +5,14 @@ Each client abandons a handshake after half a second and dials again within 200 
 
 import argparse
 import base64
+import collections
 import http.client
 import itertools
 import json
 import os
 import random
 import ssl
+import sys
 import threading
 import time
 
@@ -20,8 +22,8 @@ FAILURES = (OSError, http.client.HTTPException)
 
 
 class Caller:
-    def __init__(self, options, context):
-        self.options, self.context = options, context
+    def __init__(self, options, context, errors):
+        self.options, self.context, self.errors = options, context, errors
         self.connection, self.token = None, ""
         self.successes = 0
 
@@ -69,7 +71,8 @@ class Caller:
                 self.successes += 1
                 if self.options.reconnect:
                     self.hang_up()
-            except FAILURES:
+            except FAILURES as error:
+                self.errors.append(str(error)[:100])
                 self.hang_up()
                 time.sleep(random.uniform(0, MAX_REDIAL_PAUSE))
 
@@ -81,10 +84,16 @@ def main():
     parser.add_argument("--clients", type=int, required=True)
     parser.add_argument("--rate", type=float, default=0, help="reads per second of all clients (default: unlimited)")
     parser.add_argument("--reconnect", action="store_true", help="use a new connection for each read")
+    parser.add_argument("--curve", help="of the key exchange (default: OpenSSL's choice)")
     options = parser.parse_args()
     context = ssl.create_default_context(cafile=os.environ["QUORATE_TLS_AUTHORITY"])
-    callers = [Caller(options, context) for _ in range(options.clients)]
+    if options.curve:
+        context.set_ecdh_curve(options.curve)
+    errors = []
+    callers = [Caller(options, context, errors) for _ in range(options.clients)]
     threading.stack_size(256 << 10)
+    # Each thread that waits for the interpreter wakes once in this time. With the default, a thousand of them fill a core.
+    sys.setswitchinterval(1)
     for caller in callers:
         threading.Thread(target=caller.run, daemon=True).start()
     begun = last = time.monotonic()
@@ -92,7 +101,8 @@ def main():
     for second in itertools.count(1):
         time.sleep(max(0.1, begun + second - time.monotonic()))
         now, successes = time.monotonic(), sum(caller.successes for caller in callers)
-        print(json.dumps({"ops_per_sec": (successes - counted) / (now - last)}), flush=True)
+        failed = collections.Counter(errors.pop() for _ in range(len(errors)))
+        print(json.dumps({"ops_per_sec": (successes - counted) / (now - last), "errors_by_code": failed}), flush=True)
         last, counted = now, successes
 
 

@@ -164,8 +164,8 @@ class Reader:
         self.caller.read(chance.choice(self.caller.nodes), chance.choice(LEVELS), chance.choices(wanted, (50, 49, 1))[0])
         if self.caller.journal.has_global_prefixes:
             key = chance.choice(GLOBAL_KEYS)
-            self.caller.read(chance.choice(self.caller.nodes), wire.STRONG_LOCAL,
-                             chance.choice(({"keys": [key]}, {"first": key, "last": key + "~"})))
+            wanted = [{"keys": [key]}, {"first": key, "last": key + "~"}]
+            self.caller.read(chance.choice(self.caller.nodes), wire.STRONG_LOCAL, chance.choice(wanted))
 
 
 class Watcher:
