@@ -133,6 +133,14 @@ wire::Error TooManyResults(std::uint64_t bytes) {
                    OverLimit{bytes, bytes});
 }
 
+wire::Error TooManyPrefixesError() {
+  return MakeError(wire::TOO_MANY,
+                   fmt::format("there can be at most {} global prefixes. Remove one, or use a "
+                               "shorter prefix that covers several",
+                               wire::kMaxGlobalPrefixes),
+                   OverLimit{wire::kMaxGlobalPrefixes + 1, wire::kMaxGlobalPrefixes});
+}
+
 }  // namespace
 
 wire::Error TooManySessions(std::uint64_t open) {
@@ -220,11 +228,7 @@ wire::Error WriteError(const storage::Applied& applied, const Request& request,
     case Outcome::kTooManyResults:
       return TooManyResults(number);
     case Outcome::kTooManyPrefixes:
-      return MakeError(wire::TOO_MANY,
-                       fmt::format("there can be at most {} global prefixes. Remove one, or use a "
-                                   "shorter prefix that covers several",
-                                   wire::kMaxGlobalPrefixes),
-                       OverLimit{wire::kMaxGlobalPrefixes + 1, wire::kMaxGlobalPrefixes});
+      return TooManyPrefixesError();
     case Outcome::kSessionExpired:
     case Outcome::kLockLost:
     case Outcome::kSessionSeqGone:

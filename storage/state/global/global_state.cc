@@ -120,12 +120,11 @@ void GlobalState::Execute(const wire::UpdateNotices& update, KeySpace& rows, App
 }
 
 void GlobalState::Execute(const wire::ChangeGlobal& change, KeySpace& rows, Applied& applied) {
-  using namespace global_state;
-  if (!IsValid(change)) {
+  if (!global_state::IsValid(change)) {
     applied.outcome = Outcome::kRejected;
     return;
   }
-  GlobalSettings next = Changed(*settings_, change);
+  GlobalSettings next = global_state::Changed(*settings_, change);
   if (next.prefixes.size() > wire::kMaxGlobalPrefixes) {
     applied.outcome = Outcome::kTooManyPrefixes;
     return;
@@ -134,11 +133,12 @@ void GlobalState::Execute(const wire::ChangeGlobal& change, KeySpace& rows, Appl
                   std::ranges::binary_search(settings_->prefixes,
                                              change.has_add() ? change.add() : change.remove());
   wire::WriteResult result;
-  *result.mutable_global() = Encode(next);
+  *result.mutable_global() = global_state::Encode(next);
   applied.result = result.SerializeAsString();
   if (next.prefixes == settings_->prefixes && next.wait == settings_->wait) return;
-  next.prefixes.empty() ? rows.DeleteRow(kSettingsRow)
-                        : rows.PutRow(kSettingsRow, result.global().SerializeAsString());
+  next.prefixes.empty()
+      ? rows.DeleteRow(global_state::kSettingsRow)
+      : rows.PutRow(global_state::kSettingsRow, result.global().SerializeAsString());
   settings_ = std::make_shared<GlobalSettings>(std::move(next));
   settings_changed_ = true;
 }

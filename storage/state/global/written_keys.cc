@@ -44,24 +44,23 @@ KeySet::Span SpanOfKey(std::string_view key) {
 }
 
 Spans WrittenSpans(const wire::Command& command) {
-  using namespace written_keys;
   if (command.has_change_access() || command.has_change_history() ||
-      ChangesSettings(command.change_global())) {
+      written_keys::ChangesSettings(command.change_global())) {
     return Spans(1);
   }
   Spans spans;
-  AddSingleKey(command, spans);
+  written_keys::AddSingleKey(command, spans);
   if (command.has_compare_and_set()) spans.push_back(SpanOfKey(command.compare_and_set().key()));
   if (command.has_delete_range()) {
-    AddRange(command.delete_range().first(), command.delete_range().last(), spans);
+    written_keys::AddRange(command.delete_range().first(), command.delete_range().last(), spans);
   }
   for (const auto* branch : {&command.transaction().then(), &command.transaction().otherwise()}) {
-    for (const wire::Operation& operation : *branch) AddSingleKey(operation, spans);
+    for (const wire::Operation& operation : *branch) written_keys::AddSingleKey(operation, spans);
   }
   AllParts(
       command.range_transaction(), [](const wire::RangeCompare&) { return true; },
       [&spans](const wire::RangeOperation& operation) {
-        AddRangeOperation(operation, spans);
+        written_keys::AddRangeOperation(operation, spans);
         return true;
       });
   return spans;
