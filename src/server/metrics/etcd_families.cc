@@ -29,8 +29,9 @@ bool IsAmongMethods(std::string_view name, std::initializer_list<std::string_vie
 }
 
 const char* GrpcTypeOf(std::string_view name) {
+  if (name.ends_with("Health/Watch")) return "server_stream";
   if (IsAmongMethods(name, {"Watch", "LeaseKeepAlive"})) return "bidi_stream";
-  return IsAmongMethods(name, {"Observe", "Snapshot"}) ? "server_stream" : "unary";
+  return IsAmongMethods(name, {"Observe", "Snapshot", "RangeStream"}) ? "server_stream" : "unary";
 }
 
 // A call that waits for as long as its client likes has not failed when its deadline passes.

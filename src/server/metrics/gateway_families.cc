@@ -30,7 +30,7 @@ void AddEtcdCalls(Families& all, const etcd_api::CallCounters& counters) {
                  {{"method", method}, {"code", std::string(ToString(code))}});
     }
     const LatencyHistogram times{counted.latency_buckets, counted.latency_sum_micros};
-    if (times.sum == 0 && !method.starts_with("KV/")) continue;
+    if (times.sum == 0 && (!method.starts_with("KV/") || method == "KV/RangeStream")) continue;
     AddHistogram(latency, times, kMicrosPerSecond, {{"method", method}});
   }
 }
