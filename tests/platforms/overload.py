@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
-"""Recovery from overload, on all three ports with TLS and passwords. It takes about six minutes, and needs a quiet machine.
+"""Recovery from overload, on all three ports with TLS and passwords. It takes about seven minutes, and needs two idle cores.
 
 The capacity is measured first, with the same clients on this machine: reads per second, and new connections per second.
-A fleet then offers half of those reads, through as many connections as the cluster admits in five seconds. It must be back at
+A fleet then offers half of those reads, through as many connections as the cluster admits in 20 seconds. It must be back at
 99 % of its reads within 30 s after a restart of all nodes, a kill of the leader, and a spike of ten times as many clients.
 QUORATE_BIN names a directory with the programs, which are otherwise built.
 Examples:
@@ -15,6 +15,7 @@ import contextlib
 import json
 import os
 import resource
+import shutil
 import statistics
 import subprocess
 import sys
@@ -30,9 +31,11 @@ from overload_fleet import KEY  # noqa: E402
 from processes import DIE_WITH_PARENT  # noqa: E402
 
 PORTS = ("native", "HTTP", "etcd")
-LIMIT, WINDOW, SPIKE, CONNECTING = 30, 5, 5, 5  # seconds
+LIMIT, WINDOW, SPIKE, CONNECTING = 30, 5, 5, 20  # seconds
 SUCCESS = 0.99
 MAX_CLIENTS = 1000  # of `quorate bench`
+# On shared cores, busy nodes would slow the fleet down until it no longer overloads them.
+NODE_CORE, *FLEET_CORES = sorted(os.sched_getaffinity(0))
 
 
 class Fleet:
@@ -47,7 +50,8 @@ class Fleet:
         environment = {**os.environ, **cluster.environment, "QUORATE_TLS_CERTIFICATE": "", "QUORATE_TLS_KEY": "",
                        "QUORATE_USER": "fleet", "QUORATE_SECRET": (cluster.directory / "secret").read_text()}
         self.rate, self.seconds, self.errors = rate, [], None
-        self.process = subprocess.Popen([*DIE_WITH_PARENT, *map(str, [*command, "--clients", clients, "--rate", rate, *more])],
+        command = ["taskset", "-c", ",".join(map(str, FLEET_CORES)), *command, "--clients", clients, "--rate", rate, *more]
+        self.process = subprocess.Popen([*DIE_WITH_PARENT, *map(str, command)],
                                         stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, env=environment)
         self.reader = threading.Thread(target=self.read)
         self.reader.start()
@@ -108,7 +112,7 @@ EVENTS = {"restart": restart, "leader-kill": kill_leader, "spike": spike}
 
 
 def check_port(cluster, port, events):
-    """Yields whether the fleet recovered from its own start, and from each event."""
+    """Yields whether the fleet recovered from its own start, and from each event, until the first failure."""
     # A machine may prefer a costly key exchange, with which Python's threads would overload their own process.
     more = () if port == "native" else ("--curve", "prime256v1")
     reads, connections = measure(cluster, port, 16, *more), measure(cluster, "HTTP", 8, "--reconnect", *more)
@@ -129,16 +133,31 @@ def check_port(cluster, port, events):
             verdict = failure if took is None else f"recovered in {took:.0f} s"
             print(f"{port}: {event}: {verdict}", flush=True)
             yield took is not None
+            if took is None:
+                return
             for node in cluster:
                 if not node.running:
                     node.start()
             cluster.wait_ready()
 
 
+def give_rsa_keys(certs):
+    """Signing with such a key costs far more than verifying, so a handshake loads the node more than the fleet."""
+    def openssl(*words):
+        subprocess.run(["openssl", *words], cwd=certs, check=True, capture_output=True)
+
+    openssl("genrsa", "-out", "rsa.key", "4096")
+    for certificate in list(certs.glob("member*.crt")):
+        openssl("x509", "-x509toreq", "-in", certificate, "-key", "rsa.key", "-copy_extensions", "copy", "-out", "rsa.request")
+        openssl("x509", "-req", "-in", "rsa.request", "-CA", "authority.crt", "-CAkey", "authority.key",
+                "-copy_extensions", "copy", "-out", certificate)
+        shutil.copyfile(certs / "rsa.key", certificate.with_suffix(".key"))
+
+
 def start_cluster(stack):
     cluster = Cluster(3, flags=["--http-api", "--tls-clients", "any"])
     stack.callback(cluster.stop)
-    cluster.secure("--clients", "client")
+    give_rsa_keys(cluster.secure("--clients", "client"))
     cluster.serve_etcd()
     cluster.__enter__().wait_ready()
     cluster.enable_history("")
@@ -155,10 +174,13 @@ def main():
     parser.add_argument("--ports", nargs="+", choices=PORTS, default=PORTS, help="default: all")
     parser.add_argument("--events", nargs="+", choices=EVENTS, default=list(EVENTS), help="default: all")
     options = parser.parse_args()
+    if not FLEET_CORES:
+        sys.exit("overload: this test needs two cores")
     if "QUORATE_BIN" not in os.environ:
         subprocess.run([ROOT / "run", "build"], check=True)
     hard = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
     resource.setrlimit(resource.RLIMIT_NOFILE, (hard, hard))
+    os.sched_setaffinity(0, {NODE_CORE})  # The nodes inherit it.
     with contextlib.ExitStack() as stack:
         cluster = start_cluster(stack)
         results = [recovered for port in options.ports for recovered in check_port(cluster, port, options.events)]
