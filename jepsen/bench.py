@@ -13,7 +13,9 @@ History rows: history-puts (inside and outside the prefix, also on --baseline an
 etcd API rows, which "etcd-api" selects: etcd-puts, etcd-gets, etcd-list (50,000 records in pages), etcd-watch (1,000 watchers).
 Also on that API: etcd-resume (10,000 quiet watches resume after 100,000 other changes), etcd-count (count_only and limit=1
   over 20,000 records of 4 kB), kubernetes (transactions of 2 to 20 kB with watches, lists, counts, leases and compactions),
-  volume (time per byte and memory with --gigabytes of such objects, and with a tenth of that).
+  volume (time per byte and memory with --gigabytes of such objects, and with a tenth of that),
+  overwrites (bytes written, CPU and disk use of one member with 4.4 % and 44 % of --gigabytes),
+  distant (puts, locks and the row kubernetes with 2 and 65 ms between members).
 "published" selects the rows of the table in docs/reference/benchmarks.md.
 
 Clients and servers share the machine, so absolute figures vary. Load rows alternate between systems, and a ratio is
@@ -30,10 +32,12 @@ from cluster import ROOT, ClusterError
 from etcd_client import GrpcError
 from perf import conditions, large_rows, load_rows, range_rows, rounds
 from perf.count_row import EtcdCount
+from perf.distant_row import Distant
 from perf.etcd_rows import ETCD_ROWS
 from perf.history_rows import HISTORY_ROWS
 from perf.http_row import Http
 from perf.kubernetes_row import Kubernetes
+from perf.overwrites_row import Overwrites
 from perf.peers import PEERS, why_unavailable
 from perf.state_rows import STATE_ROWS, Row
 from perf.systems import Machine
@@ -42,7 +46,8 @@ from perf.volume_row import MIN_GIGABYTES, Volume
 from perf.watch_row import Watch
 from perf.witness import processor_time, stolen_percent
 
-OWN_ROWS = [*STATE_ROWS, Watch, Http, *HISTORY_ROWS, *ETCD_ROWS, EtcdCount, Kubernetes, Volume]  # each with a cluster of its own
+OWN_ROWS = [*STATE_ROWS, Watch, Http, *HISTORY_ROWS, *ETCD_ROWS, EtcdCount, Kubernetes, Distant, Overwrites,
+            Volume]  # each with a cluster of its own
 LOAD_NAMES = [row.name for row in load_rows.all_rows()]
 STATE_NAMES = [row.name for row in OWN_ROWS]
 ALL_NAMES = LOAD_NAMES + range_rows.NAMES + large_rows.NAMES + STATE_NAMES
@@ -50,7 +55,7 @@ DEFAULT_ROWS = ["puts", "strong", "eventual", "one", "thousand", "idle"]
 ROW_SETS = {"all": ALL_NAMES,
             "etcd-api": [row.name for row in ETCD_ROWS if row.name != "etcd-resume"],
             "published": ["puts", "txn", "strong", "one", "count", "history-puts", "etcd-puts", "etcd-gets", "etcd-list",
-                          "etcd-watch", "etcd-count", "kubernetes"]}
+                          "etcd-watch", "etcd-count", "kubernetes", "thousand", "distant", "overwrites"]}
 QUICK = {"runs": 1, "seconds": 2, "keys": 10_000, "records": 10_000, "cold_keys": 100_000, "minutes": 0.5,
          "history_rate": 1000, "history_retention": 2, "gigabytes": 0.1}
 
@@ -83,7 +88,8 @@ def parse_arguments(arguments):
     parser.add_argument("--cold-keys", type=int, default=5_000_000, metavar="KEYS",
                         help="restart with this many keys in the row cold (default: %(default)s)")
     parser.add_argument("--gigabytes", type=float, default=10, metavar="GB",
-                        help="load this much data in the row volume, or less if the disk is short (default: %(default)s)")
+                        help="load this much data in the row volume, or less if the disk is short. It also scales the "
+                             "row overwrites (default: %(default)s)")
     parser.add_argument("--value-size", type=int, default=256, help="use values of this many bytes (default: %(default)s)")
     parser.add_argument("--minutes", type=float, default=30, help="run each soak test for this long (default: %(default)s)")
     parser.add_argument("--history-rate", type=int, default=10_000, metavar="N",

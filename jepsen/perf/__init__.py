@@ -8,6 +8,8 @@
     etcd_rows.py   the etcd API, with the same client as etcd
     count_row.py   first and repeated counts through that API
     kubernetes_row.py  a load shaped like that of Kubernetes
+    distant_row.py  puts, locks and that load with a delay between the members
+    overwrites_row.py  bytes written and disk use under sustained overwrites
     volume_row.py  time per byte and memory at two data sizes, with the steps of volume_steps.py
     http_row.py    the HTTP API
     watch_row.py   watches

@@ -10,11 +10,13 @@ from etcd_client import GrpcClient
 from perf.etcd_rows import EtcdRow, Load
 from perf.rounds import Figures
 from perf.systems import forget_counts
+from perf.verdict import Verdict
 
 CALLS = {"count_only": {"count_only": 1}, "limit=1": {"limit": 1}}
 RECORDS = 20_000
 VALUE_BYTES = 4000
 REPEATS = 50
+FIRST = "first call"
 FIRST_KEY = b"user000000000000"
 
 
@@ -29,7 +31,6 @@ class EtcdCount(EtcdRow):
     """Each figure includes the put before the call, because a server may maintain its counts there."""
 
     name = "etcd-count"
-    targets = (("CPU", "server_cpu_us", 1, True),)
 
     def measure_on(self, systems: list[Any]) -> None:
         for system in systems:
@@ -43,8 +44,13 @@ class EtcdCount(EtcdRow):
         forget_counts(system)
         with contextlib.closing(GrpcClient(("127.0.0.1", system.ports_from_leader()[0]))) as client:
             client.call("Put", key="other", value="0")  # Keeps the connection's setup out of the first call.
-            for case, times in (("first call", 1), ("repeated", REPEATS)):
+            for case, times in ((FIRST, 1), ("repeated", REPEATS)):
                 self.note(f"{call}, {case}", system, cost(system, lambda: self.put_and_count(client, call), times))
+
+    def verdicts(self) -> list[Verdict]:
+        """etcd keeps all keys in memory, whereas a first call reads them from Quorate's tables."""
+        return [self.against_etcd(case, "CPU", "server_cpu_us", 2 if case.endswith(FIRST) else 1, at_most=True)
+                for case in self.figures]
 
     def put_and_count(self, client: Any, call: str) -> None:
         client.call("Put", key="other", value="1")

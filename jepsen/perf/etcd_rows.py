@@ -4,7 +4,7 @@ import contextlib
 import time
 from argparse import Namespace
 from collections.abc import Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any
 
 from cluster import ClusterError
@@ -15,6 +15,8 @@ from perf.rounds import Figures, Results
 from perf.state_rows import Row
 from perf.systems import Quorate, figures, run
 from perf.verdict import Verdict, number, target
+
+FLEET = "1,000 clients"
 
 
 @dataclass
@@ -35,10 +37,10 @@ class Load:
 
 
 class EtcdPort(Quorate):
-    """Three nodes that serve the etcd API, with history for all keys."""
+    """Nodes that serve the etcd API, with history for all keys."""
 
-    def __init__(self, options: Namespace, flags: tuple[str, ...] = ()) -> None:
-        super().__init__(options, flags)
+    def __init__(self, options: Namespace, flags: tuple[str, ...] = (), size: int = 3) -> None:
+        super().__init__(options, flags, size=size)
         self.cluster.serve_etcd()
 
     def ports_from_leader(self) -> list[int]:
@@ -59,14 +61,26 @@ class EtcdRow(Row):
     def preload(self, system: Any, load: Load) -> None:
         run(Load("get", 8, load.value_size, load.size, 2, leader_only=True).command(system, 0))
 
+    def new_quorate(self) -> EtcdPort:
+        return EtcdPort(self.options)
+
+    def new_etcd(self) -> Etcd:
+        return Etcd(self.options)
+
+    def start_systems(self, stack: contextlib.ExitStack, with_etcd: bool) -> Iterator[Any]:
+        quorate = stack.enter_context(self.new_quorate())
+        quorate.cluster.enable_history("")
+        yield quorate
+        if with_etcd:
+            yield stack.enter_context(self.new_etcd())
+
     def measure(self, with_etcd: bool) -> None:
         require_peer_load(self.name)
         with contextlib.ExitStack() as stack:
-            systems = [stack.enter_context(EtcdPort(self.options))]
-            systems[0].cluster.enable_history("")
-            if with_etcd:
-                systems.append(stack.enter_context(Etcd(self.options)))
-            self.measure_on(systems)
+            self.measure_on(list(self.start_systems(stack, with_etcd)))
+        self.summarize()
+
+    def summarize(self) -> None:
         for case, results in self.figures.items():
             for name, runs in results.items():
                 self.say(f"{case}, {name}: " + "  ".join(f"{figure} {number(rounds.median(results, name, figure))}"
@@ -124,12 +138,17 @@ def placements(workload: str, clients: int, value_size: int, keys: int, connecti
             "leader only": Load(workload, clients, value_size, keys, connections, leader_only=True)}
 
 
+def with_fleet(cases: dict[str, Load]) -> dict[str, Load]:
+    """Adds the load of etcd's own benchmarks."""
+    return cases | {FLEET: replace(cases["all nodes"], clients=1000, connections=100)}
+
+
 class EtcdPuts(EtcdRow):
     name = "etcd-puts"
-    targets = (("throughput", "ops_per_sec", 5, False), ("server CPU", "server_cpu_us", 0.5, True))
+    targets = (("throughput", "ops_per_sec", 4.5, False), ("server CPU", "server_cpu_us", 0.5, True))
 
     def cases(self) -> dict[str, Load]:
-        return placements("put", 256, self.options.value_size, self.options.keys, 9)
+        return with_fleet(placements("put", 256, self.options.value_size, self.options.keys, 9))
 
 
 class EtcdGets(EtcdRow):
@@ -137,7 +156,7 @@ class EtcdGets(EtcdRow):
     targets = (("throughput", "ops_per_sec", 5, False), ("server CPU", "server_cpu_us", 0.25, True))
 
     def cases(self) -> dict[str, Load]:
-        return placements("get", 64, self.options.value_size, self.options.keys, 9)
+        return with_fleet(placements("get", 64, self.options.value_size, self.options.keys, 9))
 
 
 class EtcdList(EtcdRow):

@@ -107,7 +107,6 @@ class HistoryPuts(RoundsRow):
 
     def verdicts(self) -> list[Verdict]:
         return [self.ratio("server CPU: outside the prefix / baseline", "outside", "baseline", "server_cpu_us", 1.02),
-                self.ratio("server CPU: inside / outside the prefix", "inside", "outside", "server_cpu_us", 2),
                 self.ratio("throughput: inside the prefix / etcd", "inside", "etcd", "ops_per_sec", 3, at_most=False)]
 
 

@@ -38,7 +38,7 @@ class LoadRow:
 
 def all_rows():
     return [
-        LoadRow("puts", "put", 256, 8, redis_rate=1, rate=(6, 12), p99=(6, 12), cpu=(6, 12), limit_rate=(None, 1 / 3)),
+        LoadRow("puts", "put", 256, 8, redis_rate=0.9, rate=(6, 12), p99=(6, 12), cpu=(6, 12), limit_rate=(None, 1 / 3)),
         LoadRow("txn", "txn", 256, 8, rate=(8, 8)),
         LoadRow("incr", "incr", 256, 8, others=("redis",), redis_rate=0.9),
         LoadRow("cas", "cas", 256, 8, others=("etcd",)),

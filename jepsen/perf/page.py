@@ -12,9 +12,11 @@ from typing import Any
 
 from perf import chart, tables
 from perf.kubernetes_row import EQUAL_RATE
-from perf.published import CPU, RATE, measured
-from perf.rounds import median, ratio
+from perf.overwrites_row import SHARES
+from perf.published import RATE, measured
+from perf.rounds import median
 from perf.tables import SYSTEMS, cell, rounded
+from perf.volume_row import GB
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 RESULT, VOLUME_RESULT = "docs/reference/benchmarks.json", "docs/reference/benchmarks-volume.json"
@@ -45,10 +47,9 @@ def failures(saved: Any) -> str:
 
 def notes(saved: Any) -> str:
     lines = [failures(saved)]
-    history = saved["state"].get("history-puts", {})
-    if cost := ratio(history, "inside", "outside", CPU.figure):
-        lines.append(f"A put with history costs {cost:.1f} times the server CPU of a put outside the history prefix, "
-                     f"which took {rounded(median(history, 'outside', CPU.figure))} µs in the same rounds.")
+    if overwrites := saved["state"].get("overwrites"):
+        small, large = (rounded(median(overwrites[case], "quorate", "bytes") / GB) for case in SHARES)
+        lines.append(f"The overwrites ran once, on one member. The small database held {small} GB, and the large one {large} GB.")
     if equal := saved["state"].get("kubernetes", {}).get(EQUAL_RATE):
         lines.append(f"The equal rate was {rounded(median(equal, 'quorate', 'offered_per_sec'))} updates per second, of which "
                      f"Quorate served {cell(equal, 'quorate', RATE)} and etcd {cell(equal, 'etcd', RATE)}.")

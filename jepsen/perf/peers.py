@@ -104,13 +104,17 @@ class Etcd(Peer):
         ports = free_ports(2 * self.size)
         self.ports: list[int] = ports[:self.size]
         urls = [f"http://127.0.0.1:{port}" for port in ports]
-        members = ",".join(f"n{i}={url}" for i, url in enumerate(urls[self.size:]))
+        advertised = [f"http://{self.advertised(port)}" for port in ports[self.size:]]
+        members = ",".join(f"n{i}={url}" for i, url in enumerate(advertised))
         for i, (client, peer) in enumerate(zip(urls[:self.size], urls[self.size:])):
             flags = {"name": f"n{i}", "data-dir": self.directory / f"n{i}", "listen-client-urls": client,
-                     "advertise-client-urls": client, "listen-peer-urls": peer, "initial-advertise-peer-urls": peer,
+                     "advertise-client-urls": client, "listen-peer-urls": peer, "initial-advertise-peer-urls": advertised[i],
                      "initial-cluster": members, "quota-backend-bytes": 8 << 30, "log-level": "error"}
             self.spawn("etcd", *(f"--{name}={value}" for name, value in flags.items()), *self.extra_flags)
         wait_until(self.accepts_writes, 30, "etcd does not accept writes", interval=0.2)
+
+    def advertised(self, peer_port: int) -> str:
+        return f"127.0.0.1:{peer_port}"
 
     def accepts_writes(self) -> bool:
         try:
@@ -121,7 +125,7 @@ class Etcd(Peer):
     @staticmethod
     def ask(port: int, path: str, body: bytes = b"{}") -> Any:
         direct = urllib.request.build_opener(urllib.request.ProxyHandler({}))
-        with direct.open(f"http://127.0.0.1:{port}/v3/{path}", body, timeout=5) as reply:
+        with direct.open(f"http://127.0.0.1:{port}/v3/{path}", body, timeout=30) as reply:
             return json.load(reply)
 
     def leader_port(self) -> int:

@@ -3,7 +3,10 @@
 from dataclasses import dataclass
 from typing import Any
 
+from perf.distant_row import LOCKS, PUTS, ROUND_TRIPS_MS, UPDATES, case_name
+from perf.etcd_rows import FLEET
 from perf.kubernetes_row import EQUAL_RATE, SATURATED
+from perf.overwrites_row import SHARES
 from perf.rounds import Results, ratio
 
 NATIVE, PORT = "Native", "etcd port"
@@ -17,7 +20,7 @@ class Metric:
 
     def advantage(self, results: Results, peer: str) -> float | None:
         """Above 1, Quorate is better than the peer."""
-        over, under = ("quorate", peer) if self.figure == "ops_per_sec" else (peer, "quorate")
+        over, under = ("quorate", peer) if self.figure in ("ops_per_sec", "gets_per_sec") else (peer, "quorate")
         return ratio(results, over, under, self.figure)
 
 
@@ -29,6 +32,9 @@ CPU = Metric("Server CPU (µs/op)", "server_cpu_us")
 CALL_CPU = Metric("Server CPU (ms/op)", "server_cpu_us", 1e-3)
 TIME = Metric("Time (ms)", "seconds", 1e3)
 LIST_TIME = Metric("Time (ms)", "p50_us", 1e-3)
+OVERWRITES = (RATE, CPU, Metric("Bytes written per byte", "written_per_byte"),
+              Metric("Database / retained data", "disk_per_byte"), Metric("Later gets (ops/s)", "gets_per_sec"),
+              Metric("Later list (s)", "list_seconds"))
 
 
 @dataclass(frozen=True)
@@ -53,14 +59,17 @@ WORKLOADS = [
     Workload(NATIVE, "Puts", ("load", "puts"), (RATE, P99, CPU), headline=True),
     Workload(NATIVE, "Puts with history", ("state", "history-puts"), (RATE, CPU), system="inside"),
     Workload(NATIVE, "Puts, one client", ("load", "one"), (P50, P99)),
+    Workload(NATIVE, f"Puts, {FLEET}", ("load", "thousand"), (RATE,)),
     Workload(NATIVE, "Transactions", ("load", "txn"), (RATE, P99)),
     Workload(NATIVE, "Linearizable gets", ("load", "strong"), (RATE, P99, CPU), headline=True),
     Workload(NATIVE, "Count, first call", ("data", "count"), (TIME,)),
     Workload(NATIVE, "Count, repeated", ("data", "count-repeated"), (TIME,)),
     Workload(PORT, "Puts", ("state", "etcd-puts", "all nodes"), (RATE, P99, CPU), headline=True),
     Workload(PORT, "Puts, leader only", ("state", "etcd-puts", "leader only"), (RATE,)),
+    Workload(PORT, f"Puts, {FLEET}", ("state", "etcd-puts", FLEET), (RATE,)),
     Workload(PORT, "Linearizable gets", ("state", "etcd-gets", "all nodes"), (RATE, P99, CPU), headline=True),
     Workload(PORT, "Linearizable gets, leader only", ("state", "etcd-gets", "leader only"), (RATE,)),
+    Workload(PORT, f"Linearizable gets, {FLEET}", ("state", "etcd-gets", FLEET), (RATE,)),
     Workload(PORT, "Paged list", ("state", "etcd-list", "all nodes"), (LIST_TIME,)),
     Workload(PORT, "Paged list, leader only", ("state", "etcd-list", "leader only"), (LIST_TIME,)),
     *(Workload(PORT, case, ("state", "etcd-count", case), (CALL_CPU,))
@@ -68,8 +77,12 @@ WORKLOADS = [
     *(Workload(PORT, f"1,000 watchers, {case}", ("state", "etcd-watch", case), (P99, P50))
       for case in ("one prefix", "own keys")),
     Workload(PORT, "Kubernetes-style updates", ("state", "kubernetes", SATURATED), (RATE, CPU), headline=True),
+    Workload(PORT, "Kubernetes-style events", ("state", "kubernetes", SATURATED), (EVENT_P99,)),
     Workload(PORT, "Kubernetes-style updates, equal rate", ("state", "kubernetes", EQUAL_RATE), (P99,)),
     Workload(PORT, "Kubernetes-style events, equal rate", ("state", "kubernetes", EQUAL_RATE), (EVENT_P99,)),
+    *(Workload(PORT, case_name(load, round_trip), ("state", "distant", case_name(load, round_trip)), (RATE,))
+      for round_trip in ROUND_TRIPS_MS for load in (PUTS, LOCKS, UPDATES)),
+    *(Workload(PORT, f"Overwrites, {case} database", ("state", "overwrites", case), OVERWRITES) for case in SHARES),
 ]
 
 

@@ -80,9 +80,9 @@ class Quorate:
 
     name = "quorate"
 
-    def __init__(self, options, flags=(), name="quorate"):
+    def __init__(self, options, flags=(), name="quorate", size=3):
         self.options = options
-        self.cluster = Cluster(3, directory=options.dir, flags=flags)
+        self.cluster = Cluster(size, directory=options.dir, flags=flags)
         self._use(name)
 
     def _use(self, name):

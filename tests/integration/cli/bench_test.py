@@ -12,6 +12,7 @@ from perf.count_row import EtcdCount
 from perf.etcd_rows import EtcdPuts, parse_round
 from perf.history_rows import HistorySoak
 from perf.kubernetes_row import EQUAL_RATE, SATURATED, Kubernetes, equal_rate, parse_updates
+from perf.overwrites_row import Overwrites
 from perf.volume_steps import STEPS
 
 
@@ -95,22 +96,24 @@ class Run(unittest.TestCase):
 
 class Counts(unittest.TestCase):
     def test_a_cache_does_not_hide_a_slow_first_call(self):
-        cases = {"first call": one_round("server_cpu_us", 3, 2), "repeated": one_round("server_cpu_us", 1, 2)}
+        cases = {"first call": one_round("server_cpu_us", 5, 2), "repeated": one_round("server_cpu_us", 1, 2)}
         self.assertEqual(missed_targets(EtcdCount, cases), ["first call: CPU / etcd"])
         native = {"count": one_round("seconds", 3, 2), "count-repeated": one_round("seconds", 1, 2)}
         self.assertEqual([verdict.missed for verdict in range_rows.verdicts(native)], [True, False])
 
 
 class KubernetesLoad(unittest.TestCase):
-    def missed(self, throughput=400, etcd_served=50, **latencies):
+    def missed(self, throughput=350, saturated_events=9, etcd_served=50, **latencies):
         equal = {"offered_per_sec": 50, "ops_per_sec": 50, "p99_us": 9, "event_p99_us": 9}
         return missed_targets(Kubernetes, {
-            SATURATED: one_round("ops_per_sec", throughput, 100),
+            SATURATED: {"quorate": [{"ops_per_sec": throughput, "event_p99_us": saturated_events}],
+                        "etcd": [{"ops_per_sec": 100, "event_p99_us": 9}]},
             EQUAL_RATE: {"quorate": [equal | latencies], "etcd": [equal | {"ops_per_sec": etcd_served}]}})
 
     def test_each_target_can_be_missed(self):
         self.assertEqual(self.missed(), [])
-        self.assertEqual(self.missed(throughput=399), ["saturated: throughput / etcd"])
+        self.assertEqual(self.missed(throughput=349), ["saturated: throughput / etcd"])
+        self.assertEqual(self.missed(saturated_events=10), ["saturated: event p99 / etcd"])
         self.assertEqual(self.missed(p99_us=10), ["equal rate: write p99 / etcd"])
         self.assertEqual(self.missed(event_p99_us=10), ["equal rate: event p99 / etcd"])
         self.assertEqual(self.missed(etcd_served=40), ["equal rate: share that all systems served"])
@@ -125,6 +128,16 @@ class KubernetesLoad(unittest.TestCase):
         for wrong in ("conflicts=6", "events=94", "lists=0", "compactions=0"):
             with self.subTest(wrong), self.assertRaises(ClusterError):
                 parse_updates(f"{output} {wrong}", 1, 1)
+
+
+class SustainedOverwrites(unittest.TestCase):
+    def test_each_target_can_be_missed(self):
+        met = {"written_per_byte": 4, "disk_per_byte": 2.5, "peak_resident_mib": 1024, "server_cpu_us": 9, "list_seconds": 9,
+               "gets_per_sec": 9}
+        self.assertEqual(missed_targets(Overwrites, {"small": {"quorate": [met], "etcd": [met]}}), [])
+        for figure, value in met.items():
+            worse = met | {figure: value + (-1 if figure == "gets_per_sec" else 1)}
+            self.assertEqual(len(missed_targets(Overwrites, {"small": {"quorate": [worse], "etcd": [met]}})), 1, figure)
 
 
 class Volume(unittest.TestCase):

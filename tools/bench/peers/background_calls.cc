@@ -9,8 +9,6 @@ namespace {
 namespace pb = etcd_api::pb;
 
 constexpr std::size_t kTicksPerSecond = 10;
-// No object may expire during the longest load.
-constexpr std::int64_t kLeaseSeconds = 200'000;
 
 }  // namespace
 

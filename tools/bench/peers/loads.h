@@ -3,7 +3,7 @@
 //   loads.h                      the loads
 //   connection.h, grpc.h         the socket, and gRPC calls over it
 //   store.h, etcd.cc, redis.cc   single operations in both protocols
-//   closed_loop.cc, paged_list.cc, watchers.cc   one load each
+//   closed_loop.cc, paged_list.cc, watchers.cc, locks.cc   one load each
 //   channel.h, objects.h         checked calls, and objects like those of Kubernetes
 //   object_loads.cc              simple loads over those objects
 //   kubernetes.cc                the mixed load, with object_watches.h and background_calls.h
@@ -25,6 +25,9 @@
 namespace quorate::peers {
 
 using Clock = std::chrono::steady_clock;
+
+// No key may expire during the longest load.
+inline constexpr std::int64_t kLeaseSeconds = 200'000;
 
 struct Plan {
   std::string system;
@@ -66,6 +69,8 @@ void RunClosedLoop(const Plan& plan);
 void RunPagedLists(const Plan& plan);
 // Puts at a fixed rate, and measures the delay until each watcher has the event.
 void RunWatchers(const Plan& plan);
+// Acquires and releases contended locks.
+void RunLocks(const Plan& plan);
 // Loads, lists, reads or overwrites objects of 2 to 20 kB.
 void RunObjectLoad(const Plan& plan);
 // Updates those objects in transactions, alongside watches, lists, counts, leases and compactions.

@@ -13,6 +13,7 @@ constexpr const char* kUsage = R"(usage:
   quorate-peer-load etcd|redis PORT,... WORKLOAD CLIENTS SECONDS VALUE_BYTES KEYS CONNECTIONS
   quorate-peer-load etcd PORT,... list CLIENTS SECONDS VALUE_BYTES KEYS CONNECTIONS
   quorate-peer-load etcd PORT,... watch-prefix|watch-keys WATCHERS SECONDS VALUE_BYTES RATE CONNECTIONS
+  quorate-peer-load etcd PORT,... lock CLIENTS SECONDS 0 LOCKS CONNECTIONS
   quorate-peer-load etcd PORT,... kubernetes CLIENTS SECONDS RATE OBJECTS CONNECTIONS
   quorate-peer-load etcd PORT,... object-get|object-put|object-list CLIENTS SECONDS 0 OBJECTS CONNECTIONS
 The servers listen on 127.0.0.1, and the connections use the ports in turn. A load warms up for an
@@ -40,7 +41,7 @@ bool UsesObjects(const std::string& load) {
 bool IsSupported(const std::string& system, const std::string& load) {
   constexpr std::string_view kWorkloads =
       " put get sget incr txn cas ycsb-a ycsb-b ycsb-c ycsb-e ycsb-f ";
-  if (UsesObjects(load)) return system == "etcd";
+  if (UsesObjects(load) || load == "lock") return system == "etcd";
   if (load == "list" || load == "watch-prefix" || load == "watch-keys") return system == "etcd";
   return (system == "etcd" || system == "redis") &&
          kWorkloads.find(' ' + load + ' ') != std::string_view::npos;
@@ -85,6 +86,7 @@ void RunLoad(const Plan& plan) {
   if (UsesObjects(plan.workload.name)) return RunObjectLoad(plan);
   if (plan.puts_per_second > 0) return RunWatchers(plan);
   if (plan.workload.name == "list" && plan.seconds > 0) return RunPagedLists(plan);
+  if (plan.workload.name == "lock" && plan.seconds > 0) return RunLocks(plan);
   RunClosedLoop(plan);
 }
 

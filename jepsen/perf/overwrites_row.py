@@ -1,0 +1,100 @@
+"""Sustained overwrites of objects of 2 to 20 kB that exceed the caches: bytes written, disk use, and the speed of later reads."""
+
+import contextlib
+import json
+import pathlib
+import re
+from typing import Any
+
+from perf import rounds
+from perf.command import peak_mib
+from perf.etcd_rows import EtcdPort, EtcdRow, Load, require_peer_load
+from perf.peers import Etcd
+from perf.rounds import Figures
+from perf.systems import figures, run
+from perf.verdict import Verdict, target
+from perf.volume_row import GB
+from perf.volume_steps import BUDGET_MIB, MEAN_OBJECT_BYTES
+
+SHARES = {"small": 0.044, "large": 0.44}  # of --gigabytes
+MIN_OBJECTS = 200
+SECONDS_PER_COMPACTION = 1
+MAX_WRITTEN_PER_BYTE, MAX_DISK_PER_BYTE = 4, 2.5
+
+
+class SingleEtcd(Etcd):
+    size = 1
+
+
+def written_bytes(pid: int) -> int:
+    """What the process has sent to the disk, or has left in the page cache for it."""
+    return int(re.findall(r"^write_bytes: (\d+)", pathlib.Path(f"/proc/{pid}/io").read_text("ascii"), re.MULTILINE)[0])
+
+
+class Member:
+    """The only member of a cluster. All members of a larger one would do the same work."""
+
+    def __init__(self, system: Any, objects: int) -> None:
+        self.system, self.objects = system, objects
+        self.port, self.pid = system.ports_from_leader()[0], system.usage.pids[0]
+
+    def load(self, workload: str, clients: int, seconds: float) -> Figures:
+        return dict(figures(run(Load(workload, clients, 0, self.objects, min(clients, 8)).command(self.system, seconds))[0]))
+
+    def overwrite(self, size: float) -> list[Figures]:
+        """Writes `size` bytes in steps, and compacts the history after each."""
+        steps: list[Figures] = []
+        while sum(step["bytes"] for step in steps) < size:
+            step = self.load("object-put", 64, SECONDS_PER_COMPACTION)
+            status = Etcd.ask(self.port, "maintenance/status")
+            steps.append(step | {"disk_per_byte": int(status["dbSize"]) / (size + step["bytes"])})
+            Etcd.ask(self.port, "kv/compaction", json.dumps({"revision": status["header"]["revision"]}).encode())
+        return steps
+
+    def measure(self, read_seconds: float) -> Figures:
+        """The first pass is a warm-up, in which garbage builds up."""
+        usage, size = self.system.usage, self.load("object-put", 8, 0)["bytes"]
+        self.overwrite(size)
+        usage.settle()
+        written, cpu = written_bytes(self.pid), usage.cpu()
+        steps = self.overwrite(size)
+        usage.settle()
+        written, cpu = written_bytes(self.pid) - written, usage.cpu() - cpu
+        puts, put_bytes, seconds = (sum(step[name] for step in steps) for name in ("total", "bytes", "seconds"))
+        gets, listed = self.load("object-get", 64, read_seconds), self.load("object-list", 1, 1)
+        return {"bytes": size, "written_per_byte": written / put_bytes, "server_cpu_us": 1e6 * cpu / puts,
+                "ops_per_sec": puts / seconds, "disk_per_byte": max(step["disk_per_byte"] for step in steps),
+                "gets_per_sec": gets["total"] / gets["seconds"], "list_seconds": listed["seconds"],
+                "peak_resident_mib": peak_mib(self.pid)}
+
+
+class Overwrites(EtcdRow):
+    """Runs once at each size, regardless of --runs. Only one system runs at a time, so each has the whole page cache."""
+
+    name = "overwrites"
+    targets = (("server CPU", "server_cpu_us", 1, True), ("gets", "gets_per_sec", 1, False),
+               ("list time", "list_seconds", 1, True))
+
+    def new_quorate(self) -> EtcdPort:
+        return EtcdPort(self.options, ("--memory", f"{BUDGET_MIB}MiB"), size=1)
+
+    def new_etcd(self) -> Etcd:
+        return SingleEtcd(self.options)
+
+    def measure(self, with_etcd: bool) -> None:
+        require_peer_load(self.name)
+        for case, share in SHARES.items():
+            objects = max(MIN_OBJECTS, round(share * self.options.gigabytes * GB / MEAN_OBJECT_BYTES))
+            with contextlib.ExitStack() as stack:
+                for system in self.start_systems(stack, with_etcd):
+                    self.progress(f"{self.name}: {objects:,} objects, {system.name} ...")
+                    self.note(case, system, Member(system, objects).measure(self.options.seconds))
+                    stack.close()
+        self.summarize()
+
+    def verdicts(self) -> list[Verdict]:
+        bounds = (("bytes written per byte", "written_per_byte", MAX_WRITTEN_PER_BYTE, "x"),
+                  ("database / retained data", "disk_per_byte", MAX_DISK_PER_BYTE, "x"),
+                  ("peak resident memory", "peak_resident_mib", BUDGET_MIB, " MiB"))
+        return [*(target(self.name, f"{case}: {what}", rounds.median(results, "quorate", figure), bound, True, unit)
+                  for case, results in self.figures.items() for what, figure, bound, unit in bounds), *super().verdicts()]
