@@ -11,6 +11,9 @@ namespace {
 constexpr std::chrono::milliseconds kQueueTickInterval{250};
 // Other handlers run after calls of this weight have started.
 constexpr std::size_t kWeightPerHandler = 1 << 20;
+// A connection's turn starts further light calls up to this weight, so that their replies share a
+// write to its socket.
+constexpr std::size_t kWeightPerTurn = 256 << 10;
 // A connection with less unsent output always gets one call at a time.
 constexpr std::size_t kSmallBacklogBytes = 256 << 10;
 // A smaller reply is not worth a reservation.
@@ -188,21 +191,33 @@ void FairQueue::StartSoon() {
 void FairQueue::StartWaiting() {
   std::size_t started = 0;
   while (started < kWeightPerHandler && !ready_.empty() && running_.weight < limits_.total) {
-    Flow& flow = TakeFirstReady();
-    if (flow.waiting.empty()) {  // its calls have expired
-      Update(flow);
-      continue;
-    }
-    const Waiter waiter = std::move(flow.waiting.front());
-    flow.waiting.pop_front();
-    Turn turn = Run(flow, waiter.demand);
-    started += turn.place_.weight;
-    virtual_time_ += turn.place_.weight / (ready_.size() + 1);
-    Update(flow);
-    waiter.start(std::move(turn));
+    started += ServeFlow(TakeFirstReady());
   }
   start_posted_ = false;
   StartSoon();
+}
+
+// Returns the weight of the calls that it has started. All calls of the flow may have expired.
+std::size_t FairQueue::ServeFlow(Flow& flow) {
+  const auto others = ready_by_user_.find(flow.user);
+  const std::size_t rivals = 1 + (others != ready_by_user_.end() ? others->second : 0);
+  std::vector<std::pair<Start, Turn>> calls;
+  std::size_t weight = 0;
+  for (; !flow.waiting.empty(); flow.waiting.pop_front()) {
+    Waiter& next = flow.waiting.front();
+    const std::size_t added = WeightOf(flow, next.demand);
+    if (!calls.empty()) {  // Update() has charged the first
+      const bool fits = weight + added <= kWeightPerTurn && running_.weight < limits_.total;
+      if (!fits || !MayRun(flow, next.demand)) break;
+      flow.finish_time += rivals * added;
+    }
+    weight += added;
+    calls.emplace_back(std::move(next.start), Run(flow, next.demand));
+  }
+  virtual_time_ += weight / (ready_.size() + 1);
+  Update(flow);
+  for (auto& [start, turn] : calls) start(std::move(turn));
+  return weight;
 }
 
 void FairQueue::Tick(Clock::time_point now) {

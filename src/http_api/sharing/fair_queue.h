@@ -126,6 +126,7 @@ class FairQueue : public std::enable_shared_from_this<FairQueue> {
   Flow& TakeFirstReady();
   void StartSoon();
   void StartWaiting();
+  std::size_t ServeFlow(Flow& flow);
   void ForgetIfStuck(Running& running);
   void ScheduleTick();
 

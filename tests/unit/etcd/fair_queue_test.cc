@@ -70,6 +70,18 @@ TEST_F(FairQueueTest, ALightCallOvertakesTheHeavyCallsOfManyConnections) {
   EXPECT_TRUE(started_.starts_with("gggggb")) << started_;
 }
 
+TEST_F(FairQueueTest, ATurnStartsSeveralLightCallsOfOneConnection) {
+  for (int i = 0; i < 4; ++i) Send(Connect(), 'g');
+  const HttpRequest first = Connect();
+  const HttpRequest second = Connect();
+  for (int i = 0; i < 100; ++i) {
+    Send(first, 'a', {64 << 10, false});
+    Send(second, 'b', {64 << 10, false});
+  }
+  EndOldest();
+  EXPECT_EQ(started_, "ggggaaaabbbbaaaabbbb");
+}
+
 TEST_F(FairQueueTest, AReadThatWasSmallGoesFirstOnANewConnection) {
   Send(Connect(), 'b', {0, true, 7});
   turns_.back().EndWithReply(10);
