@@ -8,8 +8,10 @@
 namespace quorate::etcd_api::watch {
 
 Feed::Feed(std::shared_ptr<Source> source, std::shared_ptr<const KeySpace> keys, Range range,
-           std::uint64_t after, bool previous, std::shared_ptr<memory::Account> account)
+           std::uint64_t after, bool previous, std::shared_ptr<memory::Account> account,
+           std::size_t window_bytes)
     : source_(std::move(source)),
+      window_bytes_(window_bytes),
       window_(std::move(keys), std::move(range), after, previous, std::move(account)) {}
 
 Feed::~Feed() {
@@ -84,7 +86,7 @@ void Feed::OnPage(Result<ChangePage> page) {
       while (const auto ticket = ranges_.Find(change.key)) WakeWaiter(*ticket, change.revision - 1);
     }
     const auto& account = window_.memory().account();
-    window_.Trim(account->HasRoom(MemoryOf(page->changes)) ? kWindowBytes : 0);
+    window_.Trim(account->HasRoom(MemoryOf(page->changes)) ? window_bytes_ : 0);
     window_.Append(*std::move(page));
   } else {
     error_ = std::move(page.error());

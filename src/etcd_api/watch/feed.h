@@ -22,6 +22,7 @@ class Feed : public std::enable_shared_from_this<Feed> {
  public:
   // The window holds this much in addition to the newest page, while memory has room.
   static constexpr std::size_t kWindowBytes = std::size_t{1} << 20;
+  static constexpr std::size_t kSmallWindowBytes = 64 << 10;  // for each of many feeds
 
   using Ticket = RangeIndex::Id;
   // The argument is a revision up to which the awaited range has not changed.
@@ -30,7 +31,8 @@ class Feed : public std::enable_shared_from_this<Feed> {
 
   // The window is charged to `account`. The feed stops with NoMemoryError() if a page does not fit.
   Feed(std::shared_ptr<Source> source, std::shared_ptr<const KeySpace> keys, Range range,
-       std::uint64_t after, bool previous, std::shared_ptr<memory::Account> account);
+       std::uint64_t after, bool previous, std::shared_ptr<memory::Account> account,
+       std::size_t window_bytes);
   ~Feed();
   Feed(const Feed&) = delete;
   Feed& operator=(const Feed&) = delete;
@@ -63,6 +65,7 @@ class Feed : public std::enable_shared_from_this<Feed> {
   void WakeWaiter(Ticket ticket, std::uint64_t unchanged_through);
 
   const std::shared_ptr<Source> source_;
+  const std::size_t window_bytes_;
   ChangeWindow window_;
   std::optional<Error> error_;
   const Cancellation polling_ = Cancellation::Make();

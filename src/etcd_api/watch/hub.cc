@@ -51,14 +51,29 @@ std::shared_ptr<Feed> Hub::Join(const Interest& interest, std::uint64_t position
   if (feed != nullptr) return position >= feed->window().after() ? feed : nullptr;
   if (!caught_up) return nullptr;
   PruneFeeds();
-  const Range& followed = feeds_.size() < kMaxNarrowFeeds ? range : *scope;
+  const bool narrow = feeds_.size() < kMaxNarrowFeeds;
+  const bool disjoint = !narrow && DeservesDisjointFeed(interest);
+  const Range& followed = narrow || disjoint ? range : *scope;
   auto account = std::make_shared<memory::Account>(pool_, memory::Port::kEtcd);
   account->SetUser(permissions_.user);
   feed = std::make_shared<Feed>(source_, keys_, followed, position, interest.previous,
-                                std::move(account));
+                                std::move(account),
+                                disjoint ? Feed::kSmallWindowBytes : Feed::kWindowBytes);
   feed->Poll();
   feeds_[{followed.first, followed.last, interest.previous}] = feed;
   return feed;
+}
+
+// The polls of each feed count against the user's limits.
+bool Hub::DeservesDisjointFeed(const Interest& interest) const {
+  if (permissions_.quota != 0 || permissions_.rate_limited) return false;
+  const Range& range = interest.range;
+  if (feeds_.size() >= kMaxDisjointFeeds || range.last == range.first + '\0') return false;
+  return std::ranges::none_of(feeds_, [&](const auto& entry) {
+    const auto& [first, last, previous] = entry.first;
+    return previous == interest.previous && (last.empty() || range.first < last) &&
+           (range.last.empty() || first < range.last);
+  });
 }
 
 void Hub::KeepFresh() {

@@ -27,6 +27,9 @@ class Hub : public std::enable_shared_from_this<Hub> {
   // This many ranges get a feed of their own, which carries no unwanted changes. Further watches
   // share one feed for all keys that the user may watch, so native requests do not grow with them.
   static constexpr std::size_t kMaxNarrowFeeds = 16;
+  // The limit is higher for ranges of several keys that overlap no other feed, such as the resource
+  // types of Kubernetes. Together, those fetch each change at most once.
+  static constexpr std::size_t kMaxDisjointFeeds = 256;
 
   using StateCallback = std::function<void(const Result<ClusterState>&)>;
   // Owns the callback of a read. The callback is not called after this has been released.
@@ -64,6 +67,7 @@ class Hub : public std::enable_shared_from_this<Hub> {
 
   const Range* ScopeOf(const Range& range) const;
   std::shared_ptr<Feed> FindFeed(const Range& range, bool previous) const;
+  bool DeservesDisjointFeed(const Interest& interest) const;
   void PruneFeeds();
   void StartStateRead();
 

@@ -196,6 +196,8 @@ class NativeSource final : public Source, public std::enable_shared_from_this<Na
     const auto user = std::ranges::find(access.users, access.asked_by, &User::name);
     if (user == access.users.end()) return {};
     Permissions permissions{.user = user->name, .quota = user->limits.watches};
+    permissions.rate_limited =
+        user->limits.requests_per_second != 0 || user->limits.bytes_per_second != 0;
     const Range all = AllKeys();
     const KeySet watchable = WatchableKeys(access, *user);
     for (KeySet::Span span : watchable.spans()) {

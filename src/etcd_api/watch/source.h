@@ -22,6 +22,7 @@ struct Permissions {
   std::vector<Range> scopes{};  // a watch must lie within one of these native ranges
   std::string user{};
   std::uint32_t quota = 0;  // of the user's watches; 0: no limit
+  bool rate_limited = false;
 };
 
 // The result of a strong read.

@@ -149,6 +149,21 @@ TEST(EtcdWatch, ManyWatchesShareFewNativeRequests) {
   EXPECT_EQ(port.Told(), "777@12 +777;");
 }
 
+TEST(EtcdWatch, MoreRangesGetTheirOwnFeedOnlyIfTheyDoNotOverlap) {
+  Port disjoint;
+  Port nested;
+  for (int i = 1000; i < 1300; ++i) {
+    disjoint.Send(Creation(std::to_string(i) + '/', std::to_string(i) + '0'));
+    nested.Send(Creation(std::to_string(i), "2"));
+  }
+  disjoint.Told();
+  nested.Told();
+  EXPECT_EQ(disjoint.source->requests.size(), watch::Hub::kMaxDisjointFeeds + 1);
+  EXPECT_EQ(nested.source->requests.size(), watch::Hub::kMaxNarrowFeeds + 1);
+  disjoint.source->Put({"1100/a"});
+  EXPECT_EQ(disjoint.Told(), "100@12 +1100/a;");
+}
+
 TEST(EtcdWatch, QuietWatchesFetchTheirPagesTogether) {
   Port port;
   std::vector<std::string> keys;
