@@ -10,6 +10,7 @@ endif()
 
 include(cmake/Toolchain.cmake)
 include(cmake/Targets.cmake)
+include(cmake/Jemalloc.cmake)
 # A fused multiply-add rounds differently, so a simulator seed would not replay across processors. Baseline x86-64 has none.
 if(NOT CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64)
   add_compile_options(-ffp-contract=off)

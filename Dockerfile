@@ -6,7 +6,7 @@ ARG BASE_IMAGE=docker.io/library/debian:13-slim
 FROM ${BASE_IMAGE} AS build
 RUN apt-get update -q \
  && DEBIAN_FRONTEND=noninteractive apt-get install -y -q --no-install-recommends \
-      g++ cmake ninja-build protobuf-compiler libprotobuf-dev libboost-dev librocksdb-dev libssl-dev \
+      g++ cmake ninja-build protobuf-compiler libprotobuf-dev libboost-dev librocksdb-dev libssl-dev libjemalloc-dev \
       prometheus-cpp-dev libspdlog-dev libcli11-dev nlohmann-json3-dev libexpected-dev libnghttp2-dev libcrypt-dev
 WORKDIR /src
 COPY . .
@@ -33,6 +33,7 @@ RUN apt-get update -q \
 COPY ops/container/quorate-entrypoint ops/container/quorate-healthcheck /usr/local/bin/
 RUN chmod 755 /usr/local/bin/quorate-entrypoint /usr/local/bin/quorate-healthcheck
 COPY --from=build /out/bin/ /usr/local/bin/
+COPY --from=build /usr/share/doc/libjemalloc2/copyright /usr/local/share/jemalloc-notice
 
 LABEL org.opencontainers.image.title="Quorate" \
       org.opencontainers.image.description="A Raft-replicated key-value store with tunable consistency"

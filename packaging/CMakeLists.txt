@@ -12,6 +12,10 @@ install(TARGETS quorate RUNTIME COMPONENT tool)
 install(FILES server/quorated.conf server/backup.env DESTINATION /etc/quorate COMPONENT server EXCLUDE_FROM_ALL)
 install(FILES server/quorated.service server/quorate-backup.service server/quorate-backup.timer
         DESTINATION /usr/lib/systemd/system COMPONENT server EXCLUDE_FROM_ALL)
+if(JEMALLOC_ARCHIVE)
+  install(FILES /usr/share/doc/libjemalloc2/copyright DESTINATION share/doc/quorate-server RENAME jemalloc-notice
+          COMPONENT server EXCLUDE_FROM_ALL OPTIONAL)
+endif()
 install(FILES client/completion.bash DESTINATION /usr/share/bash-completion/completions RENAME quorate
         COMPONENT tool EXCLUDE_FROM_ALL)
 

@@ -1,6 +1,5 @@
 #include "src/memory/heap_trimmer.h"
 
-#include <malloc.h>
 #include <pthread.h>
 #include <unistd.h>
 
@@ -10,6 +9,8 @@
 #include <fstream>
 #include <mutex>
 
+#include "src/memory/allocator.h"
+
 namespace quorate::memory {
 namespace {
 
@@ -18,24 +19,6 @@ std::chrono::milliseconds TimeToFill(std::uint64_t headroom) {
   constexpr std::uint64_t kBytesPerMillisecond = 2 << 20;
   return std::chrono::milliseconds(
       std::clamp<std::uint64_t>(headroom / kBytesPerMillisecond, 10, 1'000));
-}
-
-// By default, glibc raises its threshold for separate mappings up to 32 MiB, and keeps twice that
-// at the top of each arena, where trimming does not reach. Only a large budget can afford this.
-void LimitArenaSlack([[maybe_unused]] std::uint64_t budget) {
-#ifdef __GLIBC__
-  constexpr std::uint64_t kLargeBudgetBytes = std::uint64_t{4} << 30;
-  if (budget >= kLargeBudgetBytes) return;
-  const auto threshold = static_cast<int>(budget / 512);
-  ::mallopt(M_MMAP_THRESHOLD, threshold);
-  ::mallopt(M_TRIM_THRESHOLD, 2 * threshold);
-#endif
-}
-
-void ReleaseFreePages() {
-#ifdef __GLIBC__
-  ::malloc_trim(0);
-#endif
 }
 
 }  // namespace
@@ -48,7 +31,7 @@ std::uint64_t ResidentBytes() {
 }
 
 HeapTrimmer::HeapTrimmer(std::uint64_t budget) : budget_(budget) {
-  LimitArenaSlack(budget);
+  ConfigureAllocator(budget);
   thread_ = std::jthread([this](const std::stop_token& stop) { Run(stop); });
 }
 
@@ -61,6 +44,7 @@ void HeapTrimmer::Run(const std::stop_token& stop) const {
   std::condition_variable_any stopped;
   std::uint64_t lowest = 0;  // resident memory since the last trim
   while (!stop.stop_requested()) {
+    ReleaseIdlePages();
     std::uint64_t resident = ResidentBytes();
     if (resident > std::max(budget_ / 3 * 2, lowest + budget_ / 32)) {
       ReleaseFreePages();

@@ -10,9 +10,9 @@ namespace quorate::memory {
 // The resident memory of this process, or 0 if it is unknown.
 std::uint64_t ResidentBytes();
 
-// glibc gives each thread an arena, and keeps freed memory for that arena alone. Without trimming,
-// a process therefore holds the sum of its threads' peaks, even if they never coincide. With
-// another C library this class does nothing. Create one for the process.
+// The allocator gives each thread an arena, and keeps freed memory for that arena alone. Without
+// trimming, a process therefore holds the sum of its threads' peaks, even if they never coincide.
+// Create one for the process.
 class HeapTrimmer {
  public:
   // Configures the allocator for `budget`, and starts a thread that returns free pages to the

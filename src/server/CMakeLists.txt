@@ -85,4 +85,5 @@ target_link_libraries(quorate_server
 target_compile_definitions(quorate_server PUBLIC QUORATE_VERSION="${PROJECT_VERSION}")
 
 add_executable(quorated main.cc)
+quorate_use_jemalloc(quorated)
 target_link_libraries(quorated PRIVATE quorate_server)
