@@ -17,6 +17,9 @@ constexpr std::size_t kMaxKnownValueBytes = 64 << 10;
 constexpr std::size_t kMaxKnownBytes = 4 << 20;
 // Once an entry has written this much, the memtable and the log share its long values.
 constexpr std::size_t kMaxCopiedBytes = 2 << 20;
+// Under the history prefix, they always share values of this size. Elsewhere a copy is better,
+// because the next write of the key can reuse its memory.
+constexpr std::size_t kAlwaysSharedBytes = 2 << 10;
 
 bool StartsWith(std::string_view value, std::string_view start) {
   return value.data() == start.data() ? value.size() >= start.size() : value.starts_with(start);
@@ -33,6 +36,7 @@ Result<std::optional<Record>> ChangeRecorder::Get(std::string_view key) const {
     if (known_bytes_ > kMaxKnownBytes && history_.Covers(key)) return found;
     const RecordPrefix prefix(*record);
     std::pmr::string& stored = known_[key];
+    if (record->mod_index != index_ && stored.starts_with(prefix.view())) return found;
     stored.reserve(prefix.view().size() + record->value.size());
     stored.assign(prefix.view()).append(record->value);
   } else if (!record && history_.Covers(key)) {
@@ -41,13 +45,14 @@ Result<std::optional<Record>> ChangeRecorder::Get(std::string_view key) const {
   return found;
 }
 
-bool ChangeRecorder::ShouldShare(std::string_view value) const {
+bool ChangeRecorder::ShouldShare(std::string_view key, std::string_view value) const {
+  if (value.size() >= kAlwaysSharedBytes && history_.Covers(key)) return true;
   return value.size() >= SharedRecord::kMinValueBytes &&
          keys_.work().bytes_written > kMaxCopiedBytes;
 }
 
 Bytes ChangeRecorder::Store(std::string_view key, const RecordHead& head, std::string_view value) {
-  if (!ShouldShare(value)) {
+  if (!ShouldShare(key, value)) {
     keys_.Put(key, head, value);
     return {};
   }
@@ -58,7 +63,7 @@ Bytes ChangeRecorder::Store(std::string_view key, const RecordHead& head, std::s
 
 Bytes ChangeRecorder::AddToHistory(std::string_view key, const RecordHead* previous,
                                    std::string_view value) {
-  if (previous == nullptr || !ShouldShare(value)) {
+  if (previous == nullptr || !ShouldShare(key, value)) {
     history_.AddChange(key, previous, value, keys_);
     return {};
   }
@@ -133,7 +138,7 @@ void ChangeRecorder::DeleteRecord(std::string_view key, const RecordHead& head,
 }
 
 void ChangeRecorder::DeleteShared(std::string_view key, const SharedRecord& current) {
-  if (!history_.Covers(key) || !ShouldShare(current.value())) {
+  if (!history_.Covers(key) || !ShouldShare(key, current.value())) {
     return DeleteRecord(key, current.head, current.value());
   }
   history_.AddChange(key, current, keys_);

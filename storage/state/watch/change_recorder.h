@@ -63,7 +63,7 @@ class ChangeRecorder final : public KeySpace {
   };
 
   std::optional<std::string_view> KnownValue(std::string_view key) const;
-  bool ShouldShare(std::string_view value) const;
+  bool ShouldShare(std::string_view key, std::string_view value) const;
   // These two return the value if they have stored it in a shared buffer, and otherwise nothing.
   Bytes Store(std::string_view key, const RecordHead& head, std::string_view value);
   Bytes AddToHistory(std::string_view key, const RecordHead* previous, std::string_view value);

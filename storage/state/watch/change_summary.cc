@@ -1,6 +1,10 @@
 #include "storage/state/watch/change_summary.h"
 
+#include <endian.h>
+
 #include <algorithm>
+#include <array>
+#include <cstdint>
 #include <deque>
 #include <iterator>
 #include <utility>
@@ -54,12 +58,39 @@ std::vector<bool> ChooseGaps(const std::vector<ChangedSpan>& spans, std::size_t 
 
 }  // namespace
 
+ChangeSummary::SpanIndex::SpanIndex(const std::vector<ChangedSpan>& spans)
+    : prefix_(spans.front().first, 0, SharedPrefixBytes(spans.front().first, spans.back().last)) {
+  for (const ChangedSpan& span : spans) {
+    firsts_.push_back(NumberOf(span.first));
+    lasts_.push_back(NumberOf(span.last));
+  }
+}
+
+ChangeSummary::SpanIndex::Number ChangeSummary::SpanIndex::NumberOf(std::string_view key) const {
+  std::array<std::uint64_t, 2> words{};
+  key.copy(reinterpret_cast<char*>(words.data()), sizeof(words), prefix_.size());
+  return Number{be64toh(words[0])} << 64 | be64toh(words[1]);
+}
+
+// The search has no branch that random keys would make unpredictable.
+std::optional<std::size_t> ChangeSummary::SpanIndex::Find(std::string_view key) const {
+  if (firsts_.empty() || !key.starts_with(prefix_)) return std::nullopt;
+  const Number number = NumberOf(key);
+  std::size_t at = 0;
+  for (std::size_t count = firsts_.size(); count > 1; count -= count / 2) {
+    at += static_cast<std::size_t>(firsts_[at + count / 2] < number) * (count / 2);
+  }
+  return firsts_[at] < number && number < lasts_[at] ? std::optional(at) : std::nullopt;
+}
+
 void ChangeSummary::Generation::Add(std::string_view first, std::string_view last,
                                     raft::Index index) {
   const auto covers = [&](std::size_t at) {
     return at < sorted && last <= spans[at].last && spans[at].first <= first;
   };
-  bool covered = covers(recent);  // consecutive changes are often close together
+  const std::optional<std::size_t> found = first == last ? numbers.Find(first) : std::nullopt;
+  recent = found.value_or(recent);
+  bool covered = found || covers(recent);  // consecutive changes are often close together
   if (!covered) {
     const auto next =
         std::partition_point(spans.begin(), spans.begin() + static_cast<std::ptrdiff_t>(sorted),
@@ -80,6 +111,7 @@ void ChangeSummary::Generation::Add(std::string_view first, std::string_view las
   const std::vector<bool> apart = ChooseGaps(spans, kMaxSpans / 2 - 1);
   JoinSpans(spans, [&](const ChangedSpan& /*before*/, std::size_t i) { return !apart[i]; });
   sorted = spans.size();
+  numbers = SpanIndex(spans);
 }
 
 // The spans hold shortened keys, so `first` must be shortened too, and `last` must not be.

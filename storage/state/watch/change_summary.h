@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstddef>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -41,6 +42,25 @@ class ChangeSummary {
   bool MayHaveChanged(std::string_view first, std::string_view last, raft::Index after) const;
 
  private:
+  // Finds most keys among disjoint sorted spans without comparing strings. It holds the 16 bytes of
+  // each bound that follow their common prefix, as numbers.
+  class SpanIndex {
+   public:
+    SpanIndex() = default;
+    explicit SpanIndex(const std::vector<ChangedSpan>& spans);
+    // Returns a span that certainly contains the key.
+    std::optional<std::size_t> Find(std::string_view key) const;
+
+   private:
+    __extension__ using Number = unsigned __int128;
+
+    Number NumberOf(std::string_view key) const;
+
+    std::string prefix_;
+    std::vector<Number> firsts_;
+    std::vector<Number> lasts_;
+  };
+
   struct Generation {
     void Add(std::string_view first, std::string_view last, raft::Index index);
     bool MayHaveChanged(std::string_view first, std::string_view last, raft::Index after) const;
@@ -48,6 +68,7 @@ class ChangeSummary {
     std::vector<ChangedSpan> spans;
     std::size_t sorted = 0;  // the first spans are in order and disjoint
     std::size_t recent = 0;  // the result of the last search among them
+    SpanIndex numbers;       // of the sorted spans
   };
 
   raft::Index start_;
