@@ -171,6 +171,8 @@ enum class InjectedBug {
   kUnwatchedThreads,
   // A write is executed again, although its idempotency key has a stored result.
   kIgnoredIdempotencyKeys,
+  // A separate value is swept although a past version refers to it.
+  kEarlySweep,
 
   // ---- Global prefixes ----
   // A write follows its notice without waiting.

@@ -36,8 +36,9 @@ inline constexpr std::uint32_t kBackupRecords = 15;  // also the backup permissi
 inline constexpr std::uint32_t kAllowances = 16;     // deferred commands, and expiry by name
 inline constexpr std::uint32_t kIdempotencyKeys = 17;
 inline constexpr std::uint32_t kGlobalPrefixes = 18;
+inline constexpr std::uint32_t kSeparateValues = 19;  // long values are stored apart from their keys
 }  // namespace feature
-inline constexpr std::uint32_t kFeatureVersion = 18;
+inline constexpr std::uint32_t kFeatureVersion = 19;
 
 // Time as the node itself measures it: microseconds of CLOCK_BOOTTIME, whose origin means nothing
 // to other nodes. The core never reads a clock; every input carries the time at which it was taken

@@ -29,15 +29,17 @@ quorate_library(quorate_commands
   state/readable_state.cc state/stored_record.cc state/watch/change_recorder.cc
   state/skip_limit.cc state/watch/change_index.cc state/watch/history_page.cc
   state/watch/change_log.cc state/watch/change_summary.cc state/watch/key_counter.cc state/watch/range_counter.cc
-  state/watch/page_builder.cc state/watch/saved_changes.cc state/watch/watch_page.cc)
+  state/watch/page_builder.cc state/watch/saved_changes.cc state/watch/watch_page.cc
+  state/values/sweep_plan.cc state/values/value_reference.cc)
 target_link_libraries(quorate_commands PUBLIC quorate_raft PRIVATE quorate_proto)
 
 # The state machine on RocksDB. No other library depends on RocksDB directly.
 quorate_library(quorate_state
   state/db/cached_past.cc state/db/change_set.cc state/db/database.cc state/db/database_view.cc state/db/engine.cc state/db/flusher.cc state/db/recent_changes_file.cc
   state/db/garbage_estimator.cc state/db/memtable_layers.cc state/db/merged_cursor.cc
-  state/db/reclaimer.cc state/db/sst_ingester.cc state/db/state_digest.cc state/db/state_hasher.cc state/db/state_reader.cc
+  state/db/reclaimer.cc state/db/sst_ingester.cc state/state_digest.cc state/db/state_hasher.cc state/db/state_reader.cc
   state/db/limited_iterator.cc state/db/database_builder.cc state/db/database_copy.cc state/db/state_applier.cc
+  state/db/value_sweeper.cc state/values/value_holders.cc state/values/value_separator.cc state/values/value_store.cc
   state/env/background_pause.cc
   state/env/background_rate_limiter.cc state/env/engine_log.cc state/env/page_cache.cc state/env/quota_file_system.cc
   state/env/read_ahead.cc state/env/table_deletion_guard.cc state/env/table_samples.cc

@@ -1,7 +1,7 @@
 """The causes that may lead the report of each injected bug. `jepsen/run controls` fails on any other headline."""
 
 # These controls only make a rare path common. A test with one is judged like a test of the real server.
-HARMLESS = ("small-allowances",)
+HARMLESS = ("small-allowances", "separate-values")
 
 EXPECTED = {
     "unconfirmed-read": ("stale-read", "certificates"),
@@ -26,6 +26,7 @@ EXPECTED = {
     "ready-without-quorum": ("ready-but-failing",),
     "unwatched-threads": ("ready-but-failing", "availability"),
     "expired-view": ("answers", "states", "replicas", "verify"),
+    "early-sweep": ("nodes", "verify"),
     "no-directory-sync": ("nodes", "lost-write", "log-diverged"),
     "watcher-stays": ("liveness",),
     "lock-barging": ("fairness",),

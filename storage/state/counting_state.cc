@@ -14,7 +14,10 @@ class CountingCursor final : public Cursor {
 
   bool Valid() const override { return valid_; }
   std::string_view key() const override { return key_; }
-  std::string_view stored() const override { return stored_; }
+  std::string_view stored() const override {
+    return outline_.start.size() == outline_.bytes ? outline_.start : cursor_->stored();
+  }
+  Outline outline() const override { return outline_; }
   void Next() override {
     cursor_->Next();
     Load();
@@ -29,15 +32,15 @@ class CountingCursor final : public Cursor {
   void Load() {
     valid_ = cursor_->Valid();
     key_ = valid_ ? cursor_->key() : std::string_view();
-    stored_ = valid_ ? cursor_->stored() : std::string_view();
-    work_.Read(1, key_.size() + stored_.size());
+    outline_ = valid_ ? cursor_->outline() : Outline();
+    work_.Read(1, key_.size() + outline_.bytes);
   }
 
   const std::unique_ptr<Cursor> cursor_;
   Work& work_;
   bool valid_ = false;
   std::string_view key_;
-  std::string_view stored_;
+  Outline outline_;
 };
 
 }  // namespace

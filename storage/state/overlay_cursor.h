@@ -32,6 +32,7 @@ class OverlayCursor final : public Cursor {
     return written_ ? std::string_view(write_->first) : base_->key();
   }
   std::string_view stored() const override { return written_ ? *written_ : base_->stored(); }
+  Outline outline() const override { return written_ ? Cursor::outline() : base_->outline(); }
   void Next() override {
     if (written_) {
       ++write_;

@@ -17,6 +17,11 @@ Result<std::vector<std::string>> ListNames(const Result<std::unique_ptr<Cursor>>
 
 }  // namespace
 
+tl::unexpected<Error> FailRecordAt(const Cursor& cursor) {
+  const Status status = cursor.status();
+  return status ? FailForm() : Forward(status);
+}
+
 Status ReadableState::ForEach(std::string_view first, std::string_view last,
                               const Visitor& visit) const {
   const Result<std::unique_ptr<Cursor>> opened = NewCursor(Family::kRecords, first, last);
@@ -25,7 +30,7 @@ Status ReadableState::ForEach(std::string_view first, std::string_view last,
   for (; cursor.Valid(); cursor.Next()) {
     std::string_view value = cursor.stored();
     const std::optional<RecordHead> head = TakeRecordHead(value);
-    if (!head) return FailForm();
+    if (!head) return FailRecordAt(cursor);
     if (!visit(cursor.key(), *head, value)) break;
   }
   return cursor.status();

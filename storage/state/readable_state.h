@@ -27,12 +27,26 @@ class Cursor {
   virtual bool Valid() const = 0;
   // Both are valid until the cursor moves. A record is encoded as in stored_record.h.
   virtual std::string_view key() const = 0;
+  // If a separate value cannot be read, the result has the right size but is no valid record, and
+  // status() has the error.
   virtual std::string_view stored() const = 0;
+  // What is known of stored() without reading a separate value.
+  struct Outline {
+    std::string_view start;  // includes the head of a record
+    std::size_t bytes = 0;
+  };
+  virtual Outline outline() const {
+    const std::string_view whole = stored();
+    return {whole, whole.size()};
+  }
   virtual void Next() = 0;
   // Moves to the first key at or after `target`. Requires Valid() and `target` > key().
   virtual void Seek(std::string_view target) = 0;
   virtual Status status() const = 0;
 };
+
+// The error for a cursor whose stored() is no valid record.
+tl::unexpected<Error> FailRecordAt(const Cursor& cursor);
 
 // All ranges are [first, last), where an empty `last` means no upper bound.
 class ReadableState {
@@ -50,6 +64,12 @@ class ReadableState {
       std::function<bool(std::string_view key, const RecordHead& head, std::string_view value)>;
   // Visits the records of a range in byte order.
   virtual Status ForEach(std::string_view first, std::string_view last, const Visitor& visit) const;
+  // Like ForEach(), but a value that would need a read of its own is passed as empty.
+  enum class Caching : std::uint8_t { kFill, kBypass };
+  virtual Status ForEachHead(std::string_view first, std::string_view last, Caching /*caching*/,
+                             const Visitor& visit) const {
+    return ForEach(first, last, visit);
+  }
 
   // These return the first `max` keys or row names of a range.
   Result<std::vector<std::string>> Keys(std::string_view first, std::string_view last,

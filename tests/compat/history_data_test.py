@@ -58,5 +58,9 @@ class DeferredWrites(HistoryData):
     NAME = "data-0.11.0-history"
 
 
+class SeparateValues(HistoryData):
+    NAME = "data-0.14.0-history"
+
+
 if __name__ == "__main__":
     unittest.main()

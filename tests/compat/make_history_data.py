@@ -17,7 +17,8 @@ LEASES = ("7", str(2**64 - 1))
 # The database gets the first list. The second one is only in the logs.
 FLUSHED = ["put h/counter 1", "put h/gone a", "put h/old replaced", "incr h/counter", "del h/gone",
            f"put h/leased a --lease {LEASES[0]}", f"put plain/leased b --lease {LEASES[0]}",
-           f"put h/moved c --lease {LEASES[0]}", "put h/mortal d --ttl 87000h"]
+           f"put h/moved c --lease {LEASES[0]}", "put h/mortal d --ttl 87000h",
+           *(f"put {key} {letter * 2048}" for key, letter in (("h/long", "a"), ("h/long", "b"), ("plain/long", "c")))]
 LOGGED = ["incr h/counter", "put h/gone again", f"put h/moved e --lease {LEASES[1]}", "append h/leased f"]
 TRANSACTION = b"then\n del --from h/gone --to h/h\n put h/inserted g\n"
 
@@ -50,7 +51,7 @@ def write_deferred(cluster):
 def record(cluster, revisions):
     """A backup keeps only the present."""
     parts = {"present": ["scan", "lease list", *(f"lease show {lease} --keys" for lease in LEASES)],
-             "past": ["history status", *(f"history show h/{key}" for key in ("counter", "gone", "old", "moved")),
+             "past": ["history status", *(f"history show h/{key}" for key in ("counter", "gone", "old", "moved", "long")),
                       *(f"scan h/ --read as-of:{revision}" for revision in revisions[::3])]}
     return {part: {command: stable_output(cluster, *command.split()) for command in commands} for part, commands in parts.items()}
 

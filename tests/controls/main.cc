@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <array>
+#include <chrono>
 #include <csignal>
 #include <cstdio>
 #include <cstdlib>
@@ -28,7 +29,14 @@ struct Named {
   InjectedBug control;
   std::string_view text;
   void (*inject)() = nullptr;  // for a bug that is not in raft/injected_bugs.h
+  void (*configure)(ServerOptions&) = nullptr;
 };
+
+void SeparateAllValues(ServerOptions& options) {
+  options.database.min_separate_bytes = 1;
+  options.database.memtable_bytes = 8 << 10;
+  options.database.sweep_interval = std::chrono::milliseconds(100);
+}
 
 constexpr std::array kControls = {
     Named{"unconfirmed-read", InjectedBug::kUnconfirmedRead,
@@ -72,6 +80,11 @@ constexpr std::array kControls = {
           "a leader that has lost its quorum does not step down, and stays ready"},
     Named{"unwatched-threads", InjectedBug::kUnwatchedThreads,
           "a node whose database hangs keeps leading, and stays ready"},
+    Named{"early-sweep", InjectedBug::kEarlySweep,
+          "values are swept although past versions refer to them", nullptr, SeparateAllValues},
+    Named{"separate-values", InjectedBug::kNone,
+          "not a bug: even short values are stored apart from their keys, and are swept often",
+          nullptr, SeparateAllValues},
     Named{"expired-view", InjectedBug::kNone,
           "a range delete misses keys on one replica if a flush ends at the wrong moment",
           quorate::storage::InjectExpiredView},
@@ -79,11 +92,12 @@ constexpr std::array kControls = {
           quorate::storage::InjectNoDirectorySync},
 };
 
-int Serve(int argc, char** argv, InjectedBug control) {
+int Serve(int argc, char** argv, const Named& named) {
   CommandLine command_line = ParseCommandLine(argc, argv);
   if (!command_line.options) return command_line.exit_code;
   ServerOptions& options = *command_line.options;
-  const quorate::raft::ScopedInjectedBug injected(control);
+  if (named.configure != nullptr) named.configure(options);
+  const quorate::raft::ScopedInjectedBug injected(named.control);
   Logger log(options.log_format, options.log_level, options.id);
   auto server = Server::Open(options, log);
   if (!server) {
@@ -123,5 +137,5 @@ int main(int argc, char** argv) {
   }
   arguments.erase(flag, flag + 2);
   if (named->inject != nullptr) named->inject();
-  return Serve(static_cast<int>(arguments.size()), arguments.data(), named->control);
+  return Serve(static_cast<int>(arguments.size()), arguments.data(), *named);
 }

@@ -60,7 +60,7 @@ MAY_USE = {
 # folder, and folders joined by "|" share a layer.
 LAYERS = {
     "client": "include retry|types call net operations core recipes . testing",
-    "storage/state": ". allowance|env|memory|history ranges|tombstones access|global commands watch db",
+    "storage/state": ". allowance|env|memory|history ranges|tombstones|values access|global commands watch db",
     "src/node": "read host data_dir apply snapshot|write expiry|log|recovery .",
     "src/http_api": "health|sharing . console",
     "src/etcd_api": "proto rpc auth|cluster|gateway|kv|lease|snapshot watch concurrency .",

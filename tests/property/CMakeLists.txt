@@ -1,10 +1,10 @@
-# The real state machine against a model. The linker routes mutex locks through pauses.cc.
+# The real state machine against a model. The linker routes mutex locks through pauses.cc, and adds early_sweep.cc.
 quorate_tests(state_property_test QUICK LIBRARIES quorate_state quorate_proto OPTIMIZE 1
               SOURCES state_property_test.cc flush_race_test.cc generator_test.cc
-                      command_generator.cc history_generator.cc history_checks.cc pauses.cc
+                      command_generator.cc history_generator.cc history_checks.cc pauses.cc early_sweep.cc
                       access_model.cc history_model.cc key_model.cc lease_model.cc range_model.cc state_model.cc
                       work_property_test.cc burst_generator.cc checked_machine.cc ${PROJECT_SOURCE_DIR}/tests/sim/state/model_keys.cc
                       session_tracker.cc work_bound.cc ${PROJECT_SOURCE_DIR}/src/server/rpc/write_demand.cc)
-target_link_options(state_property_test PRIVATE -Wl,--wrap=pthread_mutex_lock)
+target_link_options(state_property_test PRIVATE -Wl,--wrap=pthread_mutex_lock,--wrap=_ZN7quorate7storage15FirstPastHolderEmm)
 set_tests_properties(state_property_test flush_race_test PROPERTIES
                      ENVIRONMENT TSAN_OPTIONS=suppressions=${PROJECT_SOURCE_DIR}/tests/unit/state/rocksdb.supp)

@@ -1,6 +1,6 @@
 // Random commands run against two RocksDB-backed state machines with different sizes, while other
-// threads flush and read. Every answer and every state that is seen must equal the model's, also
-// after a restart, a crash, a snapshot install and a restore.
+// threads flush, sweep and read. Every answer and every state that is seen must equal the model's,
+// also after a restart, a crash, a snapshot install and a restore.
 //
 // The seed fixes the commands, not the interleaving of threads. For a longer search:
 //   QUORATE_PROPERTY_SEEDS=100..199 build/release/tests/state_property_test
@@ -15,12 +15,13 @@
 
 #include "storage/state/access/access_control.h"
 #include "storage/state/db/database.h"
-#include "storage/state/db/state_digest.h"
 #include "storage/state/global/notice_board.h"
 #include "storage/state/global/written_keys.h"
+#include "storage/state/state_digest.h"
 #include "tests/property/checked_machine.h"
 #include "tests/property/command_generator.h"
 #include "tests/property/count_checks.h"
+#include "tests/property/early_sweep.h"
 #include "tests/property/history_checks.h"
 #include "tests/property/pauses.h"
 #include "tests/support/storage_test_util.h"
@@ -30,6 +31,9 @@ namespace {
 
 using storage::Applied;
 using storage::StateMachine;
+
+// Small tables of values are always merged, so nearly every flush is followed by a sweep.
+constexpr std::chrono::milliseconds kSweepInterval{10};
 
 auto Fields(const Applied& one) {
   return std::tuple(one.index, one.term, static_cast<int>(one.outcome), one.found, one.repeated,
@@ -228,10 +232,16 @@ class Scenario {
   explicit Scenario(std::uint64_t seed)
       : random_(seed),
         generator_(seed, model_),
-        small_(root_ / "small", {.memtable_bytes = 64 << 10, .cache_bytes = 0, .verify_rate = 0}),
+        small_(root_ / "small", {.memtable_bytes = 64 << 10,
+                                 .cache_bytes = 0,
+                                 .verify_rate = 0,
+                                 .min_separate_bytes = 1,
+                                 .sweep_interval = kSweepInterval}),
         large_(root_ / "large", {.memtable_bytes = std::uint64_t{128 << 10} << seed % 8,
                                  .cache_bytes = std::uint64_t{64 << 10} << seed % 7,
-                                 .verify_rate = 0}) {
+                                 .verify_rate = 0,
+                                 .min_separate_bytes = std::size_t{4} << 3 * (seed % 4),
+                                 .sweep_interval = kSweepInterval}) {
     small_.Reopen();
     large_.Reopen();
   }
@@ -405,6 +415,38 @@ TEST(StateProperty, AWrongValueIsDetected) {
     CheckGet(instance.state(), timeline, "k");
   }
   EXPECT_EQ(failures.size(), 2);
+}
+
+TEST(StateProperty, AnEarlySweepIsDetected) {
+  wire::Command enable;
+  enable.mutable_change_history()->set_enable("k1");
+  const std::vector<raft::Entry> entries = {
+      storage::ConfigurationEntry(1, ConfigurationWith(raft::kFeatureVersion)),
+      {1, 2, raft::EntryKind::kCommand, Bytes::Copy(enable.SerializeAsString())},
+      storage::PutEntry(3, "k1", "past"),
+      storage::PutEntry(4, "k1", "now")};
+  const storage::TemporaryDirectory root("property_control");
+  Instance instance(root / "db", {.min_separate_bytes = 1, .sweep_interval = kSweepInterval});
+  instance.Reopen();
+  StateModel model;
+  Timeline timeline;
+  SetEarlySweep(true);
+  for (const raft::Entry& entry : entries) {
+    const Applied answer = model.Apply(entry);
+    timeline.steps.push_back({entry, answer, model.keys(), model.history().status()});
+    EXPECT_TRUE(instance.state().Apply({&entry, 1}) && instance.state().Flush());
+  }
+  testing::TestPartResultArray failures;
+  std::mt19937_64 random(1);
+  for (int i = 0; i < 10'000 && failures.size() == 0; ++i) {
+    const testing::ScopedFakeTestPartResultReporter reporter(&failures);
+    std::this_thread::sleep_for(kSweepInterval);
+    CheckPast(instance.state(), timeline, random);
+  }
+  SetEarlySweep(false);
+  ASSERT_GT(failures.size(), 0);
+  const std::string message = failures.GetTestPartResult(0).message();
+  EXPECT_NE(message.find("written at index 3 is missing"), std::string::npos) << message;
 }
 
 TEST(StateProperty, AWrongPastValueIsDetected) {

@@ -1,5 +1,5 @@
 // Members' hashes of one range of the replicated state, and where they differ. The form of a digest
-// is described in storage/state/db/state_digest.h.
+// is described in storage/state/state_digest.h.
 #pragma once
 
 #include <cstdint>

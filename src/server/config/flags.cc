@@ -208,6 +208,7 @@ void ConvertTuningFlags(const Flags& flags, FlagErrors& errors, ServerOptions& o
   replica.flush_bytes = std::min(replica.flush_bytes, replica.log_max_bytes / 4);
   replica.min_free_bytes = *ParseSize(flags.min_free_bytes);
   replica.max_database_bytes = *ParseSize(flags.max_database_bytes);
+  options.database.max_bytes = replica.max_database_bytes;
   replica.snapshots.leave_free_bytes = options.log.segment_bytes;
   replica.snapshots.rate = *ParseSize(flags.snapshot_rate);
   if (const auto valid = ApplyMemoryFlags(flags, options); !valid)

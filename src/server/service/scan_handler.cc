@@ -145,7 +145,10 @@ storage::Status ReadCurrentPage(const storage::StateView& view,
     open = AddToPage(from, key, ReportedHead(head, history.Covers(key)), value, page);
     return open;
   };
-  QUORATE_RETURN_IF_ERROR(view.ForEach(first, from.last, visit));
+  constexpr auto kCached = storage::ReadableState::Caching::kFill;
+  QUORATE_RETURN_IF_ERROR(from.content == Cursor::Content::kRecords
+                              ? view.ForEach(first, from.last, visit)
+                              : view.ForEachHead(first, from.last, kCached, visit));
   if (open) page.paused_at = stop;
   return {};
 }
@@ -182,7 +185,8 @@ storage::Status ReadPastPage(const storage::ReadableState& view, const Cursor& f
     open = AddPastKey(from, past, page);
     return open;
   };
-  QUORATE_RETURN_IF_ERROR(storage::ForEachAsOf(view, first, from.last, from.as_of, visit));
+  QUORATE_RETURN_IF_ERROR(storage::ForEachAsOf(view, first, from.last, from.as_of, visit,
+                                               from.content == Cursor::Content::kRecords));
   if (const auto stop = PastStopOf(limit); stop && open)
     page.paused_at = std::max(*stop, unvisited);
   return {};

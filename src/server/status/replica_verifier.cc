@@ -9,7 +9,7 @@
 #include "src/node/replica.h"
 #include "src/server/metrics/metrics.h"
 #include "src/server/util/logger.h"
-#include "storage/state/db/state_digest.h"
+#include "storage/state/state_digest.h"
 
 namespace quorate::server {
 namespace {

@@ -16,6 +16,7 @@ class MeteredCursor final : public Cursor {
   bool Valid() const override { return paid_ && cursor_->Valid(); }
   std::string_view key() const override { return cursor_->key(); }
   std::string_view stored() const override { return cursor_->stored(); }
+  Outline outline() const override { return cursor_->outline(); }
   void Next() override {
     cursor_->Next();
     Pay();
@@ -30,7 +31,7 @@ class MeteredCursor final : public Cursor {
   // A cursor that has failed pays nothing, because a deferral would hide this node's error.
   void Pay() {
     if (cursor_->Valid()) {
-      paid_ = meter_.Spend(PriceOfRead(family_, key().size(), stored().size()));
+      paid_ = meter_.Spend(PriceOfRead(family_, key().size(), outline().bytes));
     } else if (cursor_->status()) {
       paid_ = meter_.Spend(kRowPrice);
     }

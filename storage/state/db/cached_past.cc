@@ -62,7 +62,15 @@ bool SearchBlockCache(const Engine& engine, FirstPastRow& row) {
       engine.db->NewIterator(read, &engine.Of(Family::kRows)));
   rows->Seek(row.first);
   if (!rows->Valid()) return rows->status().ok();
-  return row.Take(rows->key().ToStringView(), rows->value().ToStringView());
+  const std::string_view name = rows->key().ToStringView();
+  const std::optional<ValueReference> reference =
+      ValueReference::Parse(rows->value().ToStringView());
+  if (!reference) return row.Take(name, rows->value().ToStringView());
+  rocksdb::ReadOptions cached;
+  cached.read_tier = rocksdb::kBlockCacheTier;
+  std::string record;
+  return engine.values->Resolve(Family::kRows, name, *reference, cached, record).ok() &&
+         row.Take(name, record);
 }
 
 }  // namespace

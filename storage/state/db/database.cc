@@ -64,7 +64,7 @@ class Database final : public StateMachine {
         read_ahead_([this] {
           return Database::disk_bytes() <= kCachesForReadAhead * options_.cache_bytes;
         }),
-        flusher_(engine_, layers_, options.memtable_bytes, applied, change_log_,
+        flusher_(engine_, layers_, options, applied, change_log_,
                  [this](const Layer& layer) { CacheLayer(layer); }) {
     BlockPool::Shared().SetCapacity(ApplyThrottle::HardLimit(options.memtable_bytes));
     ReadRecentChangesFile(*engine_, applied.index, change_log_);
@@ -120,6 +120,7 @@ class Database final : public StateMachine {
 
  private:
   void StartVerification(const wire::Verify& verify);
+  Result<std::optional<ReadOutcome>> GetFromView(std::string_view key) const;
   void CacheLayer(const Layer& layer) const;
   void TryCacheRecord(std::string_view key, std::string_view stored,
                       const MemtableLayers::ReadPoint& read_point) const;
@@ -185,7 +186,8 @@ Result<std::optional<ReadOutcome>> Database::Get(std::string_view key, Cost cost
     rocksdb::PinnableSlice stored;
     const Result<bool> completed =
         GetFromRocksDb(*engine_, key, CachedReadOptions(), out.record, stored);
-    if (!completed) return Forward(completed);
+    // A flush and a sweep may have come between the reads of a reference and of its value.
+    if (!completed) return layers_->StillValid(read_point) ? Forward(completed) : GetFromView(key);
     if (memory_only && memory_only->miss) read_ahead_.Request(std::move(*memory_only->miss));
     if (!*completed) return std::nullopt;
     record_lookups_.Add({.misses = 1});
@@ -195,6 +197,10 @@ Result<std::optional<ReadOutcome>> Database::Get(std::string_view key, Cost cost
   // A value from the cache or RocksDB may be newer than `read_point` if a layer was ingested in the
   // meantime. The read is then repeated through a view.
   if (in_layers || layers_->StillValid(read_point)) return out;
+  return GetFromView(key);
+}
+
+Result<std::optional<ReadOutcome>> Database::GetFromView(std::string_view key) const {
   while (true) {
     Result<std::optional<ReadOutcome>> found = DatabaseView(engine_, layers_).TryGet(key);
     if (found || found.error().code != ErrorCode::kExpired) return found;
@@ -238,9 +244,7 @@ MemoryUse Database::memory() const {
 }
 
 std::uint64_t Database::disk_bytes() const {
-  std::uint64_t bytes = 0;
-  engine_->db->GetAggregatedIntProperty(rocksdb::DB::Properties::kLiveSstFilesSize, &bytes);
-  return bytes + layers_->bytes();
+  return engine_->TableBytes() + layers_->bytes();
 }
 
 Result<raft::SnapshotMark> Database::Checkpoint(const std::string& directory) {

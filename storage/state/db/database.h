@@ -13,10 +13,12 @@
 //   recent_changes_file.h            the recent changes that each flush saves for watchers
 //   reclaimer.h                      compactions that free disk space, with garbage_estimator.h and
 //                                    ../tombstones/reclaim_plan.h
-//   state_hasher.h state_digest.h    hashing the state for Verify commands
+//   value_sweeper.h                  frees the space of separate values (../values/)
+//   state_hasher.h                   hashing the state for Verify commands (../state_digest.h)
 //   published_position.h             a log position that other threads read without a lock
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <memory>
 #include <string>
@@ -43,7 +45,12 @@ struct DatabaseOptions {
   // The rate at which a Verify command reads the state, in bytes per second; 0: unlimited.
   std::uint64_t verify_rate = 64 << 20;
   rocksdb::Env* env = nullptr;  // for tests that fill the disk; null: the real one. Outlives it
-  std::size_t max_open_tables = 512;
+  std::size_t max_open_tables = 2048;
+  // The limit on disk_bytes(), near which garbage is removed sooner; 0: none.
+  std::uint64_t max_bytes = 0;
+  // Values of this size are stored apart from their keys. Only tests change these two.
+  std::size_t min_separate_bytes = 2048;
+  std::chrono::milliseconds sweep_interval{1000};
 };
 
 // The raft log is the log: what is in memory only is applied again after a crash.

@@ -39,8 +39,8 @@ DatabaseView::DatabaseView(std::shared_ptr<const Engine> engine,
       view_(
           std::move(layers),
           [this] {
-            snapshot_.emplace(engine_->db.get());
-            read_options_.snapshot = snapshot_->snapshot();
+            snapshot_ = engine_->snapshots.Take(*engine_->db);
+            read_options_.snapshot = snapshot_.get();
           },
           lifetime) {
   read_options_.fill_cache = lifetime != MemtableLayers::Lifetime::kBulk;
@@ -48,9 +48,20 @@ DatabaseView::DatabaseView(std::shared_ptr<const Engine> engine,
 
 Status DatabaseView::ForEach(std::string_view first, std::string_view last,
                              const Visitor& visit) const {
+  return Visit(first, last, Caching::kFill, /*with_values=*/true, visit);
+}
+
+Status DatabaseView::ForEachHead(std::string_view first, std::string_view last, Caching caching,
+                                 const Visitor& visit) const {
+  return Visit(first, last, caching, /*with_values=*/false, visit);
+}
+
+Status DatabaseView::Visit(std::string_view first, std::string_view last, Caching caching,
+                           bool with_values, const Visitor& visit) const {
   std::optional<MemtableLayers::Stack> stack = view_.stack();
   if (!stack) return FailExpired();
   rocksdb::ReadOptions read = read_options_;
+  if (caching == Caching::kBypass) read.fill_cache = false;
   if (visited_bytes_ >= kMaxCachedScanBytes) {
     read.fill_cache = false;
     read.readahead_size = kScanReadaheadBytes;
@@ -58,9 +69,9 @@ Status DatabaseView::ForEach(std::string_view first, std::string_view last,
   MergedCursor cursor(std::move(*stack), *engine_, Family::kRecords, read, first, last);
   std::size_t bytes = 0;
   for (; cursor.Valid(); cursor.Next()) {
-    std::string_view value = cursor.stored();
+    std::string_view value = with_values ? cursor.stored() : cursor.outline().start;
     const std::optional<RecordHead> head = TakeRecordHead(value);
-    if (!head) return FailForm();
+    if (!head) return FailRecordAt(cursor);
     if (!visit(cursor.key(), *head, value)) break;
     bytes += cursor.key().size() + value.size();
   }

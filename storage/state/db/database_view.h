@@ -3,7 +3,6 @@
 #pragma once
 
 #include <rocksdb/db.h>
-#include <rocksdb/snapshot.h>
 
 #include <atomic>
 #include <cstddef>
@@ -32,6 +31,8 @@ class DatabaseView final : public StateView {
                                             std::string_view last) const override;
   Status ForEach(std::string_view first, std::string_view last,
                  const Visitor& visit) const override;
+  Status ForEachHead(std::string_view first, std::string_view last, Caching caching,
+                     const Visitor& visit) const override;
   // Returns nullopt if the read needs the disk and this thread must not wait (env/page_cache.h).
   Result<std::optional<ReadOutcome>> TryGet(std::string_view key) const;
   // A cursor for reading much data once: it bypasses the block cache. It must not outlive the view.
@@ -39,8 +40,11 @@ class DatabaseView final : public StateView {
                                                       std::string_view last) const;
 
  private:
+  Status Visit(std::string_view first, std::string_view last, Caching caching, bool with_values,
+               const Visitor& visit) const;
+
   const std::shared_ptr<const Engine> engine_;
-  std::optional<rocksdb::ManagedSnapshot> snapshot_;
+  SharedSnapshot snapshot_;
   rocksdb::ReadOptions read_options_;
   const MemtableLayers::View view_;
   mutable std::atomic<std::size_t> visited_bytes_{0};

@@ -18,6 +18,7 @@
 #include "storage/state/env/engine_log.h"
 #include "storage/state/env/page_cache.h"
 #include "storage/state/tombstones/reclaim_plan.h"
+#include "storage/state/env/table_deletion_guard.h"
 #include "storage/state/env/table_samples.h"
 
 namespace quorate::storage {
@@ -119,13 +120,22 @@ Result<std::unique_ptr<Engine>> OpenWith(const std::string& path, const Database
       NewPausingCollectorFactory(engine->compaction_pause));
   std::vector<rocksdb::ColumnFamilyHandle*> handles;
   OpenedDb db = nullptr;
-  const rocksdb::Status status =
-      open(EngineOptions(engine->listener, options),
-           {{rocksdb::kDefaultColumnFamilyName, family}, {kMetaFamily, family}}, &handles, &db);
+  const rocksdb::DBOptions db_options = EngineOptions(engine->listener, options);
+  const rocksdb::ColumnFamilyOptions values = ValueStore::OptionsFrom(family);
+  std::vector<rocksdb::ColumnFamilyDescriptor> families = {
+      {rocksdb::kDefaultColumnFamilyName, family}, {kMetaFamily, family}};
+  std::vector<std::string> stored;
+  rocksdb::Status status = rocksdb::DB::ListColumnFamilies(db_options, path, &stored);
+  const bool has_values = std::ranges::count(stored, ValueStore::kFamilyName) > 0;
+  if (has_values) families.emplace_back(ValueStore::kFamilyName, values);
+  if (status.ok() || status.IsPathNotFound()) status = open(db_options, families, &handles, &db);
   if (!status.ok()) return FailRocksDb(status, "opening " + path);
   engine->db = std::unique_ptr<rocksdb::DB>(std::move(db));
   engine->data.reset(handles[0]);
   engine->meta.reset(handles[1]);
+  engine->values =
+      std::make_unique<ValueStore>(*engine->db, values, has_values ? handles[2] : nullptr);
+  engine->min_separate_bytes = options.min_separate_bytes;
   return engine;
 }
 
@@ -185,9 +195,9 @@ void EngineListener::OnErrorRecoveryBegin(rocksdb::BackgroundErrorReason /*reaso
   *by_itself = false;
 }
 
-Result<raft::Position> Engine::Position() const {
+Result<raft::Position> Engine::Position(const rocksdb::ReadOptions& read) const {
   std::string value;
-  const auto status = db->Get(rocksdb::ReadOptions(), meta.get(), kAppliedKey, &value);
+  const auto status = db->Get(read, meta.get(), kAppliedKey, &value);
   if (status.IsNotFound()) return raft::Position{};
   if (!status.ok()) return FailRocksDb(status, "reading the applied position");
   if (value.size() != 16) return FailForm();
@@ -222,8 +232,7 @@ Status Engine::GoOn() const {
 
 // The name is one that RocksDB clears away if this process does not.
 bool Engine::HasRoom(std::uint64_t bytes, bool try_it) const {
-  std::uint64_t free = 0;
-  if (db->GetEnv()->GetFreeSpace(db->GetName(), &free).ok() && free < bytes) return false;
+  if (FreeBytes() < bytes) return false;
   if (!try_it) return true;
   const std::string name = db->GetName() + "/000001.dbtmp";
   const rocksdb::IOOptions options;
@@ -234,6 +243,50 @@ bool Engine::HasRoom(std::uint64_t bytes, bool try_it) const {
   file.reset();
   static_cast<void>(files.DeleteFile(name, options, nullptr));
   return !taken.IsNoSpace();
+}
+
+std::uint64_t Engine::FreeBytes() const {
+  std::uint64_t free = 0;
+  const bool known = db->GetEnv()->GetFreeSpace(db->GetName(), &free).ok();
+  return known ? free : std::numeric_limits<std::uint64_t>::max();
+}
+
+std::uint64_t Engine::TableBytes() const {
+  std::uint64_t bytes = 0;
+  db->GetAggregatedIntProperty(rocksdb::DB::Properties::kLiveSstFilesSize, &bytes);
+  return bytes;
+}
+
+ReclaimStep Engine::CompactTables(rocksdb::ColumnFamilyHandle& family,
+                                  const std::vector<std::string>& names, int level,
+                                  std::uint64_t max_table_bytes) const {
+  rocksdb::CompactionOptions options;
+  options.compression = rocksdb::kDisableCompressionOption;  // means: as for the family
+  options.output_file_size_limit = max_table_bytes;
+  rocksdb::Status status;
+  std::vector<std::string> obsolete;
+  {
+    // After a failed sync of the manifest, CompactFiles() deletes tables that it may name.
+    const TableDeletionGuard guard;
+    status = db->CompactFiles(options, &family, names, level);
+    obsolete = guard.kept();
+  }
+  if (status.ok()) {
+    for (const std::string& path : obsolete) {
+      static_cast<void>(db->GetEnv()->DeleteFile(path));
+    }
+  } else if (!obsolete.empty()) {
+    // They must survive closing the database too; RocksDB 9 sees to that itself. GoOn() deletes
+    // them once the manifest is sound.
+    if (ROCKSDB_MAJOR < 9) static_cast<void>(db->DisableFileDeletions());
+    listener->NoteFailure();
+  }
+  static_cast<void>(GoOn());     // the next flush reports an error that persists
+  listener->pace().Adjust(*db);  // CompactFiles() does not call the listener
+  if (status.ok()) return ReclaimStep::kCompacted;
+  // RocksDB's own compaction is using one of the tables, or has just replaced it.
+  const bool blocked = status.IsAborted() || status.IsInvalidArgument();
+  return blocked ? ReclaimStep::kBlocked : ReclaimStep::kFailed;
 }
 
 namespace {

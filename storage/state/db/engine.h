@@ -12,8 +12,9 @@
 //   meta            "h/..."          history_rows.h
 //   meta            "idempotency/..."  idempotency.h
 //   meta            "lease/..."      lease_rows.h
+//   values          index and key    values/value_reference.h
 //
-// Nothing is written to it but whole tables, taken in by both families at once (sst_ingester.h):
+// Nothing is written to it but whole tables, taken in by all families at once (sst_ingester.h):
 // it always holds the data of exactly the position beside it, and the raft log replays the rest.
 // RocksDB's own log is off. Earlier releases wrote through its memtables, and kept a row "changed".
 #pragma once
@@ -32,6 +33,7 @@
 #include <mutex>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "base/result.h"
 #include "raft/configuration.h"
@@ -43,7 +45,10 @@
 #include "storage/state/env/table_splitter.h"
 #include "storage/state/memory/lookup_counter.h"
 #include "storage/state/stored_record.h"
+#include "storage/state/tombstones/reclaim_plan.h"
 #include "storage/state/tombstones/slow_ranges.h"
+#include "storage/state/values/snapshot_set.h"
+#include "storage/state/values/value_store.h"
 
 namespace quorate::storage {
 
@@ -80,7 +85,7 @@ class EngineListener final : public rocksdb::EventListener {
   std::atomic<bool> open_{false};
 };
 
-// An open RocksDB with its two families. As thread-safe as RocksDB itself. Shared: a scan keeps it
+// An open RocksDB with its families. As thread-safe as RocksDB itself. Shared: a scan keeps it
 // open beyond the state machine.
 struct Engine {
   std::shared_ptr<EngineListener> listener = std::make_shared<EngineListener>();
@@ -93,6 +98,9 @@ struct Engine {
   std::unique_ptr<rocksdb::DB> db;
   std::unique_ptr<rocksdb::ColumnFamilyHandle> data;
   std::unique_ptr<rocksdb::ColumnFamilyHandle> meta;
+  std::unique_ptr<ValueStore> values;
+  std::size_t min_separate_bytes = 0;
+  mutable SnapshotSet snapshots;  // a sweep respects only these
 
   Engine() = default;
   Engine(const Engine&) = delete;
@@ -100,6 +108,7 @@ struct Engine {
   ~Engine() {
     data.reset();  // handles before their database
     meta.reset();
+    values.reset();
   }
 
   rocksdb::ColumnFamilyHandle& Of(Family family) const {
@@ -108,7 +117,7 @@ struct Engine {
   SlowRanges& SlowRangesOf(Family family) const {
     return slow_ranges_[static_cast<std::size_t>(family)];
   }
-  Result<raft::Position> Position() const;
+  Result<raft::Position> Position(const rocksdb::ReadOptions& read = {}) const;
   // The last configuration applied; nothing if none has been.
   Result<std::optional<raft::Configuration>> Configuration() const;
   // After an error RocksDB takes no more until it is told to go on: does that, if need be, and
@@ -116,6 +125,13 @@ struct Engine {
   Status GoOn() const;
   // `try_it`: a quota may leave less than what is free, and tells only who asks for it.
   bool HasRoom(std::uint64_t bytes, bool try_it) const;
+  // The largest number if the free space is unknown.
+  std::uint64_t FreeBytes() const;
+  std::uint64_t TableBytes() const;
+  // Compacts the named tables into `level`, on the calling thread.
+  ReclaimStep CompactTables(rocksdb::ColumnFamilyHandle& family,
+                            const std::vector<std::string>& names, int level,
+                            std::uint64_t max_table_bytes) const;
   // Held while files must stay that RocksDB may not need any more.
   std::unique_lock<std::mutex> KeepFiles() const { return std::unique_lock(keep_files_); }
 

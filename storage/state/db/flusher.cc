@@ -24,15 +24,15 @@ constexpr std::uint64_t kMaxExcessBytes = 32 << 20;
 }  // namespace
 
 Flusher::Flusher(std::shared_ptr<const Engine> engine, std::shared_ptr<MemtableLayers> layers,
-                 std::uint64_t layer_bytes, raft::Position flushed, const ChangeLog& history,
+                 const DatabaseOptions& options, raft::Position flushed, const ChangeLog& history,
                  std::function<void(const Layer&)> on_ingested)
     : engine_(std::move(engine)),
       layers_(std::move(layers)),
-      layer_bytes_(layer_bytes),
+      layer_bytes_(options.memtable_bytes),
       history_(history),
       on_ingested_(std::move(on_ingested)),
       flushed_(flushed),
-      reclaimer_(*engine_, layers_, [this] { StartFlush(); }),
+      reclaimer_(*engine_, layers_, options, [this] { StartFlush(); }),
       thread_([this](const std::stop_token& stop) { Run(stop); }) {}
 
 Flusher::~Flusher() = default;
@@ -210,7 +210,8 @@ Status Flusher::IngestFrozen(SstIngester& ingester, const std::stop_token& stop)
   limiter.BeginFlush(*engine_->db, layer->bytes());
   if (IsOverfull(layer->bytes())) limiter.Boost();
   Status status = ingester.IngestLayer(*layer, [&] {
-    WriteRecentChangesFile(*engine_, history_, layer->last.index);
+    WriteRecentChangesFile(*engine_, history_, layer->last.index,
+                           RecentChangesBytes(layer->bytes(), layer_bytes_));
     layers_->BeginIngest();
   });
   limiter.EndFlush(*engine_->db);

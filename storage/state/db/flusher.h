@@ -27,11 +27,11 @@ class SstIngester;
 // Thread-safe, except that only the applier reports its batches.
 class Flusher {
  public:
-  // A layer is full at `layer_bytes`. `on_ingested` is called on the flusher's thread after RocksDB
+  // `on_ingested` is called on the flusher's thread after RocksDB
   // has ingested a layer, just before that layer is dropped from `layers`. Each flush also saves
   // the newest part of `history`, which must outlive the flusher.
   Flusher(std::shared_ptr<const Engine> engine, std::shared_ptr<MemtableLayers> layers,
-          std::uint64_t layer_bytes, raft::Position flushed, const ChangeLog& history,
+          const DatabaseOptions& options, raft::Position flushed, const ChangeLog& history,
           std::function<void(const Layer&)> on_ingested);
   ~Flusher();
   Flusher(const Flusher&) = delete;

@@ -86,9 +86,9 @@ State StateAfterFlush(const Sample& sample, const Memtable& memtable) {
 
 }  // namespace
 
-TableInfos ListTables(const Engine& engine, Family family) {
+TableInfos ListTables(const Engine& engine, rocksdb::ColumnFamilyHandle& family) {
   rocksdb::ColumnFamilyMetaData metadata;
-  engine.db->GetColumnFamilyMetaData(&engine.Of(family), &metadata);
+  engine.db->GetColumnFamilyMetaData(&family, &metadata);
   TableInfos tables;
   for (const rocksdb::LevelMetaData& level : metadata.levels) {
     for (const rocksdb::SstFileMetaData& file : level.files) {
@@ -119,7 +119,7 @@ void GarbageEstimator::Update(const std::stop_token& stop) {
       added.push_back(&table);
     }
   }
-  LoadSamples(added, stop);
+  LoadSamples(engine_, engine_.Of(family_), added, stop);
   for (TableInfo* table : added) ClassifySamples(*table, stop);
   for (const TableInfo& table : tables_) {
     const auto overlaps = [&](const TableInfo* other) { return other->Overlaps(table); };
@@ -136,15 +136,13 @@ void GarbageEstimator::Update(const std::stop_token& stop) {
   next_recheck_ = start + kRestPerRecheck * (Clock::now() - start);
 }
 
-// After an error a table has no samples, and the next Update() tries again.
-void GarbageEstimator::LoadSamples(const std::vector<TableInfo*>& added,
-                                   const std::stop_token& stop) const {
-  rocksdb::ColumnFamilyHandle& family = engine_.Of(family_);
-  for (TableInfo* table : added) {
+void LoadSamples(const Engine& engine, rocksdb::ColumnFamilyHandle& family,
+                 const std::vector<TableInfo*>& tables, const std::stop_token& stop) {
+  for (TableInfo* table : tables) {
     const rocksdb::Range range(table->first, table->last);
     rocksdb::TablePropertiesCollection overlapping;
     if (stop.stop_requested() ||
-        !engine_.db->GetPropertiesOfTablesInRange(&family, &range, 1, &overlapping).ok()) {
+        !engine.db->GetPropertiesOfTablesInRange(&family, &range, 1, &overlapping).ok()) {
       return;
     }
     for (const auto& [path, properties] : overlapping) {
@@ -155,7 +153,7 @@ void GarbageEstimator::LoadSamples(const std::vector<TableInfo*>& added,
       if (samples) {
         table->samples = std::move(*samples);
       } else {
-        table->samples = ReadSamples(engine_.db->GetOptions(&family), path, *table, stop);
+        table->samples = ReadSamples(engine.db->GetOptions(&family), path, *table, stop);
       }
     }
   }

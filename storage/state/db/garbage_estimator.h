@@ -14,7 +14,13 @@
 namespace quorate::storage {
 
 // The family's current tables, without samples.
-TableInfos ListTables(const Engine& engine, Family family);
+TableInfos ListTables(const Engine& engine, rocksdb::ColumnFamilyHandle& family);
+inline TableInfos ListTables(const Engine& engine, Family family) {
+  return ListTables(engine, engine.Of(family));
+}
+// After an error a table has no samples, and the caller should try again later.
+void LoadSamples(const Engine& engine, rocksdb::ColumnFamilyHandle& family,
+                 const std::vector<TableInfo*>& tables, const std::stop_token& stop);
 
 // All state is derived from the tables, so a restart loses nothing. Only the reclaimer's thread
 // uses it.
@@ -33,7 +39,6 @@ class GarbageEstimator {
  private:
   using Clock = std::chrono::steady_clock;
 
-  void LoadSamples(const std::vector<TableInfo*>& added, const std::stop_token& stop) const;
   void ClassifySamples(TableInfo& table, const std::stop_token& stop) const;
 
   const Engine& engine_;

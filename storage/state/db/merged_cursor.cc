@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "storage/state/env/cached_reads.h"
 #include "storage/state/memory/prefetch.h"
 
 namespace quorate::storage {
@@ -14,6 +15,9 @@ constexpr std::size_t kFirstBatchKeys = 8;
 constexpr std::size_t kMaxBatchKeys = 64;
 constexpr std::size_t kUsualRecordBytes = 256;
 constexpr std::size_t kBlockPrefetchBytes = 1024;
+// A longer value has a block to itself. Scans mostly leave such blocks to the page cache, because
+// they would displace the keys from the block cache.
+constexpr std::size_t kTableBlockBytes = 4 << 10;
 // A move consults the empty spans each time it has stepped over this many deleted rows.
 constexpr std::uint64_t kSkipsPerLeap = 16;
 
@@ -97,7 +101,10 @@ void MemtableCursor::ResolveVersions() {
 MergedCursor::MergedCursor(MemtableLayers::Stack stack, const Engine& engine, Family family,
                            const rocksdb::ReadOptions& read, std::string_view first,
                            std::string_view last, EmptySpans* empty_spans, SpareIterator* spare)
-    : layers_(std::move(stack.layers)),
+    : values_(*engine.values),
+      family_(family),
+      caches_values_(read.fill_cache && empty_spans == nullptr),
+      layers_(std::move(stack.layers)),
       last_(last),
       spare_(spare),
       rocksdb_(engine, family, read, last,
@@ -151,7 +158,9 @@ void MergedCursor::SeekSources(std::string_view target) {
 // wins. A paused RocksDB continues only when the memtables have caught up with it.
 void MergedCursor::FindNextLive() {
   Crossing crossing{rocksdb_.skipped()};
-  while (true) {
+  reference_.reset();
+  valid_ = false;
+  while (value_status_.ok()) {
     source_ = nullptr;
     for (MemtableCursor& table : memtables_) {
       if (table.Valid() && (source_ == nullptr || table.key() < source_->key())) source_ = &table;
@@ -162,11 +171,7 @@ void MergedCursor::FindNextLive() {
       continue;
     }
     if (rocksdb_key_ && (source_ == nullptr || *rocksdb_key_ < source_->key())) {
-      source_ = nullptr;
-      key_ = *rocksdb_key_;
-      stored_ = rocksdb_value_;
-      valid_ = true;
-      return;
+      return StopAtRocksDbRecord(*rocksdb_key_);
     }
     valid_ = source_ != nullptr && (last_.empty() || source_->key() < last_);
     if (!valid_) return;
@@ -236,7 +241,28 @@ void MergedCursor::LoadRocksDbRecord() {
            rocksdb_value_.size() + rocksdb_key_->size());
 }
 
+void MergedCursor::StopAtRocksDbRecord(std::string_view name) {
+  source_ = nullptr;
+  key_ = name;
+  stored_ = rocksdb_value_;
+  valid_ = true;
+  if (!stored_.starts_with(ValueReference::kMarker) || !HoldsRecord(family_, name)) return;
+  reference_ = ValueReference::Parse(stored_);
+  resolved_.clear();
+}
+
+// A command counts sizes before it looks at the error, and must count the same on every replica.
+std::string_view MergedCursor::Resolve(const ValueReference& reference) const {
+  if (!resolved_.empty()) return resolved_;
+  const bool cached = caches_values_ && reference.value_bytes < kTableBlockBytes;
+  const rocksdb::ReadOptions read = cached ? rocksdb::ReadOptions() : CachedReadOptions();
+  value_status_ = values_.Resolve(family_, key_, reference, read, resolved_);
+  if (!value_status_.ok()) resolved_.assign(outline().bytes, '\0');
+  return resolved_;
+}
+
 Status MergedCursor::status() const {
+  if (!value_status_.ok()) return FailRocksDb(value_status_, "reading a value");
   return rocksdb_.status().ok() ? Status() : FailRocksDb(rocksdb_.status(), "scanning");
 }
 

@@ -76,7 +76,11 @@ class MergedCursor final : public Cursor {
 
   bool Valid() const override { return valid_; }
   std::string_view key() const override { return key_; }
-  std::string_view stored() const override { return stored_; }
+  std::string_view stored() const override { return reference_ ? Resolve(*reference_) : stored_; }
+  Outline outline() const override {
+    if (!reference_) return {stored_, stored_.size()};
+    return {reference_->prefix, reference_->prefix.size() + reference_->value_bytes};
+  }
   void Next() override;
   void Seek(std::string_view target) override;
   Status status() const override;
@@ -101,7 +105,12 @@ class MergedCursor final : public Cursor {
   void ReportStretch();
   void SkipCurrentKey();
   void LoadRocksDbRecord();
+  void StopAtRocksDbRecord(std::string_view name);
+  std::string_view Resolve(const ValueReference& reference) const;
 
+  const ValueStore& values_;
+  const Family family_;
+  const bool caches_values_;
   const std::vector<std::shared_ptr<const Layer>> layers_;
   const std::string last_;
   SpareIterator* const spare_;
@@ -117,6 +126,9 @@ class MergedCursor final : public Cursor {
   std::string_view key_;
   std::string_view stored_;
   bool valid_ = false;
+  std::optional<ValueReference> reference_;  // if `stored_` is one
+  mutable std::string resolved_;             // its whole record, or empty until that is needed
+  mutable rocksdb::Status value_status_;     // an error ends the cursor at its next move
 };
 
 }  // namespace quorate::storage

@@ -3,6 +3,7 @@
 #include <rocksdb/db.h>
 #include <rocksdb/env.h>
 
+#include <algorithm>
 #include <cstddef>
 #include <string>
 
@@ -11,9 +12,6 @@
 namespace quorate::storage {
 namespace {
 
-// Each flush writes the file again, so it is small compared with a memtable.
-constexpr std::size_t kRecentChangesFileBytes = 4 << 20;
-
 // RocksDB does not recognize the name, so it never deletes or copies the file.
 std::string RecentChangesFilePath(const Engine& engine) {
   return engine.db->GetName() + "/recent-changes";
@@ -21,12 +19,21 @@ std::string RecentChangesFilePath(const Engine& engine) {
 
 }  // namespace
 
+// Each flush writes the file again, so under load it must be small compared with a memtable.
+std::size_t RecentChangesBytes(std::uint64_t layer_bytes, std::uint64_t memtable_bytes) {
+  constexpr std::uint64_t kMinBytes = 2 << 20;  // more than a block of the log with shared values
+  constexpr std::uint64_t kMaxBytes = 4 << 20;
+  return layer_bytes < memtable_bytes ? kMaxBytes
+                                      : std::clamp(layer_bytes / 16, kMinBytes, kMaxBytes);
+}
+
 // A crash in between loses little: the whole layer that is being flushed is then applied again.
-void WriteRecentChangesFile(const Engine& engine, const ChangeLog& log, raft::Index through) {
+void WriteRecentChangesFile(const Engine& engine, const ChangeLog& log, raft::Index through,
+                            std::size_t max_bytes) {
   rocksdb::Env* const env = rocksdb::Env::Default();
   const std::string path = RecentChangesFilePath(engine);
   env->DeleteFile(path).PermitUncheckedError();
-  const std::string saved = SaveChanges(log, through, kRecentChangesFileBytes);
+  const std::string saved = SaveChanges(log, through, max_bytes);
   // RocksDB deletes the file if the write fails.
   rocksdb::WriteStringToFile(env, saved, path, /*should_sync=*/false).PermitUncheckedError();
 }

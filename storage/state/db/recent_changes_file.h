@@ -12,7 +12,10 @@
 namespace quorate::storage {
 
 // Must be called before the flush of `through` becomes durable.
-void WriteRecentChangesFile(const Engine& engine, const ChangeLog& log, raft::Index through);
+void WriteRecentChangesFile(const Engine& engine, const ChangeLog& log, raft::Index through,
+                            std::size_t max_bytes);
+// The `max_bytes` for the flush of a layer.
+std::size_t RecentChangesBytes(std::uint64_t layer_bytes, std::uint64_t memtable_bytes);
 
 // `log` must be empty, and start at `applied`.
 void ReadRecentChangesFile(const Engine& engine, raft::Index applied, ChangeLog& log);

@@ -13,7 +13,6 @@
 
 #include "client/common/mutex.h"
 #include "storage/state/db/limited_iterator.h"
-#include "storage/state/env/table_deletion_guard.h"
 #include "storage/state/tombstones/long_runs.h"
 
 namespace quorate::storage {
@@ -28,6 +27,13 @@ constexpr ReclaimPolicy kNormal{
 constexpr ReclaimPolicy kLowSpace{
     .per_deleted = 32, .per_overwritten = 32, .min_garbage = 16 << 10};
 
+// A table of values is swept once 57 % of it are overwritten. That bounds both its size and the
+// bytes that are written again.
+constexpr SweepPolicy kBusySweeps{.per_deleted = 1, .per_overwritten = 0.75};
+constexpr SweepPolicy kNormalSweeps{.per_deleted = 4, .per_overwritten = 0.75};
+constexpr SweepPolicy kNearLimitSweeps{.per_deleted = 12, .per_overwritten = 4};
+constexpr SweepPolicy kLowSpaceSweeps{.per_deleted = 32, .per_overwritten = 32};
+
 constexpr seconds kCheckInterval{1};
 constexpr seconds kPauseAfterFailure{10};
 constexpr seconds kMinFlushInterval{5};
@@ -37,6 +43,18 @@ constexpr seconds kBusyDuration{10};
 // These limit the flushes and compactions of slow ranges, whatever clients read.
 constexpr seconds kSlowRangeInterval{5};
 constexpr std::uint64_t kSlowRangeBytesPerSecond = 1 << 20;
+
+// `round` returns the pause before its next call.
+template <typename Round>
+void RepeatUntilStopped(const std::stop_token& stop, std::chrono::nanoseconds pause, Round round) {
+  Mutex mutex;
+  std::condition_variable_any never_notified;
+  const MutexLock lock(mutex);
+  for (;; pause = round()) {
+    never_notified.wait_for(mutex, stop, pause, [] { return false; });
+    if (stop.stop_requested()) return;
+  }
+}
 
 }  // namespace
 
@@ -48,10 +66,7 @@ Step FamilyReclaimer::Run(ReclaimPolicy policy, const std::stop_token& stop) {
   estimator_.Update(stop);
   if (stop.stop_requested()) return Step::kIdle;
   policy.may_split = MaySplit();
-  std::uint64_t free = 0;
-  if (engine_.db->GetEnv()->GetFreeSpace(engine_.db->GetName(), &free).ok()) {
-    policy.free_bytes = free;
-  }
+  policy.free_bytes = engine_.FreeBytes();
   if (const auto plan = PlanReclaim(estimator_.tables(), policy)) return TryExecute(*plan);
   const TableInfos after_flush = estimator_.AfterFlush(layers_);
   ChooseSlowRange(after_flush, policy);
@@ -160,45 +175,25 @@ Step FamilyReclaimer::Compact(const KeySpan& span, int first_level, int last_lev
   }
   if (names.empty()) return Step::kCompacted;
   rocksdb::ColumnFamilyHandle& family = engine_.Of(family_);
-  rocksdb::CompactionOptions options;
-  options.compression = rocksdb::kDisableCompressionOption;  // means: as for the family
-  options.output_file_size_limit = engine_.db->GetOptions(&family).target_file_size_base;
-  rocksdb::Status status;
-  std::vector<std::string> obsolete;
-  {
-    // After a failed sync of the manifest, CompactFiles() deletes tables that it may name.
-    const TableDeletionGuard guard;
-    status = engine_.db->CompactFiles(options, &family, names, last_level);
-    obsolete = guard.kept();
-  }
-  if (status.ok()) {
-    for (const std::string& path : obsolete) {
-      static_cast<void>(engine_.db->GetEnv()->DeleteFile(path));
-    }
-  } else if (!obsolete.empty()) {
-    // They must survive closing the database too; RocksDB 9 sees to that itself. GoOn() deletes
-    // them once the manifest is sound.
-    if (ROCKSDB_MAJOR < 9) static_cast<void>(engine_.db->DisableFileDeletions());
-    engine_.listener->NoteFailure();
-  }
-  static_cast<void>(engine_.GoOn());             // the next flush reports an error that persists
-  engine_.listener->pace().Adjust(*engine_.db);  // CompactFiles() does not call the listener
-  if (status.ok()) return Step::kCompacted;
-  // RocksDB's own compaction is using one of the tables, or has just replaced it.
-  return status.IsAborted() || status.IsInvalidArgument() ? Step::kBlocked : Step::kFailed;
+  return engine_.CompactTables(family, names, last_level,
+                               engine_.db->GetOptions(&family).target_file_size_base);
 }
 
 Reclaimer::Reclaimer(const Engine& engine, const std::shared_ptr<MemtableLayers>& layers,
-                     std::function<void()> start_flush)
+                     const DatabaseOptions& options, std::function<void()> start_flush)
     : engine_(engine),
       start_flush_(std::move(start_flush)),
+      options_(options),
       records_(engine, layers, Family::kRecords),
       rows_(engine, layers, Family::kRows),
-      thread_([this](const std::stop_token& stop) { Run(stop); }) {}
+      values_(engine, layers),
+      compacting_([this](const std::stop_token& stop) { RunCompactions(stop); }),
+      sweeping_([this](const std::stop_token& stop) { RunSweeps(stop); }) {}
 
 // Nothing else interrupts CompactFiles() in RocksDB 7. Open views can still read afterwards.
 Reclaimer::~Reclaimer() {
-  thread_.request_stop();
+  compacting_.request_stop();
+  sweeping_.request_stop();
   rocksdb::CancelAllBackgroundWork(engine_.db.get(), /*wait=*/false);
 }
 
@@ -210,38 +205,65 @@ void Reclaimer::OnMemtableFull() {
   busy_until_.store(Clock::now() + kBusyDuration);
 }
 
-void Reclaimer::Run(const std::stop_token& stop) {
+bool Reclaimer::IsLowOnSpace() const {
+  return Clock::now() < low_space_until_.load();
+}
+
+bool Reclaimer::IsBusy() const {
+  return !IsLowOnSpace() && Clock::now() < busy_until_.load();
+}
+
+void Reclaimer::RequestFlush() {
+  if (IsBusy() || Clock::now() < next_flush_.load()) return;
+  next_flush_ = Clock::now() + kMinFlushInterval;
+  start_flush_();
+}
+
+void Reclaimer::RunCompactions(const std::stop_token& stop) {
   ::pthread_setname_np(::pthread_self(), "reclaim");
   StepBack();
   // Reclaiming gets a third of a thread's usual share of a busy CPU. It needs that much, because it
   // can hold up other compactions. On Linux, this affects only the calling thread.
   constexpr int kNiceIncrement = 5;
   ::setpriority(PRIO_PROCESS, 0, ::getpriority(PRIO_PROCESS, 0) + kNiceIncrement);
-  Mutex mutex;
-  std::condition_variable_any never_notified;
-  const MutexLock lock(mutex);
-  for (Clock::duration pause = kCheckInterval;; pause = RunRound(stop)) {
-    never_notified.wait_for(mutex, stop, pause, [] { return false; });
-    if (stop.stop_requested()) return;
-  }
+  RepeatUntilStopped(stop, kCheckInterval, [&] { return CompactOnce(stop); });
 }
 
-Reclaimer::Clock::duration Reclaimer::RunRound(const std::stop_token& stop) {
+void Reclaimer::RunSweeps(const std::stop_token& stop) {
+  ::pthread_setname_np(::pthread_self(), "sweep");
+  StepBack();
+  RepeatUntilStopped(stop, options_.sweep_interval, [&] { return SweepOnce(stop); });
+}
+
+// Garbage must not be what fills the disk, or takes the database to its limit.
+SweepPolicy Reclaimer::ChooseSweepPolicy() const {
+  if (IsLowOnSpace()) return kLowSpaceSweeps;
+  const std::uint64_t bytes = engine_.TableBytes();
+  const bool near_limit = options_.max_bytes != 0 && bytes > options_.max_bytes / 3 * 2;
+  if (near_limit || engine_.FreeBytes() < bytes / 2) return kNearLimitSweeps;
+  return IsBusy() ? kBusySweeps : kNormalSweeps;
+}
+
+Reclaimer::Clock::duration Reclaimer::SweepOnce(const std::stop_token& stop) {
+  const Step step = values_.Run(ChooseSweepPolicy(), stop);
+  if (step == Step::kNeedsFlush) RequestFlush();
+  if (step == Step::kFailed) return kPauseAfterFailure;
+  return step == Step::kCompacted ? Clock::duration(0) : options_.sweep_interval;
+}
+
+Reclaimer::Clock::duration Reclaimer::CompactOnce(const std::stop_token& stop) {
   // RocksDB's own compaction is due, and writes depend on it.
   if (CountLevel0Files(*engine_.db) >= kLevel0CompactionTrigger && !engine_.listener->failed())
     return kCheckInterval;
   const Clock::time_point start = Clock::now();
-  const bool low_space = start < low_space_until_.load();
-  const bool busy = !low_space && start < busy_until_.load();
+  const bool low_space = IsLowOnSpace();
+  const bool busy = IsBusy();
   const ReclaimPolicy& policy = low_space ? kLowSpace : (busy ? kBusy : kNormal);
   const Step records = records_.Run(policy, stop);
   const Step rows = rows_.Run(policy, stop);
   const auto any = [&](Step step) { return records == step || rows == step; };
   const Clock::time_point now = Clock::now();
-  if (any(Step::kNeedsFlush) && !busy && now >= next_flush_) {
-    next_flush_ = now + kMinFlushInterval;
-    start_flush_();
-  }
+  if (any(Step::kNeedsFlush)) RequestFlush();
   if (any(Step::kFailed)) return kPauseAfterFailure;
   if (!any(Step::kCompacted)) return kCheckInterval;
   // Leave most of the disk's time to clients, unless they are waiting for the space.

@@ -4,6 +4,7 @@
 // into its last level. A background thread therefore estimates the garbage (garbage_estimator.h),
 // picks a key range where enough of it has collected (reclaim_plan.h), and compacts that range.
 // It also compacts ranges whose deleted rows take little space but slow reads down (slow_ranges.h).
+// A second thread sweeps separate values (value_sweeper.h), and must keep up with all overwrites.
 #pragma once
 
 #include <atomic>
@@ -18,6 +19,7 @@
 #include "storage/state/db/engine.h"
 #include "storage/state/db/garbage_estimator.h"
 #include "storage/state/db/memtable_layers.h"
+#include "storage/state/db/value_sweeper.h"
 #include "storage/state/tombstones/reclaim_plan.h"
 
 namespace quorate::storage {
@@ -25,13 +27,7 @@ namespace quorate::storage {
 // Reclaims space in one column family, one step at a time. Not thread-safe.
 class FamilyReclaimer {
  public:
-  enum class Step : std::uint8_t {
-    kIdle,
-    kCompacted,
-    kBlocked,     // by a snapshot that still sees the garbage, or by another compaction
-    kFailed,      // an I/O error, or not enough free space
-    kNeedsFlush,  // the deletes are still in memory
-  };
+  using Step = ReclaimStep;
 
   FamilyReclaimer(const Engine& engine, std::shared_ptr<MemtableLayers> layers, Family family);
 
@@ -60,13 +56,13 @@ class FamilyReclaimer {
   std::chrono::steady_clock::time_point next_slow_range_;
 };
 
-// Runs the background thread. Thread-safe. The destructor permanently cancels all of the engine's
+// Runs the background threads. Thread-safe. The destructor permanently cancels all of the engine's
 // compactions.
 class Reclaimer {
  public:
-  // `start_flush` is called on the reclaimer's thread and must not wait for the flush.
+  // `start_flush` is called on the reclaimer's threads and must not wait for the flush.
   Reclaimer(const Engine& engine, const std::shared_ptr<MemtableLayers>& layers,
-            std::function<void()> start_flush);
+            const DatabaseOptions& options, std::function<void()> start_flush);
   ~Reclaimer();
   Reclaimer(const Reclaimer&) = delete;
   Reclaimer& operator=(const Reclaimer&) = delete;
@@ -80,19 +76,28 @@ class Reclaimer {
  private:
   using Clock = std::chrono::steady_clock;
 
-  void Run(const std::stop_token& stop);
-  // Returns the pause before the next round.
-  Clock::duration RunRound(const std::stop_token& stop);
+  void RunCompactions(const std::stop_token& stop);
+  void RunSweeps(const std::stop_token& stop);
+  // These two return the pause before the next round.
+  Clock::duration CompactOnce(const std::stop_token& stop);
+  Clock::duration SweepOnce(const std::stop_token& stop);
+  bool IsLowOnSpace() const;
+  bool IsBusy() const;
+  SweepPolicy ChooseSweepPolicy() const;
+  void RequestFlush();
 
   const Engine& engine_;
   const std::function<void()> start_flush_;
-  // Only thread_ uses these three.
+  const DatabaseOptions options_;
+  // Only compacting_ uses these two.
   FamilyReclaimer records_;
   FamilyReclaimer rows_;
-  Clock::time_point next_flush_;
+  ValueSweeper values_;  // only sweeping_ uses it
+  std::atomic<Clock::time_point> next_flush_{};
   std::atomic<Clock::time_point> low_space_until_{};
   std::atomic<Clock::time_point> busy_until_{};
-  std::jthread thread_;
+  std::jthread compacting_;
+  std::jthread sweeping_;
 };
 
 }  // namespace quorate::storage

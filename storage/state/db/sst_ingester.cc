@@ -2,6 +2,8 @@
 
 #include <rocksdb/sst_file_writer.h>
 
+#include <limits>
+#include <optional>
 #include <string>
 
 #include "base/progress.h"
@@ -12,27 +14,47 @@ namespace quorate::storage {
 namespace {
 
 // RocksDB does not recognize these file names, so it never deletes them.
-std::string PathOf(const Engine& engine, Family family) {
-  return engine.db->GetName() + (family == Family::kRecords ? "/new-records" : "/new-rows");
+constexpr std::string_view kNewRecords = "new-records";
+constexpr std::string_view kNewRows = "new-rows";
+constexpr std::string_view kNewValues = "new-values";
+
+std::string PathOf(const Engine& engine, std::string_view name) {
+  return (engine.db->GetName() + '/').append(name);
 }
 
 // An existing file is removed and never overwritten, because RocksDB may hold a hard link to it.
-Status Remove(const Engine& engine, Family family) {
-  const std::string path = PathOf(engine, family);
+Status Remove(const Engine& engine, std::string_view name) {
+  const std::string path = PathOf(engine, name);
   const auto status = engine.db->GetEnv()->DeleteFile(path);
   const bool removed = status.ok() || status.IsNotFound() || status.IsPathNotFound();
   return removed ? Status() : FailRocksDb(status, "removing " + path);
 }
 
+// Snapshots carry tables to all members, so values stay in their records until all can read them.
+Result<ValueSeparator> SeparatorFor(const Engine& engine, const Layer& layer) {
+  const Result<raft::Position> flushed = engine.Position();
+  if (!flushed) return Forward(flushed);
+  const Memtable::Version* const changed = layer[Family::kRows].Get(kConfigurationKey);
+  const Result<std::optional<raft::Configuration>> found =
+      changed != nullptr ? raft::Configuration::Decode(changed->stored().value_or(""))
+                         : engine.Configuration();
+  if (!found) return Forward(found);
+  const bool enabled =
+      found->value_or(raft::Configuration()).feature_version >= raft::feature::kSeparateValues;
+  return ValueSeparator(
+      *engine.db, flushed->index,
+      enabled ? engine.min_separate_bytes : std::numeric_limits<std::size_t>::max());
+}
+
 // The table is frozen, so its values are read in place.
-rocksdb::Status AddSorted(const Memtable& table, const BackgroundPause& pause,
-                          rocksdb::SstFileWriter& file) {
+rocksdb::Status AddSorted(const Layer& layer, Family family, const BackgroundPause& pause,
+                          ValueSeparator& separator, rocksdb::SstFileWriter& file) {
   constexpr std::size_t kPrefetchDistance = 8;
   constexpr std::size_t kPrefetchBytes = 256;
   Mutex unshared_mutex;  // there is no writer to exclude
   Memtable::Run keys;
   pause.Wait();
-  const auto runs = table.SortedRuns(unshared_mutex);
+  const auto runs = layer[family].SortedRuns(unshared_mutex);
   // The last runs are the shortest.
   for (std::size_t i = runs.size(); i-- > 0;) keys = Memtable::Merge(*runs[i], keys);
   rocksdb::Status status;
@@ -42,9 +64,9 @@ rocksdb::Status AddSorted(const Memtable& table, const BackgroundPause& pause,
     }
     pause.Wait();
     NoteProgress();
-    const rocksdb::Slice key(keys[i].key->text());
+    const std::string_view key = keys[i].key->text();
     const auto stored = keys[i].key->newest->stored();
-    status = stored ? file.Put(key, *stored) : file.Delete(key);
+    status = stored ? file.Put(key, separator.Separate(family, key, *stored)) : file.Delete(key);
   }
   return status;
 }
@@ -59,24 +81,45 @@ Status SstIngester::Prepare(const Layer& layer) {
     return Fail(ErrorCode::kNoSpace, "not enough disk space to flush the database");
   }
   files_.clear();
-  QUORATE_RETURN_IF_ERROR(WriteSst(layer, Family::kRecords));
-  return WriteSst(layer, Family::kRows);
+  Result<ValueSeparator> separator = SeparatorFor(engine_, layer);
+  if (!separator) return Forward(separator);
+  for (const Family family : {Family::kRecords, Family::kRows}) {
+    if (layer[family].empty()) continue;
+    const auto fill = [&](rocksdb::SstFileWriter& file) {
+      return AddSorted(layer, family, engine_.flush_pause, *separator, file);
+    };
+    const std::string_view name = family == Family::kRecords ? kNewRecords : kNewRows;
+    QUORATE_RETURN_IF_ERROR(WriteSst(engine_.Of(family), name, fill));
+  }
+  return separator->new_values().empty() ? Status() : WriteValues(*separator);
 }
 
-Status SstIngester::WriteSst(const Layer& layer, Family family) {
-  if (layer[family].empty()) return {};
-  const std::string path = PathOf(engine_, family);
-  QUORATE_RETURN_IF_ERROR(Remove(engine_, family));
-  rocksdb::ColumnFamilyHandle& handle = engine_.Of(family);
-  const rocksdb::Options options = engine_.db->GetOptions(&handle);
-  rocksdb::SstFileWriter file(rocksdb::EnvOptions(options), options, &handle,
+Status SstIngester::WriteValues(const ValueSeparator& separator) {
+  const rocksdb::Status created = engine_.values->CreateFamily();
+  if (!created.ok()) return FailRocksDb(created, "creating the column family for values");
+  return WriteSst(*engine_.values->family(), kNewValues, [&](rocksdb::SstFileWriter& file) {
+    for (const auto& [name, value] : separator.new_values()) {
+      engine_.flush_pause.Wait();
+      NoteProgress();
+      if (auto status = file.Put(name, value); !status.ok()) return status;
+    }
+    return rocksdb::Status();
+  });
+}
+
+Status SstIngester::WriteSst(rocksdb::ColumnFamilyHandle& family, std::string_view name,
+                             const std::function<rocksdb::Status(rocksdb::SstFileWriter&)>& fill) {
+  const std::string path = PathOf(engine_, name);
+  QUORATE_RETURN_IF_ERROR(Remove(engine_, name));
+  const rocksdb::Options options = engine_.db->GetOptions(&family);
+  rocksdb::SstFileWriter file(rocksdb::EnvOptions(options), options, &family,
                               /*invalidate_page_cache=*/false, rocksdb::Env::IO_HIGH);
   auto status = file.Open(path);
-  if (status.ok()) status = AddSorted(layer[family], engine_.flush_pause, file);
+  if (status.ok()) status = fill(file);
   if (status.ok()) status = file.Finish();  // also syncs the file
   if (!status.ok()) return FailRocksDb(status, "writing " + path);
   rocksdb::IngestExternalFileArg& argument = files_.emplace_back();
-  argument.column_family = &handle;
+  argument.column_family = &family;
   argument.external_files = {path};
   argument.options.move_files = true;
   argument.options.write_global_seqno = false;  // that would modify a finished file
@@ -92,8 +135,9 @@ Status SstIngester::Link() {
 }
 
 void SstIngester::RemoveTemporaryFiles() {
-  static_cast<void>(Remove(engine_, Family::kRecords));
-  static_cast<void>(Remove(engine_, Family::kRows));
+  for (const std::string_view name : {kNewRecords, kNewRows, kNewValues}) {
+    static_cast<void>(Remove(engine_, name));
+  }
 }
 
 }  // namespace quorate::storage

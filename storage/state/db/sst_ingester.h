@@ -2,12 +2,16 @@
 #pragma once
 
 #include <rocksdb/db.h>
+#include <rocksdb/sst_file_writer.h>
 
+#include <functional>
+#include <string_view>
 #include <vector>
 
 #include "base/result.h"
 #include "storage/state/db/engine.h"
 #include "storage/state/db/memtable_layers.h"
+#include "storage/state/values/value_separator.h"
 
 namespace quorate::storage {
 
@@ -34,7 +38,9 @@ class SstIngester {
 
  private:
   Status Prepare(const Layer& layer);
-  Status WriteSst(const Layer& layer, Family family);
+  Status WriteValues(const ValueSeparator& separator);
+  Status WriteSst(rocksdb::ColumnFamilyHandle& family, std::string_view name,
+                  const std::function<rocksdb::Status(rocksdb::SstFileWriter&)>& fill);
   Status Link();
   void RemoveTemporaryFiles();
 

@@ -270,7 +270,9 @@ void StateApplier::StartDiskReads(std::span<const raft::Entry> entries) {
   PrefetchReads(entries);
   const NoWaiting no_waiting;
   std::size_t bytes = 0;
+  read_keys_.erase(std::unique(read_keys_.begin(), read_keys_.end()), read_keys_.end());
   for (const std::string_view key : read_keys_) {
+    if (reader_.IsInMemory(key)) continue;
     const std::optional<Record> record = reader_.Get(key).value_or(std::nullopt);
     bytes += std::max(kBytesPerDiskRead, record ? record->value.size() : 0);
     if (bytes >= kMaxBytesAtOnce) return;

@@ -11,7 +11,7 @@
 
 #include "client/common/mutex.h"
 #include "storage/state/db/database_view.h"
-#include "storage/state/db/state_digest.h"
+#include "storage/state/state_digest.h"
 
 namespace quorate::storage {
 

@@ -18,18 +18,21 @@ CacheLookups BlockLookupsOfThisThread() {
   return {counters.block_cache_hit_count, counters.block_read_count};
 }
 
-}  // namespace
-
-// The record cache answers the next read of the same key, so caching the whole block mostly costs
-// time and memory. A sample of the reads still does, which admits hot blocks. In recent versions of
-// RocksDB, indexes and filters also depend on that.
-rocksdb::ReadOptions CachedReadOptions() {
-  constexpr unsigned kSampleInterval = 17;
-  thread_local unsigned reads = 0;
-  rocksdb::ReadOptions read;
-  read.fill_cache = reads++ % kSampleInterval == 0;
-  return read;
+// Replaces a reference by the whole record.
+rocksdb::Status ResolveStored(const Engine& engine, Family family, std::string_view name,
+                              rocksdb::PinnableSlice& stored) {
+  const std::optional<ValueReference> reference = ValueReference::Parse(stored.ToStringView());
+  if (!reference || !HoldsRecord(family, name)) return {};
+  std::string record;
+  rocksdb::Status status =
+      engine.values->Resolve(family, name, *reference, CachedReadOptions(), record);
+  stored.Reset();
+  *stored.GetSelf() = std::move(record);
+  stored.PinSelf();
+  return status;
 }
+
+}  // namespace
 
 void StateReader::Prefetch(std::span<const std::string_view> keys) const {
   constexpr std::size_t kBytes = 256;  // the hardware prefetches the rest of a longer value
@@ -38,11 +41,19 @@ void StateReader::Prefetch(std::span<const std::string_view> keys) const {
   for (const std::string_view key : keys) cache_.FetchRecord(key, kBytes);
 }
 
+bool StateReader::IsInMemory(std::string_view key) const {
+  MemtableLayers::ReadPoint read_point;
+  return cache_.MayHave(key) ||
+         layers_->Find(Family::kRecords, key, MemtableLayers::Reader::kWriter, read_point,
+                       [](auto /*stored*/) {});
+}
+
 Result<bool> GetFromRocksDb(const Engine& engine, std::string_view key,
                             const rocksdb::ReadOptions& read, std::optional<Record>& record,
                             rocksdb::PinnableSlice& stored) {
   const CacheLookups before = BlockLookupsOfThisThread();
-  const auto status = engine.db->Get(read, engine.data.get(), rocksdb::Slice(key), &stored);
+  auto status = engine.db->Get(read, engine.data.get(), rocksdb::Slice(key), &stored);
+  if (status.ok()) status = ResolveStored(engine, Family::kRecords, key, stored);
   if (status.IsBusy()) return false;
   const CacheLookups after = BlockLookupsOfThisThread();
   engine.block_lookups.Add({after.hits - before.hits, after.misses - before.misses});
@@ -55,11 +66,12 @@ Result<bool> GetFromRocksDb(const Engine& engine, std::string_view key,
 
 Result<std::optional<std::string>> GetRowFromRocksDb(const Engine& engine, std::string_view name,
                                                      const rocksdb::ReadOptions& read) {
-  std::string value;
-  const auto status = engine.db->Get(read, engine.meta.get(), rocksdb::Slice(name), &value);
+  rocksdb::PinnableSlice value;
+  auto status = engine.db->Get(read, engine.meta.get(), rocksdb::Slice(name), &value);
+  if (status.ok()) status = ResolveStored(engine, Family::kRows, name, value);
   if (status.IsNotFound()) return std::nullopt;
   if (!status.ok()) return FailRocksDb(status, "reading a row");
-  return value;
+  return value.ToString();
 }
 
 Result<std::optional<Record>> StateReader::Get(std::string_view key) const {

@@ -11,6 +11,7 @@
 #include "storage/state/db/engine.h"
 #include "storage/state/db/memtable_layers.h"
 #include "storage/state/db/table_iterator.h"
+#include "storage/state/env/cached_reads.h"
 #include "storage/state/memory/record_cache.h"
 
 namespace quorate::storage {
@@ -24,9 +25,6 @@ Result<bool> GetFromRocksDb(const Engine& engine, std::string_view key,
 // Reads a row from RocksDB. The thread must be allowed to wait.
 Result<std::optional<std::string>> GetRowFromRocksDb(const Engine& engine, std::string_view name,
                                                      const rocksdb::ReadOptions& read);
-
-// Returns the options for a point read whose result goes into the record cache.
-rocksdb::ReadOptions CachedReadOptions();
 
 // Reads the memtable layers, then the record cache, then RocksDB. Only the thread that writes to
 // the layers may use it, so the state cannot change during a read.
@@ -60,6 +58,8 @@ class StateReader final : public ReadableState {
   // Loads the records of `keys` into the CPU's caches, so that their cache misses overlap. Any
   // thread may call this.
   void Prefetch(std::span<const std::string_view> keys) const;
+  // True if Get() will probably not need RocksDB.
+  bool IsInMemory(std::string_view key) const;
 
  private:
   SpareIterator* SpareOf(Family family) const {

@@ -6,6 +6,7 @@
 //   background_rate_limiter.h   slows flushes and compactions down
 //   background_pause.h          suspends them during a long batch of commands
 //   page_cache.h                reads that must not wait for the disk
+//   cached_reads.h              reads that mostly bypass the block cache
 //   quota_file_system.h         treats an exhausted quota as a full disk
 //   table_deletion_guard.h      keeps table files after a failed sync of the manifest
 //   table_samples.h             samples in each table file, for estimating garbage

@@ -10,8 +10,10 @@ namespace {
 
 constexpr std::int64_t kMinBytesPerSecond = 32 << 20;
 constexpr std::int64_t kMaxBytesPerSecond = std::int64_t{4} << 30;
+constexpr std::int64_t kMaxSweepBytesPerSecond = 256 << 20;
 constexpr std::int64_t kSecondsToCatchUp = 20;
 constexpr std::int64_t kSecondsToFlush = 1;
+constexpr std::int64_t kSecondsToSweep = 2;
 // A short refill period keeps bursts small.
 constexpr std::int64_t kRefillUs = 10'000;
 
@@ -39,6 +41,11 @@ void BackgroundRateLimiter::BeginFlush(rocksdb::DB& db, std::uint64_t bytes) {
   Adjust(db);
 }
 
+void BackgroundRateLimiter::SetSweepBacklog(rocksdb::DB& db, std::uint64_t bytes) {
+  const auto backlog = static_cast<std::int64_t>(bytes);
+  if (sweep_bytes_.exchange(backlog, std::memory_order_relaxed) != backlog) Adjust(db);
+}
+
 void BackgroundRateLimiter::Boost() {
   flush_bytes_.store(kMaxBytesPerSecond * kSecondsToFlush, std::memory_order_relaxed);
   limiter_->SetBytesPerSecond(kMaxBytesPerSecond);
@@ -55,9 +62,11 @@ void BackgroundRateLimiter::Adjust(rocksdb::DB& db) {
   pending_compaction_bytes_.store(static_cast<std::uint64_t>(to_compact),
                                   std::memory_order_relaxed);
   const std::int64_t to_flush = flush_bytes_.load(std::memory_order_relaxed);
-  limiter_->SetBytesPerSecond(
-      std::min(std::max({level0_rate, to_compact / kSecondsToCatchUp, to_flush / kSecondsToFlush}),
-               kMaxBytesPerSecond));
+  const std::int64_t sweep_rate = std::min(
+      sweep_bytes_.load(std::memory_order_relaxed) / kSecondsToSweep, kMaxSweepBytesPerSecond);
+  const std::int64_t rate =
+      std::max({level0_rate, to_compact / kSecondsToCatchUp, to_flush / kSecondsToFlush});
+  limiter_->SetBytesPerSecond(std::min(rate + sweep_rate, kMaxBytesPerSecond));
 }
 
 }  // namespace quorate::storage

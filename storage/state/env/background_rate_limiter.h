@@ -42,12 +42,15 @@ class BackgroundRateLimiter {
   // Switches to the maximum rate, because writes are waiting for the current flush.
   void Boost();
   void EndFlush(rocksdb::DB& db) { BeginFlush(db, 0); }
+  // Raises the rate for sweeps that have `bytes` to write.
+  void SetSweepBacklog(rocksdb::DB& db, std::uint64_t bytes);
 
  private:
   Mutex adjust_mutex_;  // keeps an older count from replacing a newer one
   std::atomic<std::int64_t> level0_files_{0};
   std::atomic<std::uint64_t> pending_compaction_bytes_{0};
   std::atomic<std::int64_t> flush_bytes_{0};
+  std::atomic<std::int64_t> sweep_bytes_{0};
   std::shared_ptr<rocksdb::RateLimiter> limiter_;
 };
 

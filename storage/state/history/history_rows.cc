@@ -11,7 +11,6 @@
 namespace quorate::storage {
 namespace {
 
-constexpr std::string_view kPastRows = "h/p";
 constexpr std::string_view kChangeRows = "h/c";
 constexpr std::string_view kMarkRows = "h/m";
 constexpr std::size_t kKeyGroupBytes = 8;
@@ -52,9 +51,10 @@ std::string EncodeHistoryState(const HistoryState& state) {
 }
 
 Result<HistoryState> ReadHistoryState(const ReadableState& state) {
-  const Result<std::optional<std::string>> found = state.GetRow(kHistoryStateRow);
-  if (!found) return Forward(found);
-  const std::optional<std::string>& row = *found;
+  return state.GetRow(kHistoryStateRow).and_then(DecodeHistoryState);
+}
+
+Result<HistoryState> DecodeHistoryState(const std::optional<std::string>& row) {
   HistoryState decoded;
   if (!row) return decoded;
   std::string_view in = *row;

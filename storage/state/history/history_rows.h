@@ -24,6 +24,7 @@ namespace quorate::storage {
 
 inline constexpr std::string_view kHistoryStateRow = "h/s";
 inline constexpr std::string_view kNewClusterRow = "h/new";
+inline constexpr std::string_view kPastRows = "h/p";
 inline constexpr std::string_view kPastRowsEnd = "h/q";
 inline constexpr std::string_view kChangeRowsEnd = "h/d";
 inline constexpr std::string_view kMarkRowsEnd = "h/n";
@@ -44,7 +45,8 @@ struct HistoryState {
 };
 
 std::string EncodeHistoryState(const HistoryState& state);
-// Returns the default state if history was never on.
+// Both return the default state if history was never on.
+Result<HistoryState> DecodeHistoryState(const std::optional<std::string>& row);
 Result<HistoryState> ReadHistoryState(const ReadableState& state);
 
 void AppendPastRow(std::string& out, std::string_view key, raft::Index index);

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "storage/state/history/history_rows.h"
+#include "storage/state/record_at_cursor.h"
 #include "storage/state/skip_limit.h"
 #include "storage/state/stored_record.h"
 
@@ -45,18 +46,22 @@ class PastRows {
   }
 
   bool Valid() const { return cursor_->Valid() && !malformed_; }
-  Status status() const { return malformed_ ? FailForm() : cursor_->status(); }
+  Status status() const { return malformed_ ? FailRecordAt(*cursor_) : cursor_->status(); }
   bool IsAt(std::string_view key) const { return Valid() && key_ == key; }
   const std::string& key() const { return key_; }
   raft::Index index() const { return index_; }
   // The cost of all moves so far.
   std::size_t steps() const { return steps_; }
   // The record that the entry at index() replaced. The head is nullopt if there was none.
-  const std::optional<RecordHead>& head() const { return head_; }
-  std::string_view value() const { return value_; }
-  std::optional<Record> record() const {
-    if (!head_) return std::nullopt;
-    return Record{*head_, std::string(value_)};
+  const std::optional<RecordHead>& head() const { return record_.head; }
+  Result<std::string_view> value(bool needed = true) const {
+    return record_.Value(*cursor_, needed);
+  }
+  Result<std::optional<Record>> record() const {
+    const Result<std::string_view> read = value();
+    if (!read) return Forward(read);
+    if (!record_.head) return std::nullopt;
+    return Record{*record_.head, std::string(*read)};
   }
 
   void Next() {
@@ -83,11 +88,10 @@ class PastRows {
     if (!cursor_->Valid()) return;
     const std::optional<raft::Index> index = ParsePastRow(cursor_->key(), key_);
     index_ = index.value_or(0);
-    value_ = cursor_->stored();
-    steps_ += 1 + (key_.size() + value_.size()) / kBytesPerStep;
-    const bool absent = value_.empty();
-    head_ = absent ? std::nullopt : TakeRecordHead(value_);
-    malformed_ = !index || (!absent && !head_);
+    const Cursor::Outline outline = cursor_->outline();
+    steps_ += 1 + (key_.size() + outline.bytes) / kBytesPerStep;
+    record_ = RecordAtCursor::Of(outline);
+    malformed_ = !index || (outline.bytes > 0 && !record_.head);
   }
 
   std::unique_ptr<Cursor> cursor_;
@@ -95,8 +99,7 @@ class PastRows {
   std::size_t steps_ = 0;
   std::string key_;
   raft::Index index_ = 0;
-  std::optional<RecordHead> head_;
-  std::string_view value_;
+  RecordAtCursor record_;
 };
 
 // Returns the record that the key's first change after `index` replaced, if there is such a change.
@@ -106,7 +109,29 @@ Result<PastRecord> ReplacedAfter(const ReadableState& state, std::string_view ke
   if (!past) return Forward(past);
   QUORATE_RETURN_IF_ERROR(past->status());
   if (!past->Valid()) return PastRecord{};
-  return PastRecord{past->record(), true};
+  Result<std::optional<Record>> replaced = past->record();
+  if (!replaced) return Forward(replaced);
+  return PastRecord{std::move(*replaced), true};
+}
+
+// Completes `found` from the key's current record, which may be null, or else from its past rows.
+Status FindAsOf(const Cursor* record, PastRows& past, raft::Index index, bool with_value,
+                PastKey& found) {
+  const auto set_value = [&found](std::string_view value) { found.value = value; };
+  if (record != nullptr) {
+    const RecordAtCursor current = RecordAtCursor::Of(record->outline());
+    if (!current.head) return FailRecordAt(*record);
+    if (current.head->mod_index <= index) {
+      found.head = current.head;
+      return current.Value(*record, with_value).map(set_value);
+    }
+    found.skipped_bytes = current.value_bytes;
+  }
+  past.SkipBelow(found.key, index + 1);
+  found.changed = past.IsAt(found.key);
+  if (!found.changed) return {};
+  found.head = past.head();
+  return past.value(with_value).map(set_value);
 }
 
 void AddChangedKey(raft::Index index, const std::string& key, ChangedEntries& found) {
@@ -174,7 +199,8 @@ Result<PastRecord> GetChangedAsOf(const ReadableState& state, std::string_view k
 }
 
 Status ForEachAsOf(const ReadableState& state, std::string_view first, std::string_view last,
-                   raft::Index index, const std::function<bool(const PastKey&)>& visit) {
+                   raft::Index index, const std::function<bool(const PastKey&)>& visit,
+                   bool with_values) {
   const Result<std::unique_ptr<Cursor>> opened = state.NewCursor(Family::kRecords, first, last);
   if (!opened) return Forward(opened);
   Cursor& records = **opened;
@@ -185,18 +211,8 @@ Status ForEachAsOf(const ReadableState& state, std::string_view first, std::stri
     const bool exists = records.Valid() && (!past->Valid() || records.key() <= past->key());
     key.assign(exists ? records.key() : std::string_view(past->key()));
     PastKey found{.key = key, .head = std::nullopt, .value = {}};
-    if (exists) {
-      found.value = records.stored();
-      found.head = TakeRecordHead(found.value);
-      if (!found.head) return FailForm();
-    }
-    if (!found.head || found.head->mod_index > index) {
-      found.skipped_bytes = found.value.size();
-      past->SkipBelow(key, index + 1);
-      found.changed = past->IsAt(key);
-      found.head = found.changed ? past->head() : std::nullopt;
-      found.value = found.changed ? past->value() : std::string_view();
-    }
+    QUORATE_RETURN_IF_ERROR(
+        FindAsOf(exists ? &records : nullptr, *past, index, with_values, found));
     // After an error, a cursor's end must not pass for a missing key.
     if (!records.Valid()) QUORATE_RETURN_IF_ERROR(records.status());
     if (!past->Valid()) QUORATE_RETURN_IF_ERROR(past->status());
@@ -220,7 +236,9 @@ Status ForEachVersion(const ReadableState& state, std::string_view key, raft::In
     return index <= after || visit({index, head, value});
   };
   for (; past->Valid(); past->Next()) {
-    if (past->index() > floor && !offer(past->head(), past->value())) return {};
+    const Result<std::string_view> value = past->value();
+    if (!value) return Forward(value);
+    if (past->index() > floor && !offer(past->head(), *value)) return {};
     changed_at = past->index();
   }
   QUORATE_RETURN_IF_ERROR(past->status());
@@ -290,13 +308,13 @@ Result<ChangedRecords> ReadChange(const ReadableState& state, raft::Index index,
   if (!past) return Forward(past);
   QUORATE_RETURN_IF_ERROR(past->status());
   if (!past->Valid() || past->index() != index) return FailForm();
-  std::optional<Record> previous = past->record();
+  Result<std::optional<Record>> previous = past->record();
+  if (!previous) return Forward(previous);
   past->Next();
   QUORATE_RETURN_IF_ERROR(past->status());
-  if (past->Valid()) return ChangedRecords{std::move(previous), past->record()};
-  Result<std::optional<Record>> current = state.Get(key);
+  Result<std::optional<Record>> current = past->Valid() ? past->record() : state.Get(key);
   if (!current) return Forward(current);
-  return ChangedRecords{std::move(previous), std::move(*current)};
+  return ChangedRecords{std::move(*previous), std::move(*current)};
 }
 
 }  // namespace quorate::storage

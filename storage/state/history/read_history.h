@@ -41,9 +41,11 @@ struct PastKey {
 };
 // Visits the keys of [first, last) in byte order, until `visit` returns false. An empty `last`
 // means no upper bound. Keys that were absent at `index` are visited too if they exist now or have
-// stored changes, so that the caller can bound its work by counting calls.
+// stored changes, so that the caller can bound its work by counting calls. Without `with_values`,
+// values may be passed as empty, as in ReadableState::ForEachHead().
 Status ForEachAsOf(const ReadableState& state, std::string_view first, std::string_view last,
-                   raft::Index index, const std::function<bool(const PastKey&)>& visit);
+                   raft::Index index, const std::function<bool(const PastKey&)>& visit,
+                   bool with_values = true);
 
 // Valid only during the visitor's call.
 struct KeyVersion {

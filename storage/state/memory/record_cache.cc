@@ -115,6 +115,10 @@ bool RecordCache::Get(std::string_view key, std::string& value) const {
          writes_.load(std::memory_order_relaxed) == before;
 }
 
+bool RecordCache::MayHave(std::string_view key) const {
+  return !KeepsNothing() && FindSlot(std::hash<std::string_view>()(key), buckets_) != slots_.size();
+}
+
 std::uint64_t RecordCache::bytes() const {
   return (used_words_ + buckets_ * kSlotsInBucket) * kWordBytes;
 }

@@ -25,6 +25,8 @@ class RecordCache {
   // Any thread, beside a writer, for which it never waits: it may then find nothing. True: `value`
   // is what was last put under `key`.
   bool Get(std::string_view key, std::string& value) const;
+  // Any thread. A guess at the result of Get(), which copies nothing.
+  bool MayHave(std::string_view key) const;
 
   // Any thread. Prefetch what Get() or Put() will look at: the slot, and a while later the record.
   void FetchSlot(std::string_view key) const;

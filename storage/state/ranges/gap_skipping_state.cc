@@ -22,9 +22,10 @@ class GapSkippingCursor final : public Cursor {
   bool Valid() const override { return piece_ != nullptr; }
   std::string_view key() const override { return piece_->key(); }
   std::string_view stored() const override { return piece_->stored(); }
+  Outline outline() const override { return piece_->outline(); }
   void Next() override { MoveTo(std::string(key()) + '\0', /*after_key=*/true); }
   void Seek(std::string_view target) override { MoveTo(std::string(target), /*after_key=*/false); }
-  Status status() const override { return status_; }
+  Status status() const override { return Valid() ? piece_->status() : status_; }
 
  private:
   void MoveTo(std::string target, bool after_key) {

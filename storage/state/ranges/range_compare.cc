@@ -36,7 +36,9 @@ Checked<bool> HoldsForEachRecord(const wire::RangeCompare& compare, const RangeR
     holds = HoldsForRecord(compare, head, value);
     return holds;
   };
-  QUORATE_RETURN_IF_ERROR(reader.ForEach(compare.range(), test));
+  const bool compares_head = compare.has_mod_index() || compare.has_create_index() ||
+                             compare.has_version() || compare.has_lease();
+  QUORATE_RETURN_IF_ERROR(reader.ForEach(compare.range(), test, !compares_head));
   return holds;
 }
 
@@ -61,7 +63,7 @@ Checked<bool> HoldsForCount(const wire::RangeCompare& compare, const RangeReader
     ++count;
     return true;
   };
-  QUORATE_RETURN_IF_ERROR(reader.ForEach(compare.range(), add));
+  QUORATE_RETURN_IF_ERROR(reader.ForEach(compare.range(), add, /*with_values=*/false));
   return Related<std::uint64_t>(count, compare.relation(), compare.count());
 }
 

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "storage/state/counting_state.h"
+#include "storage/state/record_at_cursor.h"
 
 namespace quorate::storage {
 namespace {
@@ -32,8 +33,8 @@ Checked<std::optional<Record>> RangeReader::Get(std::string_view key) const {
   return std::move(record);
 }
 
-Checked<> RangeReader::ForEach(const wire::KeyRange& range,
-                               const ReadableState::Visitor& visit) const {
+Checked<> RangeReader::ForEach(const wire::KeyRange& range, const ReadableState::Visitor& visit,
+                               bool with_values) const {
   if (!range.has_last()) {
     const Checked<std::optional<Record>> found = Get(range.first());
     if (!found) return Forward(found);
@@ -41,11 +42,21 @@ Checked<> RangeReader::ForEach(const wire::KeyRange& range,
     return {};
   }
   if (IsInverted(range)) return {};
-  const auto counted = [&](std::string_view key, const RecordHead& head, std::string_view value) {
-    if (!budget_.Spend(key.size() + value.size())) return false;
-    return visit(key, HasOutdatedVersion(key, head) ? NextVersion(head, nullptr) : head, value);
-  };
-  QUORATE_RETURN_IF_ERROR(state_.ForEach(range.first(), range.last(), counted));
+  const auto opened = state_.NewCursor(Family::kRecords, range.first(), range.last());
+  if (!opened) return Forward(opened);
+  Cursor& cursor = **opened;
+  for (; cursor.Valid(); cursor.Next()) {
+    const std::string_view key = cursor.key();
+    const RecordAtCursor record = RecordAtCursor::Of(cursor.outline());
+    if (!record.head) return FailRecordAt(cursor);
+    const RecordHead& head = *record.head;
+    if (!budget_.Spend(key.size() + record.value_bytes)) break;
+    const Result<std::string_view> value = record.Value(cursor, with_values);
+    if (!value) return Forward(value);
+    if (!visit(key, HasOutdatedVersion(key, head) ? NextVersion(head, nullptr) : head, *value))
+      break;
+  }
+  QUORATE_RETURN_IF_ERROR(cursor.status());
   return budget_.Check();
 }
 

@@ -28,7 +28,9 @@ class RangeReader {
         bounded_work_(bounded_work) {}
 
   Checked<std::optional<Record>> Get(std::string_view key) const;
-  Checked<> ForEach(const wire::KeyRange& range, const ReadableState::Visitor& visit) const;
+  // Without `with_values`, values may be passed as empty. They still count with their full size.
+  Checked<> ForEach(const wire::KeyRange& range, const ReadableState::Visitor& visit,
+                    bool with_values = true) const;
   // Also visits keys that were absent at `index` and have changed since. May refuse with
   // kNoHistory, kFutureIndex or kCompacted.
   Checked<> ForEachAsOf(const wire::KeyRange& range, raft::Index index,

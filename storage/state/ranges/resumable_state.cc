@@ -25,9 +25,10 @@ class ResumableCursor final : public Cursor {
   bool Valid() const override { return rows_ != nullptr; }
   std::string_view key() const override { return rows_->key(); }
   std::string_view stored() const override { return rows_->stored(); }
+  Outline outline() const override { return rows_->outline(); }
   void Next() override { MoveTo(std::string(key()) + '\0', /*is_next=*/true); }
   void Seek(std::string_view target) override { MoveTo(std::string(target), /*is_next=*/false); }
-  Status status() const override { return status_; }
+  Status status() const override { return Valid() ? rows_->status() : status_; }
 
  private:
   void MoveTo(std::string target, bool is_next) {

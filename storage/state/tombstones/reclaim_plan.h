@@ -13,6 +13,15 @@ namespace quorate::storage {
 
 inline constexpr int kLastLevel = 6;
 
+// The result of one attempt to free space.
+enum class ReclaimStep : std::uint8_t {
+  kIdle,
+  kCompacted,
+  kBlocked,     // by a snapshot that still sees the garbage, or by another compaction
+  kFailed,      // an I/O error, or not enough free space
+  kNeedsFlush,  // the deletes are still in memory
+};
+
 // One of RocksDB's table files.
 struct TableInfo {
   std::string name;

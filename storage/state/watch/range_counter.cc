@@ -119,7 +119,7 @@ Result<RangeCounter::Segment> RangeCounter::Scan(const ReadableState& state, std
     ++segment.count;
     return true;
   };
-  QUORATE_RETURN_IF_ERROR(state.ForEach(first, last, add));
+  QUORATE_RETURN_IF_ERROR(state.ForEachHead(first, last, ReadableState::Caching::kBypass, add));
   if (stop && PrecedesBound(*stop, segment.last)) segment.last = *stop;
   work.Read(segment.count, bytes + kSeekBytes);
   return segment;

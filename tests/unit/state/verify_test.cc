@@ -7,7 +7,7 @@
 #include <thread>
 
 #include "base/siphash.h"
-#include "storage/state/db/state_digest.h"
+#include "storage/state/state_digest.h"
 #include "tests/unit/state/storage_command_test.h"
 #include "tools/verify/digest.h"
 

@@ -1,4 +1,4 @@
-#include "storage/state/db/state_digest.h"
+#include "storage/state/state_digest.h"
 
 #include <bit>
 #include <utility>

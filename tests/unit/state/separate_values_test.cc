@@ -1,0 +1,210 @@
+// Long values are stored once, and are swept only when nothing needs them.
+#include <gtest/gtest.h>
+
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "storage/state/db/database_view.h"
+#include "storage/state/db/garbage_estimator.h"
+#include "storage/state/db/sst_ingester.h"
+#include "storage/state/db/state_applier.h"
+#include "storage/state/db/value_sweeper.h"
+#include "storage/state/history/read_history.h"
+#include "tests/support/storage_test_util.h"
+
+namespace quorate::storage::separate_values_test {
+namespace {
+
+std::string Long(char letter) {
+  std::string value(300'000, letter);
+  return value;
+}
+
+// Applies, flushes and sweeps step by step, without threads.
+class SeparateValues : public testing::Test {
+ protected:
+  void SetUp() override { ASSERT_TRUE(applier_.Load()); }
+
+  raft::Index next() const { return layers_->applied().index + 1; }
+  raft::Index Apply(const raft::Entry& entry) {
+    const auto applied = applier_.Apply({&entry, 1}, StateMachine::Cost::kMayReadDisk);
+    EXPECT_EQ(applied.value().at(0).outcome, Outcome::kDone);
+    return entry.index;
+  }
+  template <typename Fill>
+  void Run(Fill fill) {
+    wire::Command command;
+    fill(command);
+    Apply({1, next(), raft::EntryKind::kCommand, Bytes::Copy(command.SerializeAsString())});
+  }
+  void Upgrade(std::uint32_t version = raft::feature::kSeparateValues) {
+    raft::Configuration configuration;
+    configuration.incarnation = 1;
+    configuration.feature_version = version;
+    configuration.members.push_back({.id = 1, .uuid = {1, 1}, .address = "127.0.0.1:7101"});
+    configuration.voters.incoming = {1};
+    Apply(ConfigurationEntry(next(), configuration));
+  }
+  void EnableHistory() {
+    Run([](wire::Command& command) { command.mutable_change_history()->set_enable(""); });
+  }
+  void CompactHistory() {
+    Put("other", "short");
+    Run([](wire::Command& command) { command.mutable_compact_history(); });
+    Run([](wire::Command& command) { command.mutable_maintain_history(); });
+  }
+  raft::Index Put(const std::string& key, const std::string& value) {
+    return Apply(PutEntry(next(), key, value));
+  }
+  raft::Index PutAndFlush(char letter) {
+    const raft::Index index = Put("k", Long(letter));
+    Flush();
+    return index;
+  }
+  void Flush() {
+    ASSERT_TRUE(layers_->Freeze());
+    ASSERT_TRUE(SstIngester(*engine_).IngestLayer(*layers_->frozen(), [] {}));
+    layers_->DropFrozen();
+  }
+  // Returns the first step that sweeps nothing. A new sweeper has no postponed lookups.
+  ReclaimStep Sweep() {
+    ReclaimStep step = ReclaimStep::kCompacted;
+    for (int i = 0; i < 10 && step == ReclaimStep::kCompacted; ++i) {
+      step = ValueSweeper(*engine_, layers_).Run({.per_deleted = 32, .per_overwritten = 32}, {});
+    }
+    return step;
+  }
+  // The first letter of each separate value.
+  std::string Stored() const {
+    const std::unique_ptr<rocksdb::Iterator> value(
+        engine_->db->NewIterator({}, engine_->values->family()));
+    std::string letters;
+    for (value->SeekToFirst(); value->Valid(); value->Next()) letters += value->value()[0];
+    return letters;
+  }
+  std::unique_ptr<DatabaseView> View() const {
+    return std::make_unique<DatabaseView>(engine_, layers_);
+  }
+  static bool Has(const ReadableState& state, raft::Index index, char letter) {
+    return GetAsOf(state, "k", index).value().record.value_or(Record()).value == Long(letter);
+  }
+
+  TemporaryDirectory root_{"separate_values"};
+  const std::shared_ptr<Engine> engine_ = OpenEngine(root_ / "db", {}).value();
+  const std::shared_ptr<MemtableLayers> layers_ =
+      std::make_shared<MemtableLayers>(raft::Position(), 1 << 30);
+  const RecordCache cache_{0};
+  const StateReader reader_{*engine_, layers_, cache_};
+  ChangeLog changes_{0, 0};
+  StateApplier applier_{reader_, *layers_, changes_, std::nullopt, {}, [](std::uint64_t) {}};
+};
+
+TEST_F(SeparateValues, TheFormatWaitsForItsFeatureVersionAndOldRecordsStayReadable) {
+  Upgrade(raft::feature::kSeparateValues - 1);
+  EnableHistory();
+  const raft::Index old = PutAndFlush('a');
+  EXPECT_EQ(engine_->values->family(), nullptr);
+  Upgrade();
+  const raft::Index now = PutAndFlush('b');
+  EXPECT_EQ(Stored(), "b");
+  EXPECT_TRUE(Has(*View(), old, 'a'));
+  EXPECT_TRUE(Has(*View(), now, 'b'));
+}
+
+TEST_F(SeparateValues, APastVersionKeepsItsValueUntilTheHistoryIsCompacted) {
+  Upgrade();
+  EnableHistory();
+  const raft::Index first = PutAndFlush('a');
+  const raft::Index second = Put("k", Long('b'));
+  PutAndFlush('c');
+  EXPECT_EQ(Sweep(), ReclaimStep::kIdle);
+  EXPECT_EQ(Stored(), "abc");
+  EXPECT_TRUE(Has(*View(), first, 'a'));
+  EXPECT_TRUE(Has(*View(), second, 'b'));
+  CompactHistory();
+  EXPECT_EQ(Sweep(), ReclaimStep::kNeedsFlush);
+  EXPECT_EQ(Stored(), "abc") << "a crash would bring the history back";
+  Flush();
+  EXPECT_EQ(Sweep(), ReclaimStep::kIdle);
+  EXPECT_EQ(Stored(), "c");
+}
+
+TEST_F(SeparateValues, AViewKeepsOnlyTheValuesThatItCanSee) {
+  Upgrade();
+  const raft::Index first = PutAndFlush('a');
+  std::unique_ptr<DatabaseView> view = View();
+  for (const char letter : {'b', 'c', 'd'}) PutAndFlush(letter);
+  EXPECT_EQ(Sweep(), ReclaimStep::kIdle);
+  EXPECT_EQ(Stored(), "ad");
+  EXPECT_TRUE(Has(*view, first, 'a'));
+  view.reset();
+  EXPECT_EQ(Sweep(), ReclaimStep::kIdle);
+  EXPECT_EQ(Stored(), "d");
+}
+
+TEST_F(SeparateValues, ADeleteFreesTheTable) {
+  Upgrade();
+  PutAndFlush('a');
+  Run([](wire::Command& command) { command.mutable_delete_()->set_key("k"); });
+  EXPECT_EQ(Sweep(), ReclaimStep::kNeedsFlush);
+  Flush();
+  EXPECT_EQ(Sweep(), ReclaimStep::kIdle);
+  EXPECT_TRUE(ListTables(*engine_, *engine_->values->family()).empty());
+}
+
+TEST_F(SeparateValues, AMissingValueIsCorruptionButHeadsDoNotReadIt) {
+  Upgrade();
+  EnableHistory();
+  const raft::Index first = PutAndFlush('a');
+  PutAndFlush('b');
+  rocksdb::ColumnFamilyHandle& family = *engine_->values->family();
+  const ValueStore::Sweep everything([](std::string_view) { return true; });
+  for (const TableInfo& table : ListTables(*engine_, family)) {
+    engine_->CompactTables(family, {table.name}, kLastLevel, 1 << 30);
+  }
+  int visited = 0;
+  const auto count = [&](const auto&...) { return ++visited > 0; };
+  const auto is_corrupt = [](const auto& read) {
+    return !read && read.error().code == ErrorCode::kCorrupt;
+  };
+  EXPECT_TRUE(is_corrupt(reader_.Get("k")));
+  EXPECT_TRUE(is_corrupt(reader_.ForEach("", "", count)));
+  EXPECT_TRUE(is_corrupt(GetChangedAsOf(*View(), "k", first)));
+  EXPECT_TRUE(is_corrupt(ForEachAsOf(*View(), "", "", first, count)));
+  EXPECT_EQ(visited, 0);
+  EXPECT_TRUE(View()->ForEachHead("", "", ReadableState::Caching::kBypass, count));
+  EXPECT_TRUE(ForEachAsOf(*View(), "", "", first, count, /*with_values=*/false));
+  EXPECT_EQ(visited, 2);
+}
+
+// Each table has `bytes`, of which the given percentage is overwritten.
+std::string Planned(const std::vector<std::uint64_t>& percentages, std::uint64_t bytes = 8 << 20,
+                    std::uint64_t free_bytes = 1 << 30) {
+  std::vector<ValueAmounts> tables;
+  for (const std::uint64_t percentage : percentages) {
+    const std::uint64_t live = bytes * (100 - percentage) / 100;
+    tables.push_back({.live = live, .overwritten = bytes - live, .live_disk_bytes = live});
+  }
+  const SweepPlan plan = PlanSweep(tables, {1, 0.75, free_bytes}).value_or(SweepPlan());
+  return std::string(tables.size(), '.')
+      .replace(plan.begin, plan.end - plan.begin, plan.end - plan.begin, 'x');
+}
+
+TEST(SweepPlan, ATableIsSweptWithItsNeighboursOnceMostOfItIsGarbage) {
+  EXPECT_EQ(Planned({0, 45, 50, 45, 0}), ".....");
+  EXPECT_EQ(Planned({0, 45, 60, 45, 0}), ".xxx.");
+}
+
+TEST(SweepPlan, SmallTablesAreMerged) {
+  EXPECT_EQ(Planned({0, 0, 0}, 10'000), "xxx");
+  EXPECT_EQ(Planned({0}, 10'000), ".");
+}
+
+TEST(SweepPlan, AFullDiskStillDropsTablesThatAreAllGarbage) {
+  EXPECT_EQ(Planned({90, 100, 90}, 8 << 20, /*free_bytes=*/0), ".x.");
+}
+
+}  // namespace
+}  // namespace quorate::storage::separate_values_test
