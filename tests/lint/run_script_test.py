@@ -104,7 +104,7 @@ class Dependencies(Machine):
         self.fake("sudo", 'shift; exec "$@"')
         self.fake("apt-get", '[[ $* != *librocksdb-dev* ]] || touch include/rocksdb/db.h')
         self.build_for_cluster()
-        self.assertIn("--no-install-recommends librocksdb-dev ccache curl\n", self.calls)
+        self.assertIn("--no-install-recommends librocksdb-dev libjemalloc-dev ccache curl\n", self.calls)
         self.build_for_cluster()
         self.assertNotIn("apt-get", self.calls)
 

@@ -2,7 +2,7 @@
 """Recovery from overload, on all three ports with TLS and passwords. It takes about seven minutes, and needs two idle cores.
 
 The capacity is measured first, with the same clients on this machine: reads per second, and new connections per second.
-A fleet then offers half of those reads, through as many connections as the cluster admits in 20 seconds. It must be back at
+A fleet then offers half of those reads, through as many connections as the cluster admits in ten seconds. It must be back at
 99 % of its reads within 30 s after a restart of all nodes, a kill of the leader, and a spike of ten times as many clients.
 QUORATE_BIN names a directory with the programs, which are otherwise built.
 Examples:
@@ -31,7 +31,7 @@ from overload_fleet import KEY  # noqa: E402
 from processes import DIE_WITH_PARENT  # noqa: E402
 
 PORTS = ("native", "HTTP", "etcd")
-LIMIT, WINDOW, SPIKE, CONNECTING = 30, 5, 5, 20  # seconds
+LIMIT, WINDOW, SPIKE, CONNECTING = 30, 5, 5, 10  # seconds
 SUCCESS = 0.99
 MAX_CLIENTS = 1000  # of `quorate bench`
 # On shared cores, busy nodes would slow the fleet down until it no longer overloads them.

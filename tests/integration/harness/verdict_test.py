@@ -85,6 +85,7 @@ RECORDED = {
     "ready-without-quorum": ("A node reported ready", "availability: health:ready-but-failing"),
     "unwatched-threads": ("A node reported ready", "health:ready-but-failing"),
     "expired-view": ("Replicas held different data", "states: replicas: verify:"),
+    "early-sweep": ("A node exited unexpectedly", "refusals: availability: nodes:"),
     "no-directory-sync": ("A node exited unexpectedly", "availability: nodes:"),
     "watcher-stays": ("A watcher fell behind", "liveness:"),
     "lock-barging": ("A waiting client was overtaken", "fairness:"),
