@@ -18,7 +18,8 @@ from perf.volume_steps import BUDGET_MIB, MEAN_OBJECT_BYTES
 
 SHARES = {"small": 0.044, "large": 0.44}  # of --gigabytes
 MIN_OBJECTS = 200
-SECONDS_PER_COMPACTION = 1
+STEP_SECONDS = 1
+HISTORY_SHARE = 0.2  # of the data
 MAX_WRITTEN_PER_BYTE, MAX_DISK_PER_BYTE = 4, 2.5
 
 
@@ -37,18 +38,23 @@ class Member:
     def __init__(self, system: Any, objects: int) -> None:
         self.system, self.objects = system, objects
         self.port, self.pid = system.ports_from_leader()[0], system.usage.pids[0]
+        self.history_bytes = 0.0
 
     def load(self, workload: str, clients: int, seconds: float) -> Figures:
         return dict(figures(run(Load(workload, clients, 0, self.objects, min(clients, 8)).command(self.system, seconds))[0]))
 
     def overwrite(self, size: float) -> list[Figures]:
-        """Writes `size` bytes in steps, and compacts the history after each."""
+        """Writes `size` bytes in steps. It waits for each compaction, because those of etcd would otherwise fall behind."""
         steps: list[Figures] = []
         while sum(step["bytes"] for step in steps) < size:
-            step = self.load("object-put", 64, SECONDS_PER_COMPACTION)
+            step = self.load("object-put", 64, STEP_SECONDS)
+            self.history_bytes += step["bytes"]
             status = Etcd.ask(self.port, "maintenance/status")
-            steps.append(step | {"disk_per_byte": int(status["dbSize"]) / (size + step["bytes"])})
-            Etcd.ask(self.port, "kv/compaction", json.dumps({"revision": status["header"]["revision"]}).encode())
+            steps.append(step | {"database_bytes": int(status["dbSize"]), "retained_bytes": size + self.history_bytes})
+            if self.history_bytes >= HISTORY_SHARE * size:
+                request = {"revision": status["header"]["revision"], "physical": True}
+                Etcd.ask(self.port, "kv/compaction", json.dumps(request).encode(), timeout=600)
+                self.history_bytes = 0
         return steps
 
     def measure(self, read_seconds: float) -> Figures:
@@ -61,9 +67,10 @@ class Member:
         usage.settle()
         written, cpu = written_bytes(self.pid) - written, usage.cpu() - cpu
         puts, put_bytes, seconds = (sum(step[name] for step in steps) for name in ("total", "bytes", "seconds"))
+        database, retained = (max(step[name] for step in steps) for name in ("database_bytes", "retained_bytes"))
         gets, listed = self.load("object-get", 64, read_seconds), self.load("object-list", 1, 1)
         return {"bytes": size, "written_per_byte": written / put_bytes, "server_cpu_us": 1e6 * cpu / puts,
-                "ops_per_sec": puts / seconds, "disk_per_byte": max(step["disk_per_byte"] for step in steps),
+                "ops_per_sec": puts / seconds, "disk_per_byte": database / retained,
                 "gets_per_sec": gets["total"] / gets["seconds"], "list_seconds": listed["seconds"],
                 "peak_resident_mib": peak_mib(self.pid)}
 
@@ -88,7 +95,9 @@ class Overwrites(EtcdRow):
             with contextlib.ExitStack() as stack:
                 for system in self.start_systems(stack, with_etcd):
                     self.progress(f"{self.name}: {objects:,} objects, {system.name} ...")
-                    self.note(case, system, Member(system, objects).measure(self.options.seconds))
+                    measured = Member(system, objects).measure(self.options.seconds)
+                    self.progress(f"{self.name}: {measured['written_per_byte']:.2f} bytes written per byte")
+                    self.note(case, system, measured)
                     stack.close()
         self.summarize()
 

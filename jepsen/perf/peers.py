@@ -123,9 +123,9 @@ class Etcd(Peer):
             return False
 
     @staticmethod
-    def ask(port: int, path: str, body: bytes = b"{}") -> Any:
+    def ask(port: int, path: str, body: bytes = b"{}", timeout: float = 5) -> Any:
         direct = urllib.request.build_opener(urllib.request.ProxyHandler({}))
-        with direct.open(f"http://127.0.0.1:{port}/v3/{path}", body, timeout=30) as reply:
+        with direct.open(f"http://127.0.0.1:{port}/v3/{path}", body, timeout=timeout) as reply:
             return json.load(reply)
 
     def leader_port(self) -> int:
