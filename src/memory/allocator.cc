@@ -8,6 +8,7 @@
 #include <chrono>
 #include <cstddef>
 #include <ctime>
+#include <new>
 
 namespace quorate::memory {
 
@@ -41,7 +42,7 @@ int ReadAllocatorClock(clockid_t /*clock*/, timespec* time) {
 
 int InitAllocatorCondition(pthread_cond_t* condition,
                            const pthread_condattr_t* /*null_attributes*/) {
-  *condition = PTHREAD_COND_INITIALIZER;
+  new (condition) pthread_cond_t PTHREAD_COND_INITIALIZER;
   return 0;
 }
 
