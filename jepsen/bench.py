@@ -16,7 +16,7 @@ Also on that API: etcd-resume (10,000 quiet watches resume after 100,000 other c
   volume (time per byte and memory with --gigabytes of such objects, and with a tenth of that),
   overwrites (bytes written, CPU and disk use of one member with 4.4 % and 44 % of --gigabytes),
   distant (puts, locks and the row kubernetes with 2 and 65 ms between members).
-"published" selects the rows of the table in docs/reference/benchmarks.md.
+"published" selects the rows of the table in docs/reference/benchmarks.md, except for overwrites, which takes long.
 
 Clients and servers share the machine, so absolute figures vary. Load rows alternate between systems, and a ratio is
 the median of the per-run ratios. "us/op" is the CPU time of all servers, or of the client, per operation.
@@ -55,7 +55,7 @@ DEFAULT_ROWS = ["puts", "strong", "eventual", "one", "thousand", "idle"]
 ROW_SETS = {"all": ALL_NAMES,
             "etcd-api": [row.name for row in ETCD_ROWS if row.name != "etcd-resume"],
             "published": ["puts", "txn", "strong", "one", "count", "history-puts", "etcd-puts", "etcd-gets", "etcd-list",
-                          "etcd-watch", "etcd-count", "kubernetes", "thousand", "distant", "overwrites"]}
+                          "etcd-watch", "etcd-count", "kubernetes", "thousand", "distant"]}
 QUICK = {"runs": 1, "seconds": 2, "keys": 10_000, "records": 10_000, "cold_keys": 100_000, "minutes": 0.5,
          "history_rate": 1000, "history_retention": 2, "gigabytes": 0.1}
 

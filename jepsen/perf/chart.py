@@ -5,7 +5,7 @@ import itertools
 import math
 from dataclasses import dataclass
 
-WIDTH, LEFT, RIGHT, TOP, BOTTOM = 900, 430, 60, 76, 34
+WIDTH, LEFT, RIGHT, TOP, BOTTOM = 940, 470, 60, 76, 34
 BAR, GAP = 15, 10
 LEGEND = {"etcd": "etcd, three nodes", "redis": "Redis, one server with fsync and no replicas"}
 # The chart has its own background, so it stays readable where a page's theme differs from the system's.

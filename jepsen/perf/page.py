@@ -20,6 +20,7 @@ from perf.volume_row import GB
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 RESULT, VOLUME_RESULT = "docs/reference/benchmarks.json", "docs/reference/benchmarks-volume.json"
+OVERWRITES_RESULT = "docs/reference/benchmarks-overwrites.json"
 PAGE, CHART, README = "docs/reference/benchmarks.md", "docs/images/benchmarks.svg", "README.md"
 GENERATED = re.compile(r"(?s)(<!-- Generated[^\n]*-->\n).*(<!-- End of the generated part. -->)")
 
@@ -49,7 +50,7 @@ def notes(saved: Any) -> str:
     lines = [failures(saved)]
     if overwrites := saved["state"].get("overwrites"):
         small, large = (rounded(median(overwrites[case], "quorate", "bytes") / GB) for case in SHARES)
-        lines.append(f"The overwrites ran once, on one member. The small database held {small} GB, and the large one {large} GB.")
+        lines.append(f"The overwrites ran separately and once, on one member with {small} GB (small) or {large} GB (large).")
     if equal := saved["state"].get("kubernetes", {}).get(EQUAL_RATE):
         lines.append(f"The equal rate was {rounded(median(equal, 'quorate', 'offered_per_sec'))} updates per second, of which "
                      f"Quorate served {cell(equal, 'quorate', RATE)} and etcd {cell(equal, 'etcd', RATE)}.")
@@ -75,9 +76,19 @@ def with_generated(path: pathlib.Path, parts: list[str]) -> str:
     return text
 
 
+def read_result(path: pathlib.Path) -> Any:
+    return json.loads(path.read_text("utf-8"))
+
+
+def read_comparison(root: pathlib.Path) -> Any:
+    saved = read_result(root / RESULT)
+    saved["state"] |= read_result(root / OVERWRITES_RESULT)["state"]
+    return saved
+
+
 def generate(root: pathlib.Path) -> dict[str, str]:
     """Returns the content of each file, by its path within `root`."""
-    saved, saved_volume = (json.loads((root / path).read_text("utf-8")) for path in (RESULT, VOLUME_RESULT))
+    saved, saved_volume = read_comparison(root), read_result(root / VOLUME_RESULT)
     parts = ["![Quorate's advantage over etcd and Redis for each workload](../images/benchmarks.svg)",
              conditions(saved["setup"]), tables.comparison(saved), notes(saved), *volume(saved_volume)]
     return {PAGE: with_generated(root / PAGE, parts), CHART: chart.draw(bars(saved)),

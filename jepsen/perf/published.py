@@ -34,7 +34,7 @@ TIME = Metric("Time (ms)", "seconds", 1e3)
 LIST_TIME = Metric("Time (ms)", "p50_us", 1e-3)
 OVERWRITES = (RATE, CPU, Metric("Bytes written per byte", "written_per_byte"),
               Metric("Database / retained data", "disk_per_byte"), Metric("Later gets (ops/s)", "gets_per_sec"),
-              Metric("Later list (s)", "list_seconds"))
+              Metric("Later list (s)", "list_seconds"), Metric("Peak memory, with mapped files (MiB)", "peak_resident_mib"))
 
 
 @dataclass(frozen=True)

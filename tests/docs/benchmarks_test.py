@@ -25,19 +25,21 @@ class BenchmarkPage(unittest.TestCase):
         self.assertIn(f"without history, and reach {tables.rounded(rate)} with it", (page.ROOT / page.README).read_text("utf-8"))
 
     def test_the_page_shows_every_published_row(self):
-        self.assertEqual({workload.path[1] for workload in published.WORKLOADS}, {*bench.ROW_SETS["published"], "count-repeated"})
+        self.assertEqual({workload.path[1] for workload in published.WORKLOADS},
+                         {*bench.ROW_SETS["published"], "count-repeated", "overwrites"})
 
     def test_every_workload_was_compared_with_a_recent_etcd(self):
-        result = saved(page.RESULT)
+        result = page.read_comparison(page.ROOT)
         self.assertIsNone(conditions.etcd_warning(result["setup"]["versions"]["etcd"]))
         self.assertEqual([workload.path for workload in published.WORKLOADS if "etcd" not in workload.results(result)], [])
 
     def test_no_result_is_from_a_quick_trial(self):
-        self.assertEqual([path for path in (page.RESULT, page.VOLUME_RESULT) if saved(path)["setup"]["quick"]], [])
+        paths = (page.RESULT, page.OVERWRITES_RESULT, page.VOLUME_RESULT)
+        self.assertEqual([path for path in paths if saved(path)["setup"]["quick"]], [])
 
     def test_a_changed_result_is_reported(self):
         root = Path(self.enterContext(tempfile.TemporaryDirectory()))
-        for path in (page.VOLUME_RESULT, page.PAGE, page.CHART, page.README):
+        for path in (page.OVERWRITES_RESULT, page.VOLUME_RESULT, page.PAGE, page.CHART, page.README):
             (root / path).parent.mkdir(parents=True, exist_ok=True)
             shutil.copy(page.ROOT / path, root / path)
         result = saved(page.RESULT)
