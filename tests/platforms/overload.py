@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Recovery from overload, on all three ports with TLS and passwords. It takes about seven minutes, and needs two idle cores.
+"""Recovery from overload, on all three ports with TLS and passwords. It takes about five minutes, and needs two idle cores.
 
 The capacity is measured first, with the same clients on this machine: reads per second, and new connections per second.
 A fleet then offers half of those reads, through as many connections as the cluster admits in ten seconds. It must be back at
