@@ -44,7 +44,7 @@ class Member:
         return dict(figures(run(Load(workload, clients, 0, self.objects, min(clients, 8)).command(self.system, seconds))[0]))
 
     def overwrite(self, size: float) -> list[Figures]:
-        """Writes `size` bytes in steps. It waits for each compaction, because those of etcd would otherwise fall behind."""
+        """Writes `size` bytes in steps. It waits for each compaction, so that etcd builds no backlog of them."""
         steps: list[Figures] = []
         while sum(step["bytes"] for step in steps) < size:
             step = self.load("object-put", 64, STEP_SECONDS)
