@@ -139,12 +139,12 @@ class ThreeNodes(ClusterTest):
     def test_with_a_browser(self):
         self.reject(REVERSING)
         self.reject(ATTACK)
-        for level in ("strong", "bounded:5s", "eventual"):
+        for level in ("strong", "strong-local", "bounded:5s", "eventual"):
             self.quorate("get", ATTACK, "--read", level)
         with Console() as page:
             page.visit(self.cluster[1])
             page.wait_text("#requests", ATTACK)
-            for level in ("writes", "strong reads", "bounded reads", "eventual reads"):
+            for level in ("writes", "strong reads", "strong-local reads", "bounded reads", "eventual reads"):
                 page.wait_text("#throughput-said", level)
             page.wait_text("#members", "zone-3")
             page.wait_text("#summary", f"Keys{len(self.expect(OK, '--json', 'scan').splitlines())}counted just now")

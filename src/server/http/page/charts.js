@@ -13,7 +13,7 @@ const readLevel = (level, colour) => ({name: `${level} reads`, colour, summaryOf
 const REQUEST_TYPES = [
   {name: "writes", colour: "orange", summaryOf: (sample) => sample.writes},
   readLevel("strong", "blue"), readLevel("bounded", "teal"), readLevel("session", "purple"), readLevel("eventual", "pink"),
-  readLevel("as-of", "olive"),
+  readLevel("as-of", "olive"), readLevel("strong-local", "brown"),
   {name: "reads on older releases", colour: "grey", summaryOf: (sample) => sample.read_levels ? sample.read_levels.none : sample.reads},
 ];
 
