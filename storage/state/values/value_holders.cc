@@ -6,14 +6,6 @@
 #include "storage/state/history/history_rows.h"
 
 namespace quorate::storage {
-namespace {
-
-bool RefersTo(const rocksdb::Slice& stored, const ValueName& name) {
-  const std::optional<ValueReference> reference = ValueReference::Parse(stored.ToStringView());
-  return reference && reference->mod_index == name.mod_index;
-}
-
-}  // namespace
 
 void ValueHolders::Add(State state) {
   Reader& reader = readers_.emplace_back(Reader{std::move(state)});
@@ -38,7 +30,7 @@ ValueUse ValueHolders::FindIn(Reader& reader, const ValueName& name) {
   rocksdb::PinnableSlice record;
   const auto status = db_.Get(reader.read, db_.DefaultColumnFamily(), name.key, &record);
   if (!status.ok() && !status.IsNotFound()) return {};
-  if (status.ok() && RefersTo(record, name)) return {Kind::kCurrent};
+  if (status.ok() && RefersTo(record.ToStringView(), name.mod_index)) return {Kind::kCurrent};
   const ValueUse garbage{status.ok() ? Kind::kOverwritten : Kind::kDeleted};
   return FindPastRow(reader, name).value_or(garbage);
 }
@@ -56,7 +48,7 @@ std::optional<ValueUse> ValueHolders::FindPastRow(Reader& reader, const ValueNam
   rocksdb::Iterator& row = *reader.past;
   row.Seek(PastRow(name.key, FirstPastHolder(name.mod_index, *from)));
   if (!row.status().ok()) return ValueUse();
-  if (!row.Valid() || !RefersTo(row.value(), name)) return std::nullopt;
+  if (!row.Valid() || !RefersTo(row.value().ToStringView(), name.mod_index)) return std::nullopt;
   std::string key;
   return ValueUse{ValueUse::Kind::kPast, ParsePastRow(row.key().ToStringView(), key).value_or(0)};
 }

@@ -43,6 +43,11 @@ std::string ValueReference::Encode() const {
   return encoded;
 }
 
+bool RefersTo(std::string_view stored, raft::Index mod_index) {
+  const std::optional<ValueReference> reference = ValueReference::Parse(stored);
+  return reference && reference->mod_index == mod_index;
+}
+
 bool HoldsRecord(Family family, std::string_view name) {
   return family == Family::kRecords || name.starts_with(kPastRows);
 }

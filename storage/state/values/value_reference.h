@@ -45,6 +45,9 @@ struct ValueReference {
   std::string Encode() const;
 };
 
+// Whether a record or past row refers to the value that its key got at `mod_index`.
+bool RefersTo(std::string_view stored, raft::Index mod_index);
+
 // True for records and past rows. No other row refers to a value.
 bool HoldsRecord(Family family, std::string_view name);
 // Returns the user's key in such a name, or nullopt if it is malformed.

@@ -29,8 +29,7 @@ std::string_view ValueSeparator::Separate(Family family, std::string_view name,
 bool ValueSeparator::IsSeparate(std::string_view key, raft::Index mod_index) const {
   rocksdb::PinnableSlice stored;
   if (!db_.Get(rocksdb::ReadOptions(), db_.DefaultColumnFamily(), key, &stored).ok()) return false;
-  const std::optional<ValueReference> reference = ValueReference::Parse(stored.ToStringView());
-  return reference && reference->mod_index == mod_index;
+  return RefersTo(stored.ToStringView(), mod_index);
 }
 
 }  // namespace quorate::storage
