@@ -23,6 +23,7 @@ class CountedCall final : public Call {
   void Abort(const Status& status);
 
   void SetListener(std::shared_ptr<Listener> listener) override;
+  void CreditNextMessage(std::size_t bytes) override { call_->CreditNextMessage(bytes); }
   void Send(std::string message) override;
   void SendPieces(Pieces pieces) override;
   void Finish(const Status& status) override;

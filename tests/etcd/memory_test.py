@@ -2,6 +2,7 @@
 """The etcd port within a small memory budget, beside clients that send much or stop reading."""
 
 import json
+import time
 import unittest
 
 from etcd_client import GrpcError, b64
@@ -36,6 +37,15 @@ class SmallBudget(EtcdTest):
         keep_alive = client.stream("LeaseKeepAlive")
         keep_alive.send(ID=lease)
         self.assertEqual(keep_alive.receive().TTL, 600)
+
+    def results_unless_rejected(self, calls):
+        results = []
+        for call in calls:
+            try:
+                results.append(call.result())
+            except GrpcError as error:
+                self.assertTrue(error.code == RESOURCE_EXHAUSTED or call._state.reset == REFUSED_STREAM, error)
+        return results
 
     def test_a_response_that_can_never_fit_names_the_flag(self):
         self.assertIn("--memory", self.grpc_error(RESOURCE_EXHAUSTED, self.grpc().call, "Range", **first(30)).message)
@@ -76,17 +86,21 @@ class SmallBudget(EtcdTest):
         for call in [client.start("Txn", success=operations) for _ in range(80)]:
             self.assertTrue(call.result().responses[1].response_range.kvs[0].value == VALUE)
 
+    def test_executed_writes_keep_their_responses_for_a_late_reader(self):
+        client, value = self.grpc(window=1 << 28), VALUE[:60_000]
+        client.call("Put", key="medium", value=value)
+        operations = [{"request_put": {"key": "counted"}}, {"request_range": {"key": "medium"}}]
+        calls = [client.start("Txn", success=operations) for _ in range(600)]
+        time.sleep(0.3)
+        answered = self.results_unless_rejected(calls)
+        self.assertTrue(all(reply.responses[1].response_range.kvs[0].value == value for reply in answered))
+        self.assertEqual(client.call("Range", key="counted").kvs[0].version, len(answered))
+
     def test_excess_writes_are_rejected_before_they_are_executed(self):
         greedy = self.grpc()
         calls = [greedy.start("Put", key=f"many/{number}", value=VALUE[:500_000]) for number in range(60)]
         self.check_small_calls(self.grpc())
-        written = 0
-        for call in calls:
-            try:
-                call.result()
-                written += 1
-            except GrpcError as error:
-                self.assertTrue(error.code == RESOURCE_EXHAUSTED or call._state.reset == REFUSED_STREAM, error)
+        written = len(self.results_unless_rejected(calls))
         self.assertEqual(greedy.call("Range", key="many/", range_end="many0", count_only=True).count, written)
 
     def test_a_revision_larger_than_the_memory_arrives_in_consecutive_fragments(self):

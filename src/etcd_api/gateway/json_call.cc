@@ -143,6 +143,7 @@ void JsonCall::Send(std::string message) {
     pieces.push_back(std::move(message));
     return SendPieces(std::move(pieces));
   }
+  credit_ = 0;
   std::string json(streams() ? kResultPrefix : "");
   json.reserve(message.size() / 2 * 3 + 256);
   AppendJsonMessage(json, *response_type_, message);
@@ -156,7 +157,8 @@ void JsonCall::SendPieces(Pieces pieces) {
   if (ended_ || response_type_ == nullptr) return;
   const std::size_t bytes = SizeOf(pieces);
   if (bytes <= JsonSteps::kStepBytes) return Call::SendPieces(std::move(pieces));
-  if (!memory()->HasRoom(bytes)) {
+  const std::size_t credit = std::exchange(credit_, 0);
+  if (bytes > credit && !memory()->HasRoom(bytes - credit)) {
     return Cancel(
         {Code::kUnavailable,
          "the response was dropped, because clients have not read earlier responses (--memory)"});

@@ -42,6 +42,7 @@ class JsonCall final : public Call, public std::enable_shared_from_this<JsonCall
   void SetListener(std::shared_ptr<Listener> listener) override;
   void PauseReading(bool paused) override;
   void AddHeader(std::string_view name, std::string value) override;
+  void CreditNextMessage(std::size_t bytes) override { credit_ += bytes; }
   void Send(std::string message) override;
   void SendPieces(Pieces pieces) override;
   void Finish(const Status& status) override;
@@ -92,6 +93,7 @@ class JsonCall final : public Call, public std::enable_shared_from_this<JsonCall
   HttpReplyCallback respond_;  // empty after the reply has begun
   std::vector<std::pair<std::string_view, std::string>> headers_;
   std::string body_;  // of a method with one small response
+  std::size_t credit_ = 0;
   std::deque<Line> lines_;
   bool flush_posted_ = false;
   std::size_t queued_bytes_ = 0;  // includes the chunk that is being written

@@ -18,10 +18,11 @@ bool ListMemory::TryResize(std::size_t bytes) {
 // An account admits a single step up to all free memory. The margin keeps a large response below
 // the threshold that it would reach page by page. A modest one reserves enough to complete, unless
 // it turns out to be large.
-bool ListMemory::TryRestart(std::size_t bytes) {
+bool ListMemory::TryRestart(std::size_t bytes, bool may_grow) {
   const bool large = bytes > ModestLimit();
   const std::size_t others = charge_.account()->held() - charge_.bytes();
-  const std::size_t reserved = std::max(bytes, ModestLimit() - std::min(ModestLimit(), others));
+  const std::size_t modest_room = ModestLimit() - std::min(ModestLimit(), others);
+  const std::size_t reserved = may_grow ? std::max(bytes, modest_room) : bytes;
   const std::size_t margin = large ? bytes / memory::Account::kConnectionFactor : 0;
   if (!OthersLeaveRoom(reserved) || (large && shared_.restarted)) return false;
   if (!charge_.account()->HasRoom(reserved - bytes_ + margin)) return false;

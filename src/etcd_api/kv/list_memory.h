@@ -35,8 +35,8 @@ class ListMemory {
 
   // Returns false, and changes nothing, if there is no room.
   [[nodiscard]] bool TryResize(std::size_t bytes);
-  // Reserves at least `bytes` for another attempt.
-  [[nodiscard]] bool TryRestart(std::size_t bytes);
+  // Reserves `bytes` for another attempt, and more if the response may grow beyond them.
+  [[nodiscard]] bool TryRestart(std::size_t bytes, bool may_grow = true);
   // Ends an attempt, of which `bytes` remain.
   void Settle(std::size_t bytes);
 

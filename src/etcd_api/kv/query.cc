@@ -78,10 +78,6 @@ bool IsFiltered(const Query& query) {
          read.min_create_revision != 0 || read.max_create_revision != 0;
 }
 
-std::size_t BytesOf(const Item& item) {
-  return item.key.size() + item.value.size() + Collector::kRecordOverhead;
-}
-
 }  // namespace
 
 Query ToQuery(const pb::RangeRequest& request, const KeySpace& keys) {

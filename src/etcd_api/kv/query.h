@@ -41,6 +41,9 @@ class Collector {
  public:
   // An estimate of the memory that a record needs besides its key and value.
   static constexpr std::size_t kRecordOverhead = 128;
+  static std::size_t BytesOf(const Item& item) {
+    return item.key.size() + item.value.size() + kRecordOverhead;
+  }
 
   // `query` must outlive the collector. If it has a limit and its records exceed `max_bytes`, the
   // result is only their start: at least one record, and otherwise at most `max_bytes / shares`.

@@ -128,7 +128,7 @@ void RangeStream::ReadPage(Call::Clock::time_point memory_deadline) {
   (sent_ == 0 ? queues.first : queues.later)
       ->Read({exchange_, Range{read_.keys.first, read_.keys.last.value_or("")}, std::move(options),
               [self = shared_from_this()](Result<ScanPage> page) {
-                static_cast<void>(self->page_memory_.TryResize(0));  // the transport charges it
+                self->page_memory_.Resize(0);
                 page ? self->OnPage(*page) : self->exchange_->Fail(page.error());
               }});
 }
@@ -136,6 +136,7 @@ void RangeStream::ReadPage(Call::Clock::time_point memory_deadline) {
 void RangeStream::OnPage(ScanPage& page) {
   exchange_->turn.End();  // a slow reader must not delay other calls
   sent_ += page.items.size();
+  if (!page.items.empty()) exchange_->call->CreditNextMessage(kChunkBytes);
   for (Item& item : page.items) {
     exchange_->keys->ToKeyValue(std::move(item), *chunk_.mutable_range_response()->add_kvs());
   }

@@ -107,7 +107,11 @@ void SetRevision(std::uint64_t revision, pb::ResponseOp& response) {
 
 void Reply(View& view, Form form, std::uint64_t revision, pb::TxnResponse& response) {
   const Exchange& exchange = *view.exchange;
-  view.memory.Settle(0);  // the transport charges the response
+  // The request's memory grows with its operations, so it covers their headers.
+  exchange.call->CreditNextMessage(view.memory.bytes() + view.write_results.bytes() +
+                                   exchange.request_copies.bytes());
+  view.memory.Settle(0);
+  view.write_results = {};
   if (form == Form::kTxn) {
     exchange.SetHeader(revision, *response.mutable_header());
     return view.encoded.empty() ? exchange.Reply(response)

@@ -127,6 +127,7 @@ void Execution::StartOver() {
   checkpoints_.clear();
   tail_count_ = 0;
   view_->memory.Settle(earlier_bytes_);
+  exchange_.turn.ReleaseReservation();  // waiting calls would otherwise block each other
 }
 
 void Execution::AwaitMemory(std::size_t bytes, Call::Clock::time_point deadline) {
@@ -134,7 +135,8 @@ void Execution::AwaitMemory(std::size_t bytes, Call::Clock::time_point deadline)
       std::make_shared<boost::asio::steady_timer>(exchange_.node.loop, kMemoryPollInterval);
   timer->async_wait([this, self = shared_from_this(), timer, bytes, deadline](auto /*error*/) {
     if (exchange_.call->ended()) return;
-    if (view_->memory.TryRestart(bytes)) return Continue();
+    const bool may_grow = query_.read.keys.last.has_value() || view_->operations > 1;
+    if (view_->memory.TryRestart(bytes, may_grow)) return Continue();
     if (Call::Clock::now() + kMemoryPollInterval < deadline) return AwaitMemory(bytes, deadline);
     done_(tl::make_unexpected(internal::MakeError(ErrorCode::kOverloaded, ErrorClass::kNotExecuted,
                                                   NoMemoryStatus().detail)));

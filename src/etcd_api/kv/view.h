@@ -48,7 +48,8 @@ struct View {
 
   const ExchangePtr exchange;
   const ListsPtr lists;
-  ListMemory memory;  // of the results of all queries so far
+  ListMemory memory;             // of the results of all queries so far
+  memory::Charge write_results;  // the records that came with the reply to a write
   // The records of large results, as fields of their responses.
   std::map<const pb::ResponseOp*, Pieces> encoded;
   bool changed_keys = false;  // so every error must report an unknown outcome

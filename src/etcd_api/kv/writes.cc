@@ -26,6 +26,8 @@ constexpr std::size_t kMaxTxnsWithValues = 2;
 // A caller's further writes that may return values use the connection for large messages. Their
 // sizes are unknown until they arrive, and the replies to other callers would wait behind them.
 constexpr std::size_t kMaxSharedRepliesWithValues = 4;
+// The memory of a call includes a response of about this size.
+constexpr std::size_t kAlwaysKeptBytes = 2 << 10;
 
 // Each step takes a revision. If one fails after others, the error reports an unknown outcome.
 void DeleteInSteps(const ExchangePtr& exchange, const pb::DeleteRangeRequest& request) {
@@ -42,11 +44,11 @@ void DeleteInSteps(const ExchangePtr& exchange, const pb::DeleteRangeRequest& re
       });
 }
 
-std::size_t ValueBytesOf(const std::vector<RangeResult>& results) {
+std::size_t RecordBytesOf(const std::vector<RangeResult>& results) {
   std::size_t bytes = 0;
   for (const RangeResult& result : results) {
-    for (const Item& item : result.items) bytes += item.value.size();
-    bytes += ValueBytesOf(result.results);
+    for (const Item& item : result.items) bytes += Collector::BytesOf(item);
+    bytes += RecordBytesOf(result.results);
   }
   return bytes;
 }
@@ -133,10 +135,11 @@ void WritingTxn::OnExecuted(RangeTransactionReply reply) {
   view_->leader = reply.write.certificate.node;
   view_->proof.certificate = reply.write.certificate;
   view_->proof.token = reply.write.token;
-  // Values for which the caller has no room now are read again once it has.
-  const std::size_t bytes = ValueBytesOf(reply.results);
-  const bool fits =
-      bytes <= http_api::kMaxSmallWeight || exchange_->call->memory()->HasRoom(2 * bytes);
+  // Records for which the caller has no room now are read again once it has.
+  const std::size_t bytes = RecordBytesOf(reply.results);
+  const std::size_t reserved = kAlwaysKeptBytes + exchange_->turn.ReleaseReservation();
+  const bool fits = bytes <= reserved || exchange_->call->memory()->HasRoom(bytes);
+  if (fits) view_->write_results = memory::Charge(exchange_->call->memory(), bytes);
   outcome_ = std::make_unique<TxnOutcome>(request_, *exchange_->keys,
                                           fits ? defer_ : Defer::kEverything, std::move(reply));
   view_->changed_keys = outcome_->changed_keys();

@@ -63,6 +63,9 @@ class Call {
 
   // Adds response metadata, before the first Send() or Finish(). `name` is a literal.
   virtual void AddHeader(std::string_view name, std::string value) = 0;
+  // The service releases `bytes` that it had reserved, in favour of its next message. Only the rest
+  // of that message needs room, because the account might not grant the same memory again.
+  virtual void CreditNextMessage(std::size_t /*bytes*/) {}
   // Queues one serialized response message, even if writable() is false.
   virtual void Send(std::string message) = 0;
   virtual void SendPieces(Pieces pieces) {

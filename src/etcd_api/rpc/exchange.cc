@@ -78,12 +78,14 @@ Status Exchange::ResponseTooLargeStatus() const {
 void Exchange::Reply(const google::protobuf::MessageLite& response) const {
   if (call->ended()) return turn.End();
   std::string message = response.SerializeAsString();
+  call->CreditNextMessage(turn.ReleaseReservation());
   turn.EndWithReply(message.size());
   call->Send(std::move(message));
   call->Finish({});
 }
 
 void Exchange::Reply(Pieces response) const {
+  call->CreditNextMessage(turn.ReleaseReservation());
   turn.EndWithReply(SizeOf(response));
   call->SendPieces(std::move(response));
   call->Finish({});

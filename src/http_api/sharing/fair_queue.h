@@ -18,6 +18,7 @@
 #include <optional>
 #include <string>
 #include <unordered_map>
+#include <utility>
 
 #include "src/http_api/sharing/connection_usage.h"
 #include "src/memory/account.h"
@@ -52,6 +53,9 @@ class FairQueue : public std::enable_shared_from_this<FairQueue> {
     Turn(Turn&&) = default;
     Turn& operator=(Turn&& other) noexcept;
     ~Turn() { End(); }
+
+    // Releases the memory that the turn holds for the expected reply, and returns its size.
+    std::size_t ReleaseReservation() { return std::exchange(reply_, {}).bytes(); }
 
     void End();
     // Also tells the queue what to expect of the connection's next calls.

@@ -152,7 +152,8 @@ void GrpcCall::SendHeaders() {
 // The request may have taken effect, so a lack of memory must look like an unknown outcome.
 bool GrpcCall::BeginMessage(std::size_t bytes) {
   if (ended()) return false;
-  if (!AdmitBytes(bytes)) {
+  const std::size_t credit = std::exchange(credit_, 0);
+  if (bytes > credit && !AdmitBytes(bytes - credit)) {
     Cancel(
         {etcd_api::Code::kUnavailable,
          "the response was dropped, because clients have not read earlier responses (--memory)"});

@@ -302,6 +302,19 @@ TEST_F(Http2, OnlySmallOpenCallsWorkWhileMemoryIsFull) {
   EXPECT_EQ(StatusOf(3), "14");
 }
 
+TEST_F(Http2, ACreditAdmitsOneMessageWhileMemoryIsFull) {
+  Open(Headers(1));
+  const memory::Charge others = FillPool();
+  const std::string large(4 * kHttp2ReservedStreamBytes, 'x');
+  call().CreditNextMessage(2 * large.size());
+  call().Send(large);
+  EXPECT_FALSE(call().ended());
+  call().Send(large);
+  Feed();
+  EXPECT_EQ(received_[1].data, GrpcMessage(large));
+  EXPECT_EQ(StatusOf(1), "14");
+}
+
 TEST_F(Http2, UrgentCallsUseTheReserveWhileMemoryIsFull) {
   const auto earlier = Open(Headers(1, "/urgent"));
   const memory::Charge others = FillPool();

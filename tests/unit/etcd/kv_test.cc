@@ -137,6 +137,14 @@ TEST(KvListMemory, LargeResponsesStartAgainOneAtATime) {
   EXPECT_TRUE(first.TryRestart(6 * kMiB));
 }
 
+TEST(KvListMemory, ASingleRecordReservesOnlyItsOwnSize) {
+  const auto pool = std::make_shared<memory::Pool>(64 << 20);
+  ListMemory::Shared shared;
+  ListMemory record(std::make_shared<memory::Account>(pool, memory::Port::kEtcd), shared);
+  EXPECT_TRUE(record.TryRestart(4'096, /*may_grow=*/false));
+  EXPECT_EQ(pool->used(), 4'096U);
+}
+
 TEST(KvListMemory, ManyResponsesLeaveRoomForTheirPages) {
   constexpr std::size_t kMiB = 1 << 20;
   const auto pool = std::make_shared<memory::Pool>(64 * kMiB);
