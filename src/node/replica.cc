@@ -305,8 +305,8 @@ void Replica::RebuildState(const std::string& why) {
   const storage::Status marked = storage::MarkDatabaseCorrupt(files_, directory_, why);
   if (!marked) return host_.Fatal(why);  // it will be found again
   host_.RequestRestart(why +
-                       ". The log is intact, and the database will be replaced by another "
-                       "member's snapshot");
+                       ". The log is intact, and the database will be rebuilt from it or from "
+                       "another member's snapshot");
 }
 
 void Replica::OnDatabaseRepaired() {
