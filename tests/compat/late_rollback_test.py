@@ -7,20 +7,39 @@ import unittest
 
 from cluster import BIN, Cluster, wait_until
 from kept import check_identical
+from nemesis.logs import SMALL_LOGS
 from release_support import old_server
 
 RELEASE = "40d7a68"
 
 
+def write_until_compacted(cluster, node):
+    """The values are short, because the old release cannot open a database with separate values."""
+    def write():
+        cluster.administer("put", "filler", "v" * 1_500)
+        return node.says("log_first_index") > 1
+    wait_until(write, 60, "a compaction of the log")
+
+
 class LateRollback(unittest.TestCase):
-    def test_the_member_is_rejected_and_then_rebuilds_its_database(self):
+    def test_a_member_with_a_compacted_log_installs_a_snapshot(self):
+        node = self.roll_back_and_upgrade(compacted=True)
+        self.assertGreater(node.says("snapshots_installed"), 0)
+
+    def test_a_member_with_its_whole_log_replays_it_into_an_empty_database(self):
+        node = self.roll_back_and_upgrade(compacted=False)
+        node.wait_logged(r'(?s)state_comes_from="the log".* recovered first_index=1 [^\n]* applied_index=0 ')
+
+    def roll_back_and_upgrade(self, compacted):
         old_binary = old_server(RELEASE)
-        cluster = self.enterContext(Cluster(3))
+        cluster = self.enterContext(Cluster(3, SMALL_LOGS if compacted else ()))
         cluster.wait_ready()
         cluster.enable_history("")
         cluster.administer("put", "key", "before")
         node = next(node for node in cluster if node is not cluster.leader())
         others = [other.id for other in cluster if other is not node]
+        if compacted:
+            write_until_compacted(cluster, node)
         self.assertEqual(node.terminate(), 0)
         node.binary = old_binary
         node.start()
@@ -40,9 +59,9 @@ class LateRollback(unittest.TestCase):
         node.start()
         cluster.wait_ready()
         self.assertIn("must be rebuilt", node.log_text())
-        self.assertGreater(node.says("snapshots_installed"), 0)
         self.assertEqual(cluster.quorate("--node", node.id, "get", "key", "--read", "strong")[1].strip(), b"after")
         check_identical(self, cluster)
+        return node
 
 
 if __name__ == "__main__":
