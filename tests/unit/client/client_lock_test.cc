@@ -1,7 +1,10 @@
 // Locks, and sessions that end with their last handle.
 #include <gtest/gtest.h>
 
+#include <atomic>
+#include <boost/asio/executor_work_guard.hpp>
 #include <boost/asio/use_future.hpp>
+#include <future>
 #include <map>
 #include <memory>
 #include <mutex>
@@ -48,6 +51,7 @@ class Locks {
       if (command.has_compare_and_set()) {
         const auto& key = command.compare_and_set().key();
         if (!holders_.emplace(key, command.session().id()).second) {
+          ++conflicts_;
           return session.Refuse(request, wire::COMPARE_FAILED);
         }
         revisions_[key] = index_;
@@ -60,6 +64,7 @@ class Locks {
     const std::lock_guard lock(mutex_);
     return open_;
   }
+  int conflicts() const { return conflicts_; }
   bool WaitForOpen(int sessions) {
     const Stopwatch watch;
     while (open() != sessions && watch.elapsed() < 5s) std::this_thread::sleep_for(1ms);
@@ -75,6 +80,7 @@ class Locks {
   std::mutex mutex_;
   std::uint64_t index_ = 0;
   int open_ = 0;
+  std::atomic<int> conflicts_ = 0;
   std::map<std::string, std::uint64_t> holders_;
   std::map<std::string, std::uint64_t> revisions_;
 };
@@ -165,17 +171,27 @@ TEST_F(ClientLock, IsAcquiredAsynchronously) {
 TEST_F(ClientLock, ACancellationEndsTheWaitAtOnce) {
   const auto lock = client.AcquireLock("l");
   ASSERT_TRUE(lock);
-  for (int i = 0; i < 5; ++i) {
-    const Cancellation cancellation = Cancellation::Make();
-    auto next = client.AsyncAcquireLock("l", LockOptions().Wait(60s).Cancellation(cancellation),
-                                        use_future);
-    std::this_thread::sleep_for(60ms);  // so that most of them are between two polls
+  boost::asio::io_context loop;
+  const auto work = boost::asio::make_work_guard(loop);
+  Client waiter(loop, At({node.address()}));
+  const auto run_until = [&](const auto& holds) {
     const Stopwatch watch;
+    while (!holds() && watch.elapsed() < 5s) loop.run_for(1ms);
+    return holds();
+  };
+  for (int i = 0; i < 5; ++i) {
+    const int conflicts = locks.conflicts();
+    const Cancellation cancellation = Cancellation::Make();
+    auto next = waiter.AsyncAcquireLock("l", LockOptions().Wait(60s).Cancellation(cancellation),
+                                        use_future);
+    ASSERT_TRUE(run_until([&] { return locks.conflicts() > conflicts; }));
+    loop.run_for(60ms);  // so that most of them are between two polls
     cancellation.Cancel();
+    loop.poll();  // waits for neither a timer nor a reply
+    ASSERT_EQ(next.wait_for(0s), std::future_status::ready);
     EXPECT_EQ(next.get().error().code, ErrorCode::kCancelled);
-    EXPECT_LT(watch.elapsed(), 30ms);
+    ASSERT_TRUE(run_until([&] { return locks.open() == 1; }));
   }
-  EXPECT_TRUE(locks.WaitForOpen(1));
 }
 
 // This holds whether or not the caller's loop ever runs again.
