@@ -37,13 +37,18 @@ class Gateway : public SingleServerTest {
 
     std::string frames;
     wire::Command command = ExpensiveDelete();
+    wire::RequestHeader header;
+    header.set_deadline_ms(60'000);  // a put that has timed out would seem to have overtaken
     for (std::uint64_t id = 1; id <= kDeletes + 1; ++id) {
       if (id > kDeletes) command.mutable_put()->set_key("last");
-      wire::AppendFrame(frames, wire::FrameType::kWrite, 0, id, wire::RequestHeader(),
+      wire::AppendFrame(frames, wire::FrameType::kWrite, 0, id, header,
                         command.SerializeAsString());
     }
     client.SendBytes(frames);
-    for (std::uint64_t id = 1; id <= kDeletes + 1; ++id) EXPECT_TRUE(client.Receive());
+    for (std::uint64_t id = 1; id <= kDeletes + 1; ++id) {
+      const auto reply = client.Receive();
+      EXPECT_TRUE(reply && !reply->Header<wire::ReplyHeader>().has_error()) << id;
+    }
     return !client.Get("last").found();
   }
 
