@@ -63,6 +63,8 @@ struct HttpReply {
   std::string body{};
   std::vector<std::pair<std::string_view, std::string>> headers{};  // names must be literals
   HttpChunkSource next_chunk{};  // if set, called after each chunk has been sent
+  // The handler has found memory for the whole body, so the transport must not drop it.
+  bool admitted = false;
 };
 
 using HttpReplyCallback = std::function<void(HttpReply)>;  // call once, from any thread

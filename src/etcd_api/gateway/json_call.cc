@@ -143,7 +143,7 @@ void JsonCall::Send(std::string message) {
     pieces.push_back(std::move(message));
     return SendPieces(std::move(pieces));
   }
-  credit_ = 0;
+  body_has_credit_ = message.size() <= std::exchange(credit_, 0);
   std::string json(streams() ? kResultPrefix : "");
   json.reserve(message.size() / 2 * 3 + 256);
   AppendJsonMessage(json, *response_type_, message);
@@ -183,8 +183,9 @@ void JsonCall::Finish(const Status& status) {
   if (listener_) boost::asio::post(loop_, [listener = std::move(listener_)] {});
   if (!streams()) {
     if (!status.ok()) return Respond(ErrorReply(status));
-    if (!lines_.empty()) return BeginStream({.content_type = kJsonContentType});
-    return Respond({.content_type = kJsonContentType, .body = std::move(body_)});
+    if (!lines_.empty()) return BeginStream({.content_type = kJsonContentType, .admitted = true});
+    return Respond(
+        {.content_type = kJsonContentType, .body = std::move(body_), .admitted = body_has_credit_});
   }
   if (!status.ok()) Queue(ErrorLine(status));
   if (respond_) BeginStream(ErrorHead(status));

@@ -93,6 +93,7 @@ class JsonCall final : public Call, public std::enable_shared_from_this<JsonCall
   HttpReplyCallback respond_;  // empty after the reply has begun
   std::vector<std::pair<std::string_view, std::string>> headers_;
   std::string body_;  // of a method with one small response
+  bool body_has_credit_ = false;
   std::size_t credit_ = 0;
   std::deque<Line> lines_;
   bool flush_posted_ = false;

@@ -86,7 +86,8 @@ void PlainRequest::OnReply(HttpReply reply) {
   const auto alive = self();  // the handler's callbacks may hold the last reference
   http_request().on_abandoned = nullptr;
   if (closed() || state_ != State::kServing) return;
-  AdmitBytes(reply.body.size()) ? SendReply(std::move(reply)) : Reset(NGHTTP2_INTERNAL_ERROR);
+  admitted_ = reply.admitted;
+  MayQueue(reply.body) ? SendReply(std::move(reply)) : Reset(NGHTTP2_INTERNAL_ERROR);
 }
 
 void PlainRequest::SendReply(HttpReply reply) {
@@ -122,7 +123,7 @@ void PlainRequest::RequestChunk() {
 void PlainRequest::SendChunk(HttpChunk chunk) {
   if (closed() || !std::exchange(awaits_chunk_, false)) return;
   if (chunk.shared != nullptr) chunk.bytes.insert(0, *chunk.shared);
-  if (!AdmitBytes(chunk.bytes.size())) return Reset(NGHTTP2_INTERNAL_ERROR);
+  if (!MayQueue(chunk.bytes)) return Reset(NGHTTP2_INTERNAL_ERROR);
   QueueOutput(std::move(chunk.bytes));
   if (chunk.then == HttpChunk::Then::kMore) return Schedule();
   EndOutput(chunk.then == HttpChunk::Then::kEnd ? Ending::kEndOfStream : Ending::kReset);

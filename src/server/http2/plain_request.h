@@ -30,6 +30,7 @@ class PlainRequest final : public Http2Stream {
   void ReadBody();
   void Reject(unsigned status, std::string_view code, const std::string& message);
   void OnReply(HttpReply reply);
+  bool MayQueue(std::string_view output) { return admitted_ || AdmitBytes(output.size()); }
   void SendReply(HttpReply reply);
   void RequestChunk();
   void SendChunk(HttpChunk chunk);
@@ -40,6 +41,7 @@ class PlainRequest final : public Http2Stream {
   memory::Charge body_memory_;
   HttpChunkSource next_chunk_;
   bool awaits_chunk_ = false;
+  bool admitted_ = false;  // as in HttpReply
 };
 
 }  // namespace quorate::server

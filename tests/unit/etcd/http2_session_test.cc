@@ -400,6 +400,24 @@ TEST_F(Http2, StreamsAPlainReply) {
   EXPECT_EQ(received_[1].reset, NGHTTP2_INTERNAL_ERROR);
 }
 
+TEST_F(Http2, SendsOnlyAnAdmittedPlainReplyWhileMemoryIsFull) {
+  const std::string large(4 * kHttp2ReservedStreamBytes, 'x');
+  for (const std::size_t id : {1U, 3U}) {
+    Feed(Headers(id, "/unary", {}, "text/json") + Data(id, "{}", true));
+    const memory::Charge others = FillPool();
+    respond_({.body = large,
+              .next_chunk =
+                  [&large](const auto& deliver) {
+                    deliver({.bytes = large, .then = HttpChunk::Then::kEnd});
+                  },
+              .admitted = id == 3});
+    Feed();
+  }
+  EXPECT_EQ(received_[1].reset, NGHTTP2_INTERNAL_ERROR);
+  EXPECT_EQ(received_[3].data, large + large);
+  EXPECT_TRUE(received_[3].ended);
+}
+
 TEST_F(Http2, DiscardsTheBodyOfARejectedPlainRequestForAWhile) {
   AcknowledgeSettings();
   Feed(Headers(1, "/denied", {}, "text/json"));
