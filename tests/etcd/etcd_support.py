@@ -1,5 +1,6 @@
 """A cluster with the etcd port for a test class, and clients for it."""
 
+import json
 import shutil
 import ssl
 import subprocess
@@ -7,6 +8,13 @@ import subprocess
 from cluster import Cluster
 from etcd_client import GrpcClient, GrpcError, JsonClient
 from support import ClusterTest
+
+
+def open_json(connection, path, body):
+    """Starts a JSON request over HTTP/2."""
+    stream = connection.open({":method": "POST", ":scheme": "http", ":authority": "localhost", ":path": path}.items())
+    connection.send(stream, json.dumps(body).encode(), True, 30)
+    return stream
 
 
 class EtcdTest(ClusterTest):

@@ -6,7 +6,7 @@ import time
 import unittest
 
 from etcd_client import GrpcError, b64
-from etcd_support import EtcdTest
+from etcd_support import EtcdTest, open_json
 
 RESOURCE_EXHAUSTED = 8
 REFUSED_STREAM = 7
@@ -85,6 +85,29 @@ class SmallBudget(EtcdTest):
         operations = [{"request_put": {"key": "small"}}, {"request_range": {"key": "big/00"}}]
         for call in [client.start("Txn", success=operations) for _ in range(80)]:
             self.assertTrue(call.result().responses[1].response_range.kvs[0].value == VALUE)
+
+    def test_a_burst_of_gets_waits_for_memory(self):
+        for serializable in False, True:
+            client = self.grpc(window=1 << 28)
+            for _ in range(10):  # so that the node expects small responses
+                client.call("Range", key="absent")
+            calls = [client.start("Range", key="big/00", serializable=serializable) for _ in range(80)]
+            time.sleep(0.3)
+            for call in calls:
+                self.assertTrue(call.result().kvs[0].value == VALUE)
+
+    def test_executed_writes_keep_their_json_responses_over_http2(self):
+        for value, count in (VALUE[:60_000], 500), (VALUE, 40):
+            client, counter = self.grpc(window=1 << 28), f"json/{count}"
+            client.call("Put", key="read", value=value)
+            body = {"success": [{"request_put": {"key": b64(counter)}}, {"request_range": {"key": b64("read")}}]}
+            streams = [open_json(client.connection, "/v3/kv/txn", body) for _ in range(count)]
+            time.sleep(0.3)
+            client.connection.wait(lambda: all(stream.ended for stream in streams), 60)
+            self.assertLessEqual({stream.reset for stream in streams}, {None, REFUSED_STREAM})
+            encoded = b64(value).encode()
+            answered = sum(encoded in stream.data for stream in streams)
+            self.assertEqual(client.call("Range", key=counter).kvs[0].version, answered)
 
     def test_executed_writes_keep_their_responses_for_a_late_reader(self):
         client, value = self.grpc(window=1 << 28), VALUE[:60_000]

@@ -9,17 +9,10 @@ import unittest
 
 from etcd_client import GrpcClient, b64
 from etcd_client.http2 import PING, PREFACE, SETTINGS, Connection, frame
-from etcd_support import EtcdTest
+from etcd_support import EtcdTest, open_json
 
 UNAVAILABLE, RESOURCE_EXHAUSTED, UNAUTHENTICATED = 14, 8, 16
 PROTOCOL_ERROR, ENHANCE_YOUR_CALM = 1, 11
-
-
-def open_json(connection, path, body):
-    """Starts a JSON request over HTTP/2."""
-    stream = connection.open({":method": "POST", ":scheme": "http", ":authority": "localhost", ":path": path}.items())
-    connection.send(stream, json.dumps(body).encode(), True, 30)
-    return stream
 
 
 class Plaintext(EtcdTest):

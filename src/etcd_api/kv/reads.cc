@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "src/etcd_api/kv/comparison.h"
+#include "src/etcd_api/kv/key_read.h"
 #include "src/etcd_api/kv/read_level.h"
 #include "src/etcd_api/kv/responses.h"
 #include "src/etcd_api/kv/selection.h"
@@ -31,40 +32,6 @@ bool IsSerializable(const pb::TxnRequest& request) {
   };
   return request.success_size() + request.failure_size() > 0 &&
          all_serializable(request.success()) && all_serializable(request.failure());
-}
-
-void ReplyWithKey(const Exchange& exchange, Query& query, GetReply& reply) {
-  pb::RangeResponse response;
-  if (reply.found) {
-    response.set_count(1);
-    Item item = ToItem(std::move(query.read.keys.first), reply);
-    if (query.read.keys_only) item.value.clear();
-    if (!query.read.count_only && PassesFilters(query, item)) {
-      exchange.keys->ToKeyValue(std::move(item), *response.add_kvs());
-    }
-  }
-  const Certificate& certificate = reply.certificate;
-  const bool past = certificate.basis == Basis::kAsOf;
-  exchange.SetHeader(past ? certificate.fresh_index : certificate.applied_index,
-                     *response.mutable_header());
-  exchange.AddCertificate(certificate, reply.position());
-  exchange.Reply(response);
-}
-
-void ReadKey(const ExchangePtr& exchange, Query query, const Freshness& freshness) {
-  ReadOptions options = LocalReadOptions(*exchange, freshness.level);
-  // The leader needs fewer messages to confirm it.
-  if (freshness.level.strong() && !freshness.level.local) options.node = 0;
-  const std::string key = query.read.keys.first;
-  exchange->client().AsyncGet(
-      key, options,
-      [exchange, query = std::move(query), gap = freshness.gap](Result<GetReply> reply) mutable {
-        if (!reply) return exchange->Fail(reply.error());
-        if (reply->certificate.node == exchange->node.id) {
-          exchange->node.reported.OnLocalRead(gap, reply->certificate.applied_index);
-        }
-        ReplyWithKey(*exchange, query, *reply);
-      });
 }
 
 // Returns the single keys that a small transaction compares, or that it reads if it compares
@@ -324,7 +291,8 @@ void HandleRange(const ExchangePtr& exchange, const ListsPtr& lists, pb::RangeRe
   if (request.revision() < 0) request.set_revision(0);
   if (request.range_end().empty() && request.revision() == 0) {
     if (Query query = ToQuery(request, *exchange->keys); !query.read.keys.last) {
-      return ReadKey(exchange, std::move(query), FreshnessOf(*exchange, request.serializable()));
+      return ReadKey(exchange, lists, std::move(query),
+                     FreshnessOf(*exchange, request.serializable()));
     }
   }
   pb::TxnRequest txn;

@@ -1,6 +1,7 @@
 // Turns results into etcd's messages.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <string>
 #include <vector>
@@ -22,6 +23,9 @@ std::string EncodeRecords(std::vector<Item> items, const KeySpace& keys,
 // As in etcd, the header of an operation has no other field, and that of a nested Txn has none.
 void SetRevision(std::uint64_t revision, pb::ResponseOp& response);
 
+// Returns whether the caller has room for records that have arrived. They replace the turn's
+// reservation. Without room, they must be released, and read again when there is.
+bool AdmitRecords(const Exchange& exchange, std::size_t bytes);
 // Adds the view's encoded records, and releases its memory.
 void Reply(View& view, Form form, std::uint64_t revision, pb::TxnResponse& response);
 

@@ -2,13 +2,13 @@
 
 #include <algorithm>
 #include <boost/asio/post.hpp>
-#include <boost/asio/steady_timer.hpp>
 #include <chrono>
 #include <cstddef>
 #include <optional>
 #include <string>
 
 #include "client/types/errors.h"
+#include "src/etcd_api/kv/memory_wait.h"
 #include "src/etcd_api/kv/responses.h"
 #include "src/etcd_api/kv/selection.h"
 
@@ -19,7 +19,6 @@ namespace {
 constexpr std::uint64_t kFirstPageItems = 500;
 constexpr std::uint64_t kLaterPageItems = 100'000;
 constexpr std::size_t kMaxCheckpoints = 1'024;
-constexpr std::chrono::milliseconds kMemoryPollInterval{50};
 // A follower normally applies an entry about when the leader's reply arrives.
 constexpr std::chrono::milliseconds kMaxWaitForEntry{100};
 // A larger response is sorted and encoded in steps, between which other calls are served.
@@ -50,7 +49,7 @@ class Execution : public std::enable_shared_from_this<Execution> {
 
   void FailAsTooLarge();
   void StartOver();
-  void AwaitMemory(std::size_t bytes, Call::Clock::time_point deadline);
+  void AwaitMemory(std::size_t bytes);
   void Get(const Part& part);
   void GetAt(std::uint64_t node);
   void OnGet(Result<GetReply>& reply);
@@ -92,8 +91,7 @@ class Execution : public std::enable_shared_from_this<Execution> {
   std::vector<Checkpoint> checkpoints_;
   std::uint64_t tail_count_ = 0;  // of the keys that UseKnownCounts() has cut off
   RangeResult summary_;
-  // Shared by all attempts, so that a list whose client has left does not start again for ever.
-  std::optional<Call::Clock::time_point> memory_deadline_;
+  MemoryWait memory_wait_;
 };
 
 void Execution::Continue() {
@@ -102,8 +100,7 @@ void Execution::Continue() {
   if (bytes > exchange_.MaxResponseBytes()) return FailAsTooLarge();
   if (!view_->memory.TryResize(bytes)) {
     StartOver();
-    if (!memory_deadline_) memory_deadline_ = Call::Clock::now() + exchange_.Timeout();
-    return AwaitMemory(bytes, *memory_deadline_);
+    return AwaitMemory(bytes);
   }
   while (part_ < parts_.size() && SelectsNothing(parts_[part_].keys)) ++part_;
   if (part_ == parts_.size()) return Finish();
@@ -130,17 +127,16 @@ void Execution::StartOver() {
   exchange_.turn.ReleaseReservation();  // waiting calls would otherwise block each other
 }
 
-void Execution::AwaitMemory(std::size_t bytes, Call::Clock::time_point deadline) {
-  auto timer =
-      std::make_shared<boost::asio::steady_timer>(exchange_.node.loop, kMemoryPollInterval);
-  timer->async_wait([this, self = shared_from_this(), timer, bytes, deadline](auto /*error*/) {
-    if (exchange_.call->ended()) return;
-    const bool may_grow = query_.read.keys.last.has_value() || view_->operations > 1;
-    if (view_->memory.TryRestart(bytes, may_grow)) return Continue();
-    if (Call::Clock::now() + kMemoryPollInterval < deadline) return AwaitMemory(bytes, deadline);
-    done_(tl::make_unexpected(internal::MakeError(ErrorCode::kOverloaded, ErrorClass::kNotExecuted,
-                                                  NoMemoryStatus().detail)));
-  });
+void Execution::AwaitMemory(std::size_t bytes) {
+  const bool may_grow = query_.read.keys.last.has_value() || view_->operations > 1;
+  memory_wait_.Start(
+      view_->exchange,
+      [this, bytes, may_grow] { return view_->memory.TryRestart(bytes, may_grow); },
+      [this, self = shared_from_this()](bool reserved) {
+        if (reserved) return Continue();
+        done_(tl::make_unexpected(internal::MakeError(
+            ErrorCode::kOverloaded, ErrorClass::kNotExecuted, NoMemoryStatus().detail)));
+      });
 }
 
 void Execution::Get(const Part& part) {

@@ -26,8 +26,6 @@ constexpr std::size_t kMaxTxnsWithValues = 2;
 // A caller's further writes that may return values use the connection for large messages. Their
 // sizes are unknown until they arrive, and the replies to other callers would wait behind them.
 constexpr std::size_t kMaxSharedRepliesWithValues = 4;
-// The memory of a call includes a response of about this size.
-constexpr std::size_t kAlwaysKeptBytes = 2 << 10;
 
 // Each step takes a revision. If one fails after others, the error reports an unknown outcome.
 void DeleteInSteps(const ExchangePtr& exchange, const pb::DeleteRangeRequest& request) {
@@ -137,8 +135,7 @@ void WritingTxn::OnExecuted(RangeTransactionReply reply) {
   view_->proof.token = reply.write.token;
   // Records for which the caller has no room now are read again once it has.
   const std::size_t bytes = RecordBytesOf(reply.results);
-  const std::size_t reserved = kAlwaysKeptBytes + exchange_->turn.ReleaseReservation();
-  const bool fits = bytes <= reserved || exchange_->call->memory()->HasRoom(bytes);
+  const bool fits = AdmitRecords(*exchange_, bytes);
   if (fits) view_->write_results = memory::Charge(exchange_->call->memory(), bytes);
   outcome_ = std::make_unique<TxnOutcome>(request_, *exchange_->keys,
                                           fits ? defer_ : Defer::kEverything, std::move(reply));
