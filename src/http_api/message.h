@@ -63,7 +63,8 @@ struct HttpReply {
   std::string body{};
   std::vector<std::pair<std::string_view, std::string>> headers{};  // names must be literals
   HttpChunkSource next_chunk{};  // if set, called after each chunk has been sent
-  // The handler has found memory for the whole body, so the transport must not drop it.
+  // The handler has found memory for the content, so the transport must not drop the body or a
+  // chunk.
   bool admitted = false;
 };
 

@@ -107,6 +107,7 @@ class SmallBudget(EtcdTest):
             self.assertLessEqual({stream.reset for stream in streams}, {None, REFUSED_STREAM})
             encoded = b64(value).encode()
             answered = sum(encoded in stream.data for stream in streams)
+            self.assertGreater(answered, count // 10)
             self.assertEqual(client.call("Range", key=counter).kvs[0].version, answered)
 
     def test_executed_writes_keep_their_responses_for_a_late_reader(self):

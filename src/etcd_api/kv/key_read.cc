@@ -17,6 +17,8 @@ class KeyRead : public std::enable_shared_from_this<KeyRead> {
         lists_(std::move(lists)),
         query_(std::move(query)),
         freshness_(freshness) {}
+  KeyRead(KeyRead&&) = delete;
+  ~KeyRead() { SetAwaited(0); }
 
   // `reserved` is what an earlier attempt has obtained in `memory_`.
   void Start(Client& client, std::size_t reserved);
@@ -24,6 +26,7 @@ class KeyRead : public std::enable_shared_from_this<KeyRead> {
  private:
   void OnReply(GetReply& reply, std::size_t reserved);
   void RetryWithMemory(std::size_t bytes);
+  void SetAwaited(std::size_t bytes);
   void Respond(const GetReply& reply, pb::RangeResponse& response) const;
 
   const ExchangePtr exchange_;
@@ -32,6 +35,7 @@ class KeyRead : public std::enable_shared_from_this<KeyRead> {
   const Freshness freshness_;
   ListMemory memory_{exchange_->call->memory(), lists_->memory};
   MemoryWait memory_wait_;
+  std::size_t awaited_bytes_ = 0;
 };
 
 void KeyRead::Start(Client& client, std::size_t reserved) {
@@ -62,13 +66,22 @@ void KeyRead::OnReply(GetReply& reply, std::size_t reserved) {
 
 // The read leaves its lane, so that it does not delay the reads of other callers.
 void KeyRead::RetryWithMemory(std::size_t bytes) {
+  SetAwaited(bytes);
   exchange_->turn.EndWithReply(bytes);
   memory_wait_.Start(
       exchange_, [this, bytes] { return memory_.TryRestart(bytes, /*may_grow=*/false); },
       [this, self = shared_from_this(), bytes](bool reserved) {
+        SetAwaited(0);
         if (!reserved) return exchange_->Fail(NoMemoryStatus());
         Start(exchange_->user->For(http_api::Lane::kBulk)->client, bytes);
       });
+}
+
+// The connection's later calls leave this much room, so they cannot starve the read.
+void KeyRead::SetAwaited(std::size_t bytes) {
+  if (bytes == awaited_bytes_) return;
+  std::size_t& total = exchange_->call->request().usage->awaited_bytes;
+  total = total - std::exchange(awaited_bytes_, bytes) + bytes;
 }
 
 void KeyRead::Respond(const GetReply& reply, pb::RangeResponse& response) const {

@@ -8,7 +8,7 @@
 
 namespace quorate::etcd_api::kv {
 
-// All waits of one object share a deadline, so that a read does not start again for ever.
+// All waits of one object share a deadline. After it, each wait polls only once.
 class MemoryWait {
  public:
   // Polls `reserve` until it succeeds or the deadline passes, and gives its last result to `done`.

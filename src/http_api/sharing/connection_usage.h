@@ -24,6 +24,7 @@ struct ConnectionUsage {
   std::size_t expected_reply_bytes = kFirstReplyBytes;
   std::size_t expected_write_reply_bytes = 0;  // the leader paces writes that return much
   std::size_t unsent_bytes = 0;                // of all HTTP/2 streams
+  std::size_t awaited_bytes = 0;               // of the reads that wait for memory without a turn
   std::size_t keep_alives = 0;                 // of etcd leases, in flight
 };
 

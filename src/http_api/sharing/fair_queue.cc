@@ -103,8 +103,10 @@ void FairQueue::RecordReply(std::size_t subject, std::size_t bytes) {
 bool FairQueue::MayRun(const Flow& flow, const Demand& demand) const {
   if (flow.running.weight >= limits_.per_connection) return false;
   if (!demand.returns_values) return true;
-  if (flow.running.weight == 0 && flow.usage->unsent_bytes < kSmallBacklogBytes) return true;
-  return flow.account->HasRoom(ExpectedReply(*flow.usage, demand));
+  const ConnectionUsage& usage = *flow.usage;
+  const std::size_t backlog = usage.unsent_bytes + usage.awaited_bytes;
+  if (flow.running.weight == 0 && backlog < kSmallBacklogBytes) return true;
+  return flow.account->HasRoom(usage.awaited_bytes + ExpectedReply(usage, demand));
 }
 
 // A holder may have as much as it leaves free. Without a user, each connection is a holder.

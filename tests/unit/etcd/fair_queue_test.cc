@@ -135,6 +135,18 @@ TEST_F(FairQueueTest, AConnectionWaitsUntilItHasReadItsReplies) {
   EXPECT_EQ(started_, "r");
 }
 
+TEST_F(FairQueueTest, AConnectionLeavesRoomForItsReadsThatWaitForMemory) {
+  const HttpRequest reader = Connect();
+  reader.usage->awaited_bytes = 60 * kMiB;
+  Send(reader, 'r', {0, true});
+  Send(Connect(), 'b', {0, true});
+  EXPECT_EQ(started_, "b");
+  reader.usage->awaited_bytes = kMiB;
+  queue_->Tick(now_);
+  Run();
+  EXPECT_EQ(started_, "br");
+}
+
 TEST_F(FairQueueTest, StuckCallsStopCountingAndWaitsExpire) {
   for (int i = 0; i < 6; ++i) Send(Connect(), 'c');
   queue_->Tick(now_);
