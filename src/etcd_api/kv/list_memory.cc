@@ -3,6 +3,16 @@
 #include <algorithm>
 
 namespace quorate::etcd_api::kv {
+namespace {
+
+// An account admits a single step up to all free memory. A large response must not pass the
+// threshold at which it would have stopped page by page.
+bool StaysBelowThreshold(const std::shared_ptr<memory::Account>& account, std::size_t bytes) {
+  const memory::Charge trial(account, bytes);
+  return account->HasRoom(0);
+}
+
+}  // namespace
 
 bool ListMemory::TryResize(std::size_t bytes) {
   const std::size_t held = std::max(bytes, reserved_);
@@ -15,17 +25,15 @@ bool ListMemory::TryResize(std::size_t bytes) {
   return true;
 }
 
-// An account admits a single step up to all free memory. The margin keeps a large response below
-// the threshold that it would reach page by page. A modest one reserves enough to complete, unless
-// it turns out to be large.
+// A modest response reserves enough to complete, unless it turns out to be large.
 bool ListMemory::TryRestart(std::size_t bytes, bool may_grow) {
   const bool large = bytes > ModestLimit();
   const std::size_t others = charge_.account()->held() - charge_.bytes();
   const std::size_t modest_room = ModestLimit() - std::min(ModestLimit(), others);
   const std::size_t reserved = may_grow ? std::max(bytes, modest_room) : bytes;
-  const std::size_t margin = large ? bytes / memory::Account::kConnectionFactor : 0;
   if (!OthersLeaveRoom(reserved) || (large && shared_.restarted)) return false;
-  if (!charge_.account()->HasRoom(reserved - bytes_ + margin)) return false;
+  if (!charge_.account()->HasRoom(reserved - bytes_)) return false;
+  if (large && !StaysBelowThreshold(charge_.account(), reserved - bytes_)) return false;
   if (large) shared_.restarted = owns_restart_ = true;
   reserved_ = reserved;
   Hold(reserved);

@@ -137,6 +137,21 @@ TEST(KvListMemory, LargeResponsesStartAgainOneAtATime) {
   EXPECT_TRUE(first.TryRestart(6 * kMiB));
 }
 
+TEST(KvListMemory, TheLargestResponseCanStartAgainBelowTheThreshold) {
+  constexpr std::size_t kMiB = 1 << 20;
+  const auto pool = std::make_shared<memory::Pool>(64 * kMiB);
+  const auto account = [&] { return std::make_shared<memory::Account>(pool, memory::Port::kEtcd); };
+  for (const std::size_t earlier_results : {0 * kMiB, 16 * kMiB, 31 * kMiB}) {
+    ListMemory::Shared shared;
+    ListMemory list(account(), shared);
+    list.Settle(earlier_results);
+    memory::Charge others(account(), 12 * kMiB);
+    EXPECT_FALSE(list.TryRestart(32 * kMiB));
+    others.Resize(kMiB);
+    EXPECT_TRUE(list.TryRestart(32 * kMiB));
+  }
+}
+
 TEST(KvListMemory, ASingleRecordReservesOnlyItsOwnSize) {
   const auto pool = std::make_shared<memory::Pool>(64 << 20);
   ListMemory::Shared shared;
