@@ -79,9 +79,10 @@ Logger::Logger(LogFormat format, spdlog::level::level_enum level, raft::NodeId n
   logger_->set_level(level);
 }
 
+// The thread ends first, because the thread sanitizer cannot see it release the logger in libspdlog.
 Logger::~Logger() {
-  logger_.reset();
   threads_.reset();
+  logger_.reset();
 }
 
 std::optional<std::string> Logger::WriteTo(const std::string& file,
