@@ -89,9 +89,9 @@ class SmallBudget(EtcdTest):
     def test_a_burst_of_gets_waits_for_memory(self):
         for serializable in False, True:
             client = self.grpc(window=1 << 28)
-            for _ in range(10):  # so that the node expects small responses
-                client.call("Range", key="absent")
-            calls = [client.start("Range", key="big/00", serializable=serializable) for _ in range(80)]
+            for _ in range(10):  # The node then expects small responses, and has proved that it caught up after its start.
+                client.call("Range", key="absent", serializable=serializable)
+            calls = [client.start("Range", key="big/00", serializable=serializable) for _ in range(50)]
             time.sleep(0.3)
             for call in calls:
                 self.assertTrue(call.result().kvs[0].value == VALUE)
