@@ -31,7 +31,7 @@ LIBRARIES = ["libc6-dev", "libboost-dev", "libprotobuf-dev", "librocksdb-dev", "
              "libcrypt-dev"]
 PROGRAMS = ["quorated", "quorate", "quorate-inspect", "quorate-limits", "quorate-proxy", "quorate-check", "quorate-workload",
             "quorate-convert", "quorate-latency", "quorate-hook", "quorate-dns-hook", "quorate_testing"]
-UNIT_TEST_FOLDERS = ["base", "raft", "log", "state"]
+TEST_SELECTION = ["-L", "^(base|raft|log|state)$"]
 
 
 def run(*command, **options):
@@ -100,12 +100,12 @@ def make_sysroot(_):
 def build(jobs):
     run("cmake", "-S", ROOT, "-B", BUILD, "-G", "Ninja", "--toolchain", ROOT / "cmake/aarch64-linux-gnu.cmake",
         f"-DQUORATE_SYSROOT={SYSROOT}", "-DCMAKE_BUILD_TYPE=Release", "-DQUORATE_WERROR=ON")
-    run("ninja", "-C", BUILD, "-j", jobs, "-k", 0, *PROGRAMS, *(f"unit_{folder}" for folder in UNIT_TEST_FOLDERS))
+    tests = subprocess.check_output([sys.executable, ROOT / "tools/scripts/test_targets.py", BUILD, *TEST_SELECTION], text=True)
+    run("ninja", "-C", BUILD, "-j", jobs, "-k", 0, *PROGRAMS, *tests.split())
 
 
 def run_unit_tests(jobs):
-    run("ctest", "--test-dir", BUILD, "-j", jobs, "--output-on-failure", "--no-tests=error",
-        "-L", f"^({'|'.join(UNIT_TEST_FOLDERS)})$")
+    run("ctest", "--test-dir", BUILD, "-j", jobs, "--output-on-failure", "--no-tests=error", *TEST_SELECTION)
 
 
 def open_x86_data(_):
