@@ -12,7 +12,11 @@
 //   thread_rules.cc     stalled threads, and data directories that are gone
 //   replica_rules.cc    replicas whose data differs
 //   partition_rules.cc  isolated nodes, partitions, cut and one-way links
+//   link_traffic.h      TCP's statistics of a link, second by second
+//   packet_loss.h       the share of a link's packets that were lost
 //   link_rules.cc       lossy links, clock skew
+//   full_link_rules.cc  links that are narrower than their load
+//   replication_rules.cc  links that carry heartbeats, but no entries
 //   slow_link_rules.cc  links that are slow, as opposed to long
 //   load_rules.cc       hot clients, hot keys and large requests
 //   history_rules.cc    the removal of old versions, the size limit, and history that is off
@@ -77,6 +81,8 @@ void FindSlowDisks(const Histories& nodes, Findings& findings);
 void FindCutLinks(const Histories& nodes, Findings& findings);
 void FindSlowLinks(const Histories& nodes, Findings& findings);
 void FindLossyLinks(const Histories& nodes, Findings& findings);
+void FindFullLinks(const Histories& nodes, Findings& findings);
+void FindStalledReplication(const Histories& nodes, Findings& findings);
 void FindLargeRequests(const Histories& nodes, Findings& findings);
 void FindHotClients(const Histories& nodes, Findings& findings);
 void FindStaleNodes(const Histories& nodes, Findings& findings);

@@ -54,6 +54,9 @@ constexpr std::array kKinds = {
     Row(Kind::kOneWay, "ONE-WAY", Explains::kElectionsAndTimeouts, Node::kPoorLeader),
     Row(Kind::kSlowLink, "SLOW LINK", Explains::kElectionsAndTimeouts, Node::kPoorLeader),
     Row(Kind::kLossyLink, "LOSSY LINK", Explains::kElectionsAndTimeouts, Node::kPoorLeader),
+    Row(Kind::kFullLink, "FULL LINK", Explains::kElectionsAndTimeouts, Node::kPoorLeader),
+    Row(Kind::kReplicationStalled, "REPLICATION STALLED", Explains::kElectionsAndTimeouts,
+        Node::kPoorLeader),
     Row(Kind::kClock, "CLOCK", Explains::kNothing, Node::kPoorLeader),
 
     // Load. Heavy clients rarely cause elections, unless their values are large.

@@ -46,6 +46,8 @@ enum class Kind : std::uint8_t {
   kOneWay,
   kSlowLink,
   kLossyLink,
+  kFullLink,
+  kReplicationStalled,
   kClock,
 
   // Load
