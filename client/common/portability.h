@@ -4,13 +4,17 @@
 
 #include <arpa/inet.h>
 #include <fcntl.h>
+#include <netinet/tcp.h>
 #include <spawn.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
 #include <algorithm>
+#include <array>
 #include <cerrno>
 #include <cstddef>
+#include <cstdint>
+#include <cstring>
 #include <ctime>
 
 #if defined(__linux__) && !defined(QUORATE_POSIX_ONLY)
@@ -128,6 +132,37 @@ inline void CloseOnSpawnFrom(posix_spawn_file_actions_t& actions, int first) {
     }
   }
 #endif
+}
+
+struct TcpCounters {
+  std::uint64_t acknowledged_bytes = 0;
+  std::uint32_t unsent_bytes = 0;
+  std::uint32_t packets_past_loss = 0;  // that the peer has acknowledged selectively
+  std::uint32_t received_packets = 0;   // with data, in any order
+};
+
+// The kernel's counters for one connection. They are zero where they are not available.
+inline TcpCounters ReadTcpCounters([[maybe_unused]] int socket) {
+  TcpCounters counters;
+#if QUORATE_USE_LINUX
+  // The C library's tcp_info lacks the newer fields, and the kernel's header conflicts with it.
+  // These offsets are part of the kernel's stable interface.
+  constexpr int kSackedAt = 28;
+  constexpr int kBytesAckedAt = 120;
+  constexpr int kNotsentBytesAt = 144;
+  constexpr int kDataSegsInAt = 152;
+  std::array<char, kDataSegsInAt + sizeof(std::uint32_t)> info{};
+  socklen_t size = info.size();
+  if (::getsockopt(socket, IPPROTO_TCP, TCP_INFO, info.data(), &size) != 0) return counters;
+  const auto load = [&](auto& field, int at) {
+    std::memcpy(&field, info.data() + at, sizeof field);
+  };
+  load(counters.packets_past_loss, kSackedAt);
+  load(counters.acknowledged_bytes, kBytesAckedAt);
+  load(counters.unsent_bytes, kNotsentBytesAt);
+  load(counters.received_packets, kDataSegsInAt);
+#endif
+  return counters;
 }
 
 }  // namespace quorate::portability
