@@ -6,12 +6,13 @@ if(NOT CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64 OR QUORATE_SANITIZE)
 endif()
 
 quorate_library(quorate_world
-  world/descriptors.cc world/kernel.cc world/links.cc world/network.cc world/scheduler.cc world/shared_memory.cc world/world.cc)
+  world/bottleneck.cc world/descriptors.cc world/kernel.cc world/links.cc world/network.cc world/scheduler.cc
+  world/shared_memory.cc world/world.cc)
 
 add_library(quorate-simulation MODULE
   library/clocks.cc library/disk.cc library/files.cc library/harness_calls.cc library/host.cc library/locks.cc
   library/open_files.cc library/polling.cc library/power_cut.cc library/processes.cc library/sockets.cc
-  library/syscalls.cc library/threads.cc library/turn.cc)
+  library/socket_options.cc library/syscalls.cc library/threads.cc library/turn.cc)
 quorate_compile_as_one(quorate-simulation)
 target_link_libraries(quorate-simulation PRIVATE quorate_world ${CMAKE_DL_LIBS})
 set_target_properties(quorate-simulation PROPERTIES PREFIX "" LIBRARY_OUTPUT_DIRECTORY ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})

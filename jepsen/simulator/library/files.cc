@@ -1,5 +1,6 @@
 // The calls that take any file descriptor. Files and pipes are real, but waiting for them is not.
 #include <fcntl.h>
+#include <linux/sockios.h>
 #include <poll.h>
 #include <sys/ioctl.h>
 
@@ -75,6 +76,9 @@ long ControlDevice(int fd, unsigned request, int* argument) {
     descriptor->nonblocking = *argument != 0;
   } else if (request == FIONREAD) {
     *argument = static_cast<int>(descriptor->socket().received.size());
+  } else if (request == SIOCOUTQ) {
+    const Traffic& traffic = descriptor->socket().traffic;
+    *argument = static_cast<int>(traffic.written_bytes - traffic.acknowledged_bytes);
   } else {
     Abandon("this ioctl() on a socket is not simulated");
   }

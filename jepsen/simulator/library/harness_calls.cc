@@ -62,6 +62,19 @@ void SimulationSetLink(MachineId from, MachineId to, Passage passage, int delay_
       from, to, {passage, 1us * delay_us, 1us * jitter_us, lost_per_million, bytes_per_second});
 }
 
+// Lasts until the next SimulationSetLink().
+void SimulationSetMaxPacket(MachineId from, MachineId to, unsigned bytes) {
+  TheWorld().network.links().Of({from, to}).max_packet = bytes;
+}
+
+int SimulationCarriedKilobytes(MachineId from, MachineId to) {
+  return static_cast<int>(TheWorld().network.links().Of({from, to}).carried_bytes / 1000);
+}
+
+void SimulationSilenceConnections(MachineId from, std::uint16_t port) {
+  TheWorld().network.SilenceConnections(from, port);
+}
+
 void SimulationSetPort(std::uint16_t port, Passage passage) {
   TheWorld().network.links().SetPort(port, passage);
 }

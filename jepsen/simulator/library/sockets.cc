@@ -1,7 +1,6 @@
 // The socket calls for TCP over IPv4. Other sockets are real.
 #include <netdb.h>
 #include <netinet/in.h>
-#include <netinet/tcp.h>
 #include <poll.h>
 #include <sys/socket.h>
 
@@ -123,34 +122,6 @@ long PeerAddress(int fd, sockaddr* address, socklen_t* size) {
   return WriteAddress(descriptor->socket().peer_port, address, size);
 }
 
-// Buffer sizes and keep-alives have no effect.
-long SetOption(int fd, int level, int name, const void* value, socklen_t size) {
-  Descriptor* const descriptor = FindSimulated(fd);
-  if (descriptor == nullptr) return SetErrno(Syscall(SYS_setsockopt, fd, level, name, value, size));
-  if (level == SOL_SOCKET && name == SO_LINGER) {
-    const auto* const option = static_cast<const linger*>(value);
-    descriptor->socket().resets_on_close = option->l_onoff != 0 && option->l_linger == 0;
-  }
-  if (level == IPPROTO_TCP && name == TCP_USER_TIMEOUT)
-    descriptor->socket().user_timeout = 1ms * *static_cast<const unsigned*>(value);
-  if (level == SOL_SOCKET && name == SO_RCVLOWAT) {
-    descriptor->socket().low_water =
-        static_cast<std::size_t>(std::max(1, *static_cast<const int*>(value)));
-    TheWorld().descriptors.Notify(*descriptor);
-  }
-  return 0;
-}
-
-long GetOption(int fd, int level, int name, int* value, socklen_t* size) {
-  Descriptor* const descriptor = FindSimulated(fd);
-  if (descriptor == nullptr) return SetErrno(Syscall(SYS_getsockopt, fd, level, name, value, size));
-  std::memset(value, 0, *size);
-  if (level == SOL_SOCKET && name == SO_ERROR)
-    *value = std::exchange(descriptor->socket().error, 0);
-  if (level == SOL_SOCKET && name == SO_TYPE) *value = SOCK_STREAM;
-  return 0;
-}
-
 long ReceiveMessage(int fd, msghdr* message, int flags) {
   if (FindSimulated(fd) == nullptr) return TransferReal(SYS_recvmsg, fd, message, flags);
   return SetErrno(ReadSimulated(fd, {message->msg_iov, message->msg_iovlen}, flags));
@@ -196,8 +167,6 @@ QUORATE_REPLACE(connect, Connect);
 QUORATE_REPLACE(shutdown, Shutdown);
 QUORATE_REPLACE(getsockname, LocalAddress);
 QUORATE_REPLACE(getpeername, PeerAddress);
-QUORATE_REPLACE(setsockopt, SetOption);
-QUORATE_REPLACE(getsockopt, GetOption);
 QUORATE_REPLACE(recvmsg, ReceiveMessage);
 QUORATE_REPLACE(sendmsg, SendMessage);
 QUORATE_REPLACE(recv, Receive);

@@ -14,6 +14,17 @@ namespace quorate::whole {
 struct Descriptor;
 using DescriptorId = std::uint64_t;  // never 0, and never reused
 
+// The totals of one socket.
+struct Traffic {
+  std::uint64_t written_bytes = 0;
+  std::uint64_t acknowledged_bytes = 0;  // of the written ones
+  std::uint64_t departed_bytes = 0;      // likewise
+  std::uint64_t read_bytes = 0;
+  std::uint32_t received_segments = 0;
+  std::uint32_t data_segments = 0;  // including retransmissions
+  std::uint32_t retransmissions = 0;
+};
+
 // A TCP socket. All addresses are 127.0.0.1.
 struct Socket {
   enum class State : std::uint8_t { kNew, kListening, kConnecting, kConnected, kBroken };
@@ -29,8 +40,11 @@ struct Socket {
   bool received_fin = false;
   bool resets_on_close = false;
   std::size_t low_water = 1;
-  std::size_t window = 0;  // the bytes that it may send before the peer reads
-  Time last_arrival{0};    // of the packets that it has sent
+  std::size_t window = 0;                 // the bytes that it may send before the peer reads
+  std::size_t receive_buffer = SIZE_MAX;  // SO_RCVBUF: further unread bytes are not acknowledged
+  std::size_t max_packet = SIZE_MAX;      // SO_ATTACH_FILTER: longer packets do not reach it
+  Time keep_alive_idle{0};                // TCP_KEEPIDLE
+  Traffic traffic{};
   SharedString received{};
   SharedVector<DescriptorId> backlog{};  // connections that await accept()
 };

@@ -25,7 +25,8 @@ struct Link {
   Time jitter{0};
   std::uint64_t lost_per_million = 0;
   std::int64_t bytes_per_second = 0;  // 0 for no limit
-  Time busy_until{0};
+  std::size_t max_packet = 0;         // Longer packets are dropped. 0 for no limit
+  std::uint64_t carried_bytes = 0;    // through its Bottleneck
 };
 
 class Links {
@@ -33,13 +34,14 @@ class Links {
   explicit Links(Chance chance) : chance_(chance) {}
 
   void Set(MachineId from, MachineId to, const Link& link) { links_[{from, to}] = link; }
+  Link& Of(const Route& route) { return links_[{route.from, route.to}]; }
   // Applies to connections from other nodes.
   void SetPort(std::uint16_t port, Passage passage) { ports_[port] = passage; }
 
   // Returns the additional delay of a packet that is sent now.
-  Time Delay(const Route& route, std::size_t bytes, Time now);
+  Time Delay(const Route& route);
   // Decides the fate of a packet that would arrive now.
-  Passage Pass(const Route& route);
+  Passage Pass(const Route& route, std::size_t bytes);
 
  private:
   Chance chance_;

@@ -4,7 +4,9 @@
 #include <cstddef>
 #include <cstdint>
 #include <string_view>
+#include <utility>
 
+#include "jepsen/simulator/world/bottleneck.h"
 #include "jepsen/simulator/world/descriptors.h"
 
 namespace quorate::whole {
@@ -35,20 +37,19 @@ class Network {
   Links& links() { return links_; }
   // Resets the connections that one machine has opened to another.
   void ResetConnections(MachineId from, MachineId to);
+  // Drops all further packets of the socket's connection, in both directions.
+  void Silence(Descriptor& descriptor);
+  // Silences the connections that one machine has opened to a port.
+  void SilenceConnections(MachineId from, std::uint16_t port);
+  // Returns the bytes that wait for a narrow link, or for space at the receiver.
+  std::uint64_t UnsentBytes(const Socket& sender);
+  // Excludes jitter.
+  Time RoundTrip(const Route& route);
 
   // Delivers the packets that are due, and returns the arrival time of the next one.
   Time DeliverDue();
 
  private:
-  struct Packet {
-    enum class Type : std::uint8_t { kSyn, kSynAck, kData, kFin, kReset, kRetransmit };
-
-    Type type;
-    DescriptorId from;
-    DescriptorId to;
-    Route route{};
-    SharedString data{};
-  };
   // A socket's dropped packet, and all that it has sent since.
   struct Unacknowledged {
     Time since{0};
@@ -57,7 +58,15 @@ class Network {
 
   Time NextArrival();
   void Transmit(Descriptor& from, Packet::Type type, std::string_view data = {});
+  void ServeBottleneck(const Route& route);
+  // The packet leaves its machine after `wait`.
+  void Depart(Packet packet, Time wait);
+  Passage Pass(const Packet& packet);
   void Arrive(Packet packet);
+  std::size_t BufferedBytes(const Socket& receiver) const;
+  // Acknowledgements are delayed like data, but never lost.
+  void Acknowledge(const Socket& receiver);
+  void OnAcknowledged(DescriptorId sender, std::uint64_t bytes);
   void ScheduleRetransmission(const Unacknowledged& held);
   void Retransmit(DescriptorId sender);
   void Break(DescriptorId id, int error);
@@ -75,6 +84,10 @@ class Network {
   SharedMap<std::uint16_t, Descriptor*> listeners_;
   SharedMap<std::uint16_t, MachineId> machines_;  // of the last listener on each port
   SharedMultimap<Time, Packet> in_flight_;
+  SharedMap<std::pair<MachineId, MachineId>, Bottleneck> bottlenecks_;  // of the busy links
+  // These are indexed by the sender, whose packets outlive it.
+  SharedMap<DescriptorId, Time> last_arrivals_;
+  SharedSet<DescriptorId> silenced_;
   SharedMap<DescriptorId, Unacknowledged> unacknowledged_;
 };
 

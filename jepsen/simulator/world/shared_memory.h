@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <list>
 #include <map>
 #include <set>
 #include <string>
@@ -39,6 +40,8 @@ struct SharedAllocator {
 using SharedString = std::basic_string<char, std::char_traits<char>, SharedAllocator<char>>;
 template <typename T>
 using SharedVector = std::vector<T, SharedAllocator<T>>;
+template <typename T>
+using SharedList = std::list<T, SharedAllocator<T>>;
 template <typename T>
 using SharedSet = std::set<T, std::less<>, SharedAllocator<T>>;
 template <typename Key, typename T>

@@ -6,6 +6,7 @@
 //   descriptors.h     sockets, epoll sets and timers
 //   machine.h         disks and wall clocks
 //   links.h           faults between machines
+//   bottleneck.h      packets (packet.h) that wait for a narrow link
 //   network.h         TCP
 //   world.h           this file: all of them together
 //   shared_memory.h, kernel.h
