@@ -54,7 +54,7 @@ quorate_optimize(g quorate-inspect quorate_inspection)
 
 # A proxy that injects faults into the links between nodes under test. All but main.cc is a library, as above.
 quorate_library(quorate_proxy
-  proxy/control.cc proxy/frame_cutter.cc proxy/link.cc proxy/pipe.cc proxy/relay.cc)
+  proxy/control.cc proxy/frame_cutter.cc proxy/link.cc proxy/pipe.cc proxy/relay.cc proxy/socket_faults.cc)
 target_link_libraries(quorate_proxy PUBLIC quorate_base quorate_proto Boost::headers Threads::Threads
                       PRIVATE nlohmann_json::nlohmann_json)
 

@@ -29,13 +29,15 @@ class Unsupported(NetworkError):
 class Condition:
     """Of a directed pair. `kind` is what the history calls it (FORMAT.md)."""
 
-    kind: str = "ok"  # ok | cut | blackhole | slow | lossy
+    kind: str = "ok"  # ok | cut | blackhole | slow | lossy | narrow | mtu | silent
     ms: float = 0
     jitter: float = 0
     share: float = 0      # of frames (proxy) or packets (namespaces) that are lost
     duplicate: float = 0  # proxy only, as are the next two
     reorder: float = 0
     bytes_per_second: int = 0
+    max_packet: int = 0         # of mtu, in bytes of payload
+    acknowledged: bool = False  # of silent
 
 
 OK = Condition()
@@ -92,6 +94,24 @@ class Network:
 
     def lossy(self, a, b, share, duplicate=0, reorder=0):
         self.set({(a, b): Condition("lossy", share=share, duplicate=duplicate, reorder=reorder)})
+
+    def narrow(self, a, b, bytes_per_second):
+        """The connections from a to b share this bandwidth."""
+        self.set({(a, b): Condition("narrow", bytes_per_second=bytes_per_second)})
+
+    def mtu(self, a, b, max_packet=1400):
+        """Longer packets from a to b are dropped, so a connection stalls at its first large message."""
+        self.set({(a, b): Condition("mtu", max_packet=max_packet)})
+
+    def silence(self, a, b, acknowledged=False):
+        """The connections that a has opened to b never carry anything again, even after heal(). New ones work.
+        With `acknowledged`, TCP still acknowledges data, as a stuck proxy would."""
+        self.set({(a, b): OK})  # so that a second call silences the newer connections
+        self.set({(a, b): Condition("silent", acknowledged=acknowledged)})
+
+    def carried_bytes(self, a, b):
+        """A counter of the bytes that cross a narrow link."""
+        raise Unsupported(f"the {self.backend} network has no 'narrow' links")
 
     def reset(self, a, b):
         """Ends the connections that a has opened to b with RST. They may be opened again at once."""

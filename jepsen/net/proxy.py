@@ -8,7 +8,7 @@ from installation import REBUILD
 from net import CLIENTS, OK, Network, NetworkError
 from processes import BIN, DIE_WITH_PARENT, spawn
 
-TLS_KINDS = ("cut", "slow", "reset")  # the others lose whole frames
+TLS_KINDS = ("cut", "slow", "reset", "narrow", "mtu", "silent")  # the others lose whole frames
 
 
 def unavailable():
@@ -68,7 +68,7 @@ def client_port_name(a, b):
 class ProxyNetwork(Network):
     unavailable = staticmethod(unavailable)
     backend = "proxy"
-    kinds = ("cut", "blackhole", "slow", "lossy", "reset")
+    kinds = ("cut", "blackhole", "slow", "lossy", "reset", "narrow", "mtu", "silent")
 
     def __init__(self, seed=0, clients=False):
         super().__init__()
@@ -113,6 +113,9 @@ class ProxyNetwork(Network):
         for a, b in changed:
             links |= {(a, b), (b, a)} - {(node, CLIENTS) for node in self.nodes}
         self.proxy.ask("set", links={name(*link): self._faults(*link) for link in links})
+        for (a, b), condition in changed.items():
+            if condition.kind == "silent" and b != CLIENTS:
+                self.proxy.ask("silence", links=[name(a, b)], acknowledge=condition.acknowledged)
 
     def _faults(self, a, b):
         """Of the connections that a opens to b: they carry what a sends, and b's greeting and answers to pings (to clients: all
@@ -126,7 +129,7 @@ class ProxyNetwork(Network):
         else:
             if there.kind == "lossy":
                 faults["forward"]["only_peer_frames"] = True
-            faults["backward"] = direction(back if back.kind in ("blackhole", "slow") else OK, steady)
+            faults["backward"] = direction(back if back.kind in ("blackhole", "slow", "narrow", "mtu") else OK, steady)
         return faults
 
     def carry_client_ports(self, cluster):
@@ -146,6 +149,10 @@ class ProxyNetwork(Network):
     def reset(self, a, b):
         self.proxy.ask("reset", links=[name(a, b)])
 
+    def carried_bytes(self, a, b):
+        counters = self.counters()
+        return sum(counters[link][way]["bytes"] for link, way in ((name(a, b), "forward"), (name(b, a), "backward")) if link in counters)
+
     def counters(self):
         """What each link has seen: {"1>2": {...}}, as tools/proxy/faults.h names it."""
         return self.proxy.ask("counters")
@@ -159,4 +166,5 @@ def direction(condition, steady_ms=0):
     return {"flow": "vanish" if condition.kind == "blackhole" else "pass",
             "delay_us": int((steady_ms + condition.ms) * 1000), "jitter_us": int(condition.jitter * 1000),
             "bytes_per_second": int(condition.bytes_per_second),
+            **({"max_packet": condition.max_packet} if condition.max_packet else {}),
             "drop": condition.share, "duplicate": condition.duplicate, "reorder": condition.reorder}

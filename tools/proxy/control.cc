@@ -9,6 +9,7 @@
 
 #include "client/common/address.h"
 #include "client/common/fnv.h"
+#include "tools/proxy/socket_faults.h"
 
 namespace quorate::proxy {
 namespace {
@@ -21,6 +22,7 @@ constexpr std::size_t kMaxLineBytes = 4 << 20;
 constexpr std::size_t kMaxLinks = 4'096;
 constexpr std::size_t kReadBytes = 256 << 10;
 constexpr std::uint64_t kMaxDelayUs = 600'000'000;
+constexpr std::uint64_t kMaxPacketLimit = 8'000;  // below the segment size
 
 // Collects the first error. Everything is looked at before anything is done.
 class Reader {
@@ -84,7 +86,7 @@ class Reader {
     if (found == link.end()) return faults;
     OnlyKeys(*found,
              {"flow", "delay_us", "jitter_us", "bytes_per_second", "drop", "duplicate", "reorder",
-              "reorder_by_us", "only_peer_frames"},
+              "reorder_by_us", "only_peer_frames", "max_packet"},
              key);
     if (!ok()) return faults;
     const std::string flow = found->contains("flow") ? Text(*found, "flow") : "pass";
@@ -100,6 +102,10 @@ class Reader {
     faults.jitter = micros("jitter_us", 0);
     faults.reorder_by = micros("reorder_by_us", 20'000);
     faults.bytes_per_second = Whole(*found, "bytes_per_second", 0, std::uint64_t{1} << 40);
+    faults.max_packet = static_cast<std::uint32_t>(Whole(*found, "max_packet", 0, kMaxPacketLimit));
+    if (faults.max_packet != 0 && !CanDropLargePackets()) {
+      Wrong("dropping large packets needs root on this kernel");
+    }
     faults.drop = Chance(*found, "drop");
     faults.duplicate = Chance(*found, "duplicate");
     faults.reorder = Chance(*found, "reorder");
@@ -194,8 +200,8 @@ Json Set(const Json& command, Links& links, Reader& reader) {
   return Json::object();
 }
 
-Json Reset(const Json& command, Links& links, Reader& reader) {
-  reader.OnlyKeys(command, {"do", "links"}, "reset");
+// Returns no links after an error.
+std::vector<Link*> Named(const Json& command, Links& links, Reader& reader) {
   const Json items = command.value("links", Json());
   if (!items.is_array()) reader.Wrong("links must be a list of names");
   if (!reader.ok()) return {};
@@ -205,7 +211,20 @@ Json Reset(const Json& command, Links& links, Reader& reader) {
     if (reader.ok()) found.push_back(Find(links, name.get<std::string>(), reader));
   }
   if (!reader.ok()) return {};
-  for (Link* link : found) link->Reset();
+  return found;
+}
+
+Json Reset(const Json& command, Links& links, Reader& reader) {
+  reader.OnlyKeys(command, {"do", "links"}, "reset");
+  for (Link* link : Named(command, links, reader)) link->Reset();
+  return Json::object();
+}
+
+Json Silence(const Json& command, Links& links, Reader& reader) {
+  reader.OnlyKeys(command, {"do", "links", "acknowledge"}, "silence");
+  const Json acknowledge = command.value("acknowledge", Json(false));
+  if (!acknowledge.is_boolean()) reader.Wrong("acknowledge must be true or false");
+  for (Link* link : Named(command, links, reader)) link->Silence(acknowledge.get<bool>());
   return Json::object();
 }
 
@@ -282,10 +301,12 @@ std::string Control::Execute(const std::string& line) {
     answer = Set(command, links_, reader);
   } else if (what == "reset") {
     answer = Reset(command, links_, reader);
+  } else if (what == "silence") {
+    answer = Silence(command, links_, reader);
   } else if (what == "counters") {
     answer = Counters(links_);
   } else {
-    reader.Wrong("do must be open, set, reset or counters, not '" + what + "'");
+    reader.Wrong("do must be open, set, reset, silence or counters, not '" + what + "'");
   }
   if (!reader.ok()) answer = {{"error", reader.error()}};
   answer["ok"] = reader.ok();

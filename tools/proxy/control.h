@@ -5,8 +5,10 @@
 //   {"do":"set","links":{"1>2":{"refuse":false,"forward":{"flow":"pass","delay_us":0,"jitter_us":0,
 //     "bytes_per_second":0,"drop":0,"duplicate":0,"reorder":0,"reorder_by_us":20000},"backward":{}}}}
 //     "only_peer_frames":true exempts the client protocol from drop, duplicate and reorder
+//     "max_packet":1400 drops longer packets unacknowledged, which may need root
 //     what is not mentioned is healthy; all links of one command change together, or none
 //   {"do":"reset","links":["1>2"]}    open connections end with RST
+//   {"do":"silence","links":["1>2"],"acknowledge":false}    open connections never relay again
 //   {"do":"counters"} -> {"ok":true,"links":{"1>2":{...}}}
 //
 // Wrong input is answered {"ok":false,"error":"..."} and changes nothing. The end of stdin ends the

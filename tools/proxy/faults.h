@@ -20,7 +20,8 @@ struct Faults {
   Flow flow = Flow::kPass;
   std::chrono::microseconds delay{0};
   std::chrono::microseconds jitter{0};  // added to the delay, uniformly from 0 to this; keeps order
-  std::uint64_t bytes_per_second = 0;   // 0: no limit
+  std::uint64_t bytes_per_second = 0;   // of all connections together; 0: no limit
+  std::uint32_t max_packet = 0;         // longer packets are dropped unacknowledged; 0: no limit
   double drop = 0;
   double duplicate = 0;
   double reorder = 0;                            // held back, so that others overtake it

@@ -6,6 +6,8 @@
 #include <sstream>
 #include <utility>
 
+#include "tools/proxy/socket_faults.h"
+
 namespace quorate::proxy {
 namespace {
 
@@ -56,6 +58,7 @@ error_code Link::Bind() {
 
 std::string Link::Listen() {
   error_code error = Bind();
+  if (!error) LimitSegmentSize(acceptor_.native_handle());
   if (!error) acceptor_.listen(boost::asio::socket_base::max_listen_connections, error);
   if (error) {
     std::ostringstream text;
@@ -69,6 +72,8 @@ std::string Link::Listen() {
 void Link::Set(const LinkFaults& faults) {
   const bool refused = faults_.refuse;
   faults_ = faults;
+  // New connections inherit this, so it covers what they send before they are accepted.
+  DropLargePackets(acceptor_.native_handle(), faults.forward.max_packet);
   if (faults.refuse && !refused) {
     // Stops listening and keeps the port: what dials is refused, and nobody else can take it.
     ::shutdown(acceptor_.native_handle(), SHUT_RD);
@@ -85,6 +90,10 @@ void Link::Set(const LinkFaults& faults) {
 void Link::Reset() {
   counters_.reset += relays_.size();
   CloseAll(Relay::How::kReset);
+}
+
+void Link::Silence(bool acknowledge) {
+  for (const auto& relay : relays_) relay->Silence(acknowledge);
 }
 
 void Link::CloseAll(Relay::How how) {
@@ -115,7 +124,8 @@ void Link::Take(Tcp::socket socket) {
     relays_.erase(relays_.begin());
   }
   relays_.push_back(std::make_shared<Relay>(
-      std::move(socket), Relay::Setup{faults_, counters_, Mix(setup_.seed + counters_.accepted),
+      std::move(socket), Relay::Setup{faults_, counters_, forward_line_, backward_line_,
+                                      Mix(setup_.seed + counters_.accepted),
                                       buffer_, [this](Relay* ended) {
                                         std::erase_if(relays_, [&](const auto& relay) {
                                           return relay.get() == ended;

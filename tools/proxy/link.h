@@ -33,6 +33,7 @@ class Link {
   void Start() { AcceptNext(); }
   void Set(const LinkFaults& faults);
   void Reset();
+  void Silence(bool acknowledge);
 
   boost::asio::ip::tcp::endpoint address() const { return acceptor_.local_endpoint(); }
   const LinkCounters& counters() const { return counters_; }
@@ -50,6 +51,8 @@ class Link {
   boost::asio::steady_timer retry_;
   bool accept_armed_ = false;
   LinkFaults faults_;
+  Line forward_line_{faults_.forward};
+  Line backward_line_{faults_.backward};
   LinkCounters counters_;
   std::vector<std::shared_ptr<Relay>> relays_;  // oldest first
 };

@@ -18,7 +18,7 @@ constexpr const char* kHelp = R"(Relay TCP connections and inject network faults
 Usage: quorate-proxy
 
 The proxy takes no options. It reads one JSON command per line on stdin and writes one reply per line on stdout.
-The commands are open, set, reset and counters, and tools/proxy/control.h describes their fields.
+The commands are open, set, reset, silence and counters, and tools/proxy/control.h describes their fields.
 The proxy exits when stdin closes or its parent process exits.
 The example opens a link and delays its forward direction by 100 ms. Press Ctrl-D to stop it.
 

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "tools/proxy/socket_faults.h"
+
 namespace quorate::proxy {
 namespace {
 
@@ -21,18 +23,22 @@ Pipe::Pipe(Ends ends, Conditions conditions, std::uint64_t seed, std::span<char>
       to_(ends.to),
       faults_(conditions.faults),
       counters_(conditions.counters),
+      line_(conditions.line),
       buffer_(buffer),
       on_change_(std::move(on_change)),
       random_(static_cast<std::minstd_rand::result_type>(seed ^ seed >> 32)),
-      timer_(ends.from.get_executor()) {}
+      timer_(ends.from.get_executor()),
+      turn_timer_(ends.from.get_executor()) {}
 
 void Pipe::Start(const std::shared_ptr<void>& keep) {
   keep_ = keep;
+  ApplySocketFaults();
   ArmRead();
 }
 
 void Pipe::Continue() {
   if (stopped_ || keep_.expired()) return;
+  ApplySocketFaults();
   // A frame that was wanted whole may go on in parts.
   cutter_.Take({}, faults_.NeedsFrames(), [this](const Piece& piece) { OnPiece(piece); });
   Flush();
@@ -42,26 +48,44 @@ void Pipe::Continue() {
 void Pipe::Stop() {
   stopped_ = true;
   timer_.cancel();
+  turn_timer_.cancel();
+}
+
+void Pipe::ApplySocketFaults() {
+  DropLargePackets(from_.native_handle(), faults_.max_packet);
+  if (std::exchange(buffer_rate_, faults_.bytes_per_second) != faults_.bytes_per_second) {
+    FitReceiveBuffer(from_.native_handle(), buffer_rate_);
+  }
 }
 
 void Pipe::ArmRead() {
   const bool room = queued_bytes_ + output_.size() - written_ < kMaxQueuedBytes;
   if (stopped_ || read_armed_ || source_ended_ || !room || faults_.flow == Flow::kStall) return;
   read_armed_ = true;
+  if (crossed_ - Line::kReadAhead > Clock::now()) return AwaitTurn();
   from_.async_wait(Socket::wait_read, [this, keep = Keep()](const error_code& error) {
     read_armed_ = false;
     if (!error && !stopped_) OnReadable();
   });
 }
 
+void Pipe::AwaitTurn() {
+  turn_timer_.expires_at(crossed_ - Line::kReadAhead);
+  turn_timer_.async_wait([this, keep = Keep()](const error_code&) {
+    read_armed_ = false;
+    ArmRead();
+  });
+}
+
 void Pipe::OnReadable() {
   if (faults_.flow == Flow::kStall) return;
   error_code error;
-  const std::size_t bytes =
-      from_.read_some(boost::asio::buffer(buffer_.data(), buffer_.size()), error);
+  const std::size_t most = std::min(buffer_.size(), line_.TurnBytes());
+  const std::size_t bytes = from_.read_some(boost::asio::buffer(buffer_.data(), most), error);
   if (error == boost::asio::error::would_block) return ArmRead();
   if (error) return OnSourceEnd(error != boost::asio::error::eof);
   counters_.bytes += bytes;
+  crossed_ = line_.Reserve(bytes);
   const std::uint64_t before = cutter_.frames();
   cutter_.Take({buffer_.data(), bytes}, faults_.NeedsFrames(),
                [this](const Piece& piece) { OnPiece(piece); });
@@ -88,7 +112,7 @@ void Pipe::OnPiece(const Piece& piece) {
     ++counters_.dropped;
     return;
   }
-  Clock::time_point due = Due(piece.bytes.size());
+  Clock::time_point due = Due();
   // What is no frame must not be cut in two by a frame that was held back.
   if (!frame && !queue_.empty()) due = std::max(due, queue_.back().due);
   last_due_ = due;
@@ -109,22 +133,13 @@ bool Pipe::Happens(double chance) {
 }
 
 // When the bytes come out at the other end of the line. Never before those sent earlier.
-Clock::time_point Pipe::Due(std::size_t bytes) {
-  const auto now = Clock::now();
-  auto sent = now;
-  if (faults_.bytes_per_second > 0) {
-    const double seconds =
-        static_cast<double>(bytes) / static_cast<double>(faults_.bytes_per_second);
-    line_free_ = std::max(line_free_, now) + std::chrono::duration_cast<Clock::duration>(
-                                                 std::chrono::duration<double>(seconds));
-    sent = line_free_;
-  }
+Clock::time_point Pipe::Due() {
   auto delay = faults_.delay;
   if (faults_.jitter.count() > 0) {
     delay += microseconds(
         std::uniform_int_distribution<std::int64_t>(0, faults_.jitter.count())(random_));
   }
-  return std::max(sent + delay, last_due_);
+  return std::max(crossed_ + delay, last_due_);
 }
 
 void Pipe::Enqueue(std::string_view bytes, Clock::time_point due) {

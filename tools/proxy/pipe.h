@@ -12,6 +12,7 @@
 
 #include "tools/proxy/faults.h"
 #include "tools/proxy/frame_cutter.h"
+#include "tools/proxy/line.h"
 
 namespace quorate::proxy {
 
@@ -29,6 +30,7 @@ class Pipe {
   struct Conditions {  // of the link; outlive the pipe
     const Faults& faults;
     DirectionCounters& counters;
+    Line& line;
   };
 
   // `buffer` is where it reads, shared by all. `on_change` is called when something has ended.
@@ -52,12 +54,14 @@ class Pipe {
   };
 
   bool Drained() const { return queue_.empty() && written_ == output_.size(); }
+  void ApplySocketFaults();
   void ArmRead();
+  void AwaitTurn();
   void OnReadable();
   void OnSourceEnd(bool broken);
   void OnPiece(const Piece& piece);
   bool Happens(double chance);
-  Clock::time_point Due(std::size_t bytes);
+  Clock::time_point Due();
   void Enqueue(std::string_view bytes, Clock::time_point due);
   void Flush();
   void Write();
@@ -69,16 +73,19 @@ class Pipe {
   Socket& to_;
   const Faults& faults_;
   DirectionCounters& counters_;
+  Line& line_;
   std::span<char> buffer_;
   std::function<void()> on_change_;
   std::weak_ptr<void> keep_;
   std::minstd_rand random_;
   FrameCutter cutter_;
   boost::asio::steady_timer timer_;
+  boost::asio::steady_timer turn_timer_;
   std::deque<Chunk> queue_;  // in the order of `due`
   std::size_t queued_bytes_ = 0;
   Clock::time_point last_due_{};
-  Clock::time_point line_free_{};  // when the bytes so far are through, at bytes_per_second
+  Clock::time_point crossed_{};    // when the bytes read so far have crossed the line
+  std::uint64_t buffer_rate_ = 0;  // the bytes_per_second that the receive buffer was fitted to
   std::string output_;             // due
   std::size_t written_ = 0;        // of output_
   bool read_armed_ = false;

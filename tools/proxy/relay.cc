@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "tools/proxy/socket_faults.h"
+
 namespace quorate::proxy {
 namespace {
 
@@ -28,13 +30,18 @@ Relay::Relay(Tcp::socket dialler, Setup setup)
     : setup_(std::move(setup)),
       dialler_(std::move(dialler)),
       target_(dialler_.get_executor()),
-      forward_({dialler_, target_}, {setup_.faults.forward, setup_.counters.forward}, setup_.seed,
+      forward_({dialler_, target_},
+               {setup_.faults.forward, setup_.counters.forward, setup_.forward_line}, setup_.seed,
                setup_.buffer, [this] { OnPipeChange(); }),
-      backward_({target_, dialler_}, {setup_.faults.backward, setup_.counters.backward},
+      backward_({target_, dialler_},
+                {setup_.faults.backward, setup_.counters.backward, setup_.backward_line},
                 ~setup_.seed, setup_.buffer, [this] { OnPipeChange(); }) {}
 
 void Relay::Start(const Tcp::endpoint& target) {
   Tune(dialler_);
+  error_code ignored;  // connecting reports it
+  target_.open(target.protocol(), ignored);
+  LimitSegmentSize(target_.native_handle());
   target_.async_connect(target, [this, keep = shared_from_this()](const error_code& error) {
     if (!closed_) OnConnected(error);
   });
@@ -57,6 +64,14 @@ void Relay::Continue() {
   const auto keep = shared_from_this();
   forward_.Continue();
   if (!closed_) backward_.Continue();
+}
+
+void Relay::Silence(bool acknowledge) {
+  forward_.Stop();
+  backward_.Stop();
+  if (acknowledge) return;
+  DropAllPackets(dialler_.native_handle());
+  DropAllPackets(target_.native_handle());
 }
 
 void Relay::Close(How how) {

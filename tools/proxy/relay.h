@@ -5,6 +5,8 @@
 //   link.h faults.h     one proxied port, and the faults that it applies
 //   relay.h pipe.h      one connection, and one direction of it
 //   frame_cutter.h      finds the boundaries of frames
+//   line.h              shares a link's bandwidth
+//   socket_faults.h     the faults that the sender's TCP notices
 #pragma once
 
 #include <boost/asio/ip/tcp.hpp>
@@ -21,6 +23,8 @@ class Relay : public std::enable_shared_from_this<Relay> {
   struct Setup {
     const LinkFaults& faults;
     LinkCounters& counters;
+    Line& forward_line;
+    Line& backward_line;
     std::uint64_t seed;
     std::span<char> buffer;
     std::function<void(Relay*)> on_end;  // by itself, not by Close()
@@ -30,6 +34,8 @@ class Relay : public std::enable_shared_from_this<Relay> {
   void Start(const boost::asio::ip::tcp::endpoint& target);
 
   void Continue();  // after the faults have changed
+  // Relays nothing any more, not even a close. TCP may go on acknowledging.
+  void Silence(bool acknowledge);
   enum class How { kClose, kReset };
   void Close(How how);
 

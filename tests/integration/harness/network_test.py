@@ -1,11 +1,14 @@
 """What each fault of a link does, measured with plain sockets: through quorate-proxy, and in network namespaces (root)."""
 
+import array
+import fcntl
 import os
 import random
 import signal
 import socket
 import subprocess
 import sys
+import termios
 import threading
 import time
 import types
@@ -71,6 +74,12 @@ def closed(connection):
         return connection.recv(10) == b""
     except ConnectionResetError:
         return True
+
+
+def unacknowledged(connection):
+    count = array.array("i", [0])
+    fcntl.ioctl(connection, termios.TIOCOUTQ, count)
+    return count[0]
 
 
 def numbers(stream):
@@ -201,6 +210,44 @@ class ProxyLinks(unittest.TestCase):
         self.arrives(bytes(300_000))
         self.assertTrue(0.29 <= time.monotonic() - begun < 10)
 
+    def greeted(self):
+        connection, before = self.dial(), self.sink.data
+        connection.sendall(b"hello")
+        self.arrives(before + b"hello")
+        wait_until(lambda: unacknowledged(connection) == 0, PATIENCE, "the greeting is not acknowledged")
+        return connection
+
+    def test_a_narrow_link_leaves_the_backlog_with_its_sender(self):
+        connection, sent = self.greeted(), 0
+        self.set(forward={"bytes_per_second": 500_000})
+        while sent < 400_000:
+            sent += connection.send(bytes(50_000))
+        wait_until(lambda: unacknowledged(connection) == 0, PATIENCE, "the transfer stalls")
+        self.assertLess(sent - self.proxy.ask("counters")["x"]["forward"]["bytes"], 100_000)
+
+    def test_large_packets_are_dropped_until_the_link_heals(self):
+        try:
+            self.set(forward={"max_packet": 1400})
+        except NetworkError as error:
+            self.assertIn("needs root", str(error))
+            self.skipTest(f"SKIPPED: {error}")
+        connection = self.greeted()
+        connection.sendall(bytes(1401))
+        self.greeted()
+        self.assertEqual(unacknowledged(connection), 1401)
+        self.set()
+        self.arrives(b"hellohello" + bytes(1401))
+
+    def test_silence_spares_new_connections(self):
+        for acknowledge, left in ((False, 4), (True, 0)):
+            connection = self.greeted()
+            self.proxy.ask("silence", links=["x"], acknowledge=acknowledge)
+            self.set()
+            connection.sendall(b"lost")
+            self.greeted()
+            wait_until(lambda: unacknowledged(connection) == left, PATIENCE, f"{left} bytes should stay unacknowledged")
+        self.assertEqual(self.sink.data, b"hello" * 4)
+
     def test_reset(self):
         connection = self.dial()
         connection.sendall(b"hello")
@@ -285,6 +332,8 @@ class ProxyLinks(unittest.TestCase):
                  ("flow must be", lambda: self.set(forward={"flow": "slow"})),
                  ("from 0 to 1", lambda: self.set(forward={"drop": 2})),
                  ("from 0 to 600000000", lambda: self.set(forward={"delay_us": -1})),
+                 ("from 0 to 8000", lambda: self.set(forward={"max_packet": 9000})),
+                 ("true or false", lambda: self.proxy.ask("silence", links=["x"], acknowledge=1)),
                  ("do must be", lambda: self.proxy.ask("jump"))]
         for message, act in wrong:
             with self.assertRaisesRegex(NetworkError, message):
