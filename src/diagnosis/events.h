@@ -4,9 +4,11 @@
 
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
+#include "src/diagnosis/diagnosis.h"
 #include "src/diagnosis/node_history.h"
 
 namespace quorate::diagnosis {
@@ -55,6 +57,18 @@ std::vector<Stall> StallsOf(const NodeHistory& node, const Period& period);
 bool StalledWithin(const NodeHistory& node, double ms);
 // "stalled 7 times, for up to 280.0 ms". Empty if the stalls in `period` are harmless.
 std::string DescribeStalls(const Histories& nodes, const NodeHistory& node, const Period& period);
+
+// A period in which a leader's entries did not reach peers that answered its heartbeats.
+struct ReplicationStall {
+  Period period;
+  std::set<std::uint64_t> peers;
+  bool leader_gave_way = false;
+  bool current = false;  // it continues, or its cause probably does
+};
+
+// The stalls in which `node` was the leader, oldest first.
+std::vector<ReplicationStall> ReplicationStallsOf(const Histories& nodes, const NodeHistory& node);
+Finding DescribeReplicationStall(const NodeHistory& node, const ReplicationStall& stall);
 
 // The periods, oldest first, in which no leader had a majority. Omits ordinary elections, and an
 // outage that continues.

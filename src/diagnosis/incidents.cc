@@ -155,6 +155,14 @@ void AddRejectingStates(const Histories& nodes, Incidents& incidents) {
   }
 }
 
+void AddReplicationStalls(const Histories& nodes, const NodeHistory& node, Incidents& incidents) {
+  for (const ReplicationStall& stall : ReplicationStallsOf(nodes, node)) {
+    if (stall.current) continue;
+    const Finding finding = DescribeReplicationStall(node, stall);
+    incidents.push_back(MakeIncident(finding.kind, finding.summary, finding.nodes, stall.period));
+  }
+}
+
 // A rule that is run on the histories as they were at earlier times. A rule needs some seconds to
 // notice the start of a fault and its end.
 struct Replay {
@@ -164,10 +172,10 @@ struct Replay {
   double end_delay_ms;
 };
 constexpr std::array kReplays = {
-    Replay{FindCutLinks, 1, 5000, 0},     Replay{FindSlowDisks, 3, 6000, 3000},
-    Replay{FindSlowLinks, 3, 11'000, 0},  Replay{FindLossyLinks, 5, 10'000, 25'000},
-    Replay{FindClockSkew, 5, 8000, 6000}, Replay{FindLargeRequests, 5, 3000, 6000},
-    Replay{FindHotClients, 5, 6000, 2000}};
+    Replay{FindCutLinks, 1, 5000, 0},      Replay{FindSlowDisks, 3, 6000, 3000},
+    Replay{FindSlowLinks, 3, 11'000, 0},   Replay{FindLossyLinks, 5, 10'000, 25'000},
+    Replay{FindClockSkew, 5, 8000, 6000},  Replay{FindLargeRequests, 5, 3000, 6000},
+    Replay{FindHotClients, 5, 6000, 2000}, Replay{FindFullLinks, 5, 8000, 7000}};
 
 // Whether the rule could not have found the fault much before `first_seen`, because the history of
 // some node had only just begun.
@@ -305,6 +313,7 @@ std::vector<Incident> EndedIncidents(const Histories& nodes) {
   for (const NodeHistory& node : nodes) {
     AddRestarts(nodes, node, current, incidents);
     AddStalls(nodes, node, current, incidents);
+    AddReplicationStalls(nodes, node, incidents);
   }
   AddRejectingStates(nodes, incidents);
   for (const Replay& replay : kReplays) AddReplayed(nodes, replay, incidents);

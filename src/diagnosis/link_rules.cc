@@ -1,10 +1,13 @@
 // Rules for lossy links between nodes, and for clock skew.
 #include <algorithm>
 #include <cmath>
+#include <cstdio>
 #include <map>
 
 #include "src/diagnosis/diagnosis.h"
 #include "src/diagnosis/events.h"
+#include "src/diagnosis/link_traffic.h"
+#include "src/diagnosis/packet_loss.h"
 
 namespace quorate::diagnosis {
 namespace {
@@ -13,11 +16,11 @@ constexpr std::size_t kPingTimeoutSeconds = 7;  // a ping is counted as lost wit
 constexpr std::size_t kLossWindow = 30;         // seconds
 constexpr std::size_t kBurstGapSeconds = 2;
 constexpr int kMinPartialLossSeconds = 3;
-// TCP retransmits a lost packet after 200 ms or more, which shows as a round trip this long.
+// TCP retransmits a lost packet after 200 ms or more, which adds this much to a round trip.
 constexpr double kRetransmitDelayUs = 150'000;
 constexpr double kMinRetransmits = 3;
-// With a slower median, occasional delays are attributed to a busy node.
-constexpr double kFastRoundTripUs = 2000;
+// If the median exceeds the fastest round trip by more, delays are attributed to a busy node.
+constexpr double kSteadyRoundTripUs = 2000;
 constexpr std::size_t kSlowestWindowSeconds = 10;  // the period that each "slowest_us" covers
 constexpr double kClockSkewUs = 500'000;
 
@@ -85,8 +88,10 @@ double CountRetransmits(const NodeHistory& node, std::uint64_t peer) {
   return packets;
 }
 
-// Whether most pings are fast, but some are repeatedly delayed by retransmissions.
+// Whether most pings are fast, but some are repeatedly delayed by retransmissions. This is the
+// only evidence from older releases, which do not count the packets that they send.
 bool HasRetransmitDelays(const NodeHistory& node, std::uint64_t peer) {
+  if (node.LinkTo(peer)->contains("sent_packets")) return false;
   // Without retransmissions, the delays come from a busy node.
   if (node.LinkTo(peer)->contains("resent_packets") &&
       CountRetransmits(node, peer) < kMinRetransmits) {
@@ -99,7 +104,10 @@ bool HasRetransmitDelays(const NodeHistory& node, std::uint64_t peer) {
     if (link == nullptr) continue;
     const double slowest = NumberAt(*link, "/slowest_us").value_or(0);
     const double typical = NumberAt(*link, "/round_trip_us").value_or(slowest);
-    if (slowest >= kRetransmitDelayUs && typical <= kFastRoundTripUs) ++windows;
+    const double quickest = NumberAt(*link, "/quickest_us").value_or(0);
+    if (slowest - quickest >= kRetransmitDelayUs && typical - quickest <= kSteadyRoundTripUs) {
+      ++windows;
+    }
   }
   return windows >= 2;
 }
@@ -112,6 +120,44 @@ bool IsCut(const Findings& findings, const NodeHistory& a, const NodeHistory& b)
     return ends == 2 && (finding.kind == Kind::kNoLink || finding.kind == Kind::kOneWay ||
                          finding.kind == Kind::kPartition);
   });
+}
+
+std::string DescribePacketLoss(const PacketLoss& loss, const std::optional<Backlog>& backlog) {
+  char text[160];
+  std::snprintf(text, sizeof(text),
+                "TCP retransmitted %.1f%% of the packets (%.0f of %.0f) in the last %zu seconds",
+                100 * loss.lost / loss.sent, loss.lost, loss.sent, loss.seconds);
+  return text + (backlog ? ", and carries only " + FormatBitRate(backlog->bytes_per_second) : "");
+}
+
+// Empty unless the link loses pings, which a proxy can cause without any retransmission.
+std::string DescribeLostPings(const NodeHistory& a, const NodeHistory& b) {
+  const std::size_t window = std::min(UndisturbedSeconds(a), UndisturbedSeconds(b));
+  const PingLosses there = CountPingLosses(a, b.id(), window);
+  const PingLosses back = CountPingLosses(b, a.id(), window);
+  if (!IsLossy(there) && !IsLossy(back)) return "";
+  return std::to_string(std::lround(there.lost + back.lost)) + " of " +
+         std::to_string(std::lround(there.pings + back.pings)) +
+         " pings were lost in the last 30 seconds";
+}
+
+// Empty unless retransmissions delay the pings of an end that runs an older release.
+std::string DescribeDelayedPings(const Histories& nodes, const Findings& findings,
+                                 const NodeHistory& a, const NodeHistory& b) {
+  const auto delayed = [](const NodeHistory& one, const NodeHistory& other) {
+    return HasRetransmitDelays(one, other.id()) || HasRetransmitDelays(other, one.id());
+  };
+  const auto disturbed = [&](const NodeHistory& node) {
+    return UndisturbedSeconds(node) + kPingTimeoutSeconds < kLossWindow ||
+           HasFindingFor(findings, node.id(), {Kind::kStoodStill});
+  };
+  if (!delayed(a, b) || disturbed(a) || disturbed(b)) return "";
+  bool any_clean_link = false;  // delays on every link mean that the nodes are busy
+  ForEachPair(nodes, [&](const NodeHistory& one, const NodeHistory& other) {
+    any_clean_link = any_clean_link || !delayed(one, other);
+  });
+  return any_clean_link ? "latency is normally steady, but TCP retransmissions delay some messages"
+                        : "";
 }
 
 // The offset of the node's clock in microseconds, by the peer that measured it.
@@ -164,43 +210,31 @@ Finding DescribeClock(const std::set<std::uint64_t>& ids, double offset) {
 }  // namespace
 
 void FindLossyLinks(const Histories& nodes, Findings& findings) {
-  bool any_clean_link = false;  // delays on every link mean that the nodes are busy
-  ForEachPair(nodes, [&](const NodeHistory& a, const NodeHistory& b) {
-    any_clean_link =
-        any_clean_link || (!HasRetransmitDelays(a, b.id()) && !HasRetransmitDelays(b, a.id()));
-  });
+  const PacketLosses losses = MeasurePacketLosses(nodes);
+  const auto evidence_of = [&](const NodeHistory& a, const NodeHistory& b) -> std::string {
+    const std::optional<Backlog> backlog = BacklogBetween(a, b);
+    const auto loss = losses.find({a.id(), b.id()});
+    if (loss != losses.end()) return DescribePacketLoss(loss->second, backlog);
+    if (backlog) return "";  // pings wait on a full link
+    const std::string lost = DescribeLostPings(a, b);
+    return lost.empty() ? DescribeDelayedPings(nodes, findings, a, b) : lost;
+  };
   std::string names;
+  std::string description;
   std::set<std::uint64_t> ends;
-  PingLosses total;
   ForEachPair(nodes, [&](const NodeHistory& a, const NodeHistory& b) {
-    if (IsCut(findings, a, b)) return;
-    const std::size_t window = std::min(UndisturbedSeconds(a), UndisturbedSeconds(b));
-    const PingLosses there = CountPingLosses(a, b.id(), window);
-    const PingLosses back = CountPingLosses(b, a.id(), window);
-    const bool undisturbed = window + kPingTimeoutSeconds >= kLossWindow &&
-                             !HasFindingFor(findings, a.id(), {Kind::kStoodStill}) &&
-                             !HasFindingFor(findings, b.id(), {Kind::kStoodStill});
-    if (IsLossy(there) || IsLossy(back)) {
-      total.lost += there.lost + back.lost;
-      total.pings += there.pings + back.pings;
-    } else if (!any_clean_link || !undisturbed ||
-               (!HasRetransmitDelays(a, b.id()) && !HasRetransmitDelays(b, a.id()))) {
-      return;
-    }
-    names += (names.empty() ? "" : ", ") + std::to_string(a.id()) + " - " + std::to_string(b.id());
+    const std::string evidence = IsCut(findings, a, b) ? "" : evidence_of(a, b);
+    if (evidence.empty()) return;
+    const std::string name = std::to_string(a.id()) + " - " + std::to_string(b.id());
+    names += (ends.empty() ? "" : ", ") + name;
+    description += (ends.empty() ? "" : "; ") + name + ": " + evidence;
     ends.insert({a.id(), b.id()});
   });
   if (ends.empty()) return;
-  findings.push_back(
-      {Kind::kLossyLink,
-       names + ": " +
-           (total.lost > 0
-                ? std::to_string(std::lround(total.lost)) + " of " +
-                      std::to_string(std::lround(total.pings)) +
-                      " pings were lost in the last 30 seconds"
-                : "latency is normally low, but TCP retransmissions delay some messages"),
-       "check the network between these hosts for errors and dropped packets (mtr, ethtool -S)",
-       ends, names + ": packets were lost"});
+  findings.push_back({Kind::kLossyLink, description,
+                      "check the network between these hosts for errors, dropped packets and rate "
+                      "limits (mtr, ethtool -S)",
+                      ends, names + ": packets were lost"});
 }
 
 // A node's clock is wrong if it differs from the clocks of all peers that measured it. A single

@@ -103,7 +103,7 @@ void FindFullDisks(const Histories& nodes, Findings& findings) {
     if (disk.stuck && node.Sum("/syncs/count", kStuckSeconds) == 0) {
       findings.push_back(
           {Kind::kDiskStuck,
-           NameOf(node) + ": a log write is stalled",
+           NameOf(node) + ": a log write is stalled in the stage `sync`",
            "check the disk (dmesg, iostat -x 1). The node resumes when the disk responds",
            {node.id()}});
     }

@@ -5,6 +5,7 @@
 
 #include "src/diagnosis/diagnosis.h"
 #include "src/diagnosis/events.h"
+#include "src/diagnosis/link_traffic.h"
 
 namespace quorate::diagnosis {
 namespace {
@@ -101,7 +102,8 @@ void FindSlowLinks(const Histories& nodes, Findings& findings) {
   std::vector<const NodeHistory*> leader_ends;
   for (const MeasuredLink& link : links) {
     const auto expected = ExpectedOfSlowLink(link, links);
-    if (!expected) continue;
+    // The pings of a full link wait in its queue.
+    if (!expected || BacklogBetween(*link.a, *link.b)) continue;
     names += (names.empty() ? "" : ", ") + std::to_string(link.a->id()) + " - " +
              std::to_string(link.b->id());
     slowest = std::max(slowest, std::pair(link.round_trip, *expected));
