@@ -29,12 +29,12 @@ set(CMAKE_VISIBILITY_INLINES_HIDDEN ON)
 add_subdirectory(proto)
 add_subdirectory(tls)
 add_library(quorate_client STATIC
-  client.cc client_history.cc
+  bulk_client.cc client.cc client_history.cc
   call/call_reporter.cc call/call_trace.cc call/cancellation.cc call/commands.cc call/loop_handle.cc call/session.cc call/watch_state.cc
   core/call_errors.cc core/call_scheduler.cc core/consistency_tracker.cc core/core.cc core/router.cc core/watch_router.cc
-  core/member_refresher.cc core/restore_recovery.cc core/session_manager.cc
+  core/leader_inquiry.cc core/member_refresher.cc core/restore_recovery.cc core/session_manager.cc
   net/codec.cc net/error_cause.cc net/history_codec.cc net/connection.cc net/connection_pool.cc net/node_selector.cc net/node_surveyor.cc
-  net/node_table.cc net/page_codec.cc net/status_codec.cc net/tls_dialer.cc
+  net/node_table.cc net/page_codec.cc net/silence_probe.cc net/status_codec.cc net/tls_dialer.cc
   operations/access.cc operations/administration.cc operations/make_call.cc operations/members.cc
   operations/history.cc operations/leases.cc operations/range_transaction.cc operations/sessions.cc operations/writes.cc
   recipes/blocking.cc recipes/key_ranges.cc recipes/lease_keeper.cc recipes/snapshot.cc recipes/transact.cc recipes/txn_attempt.cc

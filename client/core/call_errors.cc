@@ -102,6 +102,15 @@ Error DeadlineError(const Call& call, const NodeTable& nodes,
   return MakeError(ErrorCode::kDeadline, ErrorClass::kNotExecuted, passed + "; " + reason);
 }
 
+std::string RouteAdvice(const Call& call, const NodeTable& nodes) {
+  const Error* refusal = call.route.refusal.get();
+  if (refusal == nullptr || refusal->leader.node == 0) return "";
+  const Node* leader = nodes.FindId(refusal->leader.node);
+  if (leader == nullptr || leader->ready() || leader->dial_failures == 0) return "";
+  return ". If the leader is reachable only through a tunnel or a proxy, use --route " +
+         leader->address + "=HOST:PORT (Options::routes in C++)";
+}
+
 Error NodeTooOldError(const Node& node, const Call& call) {
   const std::string_view feature = call.read.level.as_of ? "as-of reads" : call.feature;
   // The first release of each feature version.

@@ -28,6 +28,8 @@ Error SlaStepTimeoutError(const Call& call);
 // Options::timeout.
 Error DeadlineError(const Call& call, const NodeTable& nodes,
                     std::chrono::milliseconds default_timeout);
+// A sentence to append if the call was redirected to a leader that cannot be dialled, or nothing.
+std::string RouteAdvice(const Call& call, const NodeTable& nodes);
 
 // The call needs wire::kHistoryVersion, which the node lacks.
 Error NodeTooOldError(const Node& node, const Call& call);

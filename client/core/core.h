@@ -4,6 +4,8 @@
 //   core.h                 admits and completes calls, and connects the classes below
 //   router.h               chooses nodes and makes attempts, by the rules in client/retry
 //   watch_router.h         chooses the nodes for watches
+//   leader_inquiry.h       avoids copies of a write while the leader is silent
+//   call_progress.h        what postpones the deadline of a bulk transfer
 //   call_scheduler.h       the outstanding calls, their deadlines and retry times
 //   session_manager.h      keep-alives and the end of sessions
 //   member_refresher.h     follows membership changes
@@ -41,7 +43,7 @@
 
 namespace quorate::internal {
 
-// Submit(), TimeFor(), seen() and CloseLoopHandle() may be called from any thread, and all other
+// Submit(), MaxTimeFor(), seen() and CloseLoopHandle() may be called from any thread, and all other
 // methods only on the loop. A handler runs as the last step of completing its call, or from a post,
 // so it may start calls and close the client.
 class Core final : public std::enable_shared_from_this<Core>,
@@ -53,8 +55,12 @@ class Core final : public std::enable_shared_from_this<Core>,
   Core(boost::asio::io_context& loop, Options options);  // only for Make()
   ~Core() override;
 
-  // The time from the start of a call to its deadline.
-  std::chrono::milliseconds TimeFor(const Call& call) const;
+  // For BulkClient. Any thread may call this before the first Submit().
+  void ExtendDeadlinesOnProgress() { router_.ExtendDeadlinesOnProgress(); }
+  // The longest time that a call can take.
+  std::chrono::milliseconds MaxTimeFor(const Call& call) const {
+    return router_.HasExtendableDeadline(call) ? kMaxTimeout : TimeFor(call);
+  }
   std::chrono::milliseconds default_timeout() const { return options_.timeout; }
   boost::asio::io_context& loop() const { return loop_; }
   Seen& seen() { return consistency_.seen(); }
@@ -84,6 +90,7 @@ class Core final : public std::enable_shared_from_this<Core>,
     members_.OnConnectionsChanged();
     router_.OnNodeReady();
   }
+  void OnLeaderFound() override { router_.OnLeaderFound(); }
   void OnRequestLost(Call& call, const Node& node, const Breakage& breakage,
                      TimePoint now) override {
     router_.OnRequestLost(call, node, breakage, now);
@@ -99,6 +106,8 @@ class Core final : public std::enable_shared_from_this<Core>,
   void CompleteAsAlreadyClosed(Call& call) override;
   void CompleteWatch(Call& call, ChangePage page) override;
 
+  // The time from the start of a call to its deadline.
+  std::chrono::milliseconds TimeFor(const Call& call) const;
   void Start(CallPtr call);
   // Also subscribes this client to the call's cancellations.
   Validation<ErrorPtr> ValidateCall(const Call& call) const;

@@ -9,7 +9,9 @@
 #include "client/call/cancellation.h"
 #include "client/call/commands.h"
 #include "client/core/call_errors.h"
+#include "client/core/call_progress.h"
 #include "client/core/explain.h"
+#include "client/core/leader_inquiry.h"
 #include "client/types/errors.h"
 #include "client/types/level.h"
 #include "client/types/seen.h"
@@ -25,6 +27,8 @@ constexpr milliseconds kSuspicionTime{1000};
 // How often a call for an unknown node id checks whether a handshake has named that node.
 constexpr milliseconds kDiscoveryPollInterval{4};
 constexpr milliseconds kMaxReplyMargin{50};
+// How often a withheld write looks for the leader. This adds little to an election.
+constexpr milliseconds kLeaderPollInterval{20};
 
 RetryFacts::SessionUse SessionUseOf(const Call& call) {
   if (call.is(kOpenSession)) return RetryFacts::SessionUse::kOpens;
@@ -131,11 +135,11 @@ bool MayLeaveDial(const Call& call, const NodeTable& nodes) {
   return call.awaited_node().dial_timeouts > 0 && !call.pinned() && nodes.CountInUse() > 1;
 }
 
-// Another attempt would only queue behind this one, whose reply would then be ignored.
-bool WaitsForBusyLeader(const Call& call, const Node* leader) {
-  const Connection& connection = call.connection();
-  return call.is_write() && leader != nullptr && leader == call.route.last_node &&
-         connection.reported_leader() == leader->id && !connection.silent();
+// Whether the node has sent something since the request, and may still do so. A write can ask the
+// other nodes about a short silence. A read would start its transfer again, so it waits longer.
+bool WaitsForActiveNode(const Call& call, TimePoint now) {
+  if (WaitsForSilentNode(call)) return false;
+  return call.is_write() ? !call.connection().silent() : !call.connection().SeemsDead(now);
 }
 
 }  // namespace
@@ -144,6 +148,7 @@ Router::Router(const Options& options, NodeTable& nodes, ConnectionPool& pool,
                CallScheduler& scheduler, Completer& completer, std::uint64_t seed)
     : default_timeout_(options.timeout),
       dial_timeout_(options.dial_timeout),
+      gateway_(options.gateway),
       nodes_(nodes),
       pool_(pool),
       scheduler_(scheduler),
@@ -267,13 +272,17 @@ void Router::Send(Call& call, Node& node, TimePoint now) {
                                            "the request was cancelled before it was sent"));
   }
   call.route.asked |= node.bit();
+  if (ShouldWithholdFrom(node, call, nodes_, now)) {
+    return scheduler_.WakeAt(call, now + kLeaderPollInterval);
+  }
   if (auto valid = ValidateDestination(call, node); !valid) {
     return OnRefusal(call, node, std::move(*valid.error()), now);
   }
   if (node.feature_version < call.feature_version && call.needs_feature()) {
     return OnNodeTooOld(call, node, now);
   }
-  const milliseconds timeout = TimeoutForNode(call, node, now);
+  const bool patient = HasExtendableDeadline(call) && call.is_write();
+  const milliseconds timeout = patient ? kMaxCommitTime : TimeoutForNode(call, node, now);
   PrepareAttempt(call, node, now);
   node.connection->Send(call, encoder_, static_cast<std::uint32_t>(timeout.count()));
   surveyor_.OnSent(call, now);
@@ -328,6 +337,13 @@ void Router::OnNodeReady() {
   }
   pool_.CloseSpares(wanted);
   scheduler_.ArmTimer();
+}
+
+void Router::OnLeaderFound() {
+  const auto is_stranded = [](const Call& call) {
+    return call.is_write() && call.in_flight() && call.connection().silent();
+  };
+  for (Call* call : scheduler_.Select(is_stranded)) scheduler_.WakeAt(*call, Clock::now());
 }
 
 // Failed attempts.
@@ -428,6 +444,7 @@ void Router::AbandonAttempt(Call& call) {
 
 void Router::OnWake(Call& call, TimePoint now) {
   scans_.Remove(call);
+  ExtendDeadline(call);
   if (call.times.step_deadline <= now) return OnDeadline(call, now);
   scheduler_.SetWake(call, call.times.step_deadline);
   switch (call.state()) {
@@ -438,9 +455,7 @@ void Router::OnWake(Call& call, TimePoint now) {
       }
       return Route(call, now);
     case CallState::kInFlight:
-      if (call.is_watch()) return watches_.OnOverdue(call, now);
-      if (WaitsForSilentNode(call)) OnSilence(call, now);
-      return;
+      return call.is_watch() ? watches_.OnOverdue(call, now) : OnOverdue(call, now);
     case CallState::kConnecting:
       if (!MayLeaveDial(call, nodes_)) return;
       nodes_.Suspect(call.awaited_node(), now + dial_timeout_);
@@ -451,12 +466,17 @@ void Router::OnWake(Call& call, TimePoint now) {
   }
 }
 
-void Router::OnSilence(Call& call, TimePoint now) {
+void Router::ExtendDeadline(Call& call) const {
+  if (!HasExtendableDeadline(call) || !call.in_flight()) return;
+  CallTimes& times = call.times;
+  times.deadline = std::max(times.deadline, LastProgress(call, nodes_) + default_timeout_);
+  times.step_deadline = times.deadline;
+}
+
+void Router::OnOverdue(Call& call, TimePoint now) {
   const RetryFacts facts = FactsOf(call, now);
-  // Such a call has no silence timeout, so its wake says nothing about the node.
-  if (!RetryPolicy::IsSafeToResend(facts)) return;
-  if (WaitsForBusyLeader(call, nodes_.leader())) {
-    call.connection().Ping(now);
+  if (!RetryPolicy::SilenceTimeout(facts, nodes_.nodes().size())) return;
+  if (WaitsForActiveNode(call, now) || ShouldStayWithLeader(call, nodes_, pool_, now)) {
     return scheduler_.WakeAt(call, now + kMinSilence);
   }
   SuspectSilentNode(call.connection(), now);
@@ -465,7 +485,7 @@ void Router::OnSilence(Call& call, TimePoint now) {
       nodes_.Choose(call.wants_leader(), call.route.last_node, now, call.route.asked) == nullptr;
   const RetryDecision decision = RetryPolicy::OnSilence(facts, call.route.retry, last_node);
   if (decision.action == RetryDecision::Action::kWait) return;
-  call.route.silence = now - call.attempt.sent_at;
+  call.route.silence = now - std::max(call.attempt.sent_at, call.connection().last_received());
   AbandonAttempt(call);
   Retry(call, decision, now);
 }
@@ -482,7 +502,9 @@ void Router::OnDeadline(Call& call, TimePoint now) {
     if (overdue) SuspectSilentNode(call.connection(), now);
   }
   if (!call.read.can_fall_back() || call.times.deadline <= now) {
-    return completer_.Fail(call, DeadlineError(call, nodes_, default_timeout_));
+    Error error = DeadlineError(call, nodes_, default_timeout_);
+    if (!gateway_) error.detail += RouteAdvice(call, nodes_);
+    return completer_.Fail(call, std::move(error));
   }
   FallBackOrFail(call, SlaStepTimeoutError(call), now);
 }
@@ -553,7 +575,8 @@ const Node* Router::LearnFromRefusal(Node& node, const Error& refusal, TimePoint
   return nullptr;
 }
 
-void Router::SuspectSilentNode(const Connection& connection, TimePoint now) {
+void Router::SuspectSilentNode(Connection& connection, TimePoint now) {
+  connection.Ping(now);  // a connection with only watches has not checked itself yet
   Node* node = nodes_.FindConnection(connection);
   if (node != nullptr) nodes_.OnSilent(*node, now + kSuspicionTime);
 }

@@ -43,6 +43,12 @@ class Router final : private WatchRouter::Host {
   Router(const Options& options, NodeTable& nodes, ConnectionPool& pool, CallScheduler& scheduler,
          Completer& completer, std::uint64_t seed);
 
+  // From now on, the default timeout counts from a call's last progress. See call_progress.h.
+  void ExtendDeadlinesOnProgress() { extends_deadlines_ = true; }
+  bool HasExtendableDeadline(const Call& call) const {
+    return extends_deadlines_ && call.timeout.count() == 0 && call.read.sla == nullptr;
+  }
+
   // Makes or schedules the first attempt of a call that is in the scheduler.
   void Start(Call& call, TimePoint now);
   // Sends a call whose request has changed, with all its remaining time. It has been released from
@@ -61,6 +67,7 @@ class Router final : private WatchRouter::Host {
 
   // Events from the pool. ConnectionPool::Listener describes them.
   void OnNodeReady();
+  void OnLeaderFound();
   void OnRequestLost(Call& call, const Node& node, const Breakage& breakage, TimePoint now);
   void OnNodeDown(const Node& node, const Breakage& breakage, TimePoint now);
 
@@ -94,7 +101,8 @@ class Router final : private WatchRouter::Host {
 
   // `decision` must be kRetryNow or kRetryLater.
   void Retry(Call& call, RetryDecision decision, TimePoint now);
-  void OnSilence(Call& call, TimePoint now);
+  void ExtendDeadline(Call& call) const;
+  void OnOverdue(Call& call, TimePoint now);
   void OnDeadline(Call& call, TimePoint now);
 
   void StartSlaStep(Call& call, TimePoint now);
@@ -103,10 +111,12 @@ class Router final : private WatchRouter::Host {
 
   // Updates the node table. Returns the leader that the refusal names, or null.
   const Node* LearnFromRefusal(Node& node, const Error& refusal, TimePoint now);
-  void SuspectSilentNode(const Connection& connection, TimePoint now);
+  void SuspectSilentNode(Connection& connection, TimePoint now);
 
   const std::chrono::milliseconds default_timeout_;
   const std::chrono::milliseconds dial_timeout_;
+  const bool gateway_;
+  bool extends_deadlines_ = false;
   NodeTable& nodes_;
   ConnectionPool& pool_;
   CallScheduler& scheduler_;

@@ -16,7 +16,8 @@ namespace {
 constexpr milliseconds kStaleProbeInterval{1000};
 // Watches return to a nearer node that was stale only after this time.
 constexpr milliseconds kStaleNodePause{30'000};
-// A node that sends other replies counts as silent only when a watch is overdue by this much.
+// A node that sends other replies counts as silent only when a watch is overdue by this much,
+// and no transfer is under way.
 constexpr milliseconds kBusyNodeGrace{15'000};
 // The time between two rounds in search of a node that still has the history.
 constexpr milliseconds kHistoryPollInterval{500};
@@ -110,7 +111,8 @@ void WatchRouter::OnOverdue(Call& call, TimePoint now) {
   const TimePoint due =
       call.attempt.sent_at + watch.hold() + call.route.last_node->round_trip.value();
   const TimePoint last_sign = std::max(due, call.connection().last_received());
-  const TimePoint silent_at = std::min(last_sign + watch.grace(), due + kBusyNodeGrace);
+  const TimePoint silent_at = std::max(std::min(last_sign + watch.grace(), due + kBusyNodeGrace),
+                                       call.connection().last_transfer() + watch.grace());
   if (now < silent_at) return scheduler_.WakeAt(call, silent_at);
   Node& node = *call.route.last_node;
   node.watch_age = std::chrono::microseconds::max();

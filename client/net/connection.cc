@@ -8,6 +8,9 @@
 #include <cstring>
 #include <utility>
 
+#include "client/net/silence_probe.h"
+#include "client/proto/receipt.h"
+
 namespace quorate::internal {
 
 namespace asio = boost::asio;
@@ -24,6 +27,12 @@ constexpr std::uint64_t kHelloRequest = 0;  // slots start with generation 1: th
 constexpr std::uint64_t kPingRequest = 1;   // nor 1
 constexpr std::uint64_t kMaxConfirmationUs = 60'000'000;
 constexpr std::size_t kMaxClientNameBytes = 128;
+// No longer than the shortest wait for a ping, so that a new request need not move the timer.
+constexpr std::chrono::milliseconds kSilenceCheckInterval{100};
+// A node can fail after it has answered a ping. This pause keeps further pings to two per second.
+constexpr std::chrono::milliseconds kPauseBetweenPings{400};
+// Without receipts, a ping behind more than this may just be waiting in a slow proxy.
+constexpr std::size_t kMaxBytesWithoutReceipts = 64 << 10;
 
 std::uint32_t SlotOf(std::uint64_t request) {
   return static_cast<std::uint32_t>(request);
@@ -62,6 +71,8 @@ Connection::Connection(asio::io_context& loop, ConnectionOwner& owner, std::weak
       stream_(tls::Stream::Socket(loop)),
       timer_(loop),
       in_(kReadBytes) {}
+
+Connection::~Connection() = default;
 
 // Dial and Hello.
 
@@ -169,7 +180,8 @@ void Connection::Greet() {
     hello.set_secret(settings_.sign_in.secret);
     hello.set_token_key(settings_.sign_in.token_key);
   }
-  wire::AppendFrame(out_, wire::FrameType::kHello, 0, kHelloRequest, hello, std::string_view());
+  wire::AppendFrame(out_, wire::FrameType::kHello, wire::kFlagReceipts, kHelloRequest, hello,
+                    std::string_view());
   stream_queued_ = out_.size();
   Read();
   Flush();
@@ -196,6 +208,8 @@ bool Connection::TakeHello(const wire::Frame& frame) {
   const auto sample = sent_password_ ? std::min(took, transport_time_) : took;
   round_trip_.Add(sample);
   answers_pings_ = hello.answers_pings();
+  gets_receipts_ = (frame.flags & wire::kFlagReceipts) != 0;
+  if (answers_pings_) reported_leader_ = hello.leader().node_id();
   owner_.OnMeasured(*this, MeasurementOf(hello, sample, answers_pings_), hello.leader());
   if (probe()) {
     CloseSocket();
@@ -230,7 +244,10 @@ void Connection::Send(Call& call, Codec& codec, std::uint32_t deadline_ms) {
     last_used_ = call.attempt.sent_at;
     settings_.purpose = Purpose::kRequests;
   }
-  if (!call.is_watch()) ExpectReply(call.attempt.sent_at);  // a node may hold a watch for long
+  if (!call.is_watch()) {  // a node may hold a watch for long
+    ++awaited_replies_;
+    ExpectReply(call.attempt.sent_at);
+  }
   ScheduleFlush();
 }
 
@@ -240,6 +257,7 @@ void Connection::Release(Call& call) {
   if (++slot.generation == 0) slot.generation = 1;
   free_slots_.push_back(SlotOf(call.attempt.frame_id));
   pending_bytes_ -= call.counted_bytes;
+  if (!call.is_watch()) --awaited_replies_;
   call.SetUnrouted();
 }
 
@@ -264,18 +282,11 @@ void Connection::Ping(TimePoint now) {
   ScheduleFlush();
 }
 
-// A ping also waits behind large requests, on a slow link or while the node does not read.
-void Connection::OnNamedLeader(TimePoint now) {
-  constexpr std::size_t kMaxBytesAhead = 64 << 10;
-  if (!silence_.SeemsDead(now) || held_bytes() > kMaxBytesAhead) return;
-  asio::post(loop_, [self = shared_from_this()] {
-    const auto keep = self->guard_.lock();
-    if (!keep || !self->silent()) return;
-    self->Break(ErrorCode::kConnectionLost, "does not answer, although other nodes follow it");
-  });
-}
-
 void Connection::TakePingReply(const wire::Frame& frame) {
+  if (wire::IsReceipt(frame)) {
+    last_transfer_ = last_heard_;
+    return;
+  }
   ping_reply_bytes_ += frame.total_bytes;
   if (!ping_sent_) return;
   const std::chrono::nanoseconds sample = last_received_ - *ping_sent_;
@@ -292,13 +303,15 @@ void Connection::TakePingReply(const wire::Frame& frame) {
 void Connection::ExpectReply(TimePoint now) {
   if (!answers_pings_) return;
   silence_.OnSent(now);
-  if (!silence_check_scheduled_) ScheduleSilenceCheck();
+  if (!silence_check_scheduled_) ScheduleSilenceCheck(now);
 }
 
-void Connection::ScheduleSilenceCheck() {
-  silence_check_scheduled_ = silence_.waiting();
+void Connection::ScheduleSilenceCheck(TimePoint now) {
+  silence_check_scheduled_ = silence_.waiting() || silent() || awaited_replies_ > 0;
   if (!silence_check_scheduled_) return;
-  timer_.expires_at(silence_.NextCheck(round_trip_.value()));
+  TimePoint due = now + kSilenceCheckInterval;
+  if (silence_.waiting()) due = std::min(due, silence_.NextCheck(round_trip_.value()));
+  timer_.expires_at(due);
   timer_.async_wait([self = shared_from_this()](const error_code& error) {
     const auto keep = self->guard_.lock();
     if (!error && keep && self->ready()) self->CheckSilence();
@@ -306,14 +319,36 @@ void Connection::ScheduleSilenceCheck() {
 }
 
 void Connection::CheckSilence() {
-  // Unread bytes show that this process was the slow one.
-  error_code ignored;
-  if (stream_.socket().available(ignored) > 0) silence_.OnReceived();
   const TimePoint now = Clock::now();
+  CheckSocketForProgress(now);
+  if (awaited_replies_ > 0 && now - last_heard_ >= kPauseBetweenPings) silence_.OnSent(now);
   const SilenceDetector::Action action = silence_.Check(now, round_trip_.value());
   if (action == SilenceDetector::Action::kPing) Ping(now);
   if (action == SilenceDetector::Action::kReportSilence) owner_.OnSilent(*this);
-  ScheduleSilenceCheck();
+  BreakIfDead(now);
+  if (ready()) ScheduleSilenceCheck(now);
+}
+
+void Connection::CheckSocketForProgress(TimePoint now) {
+  if (now - last_heard_ < kSilenceCheckInterval) return;
+  const auto counters = portability::ReadTcpCounters(stream_.socket().native_handle());
+  // Unread bytes show that this process was the slow one.
+  error_code ignored;
+  if (stream_.socket().available(ignored) > 0) return silence_.OnReceived();
+  if (!packets_.Advanced(counters, gets_receipts_)) return;
+  last_received_ = last_heard_ = last_transfer_ = now;
+  silence_.OnReceived();
+}
+
+bool Connection::SeemsDead(TimePoint now) const {
+  return silence_.SeemsDead(now) && (gets_receipts_ || held_bytes() <= kMaxBytesWithoutReceipts);
+}
+
+void Connection::BreakIfDead(TimePoint now) {
+  if (!SeemsDead(now)) return silence_probe_.reset();
+  if (!silence_probe_) silence_probe_ = std::make_unique<SilenceProbe>(loop_, guard_, settings_);
+  if (!silence_probe_->ProvesConnectionDead(now)) return silence_probe_->DialIfDue(now);
+  Break(ErrorCode::kConnectionLost, "answers only on new connections");
 }
 
 // Writing.
@@ -379,13 +414,16 @@ void Connection::OnRead(const error_code& error, std::size_t bytes) {
   }
   in_end_ += bytes;
   const TimePoint received_before = std::exchange(last_received_, Clock::now());
+  last_heard_ = last_received_;
   silence_.OnReceived();
+  packets_.Reset();
   // Requests that the handlers of these replies start leave right after, in one write.
   const bool scheduled = std::exchange(flush_scheduled_, true);
   const bool intact = TakeFrames();
   flush_scheduled_ = scheduled;
   if (std::exchange(ping_reply_bytes_, 0) == bytes) last_received_ = received_before;
   if (!intact) return;
+  if (in_end_ > in_begin_) last_transfer_ = last_heard_;
   Flush();
   if (state_ != State::kBroken) Read();
 }
@@ -467,6 +505,7 @@ void Connection::CloseSocket() {
   stream_.Close();
   timer_.cancel();
   dialer_.Cancel();
+  silence_probe_.reset();
 }
 
 }  // namespace quorate::internal

@@ -14,11 +14,14 @@
 #include "client/call/call.h"
 #include "client/net/codec.h"
 #include "client/common/dialer.h"
+#include "client/net/packet_progress.h"
 #include "client/net/round_trip.h"
 #include "client/net/silence_detector.h"
 #include "client/net/tls_dialer.h"
 
 namespace quorate::internal {
+
+class SilenceProbe;
 
 // Why a connection is of no use.
 struct Breakage {
@@ -90,6 +93,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   // `guard` keeps `owner` alive: while it is gone, nothing is called.
   Connection(boost::asio::io_context& loop, ConnectionOwner& owner, std::weak_ptr<void> guard,
              Settings settings);
+  ~Connection();
 
   void Dial();
   // Silently: OnBroken is not called.
@@ -100,16 +104,21 @@ class Connection : public std::enable_shared_from_this<Connection> {
   bool ready() const { return state_ == State::kReady; }
   // Replies to pings do not count.
   TimePoint last_received() const { return last_received_; }
+  // Replies to pings count too.
+  TimePoint last_heard() const { return last_heard_; }
+  // When a part of an unfinished request or reply last arrived.
+  TimePoint last_transfer() const { return last_transfer_; }
   // The time of the application's last request, or of the dial.
   TimePoint last_used() const { return last_used_; }
   bool spare() const { return settings_.purpose == Purpose::kSpare; }
   bool probe() const { return settings_.purpose == Purpose::kProbe; }
   bool signing_in() const { return state_ == State::kHello && sent_password_; }
   bool answers_pings() const { return answers_pings_; }
-  // The leader according to the last answer to a ping, or 0.
+  // The leader according to the handshake or the last ping. 0: none, or the node knows no pings.
   std::uint64_t reported_leader() const { return reported_leader_; }
   // See SilenceDetector. A node that does not answer pings is never silent.
   bool silent() const { return silence_.silent(); }
+  bool SeemsDead(TimePoint now) const;
 
   // A request waits for this connection, so it is neither spare nor a probe. This has no effect
   // once the handshake has been sent.
@@ -118,9 +127,6 @@ class Connection : public std::enable_shared_from_this<Connection> {
   }
   // Ready connections only. Does nothing while a ping is unanswered, or if the node knows no pings.
   void Ping(TimePoint now);
-  // Another node says that this one leads. If the connection has long been silent, it then breaks,
-  // so that a new one can replace it.
-  void OnNamedLeader(TimePoint now);
 
   // Whether the node takes that many bytes more in flight on one connection.
   bool HasRoom(std::size_t bytes) const { return held_bytes() + bytes <= max_pending_bytes_; }
@@ -165,8 +171,10 @@ class Connection : public std::enable_shared_from_this<Connection> {
   bool TakeHello(const wire::Frame& frame);
   void TakePingReply(const wire::Frame& frame);
   void ExpectReply(TimePoint now);
-  void ScheduleSilenceCheck();
+  void ScheduleSilenceCheck(TimePoint now);
   void CheckSilence();
+  void CheckSocketForProgress(TimePoint now);
+  void BreakIfDead(TimePoint now);
   void TakeNotice(const wire::Frame& frame);
   bool TakeReply(const wire::Frame& frame);
   void MakeRoom(std::size_t needed);
@@ -191,17 +199,23 @@ class Connection : public std::enable_shared_from_this<Connection> {
 
   RoundTrip round_trip_;
   SilenceDetector silence_;
+  PacketProgress packets_;
+  std::unique_ptr<SilenceProbe> silence_probe_;  // while SeemsDead()
   bool silence_check_scheduled_ = false;
   bool answers_pings_ = false;
+  bool gets_receipts_ = false;
   std::uint64_t reported_leader_ = 0;
   std::optional<TimePoint> ping_sent_;
   std::size_t ping_reply_bytes_ = 0;  // in the current read
 
   std::vector<Slot> slots_;
   std::vector<std::uint32_t> free_slots_;
+  std::size_t awaited_replies_ = 0;  // pending calls other than watches
   std::size_t pending_bytes_ = 0;
   std::size_t max_pending_bytes_ = std::size_t{64} << 20;  // until the node has said
   TimePoint last_received_{};
+  TimePoint last_heard_{};
+  TimePoint last_transfer_{};
   TimePoint last_used_{};
 
   // Received and not yet parsed: in_[in_begin_, in_end_).

@@ -257,7 +257,9 @@ void ConnectionPool::OnMeasured(Connection& connection, const Measurement& measu
   nodes_.OnMeasured(*node, measurement);
   if (node->founding && connection.ready()) return;  // it may belong to another cluster by now
   Node* named = nodes_.Learn(leader.node_id(), leader.client_address());
-  if (nodes_.leader() == nullptr || nodes_.leader() == node) nodes_.FollowTo(named, Clock::now());
+  const Node* known = nodes_.leader();
+  if (known == nullptr || known == node) nodes_.FollowTo(named, Clock::now());
+  if (nodes_.leader() != known) listener_.OnLeaderFound();
 }
 
 void ConnectionPool::OnProbed(Connection& connection) {
@@ -273,6 +275,10 @@ void ConnectionPool::OnSilent(Connection& connection) {
   if (node == nullptr) return;
   nodes_.OnSilent(*node, Clock::now());
   reporter_.Log(Severity::kInfo, Name(*node) + " (" + node->address + ") does not answer");
+  // Connections often die together, and finding that out one by one would outlast a lock.
+  for (const auto& other : nodes_.nodes()) {
+    if (other->ready()) other->connection->Ping(Clock::now());
+  }
 }
 
 void ConnectionPool::OnReady(Connection& connection) {

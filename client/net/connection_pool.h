@@ -2,7 +2,8 @@
 //
 // Reading order: connection_pool.h, node_table.h (known nodes and the leader), connection.h (one
 // connection), codec.h (requests and replies), tls_dialer.h. For the choice of the nearest node:
-// node_selector.h, node_surveyor.h, round_trip.h, silence_detector.h.
+// node_selector.h, node_surveyor.h, round_trip.h. For telling a dead connection from a slow one:
+// silence_detector.h, packet_progress.h, silence_probe.h.
 #pragma once
 
 #include <boost/asio/io_context.hpp>
@@ -39,6 +40,8 @@ class ConnectionPool final : private ConnectionOwner {
     // A handshake has completed, so CanSend() may have become true for waiting calls. After a
     // probe, the node has no connection.
     virtual void OnNodeReady() = 0;
+    // A handshake or a ping has changed NodeTable::leader().
+    virtual void OnLeaderFound() = 0;
     // The connection of a call in flight was closed. The listener must release the call from it.
     virtual void OnRequestLost(Call& call, const Node& node, const Breakage& breakage,
                                TimePoint now) = 0;

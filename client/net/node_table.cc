@@ -4,19 +4,16 @@
 #include <utility>
 
 #include "client/retry/backoff.h"
+#include "client/retry/dial_backoff.h"
 
 namespace quorate::internal {
 
 using std::chrono::milliseconds;
 
 namespace {
+// A node that refuses a connection has spent nothing on it.
 constexpr milliseconds kFirstRedial{20};
 constexpr milliseconds kMaxRedial{200};
-// A node that refuses a connection has spent nothing on it. One that is too slow may be busy with
-// the handshakes of many clients, and would never finish if they all kept starting again.
-constexpr milliseconds kFirstPauseAfterTimeout{250};
-constexpr milliseconds kMaxPauseAfterTimeout{1000};
-constexpr milliseconds kMaxPatience{16'000};
 constexpr milliseconds kAfterDenial{1000};
 
 bool IsListed(const Node& node, const Membership& membership) {
@@ -135,7 +132,6 @@ bool NodeTable::InUse(const Node& node) const {
 
 void NodeTable::FollowTo(Node* named, TimePoint now) {
   if (named == nullptr) return;
-  if (named->ready()) named->connection->OnNamedLeader(now);
   if (Usable(*named, now)) leader_ = named;
 }
 
@@ -226,7 +222,7 @@ TimePoint NodeTable::NextDial() const {
 
 milliseconds NodeTable::Patience(const Node& node, milliseconds dial_timeout) {
   if (node.dial_timeouts == 0) return milliseconds(0);
-  return BackOff(4 * std::min(dial_timeout, kMaxPatience), kMaxPatience, node.dial_timeouts, random_);
+  return HandshakePatience(dial_timeout, node.dial_timeouts, random_);
 }
 
 void NodeTable::DialFailed(Node& node, Breakage breakage, TimePoint now) {
@@ -234,8 +230,7 @@ void NodeTable::DialFailed(Node& node, Breakage breakage, TimePoint now) {
   node.round_trip.Forget();
   node.retry_at = now + BackOff(kFirstRedial, kMaxRedial, node.dial_failures, random_);
   if (breakage.dial_timed_out) {
-    node.retry_at =
-        now + BackOff(kFirstPauseAfterTimeout, kMaxPauseAfterTimeout, ++node.dial_timeouts, random_);
+    node.retry_at = now + PauseAfterDialTimeout(++node.dial_timeouts, random_);
   }
   // It will not change its mind soon, and once all have said so, no call need wait.
   if (breakage.code == ErrorCode::kDenied) node.retry_at = now + kAfterDenial;

@@ -30,13 +30,14 @@ class SilenceDetector {
   bool waiting() const { return state_ == State::kWaiting || state_ == State::kPinged; }
 
   Time NextCheck(std::chrono::nanoseconds round_trip) const {
+    round_trip = std::min(round_trip, kMaxRoundTrip);
     return since_ + (state_ == State::kWaiting ? std::max(kMinTimeToPing, 2 * round_trip)
                                                : std::max(kMinTimeForPing, 3 * round_trip));
   }
 
   Action Check(Time now, std::chrono::nanoseconds round_trip) {
     if (!waiting() || now < NextCheck(round_trip)) return Action::kNone;
-    since_ = now;
+    if (state_ == State::kWaiting) since_ = now;
     state_ = state_ == State::kWaiting ? State::kPinged : State::kSilent;
     return silent() ? Action::kReportSilence : Action::kPing;
   }
@@ -47,6 +48,10 @@ class SilenceDetector {
   // The sum is below the default election timeout, so a client is ready for the next leader.
   static constexpr std::chrono::nanoseconds kMinTimeToPing = std::chrono::milliseconds(100);
   static constexpr std::chrono::nanoseconds kMinTimeForPing = std::chrono::milliseconds(300);
+  // A longer measurement comes from a queue, which may be long gone.
+  static constexpr std::chrono::nanoseconds kMaxRoundTrip = std::chrono::milliseconds(500);
+  // Counted from the ping. It allows three of TCP's retransmissions, and leaves time to reconnect
+  // within the 6 s that the keep-alive of a default lock has.
   static constexpr std::chrono::seconds kTimeToSeemDead{2};
 
   State state_ = State::kAnswered;

@@ -47,7 +47,7 @@ Error LoopNotRunningError(bool has_effect);
 template <typename T>
 Result<T> Wait(boost::asio::io_context& loop, const std::shared_ptr<Core>& core, CallPtr call) {
   RefuseOnLoop(loop);
-  const auto timeout = core->TimeFor(*call);
+  const auto timeout = core->MaxTimeFor(*call);
   const bool has_effect = call->has_effect();
   auto waiting = std::make_shared<Waiting<Result<T>>>();
   Submit(core, std::move(call),

@@ -1,0 +1,33 @@
+// Finds progress that only the kernel sees. While TCP repairs a loss behind a long queue, packets
+// keep arriving for seconds, although neither side can read a byte.
+#pragma once
+
+#include <optional>
+#include <utility>
+
+#include "client/common/portability.h"
+
+namespace quorate::internal {
+
+class PacketProgress {
+ public:
+  // The connection has read something, which explains the packets up to now.
+  void Reset() { previous_.reset(); }
+
+  // Returns whether a transfer has advanced since the previous sample. The kernel of a stopped
+  // process acknowledges too, so acknowledgements count only for a backlog to a node that sends no
+  // receipts.
+  bool Advanced(const portability::TcpCounters& now, bool gets_receipts) {
+    const auto before = std::exchange(previous_, now);
+    if (!before) return false;
+    const bool drains =
+        before->unsent_bytes > 0 && now.acknowledged_bytes > before->acknowledged_bytes;
+    return now.received_packets != before->received_packets ||
+           now.packets_past_loss > before->packets_past_loss || (drains && !gets_receipts);
+  }
+
+ private:
+  std::optional<portability::TcpCounters> previous_;
+};
+
+}  // namespace quorate::internal

@@ -1,0 +1,44 @@
+#include "client/net/silence_probe.h"
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+#include "client/retry/dial_backoff.h"
+
+namespace quorate::internal {
+
+SilenceProbe::SilenceProbe(boost::asio::io_context& loop, std::weak_ptr<void> guard,
+                           Connection::Settings settings)
+    : loop_(loop), guard_(std::move(guard)), settings_(std::move(settings)) {
+  settings_.purpose = Connection::Purpose::kProbe;
+}
+
+SilenceProbe::~SilenceProbe() {
+  if (handshake_ != nullptr) handshake_->Shutdown();
+}
+
+void SilenceProbe::DialIfDue(TimePoint now) {
+  if (handshake_ != nullptr || now < next_dial_) return;
+  // The silence counts as the first timeout.
+  settings_.patience = HandshakePatience(settings_.dial_timeout, failures_ + 1, random_);
+  settings_.failures = static_cast<std::size_t>(failures_);
+  ConnectionOwner& owner = *this;
+  handshake_ = std::make_shared<Connection>(loop_, owner, guard_, settings_);
+  handshake_->Dial();
+}
+
+// The node or the link may have just recovered, so the old connection gets as much time as the
+// handshake needed, and at least enough for one of TCP's retransmissions.
+void SilenceProbe::OnProbed(Connection& connection) {
+  constexpr std::chrono::nanoseconds kMinGrace = std::chrono::milliseconds(300);
+  const TimePoint now = Clock::now();
+  dead_at_ = now + std::max(kMinGrace, now - connection.last_used());
+}
+
+void SilenceProbe::OnBroken(Connection& /*connection*/, const Breakage& /*breakage*/) {
+  handshake_.reset();
+  next_dial_ = Clock::now() + PauseAfterDialTimeout(++failures_, random_);
+}
+
+}  // namespace quorate::internal
