@@ -28,8 +28,14 @@ bool MayBeOfOneRecord(const Error& error) {
 
 }  // namespace
 
+// With several batches in the window, the link stays busy while one of them is committed.
+std::size_t BulkWriter::BatchBytes() const {
+  return std::min(kBatchBytes, window_.bytes() / 4);
+}
+
 // Whether that many further records, of `bytes` in total, fit a window.
 bool BulkWriter::HasRoom(std::size_t records, std::size_t bytes) const {
+  if (bytes_ >= window_.bytes()) return false;
   records += keys_.size();
   bytes += bytes_;
   return keys_.empty() || (records <= kWindow && bytes <= kWindowBytes) ||
@@ -52,7 +58,7 @@ bool BulkWriter::Add(Record record) {
     return false;
   }
   const bool alone = bytes > kMaxBatchedBytes;
-  if (alone || unsent_.bytes + bytes > kBatchBytes) Flush();
+  if (alone || unsent_.bytes + bytes > BatchBytes()) Flush();
   keys_.insert(key);
   bytes_ += bytes;
   unsent_.puts.then.push_back(Change::Put(std::move(record.key), std::move(record.value)));
@@ -99,7 +105,8 @@ void BulkWriter::SendRetries() {
       GiveUp(retry);
       continue;
     }
-    if (retry.attempts >= kOutage) TellOutage(*retry.error);
+    const bool waited_long = retry.due - retry.flight.sent >= kOutageTime;
+    if (retry.attempts >= kOutage || waited_long) TellOutage(*retry.error);
     result_.resent += retry.lines.size();
     Send(std::move(retry));
   }
@@ -121,6 +128,7 @@ void BulkWriter::Flush() {
 }
 
 void BulkWriter::Send(Batch batch) {
+  batch.flight = window_.OnSent(batch.bytes, Clock::now());
   // On the heap, so that the key and value that are being read stay where they are.
   auto kept = std::make_unique<Batch>(std::move(batch));
   const Transaction& puts = kept->puts;
@@ -154,11 +162,13 @@ void BulkWriter::Settled(Batch sent, const Error* error) {
   const std::lock_guard lock(mutex_);
   --in_flight_;
   if (error == nullptr) {
+    window_.OnAcknowledged(sent.flight, Clock::now());
     result_.written += sent.lines.size();
     result_.bytes += sent.bytes;
     outage_told_ = false;
     Forget(sent);
   } else {
+    window_.OnFailed(sent.flight);
     Failed(std::move(sent), *error);
   }
   if (in_flight_ == 0) Flush();

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "quorate/client.h"
+#include "tools/common/bulk_window.h"
 #include "tools/common/progress.h"
 
 namespace quorate::tools {
@@ -46,8 +47,9 @@ class BulkWriter {
   // `progress` belongs to the thread that adds; an outage is told in its place.
   // `pause`: before a record is sent again.
   BulkWriter(Client& client, Progress& progress,
-             std::chrono::milliseconds pause = std::chrono::milliseconds(500))
-      : client_(client), progress_(progress), pause_(pause) {}
+             std::chrono::milliseconds pause = std::chrono::milliseconds(500),
+             BulkWindow window = BulkWindow())
+      : client_(client), progress_(progress), pause_(pause), window_(window) {}
 
   // Waits for room. False: stopped, by Stop() or by what waiting does not mend, such as a full
   // disk.
@@ -68,6 +70,7 @@ class BulkWriter {
     int attempts = 0;
     bool uncertain = false;  // an earlier one may have been executed
     Clock::time_point due{};
+    BulkWindow::Flight flight{};
     std::optional<Error> error{};  // of the last one
   };
 
@@ -76,15 +79,18 @@ class BulkWriter {
   static constexpr std::size_t kBatchBytes = 64 << 10;
   // A larger record is cheaper as a plain put, which the server copies less often.
   static constexpr std::size_t kMaxBatchedBytes = 4 << 10;
-  // The writes of other clients wait behind the outstanding records, which must fit one of these
-  // two windows.
+  // The writes of other clients wait behind the outstanding records, which must fit `window_` and
+  // one of these two limits.
   static constexpr std::size_t kWindow = 512;
-  static constexpr std::size_t kWindowBytes = std::size_t{8} << 20;
+  static constexpr std::size_t kWindowBytes = BulkWindow::kMaxBytes;
   static constexpr std::size_t kSmallWindow = 2048;
   static constexpr std::size_t kSmallWindowBytes = std::size_t{1} << 20;
   static constexpr int kOutage = 4;        // attempts of one record
   static constexpr int kFullAttempts = 3;  // at a full disk
+  // One attempt that fails after the usual time of kOutage attempts shows an outage too.
+  static constexpr std::chrono::seconds kOutageTime{10};
 
+  std::size_t BatchBytes() const;
   bool HasRoom(std::size_t records, std::size_t bytes) const;
   void WaitForChange(std::unique_lock<std::mutex>& lock);
   void SendRetries();
@@ -104,6 +110,7 @@ class BulkWriter {
   const std::chrono::milliseconds pause_;
   mutable std::mutex mutex_;
   std::condition_variable changed_;
+  BulkWindow window_;
   // The hashes of the keys that are unsent, in flight or waiting for a retry. A collision only
   // delays a record.
   std::unordered_set<std::size_t> keys_;

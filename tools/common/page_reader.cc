@@ -7,7 +7,7 @@ namespace quorate::tools {
 
 PageReader::PageReader(const Settings& settings, Range range, ScanOptions options)
     : settings_(settings),
-      client_(settings.client_options()),
+      client_(settings.bulk_client()),
       progress_(std::move(range), std::move(options)) {}
 
 Result<ScanPage> PageReader::Next() {

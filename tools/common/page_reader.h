@@ -27,7 +27,7 @@ class PageReader {
   Result<ScanPage> Fetch();
 
   const Settings& settings_;
-  Client client_;
+  BulkClient client_;
   ScanProgress progress_;
   std::future<Result<ScanPage>> next_;
   std::string request_id_;

@@ -17,6 +17,8 @@ using std::chrono::milliseconds;
 
 namespace {
 
+constexpr const char* kDefaultDeadlineText = "2s";
+
 std::string CheckTraceparent(const std::string& text) {
   const char* const wrong = WhyNoTraceparent(text);
   return wrong == nullptr ? "" : Quoted(text) + " " + wrong;
@@ -43,7 +45,8 @@ std::string CheckSecretFile(const std::string& path) {
 }
 
 milliseconds Settings::deadline() const {
-  return std::chrono::ceil<milliseconds>(ParseDuration(deadline_text).value_or(microseconds(0)));
+  const std::string text = deadline_text.empty() ? kDefaultDeadlineText : deadline_text;
+  return std::chrono::ceil<milliseconds>(ParseDuration(text).value_or(microseconds(0)));
 }
 
 Options Settings::client_options() const {
@@ -81,6 +84,11 @@ Options Settings::client_options() const {
   return options;
 }
 
+BulkClient Settings::bulk_client() const {
+  return {client_options(),
+          deadline_text.empty() ? TimeoutScope::kTimeWithoutProgress : TimeoutScope::kTotalTime};
+}
+
 void AddGlobalOptions(Syntax app, Settings& settings) {
   app.Option("--endpoints", settings.endpoints,
              "Connect to these comma-separated client addresses. The other nodes are discovered "
@@ -110,10 +118,11 @@ void AddGlobalOptions(Syntax app, Settings& settings) {
       .Environment("QUORATE_CLUSTER_ID")
       .ShowDefault();
   app.Option("--deadline", settings.deadline_text,
-             "Limit the total time of each request, including connecting and retries")
+             "Limit the total time of each request, including connecting and retries. Unless it "
+             "is set, import, export, scan and doctor limit only the time without progress")
       .Duration(milliseconds(1), kLongest)
       .Environment("QUORATE_DEADLINE")
-      .ShowDefault();
+      .ShowDefault(kDefaultDeadlineText);
   app.Option("--tls-authority", settings.tls.authority,
              "Enable TLS and verify the nodes with this CA certificate file")
       .Environment("QUORATE_TLS_AUTHORITY")

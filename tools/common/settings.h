@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "client/bulk_client.h"
 #include "client/common/quantity.h"
 #include "quorate/client.h"
 #include "src/flags/syntax.h"
@@ -20,7 +21,7 @@ constexpr std::chrono::hours kLongestTtl{24 * 365 * 10};  // of a key
 struct Settings {
   std::vector<std::string> endpoints{"127.0.0.1:7001", "127.0.0.1:7002", "127.0.0.1:7003"};
   std::string cluster_id = "0";  // in any form that ClusterId takes; 0: any
-  std::string deadline_text = "2s";
+  std::string deadline_text{};   // empty: the default
   std::uint64_t node = 0;  // 0: not pinned
   bool json = false;
   bool verbose = false;
@@ -34,6 +35,8 @@ struct Settings {
 
   std::chrono::milliseconds deadline() const;
   Options client_options() const;
+  // For large transfers. Unless the user has set a deadline, they continue while they progress.
+  BulkClient bulk_client() const;
 };
 
 // The first line of a file. The error is to be shown.

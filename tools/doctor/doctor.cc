@@ -111,7 +111,7 @@ void AddMissingHistories(const std::vector<NodeDocument>& documents, Findings& f
 }
 
 ExitCode RunDoctor(const Settings& settings, const DoctorOptions& options) {
-  Client client(settings.client_options());
+  BulkClient client = settings.bulk_client();
   const std::vector<NodeReport> reports = AskEverybody(client, settings.endpoints);
   const bool all_unreachable = std::ranges::none_of(
       reports, [](const NodeReport& report) { return report.status.has_value(); });

@@ -137,7 +137,7 @@ class Import {
   const Format* format_ = nullptr;
   bool doubt_told_ = false;
   std::uint64_t added_ = 0;
-  Client client_{settings_.client_options()};
+  BulkClient client_ = settings_.bulk_client();
   Progress progress_{"importing", file_.size(), settings_.verbose};
   BulkWriter writer_{client_, progress_};
 };

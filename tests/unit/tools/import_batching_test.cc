@@ -72,7 +72,8 @@ class HeldImport {
   Progress progress_{"importing", 0, false};
 
  public:
-  BulkWriter writer{client_, progress_, std::chrono::milliseconds(1)};
+  BulkWriter writer{client_, progress_, std::chrono::milliseconds(1),
+                    BulkWindow(BulkWindow::kMaxBytes)};
 };
 
 HeldImport::Reject RejectKey(const std::string& key, wire::Code code) {
