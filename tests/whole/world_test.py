@@ -61,6 +61,16 @@ class World(SimulationTest):
             print(last_line("socket.create_connection(('127.0.0.1', 99))").partition(":")[0])"""),
                          ["True 4", "ConnectionRefusedError"])
 
+    def test_faults_apply_to_a_connection_that_was_dialled_before_its_listener_started(self):
+        self.assertEqual(self.lines("""
+            child = start("time.sleep(1); s = socket.create_server(('127.0.0.1', 99)); s.accept()[0].recv(1)")
+            call("SetLink", 0, 0, 0, 2_000_000, 0, 0, 0)
+            connection = socket.create_connection(("127.0.0.1", 99))
+            call("SetLink", 0, 1, 1, 0, 0, 0, 0)
+            connection.sendall(b"x")
+            time.sleep(9)
+            print(child.poll())"""), ["None"])
+
     def test_a_power_cut_loses_only_what_was_not_synced(self):
         states = self.lines("""
             call("TrackDisk", 1)

@@ -273,6 +273,7 @@ bool Network::Admit(DescriptorId client) {
                       .peer = client,
                       .route = {listener->second->owner->machine, caller->owner->machine},
                       .window = window_,
+                      .receive_buffer = listener->second->socket().receive_buffer,
                       .max_packet = listener->second->socket().max_packet});
   Transmit(server, Packet::Type::kSynAck);
   listener->second->socket().backlog.push_back(server.id);
@@ -294,6 +295,7 @@ void Network::Deliver(const Packet& packet) {
   if (packet.type == kSynAck) {
     socket.state = Socket::State::kConnected;
     socket.peer = packet.from;
+    socket.route.to = packet.route.from;  // The port may have had no listener when it was dialled.
     socket.window = window_;
   }
   if (packet.type == kFin) socket.received_fin = true;
