@@ -58,7 +58,7 @@ error_code Link::Bind() {
 
 std::string Link::Listen() {
   error_code error = Bind();
-  if (!error) LimitSegmentSize(acceptor_.native_handle());
+  if (!error) LimitReceiveWindow(acceptor_.native_handle());
   if (!error) acceptor_.listen(boost::asio::socket_base::max_listen_connections, error);
   if (error) {
     std::ostringstream text;

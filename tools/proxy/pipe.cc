@@ -32,13 +32,13 @@ Pipe::Pipe(Ends ends, Conditions conditions, std::uint64_t seed, std::span<char>
 
 void Pipe::Start(const std::shared_ptr<void>& keep) {
   keep_ = keep;
-  ApplySocketFaults();
+  DropLargePackets(from_.native_handle(), faults_.max_packet);
   ArmRead();
 }
 
 void Pipe::Continue() {
   if (stopped_ || keep_.expired()) return;
-  ApplySocketFaults();
+  DropLargePackets(from_.native_handle(), faults_.max_packet);
   // A frame that was wanted whole may go on in parts.
   cutter_.Take({}, faults_.NeedsFrames(), [this](const Piece& piece) { OnPiece(piece); });
   Flush();
@@ -49,13 +49,6 @@ void Pipe::Stop() {
   stopped_ = true;
   timer_.cancel();
   turn_timer_.cancel();
-}
-
-void Pipe::ApplySocketFaults() {
-  DropLargePackets(from_.native_handle(), faults_.max_packet);
-  if (std::exchange(buffer_rate_, faults_.bytes_per_second) != faults_.bytes_per_second) {
-    FitReceiveBuffer(from_.native_handle(), buffer_rate_);
-  }
 }
 
 void Pipe::ArmRead() {

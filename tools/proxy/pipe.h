@@ -54,7 +54,6 @@ class Pipe {
   };
 
   bool Drained() const { return queue_.empty() && written_ == output_.size(); }
-  void ApplySocketFaults();
   void ArmRead();
   void AwaitTurn();
   void OnReadable();
@@ -85,7 +84,6 @@ class Pipe {
   std::size_t queued_bytes_ = 0;
   Clock::time_point last_due_{};
   Clock::time_point crossed_{};    // when the bytes read so far have crossed the line
-  std::uint64_t buffer_rate_ = 0;  // the bytes_per_second that the receive buffer was fitted to
   std::string output_;             // due
   std::size_t written_ = 0;        // of output_
   bool read_armed_ = false;

@@ -41,7 +41,7 @@ void Relay::Start(const Tcp::endpoint& target) {
   Tune(dialler_);
   error_code ignored;  // connecting reports it
   target_.open(target.protocol(), ignored);
-  LimitSegmentSize(target_.native_handle());
+  LimitReceiveWindow(target_.native_handle());
   target_.async_connect(target, [this, keep = shared_from_this()](const error_code& error) {
     if (!closed_) OnConnected(error);
   });

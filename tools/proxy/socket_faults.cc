@@ -6,18 +6,16 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include <algorithm>
 #include <array>
 
 namespace quorate::proxy {
 namespace {
 
 constexpr std::uint32_t kTcpHeaderBytes = 32;  // with timestamps
-constexpr int kMaxSegmentBytes = 8960;         // that of a jumbo frame
-// A receive buffer holds 50 ms of traffic, but at least a few segments.
-constexpr std::uint64_t kBuffersPerSecond = 20;
-constexpr std::uint64_t kMinBufferBytes = 32 << 10;
-constexpr std::uint64_t kMaxBufferBytes = 4 << 20;
+// The kernel doubles this. A smaller buffer would slow down healthy links.
+constexpr int kReceiveBufferBytes = 16 << 10;
+// TCP opens its window in whole segments, so several must fit. Loopback segments have 64 KiB.
+constexpr int kMaxSegmentBytes = 8192;
 
 template <typename Value>
 bool SetSocketOption(int socket, int level, int name, const Value& value) {
@@ -59,15 +57,8 @@ void DropAllPackets(int socket) {
   SetSocketOption(socket, IPPROTO_IPV6, IPV6_MINHOPCOUNT, kMaxTtl);
 }
 
-void FitReceiveBuffer(int socket, std::uint64_t bytes_per_second) {
-  const std::uint64_t wanted =
-      bytes_per_second == 0 ? kMaxBufferBytes : bytes_per_second / kBuffersPerSecond;
-  const auto bytes = static_cast<int>(std::clamp(wanted, kMinBufferBytes, kMaxBufferBytes));
-  SetSocketOption(socket, SOL_SOCKET, SO_RCVBUF, bytes);
-  SetSocketOption(socket, IPPROTO_TCP, TCP_WINDOW_CLAMP, bytes);
-}
-
-void LimitSegmentSize(int socket) {
+void LimitReceiveWindow(int socket) {
+  SetSocketOption(socket, SOL_SOCKET, SO_RCVBUF, kReceiveBufferBytes);
   SetSocketOption(socket, IPPROTO_TCP, TCP_MAXSEG, kMaxSegmentBytes);
 }
 

@@ -12,10 +12,8 @@ bool CanDropLargePackets();
 void DropLargePackets(int socket, std::uint32_t max_bytes);
 void DropAllPackets(int socket);
 
-// Keeps the backlog of a narrow link unacknowledged at its sender. 0 stands for no limit.
-void FitReceiveBuffer(int socket, std::uint64_t bytes_per_second);
-// Call this before listening or connecting. TCP opens its window in whole segments, and those of
-// the loopback interface are too large for FitReceiveBuffer().
-void LimitSegmentSize(int socket);
+// Keeps the backlog of a narrow link unacknowledged at its sender. Call this before listening or
+// connecting, because a window that shrinks later loses packets.
+void LimitReceiveWindow(int socket);
 
 }  // namespace quorate::proxy
