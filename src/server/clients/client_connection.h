@@ -26,16 +26,21 @@ class ClientConnection : public Client,
                          public ConnectionEvents,
                          public std::enable_shared_from_this<ClientConnection> {
  public:
+  // Sends a receipt if one is due. See client/proto/receipt.h.
+  void OnPartialFrame() override;
+
   const raft::Time connected_at = BootTime();
   memory::Charge socket_memory;
   bool hello_done = false;
   std::list<ClientConnection*>::iterator handshaking_position;  // valid until hello_done
   bool catching_up = false;  // reading is paused while a request waits for current permissions
   bool has_waited = false;   // a request has waited since the permissions became outdated
+  bool wants_receipts = false;
+  raft::Time next_receipt{0};
 };
 
 // With a `request_id` of 0, the reply is a notice: new members, or the reason for closing.
-void SendHelloReply(const wire::HelloReply& reply, std::uint64_t request_id,
-                    Connection& connection);
+void SendHelloReply(const wire::HelloReply& reply, std::uint64_t request_id, Connection& connection,
+                    std::uint16_t flags = 0);
 
 }  // namespace quorate::server

@@ -242,6 +242,7 @@ void Connection::Consume(std::string_view received) {
   Account();
   if (state_ != State::kOpen || !has_part()) return;
   last_received_ = BootTime();
+  events_->OnPartialFrame();
   if (!paused_ && reserved_frame_ == 0 && charge_.account()) ReserveFrame();
 }
 

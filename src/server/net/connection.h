@@ -25,6 +25,8 @@ class ConnectionEvents {
   virtual ~ConnectionEvents() = default;
   // The views in `frame` die with the call.
   virtual void OnFrame(const wire::Frame& frame) = 0;
+  // Bytes have arrived, and the last frame is still incomplete. Must not close the connection.
+  virtual void OnPartialFrame() {}
   // Bytes that are no frame; nothing more is read. `length`: what the length field said, 0 if
   // unknown.
   virtual void OnBadFrame(wire::FrameStatus status, std::size_t length) = 0;

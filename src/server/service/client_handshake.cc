@@ -3,6 +3,7 @@
 #include <optional>
 #include <utility>
 
+#include "client/proto/receipt.h"
 #include "src/server/auth/authenticator.h"
 #include "src/server/auth/authorizer.h"
 #include "src/server/clients/client_registry.h"
@@ -29,6 +30,7 @@ void ClientHandshake::OnHello(ClientConnection& client, const wire::Frame& frame
     SendHelloReply(reply, frame.request_id, *client.connection);
     return deps_.clients.Remove(client);
   }
+  client.wants_receipts = (frame.flags & wire::kFlagReceipts) != 0;
   deps_.authenticator.Authenticate(client.shared_from_this(), hello,
                                    [this, &client, reply = std::move(reply), id = frame.request_id](
                                        Validation<wire::Error> authenticated) mutable {
@@ -53,7 +55,8 @@ void ClientHandshake::Finish(ClientConnection& client, wire::HelloReply reply,
   }
   // The members may have changed while the password was checked.
   if (!rejected) deps_.hello.DescribeMembers(reply);
-  SendHelloReply(reply, request_id, *client.connection);
+  SendHelloReply(reply, request_id, *client.connection,
+                 client.wants_receipts ? wire::kFlagReceipts : 0);
   if (rejected) return deps_.clients.Remove(client);
   deps_.clients.MarkHelloDone(client);
   ChargeToUser(client, deps_.authorizer.enforced_access().get());
