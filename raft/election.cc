@@ -27,7 +27,7 @@ bool Raft::MayCampaign(Time now) const {
   const VoterSet& voters = configuration().voters;
   bool entitled = configuration().established ? IsNamed() : voters.Contains(self_.id);
   QUORATE_INJECTED_BUG(kOnlyVotersCampaign) entitled = voters.Contains(self_.id);
-  if (!entitled || !HardStateDurable()) return false;
+  if (!entitled || !HardStateDurable() || now < abstains_until_) return false;
   return !DiskStuck(now) || voters.IsSole(self_.id);
 }
 

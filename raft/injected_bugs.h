@@ -37,6 +37,8 @@ enum class InjectedBug {
   kOldSnapshot,
   // A deposed leader reports its pending writes as not executed (RedisRaft #23).
   kWrongErrorClass,
+  // Entries that are not acknowledged within five heartbeats are sent again.
+  kResendOnSilence,
 
   // ---- Reads and anchors ----
   // The leader serves reads before it commits in its term (etcd #7331).

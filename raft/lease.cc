@@ -26,6 +26,7 @@ constexpr Duration LeaseDuration(Duration promise) {
 
 void Raft::HearLeader(Time now) {
   leader_heard_ = now;
+  abstains_until_ = Time::min();
   votes_from_ = std::max(votes_from_, now + options_.election);
   QUORATE_INJECTED_BUG(kVoteForItself) return;
   ResetElectionTimer(now);

@@ -26,7 +26,7 @@ struct Progress {
   bool probe_sent = false;
   Index snapshot_floor = 0;  // kSnapshot: what it must hold durably before entries are sent again
   Index offered = 0;  // kSnapshot: the lowest position offered since; it may be fetching that one
-  Time snapshot_since{0};
+  Time snapshot_since{0};  // kSnapshot: its start, or the last progress of the transfer
   // It has had a snapshot and not caught up yet: only a cut log sends it another, or one that takes
   // longer than the log grows would be followed by the next for ever (ClickHouse Keeper #107338).
   bool prefer_log = false;

@@ -15,6 +15,7 @@
 //     election.cc          PreVote, votes, CheckQuorum
 //     leader.cc            replication and commit
 //     follower.cc          appends, heartbeats
+//     slow_links.cc        unanswered appends, and a leader that cannot replicate
 //     leader_transfer.cc   leadership transfer
 //     reads.cc             ReadIndex and anchors on the leader
 //     forwarded_reads.cc   ReadIndex on followers
@@ -218,6 +219,10 @@ class Raft {
   // Another member is about to lead in this one's place: writes had better wait for that. At most
   // for two election timeouts.
   bool HandingOver(Time now) const;
+  // For a leader whose entries do not reach a majority. It asks `successor` to campaign with the
+  // log that it has, steps down, and starts no election for a while. Uncommitted entries may be
+  // replaced.
+  void GiveWay(Time now, NodeId successor);
 
   // Changes who takes part, by all of `changes` together; one such call at a time. Done once the
   // entry is committed, whose index is returned, and the one behind it if voters change: then
@@ -245,6 +250,8 @@ class Raft {
   // last.
   void OnSnapshotKept(std::uint64_t snapshot, Position position);
   void OnSnapshotDropped(std::uint64_t snapshot);
+  // A peer has fetched a further part of a snapshot, so the log is not sent in its place.
+  void OnSnapshotProgress(Time now, NodeId id);
   // Whether installing a snapshot at this position would gain anything: it is ahead of what is
   // committed here.
   bool WantsInstalled(Position position) const;
@@ -258,7 +265,7 @@ class Raft {
   // Whether this node has room for more entries on its disk. Without, it takes only a few more,
   // such as a new leader's first one, and hands leadership over.
   void OnDiskFull(bool full);
-  // Messages to `peer` were probably lost (a connection broke).
+  // Appends to `peer` were probably lost (a connection broke).
   void OnUnreachable(NodeId peer);
   // The own clock went back. Its earlier readings say nothing any more of how long ago something
   // was: whatever anchor rests on them, here or on its way, is forgotten, and with the next input
@@ -442,6 +449,9 @@ class Raft {
   void Handle(Time now, NodeId from, const AppendReply& reply);
   void Handle(Time now, NodeId from, const HeartbeatReply& reply);
 
+  // slow_links.cc
+  void AskIfSilent(Time now, NodeId id, Progress& peer);
+
   // notices.cc
   bool QuorumIsNear() const;
   void ScheduleCommitNotices(Time now);
@@ -529,6 +539,7 @@ class Raft {
   Time leader_heard_{0};
   Time votes_from_{0};  // it votes for nobody before, itself included
   Time election_deadline_{0};
+  Time abstains_until_ = Time::min();  // see GiveWay(). Hearing from a leader ends it
   std::optional<Time> handed_over_;  // its leadership, the last time
 
   bool clock_jumped_ = false;  // since the last input

@@ -11,7 +11,7 @@ namespace {
 // An offer that was not answered is repeated after this many heartbeats: it may be lost, and
 // fetching takes its time.
 constexpr int kOfferHeartbeats = 5;
-// A snapshot that was preferred to a log that still reaches the follower, and has not arrived after
+// A snapshot that was preferred to a log that still reaches the follower, and has not moved for
 // so many election timeouts: one of the two disks may have no room for it, and the log does as
 // well.
 constexpr int kPreferredFor = 60;

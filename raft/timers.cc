@@ -60,6 +60,7 @@ void Raft::RestartTimers(Time now) {
   forwarded_.RestartTimers(now);
   WithholdVotesAfterStart(now);
   handed_over_.reset();
+  abstains_until_ = Time::min();  // the exception, because it must stay bounded
   ResetElectionTimer(now);
   Leader* leader = AsLeader();
   if (leader == nullptr) return;

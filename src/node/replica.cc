@@ -90,7 +90,7 @@ void Replica::Receive(raft::Message message) {
 void Replica::ReceiveSnapshot(raft::NodeId from, const SnapshotMessage& message) {
   if (shutting_down_) return;  // or the lane might never be idle
   if (const auto* request = std::get_if<SnapshotRequest>(&message)) {
-    sender_.OnRequest(from, *request);
+    if (sender_.OnRequest(from, *request)) core_.OnSnapshotProgress(host_.Now(), from);
   } else {
     receiver_.OnReply(from, std::get<SnapshotReply>(message));
   }
@@ -161,6 +161,11 @@ std::variant<raft::Index, raft::ChangeRejection> Replica::ChangeMembers(
 std::variant<raft::NodeId, raft::ChangeRejection> Replica::TransferLeadership(raft::NodeId target) {
   host_.PumpSoon();
   return core_.TransferLeadership(host_.Now(), target);
+}
+
+void Replica::GiveWay(raft::NodeId successor) {
+  host_.PumpSoon();
+  core_.GiveWay(host_.Now(), successor);
 }
 
 void Replica::OnPeerFeatures(raft::NodeId peer, std::uint32_t features, std::uint32_t hold) {

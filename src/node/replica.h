@@ -142,6 +142,8 @@ class Replica final : private Applier::Listener,
 
   // raft::Raft::TransferLeadership().
   std::variant<raft::NodeId, raft::ChangeRejection> TransferLeadership(raft::NodeId target);
+  // raft::Raft::GiveWay().
+  void GiveWay(raft::NodeId successor);
   // raft::Raft::ChangeMembers(), and what its configurations say of the outcome.
   std::variant<raft::Index, raft::ChangeRejection> ChangeMembers(
       std::span<const raft::MemberChange> changes, bool force = false);

@@ -76,6 +76,8 @@ constexpr std::array kControls = {
           "a range delete removes global keys without a notice"},
     Named{"wrong-error-class", InjectedBug::kWrongErrorClass,
           "a write that may still commit is reported as NOT_LEADER (not executed)"},
+    Named{"resend-on-silence", InjectedBug::kResendOnSilence,
+          "the leader takes a slow transfer for a lost one, and sends the entries again"},
     Named{"ready-without-quorum", InjectedBug::kReadyWithoutQuorum,
           "a leader that has lost its quorum does not step down, and stays ready"},
     Named{"unwatched-threads", InjectedBug::kUnwatchedThreads,

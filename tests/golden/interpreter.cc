@@ -88,6 +88,8 @@ const std::map<std::string, Interpreter::Command>& Interpreter::Commands() {
       {"read", &Interpreter::Read},
       {"reads", &Interpreter::Reads},
       {"transfer", &Interpreter::Transfer},
+      {"give-way", &Interpreter::GiveWay},
+      {"snapshot-progress", &Interpreter::SnapshotProgress},
       {"newcomer", &Interpreter::Newcomer},
       {"members", &Interpreter::ChangeMembers},
       {"status", &Interpreter::Status},
@@ -510,6 +512,19 @@ void Interpreter::Transfer(const Words& words) {
     Line(to_string(from) + ": refused, " + ToString(refusal->error));
   }
   cluster_.Pump(from);
+}
+
+// give-way A->B
+void Interpreter::GiveWay(const Words& words) {
+  const auto [from, to] = Directions(Word(words, 0)).front();
+  cluster_.Core(from).GiveWay(cluster_.now, to);
+  cluster_.Pump(from);
+}
+
+// snapshot-progress A->B
+void Interpreter::SnapshotProgress(const Words& words) {
+  const auto [from, to] = Directions(Word(words, 0)).front();
+  cluster_.Core(from).OnSnapshotProgress(cluster_.now, to);
 }
 
 void Interpreter::Status(const Words& words) {

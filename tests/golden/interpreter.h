@@ -71,6 +71,8 @@ class Interpreter {
   void Read(const Words& words);
   void Reads(const Words& words);
   void Transfer(const Words& words);
+  void GiveWay(const Words& words);
+  void SnapshotProgress(const Words& words);
   void Newcomer(const Words& words);
   void ChangeMembers(const Words& words);
   // What a reader wants to know.

@@ -87,20 +87,23 @@ void SnapshotSender::MakeRoomForAnother() {
   }
 }
 
-void SnapshotSender::OnRequest(raft::NodeId from, const SnapshotRequest& request) {
+bool SnapshotSender::OnRequest(raft::NodeId from, const SnapshotRequest& request) {
   Peer& peer = peers_[from];
+  bool moved = false;
   // Also of a request that is dropped: it is being fetched.
   if (const auto kept = Find(request.snapshot); kept != kept_.end()) {
     kept->last_asked = host_.Now();
     kept->fetched = true;
-    if (IsNew(peer.asked, request)) kept->last_moved = host_.Now();
+    moved = IsNew(peer.asked, request);
+    if (moved) kept->last_moved = host_.Now();
   }
-  if (peer.queued >= kMaxSnapshotWindow) return;  // the receiver asks again
+  if (peer.queued >= kMaxSnapshotWindow) return false;  // the receiver asks again
   ++peer.queued;
   Read(request, [this, from](const SnapshotReply& reply) {
     --peers_[from].queued;
     host_.SendSnapshot(from, reply);
   });
+  return moved;
 }
 
 void SnapshotSender::Read(const SnapshotRequest& request,

@@ -77,7 +77,8 @@ class SnapshotSender {
   bool IsSendingToPeer(raft::Time now) const;
 
   // Bounded work: requests beyond kMaxSnapshotWindow per peer are dropped, and asked again.
-  void OnRequest(raft::NodeId from, const SnapshotRequest& request);
+  // Returns true if the peer asks for a part of a file that it has not asked for before.
+  bool OnRequest(raft::NodeId from, const SnapshotRequest& request);
   // The same for a reader on this node (a client's backup), who bounds what waits; `done` is called
   // once, maybe before this returns, and with `gone` if the snapshot is not kept.
   void Read(const SnapshotRequest& request, std::function<void(const SnapshotReply&)> done);

@@ -398,7 +398,10 @@ void Node::Deliver(raft::Message message) {
 
 void Node::TransferLeadership(raft::NodeId target) {
   OnLoop([this, target] {
-    Note("transfer", "to " + std::to_string(target));
+    // Every fourth leader does not wait for the target's log, as if it could not replicate.
+    const bool gives_way = replica_->core().term() % 4 == 0;
+    Note(gives_way ? "give way" : "transfer", "to " + std::to_string(target));
+    if (gives_way) return replica_->GiveWay(target);
     replica_->TransferLeadership(target);
   });
 }
