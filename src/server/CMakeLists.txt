@@ -45,16 +45,16 @@ quorate_library(quorate_server
   http/connection_shares.cc http/reply_format.cc http/request_parser.cc
   http2/grpc_call.cc http2/grpc_format.cc http2/header_block.cc http2/http2_connection.cc http2/plain_request.cc
   http2/session.cc http2/stream.cc
-  leader_transfer/leader_transfer_policy.cc leader_transfer/slow_leader_monitor.cc
+  leader_transfer/leader_transfer_policy.cc leader_transfer/replication_policy.cc leader_transfer/slow_leader_monitor.cc
   leader_transfer/preferred_leader_monitor.cc leader_transfer/preferred_leader_policy.cc leader_transfer/stalled_leader_policy.cc
   lifecycle/certificate_watcher.cc lifecycle/config_reloader.cc lifecycle/shutdown_sequence.cc lifecycle/signal_handler.cc
-  lifecycle/stall_handler.cc
+  lifecycle/replication_monitor.cc lifecycle/stall_handler.cc
   metrics/etcd_families.cc metrics/family_builder.cc metrics/gateway_families.cc metrics/network_families.cc metrics/process_families.cc
   metrics/raft_families.cc metrics/request_families.cc metrics/state_families.cc metrics/storage_families.cc
   metrics/heavy_hitters.cc metrics/memory_families.cc metrics/metrics_page.cc metrics/rejections.cc metrics/slow_request_detector.cc
-  net/connection.cc net/exposure.cc net/handshake_order.cc net/listener.cc net/loop.cc net/own_socket.cc net/transport_security.cc
+  net/connection.cc net/exposure.cc net/handshake_order.cc net/listener.cc net/loop.cc net/own_socket.cc net/socket_stats.cc net/transport_security.cc
   peer/handshake.cc peer/message_validation.cc peer/peer_inbound.cc peer/peer_lane.cc peer/peer_prober.cc
-  peer/etcd_urls.cc peer/peer_transport.cc
+  peer/etcd_urls.cc peer/link_watchdog.cc peer/peer_transport.cc
   protocol/errors.cc protocol/member_list.cc protocol/membership_errors.cc protocol/operations.cc protocol/read_consistency.cc
   protocol/required_feature.cc protocol/scan_page_writer.cc protocol/session_memory.cc
   protocol/stages.cc protocol/command_traits.cc protocol/command_validation.cc protocol/known_fields.cc

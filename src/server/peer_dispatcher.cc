@@ -4,6 +4,7 @@
 
 #include "src/node/data_dir/data_dir.h"
 #include "src/node/replica.h"
+#include "src/server/metrics/metrics.h"
 #include "src/server/peer/etcd_urls.h"
 #include "src/server/peer/message_validation.h"
 #include "src/server/status/log_batch_history.h"
@@ -32,6 +33,10 @@ std::uint32_t RequiredFeatures(const Replica& replica) {
 }  // namespace
 
 void PeerDispatcher::OnPeerMessage(raft::Message message) {
+  if (const auto* append = std::get_if<raft::Append>(&message.body)) {
+    for (const auto& entry : append->entries)
+      deps_.metrics.received_entry_bytes += entry.data.size();
+  }
   deps_.replica.Receive(std::move(message));
 }
 

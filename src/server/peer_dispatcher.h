@@ -18,12 +18,14 @@ class EtcdUrls;
 class LogBatchHistory;
 class ReadIndexLog;
 class ReplicaVerifier;
+struct Metrics;
 
 // Event loop thread only. Its dependencies must outlive it, and it must outlive the loop's workers.
 class PeerDispatcher final : public PeerEvents {
  public:
   struct Deps {
     Loop& loop;
+    Metrics& metrics;
     Replica& replica;
     storage::DataDir& directory;
     ReplicaVerifier& verifier;

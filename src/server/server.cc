@@ -20,7 +20,6 @@ namespace quorate::server {
 namespace {
 
 constexpr raft::Duration kServerSweepInterval{1'000'000};
-constexpr raft::Duration kPeerPingInterval{250'000};
 
 std::uint64_t RandomSeed() {
   std::random_device random;
@@ -147,6 +146,8 @@ void Server::CreateReplica() {
                        metrics_.log_sync.Observe(static_cast<std::uint64_t>(sync.took.count()));
                        metrics_.log_batch_entries.Observe(sync.entries);
                        metrics_.log_batch_bytes.Observe(sync.bytes);
+                       metrics_.appended_entry_bytes +=
+                           sync.bytes - sync.entries * raft::Entry().ByteSize();
                        log_batches_.Record(sync.first, sync.last, sync.took, sync.entries);
                        slow_leader_->OnSync(sync.took, BootTime());
                      },
@@ -212,9 +213,9 @@ void Server::CreateComponents() {
       options_.service, pools_);
   metrics_.memory_budget = options_.memory.budget;
   read_index_log_ = &service_->request_log().read_index_log();
-  peer_dispatcher_ = std::make_unique<PeerDispatcher>(
-      PeerDispatcher::Deps{loop_, *replica_, *recovered_.directory, *verifier_, *read_index_log_,
-                           client_addresses_, etcd_urls_, *service_, log_batches_, tracer_.get()});
+  peer_dispatcher_ = std::make_unique<PeerDispatcher>(PeerDispatcher::Deps{
+      loop_, metrics_, *replica_, *recovered_.directory, *verifier_, *read_index_log_,
+      client_addresses_, etcd_urls_, *service_, log_batches_, tracer_.get()});
   transport_ = std::make_unique<PeerTransport>(loop_, log_, self, *peer_dispatcher_,
                                                std::move(recovered_.evidence.detector), security_);
   slow_leader_ = std::make_unique<SlowLeaderMonitor>(*replica_, *transport_, log_);
@@ -224,6 +225,8 @@ void Server::CreateComponents() {
       options_.leader_priority);
   stalls_ = std::make_unique<StallHandler>(
       StallHandler::Deps{*replica_, *transport_, *service_, *preferred_leader_, metrics_, log_});
+  replication_ = std::make_unique<ReplicationMonitor>(
+      ReplicationMonitor::Deps{*replica_, *transport_, *preferred_leader_, metrics_, log_});
   reloader_ = std::make_unique<ConfigReloader>(
       ConfigReloader::Deps{options_, loop_, log_, certificates_, *service_, *slow_leader_,
                            *preferred_leader_, tracer_.get()});
@@ -262,8 +265,9 @@ storage::Status Server::StartEtcdPort() {
   etcd_->OnPass(*replica_);
   etcd_->SetMetricsPage([this] { return monitor_->EtcdMetricsPage(); });
   etcd_->SetForwardingCheck([this] {
-    const std::string stall = watchdog_.delays().DescribeStall();
-    return stall.empty() ? forwarding_probe_->failure() : stall;
+    std::string failure = watchdog_.delays().DescribeStall();
+    if (failure.empty()) failure = replication_->failure();
+    return failure.empty() ? forwarding_probe_->failure() : failure;
   });
   auto status = etcd_->Start(std::move(listeners_.etcd), security_, etcd_security_,
                              http_router_->client_options(), http_router_->access_rules(),
@@ -370,7 +374,7 @@ void Server::OnDeadline(raft::Time now) {
   if (now >= replica_->NextDeadline()) replica_->Tick();
   service_->OnDeadline(now);
   if (now >= next_ping_) {
-    next_ping_ = now + kPeerPingInterval;
+    next_ping_ = now + kLinkTick;
     HandleStalls(now);
     transport_->Ping();
     if (forwarding_probe_ && !shutdown_->started()) forwarding_probe_->Tick();
@@ -380,7 +384,10 @@ void Server::OnDeadline(raft::Time now) {
 
 // A shutdown stops some of the threads, and has a deadline of its own.
 void Server::HandleStalls(raft::Time now) {
-  shutdown_->started() ? watchdog_.Stop() : stalls_->Tick(watchdog_.delays(), now);
+  if (shutdown_->started()) return watchdog_.Stop();
+  stalls_->Tick(watchdog_.delays(), now);
+  transport_->CheckLinks();
+  replication_->Tick(now);
 }
 
 // Periodic work, once a second.
@@ -390,6 +397,7 @@ void Server::Sweep(raft::Time now) {
   service_->Sweep(now);
   verifier_->Sweep(now);
   transport_->SetStateHashes(verifier_->hashes());
+  transport_->SampleSockets();
   monitor_->Sweep(loop_delay, stall_meter_.Take());
   MarkRunning();
   // The next sample of the history includes the HTTP port's counters, which have another thread.

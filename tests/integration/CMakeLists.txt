@@ -20,7 +20,7 @@ set(application_tests
 
 # Tests of memory, CPU time, speed, mounts and browsers prove nothing on virtual time, and shells cannot run on it.
 set(virtual_tests
-    cluster/hold cluster/recovery cluster/survivor cluster/zones
+    cluster/hold cluster/recovery cluster/replication_links cluster/survivor cluster/zones
     diagnosis/restarts diagnosis/verify
     http/history_http
     kv/deferral kv/polls kv/retention kv/routing kv/session kv/transfers kv/window)

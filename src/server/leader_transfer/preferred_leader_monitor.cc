@@ -4,6 +4,7 @@
 
 #include "raft/quorum.h"
 #include "src/node/replica.h"
+#include "src/server/leader_transfer/replication_policy.h"
 #include "src/server/leader_transfer/slow_leader_monitor.h"
 #include "src/server/peer/peer_transport.h"
 #include "src/server/util/logger.h"
@@ -15,6 +16,9 @@ namespace {
 constexpr raft::Duration kMaxPingSilence{2'000'000};
 // A node whose data is older than this many election timeouts could not serve at once.
 constexpr int kMaxAgeInElectionTimeouts = 4;
+// How long leadership is not returned to a node that gave way. It also lets the next two leaders
+// recognize a fault that all links share.
+constexpr raft::Duration kGaveWayFor = 3 * ReplicationPolicy::kWaitForCommonCause;
 
 }  // namespace
 
@@ -84,6 +88,7 @@ Fitness PreferredLeaderMonitor::OwnFitness(const Placement& placement, raft::Tim
   if (core.disk_full()) return Fitness::kDiskFull;
   if (core.DiskStuck(now) || stalling_) return Fitness::kDiskStalled;
   if (replica.disk().database_full()) return Fitness::kDiskFull;
+  if (gave_way_ && now - *gave_way_ < kGaveWayFor) return Fitness::kGaveWay;
   if (placement.suspended_for.count() > 0) return Fitness::kSuspended;
   if (!core.configuration().established || core.state_lost()) return Fitness::kCatchingUp;
   const auto reached = [&](raft::NodeId id) -> std::uint64_t {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <set>
 #include <string>
 
@@ -32,6 +33,8 @@ class PreferredLeaderMonitor {
   bool Sweep(raft::Time now);
   // Tells the peers at once that this node must not become the leader. No Sweep() may follow.
   void OnShutdown();
+  // This node has stepped down because it could not replicate. It is unfit for a while.
+  void OnGaveWay(raft::Time now) { gave_way_ = now; }
 
   const PreferredLeaderPolicy& policy() const { return policy_; }
 
@@ -43,6 +46,7 @@ class PreferredLeaderMonitor {
   const Deps deps_;
   PreferredLeaderPolicy policy_;
   bool stalling_ = false;
+  std::optional<raft::Time> gave_way_;
 };
 
 }  // namespace quorate::server

@@ -40,6 +40,8 @@ std::string DescribeUnfitness(const Placement& placement) {
                          std::chrono::ceil<std::chrono::seconds>(placement.suspended_for).count());
     case Fitness::kIsolated:
       return "it cannot reach a majority of the voters";
+    case Fitness::kGaveWay:
+      return "as the leader, it recently could not replicate its entries";
   }
   return "it reports that it cannot lead";
 }

@@ -46,7 +46,8 @@ LeaderTransferPolicy::Input SlowLeaderMonitor::PolicyInput(
     // Only a leader knows which voters keep up.
     const bool ready = core.configuration().IsVoter(id) && (!leads || core.KeepsUp(now, id)) &&
                        link.last_heard && now - *link.last_heard < kMaxCandidateSilence &&
-                       link.placement.fitness != Fitness::kShuttingDown;
+                       link.placement.fitness != Fitness::kShuttingDown &&
+                       link.placement.fitness != Fitness::kGaveWay;
     if (!ready || !link.reported.commit) continue;
     input.candidates[id] = *link.reported.commit;
     input.priorities[id] = link.placement.EffectivePriority();

@@ -6,6 +6,7 @@
 //   preferred_leader_monitor.h  reports this node's priority and fitness, starts the transfer
 //   preferred_leader_policy.h   decides when a voter with a higher priority takes over
 //   stalled_leader_policy.h     decides who takes over from a leader with a stalled thread
+//   replication_policy.h        decides who takes over from a leader that cannot replicate
 //
 // The transfer itself is Raft::TransferLeadership() in raft/leader_transfer.cc. An operator's
 // request for one is served by src/server/service/leader_transfer_handler.cc.

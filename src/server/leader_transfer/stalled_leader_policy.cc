@@ -22,7 +22,7 @@ void StalledLeaderPolicy::Observe(const Input& input, raft::Time now) {
   std::map<raft::NodeId, raft::Time> healthy;
   for (const auto& [id, voter] : input.others) {
     const bool works = voter.fitness == Fitness::kFit || voter.fitness == Fitness::kSlow ||
-                       voter.fitness == Fitness::kSuspended ||
+                       voter.fitness == Fitness::kSuspended || voter.fitness == Fitness::kGaveWay ||
                        (voter.fitness == Fitness::kDiskFull && voter.keeps_up);
     if (works) healthy[id] = healthy_since_.try_emplace(id, now).first->second;
   }

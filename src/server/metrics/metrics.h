@@ -97,6 +97,10 @@ struct Metrics {
   // Automatic leader transfers that this node started.
   std::uint64_t transfers_for_priority = 0;
   std::uint64_t transfers_for_slowness = 0;
+  std::uint64_t transfers_for_replication = 0;
+  // Payloads of log entries: those that arrived from leaders, and those written to the log.
+  std::uint64_t received_entry_bytes = 0;
+  std::uint64_t appended_entry_bytes = 0;
   std::uint64_t connections_accepted = 0;
   // When the node's certificate chain and the first CA expire. Empty without TLS.
   std::optional<std::chrono::sys_seconds> certificate_expiry{};  // tls::Expiries::chain
@@ -115,6 +119,9 @@ struct Metrics {
   std::map<std::string, std::uint64_t> memory_use;  // by purpose
   std::uint64_t client_memory_bytes = 0;
   std::uint64_t client_memory_limit_bytes = 0;
+  // Both are set by the ReplicationMonitor.
+  std::map<raft::NodeId, raft::Duration> link_stalls;
+  std::string replication_failure;
   // Both are copied from the Raft core.
   bool joint_configuration = false;
   bool state_lost = false;

@@ -19,6 +19,13 @@ void AddNetwork(Families& all, const Metrics& metrics, const wire::NodeStatus& s
   for (const auto& peer : status.peers()) {
     AddGauge(connected, peer.connected() ? 1 : 0, {{"peer", std::to_string(peer.id())}});
   }
+  MetricFamily& entries =
+      Family(all, "quorate_peer_entry_bytes_total",
+             "Payload bytes of the log entries that arrived from leaders, including copies "
+             "(received), and of those written to this node's log (appended)",
+             MetricType::Counter);
+  AddCounter(entries, AsDouble(metrics.received_entry_bytes), {{"direction", "received"}});
+  AddCounter(entries, AsDouble(metrics.appended_entry_bytes), {{"direction", "appended"}});
   Gauge(all, "quorate_connections", "Number of open client connections",
         AsDouble(status.connections()));
   Counter(all, "quorate_connections_accepted_total",

@@ -107,11 +107,13 @@ void AddPlacement(Families& all, const Metrics& metrics, const wire::NodeStatus&
   MetricFamily& transfers =
       Family(all, "quorate_leader_transfers_total",
              "Automatic leader transfers started by this node, by cause: a voter with a higher "
-             "priority (priority) or a much faster voter (slow)",
+             "priority (priority), a much faster voter (slow), or entries that did not reach a "
+             "majority (replication)",
              MetricType::Counter);
   AddCounter(transfers, static_cast<double>(metrics.transfers_for_priority),
              {{"because", "priority"}});
   AddCounter(transfers, static_cast<double>(metrics.transfers_for_slowness), {{"because", "slow"}});
+  AddCounter(transfers, AsDouble(metrics.transfers_for_replication), {{"because", "replication"}});
 }
 
 }  // namespace quorate::server::families

@@ -122,6 +122,7 @@ Connection::Written Connection::WriteSome() {
       return error_ == boost::asio::error::would_block ? Written::kBlocked : Written::kBroken;
     }
     written_ += sent;
+    total_written_ += sent;
     last_progress_ = BootTime();
   }
   EmptyBuffer(output_, keep_capacity_);
@@ -218,6 +219,7 @@ void Connection::OnReadable() {
   boost::system::error_code error;
   const std::size_t received = stream_.read_some(buffer.data(), ReadLimit(buffer.size()), error);
   if (error && error != boost::asio::error::would_block) return Fail(stream_.DescribeError(error));
+  total_read_ += received;
   Consume({buffer.data(), received});
   if (!paused_ || state_ != State::kOpen) ArmRead();
 }
@@ -349,13 +351,6 @@ void Connection::Fail(const std::string& why) {
   const auto self = shared_from_this();
   Close();
   if (events != nullptr) events->OnClosed(why);
-}
-
-std::uint32_t Connection::ResentPackets() {
-  tcp_info info{};
-  socklen_t size = sizeof info;
-  const int failed = ::getsockopt(stream_.socket().native_handle(), IPPROTO_TCP, TCP_INFO, &info, &size);
-  return failed != 0 ? 0 : info.tcpi_total_retrans;
 }
 
 void Connection::EnlargeSendBuffer() {

@@ -14,6 +14,7 @@
 #include "raft/types.h"
 #include "src/memory/account.h"
 #include "src/server/net/handshake_order.h"
+#include "src/server/net/socket_stats.h"
 
 namespace quorate::server {
 
@@ -105,8 +106,10 @@ class Connection : public std::enable_shared_from_this<Connection> {
   std::optional<raft::Time> transferring_since() const;
   // Who is at the other end.
   const tls::Stream& stream() const { return stream_; }
-  // How many packets the kernel has had to send again.
-  std::uint32_t ResentPackets();
+  SocketStats Stats() { return ReadSocketStats(stream_.socket().native_handle()); }
+  // The bytes that were written to the stream and read from it, without the overhead of TLS.
+  std::uint64_t total_written() const { return total_written_; }
+  std::uint64_t total_read() const { return total_read_; }
   // For bulk transfers over long distances. Does nothing unless net.core.wmem_max allows a larger
   // buffer than the kernel would choose by itself.
   void EnlargeSendBuffer();
@@ -148,6 +151,8 @@ class Connection : public std::enable_shared_from_this<Connection> {
   std::string output_;
   std::size_t keep_capacity_ = kDefaultKeptBytes;
   std::size_t written_ = 0;  // of output_
+  std::uint64_t total_written_ = 0;
+  std::uint64_t total_read_ = 0;
   boost::system::error_code error_;  // why nothing more could be written
   raft::Time last_progress_{0};
   raft::Time last_received_{0};  // while has_part()

@@ -1,5 +1,6 @@
 #include "src/server/peer/peer_inbound.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "client/proto/wire.pb.h"
@@ -41,6 +42,10 @@ PeerInbound::~PeerInbound() {
   } else {
     connection_->CloseAfterFlush();
   }
+}
+
+std::uint64_t PeerInbound::CountArrivedBytes() const {
+  return std::max(connection_->total_read(), connection_->Stats().received_bytes);
 }
 
 // Each of the following handlers may destroy *this.
@@ -206,6 +211,8 @@ void PeerInbound::OnPing(const wire::Frame& frame) {
   peer::Pong pong;
   *pong.mutable_speed() = Encode(context.latency);
   pong.set_wall_clock_us(WallClock().count());
+  pong.mutable_arrived()->set_append_bytes(transport_.ArrivedFrom(uuid_, peer::APPEND));
+  pong.mutable_arrived()->set_snapshot_bytes(transport_.ArrivedFrom(uuid_, peer::SNAPSHOT));
   const std::size_t queued = connection_->queued_bytes();
   wire::AppendFrame(connection_->Output(), wire::FrameType::kPeerPing, wire::kFlagReply,
                     frame.request_id, pong, std::string_view());

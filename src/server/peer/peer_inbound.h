@@ -26,6 +26,8 @@ class PeerInbound final : private ConnectionEvents {
   const std::string& peer_address() const { return peer_address_; }
   bool accepts_gateways() const { return accepts_gateways_; }
   raft::Time accepted_at() const { return accepted_at_; }
+  // Includes incomplete frames and, if the kernel counts them, incomplete TLS records.
+  std::uint64_t CountArrivedBytes() const;
   // Whether it may stay once more: true the first time.
   bool Spare() { return !std::exchange(spared_, true); }
 

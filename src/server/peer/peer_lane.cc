@@ -18,7 +18,7 @@ constexpr raft::Duration kMaxBackoff{1'000'000};
 constexpr std::chrono::milliseconds kDialTimeout{1'000};
 // A connection is closed when sent data stays unacknowledged for this long. Heartbeats ensure that
 // there always is data to acknowledge.
-constexpr raft::Duration kLaneAckTimeout{2'000'000};
+constexpr raft::Duration kLaneAckTimeout = LinkWatchdog::kDeadAfter;
 // The core has at most Options::max_inflight_bytes in flight to a peer. This limit covers those and
 // all other messages.
 constexpr std::size_t kMaxQueuedBytes = 16 << 20;
@@ -142,9 +142,26 @@ void PeerLane::Send(const SnapshotMessage& message) {
   context_.prober.OnSent(peer_, connection_->queued_bytes() - queued);
 }
 
+bool PeerLane::sends_pings() const {
+  return open() && peer_features_ >= kKnowsPings;
+}
+
+// The kernel's count includes the overhead of TLS, so the difference alone could fall.
+LaneSample PeerLane::Sample() {
+  if (!open()) return {.breaks = breaks_};
+  const SocketStats socket = connection_->Stats();
+  const std::uint64_t written = connection_->total_written() - handshake_bytes_;
+  acknowledged_ = std::max(acknowledged_, written - std::min(written, socket.unacknowledged_bytes));
+  return {true, breaks_, written + connection_->queued_bytes(), acknowledged_, socket};
+}
+
+void PeerLane::Replace() {
+  if (open()) GiveUp("the connection has stopped delivering data");
+}
+
 void PeerLane::Ping() {
   if (state_ != State::kOpen) return context_.prober.OnDropped(peer_);
-  if (peer_features_ < kKnowsPings) return;
+  if (!sends_pings()) return;
   peer::Ping ping;
   *ping.mutable_speed() = Encode(context_.latency);
   *ping.mutable_placement() = Encode(context_.placement);
@@ -227,6 +244,8 @@ void PeerLane::OnHelloReply(const peer::PeerHelloReply& reply) {
   if (!CheckRelease()) return;
   timer_.cancel();
   state_ = State::kOpen;
+  handshake_bytes_ = connection_->total_written();
+  acknowledged_ = 0;
   if (lane_ == peer::CONTROL) context_.prober.SetRejection(peer_, {});
   reached_ = dialled_;
   if (target_ < addresses_.size() && target().address == dialled_) {
@@ -255,6 +274,10 @@ void PeerLane::OnPong(const wire::Frame& frame) {
   const raft::Time now = BootTime();
   context_.prober.OnHeard(peer_, now, frame.total_bytes);
   context_.prober.OnLatencyReport(peer_, Decode(pong.speed()), now);
+  std::optional<ArrivedBytes> arrived;
+  if (pong.has_arrived())
+    arrived = {pong.arrived().append_bytes(), pong.arrived().snapshot_bytes()};
+  context_.prober.OnArrivalReport(peer_, arrived);
   context_.prober.OnPong(peer_, frame.request_id, ClockDifference(pong.wall_clock_us()), now);
 }
 
@@ -277,6 +300,7 @@ void PeerLane::OnRefused(const std::string& reason) {
 void PeerLane::GiveUp(const std::string& reason, LinkRejection rejection) {
   if (lane_ == peer::CONTROL) context_.prober.SetRejection(peer_, std::move(rejection));
   const bool was_open = state_ == State::kOpen;
+  if (was_open) ++breaks_;
   ++*attempt_;
   state_ = State::kWaiting;
   if (connection_) connection_->Close();
@@ -294,7 +318,7 @@ void PeerLane::GiveUp(const std::string& reason, LinkRejection rejection) {
   timer_.async_wait([this, current = Current()](const error_code& error) {
     if (!error && current()) Dial();
   });
-  if (was_open && lane_ != peer::SNAPSHOT) context_.events.OnPeerUnreachable(peer_);
+  if (was_open && lane_ == peer::APPEND) context_.events.OnPeerUnreachable(peer_);
 }
 
 void PeerLane::LogOnce(const std::string& state, bool warn) {

@@ -39,8 +39,10 @@ class PeerLane final : private ConnectionEvents {
   HostPort address() const { return reached_.value_or(addresses_.front()); }
   bool open() const { return state_ == State::kOpen; }
   std::size_t queued_bytes() const { return connection_ ? connection_->queued_bytes() : 0; }
-  // Of the present connection.
-  std::uint32_t resent_packets() const { return connection_ ? connection_->ResentPackets() : 0; }
+  bool sends_pings() const;
+  LaneSample Sample();
+  // Closes an open connection that delivers nothing, and dials again.
+  void Replace();
   // False if the queue is full: the message was dropped. Not open: dropped as well, but the core
   // knows already.
   bool Send(const raft::Message& message, const ReadOrigins& askers);
@@ -91,6 +93,9 @@ class PeerLane final : private ConnectionEvents {
   std::shared_ptr<Connection> connection_;
   bool plain_ = false;  // dials so next: the peer did not know TLS
   std::uint32_t peer_features_ = 0;  // raft::kFeatureVersion at its other end
+  std::uint64_t breaks_ = 0;         // open connections that were lost
+  std::uint64_t handshake_bytes_ = 0;
+  std::uint64_t acknowledged_ = 0;   // LaneSample::acknowledged
 };
 
 }  // namespace quorate::server

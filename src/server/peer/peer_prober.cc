@@ -13,6 +13,14 @@ constexpr raft::Duration kRoundTripWindow{10'000'000};
 // Long enough to include a ping that was not queued anywhere. The error of the clock offset is at
 // most half of that ping's round trip.
 constexpr raft::Duration kClockOffsetWindow{15'000'000};
+// A lane with this much unacknowledged data has a backlog. It is more than TCP's initial window.
+constexpr std::uint64_t kLaneBacklogBytes = 16 << 10;
+
+// Updates `last`. A smaller total means that the connection is a new one.
+std::uint64_t ConnectionIncrease(std::uint64_t& last, std::uint64_t total) {
+  const std::uint64_t before = std::exchange(last, total);
+  return total < before ? total : total - before;
+}
 
 }  // namespace
 
@@ -118,9 +126,37 @@ void PeerProber::OnDropped(raft::NodeId peer) {
 void PeerProber::OnRetransmits(raft::NodeId peer, std::uint64_t packets) {
   const auto found = records_.find(peer);
   if (found == records_.end()) return;
-  const std::uint64_t before = std::exchange(found->second.resent_packets, packets);
-  // A smaller total means that the connection is a new one.
-  links_[peer].resent_packets += packets < before ? packets : packets - before;
+  links_[peer].resent_packets += ConnectionIncrease(found->second.resent_packets, packets);
+}
+
+void PeerProber::OnSockets(raft::NodeId peer, const LinkSample& sample) {
+  const auto found = records_.find(peer);
+  if (found == records_.end()) return;
+  Record& record = found->second;
+  LinkStats& link = links_[peer];
+  const SocketStats& control = sample.control.socket;
+  OnRetransmits(peer, control.resent_packets);
+  link.sent_packets += ConnectionIncrease(record.sent_packets, control.sent_packets);
+  link.spurious_packets += ConnectionIncrease(record.spurious_packets, control.spurious_packets);
+  link.queued_bytes = 0;
+  link.transfer_round_trip.reset();
+  std::uint64_t longest = kLaneBacklogBytes;
+  const std::array lanes{&sample.control, &sample.append, &sample.snapshot};
+  for (std::size_t i = 0; i < lanes.size(); ++i) {
+    link.delivered_bytes += ConnectionIncrease(record.acknowledged[i], lanes[i]->acknowledged);
+    const std::uint64_t queued = lanes[i]->queued - lanes[i]->acknowledged;
+    link.queued_bytes += queued;
+    if (queued < longest) continue;
+    longest = queued;
+    link.transfer_round_trip = lanes[i]->socket.round_trip;
+  }
+}
+
+void PeerProber::OnArrivalReport(raft::NodeId peer, const std::optional<ArrivedBytes>& arrived) {
+  const auto found = links_.find(peer);
+  if (found == links_.end()) return;
+  ++found->second.pongs;
+  found->second.arrived = arrived;
 }
 
 void PeerProber::Summarize(const std::deque<Sample>& samples, raft::Time now, LinkStats& link) {

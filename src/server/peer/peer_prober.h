@@ -2,6 +2,7 @@
 // I/O: peer_transport.h sends the pings and reports the pongs.
 #pragma once
 
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <deque>
@@ -10,6 +11,7 @@
 #include <string>
 
 #include "raft/types.h"
+#include "src/server/peer/link_watchdog.h"
 #include "src/server/peer/placement.h"
 #include "src/server/util/histogram.h"
 
@@ -45,8 +47,16 @@ struct LinkStats {
   std::uint64_t received_bytes = 0;
   std::uint64_t dropped_messages = 0;  // for lack of a connection, or of room in its queue
   std::uint64_t pings = 0;
-  std::uint64_t lost_pings = 0;          // not answered within 5 s
-  std::uint64_t resent_packets = 0;      // TCP retransmissions on the control lane
+  std::uint64_t lost_pings = 0;      // not answered within 5 s
+  std::uint64_t resent_packets = 0;  // TCP retransmissions on the control lane
+  std::uint64_t sent_packets = 0;    // likewise, see SocketStats
+  std::uint64_t spurious_packets = 0;
+  std::uint64_t delivered_bytes = 0;  // of all lanes, acknowledged by TCP
+  std::uint64_t pongs = 0;            // including late ones
+  // Now.
+  std::uint64_t queued_bytes = 0;                     // of all lanes, not yet acknowledged by TCP
+  std::optional<raft::Duration> transfer_round_trip;  // TCP's, of a lane with a backlog
+  std::optional<ArrivedBytes> arrived;
   std::optional<raft::Time> last_heard;  // when the last frame of any type arrived
   std::optional<raft::Time> last_ping;   // from the peer
   std::optional<raft::Time> last_pong;
@@ -79,6 +89,9 @@ class PeerProber {
   void SetRejection(raft::NodeId peer, LinkRejection rejection);
   // `packets` is the total of the current connection.
   void OnRetransmits(raft::NodeId peer, std::uint64_t packets);
+  void OnSockets(raft::NodeId peer, const LinkSample& sample);
+  // Called for every pong.
+  void OnArrivalReport(raft::NodeId peer, const std::optional<ArrivedBytes>& arrived);
 
   const std::map<raft::NodeId, LinkStats>& links() const { return links_; }
   // The default placement if the peer has reported none.
@@ -99,7 +112,11 @@ class PeerProber {
     std::deque<PendingPing> unanswered;
     std::deque<Sample> samples;  // from the last 15 s
     raft::Time reported_at{0};
-    std::uint64_t resent_packets = 0;  // total of the current connection
+    // The totals of the current connections.
+    std::uint64_t resent_packets = 0;
+    std::uint64_t sent_packets = 0;
+    std::uint64_t spurious_packets = 0;
+    std::array<std::uint64_t, 3> acknowledged{};  // by lane
   };
 
   static void Summarize(const std::deque<Sample>& samples, raft::Time now, LinkStats& link);

@@ -76,13 +76,46 @@ void PeerTransport::Ping() {
   context_.traced_entries.clear();
 }
 
+LinkSample PeerTransport::SampleLink(raft::NodeId id, const Peer& peer) const {
+  const LinkStats& link = context_.prober.links().at(id);
+  return {.control = peer.control->Sample(),
+          .append = peer.append->Sample(),
+          .snapshot = peer.snapshot->Sample(),
+          .expects_pongs = peer.control->sends_pings(),
+          .pongs = link.pongs,
+          .arrived = link.arrived,
+          .round_trip = link.round_trip.value_or(raft::Duration(0))};
+}
+
+void PeerTransport::CheckLinks() {
+  for (auto& [id, peer] : peers_) {
+    const LinkWatchdog::Verdict dead = peer.watchdog.Tick(SampleLink(id, peer));
+    if (dead.control) peer.control->Replace();
+    if (dead.append) peer.append->Replace();
+    if (dead.snapshot) peer.snapshot->Replace();
+  }
+}
+
+Delivery PeerTransport::DeliveryTo(raft::NodeId peer) const {
+  const auto found = peers_.find(peer);
+  return found == peers_.end() ? Delivery() : found->second.watchdog.delivery();
+}
+
+void PeerTransport::SampleSockets() {
+  for (const auto& [id, peer] : peers_) context_.prober.OnSockets(id, SampleLink(id, peer));
+}
+
+std::uint64_t PeerTransport::ArrivedFrom(const raft::Uuid& uuid, peer::Lane lane) const {
+  for (const auto& inbound : inbound_) {
+    if (inbound->uuid() == uuid && inbound->lane() == lane) return inbound->CountArrivedBytes();
+  }
+  return 0;
+}
+
 void PeerTransport::Sweep(raft::Time now) {
   std::erase_if(inbound_, [&](const std::unique_ptr<PeerInbound>& inbound) {
     return !inbound->greeted() && now - inbound->accepted_at() > kHelloTimeout;
   });
-  for (const auto& [id, peer] : peers_) {
-    context_.prober.OnRetransmits(id, peer.control->resent_packets());
-  }
   context_.prober.Sweep(now);
   DisconnectRemovedMembers();
   DisconnectOldReleases();
@@ -117,7 +150,7 @@ void PeerTransport::Send(const raft::Message& message, const ReadOrigins& askers
   Peer& peer = found->second;
   const bool entries = std::holds_alternative<raft::Append>(message.body);
   PeerLane& lane = entries ? *peer.append : *peer.control;
-  if (!lane.Send(message, askers)) ReportOverflow(message.to, peer);
+  if (!lane.Send(message, askers) && entries) ReportOverflow(message.to, peer);
 }
 
 void PeerTransport::Send(raft::NodeId to, const SnapshotMessage& message) {

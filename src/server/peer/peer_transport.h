@@ -8,6 +8,7 @@
 //   peer_codec.h          messages to frames and back
 //   message_validation.h  rejects messages that contradict the Raft state
 //   peer_prober.h         round-trip time, loss and clock offset of each link
+//   link_watchdog.h       tells dead connections from slow ones
 //   read_origins.h, state_hash.h, traced_entry.h: diagnostics that messages and pings carry
 //
 // Delivery is best effort, as Raft allows: a message that cannot be queued at once is dropped.
@@ -60,7 +61,7 @@ class PeerEvents {
   // Runs before OnPeerMessage(). An invalid message is dropped, and its connection is closed.
   virtual Validation<const char*> ValidateMessage(const raft::Message&) const { return {}; }
   virtual void OnPeerSnapshot(raft::NodeId from, const SnapshotMessage& message) = 0;
-  // Messages to the peer were probably lost.
+  // Appends to the peer were probably lost.
   virtual void OnPeerUnreachable(raft::NodeId peer) = 0;
   // A handshake has succeeded. The peer serves clients at `client_address`.
   virtual void OnPeerIdentified(raft::NodeId peer, const std::string& client_address) = 0;
@@ -136,6 +137,11 @@ class PeerTransport {
   }
   // Pings every peer. Called four times a second, so that pings outnumber lost packets.
   void Ping();
+  // Called once per kLinkTick. Replaces dead connections, and updates DeliveryTo().
+  void CheckLinks();
+  Delivery DeliveryTo(raft::NodeId peer) const;
+  // Reads the sockets' counters into prober().
+  void SampleSockets();
   // Called once a second. Closes connections whose handshake has timed out, and those of removed
   // members.
   void Sweep(raft::Time now);
@@ -171,6 +177,7 @@ class PeerTransport {
     std::unique_ptr<PeerLane> append;
     std::unique_ptr<PeerLane> snapshot;
     bool overflow_reported = false;
+    LinkWatchdog watchdog;
   };
 
   void ConnectTo(raft::NodeId id, const std::vector<HostPort>& addresses);
@@ -179,7 +186,9 @@ class PeerTransport {
   void DisconnectRemovedMembers();
   void DisconnectOldReleases();
   void ReportOverflow(raft::NodeId id, Peer& peer);
+  LinkSample SampleLink(raft::NodeId id, const Peer& peer) const;
   // Called by PeerInbound.
+  std::uint64_t ArrivedFrom(const raft::Uuid& uuid, peer::Lane lane) const;
   void OnJoinAdmitted(raft::NodeId id);
   void OnInboundHello(PeerInbound& inbound);
   void RemoveInbound(PeerInbound* inbound);  // destroys it

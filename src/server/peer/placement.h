@@ -26,7 +26,8 @@ enum class Fitness : std::uint8_t {
   kSlow = 6,         // as the leader, it would transfer leadership for slowness
   kSuspended = 7,    // it did so recently
   kIsolated = 8,     // from a majority of the voters
-  kLast = kIsolated,
+  kGaveWay = 9,      // as the leader, it recently could not replicate its entries
+  kLast = kGaveWay,
 };
 
 struct Placement {
@@ -36,6 +37,7 @@ struct Placement {
   raft::Duration suspended_for{0};   // the rest of the suspension of its priority
   std::uint64_t boot_id = 0;         // reveals a restart between two reports
   std::set<raft::NodeId> reaches{};  // the members with which it has links in both directions
+  bool commits_stalled = false;      // it leads, and its entries neither commit nor move
 
   // The priority that counts when a leader must choose a successor now.
   std::uint32_t EffectivePriority() const { return fitness == Fitness::kFit ? priority : 0; }

@@ -15,6 +15,7 @@ peer::Placement Encode(const Placement& placement) {
   message.set_suspended_s(static_cast<std::uint32_t>(
       std::chrono::ceil<std::chrono::seconds>(placement.suspended_for).count()));
   message.set_boot_id(placement.boot_id);
+  message.set_commits_stalled(placement.commits_stalled);
   for (const raft::NodeId id : placement.reaches) message.add_reaches(id);
   return message;
 }
@@ -22,7 +23,8 @@ peer::Placement Encode(const Placement& placement) {
 Placement Decode(const peer::Placement& message) {
   Placement placement{.priority = std::min(message.leader_priority(), kMaxLeaderPriority),
                       .suspended_for = std::chrono::seconds(message.suspended_s()),
-                      .boot_id = message.boot_id()};
+                      .boot_id = message.boot_id(),
+                      .commits_stalled = message.commits_stalled()};
   if (ValidateZone(message.zone())) placement.zone = message.zone();
   if (message.fitness() <= static_cast<std::uint32_t>(Fitness::kLast)) {
     placement.fitness = static_cast<Fitness>(message.fitness());

@@ -81,10 +81,11 @@ std::string Monitor::ForwardingFailure() const {
 wire::NodeStatus Monitor::Status() const {
   const auto access = deps_.replica.state().access();
   const bool open = IsOpenToAll(deps_.exposure, access.get());
-  wire::NodeStatus status = BuildStatus(
-      {deps_.replica, deps_.transport, deps_.service, deps_.preferred_leader, deps_.etcd_urls,
-       deps_.started, open, ForwardingFailure(), deps_.metrics.threads.DescribeStall()},
-      BootTime());
+  wire::NodeStatus status =
+      BuildStatus({deps_.replica, deps_.transport, deps_.service, deps_.preferred_leader,
+                   deps_.etcd_urls, deps_.started, open, ForwardingFailure(),
+                   deps_.metrics.threads.DescribeStall(), deps_.metrics.replication_failure},
+                  BootTime());
   if (deps_.securities.empty()) return status;
   if (const auto valid = deps_.securities.front()->ValidateForUsers(access.get()); !valid) {
     status.set_not_ready_reason(valid.error());

@@ -144,7 +144,17 @@ Json Microseconds(const std::optional<raft::Duration>& time) {
   return time ? Json(time->count()) : Json();
 }
 
-Json PeerStatsJson(const wire::NodeStatus& status, const PeerProber& prober, raft::Time now) {
+void AddTrafficFields(const LinkStats& link, Json& json) {
+  json["resent_packets"] = link.resent_packets;
+  json["sent_packets"] = link.sent_packets;
+  if (link.spurious_packets != 0) json["spurious_packets"] = link.spurious_packets;
+  json["delivered_bytes"] = link.delivered_bytes;
+  json["queued_bytes"] = link.queued_bytes;
+  if (link.transfer_round_trip) json["transfer_round_trip_us"] = link.transfer_round_trip->count();
+}
+
+Json PeerStatsJson(const wire::NodeStatus& status, const PeerProber& prober, const Metrics& metrics,
+                   raft::Time now) {
   Json peers = Json::array();
   const auto since = [now](const std::optional<raft::Time>& time) {
     return time ? Json((now - *time).count() / 1000) : Json();
@@ -152,6 +162,10 @@ Json PeerStatsJson(const wire::NodeStatus& status, const PeerProber& prober, raf
   for (const wire::PeerStatus& peer : status.peers()) {
     Json json = {{"id", peer.id()}, {"connected", peer.connected()}};
     if (!peer.state().empty()) json["lag"] = peer.lag();
+    if (const auto stall = metrics.link_stalls.find(peer.id());
+        stall != metrics.link_stalls.end()) {
+      json["stalled_ms"] = stall->second.count() / 1000;
+    }
     if (const auto found = prober.links().find(peer.id()); found != prober.links().end()) {
       const LinkStats& link = found->second;
       json["round_trip_us"] = Microseconds(link.round_trip);
@@ -159,7 +173,7 @@ Json PeerStatsJson(const wire::NodeStatus& status, const PeerProber& prober, raf
       json["slowest_us"] = Microseconds(link.max_round_trip);
       json["pings"] = link.pings;
       json["lost_pings"] = link.lost_pings;
-      json["resent_packets"] = link.resent_packets;
+      AddTrafficFields(link, json);
       json["heard_ms"] = since(link.last_heard);
       json["answered_ms"] = since(link.last_pong);
       json["clock_us"] = Microseconds(link.clock_offset);
@@ -243,7 +257,7 @@ void StatsHistory::Record(const Sources& from) {
                  {"large", TopEntryJson(from.loads.large)},
                  {"client_bytes", TopEntryPartJson(from.loads.large, /*operation=*/false)},
                  {"operation_bytes", TopEntryPartJson(from.loads.large, /*operation=*/true)},
-                 {"peers", PeerStatsJson(status, from.prober, from.now)}};
+                 {"peers", PeerStatsJson(status, from.prober, from.metrics, from.now)}};
   if (const auto expiry = from.metrics.certificate_expiry) {
     const std::chrono::duration<double, std::ratio<86400>> left = expiry->time_since_epoch() - wall;
     second["certificate_days"] = left.count();

@@ -61,6 +61,7 @@ std::string NotReady(const StatusSources& from, raft::Time now) {
   if (core.state_lost() && (core.role() == raft::Role::kLeader || !replica.fetching())) {
     return "this node has lost its database and is waiting for a snapshot from another member";
   }
+  if (!from.replication_failure.empty()) return from.replication_failure;
   if (core.role() == raft::Role::kLeader) {
     return core.last_confirmed() ? "" : "this node is the leader, but a majority has not "
                                         "confirmed it yet";

@@ -24,6 +24,7 @@ struct StatusSources {
   bool open_to_all = false;
   std::string forwarding_failure{};  // see ForwardingProbe
   std::string stall{};               // ThreadDelays::DescribeStall()
+  std::string replication_failure{};  // see ReplicationMonitor
 };
 
 // `now` must have been read for this purpose: the age is counted from it.
