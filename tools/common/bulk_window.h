@@ -23,7 +23,7 @@ class BulkWindow {
   // One request, and the state in which it was sent.
   struct Flight {
     std::size_t bytes = 0;
-    std::size_t bytes_ahead = 0;
+    bool unqueued = false;  // as little as possible was ahead of it
     std::uint64_t acknowledged_before = 0;
     Time sent{};
   };
@@ -33,7 +33,7 @@ class BulkWindow {
   std::size_t bytes() const { return bytes_; }
 
   Flight OnSent(std::size_t bytes, Time now) {
-    const Flight flight{bytes, in_flight_, acknowledged_, now};
+    const Flight flight{bytes, in_flight_ == 0 || bytes_ == kMinBytes, acknowledged_, now};
     in_flight_ += bytes;
     return flight;
   }
@@ -48,10 +48,12 @@ class BulkWindow {
     const Seconds target = base_latency_ + kQueueTime;
     const double gain = target / std::max(latency, target / kMaxGain);
     const auto delivered = static_cast<double>(acknowledged_ - flight.acknowledged_before);
-    const auto fitting =
-        std::clamp(static_cast<std::size_t>(delivered * gain), kMinBytes, kMaxBytes);
-    // A prompt reply never shrinks the window, because the input may have been the limit.
-    bytes_ = latency <= target ? std::max(bytes_, fitting) : fitting;
+    // A prompt reply never shrinks the window, because the input may have been the limit. A late
+    // one shrinks it by at least one request.
+    const double fitting = latency <= target
+                               ? std::max(static_cast<double>(bytes_), delivered * gain)
+                               : (delivered - static_cast<double>(flight.bytes)) * gain;
+    bytes_ = std::clamp(static_cast<std::size_t>(fitting), kMinBytes, kMaxBytes);
   }
 
  private:
@@ -68,7 +70,7 @@ class BulkWindow {
 
   // Only a request with little ahead of it can show that the path has become longer.
   void UpdateBaseLatency(const Flight& flight, Seconds latency) {
-    if (flight.bytes_ahead < kMinBytes) {
+    if (flight.unqueued) {
       base_latency_ = flight.bytes <= kInitialBytes ? kMaxBaseLatency : kMaxBaseLatencyIfLarge;
     }
     base_latency_ = std::min(base_latency_, latency);

@@ -193,6 +193,53 @@ TEST(ClientRouting, ARepeatableWriteStaysWithALeaderThatAnswersPings) {
   EXPECT_EQ(opened.error().attempts, 1) << opened.error().detail;
 }
 
+// Node 1 is silent after its handshake. Node 2 names `leader`, and would accept every write.
+struct SilentLeader {
+  void Answer(FakeSession& session, const FakeRequest& request) {
+    if (request.type == wire::FrameType::kWrite) ++writes_to_other;
+    if (request.type != wire::FrameType::kPing)
+      return session.Reply(request, testing::Success(2, 1));
+    wire::PingReply reply;
+    reply.mutable_leader()->set_node_id(leader);
+    std::string frame;
+    wire::AppendFrame(frame, request.type, wire::kFlagReply, request.id, reply, std::string_view());
+    session.Raw(std::move(frame));
+  }
+
+  std::atomic<std::uint64_t> leader = 1;
+  std::atomic<int> writes_to_other = 0;
+  FakeNode other{
+      {.id = 2,
+       .leader = MakeHint(1, ""),
+       .feature_version = wire::kIdempotencyVersion,
+       .confirmation_us = 100},
+      [this](FakeSession& session, const FakeRequest& request) { Answer(session, request); }};
+  FakeNode silent{{.id = 1,
+                   .leader = MakeHint(1, ""),
+                   .members = {MakeHint(2, other.address())},
+                   .feature_version = wire::kIdempotencyVersion,
+                   .confirmation_us = 100},
+                  testing::Silence};
+  Client client{At({silent.address()})};
+};
+
+TEST(ClientRouting, AFollowerOfASilentLeaderGetsPingsInsteadOfWrites) {
+  SilentLeader cluster;
+  const std::string value(100'000, 'v');
+  EXPECT_FALSE(cluster.client.Put("sent", value, {.timeout = 1s, .idempotency_key = "1"}));
+  EXPECT_FALSE(cluster.client.Put("new", value, {.timeout = 200ms}));
+  EXPECT_EQ(cluster.writes_to_other, 0);
+}
+
+TEST(ClientRouting, ARepeatableWriteLeavesASilentLeaderThatWasReplaced) {
+  SilentLeader cluster;
+  cluster.leader = 2;
+  const auto put =
+      cluster.client.Put("k", std::string(100'000, 'v'), {.timeout = 3s, .idempotency_key = "1"});
+  ASSERT_TRUE(put) << put.error().detail;
+  EXPECT_EQ(cluster.writes_to_other, 1);
+}
+
 TEST(ClientRouting, AReadLeavesANodeThatAnswersOnlyPings) {
   const FakeNode other({.id = 2}, KeyValueScript(2));
   const FakeNode stuck({.id = 1,

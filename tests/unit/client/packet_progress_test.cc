@@ -1,0 +1,61 @@
+// Which of the kernel's TCP counters show that a transfer advances.
+#include "client/net/packet_progress.h"
+
+#include <gtest/gtest.h>
+
+#include <array>
+#include <boost/asio/io_context.hpp>
+#include <boost/asio/ip/tcp.hpp>
+#include <boost/asio/read.hpp>
+
+namespace quorate::internal::packet_progress_test {
+namespace {
+
+using portability::TcpCounters;
+
+bool Advances(const TcpCounters& before, const TcpCounters& after, bool gets_receipts) {
+  PacketProgress progress;
+  EXPECT_FALSE(progress.Advanced(before, gets_receipts));
+  return progress.Advanced(after, gets_receipts);
+}
+
+TEST(PacketProgress, PacketsBehindALostOneCountInBothDirections) {
+  EXPECT_TRUE(Advances({.received_packets = 1}, {.received_packets = 2}, true));
+  EXPECT_TRUE(Advances({.packets_past_loss = 1}, {.packets_past_loss = 2}, true));
+  EXPECT_FALSE(Advances({.packets_past_loss = 2}, {.packets_past_loss = 2}, true));
+}
+
+TEST(PacketProgress, AcknowledgementsCountOnlyForABacklogWithoutReceipts) {
+  EXPECT_TRUE(Advances({.unsent_bytes = 9}, {.acknowledged_bytes = 9}, false));
+  EXPECT_FALSE(Advances({.unsent_bytes = 9}, {.acknowledged_bytes = 9}, true));
+  EXPECT_FALSE(Advances({}, {.acknowledged_bytes = 9}, false));
+}
+
+TEST(PacketProgress, APacketThatWasReadDoesNotCountAgain) {
+  PacketProgress progress;
+  progress.Advanced({}, true);
+  progress.Reset();
+  EXPECT_FALSE(progress.Advanced({.received_packets = 1}, true));
+}
+
+TEST(PacketProgress, TheKernelCountsAnExchange) {
+  namespace asio = boost::asio;
+  asio::io_context loop;
+  asio::ip::tcp::acceptor acceptor(loop, {asio::ip::address_v4::loopback(), 0});
+  asio::ip::tcp::socket client(loop);
+  client.connect(acceptor.local_endpoint());
+  auto server = acceptor.accept();
+  const TcpCounters before = portability::ReadTcpCounters(client.native_handle());
+  std::array<char, 100> bytes{};
+  client.send(asio::buffer(bytes));
+  asio::read(server, asio::buffer(bytes));
+  server.send(asio::buffer(bytes));
+  asio::read(client, asio::buffer(bytes));
+  const TcpCounters after = portability::ReadTcpCounters(client.native_handle());
+  EXPECT_EQ(after.acknowledged_bytes - before.acknowledged_bytes, bytes.size());
+  EXPECT_GT(after.received_packets, before.received_packets);
+  EXPECT_EQ(after.unsent_bytes, 0U);
+}
+
+}  // namespace
+}  // namespace quorate::internal::packet_progress_test
