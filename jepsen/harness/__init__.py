@@ -8,6 +8,7 @@
     etcd/            the workloads that use the etcd port; thread_driver.py runs their clients
     neighbours/      the workload in which one user tries to harm others with legal requests
     job_queue/       the workload that uses the C++ library's recipes together
+    everyday/        the workload of ordinary loads on narrow and distant links, without faults
     simulation/      --simulate and search; fault_list.py: the schedule of a shrunk test
     verification.py  `quorate verify` at the end of a test
     database.py      other databases: nodes by a script, and a program that speaks JSON lines; database_driver.py: their clients

@@ -17,6 +17,7 @@ from cluster import CREDENTIALS, ClusterError
 from harness import BUG, HarnessError, INTERRUPTED, INVALID, USAGE, controls, database, fault_list, kill_rounds, plan as plans, recheck, suite, test
 from harness.all_features import settings as all_features
 from harness.etcd import settings as etcd
+from harness.everyday import settings as everyday
 from harness.job_queue import settings as job_queue
 from harness.neighbours import settings as neighbours
 from harness.simulation import search
@@ -58,6 +59,7 @@ Ctrl-C stops the test early, heals the faults and still checks the history. A si
   jepsen/run test -w all-features --time 60               use every feature under kills, partitions and membership changes
   jepsen/run test -w neighbours --secure --time 60        check that one user's bursts do not harm other users
   jepsen/run test -w job-queue -n partitions,pause,kill-all --time 60    use the C++ library's recipes together
+  jepsen/run test -w everyday --simulate --seed 7         check that an ordinary load succeeds on narrow and distant links
   jepsen/run test -w etcd-watch -n partitions,kill        test watches through the etcd port
   jepsen/run test -w watch -n partitions --hold 15s --time 40    keep partitions long enough to expose a stuck watcher
   jepsen/run test -w lock -n replace-all --time 30        replace every member while the clients keep running
@@ -190,7 +192,7 @@ def parser_of_all():
 
     every = add("test-all", help="run many tests", description="Run every workload under every -n, print a summary and exit with the worst exit code.\n\n"
                 "  jepsen/run test-all --time 10\n  jepsen/run test-all -w register,bank -n partitions -n kill,pause")
-    every.add_argument("-w", "--workload", help="run these comma-separated workloads (default: all except lock-unfenced, all-features, neighbours, job-queue and etcd-*)")
+    every.add_argument("-w", "--workload", help="run these comma-separated workloads (default: all except lock-unfenced, all-features, neighbours, job-queue, everyday and etcd-*)")
     every.add_argument("-n", "--nemesis", action="append", help="add a set of nemeses (repeatable, default: each group)")
     common(every, seconds=15)
 
@@ -374,7 +376,7 @@ def do_test_all(options):
 
 def do_search(options):
     recipe = controls.RECIPES.get(options.control)
-    workloads = options.workload.split(",") if options.workload else [recipe["workload"]] if recipe else search.all_workloads()
+    workloads = options.workload.split(",") if options.workload else [recipe["workload"]] if recipe else search.all_workloads(options.secure)
     if not options.workload:
         named = (options.nemesis or "").split(",")
         workloads = [name for name in workloads if not plans.unsuitable(plans.Plan(name), named)] or workloads
@@ -382,7 +384,7 @@ def do_search(options):
 
     def plan_of(seed):
         plan, _ = test_plan(argparse.Namespace(**given | {"seed": seed, "workload": workloads[seed % len(workloads)]}))
-        if options.nemesis or recipe:
+        if options.nemesis or recipe or plan.everyday:
             return plan
         if not options.network and not options.profile:
             plan.network = search.seeded_network(seed)
@@ -448,7 +450,7 @@ def do_regions(options):
 
 def do_list(options):
     there = {"workloads": {name: entry["help"] for name, entry in (plans.workloads() | etcd.WORKLOADS).items()}
-             | {all_features.NAME: all_features.HELP, neighbours.NAME: neighbours.HELP, job_queue.NAME: job_queue.HELP},
+             | {all_features.NAME: all_features.HELP, neighbours.NAME: neighbours.HELP, job_queue.NAME: job_queue.HELP, everyday.NAME: everyday.HELP},
              "bursts (-w neighbours)": neighbours.describe_bursts(),
              "nemeses": {name: kind.help for name, kind in nemesis.REGISTRY.items()},
              "groups of nemeses": {name: " ".join(members) for name, members in nemesis.GROUPS.items()},

@@ -15,6 +15,7 @@ from report.history import read_results
 from report.render import render
 
 LONGEST_FOR_EDN = 1 << 30  # bytes of history.jsonl; the conversion takes about as much memory
+LISTED = 5                 # violations of a counted_row() row
 CODES = {True: VALID, False: INVALID, "unknown": UNKNOWN}         # of results.json
 WORDS = {VALID: "valid", INVALID: "INVALID", UNKNOWN: "unknown"}  # as quorate-check has them
 
@@ -67,6 +68,16 @@ def amend(path, rows, notes, more=None):
 
 def row(name, valid, detail, checked=1):
     return {"name": name, "valid": valid, "checked": checked, "took_ms": 0, "detail": detail}
+
+
+def counted_row(name, violations, checked, success):
+    """The row of a rule whose `violations` are pairs of a journal entry and a sentence. It is unknown if nothing was checked."""
+    found = [{"checker": name, "sentence": sentence, "at": entry["at"], "ops": []} for entry, sentence in violations]
+    if found:
+        return {**row(name, False, found[0]["sentence"], checked), "violations": len(found), "listed": found[:LISTED]}
+    if not checked:
+        return row(name, "unknown", "nothing was checked", 0)
+    return row(name, True, f"{checked} {success}", checked)
 
 
 def write_repro(directory, plan):

@@ -17,6 +17,7 @@ from harness import HarnessError, NothingLeft, USAGE, fault_list
 from harness.all_features import settings as all_features
 from harness.database import Database
 from harness.etcd import settings as etcd
+from harness.everyday import scenario, settings as everyday
 from harness.job_queue import settings as job_queue
 from harness.neighbours import settings as neighbours
 from installation import REBUILD
@@ -69,6 +70,9 @@ class Plan:
 
     def __post_init__(self):
         self.secure |= self.all_features or self.job_queue
+        if self.everyday:
+            chosen = scenario.of_seed(self.seed)
+            self.nodes, self.network, self.timeout, self.limit = chosen.members, "virtual", chosen.deadline, chosen.deadline
 
     def arguments(self):
         """The command that runs the same again."""
@@ -101,6 +105,10 @@ class Plan:
         return self.workload == job_queue.NAME
 
     @property
+    def everyday(self):
+        return self.workload == everyday.NAME
+
+    @property
     def reads_locally(self):
         return self.workload == "global" or "strong-local" in self.read
 
@@ -115,8 +123,8 @@ class Plan:
 
     @property
     def probes_health(self):
-        """Whether the nodes are Quorate's, and the harness knows their HTTP ports."""
-        return not self.database and not self.endpoints
+        """Whether the nodes are Quorate's, and the harness knows their HTTP ports. A burst of everyday outlasts a probe's write."""
+        return not self.database and not self.endpoints and not self.everyday
 
     @property
     def spares(self):
@@ -134,7 +142,7 @@ class Plan:
 
     def register_part(self):
         """What quorate-workload does of this plan: all of it, except for the workloads that have their own clients."""
-        main = {one.NAME: one for one in (all_features, neighbours, job_queue)}.get(self.workload)
+        main = {one.NAME: one for one in (all_features, neighbours, job_queue, everyday)}.get(self.workload)
         if not main:
             return self
         share = main.REGISTER_SHARE
@@ -194,7 +202,7 @@ def need_programs(*names):
 
 
 def check_workload(name):
-    known = [*workloads(), all_features.NAME, neighbours.NAME, job_queue.NAME, *etcd.WORKLOADS]
+    known = [*workloads(), all_features.NAME, neighbours.NAME, job_queue.NAME, everyday.NAME, *etcd.WORKLOADS]
     if name not in known:
         raise HarnessError(unknown("workload", name, known), USAGE)
 
@@ -220,6 +228,14 @@ def check_spares(plan):
         raise HarnessError(f"replace-all cannot be combined with {', '.join(others)}: run them in separate tests", USAGE)
     if plan.all_features or plan.neighbours or plan.job_queue or plan.database or plan.endpoints:
         raise HarnessError("replace-all cannot be combined with all-features, neighbours, job-queue, --database or --endpoints", USAGE)
+
+
+def check_everyday(plan):
+    if not plan.simulate:
+        raise HarnessError(f"{plan.workload} runs on virtual time: pass --simulate", USAGE)
+    if plan.nemeses or plan.secure or plan.profile:
+        raise HarnessError(f"{plan.workload} chooses its own conditions, and cannot be combined with faults, --secure or --profile", USAGE)
+    need_programs("quorate-callers")
 
 
 def check_levels(plan):
@@ -278,6 +294,8 @@ def check(plan, named):
         raise HarnessError("--bursts, --memory and --untimed need -w neighbours. --untimed also works with -w job-queue", USAGE)
     if plan.job_queue:
         need_programs("quorate-job-queue")
+    if plan.everyday:
+        check_everyday(plan)
     if (plan.etcd or plan.job_queue) and (plan.endpoints or plan.profile):
         raise HarnessError(f"{plan.workload} cannot be combined with --endpoints or --profile", USAGE)
     if plan.profile and (plan.endpoints or plan.database or plan.network != "proxy"):
@@ -312,6 +330,8 @@ def unsuitable(plan, names):
         reasons |= neighbours.unsuitable(names)
     if plan.job_queue:
         reasons |= job_queue.unsuitable(names)
+    if plan.everyday:
+        reasons |= everyday.unsuitable(names)
     if plan.reads_locally:
         reasons |= {name: "strong-local reads rely on clock rates" for name in names if name in UNBOUNDED_CLOCKS}
     if plan.workload in HISTORY_PREFIXES and "upgrade" in names:

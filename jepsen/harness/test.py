@@ -22,6 +22,7 @@ from harness.database_driver import DatabaseDriver
 from harness.driver import Driver
 from harness.etcd import settings as etcd_settings
 from harness.etcd.driver import EtcdDriver
+from harness.everyday import run as everyday
 from harness.health import prober
 from harness.job_queue import run as job_queue, settings as job_queue_settings
 from harness.neighbours import run as neighbours
@@ -146,6 +147,8 @@ def _cluster(plan):
 
 def _own_clients(plan):
     """The module of a workload whose clients run beside quorate-workload, or None."""
+    if plan.everyday:
+        return everyday
     return all_features if plan.all_features else neighbours if plan.neighbours else job_queue if plan.job_queue else None
 
 

@@ -50,3 +50,7 @@ class VirtualNetwork(Network):
         blocked = dict.fromkeys(targets, DROPPED if silently else REJECTED)
         for node, port in self._client_ports.items():
             simulated.call("SetPort", port, blocked.get(node, OPEN))
+
+    def shape(self, a: int, b: int, link: Condition) -> None:
+        """Sets both directions between any two machines. This is no fault, so the history omits it and it excuses nothing."""
+        self._apply({(a, b): link, (b, a): link})

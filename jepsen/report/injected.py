@@ -28,6 +28,7 @@ EXPECTED = {
     "expired-view": ("answers", "states", "replicas", "verify"),
     "early-sweep": ("nodes", "verify"),
     "no-directory-sync": ("nodes", "lost-write", "log-diverged"),
+    "resend-on-silence": ("copies",),
     "watcher-stays": ("liveness",),
     "lock-barging": ("fairness",),
     "lock-unguarded": ("fencing",),

@@ -112,6 +112,12 @@ OTHERS = (
     Property("Consistent mirror", "mirror", "copies", "A mirror holds the state at its revision, and catches up"),
     Property("Reported denials", "denials", "activities", "Every background activity reports a rejected password"),
     Property("Released locks", "releases", "releases", "A released lock is free within 5 s of recovery"),
+    # The workload everyday.
+    Property("Service under load", "served", "calls", "Every call succeeds within its deadline"),
+    Property("Leases and locks under load", "held", "holders", "Renewed leases and locks stay"),
+    Property("Stable leadership", "leader", "members", "The leader and its term do not change"),
+    Property("Readiness under load", "ready", "probes", "No load makes the leader unready"),
+    Property("Entries are sent once", "copies", "followers", "A follower receives at most 1.3 times the log's payloads"),
 )
 
 

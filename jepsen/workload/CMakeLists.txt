@@ -19,6 +19,10 @@ target_include_directories(quorate-latency PRIVATE ${PROJECT_SOURCE_DIR})
 add_executable(quorate-bystander bystander.cc)
 target_link_libraries(quorate-bystander PRIVATE quorate_client nlohmann_json::nlohmann_json)
 
+# The native callers of the workload `everyday`.
+add_executable(quorate-callers callers.cc)
+target_link_libraries(quorate-callers PRIVATE quorate_client nlohmann_json::nlohmann_json)
+
 # The application of the workload `job-queue`.
 add_executable(quorate-job-queue
   job_queue/auditor.cc job_queue/context.cc job_queue/lock_probe.cc job_queue/main.cc job_queue/password_change.cc
@@ -29,4 +33,4 @@ quorate_compile_as_one(quorate-job-queue)
 
 quorate_optimize(0 quorate-job-queue)
 quorate_optimize(1 quorate_workloads)
-quorate_optimize(g quorate-workload quorate-bystander)
+quorate_optimize(g quorate-workload quorate-bystander quorate-callers)

@@ -6,6 +6,7 @@ from dataclasses import dataclass, replace
 from cluster import Cluster
 from harness import Setting
 from harness.all_features.settings import storage_flags
+from harness.everyday import scenario
 from harness.plan import Plan
 
 # For a thread of each node, the share of its calls at which it stalls. The event loops make far more calls than the others.
@@ -44,6 +45,8 @@ def of_seed(seed: int) -> Conditions:
 def of_plan(plan: Plan) -> Conditions:
     """With the smallest segments and a slower disk, a node would fall ever further behind the large values of all-features."""
     chosen = of_seed(plan.seed)
+    if plan.everyday:
+        return replace(chosen, window=scenario.of_seed(plan.seed).tcp_window)
     if not plan.all_features or plan.rate <= MAX_RATE_OF_SLOW_DISKS:
         return chosen
     return replace(chosen, sync_us=chosen.sync_us // 4, slow_one_in=4 * chosen.slow_one_in)
@@ -51,7 +54,7 @@ def of_plan(plan: Plan) -> Conditions:
 
 def choose_sizes(plan: Plan, cluster: Cluster) -> list[str]:
     """Call this before the nodes start. Returns notes for the results."""
-    if plan.all_features or plan.old or "small-logs" in plan.nemeses:
+    if plan.all_features or plan.everyday or plan.old or "small-logs" in plan.nemeses:
         return []
     notes: list[str] = []
     for node in cluster:

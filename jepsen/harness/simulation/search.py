@@ -18,6 +18,7 @@ import nemesis
 from harness import BUG, HarnessError, INTERRUPTED, INVALID, VALID, fault_list, outcome, plan as plans, test, worse
 from harness.all_features import settings as all_features
 from harness.etcd import settings as etcd
+from harness.everyday import settings as everyday
 from harness.job_queue import settings as job_queue
 from harness.plan import Plan
 from harness.simulation import launcher, run, trial
@@ -50,8 +51,9 @@ def parse_seeds(text: str) -> range:
     return seeds
 
 
-def all_workloads() -> list[str]:
-    return [name for name in (*plans.workloads(), *etcd.WORKLOADS, all_features.NAME, job_queue.NAME)
+def all_workloads(secure: bool = False) -> list[str]:
+    without_tls = () if secure else (everyday.NAME,)
+    return [name for name in (*plans.workloads(), *etcd.WORKLOADS, all_features.NAME, job_queue.NAME, *without_tls)
             if name not in ONLY_IF_NAMED]
 
 

@@ -1,0 +1,75 @@
+"""Checks the journal. No fault is injected, so nothing excuses a violation."""
+
+import collections
+from collections.abc import Iterator
+from typing import Any
+
+from harness import outcome
+
+Json = dict[str, Any]
+Violations = Iterator[tuple[Json, str]]  # an entry of the journal, and a sentence
+Span = tuple[Json, Json]                 # a node's samples before and after the load
+MAX_COPIES = 1.3  # of the log's payloads, which a follower may receive
+
+
+def check(journal: list[Json], deadline: float) -> list[Json]:
+    """Returns rows of results.json. `deadline` is in seconds."""
+    kinds: dict[str, list[Json]] = collections.defaultdict(list)
+    for entry in journal:
+        kinds[entry["f"]].append(entry)
+    calls, holds, probes, spans = kinds["call"], kinds["hold"], kinds["probe"], _spans(kinds["node"])
+    slowest = max(map(_seconds, calls), default=0)
+    return [outcome.counted_row("served", _failed_calls(calls, deadline), len(calls),
+                                f"calls succeeded, the slowest in {slowest:.1f} of {deadline:g} s"),
+            outcome.counted_row("held", _losses(holds), len(holds), "renewed leases and locks stayed"),
+            outcome.counted_row("leader", _leader_changes(spans), len(spans), "members kept their leader and term"),
+            outcome.counted_row("ready", _failed_probes(probes), len(probes), "probes found the leader ready"),
+            _copies_row(spans)]
+
+
+def _spans(samples: list[Json]) -> list[Span]:
+    by_node = collections.defaultdict(list)
+    for sample in samples:
+        by_node[sample["node"]].append(sample)
+    return [(own[0], own[-1]) for own in by_node.values() if len(own) > 1]
+
+
+def _seconds(call: Json) -> float:
+    return float(call["at"] - call["invoked"]) / 1e6
+
+
+def _failed_calls(calls: list[Json], deadline: float) -> Violations:
+    for call in calls:
+        if call["error"] or _seconds(call) > deadline:
+            name = f"{call['call']} {call['key']}".strip()
+            reason = call["error"] or f"the reply missed the deadline of {deadline:g} s"
+            yield call, f"{name} on the {call['who']} port failed after {_seconds(call):.1f} s: {reason}"
+
+
+def _losses(holds: list[Json]) -> Violations:
+    return ((hold, f"a renewed {hold['what']} on the {hold['who']} port was lost") for hold in holds if not hold["held"])
+
+
+def _failed_probes(probes: list[Json]) -> Violations:
+    return ((probe, f"node {probe['node']} was not ready: {probe['error']}") for probe in probes if probe["error"])
+
+
+def _leader_changes(spans: list[Span]) -> Violations:
+    for before, after in spans:
+        if (before["leader"], before["term"]) != (after["leader"], after["term"]):
+            yield after, (f"node {after['node']} went from leader {before['leader']} in term {before['term']} "
+                          f"to leader {after['leader']} in term {after['term']}")
+
+
+def _copies_row(spans: list[Span]) -> Json:
+    """Compares with the longest log, because a follower that is flooded with copies may not have caught up."""
+    counted = [(before, after) for before, after in spans if "received" in before and "received" in after]
+    if not counted:
+        return outcome.row("copies", True, "not checked, because this release does not count the bytes of entries", 0)
+    log = max(after["appended"] - before["appended"] for before, after in counted)
+    copies = [(after, (after["received"] - before["received"]) / log)
+              for before, after in counted if log and after["received"] > before["received"]]
+    excess = ((sample, f"node {sample['node']} received {ratio:.2f} times the log's {log:,.0f} bytes")
+              for sample, ratio in copies if ratio > MAX_COPIES)
+    most = max((ratio for _, ratio in copies), default=0)
+    return outcome.counted_row("copies", excess, len(copies), f"followers received at most {most:.2f} times {log:,.0f} bytes")

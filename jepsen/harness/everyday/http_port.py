@@ -1,0 +1,105 @@
+"""The operations on the HTTP port."""
+
+import contextlib
+import http.client
+import io
+import json
+import socket
+import threading
+from collections.abc import Iterator
+from typing import cast
+
+from harness.everyday.port import value_of
+from harness.everyday.script import Call
+
+ROUTES = {"put": "PUT /v1/keys/{}", "get": "GET /v1/keys/{}", "eventual-get": "GET /v1/keys/{}?read=eventual",
+          "list": "GET /v1/keys?prefix={}", "delete": "DELETE /v1/keys/{}", "transaction": "POST /v1/txn",
+          "swap": "PUT /v1/keys/{}?return-previous", "take": "DELETE /v1/keys/{}?return-previous",
+          "append": "PATCH /v1/keys/{}?append", "increment": "PATCH /v1/keys/{}?incr=1"}
+LEASED_KEY = "/v1/keys/held/http"
+ABSENT = ("KEY_NOT_FOUND", "LEASE_NOT_FOUND")
+
+
+def _body(call: Call) -> bytes:
+    if call.operation != "transaction":
+        return value_of(call)
+    return json.dumps({"if": [{"key": call.key, "exists": True}],
+                       "then": [{"operation": "put", "key": call.key, "value": value_of(call).decode()}]}).encode()
+
+
+class _Connection(io.BufferedReader):
+    """Lets consecutive HTTPResponse objects share one buffer, which may already hold the next reply."""
+
+    def __init__(self, address: tuple[str, int], timeout: float) -> None:
+        self.socket = socket.create_connection(address, timeout)
+        super().__init__(socket.SocketIO(self.socket, "rb"))
+
+    def makefile(self, _mode: str) -> "_Connection":
+        return self
+
+    def close(self) -> None:
+        """Each response calls this at its end."""
+
+    def send(self, data: bytes) -> None:
+        with contextlib.suppress(OSError):  # receive() then fails, and may have the node's reason.
+            self.socket.sendall(data)
+
+    def receive(self) -> bytes | None:
+        """Returns None if the key or lease does not exist."""
+        response = http.client.HTTPResponse(cast(socket.socket, self))
+        response.begin()
+        body = response.read()
+        if response.status == http.client.NOT_FOUND and json.loads(body)["error"]["code"] in ABSENT:
+            return None
+        if response.status >= http.client.MULTIPLE_CHOICES:
+            raise http.client.HTTPException(f"status {response.status}: {body.decode(errors='replace').strip()}")
+        return body
+
+
+class HttpPort:
+    held, in_order = "lease", True
+
+    def __init__(self, address: tuple[str, int], deadline: int) -> None:
+        self._address, self._deadline = address, deadline
+        self._connection: _Connection | None = None
+        self._lease = ""
+
+    def exchange(self, calls: list[Call]) -> Iterator[None]:
+        connection = self._connect()
+        first, *others = [self._request(ROUTES[call.operation].format(call.key), _body(call)) for call in calls]
+        connection.send(first)
+        if others:  # The node reads them only while this thread reads the replies.
+            threading.Thread(target=lambda: list(map(connection.send, others)), daemon=True).start()
+        for _ in calls:
+            connection.receive()
+            yield
+
+    def acquire(self, ttl: int) -> None:
+        self._lease = json.loads(self._call("POST /v1/leases", b'{"ttl_ms": %d}' % (ttl * 1000)) or b"")["lease"]
+        self._call(f"PUT {LEASED_KEY}?lease={self._lease}")
+
+    def renew(self) -> bool:
+        return self._call(f"PATCH /v1/leases/{self._lease}") is not None
+
+    def is_held(self) -> bool:
+        return self._call(f"GET {LEASED_KEY}") is not None
+
+    def close(self) -> None:
+        if self._connection:
+            self._connection.socket.close()
+        self._connection = None
+
+    def _connect(self) -> _Connection:
+        # The longer timeout lets the node's own error arrive.
+        self._connection = self._connection or _Connection(self._address, 2 * self._deadline)
+        return self._connection
+
+    def _request(self, route: str, body: bytes) -> bytes:
+        return (f"{route}{'&' if '?' in route else '?'}deadline={self._deadline}s HTTP/1.1\r\n"
+                f"Host: {self._address[0]}\r\nContent-Type: application/json\r\n"
+                f"Content-Length: {len(body)}\r\n\r\n").encode() + body
+
+    def _call(self, route: str, body: bytes = b"") -> bytes | None:
+        connection = self._connect()
+        connection.send(self._request(route, body))
+        return connection.receive()

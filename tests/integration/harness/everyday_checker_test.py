@@ -1,0 +1,103 @@
+"""The workload everyday without a cluster: each rule of its checker can fail, and every seed's load is an ordinary one."""
+
+import collections
+import unittest
+
+from harness import HarnessError, plan as plans
+from harness.everyday import checker, scenario as scenarios, script
+from harness.simulation import search
+from wire import MAX_VALUE_BYTES
+
+SECOND, DEADLINE = 10**6, 3
+SCENARIOS = [scenarios.of_seed(seed) for seed in range(1, 61)]
+
+
+def sample(node, received, appended):
+    return {"f": "node", "node": node, "term": 2, "leader": 1, "received": received, "appended": appended}
+
+
+def journal(**changes):
+    """A valid journal at the limit of each rule, with `changes` to the named entries."""
+    entries = {"leader_before": sample(1, 0, 500), "follower_before": sample(2, 9000, 500),
+               "call": {"f": "call", "who": "http", "call": "put", "key": "k", "invoked": SECOND, "error": ""},
+               "hold": {"f": "hold", "who": "native", "what": "lock", "held": True},
+               "probe": {"f": "probe", "node": 2, "error": ""},
+               "leader": sample(1, 0, 1500), "follower": sample(2, 10_300, 1500)}
+    return [{"at": (1 + DEADLINE) * SECOND, **entry, **changes.get(name, {})} for name, entry in entries.items()]
+
+
+def not_valid(entries):
+    return {row["name"]: row["valid"] for row in checker.check(entries, DEADLINE) if row["valid"] is not True}
+
+
+class Rules(unittest.TestCase):
+    def test_a_journal_at_the_limits_is_valid(self):
+        self.assertEqual(not_valid(journal()), {})
+
+    def test_each_rule_fails_alone(self):
+        for rule, changes in (("served", {"call": {"error": "status 503"}}), ("served", {"call": {"invoked": SECOND - 1}}),
+                              ("held", {"hold": {"held": False}}), ("ready", {"probe": {"error": "status 503"}}),
+                              ("leader", {"follower": {"leader": 0}}), ("leader", {"leader": {"term": 3}}),
+                              ("copies", {"follower": {"received": 10_301}}),
+                              ("copies", {"follower": {"received": 20_000, "appended": 500}})):
+            with self.subTest(changes):
+                self.assertEqual(not_valid(journal(**changes)), {rule: False})
+
+    def test_a_rule_without_evidence_is_unknown(self):
+        self.assertEqual(not_valid([]), dict.fromkeys(("served", "held", "leader", "ready"), "unknown"))
+        self.assertEqual(not_valid(journal(follower={"received": 9000})), {"copies": "unknown"})
+
+    def test_copies_are_not_checked_on_a_release_without_the_metric(self):
+        older = [{name: value for name, value in entry.items() if name not in ("received", "appended")} for entry in journal()]
+        self.assertEqual(not_valid(older), {})
+        self.assertEqual([row["name"] for row in checker.check(older, DEADLINE) if not row["checked"]], ["copies"])
+
+
+class Loads(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.scripts = {scenario: script.write(scenario, 20) for scenario in SCENARIOS}
+
+    def test_the_narrowest_link_drains_every_backlog_in_a_third_of_the_deadline(self):
+        longest = 0
+        for scenario, callers in self.scripts.items():
+            busy_until = 0
+            for call in sorted(call for caller in callers for call in caller.calls):
+                busy_until = max(busy_until, call.due) + call.cost / scenario.capacity
+                self.assertLessEqual(3 * (busy_until - call.due), scenario.deadline, scenario)
+                longest = max(longest, busy_until - call.due)
+        self.assertTrue(3 <= longest < 4, longest)
+
+    def test_a_round_has_one_burst_and_a_stream_of_a_third(self):
+        for scenario, callers in self.scripts.items():
+            cost = sum(call.cost for caller in callers for call in caller.calls if call.due < script.START + script.ROUND)
+            self.assertLessEqual(cost, (3 + script.ROUND / 3) * scenario.capacity, scenario)
+
+    def test_every_port_gets_all_its_operations_and_sizes(self):
+        seen = collections.defaultdict(set)
+        for caller in (caller for callers in self.scripts.values() for caller in callers):
+            seen[caller.port, caller.depth].update(*((call.operation, call.size) for call in caller.calls))
+        for port in scenarios.PORTS:
+            wanted = {1, MAX_VALUE_BYTES, *(name for name, one in scenarios.OPERATIONS.items() if port in one.ports)}
+            for depth in (1, script.PIPELINE_DEPTH):
+                self.assertLessEqual(wanted, seen[port, depth])
+
+    def test_a_shorter_test_has_the_same_beginning(self):
+        for short, long in zip(script.write(SCENARIOS[0], 4), self.scripts[SCENARIOS[0]], strict=True):
+            self.assertEqual(short.calls, [call for call in long.calls if call.due < 4])
+
+
+class Plans(unittest.TestCase):
+    def test_other_conditions_are_rejected(self):
+        for options, advice in (({"simulate": False}, "--simulate"), ({"nemeses": ["halves"]}, "faults"),
+                                ({"secure": True}, "--secure")):
+            with self.assertRaisesRegex(HarnessError, advice):
+                plans.check(plans.Plan("everyday", **{"simulate": True, **options}), ())
+
+    def test_a_search_includes_it_unless_it_has_faults_or_tls(self):
+        self.assertEqual(set(search.all_workloads()) - set(search.all_workloads(secure=True)), {"everyday"})
+        self.assertEqual(set(plans.unsuitable(plans.Plan("everyday"), ["", "none", "kill"])), {"kill"})
+
+
+if __name__ == "__main__":
+    unittest.main()

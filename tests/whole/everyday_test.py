@@ -1,0 +1,29 @@
+#!/usr/bin/env python3
+"""A few seeds of the workload everyday, with one burst each."""
+
+import json
+import unittest
+
+from harness import VALID
+from harness.everyday.scenario import PORTS
+from simulation_support import SimulationTest
+
+RULES = {"served", "held", "leader", "ready", "copies"}
+
+
+class Everyday(SimulationTest):
+    def test_every_rule_and_port_is_checked(self):
+        out, [result] = self.harness("test -w everyday --simulate --seed 2 --time 11", VALID)
+        self.assertLessEqual(RULES, {row["name"] for row in result["checkers"] if row["checked"]})
+        journal = [json.loads(line) for line in (out / "everyday.jsonl").read_text().splitlines()]
+        self.assertEqual({entry["who"] for entry in journal if entry["f"] == "hold"}, set(PORTS))
+        self.assertEqual({entry["who"] for entry in journal if entry.get("key", "").startswith("values/")}, set(PORTS))
+        self.assertIn("Entries are sent once", (out / "report.html").read_text())
+
+    def test_a_search_adds_no_faults(self):
+        _, results = self.harness("search -w everyday --seeds 7..8 --time 6", VALID)
+        self.assertEqual(["-n none" in " ".join(result["args"]) for result in results], [True, True])
+
+
+if __name__ == "__main__":
+    unittest.main()
