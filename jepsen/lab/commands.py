@@ -16,6 +16,8 @@ from lab.writer import write
 from net import OK, Condition
 
 SLOW = Condition("slow", ms=2000)  # older than the bounded reads allow
+NARROW = Condition("narrow", bytes_per_second=1000)  # less than the counter and its readers need
+BYTES_PER_SECOND = (100, 125_000_000)  # the range for a narrow link
 MAX_DELAY_US = 10_000_000
 MAX_INCREMENT = 1_000_000  # the most that one write may add
 PUT_DEADLINE_MS = 1500  # enough for a busy machine or a slow disk
@@ -66,7 +68,7 @@ class Commands:
         self._changing = threading.Lock()
         self._ending = False
         self._handlers: dict[str, tuple[Callable[[Json], Json], set[str]]] = {  # with their allowed fields
-            "link": (self._link, {"from", "to", "state", "both", "delay_us"}),
+            "link": (self._link, {"from", "to", "state", "both", "delay_us", "bytes_per_second"}),
             "node": (self._node, {"node", "do"}),
             "machine": (self._machine, {"node", "part", "state"}),
             "heal": (self._heal, set()),
@@ -110,14 +112,17 @@ class Commands:
         one, other = one_of(self.nodes, request, "from"), one_of(self.nodes, request, "to")
         if one == other:
             raise BadCommand("a node has no link to itself")
-        state = one_of(("ok", "cut", "slow"), request, "state")
+        state = one_of(("ok", "cut", "slow", "narrow"), request, "state")
         both = one_of((False, True), {"both": False, **request}, "both")
         if state != "slow" and "delay_us" in request:
             raise BadCommand("'delay_us' applies only to slow links")
+        if state != "narrow" and "bytes_per_second" in request:
+            raise BadCommand("'bytes_per_second' applies only to narrow links")
+        rate = integer_field(*BYTES_PER_SECOND, request, "bytes_per_second") if state == "narrow" else 0
         delay = integer_field(1000, MAX_DELAY_US, request, "delay_us") if state == "slow" else 0
         pairs = ((one, other), (other, one))[:1 + both]
         with self._change():
-            self.cluster.network.set(dict.fromkeys(pairs, Condition(state, ms=delay / 1000)))
+            self.cluster.network.set(dict.fromkeys(pairs, Condition(state, ms=delay / 1000, bytes_per_second=rate)))
         return {}
 
     def _node(self, request: Json) -> Json:
@@ -129,6 +134,7 @@ class Commands:
             "resume": (("paused",), node.resume),
             "isolate": (("up", "paused", "down"), lambda: self._set_all_links(node, Condition("cut"))),
             "slow": (("up", "paused", "down"), lambda: self._set_all_links(node, SLOW)),
+            "narrow": (("up", "paused", "down"), lambda: self._set_all_links(node, NARROW)),
             "reconnect": (("up", "paused", "down"), lambda: self._set_all_links(node, OK))}
         states, change = changes[one_of(tuple(changes), request, "do")]
         with self._change():

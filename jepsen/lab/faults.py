@@ -8,6 +8,7 @@ from net import Condition
 
 Links = Mapping[tuple[int, int], Condition]
 Fault = tuple[str, tuple[int, ...], str]  # kind, nodes, detail
+LINK_FAULTS = {"cut": "cut off", "slow": "slow", "narrow": "links narrow"}  # of a node, if all its links have the fault
 MACHINE_FAULTS = {"slow": "disk slow", "full": "disk full", "fast": "clock too fast"}
 
 
@@ -19,8 +20,8 @@ def active_faults(states: Mapping[int, str], links: Links, machines: Mapping[int
         for part, condition in machines.get(node, {}).items():
             if condition != "ok":
                 yield f"{part}-{condition}", (node,), f"node {node} {MACHINE_FAULTS[condition]}"
-    others = list(states)  # nodes that are not cut off or slow on all their links
-    for kind, name in (("cut", "cut off"), ("slow", "slow")):
+    others = list(states)  # nodes without the same fault on all their links
+    for kind, name in LINK_FAULTS.items():
         for node in states:
             if all(link.kind == kind for pair, link in links.items() if node in pair):
                 yield kind, (node,), f"node {node} {name}"
@@ -30,7 +31,7 @@ def active_faults(states: Mapping[int, str], links: Links, machines: Mapping[int
 
 
 def _between(a: int, b: int, links: Links) -> Iterator[Fault]:
-    for kind in ("cut", "slow"):
+    for kind in LINK_FAULTS:
         ways = [pair for pair in ((a, b), (b, a)) if links[pair].kind == kind]
         if ways:
             yield kind, ways[0], f"{ways[0][0]}{'→' if len(ways) == 1 else '–'}{ways[0][1]} {kind}"

@@ -8,7 +8,7 @@ export const newest = ({ nodes }) => Math.max(...nodes.map(({ value }) => value)
 export const newestLeader = (nodes) => nodes.filter(({ role }) => role === 'leader').sort((one, other) => other.term - one.term)[0];
 export const nodeOf = (frame, id) => frame.nodes[id - 1];
 
-/** What `from` sends to `to`: ok, cut or slow, and how much later it arrives. */
+/** What `from` sends to `to`: ok, cut, slow or narrow, and how much later it arrives. */
 export function way(frame, from, to) {
   const [, , state, delay] = frame.links.find((link) => link[0] === from && link[1] === to);
   return { state, delay };
@@ -19,6 +19,7 @@ export const talk = (frame, a, b) => arrives(frame, a, b) && arrives(frame, b, a
 const allWays = (frame, id, state) => frame.links.every(([a, b, now]) => a !== id && b !== id || now === state);
 export const isAlone = (frame, id) => allWays(frame, id, 'cut');
 export const isSlow = (frame, id) => allWays(frame, id, 'slow');
+export const isNarrow = (frame, id) => allWays(frame, id, 'narrow');
 
 /** Whether anything is broken on purpose. */
 export const isHurt = ({ links, nodes }) => (

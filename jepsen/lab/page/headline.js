@@ -1,6 +1,6 @@
 // What is happening, in two sentences. They follow from what is broken, not from what the nodes say: those notice a second later.
 
-import { arrives, isAlone, isSlow, newestLeader, talk, way } from './frame.js';
+import { arrives, isAlone, isNarrow, isSlow, newestLeader, talk, way } from './frame.js';
 
 const BEHIND_US = 300_000;
 const PATIENCE_US = 1_500_000; // of who asks for votes, at least: main.py
@@ -33,6 +33,7 @@ const trip = (frame, a, b) => way(frame, a, b).delay + way(frame, b, a).delay;
 function newsOfLeader(frame, { node, disk, clock }) {
   const name = `Node ${node}, the leader,`;
   if (isSlow(frame, node)) return [`${name} has slow links.`, 'A follower that misses its heartbeats starts an election.'];
+  if (isNarrow(frame, node)) return [`${name} has narrow links.`, 'Writes and heartbeats queue up once they need more bandwidth than the links have.'];
   if (disk === 'full') return [`${name} has a full disk.`, 'It transfers leadership to a node with free space.'];
   if (disk === 'slow') return [`${name} has a slow disk.`, 'Every write waits for that disk. Leadership moves if another node is much faster.'];
   if (clock === 'fast') return [`${name} has a clock that runs too fast.`, 'Its timeouts expire early, so it may step down.'];
@@ -59,6 +60,8 @@ function newsOfFollowers(frame, leader, others) {
   if (slow) return [`Node ${slow.node} receives delayed data.`, 'Its link is slow. Messages keep arriving, but each one is already old.'];
   const delayed = others.find(({ node }) => [way(frame, leader.node, node), way(frame, node, leader.node)].some(({ state }) => state === 'slow'));
   if (delayed) return [`The link between node ${delayed.node} and the leader is slow.`, 'The longer round trip delays strong reads and raises the certified age of the data.'];
+  const narrow = others.find(({ node }) => [way(frame, leader.node, node), way(frame, node, leader.node)].some(({ state }) => state === 'narrow'));
+  if (narrow) return [`The link between node ${narrow.node} and the leader is narrow.`, 'Nothing is lost, but messages queue up while the link is full. Try a read.'];
   const off = frame.nodes.filter(({ state }) => state !== 'up');
   if (off.length > 1) return [`Nodes ${list(off)} are offline. Writes continue.`, 'A majority of the nodes is enough.'];
   if (off.length) return [`Node ${off[0].node} is ${off[0].state}. Writes continue.`, 'A majority of the nodes is enough.'];
@@ -73,7 +76,7 @@ function newsBetween(frame, leader, others) {
   const pairs = others.flatMap(({ node: a }) => others.filter(({ node: b }) => b !== a).map(({ node: b }) => [a, b]));
   const [a, b] = pairs.find((pair) => way(frame, ...pair).state !== 'ok') ?? [];
   if (!a) return null;
-  const lost = arrives(frame, a, b) ? 'slow' : 'cut';
+  const lost = way(frame, a, b).state;
   return [way(frame, b, a).state === 'ok' ? `The link from node ${a} to node ${b} is ${lost}.` : `The link between nodes ${a} and ${b} is ${lost}.`,
     `This has no effect while both replicate from node ${leader.node}, the leader.`];
 }

@@ -27,7 +27,7 @@ export function build(picture, wires, a, b, link) {
   const ways = [[b, a], [a, b]];
   let from = [0, 0], along = [1, 0], aside = [0, 1], length = 1, second = 1; // in pixels, but for the two directions
   let side = 1, slow = 0, pulled = null; // seconds; `pulled`: by a hand, until the server has it
-  let broken = [false, false], start = null, moved = false;
+  let broken = [false, false], narrow = false, start = null, moved = false;
   add(both, 'i', '');
   both.title = 'Click to cut this link. Drag it or use the arrow keys to add latency.';
 
@@ -59,8 +59,12 @@ export function build(picture, wires, a, b, link) {
       place(end, share);
       arrows[i].style.setProperty('--turn', `${Math.atan2(q[1] - p[1], q[0] - p[0]) + (i ? 0 : Math.PI)}rad`);
     });
+    label();
+  }
+
+  function label() {
     const seconds = pulled ?? slow;
-    put(late, seconds ? `${seconds} s delay` : '');
+    put(late, [seconds && `${seconds} s delay`, narrow && 'narrow'].filter(Boolean).join(', '));
   }
 
   async function slowDown(seconds) {
@@ -109,6 +113,9 @@ export function build(picture, wires, a, b, link) {
       broken = now.map(({ state }) => state !== 'ok');
       const cut = now.map(({ state }) => state === 'cut'), whole = cut.every(Boolean);
       halves.forEach((half, i) => half.classList.toggle('cut', cut[i]));
+      halves.forEach((half, i) => half.classList.toggle('narrow', now[i].state === 'narrow'));
+      narrow = now.some(({ state }) => state === 'narrow');
+      label();
       both.classList.toggle('cut', whole);
       both.setAttribute('aria-label', `${broken.some(Boolean) ? 'Heal' : 'Cut'} the link between node ${a} and node ${b}`);
       ends.forEach((end, i) => {

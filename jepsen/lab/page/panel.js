@@ -2,7 +2,7 @@
 
 import { show as showCertificate } from './certificate.js';
 import { add, put } from './dom.js';
-import { answers, isAlone, isSlow, newest, readOf } from './frame.js';
+import { answers, isAlone, isNarrow, isSlow, newest, readOf } from './frame.js';
 import { answer, does, told, wrote } from './words.js';
 
 const AMOUNT = 100;
@@ -17,6 +17,7 @@ const ORDERS = [
   ({ state }) => state === 'down' ? ['Restart', 'node', { do: 'start' }] : ['Kill', 'node', { do: 'kill' }],
   ({ node }, frame) => isAlone(frame, node) ? ['Reconnect', 'node', { do: 'reconnect' }] : ['Cut off', 'node', { do: 'isolate' }],
   ({ node }, frame) => isSlow(frame, node) ? ['Reset links', 'node', { do: 'reconnect' }] : ['Slow links', 'node', { do: 'slow' }],
+  ({ node }, frame) => isNarrow(frame, node) ? ['Widen links', 'node', { do: 'reconnect' }] : ['Narrow links', 'node', { do: 'narrow' }],
   machine('disk', 'slow', 'Slow disk', 'Reset disk'),
   machine('disk', 'full', 'Fill disk', 'Free disk'),
   machine('clock', 'fast', 'Speed up clock', 'Reset clock'),

@@ -105,6 +105,14 @@ class LabTest(unittest.TestCase):
         self.assertGreater(judged["checked"], 0)
         self.assertEqual(judged["false"], 0)
 
+    def test_narrow_links_hold_a_follower_back(self):
+        follower = self.leader % 3 + 1
+        narrowed = self.lab.order("node", node=follower, do="narrow")
+        frame = self.lab.wait(lambda _: True, narrowed)
+        self.assertEqual({state for a, b, state, _ in frame["links"] if follower in (a, b)}, {"narrow"})
+        self.lab.order("link", **{"from": self.leader}, to=follower, state="narrow", bytes_per_second=100)
+        self.lab.wait(lambda frame: "bounded" not in answers(frame, follower) and behind(frame, follower))
+
     def test_a_key_of_ones_own(self):
         own = {"node": self.leader, "key": "note", "value": "héllo"}
         self.assertEqual(self.lab.post("write", own)[1]["operation"]["type"], "ok")
@@ -127,6 +135,8 @@ class LabTest(unittest.TestCase):
                 (400, "'to' must be one of", "link", {**link, "to": True}, {}),
                 (400, "no link to itself", "link", {**link, "to": 1}, {}),
                 (400, "'delay_us' must be a whole number", "link", {**link, "state": "slow", "delay_us": 1e300}, {}),
+                (400, "'bytes_per_second' must be a whole number", "link", {**link, "state": "narrow"}, {}),
+                (400, "only to narrow links", "link", {**link, "bytes_per_second": 1000}, {}),
                 (400, "unknown field 'way'", "link", {**link, "way": 1}, {}),
                 (400, "'add' must be a whole number", "add", {"node": 1, "add": -1}, {}),
                 (400, "'redirect' must be one of", "add", {"node": 1, "add": 1, "redirect": 1}, {}),
