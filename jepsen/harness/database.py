@@ -43,7 +43,7 @@ class Database:
         from nemesis import REGISTRY  # pylint: disable=import-outside-toplevel
         reasons = {}
         for name in names:
-            if REGISTRY[name].of == "network" and name != "dns-outage":
+            if REGISTRY[name].of == "network" and not REGISTRY[name].needs_quorate:
                 if network not in self.networks:
                     reasons[name] = f"links of {self.folder.name} can only be cut with --network {' or '.join(self.networks)}"
             elif name not in FAULTS:

@@ -139,7 +139,8 @@ def _cluster(plan):
         return RemoteCluster(plan.endpoints)
     if plan.neighbours and not (plan.nemeses or plan.profile) and plan.network == "proxy":  # the proxy would only take CPU
         return Cluster(plan.nodes, plan.flags, plan.keep)
-    network = net.make(plan.network, seed=plan.seed, placement=plan.placement)
+    clients = not plan.database and any(nemesis.REGISTRY[name].needs_client_links for name in plan.nemeses)
+    network = net.make(plan.network, seed=plan.seed, clients=clients, placement=plan.placement)
     if plan.database:
         return DatabaseCluster(plan.database, plan.nodes, plan.keep, network)
     return Cluster(plan.nodes, plan.flags, plan.keep, network=network, spares=plan.spares)

@@ -42,6 +42,8 @@ class Nemesis:
     needs_majority = False  # end() waits for commands that only a working cluster completes
     outlasts_healing = False  # a network fault that network.heal() does not end
     needs_spares = False    # the cluster needs one spare node per member
+    needs_quorate = False   # a network fault that cannot be used with another database
+    needs_client_links = False  # the clients' connections must cross the network too
     recovery = 5.0     # seconds after which strong reads must be served again
 
     def __init__(self):
@@ -120,6 +122,7 @@ def _load():
 GROUPS = {
     "partitions": ("isolate-leader", "halves", "majorities-ring", "bridge", "star", "one-way", "swizzle"),
     "links": ("flaky", "slow", "lossy", "resets", "blackhole-leader"),
+    "transfers": ("narrow", "mtu", "silence"),
     "infrastructure": ("dns-outage", "block-client-ports"),
     "kill": ("kill-one", "kill-leader", "kill-minority", "kill-all", "torn-write"),
     "pause": ("pause-one", "pause-leader", "pause-minority"),

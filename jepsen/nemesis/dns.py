@@ -27,6 +27,7 @@ class DnsOutage(Nemesis):
     name = "dns-outage"
     help = "lookups of the members' names fail or hang, while all connections between nodes are closed repeatedly"
     of = "network"
+    needs_quorate = True
     needs = ("cut",)
     hold = (7.0, 9.0)  # longer than the limit on recovery
     outlasts_healing = True

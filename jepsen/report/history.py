@@ -19,7 +19,7 @@ MAX_COUNT = 1 << 53  # what JavaScript can hold exactly
 LEVELS = ("strong", "bounded", "session", "eventual")
 TYPES = ("ok", "fail", "info", "declined")
 DECLINED = "declined"  # not in the file: a `fail` that is the answer, such as that a lock is taken
-LINK_STATES = ("ok", "cut", "slow", "lossy", "blackhole")
+LINK_STATES = ("ok", "cut", "slow", "lossy", "blackhole", "narrow", "mtu", "silent")
 
 TEXT_COLUMNS = ("value", "result", "session", "error", "c_incarnation")  # of operations: numbers in the table "text"
 OP_COUNTS = ("client", "returned", "revision", "max_age_us", "max_lag", "min_index", "node", "seq", "attempts")

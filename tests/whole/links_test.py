@@ -1,10 +1,11 @@
 #!/usr/bin/env python3
-"""Narrow and half-broken links on both simulated networks, as the sender's TCP sees them."""
+"""Narrow and half-broken links on both simulated networks, as the sender's TCP sees them and as nemeses."""
 
 import json
 import unittest
 from pathlib import Path
 
+from harness import VALID
 from simulation_support import SimulationTest
 
 BACKENDS = ("virtual", "proxy")
@@ -32,6 +33,32 @@ class Links(SimulationTest):
         for backend in BACKENDS:
             self.assertEqual(self.play("silence", backend), {"new": True, "old": False, "queued": 1}, backend)
         self.assertEqual(self.play("silence", "proxy", acknowledged=True), {"new": True, "old": False, "queued": 0})
+
+
+class Nemeses(SimulationTest):
+    """The tag of each fault selects the variant that the test describes."""
+
+    def run_fault(self, fault, seconds, backend):
+        """Returns the lines of the history and the health samples."""
+        words = f"test --simulate -w register --faults {fault} --time {seconds} --rate 50 --clients 10 --seed 1"
+        out, _ = self.harness(f"{words} --network {backend}", VALID)
+        return [list(map(json.loads, (out / name).read_text().splitlines())) for name in ("history.jsonl", "health.jsonl")]
+
+    def test_nodes_stay_ready_while_one_entry_fills_all_links(self):
+        _, health = self.run_fault("narrow@1-8.5/466", 10, "virtual")
+        self.assertEqual({sample["result"] for sample in health}, {"ready", "written", "queued"})
+
+    def test_a_wrong_mtu_at_the_leader_stops_small_writes_until_it_gives_way(self):
+        _, health = self.run_fault("mtu@1-16/1", 16, "virtual")
+        self.assertLessEqual({"failed", "unready"}, {sample["result"] for sample in health})
+        self.assertEqual({sample["result"] for sample in health if 12e6 < sample["at"] < 15e6}, {"ready", "written"})
+
+    def test_clients_recover_when_all_connections_go_silent(self):
+        history, _ = self.run_fault("silence@1-4/3", 12, "proxy")
+        self.assertIn("a proxy still acknowledges", next(line["detail"] for line in history if "fault" in line))
+        reads = [line for line in history if line.get("f") == "read"]
+        self.assertIn("fail", {read["type"] for read in reads if read["level"] == "eventual"}, "these need no other node")
+        self.assertEqual({read["type"] for read in reads if read["invoked"] > 10e6}, {"ok"})
 
 
 if __name__ == "__main__":

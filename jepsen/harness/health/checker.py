@@ -17,6 +17,7 @@ READY, UNREADY, SILENT = "ready", "unready", "silent"
 # The results of a write. SERVED means that a strong read of the node's own state succeeded too. DECLINED is a deliberate
 # rejection, such as that of a frozen cluster, which says nothing about the node.
 SERVED, WRITTEN, DECLINED, FAILED = "served", "written", "declined", "failed"
+QUEUED = "queued"  # It failed while a narrow link was full. Bytes moved, so the node may be ready.
 WRITE = "write"
 
 Period = tuple[int, int]
@@ -102,4 +103,6 @@ def check(samples: list[Sample], stalls: list[Period]) -> dict[str, Any]:
                 "causes": collections.Counter(one["cause"] for one in found), "listed": found[:LISTED]}
     detail = (f"{count[READY]} ready and {count[UNREADY]} unready answers agreed with {count[SERVED] + count[WRITTEN]} "
               f"successful, {count[FAILED]} failed and {count[DECLINED]} declined writes")
+    if count[QUEUED]:
+        detail += f". Another {count[QUEUED]} waited in vain for a full link"
     return dict(outcome.row("health", True, detail, checked))

@@ -13,7 +13,8 @@ from typing import Any
 from cluster import Cluster, Node
 from etcd_client.gateway import b64
 from harness.health import checker
-from harness.health.checker import DECLINED, FAILED, READY, SERVED, SILENT, Sample, UNREADY, WRITE, WRITTEN
+from harness.health.checker import DECLINED, FAILED, QUEUED, READY, SERVED, SILENT, Sample, UNREADY, WRITE, WRITTEN
+from harness.health.link_meter import LinkMeter
 from harness.recording import Recording
 from poller import Poller
 from processes import BIN
@@ -119,7 +120,10 @@ class Prober:
         with node.poller(etcd=port == "etcd") as writer, node.poller(HEALTH_TIMEOUT) as reader:
             for at in self._turns(node):
                 is_retry = self._latest.get((node.id, port, WRITE)) == FAILED
+                meter = LinkMeter(self._cluster.network)
                 result = write(writer, port, RETRY_DEADLINE if is_retry else DEADLINE)
+                if result[0] == FAILED and meter.saw_full_link():
+                    result = QUEUED, result[1]
                 is_unready = any(self._latest.get((node.id, port, path)) == UNREADY for path in ENDPOINTS[port])
                 if result[0] == WRITTEN and is_unready and serves_reads(node, reader):
                     result = SERVED, ""

@@ -116,7 +116,7 @@ function layOut(app) {
 const HEADINGS = {
   faults: ['Faults', 'one lane per kind · thin: not yet fully in effect'],
   violations: ['Violations', 'click one to see its proof'],
-  links: ['Links', 'thick bar: cut · thin bar: slow or lossy'],
+  links: ['Links', 'thick bar: cut · thin bar: impaired'],
   nodes: ['Nodes', 'box: leader · dotted box: candidate · line: follower'],
   ages: ['Read staleness', 'solid: measured · pale: promised · ring: no promise · dashed line: bound'],
   lanes: ['Clients', 'one line per client · writes are taller than reads'],

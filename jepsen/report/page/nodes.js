@@ -37,7 +37,7 @@ function drawLinks(app, context) {
     context.fillRect(view.x(0), y + tall / 2 - .5, view.x(app.meta.end) - view.x(0), 1);
     for (const [at, until, state] of app.linkStretches.get(name)) {
       context.fillStyle = theme.fault;
-      const thin = state === 'slow' || state === 'lossy' ? Math.max(1.5, tall * .35) : Math.min(tall - 1.5, 8);
+      const thin = state !== 'cut' && state !== 'blackhole' ? Math.max(1.5, tall * .35) : Math.min(tall - 1.5, 8);
       context.fillRect(view.x(at), y + (tall - thin) / 2, Math.max(1.5, view.x(until) - view.x(at)), thin);
     }
   }));

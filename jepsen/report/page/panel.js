@@ -1,7 +1,9 @@
 // The panel at the right: the moment under the pointer, and one operation with its certificate, in words and in full.
 
 const BASIS_WORDS = { read_index: 'confirmed by a quorum', lease: 'certified by the leader’s lease', anchor: 'certified by an anchor', none: 'not certified', commit: 'committed by a majority' };
-const LINK_GLYPHS = { ok: '●', cut: '✕', slow: '~', lossy: '⋮', blackhole: '■' };
+const LINK_GLYPHS = { ok: '●', cut: '✕', slow: '~', lossy: '⋮', blackhole: '■', narrow: '≍', mtu: '▽', silent: '○' };
+const LINK_WORDS = { mtu: 'drops large packets', silent: 'old connections are silent' };
+const linkWords = (state) => LINK_WORDS[state] ?? state;
 
 function textOf(app, column, i, table = 'text') {
   const number = app.store.column(column)[i];
@@ -110,9 +112,9 @@ function matrixOf(nodes, state) {
   const rows = all.map((from) => el('tr', {}, el('th', { text: from, scope: 'row' }), ...all.map((to) => {
     if (from === to) return el('td', { class: 'self', text: '·' });
     const what = state.get(`${from}>${to}`) ?? 'ok';
-    return el('td', { class: what, text: LINK_GLYPHS[what], title: `${from} to ${to}: ${what}`, 'aria-label': what });
+    return el('td', { class: what, text: LINK_GLYPHS[what], title: `${from} to ${to}: ${linkWords(what)}`, 'aria-label': linkWords(what) });
   })));
-  const used = [...new Set(state.values())].map((what) => `${LINK_GLYPHS[what]} ${what}`).join('  ');
+  const used = [...new Set(state.values())].map((what) => `${LINK_GLYPHS[what]} ${linkWords(what)}`).join('  ');
   return el('table', {}, el('caption', { text: `Links  ${used}` }), head, ...rows);
 }
 

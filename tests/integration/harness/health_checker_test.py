@@ -1,9 +1,12 @@
 """The health checker on synthetic samples: each rule fails when it should, and nothing else does."""
 
 import unittest
+from unittest import mock
 
 from harness.health import checker, prober
-from harness.health.checker import DECLINED, FAILED, READY, SECOND, SERVED, SILENT, Sample, UNREADY, WRITE, WRITTEN
+from harness.health.checker import DECLINED, FAILED, QUEUED, READY, SECOND, SERVED, SILENT, Sample, UNREADY, WRITE, WRITTEN
+from harness.health.link_meter import LinkMeter
+from net import Condition, OK
 from report import causes, properties
 
 TENTH = SECOND // 10
@@ -42,7 +45,7 @@ class Rules(unittest.TestCase):
     def test_any_other_result_or_a_gap_ends_a_period(self):
         for other in ((UNREADY, 0.5), (SILENT, 0.5), (None, 1)):
             self.assertEqual(found(series("/readyz", (READY, 4.5), other, (READY, 4.5)), self.failing), [])
-        for other in ((WRITTEN, 0.5), (DECLINED, 0.5), (None, 1)):
+        for other in ((WRITTEN, 0.5), (DECLINED, 0.5), (QUEUED, 0.5), (None, 1)):
             self.assertEqual(found(self.ready, series(WRITE, (FAILED, 4.5), other, (FAILED, 4.5))), [])
 
     def test_two_writes_that_time_out_are_a_violation_but_one_is_not(self):
@@ -63,6 +66,16 @@ class Rules(unittest.TestCase):
         etcd = series("/health", (READY, 10), port="etcd") + series(WRITE, (FAILED, 10), port="etcd")
         self.assertEqual(found(etcd, series(WRITE, (WRITTEN, 10))), ["ready-but-failing"])
         self.assertEqual(found(etcd, series(WRITE, (DECLINED, 10))), [])
+
+    def test_only_a_narrow_link_that_stays_full_excuses_a_write(self):
+        narrow, slow = (Condition(kind, bytes_per_second=1000) for kind in ("narrow", "slow"))
+        for before, after, carried, excused in ((narrow, narrow, 1900, True), (narrow, narrow, 900, False),
+                                                (narrow, OK, 1900, False), (slow, slow, 1900, False)):
+            network = mock.Mock()
+            network.state.side_effect = [{(1, 2): before}, {(1, 2): after}]
+            network.carried_bytes.side_effect = [5000, 5000 + carried]
+            with mock.patch("time.monotonic", side_effect=[10, 12]):
+                self.assertEqual(LinkMeter(network).saw_full_link(), excused, (before, after, carried))
 
     def test_replies_are_classified_by_status_and_code(self):
         for status, body, result in ((200, "{}", WRITTEN), (404, '{"error":{"code":"KEY_NOT_FOUND"}}', WRITTEN),

@@ -150,6 +150,31 @@ class EveryNemesis(unittest.TestCase):
         wait_until(lost, PATIENCE, self.network.counters)
         self.puts_work()
 
+    def test_narrow(self):
+        self.begin("narrow")
+        def carried():
+            return sum(self.network.carried_bytes(*pair) for pair in self.links("narrow"))
+        before = carried()
+        wait_until(lambda: self.nemesis.step() > self.nemesis.PAUSE, PATIENCE, self.cluster.logs)
+        wait_until(lambda: carried() - before > 2 * self.nemesis.rate, PATIENCE, self.network.counters)
+
+    def test_mtu(self):
+        leader = self.begin_on_leader("mtu")
+        def gave_way():
+            self.nemesis.step()
+            return self.cluster.leader_id() not in (None, leader)
+        wait_until(gave_way, PATIENCE, self.cluster.logs, interval=0.5)
+        self.puts_work()
+
+    def test_silence(self):
+        self.begin("silence")
+        before = self.network.counters()
+        def reconnected():
+            return all(self.network.counters()[f"{a}>{b}"]["accepted"] > before[f"{a}>{b}"]["accepted"] for a, b in self.links("silent"))
+        self.assertTrue(self.links("silent"))
+        wait_until(reconnected, PATIENCE, self.network.counters)
+        self.puts_work()
+
     def test_dns_outage(self):
         """Running nodes reconnect to the last known addresses. A node that starts meanwhile has none, and the fault names it."""
         self.begin("dns-outage")
