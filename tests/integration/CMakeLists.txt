@@ -20,6 +20,7 @@ set(application_tests
 
 # Tests of memory, CPU time, speed, mounts and browsers prove nothing on virtual time, and shells cannot run on it.
 set(virtual_tests
+    cli/client_links
     cluster/hold cluster/recovery cluster/replication_links cluster/survivor cluster/zones
     diagnosis/restarts diagnosis/verify
     http/history_http
