@@ -137,8 +137,9 @@ inline void CloseOnSpawnFrom(posix_spawn_file_actions_t& actions, int first) {
 struct TcpCounters {
   std::uint64_t acknowledged_bytes = 0;
   std::uint32_t unsent_bytes = 0;
-  std::uint32_t packets_past_loss = 0;  // that the peer has acknowledged selectively
-  std::uint32_t received_packets = 0;   // with data, in any order
+  std::uint32_t packets_past_loss = 0;      // that the peer has acknowledged selectively
+  std::uint64_t received_bytes = 0;         // in order
+  std::uint32_t received_out_of_order = 0;  // packets
 };
 
 // The kernel's counters for one connection. They are zero where they are not available.
@@ -149,9 +150,10 @@ inline TcpCounters ReadTcpCounters([[maybe_unused]] int socket) {
   // These offsets are part of the kernel's stable interface.
   constexpr int kSackedAt = 28;
   constexpr int kBytesAckedAt = 120;
+  constexpr int kBytesReceivedAt = 128;
   constexpr int kNotsentBytesAt = 144;
-  constexpr int kDataSegsInAt = 152;
-  std::array<char, kDataSegsInAt + sizeof(std::uint32_t)> info{};
+  constexpr int kRcvOoopackAt = 224;
+  std::array<char, kRcvOoopackAt + sizeof(std::uint32_t)> info{};
   socklen_t size = info.size();
   if (::getsockopt(socket, IPPROTO_TCP, TCP_INFO, info.data(), &size) != 0) return counters;
   const auto load = [&](auto& field, int at) {
@@ -160,7 +162,8 @@ inline TcpCounters ReadTcpCounters([[maybe_unused]] int socket) {
   load(counters.packets_past_loss, kSackedAt);
   load(counters.acknowledged_bytes, kBytesAckedAt);
   load(counters.unsent_bytes, kNotsentBytesAt);
-  load(counters.received_packets, kDataSegsInAt);
+  load(counters.received_bytes, kBytesReceivedAt);
+  load(counters.received_out_of_order, kRcvOoopackAt);
 #endif
   return counters;
 }

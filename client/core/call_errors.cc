@@ -107,6 +107,9 @@ std::string RouteAdvice(const Call& call, const NodeTable& nodes) {
   if (refusal == nullptr || refusal->leader.node == 0) return "";
   const Node* leader = nodes.FindId(refusal->leader.node);
   if (leader == nullptr || leader->ready() || leader->dial_failures == 0) return "";
+  // A leader that has rejected the handshake is reachable.
+  const ErrorCode cause = leader->trouble.code;
+  if (cause != ErrorCode::kCannotConnect && cause != ErrorCode::kDeadline) return "";
   return ". If the leader is reachable only through a tunnel or a proxy, use --route " +
          leader->address + "=HOST:PORT (Options::routes in C++)";
 }

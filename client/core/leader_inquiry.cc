@@ -6,11 +6,12 @@ namespace quorate::internal {
 
 bool ShouldStayWithLeader(const Call& call, NodeTable& nodes, ConnectionPool& pool, TimePoint now) {
   Node& current = *call.route.last_node;
-  if (!call.is_write() || !call.connection().answers_pings()) return false;
+  if (Connection& own = call.connection(); !own.silent()) {
+    own.Ping(now);
+    return own.leader_asked_at() < call.attempt.sent_at || own.reported_leader() == current.id;
+  }
   if (nodes.leader() != nullptr && nodes.leader() != &current) return false;
-  Node* witness = call.connection().silent()
-                      ? nodes.Choose(/*wants_leader=*/true, &current, now, current.bit())
-                      : &current;
+  Node* witness = nodes.Choose(/*wants_leader=*/true, &current, now, current.bit());
   if (witness == nullptr) return true;  // no other node could take the write
   if (!witness->ready()) {
     if (witness->denied()) return false;  // repeating the password would lock the user out

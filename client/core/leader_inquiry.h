@@ -12,6 +12,7 @@ namespace quorate::internal {
 // caller should repeat the question soon.
 
 // Whether an overdue write should keep waiting for its node, because that still seems to lead.
+// The node must be one that answers pings.
 bool ShouldStayWithLeader(const Call& call, NodeTable& nodes, ConnectionPool& pool, TimePoint now);
 
 // Whether a large write should not go to the ready `node`, because that would only redirect it.

@@ -135,11 +135,9 @@ bool MayLeaveDial(const Call& call, const NodeTable& nodes) {
   return call.awaited_node().dial_timeouts > 0 && !call.pinned() && nodes.CountInUse() > 1;
 }
 
-// Whether the node has sent something since the request, and may still do so. A write can ask the
-// other nodes about a short silence. A read would start its transfer again, so it waits longer.
+// Whether the node has sent something since the request, and may still do so.
 bool WaitsForActiveNode(const Call& call, TimePoint now) {
-  if (WaitsForSilentNode(call)) return false;
-  return call.is_write() ? !call.connection().silent() : !call.connection().SeemsDead(now);
+  return !WaitsForSilentNode(call) && !call.connection().SeemsDead(now);
 }
 
 }  // namespace
@@ -476,9 +474,10 @@ void Router::ExtendDeadline(Call& call) const {
 void Router::OnOverdue(Call& call, TimePoint now) {
   const RetryFacts facts = FactsOf(call, now);
   if (!RetryPolicy::SilenceTimeout(facts, nodes_.nodes().size())) return;
-  if (WaitsForActiveNode(call, now) || ShouldStayWithLeader(call, nodes_, pool_, now)) {
-    return scheduler_.WakeAt(call, now + kMinSilence);
-  }
+  const bool stays = call.is_write() && call.connection().answers_pings()
+                         ? ShouldStayWithLeader(call, nodes_, pool_, now)
+                         : WaitsForActiveNode(call, now);
+  if (stays) return scheduler_.WakeAt(call, now + kMinSilence);
   SuspectSilentNode(call.connection(), now);
   const bool last_node =
       facts.once_per_node &&

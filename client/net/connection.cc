@@ -31,6 +31,8 @@ constexpr std::size_t kMaxClientNameBytes = 128;
 constexpr std::chrono::milliseconds kSilenceCheckInterval{100};
 // A node can fail after it has answered a ping. This pause keeps further pings to two per second.
 constexpr std::chrono::milliseconds kPauseBetweenPings{400};
+// A silent connection that has been unused for this long is not worth further probes.
+constexpr std::chrono::seconds kMaxUnusedSilence{60};
 // Without receipts, a ping behind more than this may just be waiting in a slow proxy.
 constexpr std::size_t kMaxBytesWithoutReceipts = 64 << 10;
 
@@ -290,6 +292,7 @@ void Connection::TakePingReply(const wire::Frame& frame) {
   ping_reply_bytes_ += frame.total_bytes;
   if (!ping_sent_) return;
   const std::chrono::nanoseconds sample = last_received_ - *ping_sent_;
+  leader_asked_at_ = *ping_sent_;
   ping_sent_.reset();
   wire::PingReply reply;
   if (!reply.ParseFromArray(frame.header.data(), static_cast<int>(frame.header.size()))) return;
@@ -346,9 +349,18 @@ bool Connection::SeemsDead(TimePoint now) const {
 
 void Connection::BreakIfDead(TimePoint now) {
   if (!SeemsDead(now)) return silence_probe_.reset();
+  if (pending_bytes_ == 0 && now - last_used_ >= kMaxUnusedSilence) {
+    return Break(ErrorCode::kConnectionLost, "does not answer");
+  }
   if (!silence_probe_) silence_probe_ = std::make_unique<SilenceProbe>(loop_, guard_, settings_);
   if (!silence_probe_->ProvesConnectionDead(now)) return silence_probe_->DialIfDue(now);
-  Break(ErrorCode::kConnectionLost, "answers only on new connections");
+  // After an orderly close, TCP could still deliver these requests, behind their successors.
+  error_code ignored;
+  stream_.socket().set_option(asio::socket_base::linger(true, 0), ignored);
+  CloseSocket();
+  owner_.OnBroken(*this, {.code = ErrorCode::kConnectionLost,
+                          .text = "answers only on new connections",
+                          .node_answers = true});
 }
 
 // Writing.

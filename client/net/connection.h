@@ -30,6 +30,7 @@ struct Breakage {
   ErrorCause cause = ErrorCause::kNone;
   std::optional<ErrorCode> because{};
   bool dial_timed_out = false;
+  bool node_answers = false;  // only this connection has failed
 };
 
 // The result of a handshake or a ping.
@@ -116,6 +117,8 @@ class Connection : public std::enable_shared_from_this<Connection> {
   bool answers_pings() const { return answers_pings_; }
   // The leader according to the handshake or the last ping. 0: none, or the node knows no pings.
   std::uint64_t reported_leader() const { return reported_leader_; }
+  // When the last answered ping was sent.
+  TimePoint leader_asked_at() const { return leader_asked_at_; }
   // See SilenceDetector. A node that does not answer pings is never silent.
   bool silent() const { return silence_.silent(); }
   bool SeemsDead(TimePoint now) const;
@@ -205,6 +208,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   bool answers_pings_ = false;
   bool gets_receipts_ = false;
   std::uint64_t reported_leader_ = 0;
+  TimePoint leader_asked_at_{};
   std::optional<TimePoint> ping_sent_;
   std::size_t ping_reply_bytes_ = 0;  // in the current read
 

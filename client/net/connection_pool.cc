@@ -309,7 +309,13 @@ void ConnectionPool::OnBroken(Connection& connection, const Breakage& breakage) 
   if (reported.code == ErrorCode::kCannotConnect || reported.code == ErrorCode::kDeadline) {
     reported.text = "unreachable (" + reported.text + ")";
   }
-  nodes_.DialFailed(*node, reported, now);
+  if (breakage.node_answers) {
+    // The calls return to this node at once, because a detour could outlast a lock.
+    node->suspect_until = {};
+    if (nodes_.leader() == nullptr && broken->reported_leader() == node->id) nodes_.SetLeader(node);
+  } else {
+    nodes_.DialFailed(*node, reported, now);
+  }
   const Severity usual = broken->probe() ? Severity::kDebug : Severity::kInfo;
   reporter_.Log(reported.code == ErrorCode::kDenied ? Severity::kWarning : usual,
                 Name(*node) + " (" + node->address + "): " + reported.text);

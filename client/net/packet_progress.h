@@ -22,7 +22,8 @@ class PacketProgress {
     if (!before) return false;
     const bool drains =
         before->unsent_bytes > 0 && now.acknowledged_bytes > before->acknowledged_bytes;
-    return now.received_packets != before->received_packets ||
+    return now.received_bytes != before->received_bytes ||
+           now.received_out_of_order != before->received_out_of_order ||
            now.packets_past_loss > before->packets_past_loss || (drains && !gets_receipts);
   }
 

@@ -28,12 +28,14 @@ void SilenceProbe::DialIfDue(TimePoint now) {
   handshake_->Dial();
 }
 
-// The node or the link may have just recovered, so the old connection gets as much time as the
-// handshake needed, and at least enough for one of TCP's retransmissions.
-void SilenceProbe::OnProbed(Connection& connection) {
+// The node may have just recovered, or TCP may be repairing a loss behind a long queue. The old
+// connection therefore gets two more round trips, and at least the usual time for a ping.
+void SilenceProbe::OnMeasured(Connection& connection, const Measurement& measurement,
+                              const wire::Hint& /*leader*/) {
   constexpr std::chrono::nanoseconds kMinGrace = std::chrono::milliseconds(300);
   const TimePoint now = Clock::now();
-  dead_at_ = now + std::max(kMinGrace, now - connection.last_used());
+  const std::chrono::nanoseconds whole_dial = now - connection.last_used();
+  dead_at_ = now + std::max(kMinGrace, std::min(2 * measurement.round_trip, whole_dial));
 }
 
 void SilenceProbe::OnBroken(Connection& /*connection*/, const Breakage& /*breakage*/) {

@@ -26,12 +26,13 @@ class SilenceProbe final : private ConnectionOwner {
   bool ProvesConnectionDead(TimePoint now) const { return now >= dead_at_; }
 
  private:
-  void OnProbed(Connection& connection) override;
+  void OnMeasured(Connection& connection, const Measurement& measurement,
+                  const wire::Hint& leader) override;
   void OnBroken(Connection& connection, const Breakage& breakage) override;
 
   // The contents of the answer do not matter.
   std::optional<Breakage> OnHello(Connection&, const wire::HelloReply&) override { return {}; }
-  void OnMeasured(Connection&, const Measurement&, const wire::Hint&) override {}
+  void OnProbed(Connection&) override {}
   // A probe ends with its handshake, so these events do not occur.
   bool MaySignIn() const override { return false; }
   void OnReady(Connection&) override {}

@@ -12,15 +12,15 @@ SEGMENT_BYTES = 8192
 class Line:
     """One direction of the link. All connections share its queue, as in an SSH tunnel."""
 
-    def __init__(self, bytes_per_second):
-        self.bytes_per_second = bytes_per_second
+    def __init__(self, bytes_per_second, delay):
+        self.bytes_per_second, self.delay = bytes_per_second, delay
         self.offered = 0
         self.segments = queue.SimpleQueue()
         threading.Thread(target=self._deliver, daemon=True).start()
 
     def _deliver(self):
-        for sink, data in iter(self.segments.get, None):
-            time.sleep(len(data) / self.bytes_per_second)
+        for sink, data, sent in iter(self.segments.get, None):
+            time.sleep(max(0, sent + self.delay - time.monotonic()) + len(data) / self.bytes_per_second)
             with contextlib.suppress(OSError):
                 if data:
                     sink.sendall(data)
@@ -29,8 +29,8 @@ class Line:
 
 
 class Tunnel:
-    def __init__(self, cluster, bytes_per_second):
-        self.up, self.down = Line(bytes_per_second), Line(bytes_per_second)
+    def __init__(self, cluster, bytes_per_second, delay):
+        self.up, self.down = Line(bytes_per_second, delay), Line(bytes_per_second, delay)
         self.accepted = {node.id: 0 for node in cluster}
         self._sockets, self._forgotten = [], set()
         routes = []
@@ -68,4 +68,4 @@ class Tunnel:
                 data = source.recv(SEGMENT_BYTES)
                 if source not in self._forgotten:
                     line.offered += len(data)
-                    line.segments.put((sink, data))
+                    line.segments.put((sink, data, time.monotonic()))

@@ -79,6 +79,7 @@ void BulkWriter::Finish() {
 void BulkWriter::Stop() {
   const std::lock_guard lock(mutex_);
   stopped_ = true;
+  cancel_at_ = Clock::now() + kStopTime;
   changed_.notify_one();
 }
 
@@ -88,10 +89,13 @@ BulkResult BulkWriter::result() const {
 }
 
 void BulkWriter::WaitForChange(std::unique_lock<std::mutex>& lock) {
-  if (retries_.empty()) {
-    changed_.wait(lock);
-  } else {
+  if (!retries_.empty()) {
     changed_.wait_until(lock, retries_.front().due);
+  } else if (!cancel_at_) {
+    changed_.wait(lock);
+  } else if (changed_.wait_until(lock, *cancel_at_) == std::cv_status::timeout) {
+    cancel_at_.reset();
+    cancellation_.Cancel();
   }
   SendRetries();
 }
@@ -136,14 +140,16 @@ void BulkWriter::Send(Batch batch) {
     Settled(std::move(*kept), reply ? nullptr : &reply.error());
   };
   ++in_flight_;
-  if (puts.then.size() > 1) return client_.AsyncExecute(puts, std::move(settle));
+  WriteOptions options{.cancellation = cancellation_};
+  if (puts.then.size() > 1) return client_.AsyncExecute(puts, options, std::move(settle));
   const Change& put = puts.then.front();
   if (put.value.size() > input_limits::kMaxPutBytes) {
     RangeTransaction large;
     large.Then(RangePut{.key = put.key, .value = put.value, .ttl = put.ttl});
-    return client_.AsyncExecuteRange(large, std::move(settle));
+    return client_.AsyncExecuteRange(large, options, std::move(settle));
   }
-  client_.AsyncPut(put.key, put.value, WriteOptions{.ttl = put.ttl}, std::move(settle));
+  options.ttl = put.ttl;
+  client_.AsyncPut(put.key, put.value, options, std::move(settle));
 }
 
 // Each record then gets its own outcome.

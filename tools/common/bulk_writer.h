@@ -89,6 +89,8 @@ class BulkWriter {
   static constexpr int kFullAttempts = 3;  // at a full disk
   // One attempt that fails after the usual time of kOutage attempts shows an outage too.
   static constexpr std::chrono::seconds kOutageTime{10};
+  // After Stop(), the writes in flight get the default deadline to report their outcome.
+  static constexpr std::chrono::seconds kStopTime{2};
 
   std::size_t BatchBytes() const;
   bool HasRoom(std::size_t records, std::size_t bytes) const;
@@ -118,6 +120,8 @@ class BulkWriter {
   Batch unsent_;               // empty unless a request is in flight
   std::size_t in_flight_ = 0;  // requests
   std::deque<Batch> retries_;  // by due time
+  const Cancellation cancellation_ = Cancellation::Make();
+  std::optional<Clock::time_point> cancel_at_;
   bool stopped_ = false;
   bool outage_told_ = false;
   bool waiting_for_key_ = false;

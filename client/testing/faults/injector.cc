@@ -126,6 +126,11 @@ ActiveCall Injector::BeginWrite(const WriteCall& write) {
   return call;
 }
 
+void Injector::AwaitEndOfPause() {
+  std::unique_lock lock(mutex_);
+  changed_.wait(lock, [this] { return stopped_ || !paused_; });
+}
+
 void Injector::Pause(const Holder& holder) {
   std::unique_lock lock(mutex_);
   paused_ = holder;

@@ -54,6 +54,8 @@ class Injector {
   RunRecord Record() const;
   void SetLoseNextReply(bool lose);
 
+  // Blocks while any sender is paused.
+  void AwaitEndOfPause();
   // Blocks while the sender is paused. If NeverReachesTheClient(), the relay then breaks the
   // client's connection.
   ActiveCall BeginWrite(const WriteCall& write);

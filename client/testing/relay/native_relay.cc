@@ -102,7 +102,10 @@ class NativeConnection {
   bool OnRequest(const Frame& frame, std::string_view bytes) {
     switch (frame.type) {
       case FrameType::kHello: {
-        const std::string name = Decode<wire::HelloRequest>(frame.header).client();
+        const auto hello = Decode<wire::HelloRequest>(frame.header);
+        // An answer would make the client replace its paused connection.
+        if (hello.probe()) injector_.AwaitEndOfPause();
+        const std::string& name = hello.client();
         client_ =
             Printable(name.substr(0, name.find(' ')), 24) + " " + std::to_string(link_.number());
         return node_.Send(bytes);

@@ -3,6 +3,7 @@
 import itertools
 import json
 import os
+import signal
 import socket
 import subprocess
 import sys
@@ -13,7 +14,7 @@ import unittest
 import net
 import wire
 from cluster import BIN, Cluster, free_ports, wait_until
-from support import DEADLINE, OK
+from support import DEADLINE, INTERRUPTED, OK
 from tunnel import Tunnel
 
 MEGABIT = 125_000
@@ -37,8 +38,8 @@ class LinkTest(unittest.TestCase):
         self.environment = {**os.environ, **self.cluster.environment}
         self.environment.pop("QUORATE_DEADLINE", None)
 
-    def tunnel(self, megabits=1):
-        tunnel = Tunnel(self.cluster, megabits * MEGABIT)
+    def tunnel(self, megabits=1, delay=0):
+        tunnel = Tunnel(self.cluster, megabits * MEGABIT, delay)
         self.addCleanup(tunnel.close)
         return tunnel
 
@@ -80,7 +81,7 @@ class DeadConnections(LinkTest):
     def check_lock_and_watch_survive(self, kill_connections, flags=()):
         _, changes = self.spawn(*flags, "watch", "w/")
         job = f"import time; print('locked', flush=True); time.sleep({LOCK_TTL + 2})"
-        holder, output = self.spawn(*flags, "lock", "job", "--", sys.executable, "-c", job)
+        holder, output = self.spawn(*flags, "--deadline", "4s", "lock", "job", "--", sys.executable, "-c", job)
         wait_until(lambda: b"locked" in output.read_bytes(), 10, "the lock was not acquired")
         time.sleep(1)
         kill_connections()
@@ -89,10 +90,10 @@ class DeadConnections(LinkTest):
         self.assertIn(b"w/after", changes.read_bytes())
 
     def test_a_proxy_that_still_acknowledges_forgets_them(self):
-        for size in 1, 3:
+        for size, delay in (1, 0), (3, 0.17):
             with self.subTest(size=size):
                 self.start(size, secure=size == 3)
-                tunnel = self.tunnel(100)
+                tunnel = self.tunnel(100, delay)
                 self.check_lock_and_watch_survive(tunnel.forget, tunnel.flags)
                 self.doCleanups()
 
@@ -170,6 +171,23 @@ class SlowLinks(LinkTest):
         self.start()
         self.after(0.5, self.cluster.leader().pause)
         self.assertEqual(self.load(records(LARGE, LARGE), *self.tunnel(10).flags)["resent"], 1)
+
+    def test_a_slow_write_leaves_a_deposed_leader_that_still_answers(self):
+        self.start(network="proxy")
+        leader = self.cluster.leader().id
+        self.after(0.6, lambda: self.cluster.network.partition([leader], set(self.cluster.nodes) - {leader}))
+        self.expect(OK, *self.tunnel(10).flags, "--deadline", "10s", "put", "k", "-", "--idempotency-key", "once", stdin=b"v" * LARGE)
+
+    def test_an_interrupted_import_does_not_wait_for_its_transfer(self):
+        self.start(1)
+        source = self.cluster.directory / "records"
+        source.write_bytes(records(LARGE))
+        tunnel = self.tunnel()
+        importer, output = self.spawn(*tunnel.flags, "--json", "import", "--format", "lines", source)
+        wait_until(lambda: tunnel.up.offered > LARGE, 10, "the record was not sent")
+        importer.send_signal(signal.SIGINT)
+        self.assertEqual(importer.wait(30), INTERRUPTED)
+        self.assertEqual(json.loads(output.read_text())["unknown"], 1)
 
     def test_only_a_client_that_asks_gets_receipts(self):
         self.start(1)

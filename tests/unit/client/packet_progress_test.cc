@@ -20,7 +20,7 @@ bool Advances(const TcpCounters& before, const TcpCounters& after, bool gets_rec
 }
 
 TEST(PacketProgress, PacketsBehindALostOneCountInBothDirections) {
-  EXPECT_TRUE(Advances({.received_packets = 1}, {.received_packets = 2}, true));
+  EXPECT_TRUE(Advances({.received_out_of_order = 1}, {.received_out_of_order = 2}, true));
   EXPECT_TRUE(Advances({.packets_past_loss = 1}, {.packets_past_loss = 2}, true));
   EXPECT_FALSE(Advances({.packets_past_loss = 2}, {.packets_past_loss = 2}, true));
 }
@@ -35,7 +35,7 @@ TEST(PacketProgress, APacketThatWasReadDoesNotCountAgain) {
   PacketProgress progress;
   progress.Advanced({}, true);
   progress.Reset();
-  EXPECT_FALSE(progress.Advanced({.received_packets = 1}, true));
+  EXPECT_FALSE(progress.Advanced({.received_bytes = 1}, true));
 }
 
 TEST(PacketProgress, TheKernelCountsAnExchange) {
@@ -53,7 +53,7 @@ TEST(PacketProgress, TheKernelCountsAnExchange) {
   asio::read(client, asio::buffer(bytes));
   const TcpCounters after = portability::ReadTcpCounters(client.native_handle());
   EXPECT_EQ(after.acknowledged_bytes - before.acknowledged_bytes, bytes.size());
-  EXPECT_GT(after.received_packets, before.received_packets);
+  EXPECT_EQ(after.received_bytes - before.received_bytes, bytes.size());
   EXPECT_EQ(after.unsent_bytes, 0U);
 }
 
