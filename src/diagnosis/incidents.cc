@@ -235,6 +235,25 @@ void DropLinkSymptoms(const Findings& current, Incidents& incidents) {
   });
 }
 
+// Loss takes some seconds to measure. Until then, a lossy link may look full, and other lossy links
+// may be missing from the finding.
+void DropEarlySignsOfLoss(const Findings& current, Incidents& incidents) {
+  constexpr Milliseconds kMeasuringTime{15'000};
+  Incidents causes = incidents;
+  for (const Finding& finding : current) {
+    causes.push_back(MakeIncident(finding.kind, "", finding.nodes, {kHistoryMs, 0}));
+  }
+  std::erase_if(incidents, [&](const Incident& sign) {
+    if (sign.kind != Kind::kFullLink && sign.kind != Kind::kLossyLink) return false;
+    return sign.duration < kMeasuringTime &&
+           std::ranges::any_of(causes, [&](const Incident& cause) {
+             return cause.kind == Kind::kLossyLink && cause.duration > sign.duration &&
+                    std::ranges::includes(cause.nodes, sign.nodes) &&
+                    PeriodOf(cause).IsNear(PeriodOf(sign), kMeasuringTime.count());
+           });
+  });
+}
+
 // An outage includes the incidents that coincide with it.
 void AddOutage(const Histories& nodes, const Period& period, Incidents& incidents) {
   Incident outage = MakeIncident(
@@ -318,6 +337,7 @@ std::vector<Incident> EndedIncidents(const Histories& nodes) {
   AddRejectingStates(nodes, incidents);
   for (const Replay& replay : kReplays) AddReplayed(nodes, replay, incidents);
   DropLinkSymptoms(current, incidents);
+  DropEarlySignsOfLoss(current, incidents);
   for (const Period& outage : EndedOutages(nodes)) AddOutage(nodes, outage, incidents);
   AddElections(nodes, current, incidents);
   std::ranges::stable_sort(incidents, {}, &Incident::ended_ago);

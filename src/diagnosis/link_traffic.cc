@@ -31,8 +31,26 @@ bool ShowsQueueing(double round_trip_us, double unloaded_us) {
   return round_trip_us > unloaded_us * kJitterFactor + kJitterUs;
 }
 
+struct UsualLatency {
+  double quickest_us = 0;
+  double jitter_us = 0;  // by which the median round trip exceeds the quickest without a transfer
+};
+
+UsualLatency UsualLatencyTo(const NodeHistory& node, std::uint64_t peer) {
+  constexpr std::size_t kStride = 10;  // the seconds that each sample's round trips cover
+  std::vector<double> jitters;
+  for (std::size_t i = kStride / 2; i < node.samples().size(); i += kStride) {
+    const Json* link = FindPeer(*node.samples()[i].json, peer);
+    if (link == nullptr || FieldOf(*link, "/queued_bytes") >= kTransferBytes) continue;
+    jitters.push_back(FieldOf(*link, "/round_trip_us") - FieldOf(*link, "/quickest_us"));
+  }
+  return {node.LinkBaseline(peer, "/quickest_us").value_or(0),
+          Quantile(std::move(jitters), kBaselineQuantile).value_or(0)};
+}
+
 // `before` and `link` are the link's statistics in two samples that are `elapsed` seconds apart.
-LinkSecond MeasureSecond(const Json& before, const Json& link, double elapsed, double baseline_us) {
+LinkSecond MeasureSecond(const Json& before, const Json& link, double elapsed,
+                         const UsualLatency& usual) {
   const auto increase = [&](const char* counter) {
     return std::max(FieldOf(link, counter) - FieldOf(before, counter), 0.0);
   };
@@ -48,13 +66,15 @@ LinkSecond MeasureSecond(const Json& before, const Json& link, double elapsed, d
                             FieldOf(link, "/stalled_ms") < kInterruptionMs;
   if (!transferring) return second;
 
-  second.congested = ShowsQueueing(FieldOf(link, "/transfer_round_trip_us"), quickest_us);
+  const double wait_us =
+      1e6 * second.queued_bytes / second.bytes_per_second - kRoundTripsInFlight * usual.quickest_us;
+  second.congested = wait_us > 0 && ShowsQueueing(FieldOf(link, "/transfer_round_trip_us"),
+                                                  quickest_us + usual.jitter_us);
   // The wait is overestimated if the link was idle for part of the second, so it needs a second
   // sign: a queue in the network, or data that has waited since the previous sample.
-  const double wait_us = 1e6 * second.queued_bytes / second.bytes_per_second;
-  const bool busy = second.congested || ShowsQueueing(quickest_us, baseline_us) ||
+  const bool busy = second.congested || ShowsQueueing(quickest_us, usual.quickest_us) ||
                     FieldOf(before, "/queued_bytes") > delivered;
-  second.backlogged = busy && wait_us >= kBacklogWaitUs + kRoundTripsInFlight * baseline_us;
+  second.backlogged = busy && wait_us >= kBacklogWaitUs;
   return second;
 }
 
@@ -85,7 +105,7 @@ std::optional<Backlog> BacklogOf(const NodeHistory& from, const NodeHistory& to)
 std::vector<LinkSecond> TrafficTo(const NodeHistory& node, std::uint64_t peer,
                                   std::size_t seconds) {
   const std::vector<Sample>& samples = node.samples();
-  const double baseline_us = node.LinkBaseline(peer, "/quickest_us").value_or(0);
+  const UsualLatency usual = UsualLatencyTo(node, peer);
   std::vector<LinkSecond> traffic;
   for (std::size_t end = samples.size(); end >= 2 && traffic.size() < seconds; --end) {
     const Sample& earlier = samples[end - 2];
@@ -93,7 +113,7 @@ std::vector<LinkSecond> TrafficTo(const NodeHistory& node, std::uint64_t peer,
     const Json* before = FindPeer(*earlier.json, peer);
     const Json* link = FindPeer(*later.json, peer);
     if (before == nullptr || link == nullptr || !NumberAt(*before, "/sent_packets")) break;
-    traffic.push_back(MeasureSecond(*before, *link, (earlier.ago - later.ago) / 1000, baseline_us));
+    traffic.push_back(MeasureSecond(*before, *link, (earlier.ago - later.ago) / 1000, usual));
   }
   return traffic;
 }

@@ -194,6 +194,22 @@ TEST_F(DoctorLinks, ALossyLinkUnderLoadIsNotFull) {
   EXPECT_TRUE(Says("carries only 8.0 Mbit/s"));
 }
 
+TEST_F(DoctorLinks, JitterDoesNotHideLoss) {
+  SetDistance(50'000);
+  for (const Direction link : kDirections) Set(link, {}, "round_trip_us", 70'000);
+  Transfer({1, 2}, {}, 8, 70'000, 72'000);  // all of it is in flight
+  Transfer({1, 3}, {125}, 2, 4e6, 72'000);
+  Count({1, 3}, {40}, "resent_packets", 2);
+  EXPECT_EQ(Kinds(), "LOSSY LINK");
+}
+
+TEST_F(DoctorLinks, TheStartOfLossIsNoIncidentOfItsOwn) {
+  Transfer({1, 2}, {40}, 8, 4e6, 10'500);
+  Count({1, 2}, {40}, "resent_packets", 0.4);
+  EXPECT_EQ(Kinds(), "LOSSY LINK");
+  EXPECT_TRUE(EndedIncidents(All()).empty());
+}
+
 TEST_F(DoctorLinks, ABurstOrAFastTransferDoesNotFillALink) {
   Transfer({1, 2}, {4}, 10, 4e6, 60'000);
   Transfer({1, 3}, {40}, 900, 4e6, 20'000);
