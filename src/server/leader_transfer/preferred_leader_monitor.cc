@@ -16,9 +16,9 @@ namespace {
 constexpr raft::Duration kMaxPingSilence{2'000'000};
 // A node whose data is older than this many election timeouts could not serve at once.
 constexpr int kMaxAgeInElectionTimeouts = 4;
-// How long leadership is not returned to a node that gave way. It also lets the next two leaders
+// How long leadership is not returned to a node that gave way. It also lets the next three leaders
 // recognize a fault that all links share.
-constexpr raft::Duration kGaveWayFor = 3 * ReplicationPolicy::kWaitForCommonCause;
+constexpr raft::Duration kGaveWayFor = 4 * ReplicationPolicy::kWaitForCommonCause;
 
 }  // namespace
 
@@ -88,13 +88,13 @@ Fitness PreferredLeaderMonitor::OwnFitness(const Placement& placement, raft::Tim
   if (core.disk_full()) return Fitness::kDiskFull;
   if (core.DiskStuck(now) || stalling_) return Fitness::kDiskStalled;
   if (replica.disk().database_full()) return Fitness::kDiskFull;
-  if (gave_way_ && now - *gave_way_ < kGaveWayFor) return Fitness::kGaveWay;
   if (placement.suspended_for.count() > 0) return Fitness::kSuspended;
   if (!core.configuration().established || core.state_lost()) return Fitness::kCatchingUp;
   const auto reached = [&](raft::NodeId id) -> std::uint64_t {
     return id == core.id() || placement.reaches.contains(id) ? 1 : 0;
   };
   if (raft::QuorumValue(core.configuration().voters, reached) == 0) return Fitness::kIsolated;
+  if (gave_way_ && now - *gave_way_ < kGaveWayFor) return Fitness::kGaveWay;
   const auto age = replica.reads().AgeAt(replica.state().applied().index, now);
   const bool fresh = age && *age < kMaxAgeInElectionTimeouts * core.options().election;
   if (!fresh && core.role() != raft::Role::kLeader) return Fitness::kCatchingUp;

@@ -15,6 +15,8 @@ using FollowerTest = std::function<bool(raft::NodeId, const ReplicationPolicy::F
 
 // Covers the handshake and the probes, which pass even where large messages do not.
 constexpr std::uint64_t kReconnectOverheadBytes = 8 << 10;
+// The time in which those bytes are expected.
+constexpr std::chrono::seconds kReconnectTime{1};
 // A break wastes at most the message that was arriving.
 constexpr std::uint64_t kMaxWastedBytes = wire::kMaxPeerFrameBytes;
 
@@ -53,16 +55,25 @@ bool CanWinElection(const ReplicationInput& input, const ReplicationPolicy::Foll
 
 }  // namespace
 
-// Each new connection of a faulty link delivers its first bytes. Those only pause the wait, until
-// the connection has come further than its predecessors.
+// Each new connection of a faulty link delivers its first bytes. Those end the wait only once the
+// connection has come further than its predecessors. Until then, they shorten it tick by tick.
 void ReplicationPolicy::Wait::Advance(const Follower& follower) {
-  if (follower.delivery.broke) {
+  const Delivery& delivery = follower.delivery;
+  if (delivery.broke) {
     wasted = std::clamp(carried + kReconnectOverheadBytes, wasted, kMaxWastedBytes);
     carried = 0;
+    reconnects_for = kReconnectTime;
   }
-  carried += follower.delivery.bytes;
-  if (follower.delivery.bytes > 0 && carried > wasted) for_link = raft::Duration(0);
-  if (follower.delivery.blocked) for_link += kLinkTick;
+  carried += delivery.bytes;
+  const bool reconnects = reconnects_for.count() > 0 && carried <= kReconnectOverheadBytes;
+  reconnects_for -= std::min(reconnects_for, kLinkTick);
+  if (delivery.blocked || delivery.broke || reconnects) {
+    for_link += kLinkTick;
+  } else if (delivery.bytes > 0 && carried > wasted) {
+    for_link = raft::Duration(0);
+  } else if (delivery.bytes > 0) {
+    for_link -= std::min(for_link, kLinkTick);
+  }
   for_disk = follower.fitness == Fitness::kDiskStalled ? for_disk + kLinkTick : raft::Duration(0);
 }
 
@@ -107,7 +118,7 @@ raft::NodeId ReplicationPolicy::ChooseSuccessor(const Input& input,
                                                 const Decision& decision) const {
   std::set<raft::NodeId> hopeless = decision.blocking_disks;
   for (const auto& [id, stall] : decision.link_stalls) {
-    if (stall >= kGiveWayAfter) hopeless.insert(id);
+    if (stall >= (input.serves_reads ? kGiveWayAfter : kGiveWayWithoutReads)) hopeless.insert(id);
   }
   if (!HoldUpCommits(input, hopeless)) return raft::kNoNode;
 
@@ -115,7 +126,7 @@ raft::NodeId ReplicationPolicy::ChooseSuccessor(const Input& input,
     return follower.fitness == Fitness::kGaveWay;
   };
   const bool failed_at_once = worked_for_ < kStalledAfter + kGiveWayAfter;
-  const bool common_cause = failed_at_once && FormMajority(input, OwnVote::kIncluded, gave_way);
+  const bool common_cause = failed_at_once && FormMajority(input, OwnVote::kExcluded, gave_way);
   if (common_cause && led_for_ < kWaitForCommonCause) return raft::kNoNode;
 
   std::optional<std::tuple<bool, bool, std::uint32_t, raft::Index, raft::NodeId>> best;

@@ -22,8 +22,10 @@ class ReplicationPolicy {
   static constexpr raft::Duration kStalledAfter = LinkWatchdog::kDeadAfter + 2 * kLinkTick;
   // The leader gives way after this long, when two new connections have failed too.
   static constexpr std::chrono::seconds kGiveWayAfter{5};
-  // If a majority of the voters has failed as leaders, the last one at once, the fault is probably
-  // on every link. Elections do not repair that, so they are this far apart.
+  // A leader that has committed nothing in its term blocks strong reads too, so it waits less.
+  static constexpr std::chrono::seconds kGiveWayWithoutReads{3};
+  // If a majority of the voters has given way, and the next leader stalls at once, the fault is
+  // probably on every link. Elections do not repair that, so they are this far apart.
   static constexpr std::chrono::seconds kWaitForCommonCause{60};
 
   struct Follower {
@@ -41,6 +43,7 @@ class ReplicationPolicy {
     raft::VoterSet voters{};
     raft::Index commit = 0;
     raft::Index last = 0;
+    bool serves_reads = true;
     std::map<raft::NodeId, Follower> followers{};  // empty unless this node leads
   };
   struct Decision {
@@ -63,6 +66,7 @@ class ReplicationPolicy {
     raft::Index match = 0;
     raft::Duration for_link{0};
     raft::Duration for_disk{0};
+    raft::Duration reconnects_for{0};
     std::uint64_t carried = 0;  // by the current connection
     std::uint64_t wasted = 0;   // the most that a connection carried before it broke
   };

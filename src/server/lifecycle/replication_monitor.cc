@@ -54,7 +54,8 @@ ReplicationPolicy::Input ReplicationMonitor::PolicyInput(raft::Time now) const {
                                  .term = core.term(),
                                  .voters = core.configuration().voters,
                                  .commit = core.commit(),
-                                 .last = core.log().last()};
+                                 .last = core.log().last(),
+                                 .serves_reads = core.log().TermAt(core.commit()) == core.term()};
   const raft::Duration max_silence = LinkWatchdog::kDeadAfter + core.options().heartbeat;
   for (const auto& [id, link] : deps_.transport.prober().links()) {
     const auto progress = core.progress().find(id);

@@ -107,6 +107,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   // Who is at the other end.
   const tls::Stream& stream() const { return stream_; }
   SocketStats Stats() { return ReadSocketStats(stream_.socket().native_handle()); }
+  void KeepQueueShort() { TryDelayBasedPacing(stream_.socket().native_handle()); }
   // The bytes that were written to the stream and read from it, without the overhead of TLS.
   std::uint64_t total_written() const { return total_written_; }
   std::uint64_t total_read() const { return total_read_; }

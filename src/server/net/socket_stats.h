@@ -1,4 +1,4 @@
-// The kernel's counters for one TCP connection.
+// The kernel's counters for one TCP connection, and the remedy for a queue that they reveal.
 #pragma once
 
 #include <chrono>
@@ -14,8 +14,16 @@ struct SocketStats {
   std::uint32_t resent_packets = 0;
   std::uint32_t spurious_packets = 0;  // retransmissions of packets that had arrived
   std::chrono::microseconds round_trip{0};
+  std::chrono::microseconds min_round_trip{0};
 };
 
 SocketStats ReadSocketStats(int socket);
+
+// Whether packets wait so long in the network that a loss could delay heartbeats into an election.
+bool IsBehindDeepQueue(const SocketStats& stats);
+// TCP's usual congestion control fills any queue until it drops packets. This switches to BBR,
+// which keeps queues short. It does nothing unless the kernel has BBR and allows it to this
+// process.
+void TryDelayBasedPacing(int socket);
 
 }  // namespace quorate::server

@@ -12,8 +12,13 @@ constexpr raft::Duration kTrialGrace = 3 * kLinkTick;
 }  // namespace
 
 LinkWatchdog::Verdict LinkWatchdog::Tick(const LinkSample& link) {
+  // TCP has given the control lane up. It would notice the same fault on an idle lane much later.
+  const bool timed_out =
+      std::exchange(control_breaks_, link.control.breaks) != link.control.breaks &&
+      silence_ >= kDeadAfter / 2;
   const bool answered = std::exchange(pongs_, link.pongs) != link.pongs;
-  silence_ = answered || !link.expects_pongs ? raft::Duration(0) : silence_ + kLinkTick;
+  silence_ =
+      answered || timed_out || !link.expects_pongs ? raft::Duration(0) : silence_ + kLinkTick;
   // Jitter can move a pong into the next tick.
   const bool peer_answers = link.expects_pongs && silence_ <= kLinkTick;
 
@@ -29,6 +34,10 @@ LinkWatchdog::Verdict LinkWatchdog::Tick(const LinkSample& link) {
 
   if (silence_ >= kDeadAfter + link.round_trip) return JudgeSilence(link);
   trial_open_for_.reset();
+  if (timed_out) {
+    return {.append = !entries.broke && !append_.drains(),
+            .snapshot = !chunks.broke && !snapshot_.drains()};
+  }
   return {.append = append_.blocked_for() >= kDeadAfter + link.round_trip,
           .snapshot = snapshot_.blocked_for() >= kDeadAfter + link.round_trip};
 }
@@ -37,19 +46,22 @@ LinkWatchdog::Verdict LinkWatchdog::Tick(const LinkSample& link) {
 // keeping. The snapshot lane, which is usually idle, first shows that a new connection does better.
 LinkWatchdog::Verdict LinkWatchdog::JudgeSilence(const LinkSample& link) {
   if (!trial_open_for_) {
+    if (snapshot_.drains()) return {};
     trial_open_for_ = raft::Duration(0);
     return {.snapshot = true};
   }
   trial_open_for_ = link.snapshot.open ? *trial_open_for_ + kLinkTick : raft::Duration(0);
   if (*trial_open_for_ < kTrialGrace + link.round_trip) return {};
   silence_ = raft::Duration(0);
-  return {.control = true, .append = true};
+  return {.control = true, .append = !append_.drains()};
 }
 
 // The two ends count slightly different bytes, so only a change of `arrived` has a meaning. Bytes
 // that are queued after one change must cause another.
 Delivery LinkWatchdog::Transfer::Tick(const LaneSample& lane, std::uint64_t arrived,
                                       bool peer_answers) {
+  const bool drained = std::exchange(acknowledged_, lane.acknowledged) < lane.acknowledged;
+  since_drained_ = drained && lane.HasBacklog() ? raft::Duration(0) : since_drained_ + kLinkTick;
   const bool broke = std::exchange(breaks_, lane.breaks) != lane.breaks;
   const std::uint64_t before = std::exchange(arrived_, arrived);
   if (broke || !lane.open || arrived != before) {

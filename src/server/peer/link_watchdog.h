@@ -21,6 +21,9 @@ struct LaneSample {
   std::uint64_t queued = 0;        // all bytes that were ever queued on the connection
   std::uint64_t acknowledged = 0;  // those of them that TCP has acknowledged
   SocketStats socket{};
+
+  // Whether more is unacknowledged than fits into TCP's initial window.
+  bool HasBacklog() const { return queued - acknowledged >= 16 << 10; }
 };
 
 // The peer's own count of the bytes that have arrived on the current connections.
@@ -70,12 +73,16 @@ class LinkWatchdog {
    public:
     Delivery Tick(const LaneSample& lane, std::uint64_t arrived, bool peer_answers);
     raft::Duration blocked_for() const { return blocked_for_; }
+    // Whether TCP has lately acknowledged a part of a backlog. That needs no pong.
+    bool drains() const { return since_drained_ < kDeadAfter; }
 
    private:
     std::uint64_t breaks_ = 0;
     std::uint64_t arrived_ = 0;
     std::uint64_t queued_at_progress_ = 0;
     raft::Duration blocked_for_{0};
+    std::uint64_t acknowledged_ = 0;
+    raft::Duration since_drained_ = kDeadAfter;
   };
 
   Verdict JudgeSilence(const LinkSample& link);
@@ -84,6 +91,7 @@ class LinkWatchdog {
   Transfer snapshot_;
   Delivery delivery_;
   std::uint64_t pongs_ = 0;
+  std::uint64_t control_breaks_ = 0;
   raft::Duration silence_{0};  // since the last pong, or since the control lane opened
   // Set once the silence has caused a trial connection: how long that has been open.
   std::optional<raft::Duration> trial_open_for_;

@@ -155,6 +155,11 @@ LaneSample PeerLane::Sample() {
   return {true, breaks_, written + connection_->queued_bytes(), acknowledged_, socket};
 }
 
+void PeerLane::AvoidDeepQueue(const LaneSample& sample) {
+  if (open() && sample.HasBacklog() && IsBehindDeepQueue(sample.socket))
+    connection_->KeepQueueShort();
+}
+
 void PeerLane::Replace() {
   if (open()) GiveUp("the connection has stopped delivering data");
 }
@@ -255,6 +260,8 @@ void PeerLane::OnHelloReply(const peer::PeerHelloReply& reply) {
   context_.forwarding->Set(peer_, reply.accepts_gateways() ? dialled_.ToString() : "");
   context_.events.OnPeerIdentified(peer_, reply.client_address());
   context_.events.OnPeerEtcdUrl(peer_, reply.etcd_url());
+  // The appends since the break were dropped, so the peer would reject those that follow them.
+  if (lane_ == peer::APPEND) context_.events.OnPeerUnreachable(peer_);
   LogOnce("connected", false);
 }
 

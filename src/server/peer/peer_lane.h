@@ -41,6 +41,8 @@ class PeerLane final : private ConnectionEvents {
   std::size_t queued_bytes() const { return connection_ ? connection_->queued_bytes() : 0; }
   bool sends_pings() const;
   LaneSample Sample();
+  // Keeps a transfer from delaying the heartbeats that share its network path.
+  void AvoidDeepQueue(const LaneSample& sample);
   // Closes an open connection that delivers nothing, and dials again.
   void Replace();
   // False if the queue is full: the message was dropped. Not open: dropped as well, but the core

@@ -13,8 +13,6 @@ constexpr raft::Duration kRoundTripWindow{10'000'000};
 // Long enough to include a ping that was not queued anywhere. The error of the clock offset is at
 // most half of that ping's round trip.
 constexpr raft::Duration kClockOffsetWindow{15'000'000};
-// A lane with this much unacknowledged data has a backlog. It is more than TCP's initial window.
-constexpr std::uint64_t kLaneBacklogBytes = 16 << 10;
 
 // Updates `last`. A smaller total means that the connection is a new one.
 std::uint64_t ConnectionIncrease(std::uint64_t& last, std::uint64_t total) {
@@ -140,13 +138,13 @@ void PeerProber::OnSockets(raft::NodeId peer, const LinkSample& sample) {
   link.spurious_packets += ConnectionIncrease(record.spurious_packets, control.spurious_packets);
   link.queued_bytes = 0;
   link.transfer_round_trip.reset();
-  std::uint64_t longest = kLaneBacklogBytes;
+  std::uint64_t longest = 0;
   const std::array lanes{&sample.control, &sample.append, &sample.snapshot};
   for (std::size_t i = 0; i < lanes.size(); ++i) {
     link.delivered_bytes += ConnectionIncrease(record.acknowledged[i], lanes[i]->acknowledged);
     const std::uint64_t queued = lanes[i]->queued - lanes[i]->acknowledged;
     link.queued_bytes += queued;
-    if (queued < longest) continue;
+    if (!lanes[i]->HasBacklog() || queued < longest) continue;
     longest = queued;
     link.transfer_round_trip = lanes[i]->socket.round_trip;
   }

@@ -89,7 +89,10 @@ LinkSample PeerTransport::SampleLink(raft::NodeId id, const Peer& peer) const {
 
 void PeerTransport::CheckLinks() {
   for (auto& [id, peer] : peers_) {
-    const LinkWatchdog::Verdict dead = peer.watchdog.Tick(SampleLink(id, peer));
+    const LinkSample link = SampleLink(id, peer);
+    peer.append->AvoidDeepQueue(link.append);
+    peer.snapshot->AvoidDeepQueue(link.snapshot);
+    const LinkWatchdog::Verdict dead = peer.watchdog.Tick(link);
     if (dead.control) peer.control->Replace();
     if (dead.append) peer.append->Replace();
     if (dead.snapshot) peer.snapshot->Replace();

@@ -2,12 +2,13 @@
 
 import itertools
 import os
+import subprocess
 import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
 import net
-from cluster import Cluster, wait_until
+from cluster import BIN, Cluster, wait_until
 from metrics_support import total
 from nemesis import _hook
 from support import OK
@@ -31,13 +32,17 @@ class Links(unittest.TestCase):
         self.term = self.leader.says("term")
 
     def put(self, size=1, deadline="1s"):
-        return self.cluster.quorate("--deadline", deadline, "put", "key", "-", stdin=os.urandom(size), timeout=90)[0] == OK
+        command = [BIN / "quorate", "--endpoints", self.cluster.endpoints(), "--deadline", deadline, "put", "key", "-"]
+        value = self.cluster.directory / "value"  # The simulation cannot feed stdin from a pipe.
+        value.write_bytes(os.urandom(size))
+        with value.open("rb") as stdin:
+            return subprocess.run(command, stdin=stdin, capture_output=True, env=os.environ | self.cluster.environment).returncode == OK
 
     def elections(self):
         return max(node.says("term") for node in self.cluster.running()) - self.term
 
     def drop_large_packets(self, senders, receivers):
-        if "mtu" not in self.network.kinds:
+        if os.geteuid() != 0:
             self.skipTest("dropping packets needs root or a simulation")
         for sender, receiver in itertools.product(senders, receivers):
             if sender is not receiver:
@@ -99,9 +104,9 @@ class Links(unittest.TestCase):
     def test_a_fault_on_every_link_causes_no_chain_of_elections(self):
         self.start()
         self.drop_large_packets(self.cluster, self.cluster)
-        for _ in range(30):
+        for _ in range(40):
             self.assertFalse(self.put(3000))
-        self.assertEqual(self.elections(), 1)
+        self.assertEqual(self.elections(), 2, "each member leads once")
         self.network.heal()
         self.await_writes()
 

@@ -83,6 +83,24 @@ TEST_F(LinkWatchdogTest, ASilentPeerKeepsItsConnectionsUntilANewOneWorks) {
   EXPECT_TRUE(verdict_.control && verdict_.append);
 }
 
+TEST_F(LinkWatchdogTest, LatePongsEndNoTransferThatMoves) {
+  answers_ = false;
+  link_.append.queued = link_.snapshot.queued = 1 << 20;
+  EXPECT_EQ(TicksToVerdict([&] { link_.snapshot.acknowledged += 10; }), kNever);
+  ASSERT_EQ(TicksToVerdict(), kDeadTicks);
+  EXPECT_EQ(TicksToVerdict([&] { link_.append.acknowledged += 10; }), 3);
+  EXPECT_TRUE(verdict_.control && !verdict_.append);
+}
+
+TEST_F(LinkWatchdogTest, IdleLanesFollowAControlLaneThatTimesOut) {
+  ++link_.control.breaks;
+  EXPECT_EQ(TicksToVerdict(), kNever) << "a reset concerns only one connection";
+  answers_ = false;
+  int tick = 0;
+  EXPECT_EQ(TicksToVerdict([&] { link_.control.breaks += ++tick / 7; }), 7);
+  EXPECT_TRUE(verdict_.append && verdict_.snapshot && !verdict_.control);
+}
+
 TEST_F(LinkWatchdogTest, APeerThatResumesKeepsItsConnections) {
   answers_ = false;
   ASSERT_EQ(TicksToVerdict(), kDeadTicks);

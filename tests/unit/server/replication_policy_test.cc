@@ -64,6 +64,7 @@ TEST_F(ReplicationPolicyTest, BytesWithinOneEntryAreProgress) {
 TEST_F(ReplicationPolicyTest, ASlowTransferMayStartAgainAfterABreak) {
   const auto slow = [](int tick, Follower& follower) {
     follower.delivery = {.bytes = 1000, .broke = tick == 400};
+    if (tick % 4 == 1) follower.delivery = {.blocked = true};
   };
   EXPECT_EQ(SecondsToGiveWay(slow), kNever);
   EXPECT_FALSE(ever_blocked_);
@@ -76,6 +77,22 @@ TEST_F(ReplicationPolicyTest, TheFirstBytesOfEachNewConnectionAreNoProgress) {
     if (tick % 10 == 2) follower.delivery = {.bytes = 64 << 10};
   };
   EXPECT_EQ(SecondsToGiveWay(reconnects), 6);
+}
+
+TEST_F(ReplicationPolicyTest, ConnectionsThatAreResetAtOnceAreNoProgress) {
+  const auto resets = [](int, Follower& follower) {
+    follower.delivery = {.bytes = 300, .broke = true};
+  };
+  EXPECT_EQ(SecondsToGiveWay(resets), 5);
+}
+
+TEST_F(ReplicationPolicyTest, ANewLeaderWaitsLessAndHandshakesDoNotDelayThat) {
+  input_.serves_reads = false;
+  const auto reconnects = [](int tick, Follower& follower) {
+    follower.delivery = {.blocked = true};
+    if (tick % 6 < 4 && tick > 5) follower.delivery = {.bytes = 100, .broke = tick % 6 == 0};
+  };
+  EXPECT_EQ(SecondsToGiveWay(reconnects), 3);
 }
 
 TEST_F(ReplicationPolicyTest, AStalledMinorityIsOnlyReported) {
@@ -114,14 +131,19 @@ TEST_F(ReplicationPolicyTest, TheSuccessorIsBeyondTheFaultAndCanWin) {
   EXPECT_EQ(decision_.successor, 3U);
 }
 
-TEST_F(ReplicationPolicyTest, AFaultOnEveryLinkCausesOneElectionAMinute) {
+TEST_F(ReplicationPolicyTest, AnUntriedVoterComesFirst) {
   input_.followers[3].fitness = Fitness::kGaveWay;
-  EXPECT_EQ(SecondsToGiveWay(), 60);
+  EXPECT_EQ(SecondsToGiveWay(), 5);
   EXPECT_EQ(decision_.successor, 2U);
 }
 
+TEST_F(ReplicationPolicyTest, AFaultOnEveryLinkCausesOneElectionAMinute) {
+  input_.followers[2].fitness = input_.followers[3].fitness = Fitness::kGaveWay;
+  EXPECT_EQ(SecondsToGiveWay(), 60);
+}
+
 TEST_F(ReplicationPolicyTest, ALaterFaultOfTheSuccessorIsANewOne) {
-  input_.followers[3].fitness = Fitness::kGaveWay;
+  input_.followers[2].fitness = input_.followers[3].fitness = Fitness::kGaveWay;
   const auto later = [](int tick, Follower& follower) { follower.delivery.blocked = tick > 24; };
   EXPECT_EQ(SecondsToGiveWay(later), 11);
 }
