@@ -140,6 +140,11 @@ struct TcpCounters {
   std::uint32_t packets_past_loss = 0;      // that the peer has acknowledged selectively
   std::uint64_t received_bytes = 0;         // in order
   std::uint32_t received_out_of_order = 0;  // packets
+  std::uint32_t sent_packets = 0;           // with data, including retransmissions
+  std::uint32_t resent_packets = 0;
+  std::uint32_t spurious_packets = 0;  // retransmissions of packets that had arrived
+  std::uint32_t round_trip_us = 0;
+  std::uint32_t min_round_trip_us = 0;
 };
 
 // The kernel's counters for one connection. They are zero where they are not available.
@@ -149,9 +154,14 @@ inline TcpCounters ReadTcpCounters([[maybe_unused]] int socket) {
   // The C library's tcp_info lacks the newer fields, and the kernel's header conflicts with it.
   // These offsets are part of the kernel's stable interface.
   constexpr int kSackedAt = 28;
+  constexpr int kRttAt = 68;
+  constexpr int kTotalRetransAt = 100;
   constexpr int kBytesAckedAt = 120;
   constexpr int kBytesReceivedAt = 128;
   constexpr int kNotsentBytesAt = 144;
+  constexpr int kMinRttAt = 148;
+  constexpr int kDataSegsOutAt = 156;
+  constexpr int kDsackDupsAt = 216;
   constexpr int kRcvOoopackAt = 224;
   std::array<char, kRcvOoopackAt + sizeof(std::uint32_t)> info{};
   socklen_t size = info.size();
@@ -164,6 +174,11 @@ inline TcpCounters ReadTcpCounters([[maybe_unused]] int socket) {
   load(counters.unsent_bytes, kNotsentBytesAt);
   load(counters.received_bytes, kBytesReceivedAt);
   load(counters.received_out_of_order, kRcvOoopackAt);
+  load(counters.sent_packets, kDataSegsOutAt);
+  load(counters.resent_packets, kTotalRetransAt);
+  load(counters.spurious_packets, kDsackDupsAt);
+  load(counters.round_trip_us, kRttAt);
+  load(counters.min_round_trip_us, kMinRttAt);
 #endif
   return counters;
 }

@@ -146,7 +146,7 @@ void PeerProber::OnSockets(raft::NodeId peer, const LinkSample& sample) {
     link.queued_bytes += queued;
     if (!lanes[i]->HasBacklog() || queued < longest) continue;
     longest = queued;
-    link.transfer_round_trip = lanes[i]->socket.round_trip;
+    link.transfer_round_trip = raft::Duration(lanes[i]->socket.round_trip_us);
   }
 }
 
