@@ -82,8 +82,8 @@ class _Writer:
     def _add_burst(self, due: float) -> None:
         """Every caller gets a call, and then as many as fill its pipeline. Large puts make up for too few bytes."""
         left = self._scenario.burst_bytes
-        callers = self._chance.sample(self.callers, len(self.callers))
-        turns = [*callers, *(caller for caller in callers for _ in range(caller.depth))][:MAX_BURST_CALLS]
+        turns = [*self.callers, *itertools.islice(self._turns, sum(caller.depth for caller in self.callers))][:MAX_BURST_CALLS]
+        self._chance.shuffle(turns)
         for done, caller in enumerate(turns):
             left -= self._add_call(caller, due, left, large_put=left >= (len(turns) - done) * max(self._scenario.sizes))
 

@@ -87,7 +87,7 @@ RECORDED = {
     "expired-view": ("Replicas held different data", "states: replicas: verify:"),
     "early-sweep": ("A node exited unexpectedly", "refusals: availability: nodes:"),
     "no-directory-sync": ("A node exited unexpectedly", "availability: nodes:"),
-    "resend-on-silence": ("A follower received the same entries", "served: held: copies:"),
+    "resend-on-silence": ("A follower received the same entries", "served: copies:"),
     "watcher-stays": ("A watcher fell behind", "liveness:"),
     "lock-barging": ("A waiting client was overtaken", "fairness:"),
     "lock-unguarded": ("A former holder's write", "fencing:"),
