@@ -26,8 +26,8 @@ def _data_rows(kinds: dict[str, list[Json]]) -> list[Json]:
                         "reads found a renewed key with its TTL or lease"),
             counted_row("audits", data_checks.audits(kinds["audit"]), sum(bool(audit["items"]) for audit in kinds["audit"]),
                         "snapshots were consistent"),
-            counted_row("mirror", data_checks.mirror(kinds["mirror"], final), sum(bool(copy["stored"]) for copy in kinds["mirror"]),
-                        "copies matched the cluster at their revision")]
+            counted_row("mirror", data_checks.mirror(kinds["mirror"], final),
+                        sum(bool(copy["stored"]) for copy in kinds["mirror"]), "copies matched the cluster at their revision")]
 
 
 def _timed_rows(kinds: dict[str, list[Json]], health: Health | None) -> list[Json]:
