@@ -176,7 +176,8 @@ class SlowLinks(LinkTest):
         self.start(network="proxy")
         leader = self.cluster.leader().id
         self.after(0.6, lambda: self.cluster.network.partition([leader], set(self.cluster.nodes) - {leader}))
-        self.expect(OK, *self.tunnel(10).flags, "--deadline", "10s", "put", "k", "-", "--idempotency-key", "once", stdin=b"v" * LARGE)
+        self.expect(OK, *self.tunnel(10).flags, "--deadline", "10s", "put", "k", "-", "--idempotency-key", "once",
+                    stdin=b"v" * LARGE)
 
     def test_an_interrupted_import_does_not_wait_for_its_transfer(self):
         self.start(1)
