@@ -8,6 +8,10 @@
 namespace quorate::raft {
 namespace {
 
+// A leader that gave way does not campaign for this many election timeouts. The others need at most
+// two for each attempt.
+constexpr int kAbstentionTimeouts = 6;
+
 // Whether the member votes, and will still vote after the membership change in progress.
 bool RemainsVoter(const VoterSet& voters, NodeId id) {
   return std::find(voters.incoming.begin(), voters.incoming.end(), id) != voters.incoming.end();
@@ -65,6 +69,16 @@ std::variant<NodeId, ChangeRejection> Raft::TransferLeadership(Time now, NodeId 
   leader->transfer_deadline = now + options_.election;
   leader->timeout_now_sent = false;
   return target;
+}
+
+// This node has the longest log, so it would win any election that it started. Its abstention is
+// bounded, because the others may turn out to need that log.
+void Raft::GiveWay(Time now, NodeId successor) {
+  if (AsLeader() == nullptr || !AsLeader()->peers.contains(successor)) return;
+  TellToCampaign(successor);
+  handed_over_ = now;
+  BecomeFollower(now, term(), kNoNode);
+  abstains_until_ = now + kAbstentionTimeouts * options_.election;
 }
 
 bool Raft::HandingOver(Time now) const {

@@ -15,8 +15,8 @@
 //     election.cc          PreVote, votes, CheckQuorum
 //     leader.cc            replication and commit
 //     follower.cc          appends, heartbeats
-//     slow_links.cc        unanswered appends, and a leader that cannot replicate
-//     leader_transfer.cc   leadership transfer
+//     leader_transfer.cc   leadership transfer, to a voter with the whole log or, from a leader
+//                          that cannot replicate, to one without it
 //     reads.cc             ReadIndex and anchors on the leader
 //     forwarded_reads.cc   ReadIndex on followers
 //     notices.cc           announcing commits and anchors between heartbeats
@@ -449,7 +449,7 @@ class Raft {
   void Handle(Time now, NodeId from, const AppendReply& reply);
   void Handle(Time now, NodeId from, const HeartbeatReply& reply);
 
-  // slow_links.cc
+  // leader.cc: asks a follower about appends that it has not acknowledged.
   void AskIfSilent(Time now, NodeId id, Progress& peer);
 
   // notices.cc

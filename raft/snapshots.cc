@@ -51,6 +51,11 @@ void Raft::OnSnapshotDropped(std::uint64_t snapshot) {
   if (kept_ && kept_->id == snapshot) kept_.reset();
 }
 
+void Raft::OnSnapshotProgress(Time now, NodeId id) {
+  Leader* leader = AsLeader();
+  if (leader != nullptr && leader->peers.contains(id)) leader->peers[id].snapshot_since = now;
+}
+
 void Raft::OnLogCut(Position start) {
   QUORATE_ASSERT(start.index <= applied_, "only what is applied leaves the log");
   if (start.index <= log_.start().index) return;
