@@ -486,8 +486,8 @@ class EveryNemesis(unittest.TestCase):
         self.cluster.wait_ready()
 
     def test_a_pending_transfer_does_not_wait_for_killed_nodes(self):
-        """Faults of one kind overlap when the runner is late."""
-        with Runner(self.cluster, [Event(0, 0, "transfer", "1"), Event(0, 120, "kill-all", "2")]) as runner:
+        """The transfer is due to end while all nodes are down."""
+        with Runner(self.cluster, [Event(0, 1, "transfer", "1"), Event(0, 120, "kill-all", "2")]) as runner:
             runner.wait()
         self.assertEqual((runner.errors, runner.ended), ([], []))
         self.cluster.wait_ready()
