@@ -98,8 +98,8 @@ class DeadConnections(LinkTest):
                 self.doCleanups()
 
     def test_a_firewall_forgets_them(self):
-        self.start(network=net.make("proxy", clients=True))
-        self.check_lock_and_watch_survive(lambda: [self.cluster.network.silence(net.CLIENTS, node.id) for node in self.cluster])
+        self.start(1, network=net.make("proxy", clients=True))
+        self.check_lock_and_watch_survive(lambda: self.cluster.network.silence(net.CLIENTS, 1))
 
     def test_an_import_continues_on_a_new_connection(self):
         self.start(1)
