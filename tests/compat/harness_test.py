@@ -16,6 +16,13 @@ class Commands(unittest.TestCase):
         self.assertEqual([(one.name, one.at, one.until, one.seed) for one in test.schedule(plan)],
                          [("halves", 0.5, 2.25, "7/network/0")])
 
+    def test_the_workload_and_the_faults_for_links(self):
+        plan, _ = command_line.test_plan(command_line.parse("test --simulate -w everyday --seed 7".split()))
+        self.assertIn("everyday", plan.arguments())
+        for names in ("transfers", "narrow,mtu,silence"):
+            plan, _ = command_line.test_plan(command_line.parse(f"test --simulate -n {names} --time 600 --seed 7".split()))
+            self.assertEqual({one.name for one in test.schedule(plan)}, {"narrow", "mtu", "silence"})
+
     def test_searches(self):
         self.assertEqual(command_line.parse("search --seeds 3..5 -w cas,set -n kill --json".split()).seeds, range(3, 6))
         self.assertTrue(command_line.parse("controls --simulate expired-view no-directory-sync".split()).simulate)
