@@ -15,8 +15,7 @@
 //     election.cc          PreVote, votes, CheckQuorum
 //     leader.cc            replication and commit
 //     follower.cc          appends, heartbeats
-//     leader_transfer.cc   leadership transfer, to a voter with the whole log or, from a leader
-//                          that cannot replicate, to one without it
+//     leader_transfer.cc   leadership transfer, and giving way
 //     reads.cc             ReadIndex and anchors on the leader
 //     forwarded_reads.cc   ReadIndex on followers
 //     notices.cc           announcing commits and anchors between heartbeats
@@ -27,7 +26,7 @@
 //     members.cc           when membership changes are made, and joint consensus
 //     full_disk.cc         nodes without space for more entries
 //     lost_state.cc        nodes with a corrupt database and an intact log
-//     timers.cc            slow disks, clocks that go back
+//     timers.cc            slow disks and links, clocks that go back
 //   injected_bugs.h                bugs that tests inject on purpose
 //
 // Use: feed inputs, then call TakeReady() and do what it says. Not thread-safe: one thread owns it.
@@ -267,6 +266,8 @@ class Raft {
   void OnDiskFull(bool full);
   // Appends to `peer` were probably lost (a connection broke).
   void OnUnreachable(NodeId peer);
+  // A part of an append has arrived. If `from` is the leader, that counts like a heartbeat.
+  void OnAppendArriving(Time now, NodeId from);
   // The own clock went back. Its earlier readings say nothing any more of how long ago something
   // was: whatever anchor rests on them, here or on its way, is forgotten, and with the next input
   // all timers start anew.
@@ -435,6 +436,7 @@ class Raft {
 
   // leader.cc
   void TickLeader(Time now);
+  void AskIfSilent(Time now, NodeId id, Progress& peer);
   void SendHeartbeat(NodeId id, Progress& peer);
   bool IsSpare(NodeId id, const Progress& peer) const;
   std::optional<Time> GathersUntil(NodeId id, const Progress& peer) const;
@@ -448,9 +450,6 @@ class Raft {
   Progress* Heard(Time now, NodeId from, const Reply& reply);
   void Handle(Time now, NodeId from, const AppendReply& reply);
   void Handle(Time now, NodeId from, const HeartbeatReply& reply);
-
-  // leader.cc: asks a follower about appends that it has not acknowledged.
-  void AskIfSilent(Time now, NodeId id, Progress& peer);
 
   // notices.cc
   bool QuorumIsNear() const;

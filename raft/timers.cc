@@ -1,4 +1,4 @@
-// Adjusts timers for slow disks and for a clock that jumps backward.
+// Adjusts timers for slow disks, for slow links and for a clock that jumps backward.
 #include <algorithm>
 
 #include "raft/injected_bugs.h"
@@ -34,6 +34,16 @@ Duration Raft::VotingTime(Time now) const {
   const Duration waiting =
       outstanding_.empty() ? Duration(0) : now - outstanding_.front().waiting_since;
   return 2 * std::max(sync_time_, std::min(waiting, kMaxSyncTimeouts * options_.election));
+}
+
+// A link that a large append fills drops heartbeats too, and TCP can take longer than an election
+// timeout to repeat one. The reply names no new round, so it confirms no read and no leader lease.
+void Raft::OnAppendArriving(Time now, NodeId from) {
+  NoteTime(now);
+  if (from != leader() || now - leader_heard_ < 2 * options_.heartbeat) return;
+  HearLeader(now);
+  SendDurably(
+      from, HeartbeatReply{round_answered_, Clock(now), disk_full_, StateNeededFrom(), Promise()});
 }
 
 void Raft::OnClockJump() {

@@ -101,6 +101,14 @@ void Replica::OnUnreachable(raft::NodeId peer) {
   host_.PumpSoon();
 }
 
+void Replica::OnAppendArriving(raft::NodeId from) {
+  if (shutting_down_) return;
+  const raft::Time now = host_.Now();
+  reads_.NoteClock(host_.ClockJumps());
+  core_.OnAppendArriving(now, from);
+  host_.PumpSoon();
+}
+
 raft::Time Replica::NextDeadline() const {
   return std::min({core_.NextDeadline(), disk_.next_check(), sender_.NextDeadline(),
                    receiver_.NextDeadline(), reads_.NextDeadline(), expiry_.NextDeadline()});

@@ -106,6 +106,7 @@ class Replica final : private Applier::Listener,
   void Receive(raft::Message message);
   void ReceiveSnapshot(raft::NodeId from, const SnapshotMessage& message);
   void OnUnreachable(raft::NodeId peer);
+  void OnAppendArriving(raft::NodeId from);
   void Tick();  // at or after NextDeadline()
   raft::Time NextDeadline() const;
 

@@ -48,6 +48,10 @@ void PeerDispatcher::OnPeerSnapshot(raft::NodeId from, const SnapshotMessage& me
   deps_.replica.ReceiveSnapshot(from, message);
 }
 
+void PeerDispatcher::OnPeerAppendArriving(raft::NodeId peer) {
+  deps_.replica.OnAppendArriving(peer);
+}
+
 void PeerDispatcher::OnPeerUnreachable(raft::NodeId peer) {
   deps_.replica.OnUnreachable(peer);
 }

@@ -41,6 +41,7 @@ class PeerDispatcher final : public PeerEvents {
   void OnPeerMessage(raft::Message message) override;
   Validation<const char*> ValidateMessage(const raft::Message& message) const override;
   void OnPeerSnapshot(raft::NodeId from, const SnapshotMessage& message) override;
+  void OnPeerAppendArriving(raft::NodeId peer) override;
   void OnPeerUnreachable(raft::NodeId peer) override;
   void OnPeerIdentified(raft::NodeId peer, const std::string& client_address) override;
   void OnPeerEtcdUrl(raft::NodeId peer, const std::string& url) override;

@@ -512,6 +512,7 @@ void Server::OnRead(const Read& read) {
 
 void Server::OnSoftState(const raft::SoftState& state) {
   role_reporter_.OnSoftState(state, replica_->core().leader_heard());
+  if (state.role != raft::Role::kLeader) transport_->DiscardAppends();
 }
 
 void Server::OnPeerLostEntries(raft::NodeId peer) {

@@ -88,6 +88,7 @@ const std::map<std::string, Interpreter::Command>& Interpreter::Commands() {
       {"read", &Interpreter::Read},
       {"reads", &Interpreter::Reads},
       {"transfer", &Interpreter::Transfer},
+      {"arriving", &Interpreter::Arriving},
       {"give-way", &Interpreter::GiveWay},
       {"snapshot-progress", &Interpreter::SnapshotProgress},
       {"newcomer", &Interpreter::Newcomer},
@@ -512,6 +513,13 @@ void Interpreter::Transfer(const Words& words) {
     Line(to_string(from) + ": refused, " + ToString(refusal->error));
   }
   cluster_.Pump(from);
+}
+
+// arriving A->B
+void Interpreter::Arriving(const Words& words) {
+  const auto [from, to] = Directions(Word(words, 0)).front();
+  cluster_.Core(to).OnAppendArriving(cluster_.now, from);
+  cluster_.Pump(to);
 }
 
 // give-way A->B

@@ -71,6 +71,7 @@ class Interpreter {
   void Read(const Words& words);
   void Reads(const Words& words);
   void Transfer(const Words& words);
+  void Arriving(const Words& words);
   void GiveWay(const Words& words);
   void SnapshotProgress(const Words& words);
   void Newcomer(const Words& words);

@@ -17,8 +17,9 @@ SocketStats ReadSocketStats(int socket) {
 }
 
 bool IsBehindDeepQueue(const SocketStats& stats) {
-  // Repairing a loss takes up to two round trips, which must fit into the default election timeout.
-  constexpr std::uint64_t kMaxQueueDelayUs = 125'000;
+  // Repairing a loss takes up to two round trips, which then exceed the default election timeout. A
+  // lower limit would take a longer route for a queue, and BBR would underuse that route for 10 s.
+  constexpr std::uint64_t kMaxQueueDelayUs = 300'000;
   return stats.min_round_trip_us > 0 &&
          stats.round_trip_us > stats.min_round_trip_us + kMaxQueueDelayUs;
 }

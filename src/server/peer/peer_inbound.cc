@@ -44,8 +44,16 @@ PeerInbound::~PeerInbound() {
   }
 }
 
-std::uint64_t PeerInbound::CountArrivedBytes() const {
-  return std::max(connection_->total_read(), connection_->Stats().received_bytes);
+std::uint64_t PeerInbound::CountArrivedBytes(peer::Lane lane) const {
+  const PeerInbound* inbound = transport_.FindInbound(uuid_, lane);
+  if (inbound == nullptr) return 0;
+  return std::max(inbound->connection_->total_read(), inbound->connection_->Stats().received_bytes);
+}
+
+// After a crash, the peer's kernel keeps sending its backlog, but closes the control lane at once.
+void PeerInbound::OnPartialFrame() {
+  if (lane_ != peer::APPEND || transport_.FindInbound(uuid_, peer::CONTROL) == nullptr) return;
+  transport_.context_.events.OnPeerAppendArriving(from_);
 }
 
 // Each of the following handlers may destroy *this.
@@ -211,8 +219,8 @@ void PeerInbound::OnPing(const wire::Frame& frame) {
   peer::Pong pong;
   *pong.mutable_speed() = Encode(context.latency);
   pong.set_wall_clock_us(WallClock().count());
-  pong.mutable_arrived()->set_append_bytes(transport_.ArrivedFrom(uuid_, peer::APPEND));
-  pong.mutable_arrived()->set_snapshot_bytes(transport_.ArrivedFrom(uuid_, peer::SNAPSHOT));
+  pong.mutable_arrived()->set_append_bytes(CountArrivedBytes(peer::APPEND));
+  pong.mutable_arrived()->set_snapshot_bytes(CountArrivedBytes(peer::SNAPSHOT));
   const std::size_t queued = connection_->queued_bytes();
   wire::AppendFrame(connection_->Output(), wire::FrameType::kPeerPing, wire::kFlagReply,
                     frame.request_id, pong, std::string_view());

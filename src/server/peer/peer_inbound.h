@@ -26,13 +26,12 @@ class PeerInbound final : private ConnectionEvents {
   const std::string& peer_address() const { return peer_address_; }
   bool accepts_gateways() const { return accepts_gateways_; }
   raft::Time accepted_at() const { return accepted_at_; }
-  // Includes incomplete frames and, if the kernel counts them, incomplete TLS records.
-  std::uint64_t CountArrivedBytes() const;
   // Whether it may stay once more: true the first time.
   bool Spare() { return !std::exchange(spared_, true); }
 
  private:
   void OnFrame(const wire::Frame& frame) override;
+  void OnPartialFrame() override;
   void OnBadFrame(wire::FrameStatus status, std::size_t length) override;
   void OnClosed(const std::string& why) override;
   void OnRefused(const std::string& why) override;
@@ -42,6 +41,9 @@ class PeerInbound final : private ConnectionEvents {
   void OnRaft(const wire::Frame& frame);
   void OnSnapshot(const wire::Frame& frame);
   void OnPing(const wire::Frame& frame);
+  // On the same peer's connection of that lane. Includes incomplete frames and, if the kernel
+  // counts them, incomplete TLS records.
+  std::uint64_t CountArrivedBytes(peer::Lane lane) const;
   void Answer(const Validation<HandshakeRejection>& verdict);
 
   PeerTransport& transport_;

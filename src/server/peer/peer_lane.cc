@@ -160,8 +160,8 @@ void PeerLane::AvoidDeepQueue(const LaneSample& sample) {
     connection_->KeepQueueShort();
 }
 
-void PeerLane::Replace() {
-  if (open()) GiveUp("the connection has stopped delivering data");
+void PeerLane::Replace(const char* reason) {
+  if (open()) GiveUp(reason);
 }
 
 void PeerLane::Ping() {

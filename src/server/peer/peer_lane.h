@@ -43,8 +43,8 @@ class PeerLane final : private ConnectionEvents {
   LaneSample Sample();
   // Keeps a transfer from delaying the heartbeats that share its network path.
   void AvoidDeepQueue(const LaneSample& sample);
-  // Closes an open connection that delivers nothing, and dials again.
-  void Replace();
+  // Closes an open connection with whatever is queued on it, and dials again.
+  void Replace(const char* reason);
   // False if the queue is full: the message was dropped. Not open: dropped as well, but the core
   // knows already.
   bool Send(const raft::Message& message, const ReadOrigins& askers);

@@ -88,14 +88,21 @@ LinkSample PeerTransport::SampleLink(raft::NodeId id, const Peer& peer) const {
 }
 
 void PeerTransport::CheckLinks() {
+  constexpr const char* kReason = "the connection has stopped delivering data";
   for (auto& [id, peer] : peers_) {
     const LinkSample link = SampleLink(id, peer);
     peer.append->AvoidDeepQueue(link.append);
     peer.snapshot->AvoidDeepQueue(link.snapshot);
     const LinkWatchdog::Verdict dead = peer.watchdog.Tick(link);
-    if (dead.control) peer.control->Replace();
-    if (dead.append) peer.append->Replace();
-    if (dead.snapshot) peer.snapshot->Replace();
+    if (dead.control) peer.control->Replace(kReason);
+    if (dead.append) peer.append->Replace(kReason);
+    if (dead.snapshot) peer.snapshot->Replace(kReason);
+  }
+}
+
+void PeerTransport::DiscardAppends() {
+  for (const auto& [id, peer] : peers_) {
+    if (peer.append->Sample().HasBacklog()) peer.append->Replace("its queued entries are outdated");
   }
 }
 
@@ -108,11 +115,11 @@ void PeerTransport::SampleSockets() {
   for (const auto& [id, peer] : peers_) context_.prober.OnSockets(id, SampleLink(id, peer));
 }
 
-std::uint64_t PeerTransport::ArrivedFrom(const raft::Uuid& uuid, peer::Lane lane) const {
+const PeerInbound* PeerTransport::FindInbound(const raft::Uuid& uuid, peer::Lane lane) const {
   for (const auto& inbound : inbound_) {
-    if (inbound->uuid() == uuid && inbound->lane() == lane) return inbound->CountArrivedBytes();
+    if (inbound->uuid() == uuid && inbound->lane() == lane) return inbound.get();
   }
-  return 0;
+  return nullptr;
 }
 
 void PeerTransport::Sweep(raft::Time now) {

@@ -58,6 +58,8 @@ class PeerEvents {
  public:
   virtual ~PeerEvents() = default;
   virtual void OnPeerMessage(raft::Message message) = 0;
+  // A part of an append has arrived from a peer whose process is still running.
+  virtual void OnPeerAppendArriving(raft::NodeId /*peer*/) {}
   // Runs before OnPeerMessage(). An invalid message is dropped, and its connection is closed.
   virtual Validation<const char*> ValidateMessage(const raft::Message&) const { return {}; }
   virtual void OnPeerSnapshot(raft::NodeId from, const SnapshotMessage& message) = 0;
@@ -162,6 +164,10 @@ class PeerTransport {
   void Send(const raft::Message& message, const ReadOrigins& origins = {});
   void Send(raft::NodeId to, const SnapshotMessage& message);
 
+  // For a node that no longer leads. A backlog of its appends would occupy the links, and make the
+  // followers believe that they still have a leader.
+  void DiscardAppends();
+
   // The peer's running process has lost entries that it had acknowledged. Closes its incoming
   // connections and rejects its handshakes from now on.
   void MarkRolledBack(raft::NodeId peer);
@@ -188,7 +194,7 @@ class PeerTransport {
   void ReportOverflow(raft::NodeId id, Peer& peer);
   LinkSample SampleLink(raft::NodeId id, const Peer& peer) const;
   // Called by PeerInbound.
-  std::uint64_t ArrivedFrom(const raft::Uuid& uuid, peer::Lane lane) const;
+  const PeerInbound* FindInbound(const raft::Uuid& uuid, peer::Lane lane) const;
   void OnJoinAdmitted(raft::NodeId id);
   void OnInboundHello(PeerInbound& inbound);
   void RemoveInbound(PeerInbound* inbound);  // destroys it

@@ -81,6 +81,16 @@ class Links(unittest.TestCase):
         self.start(secure=True)
         self.check_slow_entry()
 
+    def test_the_backlog_of_a_former_leader_does_not_delay_the_election(self):
+        self.start()
+        for node in self.followers:
+            self.network.narrow(self.leader.id, node.id, MEGABIT)
+        for _ in range(6):
+            self.assertFalse(self.put(1_000_000, "300ms"))
+        for node in self.followers:
+            self.network.cut(node.id, self.leader.id)
+        self.cluster.wait_another_leader(self.leader, RESUME_SECONDS)
+
     def test_a_leader_whose_large_packets_are_dropped_gives_way(self):
         self.start()
         self.drop_large_packets([self.leader], self.followers)
