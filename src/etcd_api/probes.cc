@@ -18,6 +18,8 @@ namespace {
 
 constexpr std::chrono::seconds kProbeReadTimeout{2};
 constexpr std::chrono::milliseconds kProbeCatchUpTimeout{500};
+// A check that waits longer for a new leader reports that outage. A leader transfer takes less.
+constexpr std::chrono::seconds kProbeElectionTimeout{1};
 
 struct NamedCheck {
   std::string_view root;
@@ -224,14 +226,22 @@ void Probes::Check(bool serializable, NodeMonitor::Done done) {
   monitor_.Confirm({.history = true, .leader = !serializable},
                    [this, serializable, done = std::move(done)](const Validation<Status>& valid) {
                      if (!valid) return done(valid);
-                     if (serializable) return CheckCaughtUp(done);
-                     strong_read_.Then([this, done](const Result<HistoryPage>& page) {
-                       if (!page) return done(tl::make_unexpected(ToStatus(page.error())));
-                       const std::string failure = node_.forwarding_failure();
-                       if (failure.empty()) return done({});
-                       done(tl::make_unexpected(OwnError(Code::kUnavailable, failure)));
-                     });
+                     serializable ? CheckCaughtUp(done) : CheckLeader(done);
                    });
+}
+
+void Probes::CheckLeader(NodeMonitor::Done done) {
+  const auto late = std::chrono::steady_clock::now() + kProbeElectionTimeout;
+  strong_read_.Then(
+      [this, late, term = node_.term(), done = std::move(done)](const Result<HistoryPage>& page) {
+        if (!page) return done(tl::make_unexpected(ToStatus(page.error())));
+        if (page->certificate.term > term && std::chrono::steady_clock::now() > late) {
+          return done(tl::make_unexpected(NoLeaderStatus()));
+        }
+        const std::string failure = node_.forwarding_failure();
+        if (failure.empty()) return done({});
+        done(tl::make_unexpected(OwnError(Code::kUnavailable, failure)));
+      });
 }
 
 void Probes::CheckCaughtUp(NodeMonitor::Done done) {

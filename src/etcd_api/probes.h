@@ -32,6 +32,7 @@ class Probes {
   // A `serializable` check needs no leader, once the node has caught up after its start.
   void Check(bool serializable, NodeMonitor::Done done);
   void CheckCaughtUp(NodeMonitor::Done done);
+  void CheckLeader(NodeMonitor::Done done);
   void ServeHealth(std::string_view target, HttpReplyCallback respond);
   void ServeChecks(const HttpRequest& request, HttpReplyCallback respond);
   void RunCheck(Kind kind, NodeMonitor::Done done);

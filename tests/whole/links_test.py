@@ -53,6 +53,14 @@ class Nemeses(SimulationTest):
         self.assertLessEqual({"failed", "unready"}, {sample["result"] for sample in health})
         self.assertEqual({sample["result"] for sample in health if 12e6 < sample["at"] < 15e6}, {"ready", "written"})
 
+    def test_a_health_check_that_waits_through_an_outage_reports_it(self):
+        faults = "silence@1.259-2.851/network/0,mtu@3.692-10.88/network/1"
+        words = f"test --simulate -w etcd-register --faults {faults} --time 13 --rate 20 --clients 5 --seed 14"
+        out, _ = self.harness(f"{words} --network virtual", VALID)
+        samples = map(json.loads, (out / "health.jsonl").read_text().splitlines())
+        slow = [one for one in samples if one["probe"] != "write" and one["at"] < 3e6 and one["until"] - one["at"] > 1.1e6]
+        self.assertEqual({one["result"] for one in slow} - {"silent"}, {"unready"})
+
     def test_clients_recover_when_all_connections_go_silent(self):
         history, _ = self.run_fault("silence@1-4/3", 12, "proxy")
         self.assertIn("a proxy still acknowledges", next(line["detail"] for line in history if "fault" in line))
