@@ -36,7 +36,8 @@ class Links(unittest.TestCase):
         value = self.cluster.directory / "value"  # The simulation cannot feed stdin from a pipe.
         value.write_bytes(os.urandom(size))
         with value.open("rb") as stdin:
-            return subprocess.run(command, stdin=stdin, capture_output=True, env=os.environ | self.cluster.environment).returncode == OK
+            done = subprocess.run(command, stdin=stdin, capture_output=True, env=os.environ | self.cluster.environment)
+        return done.returncode == OK
 
     def elections(self):
         return max(node.says("term") for node in self.cluster.running()) - self.term
