@@ -118,7 +118,7 @@ raft::NodeId ReplicationPolicy::ChooseSuccessor(const Input& input,
                                                 const Decision& decision) const {
   std::set<raft::NodeId> hopeless = decision.blocking_disks;
   for (const auto& [id, stall] : decision.link_stalls) {
-    if (stall >= (input.serves_reads ? kGiveWayAfter : kGiveWayWithoutReads)) hopeless.insert(id);
+    if (stall >= (input.serves_reads ? kGiveWayAfter : kStalledAfter)) hopeless.insert(id);
   }
   if (!HoldUpCommits(input, hopeless)) return raft::kNoNode;
 

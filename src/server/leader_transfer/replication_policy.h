@@ -17,13 +17,11 @@ namespace quorate::server {
 
 class ReplicationPolicy {
  public:
-  // A follower is stalled after this long without progress. A merely dead connection has been
-  // replaced by then.
-  static constexpr raft::Duration kStalledAfter = LinkWatchdog::kDeadAfter + 2 * kLinkTick;
+  // A follower is stalled after this long without progress, which allows three retransmissions of
+  // one packet. The pings that carry the reports add up to a second.
+  static constexpr raft::Duration kStalledAfter{1'500'000};
   // The leader gives way after this long, when two new connections have failed too.
   static constexpr std::chrono::seconds kGiveWayAfter{5};
-  // A leader that has committed nothing in its term blocks strong reads too, so it waits less.
-  static constexpr std::chrono::seconds kGiveWayWithoutReads{3};
   // If a majority of the voters has given way, and the next leader stalls at once, the fault is
   // probably on every link. Elections do not repair that, so they are this far apart.
   static constexpr std::chrono::seconds kWaitForCommonCause{60};
@@ -43,6 +41,8 @@ class ReplicationPolicy {
     raft::VoterSet voters{};
     raft::Index commit = 0;
     raft::Index last = 0;
+    // A leader that has committed nothing in its term blocks strong reads too, so it gives way as
+    // soon as it is stalled.
     bool serves_reads = true;
     std::map<raft::NodeId, Follower> followers{};  // empty unless this node leads
   };

@@ -55,7 +55,7 @@ TEST_F(ReplicationPolicyTest, ALeaderThatReachesNobodyGivesWayToThePreferredVote
 
 TEST_F(ReplicationPolicyTest, BytesWithinOneEntryAreProgress) {
   const auto lossy = [](int tick, Follower& follower) {
-    follower.delivery = tick % 7 == 0 ? Delivery{.bytes = 100} : Delivery{.blocked = true};
+    follower.delivery = tick % 6 == 0 ? Delivery{.bytes = 100} : Delivery{.blocked = true};
   };
   EXPECT_EQ(SecondsToGiveWay(lossy), kNever);
   EXPECT_FALSE(ever_blocked_);
@@ -86,13 +86,17 @@ TEST_F(ReplicationPolicyTest, ConnectionsThatAreResetAtOnceAreNoProgress) {
   EXPECT_EQ(SecondsToGiveWay(resets), 5);
 }
 
-TEST_F(ReplicationPolicyTest, ANewLeaderWaitsLessAndHandshakesDoNotDelayThat) {
+TEST_F(ReplicationPolicyTest, ALeaderThatBlocksReadsWaitsLess) {
   input_.serves_reads = false;
+  EXPECT_EQ(SecondsToGiveWay(), 1);
+}
+
+TEST_F(ReplicationPolicyTest, TheTimeOfHandshakesCountsAsStalled) {
   const auto reconnects = [](int tick, Follower& follower) {
     follower.delivery = {.blocked = true};
     if (tick % 6 < 4 && tick > 5) follower.delivery = {.bytes = 100, .broke = tick % 6 == 0};
   };
-  EXPECT_EQ(SecondsToGiveWay(reconnects), 3);
+  EXPECT_EQ(SecondsToGiveWay(reconnects), 5);
 }
 
 TEST_F(ReplicationPolicyTest, AStalledMinorityIsOnlyReported) {
