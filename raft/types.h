@@ -37,8 +37,9 @@ inline constexpr std::uint32_t kAllowances = 16;     // deferred commands, and e
 inline constexpr std::uint32_t kIdempotencyKeys = 17;
 inline constexpr std::uint32_t kGlobalPrefixes = 18;
 inline constexpr std::uint32_t kSeparateValues = 19;  // long values are stored apart from their keys
+inline constexpr std::uint32_t kMixedWrites = 20;  // carried allowances; a session's oldest write
 }  // namespace feature
-inline constexpr std::uint32_t kFeatureVersion = 19;
+inline constexpr std::uint32_t kFeatureVersion = 20;
 
 // Time as the node itself measures it: microseconds of CLOCK_BOOTTIME, whose origin means nothing
 // to other nodes. The core never reads a clock; every input carries the time at which it was taken
