@@ -145,6 +145,8 @@ enum class InjectedBug {
   kSmallAllowances,
   // A command is executed and then reported as deferred, so the leader proposes it again.
   kDeferredTwice,
+  // A command cannot use the allowance that the earlier commands of its chain left unspent.
+  kNoCarryOver,
 
   // ---- Bootstrap, elections and membership ----
   // A majority bootstraps a cluster without the other members.

@@ -62,6 +62,8 @@ constexpr std::array kControls = {
           "a keep-alive does not extend its lease"},
     Named{"deferred-twice", InjectedBug::kDeferredTwice,
           "a deferred write takes effect, and is then executed again"},
+    Named{"no-carry-over", InjectedBug::kNoCarryOver,
+          "unspent allowance is lost, so rare expensive writes defer the cheap ones"},
     Named{"small-allowances", InjectedBug::kSmallAllowances,
           "not a bug: ordinary writes are often deferred, and tests must stay valid"},
     Named{"no-wait-after-notice", InjectedBug::kNoWaitAfterNotice,
