@@ -107,10 +107,12 @@ struct ReadProgress {
 struct WriteProgress {
   std::shared_ptr<SessionState> session;  // null: none
   std::uint64_t seq = 0;                  // 0: not part of the session's sequence
+  std::uint64_t acked_below = 0;          // as sent in the latest attempt
   std::size_t command_bytes = 0;  // of WriteRequest::command without a SessionRef; 0 until sent
   BootTime first_sent{};
   bool failed_in_log = false;  // in a session: the latest refusal is the command's result
   bool has_idempotency_key = false;
+  bool reports_received = false;  // as sent in the latest attempt
 };
 
 // The attempt that was sent last.

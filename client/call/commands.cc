@@ -111,7 +111,8 @@ void AppendSessionRef(std::string& command, const SessionRef& session) {
       {Wire::kSeqFieldNumber, session.seq},
       {Wire::kAckedBelowFieldNumber, session.acked_below},
       {Wire::kOrderedFieldNumber, session.ordered},
-      {Wire::kIncarnationFieldNumber, Fixed64{session.incarnation}}};
+      {Wire::kIncarnationFieldNumber, Fixed64{session.incarnation}},
+      {Wire::kReportsReceivedFieldNumber, session.reports_received}};
   if (session.guard_key.empty()) {
     return AppendMessage(command, wire::Command::kSessionFieldNumber, BytesOf(fields), fields);
   }

@@ -36,10 +36,11 @@ struct SessionRef {
   bool ordered = false;
   std::uint64_t incarnation = 0;
   std::string_view guard_key{};  // left out if it is empty
+  bool reports_received = false;
 };
 
 // What AppendSessionRef() adds at most, without a guard key.
-inline constexpr std::size_t kMaxSessionRefBytes = 46;
+inline constexpr std::size_t kMaxSessionRefBytes = 48;
 
 // Behind an encoded command: fields may come in any order.
 void AppendSessionRef(std::string& command, const SessionRef& session);

@@ -116,6 +116,13 @@ Call* Release(SessionState& session, Call& call, bool certainly_not_executed) {
   return next;
 }
 
+void LeaveSession(Call& call) {
+  Release(*call.write.session, call, /*certainly_not_executed=*/true);
+  std::get<WriteRequest>(call.request).command.resize(call.write.command_bytes);
+  call.write.session = nullptr;
+  call.write.seq = 0;
+}
+
 SessionRef RefFor(const SessionState& session, const Call& call) {
   return {.id = session.id,
           .seq = call.write.seq,
@@ -144,6 +151,10 @@ void SessionKeeper::Kept(SessionState& session, bool answered) {
   session.keeping = false;
   if (!answered) session.keep_again = BootClock::now() + nanoseconds(session.options.ttl) / 20;
   Arm();
+}
+
+void SessionKeeper::ScheduleReport(const SessionState& session) {
+  if (session.received.due() < armed_for_) Arm();
 }
 
 void SessionKeeper::Lost(SessionState& session) {
@@ -185,7 +196,7 @@ void SessionKeeper::Arm() {
   BootTime next = BootTime::max();
   for (const auto& session : sessions_) {
     const BootTime safe{nanoseconds(session->safe_until.load())};
-    next = std::min({next, NextKeep(*session), safe});
+    next = std::min({next, NextKeep(*session), session->received.due(), safe});
   }
   if (next == BootTime::max()) return;
   if (next >= armed_for_) return;
@@ -208,6 +219,8 @@ void SessionKeeper::OnTimer() {
     } else if (NextKeep(*session) <= now) {
       session->keeping = true;
       keep_(session);
+    } else if (session->received.due() <= now) {
+      report_(session);
     }
   }
   Arm();

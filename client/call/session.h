@@ -14,6 +14,7 @@
 
 #include "client/types/boot_clock.h"
 #include "client/call/commands.h"
+#include "client/call/received_results.h"
 #include "quorate/session.h"
 
 namespace quorate {
@@ -58,6 +59,12 @@ struct SessionState {
 
   // Set if a copy of the opening write may still be executed. Closing the session cancels it.
   std::string opening_token;
+
+  // The session only makes retries safe, and unrelated callers share it. A write for which it has
+  // no capacity continues without it.
+  bool best_effort = false;
+
+  ReceivedResults received;
 
   bool notify = true;            // on_lost has not been called, and the owner still wants it
   int closing = 0;               // outstanding calls that close the session
@@ -104,6 +111,8 @@ bool HasOutstandingWrites(const SessionState& session);
 void Admit(SessionState& session, Call& call);
 // Whose turn it is now, if a call waited for it.
 Call* Release(SessionState& session, Call& call, bool certainly_not_executed);
+// Turns a write that was certainly not executed into one without a session. Unordered only.
+void LeaveSession(Call& call);
 SessionRef RefFor(const SessionState& session, const Call& call);
 
 // Life.
@@ -114,9 +123,12 @@ class SessionKeeper {
   using Action = std::function<void(const std::shared_ptr<SessionState>&)>;
 
   // `keep` sends a KeepSession for the session. `give_up` is called once a session is lost because
-  // no keep-alive was answered in time.
-  SessionKeeper(boost::asio::io_context& loop, Action keep, Action give_up)
-      : timer_(loop), keep_(std::move(keep)), give_up_(std::move(give_up)) {}
+  // no keep-alive was answered in time. `report` takes all of SessionState::received.
+  SessionKeeper(boost::asio::io_context& loop, Action keep, Action give_up, Action report)
+      : timer_(loop),
+        keep_(std::move(keep)),
+        give_up_(std::move(give_up)),
+        report_(std::move(report)) {}
 
   // `guard` keeps this object alive: while it is gone, nothing is called.
   void Add(std::shared_ptr<SessionState> session, BootTime asked_at, std::weak_ptr<void> guard);
@@ -125,6 +137,8 @@ class SessionKeeper {
   // A command of the session was answered that was first sent at that time: the cluster's clock
   // cannot have counted from before.
   void Answered(SessionState& session, BootTime first_sent);
+  // Follows a change of SessionState::received.
+  void ScheduleReport(const SessionState& session);
   // A node says that it has ended.
   void Lost(SessionState& session);
   // Its owner is gone: nobody is told any more.
@@ -142,6 +156,7 @@ class SessionKeeper {
   boost::asio::steady_timer timer_;
   Action keep_;
   Action give_up_;
+  Action report_;
   std::weak_ptr<void> guard_;
   std::vector<std::shared_ptr<SessionState>> sessions_;
   BootTime armed_for_ = BootTime::max();

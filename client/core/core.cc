@@ -90,7 +90,9 @@ void Core::Submit(CallPtr call) {
   const std::size_t bytes = CountedBytes(call->request);
   call->counted_bytes = bytes;
   const std::size_t pending = pending_bytes_.fetch_add(bytes, std::memory_order_relaxed) + bytes;
-  if (!call->invalid && !call->persistent && pending > options_.max_pending_bytes) {
+  // The outstanding writes may need the keep-alive in order to finish.
+  const bool limited = !call->persistent && !call->is(kKeepSession);
+  if (!call->invalid && limited && pending > options_.max_pending_bytes) {
     call->invalid = std::make_unique<Error>(MakeError(
         ErrorCode::kOverloaded, ErrorClass::kNotExecuted,
         "too many requests are outstanding in this client: " + std::to_string(pending) +
@@ -199,6 +201,9 @@ void Core::OnRefusal(Connection& connection, Call& call, Error refusal) {
   if (node == nullptr) return;
   if (restores_.StartCheck(call, refusal)) return router_.Restart(call, Clock::now());
   sessions_.OnAttemptRefused(call, refusal);
+  if (refusal.code == ErrorCode::kOverloaded && decoder_.header().has_certificate()) {
+    sessions_.OnSessionFull(call);
+  }
   router_.OnRefusal(call, *node, std::move(refusal), Clock::now());
 }
 
@@ -207,6 +212,7 @@ bool Core::Complete(Connection& connection, Call& call, const wire::Frame& frame
   T reply;
   if (!TakeReply(call, frame, reply)) return false;
   if (call.is_write()) router_.OnWriteAnswered(connection);
+  if (call.write.seq != 0) sessions_.OnResult(call, frame.body.size());
   connection.Release(call);
   const CallPtr done = Remove(call, /*certainly_not_executed=*/false);
   RecordEnd(*done, decoder_.header().certificate().node_id(), nullptr);

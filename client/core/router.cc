@@ -109,6 +109,9 @@ void PrepareAttempt(Call& call, const Node& node, TimePoint now) {
     SessionRef session = RefFor(*write.session, call);
     // An older node would reject the unknown field, and its cluster cannot check the key anyway.
     if (node.feature_version < wire::kGuardKeyVersion) session.guard_key = {};
+    session.reports_received = node.feature_version >= wire::kReceivedResultsVersion;
+    write.acked_below = session.acked_below;
+    write.reports_received = session.reports_received;
     AppendSessionRef(command, session);
   }
   if (auto* open = std::get_if<OpenSessionRequest>(&call.request)) {

@@ -18,6 +18,8 @@ namespace {
 // A request to close a session is repeated with this timeout, so that it leaves a silent node soon.
 constexpr milliseconds kCloseTimeout{3'000};
 constexpr milliseconds kCloseRetryDelay{100};
+// A report of received results outlasts an election. If it fails, a later write frees them.
+constexpr milliseconds kReportTimeout{10'000};
 
 milliseconds SafeTimeLeft(const SessionState& session) {
   const BootTime safe_until{std::chrono::nanoseconds(session.safe_until.load())};
@@ -48,7 +50,8 @@ SessionManager::SessionManager(boost::asio::io_context& loop, std::function<void
       submit_(std::move(submit)),
       keeper_(
           loop, [this](const auto& session) { SendKeepAlive(session); },
-          [this](const auto& session) { OnGivenUp(session); }) {}
+          [this](const auto& session) { OnGivenUp(session); },
+          [this](const auto& session) { ReportReceived(session); }) {}
 
 void SessionManager::SetGuard(std::weak_ptr<void> guard) {
   guard_ = std::move(guard);
@@ -120,14 +123,40 @@ void SessionManager::OnWriteSucceeded(const Call& call) {
 
 // A write that failed during execution has renewed its session like any other.
 void SessionManager::OnAttemptRefused(const Call& call, const Error& refusal) {
-  if (call.write.seq != 0 && IsResultOfExecution(refusal)) {
-    keeper_.Answered(*call.write.session, call.write.first_sent);
+  if (call.write.seq == 0) return;
+  SessionState& session = *call.write.session;
+  if (IsResultOfExecution(refusal)) keeper_.Answered(session, call.write.first_sent);
+  // The session's own results may be what fills the cache or the database.
+  if (refusal.code == ErrorCode::kOverloaded || refusal.code == ErrorCode::kDiskFull) {
+    session.received.ReportBy(BootClock::now());
+    keeper_.ScheduleReport(session);
   }
+}
+
+void SessionManager::OnResult(const Call& call, std::size_t bytes) {
+  call.write.session->received.ForgetBelow(call.write.acked_below);
+  if (bytes >= ReceivedResults::kLongResultBytes) AddReceived(call, bytes);
+}
+
+void SessionManager::AddReceived(const Call& call, std::size_t bytes) {
+  if (call.write.seq == 0 || !call.write.reports_received) return;
+  call.write.session->received.Add(call.write.seq, bytes, BootClock::now());
+  keeper_.ScheduleReport(*call.write.session);
+}
+
+// An unanswered attempt may still arrive, and only the session would recognize it as a copy.
+void SessionManager::OnSessionFull(Call& call) {
+  const std::shared_ptr<SessionState> session = call.write.session;
+  if (call.write.seq == 0 || !session->best_effort || call.route.retry.maybe_executed) return;
+  LeaveSession(call);
+  CloseIfIdle(session);
 }
 
 void SessionManager::OnCallFailed(const Call& call, const Error& error) {
   if (error.maybe_applied() || call.route.retry.maybe_executed) CancelOpening(call);
   if (call.write.session == nullptr) return;
+  // The cluster may hold a result of any size.
+  if (error.maybe_applied()) AddReceived(call, ReceivedResults::kIdleBytes);
   if (call.is(kCloseSession)) --call.write.session->closing;
   if (call.is(kKeepSession) && error.code == ErrorCode::kDenied && IsPermanent(error)) {
     keeper_.Lost(*call.write.session);
@@ -195,6 +224,16 @@ void SessionManager::SendKeepAlive(const std::shared_ptr<SessionState>& session)
         if (const auto alive = guard.lock()) keeper_.Kept(*session, kept.has_value());
       });
   submit_(std::move(call));
+}
+
+void SessionManager::ReportReceived(const std::shared_ptr<SessionState>& session) {
+  if (session->closing > 0) session->received = {};
+  while (!session->received.empty()) {
+    CallPtr call = MakeReportReceivedCall(session, session->received.TakeBatch());
+    call->timeout = kReportTimeout;
+    call->handler = Handler<WriteReply>([](const Result<WriteReply>& /*reported*/) {});
+    submit_(std::move(call));
+  }
 }
 
 }  // namespace quorate::internal

@@ -45,6 +45,11 @@ class SessionManager {
   void OnAttemptRefused(const Call& call, const Error& refusal);
   void OnCallFailed(const Call& call, const Error& error);
 
+  // A write in a session's sequence has received a result of this size.
+  void OnResult(const Call& call, std::size_t bytes);
+  // The state machine has rejected the write, because it cannot cache a further result.
+  void OnSessionFull(Call& call);
+
   // The part of MarkLost() that runs on the loop.
   void OnLockLost(const std::shared_ptr<SessionState>& session, std::string reason);
   // Closes a lost session, once none of its writes needs a stored result.
@@ -61,6 +66,8 @@ class SessionManager {
   void SendClose(const std::shared_ptr<SessionState>& session,
                  std::chrono::milliseconds delay = {});
   void SendKeepAlive(const std::shared_ptr<SessionState>& session);
+  void AddReceived(const Call& call, std::size_t bytes);
+  void ReportReceived(const std::shared_ptr<SessionState>& session);
 
   boost::asio::io_context& loop_;
   const std::function<void(CallPtr)> submit_;

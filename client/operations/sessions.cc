@@ -106,6 +106,20 @@ CallPtr MakeKeepSessionCall(const std::shared_ptr<SessionState>& session) {
   return call;
 }
 
+CallPtr MakeReportReceivedCall(const std::shared_ptr<SessionState>& session,
+                               const std::vector<std::uint64_t>& received) {
+  wire::Command command;
+  wire::KeepSession& keep = *command.mutable_keep_session();
+  keep.set_id(session->id);
+  keep.set_incarnation(session->incarnation);
+  keep.mutable_received()->Add(received.begin(), received.end());
+  CallPtr call = MakeKeepSessionCall(session);
+  call->request = WriteRequest{.command = command.SerializeAsString()};
+  call->feature = "reports of received results";
+  call->feature_version = wire::kReceivedResultsVersion;
+  return call;
+}
+
 CallPtr MakeCloseSessionCall(const std::shared_ptr<SessionState>& session) {
   CallPtr call(new Call(kCloseSession));
   call->write.session = session;

@@ -1,7 +1,9 @@
 // The session calls that the client makes on its own. The caller sets the timeout and the handler.
 #pragma once
 
+#include <cstdint>
 #include <memory>
+#include <vector>
 
 #include "client/call/call.h"
 
@@ -12,6 +14,9 @@ namespace quorate::internal {
 void AddOpeningWrite(Call& call, const Transaction& first);
 
 CallPtr MakeKeepSessionCall(const std::shared_ptr<SessionState>& session);
+// A keep-alive that lets the cluster drop the results of `received`.
+CallPtr MakeReportReceivedCall(const std::shared_ptr<SessionState>& session,
+                               const std::vector<std::uint64_t>& received);
 CallPtr MakeCloseSessionCall(const std::shared_ptr<SessionState>& session);
 
 }  // namespace quorate::internal

@@ -27,6 +27,7 @@ inline constexpr std::uint64_t kMaxKeyTtlUs = 86'400'000'000 * 3'650;  // ten ye
 inline constexpr std::size_t kMaxExpiredKeys = 1'000;                  // in one command
 inline constexpr std::size_t kMaxSessions = 10'000;                    // open, over the cluster
 inline constexpr std::size_t kMaxSessionPending = 1'024;    // unacknowledged seqs of one session
+inline constexpr std::size_t kMaxReceivedResults = 64;      // in one KeepSession
 inline constexpr std::size_t kOpeningTokenBytes = 16;       // Opening.token
 inline constexpr std::size_t kMaxAccessBytes = 1 << 20;  // of all users and roles, encoded
 inline constexpr std::size_t kMaxRangeGrants = 1'024;    // of one role

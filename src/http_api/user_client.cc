@@ -52,14 +52,18 @@ std::shared_ptr<UserClient> UserClient::For(Lane lane) {
   return other;
 }
 
-const Session& UserClient::session() {
+Session UserClient::session() {
   if (session_.lost()) session_ = {};
   // A session accepts a limited number of writes after its oldest unanswered one. A new session is
   // opened at half of that limit, so that one stuck write does not block all others.
   constexpr std::size_t kHalf = internal::kMaxPendingWrites / 2;
-  if (opening_ || (session_ && StateOf(session_)->open.size() < kHalf)) return session_;
+  if (!opening_ && (!session_ || StateOf(session_)->open.size() >= kHalf)) OpenSession();
+  return session_ && internal::HasRoom(*StateOf(session_)) ? session_ : Session();
+}
+
+void UserClient::OpenSession() {
   has_written_ = true;
-  if (lifetime_ == Lifetime::kTemporary) return session_;
+  if (lifetime_ == Lifetime::kTemporary) return;
   opening_ = true;
   // No keys are attached to the session, so it may outlive a node that dies. The handler keeps this
   // object alive, so that a session that arrives late is closed with it.
@@ -68,11 +72,11 @@ const Session& UserClient::session() {
         self->opening_ = false;
         if (opened) {
           self->session_ = *std::move(opened);
+          StateOf(self->session_)->best_effort = true;
         } else if (opened.error().code == ErrorCode::kDenied && self->on_denied) {
           self->on_denied();
         }
       });
-  return session_;
 }
 
 void UserClient::HandOverTo(const std::shared_ptr<UserClient>& pooled) {

@@ -35,7 +35,8 @@ class UserClient : public std::enable_shared_from_this<UserClient> {
 
   // The session that lets a write be retried after a lost reply and still execute only once. It is
   // opened in the background and is empty until then, so the first write does not wait for it.
-  const Session& session();
+  // It is also empty while it is full, so that no caller fails because of another.
+  Session session();
 
   // Names the client that replaces this temporary one. Event streams continue there, and it opens
   // its session now if this one was used for a write.
@@ -60,6 +61,7 @@ class UserClient : public std::enable_shared_from_this<UserClient> {
   const std::shared_ptr<std::size_t> event_streams = std::make_shared<std::size_t>();
 
  private:
+  void OpenSession();
   Result<std::shared_ptr<WatchHub>> HubFor(std::uint32_t watch_quota);
 
   boost::asio::io_context& loop_;

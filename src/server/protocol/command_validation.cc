@@ -288,6 +288,14 @@ Validation<wire::Error> ValidateIdempotency(const Command& command) {
   return ValidateSize("idempotency key", key.size(), wire::kMaxIdempotencyKeyBytes);
 }
 
+Validation<wire::Error> Validate(const wire::KeepSession& keep) {
+  if (static_cast<std::size_t>(keep.received_size()) > wire::kMaxReceivedResults) {
+    return Invalid(fmt::format("the keep-alive names {} received results; the limit is {}",
+                               keep.received_size(), wire::kMaxReceivedResults));
+  }
+  return ValidateSessionId(keep.id());
+}
+
 Validation<wire::Error> Validate(const wire::CloseSession& close) {
   return close.token().empty() ? ValidateSessionId(close.id())
                                : ValidateOpeningToken(close.token());
@@ -306,12 +314,13 @@ Validation<wire::Error> Validate(const wire::SessionRef& session) {
   return ValidateSize("guard key", session.guard_key().size(), wire::kMaxKeyBytes);
 }
 
-// A transaction has the same size limit with and without a guard key.
-std::size_t BytesWithoutGuard(const Command& command, std::size_t encoded_bytes) {
+// A transaction has the same size limit with and without the newer fields of SessionRef.
+std::size_t CountedTransactionBytes(const Command& command, std::size_t encoded_bytes) {
   constexpr std::size_t kMaxFraming = 4;  // its tag, its length, and a longer length of SessionRef
   const std::string& key = command.session().guard_key();
-  if (key.empty()) return encoded_bytes;
-  return encoded_bytes - std::min(encoded_bytes, key.size() + kMaxFraming);
+  const std::size_t guard = key.empty() ? 0 : key.size() + kMaxFraming;
+  const std::size_t flag = command.session().reports_received() ? 2 : 0;
+  return encoded_bytes - std::min(encoded_bytes, guard + flag);
 }
 
 Validation<wire::Error> Validate(const wire::Verify& verify) {
@@ -407,13 +416,13 @@ Validation<wire::Error> ValidateOperation(const Command& command, std::size_t en
       return Validate(command.touch());
     case Command::kTransaction:
       return Validate(command.transaction(), command.has_session() || command.has_opening(),
-                      BytesWithoutGuard(command, encoded_bytes));
+                      CountedTransactionBytes(command, encoded_bytes));
     case Command::kDeleteRange:
       return Validate(command.delete_range());
     case Command::kOpenSession:
       return ValidateSessionTtl(command.open_session().ttl_us());
     case Command::kKeepSession:
-      return ValidateSessionId(command.keep_session().id());
+      return Validate(command.keep_session());
     case Command::kCloseSession:
       return Validate(command.close_session());
     case Command::kChangeAccess:

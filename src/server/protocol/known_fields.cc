@@ -56,7 +56,8 @@ bool KnowsSessionRef(std::string_view encoded) {
   using M = wire::SessionRef;
   return HasOnly(encoded, {Varint(M::kIdFieldNumber), Varint(M::kSeqFieldNumber),
                            Varint(M::kAckedBelowFieldNumber), Varint(M::kOrderedFieldNumber),
-                           Fixed64(M::kIncarnationFieldNumber), Bytes(M::kGuardKeyFieldNumber)});
+                           Fixed64(M::kIncarnationFieldNumber), Bytes(M::kGuardKeyFieldNumber),
+                           Varint(M::kReportsReceivedFieldNumber)});
 }
 
 bool KnowsOpening(std::string_view encoded) {
@@ -140,7 +141,8 @@ bool KnowsOpenSession(std::string_view encoded) {
 
 bool KnowsKeepSession(std::string_view encoded) {
   using M = wire::KeepSession;
-  return HasOnly(encoded, {Varint(M::kIdFieldNumber), Fixed64(M::kIncarnationFieldNumber)});
+  return HasOnly(encoded, {Varint(M::kIdFieldNumber), Fixed64(M::kIncarnationFieldNumber),
+                           Varint(M::kReceivedFieldNumber), Bytes(M::kReceivedFieldNumber)});
 }
 
 bool KnowsCloseSession(std::string_view encoded) {

@@ -91,8 +91,8 @@ wire::Error SessionError(const storage::Applied& applied, const Request& request
       return LockLostError();
     case Outcome::kSessionSeqGone:
       return MakeError(wire::SESSION_SEQ_GONE,
-                       fmt::format("the client has already acknowledged all results below seq {}. "
-                                   "This attempt was not executed",
+                       fmt::format("the client has already acknowledged this result, and all "
+                                   "results below seq {}. This attempt was not executed",
                                    number),
                        SessionSequence{number});
     case Outcome::kOutOfOrder:

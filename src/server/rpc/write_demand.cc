@@ -104,8 +104,10 @@ WriteShape ShapeOfWrite(const wire::Command& command, const storage::HistoryStat
     case wire::Command::kExpireLeases:
     case wire::Command::kMaintainHistory:
       return {.administration = kUnboundedCost};
-    case wire::Command::kOpenSession:
     case wire::Command::kKeepSession:
+      return {.administration = storage::kRowPrice *
+                                static_cast<std::uint64_t>(command.keep_session().received_size())};
+    case wire::Command::kOpenSession:
     case wire::Command::kGrantLease:
     case wire::Command::kKeepLease:
     case wire::Command::kChangeHistory:

@@ -17,6 +17,7 @@ namespace {
 
 constexpr std::size_t kMaxClientNameBytes = 128;
 
+static_assert(wire::kReceivedResultsVersion == raft::feature::kMixedWrites);
 static_assert(wire::kGuardKeyVersion == raft::feature::kGuardedWrites);
 static_assert(wire::kOpeningVersion == raft::feature::kOpeningWrites);
 static_assert(wire::kHistoryVersion == raft::feature::kHistory);

@@ -389,7 +389,7 @@ Status ExecuteOpening(const wire::Command& command, MutationContext context, Ses
   first.set_id(sessions.tokens().SessionOf(token));
   if (first.id() != 0) {
     // Seq 1 is either cached or acknowledged, so it is never admitted again.
-    QUORATE_RETURN_IF_ERROR(sessions.Admit(first, share, context.keys, applied));
+    QUORATE_RETURN_IF_ERROR(sessions.Admit(first, context.features, share, context.keys, applied));
     return {};
   }
   if (access != nullptr && !access->Allows(command)) {
@@ -399,7 +399,8 @@ Status ExecuteOpening(const wire::Command& command, MutationContext context, Ses
   if (!sessions.OpenWithToken(command, share, context.keys, applied)) return {};
   context.session = applied.index;
   first.set_id(applied.index);
-  const Result<bool> admitted = sessions.Admit(first, share, context.keys, applied);
+  const Result<bool> admitted =
+      sessions.Admit(first, context.features, share, context.keys, applied);
   if (!admitted) return Forward(admitted);
   const auto execute = [&] { return ExecuteWrite(command, context, applied); };
   if (*admitted) QUORATE_RETURN_IF_ERROR(RunOrDefer(context, applied, execute));
@@ -432,7 +433,8 @@ Status ExecuteOnce(const wire::Command& command, const MutationContext& context,
     return {};
   }
   const Share share = ShareOf(command, access, context.features);
-  const Result<bool> admitted = sessions.Admit(command.session(), share, context.keys, applied);
+  const Result<bool> admitted =
+      sessions.Admit(command.session(), context.features, share, context.keys, applied);
   if (!admitted) return Forward(admitted);
   if (!*admitted) return {};
   QUORATE_RETURN_IF_ERROR(IsGuarded(command, context.features)

@@ -18,6 +18,8 @@ namespace quorate::storage {
 
 // Cached for all sessions together.
 inline constexpr std::size_t kMaxTotalResponseBytes = 256 << 20;
+// Beyond that limit, for the oldest open write of each session.
+inline constexpr std::size_t kResponseReserveBytes = 64 << 20;
 
 // Whether the per-user rule above applies to a user.
 enum class Share : std::uint8_t { kUnlimited, kLimited };
@@ -47,6 +49,10 @@ class SessionUsage {
   std::size_t SessionsOf(std::string_view user) const;
   bool MayOpenSession(std::string_view limited_user) const;
   bool MayCacheResponse(Account account, Share share) const;
+  // For the oldest open write of a session, whose later writes hold `session_bytes`.
+  bool MayCacheOldestResponse(Account account, Share share, std::size_t session_bytes) const;
+  // Whether a session may exceed its own limit in bytes.
+  bool MayBorrow(std::size_t session_bytes) const;
 
  private:
   ByUser by_user_;

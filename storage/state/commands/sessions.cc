@@ -289,17 +289,36 @@ void Sessions::DropAnswers(std::uint64_t id, Session& session, std::size_t count
   session.answers.DropFront(count);
 }
 
-bool Sessions::TooManyPending(const Session& session, Share share, Applied& applied) const {
-  if (session.answers.size() >= wire::kMaxSessionPending) {
-    Refuse(applied, Outcome::kTooManyPending, session.answers.size());
-    return true;
+// The response stays without its result, so that a late copy of the write is not executed.
+void Sessions::DropReceivedResults(const wire::KeepSession& keep, Session& session,
+                                   KeySpace& rows) {
+  for (const std::uint64_t seq : keep.received()) {
+    SessionResponse* const response = session.answers.Find(seq);
+    if (response == nullptr || response->long_bytes == 0) continue;
+    const std::size_t bytes = std::exchange(response->long_bytes, 0);
+    response->outcome = Outcome::kSessionSeqGone;
+    response->have = session.acked_below;
+    long_result_bytes_ -= bytes;
+    session.long_bytes -= bytes;
+    session.answer_bytes -= bytes;
+    usage_.RemoveResponseBytes(session.account, bytes);
+    rows.DeleteRow(ResultName(keep.id(), seq));
   }
-  if (session.answer_bytes >= kMaxSessionAnswerBytes ||
-      !usage_.MayCacheResponse(session.account, share)) {
-    Refuse(applied, Outcome::kTooManyPending, session.answer_bytes);
-    return true;
+}
+
+// Every acknowledgement waits for the oldest open write, so the session's limits must not reject
+// it. That adds one response at most, because the next oldest write acknowledges this one.
+bool Sessions::MayCacheResponse(const wire::SessionRef& ref, const Session& session,
+                                Features features, Share share) const {
+  const bool mixed_writes = features.Has(raft::feature::kMixedWrites);
+  if (mixed_writes && ref.seq() == std::max<std::uint64_t>(session.acked_below, 1)) {
+    return usage_.MayCacheOldestResponse(session.account, share, session.answer_bytes);
   }
-  return false;
+  const bool has_bytes =
+      session.answer_bytes < kMaxSessionAnswerBytes ||
+      (mixed_writes && ref.reports_received() && usage_.MayBorrow(session.answer_bytes));
+  return has_bytes && session.answers.size() < wire::kMaxSessionPending &&
+         usage_.MayCacheResponse(session.account, share);
 }
 
 bool Sessions::RepeatsLongResult(const wire::Command& command) const {
@@ -333,8 +352,8 @@ Status Sessions::ReadAttachedKeys(std::uint64_t id, StepBudget step, const Reada
   return {};
 }
 
-Result<bool> Sessions::Admit(const wire::SessionRef& ref, Share share, KeySpace& rows,
-                             Applied& applied) {
+Result<bool> Sessions::Admit(const wire::SessionRef& ref, Features features, Share share,
+                             KeySpace& rows, Applied& applied) {
   if (ref.seq() == 0 || ref.acked_below() > ref.seq()) {
     Refuse(applied, Outcome::kRejected);
     return false;
@@ -379,7 +398,11 @@ Result<bool> Sessions::Admit(const wire::SessionRef& ref, Share share, KeySpace&
     Refuse(applied, Outcome::kOutOfOrder, session->last_seq);
     return false;
   }
-  return !TooManyPending(*session, share, applied);
+  if (MayCacheResponse(ref, *session, features, share)) return true;
+  const std::size_t count = session->answers.size();
+  Refuse(applied, Outcome::kTooManyPending,
+         count >= wire::kMaxSessionPending ? count : session->answer_bytes);
+  return false;
 }
 
 void Sessions::Keep(const wire::SessionRef& ref, KeySpace& rows, const Applied& applied) {
@@ -437,6 +460,9 @@ Status Sessions::Execute(const wire::Command& command, Features features, Share 
         return {};
       }
       Touch(id, *session);
+      if (features.Has(raft::feature::kMixedWrites)) {
+        DropReceivedResults(command.keep_session(), *session, keys);
+      }
       applied.result = EncodeTtl(session->ttl_us);
       return {};
     }

@@ -81,7 +81,8 @@ class Sessions {
   // Whether the command that `ref` names is to be executed. If not, `applied` says why, or has the
   // answer of then. If so, Keep() follows with the answer.
   // `share`: whether the session's user is limited to a share (session_usage.h).
-  Result<bool> Admit(const wire::SessionRef& ref, Share share, KeySpace& rows, Applied& applied);
+  Result<bool> Admit(const wire::SessionRef& ref, Features features, Share share, KeySpace& rows,
+                     Applied& applied);
   void Keep(const wire::SessionRef& ref, KeySpace& rows, const Applied& applied);
   // True if Admit() may have to read the row of a long result for this command.
   bool RepeatsLongResult(const wire::Command& command) const;
@@ -128,7 +129,9 @@ class Sessions {
   void Acknowledge(std::uint64_t id, Session& session, std::uint64_t below, KeySpace& rows);
   // Drops the session's first `count` answers.
   void DropAnswers(std::uint64_t id, Session& session, std::size_t count, KeySpace& rows);
-  bool TooManyPending(const Session& session, Share share, Applied& applied) const;
+  void DropReceivedResults(const wire::KeepSession& keep, Session& session, KeySpace& rows);
+  bool MayCacheResponse(const wire::SessionRef& ref, const Session& session, Features features,
+                        Share share) const;
   bool Open(std::uint64_t ttl_us, const std::string& user, Share share, Applied& applied);
   Status CloseByToken(std::string_view token, bool was_open, StepBudget step, KeySpace& keys,
                       Applied& applied);
