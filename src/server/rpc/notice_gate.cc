@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <chrono>
-#include <functional>
 #include <utility>
 
 #include "client/proto/wire.pb.h"
@@ -23,11 +22,6 @@ NoticeGate::Sender AccountOf(const NoticeGate::Sender& sender) {
   return {.connection = sender.connection, .caller = sender.caller};
 }
 
-bool IsSingleKey(const KeySet::Span& span) {
-  return span.last.size() == span.first.size() + 1 && span.last.back() == '\0' &&
-         span.last.starts_with(span.first);
-}
-
 storage::Spans WidenWithinPrefixes(const storage::Spans& spans, const KeySet& global) {
   storage::Spans wide;
   for (const KeySet::Span& span : spans) {
@@ -38,16 +32,6 @@ storage::Spans WidenWithinPrefixes(const storage::Spans& spans, const KeySet& gl
     }
   }
   return wide;
-}
-
-std::size_t HashOf(const KeySet& keys) {
-  constexpr std::size_t kFactor = 1'000'003;
-  const std::hash<std::string> hash;
-  std::size_t all = 0;
-  for (const KeySet::Span& span : keys.spans()) {
-    all = (all * kFactor + hash(span.first)) * kFactor + hash(span.last);
-  }
-  return all;
 }
 
 template <typename Item>
@@ -81,59 +65,25 @@ std::string EncodeClosing(const std::vector<raft::Index>& notices) {
   return command.SerializeAsString();
 }
 
-NoticeGate::Footprint NoticeGate::FootprintOf(const wire::Command& command, const KeySet& global) {
-  Footprint footprint{.names = {},
-                      .prefixes = notice_gate::HashOf(global),
-                      .session = command.session().id(),
-                      .closed_session = command.close_session().id()};
-  if (command.session().ordered()) footprint.names.push_back(command.session().id());
-  if (command.has_change_access() || command.has_change_history() || command.has_change_global()) {
-    return footprint;  // these affect every key, but write none
-  }
-  for (const KeySet::Span& span : storage::WrittenSpans(command)) {
-    if (global.Contains(span.first, span.last)) continue;
-    footprint.names.push_back(std::hash<std::string>()(span.first));
-    footprint.has_range = footprint.has_range || !notice_gate::IsSingleKey(span);
-  }
-  return footprint;
-}
-
-void NoticeGate::Line::Add(const Footprint& footprint) {
-  names.insert(footprint.names.begin(), footprint.names.end());
-  ranges += footprint.has_range ? 1 : 0;
-  prefixes.insert(footprint.prefixes);
-  sessions.insert(footprint.session);
-}
-
-void NoticeGate::Line::Remove(const Footprint& footprint) {
-  for (const std::size_t name : footprint.names) names.erase(names.find(name));
-  ranges -= footprint.has_range ? 1 : 0;
-  prefixes.erase(prefixes.find(footprint.prefixes));
-  sessions.erase(sessions.find(footprint.session));
-}
-
-// After a change of the prefixes, a held write may have omitted any key.
-bool NoticeGate::Line::Blocks(const Footprint& later) const {
-  if (prefixes.empty()) return false;
-  if (*prefixes.begin() != later.prefixes || *prefixes.rbegin() != later.prefixes) return true;
-  if (later.closed_session != 0 && sessions.contains(later.closed_session)) return true;
-  if (later.has_range) return !names.empty();
-  return std::ranges::any_of(
-      later.names, [this](std::size_t name) { return ranges > 0 || names.contains(name); });
+// Returns false if the write has no reason to wait.
+bool NoticeGate::JoinLine(const Write& write, const wire::Command& command, bool needs_notice) {
+  if (!needs_notice && !lines_.contains(write.sender)) return false;
+  Line& line = lines_[write.sender];
+  const Footprint footprint = FootprintOf(command);
+  const ConflictIndex::Group last = line.tickets.empty() ? 0 : line.tickets.rbegin()->first;
+  const ConflictIndex::Group group =
+      needs_notice ? last + 1 : line.conflicts.LastConflict(footprint);
+  if (group == 0) return false;
+  line.tickets.emplace(group, write.ticket);
+  line.conflicts.Add(footprint, group);
+  return true;
 }
 
 bool NoticeGate::Hold(const Write& write, const wire::Command& command, const KeySet& global) {
   const bool needs_notice = !storage::SpansToAnnounce(command, global).empty();
-  const auto line = lines_.find(write.sender);
-  if (!needs_notice && line == lines_.end()) return false;
-  Footprint footprint = FootprintOf(command, global);
-  if (!needs_notice && !line->second.Blocks(footprint)) return false;
-  if (write.sender.ordered) {
-    Line& own = lines_[write.sender];
-    own.tickets.push_back(write.ticket);
-    own.Add(footprint);
-  }
-  Held& held = held_[write.ticket] = {write, std::move(footprint), Stage::kReady, needs_notice};
+  const bool waits = write.sender.ordered ? JoinLine(write, command, needs_notice) : needs_notice;
+  if (!waits) return false;
+  Held& held = held_[write.ticket] = {write, Stage::kReady, needs_notice};
   if (!needs_notice) return true;
   held.stage = Stage::kOverQuota;
   Quota& quota = quotas_[notice_gate::AccountOf(write.sender)];
@@ -171,36 +121,41 @@ void NoticeGate::OnAnnounced(Ticket ticket, raft::Index notice, raft::Duration w
 
 std::optional<NoticeGate::Write> NoticeGate::NextToRelease(raft::Time now) {
   while (!waiting_.empty() && waiting_.begin()->first <= now) {
-    MakeReady(held_.at(waiting_.extract(waiting_.begin()).mapped()));
+    Held& held = held_.at(waiting_.extract(waiting_.begin()).mapped());
+    if (!held.write.sender.ordered) return Release(held);
+    held.stage = Stage::kReady;
+    to_advance_.push_back(held.write.sender);
   }
-  if (to_release_.empty()) return std::nullopt;
-  Held& held = held_.at(notice_gate::TakeFront(to_release_));
+  for (; !to_advance_.empty(); to_advance_.pop_front()) {
+    if (Held* const held = TakeReady(to_advance_.front())) return Release(*held);
+  }
+  return std::nullopt;
+}
+
+NoticeGate::Write NoticeGate::Release(Held& held) {
   held.stage = Stage::kReleased;
   return held.write;
 }
 
-void NoticeGate::MakeReady(Held& held) {
-  held.stage = Stage::kReady;
-  held.write.sender.ordered ? Advance(held.write.sender) : to_release_.push_back(held.write.ticket);
-}
-
-// A write that has ended stays in its line until it is at the front.
-void NoticeGate::Advance(const Sender& sender) {
+// Removes the first write of the sender's line if it is ready. A write that has ended stays in its
+// line until it is at the front.
+NoticeGate::Held* NoticeGate::TakeReady(const Sender& sender) {
   const auto line = lines_.find(sender);
-  std::deque<Ticket>& tickets = line->second.tickets;
-  for (; !tickets.empty(); tickets.pop_front()) {
-    const auto found = held_.find(tickets.front());
+  if (line == lines_.end()) return nullptr;
+  auto& [tickets, conflicts] = line->second;
+  Held* ready = nullptr;
+  for (; ready == nullptr && !tickets.empty(); tickets.erase(tickets.begin())) {
+    const auto found = held_.find(tickets.begin()->second);
     if (found == held_.end()) continue;
-    if (found->second.stage != Stage::kReady) return;
-    LeaveLine(found->second);
-    to_release_.push_back(tickets.front());
+    if (found->second.stage != Stage::kReady) break;
+    ready = &found->second;
   }
-  lines_.erase(line);
-}
-
-void NoticeGate::LeaveLine(Held& held) {
-  if (held.footprint) lines_.at(held.write.sender).Remove(*held.footprint);
-  held.footprint.reset();
+  if (tickets.empty()) {
+    lines_.erase(line);
+  } else {
+    conflicts.RemoveUpTo(tickets.begin()->first - 1);
+  }
+  return ready;
 }
 
 void NoticeGate::End(Ticket ticket, bool applied) {
@@ -210,8 +165,7 @@ void NoticeGate::End(Ticket ticket, bool applied) {
   Held& held = ended.mapped();
   if (held.write.notice != 0 && !applied) abandoned_.push_back(held.write.notice);
   if (held.stage != Stage::kReleased && held.write.sender.ordered) {
-    LeaveLine(held);
-    Advance(held.write.sender);
+    to_advance_.push_back(held.write.sender);
   }
   if (!held.needs_notice) return;
   const auto quota = quotas_.find(notice_gate::AccountOf(held.write.sender));
@@ -234,7 +188,7 @@ void NoticeGate::OnClosed(bool applied, raft::Time now) {
 }
 
 raft::Time NoticeGate::NextDeadline() const {
-  if (!to_announce_.empty() || !to_release_.empty()) return raft::Time(0);
+  if (!to_announce_.empty() || !to_advance_.empty()) return raft::Time(0);
   const bool closes = !abandoned_.empty() && closing_.empty();
   return std::min(waiting_.empty() ? raft::Time::max() : waiting_.begin()->first,
                   closes ? close_after_ : raft::Time::max());

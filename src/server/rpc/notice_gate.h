@@ -1,8 +1,8 @@
 // Holds the writes of global keys from their arrival until their notice is old enough. They hold
 // no place in the WriteScheduler meanwhile, so other writes pass them.
 //
-// A write of the same connection waits behind a held one only if their order matters: both are in
-// one ordered session, they may write the same key, or it closes the held one's session.
+// A write of the same connection waits behind a held one only if their order matters (footprint.h).
+// It is then held too, so the rule is transitive.
 #pragma once
 
 #include <cstddef>
@@ -10,14 +10,13 @@
 #include <deque>
 #include <map>
 #include <optional>
-#include <set>
 #include <string>
 #include <unordered_map>
-#include <unordered_set>
 #include <vector>
 
 #include "base/key_set.h"
 #include "raft/types.h"
+#include "src/server/rpc/conflict_index.h"
 #include "src/server/rpc/write_scheduler.h"
 
 namespace quorate::wire {
@@ -71,50 +70,34 @@ class NoticeGate {
 
  private:
   enum class Stage : std::uint8_t { kOverQuota, kAnnouncing, kWaiting, kReady, kReleased };
-  // What a later write must not overtake. Global keys are omitted, because any write of one is
-  // held.
-  struct Footprint {
-    std::vector<std::size_t> names;  // hashes of keys, and of the ordered session
-    bool has_range = false;
-    std::size_t prefixes = 0;  // a hash of those that decided which keys are omitted
-    std::uint64_t session = 0;
-    std::uint64_t closed_session = 0;
-  };
   struct Held {
     Write write;
-    std::optional<Footprint> footprint;  // until the write leaves its line
     Stage stage = Stage::kReady;
     bool needs_notice = false;
   };
-  // The held writes of one ordered sender, which are released in order.
+  // The held writes of one ordered sender, in the order of their release. A write with a notice
+  // starts a group. Any other joins the last group that it conflicts with: at the end of the line,
+  // a busy key would never stop waiting for unrelated notices.
   struct Line {
-    std::deque<Ticket> tickets;
-    std::unordered_multiset<std::size_t> names;
-    std::size_t ranges = 0;
-    std::multiset<std::size_t> prefixes;
-    std::multiset<std::uint64_t> sessions;
-
-    void Add(const Footprint& footprint);
-    void Remove(const Footprint& footprint);
-    bool Blocks(const Footprint& later) const;
+    std::multimap<ConflictIndex::Group, Ticket> tickets;
+    ConflictIndex conflicts;
   };
   struct Quota {
     std::size_t used = 0;
     std::deque<Ticket> waiting;
   };
 
-  static Footprint FootprintOf(const wire::Command& command, const KeySet& global);
+  bool JoinLine(const Write& write, const wire::Command& command, bool needs_notice);
   void Admit(Quota& quota);
-  void MakeReady(Held& held);
-  void Advance(const Sender& sender);
-  void LeaveLine(Held& held);
+  Held* TakeReady(const Sender& sender);
+  static Write Release(Held& held);
 
   std::unordered_map<Ticket, Held> held_;
   std::map<Sender, Line> lines_;
   std::map<Sender, Quota> quotas_;
   std::deque<Ticket> to_announce_;
   std::multimap<raft::Time, Ticket> waiting_;  // by the end of the wait
-  std::deque<Ticket> to_release_;
+  std::deque<Sender> to_advance_;              // lines whose first write may be ready
   std::vector<raft::Index> abandoned_;
   std::vector<raft::Index> closing_;  // proposed, but not applied yet
   raft::Time close_after_{0};

@@ -1,0 +1,202 @@
+#include "src/server/rpc/footprint.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "base/bytes.h"
+#include "client/proto/wire.pb.h"
+#include "storage/state/global/written_keys.h"
+#include "storage/state/ordered_number.h"
+#include "storage/state/ranges/range_shape.h"
+
+namespace quorate::server {
+namespace footprint {
+namespace {
+
+using Span = KeySet::Span;
+
+enum class Kind : char {
+  kKey,
+  kLease,
+  kSession,  // followed by its id and a seq
+  kOpeningToken,
+  kIdempotencyKey,
+  kHistoryFloor,
+  kUsers,
+  kGlobalSettings,
+  kBackups,
+  kOwnPermissions,
+  kEnd
+};
+
+std::string Name(Kind kind, std::string_view name = {}) {
+  return std::string(1, static_cast<char>(kind)).append(name);
+}
+
+std::string Ordered(std::uint64_t number) {
+  std::string bytes;
+  storage::AppendOrdered(bytes, number);
+  return bytes;
+}
+
+Span One(Kind kind, std::string_view name) {
+  return storage::SpanOfKey(Name(kind, name));
+}
+
+Span All(Kind kind, std::string_view prefix = {}) {
+  return {Name(kind, prefix), PrefixEnd(Name(kind, prefix))};
+}
+
+Span Everything() {
+  return {"", Name(Kind::kEnd)};
+}
+
+void AddKeys(std::string_view first, std::string_view last, storage::Spans& spans) {
+  if (!last.empty() && last <= first) return;
+  spans.push_back(
+      {Name(Kind::kKey, first), last.empty() ? All(Kind::kKey).last : Name(Kind::kKey, last)});
+}
+
+void ReadRange(const wire::KeyRange& range, bool uses_history, Footprint& out) {
+  if (uses_history) out.reads.push_back(All(Kind::kHistoryFloor));
+  if (range.has_last()) return AddKeys(range.first(), range.last(), out.reads);
+  out.reads.push_back(One(Kind::kKey, range.first()));
+}
+
+void ReadLease(std::uint64_t id, Footprint& out) {
+  if (id != 0) out.reads.push_back(One(Kind::kLease, Ordered(id)));
+}
+
+void AddReads(const wire::Transaction& transaction, Footprint& out) {
+  for (const wire::Compare& compare : transaction.compare()) {
+    out.reads.push_back(One(Kind::kKey, compare.key()));
+  }
+  for (const auto* branch : {&transaction.then(), &transaction.otherwise()}) {
+    for (const wire::Operation& operation : *branch) {
+      if (operation.has_get()) out.reads.push_back(One(Kind::kKey, operation.get()));
+      ReadLease(operation.put().lease(), out);
+    }
+  }
+}
+
+void AddReads(const wire::RangeTransaction& transaction, Footprint& out) {
+  storage::AllParts(
+      transaction,
+      [&out](const wire::RangeCompare& compare) {
+        ReadRange(compare.range(), compare.has_unchanged_since(), out);
+        return true;
+      },
+      [&out](const wire::RangeOperation& operation) {
+        const wire::RangeRead& read = operation.read();
+        if (operation.has_read()) ReadRange(read.range(), read.as_of() != 0, out);
+        ReadLease(operation.put().lease(), out);
+        return true;
+      });
+}
+
+void AddKeyOperation(const wire::Command& command, Footprint& out) {
+  for (const Span& span : storage::WrittenSpans(command)) {
+    AddKeys(span.first, span.last, out.writes);
+  }
+  ReadLease(command.put().lease(), out);
+  ReadLease(command.compare_and_set().lease(), out);
+  AddReads(command.transaction(), out);
+  AddReads(command.range_transaction(), out);
+}
+
+// A write is no longer executed once its seq has been acknowledged.
+void AddSession(const wire::SessionRef& session, Footprint& out) {
+  const std::string id = Ordered(session.id());
+  out.writes.push_back(session.ordered() ? All(Kind::kSession, id)
+                                         : One(Kind::kSession, id + Ordered(session.seq())));
+  out.reads.push_back(
+      {Name(Kind::kSession, id), Name(Kind::kSession, id + Ordered(session.acked_below()))});
+  if (!session.guard_key().empty()) out.reads.push_back(One(Kind::kKey, session.guard_key()));
+}
+
+// A token may name any session.
+void AddClosing(const wire::CloseSession& close, Footprint& out) {
+  out.writes.push_back(All(Kind::kKey));
+  out.writes.push_back(All(Kind::kSession, close.token().empty() ? Ordered(close.id()) : ""));
+  out.writes.push_back(All(Kind::kOpeningToken));
+}
+
+// Any other change may alter the sender's permissions, or end the sessions of a removed user.
+bool OnlySetsOtherUsers(const wire::ChangeAccess& change, const std::string& sender) {
+  return !change.has_enforced() && change.roles().empty() && change.removed_roles().empty() &&
+         change.removed_users().empty() &&
+         std::ranges::none_of(change.users(),
+                              [&sender](const wire::User& user) { return user.name() == sender; });
+}
+
+// The switch has no default, so that the compiler reports a missing operation.
+void AddOperation(const wire::Command& command, Footprint& out) {
+  switch (command.operation_case()) {
+    case wire::Command::kPut:
+    case wire::Command::kDelete:
+    case wire::Command::kCompareAndSet:
+    case wire::Command::kIncrement:
+    case wire::Command::kAppend:
+    case wire::Command::kTouch:
+    case wire::Command::kTransaction:
+    case wire::Command::kDeleteRange:
+    case wire::Command::kRangeTransaction:
+      return AddKeyOperation(command, out);
+    case wire::Command::kOpenSession:
+    case wire::Command::kKeepSession:
+      return;
+    case wire::Command::kCloseSession:
+      return AddClosing(command.close_session(), out);
+    case wire::Command::kGrantLease:
+      if (command.grant_lease().id() == 0) return;
+      return out.writes.push_back(One(Kind::kLease, Ordered(command.grant_lease().id())));
+    case wire::Command::kKeepLease:
+      return ReadLease(command.keep_lease().id(), out);
+    case wire::Command::kRevokeLease:
+      out.writes.push_back(All(Kind::kKey));
+      return out.writes.push_back(One(Kind::kLease, Ordered(command.revoke_lease().id())));
+    case wire::Command::kCompactHistory:
+      // Without an index, it discards the versions that all earlier writes have replaced.
+      if (command.compact_history().index() == 0) out.reads.push_back(All(Kind::kKey));
+      return out.writes.push_back(All(Kind::kHistoryFloor));
+    case wire::Command::kChangeAccess:
+      return out.writes.push_back(OnlySetsOtherUsers(command.change_access(), command.user())
+                                      ? All(Kind::kUsers)
+                                      : Everything());
+    case wire::Command::kChangeGlobal:
+      return out.writes.push_back(All(Kind::kGlobalSettings));
+    case wire::Command::kUpdateBackups:
+      return out.writes.push_back(All(Kind::kBackups));
+    case wire::Command::kVerify:
+    case wire::Command::kChangeHistory:
+    case wire::Command::kRevokeSessions:
+    case wire::Command::kEndSessions:
+    case wire::Command::kExpire:
+    case wire::Command::kExpireLeases:
+    case wire::Command::kMaintainHistory:
+    case wire::Command::kUpdateNotices:
+    case wire::Command::OPERATION_NOT_SET:
+      return out.writes.push_back(Everything());
+  }
+}
+
+}  // namespace
+}  // namespace footprint
+
+Footprint FootprintOf(const wire::Command& command) {
+  using footprint::Kind;
+  Footprint out{.reads = {footprint::All(Kind::kOwnPermissions)}, .writes = {}};
+  footprint::AddOperation(command, out);
+  if (command.session().id() != 0) footprint::AddSession(command.session(), out);
+  if (command.has_opening()) {
+    out.writes.push_back(footprint::One(Kind::kOpeningToken, command.opening().token()));
+  }
+  if (command.has_idempotency()) {
+    out.writes.push_back(footprint::One(Kind::kIdempotencyKey, command.idempotency().key()));
+  }
+  return out;
+}
+
+}  // namespace quorate::server
