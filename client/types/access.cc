@@ -3,6 +3,7 @@
 #include <cstddef>
 #include <string>
 
+#include "client/proto/access_basis.h"
 #include "client/proto/access_features.h"
 #include "client/tls/password.h"
 
@@ -78,6 +79,21 @@ User DecodeUser(const wire::User& from) {
           .bcrypt_hash = wire::HasBcryptHash(from) ? from.hash() : ""};
 }
 
+// Turning access control on or off affects every user, so such a change has no narrower basis.
+void EncodeCondition(const Access& seen, wire::ChangeAccess& change) {
+  change.set_after(seen.index);
+  if (!seen.accepts_basis || change.has_enforced()) return;
+  wire::ByName<wire::User> users;
+  wire::ByName<wire::Role> roles;
+  for (const User& user : seen.users) {
+    wire::User& stored = users[user.name];
+    EncodeUser(user, stored);
+    if (user.has_secret) stored.set_hash("?");  // only its presence counts
+  }
+  for (const Role& role : seen.roles) EncodeRole(role, roles[role.name]);
+  change.set_basis(wire::BasisOf(change, seen.enforced, users, roles));
+}
+
 }  // namespace
 
 wire::ChangeAccess ToWire(const AccessChange& change) {
@@ -87,7 +103,11 @@ wire::ChangeAccess ToWire(const AccessChange& change) {
   for (const std::string& name : change.removed_users) out.add_removed_users(name);
   for (const std::string& name : change.removed_roles) out.add_removed_roles(name);
   if (change.enforced) out.set_enforced(*change.enforced);
-  if (change.after) out.set_after(*change.after);
+  if (change.after) {
+    out.set_after(*change.after);
+  } else if (change.based_on) {
+    EncodeCondition(*change.based_on, out);
+  }
   return out;
 }
 
@@ -97,7 +117,8 @@ Access FromWire(const wire::Access& access) {
              .enforced = access.enforced(),
              .index = access.index(),
              .users = {},
-             .roles = {}};
+             .roles = {},
+             .accepts_basis = access.accepts_basis()};
   for (const wire::User& user : access.users()) out.users.push_back(DecodeUser(user));
   for (const wire::Role& role : access.roles()) out.roles.push_back(DecodeRole(role));
   for (const wire::TokenKey& entry : access.token_keys())

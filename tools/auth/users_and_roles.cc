@@ -1,6 +1,7 @@
 // quorate user, role, access and whoami: manage users, roles and permissions (RBAC).
 #include <algorithm>
 #include <cstdio>
+#include <map>
 #include <memory>
 #include <string>
 #include <utility>
@@ -278,15 +279,21 @@ void WarnOfMissingRoles(const Access& current, const User& user) {
 }
 
 ExitCode SetUser(const Settings& settings, const UserArguments& arguments) {
-  constexpr int kMaxRetries = 10;  // after conflicts with concurrent changes
+  // A conflict means that another change has succeeded, so this many callers all get a turn.
+  constexpr std::size_t kMaxPolicies = 1'000;
+  constexpr int kMaxRetries = 10;  // with the same policy, which a lagging node keeps showing
   Client client(settings.client_options());
-  for (int remaining = kMaxRetries;; --remaining) {
+  std::map<std::uint64_t, int> conflicts;  // by the index of the policy
+  while (true) {
     const auto current = client.ReadAccess({.node = settings.node});
     if (!current) return Report(settings, Json(), current.error());
     const User user = UpdatedUser(*current, arguments);
     const auto result =
-        client.ChangeAccess({.users = {user}, .after = current->index}, {.node = settings.node});
-    if (!result && result.error().code == ErrorCode::kCompareFailed && remaining > 0) continue;
+        client.ChangeAccess({.users = {user}, .based_on = *current}, {.node = settings.node});
+    if (!result && result.error().code == ErrorCode::kCompareFailed &&
+        ++conflicts[current->index] <= kMaxRetries && conflicts.size() < kMaxPolicies) {
+      continue;
+    }
     WarnOfMissingRoles(*current, user);
     const ExitCode code = ReportAccessChange(
         settings, result, "user " + user.name + " has the roles " + Joined(user.roles),

@@ -31,17 +31,16 @@ bool ChangesNothing(const AccessChange& change) {
 
 }  // namespace
 
-template <typename Step>
-auto PolicyEditor::Then(Step step) {
-  return [weak = weak_from_this(), step](const auto&... result) {
-    if (const auto self = weak.lock()) std::invoke(step, *self, result...);
+template <typename Step, typename... Arguments>
+auto PolicyEditor::Then(Step step, Arguments... arguments) {
+  return [weak = weak_from_this(), step, arguments...](const auto&... result) {
+    if (const auto self = weak.lock()) std::invoke(step, *self, arguments..., result...);
   };
 }
 
 template <typename Reason>
-void PolicyEditor::Fail(const Reason& reason) {
-  jobs_.front().exchange->Fail(reason);
-  Next();
+void PolicyEditor::Fail(Queue& queue, const Reason& reason) {
+  Pop(queue).exchange->Fail(reason);
 }
 
 PolicyEditor::PolicyEditor(const Node& node, Client& own, Callers& callers)
@@ -72,81 +71,107 @@ void PolicyEditor::Submit(Job job) {
         OwnError(Code::kFailedPrecondition,
                  "changing users and roles requires TLS. Use an https:// endpoint"));
   }
-  Read(exchange, [this, job = std::move(job)](const Result<Access>& access) {
+  Read(exchange, [this, job = std::move(job)](const Result<Access>& access) mutable {
     if (!access) return job.exchange->Fail(access.error());
     const auto allowed = policy::ValidateAdministrator(*access);
-    allowed ? Enqueue(job) : job.exchange->Fail(allowed.error());
+    if (!allowed) return job.exchange->Fail(allowed.error());
+    if (jobs_ >= kMaxQueuedEdits) return job.exchange->Fail(TooManyEditsStatus());
+    if (!access->accepts_basis) job.queue.clear();  // any two changes conflict
+    job.exchange->turn.End();
+    Enqueue(job);
   });
 }
 
 void PolicyEditor::Enqueue(Job job) {
-  if (jobs_.size() >= kMaxQueuedEdits) return job.exchange->Fail(TooManyEditsStatus());
-  job.exchange->turn.End();
-  jobs_.push_back(std::move(job));
-  if (jobs_.size() == 1) Start();
+  Queue& queue = queues_[job.queue];
+  queue.push_back(std::move(job));
+  ++jobs_;
+  if (queue.size() == 1) Start(queue);
 }
 
-void PolicyEditor::Start() {
-  const Job& job = jobs_.front();
-  if (IsAbandoned(job) || !job.password) return Attempt();
-  HashPassword(*job.password);
+void PolicyEditor::Start(Queue& queue) {
+  if (!queue.front().password) return Attempt(queue);
+  to_hash_.push_back(&queue);
+  if (to_hash_.size() == 1) HashNextPassword();
 }
 
-void PolicyEditor::HashPassword(std::string password) {
+void PolicyEditor::HashNextPassword() {
+  Queue& queue = *to_hash_.front();
+  const auto finish = [&loop = node_.loop, done = Then(&PolicyEditor::OnHashed, std::ref(queue))](
+                          const std::string& hash) {
+    boost::asio::post(loop, [done, hash] { done(hash); });
+  };
+  if (IsAbandoned(queue.front())) return finish({});
   try {
-    hashing_ = std::async(std::launch::async, [&loop = node_.loop, password = std::move(password),
-                                               done = Then(&PolicyEditor::OnHashed)] {
-      boost::asio::post(loop, [done, hash = etcd_access::BcryptHash(password)] { done(hash); });
-    });
+    hashing_ =
+        std::async(std::launch::async, [finish, password = queue.front().password.value_or("")] {
+          finish(etcd_access::BcryptHash(password));
+        });
   } catch (const std::system_error&) {
-    OnHashed({});
+    finish({});
   }
 }
 
-void PolicyEditor::OnHashed(const std::string& hash) {
-  if (hash.empty()) return Fail(OwnError(Code::kUnavailable, "this node cannot hash the password"));
-  jobs_.front().password_hash = hash;
-  Attempt();
+void PolicyEditor::OnHashed(Queue& queue, const std::string& hash) {
+  to_hash_.pop_front();
+  if (!to_hash_.empty()) HashNextPassword();
+  if (hash.empty() && !IsAbandoned(queue.front())) {
+    return Fail(queue, OwnError(Code::kUnavailable, "this node cannot hash the password"));
+  }
+  queue.front().password_hash = hash;
+  Attempt(queue);
 }
 
-void PolicyEditor::Attempt() {
-  if (IsAbandoned(jobs_.front())) return Fail(TooManyEditsStatus());
-  Read(jobs_.front().exchange, Then(&PolicyEditor::OnRead));
+void PolicyEditor::Attempt(Queue& queue) {
+  if (IsAbandoned(queue.front())) return Fail(queue, TooManyEditsStatus());
+  Read(queue.front().exchange, Then(&PolicyEditor::OnRead, std::ref(queue)));
 }
 
-void PolicyEditor::OnRead(const Result<Access>& access) {
-  if (!access) return Fail(access.error());
+void PolicyEditor::OnRead(Queue& queue, const Result<Access>& access) {
+  if (!access) return Fail(queue, access.error());
   if (const auto allowed = policy::ValidateAdministrator(*access); !allowed) {
-    return Fail(allowed.error());
+    return Fail(queue, allowed.error());
   }
-  const Job& job = jobs_.front();
+  const Job& job = queue.front();
   policy::Edit change = job.plan(*access, job.password_hash);
-  if (!change) return Fail(change.error());
-  if (ChangesNothing(*change)) return Succeed(access->index);
-  change->after = access->index;
-  job.exchange->user->client.AsyncChangeAccess(*change, job.exchange->options<CallOptions>(),
-                                               Then(&PolicyEditor::OnWritten));
+  if (!change) return Fail(queue, change.error());
+  if (ChangesNothing(*change)) return Succeed(queue, access->index);
+  change->based_on = *access;
+  job.exchange->user->client.AsyncChangeAccess(
+      *change, job.exchange->options<CallOptions>(),
+      Then(&PolicyEditor::OnWritten, std::ref(queue), !change->removed_roles.empty()));
 }
 
-void PolicyEditor::OnWritten(const Result<WriteReply>& reply) {
-  if (reply) return Succeed(reply->revision);
-  reply.error().code == ErrorCode::kCompareFailed ? Attempt() : Fail(reply.error());
+// Removals of different roles conflict if a user has both, so they are repeated one at a time.
+void PolicyEditor::OnWritten(Queue& queue, bool removes_role, const Result<WriteReply>& reply) {
+  if (reply) return Succeed(queue, reply->revision);
+  if (reply.error().code != ErrorCode::kCompareFailed) return Fail(queue, reply.error());
+  if (!removes_role || queue.front().queue.empty()) return Attempt(queue);
+  Job job = Pop(queue);
+  job.queue.clear();
+  Enqueue(std::move(job));
 }
 
 // The response waits until this port identifies callers by the new policy.
-void PolicyEditor::Succeed(std::uint64_t index) {
+void PolicyEditor::Succeed(Queue& queue, std::uint64_t index) {
   callers_.CatchUpAndReadAccess(
-      [exchange = jobs_.front().exchange, index](const Result<Access>& /*access*/) {
+      [exchange = Pop(queue).exchange, index](const Result<Access>& /*access*/) {
         pb::AuthEnableResponse response;  // the response of every change has only a header
         exchange->SetLatestHeader(index, *response.mutable_header());
         exchange->Reply(response);
       });
-  Next();
 }
 
-void PolicyEditor::Next() {
-  jobs_.pop_front();
-  if (!jobs_.empty()) boost::asio::post(node_.loop, Then(&PolicyEditor::Start));
+PolicyEditor::Job PolicyEditor::Pop(Queue& queue) {
+  Job job = std::move(queue.front());
+  queue.pop_front();
+  --jobs_;
+  if (queue.empty()) {
+    queues_.erase(job.queue);
+  } else {
+    boost::asio::post(node_.loop, Then(&PolicyEditor::Start, std::ref(queue)));
+  }
+  return job;
 }
 
 }  // namespace quorate::etcd_api

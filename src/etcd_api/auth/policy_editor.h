@@ -1,8 +1,8 @@
 // Reads and changes users and roles for etcd's calls, with the caller's permissions.
 //
-// A native change replaces whole users and roles. Each is therefore conditional on the policy that
-// it was planned for, and is planned again after a conflict. A node makes one change at a time, so
-// only other nodes cause conflicts, and at most one password is being hashed.
+// A native change replaces whole users and roles. Each is therefore conditional on those that it
+// was planned for, and is planned again after a conflict. Changes that would conflict share a
+// queue, and the queues run concurrently. At most one password is being hashed.
 #pragma once
 
 #include <cstddef>
@@ -10,6 +10,7 @@
 #include <deque>
 #include <functional>
 #include <future>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -28,6 +29,7 @@ class PolicyEditor : public std::enable_shared_from_this<PolicyEditor> {
   struct Job {
     ExchangePtr exchange;
     std::function<policy::Edit(const Access& access, const std::string& password_hash)> plan;
+    std::string queue{};  // names the user or role that it changes; empty: the common queue
     std::optional<std::string> password{};  // if set, it is hashed into `password_hash`
     std::string password_hash{};
     Call::Clock::time_point arrived = Call::Clock::now();
@@ -42,27 +44,32 @@ class PolicyEditor : public std::enable_shared_from_this<PolicyEditor> {
   void Submit(Job job);
 
  private:
+  using Queue = std::deque<Job>;
+
   void Enqueue(Job job);
-  // The steps of the first job.
-  void Start();
-  void HashPassword(std::string password);
-  void OnHashed(const std::string& hash);
-  void Attempt();
-  void OnRead(const Result<Access>& access);
-  void OnWritten(const Result<WriteReply>& reply);
-  void Succeed(std::uint64_t index);
+  void HashNextPassword();
+  // The steps of a queue's first job.
+  void Start(Queue& queue);
+  void OnHashed(Queue& queue, const std::string& hash);
+  void Attempt(Queue& queue);
+  void OnRead(Queue& queue, const Result<Access>& access);
+  void OnWritten(Queue& queue, bool removes_role, const Result<WriteReply>& reply);
+  void Succeed(Queue& queue, std::uint64_t index);
   template <typename Reason>
-  void Fail(const Reason& reason);
-  void Next();
+  void Fail(Queue& queue, const Reason& reason);
+  // Removes the first job, and starts the next one or destroys the queue.
+  Job Pop(Queue& queue);
   // Returns a callback that takes the step, unless this object is gone.
-  template <typename Step>
-  auto Then(Step step);
+  template <typename Step, typename... Arguments>
+  auto Then(Step step, Arguments... arguments);
 
   const Node& node_;
   Callers& callers_;
   SharedRead<HistoryPage> catch_up_;  // a strong read at this node
-  std::deque<Job> jobs_;
-  std::future<void> hashing_;  // its destructor waits for the thread
+  std::map<std::string, Queue> queues_;
+  std::size_t jobs_ = 0;
+  std::deque<Queue*> to_hash_;  // the first one's password is being hashed
+  std::future<void> hashing_;   // its destructor waits for the thread
 };
 
 }  // namespace quorate::etcd_api

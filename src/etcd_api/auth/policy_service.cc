@@ -56,9 +56,23 @@ void ServePolicyRead(PolicyEditor& editor, const ExchangePtr& exchange, Request 
   });
 }
 
+// Returns the name of the user or role that the request changes.
+template <typename Request>
+std::string SubjectOf(const Request& request) {
+  if constexpr (requires { request.name(); }) {
+    return request.name();
+  } else if constexpr (requires { request.user(); }) {
+    return request.user();
+  } else if constexpr (requires { request.role(); }) {
+    return request.role();
+  } else {
+    return {};
+  }
+}
+
 template <typename Request>
 void ServePolicyEdit(PolicyEditor& editor, const ExchangePtr& exchange, Request request) {
-  PolicyEditor::Job job{.exchange = exchange, .plan = nullptr};
+  PolicyEditor::Job job{.exchange = exchange, .plan = nullptr, .queue = SubjectOf(request)};
   if constexpr (requires { request.password(); }) {
     if (const auto valid = TakePassword(request, job); !valid) {
       return exchange->Fail(OwnError(Code::kInvalidArgument, valid.error()));

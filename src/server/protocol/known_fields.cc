@@ -190,10 +190,10 @@ bool KnowsRole(std::string_view encoded) {
 
 bool KnowsChangeAccess(std::string_view encoded) {
   using M = wire::ChangeAccess;
-  return HasOnly(encoded,
-                 {Varint(M::kAfterFieldNumber), Nested(M::kUsersFieldNumber, KnowsUser),
-                  Nested(M::kRolesFieldNumber, KnowsRole), Bytes(M::kRemovedUsersFieldNumber),
-                  Bytes(M::kRemovedRolesFieldNumber), Varint(M::kEnforcedFieldNumber)});
+  return HasOnly(encoded, {Varint(M::kAfterFieldNumber), Nested(M::kUsersFieldNumber, KnowsUser),
+                           Nested(M::kRolesFieldNumber, KnowsRole),
+                           Bytes(M::kRemovedUsersFieldNumber), Bytes(M::kRemovedRolesFieldNumber),
+                           Varint(M::kEnforcedFieldNumber), Fixed64(M::kBasisFieldNumber)});
 }
 
 bool KnowsVerify(std::string_view encoded) {

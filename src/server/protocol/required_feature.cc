@@ -27,6 +27,7 @@ bool HasInclusiveComparison(const Command& command) {
 // The checks are in descending order of their versions.
 RequiredFeature FeatureOfFields(const Command& command) {
   namespace feature = raft::feature;
+  if (command.change_access().has_basis()) return {feature::kMixedWrites, "the basis of a change"};
   if (command.has_idempotency()) return {feature::kIdempotencyKeys, "an idempotency key"};
   if (wire::GrantsBackup(command.change_access())) {
     return {feature::kBackupRecords, "the backup permission"};

@@ -1,5 +1,6 @@
 #include "src/server/service/access_handler.h"
 
+#include "client/proto/access_basis.h"
 #include "client/proto/wire.pb.h"
 #include "src/node/replica.h"
 #include "src/server/auth/authorizer.h"
@@ -10,15 +11,8 @@
 namespace quorate::server {
 namespace {
 
-wire::User WithoutHash(wire::User user) {
-  user.set_has_secret(!user.hash().empty());
-  user.clear_salt();
-  user.clear_hash();
-  return user;
-}
-
 void AddAllUsersAndRoles(const storage::AccessPolicy& access, wire::Access& reply) {
-  for (const auto& [name, user] : access.users) *reply.add_users() = WithoutHash(user);
+  for (const auto& [name, user] : access.users) *reply.add_users() = wire::WithoutHash(user);
   for (const auto& [name, role] : access.roles) *reply.add_roles() = role;
 }
 
@@ -26,7 +20,7 @@ void AddUserAndRoles(const storage::AccessPolicy& access, const std::string& nam
                      wire::Access& reply) {
   const auto user = access.users.find(name);
   if (user == access.users.end()) return;
-  *reply.add_users() = WithoutHash(user->second);
+  *reply.add_users() = wire::WithoutHash(user->second);
   for (const std::string& role_name : user->second.roles()) {
     const auto role = access.roles.find(role_name);
     if (role != access.roles.end()) *reply.add_roles() = role->second;
@@ -57,6 +51,8 @@ void AccessHandler::Handle(const wire::Frame& frame, Request request) {
   const std::string& user = request.client->user;
   wire::Access reply;
   reply.set_asked_by(user);
+  reply.set_accepts_basis(deps_.replica.core().configuration().feature_version >=
+                          raft::feature::kMixedWrites);
   const auto access = deps_.replica.state().access();
   const bool unenforced = deps_.authorizer.enforced_access() == nullptr;
   reply.set_administers(unenforced || access->IsAdmin(user));

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/little_endian.h"
+#include "client/proto/access_basis.h"
 #include "client/proto/limits.h"
 #include "storage/state/access/grant_index.h"
 #include "storage/state/ranges/range_shape.h"
@@ -102,6 +103,12 @@ wire::ChangeAccess WithPasswordHashes(wire::ChangeAccess change, const AccessPol
     }
   }
   return change;
+}
+
+bool ConditionHolds(const wire::ChangeAccess& change, const AccessPolicy& now, bool accepts_basis) {
+  if (!change.has_after() || change.after() == now.index) return true;
+  return accepts_basis && change.has_basis() &&
+         change.basis() == wire::BasisOf(change, now.enforced, now.users, now.roles);
 }
 
 }  // namespace
@@ -263,7 +270,8 @@ std::shared_ptr<const AccessPolicy> AccessStore::Get() const {
 }
 
 // Every node must decide alike, so the limit kMaxAccessBytes can never change.
-void AccessStore::Execute(const wire::Command& command, KeySpace& rows, Applied& applied) {
+void AccessStore::Execute(const wire::Command& command, KeySpace& rows, Applied& applied,
+                          bool accepts_basis) {
   const wire::ChangeAccess& requested = command.change_access();
   const std::shared_ptr<const AccessPolicy> before = Get();
   auto next = before ? std::make_shared<AccessPolicy>(*before) : std::make_shared<AccessPolicy>();
@@ -271,7 +279,7 @@ void AccessStore::Execute(const wire::Command& command, KeySpace& rows, Applied&
     applied.outcome = outcome;
     applied.have = have;
   };
-  if (requested.has_after() && requested.after() != next->index) {
+  if (!ConditionHolds(requested, *next, accepts_basis)) {
     return reject(Outcome::kCompareFailed, next->index);
   }
   const wire::ChangeAccess change = WithPasswordHashes(requested, *next);

@@ -222,7 +222,7 @@ Share ShareOf(const wire::Command& command, const AccessPolicy* access, Features
 
 void ExecuteAccessChange(const wire::Command& command, KeySpace& rows, const Beside& beside,
                          Applied& applied) {
-  beside.access.Execute(command, rows, applied);
+  beside.access.Execute(command, rows, applied, beside.features.Has(raft::feature::kMixedWrites));
   if (applied.outcome != Outcome::kDone) return;
   const auto& removed = command.change_access().removed_users();
   beside.sessions.EndSessionsOf({removed.begin(), removed.end()}, beside.features, rows);
