@@ -151,6 +151,7 @@ const ClusterData& ClusterCollector::Collect() {
     FetchHistories(std::chrono::ceil<std::chrono::seconds>(elapsed).count());
     FetchRequests();
   }
+  data_.global = data_.visibility == Visibility::kAll ? FetchGlobalPrefixes() : Json();
   if (data_.visibility == Visibility::kStatus) {
     for (NodeDocument& member : data_.members) member.document = nullptr;
   }
@@ -163,6 +164,7 @@ void ClusterCollector::Release() {
   client_.reset();
   data_.members = {};
   data_.requests = {};
+  data_.global = nullptr;
 }
 
 void ClusterCollector::Stop() {
@@ -276,6 +278,18 @@ void ClusterCollector::FetchRequests() {
       data_.requests.push_back(std::move(record));
     }
   }
+}
+
+// Only this node is asked, because another member may be too old to have the document.
+Json ClusterCollector::FetchGlobalPrefixes() {
+  std::vector<bool> wanted = Responding();
+  for (std::size_t i = 0; i < wanted.size(); ++i) {
+    if (data_.members[i].report.id != data_.node) wanted[i] = false;
+  }
+  for (Result<Json>& document : Fetch("global", wanted)) {
+    if (document) return std::move(*document);
+  }
+  return nullptr;
 }
 
 }  // namespace quorate::http_api

@@ -31,6 +31,7 @@ struct ClusterData {
   // Each member that has ever started, with its "history/600" document, ascending by id.
   std::vector<diagnosis::NodeDocument> members;
   std::vector<Json> requests;  // the records of all "requests" documents, each with its "node"
+  Json global;  // the "global" document of `node`, or null if it is hidden or unavailable
 };
 
 // Asks all members at once, as this node. Except for Stop(), it is used by one thread at a time.
@@ -59,6 +60,7 @@ class ClusterCollector {
   std::vector<Result<Json>> Fetch(const std::string& name, const std::vector<bool>& wanted);
   void FetchHistories(std::int64_t elapsed_seconds);
   void FetchRequests();
+  Json FetchGlobalPrefixes();
   std::vector<bool> Responding() const;
 
   const Options options_;

@@ -158,6 +158,7 @@ std::string FormatOverview(const ClusterData& data, std::size_t seconds) {
     json["incidents"] = IncidentsJson(nodes);
     json["requests"] = RequestGroupsJson(data.requests);
   }
+  if (!data.global.is_null()) json["global"] = data.global;
   return ToJsonLine(json);
 }
 

@@ -5,6 +5,7 @@
 #include <chrono>
 #include <nlohmann/json.hpp>
 
+#include "src/format/replies.h"
 #include "src/http_api/health/forwarding_probe.h"
 #include "src/memory/heap_trimmer.h"
 #include "src/node/replica.h"
@@ -20,6 +21,7 @@
 #include "src/server/status/status.h"
 #include "src/server/util/clock.h"
 #include "src/server/util/logger.h"
+#include "storage/state/global/notice_board.h"
 
 namespace quorate::server {
 namespace {
@@ -56,6 +58,18 @@ std::optional<std::uint64_t> ToNumber(std::string_view text) {
   const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
   const bool valid = error == std::errc() && end == text.data() + text.size();
   return valid ? std::optional(number) : std::nullopt;
+}
+
+// The fields are those of `quorate --json global list`.
+std::string DescribeGlobalPrefixes(const storage::NoticeBoard* board) {
+  quorate::Json json = {{"prefixes", quorate::Json::array()}, {"wait_ms", nullptr}};
+  if (const auto settings = board != nullptr ? board->settings() : nullptr) {
+    for (const std::string& prefix : settings->prefixes) {
+      AddBytes(json["prefixes"].emplace_back(), "prefix", prefix);
+    }
+    json["wait_ms"] = InMilliseconds(settings->wait);
+  }
+  return json.dump() + "\n";
 }
 
 }  // namespace
@@ -140,6 +154,7 @@ std::optional<std::string> Monitor::Document(std::string_view name,
   if (name == "status") return ToJson(Status());
   if (name == "settings") return nlohmann::json(deps_.settings).dump() + "\n";
   if (name == "log") return nlohmann::json(deps_.log.Recent()).dump(-1, ' ', true, kReplace) + "\n";
+  if (name == "global") return DescribeGlobalPrefixes(deps_.replica.state().notices());
   if (name == "history") return DescribeHistory(kDefaultSeconds, max_history_bytes);
   const auto number = ToNumber(argument);
   if (kind == "history" && number) return DescribeHistory(*number, max_history_bytes);

@@ -75,7 +75,7 @@ class Monitor {
   // The available documents, for error messages.
   static constexpr std::string_view kDocuments =
       "/status /history /history/SECONDS /requests /requests/ID /entries/INDEX /settings /log "
-      "/verify/INDEX";
+      "/global /verify/INDEX";
   // True if Document() may have a result for `name`, judging by its first segment.
   static bool IsDocument(std::string_view name);
 

@@ -1,4 +1,4 @@
-// The top of the page: health, notices, key figures, findings and incidents.
+// The top of the page: health, notices, key figures, findings, global prefixes and incidents.
 import {keyCount, keyCountAge, memoryBudget, memoryShare} from "./capacity.js";
 import {badge, byId, el, patch, withCode} from "./dom.js";
 import {bytes, capitalize, clock, duration, nodeList, plural, rate} from "./format.js";
@@ -107,7 +107,23 @@ function showEvents(id, events, describe) {
   patch(byId(id), events?.map((event) => el("li", {}, describe(event))));
 }
 
+const escapeBytes = (bytes) => bytes.replace(/[^ -~]|\\/g, (c) => `\\x${c.charCodeAt(0).toString(16).padStart(2, "0")}`);
+
+function prefixItem({prefix, prefix_base64: encoded}) {
+  return el("li", {}, prefix === "" ? "All keys" : el("code", {class: "name"}, prefix ?? escapeBytes(atob(encoded))));
+}
+
+// Every viewer sees the wait, which is part of a node's status. The prefixes are as private as keys.
+function showGlobalPrefixes({node, members, global, visibility}) {
+  const status = members.find(({id}) => id === node)?.global;
+  byId("global-section").hidden = !status;
+  patch(byId("global-wait"), status && `writes wait ${duration(status.wait_us)}, ${status.open_notices} waiting now`);
+  patch(byId("global"), global?.prefixes.map(prefixItem) ??
+    el("li", {class: "dim"}, visibility in HIDDEN ? "The prefixes are hidden" : "This node did not return its prefixes"));
+}
+
 export function showSummary(overview, history) {
+  showGlobalPrefixes(overview);
   patch(byId("notices"), notices(overview));
   patch(byId("summary"), tiles(overview, history));
   showEvents("findings", overview.findings, (finding) => [badge("bad", finding.finding),
