@@ -21,6 +21,7 @@
 #include "client/proto/frame.h"
 #include "client/retry/retry_policy.h"
 #include "client/types/boot_clock.h"
+#include "client/types/level.h"
 #include "quorate/client.h"
 
 namespace quorate::internal {
@@ -223,7 +224,7 @@ struct Call {
     return scan != nullptr && scan->cursor;
   }
   bool wants_leader() const {
-    return has_effect() || (read.level.strong() && !read.level.local) ||
+    return has_effect() || AlwaysNeedsQuorum(read.level) ||
            operation.type == wire::FrameType::kMembers;
   }
   // Each node is asked at most once. Then the read falls back to its next SLA step, or fails.

@@ -50,7 +50,7 @@ inline RetryFacts FactsOf(const Call& call, TimePoint now) {
 // Raises the level's token to what the client has seen. A token of another incarnation stays as the
 // caller gave it, so that the node reports the divergence.
 void ApplySessionGuarantees(ReadProgress& read) {
-  read.level_name = KindOf(read.level);
+  read.level_name = LevelName(KindOf(read.level));
   read.implicit_token = read.checks_restore = false;
   if (!read.seen || read.level.as_of) return;
   Token& token = read.level.token ? *read.level.token : read.level.token.emplace();

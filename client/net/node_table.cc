@@ -5,6 +5,7 @@
 
 #include "client/retry/backoff.h"
 #include "client/retry/dial_backoff.h"
+#include "client/types/level.h"
 
 namespace quorate::internal {
 
@@ -167,7 +168,7 @@ void NodeTable::OnReadRefused(Node& node, const Level& level, const Error& refus
                       code == ErrorCode::kClockJump;
   if (!cut_off && !behind) return;
   ++revision_;
-  if (level.strong() && !level.local) {
+  if (AlwaysNeedsQuorum(level)) {
     node.confirmation.reset();
   } else if (cut_off || refusal.because || level.on_unmet != OnUnmet::kRefuse) {
     // A healthy node also refuses a read that may not wait, and that costs little time.

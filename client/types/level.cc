@@ -140,13 +140,6 @@ std::optional<std::string> Wrong(const Sla& sla) {
   return std::nullopt;
 }
 
-std::string_view KindOf(const Level& level) {
-  if (level.as_of) return "as-of";
-  if (level.strong()) return level.local ? "strong-local" : "strong";
-  if (level.bounded()) return "bounded";
-  return level.token && *level.token ? "session" : "eventual";
-}
-
 }  // namespace internal
 
 // As text.

@@ -9,8 +9,8 @@
 
 #include <optional>
 #include <string>
-#include <string_view>
 
+#include "client/common/level_kind.h"
 #include "quorate/level.h"
 
 namespace quorate::internal {
@@ -19,8 +19,16 @@ namespace quorate::internal {
 std::optional<std::string> Wrong(const Level& level);
 std::optional<std::string> Wrong(const Sla& sla);
 
-// "strong", "strong-local", "bounded", "session", "eventual", "as-of".
-std::string_view KindOf(const Level& level);
+inline LevelKind KindOf(const Level& level) {
+  if (level.as_of) return LevelKind::kAsOf;
+  if (level.strong()) return level.local ? LevelKind::kStrongLocal : LevelKind::kStrong;
+  if (level.bounded()) return LevelKind::kBounded;
+  return level.token && *level.token ? LevelKind::kSession : LevelKind::kEventual;
+}
+
+inline bool AlwaysNeedsQuorum(const Level& level) {
+  return QuorumUseOf(KindOf(level)) == QuorumUse::kAlways;
+}
 
 // Whatever satisfies `level` satisfies `weaker`.
 bool Implies(const Level& level, const Level& weaker);

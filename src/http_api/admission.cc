@@ -8,6 +8,7 @@
 #include <string_view>
 #include <utility>
 
+#include "client/types/level.h"
 #include "src/http_api/routes.h"
 
 namespace quorate::http_api {
@@ -19,7 +20,7 @@ constexpr std::size_t kMaxParsedJsonBytes = 2 << 20;
 
 bool IsPlainStrongRead(const Parameters& parameters) {
   const Level level = parameters.level();
-  return level.strong() && !level.local && !level.token && level.on_unmet == OnUnmet::kWait &&
+  return internal::AlwaysNeedsQuorum(level) && !level.token && level.on_unmet == OnUnmet::kWait &&
          parameters.sla.empty() && parameters.node == 0;
 }
 
@@ -28,11 +29,11 @@ CallPlan PlanOf(const Route& route, const Exchange& exchange) {
   const RouteHandler handler = route.handler;
   if (handler == Watch || handler == KeepLease) return {};
   if (route.method == "GET") {
-    const Level& level = exchange.parameters.read;
+    const QuorumUse quorum = QuorumUseOf(internal::KindOf(exchange.parameters.read));
     const bool scans = handler == GetKeys && exchange.parameters.keys.empty();
     const std::size_t subject = std::hash<std::string_view>()(exchange.request.target);
     const Lane lane = scans ? Lane::kScan : Lane::kLookup;
-    return {level.strong() || level.bounded() ? lane : Lane::kLocal,
+    return {quorum == QuorumUse::kNever ? Lane::kLocal : lane,
             {scans ? kScanWeight : bytes, true, subject},
             IsPlainStrongRead(exchange.parameters)};
   }

@@ -46,7 +46,7 @@ class Cancellation {
 // One call that has ended.
 struct CallEvent {
   std::string_view operation;  // "put", "get", ...
-  std::string_view level;      // reads: "strong", "bounded", "session", "eventual", "as-of"
+  std::string_view level;      // of a read, without parameters: "strong-local", "bounded"
   std::uint64_t node = 0;      // that answered last; 0: none did
   int attempts = 0;
   std::chrono::microseconds took{0};

@@ -6,6 +6,7 @@
 #include <sstream>
 
 #include "client/common/parse.h"
+#include "client/types/level.h"
 #include "quorate/level.h"
 
 namespace quorate::testing::internal {
@@ -73,7 +74,7 @@ ReadCall DescribeRead(const HttpExchange& exchange, const Target& target) {
     for (auto key = first; key != last; ++key) read.keys.push_back(key->second);
   }
   const Result<Level> level = ParseLevel(target.Get("read"));
-  if (!level || level->strong()) return read;
+  if (!level || IsLinearizable(quorate::internal::KindOf(*level))) return read;
   read.max_age = level->max_age;
   read.min_index = level->token.value_or(Token()).index;
   read.text.detail = "(" + Printable(target.Get("read"), 24) + ")";

@@ -24,6 +24,7 @@ enum class OnUnmet : std::uint8_t { kWait, kRefuse, kServeAnyway };
 //   session    min_index, from the token
 //   eventual   nothing set
 //   as-of      min_index and exact
+// A strong-local read has the need of a strong read or of a session read: local_read.h chooses.
 struct ReadNeed {
   std::optional<raft::Duration> max_age{};  // nothing: any age
   raft::Index max_lag = 0;                  // only with max_age above 0
@@ -34,7 +35,6 @@ struct ReadNeed {
   // The answer is the state at exactly min_index, so it does not matter what the node served before
   // a restart.
   bool exact = false;
-  bool local = false;  // strong-local: see local_read.h
 
   bool strong() const { return max_age && max_age->count() == 0; }
   raft::Index as_of() const { return exact ? min_index : 0; }  // 0: the current state

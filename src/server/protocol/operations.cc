@@ -115,19 +115,40 @@ const char* ToString(Level level) {
   return kNames[static_cast<std::size_t>(level)];
 }
 
-bool Operation::Supports(Level level) const {
+Level LevelOf(LevelKind kind) {
   switch (kind) {
-    case Kind::kRead:
-      if (level == Level::kAsOf || level == Level::kStrongLocal) {
-        return frame == FrameType::kGet || frame == FrameType::kMultiGet ||
-               frame == FrameType::kScan;
-      }
-      return level != Level::kCommit && level != Level::kNone;
-    case Kind::kOther:
-      return level == Level::kNone;
-    default:
-      return level == Level::kCommit;
+    case LevelKind::kStrong:
+      return Level::kStrong;
+    case LevelKind::kStrongLocal:
+      return Level::kStrongLocal;
+    case LevelKind::kBounded:
+      return Level::kBounded;
+    case LevelKind::kSession:
+      return Level::kSession;
+    case LevelKind::kEventual:
+      return Level::kEventual;
+    case LevelKind::kAsOf:
+      return Level::kAsOf;
   }
+  return Level::kNone;
+}
+
+bool Operation::Supports(Level level) const {
+  switch (level) {
+    case Level::kStrongLocal:
+    case Level::kAsOf:
+      return frame == FrameType::kGet || frame == FrameType::kMultiGet || frame == FrameType::kScan;
+    case Level::kStrong:
+    case Level::kBounded:
+    case Level::kSession:
+    case Level::kEventual:
+      return kind == Kind::kRead;
+    case Level::kCommit:
+      return kind != Kind::kRead && kind != Kind::kOther;
+    case Level::kNone:
+      break;
+  }
+  return kind == Kind::kOther;
 }
 
 std::span<const Operation> Operations() {

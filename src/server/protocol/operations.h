@@ -23,6 +23,8 @@
 #include <cstdint>
 #include <span>
 
+#include "client/common/level_kind.h"
+
 namespace quorate::wire {
 class Command;
 enum class FrameType : std::uint8_t;
@@ -30,8 +32,8 @@ enum class FrameType : std::uint8_t;
 
 namespace quorate::server {
 
-// The consistency level of a request. Writes have kCommit. Other requests, such as status, and
-// those rejected before their level was parsed have kNone.
+// The label of a request: a read's LevelKind, or kCommit for a write. Other requests, such as
+// status, and those rejected before their level was parsed have kNone.
 enum class Level : std::uint8_t {
   kStrong,
   kStrongLocal,
@@ -44,6 +46,7 @@ enum class Level : std::uint8_t {
 };
 inline constexpr std::size_t kLevels = 8;
 const char* ToString(Level level);
+Level LevelOf(LevelKind kind);
 
 // The feature version (raft/types.h) that every member needs before a command may enter the log.
 // The state machine of an older release would ignore unknown fields and diverge.

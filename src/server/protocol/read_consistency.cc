@@ -267,16 +267,16 @@ Validation<wire::Error> ParseFreshness(const wire::Freshness& freshness, const R
   need.min_term = token.term();
   need.incarnation = token.incarnation();
   need.exact = freshness.has_as_of();
-  need.local = freshness.local() && need.strong();
   return {};
 }
 
-Level LevelOf(const ReadNeed& need) {
-  if (need.exact) return Level::kAsOf;
-  if (need.local) return Level::kStrongLocal;
-  if (need.strong()) return Level::kStrong;
-  if (need.max_age) return Level::kBounded;
-  return need.min_index > 0 ? Level::kSession : Level::kEventual;
+LevelKind KindOf(const wire::Freshness& freshness) {
+  if (freshness.has_as_of()) return LevelKind::kAsOf;
+  if (!freshness.has_max_age_us()) {
+    return freshness.token().index() > 0 ? LevelKind::kSession : LevelKind::kEventual;
+  }
+  if (freshness.max_age_us() > 0) return LevelKind::kBounded;
+  return freshness.local() ? LevelKind::kStrongLocal : LevelKind::kStrong;
 }
 
 void FillCertificate(const Replica& replica, const Read& read, const Proof& proof,

@@ -18,7 +18,7 @@ class Replica;
 // cluster.
 Validation<wire::Error> ParseFreshness(const wire::Freshness& freshness, const Replica& replica,
                                        ReadNeed& need);
-Level LevelOf(const ReadNeed& need);
+LevelKind KindOf(const wire::Freshness& freshness);
 
 // Certifies that a granted read saw the state at exactly `at`, and records the proof of its
 // freshness. A read as of an index is certified for that index instead.

@@ -39,6 +39,22 @@ bool CopiesValues(const Request& request) {
   return request.type == wire::FrameType::kGet || request.type == wire::FrameType::kMultiGet;
 }
 
+// Returns the level at which the operation serves a read, or nothing if it cannot.
+std::optional<LevelKind> ServedKind(const Operation& operation, LevelKind asked) {
+  switch (asked) {
+    case LevelKind::kStrongLocal:
+      return operation.Supports(LevelOf(asked)) ? asked : LevelKind::kStrong;
+    case LevelKind::kAsOf:
+      return operation.Supports(LevelOf(asked)) ? std::optional(asked) : std::nullopt;
+    case LevelKind::kStrong:
+    case LevelKind::kBounded:
+    case LevelKind::kSession:
+    case LevelKind::kEventual:
+      break;
+  }
+  return asked;
+}
+
 void RecordReadStages(PendingRequest& pending) {
   pending.request.stages[Stage::kConfirm] = pending.read.waited_confirm;
   pending.request.stages[Stage::kApply] = pending.read.waited_apply;
@@ -73,14 +89,14 @@ bool ReadExecutor::Parse(Request& request, const wire::Freshness& freshness, Rea
     deps_.responder.Reject(request, std::move(valid.error()));
     return false;
   }
-  if (need.exact && !request.operation->Supports(Level::kAsOf)) {
+  const std::optional<LevelKind> kind = ServedKind(*request.operation, KindOf(freshness));
+  if (!kind) {
     deps_.responder.Reject(
         request, MakeError(wire::INVALID,
                            "only gets, multi-gets and scans can read as of an index: omit as_of"));
     return false;
   }
-  need.local = need.local && request.operation->Supports(Level::kStrongLocal);
-  request.level = LevelOf(need);
+  request.level = LevelOf(*kind);
   if (stall_error_ && request.level != Level::kEventual && need.on_unmet != OnUnmet::kServeAnyway) {
     deps_.responder.Reject(request, *stall_error_);
     return false;

@@ -116,7 +116,7 @@ class ReadExecutor {
     if (!AuthorizeKeys(request, lookup)) return;
     Read read;
     read.need = need;
-    if (need.local) TryLocalRead(read, request, lookup);
+    if (request.level == Level::kStrongLocal) TryLocalRead(read, request, lookup);
     const bool decided = Decide(read, request);
     if (decided && TryReplyFromMemory(request, read, lookup)) return;
     PendingRequest& pending = Track(std::move(request), read);
