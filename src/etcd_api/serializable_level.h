@@ -8,7 +8,7 @@
 
 namespace quorate::etcd_api {
 
-// Accepts "eventual", "bounded:DURATION" and "strong".
+// Accepts "eventual", "bounded:DURATION", "strong" and "strong-local".
 Parsed<Level> ParseSerializableLevel(std::string_view text);
 
 }  // namespace quorate::etcd_api

@@ -4,6 +4,7 @@
 #include <memory>
 #include <utility>
 
+#include "client/types/level.h"
 #include "src/etcd_api/kv/memory_wait.h"
 #include "src/etcd_api/kv/responses.h"
 
@@ -40,8 +41,8 @@ class KeyRead : public std::enable_shared_from_this<KeyRead> {
 
 void KeyRead::Start(Client& client, std::size_t reserved) {
   ReadOptions options = LocalReadOptions(*exchange_, freshness_.level);
-  // The leader needs fewer messages to confirm it.
-  if (freshness_.level.strong() && !freshness_.level.local) options.node = 0;
+  // The leader needs fewer messages to confirm it, but only a read at this node closes a gap.
+  if (internal::AlwaysNeedsQuorum(freshness_.level) && !freshness_.gap.time) options.node = 0;
   client.AsyncGet(query_.read.keys.first, options,
                   [self = shared_from_this(), reserved](Result<GetReply> reply) {
                     self->memory_.Settle(0);

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "src/etcd_api/kv/read_level.h"
+#include "src/etcd_api/kv/read_state.h"
 #include "src/etcd_api/kv/responses.h"
 #include "src/etcd_api/kv/selection.h"
 #include "src/etcd_api/kv/validation.h"
@@ -48,7 +49,7 @@ class RangeStream final : public Call::Listener, public std::enable_shared_from_
   }
 
  private:
-  void OnState(const HistoryPage& state);
+  void OnState(const ReadReply& state, std::uint64_t floor);
   void Continue();
   void ReadPage(Call::Clock::time_point memory_deadline);
   void OnPage(ScanPage& page);
@@ -74,25 +75,21 @@ void RangeStream::OnMessage(std::string_view message) {
   if (request.revision() < 0) request.set_revision(0);
   read_ = ToQuery(request, *exchange_->keys).read;
   const Freshness freshness = FreshnessOf(*exchange_, request.serializable());
-  Level level = freshness.level;
-  if (level.as_of) {
-    if (read_.as_of == 0) read_.as_of = level.as_of->index;
-    level = AtLeast(*level.as_of).Else(level.on_unmet);
-  }
-  exchange_->client().AsyncReadHistory(
-      LocalReadOptions(*exchange_, level),
-      [self = shared_from_this(), gap = freshness.gap](const Result<HistoryPage>& state) {
-        if (!state) return self->exchange_->Fail(state.error());
-        self->exchange_->node.reported.OnLocalRead(gap, state->certificate.applied_index);
-        self->OnState(*state);
-      });
+  const Level& level = freshness.level;
+  if (level.as_of && read_.as_of == 0) read_.as_of = level.as_of->index;
+  FindReadState(exchange_, level, FootprintOf(request, *exchange_->keys),
+                [self = shared_from_this(), gap = freshness.gap](const ReadReply& state,
+                                                                 std::uint64_t floor) {
+                  self->exchange_->node.reported.OnLocalRead(gap, state.certificate.applied_index);
+                  self->OnState(state, floor);
+                });
 }
 
-void RangeStream::OnState(const HistoryPage& state) {
+void RangeStream::OnState(const ReadReply& state, std::uint64_t floor) {
   current_ = state.certificate.applied_index;
   if (read_.as_of > current_) return exchange_->Fail(FutureRevisionStatus(current_));
-  if (read_.as_of != 0 && read_.as_of < state.status.floor) {
-    return exchange_->Fail(CompactedStatus(state.status.floor));
+  if (read_.as_of != 0 && read_.as_of < floor) {
+    return exchange_->Fail(CompactedStatus(floor));
   }
   if (read_.as_of == 0) read_.as_of = current_;
   exchange_->node.reported.Record(current_);  // the records come before the header

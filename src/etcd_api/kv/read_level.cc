@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <chrono>
 
+#include "client/types/level.h"
+
 namespace quorate::etcd_api::kv {
 namespace {
 
@@ -10,24 +12,47 @@ namespace {
 // then receives UNAVAILABLE before its own deadline, and can ask another node.
 constexpr std::chrono::milliseconds kMaxBoundWait{1000};
 
+Freshness IncludingGap(const Level& level, const ReportedState::Gap& gap) {
+  return {level & gap.ToLevel(ReportedState::Clock::now()), gap};
+}
+
 }  // namespace
 
 Freshness FreshnessOf(const Exchange& exchange, bool serializable) {
   if (exchange.requested_level) return {*exchange.requested_level};
-  if (!serializable || exchange.node.serializable.strong()) return {exchange.strong_level};
-  const ReportedState::Gap gap = exchange.node.reported.gap();
-  return {exchange.node.serializable & gap.ToLevel(ReportedState::Clock::now()), gap};
+  const Node& node = exchange.node;
+  switch (serializable ? internal::KindOf(node.serializable) : LevelKind::kStrong) {
+    case LevelKind::kStrong:
+      return {exchange.strong_level};
+    case LevelKind::kStrongLocal:  // A gap with a time makes it an ordinary strong read.
+      return IncludingGap(node.serializable, node.reported.revision_gap());
+    case LevelKind::kBounded:
+    case LevelKind::kSession:
+    case LevelKind::kEventual:
+    case LevelKind::kAsOf:
+      break;
+  }
+  return IncludingGap(node.serializable, node.reported.gap());
 }
 
 ReadOptions LocalReadOptions(const Exchange& exchange, const Level& level) {
   auto options = exchange.options<ReadOptions>();
   options.level = level;
   options.node = exchange.node.id;
-  const bool confirmed = !exchange.strong_level.strong();
-  if (level.bounded() || (level.token && !exchange.requested_level && !confirmed)) {
-    options.timeout = std::max(options.timeout / 2, std::chrono::milliseconds(1));
+  const auto half = std::max(options.timeout / 2, std::chrono::milliseconds(1));
+  switch (internal::KindOf(level)) {
+    case LevelKind::kBounded:
+      options.timeout = std::min(half, kMaxBoundWait);
+      break;
+    case LevelKind::kSession:
+      if (!exchange.requested_level && !exchange.is_confirmed()) options.timeout = half;
+      break;
+    case LevelKind::kStrong:
+    case LevelKind::kStrongLocal:
+    case LevelKind::kEventual:
+    case LevelKind::kAsOf:
+      break;
   }
-  if (level.bounded()) options.timeout = std::min(options.timeout, kMaxBoundWait);
   return options;
 }
 

@@ -3,14 +3,17 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "client/types/level.h"
 #include "src/etcd_api/kv/comparison.h"
 #include "src/etcd_api/kv/key_read.h"
 #include "src/etcd_api/kv/read_level.h"
+#include "src/etcd_api/kv/read_state.h"
 #include "src/etcd_api/kv/responses.h"
 #include "src/etcd_api/kv/selection.h"
 #include "src/etcd_api/kv/validation.h"
@@ -91,11 +94,11 @@ class ReadOnlyTxn : public std::enable_shared_from_this<ReadOnlyTxn> {
   };
 
   bool MayReadLaterState() const;
+  bool MayPrefetch(const std::vector<std::string>& keys) const;
   void OnKeys(const std::vector<std::string>& keys, Result<MultiGetReply>& reply);
-  void FindLocalState(const KeyOrRange& range);
   void UseState(const ReadReply& reply);
   void FindState();
-  void OnState(const HistoryPage& state);
+  void OnState(const ReadReply& state, std::uint64_t floor);
   void Enter(const pb::TxnRequest& request, pb::TxnResponse& response);
   void Continue();
   void Compare(const pb::Compare& compare);
@@ -108,6 +111,9 @@ class ReadOnlyTxn : public std::enable_shared_from_this<ReadOnlyTxn> {
   const Form form_;
   const Freshness freshness_;
   const Level& level_ = freshness_.level;
+  const LevelKind kind_ = internal::KindOf(level_);
+  const Footprint footprint_ =
+      kind_ == LevelKind::kStrongLocal ? FootprintOf(request_, *exchange_->keys) : Footprint();
   int attempts_ = 0;
   ViewPtr view_;
   std::uint64_t current_ = 0;  // the revision of the headers
@@ -125,6 +131,22 @@ bool ReadOnlyTxn::MayReadLaterState() const {
          !SelectsNothing(Select(*exchange_->keys, range.key(), range.range_end()));
 }
 
+// Whether reading these keys also finds a state for the later steps.
+bool ReadOnlyTxn::MayPrefetch(const std::vector<std::string>& keys) const {
+  switch (kind_) {
+    case LevelKind::kStrongLocal:  // It proves nothing about other keys.
+      return keys.size() == footprint_.size();
+    case LevelKind::kAsOf:
+      return false;
+    case LevelKind::kStrong:
+    case LevelKind::kBounded:
+    case LevelKind::kSession:
+    case LevelKind::kEventual:
+      break;
+  }
+  return true;
+}
+
 void ReadOnlyTxn::Start() {
   ++attempts_;
   response_.Clear();
@@ -133,21 +155,11 @@ void ReadOnlyTxn::Start() {
   view_ = std::make_shared<View>(exchange_, lists_);
   view_->operations =
       static_cast<std::size_t>(std::max({request_.success_size(), request_.failure_size(), 1}));
-  const bool is_met = !level_.max_age && (!level_.token || !exchange_->strong_level.strong());
+  const bool is_met = !level_.max_age && (!level_.token || exchange_->is_confirmed());
   if (is_met && MayReadLaterState()) return Continue();
   const std::vector<std::string> keys = KeysToPrefetch(request_, *exchange_->keys);
-  if (keys.empty() && level_.local && form_ == Form::kOnlyOperation) {
-    const pb::RangeRequest& range = request_.success(0).request_range();
-    if (range.revision() == 0) {
-      return FindLocalState(Select(*exchange_->keys, range.key(), range.range_end()));
-    }
-  }
-  if (keys.empty() || level_.as_of) return FindState();
-  // A strong-local read proves nothing about the keys that later steps would read.
-  Level level = level_;
-  level.local =
-      level.local && request_.compare().empty() && std::ssize(keys) == request_.success_size();
-  exchange_->client().AsyncMultiGet(keys, LocalReadOptions(*exchange_, level),
+  if (keys.empty() || !MayPrefetch(keys)) return FindState();
+  exchange_->client().AsyncMultiGet(keys, LocalReadOptions(*exchange_, level_),
                                     [self = shared_from_this(), keys](Result<MultiGetReply> reply) {
                                       self->OnKeys(keys, reply);
                                     });
@@ -174,40 +186,19 @@ void ReadOnlyTxn::UseState(const ReadReply& reply) {
   view_->proof = reply;
 }
 
-// A scan of the keys finds a state in which the whole range is current.
-void ReadOnlyTxn::FindLocalState(const KeyOrRange& range) {
-  constexpr std::uint32_t kMaxLocalKeys = 1'000;
-  if (!range.last || SelectsNothing(range)) return FindState();
-  auto options = exchange_->options<ScanOptions>();
-  options.Level(level_).PageItems(kMaxLocalKeys).KeysOnly();
-  options.node = exchange_->node.id;
-  options.single_page = true;
-  exchange_->client().AsyncScan({range.first, *range.last}, options,
-                                [self = shared_from_this()](const Result<ScanPage>& page) {
-                                  if (!page) return self->exchange_->Fail(page.error());
-                                  self->UseState(*page);
-                                  self->Continue();
-                                });
-}
-
 void ReadOnlyTxn::FindState() {
-  const Level level = level_.as_of ? AtLeast(*level_.as_of).Else(level_.on_unmet) : level_;
-  exchange_->client().AsyncReadHistory(LocalReadOptions(*exchange_, level),
-                                       [self = shared_from_this()](Result<HistoryPage> state) {
-                                         if (!state) return self->exchange_->Fail(state.error());
-                                         self->OnState(*state);
-                                       });
+  FindReadState(exchange_, level_, footprint_,
+                std::bind_front(&ReadOnlyTxn::OnState, shared_from_this()));
 }
 
-void ReadOnlyTxn::OnState(const HistoryPage& state) {
+void ReadOnlyTxn::OnState(const ReadReply& state, std::uint64_t floor) {
   current_ = state.certificate.applied_index;
-  floor_ = state.status.floor;
+  floor_ = floor;
   if (level_.as_of) {
     view_->revision = level_.as_of->index;
     if (view_->revision < floor_) return exchange_->Fail(CompactedStatus(floor_));
   } else if (!MayReadLaterState()) {
-    view_->revision = current_;
-    view_->proof = static_cast<const ReadReply&>(state);
+    UseState(state);
   }
   Continue();
 }

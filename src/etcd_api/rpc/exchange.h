@@ -34,6 +34,7 @@ struct Exchange {
   Level strong_level = kStrong;  // makes a read linearizable; a token once it has been confirmed
   Cancellation cancellation = Cancellation::Make();  // of the native calls that use options()
 
+  bool is_confirmed() const { return strong_level.token.has_value(); }
   Client& client() const { return (lane_client != nullptr ? lane_client : user)->client; }
   // The client for reads that wait for changes.
   Client& watch_client() const { return user->For(http_api::Lane::kWatch)->client; }

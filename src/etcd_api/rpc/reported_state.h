@@ -42,16 +42,21 @@ class ReportedState {
 
   std::uint64_t revision() const { return revision_; }
   Gap gap() const { return {revision_ > applied_ ? revision_ : 0, time_}; }
+  // For a read whose keys are current anyway, so that only the revision in its header could go
+  // backwards. Errors have no revision, but the previous process may have reported any.
+  Gap revision_gap() const { return caught_up_ ? Gap{gap().revision} : gap(); }
 
   // This node has served a read that included `gap`, from its state at `applied`.
   void OnLocalRead(const Gap& gap, std::uint64_t applied) {
     applied_ = std::max(applied_, applied);
+    if (gap.time) caught_up_ = true;
     if (gap.time == time_) time_.reset();
   }
 
  private:
   std::uint64_t revision_ = 0;
   std::uint64_t applied_ = 0;
+  bool caught_up_ = false;  // with everything that was committed before this process started
   // The previous process may have reported anything that was committed before this one started.
   std::optional<Clock::time_point> time_ = Clock::now();
 };

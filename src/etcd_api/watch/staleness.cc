@@ -4,6 +4,8 @@
 #include <string>
 #include <utility>
 
+#include "client/types/level.h"
+
 namespace quorate::etcd_api::watch {
 namespace {
 
@@ -28,7 +30,7 @@ std::string DescribeStaleness(std::chrono::milliseconds bound) {
 std::optional<std::chrono::milliseconds> SerializableBound(const Node& node) {
   const auto& max_age = node.serializable.max_age;
   if (!max_age) return std::nullopt;
-  if (node.serializable.strong()) return kLeaderBound;
+  if (IsLinearizable(internal::KindOf(node.serializable))) return kLeaderBound;
   return std::max(std::chrono::ceil<std::chrono::milliseconds>(*max_age), kLowestBound);
 }
 

@@ -232,9 +232,10 @@ void DeclareEtcd(const Declaration& declare, Flags& flags) {
     return etcd_api::ParseSerializableLevel(text).map([&text](const auto&) { return text; });
   };
   declare
-      .Add("etcd-serializable", flags.etcd_serializable,
-           "Serve etcd's serializable reads at this level: eventual, bounded:DURATION or strong. "
-           "Other reads are always linearizable")
+      .Add(
+          "etcd-serializable", flags.etcd_serializable,
+          "Serve etcd's serializable reads at this level: eventual, bounded:DURATION, strong, or "
+          "strong-local, which is local under global prefixes. Other reads are always linearizable")
       .Transform(read_level, "LEVEL");
   declare
       .Add("etcd-token-ttl", flags.etcd_token_ttl,
