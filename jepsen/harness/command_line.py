@@ -156,7 +156,7 @@ def common(parser, seconds=20, seeded=True):
     profiled(parser)
     secured(parser)
     parser.add_argument("--control", default="", help="run servers or clients with this injected bug (see list)")
-    parser.add_argument("--old", type=os.path.abspath, metavar="DIR", help="use the older release in DIR for -n upgrade or upgrade-trial")
+    parser.add_argument("--old", type=os.path.abspath, metavar="DIR", help="use the older release in DIR for -n upgrade or upgrade-trial, or on all nodes of everyday")
     parser.add_argument("--out", metavar="DIR", help="write results to this new directory (default: store/TIMESTAMP-NAME)")
     as_json(parser)
 
@@ -186,6 +186,7 @@ def parser_of_all():
                      "kill-leader@2-3.5,halves@3-6. The command of a shrunk test has this option")
     one.add_argument("--simulate", action="store_true", help="run on virtual time, so that a seed always gives the same result (Linux on x86-64)")
     one.add_argument("--stop-at", type=duration(0, 2e6), metavar="TIME", help="halt the simulation at this time of the report, for a debugger")
+    one.add_argument("--above-ceiling", action="store_true", help="make everyday send more expensive writes than the leader admits")
     neighbour_options(one)
     for flag, variable in CREDENTIALS.items():
         one.add_argument(flag, dest=variable, metavar="TEXT", help=f"connect to --endpoints with this option of quorate (or set {variable})")
@@ -339,7 +340,7 @@ def test_plan(options):
     if other and options.read == plans.LEVELS:
         options.read = other.reads[0]
     plan = plan_from(options, workload=options.workload or "register", nemeses=plans.parse_nemeses(options.nemesis), database=other, endpoints=options.endpoints,
-                     faults=options.faults, simulate=options.simulate, stop_at=options.stop_at)
+                     faults=options.faults, simulate=options.simulate, stop_at=options.stop_at, above_ceiling=options.above_ceiling)
     if options.simulate:
         plan.nemesis_words = options.nemesis if chosen or options.control else None
     plan.neighbour_options = neighbours.Options(options.bursts, options.memory, options.untimed)

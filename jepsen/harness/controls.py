@@ -38,6 +38,7 @@ RECIPES = {
     "early-sweep": {"workload": "etcd-transact", "nemeses": "none", "rate": 200, "simulated": True, "by": ["nodes", "verify"]},
     "no-directory-sync": {"workload": "append", "nemeses": "outage", "by": ["nodes", "strong", "exactly-once"], "simulated": True},
     "resend-on-silence": {"workload": "everyday", "nemeses": "none", "simulated": True, "by": ["copies"]},
+    "no-carry-over": {"workload": "everyday", "nemeses": "none", "simulated": True, "by": ["entries"]},
     # In the workload's clients.
     "watcher-stays": {"workload": "watch", "nemeses": "isolate-leader", "hold": 14, "seconds": 24, "by": ["liveness"]},
     "lock-barging": {"workload": "lock", "nemeses": "none", "by": ["fairness"]},

@@ -51,7 +51,7 @@ class Plan:
     control: str = ""                            # a known bug to run with
     database: Database | None = None             # another one than Quorate
     endpoints: str = ""                          # of a running cluster to test, instead of one of our own
-    old: str | None = None                       # the folder with the programs of an older release, for `upgrade`
+    old: str | None = None                       # the folder with the programs of an older release, for `upgrade` and everyday
     events: list = field(default_factory=list)   # instead of those that the seed would choose
     left_out: dict = field(default_factory=dict)  # nemesis: why this machine cannot do it
     interrupted: bool = False                    # by somebody, while it ran: further tests are not wanted
@@ -67,11 +67,12 @@ class Plan:
     simulate: bool = False
     stop_at: float | None = None                 # seconds after which the simulation halts for a debugger
     nemesis_words: str | None = ""               # -n as it was given, which an exact replay needs; None if it was not given
+    above_ceiling: bool = False                  # everyday sends more hidden work than the scheduler admits
 
     def __post_init__(self):
         self.secure |= self.all_features or self.job_queue
         if self.everyday:
-            chosen = scenario.of_seed(self.seed)
+            chosen = self.scenario
             self.nodes, self.network, self.timeout, self.limit = chosen.members, "virtual", chosen.deadline, chosen.deadline
 
     def arguments(self):
@@ -88,7 +89,7 @@ class Plan:
                 "--profile": self.profile and self.profile.text, "--faults": self.faults}
         if self.endpoints:
             more |= {flag: os.environ.get(variable) for flag, variable in CREDENTIALS.items()}
-        return [*map(str, words), *(["--secure"] if self.secure else []),
+        return [*map(str, words), *(["--secure"] if self.secure else []), *(["--above-ceiling"] if self.above_ceiling else []),
                 *(self.neighbour_options.arguments() if self.neighbours else ["--untimed"] if self.untimed else []),
                 *(word for option, value in more.items() if value for word in (option, value))]
 
@@ -107,6 +108,11 @@ class Plan:
     @property
     def everyday(self):
         return self.workload == everyday.NAME
+
+    @property
+    def scenario(self):
+        """Of everyday."""
+        return scenario.of_seed(self.seed, self.above_ceiling)
 
     @property
     def reads_locally(self):
@@ -235,6 +241,8 @@ def check_everyday(plan):
         raise HarnessError(f"{plan.workload} runs on virtual time: pass --simulate", USAGE)
     if plan.nemeses or plan.secure or plan.profile:
         raise HarnessError(f"{plan.workload} chooses its own conditions, and cannot be combined with faults, --secure or --profile", USAGE)
+    if plan.old and not os.path.isfile(f"{plan.old}/quorated"):
+        raise HarnessError(f"--old needs a directory with the quorated of an older release, but {plan.old} has none", USAGE)
     need_programs("quorate-callers")
 
 
@@ -296,6 +304,8 @@ def check(plan, named):
         need_programs("quorate-job-queue")
     if plan.everyday:
         check_everyday(plan)
+    elif plan.above_ceiling:
+        raise HarnessError(f"--above-ceiling needs -w {everyday.NAME}", USAGE)
     if (plan.etcd or plan.job_queue) and (plan.endpoints or plan.profile):
         raise HarnessError(f"{plan.workload} cannot be combined with --endpoints or --profile", USAGE)
     if plan.profile and (plan.endpoints or plan.database or plan.network != "proxy"):

@@ -80,6 +80,7 @@ CAUSES = {
     "nodes": "A node exited unexpectedly",
     "copies": "A follower received the same entries repeatedly",
     "leader": "The leader changed under an ordinary load",
+    "entries": "Writes entered the log repeatedly",
     "held": "A renewed lease or lock was lost under an ordinary load",
     "served": "Calls of an ordinary load failed",
     "ready": "The leader was unready under an ordinary load",

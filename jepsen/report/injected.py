@@ -29,6 +29,7 @@ EXPECTED = {
     "early-sweep": ("nodes", "verify"),
     "no-directory-sync": ("nodes", "lost-write", "log-diverged"),
     "resend-on-silence": ("copies",),
+    "no-carry-over": ("entries",),
     "watcher-stays": ("liveness",),
     "lock-barging": ("fairness",),
     "lock-unguarded": ("fencing",),

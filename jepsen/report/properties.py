@@ -118,6 +118,7 @@ OTHERS = (
     Property("Stable leadership", "leader", "members", "The leader and its term do not change"),
     Property("Readiness under load", "ready", "probes", "No load makes the leader unready"),
     Property("Entries are sent once", "copies", "followers", "A follower receives at most 1.3 times the log's payloads"),
+    Property("Writes are logged once", "entries", "writes", "The log has at most 1.5 entries per write, apart from notices"),
 )
 
 

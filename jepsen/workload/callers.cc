@@ -148,32 +148,52 @@ class Caller {
   void FollowScript() {
     const Json& calls = script_.at("calls");
     for (std::size_t i = next_++; i < calls.size(); i = next_++) {
-      const Json& call = calls[i];  // due, operation, key and size
+      const Json& call = calls[i];  // due, operation, key, size and idempotency key
       if (!test_.SleepUntil(Seconds(call[0]))) return;
       const auto operation = call[1].get<std::string>();
       const auto key = call[2].get<std::string>();
+      const WriteOptions write = WriteOptions(write_).IdempotencyKey(call[4].get<std::string>());
       const std::int64_t invoked = test_.Now();
       test_.RecordCall(operation, key, invoked,
-                       Perform(operation, key, test_.Value(call[3].get<std::size_t>())));
+                       Perform(operation, key, test_.Value(call[3].get<std::size_t>()), write));
     }
   }
 
   // Returns the error, or an empty string.
-  std::string Perform(std::string_view operation, const std::string& key, std::string_view value) {
-    const WriteOptions returning = WriteOptions(write_).ReturnPrevious();
-    if (operation == "put") return ErrorOf(client_.Put(key, value, write_));
+  std::string Perform(std::string_view operation, const std::string& key, std::string_view value,
+                      const WriteOptions& write) {
+    const WriteOptions returning = WriteOptions(write).ReturnPrevious();
+    if (operation == "put") return ErrorOf(client_.Put(key, value, write));
     if (operation == "get") return ErrorOf(client_.Get(key));
     if (operation == "eventual-get") return ErrorOf(client_.Get(key, {.level = kEventual}));
+    if (operation == "local-get") return ErrorOf(client_.Get(key, {.level = kStrongLocal}));
     if (operation == "list") return ErrorOf(client_.ScanAll(Range::Prefix(key)));
-    if (operation == "delete") return ErrorOf(client_.Delete(key, write_));
+    if (operation == "delete") return ErrorOf(client_.Delete(key, write));
     if (operation == "swap") return ErrorOf(client_.Put(key, value, returning));
     if (operation == "take") return ErrorOf(client_.Delete(key, returning));
-    if (operation == "append") return ErrorOf(client_.Append(key, value, write_));
-    if (operation == "increment") return ErrorOf(client_.Increment(key, 1, write_));
+    if (operation == "append") return ErrorOf(client_.Append(key, value, write));
+    if (operation == "increment") return ErrorOf(client_.Increment(key, 1, write));
+    if (operation == "clear") return ErrorOf(client_.DeleteAll(Range::Prefix(key), write));
+    return Transact(operation, key, value, write);
+  }
+
+  std::string Transact(std::string_view operation, const std::string& key, std::string_view value,
+                       const WriteOptions& write) {
     if (operation == "transaction") {
       return ErrorOf(client_.Execute(
           Transaction().When(Compare::Exists(key)).Then(Change::Put(key, std::string(value))),
-          write_));
+          write));
+    }
+    const Change mark = Change::Put(key + ".seen", std::string(value));
+    if (operation == "compare") {
+      return ErrorOf(client_.Execute(Transaction().When(Compare::Exists(key)).Then(mark), write));
+    }
+    if (operation == "fetch") {
+      return ErrorOf(client_.Execute(Transaction().Then(Change::Get(key)).Then(mark), write));
+    }
+    if (operation == "count") {
+      const RangeRead count{.keys = Range::Prefix(key), .count_only = true};
+      return ErrorOf(client_.ExecuteRange(RangeTransaction().Then(count).Then(mark), write));
     }
     return "quorate-callers has no such operation";
   }

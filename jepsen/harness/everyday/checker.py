@@ -5,11 +5,13 @@ from collections.abc import Iterator
 from typing import Any
 
 from harness import outcome
+from harness.everyday.scenario import OPERATIONS
 
 Json = dict[str, Any]
 Violations = Iterator[tuple[Json, str]]  # an entry of the journal, and a sentence
 Span = tuple[Json, Json]                 # a node's samples before and after the load
 MAX_COPIES = 1.3  # of the log's payloads, which a follower may receive
+MAX_ENTRIES = 1.5  # in the log for each write, apart from notices
 
 
 def check(journal: list[Json], deadline: float) -> list[Json]:
@@ -24,7 +26,12 @@ def check(journal: list[Json], deadline: float) -> list[Json]:
             outcome.counted_row("held", _losses(holds), len(holds), "renewed leases and locks stayed"),
             outcome.counted_row("leader", _leader_changes(spans), len(spans), "members kept their leader and term"),
             outcome.counted_row("ready", _failed_probes(probes), len(probes), "probes found the leader ready"),
-            _copies_row(spans)]
+            _copies_row(spans),
+            _entries_row(spans, notices=sum(is_write_under(one["prefix"], call) for one in kinds["global"] for call in calls))]
+
+
+def is_write_under(prefix: str, call: Json) -> bool:
+    return bool(call["key"].startswith(prefix)) and OPERATIONS[call["call"]].writes
 
 
 def _spans(samples: list[Json]) -> list[Span]:
@@ -59,6 +66,16 @@ def _leader_changes(spans: list[Span]) -> Violations:
         if (before["leader"], before["term"]) != (after["leader"], after["term"]):
             yield after, (f"node {after['node']} went from leader {before['leader']} in term {before['term']} "
                           f"to leader {after['leader']} in term {after['term']}")
+
+
+def _entries_row(spans: list[Span], notices: int) -> Json:
+    """The leader counts the writes, because the journal lacks those of `register` and the libraries' keep-alives."""
+    counts = [(after, after["last_index"] - before["last_index"] - notices, after["writes"] - before["writes"])
+              for before, after in spans if before["leader"] == before["node"] and after["writes"] > before["writes"]]
+    excess = ((sample, f"{writes:,.0f} writes took {entries:,} log entries apart from notices, or {entries / writes:.2f} each")
+              for sample, entries, writes in counts if entries > MAX_ENTRIES * writes)
+    most = max((entries / writes for _, entries, writes in counts), default=0)
+    return outcome.counted_row("entries", excess, round(sum(writes for _, _, writes in counts)), f"writes took {most:.2f} log entries each")
 
 
 def _copies_row(spans: list[Span]) -> Json:

@@ -12,13 +12,19 @@ from harness.everyday.script import Call
 def _request(call: Call) -> tuple[str, dict[str, Any]]:
     key, put = {"key": call.key}, {"key": call.key, "value": value_of(call)}
     exists = {**key, "target": "MOD", "result": "GREATER", "mod_revision": 0}
+    prefix = {**key, "range_end": prefix_end(call.key)}
+    mark = {"request_put": {**put, "key": f"{call.key}.seen"}}
     requests: dict[str, tuple[str, dict[str, Any]]] = {
         "put": ("Put", put),
         "get": ("Range", key),
         "eventual-get": ("Range", {**key, "serializable": True}),
-        "list": ("Range", {**key, "range_end": prefix_end(call.key)}),
+        "list": ("Range", prefix),
         "delete": ("DeleteRange", key),
         "transaction": ("Txn", {"compare": [exists], "success": [{"request_put": put}]}),
+        "clear": ("DeleteRange", prefix),
+        "compare": ("Txn", {"compare": [exists], "success": [mark]}),
+        "fetch": ("Txn", {"success": [{"request_range": key}, mark]}),
+        "count": ("Txn", {"success": [{"request_range": {**prefix, "count_only": True}}, mark]}),
         "swap": ("Put", {**put, "prev_kv": True}),
         "take": ("DeleteRange", {**key, "prev_kv": True})}
     return requests[call.operation]

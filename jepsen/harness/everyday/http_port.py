@@ -9,22 +9,30 @@ import threading
 from collections.abc import Iterator
 from typing import cast
 
+from harness.everyday.hidden import Stock
 from harness.everyday.port import value_of
 from harness.everyday.script import Call
 
+TRANSACTION = "POST /v1/txn"
 ROUTES = {"put": "PUT /v1/keys/{}", "get": "GET /v1/keys/{}", "eventual-get": "GET /v1/keys/{}?read=eventual",
-          "list": "GET /v1/keys?prefix={}", "delete": "DELETE /v1/keys/{}", "transaction": "POST /v1/txn",
+          "list": "GET /v1/keys?prefix={}", "delete": "DELETE /v1/keys/{}", "clear": "DELETE /v1/keys?prefix={}",
           "swap": "PUT /v1/keys/{}?return-previous", "take": "DELETE /v1/keys/{}?return-previous",
-          "append": "PATCH /v1/keys/{}?append", "increment": "PATCH /v1/keys/{}?incr=1"}
+          "append": "PATCH /v1/keys/{}?append", "increment": "PATCH /v1/keys/{}?incr=1",
+          "local-get": "GET /v1/keys/{}?read=strong-local", **dict.fromkeys(("transaction", "compare", "fetch", "count"), TRANSACTION)}
 LEASED_KEY = "/v1/keys/held/http"
 ABSENT = ("KEY_NOT_FOUND", "LEASE_NOT_FOUND")
 
 
 def _body(call: Call) -> bytes:
-    if call.operation != "transaction":
+    if ROUTES[call.operation] != TRANSACTION:
         return value_of(call)
-    return json.dumps({"if": [{"key": call.key, "exists": True}],
-                       "then": [{"operation": "put", "key": call.key, "value": value_of(call).decode()}]}).encode()
+    exists, put = {"key": call.key, "exists": True}, {"operation": "put", "key": call.key, "value": value_of(call).decode()}
+    mark = {**put, "key": f"{call.key}.seen"}
+    bodies = {"transaction": {"if": [exists], "then": [put]},
+              "compare": {"if": [exists], "then": [mark]},
+              "fetch": {"then": [{"operation": "get", "key": call.key}, mark]},
+              "count": {"then": [{"operation": "get", "prefix": call.key, "count_only": True}, mark]}}
+    return json.dumps(bodies[call.operation]).encode()
 
 
 class _Connection(io.BufferedReader):
@@ -66,13 +74,20 @@ class HttpPort:
 
     def exchange(self, calls: list[Call]) -> Iterator[None]:
         connection = self._connect()
-        first, *others = [self._request(ROUTES[call.operation].format(call.key), _body(call)) for call in calls]
+        first, *others = [self._request(ROUTES[call.operation].format(call.key), _body(call), call.idempotency_key) for call in calls]
         connection.send(first)
         if others:  # The node reads them only while this thread reads the replies.
             threading.Thread(target=lambda: list(map(connection.send, others)), daemon=True).start()
         for _ in calls:
             connection.receive()
             yield
+
+    def store(self, key: str, stock: Stock) -> None:
+        if stock.keys:
+            puts = [{"operation": "put", "key": f"{key}{number}", "value": "v"} for number in range(stock.keys)]
+            self._call(f"{TRANSACTION}?range", json.dumps({"then": puts}).encode())
+        else:
+            self._call(ROUTES["put"].format(key), value_of(Call(0, "put", key, stock.size)))
 
     def acquire(self, ttl: int) -> None:
         self._lease = json.loads(self._call("POST /v1/leases", b'{"ttl_ms": %d}' % (ttl * 1000)) or b"")["lease"]
@@ -94,9 +109,10 @@ class HttpPort:
         self._connection = self._connection or _Connection(self._address, 2 * self._deadline)
         return self._connection
 
-    def _request(self, route: str, body: bytes) -> bytes:
+    def _request(self, route: str, body: bytes, idempotency_key: str = "") -> bytes:
+        optional = f"Idempotency-Key: {idempotency_key}\r\n" if idempotency_key else ""
         return (f"{route}{'&' if '?' in route else '?'}deadline={self._deadline}s HTTP/1.1\r\n"
-                f"Host: {self._address[0]}\r\nContent-Type: application/json\r\n"
+                f"Host: {self._address[0]}\r\nContent-Type: application/json\r\n{optional}"
                 f"Content-Length: {len(body)}\r\n\r\n").encode() + body
 
     def _call(self, route: str, body: bytes = b"") -> bytes | None:

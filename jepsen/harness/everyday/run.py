@@ -14,29 +14,34 @@ import simulated
 from cluster import Cluster, ClusterError, Node, wait_until
 from harness import Setting, outcome
 from harness.everyday import checker, scenario as scenarios, script
+from harness.everyday.callers import FAILURES
 from harness.everyday.checker import Json
-from harness.everyday.scenario import ETCD, HTTP, NATIVE
+from harness.everyday.http_port import HttpPort
+from harness.everyday.scenario import ETCD, GLOBAL_FOLDER, HTTP, NATIVE
 from harness.plan import Plan
 from harness.recording import Recording, read_lines
 from net import Condition
 from processes import BIN, DIE_WITH_PARENT, spawn
+from wire import Connection
 
 CALLERS_MACHINE = 100  # is no node's, and not the harness's, whose samples must not queue behind the load
 PATIENCE = 60          # seconds for the last calls to end, and for the followers to catch up
 PROBE_INTERVAL = 1     # seconds between two probes of the leader's readiness
 SEGMENT_SIZE = "4MiB"  # Filling segments of the default size with zeros would take an eighth of the CPU time.
 ENTRY_BYTES = re.compile(r'^quorate_peer_entry_bytes_total\{direction="(\w+)"\} (\S+)', re.MULTILINE)
+WRITES = re.compile(r'^quorate_request_duration_seconds_count\{[^}]*level="commit"[^}]*\} (\S+)', re.MULTILINE)
 PROGRAMS = {(NATIVE,): [str(BIN / "quorate-callers")],
             (HTTP, ETCD): [sys.executable, "-B", "-S", "-m", "harness.everyday.callers"]}
 
 
 def prepare(plan: Plan, cluster: Cluster) -> list[str]:
     """Before the nodes start. Returns notes for the results."""
-    scenario = scenarios.of_seed(plan.seed)
+    scenario = plan.scenario
     if ETCD in scenario.ports:
         cluster.serve_etcd()
     for node in cluster:
         node.flags += ["--election-timeout", f"{scenario.election_timeout_ms}ms", "--segment-bytes", SEGMENT_SIZE]
+        node.binary = (cluster.older or BIN) / "quorated"
     links = {(CALLERS_MACHINE, node.id): scenario.client_link for node in cluster}
     for (a, one), (b, other) in itertools.combinations(enumerate(scenario.member_links, 1), 2):
         links[a, b] = scenarios.worst(one, other)
@@ -46,19 +51,25 @@ def prepare(plan: Plan, cluster: Cluster) -> list[str]:
 
 
 class Run:
-    """A context manager that switches history on at entry, and ends the callers on exit."""
+    """A context manager that prepares the cluster's data at entry, and ends the callers on exit."""
 
     def __init__(self, plan: Plan, cluster: Cluster, recording: Recording) -> None:
         self._plan, self._cluster, self._recording = plan, cluster, recording
-        self._scenario = scenarios.of_seed(plan.seed)
+        self._scenario = plan.scenario
+        self._callers = script.write(self._scenario, plan.seconds)
+        self._feature_version = 0
         self._journal = Recording(recording.path.with_name("everyday.jsonl"))
         self._processes: dict[Path, subprocess.Popen[bytes]] = {}  # by their logs
         self._stopping = threading.Event()
         self._prober = threading.Thread(target=self._probe_readiness, name="everyday", daemon=True)
 
     def __enter__(self) -> "Run":
+        self._feature_version = self._await_feature_version()
         if self._scenario.history_prefix is not None:
             self._cluster.enable_history(self._scenario.history_prefix)
+        self._store_stock()
+        if self._scenario.global_share and self._feature_version >= script.GLOBAL_VERSION:
+            self._add_global_prefix()
         self._await_followers()
         return self
 
@@ -71,11 +82,10 @@ class Run:
 
     def start(self) -> None:
         self._sample_nodes()
-        callers = script.write(self._scenario, self._plan.seconds)
         common = {"origin_us": self._recording.origin_us, "start_us": self._recording.now_us(), "seconds": self._plan.seconds,
                   "deadline": self._scenario.deadline, "ttl": self._scenario.ttl}
         for ports, command in PROGRAMS.items():
-            self._spawn(ports[0], command, common | {"callers": [self._addressed(one) for one in callers if one.port in ports]})
+            self._spawn(ports[0], command, common | {"callers": [self._addressed(one) for one in self._callers if one.port in ports]})
         self._prober.start()
 
     def conclude(self) -> list[Json]:
@@ -91,10 +101,33 @@ class Run:
             outcome.row("clients", "unknown", f"the {log.stem} callers did not finish: {log.read_text(errors='replace')[-2000:]}")
             for log, process in self._processes.items() if process.returncode != 0]
 
+    def _await_feature_version(self) -> int:
+        """A new cluster reaches its release's version once the leader has heard from all members."""
+        leader = self._cluster.leader()
+        with Connection(leader.address) as connection:
+            newest = int(connection.feature_version)
+        wait_until(lambda: leader.says("feature_version") == newest, PATIENCE, f"the feature version is not {newest}", 0.2)
+        return newest
+
+    def _store_stock(self) -> None:
+        leader = self._cluster.leader()
+        with contextlib.closing(HttpPort((leader.host, leader.http_port), PATIENCE)) as port:
+            for key, stock in script.stock_of(self._callers).items():
+                try:
+                    port.store(key, stock)
+                except FAILURES as error:
+                    raise ClusterError(f"{key} could not be stored before the load: {error}") from None
+
+    def _add_global_prefix(self) -> None:
+        prefix = self._scenario.root + GLOBAL_FOLDER
+        self._cluster.administer("global", "add", prefix, "--wait", f"{self._scenario.global_wait_ms}ms")
+        self._journal.emit({"f": "global", "who": "harness", "at": 0, "prefix": prefix})
+
     def _addressed(self, caller: script.Caller) -> Json:
         node = self._cluster[caller.node]
         ports = {NATIVE: node.client_port, HTTP: node.http_port, ETCD: node.etcd_port}
-        return vars(caller) | {"host": node.host, "port_number": ports[caller.port]}
+        return vars(caller) | {"host": node.host, "port_number": ports[caller.port],
+                               "calls": [call.at_version(self._feature_version) for call in caller.calls]}
 
     def _spawn(self, name: str, command: list[str], settings: Json) -> None:
         source, log = self._cluster.directory / f"{name}.json", self._cluster.directory / f"{name}.log"
@@ -112,9 +145,10 @@ class Run:
 
     def _sample_nodes(self) -> None:
         for node in self._cluster:
-            status = node.status() or {}
-            counters = {direction: float(value) for direction, value in ENTRY_BYTES.findall(node.http("/metrics")[1])}
-            self._record("node", node, term=status.get("term"), leader=status.get("leader"), **counters)
+            status, metrics = node.status() or {}, node.http("/metrics")[1]
+            counters = {direction: float(value) for direction, value in ENTRY_BYTES.findall(metrics)}
+            self._record("node", node, term=status.get("term"), leader=status.get("leader"), last_index=status.get("last_index", 0),
+                         writes=sum(map(float, WRITES.findall(metrics))), **counters)
 
     def _probe_readiness(self) -> None:
         """A follower is rightly unready while a burst leaves it more than two seconds behind the majority."""

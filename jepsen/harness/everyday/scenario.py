@@ -2,34 +2,44 @@
 
 import math
 import random
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import NamedTuple
 
-from harness.everyday.left_out import MAX_VISITED_BYTES
+from harness.everyday import hidden
 from net.profile import DEFAULT_ELECTION_TIMEOUT_MS, ELECTION_ROUND_TRIPS
 from wire import MAX_VALUE_BYTES
 
 NATIVE, HTTP, ETCD = PORTS = ("native", "http", "etcd")
+GLOBAL_FOLDER = "global/"
 
 
 class Operation(NamedTuple):
     sends: bool = False    # The request carries a value.
     returns: bool = False  # The reply carries the stored values.
+    writes: bool = True
     max_size: int = MAX_VALUE_BYTES
     ports: tuple[str, ...] = PORTS
 
 
-OPERATIONS = {
+PLAIN_OPERATIONS = {
     "put": Operation(sends=True),
-    "get": Operation(returns=True),
-    "eventual-get": Operation(returns=True),
-    "list": Operation(returns=True),
+    "get": Operation(returns=True, writes=False),
+    "eventual-get": Operation(returns=True, writes=False),
+    "list": Operation(returns=True, writes=False),
     "delete": Operation(),
     "transaction": Operation(sends=True, max_size=MAX_VALUE_BYTES - 1024),  # Its limit includes the keys.
-    "swap": Operation(sends=True, returns=True, max_size=MAX_VISITED_BYTES),
-    "take": Operation(returns=True, max_size=MAX_VISITED_BYTES),
-    "append": Operation(sends=True, max_size=MAX_VISITED_BYTES, ports=(NATIVE, HTTP)),
+    "swap": Operation(sends=True, returns=True),
+    "take": Operation(returns=True),
+    "append": Operation(sends=True, max_size=4000, ports=(NATIVE, HTTP)),  # hidden.py has the appends to large values.
     "increment": Operation(ports=(NATIVE, HTTP)),
+}
+OPERATIONS = PLAIN_OPERATIONS | {
+    "local-get": Operation(returns=True, writes=False, ports=(NATIVE, HTTP)),  # only for global keys
+    "clear": Operation(),  # deletes a prefix
+    # These transactions compare a key's index, get its value or count a prefix. They also put the key + ".seen".
+    "compare": Operation(sends=True),
+    "fetch": Operation(sends=True, returns=True),
+    "count": Operation(sends=True),
 }
 
 # Narrow links are the most frequent, because few bytes fill them and bytes cost CPU time.
@@ -38,8 +48,10 @@ ROUND_TRIPS_MS = (0, 2, 10, 65, 140)
 SMALL_SIZES, MEDIUM_SIZES = (1, 16, 100), (500, 2048, 4000)
 LARGE_SIZES = (20_000, 100_000, 300_000, 600_000, MAX_VALUE_BYTES, MAX_VALUE_BYTES)
 MAX_BURST_BYTES = 12_000_000  # bounds a seed's CPU time, and still exceeds a follower's window of 8 MiB
+SMALL_BURST_BYTES = 1_200_000  # fits a burst of medium values, and keeps the deadline short
 MIN_WINDOW, MAX_WINDOW = 64 << 10, 4 << 20  # of TCP, as on Linux
 DEFAULT_DEADLINE, DEFAULT_LOCK_TTL = 2, 10  # of the client library
+LOCAL_COMMIT_MS = 10  # bounds the simulated fsyncs and latencies of a commit
 
 
 class Link(NamedTuple):
@@ -72,6 +84,15 @@ class Scenario:
     stream_share: float             # of the capacity, at most
     stream_rate: int                # calls per second, at most
     burst_seconds: float            # of the capacity, at most
+    service_port: str | None = None     # of a busy service, which sends most calls through one node
+    hidden_kinds: tuple[str, ...] = ()  # of hidden.KINDS
+    document_size: int = 0
+    stream_hidden_share: float = 0      # of the calls, at most
+    burst_hidden_share: float = 0
+    ceiling_share: float = 1 / 3        # of the scheduler's ceiling, which the stream's hidden work stays below
+    global_share: float = 0             # of the calls
+    global_wait_ms: int = 0
+    idempotent_share: float = 0         # of the native and HTTP writes
 
     @property
     def members(self) -> int:
@@ -81,6 +102,11 @@ class Scenario:
     def ports(self) -> tuple[str, ...]:
         """The etcd port needs history."""
         return (NATIVE, HTTP) if self.history_prefix is None else PORTS
+
+    @property
+    def root(self) -> str:
+        """The prefix of the stock and the global keys, which all ports can use."""
+        return self.history_prefix or ""
 
     @property
     def capacity(self) -> int:
@@ -99,14 +125,31 @@ class Scenario:
         return (self.client_link.round_trip_ms + 2 * worst(*self.member_links).round_trip_ms) / 1000
 
     @property
+    def commit_round_trip(self) -> float:
+        return (worst(*self.member_links).round_trip_ms + LOCAL_COMMIT_MS) / 1000
+
+    @property
+    def global_delay(self) -> float:
+        """What the notice and the wait add to a global write."""
+        return self.commit_round_trip + self.global_wait_ms / 1000 if self.global_share else 0
+
+    @property
+    def largest_value(self) -> int:
+        """That one call puts on a link."""
+        returns = any(OPERATIONS[hidden.KINDS[name].operation].returns for name in self.hidden_kinds)
+        return max(*self.sizes, returns * self.document_size)
+
+    @property
     def burst_bytes(self) -> int:
         return min(round(self.burst_seconds * self.capacity), MAX_BURST_BYTES)
 
     @property
     def deadline(self) -> int:
-        """The default, plus three times what the links need for a burst and for the stream's largest value before it."""
-        transfer = (self.burst_bytes + max(self.sizes)) / self.capacity
-        return DEFAULT_DEADLINE + math.ceil(3 * (transfer + self.write_latency))
+        """The default, plus three times what the links need for a burst and for the stream's largest value before it.
+
+        A global write's delay counts thrice too, because the largest range is deleted in up to three steps."""
+        transfer = (self.burst_bytes + self.largest_value) / self.capacity
+        return DEFAULT_DEADLINE + math.ceil(3 * (transfer + self.write_latency + self.global_delay))
 
     @property
     def ttl(self) -> int:
@@ -124,13 +167,66 @@ class Scenario:
                 f"{self.callers} callers, {self.pipelined_share:.0%} pipelined: {', '.join(self.operations)}; "
                 f"values of {self.sizes[0]}, {self.sizes[1]} and ({self.large_share:.0%}) {self.sizes[2]} bytes",
                 f"a stream of up to {self.stream_rate} calls a second and {self.stream_share:.0%} of the narrowest link; "
-                f"bursts of up to {self.burst_bytes:,} bytes; deadlines of {self.deadline} s; TTLs of {self.ttl} s"]
+                f"bursts of up to {self.burst_bytes:,} bytes; deadlines of {self.deadline} s; TTLs of {self.ttl} s",
+                *self.describe_writes()]
+
+    def describe_writes(self) -> list[str]:
+        parts = ((self.service_port, f"a busy service on the {self.service_port} port"),
+                 (self.hidden_kinds, f"hidden work ({', '.join(self.hidden_kinds)}) in up to {self.stream_hidden_share:.0%} of the "
+                                     f"stream and {self.burst_hidden_share:.0%} of a burst, with documents of {self.document_size} bytes"),
+                 (self.global_share, f"{self.global_share:.0%} global keys with a wait of {self.global_wait_ms} ms"),
+                 (self.idempotent_share, f"idempotency keys on {self.idempotent_share:.0%} of the writes"))
+        return [text for chosen, text in parts if chosen]
 
 
-def of_seed(seed: int) -> Scenario:
+def of_seed(seed: int, above_ceiling: bool = False) -> Scenario:
+    chance = random.Random(f"{seed}/writes")
+    scenario = replace(
+        _plain(seed),
+        hidden_kinds=tuple(chance.sample(list(hidden.KINDS), chance.choice((1, 1, 2, 4)))),
+        document_size=chance.choice(hidden.DOCUMENT_SIZES),
+        stream_hidden_share=chance.choice((0.02, 0.02, 0.05)),
+        burst_hidden_share=chance.choice((0, 0.04)),
+        global_share=chance.choice((0, 0, 0, 0.02, 0.2)),
+        global_wait_ms=chance.choice((250, 250, 1000)),
+        idempotent_share=chance.choice((0, 0, 0.1, 1)))
+    if above_ceiling:
+        return _above_ceiling(_with_service(scenario, chance), chance)
+    return _with_service(scenario, chance) if chance.random() < 0.5 else scenario
+
+
+def _with_service(scenario: Scenario, chance: random.Random) -> Scenario:
+    """Many small calls replace the large values, so that one connection or session has many writes in flight."""
+    scenario = replace(scenario, service_port=chance.choice(scenario.ports), callers=6, large_share=0,
+                       stream_rate=chance.choice((500, 1000)), stream_share=1 / 3, sizes=(*scenario.sizes[:2], scenario.sizes[1]))
+    return _mixed_stream(scenario, chance) if chance.random() < 0.65 else _large_results(scenario, chance)
+
+
+def _mixed_stream(scenario: Scenario, chance: random.Random) -> Scenario:
+    """The service only writes. One kind of its hidden work lasts, because it consumes neither the stock nor the links."""
+    kinds = dict.fromkeys((chance.choice(("compare", "compare", "count")), *scenario.hidden_kinds[1:]))
+    return replace(scenario, operations=tuple(name for name in scenario.operations if OPERATIONS[name].writes),
+                   hidden_kinds=tuple(kinds), burst_hidden_share=0.04, burst_seconds=SMALL_BURST_BYTES / scenario.capacity)
+
+
+def _large_results(scenario: Scenario, chance: random.Random) -> Scenario:
+    """The service's workers all ask for a document at once, and the links carry more results than a session stores."""
+    return replace(scenario, hidden_kinds=(chance.choice(("take", "swap", "fetch")),), burst_hidden_share=1, burst_seconds=3,
+                   member_links=tuple(link._replace(mbit=max(link.mbit, 30)) for link in scenario.member_links),
+                   client_link=scenario.client_link._replace(mbit=max(scenario.client_link.mbit, 30)))
+
+
+def _above_ceiling(scenario: Scenario, chance: random.Random) -> Scenario:
+    """A stream at up to four times the ceiling, which is a low rate only between distant members."""
+    return replace(scenario, member_links=(Link(100, chance.choice((65, 140))),) * 3, client_link=Link(1000, 0),
+                   hidden_kinds=(chance.choice(("compare", "count")),), document_size=max(hidden.DOCUMENT_SIZES),
+                   stream_rate=1000, stream_hidden_share=0.5, ceiling_share=4, global_share=0)
+
+
+def _plain(seed: int) -> Scenario:
     chance = random.Random(f"{seed}/everyday")
     links = [Link(chance.choice(MEMBER_MBITS), chance.choice(ROUND_TRIPS_MS)) for _ in range(chance.choice((3, 3, 5)))]
-    others = [name for name in OPERATIONS if name != "put"]
+    others = [name for name in PLAIN_OPERATIONS if name != "put"]
     return Scenario(
         seed,
         member_links=tuple(links if chance.random() < 0.25 else links[:1] * len(links)),

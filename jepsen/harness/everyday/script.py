@@ -9,24 +9,39 @@ import random
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
-from harness.everyday.scenario import ETCD, OPERATIONS, Scenario
+from harness.everyday.hidden import KINDS, RANGE_KEYS, Stock
+from harness.everyday.scenario import ETCD, GLOBAL_FOLDER, HTTP, OPERATIONS, Scenario
 
 START = 1            # seconds before the first round, in which the leases and locks are acquired
 ROUND = 10           # seconds. The largest burst drains in half of that, despite the stream
 CALL_OVERHEAD = 300  # bytes on a link besides the values: a key, headers and a certificate
 PIPELINE_DEPTH = 8   # calls that a pipelined caller has in flight
+SERVICE_DEPTH = 128  # the same for a busy service: enough for 500 calls a second between members 65 ms apart
 FOLDER_KEYS = 8      # so few that calls meet on the same keys
 MAX_FOLDER_BYTES = 3 << 20  # Its list fits into a burst on the narrowest link.
 # These limits of each round bound a seed's CPU time. The stream keeps its rate, and ends early.
 MAX_STREAM_BYTES, MAX_STREAM_CALLS, MAX_BURST_CALLS = 4_200_000, 200, 400
+MAX_SERVICE_CALLS = 600  # of a stream with a busy service, whose values are small
+MAX_BURST_WORK = 2.0     # ceilings of hidden work
+# The stock that a stream and a burst may consume, in ceilings. A service's burst can take twice the results that a session stores.
+CONSUMABLE, SERVICE_CONSUMABLE = (0.1, 0.1), (0.25, 0.7)
+IDEMPOTENCY_VERSION, GLOBAL_VERSION = 17, 18  # feature versions
 
 
 class Call(NamedTuple):
     due: float  # seconds after the start
     operation: str
-    key: str    # or the prefix of a list
+    key: str    # or the prefix of a range
     size: int   # of the value that it sends
-    cost: int   # the most bytes that it puts on one link
+    idempotency_key: str = ""
+    cost: int = 0    # the most bytes that it puts on one link
+    work: float = 0  # the most that is hidden in the stored data, in ceilings
+    stock: Stock | None = None  # what it expects at its key
+
+    def at_version(self, feature_version: int) -> "Call":
+        """The same call without the features that an older release lacks."""
+        return self._replace(operation="get" if self.operation == "local-get" and feature_version < GLOBAL_VERSION else self.operation,
+                             idempotency_key=self.idempotency_key if feature_version >= IDEMPOTENCY_VERSION else "")
 
 
 @dataclass
@@ -47,71 +62,135 @@ def write(scenario: Scenario, seconds: float) -> list[Caller]:
     return writer.callers
 
 
+def stock_of(callers: list[Caller]) -> dict[str, Stock]:
+    """What must be stored before the load, by key or prefix."""
+    return {call.key: call.stock for caller in callers for call in caller.calls if call.stock}
+
+
+def _choose_callers(scenario: Scenario, chance: random.Random) -> list[Caller]:
+    callers = [Caller(port, chance.randint(1, scenario.members),
+                      PIPELINE_DEPTH if chance.random() < scenario.pipelined_share else 1, chance.random() < 0.5)
+               for port in itertools.islice(itertools.cycle(scenario.ports), scenario.callers)]
+    if not scenario.service_port:
+        return callers
+    # An HTTP connection executes one call at a time, so that service has a pool of them.
+    node, depth = chance.randint(1, scenario.members), 1 if scenario.service_port == HTTP else SERVICE_DEPTH
+    return callers + [Caller(scenario.service_port, node, depth, chance.random() < 0.5) for _ in range(SERVICE_DEPTH // depth)]
+
+
+class _Budget(NamedTuple):
+    """The limits of the next call."""
+
+    cost: float
+    work: float
+    hidden_share: float      # the chance that it visits the stock
+    large_put: bool = False  # It must be the largest put that fits.
+
+
 class _Writer:
     """All values in a folder have one size, so the cost of a read is known in advance."""
 
     def __init__(self, scenario: Scenario) -> None:
         self._scenario = scenario
         self._chance = chance = random.Random(f"{scenario.seed}/script")
-        self.callers = [Caller(port, chance.randint(1, scenario.members),
-                               PIPELINE_DEPTH if chance.random() < scenario.pipelined_share else 1, chance.random() < 0.5)
-                        for port in itertools.islice(itertools.cycle(scenario.ports), scenario.callers)]
+        self.callers = _choose_callers(scenario, chance)
         slots = [caller for caller in self.callers for _ in range(caller.depth)]
         self._turns = itertools.cycle(chance.sample(slots, len(slots)))
         self._puts: collections.Counter[str] = collections.Counter()  # by folder
         self._appends: collections.Counter[int] = collections.Counter()  # by size
+        self._numbers = itertools.count()  # make keys unique
+        self._consumable = 0.0  # the stock that the current stream or burst may still consume, in ceilings
 
     def add_round(self, start: float) -> None:
+        for_stream, for_burst = SERVICE_CONSUMABLE if self._scenario.service_port else CONSUMABLE
+        self._consumable = for_stream
         end = self._add_stream(start)
+        self._consumable += for_burst
         self._add_burst(start + self._chance.uniform(0, 0.3) * (end - start))
 
     def _add_stream(self, start: float) -> float:
         """Returns when it ends. Callers are idle half of the time, or late calls would add up to an unplanned burst."""
         scenario, due = self._scenario, start
-        rate = scenario.stream_share * scenario.capacity
-        pause = max(1 / scenario.stream_rate, 2 * scenario.write_latency / scenario.callers)
-        left, largest = MAX_STREAM_BYTES, CALL_OVERHEAD + max(scenario.sizes)
-        for _ in range(MAX_STREAM_CALLS):
-            cost = self._add_call(next(self._turns), due, min(left, (start + ROUND - due) * rate, largest))
-            if not cost:
+        rate, work_rate = scenario.stream_share * scenario.capacity, scenario.ceiling_share / scenario.commit_round_trip
+        latency = scenario.write_latency + scenario.global_share * scenario.global_delay
+        pause = max(1 / scenario.stream_rate, 2 * latency / (SERVICE_DEPTH if scenario.service_port else scenario.callers))
+        left, largest = MAX_STREAM_BYTES, CALL_OVERHEAD + scenario.largest_value
+        rested = start  # Each call with hidden work is followed by enough time without any.
+        for _ in range(MAX_SERVICE_CALLS if scenario.service_port else MAX_STREAM_CALLS):
+            remaining = start + ROUND - due
+            budget = _Budget(min(left, remaining * rate, largest), remaining * work_rate if due >= rested else 0,
+                             scenario.stream_hidden_share)
+            call = self._add_call(next(self._turns), due, budget)
+            if not call:
                 break
-            left -= cost
-            due += max(pause, cost / rate)
+            left -= call.cost
+            rested = max(rested, due + call.work / work_rate)
+            due += max(pause, call.cost / rate)
         return due
 
     def _add_burst(self, due: float) -> None:
         """Every caller gets a call, and then as many as fill its pipeline. Large puts make up for too few bytes."""
-        left = self._scenario.burst_bytes
+        scenario = self._scenario
+        left, work = scenario.burst_bytes, MAX_BURST_WORK
         turns = [*self.callers, *itertools.islice(self._turns, sum(caller.depth for caller in self.callers))][:MAX_BURST_CALLS]
         self._chance.shuffle(turns)
         for done, caller in enumerate(turns):
-            left -= self._add_call(caller, due, left, large_put=left >= (len(turns) - done) * max(self._scenario.sizes))
+            large_put = scenario.large_share > 0 and left >= (len(turns) - done) * max(scenario.sizes)
+            if call := self._add_call(caller, due, _Budget(left, work, 0 if large_put else scenario.burst_hidden_share, large_put)):
+                left, work = left - call.cost, work - call.work
 
-    def _add_call(self, caller: Caller, due: float, max_cost: float, large_put: bool = False) -> int:
-        """Falls back to a smaller size if necessary. Returns the cost, or 0 if nothing fits."""
+    def _add_call(self, caller: Caller, due: float, budget: _Budget) -> Call | None:
+        """Returns None if nothing fits."""
         scenario, chance = self._scenario, self._chance
-        name = chance.choice([name for name in scenario.operations if caller.port in OPERATIONS[name].ports])
+        prefix = scenario.root + GLOBAL_FOLDER if chance.random() < scenario.global_share else ""
+        call = self._hidden_call(caller.port, due, prefix, budget) if chance.random() < budget.hidden_share else None
+        call = call or self._plain_call(caller.port, due, prefix, budget)
+        if not call:
+            return None
+        if OPERATIONS[call.operation].writes and caller.port != ETCD and chance.random() < scenario.idempotent_share:
+            call = call._replace(idempotency_key=f"call-{next(self._numbers)}")
+        caller.calls.append(call)
+        return call
+
+    def _hidden_call(self, port: str, due: float, global_prefix: str, budget: _Budget) -> Call | None:
+        scenario = self._scenario
+        kind = KINDS[self._chance.choice(scenario.hidden_kinds)]
+        operation = OPERATIONS[kind.operation]
+        stock = Stock(keys=self._chance.choice(RANGE_KEYS)) if kind.ranged else Stock(size=scenario.document_size)
+        cost, consumed = CALL_OVERHEAD + operation.returns * stock.size, kind.consumes * stock.work
+        if port not in operation.ports or cost > budget.cost or stock.work > budget.work or consumed > self._consumable:
+            return None
+        self._consumable -= consumed
+        name = next(self._numbers) if kind.consumes else "shared"
+        key = (global_prefix or scenario.root) + (f"ranges/{stock.keys}/{name}/" if kind.ranged else f"documents/{name}")
+        return Call(due, kind.operation, key, size=int(operation.sends), cost=cost, work=stock.work, stock=stock)
+
+    def _plain_call(self, port: str, due: float, global_prefix: str, budget: _Budget) -> Call | None:
+        """Falls back to a smaller size if necessary."""
+        scenario, chance = self._scenario, self._chance
+        names = (*scenario.operations, "local-get") if global_prefix else scenario.operations
+        name = chance.choice([name for name in names if port in OPERATIONS[name].ports])
         sizes = scenario.sizes if chance.random() < scenario.large_share else scenario.sizes[:chance.randint(1, 2)]
-        if large_put:
+        if budget.large_put:
             name, sizes = "put", scenario.sizes
         operation = OPERATIONS[name]
         for size in reversed(sizes):
             values = operation.sends + operation.returns * (_keys_of(size) if name == "list" else 1)
             cost = CALL_OVERHEAD + values * size
-            if size <= operation.max_size and cost <= max_cost:
-                caller.calls.append(Call(due, name, self._key(name, size, caller.port), size * operation.sends, cost))
-                return cost
-        return 0
+            work = Stock(size).work if name in ("delete", "take") else 0  # Other writes send as much as they find.
+            if size <= operation.max_size and cost <= budget.cost and work <= budget.work:
+                return Call(due, name, self._key(name, size, port, global_prefix), size * operation.sends, cost=cost, work=work)
+        return None
 
-    def _key(self, operation: str, size: int, port: str) -> str:
+    def _key(self, operation: str, size: int, port: str, global_prefix: str) -> str:
         """Puts fill a folder in turn, and other operations prefer the keys that have been put."""
         if operation == "increment":
-            return f"counters/{self._chance.randrange(FOLDER_KEYS)}"
+            return f"{global_prefix}counters/{self._chance.randrange(FOLDER_KEYS)}"
         if operation == "append":
             self._appends[size] += 1
-            return f"logs/{size}/{self._appends[size] // (OPERATIONS[operation].max_size // size)}"
+            return f"{global_prefix}logs/{size}/{self._appends[size] // (OPERATIONS[operation].max_size // size)}"
         # Keys of the etcd port lie under the history prefix, so the ports share their keys only if that is empty.
-        folder = f"{ETCD if port == ETCD and self._scenario.history_prefix else 'values'}/{size}/"
+        folder = f"{global_prefix}{ETCD if port == ETCD and self._scenario.history_prefix else 'values'}/{size}/"
         if operation == "list":
             return folder
         number = self._puts[folder] if operation == "put" else self._chance.randrange(self._puts[folder] or 1)

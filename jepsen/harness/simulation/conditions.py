@@ -6,7 +6,6 @@ from dataclasses import dataclass, replace
 from cluster import Cluster
 from harness import Setting
 from harness.all_features.settings import storage_flags
-from harness.everyday import scenario
 from harness.plan import Plan
 
 # For a thread of each node, the share of its calls at which it stalls. The event loops make far more calls than the others.
@@ -46,7 +45,7 @@ def of_plan(plan: Plan) -> Conditions:
     """With the smallest segments and a slower disk, a node would fall ever further behind the large values of all-features."""
     chosen = of_seed(plan.seed)
     if plan.everyday:
-        return replace(chosen, window=scenario.of_seed(plan.seed).tcp_window)
+        return replace(chosen, window=plan.scenario.tcp_window)
     if not plan.all_features or plan.rate <= MAX_RATE_OF_SLOW_DISKS:
         return chosen
     return replace(chosen, sync_us=chosen.sync_us // 4, slow_one_in=4 * chosen.slow_one_in)

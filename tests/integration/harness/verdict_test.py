@@ -88,6 +88,7 @@ RECORDED = {
     "early-sweep": ("A node exited unexpectedly", "refusals: availability: nodes:"),
     "no-directory-sync": ("A node exited unexpectedly", "availability: nodes:"),
     "resend-on-silence": ("A follower received the same entries", "served: copies:"),
+    "no-carry-over": ("Writes entered the log repeatedly", "served: entries:"),
     "watcher-stays": ("A watcher fell behind", "liveness:"),
     "lock-barging": ("A waiting client was overtaken", "fairness:"),
     "lock-unguarded": ("A former holder's write", "fencing:"),
