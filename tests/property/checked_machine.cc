@@ -57,6 +57,7 @@ storage::Applied CheckedMachine::Apply(const raft::Entry& entry, Findings& findi
   const wire::Command* const command = storage::ParseEntry(entry, parsed);
   const storage::Work declared =
       command != nullptr ? Declare(*command, entry.index) : storage::Work();
+  carried_ = parsed.starts_chain() ? 0 : sessions_.balances().Get(parsed.chain());
   recorder_.BeginEntry(entry.index);
   const storage::Result<storage::Applied> applied = storage::Execute(
       entry, command, recorder_,
@@ -73,18 +74,28 @@ storage::Applied CheckedMachine::Apply(const raft::Entry& entry, Findings& findi
   }
   if (command != nullptr && command->allowance() != 0 &&
       (expects_allowances_ || features_.Has(raft::feature::kAllowances))) {
-    const std::uint64_t reserved =
-        command->allowance() +
-        server::DemandOf(*command, entry.data.size(), history_.status(), /*enforced=*/true).fixed;
-    if (ExceedsReservation(*applied, reserved, limits_)) {
-      findings.try_emplace(kBeyondAllowance, "entry " + std::to_string(entry.index) +
-                                                 ", operation " +
-                                                 std::to_string(command->operation_case()) + ", " +
-                                                 DescribeWork(applied->work) + " at a cost of " +
-                                                 std::to_string(reserved));
-    }
+    CheckAllowance(entry, *command, *applied, findings);
   }
   return *applied;
+}
+
+// The work must fit into what the command has not passed on, so that no allowance is spent twice.
+void CheckedMachine::CheckAllowance(const raft::Entry& entry, const wire::Command& command,
+                                    const storage::Applied& applied, Findings& findings) {
+  const std::uint64_t own = command.allowance();
+  const std::uint64_t budget = features_.Has(raft::feature::kMixedWrites) ? command.budget() : 0;
+  const std::uint64_t available = std::max(own, std::min(own + carried_, budget));
+  const std::uint64_t passed_on = sessions_.balances().Get(command.chain());
+  const std::uint64_t cost =
+      available - passed_on +
+      server::DemandOf(command, entry.data.size(), history_.status(), /*enforced=*/true).fixed;
+  if (passed_on <= std::min(available, budget) && !ExceedsReservation(applied, cost, limits_))
+    return;
+  findings.try_emplace(kBeyondAllowance, "entry " + std::to_string(entry.index) + ", operation " +
+                                             std::to_string(command.operation_case()) + ", " +
+                                             DescribeWork(applied.work) + " at a cost of " +
+                                             std::to_string(cost) + ", and passes on " +
+                                             std::to_string(passed_on));
 }
 
 void CheckedMachine::Restore(raft::Index index) {

@@ -32,12 +32,17 @@ class CheckedMachine {
   const sim::ModelState& state() const { return state_; }
   storage::SessionStats sessions() const { return sessions_.stats(); }
   const storage::Leases& leases() const { return leases_; }
+  // The balance that the last command's chain had before it.
+  std::uint64_t carried() const { return carried_; }
 
  private:
   storage::Work Declare(const wire::Command& command, raft::Index index);
+  void CheckAllowance(const raft::Entry& entry, const wire::Command& command,
+                      const storage::Applied& applied, Findings& findings);
 
   const CostLimits limits_;
   bool expects_allowances_ = false;
+  std::uint64_t carried_ = 0;
   SessionTracker tracker_;
   sim::ModelState state_;
   sim::ModelKeys keys_{state_};

@@ -52,7 +52,8 @@ std::uint64_t AnswerBytes(const ModelSession& session) {
 
 }  // namespace
 
-Applied StateModel::Apply(const raft::Entry& entry, bool exceeds) {
+Applied StateModel::Apply(const raft::Entry& entry, bool exceeds, std::uint64_t carried) {
+  carried_ = carried;
   exceeds_ = exceeds;
   Applied answer = Answer(entry);
   history_.EndEntry(entry.index, keys_);
@@ -91,6 +92,9 @@ Applied StateModel::Answer(const raft::Entry& entry) {
     if (command.has_expire()) command.mutable_expire()->clear_results();
   }
   allowance_left_ = command.allowance() != 0 ? command.allowance() : kAmpleAllowance;
+  if (allowance_left_ < command.budget()) {
+    allowance_left_ = std::min<std::uint64_t>(allowance_left_ + carried_, command.budget());
+  }
   exceeds_ = exceeds_ && allowance_left_ != kAmpleAllowance;
   if (command.starts_chain()) broken_chains_.erase(command.chain());
   if (broken_chains_.contains(command.chain())) {

@@ -54,8 +54,8 @@ class StateModel {
  public:
   // The price of an operation depends on index rows, which the model lacks. `exceeds` tells it that
   // the allowance is too small. The model decides whether that defers the command, and what
-  // follows.
-  storage::Applied Apply(const raft::Entry& entry, bool exceeds = false);
+  // follows. For the same reason, `carried` tells it the balance of the command's chain.
+  storage::Applied Apply(const raft::Entry& entry, bool exceeds = false, std::uint64_t carried = 0);
   // A restored backup has no sessions. Its clock may restart if nothing depends on it.
   void Restore(bool restart_clock);
 
@@ -103,6 +103,7 @@ class StateModel {
   std::deque<std::string> cancelled_tokens_;
   std::set<std::uint32_t> broken_chains_;
   bool exceeds_ = false;              // of the current entry
+  std::uint64_t carried_ = 0;         // likewise
   std::uint64_t allowance_left_ = 0;  // likewise
   AccessModel access_;
   HistoryModel history_;

@@ -323,7 +323,7 @@ class Scenario {
     const bool exceeds = in_memory_.Apply(entry, findings).outcome == storage::Outcome::kDeferred;
     EXPECT_EQ(findings, Findings());
     const GlobalModel global = model_.global();
-    const Applied answer = model_.Apply(entry, exceeds);
+    const Applied answer = model_.Apply(entry, exceeds, in_memory_.carried());
     EXPECT_EQ(UnannouncedChange(entry, global, timeline_.steps.back().keys, model_.keys()),
               std::nullopt)
         << "at index " << entry.index;

@@ -67,6 +67,9 @@ class BurstRun {
   void AddAllowanceOrNames(wire::Command& command) {
     if (!command.has_expire() && !command.has_expire_leases()) {
       const std::uint64_t most = std::uint64_t{16} << random_() % 8;
+      command.set_chain(1);
+      command.set_starts_chain(true);
+      command.set_budget(static_cast<std::uint32_t>(most));
       return command.set_allowance(static_cast<std::uint32_t>(1 + random_() % most));
     }
     if (command.has_expire_leases()) {

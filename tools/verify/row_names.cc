@@ -48,6 +48,8 @@ std::string DescribeRow(std::string_view name) {
     return "global prefixes: the notice at index " + BigEndianText(name);
   if (ConsumeRowPrefix(name, "session/deferred/"))
     return "deferred writes: chain " + BigEndianText(name);
+  if (ConsumeRowPrefix(name, "session/unspent/"))
+    return "unspent allowances: page " + BigEndianText(name);
   if (ConsumeRowPrefix(name, "idempotency/queue/"))
     return "idempotency keys: the write at index " + BigEndianText(name);
   if (ConsumeRowPrefix(name, "idempotency/")) return "idempotency keys: " + Escape(name);

@@ -47,10 +47,12 @@ struct ScheduledWrite {
   std::string command;       // encoded
   ScopedCount client_count;  // counts in Client::scheduled_writes
   Renewal renewal;
-  std::shared_ptr<const void> session_sender;  // keeps an ordered session with one sender
-  bool deferred = false;                       // at least once
-  bool at_gate = false;                        // the NoticeGate holds it
-  raft::Index notice = 0;                      // wire::Command::notice
+  std::shared_ptr<const void> session_sender;   // keeps an ordered session with one sender
+  bool deferred = false;                        // at least once
+  bool at_gate = false;                         // the NoticeGate holds it
+  raft::Index notice = 0;                       // wire::Command::notice
+  bool keep_alive = false;                      // IsKeepAlive()
+  raft::Time paused_since = raft::Time::max();  // when it began to wait for its client to read
 };
 
 // A request that waits for the replica or the disk. It counts against the limits until it is

@@ -148,10 +148,10 @@ WriteDemand DemandOf(const wire::Command& command, std::size_t encoded_bytes,
 }
 
 // The CPU time counts with a margin, because caches and machines differ.
-std::uint64_t UsedBy(const storage::Applied& applied) {
+WriteUsage UsedBy(const storage::Applied& applied) {
   const std::uint64_t counted = storage::kRecordPrice * applied.work.rows_read +
                                 applied.work.bytes_read / storage::kValueBytesPerUnit;
-  return std::max(counted + applied.skipped_rows, applied.cpu_us / 4);
+  return {counted, std::max(counted + applied.skipped_rows, applied.cpu_us / 4)};
 }
 
 Renewal RenewalOf(const wire::Command& command) {

@@ -25,8 +25,12 @@ struct WriteDemand {
 WriteDemand DemandOf(const wire::Command& command, std::size_t encoded_bytes,
                      const storage::HistoryStatus& history, bool enforced);
 
-// What a command has used, including deleted rows and CPU time, which no allowance can count.
-std::uint64_t UsedBy(const storage::Applied& applied);
+// What one attempt of a command has cost.
+struct WriteUsage {
+  std::uint64_t priced = 0;  // its reads, which an allowance limits
+  std::uint64_t total = 0;   // also deleted rows and CPU time, which differ between replicas
+};
+WriteUsage UsedBy(const storage::Applied& applied);
 
 // The session, the lease and the keys that the command may renew.
 Renewal RenewalOf(const wire::Command& command);

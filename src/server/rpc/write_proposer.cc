@@ -14,6 +14,7 @@
 #include "src/server/protocol/command_traits.h"
 #include "src/server/protocol/database_growth.h"
 #include "src/server/protocol/leader_validation.h"
+#include "src/server/rpc/held_renewals.h"
 #include "src/server/rpc/request_tracker.h"
 #include "src/server/rpc/responder.h"
 #include "src/server/util/clock.h"
@@ -82,14 +83,6 @@ WriteScheduler::Sender SenderOfWrite(const Request& request, const wire::Command
   return sender;
 }
 
-// The result of a write cannot be rejected, so writes wait while replies pile up. Deferred ones
-// wait sooner, because their results may be large.
-bool HasUnreadReplies(const PendingRequest& pending, const ServiceLimits& limits) {
-  const Connection* const connection = pending.request.client->connection.get();
-  const std::size_t limit = limits.pause_output_bytes / (pending.scheduled->deferred ? 4 : 1);
-  return connection != nullptr && connection->queued_bytes() > limit;
-}
-
 // Protobuf fields may come in any order.
 void AppendNumberField(std::string& command, int number, std::uint64_t value) {
   if (value != 0) storage::AppendVarints(command, wire::VarintTag(number), value);
@@ -125,6 +118,7 @@ void WriteProposer::Add(PendingRequest& pending, const wire::Command& command,
   ScheduledWrite& write = *pending.scheduled;
   write.command = encoded;
   write.renewal = RenewalOf(command);
+  write.keep_alive = keep_alive;
   const bool is_first = client.scheduled_writes == 0;
   if (!keep_alive) write.client_count = ScopedCount(client.scheduled_writes);
   Sender sender = SenderOfWrite(pending.request, command);
@@ -151,6 +145,7 @@ void WriteProposer::OnPass() {
   const raft::Raft& core = deps_.replica.core();
   const raft::Term term = core.role() == raft::Role::kLeader ? core.term() : 0;
   if (std::exchange(leading_term_, term) != term) OnTermChanged();
+  scheduler_.set_carry_over(core.configuration().feature_version >= raft::feature::kMixedWrites);
   if (term != 0) history_ = deps_.replica.state().history();
   if (gate_.NextDeadline() != raft::Time::max()) ServeGate();
   if (const bool large = scheduler_.HasLargeWrites() && HasAllowances();
@@ -230,9 +225,11 @@ void WriteProposer::ProposeQueued() {
 
 void WriteProposer::StartQueued(const WriteScheduler::Start& start, raft::Time now) {
   PendingRequest* const pending = deps_.requests.Find(start.ticket);
-  if (pending != nullptr && HasUnreadReplies(*pending, deps_.limits)) {
+  if (pending != nullptr && WaitsForReader(*pending, deps_.limits)) {
+    pending->scheduled->paused_since = std::min(pending->scheduled->paused_since, now);
     scheduler_.Pause(start.ticket);
   } else if (pending != nullptr && Revalidate(*pending, now)) {
+    pending->scheduled->paused_since = raft::Time::max();
     Propose(*pending, queued_command_, pending->scheduled->command, start);
   } else {
     Drop(start.ticket);
@@ -273,6 +270,7 @@ void WriteProposer::Propose(PendingRequest& pending, const wire::Command& comman
     AppendNumberField(entry_, wire::Command::kAllowanceFieldNumber, start.allowance);
     AppendNumberField(entry_, wire::Command::kChainFieldNumber, start.chain);
     AppendNumberField(entry_, wire::Command::kStartsChainFieldNumber, start.starts_chain ? 1 : 0);
+    AppendNumberField(entry_, wire::Command::kBudgetFieldNumber, start.budget);
   }
   if (pending.scheduled != nullptr) {
     AppendNumberField(entry_, wire::Command::kNoticeFieldNumber, pending.scheduled->notice);
@@ -300,10 +298,11 @@ bool WriteProposer::OnAttempt(std::uint64_t ticket, const storage::Applied& appl
   }
   PendingRequest* const pending = deps_.requests.Find(ticket);
   const storage::Work& work = applied.work;
+  const WriteUsage used = UsedBy(applied);
   deps_.metrics.write_rows += work.rows_read + work.rows_written;
   if (applied.elapsed_us > 0) {
     const raft::Time now = BootTime();
-    pacer_.OnApplied(scheduler_.ExpenseOf(ticket), raft::Duration(applied.elapsed_us), now,
+    pacer_.OnApplied(scheduler_.ExpenseOf(ticket, used), raft::Duration(applied.elapsed_us), now,
                      work.bytes_written);
     UpdateOpenLanes(now);
   }
@@ -316,25 +315,17 @@ bool WriteProposer::OnAttempt(std::uint64_t ticket, const storage::Applied& appl
     }
   }
   if (applied.outcome != storage::Outcome::kDeferred) {
-    scheduler_.Finish(ticket, UsedBy(applied));
+    scheduler_.Finish(ticket, used);
     gate_.End(ticket, reached_log);
     return false;
   }
   ++deps_.metrics.deferred_writes;
   if (pending != nullptr) pending->queued = pending->scheduled->deferred = true;
-  return scheduler_.Defer(ticket, /*exceeded=*/applied.have != 0);
+  return scheduler_.Defer(ticket, /*exceeded=*/applied.have != 0, used);
 }
 
 std::vector<Renewal> WriteProposer::HeldRenewals() const {
-  std::vector<Renewal> held;
-  deps_.requests.ForEach([&held](const PendingRequest& pending) {
-    if (pending.scheduled == nullptr || pending.scheduled->renewal.empty()) return;
-    Renewal& renewal = held.emplace_back(pending.scheduled->renewal);
-    renewal.received = pending.request.received;
-    renewal.user = pending.request.client->user;
-    renewal.queued = pending.queued;
-  });
-  return held;
+  return CollectHeldRenewals(deps_.requests, deps_.limits, BootTime());
 }
 
 }  // namespace quorate::server

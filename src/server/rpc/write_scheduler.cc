@@ -24,6 +24,11 @@ std::uint64_t LoweredSurcharge(std::uint64_t surcharge) {
   return surcharge - std::min<std::uint64_t>(surcharge, 1);
 }
 
+// The margin ignores the noise in measured CPU time.
+bool FarExceeds(std::uint64_t used, std::uint64_t paid) {
+  return used > 2 * paid + kMaxSmallCost;
+}
+
 }  // namespace
 
 std::optional<WriteScheduler::Start> WriteScheduler::Add(const Sender& sender, Ticket ticket,
@@ -77,12 +82,19 @@ bool WriteScheduler::IsOpen(LaneId lane) const {
   return lane <= kSmall || (open_.large && lanes_[kBulk].IsIdle() && !draining_);
 }
 
-WriteScheduler::Expense WriteScheduler::ExpenseOf(Ticket ticket) const {
+WriteScheduler::Expense WriteScheduler::ExpenseOf(Ticket ticket, WriteUsage used) const {
   const auto found = running_.find(ticket);
   if (found == running_.end()) return Expense::kOrdinary;
-  const LaneId lane = found->second.charge.lane;
+  const auto [lane, cost] = found->second.charge;
   if (lane == kBulk) return Expense::kBulk;
-  return lane == kOverrun ? Expense::kOverrun : Expense::kOrdinary;
+  const bool carried = carry_over_ && FarExceeds(used.priced, cost + found->second.bonus);
+  return lane == kOverrun || carried ? Expense::kOverrun : Expense::kOrdinary;
+}
+
+// The chain's balance pays for reads, unless overruns have used up their share of the applier.
+std::uint64_t WriteScheduler::PaidBy(const Running& running, WriteUsage used) const {
+  const bool carried = carry_over_ && open_.overrun && running.allowance != 0;
+  return std::max(running.charge.cost + running.bonus, carried ? used.priced : 0);
 }
 
 const std::string* WriteScheduler::UserOf(Ticket ticket) const {
@@ -90,19 +102,20 @@ const std::string* WriteScheduler::UserOf(Ticket ticket) const {
   return found == running_.end() ? nullptr : &found->second.queue->key->first.user;
 }
 
-void WriteScheduler::Finish(Ticket ticket, std::uint64_t used) {
+void WriteScheduler::Finish(Ticket ticket, WriteUsage used) {
   const std::optional<Running> ended = Release(ticket);
   if (!ended) return;
   Queue& queue = *ended->queue;
-  const std::uint64_t needed = 2 * used - std::min(2 * used, ended->write.demand.allowance);
-  // Work that the allowance has not counted makes the sender's next writes dearer.
-  const bool uncounted = used > 2 * (ended->charge.cost + ended->bonus) + kMaxSmallCost;
+  const std::uint64_t needed =
+      2 * used.total - std::min(2 * used.total, ended->write.demand.allowance);
+  // Work that no allowance has paid for makes the sender's next writes dearer.
+  const bool unpaid = FarExceeds(used.total, PaidBy(*ended, used));
   queue.surcharge = std::clamp(needed, LoweredSurcharge(queue.surcharge),
-                               uncounted ? kMaxLargeCost : queue.surcharge);
+                               unpaid ? kMaxLargeCost : queue.surcharge);
   Update(queue);
 }
 
-bool WriteScheduler::Defer(Ticket ticket, bool exceeded) {
+bool WriteScheduler::Defer(Ticket ticket, bool exceeded, WriteUsage used) {
   std::optional<Running> ended = Release(ticket);
   if (!ended) return false;
   Queue& queue = *ended->queue;
@@ -110,7 +123,10 @@ bool WriteScheduler::Defer(Ticket ticket, bool exceeded) {
   WriteDemand& demand = ended->write.demand;
   if (exceeded) {
     ended->write.exceeded = true;
-    demand.allowance = std::max(8 * demand.allowance, 3 * ended->allowance);
+    // The attempt may have read far more than its own allowance. Twice that covers a value which
+    // is compared and then replaced.
+    const std::uint64_t measured = carry_over_ ? demand.allowance + 2 * used.priced : 0;
+    demand.allowance = std::max({8 * demand.allowance, 3 * ended->allowance, measured});
     queue.surcharge = RaisedSurcharge(queue.surcharge);
   }
   Queue& next = QueueOf(queue.key->first, ended->write);
@@ -168,11 +184,7 @@ WriteScheduler::Start WriteScheduler::Run(Queue& queue, const Write& write) {
   Running running{&queue, write, ChargeOf(write, queue.surcharge)};
   const auto [lane, cost] = running.charge;
   lanes_.at(lane).Take(queue.user->shares.at(lane), cost);
-  if (lane != kBulk && write.demand.allowance != 0) {
-    running.bonus = spare_ / 4;
-    spare_ -= running.bonus;
-    running.allowance = write.demand.allowance + queue.surcharge + running.bonus;
-  }
+  if (lane != kBulk) GiveAllowance(running);
   running_.emplace(write.ticket, running);
   const bool first = queue.running++ == 0;
   if (first) {
@@ -180,7 +192,20 @@ WriteScheduler::Start WriteScheduler::Run(Queue& queue, const Write& write) {
     queue.chain = free_chains_.back();
     free_chains_.pop_back();
   }
-  return {write.ticket, static_cast<std::uint32_t>(running.allowance), queue.chain, first};
+  // A chain cannot save more than it has reserved, or enough for a bulk write.
+  const std::uint64_t budget = carry_over_ ? std::min(queue.reserved, kMaxLargeCost) : 0;
+  return {write.ticket, static_cast<std::uint32_t>(running.allowance), queue.chain, first,
+          static_cast<std::uint32_t>(budget)};
+}
+
+// A put that needs no allowance still pays the surcharge, and so passes that on to its chain.
+void WriteScheduler::GiveAllowance(Running& running) {
+  const std::uint64_t demanded = running.write.demand.allowance;
+  if (demanded == 0 && !carry_over_) return;
+  running.bonus = demanded == 0 ? 0 : spare_ / 4;
+  spare_ -= running.bonus;
+  running.allowance = demanded + running.queue->surcharge + running.bonus;
+  running.queue->reserved += running.allowance;
 }
 
 std::optional<WriteScheduler::Running> WriteScheduler::Release(Ticket ticket) {
@@ -192,6 +217,7 @@ std::optional<WriteScheduler::Running> WriteScheduler::Release(Ticket ticket) {
   const auto [lane, cost] = running.charge;
   lanes_.at(lane).Release(queue.user->shares.at(lane), cost);
   spare_ += running.bonus;
+  queue.reserved -= running.allowance;
   if (--queue.running == 0) free_chains_.push_back(queue.chain);
   return running;
 }

@@ -1,6 +1,7 @@
 // Decides when writes enter the log, and with which allowance. Every write waits for all entries
 // before it, so the scheduler bounds their work. It reserves a small allowance for each, which the
-// state machine enforces. A write that exceeds it is deferred, and starts again with a larger one.
+// state machine enforces. What a write leaves unspent carries over to its sender's next write in
+// the log. A write that exceeds both is deferred, and starts again with a larger allowance.
 //
 // The reserved cost selects the lane, so cheap writes never queue behind another sender's expensive
 // ones. Only the bulk lane's writes have no allowance, and they run one at a time.
@@ -41,6 +42,7 @@ class WriteScheduler {
     std::uint32_t allowance = 0;
     std::uint32_t chain = 0;
     bool starts_chain = false;
+    std::uint32_t budget = 0;
   };
   // An overrun is large only because it, or its sender's recent writes, needed more than declared.
   enum class Expense : std::uint8_t { kOrdinary, kOverrun, kBulk };
@@ -51,6 +53,9 @@ class WriteScheduler {
     double width = 1;  // the usable part of the windows for large writes and overruns
   };
 
+  // Whether the cluster has raft::feature::kMixedWrites.
+  void set_carry_over(bool carry_over) { carry_over_ = carry_over; }
+
   // If the write cannot start now, Next() returns it later.
   std::optional<Start> Add(const Sender& sender, Ticket ticket, const WriteDemand& demand);
   std::optional<Start> Next();
@@ -59,11 +64,11 @@ class WriteScheduler {
   bool HasLargeWrites() const { return !lanes_[kLarge].IsIdle() || !lanes_[kOverrun].IsIdle(); }
 
   // Each started write ends with one of these three. Unknown tickets are ignored.
-  // It was executed, rejected or dropped. `used` is the result of UsedBy().
-  void Finish(Ticket ticket, std::uint64_t used = 0);
+  // It was executed, rejected or dropped.
+  void Finish(Ticket ticket, WriteUsage used = {});
   // It is queued again. `exceeded` is false if it only followed a deferred write in its chain.
   // Returns false if the ticket is unknown.
-  bool Defer(Ticket ticket, bool exceeded);
+  bool Defer(Ticket ticket, bool exceeded, WriteUsage used = {});
   // It has not entered the log after all, and its sender waits until ResumeAll().
   void Pause(Ticket ticket);
   void ResumeAll();
@@ -72,7 +77,7 @@ class WriteScheduler {
 
   // Returns null unless the write has started.
   const std::string* UserOf(Ticket ticket) const;
-  Expense ExpenseOf(Ticket ticket) const;
+  Expense ExpenseOf(Ticket ticket, WriteUsage used = {}) const;
   std::size_t queued() const { return queued_; }
 
  private:
@@ -100,6 +105,7 @@ class WriteScheduler {
     std::list<Write> deferred;  // these return to `writes` once none is running
     std::size_t running = 0;
     std::uint64_t surcharge = 0;  // added to each write, since recent ones were expensive
+    std::uint64_t reserved = 0;   // the allowances of the running writes
     std::uint32_t chain = 0;      // while writes are running
     bool broken = false;          // the state machine defers the rest of the chain
     bool paused = false;
@@ -119,6 +125,8 @@ class WriteScheduler {
 
   static Charge ChargeOf(const Write& write, std::uint64_t surcharge);
   bool IsOpen(LaneId lane) const;
+  std::uint64_t PaidBy(const Running& running, WriteUsage used) const;
+  void GiveAllowance(Running& running);
   Queue& QueueOf(const Sender& sender, const Write& write);
   Start Run(Queue& queue, const Write& write);
   std::optional<Running> Release(Ticket ticket);
@@ -129,6 +137,7 @@ class WriteScheduler {
   std::array<Lane, kLaneCount> lanes_{Lane(600'000), Lane(600'000), Lane(kLargeWindow),
                                       Lane(kLargeWindow), Lane(0)};
   OpenLanes open_;
+  bool carry_over_ = false;
   bool draining_ = false;  // the next bulk write waits for the large writes that have started
   // Each allowance gets a part of what is left here, so light loads are rarely deferred.
   std::uint64_t spare_ = 160'000;

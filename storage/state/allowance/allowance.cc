@@ -6,6 +6,8 @@
 namespace quorate::storage {
 namespace {
 
+constexpr std::uint64_t kVisitedBytesPerUnit = 2 * kValueBytesPerUnit;
+
 class MeteredCursor final : public Cursor {
  public:
   MeteredCursor(std::unique_ptr<Cursor> cursor, Family family, const MeteredKeys& meter)
@@ -56,8 +58,14 @@ Status MeteredKeys::Spend(std::uint64_t price) const {
 WorkLimits MeteredKeys::Narrow(WorkLimits limits) const {
   limits.visited_keys = std::min<std::uint64_t>(limits.visited_keys, left_ / kRowPrice);
   limits.visited_bytes =
-      std::min<std::uint64_t>(limits.visited_bytes, 2 * left_ * kValueBytesPerUnit);
+      std::min<std::uint64_t>(limits.visited_bytes, left_ * kVisitedBytesPerUnit);
   return limits;
+}
+
+std::uint64_t MeteredKeys::Unspent(std::size_t visited_keys, std::size_t visited_bytes) const {
+  const std::uint64_t visits =
+      std::max(visited_keys * kRowPrice, visited_bytes / kVisitedBytesPerUnit);
+  return std::min(left_, allowance_ - std::min(allowance_, visits));
 }
 
 Result<std::optional<Record>> MeteredKeys::Get(std::string_view key) const {

@@ -4,8 +4,8 @@
 // if the command went on to replace the row, so the allowance also bounds the writes. The read that
 // exceeds it fails, and the command ends without a change. One unit is about a microsecond of work.
 //
-// The prices and the reads of each command decide which commands are deferred. Changing either
-// needs a feature version.
+// The prices and the reads of each command decide which commands are deferred, and the stored
+// balances (chain_balances.h). Changing either needs a feature version.
 #pragma once
 
 #include <cstddef>
@@ -34,7 +34,8 @@ constexpr std::uint64_t PriceOfRead(Family family, std::size_t name_bytes,
 // Serves one command. It passes everything on unpriced, except during Run().
 class MeteredKeys final : public KeySpace {
  public:
-  MeteredKeys(KeySpace& keys, std::uint64_t allowance) : keys_(keys), left_(allowance) {}
+  MeteredKeys(KeySpace& keys, std::uint64_t allowance)
+      : keys_(keys), allowance_(allowance), left_(allowance) {}
 
   // Prices the reads of `step` until its first write. If exceeded() is true afterwards, the step
   // has written nothing, and its status has no meaning.
@@ -50,6 +51,8 @@ class MeteredKeys final : public KeySpace {
   Status Spend(std::uint64_t price) const;
   // Lowers the visit limits, which also count the staged writes of a range transaction.
   WorkLimits Narrow(WorkLimits limits) const;
+  // The part of the allowance that neither the reads nor those visits have needed.
+  std::uint64_t Unspent(std::size_t visited_keys, std::size_t visited_bytes) const;
 
   Result<std::optional<Record>> Get(std::string_view key) const override;
   Result<std::optional<std::string>> GetRow(std::string_view name) const override;
@@ -90,6 +93,7 @@ class MeteredKeys final : public KeySpace {
   }
 
   KeySpace& keys_;
+  const std::uint64_t allowance_;
   mutable std::uint64_t left_;
   mutable bool exceeded_ = false;
   bool metering_ = false;

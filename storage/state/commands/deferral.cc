@@ -1,16 +1,43 @@
 #include "storage/state/commands/deferral.h"
 
+#include <algorithm>
 #include <limits>
 
 namespace quorate::storage {
+namespace {
 
-std::uint64_t AllowanceOf(const wire::Command& command, Features features, raft::Index index) {
+std::uint64_t CarriedTo(const wire::Command& command, const ChainBalances& balances) {
+  QUORATE_INJECTED_BUG(kNoCarryOver) return 0;
+  return command.starts_chain() ? 0 : balances.Get(command.chain());
+}
+
+}  // namespace
+
+// All balances are zero below feature::kMixedWrites.
+std::uint64_t AllowanceOf(const wire::Command& command, Features features,
+                          const ChainBalances& balances, raft::Index index) {
   if (command.allowance() == 0 || !features.Has(raft::feature::kAllowances)) return 0;
   QUORATE_INJECTED_BUG(kSmallAllowances) {
     const std::uint64_t random = (index * 0x9e3779b97f4a7c15) >> 40;
     if (random % 3 == 0) return 1 + random % (random % 5 == 0 ? 101 : 29);
   }
-  return command.allowance();
+  return std::min<std::uint64_t>(command.allowance() + CarriedTo(command, balances),
+                                 std::max(command.allowance(), command.budget()));
+}
+
+// A command without an allowance passes the balance on.
+void UpdateChain(const wire::Command& command, const MutationContext& context,
+                 const Applied& applied, Sessions& sessions) {
+  if (command.chain() == 0 || !context.features.Has(raft::feature::kAllowances)) return;
+  const bool deferred = applied.outcome == Outcome::kDeferred;
+  sessions.chains().Update(command.chain(), deferred, context.keys);
+  if (!context.features.Has(raft::feature::kMixedWrites)) return;
+  const std::uint64_t unspent =
+      context.meter == nullptr
+          ? CarriedTo(command, sessions.balances())
+          : context.meter->Unspent(context.visits.keys(), context.visits.bytes());
+  const std::uint64_t limit = deferred ? 0 : command.budget();
+  sessions.balances().Set(command.chain(), static_cast<std::uint32_t>(std::min(unspent, limit)));
 }
 
 bool ReadsBeforeWriting(const wire::Command& command) {

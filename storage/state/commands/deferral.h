@@ -13,8 +13,14 @@
 
 namespace quorate::storage {
 
-// Returns 0 if only the fixed limits apply.
-std::uint64_t AllowanceOf(const wire::Command& command, Features features, raft::Index index);
+// The command's own allowance, raised by its chain's balance. Returns 0 if only the fixed limits
+// apply.
+std::uint64_t AllowanceOf(const wire::Command& command, Features features,
+                          const ChainBalances& balances, raft::Index index);
+
+// Records in the command's chain that it was deferred, or what it has left for the next command.
+void UpdateChain(const wire::Command& command, const MutationContext& context,
+                 const Applied& applied, Sessions& sessions);
 
 // True if the operation changes nothing, not even in memory, before it has read all that it needs.
 bool ReadsBeforeWriting(const wire::Command& command);

@@ -452,7 +452,8 @@ Status ExecuteCommand(const wire::Command& command, KeySpace& unmetered, const B
     applied.outcome = Outcome::kDeferred;
     return {};
   }
-  const std::uint64_t allowance = AllowanceOf(command, beside.features, applied.index);
+  const std::uint64_t allowance =
+      AllowanceOf(command, beside.features, beside.sessions.balances(), applied.index);
   MeteredKeys meter(unmetered, allowance);
   KeySpace& keys = allowance != 0 ? meter : unmetered;
   const std::shared_ptr<const AccessPolicy> access = beside.access.Get();
@@ -485,9 +486,7 @@ Status ExecuteCommand(const wire::Command& command, KeySpace& unmetered, const B
   const std::uint64_t read = std::max<std::uint64_t>(counted.bytes_read, visits.bytes());
   applied.work.Read(counted.rows_read, read + copied_bytes);
   applied.work.Write(counted.rows_written, counted.bytes_written);
-  if (command.chain() != 0 && beside.features.Has(raft::feature::kAllowances)) {
-    beside.sessions.chains().Update(command.chain(), applied.outcome == Outcome::kDeferred, keys);
-  }
+  UpdateChain(command, context, applied, beside.sessions);
   return {};
 }
 

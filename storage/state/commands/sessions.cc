@@ -151,6 +151,7 @@ void Sessions::Clear() {
   long_result_bytes_ = 0;
   tokens_ = {};
   chains_ = {};
+  balances_ = {};
   open_ = clock_us_ = 0;
   orphaned_rows_.clear();
   touched_.clear();
@@ -164,6 +165,7 @@ bool Sessions::LoadRow(std::string_view name, std::string_view value) {
     return true;
   }
   if (name.starts_with(BrokenChains::kRowPrefix)) return chains_.LoadRow(name);
+  if (name.starts_with(ChainBalances::kRowPrefix)) return balances_.LoadRow(name, value);
   const bool head = name.starts_with(kHead);
   if (!head && !name.starts_with(kResult)) return tokens_.LoadRow(name, value);
   name.remove_prefix(head ? kHead.size() : kResult.size());
@@ -198,6 +200,7 @@ bool Sessions::LoadRow(std::string_view name, std::string_view value) {
 }
 
 void Sessions::WriteRows(KeySpace& rows) {
+  balances_.WriteRows(rows);
   if (std::exchange(clock_moved_, false)) {
     std::string value;
     AppendInt(value, clock_us_);

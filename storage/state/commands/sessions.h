@@ -14,6 +14,7 @@
 #include "client/proto/wire.pb.h"
 #include "storage/state/key_space.h"
 #include "storage/state/allowance/broken_chains.h"
+#include "storage/state/allowance/chain_balances.h"
 #include "storage/state/commands/features.h"
 #include "storage/state/commands/opening_tokens.h"
 #include "storage/state/commands/response_ledger.h"
@@ -51,12 +52,13 @@ struct Session {
 //   session/head/ID                    everything but long results
 //   session/result/ID SEQ              a long result: written once, not with every batch
 //
-// opening_tokens.h and broken_chains.h have three more kinds of rows.
+// opening_tokens.h, broken_chains.h and chain_balances.h have four more kinds of rows.
 // IDs and SEQs are as in ordered_number.h. Not thread-safe: the applier's.
 class Sessions {
  public:
   const OpeningTokens& tokens() const { return tokens_; }
   BrokenChains& chains() { return chains_; }
+  ChainBalances& balances() { return balances_; }
   // As of the last WriteRows(). Any thread.
   const ResponseLedger& ledger() const { return *ledger_; }
 
@@ -152,6 +154,7 @@ class Sessions {
   std::unique_ptr<ResponseLedger> ledger_ = std::make_unique<ResponseLedger>();
   OpeningTokens tokens_;
   BrokenChains chains_;
+  ChainBalances balances_;
   // Since the last WriteRows().
   std::vector<std::string> orphaned_rows_;  // found by LoadRow()
   std::vector<std::uint64_t> touched_;

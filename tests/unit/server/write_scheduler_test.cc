@@ -7,72 +7,26 @@
 #include <chrono>
 #include <map>
 #include <random>
-#include <set>
 #include <utility>
 #include <vector>
 
 #include "client/proto/wire.pb.h"
 #include "src/server/auth/quotas.h"
 #include "src/server/rpc/write_pacer.h"
+#include "tests/unit/server/model_leader.h"
 
 namespace quorate::server::write_scheduler_test {
 namespace {
 
 using namespace std::chrono_literals;
 using Expense = WriteScheduler::Expense;
-using Sender = WriteScheduler::Sender;
-using Tickets = std::vector<WriteScheduler::Ticket>;
+using Leader = ModelLeader;
+using Tickets = ModelLeader::Tickets;
 
 constexpr WriteDemand kCheap{.fixed = 8, .allowance = 160};
 constexpr WriteDemand kTouch{.fixed = 8, .allowance = 160, .renews = true};
 constexpr WriteDemand kLarge{.fixed = 10'000, .allowance = 160};
 constexpr WriteDemand kHeavy{.fixed = 1'000'000};
-
-// A scheduler, and a log that defers commands as the state machine does. Tickets count from 0.
-struct Leader {
-  void Add(const Sender& sender, int count, const WriteDemand& demand, std::uint64_t need = 30) {
-    for (int i = 0; i < count; ++i) {
-      needs.push_back(need);
-      if (const auto start = scheduler.Add(sender, needs.size() - 1, demand)) log.push_back(*start);
-      StartQueued();
-    }
-  }
-  void StartQueued() {
-    while (const auto start = scheduler.Next()) log.push_back(*start);
-  }
-  // Applies the first entries of the log, and returns the executed writes.
-  Tickets Commit(std::size_t count = SIZE_MAX) {
-    Tickets executed;
-    count = std::min(count, log.size());
-    for (std::size_t i = 0; i < count; ++i) {
-      const WriteScheduler::Start entry = log[i];
-      if (entry.starts_chain) broken.erase(entry.chain);
-      const bool follows = broken.contains(entry.chain);
-      if (follows || (entry.allowance != 0 && needs[entry.ticket] > entry.allowance)) {
-        broken.insert(entry.chain);
-        EXPECT_TRUE(scheduler.Defer(entry.ticket, !follows));
-      } else {
-        scheduler.Finish(entry.ticket, needs[entry.ticket]);
-        executed.push_back(entry.ticket);
-      }
-    }
-    log.erase(log.begin(), log.begin() + static_cast<std::ptrdiff_t>(count));
-    StartQueued();
-    return executed;
-  }
-  int RoundTrips() {
-    int rounds = 0;
-    for (; !log.empty(); ++rounds) Commit();
-    EXPECT_EQ(scheduler.queued(), 0U);
-    return rounds;
-  }
-  bool LastIsInLog() const { return log.back().ticket == needs.size() - 1; }
-
-  WriteScheduler scheduler;
-  std::vector<std::uint64_t> needs;
-  std::vector<WriteScheduler::Start> log;
-  std::set<std::uint32_t> broken;
-};
 
 TEST(WriteScheduler, CheapWritesShareARoundTripAlsoAfterAnExpensiveOne) {
   Leader leader;

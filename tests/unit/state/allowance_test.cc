@@ -107,5 +107,62 @@ TEST_F(AllowanceTest, AChainStaysBrokenAcrossARestartUntilItStartsAgain) {
   EXPECT_EQ(Value("k"), "cbd");
 }
 
+// An increment of a short key costs 24, and one of the long key 124.
+class CarryOverTest : public AllowanceTest {
+ protected:
+  static wire::Command Increment(std::uint32_t chain, std::size_t key_bytes, std::uint32_t budget) {
+    wire::Command command = InChain(chain, 24, IncrementCommand(std::string(key_bytes, 'n'), 1));
+    command.set_budget(budget);
+    return command;
+  }
+  void Save(std::uint32_t chain, std::uint32_t unspent) {
+    wire::Command command = Increment(chain, 1, 1'000);
+    command.set_allowance(24 + unspent);
+    Must(command);
+  }
+  static wire::Command Expensive(std::uint32_t chain, std::uint32_t budget = 1'000) {
+    return Increment(chain, 3'200, budget);
+  }
+};
+
+TEST_F(CarryOverTest, UnspentAllowancesAddUpAcrossARestartAndAreSpentOnce) {
+  SetFeatureVersion(raft::feature::kMixedWrites);
+  for (const std::uint32_t chain : {1U, 31U, 32U, ~0U}) Save(chain, 99);
+  EXPECT_EQ(CountRows("session/unspent/"), 3);
+  Restart();
+  for (const std::uint32_t chain : {1U, 31U, 32U, ~0U}) {
+    Save(chain, 100);
+    EXPECT_EQ(OutcomeOf(Expensive(chain)), Outcome::kDone);
+    EXPECT_EQ(OutcomeOf(Expensive(chain)), Outcome::kDeferred);
+  }
+  EXPECT_EQ(CountRows("session/unspent/"), 0);
+}
+
+TEST_F(CarryOverTest, TheBudgetLimitsTheBalanceAndANewChainHasNone) {
+  SetFeatureVersion(raft::feature::kMixedWrites);
+  for (const std::uint32_t chain : {1, 2, 3}) Save(chain, 500);
+  EXPECT_EQ(OutcomeOf(Expensive(1, 123)), Outcome::kDeferred);
+  EXPECT_EQ(OutcomeOf(Expensive(2, 124)), Outcome::kDone);
+  wire::Command first = Expensive(3);
+  first.set_starts_chain(true);
+  EXPECT_EQ(OutcomeOf(first), Outcome::kDeferred);
+}
+
+TEST_F(CarryOverTest, ACommandWithoutAnAllowancePassesTheBalanceOn) {
+  SetFeatureVersion(raft::feature::kMixedWrites);
+  Save(1, 100);
+  wire::Command bulk = Expensive(1);
+  bulk.clear_allowance();
+  Must(bulk);
+  EXPECT_EQ(OutcomeOf(Expensive(1)), Outcome::kDone);
+}
+
+TEST_F(CarryOverTest, OlderFeatureVersionsIgnoreTheBudget) {
+  SetFeatureVersion(raft::feature::kMixedWrites - 1);
+  Save(1, 500);
+  EXPECT_EQ(CountRows("session/unspent/"), 0);
+  EXPECT_EQ(OutcomeOf(Expensive(1)), Outcome::kDeferred);
+}
+
 }  // namespace
 }  // namespace quorate::storage::range_commands::allowance_test

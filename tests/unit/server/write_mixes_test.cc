@@ -1,0 +1,114 @@
+// Mixes of cheap and expensive writes share their allowances, within the same bounds on work.
+#include <gtest/gtest.h>
+
+#include <cstdint>
+#include <random>
+#include <vector>
+
+#include "tests/unit/server/model_leader.h"
+
+namespace quorate::server::write_mixes_test {
+namespace {
+
+constexpr WriteDemand kCheap{.fixed = 8, .allowance = 160};
+constexpr WriteDemand kRange{.fixed = 8, .allowance = 384, .has_range = true};
+constexpr std::uint64_t kMegabyte = 7'840;  // the price of reading one
+
+struct Mix {
+  std::uint64_t senders;
+  bool ordered;
+  WriteDemand demand;  // of the expensive writes
+  std::uint64_t need;
+  std::uint64_t one_in;
+};
+
+// Each mix needs about half of the ceiling, at 100 writes per round trip.
+std::vector<Mix> Mixes() {
+  std::vector<Mix> mixes;
+  for (const std::uint64_t senders : {1, 8, 200}) {
+    for (const bool ordered : {false, true}) {
+      for (const std::uint64_t need : {kMegabyte / 2, kMegabyte, 2 * kMegabyte}) {
+        mixes.push_back({senders, ordered, kCheap, need, need / 480});
+        mixes.push_back({senders, ordered, kRange, need, need / 480});
+      }
+    }
+  }
+  return mixes;
+}
+
+// True if a stream of the mix builds no backlog, and logs few writes twice.
+bool KeepsUp(const Mix& mix, bool carry_over) {
+  ModelLeader leader(carry_over);
+  std::mt19937 random(1);
+  for (int round = 0; round < 40; ++round) {
+    for (int i = 0; i < 100; ++i) {
+      const bool expensive = random() % mix.one_in == 0;
+      leader.Add({random() % mix.senders, 0, mix.ordered}, 1, expensive ? mix.demand : kCheap,
+                 expensive ? mix.need : 24);
+    }
+    leader.Commit();
+  }
+  return leader.RoundTrips() <= 6 && 2 * leader.entries <= 3 * leader.needs.size();
+}
+
+TEST(WriteMixes, StreamsBelowTheCeilingKeepUpOnlyWithCarryOver) {
+  int collapsed = 0;
+  for (const Mix& mix : Mixes()) {
+    EXPECT_TRUE(KeepsUp(mix, /*carry_over=*/true))
+        << mix.senders << " senders, ordered " << mix.ordered << ", need " << mix.need << ", range "
+        << mix.demand.has_range;
+    collapsed += KeepsUp(mix, /*carry_over=*/false) ? 0 : 1;
+  }
+  EXPECT_GT(collapsed, 0);
+}
+
+TEST(WriteMixes, ABurstWithRareLargeValuesTakesFewRoundTrips) {
+  for (const WriteDemand& cheap : {kCheap, WriteDemand{.fixed = 8}}) {
+    ModelLeader leader;
+    for (int i = 0; i < 40; ++i) {
+      leader.Add({1}, 24, cheap, 0);
+      leader.Add({1}, 1, kCheap, kMegabyte);
+    }
+    EXPECT_LE(leader.RoundTrips(), 5);
+    EXPECT_LE(leader.entries, 1'500U);
+  }
+}
+
+TEST(WriteMixes, ALongChainCannotSaveUpForABulkWrite) {
+  ModelLeader leader;
+  leader.Add({1}, 2'000, kCheap);
+  leader.Add({1}, 1, kRange, 200'000);
+  EXPECT_EQ(leader.Commit().size(), 2'000U);
+  EXPECT_EQ(leader.scheduler.ExpenseOf(2'000), WriteScheduler::Expense::kBulk);
+}
+
+TEST(WriteMixes, CarriedWorkIsPacedLikeAnOverrun) {
+  for (const bool resting : {false, true}) {
+    ModelLeader leader;
+    leader.scheduler.SetOpenLanes({.overrun = !resting});
+    leader.Add({1}, 100, kCheap);
+    leader.Add({1}, 2, kCheap, kMegabyte);
+    EXPECT_EQ(leader.scheduler.ExpenseOf(100, {kMegabyte, kMegabyte}),
+              WriteScheduler::Expense::kOverrun);
+    leader.Commit(101);
+    leader.Add({1}, 1, kCheap);
+    EXPECT_EQ(leader.LastIsInLog(), !resting);
+  }
+}
+
+TEST(WriteMixes, TheBalanceDoesNotPayForDeletedRows) {
+  ModelLeader leader;
+  leader.Add({1}, 100, kRange);
+  leader.scheduler.Finish(99, {.priced = 4, .total = 50'000});
+  leader.Add({1}, 100, kRange);
+  EXPECT_LE(leader.log.size(), 102U);
+}
+
+TEST(WriteMixes, OlderFeatureVersionsGetNoBudget) {
+  ModelLeader leader(/*carry_over=*/false);
+  leader.Add({1}, 100, kCheap);
+  for (const WriteScheduler::Start& entry : leader.log) EXPECT_EQ(entry.budget, 0U);
+}
+
+}  // namespace
+}  // namespace quorate::server::write_mixes_test
