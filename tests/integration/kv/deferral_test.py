@@ -85,27 +85,56 @@ class Deferrals(ClusterTest):
         self.expect_success(channel, new)
         self.expect_appended("moved", 3)
 
-    def test_queued_renewals_spare_only_what_they_renew(self):
-        """The renewals wait behind writes whose replies the client does not read yet."""
-        ttl = 3 * SECOND
-        session = self.call(write("open_session", {"ttl_us": ttl}))
-        self.call(write("grant_lease", {"id": 7, "ttl_us": ttl}))
-        self.call(write("put", {"key": "leased", "lease": 7}))
-        for key in "renewed", "forgotten":
-            self.call(write("put", {"key": key, "ttl_us": ttl}))
-        requests = [expensive({"get": "large"}, reads=4)] * 30
-        requests += [write("touch", {"key": "renewed"}), write("keep_lease", {"id": 7}, session={"id": session, "seq": 1}),
-                     write("put", {"key": "last"})]
+    def test_rare_expensive_writes_are_paid_for_by_the_cheap_ones_before_them(self):
+        cheap = write("increment", {"key": "counter", "by": 1})
+        requests = [*[cheap] * 49, expensive({"increment": {"key": "counter", "by": 1}}, reads=1)] * 10
+        before = self.deferrals()
         self.channel.send(requests)
-        wait_until(lambda: self.quorate("get", "forgotten")[0] == NOT_FOUND, 15, "the expiry of the other key")
-        time.sleep(1)
-        self.expect(NOT_FOUND, "get", "last")
         self.expect_success(self.channel, requests)
-        self.expect(OK, "get", "leased")
-        self.expect(OK, "get", "renewed")
+        self.assertEqual(self.deferrals(), before)
+        self.assertEqual(int(self.expect(OK, "get", "counter")), len(requests))
+        self.expect(OK, "verify")
+
+    def create_expiring(self, lease):
+        """Returns the keys of a TTL, a lease and a session, and the writes that renew them."""
+        ttl = 3 * SECOND
+        keys = [f"{kind}/{lease}" for kind in ("timed", "leased", "attached")]
+        session = self.call(write("open_session", {"ttl_us": ttl}))
+        self.call(write("grant_lease", {"id": lease, "ttl_us": ttl}))
+        self.call(write("put", {"key": keys[0], "ttl_us": ttl}))
+        self.call(write("put", {"key": keys[1], "lease": lease}))
+        self.call(write("put", {"key": keys[2], "attach": True}, session={"id": session, "seq": 1, "ordered": True}))
+        renewals = [("touch", {"key": keys[0]}), ("keep_lease", {"id": lease})]
+        return keys, [write(*renewal, session={"id": session, "seq": seq, "ordered": True}) for seq, renewal in enumerate(renewals, 2)]
+
+    def wait_for_expiry(self, key):
+        wait_until(lambda: self.quorate("get", key)[0] == NOT_FOUND, 15, f"the expiry of {key}")
+
+    def test_queued_renewals_spare_only_what_they_renew(self):
+        """The renewals wait behind a global write that reads one of their keys."""
+        self.expect(OK, "global", "add", "global/", "--wait", "5s")
+        keys, renewals = self.create_expiring(7)
+        self.call(write("put", {"key": "forgotten", "ttl_us": 3 * SECOND}))
+        requests = [write("transaction", {"then": [{"get": keys[0]}, {"put": {"key": "global/last"}}]}), *renewals]
+        self.channel.send(requests)
+        self.wait_for_expiry("forgotten")
+        self.expect(NOT_FOUND, "get", "global/last")
+        self.expect_success(self.channel, requests)
+        for key in keys:
+            self.expect(OK, "get", key)
+
+    def test_renewals_that_wait_for_their_own_client_to_read_spare_nothing(self):
+        keys, renewals = self.create_expiring(8)
+        requests = [*[expensive({"get": "large"}, reads=4)] * 30, *renewals, write("put", {"key": "last"})]
+        self.channel.send(requests)
+        for key in keys:
+            self.wait_for_expiry(key)
+        self.expect(NOT_FOUND, "get", "last")
+        self.channel.receive(requests, lambda *_: None)
+        self.expect(OK, "get", "last")  # so the renewals had not reached their deadline
 
     def test_a_client_cannot_choose_its_allowance_or_chain(self):
-        for field in "allowance", "chain", "starts_chain":
+        for field in "allowance", "chain", "starts_chain", "budget":
             header, _ = self.channel.call(write("put", {"key": "k"}, **{field: 1}), "WriteResult")
             self.assertEqual(str(header.error.code), "UNSUPPORTED")
 
