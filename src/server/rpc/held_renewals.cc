@@ -1,6 +1,5 @@
 #include "src/server/rpc/held_renewals.h"
 
-#include <chrono>
 #include <unordered_set>
 
 #include "src/server/net/connection.h"
@@ -10,8 +9,8 @@ namespace quorate::server {
 namespace {
 
 // A healthy client also has unread replies for a moment. A renewal that has long waited for the
-// cluster must not be lost in that moment.
-constexpr raft::Duration kMaxExcusedPause = std::chrono::milliseconds(500);
+// cluster must not be lost in that moment. Rounds of expiry are normally 250 ms apart.
+constexpr int kExcusedRounds = 2;
 
 // The senders whose queued writes cannot proceed, because a client does not read.
 class StalledSenders {
@@ -32,9 +31,9 @@ class StalledSenders {
 };
 
 // A member's gateway is part of the cluster.
-bool IsStalledByClient(const PendingRequest& pending, const ServiceLimits& limits, raft::Time now) {
-  return pending.queued && pending.scheduled->paused_since < now - kMaxExcusedPause &&
-         WaitsForReader(pending, limits) && !pending.request.client->memory->is_gateway();
+bool IsStalledByClient(const PendingRequest& pending, const ServiceLimits& limits) {
+  return pending.scheduled->paused && WaitsForReader(pending, limits) &&
+         !pending.request.client->memory->is_gateway();
 }
 
 }  // namespace
@@ -48,20 +47,22 @@ bool WaitsForReader(const PendingRequest& pending, const ServiceLimits& limits) 
          connection->queued_bytes() > limit;
 }
 
-std::vector<Renewal> CollectHeldRenewals(RequestTracker& requests, const ServiceLimits& limits,
-                                         raft::Time now) {
+std::vector<Renewal> CollectHeldRenewals(RequestTracker& requests, const ServiceLimits& limits) {
   StalledSenders stalled;
   std::vector<const PendingRequest*> renewing;
   requests.ForEach([&](const PendingRequest& pending) {
     if (pending.scheduled == nullptr) return;
-    if (IsStalledByClient(pending, limits, now)) stalled.Add(pending);
+    if (IsStalledByClient(pending, limits)) stalled.Add(pending);
     if (!pending.scheduled->renewal.empty()) renewing.push_back(&pending);
   });
   std::vector<Renewal> held;
   for (const PendingRequest* const pending : renewing) {
     const Client& client = *pending->request.client;
+    int& stalled_rounds = pending->scheduled->stalled_rounds;
+    if (pending->queued && stalled.Delays(*pending)) ++stalled_rounds;
+    if (stalled_rounds > kExcusedRounds) continue;
     // The queued writes of a closed connection are dropped when their turn comes.
-    if (pending->queued && (client.connection == nullptr || stalled.Delays(*pending))) continue;
+    if (pending->queued && client.connection == nullptr) continue;
     Renewal& renewal = held.emplace_back(pending->scheduled->renewal);
     renewal.received = pending->request.received;
     renewal.user = client.user;

@@ -4,7 +4,6 @@
 
 #include <vector>
 
-#include "raft/types.h"
 #include "src/node/host/renewal.h"
 
 namespace quorate::server {
@@ -16,7 +15,7 @@ struct ServiceLimits;
 // True if a queued write must wait until its client has read more replies.
 bool WaitsForReader(const PendingRequest& pending, const ServiceLimits& limits);
 
-std::vector<Renewal> CollectHeldRenewals(RequestTracker& requests, const ServiceLimits& limits,
-                                         raft::Time now);
+// Call it once for each round of expiry.
+std::vector<Renewal> CollectHeldRenewals(RequestTracker& requests, const ServiceLimits& limits);
 
 }  // namespace quorate::server

@@ -47,12 +47,13 @@ struct ScheduledWrite {
   std::string command;       // encoded
   ScopedCount client_count;  // counts in Client::scheduled_writes
   Renewal renewal;
-  std::shared_ptr<const void> session_sender;   // keeps an ordered session with one sender
-  bool deferred = false;                        // at least once
-  bool at_gate = false;                         // the NoticeGate holds it
-  raft::Index notice = 0;                       // wire::Command::notice
-  bool keep_alive = false;                      // IsKeepAlive()
-  raft::Time paused_since = raft::Time::max();  // when it began to wait for its client to read
+  std::shared_ptr<const void> session_sender;  // keeps an ordered session with one sender
+  bool deferred = false;                       // at least once
+  bool at_gate = false;                        // the NoticeGate holds it
+  raft::Index notice = 0;                      // wire::Command::notice
+  bool keep_alive = false;                     // IsKeepAlive()
+  bool paused = false;     // its turn has come, but its client had unread replies
+  int stalled_rounds = 0;  // the rounds of expiry that found it waiting for its own client
 };
 
 // A request that waits for the replica or the disk. It counts against the limits until it is

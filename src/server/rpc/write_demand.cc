@@ -151,7 +151,8 @@ WriteDemand DemandOf(const wire::Command& command, std::size_t encoded_bytes,
 WriteUsage UsedBy(const storage::Applied& applied) {
   const std::uint64_t counted = storage::kRecordPrice * applied.work.rows_read +
                                 applied.work.bytes_read / storage::kValueBytesPerUnit;
-  return {counted, std::max(counted + applied.skipped_rows, applied.cpu_us / 4)};
+  return {counted, std::max(counted + applied.skipped_rows, applied.cpu_us / 4),
+          raft::Duration(applied.elapsed_us)};
 }
 
 Renewal RenewalOf(const wire::Command& command) {

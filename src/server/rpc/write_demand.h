@@ -27,8 +27,9 @@ WriteDemand DemandOf(const wire::Command& command, std::size_t encoded_bytes,
 
 // What one attempt of a command has cost.
 struct WriteUsage {
-  std::uint64_t priced = 0;  // its reads, which an allowance limits
-  std::uint64_t total = 0;   // also deleted rows and CPU time, which differ between replicas
+  std::uint64_t priced = 0;   // its reads, which an allowance limits
+  std::uint64_t total = 0;    // also deleted rows and CPU time, which differ between replicas
+  raft::Duration elapsed{0};  // measured only on the apply thread
 };
 WriteUsage UsedBy(const storage::Applied& applied);
 

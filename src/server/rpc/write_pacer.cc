@@ -5,8 +5,6 @@
 namespace quorate::server {
 namespace {
 
-// Overruns skip this much rest, so that a short burst is not slowed down.
-constexpr raft::Duration kOverrunCredit = std::chrono::milliseconds(750);
 constexpr std::chrono::duration<double> kTimeToWiden{3};
 constexpr std::uint64_t kLongFlushBytes = 32 << 20;
 // Large writes then get a turn. It starts narrow, because the followers' flushes may end later.
@@ -20,11 +18,10 @@ void WritePacer::OnApplied(WriteScheduler::Expense expense, raft::Duration elaps
   if (written_bytes >= kLongFlushBytes) long_flush_until_ = now + kMaxFlushWait;
   if (expense == WriteScheduler::Expense::kBulk) {
     bulk_from_ = now + std::min(kMaxRest, 2 * elapsed);
-    overrun_from_ = std::max(overrun_from_, now + std::min(kMaxRest / 2, elapsed));
+    overruns_.RestUntil(now + std::min(kMaxRest / 2, elapsed));
     flush_seen_at_ = raft::Time::max();
   } else if (expense == WriteScheduler::Expense::kOverrun) {
-    overrun_from_ =
-        std::min(std::max(overrun_from_, now - kOverrunCredit) + 5 * elapsed, now + kMaxRest);
+    overruns_.Charge(elapsed, now);
   }
 }
 
@@ -54,7 +51,7 @@ WriteScheduler::OpenLanes WritePacer::Open(bool flushing, raft::Time now) {
   const bool rested = now >= bulk_from_;
   flush_seen_at_ = rested && flushing ? std::min(flush_seen_at_, now) : raft::Time::max();
   return {.large = large,
-          .overrun = now >= overrun_from_,
+          .overrun = !overruns_.IsUsedUp(now),
           .bulk = rested && (!flushing || now - flush_seen_at_ >= kMaxFlushWait),
           .width = WidthAt(now)};
 }

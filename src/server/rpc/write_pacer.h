@@ -7,13 +7,14 @@
 #include <optional>
 
 #include "raft/types.h"
+#include "src/server/rpc/overrun_share.h"
 #include "src/server/rpc/write_scheduler.h"
 
 namespace quorate::server {
 
 class WritePacer {
  public:
-  static constexpr raft::Duration kMaxRest = std::chrono::seconds(2);
+  static constexpr raft::Duration kMaxRest = OverrunShare::kMaxRest;
   static constexpr raft::Duration kMaxFlushWait = std::chrono::seconds(3);
   // Committed entries should wait no longer for the applier. A longer backlog adds no throughput.
   static constexpr raft::Duration kTargetBacklog = std::chrono::milliseconds(40);
@@ -44,11 +45,11 @@ class WritePacer {
   void Narrow(double width, raft::Time now);
 
   std::optional<Probe> probe_;
+  OverrunShare overruns_;
   double width_ = 1;
   raft::Time narrowed_at_{0};
   // The ends of the rests.
   raft::Time large_from_ = raft::Time::min();
-  raft::Time overrun_from_ = raft::Time::min();
   raft::Time bulk_from_ = raft::Time::min();
   raft::Time long_flush_until_ = raft::Time::min();  // large writes wait for it no longer
   raft::Time flush_seen_at_ = raft::Time::max();     // the bulk lane has waited since then

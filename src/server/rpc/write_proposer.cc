@@ -226,10 +226,10 @@ void WriteProposer::ProposeQueued() {
 void WriteProposer::StartQueued(const WriteScheduler::Start& start, raft::Time now) {
   PendingRequest* const pending = deps_.requests.Find(start.ticket);
   if (pending != nullptr && WaitsForReader(*pending, deps_.limits)) {
-    pending->scheduled->paused_since = std::min(pending->scheduled->paused_since, now);
+    pending->scheduled->paused = true;
     scheduler_.Pause(start.ticket);
   } else if (pending != nullptr && Revalidate(*pending, now)) {
-    pending->scheduled->paused_since = raft::Time::max();
+    pending->scheduled->paused = false;
     Propose(*pending, queued_command_, pending->scheduled->command, start);
   } else {
     Drop(start.ticket);
@@ -300,10 +300,10 @@ bool WriteProposer::OnAttempt(std::uint64_t ticket, const storage::Applied& appl
   const storage::Work& work = applied.work;
   const WriteUsage used = UsedBy(applied);
   deps_.metrics.write_rows += work.rows_read + work.rows_written;
+  // Most writes read nothing, and need no clock.
+  const raft::Time now = used.total > 0 || applied.elapsed_us > 0 ? BootTime() : raft::Time();
   if (applied.elapsed_us > 0) {
-    const raft::Time now = BootTime();
-    pacer_.OnApplied(scheduler_.ExpenseOf(ticket, used), raft::Duration(applied.elapsed_us), now,
-                     work.bytes_written);
+    pacer_.OnApplied(scheduler_.ExpenseOf(ticket), used.elapsed, now, work.bytes_written);
     UpdateOpenLanes(now);
   }
   const std::uint64_t paid = pending == nullptr ? 0 : pending->request.bytes;
@@ -315,7 +315,7 @@ bool WriteProposer::OnAttempt(std::uint64_t ticket, const storage::Applied& appl
     }
   }
   if (applied.outcome != storage::Outcome::kDeferred) {
-    scheduler_.Finish(ticket, used);
+    scheduler_.Finish(ticket, used, now);
     gate_.End(ticket, reached_log);
     return false;
   }
@@ -325,7 +325,7 @@ bool WriteProposer::OnAttempt(std::uint64_t ticket, const storage::Applied& appl
 }
 
 std::vector<Renewal> WriteProposer::HeldRenewals() const {
-  return CollectHeldRenewals(deps_.requests, deps_.limits, BootTime());
+  return CollectHeldRenewals(deps_.requests, deps_.limits);
 }
 
 }  // namespace quorate::server

@@ -82,19 +82,22 @@ bool WriteScheduler::IsOpen(LaneId lane) const {
   return lane <= kSmall || (open_.large && lanes_[kBulk].IsIdle() && !draining_);
 }
 
-WriteScheduler::Expense WriteScheduler::ExpenseOf(Ticket ticket, WriteUsage used) const {
+WriteScheduler::Expense WriteScheduler::ExpenseOf(Ticket ticket) const {
   const auto found = running_.find(ticket);
   if (found == running_.end()) return Expense::kOrdinary;
-  const auto [lane, cost] = found->second.charge;
+  const LaneId lane = found->second.charge.lane;
   if (lane == kBulk) return Expense::kBulk;
-  const bool carried = carry_over_ && FarExceeds(used.priced, cost + found->second.bonus);
-  return lane == kOverrun || carried ? Expense::kOverrun : Expense::kOrdinary;
+  return lane == kOverrun ? Expense::kOverrun : Expense::kOrdinary;
 }
 
-// The chain's balance pays for reads, unless overruns have used up their share of the applier.
-std::uint64_t WriteScheduler::PaidBy(const Running& running, WriteUsage used) const {
-  const bool carried = carry_over_ && open_.overrun && running.allowance != 0;
-  return std::max(running.charge.cost + running.bonus, carried ? used.priced : 0);
+// Returns false if much of the work remains unpaid. The chain's balance pays only for reads, and
+// only within the user's share of the applier.
+bool WriteScheduler::PayFor(const Running& running, WriteUsage used, raft::Time now) const {
+  if (!FarExceeds(used.total, running.charge.cost + running.bonus)) return true;
+  if (!carry_over_ || running.allowance == 0 || FarExceeds(used.total, used.priced)) return false;
+  OverrunShare& share = running.queue->user->carried;
+  share.Charge(used.elapsed, now);
+  return !share.IsUsedUp(now);
 }
 
 const std::string* WriteScheduler::UserOf(Ticket ticket) const {
@@ -102,14 +105,14 @@ const std::string* WriteScheduler::UserOf(Ticket ticket) const {
   return found == running_.end() ? nullptr : &found->second.queue->key->first.user;
 }
 
-void WriteScheduler::Finish(Ticket ticket, WriteUsage used) {
+void WriteScheduler::Finish(Ticket ticket, WriteUsage used, raft::Time now) {
   const std::optional<Running> ended = Release(ticket);
   if (!ended) return;
   Queue& queue = *ended->queue;
   const std::uint64_t needed =
       2 * used.total - std::min(2 * used.total, ended->write.demand.allowance);
   // Work that no allowance has paid for makes the sender's next writes dearer.
-  const bool unpaid = FarExceeds(used.total, PaidBy(*ended, used));
+  const bool unpaid = !PayFor(*ended, used, now);
   queue.surcharge = std::clamp(needed, LoweredSurcharge(queue.surcharge),
                                unpaid ? kMaxLargeCost : queue.surcharge);
   Update(queue);

@@ -18,6 +18,7 @@
 #include <unordered_map>
 #include <vector>
 
+#include "src/server/rpc/overrun_share.h"
 #include "src/server/rpc/write_demand.h"
 #include "src/server/rpc/write_lane.h"
 
@@ -65,7 +66,7 @@ class WriteScheduler {
 
   // Each started write ends with one of these three. Unknown tickets are ignored.
   // It was executed, rejected or dropped.
-  void Finish(Ticket ticket, WriteUsage used = {});
+  void Finish(Ticket ticket, WriteUsage used = {}, raft::Time now = {});
   // It is queued again. `exceeded` is false if it only followed a deferred write in its chain.
   // Returns false if the ticket is unknown.
   bool Defer(Ticket ticket, bool exceeded, WriteUsage used = {});
@@ -77,7 +78,7 @@ class WriteScheduler {
 
   // Returns null unless the write has started.
   const std::string* UserOf(Ticket ticket) const;
-  Expense ExpenseOf(Ticket ticket, WriteUsage used = {}) const;
+  Expense ExpenseOf(Ticket ticket) const;
   std::size_t queued() const { return queued_; }
 
  private:
@@ -94,6 +95,7 @@ class WriteScheduler {
   struct User {
     std::array<Lane::Share, kLaneCount> shares{};
     std::size_t queues = 0;
+    OverrunShare carried;  // the time of expensive writes that a chain's balance paid for
   };
   // An unordered sender has a queue for each kind of write.
   using QueueKey = std::pair<Sender, int>;
@@ -125,7 +127,7 @@ class WriteScheduler {
 
   static Charge ChargeOf(const Write& write, std::uint64_t surcharge);
   bool IsOpen(LaneId lane) const;
-  std::uint64_t PaidBy(const Running& running, WriteUsage used) const;
+  bool PayFor(const Running& running, WriteUsage used, raft::Time now) const;
   void GiveAllowance(Running& running);
   Queue& QueueOf(const Sender& sender, const Write& write);
   Start Run(Queue& queue, const Write& write);

@@ -283,8 +283,12 @@ bool WriteHandler::MayShowLength(const PendingRequest& pending,
 // A read can be rejected when its turn comes, but an applied write cannot. A client that lets long
 // replies pile up is therefore disconnected, which tells it that the outcome is unknown. A
 // gateway's connection stays open for its other callers, and its queued writes wait instead.
+// With carried allowances, one window of writes can return more than this limit before any client
+// could read it. The next window waits for the reader, and the memory account remains the limit.
 bool WriteHandler::CloseIfRepliesUnread(const Request& request, const storage::Applied& applied) {
   if (applied.result.empty() || request.client->memory->is_gateway() || !request.client->connection)
+    return false;
+  if (deps_.replica.core().configuration().feature_version >= raft::feature::kMixedWrites)
     return false;
   const std::size_t queued = request.client->connection->queued_bytes();
   // Replies to reads may fill the limit, which must not end the connection at the next small write.

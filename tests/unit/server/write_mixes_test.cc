@@ -1,6 +1,7 @@
 // Mixes of cheap and expensive writes share their allowances, within the same bounds on work.
 #include <gtest/gtest.h>
 
+#include <chrono>
 #include <cstdint>
 #include <random>
 #include <vector>
@@ -82,17 +83,17 @@ TEST(WriteMixes, ALongChainCannotSaveUpForABulkWrite) {
   EXPECT_EQ(leader.scheduler.ExpenseOf(2'000), WriteScheduler::Expense::kBulk);
 }
 
-TEST(WriteMixes, CarriedWorkIsPacedLikeAnOverrun) {
-  for (const bool resting : {false, true}) {
-    ModelLeader leader;
-    leader.scheduler.SetOpenLanes({.overrun = !resting});
-    leader.Add({1}, 100, kCheap);
-    leader.Add({1}, 2, kCheap, kMegabyte);
-    EXPECT_EQ(leader.scheduler.ExpenseOf(100, {kMegabyte, kMegabyte}),
-              WriteScheduler::Expense::kOverrun);
-    leader.Commit(101);
-    leader.Add({1}, 1, kCheap);
-    EXPECT_EQ(leader.LastIsInLog(), !resting);
+TEST(WriteMixes, OnlyAUserWhoseCarriedWorkKeepsTheApplierBusyMustRest) {
+  using namespace std::chrono_literals;
+  ModelLeader leader;
+  leader.scheduler.SetOpenLanes({.overrun = false});
+  for (const bool heavy : {true, false}) {
+    const WriteScheduler::Sender sender{.user = heavy ? "guest" : "shop"};
+    leader.Add(sender, 100, kCheap);
+    leader.scheduler.Finish(leader.log.back().ticket, {kMegabyte, kMegabyte, heavy ? 200ms : 2ms},
+                            1h);
+    leader.Add(sender, 1, kCheap);
+    EXPECT_EQ(leader.LastIsInLog(), !heavy);
   }
 }
 
