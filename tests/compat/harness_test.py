@@ -19,6 +19,8 @@ class Commands(unittest.TestCase):
     def test_the_workload_and_the_faults_for_links(self):
         plan, _ = command_line.test_plan(command_line.parse("test --simulate -w everyday --seed 7".split()))
         self.assertIn("everyday", plan.arguments())
+        plan, _ = command_line.test_plan(command_line.parse("test --simulate -w everyday --above-ceiling --old /old".split()))
+        self.assertLessEqual({"--above-ceiling", "/old"}, set(plan.arguments()))
         for names in ("transfers", "narrow,mtu,silence"):
             plan, _ = command_line.test_plan(command_line.parse(f"test --simulate -n {names} --time 600 --seed 7".split()))
             self.assertEqual({one.name for one in test.schedule(plan)}, {"narrow", "mtu", "silence"})

@@ -5,11 +5,11 @@ add_test(NAME layers COMMAND ${Python3_EXECUTABLE} -u ${CMAKE_CURRENT_SOURCE_DIR
 add_test(NAME portability COMMAND ${Python3_EXECUTABLE} -u ${CMAKE_CURRENT_SOURCE_DIR}/portability_test.py -v)
 add_test(NAME platform_all COMMAND ${Python3_EXECUTABLE} -u ${CMAKE_CURRENT_SOURCE_DIR}/platform_all_test.py -v)
 add_test(NAME run_script COMMAND ${Python3_EXECUTABLE} -u ${CMAKE_CURRENT_SOURCE_DIR}/run_script_test.py -v)
-foreach(test rebuild test_report test_targets)
+foreach(test rebuild test_report test_targets upgrade_comparison)
   add_test(NAME ${test} COMMAND ${Python3_EXECUTABLE} -B -u ${CMAKE_CURRENT_SOURCE_DIR}/${test}_test.py -v)
 endforeach()
 quorate_quick_tests(layers portability)
-quorate_test_needs(ccache_launcher layers platform_all portability rebuild run_script test_report test_targets)
+quorate_test_needs(ccache_launcher layers platform_all portability rebuild run_script test_report test_targets upgrade_comparison)
 # Checks that each target still compiles as one file, as in a first build. See cmake/Targets.cmake.
 add_test(NAME as_one COMMAND ${CMAKE_COMMAND} --build ${CMAKE_BINARY_DIR} --target as_one)
 set_tests_properties(as_one PROPERTIES TIMEOUT 900)

@@ -4,11 +4,14 @@
 Each test upgrades with a hold, rolls back, upgrades again, releases the hold and ends with `quorate verify`. It takes about a
 minute. The older releases are built once from the git history, with the system's libraries, and kept in build/releases.
 The tests of mixed clusters in tests/compat and tests/etcd run too, each with its own release.
+Finally, the same seeds of the workload everyday run on this build, on b9b3c01 and on 76c4b28. That comparison fails if only an
+older release serves a load.
 QUORATE_BIN names a directory with the current programs, which are otherwise built.
 Examples:
   ./run platform upgrade
   ./run platform upgrade --seeds 1 2 3 4 5
   ./run platform upgrade --from 40d7a68 --seeds 7
+  ./run platform upgrade --only-comparison --loads 10
 """
 
 import argparse
@@ -21,9 +24,12 @@ import tempfile
 from datetime import datetime
 from pathlib import Path
 
+import upgrade_comparison
+
 ROOT = Path(__file__).resolve().parents[2]
 CACHE = ROOT / "build/releases"
 RELEASES = {"21fcfb9": 7, "40d7a68": 11, "b9b3c01": 15, "76c4b28": 19}  # commit: its feature version
+COMPARED_RELEASES = ("b9b3c01", "76c4b28")
 # Each script asks for its release, and fails if that is not built.
 MIXED_RELEASE_TESTS = {"tests/compat/mixed_cluster_test.py": "21fcfb9", "tests/etcd/token_upgrade_test.py": "40d7a68",
                        "tests/compat/late_rollback_test.py": "40d7a68", "tests/compat/older_links_test.py": "76c4b28"}
@@ -74,17 +80,32 @@ def run_mixed_release_test(script: str, commit: str) -> str:
     return f"FAILED with exit code {code}" if code else ""
 
 
+def compare_releases(commits: list[str], loads: int) -> dict[str, str]:
+    """Returns what is wrong for each release, if anything."""
+    releases = {commit: build(commit) for commit in commits if commit in COMPARED_RELEASES}
+    out = ROOT / "store" / f"{datetime.now():%Y%m%dT%H%M%S}-comparison"
+    return upgrade_comparison.compare(ROOT / "jepsen/run", releases, loads, out) if releases else {}
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--from", dest="commits", nargs="+", choices=RELEASES, default=list(RELEASES), help="default: all")
     parser.add_argument("--seeds", nargs="+", type=int, default=[1], metavar="SEED", help="one test for each (default: 1)")
+    parser.add_argument("--only-comparison", action="store_true", help="compare the releases, and skip the upgrades")
+    parser.add_argument("--loads", type=int, default=50, metavar="N",
+                        help="compare this many seeds, and a fifth as many above the scheduler's ceiling (default: 50)")
     options = parser.parse_args()
+    if options.only_comparison and not set(options.commits) & set(COMPARED_RELEASES):
+        parser.error(f"only {' and '.join(COMPARED_RELEASES)} can be compared")
+    upgraded = [] if options.only_comparison else options.commits
     try:
         print("upgrade: preparing the dependencies and the current programs", flush=True)
         subprocess.run([*HARNESS, "--help"], stdout=subprocess.DEVNULL, check=True)
-        problems = {(commit, f"seed {seed}"): run_test(commit, seed) for commit in options.commits for seed in options.seeds}
+        problems = {(commit, f"seed {seed}"): run_test(commit, seed) for commit in upgraded for seed in options.seeds}
         problems |= {(commit, script): run_mixed_release_test(script, commit)
-                     for script, commit in MIXED_RELEASE_TESTS.items() if commit in options.commits}
+                     for script, commit in MIXED_RELEASE_TESTS.items() if commit in upgraded}
+        problems |= {(commit, "comparison"): problem
+                     for commit, problem in compare_releases(options.commits, options.loads).items()}
     except (subprocess.CalledProcessError, FileNotFoundError) as error:
         sys.exit(f"upgrade: {error}")
     except KeyboardInterrupt:

@@ -5,10 +5,10 @@ import json
 import unittest
 
 from harness import VALID
-from harness.everyday.scenario import PORTS
+from harness.everyday.scenario import PORTS, of_seed
 from simulation_support import SimulationTest
 
-RULES = {"served", "held", "leader", "ready", "copies"}
+RULES = {"served", "held", "leader", "ready", "copies", "entries"}
 
 
 class Everyday(SimulationTest):
@@ -19,6 +19,14 @@ class Everyday(SimulationTest):
         self.assertEqual({entry["who"] for entry in journal if entry["f"] == "hold"}, set(PORTS))
         self.assertEqual({entry["who"] for entry in journal if entry.get("key", "").startswith("values/")}, set(PORTS))
         self.assertIn("Entries are sent once", (out / "report.html").read_text())
+
+    def test_etcd_callers_reach_the_global_keys_under_a_history_prefix(self):
+        chosen = next(one for one in map(of_seed, range(1000)) if one.service_port == "etcd" and one.root and one.global_share)
+        out, _ = self.harness(f"test -w everyday --simulate --seed {chosen.seed} --time 3", VALID)
+        journal = [json.loads(line) for line in (out / "everyday.jsonl").read_text().splitlines()]
+        waits = [entry["at"] - entry["invoked"] for entry in journal
+                 if entry["who"] == "etcd" and entry.get("call") == "put" and "/global/" in entry["key"]]
+        self.assertGreaterEqual(min(waits), 1000 * chosen.global_wait_ms)
 
     def test_a_search_adds_no_faults(self):
         _, results = self.harness("search -w everyday --seeds 7..8 --time 6", VALID)

@@ -50,7 +50,8 @@ class Client:
 
     def _exchange(self, batch: list[Call]) -> None:
         """A failure closes the connection, so the rest of the batch has no outcome."""
-        replies, sent = self._port.exchange(batch), self._journal.now()
+        relative = [call._replace(key=call.key.removeprefix(self._caller["root"])) for call in batch]
+        replies, sent = self._port.exchange(relative), self._journal.now()
         for call in batch:
             with self._recorded(call.operation, call.key, None if self._port.in_order else sent) as entry:
                 next(replies)

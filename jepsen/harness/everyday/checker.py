@@ -27,10 +27,10 @@ def check(journal: list[Json], deadline: float) -> list[Json]:
             outcome.counted_row("leader", _leader_changes(spans), len(spans), "members kept their leader and term"),
             outcome.counted_row("ready", _failed_probes(probes), len(probes), "probes found the leader ready"),
             _copies_row(spans),
-            _entries_row(spans, notices=sum(is_write_under(one["prefix"], call) for one in kinds["global"] for call in calls))]
+            _entries_row(spans, notices=sum(_is_write_under(one["prefix"], call) for one in kinds["global"] for call in calls))]
 
 
-def is_write_under(prefix: str, call: Json) -> bool:
+def _is_write_under(prefix: str, call: Json) -> bool:
     return bool(call["key"].startswith(prefix)) and OPERATIONS[call["call"]].writes
 
 
@@ -75,7 +75,8 @@ def _entries_row(spans: list[Span], notices: int) -> Json:
     excess = ((sample, f"{writes:,.0f} writes took {entries:,} log entries apart from notices, or {entries / writes:.2f} each")
               for sample, entries, writes in counts if entries > MAX_ENTRIES * writes)
     most = max((entries / writes for _, entries, writes in counts), default=0)
-    return outcome.counted_row("entries", excess, round(sum(writes for _, _, writes in counts)), f"writes took {most:.2f} log entries each")
+    return outcome.counted_row("entries", excess, round(sum(writes for _, _, writes in counts)),
+                               f"writes took {most:.2f} log entries each")
 
 
 def _copies_row(spans: list[Span]) -> Json:

@@ -18,7 +18,8 @@ ROUTES = {"put": "PUT /v1/keys/{}", "get": "GET /v1/keys/{}", "eventual-get": "G
           "list": "GET /v1/keys?prefix={}", "delete": "DELETE /v1/keys/{}", "clear": "DELETE /v1/keys?prefix={}",
           "swap": "PUT /v1/keys/{}?return-previous", "take": "DELETE /v1/keys/{}?return-previous",
           "append": "PATCH /v1/keys/{}?append", "increment": "PATCH /v1/keys/{}?incr=1",
-          "local-get": "GET /v1/keys/{}?read=strong-local", **dict.fromkeys(("transaction", "compare", "fetch", "count"), TRANSACTION)}
+          "local-get": "GET /v1/keys/{}?read=strong-local",
+          **dict.fromkeys(("transaction", "compare", "fetch", "count"), TRANSACTION)}
 LEASED_KEY = "/v1/keys/held/http"
 ABSENT = ("KEY_NOT_FOUND", "LEASE_NOT_FOUND")
 
@@ -74,7 +75,8 @@ class HttpPort:
 
     def exchange(self, calls: list[Call]) -> Iterator[None]:
         connection = self._connect()
-        first, *others = [self._request(ROUTES[call.operation].format(call.key), _body(call), call.idempotency_key) for call in calls]
+        first, *others = [self._request(ROUTES[call.operation].format(call.key), _body(call), call.idempotency_key)
+                          for call in calls]
         connection.send(first)
         if others:  # The node reads them only while this thread reads the replies.
             threading.Thread(target=lambda: list(map(connection.send, others)), daemon=True).start()

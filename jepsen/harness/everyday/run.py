@@ -85,7 +85,8 @@ class Run:
         common = {"origin_us": self._recording.origin_us, "start_us": self._recording.now_us(), "seconds": self._plan.seconds,
                   "deadline": self._scenario.deadline, "ttl": self._scenario.ttl}
         for ports, command in PROGRAMS.items():
-            self._spawn(ports[0], command, common | {"callers": [self._addressed(one) for one in self._callers if one.port in ports]})
+            callers = [self._addressed(one) for one in self._callers if one.port in ports]
+            self._spawn(ports[0], command, common | {"callers": callers})
         self._prober.start()
 
     def conclude(self) -> list[Json]:
@@ -127,6 +128,7 @@ class Run:
         node = self._cluster[caller.node]
         ports = {NATIVE: node.client_port, HTTP: node.http_port, ETCD: node.etcd_port}
         return vars(caller) | {"host": node.host, "port_number": ports[caller.port],
+                               "root": self._scenario.root if caller.port == ETCD else "",  # which that port adds to each key
                                "calls": [call.at_version(self._feature_version) for call in caller.calls]}
 
     def _spawn(self, name: str, command: list[str], settings: Json) -> None:
@@ -147,8 +149,8 @@ class Run:
         for node in self._cluster:
             status, metrics = node.status() or {}, node.http("/metrics")[1]
             counters = {direction: float(value) for direction, value in ENTRY_BYTES.findall(metrics)}
-            self._record("node", node, term=status.get("term"), leader=status.get("leader"), last_index=status.get("last_index", 0),
-                         writes=sum(map(float, WRITES.findall(metrics))), **counters)
+            self._record("node", node, term=status.get("term"), leader=status.get("leader"),
+                         last_index=status.get("last_index", 0), writes=sum(map(float, WRITES.findall(metrics))), **counters)
 
     def _probe_readiness(self) -> None:
         """A follower is rightly unready while a burst leaves it more than two seconds behind the majority."""

@@ -84,7 +84,9 @@ class Scenario:
     stream_share: float             # of the capacity, at most
     stream_rate: int                # calls per second, at most
     burst_seconds: float            # of the capacity, at most
+    stream_calls: int = 200             # in a round, at most. This bounds the CPU time
     service_port: str | None = None     # of a busy service, which sends most calls through one node
+    service_depth: int = 0              # its calls in flight
     hidden_kinds: tuple[str, ...] = ()  # of hidden.KINDS
     document_size: int = 0
     stream_hidden_share: float = 0      # of the calls, at most
@@ -168,12 +170,13 @@ class Scenario:
                 f"values of {self.sizes[0]}, {self.sizes[1]} and ({self.large_share:.0%}) {self.sizes[2]} bytes",
                 f"a stream of up to {self.stream_rate} calls a second and {self.stream_share:.0%} of the narrowest link; "
                 f"bursts of up to {self.burst_bytes:,} bytes; deadlines of {self.deadline} s; TTLs of {self.ttl} s",
-                *self.describe_writes()]
+                *self._describe_writes()]
 
-    def describe_writes(self) -> list[str]:
-        parts = ((self.service_port, f"a busy service on the {self.service_port} port"),
-                 (self.hidden_kinds, f"hidden work ({', '.join(self.hidden_kinds)}) in up to {self.stream_hidden_share:.0%} of the "
-                                     f"stream and {self.burst_hidden_share:.0%} of a burst, with documents of {self.document_size} bytes"),
+    def _describe_writes(self) -> list[str]:
+        parts = ((self.service_port, f"a busy service with {self.service_depth} calls in flight on the {self.service_port} port"),
+                 (self.hidden_kinds, f"hidden work ({', '.join(self.hidden_kinds)}) in up to {self.stream_hidden_share:.0%} "
+                                     f"of the stream and {self.burst_hidden_share:.0%} of a burst, "
+                                     f"with documents of {self.document_size} bytes"),
                  (self.global_share, f"{self.global_share:.0%} global keys with a wait of {self.global_wait_ms} ms"),
                  (self.idempotent_share, f"idempotency keys on {self.idempotent_share:.0%} of the writes"))
         return [text for chosen, text in parts if chosen]
@@ -205,13 +208,18 @@ def _with_service(scenario: Scenario, chance: random.Random) -> Scenario:
 def _mixed_stream(scenario: Scenario, chance: random.Random) -> Scenario:
     """The service only writes. One kind of its hidden work lasts, because it consumes neither the stock nor the links."""
     kinds = dict.fromkeys((chance.choice(("compare", "compare", "count")), *scenario.hidden_kinds[1:]))
-    return replace(scenario, operations=tuple(name for name in scenario.operations if OPERATIONS[name].writes),
+    distance = chance.choice((0, 65, 65))  # Between nearby members, few writes are in flight behind a deferred one.
+    links = tuple(link._replace(round_trip_ms=max(link.round_trip_ms, distance)) for link in scenario.member_links)
+    return replace(scenario, member_links=links, stream_calls=800, service_depth=100 if scenario.service_port == HTTP else 256,
+                   operations=tuple(name for name in scenario.operations if OPERATIONS[name].writes),
                    hidden_kinds=tuple(kinds), burst_hidden_share=0.04, burst_seconds=SMALL_BURST_BYTES / scenario.capacity)
 
 
 def _large_results(scenario: Scenario, chance: random.Random) -> Scenario:
     """The service's workers all ask for a document at once, and the links carry more results than a session stores."""
-    return replace(scenario, hidden_kinds=(chance.choice(("take", "swap", "fetch")),), burst_hidden_share=1, burst_seconds=3,
+    return replace(scenario, hidden_kinds=(chance.choice(("take", "swap", "fetch", "fetch")),),
+                   service_depth=60 if scenario.service_port == HTTP else 128, stream_calls=200,
+                   burst_hidden_share=1, burst_seconds=3, document_size=max(scenario.document_size, 300_000),
                    member_links=tuple(link._replace(mbit=max(link.mbit, 30)) for link in scenario.member_links),
                    client_link=scenario.client_link._replace(mbit=max(scenario.client_link.mbit, 30)))
 
@@ -220,7 +228,8 @@ def _above_ceiling(scenario: Scenario, chance: random.Random) -> Scenario:
     """A stream at up to four times the ceiling, which is a low rate only between distant members."""
     return replace(scenario, member_links=(Link(100, chance.choice((65, 140))),) * 3, client_link=Link(1000, 0),
                    hidden_kinds=(chance.choice(("compare", "count")),), document_size=max(hidden.DOCUMENT_SIZES),
-                   stream_rate=1000, stream_hidden_share=0.5, ceiling_share=4, global_share=0)
+                   operations=("put", "increment"), sizes=SMALL_SIZES, service_depth=256, burst_seconds=0,
+                   stream_rate=1000, stream_calls=1500, stream_hidden_share=0.5, ceiling_share=4, global_share=0)
 
 
 def _plain(seed: int) -> Scenario:

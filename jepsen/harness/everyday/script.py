@@ -16,15 +16,13 @@ START = 1            # seconds before the first round, in which the leases and l
 ROUND = 10           # seconds. The largest burst drains in half of that, despite the stream
 CALL_OVERHEAD = 300  # bytes on a link besides the values: a key, headers and a certificate
 PIPELINE_DEPTH = 8   # calls that a pipelined caller has in flight
-SERVICE_DEPTH = 128  # the same for a busy service: enough for 500 calls a second between members 65 ms apart
 FOLDER_KEYS = 8      # so few that calls meet on the same keys
 MAX_FOLDER_BYTES = 3 << 20  # Its list fits into a burst on the narrowest link.
 # These limits of each round bound a seed's CPU time. The stream keeps its rate, and ends early.
-MAX_STREAM_BYTES, MAX_STREAM_CALLS, MAX_BURST_CALLS = 4_200_000, 200, 400
-MAX_SERVICE_CALLS = 600  # of a stream with a busy service, whose values are small
-MAX_BURST_WORK = 2.0     # ceilings of hidden work
-# The stock that a stream and a burst may consume, in ceilings. A service's burst can take twice the results that a session stores.
-CONSUMABLE, SERVICE_CONSUMABLE = (0.1, 0.1), (0.25, 0.7)
+MAX_STREAM_BYTES, MAX_BURST_CALLS = 4_200_000, 400
+MAX_BURST_WORK = 2.0  # ceilings of hidden work
+# The stock that a stream and a burst may consume, in ceilings. A service's burst can take over 8 MB.
+CONSUMABLE, SERVICE_CONSUMABLE = (0.1, 0.1), (0.1, 0.7)
 IDEMPOTENCY_VERSION, GLOBAL_VERSION = 17, 18  # feature versions
 
 
@@ -40,8 +38,8 @@ class Call(NamedTuple):
 
     def at_version(self, feature_version: int) -> "Call":
         """The same call without the features that an older release lacks."""
-        return self._replace(operation="get" if self.operation == "local-get" and feature_version < GLOBAL_VERSION else self.operation,
-                             idempotency_key=self.idempotency_key if feature_version >= IDEMPOTENCY_VERSION else "")
+        call = self if feature_version >= IDEMPOTENCY_VERSION else self._replace(idempotency_key="")
+        return call._replace(operation="get") if call.operation == "local-get" and feature_version < GLOBAL_VERSION else call
 
 
 @dataclass
@@ -74,8 +72,9 @@ def _choose_callers(scenario: Scenario, chance: random.Random) -> list[Caller]:
     if not scenario.service_port:
         return callers
     # An HTTP connection executes one call at a time, so that service has a pool of them.
-    node, depth = chance.randint(1, scenario.members), 1 if scenario.service_port == HTTP else SERVICE_DEPTH
-    return callers + [Caller(scenario.service_port, node, depth, chance.random() < 0.5) for _ in range(SERVICE_DEPTH // depth)]
+    node, depth = chance.randint(1, scenario.members), 1 if scenario.service_port == HTTP else scenario.service_depth
+    return callers + [Caller(scenario.service_port, node, depth, chance.random() < 0.5)
+                      for _ in range(scenario.service_depth // depth)]
 
 
 class _Budget(NamedTuple):
@@ -113,10 +112,10 @@ class _Writer:
         scenario, due = self._scenario, start
         rate, work_rate = scenario.stream_share * scenario.capacity, scenario.ceiling_share / scenario.commit_round_trip
         latency = scenario.write_latency + scenario.global_share * scenario.global_delay
-        pause = max(1 / scenario.stream_rate, 2 * latency / (SERVICE_DEPTH if scenario.service_port else scenario.callers))
+        pause = max(1 / scenario.stream_rate, 2 * latency / (scenario.service_depth or scenario.callers))
         left, largest = MAX_STREAM_BYTES, CALL_OVERHEAD + scenario.largest_value
         rested = start  # Each call with hidden work is followed by enough time without any.
-        for _ in range(MAX_SERVICE_CALLS if scenario.service_port else MAX_STREAM_CALLS):
+        for _ in range(scenario.stream_calls):
             remaining = start + ROUND - due
             budget = _Budget(min(left, remaining * rate, largest), remaining * work_rate if due >= rested else 0,
                              scenario.stream_hidden_share)
@@ -136,7 +135,8 @@ class _Writer:
         self._chance.shuffle(turns)
         for done, caller in enumerate(turns):
             large_put = scenario.large_share > 0 and left >= (len(turns) - done) * max(scenario.sizes)
-            if call := self._add_call(caller, due, _Budget(left, work, 0 if large_put else scenario.burst_hidden_share, large_put)):
+            budget = _Budget(left, work, 0 if large_put else scenario.burst_hidden_share, large_put)
+            if call := self._add_call(caller, due, budget):
                 left, work = left - call.cost, work - call.work
 
     def _add_call(self, caller: Caller, due: float, budget: _Budget) -> Call | None:

@@ -4,16 +4,17 @@ import collections
 import unittest
 
 from harness import HarnessError, plan as plans
-from harness.everyday import checker, scenario as scenarios, script
+from harness.everyday import checker, hidden, scenario as scenarios, script
 from harness.simulation import search
 from wire import MAX_VALUE_BYTES
 
 SECOND, DEADLINE = 10**6, 3
-SCENARIOS = [scenarios.of_seed(seed) for seed in range(1, 61)]
+SCENARIOS = [scenarios.of_seed(seed) for seed in range(1, 101)]
 
 
-def sample(node, received, appended):
-    return {"f": "node", "node": node, "term": 2, "leader": 1, "received": received, "appended": appended}
+def sample(node, received, appended, last_index=10, writes=5):
+    return {"f": "node", "node": node, "term": 2, "leader": 1, "received": received, "appended": appended,
+            "last_index": last_index, "writes": writes}
 
 
 def journal(**changes):
@@ -22,7 +23,9 @@ def journal(**changes):
                "call": {"f": "call", "who": "http", "call": "put", "key": "k", "invoked": SECOND, "error": ""},
                "hold": {"f": "hold", "who": "native", "what": "lock", "held": True},
                "probe": {"f": "probe", "node": 2, "error": ""},
-               "leader": sample(1, 0, 1500), "follower": sample(2, 10_300, 1500)}
+               "prefix": {"f": "global", "prefix": "global/"},
+               "announced": {"f": "call", "who": "etcd", "call": "put", "key": "global/k", "invoked": SECOND, "error": ""},
+               "leader": sample(1, 0, 1500, last_index=161, writes=105), "follower": sample(2, 10_300, 1500)}
     return [{"at": (1 + DEADLINE) * SECOND, **entry, **changes.get(name, {})} for name, entry in entries.items()]
 
 
@@ -38,19 +41,25 @@ class Rules(unittest.TestCase):
         for rule, changes in (("served", {"call": {"error": "status 503"}}), ("served", {"call": {"invoked": SECOND - 1}}),
                               ("held", {"hold": {"held": False}}), ("ready", {"probe": {"error": "status 503"}}),
                               ("leader", {"follower": {"leader": 0}}), ("leader", {"leader": {"term": 3}}),
+                              ("entries", {"leader": {"last_index": 162}}), ("entries", {"leader": {"writes": 104}}),
+                              ("entries", {"announced": {"call": "get"}}), ("entries", {"prefix": {"prefix": "other/"}}),
                               ("copies", {"follower": {"received": 10_301}}),
                               ("copies", {"follower": {"received": 20_000, "appended": 500}})):
             with self.subTest(changes):
                 self.assertEqual(not_valid(journal(**changes)), {rule: False})
 
     def test_a_rule_without_evidence_is_unknown(self):
-        self.assertEqual(not_valid([]), dict.fromkeys(("served", "held", "leader", "ready"), "unknown"))
+        self.assertEqual(not_valid([]), dict.fromkeys(("served", "held", "leader", "ready", "entries"), "unknown"))
         self.assertEqual(not_valid(journal(follower={"received": 9000})), {"copies": "unknown"})
 
     def test_copies_are_not_checked_on_a_release_without_the_metric(self):
         older = [{name: value for name, value in entry.items() if name not in ("received", "appended")} for entry in journal()]
         self.assertEqual(not_valid(older), {})
         self.assertEqual([row["name"] for row in checker.check(older, DEADLINE) if not row["checked"]], ["copies"])
+
+
+def calls_of(callers):
+    return sorted((call for caller in callers for call in caller.calls), key=lambda call: call.due)
 
 
 class Loads(unittest.TestCase):
@@ -62,7 +71,7 @@ class Loads(unittest.TestCase):
         longest = 0
         for scenario, callers in self.scripts.items():
             busy_until = 0
-            for call in sorted(call for caller in callers for call in caller.calls):
+            for call in calls_of(callers):
                 busy_until = max(busy_until, call.due) + call.cost / scenario.capacity
                 self.assertLessEqual(3 * (busy_until - call.due), scenario.deadline, scenario)
                 longest = max(longest, busy_until - call.due)
@@ -76,11 +85,39 @@ class Loads(unittest.TestCase):
     def test_every_port_gets_all_its_operations_and_sizes(self):
         seen = collections.defaultdict(set)
         for caller in (caller for callers in self.scripts.values() for caller in callers):
-            seen[caller.port, caller.depth].update(*((call.operation, call.size) for call in caller.calls))
+            seen[caller.port, min(caller.depth, script.PIPELINE_DEPTH)].update(
+                *((call.operation, call.size) for call in caller.calls))
         for port in scenarios.PORTS:
             wanted = {1, MAX_VALUE_BYTES, *(name for name, one in scenarios.OPERATIONS.items() if port in one.ports)}
             for depth in (1, script.PIPELINE_DEPTH):
                 self.assertLessEqual(wanted, seen[port, depth])
+
+    def test_the_streams_hidden_work_stays_below_a_third_of_the_ceiling(self):
+        for scenario, callers in self.scripts.items():
+            together = collections.Counter(call.due for call in calls_of(callers))
+            stream = [call for call in calls_of(callers) if call.work and together[call.due] == 1]
+            for call, following in zip(stream, stream[1:]):
+                self.assertLessEqual(3 * call.work * scenario.commit_round_trip, following.due - call.due + 1e-9, scenario)
+
+    def test_a_load_above_the_ceiling_exceeds_it(self):
+        for scenario in (scenarios.of_seed(seed, above_ceiling=True) for seed in range(1, 11)):
+            calls = calls_of(script.write(scenario, 11))
+            round_trips = (calls[-1].due - calls[0].due) / scenario.commit_round_trip
+            self.assertGreater(sum(call.work for call in calls), 1.2 * round_trips, scenario)
+
+    def test_every_kind_of_hidden_work_finds_its_stock(self):
+        consuming, seen = {kind.operation for kind in hidden.KINDS.values() if kind.consumes}, set()
+        for callers in self.scripts.values():
+            calls, stock = calls_of(callers), script.stock_of(callers)
+            seen |= {call.operation for call in calls if call.stock}
+            for call in (call for call in calls if call.stock):
+                self.assertEqual(stock.pop(call.key) if call.operation in consuming else stock[call.key], call.stock)
+        self.assertEqual(seen, {kind.operation for kind in hidden.KINDS.values()})
+
+    def test_a_release_gets_only_the_features_that_it_has(self):
+        call = script.Call(0, "local-get", "k", 0, "key")
+        self.assertEqual([(one.operation, one.idempotency_key) for one in map(call.at_version, (16, 17, 18))],
+                         [("get", ""), ("get", "key"), ("local-get", "key")])
 
     def test_a_shorter_test_has_the_same_beginning(self):
         for short, long in zip(script.write(SCENARIOS[0], 4), self.scripts[SCENARIOS[0]], strict=True):
