@@ -11,7 +11,7 @@ from harness.everyday.script import Call
 
 def _request(call: Call) -> tuple[str, dict[str, Any]]:
     key: dict[str, Any] = {"key": call.key}
-    put = {**key, "value": value_of(call)}
+    put: dict[str, Any] = {**key, "value": value_of(call)}
     exists = {**key, "target": "MOD", "result": "GREATER", "mod_revision": 0}
     prefix = {**key, "range_end": prefix_end(call.key)}
     mark = {"request_put": {**put, "key": f"{call.key}.seen"}}
