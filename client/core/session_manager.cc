@@ -5,6 +5,7 @@
 #include <chrono>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "client/operations/sessions.h"
 #include "client/types/errors.h"
@@ -18,7 +19,7 @@ namespace {
 // A request to close a session is repeated with this timeout, so that it leaves a silent node soon.
 constexpr milliseconds kCloseTimeout{3'000};
 constexpr milliseconds kCloseRetryDelay{100};
-// A report of received results outlasts an election. If it fails, a later write frees them.
+// A report of received results outlasts an election. It is repeated if it fails.
 constexpr milliseconds kReportTimeout{10'000};
 
 milliseconds SafeTimeLeft(const SessionState& session) {
@@ -229,9 +230,18 @@ void SessionManager::SendKeepAlive(const std::shared_ptr<SessionState>& session)
 void SessionManager::ReportReceived(const std::shared_ptr<SessionState>& session) {
   if (session->closing > 0) session->received = {};
   while (!session->received.empty()) {
-    CallPtr call = MakeReportReceivedCall(session, session->received.TakeBatch());
+    const std::vector<std::uint64_t> batch = session->received.TakeBatch();
+    CallPtr call = MakeReportReceivedCall(session, batch);
     call->timeout = kReportTimeout;
-    call->handler = Handler<WriteReply>([](const Result<WriteReply>& /*reported*/) {});
+    call->handler =
+        Handler<WriteReply>([this, guard = guard_, session, batch](const Result<WriteReply>& done) {
+          const auto alive = guard.lock();
+          if (!alive || done || IsPermanent(done.error())) return;
+          const BootTime now = BootClock::now();
+          for (const std::uint64_t seq : batch) session->received.Add(seq, /*bytes=*/0, now);
+          session->received.ReportBy(now + ReceivedResults::kIdleTime);
+          keeper_.ScheduleReport(*session);
+        });
     submit_(std::move(call));
   }
 }

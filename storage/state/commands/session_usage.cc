@@ -13,6 +13,8 @@ bool WithinShare(std::size_t held, std::size_t total, std::size_t limit) {
 
 // A user with fewer bytes has not caused the shortage.
 constexpr std::size_t kSmallHolderBytes = 64 << 10;
+// What WithinShare() keeps for administrators.
+constexpr std::size_t kAdministratorBytes = kMaxTotalResponseBytes / 100;
 
 constexpr std::size_t LimitWithEighthsOfReserve(std::size_t eighths) {
   return kMaxTotalResponseBytes + kResponseReserveBytes / 8 * eighths;
@@ -23,7 +25,7 @@ constexpr std::size_t LimitWithEighthsOfReserve(std::size_t eighths) {
 bool WithinShareOfReserve(std::size_t held, std::size_t total) {
   constexpr std::size_t kTimesFree = 16;
   constexpr std::size_t kMaxHeld = kMaxTotalResponseBytes / 8 * 7;
-  constexpr std::size_t kLimit = LimitWithEighthsOfReserve(3);
+  constexpr std::size_t kLimit = LimitWithEighthsOfReserve(6);
   return total < kLimit && held < kMaxHeld && held < kTimesFree * (kLimit - total);
 }
 
@@ -68,13 +70,16 @@ bool SessionUsage::MayCacheResponse(Account account, Share share) const {
 }
 
 // Every sequential write is the oldest of its session, and the session may then stay idle. Such
-// writes get only the first part of the reserve. The rest is for those that unblock later results.
+// writes get only the first part of the reserve. The rest is for those that unblock later results,
+// and for users who hold little.
 bool SessionUsage::MayCacheOldestResponse(Account account, Share share,
                                           std::size_t session_bytes) const {
   const std::size_t total = total_.response_bytes;
   const std::size_t held = account->second.response_bytes;
   const bool unblocks = session_bytes > 0;
-  if (share == Share::kUnlimited) return total < LimitWithEighthsOfReserve(unblocks ? 8 : 4);
+  if (share == Share::kUnlimited) {
+    return total < LimitWithEighthsOfReserve(unblocks || held < kAdministratorBytes ? 8 : 2);
+  }
   if (unblocks || held < kSmallHolderBytes) return WithinShareOfReserve(held, total);
   return WithinShare(held, total, LimitWithEighthsOfReserve(1));
 }
