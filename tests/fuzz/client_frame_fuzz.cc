@@ -66,7 +66,8 @@ void CheckSessionRef(const wire::SessionRef& session) {
                                        .seq = session.seq(),
                                        .acked_below = session.acked_below(),
                                        .ordered = session.ordered(),
-                                       .incarnation = session.incarnation()});
+                                       .incarnation = session.incarnation(),
+                                       .reports_received = session.reports_received()});
   QUORATE_ASSERT(encoded.size() <= internal::kMaxSessionRefBytes, "a command has room for it");
   wire::Command command;
   QUORATE_ASSERT(command.ParseFromString(encoded), "what is put behind a command is part of it");
@@ -74,6 +75,7 @@ void CheckSessionRef(const wire::SessionRef& session) {
   QUORATE_ASSERT(again.id() == session.id() && again.seq() == session.seq() &&
                      again.acked_below() == session.acked_below() &&
                      again.ordered() == session.ordered() &&
+                     again.reports_received() == session.reports_received() &&
                      again.incarnation() == session.incarnation(),
                  "a session's numbers are encoded as protobuf would");
 }

@@ -199,7 +199,13 @@ void BurstGenerator::FillSessions() {
     due.add_id(id);
     Add().mutable_open_session()->set_ttl_us(kBurstTtlUs);
     FillSession(id);
-    Add().mutable_keep_session()->set_id(id);
+    const wire::Command last_write = commands_.back();
+    wire::KeepSession& keep = *Add().mutable_keep_session();
+    keep.set_id(id);
+    if (OneIn(3)) {
+      keep.add_received(last_write.session().seq());
+      commands_.push_back(last_write);
+    }
     if (OneIn(4)) Add().mutable_close_session()->set_id(id);
   }
   user_ = "root";

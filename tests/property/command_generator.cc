@@ -150,6 +150,7 @@ void CommandGenerator::FillSessionOperation(wire::Command& command) {
                       wire::kMaxSessionTtlUs + 1})));
   } else if (kind < 11) {
     command.mutable_keep_session()->set_id(SessionId());
+    while (!OneIn(3)) command.mutable_keep_session()->add_received(Number(Below(6)));
   } else if (kind < 14) {
     command.mutable_close_session()->set_id(SessionId());
     if (OneIn(3)) command.mutable_close_session()->set_token(OpeningToken());
@@ -379,6 +380,7 @@ void CommandGenerator::AddSession(wire::Command& command) {
   ref.set_seq(OneIn(10) ? kAllBits : Number(last + 2 - Below(4)));
   if (OneIn(6)) ref.set_acked_below(Number(ref.seq() - Below(2)));
   ref.set_ordered(OneIn(8));
+  ref.set_reports_received(OneIn(2));
   if (!OneIn(10)) command.set_user(session->second.user);
   ref.set_guard_key(GuardKey(ref.id()));
 }

@@ -26,6 +26,7 @@ constexpr std::uint32_t kBackupRecordsVersion = 15;
 constexpr std::uint32_t kAllowanceVersion = 16;
 constexpr std::uint32_t kIdempotencyVersion = 17;
 constexpr std::uint32_t kGlobalVersion = 18;
+constexpr std::uint32_t kMixedWritesVersion = 20;
 constexpr std::size_t kTokenBytes = 16;
 
 void Reject(Applied& answer, Outcome outcome, std::uint64_t have = 0) {
@@ -48,6 +49,18 @@ std::uint64_t AnswerBytes(const ModelSession& session) {
   std::uint64_t bytes = 0;
   for (const auto& [seq, answer] : session.answers) bytes += answer.result.size() + kOverhead;
   return bytes;
+}
+
+constexpr std::size_t kShortResultBytes = 64;
+
+void DropReceived(const wire::KeepSession& keep, ModelSession& session) {
+  for (auto& [seq, answer] : session.answers) {
+    if (answer.result.size() <= kShortResultBytes) continue;
+    if (std::count(keep.received().begin(), keep.received().end(), seq) == 0) continue;
+    answer.result.clear();
+    answer.outcome = Outcome::kSessionSeqGone;
+    answer.have = session.acked_below;
+  }
 }
 
 }  // namespace
@@ -125,7 +138,6 @@ void StateModel::ExecuteOnce(const wire::Command& command, Applied& answer) {
 
 // Such a command does not even renew its session.
 bool StateModel::ExceedsForSession(const wire::Command& command) {
-  constexpr std::size_t kShortResultBytes = 64;
   const std::uint64_t id = SessionOf(command);
   if (command.allowance() == 0 || id == 0 || id + 1 == 0) return false;
   if (command.has_close_session()) return exceeds_;
@@ -231,7 +243,10 @@ void StateModel::ExecuteInSession(const wire::Command& command, Applied& answer)
   if (ref.ordered() && ref.seq() - 1 != session->last_seq) {
     return Reject(answer, Outcome::kOutOfOrder, session->last_seq);
   }
-  if (AnswerBytes(*session) >= kMaxAnswerBytes) {
+  // No generated log comes near the limits of the whole cluster.
+  const bool oldest = ref.seq() == 1 || ref.seq() == session->acked_below;
+  const bool exempt = feature_version_ >= kMixedWritesVersion && (oldest || ref.reports_received());
+  if (!exempt && AnswerBytes(*session) >= kMaxAnswerBytes) {
     return Reject(answer, Outcome::kTooManyPending, AnswerBytes(*session));
   }
   if (PassesGuard(command, answer)) Execute(command, answer);
@@ -431,6 +446,7 @@ void StateModel::ManageSessions(const wire::Command& command, Applied& answer) {
     ModelSession* const session = FindOpen(command.keep_session().id());
     if (session == nullptr) return Reject(answer, Outcome::kSessionExpired);
     Renew(*session);
+    if (feature_version_ >= kMixedWritesVersion) DropReceived(command.keep_session(), *session);
     result.set_ttl_us(session->ttl_us);
   } else if (!command.close_session().token().empty()) {
     return CloseByToken(command.close_session(), answer);

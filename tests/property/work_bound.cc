@@ -314,6 +314,7 @@ void WorkBound::AddOperation(const wire::Command& command) {
     case wire::Command::kOpenSession:
       return WriteSmallRows(1);
     case wire::Command::kKeepSession:
+      WriteSmallRows(static_cast<std::uint64_t>(command.keep_session().received_size()));
       // The session's row, with all its short responses, is written at the end of the batch.
       return work_.Write(1, limits_.session_responses * kRowOverhead);
     case wire::Command::kCloseSession:
