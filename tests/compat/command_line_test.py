@@ -132,6 +132,10 @@ class ThreeNodes(Programs):
         self.quorate("global list", says="compat-global/")
         self.quorate("put compat-global/key 1")
         self.quorate("get compat-global/key --read strong-local")
+        node = self.cluster.leader()
+        expected = {"prefixes": [{"prefix": "compat-global/"}], "wait_ms": 20}
+        self.assertEqual(json.loads(node.http("/global")[1]), expected)
+        wait_until(lambda: json.loads(node.http("/cluster", timeout=30)[1]).get("global") == expected, 30, "no prefixes")
         self.quorate("global remove compat-global/")
 
     def test_idempotency_keys_and_tests_of_programs(self):

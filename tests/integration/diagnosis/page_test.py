@@ -136,6 +136,24 @@ class ThreeNodes(ClusterTest):
             self.assertLessEqual({"request_id", "node", "at_ms", "key", "took_us", "because"}, json.loads(line).keys())
 
     @needs_browser
+    def test_global_prefixes_are_shown_as_text(self):
+        shown = {"": "All keys", ATTACK: ATTACK, REVERSING: "a\\u{202e}b</table><script>", "w" * 300: "w" * 300,
+                 os.fsdecode(b"z\xff"): "z\\xff"}
+        with Console() as page:
+            page.visit(self.cluster[1])
+            self.assertTrue(page.run("document.getElementById('global-section').hidden"))
+            for prefix in shown:
+                self.cluster.administer("global", "add", prefix, "--wait", "100ms")
+                self.addCleanup(self.cluster.administer, "global", "remove", prefix)
+            page.wait_text("#global", "".join(shown.values()))
+            page.wait_text("#global-wait", "writes wait 100")
+            self.assertEqual(page.run("document.querySelectorAll('#global :not(li, code)').length"), 0)
+            page.size(360, 800)
+            self.assertTrue(page.run("(list => list.scrollWidth <= list.clientWidth)(document.getElementById('global'))"))
+            self.assertEqual(page.complaints, [])
+            page.keep("global-prefixes")
+
+    @needs_browser
     def test_with_a_browser(self):
         self.reject(REVERSING)
         self.reject(ATTACK)
@@ -224,6 +242,7 @@ class AccessControl(ClusterTest):
         cls.cluster[1].flags += ["--tls-clients", "any"]
         cls.cluster.__enter__()
         cls.cluster.wait_ready()
+        cls.cluster.administer("global", "add", "private/")
         cls.cluster.restrict()
 
     def test_only_administrators_see_more_than_the_status(self):
@@ -232,6 +251,7 @@ class AccessControl(ClusterTest):
         self.expect(OTHER, "incr", "secret")
         document = overview(node, lambda found: "secret" in json.dumps(found) and reachable(found) == [1, 2])
         self.assertEqual(document["visibility"], "all")
+        self.assertEqual(document["global"], {"prefixes": [{"prefix": "private/"}], "wait_ms": 250})
         self.addCleanup(setattr, node, "tls", node.tls)
         for user in (None, "client"):
             node.tls = ssl.create_default_context(cafile=self.certs / "authority.crt")
@@ -240,6 +260,8 @@ class AccessControl(ClusterTest):
             document = overview(node, lambda found: reachable(found) == [1, 2], "/cluster/history")
             self.assertEqual(document.keys(), {"node", "at_ms", "visibility", "members"})
             self.assertNotRegex(json.dumps(document), "secret|(?<!age_)seconds")  # The status has the last backup's age.
+            self.assertNotIn("private/", json.dumps(document))
+            self.assertIn(node.http("/global")[0], (401, 403))
 
     @needs_browser
     def test_the_page_says_how_to_sign_in(self):
@@ -248,6 +270,7 @@ class AccessControl(ClusterTest):
             page.visit(self.cluster[1])
             self.assertIn("client certificate", page.text("#notices"))
             self.assertNotIn("No problems", page.text("#health"))
+            page.wait_text("#global", "The prefixes are hidden")
             page.wait_text("#summary", "2 of 2responding")
             self.assertEqual(page.complaints, [])
             page.keep("no-permission")
@@ -265,6 +288,7 @@ class BeyondLoopback(unittest.TestCase):
             overview(cluster[3], lambda found: "secret" in json.dumps(found))
             document = overview(cluster[1], lambda found: any(2 in group["nodes"] for group in found["requests"]))
             self.assertEqual(document["visibility"], "without_names")
+            self.assertNotIn("global", document)
             records = [record for group in document["requests"] for record in group["records"]]
             self.assertEqual({(record["key"], record["client"]) for record in records if record["node"] != 1},
                              {("(hidden)", "(hidden)")})

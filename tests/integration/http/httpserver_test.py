@@ -264,7 +264,8 @@ class Secure(HttpTest, ClusterTest):
         return self.send(self.port, path, headers={"Host": host}, context=self.node.tls).status
 
     def test_pages_with_keys_or_logs_need_an_allowed_name(self):
-        for path in ("/", "/v1/keys", "/log", "/requests", "/requests/1", "/history", "/history/5", "/settings", "/entries/1"):
+        for path in ("/", "/v1/keys", "/log", "/requests", "/requests/1", "/history", "/history/5", "/settings", "/entries/1",
+                     "/global"):
             statuses = [self.status_for(host, path) for host in ("other.example", "KV.example:443", "a.pool.example")]
             self.assertEqual(statuses, [403, 200, 200], path)
         for path in ("/metrics", "/healthz", "/readyz"):

@@ -30,6 +30,18 @@ TEST(Level, CombinesToWhatSatisfiesBoth) {
   EXPECT_EQ((kStrong.Else(OnUnmet::kServeAnyway) & kStrong).on_unmet, OnUnmet::kWait);
 }
 
+TEST(Level, HasOneKind) {
+  using internal::KindOf;
+  for (const Level& level :
+       {kStrong, kStrongLocal, StaleBy(1s), AtLeast(kToken), kEventual, AsOf(kToken)}) {
+    const std::string text = ToString(level);
+    EXPECT_EQ(LevelName(KindOf(level)), text.substr(0, text.find(':')));
+    EXPECT_EQ(IsLinearizable(KindOf(level)), level.strong()) << text;
+  }
+  EXPECT_EQ(KindOf(kStrongLocal & AtLeast(kToken)), LevelKind::kStrongLocal);
+  EXPECT_EQ(KindOf(kStrongLocal & StaleBy(1s)), LevelKind::kStrong);
+}
+
 TEST(Level, NothingSatisfiesTokensOfTwoHistories) {
   Token other = kToken;
   other.incarnation = 8;
