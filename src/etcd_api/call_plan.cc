@@ -25,7 +25,7 @@ struct RequestShape {
   bool writes = false;
   bool has_range = false;
   bool returns_values = false;
-  bool serializable = false;  // a Range, or any read of a Txn
+  std::string_view serializable_read;  // a Range, or the last such read of a Txn
 };
 
 // True if the message has this field, with a value that is not zero or empty.
@@ -41,7 +41,9 @@ bool HasField(std::string_view message, int number) {
 void AddToShape(std::uint64_t kind, std::string_view request, RequestShape& shape) {
   if (kind == pb::RequestOp::kRequestRangeFieldNumber) {
     shape.returns_values = true;
-    shape.serializable |= HasField(request, pb::RangeRequest::kSerializableFieldNumber);
+    if (HasField(request, pb::RangeRequest::kSerializableFieldNumber)) {
+      shape.serializable_read = request;
+    }
     shape.has_range |= HasField(request, pb::RangeRequest::kRangeEndFieldNumber);
   } else if (kind == pb::RequestOp::kRequestPutFieldNumber) {
     shape.writes = true;
@@ -110,25 +112,40 @@ RequestShape ShapeOf(std::string_view method, std::string_view request) {
   return shape;
 }
 
-Lane LaneOf(const RequestShape& shape, std::size_t weight) {
+std::string_view BytesOfField(std::string_view message, int number) {
+  wire::FieldCursor cursor(message);
+  while (cursor.Next()) {
+    if (std::cmp_equal(cursor.tag() >> 3, number)) return MessageAt(cursor);
+  }
+  return {};
+}
+
+bool MayBeLocal(const RequestShape& shape, const NeedsQuorum& needs_quorum) {
+  const std::string_view read = shape.serializable_read;
+  if (read.empty()) return false;
+  return !needs_quorum || !needs_quorum(BytesOfField(read, pb::RangeRequest::kKeyFieldNumber),
+                                        BytesOfField(read, pb::RangeRequest::kRangeEndFieldNumber));
+}
+
+Lane LaneOf(const RequestShape& shape, std::size_t weight, bool may_be_local) {
   if (shape.has_range && !shape.writes) return Lane::kList;
   if (weight > http_api::kMaxSmallWeight) return Lane::kBulk;
   if (!shape.has_range && !shape.returns_values) return Lane::kSmall;
   if (shape.writes) return Lane::kUpdate;
-  return shape.serializable && shape.parts == 0 ? Lane::kLocal : Lane::kLookup;
+  return may_be_local && shape.parts == 0 ? Lane::kLocal : Lane::kLookup;
 }
 
 http_api::CallPlan CallPlanOf(std::string_view method, const RequestShape& shape,
-                              std::size_t request_bytes) {
+                              std::size_t request_bytes, bool may_be_local) {
   if (IsUrgentMethod(method)) return {};
   const std::size_t weight = request_bytes + shape.parts * kTxnPartBytes;
-  const Lane lane = LaneOf(shape, weight);
+  const Lane lane = LaneOf(shape, weight, may_be_local);
   const bool reads = lane == Lane::kLookup || (lane == Lane::kList && !IsPolicyMethod(method));
   return {lane,
           {.weight = weight,
            .returns_values = shape.returns_values && lane != Lane::kList,
            .writes = shape.writes},
-          reads && !shape.serializable};
+          reads && !may_be_local};
 }
 
 }  // namespace
@@ -141,7 +158,8 @@ bool IsUrgentMethod(std::string_view method) {
          (method.starts_with("/etcdserverpb.Auth/") && !IsPolicyMethod(method));
 }
 
-tl::expected<RequestPlan, Status> PlanRequest(std::string_view method, std::string_view request) {
+tl::expected<RequestPlan, Status> PlanRequest(std::string_view method, std::string_view request,
+                                              const NeedsQuorum& needs_quorum) {
   const RequestShape shape = ShapeOf(method, request);
   if (shape.parts > wire::kMaxRangeTransactionParts) {
     return tl::make_unexpected(
@@ -151,7 +169,7 @@ tl::expected<RequestPlan, Status> PlanRequest(std::string_view method, std::stri
   }
   const std::size_t copies =
       request.size() > kFreeRequestBytes ? http_api::kRequestCopies * request.size() : 0;
-  return RequestPlan{CallPlanOf(method, shape, request.size()),
+  return RequestPlan{CallPlanOf(method, shape, request.size(), MayBeLocal(shape, needs_quorum)),
                      copies + shape.parts * kTxnPartBytes};
 }
 

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstddef>
+#include <functional>
 #include <string_view>
 #include <tl/expected.hpp>
 
@@ -18,8 +19,12 @@ struct RequestPlan : http_api::CallPlan {
 // checks and administration.
 bool IsUrgentMethod(std::string_view method);
 
+// Whether a read of these keys needs a quorum although it is serializable.
+using NeedsQuorum = std::function<bool(std::string_view key, std::string_view range_end)>;
+
 // `method` has one request. A Txn with far too many parts is rejected here, because parsing it
 // would take long and need much memory. The services find all other errors.
-tl::expected<RequestPlan, Status> PlanRequest(std::string_view method, std::string_view request);
+tl::expected<RequestPlan, Status> PlanRequest(std::string_view method, std::string_view request,
+                                              const NeedsQuorum& needs_quorum = {});
 
 }  // namespace quorate::etcd_api

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "src/etcd_api/call_plan.h"
+#include "src/etcd_api/kv/read_level.h"
 
 namespace quorate::etcd_api {
 namespace {
@@ -17,7 +18,9 @@ class QueuedCall final : public Call::Listener, public std::enable_shared_from_t
 
   void OnMessage(std::string_view message) override {
     if (std::exchange(received_, true)) return;
-    auto plan = PlanRequest(method_.name, message);
+    auto plan = PlanRequest(method_.name, message, [this](auto key, auto range_end) {
+      return kv::IsRaisedToStrong(*exchange_, key, range_end);
+    });
     if (!plan) return exchange_->Fail(plan.error());
     exchange_->request_copies = memory::Charge(exchange_->call->memory());
     if (!exchange_->request_copies.TryResize(plan->memory_bytes)) {

@@ -82,6 +82,16 @@ class SerializableLocal(EtcdTest):
                 self.write("Put" if number % 2 else "DeleteRange", key=key)
                 self.assertEqual(count(self.call(method, **fields)), number % 2, (method, fields))
 
+    def test_a_global_read_passes_a_burst_of_reads_that_need_a_quorum(self):
+        client = self.grpc(self.follower)
+        self.lag()
+        self.write("Put", key="burst")
+        before = self.paths()
+        burst = [client.start("Range", key="burst", serializable=True) for _ in range(400)]
+        client.call("Range", key="g/absent", serializable=True)
+        self.assertEqual(self.paths() - before, {"local": 1})
+        self.assertEqual({call.result().count for call in burst}, {1})
+
     def test_no_form_of_read_misses_a_revocation(self):
         self.lag()
         for method, fields, count in reads_of("g/leased"):

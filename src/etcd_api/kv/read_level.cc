@@ -4,6 +4,7 @@
 #include <chrono>
 
 #include "client/types/level.h"
+#include "src/etcd_api/kv/selection.h"
 
 namespace quorate::etcd_api::kv {
 namespace {
@@ -18,10 +19,33 @@ Freshness IncludingGap(const Level& level, const ReportedState::Gap& gap) {
 
 }  // namespace
 
+bool IsGlobal(const Node& node, const KeyOrRange& keys) {
+  if (node.global_keys == nullptr) return false;
+  return keys.last ? node.global_keys->Contains(keys.first, *keys.last)
+                   : node.global_keys->Find(keys.first) != nullptr;
+}
+
+bool IsRaisedToStrong(const Exchange& exchange, std::string_view key, std::string_view range_end) {
+  if (exchange.requested_level) return false;
+  switch (internal::KindOf(exchange.node.serializable)) {
+    case LevelKind::kStrong:
+      return true;
+    case LevelKind::kStrongLocal:
+      return !IsGlobal(exchange.node, Select(*exchange.keys, key, range_end));
+    case LevelKind::kBounded:
+    case LevelKind::kSession:
+    case LevelKind::kEventual:
+    case LevelKind::kAsOf:
+      break;
+  }
+  return false;
+}
+
 Freshness FreshnessOf(const Exchange& exchange, bool serializable) {
   if (exchange.requested_level) return {*exchange.requested_level};
+  if (!serializable || exchange.is_confirmed()) return {exchange.strong_level};
   const Node& node = exchange.node;
-  switch (serializable ? internal::KindOf(node.serializable) : LevelKind::kStrong) {
+  switch (internal::KindOf(node.serializable)) {
     case LevelKind::kStrong:
       return {exchange.strong_level};
     case LevelKind::kStrongLocal:  // A gap with a time makes it an ordinary strong read.

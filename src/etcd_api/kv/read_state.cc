@@ -57,7 +57,6 @@ void FindWholeState(const ExchangePtr& exchange, const Level& level, StateHandle
 
 void CheckFootprint(const ExchangePtr& exchange, const Level& level, Footprint rest,
                     StateHandler done) {
-  if (rest.empty()) return FindWholeState(exchange, level & kStrong, std::move(done));
   const Range range{rest.back().first, rest.back().last.value_or(BoundAfter(rest.back().first))};
   rest.pop_back();
   auto options = exchange->options<ScanOptions>();
@@ -94,8 +93,12 @@ Footprint FootprintOf(const pb::TxnRequest& request, const KeySpace& space) {
 
 void FindReadState(const ExchangePtr& exchange, const Level& level, Footprint footprint,
                    StateHandler done) {
+  const auto is_global = [&](const KeyOrRange& keys) { return IsGlobal(exchange->node, keys); };
   switch (internal::KindOf(level)) {
     case LevelKind::kStrongLocal:
+      if (footprint.empty() || !std::ranges::all_of(footprint, is_global)) {
+        return FindWholeState(exchange, level & kStrong, std::move(done));
+      }
       return CheckFootprint(exchange, level, std::move(footprint), std::move(done));
     case LevelKind::kAsOf:
       return FindWholeState(exchange, {.token = level.as_of, .on_unmet = level.on_unmet},

@@ -62,6 +62,16 @@ std::vector<std::string> KeysToPrefetch(const pb::TxnRequest& request, const Key
   return keys;
 }
 
+// The result is empty if the footprint has a range.
+std::vector<std::string> SingleKeysOf(const Footprint& footprint) {
+  std::vector<std::string> keys;
+  for (const KeyOrRange& part : footprint) {
+    if (part.last) return {};
+    keys.push_back(part.first);
+  }
+  return keys;
+}
+
 // Records without a version show that history has just been switched off.
 bool MayKeepPrefetched(const std::vector<Item>& items) {
   std::size_t bytes = 0;
@@ -94,7 +104,7 @@ class ReadOnlyTxn : public std::enable_shared_from_this<ReadOnlyTxn> {
   };
 
   bool MayReadLaterState() const;
-  bool MayPrefetch(const std::vector<std::string>& keys) const;
+  std::vector<std::string> FirstKeys() const;
   void OnKeys(const std::vector<std::string>& keys, Result<MultiGetReply>& reply);
   void UseState(const ReadReply& reply);
   void FindState();
@@ -131,20 +141,20 @@ bool ReadOnlyTxn::MayReadLaterState() const {
          !SelectsNothing(Select(*exchange_->keys, range.key(), range.range_end()));
 }
 
-// Whether reading these keys also finds a state for the later steps.
-bool ReadOnlyTxn::MayPrefetch(const std::vector<std::string>& keys) const {
+// The keys whose read also finds the state for the later steps, if there are such keys.
+std::vector<std::string> ReadOnlyTxn::FirstKeys() const {
   switch (kind_) {
     case LevelKind::kStrongLocal:  // It proves nothing about other keys.
-      return keys.size() == footprint_.size();
+      return SingleKeysOf(footprint_);
     case LevelKind::kAsOf:
-      return false;
+      return {};
     case LevelKind::kStrong:
     case LevelKind::kBounded:
     case LevelKind::kSession:
     case LevelKind::kEventual:
       break;
   }
-  return true;
+  return KeysToPrefetch(request_, *exchange_->keys);
 }
 
 void ReadOnlyTxn::Start() {
@@ -157,8 +167,8 @@ void ReadOnlyTxn::Start() {
       static_cast<std::size_t>(std::max({request_.success_size(), request_.failure_size(), 1}));
   const bool is_met = !level_.max_age && (!level_.token || exchange_->is_confirmed());
   if (is_met && MayReadLaterState()) return Continue();
-  const std::vector<std::string> keys = KeysToPrefetch(request_, *exchange_->keys);
-  if (keys.empty() || !MayPrefetch(keys)) return FindState();
+  const std::vector<std::string> keys = FirstKeys();
+  if (keys.empty()) return FindState();
   exchange_->client().AsyncMultiGet(keys, LocalReadOptions(*exchange_, level_),
                                     [self = shared_from_this(), keys](Result<MultiGetReply> reply) {
                                       self->OnKeys(keys, reply);

@@ -8,6 +8,7 @@
 #include <memory>
 #include <string>
 
+#include "base/key_set.h"
 #include "quorate/level.h"
 #include "quorate/options.h"
 #include "src/etcd_api/rpc/reported_state.h"
@@ -46,6 +47,9 @@ struct Node {
   Store* store = nullptr;             // for snapshots and hashes
   // Renders /metrics, and later passes the text to its argument on the thread of `loop`.
   std::function<void(std::function<void(std::string)>)> read_metrics{};
+  // The native keys under global prefixes, or null. It may lag, so it only predicts which reads are
+  // local. The node checks each read itself.
+  std::shared_ptr<const KeySet> global_keys{};
   mutable ReportedState reported{};
 };
 

@@ -5,6 +5,7 @@
 
 #include "src/node/replica.h"
 #include "src/server/util/worker.h"
+#include "storage/state/global/notice_board.h"
 
 namespace quorate::server {
 namespace {
@@ -105,6 +106,7 @@ void EtcdPort::StopInBackground(std::function<void()> done) {
 // The cluster ID changes once, when the node learns that the cluster is bootstrapped.
 void EtcdPort::OnPass(const Replica& replica) {
   store_.Follow(replica);
+  FollowGlobalKeys(replica);
   const raft::Raft& core = replica.core();
   const std::uint64_t cluster_id = replica.cluster_id();
   if (core.term() != term_.load()) term_ = core.term();
@@ -113,6 +115,15 @@ void EtcdPort::OnPass(const Replica& replica) {
   }
   if (cluster_id == std::exchange(cluster_id_, cluster_id)) return;
   boost::asio::post(server_.io(), [this, cluster_id] { node_->cluster_id = cluster_id; });
+}
+
+void EtcdPort::FollowGlobalKeys(const Replica& replica) {
+  const storage::NoticeBoard* const board = replica.state().notices();
+  const auto settings = board != nullptr ? board->settings() : nullptr;
+  const KeySet* const keys = settings != nullptr ? &settings->keys : nullptr;
+  if (keys == global_keys_.get()) return;
+  global_keys_ = {settings, keys};
+  boost::asio::post(server_.io(), [this, latest = global_keys_] { node_->global_keys = latest; });
 }
 
 void EtcdPort::SampleMetrics(boost::asio::io_context& context, std::function<void()> done) {

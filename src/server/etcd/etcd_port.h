@@ -11,6 +11,7 @@
 #include <memory>
 #include <thread>
 
+#include "base/key_set.h"
 #include "src/etcd_api/api.h"
 #include "src/server/config/options.h"
 #include "src/server/etcd/etcd_server.h"
@@ -54,6 +55,8 @@ class EtcdPort {
   void SampleMetrics(boost::asio::io_context& context, std::function<void()> done);
 
  private:
+  void FollowGlobalKeys(const Replica& replica);
+
   const EtcdOptions& options_;
   const Logger& log_;
   boost::asio::io_context& loop_;
@@ -62,6 +65,7 @@ class EtcdPort {
   std::atomic<std::uint64_t> term_ = 0;
   std::atomic<bool> signs_tokens_ = false;
   std::uint64_t cluster_id_ = 0;
+  std::shared_ptr<const KeySet> global_keys_;  // event loop only
   // The port's thread uses these two. They outlive the handlers that `server_` destroys.
   etcd_api::CallCounters counters_;
   std::unique_ptr<etcd_api::Node> node_;

@@ -30,6 +30,19 @@ TEST(CallPlan, KeepsSmallWritesApartFromLargeMessages) {
   EXPECT_EQ(LaneOf("Range", range), Lane::kList);
 }
 
+TEST(CallPlan, ASerializableReadThatNeedsAQuorumLeavesTheLocalLane) {
+  const NeedsQuorum needs_quorum = [](auto key, auto /*range_end*/) { return key != "global"; };
+  pb::RangeRequest range;
+  range.set_serializable(true);
+  for (const bool is_global : {true, false}) {
+    range.set_key(is_global ? "global" : "other");
+    const RequestPlan plan =
+        PlanRequest("/etcdserverpb.KV/Range", range.SerializeAsString(), needs_quorum).value();
+    EXPECT_EQ(plan.lane, is_global ? Lane::kLocal : Lane::kLookup);
+    EXPECT_EQ(plan.is_strong_read, !is_global);
+  }
+}
+
 TEST(CallPlan, LooksIntoNestedTransactions) {
   pb::TxnRequest txn;
   pb::TxnRequest& nested = *txn.add_failure()->mutable_request_txn();
