@@ -39,6 +39,8 @@ void CheckAccess(Client& client) {
   const auto access = client.ReadAccess();
   CHECK("ReadAccess", access && access->administers && !access->enforced && access->users.empty());
   FAILS("users without TLS", client.ChangeAccess({.enforced = true}), ErrorCode::kDenied);
+  const Access seen{.asked_by = "", .users = {}, .roles = {}, .accepts_basis = false};
+  FAILS("based_on", client.ChangeAccess({.based_on = seen}), ErrorCode::kDenied);
 }
 
 void CheckTimeToLive(Client& client) {

@@ -2,6 +2,7 @@
 
 import json
 import unittest
+from concurrent.futures import ThreadPoolExecutor
 
 from etcd_client import GrpcClient, b64
 from etcd_support import EtcdTest
@@ -131,6 +132,63 @@ class AuthCalls(EtcdTest):
         for path, body in (("add", {"name": "json"}), ("grant", {"name": "json", "perm": permission}), ("get", {"role": "json"})):
             reply = self.gateway().call(f"auth/role/{path}", **body)
         self.assertEqual(reply["perm"], [permission])
+
+
+class ConcurrentChanges(EtcdTest):
+    """A global prefix makes each change wait, so they all overlap."""
+
+    size = 2
+    tls = True
+    wait = "100ms"
+    count = 100
+    entries_per_change = 3  # a notice and the change, and room for the leader's own entries
+
+    def setUp(self):
+        self.cluster.administer("global", "add", "g/", "--wait", self.wait)
+        self.clients = [self.grpc(node) for node in self.cluster]
+        self.admin = self.clients[0].call
+
+    def at_once(self, method, requests):
+        for call in [self.clients[number % 2].start(method, **fields) for number, fields in enumerate(requests)]:
+            call.result()
+
+    def revision(self):
+        return self.admin("Put", key="k").header.revision
+
+    def test_different_users_and_roles(self):
+        names = [f"name{number}" for number in range(self.count)]
+        first = self.revision()
+        self.at_once("UserAdd", [{"name": name, "hashedPassword": b64(HASH_OF_SECRET)} for name in names])
+        self.at_once("UserChangePassword", [{"name": name, "password": name} for name in names[:4]])
+        self.at_once("RoleAdd", [{"name": name} for name in names])
+        self.at_once("RoleGrantPermission", [{"name": name, "perm": {"key": name}} for name in names])
+        self.at_once("UserGrantRole", [{"user": name, "role": name} for name in names])
+        self.assertEqual([self.admin("UserGet", name=name).roles for name in names], [[name] for name in names])
+        self.at_once("RoleDelete", [{"role": name} for name in names])
+        self.assertLess(self.revision() - first, (5 * self.count + 4) * self.entries_per_change)
+
+    def test_no_update_of_one_user_is_lost(self):
+        roles = list("abcdef")
+        self.admin("UserAdd", name="shared", options=NO_PASSWORD)
+        self.at_once("RoleAdd", [{"name": role} for role in roles])
+        self.at_once("UserGrantRole", [{"user": "shared", "role": role} for role in roles])
+        self.assertEqual(self.admin("UserGet", name="shared").roles, roles)
+        self.at_once("RoleDelete", [{"role": role} for role in roles[1:]])
+        self.assertEqual(self.admin("UserGet", name="shared").roles, ["a"])
+
+    def test_the_command_line(self):
+        names = {f"cli{number}" for number in range(16)}
+        with ThreadPoolExecutor(len(names)) as pool:
+            done = list(pool.map(lambda name: self.cluster.quorate("--deadline", "30s", "user", "set", name), names))
+        self.assertEqual([error for code, _, error in done if code], [])
+        self.assertLessEqual(names, set(self.admin("UserList").users))
+
+
+class ConcurrentChangesUnderAHold(ConcurrentChanges):
+    flags = ("--hold-feature-version", "19")
+    wait = "20ms"
+    count = 6
+    entries_per_change = 5  # each change can also defeat one of the other node
 
 
 class Plaintext(EtcdTest):

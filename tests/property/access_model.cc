@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "client/proto/access_basis.h"
 #include "client/proto/limits.h"
 #include "tests/property/model_record.h"
 
@@ -182,8 +183,15 @@ bool AccessModel::Permits(const wire::Command& command) const {
          });
 }
 
-void AccessModel::Change(const wire::ChangeAccess& change, storage::Applied& answer) {
-  if (change.has_after() && change.after() != index) {
+std::uint64_t AccessModel::BasisOf(const wire::ChangeAccess& change) const {
+  return wire::BasisOf(change, enforced, {users.begin(), users.end()},
+                       {roles.begin(), roles.end()});
+}
+
+void AccessModel::Change(const wire::ChangeAccess& change, bool accepts_basis,
+                         storage::Applied& answer) {
+  const bool same_basis = accepts_basis && change.has_basis() && change.basis() == BasisOf(change);
+  if (change.has_after() && change.after() != index && !same_basis) {
     answer.outcome = storage::Outcome::kCompareFailed;
     answer.have = index;
     return;

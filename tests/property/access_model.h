@@ -1,6 +1,7 @@
 // Users, roles and permissions, written from the manual and without the product's code.
 #pragma once
 
+#include <cstdint>
 #include <map>
 #include <string>
 
@@ -21,8 +22,10 @@ struct AccessModel {
   bool MayReadSomething(const std::string& user) const;
   // The rules that depend on a lease or on the history's prefix are not included.
   bool Permits(const wire::Command& command) const;
+  // Only this uses the product's code, which defines the hash.
+  std::uint64_t BasisOf(const wire::ChangeAccess& change) const;
   // Executes the change, and sets `outcome` and `have` in `answer`.
-  void Change(const wire::ChangeAccess& change, storage::Applied& answer);
+  void Change(const wire::ChangeAccess& change, bool accepts_basis, storage::Applied& answer);
 };
 
 }  // namespace quorate::property

@@ -266,6 +266,9 @@ void CommandGenerator::Fill(wire::ChangeAccess& change) {
   }
   if (OneIn(4)) change.add_removed_users(OneIn(10) ? "" : user_name());
   if (OneIn(8)) change.add_removed_roles(role_name());
+  if (!OneIn(8)) return;
+  change.set_after(Below(index_));
+  change.set_basis(Number(model_.access().BasisOf(change)));
 }
 
 void CommandGenerator::Fill(wire::UpdateBackups& update) {

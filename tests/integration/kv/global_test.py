@@ -133,6 +133,17 @@ class Global(ClusterTest):
         repeated = connection.write(ordered[0], DEADLINE_MS)
         self.assertEqual((repeated.repeated, repeated.mod_index), (True, indexes[0]))
 
+    def test_conditions_see_the_order_of_the_connection(self):
+        def put(key):
+            return {"put": {"key": key, "value": "set"}}
+
+        def put_if(condition, key):
+            return {"transaction": {"compare": [{"key": condition, "value": "set"}], "then": [put(key)]}}
+        commands = (put("mutex"), put_if("mutex", "g/first"), {"delete": {"key": "mutex"}},
+                    put_if("g/first", "second"), put_if("second", "third"))
+        self.connect().call_many([write_request(SCHEMA.encode("Command", command)) for command in commands])
+        self.assertEqual(self.expect(0, "get", "third").strip(), b"set")
+
     def test_more_writes_than_a_user_may_announce_succeed(self):
         puts = [write_request(wire.put_command(b"g/burst", b"%d" % number)) for number in range(1500)]
         replies = self.connect().call_many(puts)

@@ -84,15 +84,82 @@ TEST_F(NoticeGateTest, AWriteFollowsAlthoughItsPrefixWasRemoved) {
   EXPECT_EQ(Released(1s), (Tickets{1, 2}));
 }
 
-TEST_F(NoticeGateTest, ASessionClosesAfterItsWrites) {
-  wire::Command write = Puts({"g/a"}, 7);
-  write.mutable_session()->set_ordered(false);
+TEST_F(NoticeGateTest, ASessionClosesAfterWritesOfKeysThatItMayOwn) {
+  Hold(1, Puts({"g/a"}));
+  wire::Command command;
+  command.mutable_close_session()->set_id(7);
+  EXPECT_FALSE(Hold(2, command, {.connection = 2}));
+  EXPECT_TRUE(Hold(3, command));
+  command.mutable_keep_session()->set_id(8);
+  EXPECT_FALSE(Hold(4, command));
+  command.mutable_keep_lease()->set_id(8);
+  EXPECT_FALSE(Hold(5, command));
+}
+
+TEST_F(NoticeGateTest, WritesPassIfTheyShareOnlyAConditionALeaseAndASession) {
+  const auto guarded = [](const std::string& key, std::uint64_t seq) {
+    wire::Command command;
+    command.mutable_put()->set_key(key);
+    command.mutable_put()->set_lease(5);
+    command.mutable_session()->set_id(7);
+    command.mutable_session()->set_seq(seq);
+    command.mutable_session()->set_acked_below(1);
+    command.mutable_session()->set_guard_key("lock");
+    return command;
+  };
+  EXPECT_TRUE(Hold(1, guarded("g/a", 1)));
+  EXPECT_FALSE(Hold(2, guarded("other", 2)));
+  EXPECT_TRUE(Hold(3, Puts({"lock"})));
+  EXPECT_TRUE(Hold(4, guarded("other", 3)));
+}
+
+TEST_F(NoticeGateTest, WritesFollowOnlyTheSettingsThatAffectThem) {
+  wire::Command change;
+  change.set_user("me");
+  change.mutable_change_access()->add_users()->set_name("another");
+  EXPECT_TRUE(Hold(1, change));
+  EXPECT_FALSE(Hold(2, Puts({"other"})));
+  change.mutable_change_access()->add_users()->set_name("me");
+  Hold(3, change);
+  EXPECT_TRUE(Hold(4, Puts({"other"})));
+  change.mutable_change_history()->set_enable("");
+  Hold(5, change, {.connection = 2});
+  EXPECT_TRUE(Hold(6, Puts({"other"}), {.connection = 2}));
+}
+
+TEST_F(NoticeGateTest, ACompactionFollowsAReadOfThePast) {
+  wire::Command compact;
+  compact.mutable_compact_history()->set_index(9);
+  wire::Command write;
+  write.mutable_range_transaction()->add_then()->mutable_put()->set_key("g/a");
   Hold(1, write);
-  wire::Command close;
-  close.mutable_close_session()->set_id(8);
-  EXPECT_FALSE(Hold(2, close));
-  close.mutable_close_session()->set_id(7);
-  EXPECT_TRUE(Hold(3, close));
+  EXPECT_FALSE(Hold(2, compact));
+  write.mutable_range_transaction()->add_then()->mutable_read()->set_as_of(5);
+  Hold(3, write);
+  EXPECT_TRUE(Hold(4, compact));
+}
+
+TEST_F(NoticeGateTest, AWriteDoesNotWaitForLaterUnrelatedNotices) {
+  Hold(1, Puts({"g/a", "busy"}));
+  AnnounceAll(0s);
+  Hold(2, Puts({"g/b"}));
+  AnnounceAll(1s);
+  EXPECT_TRUE(Hold(3, Puts({"busy"})));
+  EXPECT_EQ(Released(1s), (Tickets{1, 3}));
+  EXPECT_FALSE(Hold(4, Puts({"busy"})));
+}
+
+TEST_F(NoticeGateTest, ARangeFollowsTheLastOfManyWritesInIt) {
+  for (NoticeGate::Ticket ticket = 10; ticket < 50; ++ticket) {
+    Hold(ticket, Puts({"g/a", "x" + std::to_string(ticket)}));
+  }
+  wire::Command range;
+  range.mutable_delete_range()->set_first("y");
+  EXPECT_FALSE(Hold(50, range));
+  range.mutable_delete_range()->set_first("x");
+  EXPECT_TRUE(Hold(51, range));
+  AnnounceAll(0s);
+  EXPECT_EQ(Released(1s).back(), 51U);
 }
 
 TEST_F(NoticeGateTest, ARejectedNoticeFreesTheWritesBehindIt) {
@@ -100,7 +167,8 @@ TEST_F(NoticeGateTest, ARejectedNoticeFreesTheWritesBehindIt) {
   Hold(2, Puts({"other"}, 7));
   EXPECT_EQ(gate_.NextToAnnounce(), 1U);
   gate_.End(1, false);
-  EXPECT_EQ(Released(0s), Tickets{2});
+  EXPECT_TRUE(Hold(3, Puts({"other"}))) << "its predecessor has not been released yet";
+  EXPECT_EQ(Released(0s), (Tickets{2, 3}));
   EXPECT_TRUE(gate_.TakeAbandoned(0s).empty());
 }
 
