@@ -1,15 +1,14 @@
-// Computes ChangeAccess.basis. The state machine compares it, so its definition can never change.
+// ChangeAccess.basis is Fnv1a64() of EncodeBasis(). The state machine compares it, so its
+// definition can never change.
 #pragma once
 
 #include <algorithm>
-#include <cstdint>
 #include <functional>
 #include <map>
 #include <set>
 #include <string>
 #include <string_view>
 
-#include "client/common/fnv.h"
 #include "client/proto/wire.pb.h"
 
 namespace quorate::wire {
@@ -25,11 +24,11 @@ inline User WithoutHash(User user) {
   return user;
 }
 
-// Hashes the part of a policy on which the change depends: `enforced`, the users and roles that it
+// Encodes the part of a policy on which the change depends: `enforced`, the users and roles that it
 // sets or removes, the users of a removed role, and the kind of each role that it assigns. Of a
 // password, only the presence counts.
-inline std::uint64_t BasisOf(const ChangeAccess& change, bool enforced, const ByName<User>& users,
-                             const ByName<Role>& roles) {
+inline std::string EncodeBasis(const ChangeAccess& change, bool enforced, const ByName<User>& users,
+                               const ByName<Role>& roles) {
   using Names = std::set<std::string_view>;
   const Names removed_roles(change.removed_roles().begin(), change.removed_roles().end());
   Names changed_users(change.removed_users().begin(), change.removed_users().end());
@@ -59,7 +58,7 @@ inline std::uint64_t BasisOf(const ChangeAccess& change, bool enforced, const By
       kind.set_implicit(role.implicit());
     }
   }
-  return Fnv1a64(part.SerializeAsString());
+  return part.SerializeAsString();
 }
 
 }  // namespace quorate::wire

@@ -3,6 +3,7 @@
 #include <cstddef>
 #include <string>
 
+#include "client/common/fnv.h"
 #include "client/proto/access_basis.h"
 #include "client/proto/access_features.h"
 #include "client/tls/password.h"
@@ -91,7 +92,7 @@ void EncodeCondition(const Access& seen, wire::ChangeAccess& change) {
     if (user.has_secret) stored.set_hash("?");  // only its presence counts
   }
   for (const Role& role : seen.roles) EncodeRole(role, roles[role.name]);
-  change.set_basis(wire::BasisOf(change, seen.enforced, users, roles));
+  change.set_basis(Fnv1a64(wire::EncodeBasis(change, seen.enforced, users, roles)));
 }
 
 }  // namespace

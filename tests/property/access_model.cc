@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "client/common/fnv.h"
 #include "client/proto/access_basis.h"
 #include "client/proto/limits.h"
 #include "tests/property/model_record.h"
@@ -184,8 +185,8 @@ bool AccessModel::Permits(const wire::Command& command) const {
 }
 
 std::uint64_t AccessModel::BasisOf(const wire::ChangeAccess& change) const {
-  return wire::BasisOf(change, enforced, {users.begin(), users.end()},
-                       {roles.begin(), roles.end()});
+  return Fnv1a64(wire::EncodeBasis(change, enforced, {users.begin(), users.end()},
+                                   {roles.begin(), roles.end()}));
 }
 
 void AccessModel::Change(const wire::ChangeAccess& change, bool accepts_basis,

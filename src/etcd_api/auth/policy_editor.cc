@@ -12,6 +12,8 @@ namespace {
 
 constexpr std::chrono::seconds kPolicyCatchUpTimeout{5};
 constexpr std::chrono::seconds kMaxEditWait{60};
+// A policy has up to 1 MiB, and a connection may have 16 MiB of unread replies.
+constexpr std::size_t kMaxPolicyReads = 12;
 
 Status TooManyEditsStatus() {
   return EtcdError(Code::kResourceExhausted, "too many requests",
@@ -124,10 +126,25 @@ void PolicyEditor::OnHashed(Queue& queue, const std::string& hash) {
 
 void PolicyEditor::Attempt(Queue& queue) {
   if (IsAbandoned(queue.front())) return Fail(queue, TooManyEditsStatus());
-  Read(queue.front().exchange, Then(&PolicyEditor::OnRead, std::ref(queue)));
+  to_read_.emplace(queue.front().arrived, &queue);
+  StartReads();
+}
+
+// Any other change can defeat one in the common queue, so later jobs wait until it is done.
+void PolicyEditor::StartReads() {
+  while (reading_ < kMaxPolicyReads && !to_read_.empty()) {
+    const auto common = queues_.find("");
+    if (common != queues_.end() && common->second.front().arrived < to_read_.begin()->first) return;
+    Queue& queue = *to_read_.extract(to_read_.begin()).mapped();
+    ++reading_;
+    Read(queue.front().exchange, Then(&PolicyEditor::OnRead, std::ref(queue)));
+  }
 }
 
 void PolicyEditor::OnRead(Queue& queue, const Result<Access>& access) {
+  --reading_;
+  StartReads();
+  if (IsAbandoned(queue.front())) return Fail(queue, TooManyEditsStatus());
   if (!access) return Fail(queue, access.error());
   if (const auto allowed = policy::ValidateAdministrator(*access); !allowed) {
     return Fail(queue, allowed.error());
@@ -171,6 +188,7 @@ PolicyEditor::Job PolicyEditor::Pop(Queue& queue) {
   } else {
     boost::asio::post(node_.loop, Then(&PolicyEditor::Start, std::ref(queue)));
   }
+  StartReads();
   return job;
 }
 

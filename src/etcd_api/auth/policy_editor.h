@@ -48,6 +48,7 @@ class PolicyEditor : public std::enable_shared_from_this<PolicyEditor> {
 
   void Enqueue(Job job);
   void HashNextPassword();
+  void StartReads();
   // The steps of a queue's first job.
   void Start(Queue& queue);
   void OnHashed(Queue& queue, const std::string& hash);
@@ -68,6 +69,8 @@ class PolicyEditor : public std::enable_shared_from_this<PolicyEditor> {
   SharedRead<HistoryPage> catch_up_;  // a strong read at this node
   std::map<std::string, Queue> queues_;
   std::size_t jobs_ = 0;
+  std::multimap<Call::Clock::time_point, Queue*> to_read_;  // by the arrival of the first job
+  std::size_t reading_ = 0;
   std::deque<Queue*> to_hash_;  // the first one's password is being hashed
   std::future<void> hashing_;   // its destructor waits for the thread
 };

@@ -4,6 +4,8 @@
 #include <chrono>
 #include <utility>
 
+#include "base/bytes.h"
+#include "client/proto/limits.h"
 #include "client/proto/wire.pb.h"
 #include "src/node/read/freshness.h"
 #include "storage/state/global/written_keys.h"
@@ -80,16 +82,32 @@ bool NoticeGate::JoinLine(const Write& write, const wire::Command& command, bool
 }
 
 bool NoticeGate::Hold(const Write& write, const wire::Command& command, const KeySet& global) {
-  const bool needs_notice = !storage::SpansToAnnounce(command, global).empty();
+  const bool needs_notice = !storage::SpansToAnnounce(command, global).empty() ||
+                            !storage::SpansToAnnounce(command, expected_).empty();
   const bool waits = write.sender.ordered ? JoinLine(write, command, needs_notice) : needs_notice;
   if (!waits) return false;
-  Held& held = held_[write.ticket] = {write, Stage::kReady, needs_notice};
+  Held& held =
+      held_[write.ticket] = {write, Stage::kReady, needs_notice, command.change_global().has_add()};
+  if (held.adds_prefix) ExpectPrefix(command.change_global().add());
   if (!needs_notice) return true;
   held.stage = Stage::kOverQuota;
   Quota& quota = quotas_[notice_gate::AccountOf(write.sender)];
   quota.waiting.push_back(write.ticket);
   Admit(quota);
   return true;
+}
+
+void NoticeGate::ExpectPrefix(const std::string& prefix) {
+  ++adding_;
+  storage::Spans spans = expected_.spans();
+  if (spans.size() >= wire::kMaxGlobalPrefixes) return;  // the cluster accepts no more
+  spans.push_back({prefix, PrefixEnd(prefix)});
+  expected_ = KeySet(std::move(spans), /*join=*/true);
+}
+
+const KeySet& NoticeGate::KeysToAnnounce(const KeySet& global) const {
+  static const KeySet kAll = KeySet::All();
+  return adding_ == 0 ? global : kAll;
 }
 
 void NoticeGate::Admit(Quota& quota) {
@@ -163,6 +181,7 @@ void NoticeGate::End(Ticket ticket, bool applied) {
   auto ended = held_.extract(ticket);
   if (ended.empty()) return;
   Held& held = ended.mapped();
+  if (held.adds_prefix && --adding_ == 0) expected_ = KeySet({}, true);
   if (held.write.notice != 0 && !applied) abandoned_.push_back(held.write.notice);
   if (held.stage != Stage::kReleased && held.write.sender.ordered) {
     to_advance_.push_back(held.write.sender);

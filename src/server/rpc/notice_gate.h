@@ -52,6 +52,8 @@ class NoticeGate {
 
   // Returns a write whose notice must now be proposed. OnAnnounced() or End() follows.
   std::optional<Ticket> NextToAnnounce();
+  // The keys for EncodeNotice(). A prefix that is being added may take effect before the write.
+  const KeySet& KeysToAnnounce(const KeySet& global) const;
   bool IsAnnouncing(Ticket ticket) const;
   // The notice was applied before `now`, at which point the cluster's wait was `wait`.
   void OnAnnounced(Ticket ticket, raft::Index notice, raft::Duration wait, raft::Time now);
@@ -74,6 +76,7 @@ class NoticeGate {
     Write write;
     Stage stage = Stage::kReady;
     bool needs_notice = false;
+    bool adds_prefix = false;
   };
   // The held writes of one ordered sender, in the order of their release. A write with a notice
   // starts a group. Any other joins the last group that it conflicts with: at the end of the line,
@@ -88,6 +91,7 @@ class NoticeGate {
   };
 
   bool JoinLine(const Write& write, const wire::Command& command, bool needs_notice);
+  void ExpectPrefix(const std::string& prefix);
   void Admit(Quota& quota);
   Held* TakeReady(const Sender& sender);
   static Write Release(Held& held);
@@ -95,6 +99,8 @@ class NoticeGate {
   std::unordered_map<Ticket, Held> held_;
   std::map<Sender, Line> lines_;
   std::map<Sender, Quota> quotas_;
+  std::size_t adding_ = 0;     // writes that add a prefix
+  KeySet expected_{{}, true};  // their prefixes, which count as global until all have ended
   std::deque<Ticket> to_announce_;
   std::multimap<raft::Time, Ticket> waiting_;  // by the end of the wait
   std::deque<Sender> to_advance_;              // lines whose first write may be ready

@@ -204,7 +204,8 @@ void WriteProposer::Announce(std::uint64_t ticket, raft::Time now) {
   if (pending == nullptr || !Revalidate(*pending, now)) return Drop(ticket);
   Replica::WriteKind kind = KindOf(queued_command_, history_, {});
   kind.stamped = false;
-  deps_.replica.Write(EncodeNotice(queued_command_, KeysOf(GlobalSettingsOf(deps_.replica))), kind,
+  const auto global = GlobalSettingsOf(deps_.replica);
+  deps_.replica.Write(EncodeNotice(queued_command_, gate_.KeysToAnnounce(KeysOf(global))), kind,
                       ticket);
 }
 

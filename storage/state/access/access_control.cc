@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/little_endian.h"
+#include "client/common/fnv.h"
 #include "client/proto/access_basis.h"
 #include "client/proto/limits.h"
 #include "storage/state/access/grant_index.h"
@@ -108,7 +109,7 @@ wire::ChangeAccess WithPasswordHashes(wire::ChangeAccess change, const AccessPol
 bool ConditionHolds(const wire::ChangeAccess& change, const AccessPolicy& now, bool accepts_basis) {
   if (!change.has_after() || change.after() == now.index) return true;
   return accepts_basis && change.has_basis() &&
-         change.basis() == wire::BasisOf(change, now.enforced, now.users, now.roles);
+         change.basis() == Fnv1a64(wire::EncodeBasis(change, now.enforced, now.users, now.roles));
 }
 
 }  // namespace

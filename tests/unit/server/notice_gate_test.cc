@@ -84,6 +84,19 @@ TEST_F(NoticeGateTest, AWriteFollowsAlthoughItsPrefixWasRemoved) {
   EXPECT_EQ(Released(1s), (Tickets{1, 2}));
 }
 
+TEST_F(NoticeGateTest, APrefixCountsAsGlobalWhileItIsBeingAdded) {
+  wire::Command add;
+  add.mutable_change_global()->set_add("new/");
+  Hold(1, add);
+  EXPECT_TRUE(Hold(2, Puts({"new/a"}), {.connection = 2}));
+  EXPECT_FALSE(Hold(3, Puts({"other"})));
+  EXPECT_NE(gate_.KeysToAnnounce(global_).Find("new/a"), nullptr);
+  EXPECT_EQ(AnnounceAll(0s), (Tickets{1, 2}));
+  Released(1s);
+  gate_.End(1, false);
+  EXPECT_FALSE(Hold(4, Puts({"new/a"})));
+}
+
 TEST_F(NoticeGateTest, ASessionClosesAfterWritesOfKeysThatItMayOwn) {
   Hold(1, Puts({"g/a"}));
   wire::Command command;
