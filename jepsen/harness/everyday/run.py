@@ -16,6 +16,7 @@ from harness import Setting, outcome
 from harness.everyday import checker, scenario as scenarios, script
 from harness.everyday.callers import FAILURES
 from harness.everyday.checker import Json
+from harness.everyday.hidden import Stock
 from harness.everyday.http_port import HttpPort
 from harness.everyday.scenario import ETCD, GLOBAL_FOLDER, HTTP, NATIVE
 from harness.plan import Plan
@@ -111,9 +112,10 @@ class Run:
         return newest
 
     def _store_stock(self) -> None:
+        """Older releases fill narrow links with copies of it. Those have drained once the last, small key has arrived."""
         leader = self._cluster.leader()
         with contextlib.closing(HttpPort((leader.host, leader.http_port), PATIENCE)) as port:
-            for key, stock in script.stock_of(self._callers).items():
+            for key, stock in (*script.stock_of(self._callers).items(), ("stocked", Stock(size=1))):
                 try:
                     port.store(key, stock)
                 except FAILURES as error:
