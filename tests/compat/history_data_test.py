@@ -62,5 +62,9 @@ class SeparateValues(HistoryData):
     NAME = "data-0.14.0-history"
 
 
+class CarriedAllowances(HistoryData):
+    NAME = "data-0.16.0-history"
+
+
 if __name__ == "__main__":
     unittest.main()

@@ -11,6 +11,8 @@ import json
 import pathlib
 import tempfile
 
+from harness.neighbours import native_requests
+from harness.neighbours.channels import NativeChannel
 from kept import HERE, kept_cluster, pack, stable_output
 
 LEASES = ("7", str(2**64 - 1))
@@ -48,6 +50,19 @@ def write_deferred(cluster):
     assert "\nquorate_deferred_writes_total 0" not in cluster.leader().http("/metrics")[1]
 
 
+def write_carried(cluster):
+    """Leaves a write in the logs that needs its chain's balance. A release that ignored the balance would lose an increment."""
+    stable_output(cluster, "put", "large", "-", stdin=b"x" * 1_000_000)
+    increment = {"key": "plain/carried", "by": 1}
+    guarded = {"compare": [{"key": "large", "relation": "GREATER", "mod_index": 0}] * 8, "then": [{"increment": increment}]}
+    requests = [*[native_requests.write("increment", increment)] * 20, native_requests.write("transaction", guarded)]
+    channel = NativeChannel(cluster.leader().address, None)
+    channel.send(requests)
+    channel.receive(requests, lambda *_: None)
+    assert "\nquorate_deferred_writes_total 0" in cluster.leader().http("/metrics")[1]
+    stable_output(cluster, "del", "large")
+
+
 def record(cluster, revisions):
     """A backup keeps only the present."""
     parts = {"present": ["scan", "lease list", *(f"lease show {lease} --keys" for lease in LEASES)],
@@ -65,6 +80,7 @@ def main():
         with kept_cluster(directory) as cluster:
             cluster.wait_ready()
             revisions = write(cluster)
+            write_carried(cluster)
             write_deferred(cluster)
             recorded = record(cluster, revisions)
             stable_output(cluster, "backup", directory / "backup")

@@ -111,11 +111,12 @@ class Deferrals(ClusterTest):
         wait_until(lambda: self.quorate("get", key)[0] == NOT_FOUND, 15, f"the expiry of {key}")
 
     def test_queued_renewals_spare_only_what_they_renew(self):
-        """The renewals wait behind a global write that reads one of their keys."""
-        self.expect(OK, "global", "add", "global/", "--wait", "5s")
+        """The renewals wait behind global writes, of which 1,024 share each wait of a second."""
+        self.expect(OK, "global", "add", "global/", "--wait", "1s")
         keys, renewals = self.create_expiring(7)
         self.call(write("put", {"key": "forgotten", "ttl_us": 3 * SECOND}))
         requests = [write("transaction", {"then": [{"get": keys[0]}, {"put": {"key": "global/last"}}]}), *renewals]
+        requests[:0] = [write("put", {"key": "global/early"})] * 5 * 1024
         self.channel.send(requests)
         self.wait_for_expiry("forgotten")
         self.expect(NOT_FOUND, "get", "global/last")
