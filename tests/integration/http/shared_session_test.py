@@ -1,7 +1,6 @@
 """HTTP callers share a session, and none fails because of another's large result or long wait."""
 
 import http.client
-import json
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
@@ -32,7 +31,7 @@ class SharedSession(ClusterTest):
         self.assertGreater(len(self.call("DELETE", f"{key}?return-previous")), len(JOB))
 
     def applied(self):
-        return json.loads(self.cluster[1].http("/status")[1])["applied_index"]
+        return self.cluster[1].says("applied")
 
     def test_large_results_behind_a_waiting_write(self):
         keys = ["first", "flags/job", *(f"jobs/{number}" for number in range(CALLERS))]
