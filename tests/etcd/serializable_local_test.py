@@ -2,6 +2,7 @@
 
 import re
 import unittest
+from base64 import b64encode
 from collections import Counter
 
 from cluster import wait_until
@@ -72,7 +73,8 @@ class SerializableLocal(EtcdTest):
         self.read()  # waits until the node has applied the write
         for method, fields, count in reads_of("g/flag"):
             self.assertTrue(self.is_local(lambda: self.assertEqual(count(self.call(method, **fields)), 1)), (method, fields))
-        self.assertTrue(self.is_local(lambda: self.gateway(self.follower).call("Range", key="g/flag", serializable=True)))
+        key = b64encode(b"g/flag").decode()
+        self.assertTrue(self.is_local(lambda: self.gateway(self.follower).call("kv/range", key=key, serializable=True)))
         self.assertFalse(self.is_local(lambda: self.call("Range", key="g/flag")))
 
     def test_every_form_of_read_is_current_at_a_lagging_node(self):
