@@ -96,6 +96,14 @@ class Burst:
             self.traffic.flood(self.port, cheap + requests, connections, self.stock.scaled(depth), share=len(kinds))
         return f"short commands on large values, long ranges and {len(deleted)} deleted keys, each on {connections} connections"
 
+    def _mixed_costs(self) -> str:
+        connections, depth = self.chance.choice(((1, 600), (4, 150)))
+        cheap = [native.write("increment", {"key": f"{SCRATCH}counter", "by": 1})] * self.chance.choice((9, 49))
+        requests = [request for key in self.stock.big_keys(own.BIG_KEYS)
+                    for request in (*cheap, native.write("append", {"key": key, "value": b""}))]
+        self.traffic.flood(self.port, requests, connections, self.stock.scaled(depth))
+        return f"an append to a large value after every {len(cheap)} increments, on {connections} connections"
+
     def _native_overruns(self) -> list[list[Request]]:
         """Returns cheap commands, and those on large values, on a long range and on deleted keys."""
         return [[native.write("put", {"key": f"{SCRATCH}cheap"})],

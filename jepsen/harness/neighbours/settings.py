@@ -40,9 +40,10 @@ NATIVE_KINDS = {"predicted-ids": "leases with the IDs that the cluster may choos
                 "lease-churn": "every lease request for another user's lease that once had many keys",
                 "listed-ids": "every lease request for each lease that can be listed or guessed"}
 SCRAPE_KINDS = {"scrapes": "many scrapes of /metrics, some of which are never read"}
-OVERRUN_KINDS = {"overruns": "short commands that visit large values, long ranges or deleted keys, among cheap ones"}
+OVERRUN_KINDS = {"mixed-costs": "cheap writes whose unspent allowances pay for appends to large values",
+                 "overruns": "short commands that visit large values, long ranges or deleted keys, among cheap ones"}
 BURSTS = (*(f"{port}-{kind}" for kind in KINDS_PER_PORT for port in PORTS), *(f"native-{kind}" for kind in NATIVE_KINDS),
-          "json-scrapes", "http-scrapes", "native-overruns", "etcd-overruns")
+          "json-scrapes", "http-scrapes", "native-overruns", "etcd-overruns", "native-mixed-costs")
 
 
 @dataclass(frozen=True)
