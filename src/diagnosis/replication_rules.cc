@@ -24,13 +24,17 @@ bool CouldNotAppend(const NodeHistory& peer, const Period& period) {
   });
 }
 
+double TimesGivenWay(const Sample& sample) {
+  return NumberAt(*sample.json, "/gave_way").value_or(0);
+}
+
 // The stall that one sample of a leader shows. It has no peers if there is none.
-ReplicationStall StallInSample(const Histories& nodes, const Sample& sample) {
+ReplicationStall StallInSample(const Histories& nodes, const Sample& sample, double min_ms) {
   ReplicationStall stall{{sample.ago, sample.ago}, {}};
   for (const NodeHistory& peer : nodes) {
     const Json* link = FindPeer(*sample.json, peer.id());
     const double ms = link == nullptr ? 0 : NumberAt(*link, "/stalled_ms").value_or(0);
-    if (ms < kReplicationStallMs || CouldNotAppend(peer, {sample.ago + ms, sample.ago})) continue;
+    if (ms < min_ms || CouldNotAppend(peer, {sample.ago + ms, sample.ago})) continue;
     stall.period.began = std::max(stall.period.began, sample.ago + ms);
     stall.peers.insert(peer.id());
   }
@@ -43,17 +47,19 @@ std::vector<ReplicationStall> ReplicationStallsOf(const Histories& nodes, const 
   std::vector<ReplicationStall> stalls;
   const std::vector<Sample>& samples = node.samples();
   for (std::size_t i = 0; i < samples.size(); ++i) {
-    ReplicationStall stall = StallInSample(nodes, samples[i]);
+    const bool latest = i + 1 == samples.size();
+    // A leader without a commit gives way sooner, so its last stall counts at any length.
+    const bool gave_way = !latest && TimesGivenWay(samples[i + 1]) > TimesGivenWay(samples[i]);
+    ReplicationStall stall = StallInSample(nodes, samples[i], gave_way ? 1 : kReplicationStallMs);
     if (stall.peers.empty()) continue;
     if (!stalls.empty() && stalls.back().period.IsNear(stall.period, kStallRelapseMs)) {
       stall.period.began = std::max(stall.period.began, stalls.back().period.began);
       stall.peers.merge(stalls.back().peers);
       stalls.pop_back();
     }
-    const bool latest = i + 1 == samples.size();
-    stall.leader_gave_way =
-        latest ? !node.is_leader()
-               : NumberAt(*samples[i + 1].json, "/leader") != static_cast<double>(node.id());
+    stall.leader_gave_way = gave_way || (latest ? !node.is_leader()
+                                                : NumberAt(*samples[i + 1].json, "/leader") !=
+                                                      static_cast<double>(node.id()));
     stall.current =
         latest || stall.period.ended < (stall.leader_gave_way ? kGaveWayMs : kStallRelapseMs);
     if (!stalls.empty()) stalls.back().current = false;  // one finding for each node suffices

@@ -283,6 +283,9 @@ void StatsHistory::Record(const Sources& from) {
     second["directory_error"] = from.metrics.directory_error;
   }
   if (from.cannot_forward) second["cannot_forward"] = true;
+  if (from.metrics.transfers_for_replication > 0) {
+    second["gave_way"] = from.metrics.transfers_for_replication;
+  }
   if (!from.metrics.differing_peers.empty()) {
     second["differing_peers"] = from.metrics.differing_peers;
   }

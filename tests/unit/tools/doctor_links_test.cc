@@ -251,6 +251,15 @@ TEST_F(DoctorLinks, AStallStaysAFindingAfterTheLeaderGaveWay) {
   EXPECT_TRUE(Says("node 1 gave up the leadership 20 s ago"));
 }
 
+TEST_F(DoctorLinks, AShortStallCountsOnlyIfTheLeaderGaveWayBecauseOfIt) {
+  Stall({1, 2}, {21, 20});
+  Elect(2, 20);
+  EXPECT_EQ(Kinds(), "");
+  for (int ago = 0; ago < 20; ++ago) SampleOf(1, ago)["gave_way"] = 1;
+  EXPECT_EQ(Kinds(), "REPLICATION STALLED");
+  EXPECT_TRUE(Says("1 -> 2"));
+}
+
 TEST_F(DoctorLinks, AFollowersDiskIsNotBlamedOnItsLink) {
   Stall({1, 2}, {10});
   for (int ago = 0; ago < 10; ++ago) SampleOf(2, ago)["disk_full"] = true;
