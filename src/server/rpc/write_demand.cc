@@ -147,6 +147,24 @@ WriteDemand DemandOf(const wire::Command& command, std::size_t encoded_bytes,
   return demand;
 }
 
+bool MayReturnValues(const wire::Command& command) {
+  const auto returns_previous = [](const auto& write) {
+    return write.put().return_previous() || write.delete_().return_previous();
+  };
+  const auto returns = [&](const wire::Operation& operation) {
+    return operation.has_get() || returns_previous(operation);
+  };
+  const auto returns_none = [&](const wire::RangeOperation& operation) {
+    return !returns_previous(operation) && (!operation.has_read() || operation.read().count_only());
+  };
+  if (command.has_range_transaction()) {
+    return !storage::AllParts(
+        command.range_transaction(), [](const wire::RangeCompare&) { return true; }, returns_none);
+  }
+  return returns_previous(command) || std::ranges::any_of(command.transaction().then(), returns) ||
+         std::ranges::any_of(command.transaction().otherwise(), returns);
+}
+
 // The CPU time counts with a margin, because caches and machines differ.
 WriteUsage UsedBy(const storage::Applied& applied) {
   const std::uint64_t counted = storage::kRecordPrice * applied.work.rows_read +

@@ -19,11 +19,16 @@ struct WriteDemand {
   std::uint64_t allowance = 0;  // for the rest. 0: the command gets none, and is never deferred
   bool renews = false;          // a keep-alive or a single touch
   bool has_range = false;
+  // The write uses its chain's balance only while the chain has reserved no more than this.
+  std::uint64_t max_reserved = UINT64_MAX;
 };
 
 // `enforced` is false below raft::feature::kAllowances. The whole cost is then a fixed estimate.
 WriteDemand DemandOf(const wire::Command& command, std::size_t encoded_bytes,
                      const storage::HistoryStatus& history, bool enforced);
+
+// True if the result can contain stored values.
+bool MayReturnValues(const wire::Command& command);
 
 // What one attempt of a command has cost.
 struct WriteUsage {

@@ -18,6 +18,7 @@
 #include "src/server/rpc/request_tracker.h"
 #include "src/server/rpc/responder.h"
 #include "src/server/util/clock.h"
+#include "storage/state/allowance/allowance.h"
 #include "storage/state/global/notice_board.h"
 
 namespace quorate::server {
@@ -83,6 +84,14 @@ WriteScheduler::Sender SenderOfWrite(const Request& request, const wire::Command
   return sender;
 }
 
+// A chain could turn all of its allowances into results at once, and a slow reader that fills the
+// pool is disconnected. Carried allowances therefore return at most half of the pool. A member's
+// gateway stays connected.
+std::uint64_t MaxReservedFor(const wire::Command& command, const memory::Account& account) {
+  if (account.is_gateway() || !MayReturnValues(command)) return UINT64_MAX;
+  return account.pool().limit(memory::Port::kNative) / 2 / storage::kValueBytesPerUnit;
+}
+
 // Protobuf fields may come in any order.
 void AppendNumberField(std::string& command, int number, std::uint64_t value) {
   if (value != 0) storage::AppendVarints(command, wire::VarintTag(number), value);
@@ -103,7 +112,7 @@ bool WriteProposer::HasAllowances() const {
 void WriteProposer::Add(PendingRequest& pending, const wire::Command& command,
                         std::string_view encoded) {
   Client& client = *pending.request.client;
-  const WriteDemand demand = DemandOf(command, encoded.size(), history_, HasAllowances());
+  WriteDemand demand = DemandOf(command, encoded.size(), history_, HasAllowances());
   const bool keep_alive = IsKeepAlive(command);
   pending.may_overtake = command.has_touch() && !command.session().ordered() &&
                          (client.is_gateway || client.ordered_writes == 0);
@@ -114,6 +123,7 @@ void WriteProposer::Add(PendingRequest& pending, const wire::Command& command,
       demand.fixed <= kMaxUnscheduledCost && (client.scheduled_writes == 0 || client.is_gateway)) {
     return Propose(pending, command, encoded, {});
   }
+  demand.max_reserved = MaxReservedFor(command, *client.memory);
   pending.scheduled = std::make_unique<ScheduledWrite>();
   ScheduledWrite& write = *pending.scheduled;
   write.command = encoded;

@@ -196,7 +196,8 @@ WriteScheduler::Start WriteScheduler::Run(Queue& queue, const Write& write) {
     free_chains_.pop_back();
   }
   // A chain cannot save more than it has reserved, or enough for a bulk write.
-  const std::uint64_t budget = carry_over_ ? std::min(queue.reserved, kMaxLargeCost) : 0;
+  const bool carries = carry_over_ && queue.reserved <= write.demand.max_reserved;
+  const std::uint64_t budget = carries ? std::min(queue.reserved, kMaxLargeCost) : 0;
   return {write.ticket, static_cast<std::uint32_t>(running.allowance), queue.chain, first,
           static_cast<std::uint32_t>(budget)};
 }

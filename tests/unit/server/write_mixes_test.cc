@@ -105,6 +105,20 @@ TEST(WriteMixes, TheBalanceDoesNotPayForDeletedRows) {
   EXPECT_LE(leader.log.size(), 102U);
 }
 
+TEST(WriteMixes, CarriedAllowancesReturnNoMoreThanTheMemoryAllows) {
+  constexpr WriteDemand kReturning{.fixed = 8, .allowance = 160, .max_reserved = 30 * kMegabyte};
+  ModelLeader leader;
+  for (int i = 0; i < 100; ++i) {
+    leader.Add({1}, 29, kCheap);
+    leader.Add({1}, 1, kReturning, kMegabyte);
+  }
+  while (!leader.log.empty()) {
+    std::uint64_t returned = 0;
+    for (const auto ticket : leader.Commit()) returned += leader.needs[ticket].price;
+    ASSERT_LE(returned, kReturning.max_reserved);
+  }
+}
+
 TEST(WriteMixes, OlderFeatureVersionsGetNoBudget) {
   ModelLeader leader(/*carry_over=*/false);
   leader.Add({1}, 100, kCheap);
