@@ -225,11 +225,12 @@ def _large_results(scenario: Scenario, chance: random.Random) -> Scenario:
 
 
 def _above_ceiling(scenario: Scenario, chance: random.Random) -> Scenario:
-    """A stream at up to four times the ceiling, which is a low rate only between distant members."""
+    """A stream at several times the ceiling, which is a low rate only between distant members."""
     return replace(scenario, member_links=(Link(100, chance.choice((65, 140))),) * 3, client_link=Link(1000, 0),
                    hidden_kinds=(chance.choice(("compare", "count")),), document_size=max(hidden.DOCUMENT_SIZES),
                    operations=("put", "increment"), sizes=SMALL_SIZES, service_depth=256, burst_seconds=0,
-                   stream_rate=1000, stream_calls=1500, stream_hidden_share=0.5, ceiling_share=4, global_share=0)
+                   stream_rate=1000, stream_calls=1500, stream_hidden_share=0.9, ceiling_share=chance.choice((3, 16)),
+                   global_share=0)
 
 
 def _plain(seed: int) -> Scenario:
