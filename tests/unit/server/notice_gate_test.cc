@@ -64,7 +64,7 @@ TEST_F(NoticeGateTest, WritesWaitTogetherAndLongerThanTheClockError) {
 
 TEST_F(NoticeGateTest, OnlyWritesWhoseOrderMattersFollow) {
   wire::Command range;
-  range.mutable_delete_range()->set_first("x");
+  range.mutable_delete_range()->set_first("n");  // contains "other" and "y"
   EXPECT_TRUE(Hold(1, Puts({"g/a", "mixed"}, 7)));
   EXPECT_FALSE(Hold(2, Puts({"other"}, 8)));
   EXPECT_FALSE(Hold(3, Puts({"mixed"}), {.connection = 2}));
