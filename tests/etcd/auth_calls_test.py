@@ -176,6 +176,19 @@ class ConcurrentChanges(EtcdTest):
         self.at_once("RoleDelete", [{"role": role} for role in roles[1:]])
         self.assertEqual(self.admin("UserGet", name="shared").roles, ["a"])
 
+    def test_changes_of_its_users_do_not_starve_the_removal_of_a_role(self):
+        users, roles = ["ann", "bob"], [f"later{number}" for number in range(12)]
+        self.at_once("UserAdd", [{"name": user, "options": NO_PASSWORD} for user in users])
+        self.at_once("RoleAdd", [{"name": role} for role in ("old", *roles)])
+        self.at_once("UserGrantRole", [{"user": user, "role": "old"} for user in users])
+        first, client = self.revision(), self.clients[0]
+        calls = [client.start("UserGrantRole", user=user, role=roles[0]) for user in users]
+        removal = client.start("RoleDelete", role="old")
+        calls[0].result()
+        calls += [client.start("UserGrantRole", user=user, role=role) for role in roles[1:] for user in users]
+        last = max(call.result().header.revision for call in calls[1:])
+        self.assertLess(removal.result().header.revision, (first + last) / 2)
+
     def test_the_command_line(self):
         names = {f"cli{number}" for number in range(16)}
         with ThreadPoolExecutor(len(names)) as pool:
