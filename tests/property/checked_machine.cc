@@ -57,7 +57,7 @@ storage::Applied CheckedMachine::Apply(const raft::Entry& entry, Findings& findi
   const wire::Command* const command = storage::ParseEntry(entry, parsed);
   const storage::Work declared =
       command != nullptr ? Declare(*command, entry.index) : storage::Work();
-  carried_ = parsed.starts_chain() ? 0 : sessions_.balances().Get(parsed.chain());
+  carried_ = parsed.starts_chain() ? 0 : std::max(0, sessions_.balances().Get(parsed.chain()));
   recorder_.BeginEntry(entry.index);
   const storage::Result<storage::Applied> applied = storage::Execute(
       entry, command, recorder_,
@@ -85,7 +85,7 @@ void CheckedMachine::CheckAllowance(const raft::Entry& entry, const wire::Comman
   const std::uint64_t own = command.allowance();
   const std::uint64_t budget = features_.Has(raft::feature::kMixedWrites) ? command.budget() : 0;
   const std::uint64_t available = std::max(own, std::min(own + carried_, budget));
-  const std::uint64_t passed_on = sessions_.balances().Get(command.chain());
+  const std::uint64_t passed_on = std::max(0, sessions_.balances().Get(command.chain()));
   const std::uint64_t cost =
       available - passed_on +
       server::DemandOf(command, entry.data.size(), history_.status(), /*enforced=*/true).fixed;

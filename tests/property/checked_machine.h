@@ -32,7 +32,7 @@ class CheckedMachine {
   const sim::ModelState& state() const { return state_; }
   storage::SessionStats sessions() const { return sessions_.stats(); }
   const storage::Leases& leases() const { return leases_; }
-  // The balance that the last command's chain had before it.
+  // The balance that the last command's chain had before it, or 0 for a debt.
   std::uint64_t carried() const { return carried_; }
 
  private:

@@ -18,12 +18,6 @@ namespace {
 constexpr std::size_t kMaxSpans = 16;
 constexpr raft::Duration kClosingRetry = std::chrono::milliseconds(100);
 
-// The connections of a user share a quota.
-NoticeGate::Sender AccountOf(const NoticeGate::Sender& sender) {
-  if (!sender.user.empty()) return {.user = sender.user};
-  return {.connection = sender.connection, .caller = sender.caller};
-}
-
 storage::Spans WidenWithinPrefixes(const storage::Spans& spans, const KeySet& global) {
   storage::Spans wide;
   for (const KeySet::Span& span : spans) {
@@ -91,7 +85,7 @@ bool NoticeGate::Hold(const Write& write, const wire::Command& command, const Ke
   if (held.adds_prefix) ExpectPrefix(command.change_global().add());
   if (!needs_notice) return true;
   held.stage = Stage::kOverQuota;
-  Quota& quota = quotas_[notice_gate::AccountOf(write.sender)];
+  Quota& quota = quotas_[write.sender.Account()];
   quota.waiting.push_back(write.ticket);
   Admit(quota);
   return true;
@@ -187,7 +181,7 @@ void NoticeGate::End(Ticket ticket, bool applied) {
     to_advance_.push_back(held.write.sender);
   }
   if (!held.needs_notice) return;
-  const auto quota = quotas_.find(notice_gate::AccountOf(held.write.sender));
+  const auto quota = quotas_.find(held.write.sender.Account());
   --quota->second.used;
   Admit(quota->second);
   if (quota->second.used == 0) quotas_.erase(quota);

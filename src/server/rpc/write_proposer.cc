@@ -156,6 +156,7 @@ void WriteProposer::OnPass() {
   const raft::Term term = core.role() == raft::Role::kLeader ? core.term() : 0;
   if (std::exchange(leading_term_, term) != term) OnTermChanged();
   scheduler_.set_carry_over(core.configuration().feature_version >= raft::feature::kMixedWrites);
+  scheduler_.Sweep(BootTime());
   if (term != 0) history_ = deps_.replica.state().history();
   if (gate_.NextDeadline() != raft::Time::max()) ServeGate();
   if (const bool large = scheduler_.HasLargeWrites() && HasAllowances();

@@ -24,6 +24,12 @@ std::uint64_t LoweredSurcharge(std::uint64_t surcharge) {
   return surcharge - std::min<std::uint64_t>(surcharge, 1);
 }
 
+// A moving average over enough writes to include an expensive one in most mixes.
+std::uint64_t NextAverage(std::uint64_t average, std::uint64_t cost) {
+  constexpr std::uint64_t kWrites = 64;
+  return ((kWrites - 1) * average + cost) / kWrites;
+}
+
 // The margin ignores the noise in measured CPU time.
 bool FarExceeds(std::uint64_t used, std::uint64_t paid) {
   return used > 2 * paid + kMaxSmallCost;
@@ -35,7 +41,7 @@ std::optional<WriteScheduler::Start> WriteScheduler::Add(const Sender& sender, T
                                                          const WriteDemand& demand) {
   const Write write{ticket, demand};
   Queue& queue = QueueOf(sender, write);
-  const auto [lane, cost] = ChargeOf(write, queue.surcharge);
+  const auto [lane, cost] = ChargeIn(queue, write);
   if (queue.writes.empty() && !queue.broken && lane != kBulk && IsOpen(lane) &&
       lanes_.at(lane).IsFree(queue.user->shares.at(lane), cost)) {
     return Run(queue, write);
@@ -90,16 +96,6 @@ WriteScheduler::Expense WriteScheduler::ExpenseOf(Ticket ticket) const {
   return lane == kOverrun ? Expense::kOverrun : Expense::kOrdinary;
 }
 
-// Returns false if much of the work remains unpaid. The chain's balance pays only for reads, and
-// only within the user's share of the applier.
-bool WriteScheduler::PayFor(const Running& running, WriteUsage used, raft::Time now) const {
-  if (!FarExceeds(used.total, running.charge.cost + running.bonus)) return true;
-  if (!carry_over_ || running.allowance == 0 || FarExceeds(used.total, used.priced)) return false;
-  OverrunShare& share = running.queue->user->carried;
-  share.Charge(used.elapsed, now);
-  return !share.IsUsedUp(now);
-}
-
 const std::string* WriteScheduler::UserOf(Ticket ticket) const {
   const auto found = running_.find(ticket);
   return found == running_.end() ? nullptr : &found->second.queue->key->first.user;
@@ -108,14 +104,27 @@ const std::string* WriteScheduler::UserOf(Ticket ticket) const {
 void WriteScheduler::Finish(Ticket ticket, WriteUsage used, raft::Time now) {
   const std::optional<Running> ended = Release(ticket);
   if (!ended) return;
-  Queue& queue = *ended->queue;
+  LearnCost(*ended, used, now);
+  Update(*ended->queue);
+}
+
+// Work that no allowance has paid for makes the sender's next writes dearer. The chain's balance
+// pays only for reads.
+void WriteScheduler::LearnCost(const Running& ended, WriteUsage used, raft::Time now) {
+  Queue& queue = *ended.queue;
+  const bool unreserved = FarExceeds(used.total, ended.charge.cost + ended.bonus);
+  const bool priced = carry_over_ && ended.allowance != 0 && !FarExceeds(used.total, used.priced);
   const std::uint64_t needed =
-      2 * used.total - std::min(2 * used.total, ended->write.demand.allowance);
-  // Work that no allowance has paid for makes the sender's next writes dearer.
-  const bool unpaid = !PayFor(*ended, used, now);
+      2 * used.total - std::min(2 * used.total, ended.write.demand.allowance);
   queue.surcharge = std::clamp(needed, LoweredSurcharge(queue.surcharge),
-                               unpaid ? kMaxLargeCost : queue.surcharge);
-  Update(queue);
+                               unreserved && !priced ? kMaxLargeCost : queue.surcharge);
+  queue.average_cost = NextAverage(queue.average_cost, priced ? used.priced : 0);
+  // A heavy sender has few writes in the log, so their bonuses would hide that it is still heavy.
+  const std::uint64_t own = queue.heavy ? ended.write.demand.allowance : ended.allowance;
+  if (priced && used.priced > own) {
+    heavy_senders_.Charge(queue.key->first, queue.average_cost, used.elapsed, now);
+  }
+  queue.heavy = heavy_senders_.AverageCostOf(queue.key->first) != 0;
 }
 
 bool WriteScheduler::Defer(Ticket ticket, bool exceeded, WriteUsage used) {
@@ -171,6 +180,14 @@ WriteScheduler::Charge WriteScheduler::ChargeOf(const Write& write, std::uint64_
   return {demand.renews ? kRenewal : kSmall, cost};
 }
 
+// The small writes of a heavy sender are paced as if they had declared their average cost. Like a
+// large put, they reserve twice that.
+WriteScheduler::Charge WriteScheduler::ChargeIn(const Queue& queue, const Write& write) {
+  const Charge charge = ChargeOf(write, queue.surcharge);
+  if (!queue.heavy || charge.lane != kSmall) return charge;
+  return {kLarge, std::clamp(2 * queue.average_cost, charge.cost, kMaxLargeCost)};
+}
+
 WriteScheduler::Queue& WriteScheduler::QueueOf(const Sender& sender, const Write& write) {
   const int kind =
       sender.ordered ? 0 : 2 * ChargeOf(write, 0).lane + (write.demand.has_range ? 1 : 0);
@@ -180,11 +197,13 @@ WriteScheduler::Queue& WriteScheduler::QueueOf(const Sender& sender, const Write
   queue.key = &entry->first;
   queue.user = sender.user.empty() ? &queue.anonymous : &users_[sender.user];
   ++queue.user->queues;
+  queue.average_cost = heavy_senders_.AverageCostOf(sender);
+  queue.heavy = queue.average_cost != 0;
   return queue;
 }
 
 WriteScheduler::Start WriteScheduler::Run(Queue& queue, const Write& write) {
-  Running running{&queue, write, ChargeOf(write, queue.surcharge)};
+  Running running{&queue, write, ChargeIn(queue, write)};
   const auto [lane, cost] = running.charge;
   lanes_.at(lane).Take(queue.user->shares.at(lane), cost);
   if (lane != kBulk) GiveAllowance(running);
@@ -208,7 +227,7 @@ void WriteScheduler::GiveAllowance(Running& running) {
   if (demanded == 0 && !carry_over_) return;
   running.bonus = demanded == 0 ? 0 : spare_ / 4;
   spare_ -= running.bonus;
-  running.allowance = demanded + running.queue->surcharge + running.bonus;
+  running.allowance = running.charge.cost - running.write.demand.fixed + running.bonus;
   running.queue->reserved += running.allowance;
 }
 
@@ -244,7 +263,7 @@ void WriteScheduler::Update(Queue& queue) {
     return;
   }
   if (queue.writes.empty() || queue.broken || queue.paused) return LeaveLane(queue);
-  const auto [lane, cost] = ChargeOf(queue.writes.front(), queue.surcharge);
+  const auto [lane, cost] = ChargeIn(queue, queue.writes.front());
   if (queue.place && queue.place->first == lane && queue.place->second->cost == cost) return;
   LeaveLane(queue);
   queue.place.emplace(lane, lanes_.at(lane).Wait(queue.user->shares.at(lane), {&queue, cost}));

@@ -8,7 +8,6 @@
 #pragma once
 
 #include <array>
-#include <compare>
 #include <cstddef>
 #include <cstdint>
 #include <list>
@@ -18,9 +17,10 @@
 #include <unordered_map>
 #include <vector>
 
-#include "src/server/rpc/overrun_share.h"
+#include "src/server/rpc/heavy_senders.h"
 #include "src/server/rpc/write_demand.h"
 #include "src/server/rpc/write_lane.h"
+#include "src/server/rpc/write_sender.h"
 
 namespace quorate::server {
 
@@ -28,15 +28,8 @@ namespace quorate::server {
 class WriteScheduler {
  public:
   using Ticket = std::uint64_t;
+  using Sender = WriteSender;
 
-  struct Sender {
-    std::uint64_t connection = 0;
-    std::uint64_t caller = 0;  // of a gateway
-    bool ordered = true;       // its writes take effect in order
-    std::string user{};        // empty: the sender has a share of its own
-    // NOLINTNEXTLINE(modernize-use-nullptr): clang-tidy 14 misreads the generated comparison
-    friend auto operator<=>(const Sender&, const Sender&) = default;
-  };
   // A write that may enter the log. The other fields are those of wire::Command.
   struct Start {
     Ticket ticket = 0;
@@ -60,6 +53,8 @@ class WriteScheduler {
   // If the write cannot start now, Next() returns it later.
   std::optional<Start> Add(const Sender& sender, Ticket ticket, const WriteDemand& demand);
   std::optional<Start> Next();
+  // Call it at least once a second.
+  void Sweep(raft::Time now) { heavy_senders_.Sweep(now); }
   // No write starts in a closed lane.
   void SetOpenLanes(OpenLanes open);
   bool HasLargeWrites() const { return !lanes_[kLarge].IsIdle() || !lanes_[kOverrun].IsIdle(); }
@@ -95,7 +90,6 @@ class WriteScheduler {
   struct User {
     std::array<Lane::Share, kLaneCount> shares{};
     std::size_t queues = 0;
-    OverrunShare carried;  // the time of expensive writes that a chain's balance paid for
   };
   // An unordered sender has a queue for each kind of write.
   using QueueKey = std::pair<Sender, int>;
@@ -106,10 +100,12 @@ class WriteScheduler {
     std::list<Write> writes;
     std::list<Write> deferred;  // these return to `writes` once none is running
     std::size_t running = 0;
-    std::uint64_t surcharge = 0;  // added to each write, since recent ones were expensive
-    std::uint64_t reserved = 0;   // the allowances of the running writes
-    std::uint32_t chain = 0;      // while writes are running
-    bool broken = false;          // the state machine defers the rest of the chain
+    std::uint64_t surcharge = 0;     // added to each write, since recent ones were expensive
+    std::uint64_t average_cost = 0;  // of its recent writes
+    bool heavy = false;              // see HeavySenders
+    std::uint64_t reserved = 0;      // the allowances of the running writes
+    std::uint32_t chain = 0;         // while writes are running
+    bool broken = false;             // the state machine defers the rest of the chain
     bool paused = false;
     std::optional<std::pair<LaneId, Lane::Place>> place;
   };
@@ -126,8 +122,9 @@ class WriteScheduler {
   };
 
   static Charge ChargeOf(const Write& write, std::uint64_t surcharge);
+  static Charge ChargeIn(const Queue& queue, const Write& write);
   bool IsOpen(LaneId lane) const;
-  bool PayFor(const Running& running, WriteUsage used, raft::Time now) const;
+  void LearnCost(const Running& ended, WriteUsage used, raft::Time now);
   void GiveAllowance(Running& running);
   Queue& QueueOf(const Sender& sender, const Write& write);
   Start Run(Queue& queue, const Write& write);
@@ -140,6 +137,7 @@ class WriteScheduler {
                                       Lane(kLargeWindow), Lane(0)};
   OpenLanes open_;
   bool carry_over_ = false;
+  HeavySenders heavy_senders_;
   bool draining_ = false;  // the next bulk write waits for the large writes that have started
   // Each allowance gets a part of what is left here, so light loads are rarely deferred.
   std::uint64_t spare_ = 160'000;

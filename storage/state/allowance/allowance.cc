@@ -62,10 +62,10 @@ WorkLimits MeteredKeys::Narrow(WorkLimits limits) const {
   return limits;
 }
 
-std::uint64_t MeteredKeys::Unspent(std::size_t visited_keys, std::size_t visited_bytes) const {
+std::uint64_t MeteredKeys::Spent(std::size_t visited_keys, std::size_t visited_bytes) const {
   const std::uint64_t visits =
       std::max(visited_keys * kRowPrice, visited_bytes / kVisitedBytesPerUnit);
-  return std::min(left_, allowance_ - std::min(allowance_, visits));
+  return std::clamp(visits, allowance_ - left_, allowance_);
 }
 
 Result<std::optional<Record>> MeteredKeys::Get(std::string_view key) const {

@@ -51,8 +51,10 @@ class MeteredKeys final : public KeySpace {
   Status Spend(std::uint64_t price) const;
   // Lowers the visit limits, which also count the staged writes of a range transaction.
   WorkLimits Narrow(WorkLimits limits) const;
-  // The part of the allowance that neither the reads nor those visits have needed.
-  std::uint64_t Unspent(std::size_t visited_keys, std::size_t visited_bytes) const;
+  // The part of the allowance that the reads or those visits have needed.
+  std::uint64_t Spent(std::size_t visited_keys, std::size_t visited_bytes) const;
+  // The price of the values that the command has stored, as if they were read.
+  std::uint64_t stored() const { return stored_bytes_ / kValueBytesPerUnit; }
 
   Result<std::optional<Record>> Get(std::string_view key) const override;
   Result<std::optional<std::string>> GetRow(std::string_view name) const override;
@@ -60,11 +62,11 @@ class MeteredKeys final : public KeySpace {
                                             std::string_view last) const override;
 
   void Put(std::string_view key, const RecordHead& head, std::string_view value) override {
-    if (StartWriting()) keys_.Put(key, head, value);
+    if (StartWriting(value.size())) keys_.Put(key, head, value);
   }
   void ReplaceRecord(std::string_view key, const RecordHead& head, std::string_view value,
                      const Record& current) override {
-    if (StartWriting()) keys_.ReplaceRecord(key, head, value, current);
+    if (StartWriting(value.size())) keys_.ReplaceRecord(key, head, value, current);
   }
   void Delete(std::string_view key) override {
     if (StartWriting()) keys_.Delete(key);
@@ -76,7 +78,7 @@ class MeteredKeys final : public KeySpace {
     if (StartWriting()) keys_.DeleteShared(key, current);
   }
   void PutRow(std::string_view name, std::string_view value) override {
-    if (StartWriting()) keys_.PutRow(name, value);
+    if (StartWriting(value.size())) keys_.PutRow(name, value);
   }
   void DeleteRow(std::string_view name) override {
     if (StartWriting()) keys_.DeleteRow(name);
@@ -87,7 +89,8 @@ class MeteredKeys final : public KeySpace {
 
  private:
   // A step that has written can no longer be deferred, and a deferred one must not write.
-  bool StartWriting() {
+  bool StartWriting(std::size_t value_bytes = 0) {
+    stored_bytes_ += value_bytes;
     metering_ = metering_ && exceeded_;
     return !metering_;
   }
@@ -95,6 +98,7 @@ class MeteredKeys final : public KeySpace {
   KeySpace& keys_;
   const std::uint64_t allowance_;
   mutable std::uint64_t left_;
+  std::uint64_t stored_bytes_ = 0;
   mutable bool exceeded_ = false;
   bool metering_ = false;
 };

@@ -12,8 +12,8 @@ bool ChainBalances::LoadRow(std::string_view name, std::string_view value) {
   name.remove_prefix(kRowPrefix.size());
   const auto number = ConsumeOrdered(name);
   if (!number || !name.empty() || value.size() != sizeof(Balances)) return false;
-  for (std::uint32_t& balance : pages_[*number].balances) {
-    balance = LoadInt<std::uint32_t>(value);
+  for (std::int32_t& balance : pages_[*number].balances) {
+    balance = LoadInt<std::int32_t>(value);
     value.remove_prefix(sizeof(balance));
   }
   return true;
@@ -32,18 +32,18 @@ void ChainBalances::WriteRows(KeySpace& rows) {
     }
     std::string value;
     value.reserve(sizeof(Balances));
-    for (const std::uint32_t balance : page.balances) AppendInt(value, balance);
+    for (const std::int32_t balance : page.balances) AppendInt(value, balance);
     rows.PutRow(name, value);
   }
   changed_pages_.clear();
 }
 
-std::uint32_t ChainBalances::Get(std::uint32_t chain) const {
+std::int32_t ChainBalances::Get(std::uint32_t chain) const {
   const auto page = pages_.find(chain / kChainsPerPage);
   return page == pages_.end() ? 0 : page->second.balances.at(chain % kChainsPerPage);
 }
 
-void ChainBalances::Set(std::uint32_t chain, std::uint32_t balance) {
+void ChainBalances::Set(std::uint32_t chain, std::int32_t balance) {
   if (balance == Get(chain)) return;
   Page& page = pages_[chain / kChainsPerPage];
   page.balances.at(chain % kChainsPerPage) = balance;

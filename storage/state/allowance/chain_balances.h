@@ -1,8 +1,10 @@
 // Remembers each chain's balance: the allowance that its commands have left unspent. The chain's
 // next command may use it, so a sender reserves its average cost and not its largest.
+// A negative balance is a debt, which later commands repay before any of them can use more than its
+// own allowance.
 //
 //   row                    value
-//   session/unspent/PAGE   a u32 for each of the page's chains. A page of zeros has no row
+//   session/unspent/PAGE   an i32 for each of the page's chains. A page of zeros has no row
 //
 // Almost every command changes a balance. Leaders number their chains densely, so with pages a
 // batch usually writes one row, however many senders it serves.
@@ -29,11 +31,11 @@ class ChainBalances {
   // Stores the pages that have changed since the last call.
   void WriteRows(KeySpace& rows);
 
-  std::uint32_t Get(std::uint32_t chain) const;
-  void Set(std::uint32_t chain, std::uint32_t balance);
+  std::int32_t Get(std::uint32_t chain) const;
+  void Set(std::uint32_t chain, std::int32_t balance);
 
  private:
-  using Balances = std::array<std::uint32_t, kChainsPerPage>;
+  using Balances = std::array<std::int32_t, kChainsPerPage>;
   struct Page {
     Balances balances{};
     bool changed = false;

@@ -6,9 +6,25 @@
 namespace quorate::storage {
 namespace {
 
-std::uint64_t CarriedTo(const wire::Command& command, const ChainBalances& balances) {
-  QUORATE_INJECTED_BUG(kNoCarryOver) return 0;
-  return command.starts_chain() ? 0 : balances.Get(command.chain());
+// Storing a large value again, as an append or a cached result does, fills the memtable. That
+// delays other users about four times as long as its price says.
+constexpr std::uint64_t kRewriteFactor = 4;
+
+// The command's own allowance plus its chain's balance, within its budget.
+std::int64_t FundsOf(const wire::Command& command, const ChainBalances& balances) {
+  std::int64_t carried = command.starts_chain() ? 0 : balances.Get(command.chain());
+  QUORATE_INJECTED_BUG(kNoCarryOver) carried = 0;
+  return std::min<std::int64_t>(command.allowance() + carried,
+                                std::max(command.allowance(), command.budget()));
+}
+
+// The factor applies only beyond the command's own allowance, which the leader has paced.
+std::int64_t CostToChain(const wire::Command& command, const MutationContext& context) {
+  if (context.meter == nullptr) return 0;
+  const std::uint64_t spent = context.meter->Spent(context.visits.keys(), context.visits.bytes());
+  const std::uint64_t rewritten = std::min(spent, context.meter->stored());
+  const std::uint64_t excess = rewritten - std::min<std::uint64_t>(rewritten, command.allowance());
+  return static_cast<std::int64_t>(spent + (kRewriteFactor - 1) * excess);
 }
 
 }  // namespace
@@ -21,8 +37,7 @@ std::uint64_t AllowanceOf(const wire::Command& command, Features features,
     const std::uint64_t random = (index * 0x9e3779b97f4a7c15) >> 40;
     if (random % 3 == 0) return 1 + random % (random % 5 == 0 ? 101 : 29);
   }
-  return std::min<std::uint64_t>(command.allowance() + CarriedTo(command, balances),
-                                 std::max(command.allowance(), command.budget()));
+  return std::max<std::int64_t>(command.allowance(), FundsOf(command, balances));
 }
 
 // A command without an allowance passes the balance on.
@@ -32,12 +47,11 @@ void UpdateChain(const wire::Command& command, const MutationContext& context,
   const bool deferred = applied.outcome == Outcome::kDeferred;
   sessions.chains().Update(command.chain(), deferred, context.keys);
   if (!context.features.Has(raft::feature::kMixedWrites)) return;
-  const std::uint64_t unspent =
-      context.meter == nullptr
-          ? CarriedTo(command, sessions.balances())
-          : context.meter->Unspent(context.visits.keys(), context.visits.bytes());
-  const std::uint64_t limit = deferred ? 0 : command.budget();
-  sessions.balances().Set(command.chain(), static_cast<std::uint32_t>(std::min(unspent, limit)));
+  const std::int64_t balance =
+      FundsOf(command, sessions.balances()) - CostToChain(command, context);
+  const std::int64_t limit = deferred ? 0 : std::min<std::int64_t>(command.budget(), INT32_MAX);
+  sessions.balances().Set(command.chain(),
+                          static_cast<std::int32_t>(std::clamp(balance, -limit, limit)));
 }
 
 bool ReadsBeforeWriting(const wire::Command& command) {

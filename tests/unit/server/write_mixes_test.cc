@@ -83,18 +83,29 @@ TEST(WriteMixes, ALongChainCannotSaveUpForABulkWrite) {
   EXPECT_EQ(leader.scheduler.ExpenseOf(2'000), WriteScheduler::Expense::kBulk);
 }
 
-TEST(WriteMixes, OnlyAUserWhoseCarriedWorkKeepsTheApplierBusyMustRest) {
+TEST(WriteMixes, OnlyASenderWhoseCarriedWorkKeepsTheApplierBusyIsPaced) {
   using namespace std::chrono_literals;
+  const WriteSender heavy{.connection = 1, .user = "guest"};
+  const WriteSender light{.connection = 2, .user = "shop"};
   ModelLeader leader;
-  leader.scheduler.SetOpenLanes({.overrun = false});
-  for (const bool heavy : {true, false}) {
-    const WriteScheduler::Sender sender{.user = heavy ? "guest" : "shop"};
+  leader.scheduler.SetOpenLanes({.large = false});
+  for (const WriteSender& sender : {heavy, light}) {
     leader.Add(sender, 100, kCheap);
-    leader.scheduler.Finish(leader.log.back().ticket, {kMegabyte, kMegabyte, heavy ? 200ms : 2ms},
-                            1h);
-    leader.Add(sender, 1, kCheap);
-    EXPECT_EQ(leader.LastIsInLog(), !heavy);
+    leader.scheduler.Finish(leader.log.back().ticket,
+                            {kMegabyte, kMegabyte, sender == heavy ? 200ms : 2ms}, 1h);
+    leader.scheduler.FinishAll();
   }
+  const auto starts = [&](const WriteSender& sender, const WriteDemand& demand = kCheap) {
+    leader.Add(sender, 1, demand);
+    return leader.LastIsInLog();
+  };
+  EXPECT_TRUE(starts(light));
+  EXPECT_TRUE(starts({.connection = 3, .user = "guest"}));
+  EXPECT_TRUE(starts(heavy, {.fixed = 8, .allowance = 160, .renews = true}));
+  EXPECT_FALSE(starts(heavy)) << "although it was idle in between";
+  leader.scheduler.Sweep(1h + HeavySenders::kRemembered);
+  leader.scheduler.FinishAll();
+  EXPECT_TRUE(starts(heavy));
 }
 
 TEST(WriteMixes, TheBalanceDoesNotPayForDeletedRows) {

@@ -157,6 +157,24 @@ TEST_F(CarryOverTest, ACommandWithoutAnAllowancePassesTheBalanceOn) {
   EXPECT_EQ(OutcomeOf(Expensive(1)), Outcome::kDone);
 }
 
+TEST_F(CarryOverTest, ARewrittenValueCostsFourTimesItsPriceAndMayLeaveADebt) {
+  SetFeatureVersion(raft::feature::kMixedWrites);
+  Must(PutCommand("k", std::string(12'800, 'v')));
+  constexpr std::uint32_t kDebt = 3 * (100 - 24);
+  for (const std::uint32_t chain : {1, 2}) {
+    Save(chain, 100);
+    wire::Command append = InChain(chain, 24, AppendCommand("k", "v"));
+    append.set_budget(1'000);
+    Must(append);
+    Must(Increment(chain, 1, 1'000));
+  }
+  Restart();
+  Save(1, kDebt + 99);
+  EXPECT_EQ(OutcomeOf(Expensive(1)), Outcome::kDeferred);
+  Save(2, kDebt + 100);
+  EXPECT_EQ(OutcomeOf(Expensive(2)), Outcome::kDone);
+}
+
 TEST_F(CarryOverTest, OlderFeatureVersionsIgnoreTheBudget) {
   SetFeatureVersion(raft::feature::kMixedWrites - 1);
   Save(1, 500);
