@@ -2,6 +2,7 @@
 // lane would otherwise pace them.
 #pragma once
 
+#include <algorithm>
 #include <chrono>
 #include <cstdint>
 #include <map>
@@ -12,23 +13,43 @@
 
 namespace quorate::server {
 
+// The moving average of what a sender's recent writes have cost.
+class AverageCost {
+ public:
+  // A write that was slow for its price counts up to four times, like a rewritten value. Its time
+  // counts twice, for the flush that follows.
+  void Add(std::uint64_t price, raft::Duration elapsed) {
+    const auto cost = std::clamp<std::uint64_t>(2 * elapsed.count(), price, 4 * price);
+    writes_ = std::min(writes_ + 1, kMaxWrites);
+    value_ = ((writes_ - 1) * value_ + cost) / writes_;
+  }
+  std::uint64_t value() const { return value_; }
+
+ private:
+  // In most mixes, this many include an expensive write.
+  static constexpr std::uint64_t kMaxWrites = 128;
+
+  std::uint64_t writes_ = 0;
+  std::uint64_t value_ = 0;
+};
+
 class HeavySenders {
  public:
   // A sender stays heavy for this long, so that neither a rest nor the gap between two of its
   // batches ends that state.
   static constexpr raft::Duration kRemembered = 2 * OverrunShare::kMaxRest;
 
-  // Records an expensive write. `average_cost` is that of its sender's recent writes.
-  void Charge(const WriteSender& sender, std::uint64_t average_cost, raft::Duration elapsed,
+  // Records an expensive write.
+  void Charge(const WriteSender& sender, const AverageCost& average_cost, raft::Duration elapsed,
               raft::Time now) {
     OverrunShare& share = shares_[sender.Account()];
     share.Charge(elapsed, now);
     if (share.IsUsedUp(now)) heavy_[sender] = {average_cost, now + kRemembered};
   }
-  // Returns 0 unless the sender is heavy.
-  std::uint64_t AverageCostOf(const WriteSender& sender) const {
+  // Returns null unless the sender is heavy.
+  const AverageCost* AverageCostOf(const WriteSender& sender) const {
     const auto found = heavy_.find(sender);
-    return found == heavy_.end() ? 0 : found->second.average_cost;
+    return found == heavy_.end() ? nullptr : &found->second.average_cost;
   }
   void Sweep(raft::Time now) {
     if (now < next_sweep_) return;
@@ -40,7 +61,7 @@ class HeavySenders {
 
  private:
   struct Heavy {
-    std::uint64_t average_cost = 0;
+    AverageCost average_cost;
     raft::Time until{0};
   };
 

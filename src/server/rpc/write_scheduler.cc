@@ -24,12 +24,6 @@ std::uint64_t LoweredSurcharge(std::uint64_t surcharge) {
   return surcharge - std::min<std::uint64_t>(surcharge, 1);
 }
 
-// A moving average over enough writes to include an expensive one in most mixes.
-std::uint64_t NextAverage(std::uint64_t average, std::uint64_t cost) {
-  constexpr std::uint64_t kWrites = 64;
-  return ((kWrites - 1) * average + cost) / kWrites;
-}
-
 // The margin ignores the noise in measured CPU time.
 bool FarExceeds(std::uint64_t used, std::uint64_t paid) {
   return used > 2 * paid + kMaxSmallCost;
@@ -118,13 +112,13 @@ void WriteScheduler::LearnCost(const Running& ended, WriteUsage used, raft::Time
       2 * used.total - std::min(2 * used.total, ended.write.demand.allowance);
   queue.surcharge = std::clamp(needed, LoweredSurcharge(queue.surcharge),
                                unreserved && !priced ? kMaxLargeCost : queue.surcharge);
-  queue.average_cost = NextAverage(queue.average_cost, priced ? used.priced : 0);
+  queue.average_cost.Add(priced ? used.priced : 0, used.elapsed);
   // A heavy sender has few writes in the log, so their bonuses would hide that it is still heavy.
   const std::uint64_t own = queue.heavy ? ended.write.demand.allowance : ended.allowance;
   if (priced && used.priced > own) {
     heavy_senders_.Charge(queue.key->first, queue.average_cost, used.elapsed, now);
   }
-  queue.heavy = heavy_senders_.AverageCostOf(queue.key->first) != 0;
+  queue.heavy = heavy_senders_.AverageCostOf(queue.key->first) != nullptr;
 }
 
 bool WriteScheduler::Defer(Ticket ticket, bool exceeded, WriteUsage used) {
@@ -185,7 +179,7 @@ WriteScheduler::Charge WriteScheduler::ChargeOf(const Write& write, std::uint64_
 WriteScheduler::Charge WriteScheduler::ChargeIn(const Queue& queue, const Write& write) {
   const Charge charge = ChargeOf(write, queue.surcharge);
   if (!queue.heavy || charge.lane != kSmall) return charge;
-  return {kLarge, std::clamp(2 * queue.average_cost, charge.cost, kMaxLargeCost)};
+  return {kLarge, std::clamp(2 * queue.average_cost.value(), charge.cost, kMaxLargeCost)};
 }
 
 WriteScheduler::Queue& WriteScheduler::QueueOf(const Sender& sender, const Write& write) {
@@ -197,8 +191,10 @@ WriteScheduler::Queue& WriteScheduler::QueueOf(const Sender& sender, const Write
   queue.key = &entry->first;
   queue.user = sender.user.empty() ? &queue.anonymous : &users_[sender.user];
   ++queue.user->queues;
-  queue.average_cost = heavy_senders_.AverageCostOf(sender);
-  queue.heavy = queue.average_cost != 0;
+  if (const AverageCost* const known = heavy_senders_.AverageCostOf(sender)) {
+    queue.heavy = true;
+    queue.average_cost = *known;
+  }
   return queue;
 }
 

@@ -100,12 +100,12 @@ class WriteScheduler {
     std::list<Write> writes;
     std::list<Write> deferred;  // these return to `writes` once none is running
     std::size_t running = 0;
-    std::uint64_t surcharge = 0;     // added to each write, since recent ones were expensive
-    std::uint64_t average_cost = 0;  // of its recent writes
-    bool heavy = false;              // see HeavySenders
-    std::uint64_t reserved = 0;      // the allowances of the running writes
-    std::uint32_t chain = 0;         // while writes are running
-    bool broken = false;             // the state machine defers the rest of the chain
+    std::uint64_t surcharge = 0;  // added to each write, since recent ones were expensive
+    AverageCost average_cost;
+    bool heavy = false;          // see HeavySenders
+    std::uint64_t reserved = 0;  // the allowances of the running writes
+    std::uint32_t chain = 0;     // while writes are running
+    bool broken = false;         // the state machine defers the rest of the chain
     bool paused = false;
     std::optional<std::pair<LaneId, Lane::Place>> place;
   };
