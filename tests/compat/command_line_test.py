@@ -451,6 +451,8 @@ class ThreeNodes(Programs):
         for value in values.values():
             self.program("quorated", f"{node} {flags} --print-config", says=value)
             self.program("quorated", f"{node} --print-config", env=variables, says=value)
+        self.program("quorated", f"{node} --etcd-addr db1:2379 --etcd-serializable strong-local --print-config",
+                     says="strong-local")
         self.quorate("--json member list", fields="etcd_url")
 
     def test_etcd_token_ttl(self):

@@ -8,7 +8,7 @@ from collections import Counter
 from cluster import wait_until
 from etcd_support import EtcdTest
 
-NOT_FOUND, UNAVAILABLE = 5, 14
+NOT_FOUND, PERMISSION_DENIED, UNAVAILABLE = 5, 7, 14
 LAG_MS = 150  # well below the global wait
 PATIENCE = 30  # seconds
 
@@ -34,7 +34,7 @@ def reads_of(key):
            lambda reply: reply.responses[0].response_range.count)
 
 
-class SerializableLocal(EtcdTest):
+class GlobalPrefixes(EtcdTest):
     size = 3
     network = "proxy"
     flags = ("--etcd-serializable", "strong-local")
@@ -68,6 +68,8 @@ class SerializableLocal(EtcdTest):
     def lag(self):
         self.cluster.network.slow(self.leader.id, self.follower.id, LAG_MS)
 
+
+class SerializableLocal(GlobalPrefixes):
     def test_every_form_of_read_is_local(self):
         self.call("Put", key="g/flag")
         self.read()  # waits until the node has applied the write
@@ -128,6 +130,31 @@ class SerializableLocal(EtcdTest):
         for method, fields, _ in reads_of("g/missed"):
             self.grpc_error(UNAVAILABLE, self.call, method, {"grpc-timeout": "400m"}, **fields)
         self.assertEqual(self.gateway(self.follower).request("/health?serializable=true", method="GET")[0], 200)
+
+
+class WithAccessControl(GlobalPrefixes):
+    tls = True
+
+    def administer(self, words):
+        self.cluster.administer("--deadline", "10s", *words.split())
+
+    def test_local_reads_need_a_current_permission(self):
+        self.cluster.certify("--clients", "reader")
+        for words in ("role set root --admin", "user set operator --roles root", "user set client --roles root",
+                      "role set part --grant read:g/open/ --grant read:h/", "user set reader --roles part", "access on"):
+            self.administer(words)
+        self.write("Txn", success=[{"request_put": {"key": key}} for key in ("g/open/flag", "g/secret")])
+        self.call("Range", key="g/secret")  # waits until the node has applied the write
+        call = self.grpc(self.follower, "reader").call
+        for method, fields, count in reads_of("g/open/flag"):
+            self.assertTrue(self.is_local(lambda: self.assertEqual(count(call(method, **fields)), 1)), (method, fields))
+        for method, fields, _ in (*reads_of("g/secret"), *reads_of("g/")):
+            self.grpc_error(PERMISSION_DENIED, call, method, **fields)
+
+        self.lag()
+        self.write("UserRevokeRole", name="reader", role="part")
+        for method, fields, _ in reads_of("g/open/flag"):
+            self.grpc_error(PERMISSION_DENIED, call, method, **fields)
 
 
 if __name__ == "__main__":

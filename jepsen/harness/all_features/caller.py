@@ -35,6 +35,7 @@ class Journal:
         self.has_etcd_access = False  # and range grants, bcrypt hashes and etcd's names
         self.has_backup_records = False
         self.has_global_prefixes = False
+        self.has_mixed_writes = False  # reports of received results, and the basis of a change of users
         self.abandoned = threading.Event()
         self._entries: list[Json] = []
         self._lock = threading.Lock()
@@ -224,4 +225,5 @@ def _encoded(entry: Json, acked_below: int) -> bytes:
         return command
     guard_key = entry["command"].get("guard", "").encode() or None
     ordered = entry["command"].get("ordered", False)
-    return wire.in_session(command, entry["session"], entry["seq"], acked_below, ordered, guard_key)
+    reports_received = entry["command"].get("reports_received", False)
+    return wire.in_session(command, entry["session"], entry["seq"], acked_below, ordered, guard_key, reports_received)

@@ -41,7 +41,8 @@ def check(entries: list[Json]) -> list[Json]:
     compared = [entry for entry in kinds["verify"] if entry["verdict"] in ("identical", "different")]
     refused = sum(entry["codes"].get("DENIED", 0) for entry in kinds["intruder"])
     return [  # the first row fills the model
-        _row("answers", _answers(writes, model), len(writes), "write results matched the model"),
+        _row("answers", itertools.chain(_answers(writes, model), _conditional_changes(writes)), len(writes),
+             "write results matched the model"),
         _row("states", _states(reads, model), len(reads), "reads and scans showed the model's state at their index"),
         _row("watches", _watches(pages, model), len(pages), "watch pages delivered each change once, in order", optional=True),
         _row("past", history if history_checked else (), history_checked, "reads of the past agreed with the floor and the model",
@@ -91,6 +92,10 @@ def _answers(writes: list[Json], model: Model) -> Iterator[str]:
         name = _unique_name(write)
         if not name or command.get("key", "").startswith(LOCKS) or answer["code"] == "SESSION_EXPIRED":
             continue
+        if command.get("reported"):
+            if answer["code"] != "SESSION_SEQ_GONE":
+                yield f"{name} got {answer['code']} at index {index}, although its result had been reported as received"
+            continue
         original = executed.setdefault(name, write)
         if original is not write:
             if (original["index"], original["answer"]) != (index, answer):
@@ -105,6 +110,18 @@ def _answers(writes: list[Json], model: Model) -> Iterator[str]:
     # A repetition is answered with the index of the original, which is older.
     yield from (f"the write at index {write['index']} was sent after index {write['after']} had been acknowledged"
                 for write in executed.values() if write["index"] <= write["after"])
+
+
+def _conditional_changes(writes: list[Json]) -> Iterator[str]:
+    quota = 0
+    for write in (write for write in writes if "from_quota" in write["command"]):
+        command, code = write["command"], write["answer"]["code"]
+        expected = {"COMPARE_FAILED"}
+        if command["from_quota"] == quota:
+            quota = command["requests_per_second"]
+            expected = {"OK", "COMPARE_FAILED"} if write["uncertain"] else {"OK"}  # An earlier attempt may have succeeded.
+        if code not in expected:
+            yield f"index {write['index']}: expected {' or '.join(sorted(expected))}, got {code}, for {json.dumps(command)}"
 
 
 def _states(reads: list[Json], model: Model) -> Iterator[str]:

@@ -39,11 +39,12 @@ class Writer:
         self.caller, self.chance = caller, caller.chance
         self._session = self._seq = 0
         self._revisions: dict[str, int] = {}  # of its own last writes, so that some comparisons hold
+        self._reported: Json | None = None  # the journal entry of a write whose result the cluster has dropped
 
     def step(self) -> None:
         scenarios = (self._single, self._transaction, self._range_delete, self._expiring, self._during_flush, self._boundary,
-                     self._pipeline, self._idempotent)
-        self.chance.choices(scenarios, (32, 24, 8, 12, 20, 4, 10, 8))[0]()
+                     self._pipeline, self._idempotent, self._report)
+        self.chance.choices(scenarios, (32, 24, 8, 12, 20, 4, 10, 8, 8))[0]()
 
     def send(self, *commands: Json) -> list[Json]:
         if not self._session:
@@ -135,6 +136,20 @@ class Writer:
         self._single()
         self.caller.write(command)
 
+    def _report(self) -> None:
+        """Reports a long result as received. The next call repeats that write, so that faults can occur in between."""
+        if not self.caller.journal.has_mixed_writes:
+            return
+        if earlier := self._reported:
+            self.caller.write({**earlier["command"], "reported": True}, earlier["session"], earlier["seq"])
+            self.caller.write({"kind": "close", "id": earlier["session"]})
+        key, seq = self.chance.choice(TEXT_KEYS), self.chance.choice((1, 2, 2**64 - 1))
+        then = [{"kind": "append", "key": key, "value": self._value(70)}, {"kind": "get", "key": key}]
+        command = {"kind": "transaction", "if": [], "then": then, "else": [], "reports_received": True}
+        session = self.caller.open_session(LONGEST_SESSION_US)
+        self._reported = self.caller.write(command, session, seq)
+        self.caller.write({"kind": "keep", "id": session, "received": [seq, seq - 1, seq]})
+
     def _boundary(self) -> None:
         """A session with an extreme sequence number and an answer too long for the session's own row. The command is repeated."""
         key = self.chance.choice(TEXT_KEYS)
@@ -218,12 +233,22 @@ class Administrator:
 
     def __init__(self, caller: Caller, cluster: Cluster) -> None:
         self.caller, self._cluster = caller, cluster
+        self._quota = 0
+
+    def _raise_quota(self) -> None:
+        """Sends two changes with the same basis. The quota never returns to a value, so late attempts change nothing."""
+        for step in (1, 2):
+            self.caller.write({"kind": "set_user", "name": "counted", "from_quota": self._quota,
+                               "requests_per_second": self._quota + step})
+        self._quota += 1
 
     def step(self) -> None:
         chance = self.caller.chance
         if self.caller.journal.has_global_prefixes:
             change = {chance.choice(("add", "add", "remove")): chance.choice(GLOBAL_PREFIXES), "wait_us": GLOBAL_WAIT_US}
             self.caller.write({"kind": "change_global", "fields": change})
+        if self.caller.journal.has_mixed_writes and chance.random() < 0.5:
+            self._raise_quota()
         action = chance.choice(("set_user", "revoke", "verify", "compare", "compare", "snapshot"))
         if action == "set_user":
             self.caller.write({"kind": action, "name": f"spare{chance.randrange(3)}",

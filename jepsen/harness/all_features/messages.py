@@ -48,8 +48,19 @@ def encode_command(command: Json) -> bytes:
                                      "idempotency": idempotency})
 
 
+def access_basis(policy: Json) -> int:
+    """Returns ChangeAccess.basis for the affected part of a policy. Its fields must be in wire order, without default values."""
+    basis = 14695981039346656037  # FNV-1a
+    for byte in SCHEMA.encode("Access", policy):
+        basis = (basis ^ byte) * 1099511628211 % 2**64
+    return basis
+
+
 def _user_change(command: Json) -> Json:
     user = dict(name=command["name"], requests_per_second=command["requests_per_second"])
+    if "from_quota" in command:  # 0 stands for an absent user. `after` is always outdated, so the basis decides.
+        before = [dict(user, requests_per_second=command["from_quota"])] if command["from_quota"] else []
+        return dict(after=0, users=[user], basis=access_basis(dict(enforced=True, users=before)))
     if not command.get("like_etcd"):
         return dict(users=[user])
     role = f"etcd:{command['name']}"
@@ -72,7 +83,7 @@ def _body(command: Json) -> Json:
         "transaction": lambda: _transaction(command, _comparison, _operation),
         "delete_range": lambda: dict(first=command["first"], last=command["last"], max_keys=command["max_keys"]),
         "open": lambda: dict(ttl_us=ttl_us),
-        "keep": lambda: dict(id=command["id"]),
+        "keep": lambda: dict(id=command["id"], received=command.get("received")),
         "close": lambda: dict(id=command["id"]),
         "set_user": lambda: _user_change(command),
         "verify": lambda: dict(first=command["first"]),

@@ -32,6 +32,7 @@ RANGE_UPDATES_VERSION = 13
 ETCD_ACCESS_VERSION = 14
 BACKUP_RECORDS_VERSION = 15
 GLOBAL_VERSION = 18
+MIXED_WRITES_VERSION = 20
 
 
 def prepare(plan: Plan, cluster: Cluster) -> list[str]:
@@ -139,7 +140,7 @@ class Run:
 
     def _await_features(self, caller: Caller) -> None:
         """It lasts for the whole run if a member runs an older release. Range updates would prevent a rollback to it."""
-        while not self._journal.has_global_prefixes and not self._stop.wait(0.2):
+        while not self._journal.has_mixed_writes and not self._stop.wait(0.2):
             version = caller.feature_version()
             self._journal.feature_version = max(self._journal.feature_version, version)
             if version >= clients.GUARD_VERSION and not self._recipes:  # their holders write with guard keys
@@ -149,6 +150,7 @@ class Run:
             self._journal.has_etcd_access = version >= ETCD_ACCESS_VERSION and not self._rolls_back
             self._journal.has_backup_records = version >= BACKUP_RECORDS_VERSION and not self._rolls_back
             self._journal.has_global_prefixes = version >= GLOBAL_VERSION and not self._rolls_back
+            self._journal.has_mixed_writes = version >= MIXED_WRITES_VERSION and not self._rolls_back
 
     def _if_history(self, step: Callable[[], None]) -> None:
         if self._journal.has_history:

@@ -9,7 +9,7 @@ from harness.neighbours.channels import NativeChannel
 from harness.neighbours.gateway_requests import Generators, etcd, etcd_range, http
 from harness.neighbours.settings import DEVICE, GUEST, LODGER, MIB
 from harness.neighbours.stock import BIG, JOBS, MANY, OWN, Request, SCRATCH, SECOND, Stock
-from harness.neighbours.traffic import Traffic
+from harness.neighbours.traffic import BYTES_PER_SECOND, Traffic
 
 GENERATORS: dict[str, Generators] = {"native": native.GENERATORS, "http": gateway.HTTP_GENERATORS,
                                      "etcd": gateway.etcd_generators("etcd"), "json": gateway.etcd_generators("json")}
@@ -121,6 +121,32 @@ class Burst:
                 [put_if(key=gateway.etcd_key(key), target="VALUE", value=b"x") for key in self.stock.big_keys(own.BIG_KEYS)],
                 [put_if(**etcd_range(MANY), target="VERSION", result="GREATER", version=0)],
                 [put_if(**etcd_range(JOBS), target="VERSION", version=0), etcd(self.port, "DeleteRange", etcd_range(JOBS))]]
+
+    # Cached results.
+
+    def _reported_results(self) -> str:
+        """Large results borrow the most space. Small ones, which still have their own rows, allow the most reports."""
+        large, small = self.stock.big_keys(own.RECEIVED_RESULTS), [f"{SCRATCH}result"] * own.RECEIVED_RESULTS
+        self.traffic.in_order("native", [native.write("put", {"key": small[0], "value": self.stock.value(100)})])
+
+        def work(keys: list[str]) -> None:
+            with contextlib.suppress(OSError):
+                channel = self.traffic.native()
+                channel.socket.bytes_per_second = BYTES_PER_SECOND
+                while self.traffic.pause(0.05):
+                    self._cache_and_report(channel, keys)
+        for keys in large, small, small, small:
+            self.traffic.spawn(work, keys)
+        return f"sessions cache {len(large)} large or {len(small)} small results, and report them at once"
+
+    def _cache_and_report(self, channel: NativeChannel, keys: list[str]) -> None:
+        header, _ = channel.call(native.write("open_session", {"ttl_us": 10 * SECOND}), "WriteResult")
+        session = header.mod_index or own.NO_SESSION
+        seqs = range(len(keys), 0, -1)  # The oldest write comes last, and so bypasses the limits of a full session.
+        self.traffic.exchange(channel, [
+            native.write("transaction", {"then": [{"get": key}]}, session={"id": session, "seq": seq, "reports_received": True})
+            for seq, key in zip(seqs, keys)])
+        self.traffic.exchange(channel, [native.write("keep_session", {"id": session, "received": seqs})])
 
     # Clients that do not read.
 

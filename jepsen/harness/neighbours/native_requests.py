@@ -133,6 +133,19 @@ def _range_transaction(stock: Stock) -> Iterator[Request]:
     yield range_write([nested])
 
 
+def _keep_session(stock: Stock) -> Iterator[Request]:
+    """The burst `reported-results` names results that exist."""
+    for session in stock.sessions:
+        yield write("keep_session", {"id": session, "received": range(2**64 - own.RECEIVED_RESULTS, 2**64)})
+
+
+def _change_access(_: Stock) -> Iterator[Request]:
+    change = {"roles": [{"name": GUEST, "administers": True}]}
+    yield write("change_access", change)
+    # The basis of a role's removal depends on the roles of every user.
+    yield write("change_access", {**change, "after": 0, "basis": 0, "removed_roles": [f"role{number}" for number in range(64)]})
+
+
 def _revoke_lease(stock: Stock) -> Iterator[Request]:
     yield write("grant_lease", {"id": own.SPARE_LEASE, "ttl_us": HOUR})
     yield from fill([f"{SCRATCH}leased/{number}" for number in range(1000)], b"", own.SPARE_LEASE)
@@ -183,9 +196,9 @@ GENERATORS: dict[str, Callable[[Stock], Iterable[Request]]] = {
     "transaction": _transaction,
     "delete_range": lambda _: [write("delete_range", {**bounds(prefix), "max_keys": 1000}) for prefix in (JOBS, SCRATCH, PLAIN)],
     "open_session": lambda _: [write("open_session", {"ttl_us": ttl}) for ttl in (SECOND, 10 * SECOND)],
-    "keep_session": lambda stock: [write("keep_session", {"id": session}) for session in stock.sessions],
+    "keep_session": _keep_session,
     "close_session": lambda stock: [write("close_session", {"id": session}) for session in stock.sessions],
-    "change_access": lambda _: [write("change_access", {"roles": [{"name": GUEST, "administers": True}]})],
+    "change_access": _change_access,
     "revoke_sessions": lambda _: [write("revoke_sessions", {"all": True}),
                                   write("revoke_sessions", {"id": range(1, own.SESSIONS + 1)})],
     "verify": lambda _: [write("verify", {})],

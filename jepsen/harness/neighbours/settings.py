@@ -42,8 +42,9 @@ NATIVE_KINDS = {"predicted-ids": "leases with the IDs that the cluster may choos
 SCRAPE_KINDS = {"scrapes": "many scrapes of /metrics, some of which are never read"}
 OVERRUN_KINDS = {"mixed-costs": "cheap writes whose unspent allowances pay for appends to large values",
                  "overruns": "short commands that visit large values, long ranges or deleted keys, among cheap ones"}
+SESSION_KINDS = {"reported-results": "sessions that borrow space for large results, and free it with one keep-alive"}
 BURSTS = (*(f"{port}-{kind}" for kind in KINDS_PER_PORT for port in PORTS), *(f"native-{kind}" for kind in NATIVE_KINDS),
-          "json-scrapes", "http-scrapes", "native-overruns", "etcd-overruns", "native-mixed-costs")
+          "json-scrapes", "http-scrapes", "native-overruns", "etcd-overruns", "native-mixed-costs", "native-reported-results")
 
 
 @dataclass(frozen=True)
@@ -73,7 +74,8 @@ def password(user: str, old: bool = False) -> str:
 
 
 def describe_bursts() -> dict[str, str]:
-    return {name: (KINDS_PER_PORT | NATIVE_KINDS | SCRAPE_KINDS | OVERRUN_KINDS)[name.partition("-")[2]] for name in BURSTS}
+    kinds = KINDS_PER_PORT | NATIVE_KINDS | SCRAPE_KINDS | OVERRUN_KINDS | SESSION_KINDS
+    return {name: kinds[name.partition("-")[2]] for name in BURSTS}
 
 
 def choose_bursts(patterns: str, seed: int, access_control: bool) -> list[str]:

@@ -1,5 +1,7 @@
 """No write makes a database grow far beyond --max-database-bytes, and locks, leases and renewed keys survive the limit."""
 
+import http.client
+import json
 import os
 import unittest
 
@@ -136,6 +138,37 @@ class WithoutHistory(FullDatabase):
 
 class WithHistory(WithoutHistory):
     history = True
+
+
+class CachedResults(FullDatabase):
+    """One result of 1 MiB uses up a session's half of the reserve."""
+
+    def test_a_session_can_always_free_its_results(self):
+        session = self.open_session()
+        self.fill()
+
+        def oldest(seq, **command):
+            return {**command, "session": {"id": session, "seq": seq, "acked_below": seq}}
+
+        fetch = {"then": [{"get": "k/fill0"}]}
+        self.commit(oldest(1, transaction=fetch))
+        for seq, release in ((3, oldest(2, delete={"key": "k/absent"})), (4, {"keep_session": {"id": session, "received": [3]}})):
+            self.assertEqual(self.send(oldest(seq, transaction=fetch))[0].code, Code.DISK_FULL)
+            self.commit(release)
+            self.commit(oldest(seq, transaction=fetch))
+
+    def test_a_client_is_not_blocked_by_its_previous_result(self):
+        self.fill()
+        connection = http.client.HTTPSConnection(self.node.host, self.node.http_port, timeout=60, context=self.node.tls)
+        self.addCleanup(connection.close)
+        fetch = json.dumps({"then": [{"operation": "del", "key": "k/absent"}, {"operation": "get", "key": "k/fill0"}]})
+        for _ in range(5):  # The port's C++ client opens a session at the first write.
+            connection.request("POST", "/v1/txn?deadline=10s", fetch, {"Content-Type": "application/json"})
+            reply = connection.getresponse()
+            text = reply.read()
+            self.assertEqual(reply.status, 200, text[:300])
+            self.assertGreater(len(text), MIB)
+        self.assertTrue(self.status()["database_full"])
 
 
 class Compression(FullDatabase):

@@ -1,42 +1,64 @@
 """HTTP callers share a session, and none fails because of another's large result or long wait."""
 
 import http.client
+import json
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
 from cluster import wait_until
-from harness.neighbours.channels import NativeChannel
-from harness.neighbours.native_requests import write
+from metrics_support import samples_of
 from support import OK, ClusterTest
 
 JOB = b"v" * 500_000
 CALLERS = 30
+BULK_WRITES = 12
 
 
 class SharedSession(ClusterTest):
     size = 1
-    frees_reported_results = True
 
-    def call(self, method, path, body=None):
+    def call(self, method, path, body=None, headers=None):
         node = self.cluster[1]
         connection = http.client.HTTPConnection(node.host, node.http_port, timeout=60)
         self.addCleanup(connection.close)
-        connection.request(method, f"/v1/keys/{path}{'&' if '?' in path else '?'}deadline=30s", body)
+        connection.request(method, f"/v1/{path}{'&' if '?' in path else '?'}deadline=30s", body, headers or {})
         reply = connection.getresponse()
         text = reply.read()
         self.assertEqual(reply.status, 200, text[:300])
         return text
 
     def take(self, key):
-        self.assertGreater(len(self.call("DELETE", f"{key}?return-previous")), len(JOB))
+        self.assertGreater(len(self.call("DELETE", f"keys/{key}?return-previous")), len(JOB))
 
     def applied(self):
         return self.cluster[1].says("applied")
 
+    def deferrals(self):
+        return sum(value for name, _, value in samples_of(self.cluster[1]) if name == "quorate_deferred_writes_total")
+
+    def compare_and_count(self):
+        """Visits 60 MB, so the leader defers it and then runs it alone."""
+        body = {"if": [{"key": "bulk/value", "value": "other"}] * 120, "else": [{"operation": "incr", "key": "bulk/count"}]}
+        reply = self.call("POST", "txn", json.dumps(body), {"Content-Type": "application/json"})
+        return int(json.loads(reply)["results"][0]["value"])
+
+    def test_large_results_behind_deferred_bulk_writes(self):
+        keys = [f"bulk/{number}" for number in range(CALLERS)]
+        for key in "bulk/value", *keys:
+            self.call("PUT", f"keys/{key}", JOB)
+        self.take(keys[0])  # opens the session
+        before = self.deferrals()
+        with ThreadPoolExecutor(CALLERS + BULK_WRITES) as pool:
+            bulk = [pool.submit(self.compare_and_count) for _ in range(BULK_WRITES)]
+            wait_until(lambda: self.deferrals() > before or bulk[0].done(), 30, "no write was deferred", interval=0.005)
+            self.assertGreater(self.deferrals(), before)
+            list(pool.map(self.take, keys[1:]))
+        self.assertEqual(sorted(write.result() for write in bulk), list(range(1, BULK_WRITES + 1)))
+
     def test_large_results_behind_a_waiting_write(self):
         keys = ["first", "flags/job", *(f"jobs/{number}" for number in range(CALLERS))]
         for key in keys:
-            self.call("PUT", key, JOB)
+            self.call("PUT", f"keys/{key}", JOB)
         self.take(keys[0])  # opens the session
         self.expect(OK, "global", "add", "flags/", "--wait", "1s")
         before = self.applied()
@@ -48,28 +70,9 @@ class SharedSession(ClusterTest):
         # At worst, a write is deferred, rejected once, and executed.
         self.assertLess(self.applied() - before, 4 * CALLERS)
 
-    def test_reports_on_the_wire(self):
-        channel = NativeChannel(self.cluster[1].address, None)
-        self.addCleanup(channel.socket.raw.close)
-
-        def send(operation, arguments, **more):
-            return channel.call(write(operation, arguments, **more), "WriteResult")[0]
-
-        self.call("PUT", "report", bytes(100))
-        session = send("open_session", {"ttl_us": 60_000_000}).mod_index
-        fetch = {"then": [{"get": "report"}]}
-        second = {"id": session, "seq": 2, "reports_received": True}
-        self.assertNotIn("error", send("transaction", fetch, session=second))
-        self.assertEqual(send("keep_session", {"id": session, "received": [2] * 65}).error.code, "INVALID")
-        self.assertNotIn("error", send("keep_session", {"id": session, "received": [2]}))
-        copy = send("transaction", fetch, session=second)
-        self.assertTrue(copy.repeated)
-        self.assertEqual("error" in copy, self.frees_reported_results)
-
 
 class UnderAHold(SharedSession):
     flags = ("--hold-feature-version", "19")
-    frees_reported_results = False
 
 
 if __name__ == "__main__":

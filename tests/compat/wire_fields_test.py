@@ -1,0 +1,93 @@
+"""The wire fields of feature version 20. They are encoded by number, so that a change of the schema cannot hide a break."""
+
+import unittest
+
+import wire
+from cluster import Cluster
+from harness.all_features.messages import access_basis
+from wire import Code
+
+ACCESS = 13  # a type of frame
+CHANGE_ACCESS = 17  # a field of Command
+DEADLINE_MS = 30_000
+FULL = range(2, 7)  # The results of these seqs fill a session.
+
+
+class Fields(unittest.TestCase):
+    held = False
+
+    @classmethod
+    def setUpClass(cls):
+        flags = ("--hold-feature-version", "19") if cls.held else ()
+        cluster = Cluster(1, flags=flags)
+        cls.addClassCleanup(cluster.stop)
+        cluster.secure()  # for changes of users
+        cluster.__enter__()
+        cluster.wait_ready()
+        cls.connection = cls.enterClassContext(wire.Connection(cluster[1].address, 60, tls=cluster[1].tls))
+        assert cls.connection.put(b"large", bytes(900_000), DEADLINE_MS).ok
+
+    def setUp(self):
+        self.session = self.write(wire.open_session_command(600_000_000)).mod_index
+        self.counter = b"counter/%d" % self.session
+
+    def write(self, command):
+        return self.connection.write(command, DEADLINE_MS)
+
+    def fetch(self, seq, key=b"large", **session):
+        command = wire.transaction_command(then=[wire.operation("increment", self.counter, 1), wire.operation("get", key)])
+        return self.write(wire.in_session(command, self.session, seq, **session))
+
+    def report(self, *received):
+        """Each argument is a seq, or several as packed bytes."""
+        return self.write(wire.encode((9, wire.encode((1, self.session), *((3, one) for one in received))))).code
+
+    def fill_session(self):
+        self.assertEqual({self.fetch(seq).code for seq in FULL}, {Code.OK})
+        self.assertEqual(self.fetch(FULL.stop).code, Code.OVERLOADED)
+
+    def assert_admitted_unless_held(self, reply):
+        self.assertEqual(reply.code, Code.OVERLOADED if self.held else Code.OK)
+
+    def test_a_reported_write_is_not_executed_again(self):
+        self.assertTrue(all(reply.ok for reply in (self.fetch(1), self.fetch(2), self.fetch(3, b"absent"))))
+        self.assertEqual(self.report(2, 3, 4), Code.OK)
+        # The first result was not reported, the third is short, and the fourth write is new.
+        self.assertEqual([(reply.code, reply.repeated) for reply in map(self.fetch, (1, 2, 3, 4))],
+                         [(Code.OK, True), (Code.OK if self.held else Code.SESSION_SEQ_GONE, True), (Code.OK, True),
+                          (Code.OK, False)])
+        self.assertEqual(self.connection.get(self.counter, deadline_ms=DEADLINE_MS).value, b"4")
+
+    def test_a_report_names_at_most_64_results(self):
+        self.assertEqual([self.report(*range(count)) for count in (64, 65)], [Code.OK, Code.INVALID])
+
+    def test_a_packed_report_frees_a_full_session(self):
+        self.fill_session()
+        self.assertEqual(self.report(bytes(FULL)), Code.OK)
+        self.assert_admitted_unless_held(self.fetch(FULL.stop))
+
+    def test_the_oldest_write_and_a_reporting_client_exceed_the_limit(self):
+        self.fill_session()
+        self.assert_admitted_unless_held(self.fetch(1))
+        self.assert_admitted_unless_held(self.fetch(FULL.stop, reports_received=True))
+
+    def test_basis(self):
+        def set_quota(name, quota, condition=b""):
+            return self.write(wire.encode((CHANGE_ACCESS, wire.encode((2, wire.encode((1, name), (6, quota)))) + condition)))
+
+        access = self.connection.call_many([(ACCESS, wire.encode((1, DEADLINE_MS)), b"")])[0]
+        self.assertEqual((access.code, wire.first(access.result, 8)), (Code.OK, not self.held))  # accepts_basis
+        after = wire.encode((1, set_quota(b"shop", 1).mod_index))
+        basis = wire.fixed64(7, access_basis({"users": [{"name": "shop", "requests_per_second": 1}]}))
+        self.assertTrue(set_quota(b"other", 1).ok)
+        self.assertEqual(set_quota(b"shop", 2, after).code, Code.COMPARE_FAILED)
+        self.assertEqual([set_quota(b"shop", quota, after + basis).code for quota in (2, 3)],
+                         [Code.UNSUPPORTED] * 2 if self.held else [Code.OK, Code.COMPARE_FAILED])
+
+
+class UnderAHold(Fields):
+    held = True
+
+
+if __name__ == "__main__":
+    unittest.main()
