@@ -103,6 +103,9 @@ struct Applied {
   std::uint64_t skipped_rows = 0;  // deleted ones
   std::uint64_t cpu_us = 0;
   std::uint64_t elapsed_us = 0;  // includes waiting for a CPU or the disk
+  // Of its allowance and its chain's balance, and the part of that for values that it stored again.
+  std::uint32_t spent = 0;
+  std::uint32_t rewritten = 0;
 };
 
 // The stored results of all idempotency keys.

@@ -2,70 +2,56 @@
 // lane would otherwise pace them.
 #pragma once
 
-#include <algorithm>
-#include <chrono>
 #include <cstdint>
 #include <map>
 
 #include "raft/types.h"
 #include "src/server/rpc/overrun_share.h"
+#include "src/server/rpc/write_demand.h"
 #include "src/server/rpc/write_sender.h"
 
 namespace quorate::server {
 
-// The moving average of what a sender's recent writes have cost.
+// The moving average of what a sender's recent writes have cost their chain.
 class AverageCost {
  public:
-  // A write that was slow for its price counts up to four times, like a rewritten value. Its time
-  // counts twice, for the flush that follows.
-  void Add(std::uint64_t price, raft::Duration elapsed) {
-    const auto cost = std::clamp<std::uint64_t>(2 * elapsed.count(), price, 4 * price);
-    writes_ = std::min(writes_ + 1, kMaxWrites);
-    value_ = ((writes_ - 1) * value_ + cost) / writes_;
-  }
-  std::uint64_t value() const { return value_; }
+  void Add(const WriteUsage& used);
+  std::uint64_t value() const { return spent_ + penalty_; }
+  bool IsMostlyRewriting() const { return penalty_ > spent_; }
 
  private:
-  // In most mixes, this many include an expensive write.
-  static constexpr std::uint64_t kMaxWrites = 128;
-
   std::uint64_t writes_ = 0;
-  std::uint64_t value_ = 0;
+  std::uint64_t spent_ = 0;
+  std::uint64_t penalty_ = 0;
 };
 
+// The senders of a user share one OverrunShare. Those whose writes exceed it are heavy.
 class HeavySenders {
  public:
   // A sender stays heavy for this long, so that neither a rest nor the gap between two of its
   // batches ends that state.
   static constexpr raft::Duration kRemembered = 2 * OverrunShare::kMaxRest;
 
-  // Records an expensive write.
-  void Charge(const WriteSender& sender, const AverageCost& average_cost, raft::Duration elapsed,
-              raft::Time now) {
-    OverrunShare& share = shares_[sender.Account()];
-    share.Charge(elapsed, now);
-    if (share.IsUsedUp(now)) heavy_[sender] = {average_cost, now + kRemembered};
-  }
+  // Records an expensive write that a balance has paid for.
+  void Charge(const WriteSender& sender, const AverageCost& average, const WriteUsage& used,
+              raft::Time now);
+  // A deferred sender has not shown its cost yet, and is assumed to be like its user's heavy ones.
+  void OnDeferred(const WriteSender& sender);
   // Returns null unless the sender is heavy.
-  const AverageCost* AverageCostOf(const WriteSender& sender) const {
-    const auto found = heavy_.find(sender);
-    return found == heavy_.end() ? nullptr : &found->second.average_cost;
-  }
-  void Sweep(raft::Time now) {
-    if (now < next_sweep_) return;
-    next_sweep_ = now + std::chrono::seconds(1);
-    std::erase_if(heavy_, [now](const auto& one) { return one.second.until <= now; });
-    std::erase_if(shares_,
-                  [now](const auto& one) { return !one.second.IsUsedUp(now - kRemembered); });
-  }
+  const AverageCost* Find(const WriteSender& sender) const;
+  void Sweep(raft::Time now);
 
  private:
   struct Heavy {
-    AverageCost average_cost;
-    raft::Time until{0};
+    AverageCost average;
+    raft::Time until = raft::Time::min();
+  };
+  struct Account {
+    OverrunShare share;
+    Heavy latest;
   };
 
-  std::map<WriteSender, OverrunShare> shares_;  // by account
+  std::map<WriteSender, Account> accounts_;
   std::map<WriteSender, Heavy> heavy_;
   raft::Time next_sweep_{0};
 };

@@ -169,8 +169,11 @@ bool MayReturnValues(const wire::Command& command) {
 WriteUsage UsedBy(const storage::Applied& applied) {
   const std::uint64_t counted = storage::kRecordPrice * applied.work.rows_read +
                                 applied.work.bytes_read / storage::kValueBytesPerUnit;
-  return {counted, std::max(counted + applied.skipped_rows, applied.cpu_us / 4),
-          raft::Duration(applied.elapsed_us)};
+  return {.read = counted,
+          .total = std::max(counted + applied.skipped_rows, applied.cpu_us / 4),
+          .spent = applied.spent,
+          .rewritten = applied.rewritten,
+          .elapsed = raft::Duration(applied.elapsed_us)};
 }
 
 Renewal RenewalOf(const wire::Command& command) {

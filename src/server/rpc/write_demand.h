@@ -32,9 +32,11 @@ bool MayReturnValues(const wire::Command& command);
 
 // What one attempt of a command has cost.
 struct WriteUsage {
-  std::uint64_t priced = 0;   // its reads, which an allowance limits
-  std::uint64_t total = 0;    // also deleted rows and CPU time, which differ between replicas
-  raft::Duration elapsed{0};  // measured only on the apply thread
+  std::uint64_t read = 0;       // all of its reads, including one that exceeded the allowance
+  std::uint64_t total = 0;      // also deleted rows and CPU time, which no allowance can count
+  std::uint64_t spent = 0;      // storage::Applied::spent
+  std::uint64_t rewritten = 0;  // storage::Applied::rewritten
+  raft::Duration elapsed{0};    // measured only on the apply thread
 };
 WriteUsage UsedBy(const storage::Applied& applied);
 

@@ -98,27 +98,40 @@ const std::string* WriteScheduler::UserOf(Ticket ticket) const {
 void WriteScheduler::Finish(Ticket ticket, WriteUsage used, raft::Time now) {
   const std::optional<Running> ended = Release(ticket);
   if (!ended) return;
-  LearnCost(*ended, used, now);
+  UpdateSurcharge(*ended, used);
+  ChargeCarriedWork(*ended, used, now);
   Update(*ended->queue);
 }
 
 // Work that no allowance has paid for makes the sender's next writes dearer. The chain's balance
 // pays only for reads.
-void WriteScheduler::LearnCost(const Running& ended, WriteUsage used, raft::Time now) {
+void WriteScheduler::UpdateSurcharge(const Running& ended, const WriteUsage& used) {
   Queue& queue = *ended.queue;
-  const bool unreserved = FarExceeds(used.total, ended.charge.cost + ended.bonus);
-  const bool priced = carry_over_ && ended.allowance != 0 && !FarExceeds(used.total, used.priced);
+  const std::uint64_t paid =
+      std::max(ended.charge.cost + ended.bonus, used.spent > 0 ? used.read : 0);
   const std::uint64_t needed =
       2 * used.total - std::min(2 * used.total, ended.write.demand.allowance);
   queue.surcharge = std::clamp(needed, LoweredSurcharge(queue.surcharge),
-                               unreserved && !priced ? kMaxLargeCost : queue.surcharge);
-  queue.average_cost.Add(priced ? used.priced : 0, used.elapsed);
-  // A heavy sender has few writes in the log, so their bonuses would hide that it is still heavy.
-  const std::uint64_t own = queue.heavy ? ended.write.demand.allowance : ended.allowance;
-  if (priced && used.priced > own) {
-    heavy_senders_.Charge(queue.key->first, queue.average_cost, used.elapsed, now);
+                               FarExceeds(used.total, paid) ? kMaxLargeCost : queue.surcharge);
+}
+
+// A write counts if it needed the balance, and if a surcharge in the small lane would not cover it.
+// A heavy sender has few writes in the log, whose large bonuses must not hide their cost.
+void WriteScheduler::ChargeCarriedWork(const Running& ended, const WriteUsage& used,
+                                       raft::Time now) {
+  Queue& queue = *ended.queue;
+  queue.average_cost.Add(used);
+  if (used.spent > ended.write.demand.allowance + kFirstSurcharge &&
+      (used.spent > ended.allowance || queue.heavy)) {
+    heavy_senders_.Charge(queue.key->first, queue.average_cost, used, now);
   }
-  queue.heavy = heavy_senders_.AverageCostOf(queue.key->first) != nullptr;
+  UpdateHeavy(queue);
+}
+
+void WriteScheduler::UpdateHeavy(Queue& queue) const {
+  const AverageCost* const known = heavy_senders_.Find(queue.key->first);
+  if (known != nullptr && !queue.heavy) queue.average_cost = *known;
+  queue.heavy = known != nullptr;
 }
 
 bool WriteScheduler::Defer(Ticket ticket, bool exceeded, WriteUsage used) {
@@ -126,12 +139,14 @@ bool WriteScheduler::Defer(Ticket ticket, bool exceeded, WriteUsage used) {
   if (!ended) return false;
   Queue& queue = *ended->queue;
   queue.broken = true;
+  heavy_senders_.OnDeferred(queue.key->first);
+  UpdateHeavy(queue);
   WriteDemand& demand = ended->write.demand;
   if (exceeded) {
     ended->write.exceeded = true;
     // The attempt may have read far more than its own allowance. Twice that covers a value which
     // is compared and then replaced.
-    const std::uint64_t measured = carry_over_ ? demand.allowance + 2 * used.priced : 0;
+    const std::uint64_t measured = carry_over_ ? demand.allowance + 2 * used.read : 0;
     demand.allowance = std::max({8 * demand.allowance, 3 * ended->allowance, measured});
     queue.surcharge = RaisedSurcharge(queue.surcharge);
   }
@@ -175,11 +190,13 @@ WriteScheduler::Charge WriteScheduler::ChargeOf(const Write& write, std::uint64_
 }
 
 // The small writes of a heavy sender are paced as if they had declared their average cost. Like a
-// large put, they reserve twice that.
+// large put, they reserve twice that. Rewriting also needs the overruns' rests, in which flushes
+// catch up.
 WriteScheduler::Charge WriteScheduler::ChargeIn(const Queue& queue, const Write& write) {
   const Charge charge = ChargeOf(write, queue.surcharge);
   if (!queue.heavy || charge.lane != kSmall) return charge;
-  return {kLarge, std::clamp(2 * queue.average_cost.value(), charge.cost, kMaxLargeCost)};
+  return {queue.average_cost.IsMostlyRewriting() ? kOverrun : kLarge,
+          std::clamp(2 * queue.average_cost.value(), charge.cost, kMaxLargeCost)};
 }
 
 WriteScheduler::Queue& WriteScheduler::QueueOf(const Sender& sender, const Write& write) {
@@ -191,10 +208,7 @@ WriteScheduler::Queue& WriteScheduler::QueueOf(const Sender& sender, const Write
   queue.key = &entry->first;
   queue.user = sender.user.empty() ? &queue.anonymous : &users_[sender.user];
   ++queue.user->queues;
-  if (const AverageCost* const known = heavy_senders_.AverageCostOf(sender)) {
-    queue.heavy = true;
-    queue.average_cost = *known;
-  }
+  UpdateHeavy(queue);
   return queue;
 }
 

@@ -124,7 +124,9 @@ class WriteScheduler {
   static Charge ChargeOf(const Write& write, std::uint64_t surcharge);
   static Charge ChargeIn(const Queue& queue, const Write& write);
   bool IsOpen(LaneId lane) const;
-  void LearnCost(const Running& ended, WriteUsage used, raft::Time now);
+  static void UpdateSurcharge(const Running& ended, const WriteUsage& used);
+  void ChargeCarriedWork(const Running& ended, const WriteUsage& used, raft::Time now);
+  void UpdateHeavy(Queue& queue) const;
   void GiveAllowance(Running& running);
   Queue& QueueOf(const Sender& sender, const Write& write);
   Start Run(Queue& queue, const Write& write);

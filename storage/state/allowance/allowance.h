@@ -23,6 +23,9 @@ inline constexpr std::uint64_t kRecordPrice = 24;
 inline constexpr std::uint64_t kRowPrice = 4;
 inline constexpr std::uint64_t kValueBytesPerUnit = 128;
 inline constexpr std::uint64_t kKeyBytesPerUnit = 32;  // index rows and history repeat a key
+// Storing a large value again, as an append or a cached result does, causes flushes. It therefore
+// costs its chain this many times its price in addition, which keeps other users' waits short.
+inline constexpr std::uint64_t kRewritePenalty = 3;
 
 constexpr std::uint64_t PriceOfRead(Family family, std::size_t name_bytes,
                                     std::size_t value_bytes) {

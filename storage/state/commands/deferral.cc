@@ -6,10 +6,6 @@
 namespace quorate::storage {
 namespace {
 
-// Storing a large value again, as an append or a cached result does, fills the memtable. That
-// delays other users about four times as long as its price says.
-constexpr std::uint64_t kRewriteFactor = 4;
-
 // The command's own allowance plus its chain's balance, within its budget.
 std::int64_t FundsOf(const wire::Command& command, const ChainBalances& balances) {
   std::int64_t carried = command.starts_chain() ? 0 : balances.Get(command.chain());
@@ -18,13 +14,16 @@ std::int64_t FundsOf(const wire::Command& command, const ChainBalances& balances
                                 std::max(command.allowance(), command.budget()));
 }
 
-// The factor applies only beyond the command's own allowance, which the leader has paced.
-std::int64_t CostToChain(const wire::Command& command, const MutationContext& context) {
-  if (context.meter == nullptr) return 0;
-  const std::uint64_t spent = context.meter->Spent(context.visits.keys(), context.visits.bytes());
-  const std::uint64_t rewritten = std::min(spent, context.meter->stored());
-  const std::uint64_t excess = rewritten - std::min<std::uint64_t>(rewritten, command.allowance());
-  return static_cast<std::int64_t>(spent + (kRewriteFactor - 1) * excess);
+void RecordSpending(const MeteredKeys& meter, const VisitBudget& visits, Applied& applied) {
+  const std::uint64_t spent = meter.Spent(visits.keys(), visits.bytes());
+  applied.spent = static_cast<std::uint32_t>(spent);
+  applied.rewritten = static_cast<std::uint32_t>(std::min(spent, meter.stored()));
+}
+
+// The penalty applies only beyond the command's own allowance, which the leader has paced.
+std::int64_t CostToChain(const wire::Command& command, const Applied& applied) {
+  const std::uint64_t excess = applied.rewritten - std::min(applied.rewritten, command.allowance());
+  return static_cast<std::int64_t>(applied.spent + kRewritePenalty * excess);
 }
 
 }  // namespace
@@ -41,14 +40,15 @@ std::uint64_t AllowanceOf(const wire::Command& command, Features features,
 }
 
 // A command without an allowance passes the balance on.
-void UpdateChain(const wire::Command& command, const MutationContext& context,
-                 const Applied& applied, Sessions& sessions) {
+void UpdateChain(const wire::Command& command, const MutationContext& context, Applied& applied,
+                 Sessions& sessions) {
   if (command.chain() == 0 || !context.features.Has(raft::feature::kAllowances)) return;
   const bool deferred = applied.outcome == Outcome::kDeferred;
   sessions.chains().Update(command.chain(), deferred, context.keys);
   if (!context.features.Has(raft::feature::kMixedWrites)) return;
+  if (context.meter != nullptr) RecordSpending(*context.meter, context.visits, applied);
   const std::int64_t balance =
-      FundsOf(command, sessions.balances()) - CostToChain(command, context);
+      FundsOf(command, sessions.balances()) - CostToChain(command, applied);
   const std::int64_t limit = deferred ? 0 : std::min<std::int64_t>(command.budget(), INT32_MAX);
   sessions.balances().Set(command.chain(),
                           static_cast<std::int32_t>(std::clamp(balance, -limit, limit)));

@@ -19,8 +19,8 @@ std::uint64_t AllowanceOf(const wire::Command& command, Features features,
                           const ChainBalances& balances, raft::Index index);
 
 // Records in the command's chain that it was deferred, or what it has left for the next command.
-void UpdateChain(const wire::Command& command, const MutationContext& context,
-                 const Applied& applied, Sessions& sessions);
+void UpdateChain(const wire::Command& command, const MutationContext& context, Applied& applied,
+                 Sessions& sessions);
 
 // True if the operation changes nothing, not even in memory, before it has read all that it needs.
 bool ReadsBeforeWriting(const wire::Command& command);

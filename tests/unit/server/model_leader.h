@@ -54,7 +54,7 @@ struct ModelLeader {
       return false;
     }
     balance = std::min<std::uint64_t>(available - spent, entry.budget);
-    scheduler.Finish(entry.ticket, {price, price});
+    scheduler.Finish(entry.ticket, {price, price, entry.budget == 0 ? 0 : spent});
     return true;
   }
   // Applies the first entries of the log, and returns the executed writes.

@@ -92,7 +92,8 @@ TEST(WriteMixes, OnlyASenderWhoseCarriedWorkKeepsTheApplierBusyIsPaced) {
   for (const WriteSender& sender : {heavy, light}) {
     leader.Add(sender, 100, kCheap);
     leader.scheduler.Finish(leader.log.back().ticket,
-                            {kMegabyte, kMegabyte, sender == heavy ? 200ms : 2ms}, 1h);
+                            {kMegabyte, kMegabyte, kMegabyte, 0, sender == heavy ? 200ms : 2ms},
+                            1h);
     leader.scheduler.FinishAll();
   }
   const auto starts = [&](const WriteSender& sender, const WriteDemand& demand = kCheap) {
@@ -108,10 +109,26 @@ TEST(WriteMixes, OnlyASenderWhoseCarriedWorkKeepsTheApplierBusyIsPaced) {
   EXPECT_TRUE(starts(heavy));
 }
 
+TEST(WriteMixes, ADeferredSenderOfAUserWhoRewritesMuchRestartsWithANarrowWindow) {
+  ModelLeader leader;
+  leader.Add({.connection = 1, .user = "guest"}, 100, kCheap);
+  for (WriteScheduler::Ticket ticket = 0; ticket < 100; ++ticket) {
+    const std::uint64_t cost = ticket % 10 == 9 ? kMegabyte : 0;
+    leader.scheduler.Finish(ticket, {cost, cost, cost, cost}, std::chrono::hours(1));
+  }
+  leader.log.clear();
+  leader.Add({.connection = 2, .user = "guest"}, 1, kCheap, 6 * kMegabyte);
+  leader.Add({.connection = 2, .user = "guest"}, 100, kCheap);
+  EXPECT_TRUE(leader.Commit().empty());
+  EXPECT_LT(leader.log.size(), 20U);
+  EXPECT_EQ(leader.scheduler.ExpenseOf(leader.log.back().ticket),
+            WriteScheduler::Expense::kOverrun);
+}
+
 TEST(WriteMixes, TheBalanceDoesNotPayForDeletedRows) {
   ModelLeader leader;
   leader.Add({1}, 100, kRange);
-  leader.scheduler.Finish(99, {.priced = 4, .total = 50'000});
+  leader.scheduler.Finish(99, {.read = 4, .total = 50'000, .spent = 4});
   leader.Add({1}, 100, kRange);
   EXPECT_LE(leader.log.size(), 102U);
 }

@@ -1,0 +1,45 @@
+#include "src/server/rpc/heavy_senders.h"
+
+#include <algorithm>
+#include <chrono>
+
+#include "storage/state/allowance/allowance.h"
+
+namespace quorate::server {
+
+void AverageCost::Add(const WriteUsage& used) {
+  constexpr std::uint64_t kMaxWrites = 128;  // in most mixes, these include an expensive one
+  writes_ = std::min(writes_ + 1, kMaxWrites);
+  spent_ = ((writes_ - 1) * spent_ + used.spent) / writes_;
+  penalty_ = ((writes_ - 1) * penalty_ + storage::kRewritePenalty * used.rewritten) / writes_;
+}
+
+// The measured time lacks the flush, so the penalty is added at a microsecond per unit.
+void HeavySenders::Charge(const WriteSender& sender, const AverageCost& average,
+                          const WriteUsage& used, raft::Time now) {
+  Account& account = accounts_[sender.Account()];
+  account.share.Charge(used.elapsed + raft::Duration(storage::kRewritePenalty * used.rewritten),
+                       now);
+  if (account.share.IsUsedUp(now)) heavy_[sender] = account.latest = {average, now + kRemembered};
+}
+
+void HeavySenders::OnDeferred(const WriteSender& sender) {
+  const auto account = accounts_.find(sender.Account());
+  if (account == accounts_.end() || account->second.latest.until < next_sweep_) return;
+  heavy_.try_emplace(sender, account->second.latest);
+}
+
+const AverageCost* HeavySenders::Find(const WriteSender& sender) const {
+  const auto found = heavy_.find(sender);
+  return found == heavy_.end() ? nullptr : &found->second.average;
+}
+
+void HeavySenders::Sweep(raft::Time now) {
+  if (now < next_sweep_) return;
+  next_sweep_ = now + std::chrono::seconds(1);
+  std::erase_if(heavy_, [now](const auto& one) { return one.second.until <= now; });
+  std::erase_if(accounts_,
+                [now](const auto& one) { return !one.second.share.IsUsedUp(now - kRemembered); });
+}
+
+}  // namespace quorate::server
