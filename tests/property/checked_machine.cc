@@ -85,7 +85,8 @@ void CheckedMachine::CheckAllowance(const raft::Entry& entry, const wire::Comman
   const std::uint64_t own = command.allowance();
   const std::uint64_t budget = features_.Has(raft::feature::kMixedWrites) ? command.budget() : 0;
   const std::uint64_t available = std::max(own, std::min(own + carried_, budget));
-  const std::uint64_t passed_on = std::max(0, sessions_.balances().Get(command.chain()));
+  const std::uint64_t passed_on =
+      budget == 0 ? 0 : std::max(0, sessions_.balances().Get(command.chain()));
   const std::uint64_t cost =
       available - passed_on +
       server::DemandOf(command, entry.data.size(), history_.status(), /*enforced=*/true).fixed;

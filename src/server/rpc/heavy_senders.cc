@@ -8,8 +8,11 @@
 namespace quorate::server {
 
 void AverageCost::Add(const WriteUsage& used) {
-  constexpr std::uint64_t kMaxWrites = 128;  // in most mixes, these include an expensive one
-  writes_ = std::min(writes_ + 1, kMaxWrites);
+  // The average spans enough writes to include an expensive one in most mixes. It spans at most the
+  // cost of four rewritten megabytes, so that it falls quickly when the writes become cheap.
+  constexpr std::uint64_t kMaxWrites = 128;
+  constexpr std::uint64_t kMaxCost = 128'000;
+  writes_ = std::min({writes_ + 1, kMaxWrites, 1 + kMaxCost / (value() + 1)});
   spent_ = ((writes_ - 1) * spent_ + used.spent) / writes_;
   penalty_ = ((writes_ - 1) * penalty_ + storage::kRewritePenalty * used.rewritten) / writes_;
 }
@@ -29,7 +32,7 @@ void HeavySenders::OnDeferred(const WriteSender& sender) {
   heavy_.try_emplace(sender, account->second.latest);
 }
 
-const AverageCost* HeavySenders::Find(const WriteSender& sender) const {
+AverageCost* HeavySenders::Find(const WriteSender& sender) {
   const auto found = heavy_.find(sender);
   return found == heavy_.end() ? nullptr : &found->second.average;
 }

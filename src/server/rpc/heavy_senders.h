@@ -38,7 +38,7 @@ class HeavySenders {
   // A deferred sender has not shown its cost yet, and is assumed to be like its user's heavy ones.
   void OnDeferred(const WriteSender& sender);
   // Returns null unless the sender is heavy.
-  const AverageCost* Find(const WriteSender& sender) const;
+  AverageCost* Find(const WriteSender& sender);
   void Sweep(raft::Time now);
 
  private:

@@ -60,7 +60,7 @@ std::vector<Renewal> CollectHeldRenewals(RequestTracker& requests, const Service
     const Client& client = *pending->request.client;
     int& stalled_rounds = pending->scheduled->stalled_rounds;
     if (pending->queued && stalled.Delays(*pending)) ++stalled_rounds;
-    if (stalled_rounds > kExcusedRounds) continue;
+    if (pending->queued && stalled_rounds > kExcusedRounds) continue;
     // The queued writes of a closed connection are dropped when their turn comes.
     if (pending->queued && client.connection == nullptr) continue;
     Renewal& renewal = held.emplace_back(pending->scheduled->renewal);

@@ -128,9 +128,13 @@ void WriteScheduler::ChargeCarriedWork(const Running& ended, const WriteUsage& u
   UpdateHeavy(queue);
 }
 
-void WriteScheduler::UpdateHeavy(Queue& queue) const {
-  const AverageCost* const known = heavy_senders_.Find(queue.key->first);
-  if (known != nullptr && !queue.heavy) queue.average_cost = *known;
+// The average of a heavy sender outlasts its queue, which ends whenever the sender is idle.
+void WriteScheduler::UpdateHeavy(Queue& queue) {
+  AverageCost* const known = heavy_senders_.Find(queue.key->first);
+  if (known != nullptr) {
+    if (!queue.heavy) queue.average_cost = *known;
+    *known = queue.average_cost;
+  }
   queue.heavy = known != nullptr;
 }
 

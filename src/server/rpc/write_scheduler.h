@@ -126,7 +126,7 @@ class WriteScheduler {
   bool IsOpen(LaneId lane) const;
   static void UpdateSurcharge(const Running& ended, const WriteUsage& used);
   void ChargeCarriedWork(const Running& ended, const WriteUsage& used, raft::Time now);
-  void UpdateHeavy(Queue& queue) const;
+  void UpdateHeavy(Queue& queue);
   void GiveAllowance(Running& running);
   Queue& QueueOf(const Sender& sender, const Write& write);
   Start Run(Queue& queue, const Write& write);

@@ -39,7 +39,7 @@ std::uint64_t AllowanceOf(const wire::Command& command, Features features,
   return std::max<std::int64_t>(command.allowance(), FundsOf(command, balances));
 }
 
-// A command without an allowance passes the balance on.
+// A command without an allowance or without a budget passes the balance on.
 void UpdateChain(const wire::Command& command, const MutationContext& context, Applied& applied,
                  Sessions& sessions) {
   if (command.chain() == 0 || !context.features.Has(raft::feature::kAllowances)) return;
@@ -47,6 +47,7 @@ void UpdateChain(const wire::Command& command, const MutationContext& context, A
   sessions.chains().Update(command.chain(), deferred, context.keys);
   if (!context.features.Has(raft::feature::kMixedWrites)) return;
   if (context.meter != nullptr) RecordSpending(*context.meter, context.visits, applied);
+  if (command.budget() == 0 && !command.starts_chain() && !deferred) return;
   const std::int64_t balance =
       FundsOf(command, sessions.balances()) - CostToChain(command, applied);
   const std::int64_t limit = deferred ? 0 : std::min<std::int64_t>(command.budget(), INT32_MAX);

@@ -125,6 +125,20 @@ TEST(WriteMixes, ADeferredSenderOfAUserWhoRewritesMuchRestartsWithANarrowWindow)
             WriteScheduler::Expense::kOverrun);
 }
 
+TEST(WriteMixes, AHeavySenderWhoseWritesBecomeCheapRecoversQuickly) {
+  ModelLeader leader;
+  leader.Add({1}, 200, kCheap);
+  for (WriteScheduler::Ticket ticket = 0; ticket < 200; ++ticket) {
+    leader.scheduler.Finish(ticket, {kMegabyte, kMegabyte, kMegabyte, kMegabyte},
+                            std::chrono::hours(1));
+  }
+  leader.log.clear();
+  for (const int most : {8, 2, 1}) {
+    leader.Add({1}, 100, kCheap);
+    EXPECT_LE(leader.RoundTrips(), most);
+  }
+}
+
 TEST(WriteMixes, TheBalanceDoesNotPayForDeletedRows) {
   ModelLeader leader;
   leader.Add({1}, 100, kRange);

@@ -148,12 +148,13 @@ TEST_F(CarryOverTest, TheBudgetLimitsTheBalanceAndANewChainHasNone) {
   EXPECT_EQ(OutcomeOf(first), Outcome::kDeferred);
 }
 
-TEST_F(CarryOverTest, ACommandWithoutAnAllowancePassesTheBalanceOn) {
+TEST_F(CarryOverTest, ACommandWithoutAnAllowanceOrABudgetPassesTheBalanceOn) {
   SetFeatureVersion(raft::feature::kMixedWrites);
   Save(1, 100);
   wire::Command bulk = Expensive(1);
   bulk.clear_allowance();
   Must(bulk);
+  Must(Increment(1, 1, 0));
   EXPECT_EQ(OutcomeOf(Expensive(1)), Outcome::kDone);
 }
 
