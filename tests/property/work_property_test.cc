@@ -199,7 +199,8 @@ TEST(WorkProperty, EveryKindOfCommandStaysWithinItsBound) {
     const raft::Entry entry = generator.Next(index);
     const storage::Applied applied = machine.Apply(entry, findings);
     const bool deferred = applied.outcome == Outcome::kDeferred;
-    ASSERT_EQ(model.Apply(entry, deferred).outcome, applied.outcome) << "at index " << index;
+    ASSERT_EQ(model.Apply(entry, deferred, machine.carried()).outcome, applied.outcome)
+        << "at index " << index;
     if (deferred) ++deferrals[applied.have];
   }
   EXPECT_GT(deferrals[0], 50) << "in a broken chain";
