@@ -11,8 +11,8 @@ SOURCE_SUFFIXES = (".cc", ".h", ".proto", ".py", ".js", ".html", ".json", ".yml"
 
 
 def project_files(root):
-    """Leaves out build/, hidden folders and this folder, whose tests contain broken links on purpose."""
-    tops = [top for top in root.iterdir() if top.name != "build" and not top.name.startswith(".")]
+    """Leaves out build/, store/, hidden folders and this folder, whose tests contain broken links on purpose."""
+    tops = [top for top in root.iterdir() if top.name not in ("build", "store") and not top.name.startswith(".")]
     files = [file for top in tops for file in ([top] if top.is_file() else top.rglob("*")) if file.is_file()]
     return sorted(file for file in files if file.parent != root / "tests/docs")
 

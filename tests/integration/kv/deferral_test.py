@@ -1,7 +1,6 @@
 """Writes that exceed their allowance are repeated by the leader. Clients see neither a duplicate, a reordering nor an expiry."""
 
 import re
-import time
 import unittest
 
 from cluster import wait_until
@@ -105,7 +104,8 @@ class Deferrals(ClusterTest):
         self.call(write("put", {"key": keys[1], "lease": lease}))
         self.call(write("put", {"key": keys[2], "attach": True}, session={"id": session, "seq": 1, "ordered": True}))
         renewals = [("touch", {"key": keys[0]}), ("keep_lease", {"id": lease})]
-        return keys, [write(*renewal, session={"id": session, "seq": seq, "ordered": True}) for seq, renewal in enumerate(renewals, 2)]
+        return keys, [write(*renewal, session={"id": session, "seq": seq, "ordered": True})
+                      for seq, renewal in enumerate(renewals, 2)]
 
     def wait_for_expiry(self, key):
         wait_until(lambda: self.quorate("get", key)[0] == NOT_FOUND, 15, f"the expiry of {key}")
