@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "src/http_api/sharing/connection_usage.h"
+#include "src/http_api/sharing/waits.h"
 #include "src/memory/account.h"
 
 namespace quorate {
@@ -35,6 +36,7 @@ struct HttpRequest {
   // client leaves before the reply has begun. After that, it releases the reply's chunk source.
   // Unless the request is long-running, it stays valid and must still be answered.
   mutable std::function<void()> on_abandoned{};
+  mutable Waits waits{};
 
   // Charges the connection to this user. The name is as in memory::Account::SetUser().
   void ChargeTo(std::string_view name) const;
