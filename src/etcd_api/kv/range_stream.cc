@@ -100,7 +100,7 @@ void RangeStream::OnState(const ReadReply& state, std::uint64_t floor) {
 
 void RangeStream::Continue() {
   if (exchange_->call->ended()) return;
-  if (read_.count_only || (read_.limit != 0 && sent_ == read_.limit)) return CountRest();
+  if (read_.count_only) return CountRest();
   awaits_reader_ = !exchange_->call->writable();
   if (!awaits_reader_) ReadPage(Call::Clock::now() + exchange_->Timeout());
 }
@@ -138,8 +138,10 @@ void RangeStream::OnPage(ScanPage& page) {
     exchange_->keys->ToKeyValue(std::move(item), *chunk_.mutable_range_response()->add_kvs());
   }
   if (page.resume.empty()) return End(0);
-  if (!page.items.empty()) exchange_->call->Send(std::exchange(chunk_, {}).SerializeAsString());
   read_.keys.first = std::move(page.resume);
+  // Kubernetes stops reading at the limit, so the chunk that reaches it must be the last.
+  if (read_.limit != 0 && sent_ == read_.limit) return CountRest();
+  if (!page.items.empty()) exchange_->call->Send(std::exchange(chunk_, {}).SerializeAsString());
   Continue();
 }
 
