@@ -83,6 +83,7 @@ struct Exchange {
   Preconditions preconditions{};
   Cancellation cancellation{};  // of a write, whose attempts stop when its client leaves
   std::string idempotency_key{};
+  bool keys_in_effect = false;  // this node knows that the cluster supports idempotency keys
 
   Client& client() const { return user_client->client; }
 

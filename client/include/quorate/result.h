@@ -77,7 +77,7 @@ std::string_view ToString(ErrorCode code);
 enum class ErrorClass : std::uint8_t {
   kNotExecuted,  // no attempt can have had an effect: safe to try again
   kUnknown,      // a write may have taken effect, or still may
-  kFinal,        // not executed, and the same request will not fare better
+  kFinal,        // this call was not executed, and the same request will not fare better
 };
 
 std::string_view ToString(ErrorClass error_class);
@@ -101,6 +101,7 @@ enum class ErrorCause : std::uint8_t {
   kAlreadyCompacted = 13,       // kCompacted: CompactHistory() would lower the floor
   kDuplicateKey = 14,           // kInvalid: a range transaction writes a key twice
   kIdempotencyKeyReused = 15,   // kInvalid: an earlier write with that key was different
+  kIdempotencyLimit = 16,       // kTooMany: the stored results of idempotency keys
 };
 
 struct LeaderHint {
@@ -127,9 +128,12 @@ struct Error {
   // The request's name in the nodes' logs, and for `quorate trace`.
   std::string request_id{};
   ErrorCause cause = ErrorCause::kNone;
+  // This call was not executed, but an earlier one with its idempotency key may have been, or may
+  // still be. The class is then kUnknown if a retry can help, and otherwise kFinal.
+  bool earlier_call_unknown = false;
 
   // Whether a write may have taken effect in spite of this error. Never true of reads.
-  bool maybe_applied() const { return error_class == ErrorClass::kUnknown; }
+  bool maybe_applied() const { return error_class == ErrorClass::kUnknown || earlier_call_unknown; }
   // Whether the cluster has rejected the client's password, so that a retry cannot help. A lockout
   // does not count, because it ends by itself and another client may have caused it.
   bool password_rejected() const {

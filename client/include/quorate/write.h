@@ -45,6 +45,7 @@ struct WriteOptions {
   std::uint64_t caller = 0;
   // At most 255 bytes. For an hour, the same write with the same key receives the first result and
   // is not executed again, even if another process of this user sends it.
+  // A keep-alive ignores it. After an error, see Error::earlier_call_unknown.
   std::string idempotency_key{};
 
   WriteOptions& Timeout(std::chrono::milliseconds value) { return timeout = value, *this; }

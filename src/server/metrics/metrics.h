@@ -81,7 +81,8 @@ struct Metrics {
   std::uint64_t deduplicated_writes = 0;
   std::uint64_t deferred_writes = 0;
   std::uint64_t write_rows = 0;  // read or written by the writes that this node proposed
-  // These three are copied from the state machine's counters.
+  std::uint64_t max_idempotency_bytes = 0;
+  // These four are copied from the state machine's counters.
   std::uint64_t expired_leases = 0;
   std::uint64_t idempotency_bytes = 0;
   std::uint64_t expired_keys = 0;

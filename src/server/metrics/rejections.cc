@@ -62,6 +62,8 @@ std::optional<RejectionCause> CauseOf(const wire::Error& error) {
       return kSessions;
     case wire::CAUSE_LEASE_LIMIT:
       return kLeases;
+    case wire::CAUSE_IDEMPOTENCY_LIMIT:
+      return kIdempotency;
     case wire::CAUSE_WATCH_LIMIT:
       return kWatches;
     case wire::CAUSE_SCAN_LIMIT:

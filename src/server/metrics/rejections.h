@@ -32,13 +32,14 @@ enum class RejectionCause : std::uint8_t {
   kInvalid,
   kCompacted,
   kLeases,
+  kIdempotency,
 };
 
 // Indexed by RejectionCause. Metric labels and /history use these names.
 inline constexpr std::array kRejectionCauseNames = {
-    "overload",  "quota",   "connections",   "sessions", "watches",        "scans",
-    "no_quorum", "stale",   "upgrade",       "internal", "authentication", "permission",
-    "tls",       "expired", "wrong_cluster", "invalid",  "compacted",      "leases"};
+    "overload",      "quota",   "connections", "sessions",       "watches",    "scans", "no_quorum",
+    "stale",         "upgrade", "internal",    "authentication", "permission", "tls",   "expired",
+    "wrong_cluster", "invalid", "compacted",   "leases",         "idempotency"};
 
 // Returns nullopt for routine results, such as NOT_LEADER, and for states that the node's status
 // already shows, such as FROZEN.

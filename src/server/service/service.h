@@ -99,6 +99,7 @@ class Service {
   void Adopt(const std::shared_ptr<Connection>& connection, const wire::Frame& hello);
 
   void SetLimits(const ServiceLimits& limits) { limits_ = limits; }
+  const ServiceLimits& limits() const { return limits_; }
 
   // The Server forwards these results from the replica.
   std::vector<Renewal> HeldRenewals() const;
