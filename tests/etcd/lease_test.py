@@ -62,6 +62,17 @@ class LeaseTest(EtcdTest):
         self.assertEqual([(reply.ID, reply.TTL) for reply in (stream.receive() for _ in leases * 12)], leases * 12)
         self.assertRaises(EOFError, stream.receive)
 
+    def test_a_renewal_has_a_revision_before_the_revocation(self):
+        """The answer for the unknown lease needs a read, and holds back the renewal's while the lease is revoked."""
+        stream, margins = self.client.stream("LeaseKeepAlive"), []
+        for _ in range(30):
+            lease = self.client.call("LeaseGrant", TTL=600).ID
+            stream.send(ID=404)
+            stream.send(ID=lease)
+            revoked = self.client.call("LeaseRevoke", ID=lease).header.revision
+            margins += [revoked - reply.header.revision for reply in (stream.receive(), stream.receive()) if reply.TTL]
+        self.assertGreater(min(margins), 0)
+
     def test_a_lease_expires(self):
         lease = self.client.call("LeaseGrant", TTL=2).ID
         wait_until(lambda: self.client.call("LeaseTimeToLive", ID=lease).TTL == -1, 30, "the expiry", interval=0.2)

@@ -72,12 +72,14 @@ HttpReply ErrorReply(const Status& status) {
 
 std::string ErrorLine(const Status& status) {
   const HttpStatus http = ToHttpStatus(status.code);
-  std::string line = R"({"error":{"grpc_code":)" + std::to_string(static_cast<int>(status.code)) +
-                     R"(,"http_code":)" + std::to_string(http.number) + R"(,"message":)";
+  // etcd 3.5 calls this field grpc_code, and later versions call it code.
+  const std::string code = std::to_string(static_cast<int>(status.code));
+  std::string line = R"({"error":{"grpc_code":)" + code + R"(,"http_code":)" +
+                     std::to_string(http.number) + R"(,"message":)";
   AppendJsonString(line, status.message);
   line += R"(,"http_status":)";
   AppendJsonString(line, http.reason);
-  line += "}}\n";
+  line += R"(,"code":)" + code + "}}\n";
   return line;
 }
 

@@ -1,5 +1,6 @@
 #include "src/etcd_api/lease/keep_alive.h"
 
+#include <algorithm>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
@@ -39,7 +40,8 @@ class KeepAliveStream final : public Call::Listener,
       return exchange_->Fail(
           Status{Code::kInternal, "the request is not a valid Protobuf message"});
     }
-    Renew(renewals_.emplace_back(Renewal{request.id()}));
+    renewals_.push_back({.id = request.id(), .revision = exchange_->node.reported.revision()});
+    Renew(renewals_.back());
     Advance();
   }
   void OnEndOfRequests() override {
@@ -53,6 +55,8 @@ class KeepAliveStream final : public Call::Listener,
   struct Renewal {
     std::int64_t id = 0;
     std::chrono::seconds ttl{0};  // 0 for an unknown lease
+    // At least what the port had reported when the request arrived. Later reports do not count,
+    // because the lease may have ended at their revisions.
     std::uint64_t revision = 0;
     bool done = false;
   };
@@ -81,7 +85,7 @@ class KeepAliveStream final : public Call::Listener,
   }
 
   void Complete(Renewal& renewal, std::uint64_t revision) {
-    renewal.revision = revision;
+    renewal.revision = std::max(renewal.revision, revision);
     renewal.done = true;
     Advance();
   }
@@ -91,7 +95,7 @@ class KeepAliveStream final : public Call::Listener,
     for (; !renewals_.empty() && renewals_.front().done; renewals_.pop_front()) {
       const Renewal& renewal = renewals_.front();
       pb::LeaseKeepAliveResponse response;
-      exchange_->SetLatestHeader(renewal.revision, *response.mutable_header());
+      exchange_->SetHeader(renewal.revision, *response.mutable_header());
       response.set_id(renewal.id);
       response.set_ttl(renewal.ttl.count());
       call.Send(response.SerializeAsString());

@@ -12,6 +12,8 @@ namespace {
 
 // An event's field begins with a tag of one byte, and a length of at most five bytes.
 constexpr std::size_t kMaxEventHeadBytes = 6;
+// Many clients never cancel a compacted watch, so a stream remembers only 8 KiB of their ids.
+constexpr std::size_t kMaxCompactedIds = 1024;
 
 void AppendEventField(std::string_view event, std::string& message) {
   storage::AppendVarints(message, wire::BytesTag(pb::WatchResponse::kEventsFieldNumber),
@@ -55,6 +57,7 @@ void Responder::Send(std::span<const std::string_view> events) {
 }
 
 void Responder::Created(std::int64_t id, std::uint64_t revision) {
+  std::erase(compacted_, id);
   Begin(id, revision).set_created(true);
   Send();
 }
@@ -75,10 +78,16 @@ void Responder::Cancelled(std::int64_t id, std::string_view reason) {
 }
 
 void Responder::Compacted(std::int64_t id, std::uint64_t floor) {
+  if (compacted_.size() == kMaxCompactedIds) compacted_.erase(compacted_.begin());
+  compacted_.push_back(id);
   pb::WatchResponse& response = Begin(id, highest_);
   response.set_canceled(true);
   response.set_compact_revision(static_cast<std::int64_t>(floor));
   Send();
+}
+
+void Responder::ConfirmIfCompacted(std::int64_t id) {
+  if (std::erase(compacted_, id) != 0) Cancelled(id);
 }
 
 void Responder::Progress(std::int64_t id, std::uint64_t revision) {

@@ -5,6 +5,7 @@
 #include <span>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "src/etcd_api/proto/etcd.pb.h"
 #include "src/etcd_api/rpc/exchange.h"
@@ -35,6 +36,8 @@ class Responder {
   void Refused(std::string_view reason, std::uint64_t revision);
   void Cancelled(std::int64_t id, std::string_view reason = {});
   void Compacted(std::int64_t id, std::uint64_t floor);
+  // As in etcd, a client that cancels a watch after Compacted() gets one confirmation.
+  void ConfirmIfCompacted(std::int64_t id);
   void Progress(std::int64_t id, std::uint64_t revision);
   // Sends one message, or consecutive fragments if they are allowed and the events are large.
   void Events(std::int64_t id, std::uint64_t revision, std::span<const std::string_view> events,
@@ -51,7 +54,8 @@ class Responder {
 
   const ExchangePtr exchange_;
   std::uint64_t highest_ = 0;
-  pb::WatchResponse response_;  // reused, to save allocations
+  std::vector<std::int64_t> compacted_;  // the ids that await a cancellation, oldest first
+  pb::WatchResponse response_;           // reused, to save allocations
 };
 
 }  // namespace quorate::etcd_api::watch

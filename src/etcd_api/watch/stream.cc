@@ -133,6 +133,8 @@ void Stream::ExecuteRequests() {
     } else if (delivery_.Has(request.spec.id)) {
       delivery_.Remove(request.spec.id);
       responder_.Cancelled(request.spec.id);
+    } else {
+      responder_.ConfirmIfCompacted(request.spec.id);
     }
   }
 }

@@ -95,6 +95,19 @@ TEST(EtcdWatch, StartsAtTheFloorButNotBelowIt) {
   EXPECT_EQ(port.Told(), "1@12 created;1@12 canceled 12;");
 }
 
+TEST(EtcdWatch, ConfirmsTheCancellationOfACompactedWatchOnce) {
+  Port port;
+  port.source->floor = port.source->Put({"a"});
+  for (const bool reuses_id : {false, true}) {
+    port.Send(Creation("a", "", 11, 7));
+    EXPECT_EQ(port.Told(), "7@12 created;7@12 canceled 12;");
+    if (reuses_id) port.Send(Creation("a", "", 0, 7));
+    port.Send(Cancel(7));
+    port.Send(Cancel(7));
+    EXPECT_EQ(port.Told(), reuses_id ? "7@12 created;7@12 canceled;" : "7@12 canceled;");
+  }
+}
+
 TEST(EtcdWatch, ASlowWatchResumesFromHistoryUnlessThatIsCompacted) {
   for (const bool compacted : {false, true}) {
     Port port;

@@ -212,7 +212,7 @@ TEST_F(GatewayCall, StreamsOneLinePerChunkWithBackPressure) {
   EXPECT_EQ(Events(), "mmmew");
   call->Finish({Code::kUnavailable, "gone"});
   EXPECT_EQ(last.bytes, R"({"error":{"grpc_code":14,"http_code":503,"message":"gone",)"
-                        R"("http_status":"Service Unavailable"}})"
+                        R"("http_status":"Service Unavailable","code":14}})"
                         "\n");
   EXPECT_EQ(last.then, HttpChunk::Then::kEnd);
   EXPECT_EQ(reply.status, 200U);
