@@ -7,6 +7,7 @@
     comparison.py  decides whether two replies agree, and lists the documented differences
     revisions.py   converts between etcd's revisions and Quorate's
     watches.py     the same watches in both stores, each on a stream of watch_stream.py
+    transcripts.py fixed scripts for the streaming methods, compared message by message
     writers.py     concurrent writers
     expiry.py      a lease that expires
     faults.py      partitions, kills and pauses of Quorate's nodes

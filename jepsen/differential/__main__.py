@@ -15,6 +15,7 @@ from differential.comparison import Difference, Documented, Inconclusive
 from differential.pair import Counts
 from differential.scenario import run_seed
 from differential.stores import why_unavailable
+from differential.transcripts import compare_transcripts
 from harness import INTERRUPTED, INVALID, UNAVAILABLE, UNKNOWN, USAGE, VALID
 
 COMMAND = "./run etcd-differential"
@@ -30,6 +31,15 @@ def seed_range(text: str) -> range:
     if not match or int(match[2] or match[1]) < int(match[1]):
         raise argparse.ArgumentTypeError(f"'{text}' is not a seed such as 7, or a range such as 1..20")
     return range(int(match[1]), int(match[2] or match[1]) + 1)
+
+
+def streams_agree() -> bool:
+    try:
+        print(f"streaming methods: no difference in {compare_transcripts()} messages", flush=True)
+        return True
+    except (Difference, ClusterError) as failure:
+        print(f"streaming methods: FAILED: {failure}", flush=True)
+        return False
 
 
 def search(seeds: range, steps: int) -> int:
@@ -63,7 +73,7 @@ def main() -> int:
         print(f"{COMMAND}: {reason}", file=sys.stderr)
         return UNAVAILABLE
     try:
-        return search(options.seeds, options.steps)
+        return search(options.seeds, options.steps) if streams_agree() else INVALID
     except KeyboardInterrupt:
         return INTERRUPTED
 

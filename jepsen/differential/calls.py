@@ -7,6 +7,7 @@ from typing import Any, NamedTuple
 
 from etcd_client import GrpcClient, GrpcError, JsonClient, JsonError, b64, unb64
 from etcd_client.calls import MESSAGE_NAMES, SCHEMA
+from etcd_client.chunks import check_range_chunks
 
 Fields = dict[str, Any]
 Address = tuple[str, int]
@@ -62,6 +63,13 @@ def from_json(kind: str, value: Any) -> Any:
             else from_json(fields[name].kind, one) for name, one in value.items()}
 
 
+def stream_range(client: GrpcClient, request: Fields) -> Fields:
+    """Checks each chunk of a RangeStream, and returns the equivalent reply of Range."""
+    chunks = [message.range_response for message in client.start("RangeStream", **request)]
+    check_range_chunks(request, chunks)
+    return {**chunks[-1], "kvs": [record for chunk in chunks for record in chunk.kvs]}
+
+
 class Endpoint:
     """Calls one node, for one thread. It connects again after a network error, which it reports as UNAVAILABLE."""
 
@@ -75,7 +83,7 @@ class Endpoint:
                 reply = JsonClient(self.address).call(ROUTES[method], **json.loads(json.dumps(request, default=b64)))
                 return from_json(f"{MESSAGE_NAMES.get(method, method)}Response", reply)
             self._client = self._client or GrpcClient(self.address, metadata=self._metadata)
-            return self._client.call(method, **request)
+            return stream_range(self._client, request) if method == "RangeStream" else self._client.call(method, **request)
         except GrpcError as error:
             if "grpc-status" in error.metadata:
                 return Failure(error.code, error.message)

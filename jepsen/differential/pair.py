@@ -48,7 +48,7 @@ class Pair:
         if may_be_documented_duplicate(request, ours) and self._etcd_accepts(request):
             self.counts[Documented.DUPLICATE] += 1
             return
-        theirs = self.stores.etcd.call(method, request, as_json)
+        theirs = self.stores.etcd.call("Range" if method == "RangeStream" else method, request, as_json)  # It is new in 3.7.
         if not isinstance(theirs, Failure) and not isinstance(ours, Failure):
             if may_write(method, request) and method in ("Txn", "DeleteRange") and revision_of(theirs) == self.revisions.current:
                 self.counts[Documented.EMPTY_WRITE] += 1

@@ -13,9 +13,11 @@ from differential.pair import Counts, Pair
 from differential.stores import start_stores
 from differential.watches import Watches
 from differential.writers import write_concurrently
+from etcd_client.chunks import ChunkError
 
 ROUND = 100  # steps, of which these are special:
 FAULT_BEGINS, LOG_OVERFLOWS, FAULT_ENDS, LEASE_EXPIRES, WRITERS_RUN = 20, 30, 50, 70, (10, 40, 90)
+NOT_STREAMED = ("sort_", "min_", "max_")  # the fields of Range that RangeStream rejects
 
 
 class Scenario:
@@ -34,7 +36,7 @@ class Scenario:
             try:
                 self._special_step(step % ROUND)
                 self._random_step()
-            except Difference as difference:
+            except (Difference, ChunkError) as difference:
                 raise Difference(f"step {step}: {difference}") from difference
         self._faults.end()
         self._watches.compare()
@@ -77,6 +79,8 @@ class Scenario:
         if 0.05 <= choice < 0.06 or method == "Compact":  # A compaction would cancel the watches that happen to lag.
             self._watches.compare()
         self._pair.call(method, request)
+        if 0.6 < choice <= 0.8:
+            self._pair.call("RangeStream", {name: value for name, value in read.items() if not name.startswith(NOT_STREAMED)})
         if choice > 0.8 and self._faults.isolated:
             self._pair.read_at_faulty_node(self._faults.isolated, read)
 

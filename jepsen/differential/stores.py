@@ -84,9 +84,9 @@ class Stores:
 
 
 @contextlib.contextmanager
-def start_stores(prefix: str, chance: random.Random, bug: str) -> Iterator[Stores]:
+def start_stores(prefix: str, chance: random.Random, bug: str, size: int = 3) -> Iterator[Stores]:
     with contextlib.ExitStack() as stack:
-        cluster = Cluster(3, flags=SMALL_BUFFERS, network="proxy")
+        cluster = Cluster(size, flags=SMALL_BUFFERS, network="proxy")
         cluster.serve_etcd()
         for node in cluster:
             node.plant(bug)

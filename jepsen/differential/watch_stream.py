@@ -105,10 +105,12 @@ class WatchStream:
 
     def _receive(self, timeout: float | None = None) -> Message:
         reply = self._stream.receive(timeout)
-        self._fragments += reply.events
+        self._check(reply)
+        if reply.fragment:
+            self._fragments.append(reply)
         if reply.created or reply.fragment:
             return reply
-        events, self._fragments = self._fragments, []
+        events, self._fragments = [event for part in (*self._fragments, reply) for event in part.events], []
         watches = [watch for watch_id, watch in self._open_watches().items() if reply.watch_id in (watch_id, ALL_WATCHES)]
         if events and not watches:
             raise Difference("a watch has events after its end", of_quorate=self._is_quorate, reply=reply)
@@ -120,6 +122,19 @@ class WatchStream:
             if reply.compact_revision:  # etcd answers no progress request until the client cancels such a watch.
                 self._stream.send(cancel_request={"watch_id": reply.watch_id})
         return reply
+
+    def _check(self, reply: Message) -> None:
+        """Checks one message of either store, before fragments are joined."""
+        watch, first = self.watches.get(reply.watch_id), next(iter(self._fragments), reply)
+        rules = {
+            "has an incomplete header": reply.header.cluster_id and reply.header.member_id and reply.header.raft_term,
+            "precedes the creation of its watch": watch or reply.created or reply.watch_id == ALL_WATCHES,
+            "has events that clients ignore": not reply.events or (watch and not reply.created and not reply.canceled),
+            "is an unexpected fragment": not reply.fragment or (reply.events and watch and watch.request.get("fragment")),
+            "interrupts fragments": reply.watch_id == first.watch_id,
+            "differs from its first fragment": reply.canceled or reply.header.revision == first.header.revision}
+        if broken := [fault for fault, holds in rules.items() if not holds]:
+            raise Difference(f"a watch response {broken[0]}", of_quorate=self._is_quorate, reply=reply)
 
     def _advance(self, watch: Watch, events: list[Message], header: int) -> None:
         revisions = [event.kv.mod_revision for event in events]

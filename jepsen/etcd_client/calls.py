@@ -1,9 +1,10 @@
 """gRPC calls of the etcd v3 API. Methods are named without their service, such as "Range" or "LeaseGrant"."""
 
+import contextlib
 import ssl
 import struct
 import urllib.parse
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from typing import Any
 
 import proto_schema
@@ -79,6 +80,12 @@ class Stream:
         message = bytes(self._state.data[5:end])
         del self._state.data[:end]
         return SCHEMA.decode(f"{self._name}Response", message)
+
+    def __iter__(self) -> Iterator[Message]:
+        """Yields the remaining responses."""
+        with contextlib.suppress(EOFError):
+            while True:
+                yield self.receive()
 
     def finish(self) -> None:
         """Waits for the end of the call, and raises GrpcError unless its status is OK."""

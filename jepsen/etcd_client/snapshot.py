@@ -1,12 +1,12 @@
 """Receives and parses the snapshots of the etcd port. It does not support the inline buckets of etcd's own files."""
 
-import contextlib
 import hashlib
 import struct
 from collections.abc import Iterator
 
 import proto_schema
 from etcd_client.calls import Stream
+from etcd_client.chunks import check_snapshot_chunks
 from proto_schema import Message
 
 STORED = proto_schema.load("src/etcd_format/stored.proto")
@@ -14,11 +14,9 @@ TRAILER_BYTES, REVISION_BYTES, BRANCH_PAGE = 32, 17, 1
 
 
 def receive_blobs(stream: Stream) -> bytes:
-    blobs = []
-    with contextlib.suppress(EOFError):
-        while True:
-            blobs.append(stream.receive().blob)
-    return b"".join(blobs)
+    chunks = list(stream)
+    check_snapshot_chunks(chunks)
+    return b"".join(chunk.blob for chunk in chunks)
 
 
 class Snapshot:

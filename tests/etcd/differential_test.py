@@ -14,7 +14,9 @@ from differential.comparison import Difference, Documented, Inconclusive, compar
 from differential.pair import Counts, Pair
 from differential.scenario import run_seed
 from differential.stores import why_unavailable
+from differential.transcripts import compare_transcripts
 from differential.writers import Completed, call_with_outcome, serial_order
+from etcd_client.chunks import ChunkError, check_range_chunks, check_snapshot_chunks
 from processes import ROOT
 
 SEEDS, STEPS = (1, 2, 3), 100
@@ -41,6 +43,9 @@ class WithEtcd(unittest.TestCase):
     def test_an_injected_bug_of_the_server_is_a_difference(self):
         with self.assertRaisesRegex(Difference, r"the (events of a watch|replies to \w+) differ"):
             run_until_conclusive(SEEDS[0], bug="blind-put-under-prefix")
+
+    def test_streams_send_the_same_messages(self):
+        self.assertGreater(compare_transcripts(), 0)
 
     def test_random_calls_get_the_same_replies(self):
         for seed in SEEDS:
@@ -106,6 +111,16 @@ class InjectedDifferences(unittest.TestCase):
         compare_events({}, [first, second], [first, second])
         for ours in ([first], [first, first, second], [second, first], [first, {**second, "prev_kv": first["kv"]}]):
             self.assertRaises(Difference, compare_events, {}, ours, [first, second])
+
+    def test_chunks_that_are_right_only_after_merging(self):
+        one, end = {"kvs": [record(b"a", 2)]}, {"header": {"revision": 2}, "count": 3, "more": True}
+        check_range_chunks({"limit": 2}, [one, one | end])
+        for chunks in ([one, one, end], [one | end, one], [one | end, one | end], [one, {}, one | end]):
+            self.assertRaises(ChunkError, check_range_chunks, {"limit": 2}, chunks)
+        page, digest = {"blob": bytes(4096)}, {"blob": bytes(32)}
+        check_snapshot_chunks([page | {"remaining_bytes": 4096}, page, digest])
+        for chunks in ([page, page, digest], [page | {"remaining_bytes": 32}, digest], [{"blob": bytes(4096 + 32)}]):
+            self.assertRaises(ChunkError, check_snapshot_chunks, chunks)
 
     def test_concurrent_revisions_that_contradict_real_time(self):
         write, read = Completed("Put", {}, listing(21), 0, 2), Completed("Range", {}, listing(21), 0, 1)

@@ -1,9 +1,11 @@
 """The calls, fields and probes of etcd 3.6 and 3.7, and a raised limit for transactions."""
 
+import itertools
 import time
 import unittest
 
 from cluster import wait_until
+from etcd_client.chunks import check_range_chunks
 from etcd_support import EtcdTest
 
 INVALID_ARGUMENT, OUT_OF_RANGE, UNIMPLEMENTED = 3, 11, 12
@@ -12,12 +14,7 @@ KEYS = {"key": "k/", "range_end": "k0"}
 
 
 def chunks(stream):
-    found = []
-    try:
-        while True:
-            found.append(stream.receive().range_response)
-    except EOFError:
-        return found
+    return [message.range_response for message in stream]
 
 
 class RangeStream(EtcdTest):
@@ -40,7 +37,22 @@ class RangeStream(EtcdTest):
                 self.assertEqual([pair for part in parts for pair in part.kvs], expected.kvs)
                 self.assertEqual((parts[-1].count, parts[-1].more), (expected.count, expected.more))
                 self.assertGreaterEqual(parts[-1].header.revision, expected.header.revision)
-                self.assertEqual([set(part) for part in parts[:-1]], [{"kvs"}] * (len(parts) - 1))
+                check_range_chunks(fields, parts)
+
+    def test_the_chunk_that_reaches_the_limit_is_the_last(self):
+        """Kubernetes reads no further. Chunks end after a number of records, or of bytes."""
+        client = self.grpc()
+        self.fill(client, "many/", 502, "v")
+        for number in range(5):
+            revision = client.call("Put", key=f"wide/{number}", value=bytes(600_000)).header.revision
+        for prefix, count, limits in (("many", 502, (1, 499, 500, 501, 502, 503)), ("wide", 5, range(1, 7))):
+            for limit, options in itertools.product(limits, ({}, {"revision": revision}, {"keys_only": True})):
+                request = {"key": f"{prefix}/", "range_end": f"{prefix}0", "limit": limit, **options}
+                with self.subTest(request):
+                    parts = chunks(client.start("RangeStream", **request))
+                    check_range_chunks(request, parts)
+                    self.assertEqual((sum(len(part.kvs) for part in parts), parts[-1].count, parts[-1].more),
+                                     (min(limit, count), count, limit < count))
 
     def test_a_slow_reader_sees_one_revision(self):
         client, keys = self.grpc(), {"key": "big/", "range_end": "big0"}
