@@ -32,6 +32,9 @@ struct HttpRequest {
   bool secure = false;                         // arrived over TLS
   std::shared_ptr<memory::Account> account{};  // the memory of the request's connection
   std::shared_ptr<ConnectionUsage> usage{};
+  // Locking this keeps the request valid even if its connection closes. Only for the server's
+  // thread.
+  std::weak_ptr<const void> owner{};
   // The handler may set this before it returns. The server calls it, on its own thread, if the
   // client leaves before the reply has begun. After that, it releases the reply's chunk source.
   // Unless the request is long-running, it stays valid and must still be answered.
@@ -56,6 +59,7 @@ struct HttpChunk {
   std::string bytes{};
   Then then = Then::kMore;
   std::shared_ptr<const std::string> shared{};  // if set, it is sent before `bytes`
+  memory::Charge reserved{};                    // for `bytes`, as in memory::Payload
 };
 using HttpChunkSource = std::function<void(std::function<void(HttpChunk)>)>;
 
@@ -65,9 +69,7 @@ struct HttpReply {
   std::string body{};
   std::vector<std::pair<std::string_view, std::string>> headers{};  // names must be literals
   HttpChunkSource next_chunk{};  // if set, called after each chunk has been sent
-  // The handler has found memory for the content, so the transport must not drop the body or a
-  // chunk.
-  bool admitted = false;
+  memory::Charge reserved{};     // for `body`, as in memory::Payload
 };
 
 using HttpReplyCallback = std::function<void(HttpReply)>;  // call once, from any thread

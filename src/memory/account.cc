@@ -16,6 +16,21 @@ bool Account::HasRoomAboveSmall(std::size_t bytes) const {
   return granted;
 }
 
+// Waiting replies take memory as soon as it is free, so they must leave some for new requests.
+bool Account::MayReserve(std::size_t bytes) const {
+  if (bytes <= kTinyBytes) return HasRoom(bytes);
+  if (IsSmall(bytes)) return bytes <= pool_->Available(port_, Pool::kGatewayShare);
+  if (IsModest(bytes)) return HasRoom(bytes);
+  const std::size_t padded = bytes + std::min(bytes, pool_->limit(port_) / kHeadroomDivisor);
+  const std::size_t free = AvailableAboveSmall();
+  // All modest sizes need the same room, or a stream of smaller replies would starve a larger one.
+  const bool fits = std::max(padded, modest_limit()) <=
+                    (has_user() ? free : pool_->Available(port_, Pool::kLargeShare));
+  const bool granted = fits && IsBelowThreshold(free - std::min(free, padded), bytes);
+  if (!granted || held_ + bytes > modest_limit()) StartProbation();
+  return granted;
+}
+
 bool Account::HasRoomToKeep(std::size_t bytes) const {
   const bool exempt =
       has_user() || held_ + bytes <= kTinyBytes || (IsSmall(bytes) && IsModest(bytes));
@@ -54,8 +69,9 @@ bool Account::HasTooManyConnections() const {
          total_of_user() / kUserFactor > pool_->Available(Port::kSockets, Pool::kModestShare);
 }
 
-bool Account::IsBelowThreshold(std::size_t free) const {
-  return held_ / kConnectionFactor <= free && CountedForUser() / kUserFactor <= free;
+bool Account::IsBelowThreshold(std::size_t free, std::size_t added) const {
+  return (held_ + added) / kConnectionFactor <= free &&
+         (CountedForUser() + added) / kUserFactor <= free;
 }
 
 // A separate limit for the native port leaves out the cost of connections.
@@ -70,9 +86,11 @@ void Account::SetOverhead(std::size_t bytes) {
 
 void Account::Report() {
   const std::size_t rounded = (held_ + kStepBytes - 1) / kStepBytes * kStepBytes;
+  const bool releases = rounded < reported_;
   const std::size_t difference = rounded - std::exchange(reported_, rounded);  // may wrap around
-  pool_->counter(port_).fetch_add(difference, std::memory_order_relaxed);
-  if (user_ != nullptr) user_->held.fetch_add(difference, std::memory_order_relaxed);
+  pool_->counter(port_).fetch_add(difference);
+  if (user_ != nullptr) user_->held.fetch_add(difference);
+  if (releases) pool_->OnRelease();
 }
 
 void Account::ChangeUser(std::string_view user) {
@@ -83,6 +101,7 @@ void Account::ChangeUser(std::string_view user) {
   user_ = user.empty() ? nullptr : pool_->CountersOf(user);
   if (user_ != nullptr) user_->held.fetch_add(reported_, std::memory_order_relaxed);
   SetOverhead(overhead);
+  pool_->OnRelease();  // for the former user
 }
 
 }  // namespace quorate::memory

@@ -8,6 +8,7 @@
 // are closed as stalled. Its last quarter is therefore kept for small and modest holders.
 #pragma once
 
+#include <algorithm>
 #include <chrono>
 #include <cstddef>
 #include <memory>
@@ -58,7 +59,8 @@ class Account {
   void MarkAsGateway() { is_gateway_ = true; }
   bool is_gateway() const { return is_gateway_; }
 
-  // Whether the connection may take `bytes` more. Ask before allocating, and then create a Charge.
+  // Whether the connection may take `bytes` more for its input, which is rejected otherwise.
+  // A reply reserves its memory instead: see Charge::TryReserve() and acquire.h.
   bool HasRoom(std::size_t bytes) const {
     return IsSmall(bytes) ? bytes <= pool_->Available(port_) : HasRoomAboveSmall(bytes);
   }
@@ -83,6 +85,7 @@ class Account {
   bool HasTooManyConnections() const;
 
   std::size_t held() const { return held_; }
+  bool has_waiters() const { return waiters_ > 0; }
   bool has_user() const { return user_ != nullptr; }
   const std::string& user() const { return user_name_; }
   const Pool& pool() const { return *pool_; }
@@ -90,9 +93,12 @@ class Account {
 
  private:
   friend class Charge;
+  friend class WaitQueue;
   using Clock = std::chrono::steady_clock;
 
   static constexpr std::size_t kTinyBytes = 16 << 10;  // a holder of this much never has to shrink
+  // A large reservation leaves this fraction of the pool free: 200 requests in the smallest pool.
+  static constexpr std::size_t kHeadroomDivisor = 32;
   // The shared counters change in steps, because atomic operations are slow.
   static constexpr std::size_t kStepBytes = 2 << 10;
 
@@ -102,17 +108,16 @@ class Account {
   }
   void Report();
   void ChangeUser(std::string_view user);
-  std::size_t held_by_user() const {
-    return user_ == nullptr ? 0 : user_->held.load(std::memory_order_relaxed);
-  }
+  std::size_t held_by_user() const { return user_ == nullptr ? 0 : user_->held.load(); }
   std::size_t overhead_of_user() const {
     return user_ == nullptr ? 0 : user_->overhead.load(std::memory_order_relaxed);
   }
   std::size_t total_of_user() const { return held_by_user() + overhead_of_user(); }
   std::size_t CountedForUser() const;
+  bool MayReserve(std::size_t bytes) const;
   bool HasRoomAboveSmall(std::size_t bytes) const;
   std::size_t AvailableAboveSmall() const { return pool_->Available(port_, Pool::kModestShare); }
-  bool IsBelowThreshold(std::size_t free) const;
+  bool IsBelowThreshold(std::size_t free, std::size_t added = 0) const;
 
   const std::shared_ptr<Pool> pool_;
   const Port port_;
@@ -121,12 +126,13 @@ class Account {
   std::size_t held_ = 0;
   std::size_t reported_ = 0;  // to the shared counters; at least held_
   std::size_t overhead_ = 0;
+  std::size_t waiters_ = 0;  // in Acquire()
   bool is_gateway_ = false;
   mutable Clock::time_point probation_ends_ = Clock::now() + kProbation;
 };
 
-// Counts bytes in an account until it is destroyed. It never fails: see Account::HasRoom(). A copy
-// counts the bytes again. A charge without an account counts nothing.
+// Counts bytes in an account until it is destroyed. It moves with the bytes, so that nobody has
+// to ask for the same memory twice. A charge without an account counts nothing.
 class Charge {
  public:
   Charge() = default;
@@ -134,12 +140,12 @@ class Charge {
       : account_(std::move(account)) {
     Resize(bytes);
   }
-  Charge(const Charge& other) : Charge(other.account_, other.bytes_) {}
   Charge(Charge&& other) noexcept
       : account_(std::move(other.account_)), bytes_(std::exchange(other.bytes_, 0)) {}
-  Charge& operator=(Charge other) noexcept {
-    std::swap(account_, other.account_);
-    std::swap(bytes_, other.bytes_);
+  Charge& operator=(Charge&& other) noexcept {
+    Charge taken(std::move(other));
+    std::swap(account_, taken.account_);
+    std::swap(bytes_, taken.bytes_);
     return *this;
   }
   ~Charge() { Resize(0); }
@@ -153,6 +159,25 @@ class Charge {
     if (bytes > bytes_ && account_ != nullptr && !account_->HasRoom(bytes - bytes_)) return false;
     Resize(bytes);
     return true;
+  }
+  // Grows to at least `bytes` for a reply, if Acquire() would grant the difference.
+  [[nodiscard]] bool TryReserve(std::size_t bytes) {
+    if (bytes <= bytes_) return true;
+    if (account_ != nullptr && !account_->MayReserve(bytes - bytes_)) return false;
+    Resize(bytes);
+    return true;
+  }
+  // Moves up to `bytes` into a new charge.
+  Charge Split(std::size_t bytes) {
+    Charge part(account_);
+    part.bytes_ = std::min(bytes, bytes_);
+    bytes_ -= part.bytes_;
+    return part;
+  }
+  // Takes over the bytes of `other`, which move to this charge's account if it has another.
+  void Merge(Charge other) {
+    if (other.account_ != account_) return Resize(bytes_ + other.bytes_);
+    bytes_ += std::exchange(other.bytes_, 0);
   }
 
   std::size_t bytes() const { return bytes_; }

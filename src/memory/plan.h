@@ -3,6 +3,8 @@
 //   plan.h          this file: divides the budget between purposes
 //   pool.h          the part for the requests and replies of all ports
 //   account.h       one connection's share of that part
+//   acquire.h       the wait for memory
+//   payload.h       a reply and its memory
 //   heap_trimmer.h  returns freed memory to the kernel
 #pragma once
 

@@ -1,6 +1,7 @@
 #include "src/memory/pool.h"
 
 #include <algorithm>
+#include <utility>
 
 namespace quorate::memory {
 namespace {
@@ -25,6 +26,23 @@ std::size_t Pool::Available(Port port) const {
 std::size_t Pool::Available(Port port, std::size_t sixteenths) const {
   return std::min(Remainder(limit_ / 16 * sixteenths, used()),
                   Remainder(limit(port) / 16 * sixteenths, used(port)));
+}
+
+void Pool::WakeOnRelease(const void* owner, std::function<void()> wake) {
+  const MutexLock lock(mutex_);
+  wakers_[owner] = std::move(wake);
+  has_wakers_ = true;
+}
+
+void Pool::CancelWake(const void* owner) {
+  const MutexLock lock(mutex_);
+  wakers_.erase(owner);
+}
+
+void Pool::Wake() {
+  const MutexLock lock(mutex_);
+  has_wakers_ = false;
+  for (const auto& [owner, wake] : std::exchange(wakers_, {})) wake();
 }
 
 std::shared_ptr<Pool::User> Pool::CountersOf(std::string_view user) {

@@ -34,7 +34,7 @@ class Pool {
 
   std::size_t limit(Port port) const { return port == Port::kNative ? native_limit_ : limit_; }
   std::size_t used() const;
-  std::size_t used(Port port) const { return counter(port).load(std::memory_order_relaxed); }
+  std::size_t used(Port port) const { return counter(port).load(); }
 
   // The bytes that a small holder on this port may still take.
   std::size_t Available(Port port) const;
@@ -42,6 +42,11 @@ class Pool {
   std::size_t Available(Port port, std::size_t sixteenths) const;
   // Large holders have taken almost all that they may. The port should now close stalled ones.
   bool IsScarce(Port port) const { return Available(port, kLargeShare) < limit(port) / 8; }
+
+  // The next release of memory calls `wake` once, on the releasing thread and under the pool's
+  // lock. It replaces an earlier function of the same `owner`.
+  void WakeOnRelease(const void* owner, std::function<void()> wake);
+  void CancelWake(const void* owner);
 
  private:
   friend class Account;
@@ -54,11 +59,19 @@ class Pool {
   Counter& counter(Port port) const { return used_[static_cast<std::size_t>(port)]; }
   // All accounts of a user share its counters, which live as long as they do.
   std::shared_ptr<User> CountersOf(std::string_view user);
+  // A waiter sets the flag and then reads the counters, and a release does the opposite. All four
+  // operations are sequentially consistent, so at least one side sees the other.
+  void OnRelease() {
+    if (has_wakers_.load()) Wake();
+  }
+  void Wake();
 
   const std::size_t limit_;
   const std::size_t native_limit_;
   mutable std::array<Counter, kPorts> used_{};
+  std::atomic<bool> has_wakers_{false};
   Mutex mutex_;
+  std::map<const void*, std::function<void()>> wakers_ QUORATE_GUARDED_BY(mutex_);
   std::map<std::string, std::weak_ptr<User>, std::less<>> users_ QUORATE_GUARDED_BY(mutex_);
   std::size_t users_after_sweep_ QUORATE_GUARDED_BY(mutex_) = 0;
 };

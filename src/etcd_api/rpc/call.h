@@ -14,6 +14,7 @@
 #include "src/etcd_api/rpc/status.h"
 #include "src/http_api/message.h"
 #include "src/memory/account.h"
+#include "src/memory/payload.h"
 
 namespace quorate::etcd_api {
 
@@ -26,6 +27,8 @@ inline constexpr std::size_t kMaxResponseMessageBytes = std::size_t{256} << 20;
 class Call {
  public:
   using Clock = std::chrono::steady_clock;
+  using Message = memory::Payload<std::string>;
+  using LargeMessage = memory::Payload<Pieces>;
 
   // A listener is never called from within a method of its Call, except SetListener().
   class Listener {
@@ -63,14 +66,13 @@ class Call {
 
   // Adds response metadata, before the first Send() or Finish(). `name` is a literal.
   virtual void AddHeader(std::string_view name, std::string value) = 0;
-  // The service releases `bytes` that it had reserved, in favour of its next message. Only the rest
-  // of that message needs room, because the account might not grant the same memory again.
-  virtual void CreditNextMessage(std::size_t /*bytes*/) {}
+  // The memory that the transport needs to send a message of this size.
+  virtual std::size_t MemoryToSend(std::size_t bytes) const { return bytes; }
   // Queues one serialized response message, even if writable() is false.
-  virtual void Send(std::string message) = 0;
-  virtual void SendPieces(Pieces pieces) {
-    std::string message;
-    for (std::string& piece : pieces) message += std::exchange(piece, {});
+  virtual void Send(Message message) = 0;
+  virtual void SendPieces(LargeMessage pieces) {
+    Message message{.reserved = std::move(pieces.reserved)};
+    for (std::string& piece : pieces.bytes) message.bytes += std::exchange(piece, {});
     Send(std::move(message));
   }
   // Ends the call after the queued messages.

@@ -1,0 +1,236 @@
+#include "src/memory/acquire.h"
+
+#include <algorithm>
+#include <bit>
+#include <boost/asio/io_context.hpp>
+#include <boost/asio/post.hpp>
+#include <boost/asio/steady_timer.hpp>
+#include <iterator>
+#include <list>
+#include <map>
+#include <set>
+#include <string>
+#include <tuple>
+#include <utility>
+
+namespace quorate::memory {
+
+// The waiters of one thread.
+class WaitQueue : public std::enable_shared_from_this<WaitQueue> {
+ public:
+  explicit WaitQueue(boost::asio::io_context& loop) : loop_(loop), timer_(loop) {}
+  WaitQueue(WaitQueue&&) = delete;
+  ~WaitQueue() {
+    for (const auto& pool : pools_) pool->CancelWake(this);
+  }
+
+  Ticket Add(Need need, Acquired done);
+  Acquired Remove(std::uint64_t id);
+  void Wake() {
+    if (!waiters_.empty()) RunAt(next_pass_);
+  }
+
+ private:
+  using Clock = std::chrono::steady_clock;
+  // A line has the waiters of one account that differ by less than a factor of two in size, and
+  // that either all have a further condition or all have none. A pass tests only its first.
+  using LineKey = std::tuple<const Account*, std::size_t, bool>;
+  struct Line {
+    LineKey key;
+    std::set<std::uint64_t> ids{};
+  };
+  // A user, or a connection without one. Both lists are in the order of their next turns.
+  struct Owner {
+    std::pair<std::string, const Account*> key;
+    std::list<Line> lines{};
+  };
+  struct Waiter {
+    Need need;
+    Acquired done;
+    Line* line = nullptr;
+  };
+
+  // Every small request releases memory. This pause for each line, which is 50 times the cost of
+  // testing it, keeps the passes from occupying the thread.
+  static constexpr std::chrono::microseconds kPausePerLine{5};
+  // A grant starts a read, so other handlers run after this many.
+  static constexpr int kGrantsPerPass = 32;
+  // The waiters may keep this fraction of the pool. Two ports together still leave room for
+  // replies.
+  static constexpr std::size_t kKeptDivisor = 4;
+
+  bool KeepsTooMuch(const Need& need) const;
+  Line& LineOf(const Need& need);
+  void RunAt(Clock::time_point time);
+  void Pass();
+  void AwaitRelease();
+  void GrantInTurns();
+  bool GrantOne(Owner& owner);
+  void RemoveEmptyLines();
+
+  boost::asio::io_context& loop_;
+  std::map<std::uint64_t, Waiter> waiters_;
+  std::set<std::pair<Clock::time_point, std::uint64_t>> deadlines_;
+  std::list<Owner> owners_;
+  std::map<decltype(Owner::key), Owner*> owner_by_key_;
+  std::map<LineKey, Line*> line_by_key_;
+  std::set<std::shared_ptr<Pool>> pools_;
+  std::uint64_t last_id_ = 0;
+  std::size_t kept_bytes_ = 0;
+  Clock::time_point next_pass_;  // the earliest time
+  Clock::time_point timer_due_ = Clock::time_point::max();
+  boost::asio::steady_timer timer_;
+};
+
+Ticket WaitQueue::Add(Need need, Acquired done) {
+  if (KeepsTooMuch(need)) {
+    need.deadline = {};
+    need.kept_bytes = 0;
+  }
+  Ticket ticket;
+  ticket.queue_ = weak_from_this();
+  ticket.id_ = ++last_id_;
+  Line& line = LineOf(need);
+  line.ids.insert(ticket.id_);
+  deadlines_.emplace(need.deadline, ticket.id_);
+  pools_.insert(need.account->pool_);
+  kept_bytes_ += need.kept_bytes;
+  ++need.account->waiters_;
+  waiters_.emplace(ticket.id_, Waiter{std::move(need), std::move(done), &line});
+  Wake();
+  return ticket;
+}
+
+// Returns the handler, which is empty if the wait has already ended. The line stays until the end
+// of a pass, because handlers add and cancel waits while the pass iterates.
+Acquired WaitQueue::Remove(std::uint64_t id) {
+  auto entry = waiters_.extract(id);
+  if (entry.empty()) return {};
+  Waiter& waiter = entry.mapped();
+  waiter.line->ids.erase(id);
+  deadlines_.erase({waiter.need.deadline, id});
+  kept_bytes_ -= waiter.need.kept_bytes;
+  --waiter.need.account->waiters_;
+  RunAt(next_pass_);
+  return std::move(waiter.done);
+}
+
+// One user's waiters do not keep out those of a user who holds little.
+bool WaitQueue::KeepsTooMuch(const Need& need) const {
+  const Account& account = *need.account;
+  if (need.kept_bytes == 0 || (account.has_user() && account.IsModest(0))) return false;
+  return kept_bytes_ > account.pool().limit(account.port()) / kKeptDivisor;
+}
+
+WaitQueue::Line& WaitQueue::LineOf(const Need& need) {
+  const Account* const account = need.account.get();
+  const LineKey key{account, std::bit_width(need.bytes), need.is_ready != nullptr};
+  Line*& line = line_by_key_[key];
+  if (line != nullptr) return *line;
+  const auto [owner, is_new] =
+      owner_by_key_.try_emplace({account->user(), account->has_user() ? nullptr : account});
+  if (is_new) owner->second = &owners_.emplace_back(Owner{owner->first});
+  line = &owner->second->lines.emplace_back(Line{key});
+  return *line;
+}
+
+void WaitQueue::RunAt(Clock::time_point time) {
+  if (timer_due_ <= time) return;
+  timer_due_ = time;
+  timer_.expires_at(time);
+  timer_.async_wait([this](const boost::system::error_code& error) {
+    if (!error) Pass();
+  });
+}
+
+void WaitQueue::Pass() {
+  const Clock::time_point now = Clock::now();
+  timer_due_ = Clock::time_point::max();
+  next_pass_ = now + kPausePerLine * static_cast<std::int64_t>(line_by_key_.size());
+  while (!deadlines_.empty() && deadlines_.begin()->first <= now) {
+    Remove(deadlines_.begin()->second)(std::nullopt);
+  }
+  if (!waiters_.empty()) AwaitRelease();  // before the tests, or a release could be missed
+  GrantInTurns();
+  RemoveEmptyLines();
+  if (!deadlines_.empty()) RunAt(deadlines_.begin()->first);
+}
+
+void WaitQueue::AwaitRelease() {
+  for (const auto& pool : pools_) {
+    pool->WakeOnRelease(this, [this] { boost::asio::post(loop_, [this] { Wake(); }); });
+  }
+}
+
+// An owner that is served goes to the end, where the same pass meets it again.
+void WaitQueue::GrantInTurns() {
+  int grants = 0;
+  for (auto owner = owners_.begin(); owner != owners_.end() && grants < kGrantsPerPass;) {
+    if (!GrantOne(*owner)) {
+      ++owner;
+      continue;
+    }
+    ++grants;
+    if (std::next(owner) != owners_.end()) owners_.splice(owners_.end(), owners_, owner++);
+  }
+}
+
+bool WaitQueue::GrantOne(Owner& owner) {
+  for (auto line = owner.lines.begin(); line != owner.lines.end(); ++line) {
+    if (line->ids.empty()) continue;
+    const std::uint64_t id = *line->ids.begin();
+    const Need& need = waiters_.at(id).need;
+    need.account->StartProbation();  // a crowd must not become modest by waiting
+    Charge charge(need.account);
+    if ((need.is_ready && !need.is_ready()) || !charge.TryReserve(need.bytes)) continue;
+    owner.lines.splice(owner.lines.end(), owner.lines, line);
+    Remove(id)(std::move(charge));
+    return true;
+  }
+  return false;
+}
+
+void WaitQueue::RemoveEmptyLines() {
+  std::erase_if(line_by_key_, [](const auto& entry) { return entry.second->ids.empty(); });
+  for (Owner& owner : owners_) {
+    owner.lines.remove_if([](const Line& line) { return line.ids.empty(); });
+    if (owner.lines.empty()) owner_by_key_.erase(owner.key);
+  }
+  owners_.remove_if([](const Owner& owner) { return owner.lines.empty(); });
+}
+
+namespace {
+
+// Gives each loop one queue, whose handlers are destroyed together with the loop's own.
+class WaitService final : public boost::asio::io_context::service {
+ public:
+  static inline boost::asio::io_context::id id;
+
+  explicit WaitService(boost::asio::io_context& loop)
+      : service(loop), queue_(std::make_shared<WaitQueue>(loop)) {}
+
+  WaitQueue* queue() const { return queue_.get(); }  // null while the loop is being destroyed
+
+ private:
+  void shutdown() override { queue_.reset(); }
+
+  std::shared_ptr<WaitQueue> queue_;
+};
+
+}  // namespace
+
+void Ticket::Cancel() {
+  if (const auto queue = std::exchange(queue_, {}).lock()) queue->Remove(id_);
+}
+
+Ticket Acquire(boost::asio::io_context& loop, Need need, Acquired done) {
+  WaitQueue* const queue = boost::asio::use_service<WaitService>(loop).queue();
+  return queue != nullptr ? queue->Add(std::move(need), std::move(done)) : Ticket();
+}
+
+void Wake(boost::asio::io_context& loop) {
+  if (!boost::asio::has_service<WaitService>(loop)) return;
+  if (WaitQueue* const queue = boost::asio::use_service<WaitService>(loop).queue()) queue->Wake();
+}
+
+}  // namespace quorate::memory
