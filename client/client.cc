@@ -15,6 +15,7 @@
 #include "client/recipes/blocking.h"
 #include "client/recipes/composed_operation.h"
 #include "client/recipes/lock_monitor.h"
+#include "client/types/earlier_calls.h"
 #include "client/types/errors.h"
 
 namespace quorate {
@@ -83,12 +84,10 @@ template void Submit(const std::shared_ptr<Core>&, CallPtr, Handler<LeasePage>,
 namespace {
 
 void AnswerClosed(Call& call) {
-  std::visit(
-      [](auto& handler) {
-        handler(tl::make_unexpected(
-            MakeError(ErrorCode::kClosed, ErrorClass::kFinal, "the client is closed")));
-      },
-      call.handler);
+  Error error = MakeError(ErrorCode::kClosed, ErrorClass::kFinal, "the client is closed");
+  if (call.write.has_idempotency_key) IncludeEarlierCalls(error);
+  std::visit([&error](auto& handler) { handler(tl::make_unexpected(std::move(error))); },
+             call.handler);
 }
 
 }  // namespace

@@ -13,6 +13,7 @@
 #include "client/call/cancellation.h"
 #include "client/core/call_errors.h"
 #include "client/core/explain.h"
+#include "client/types/earlier_calls.h"
 #include "client/types/errors.h"
 
 namespace quorate::internal {
@@ -326,6 +327,7 @@ void Core::RecordEnd(const Call& call, std::uint64_t node, const Error* error) {
 // The handler runs from a post, because the caller may be iterating over the outstanding calls.
 void Core::PostError(CallPtr call, Error error) {
   error.request_id = call->request_id;
+  if (call->write.has_idempotency_key) IncludeEarlierCalls(error);
   RecordEnd(*call, 0, &error);
   asio::post(loop_, [call = std::move(call), error = std::move(error)]() mutable {
     std::visit([&error](auto& handler) { handler(tl::make_unexpected(std::move(error))); },

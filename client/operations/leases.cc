@@ -59,7 +59,9 @@ internal::CallPtr AsyncLeaseCalls::MakeGrantLease(std::chrono::milliseconds ttl,
 internal::CallPtr AsyncLeaseCalls::MakeKeepLease(std::uint64_t id, const WriteOptions& o) {
   wire::Command command;
   command.mutable_keep_lease()->set_id(id);
-  return internal::NewWriteOfLease(internal::kKeepLease, id, o, command);
+  // A stored result would report a renewal that did not happen.
+  return internal::NewWriteOfLease(internal::kKeepLease, id, WriteOptions(o).IdempotencyKey(""),
+                                   command);
 }
 
 internal::CallPtr AsyncLeaseCalls::MakeRevokeLease(std::uint64_t id, const WriteOptions& o) {

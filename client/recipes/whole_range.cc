@@ -154,7 +154,10 @@ class AsyncCalls::DeleteAllOperation final : public internal::ComposedOperation<
     if (!step) {
       step.error().detail +=
           "; " + std::to_string(deleted_) + " keys were deleted before the error";
-      if (deleted_ > 0) step.error().error_class = ErrorClass::kUnknown;
+      if (deleted_ > 0) {
+        step.error().error_class = ErrorClass::kUnknown;
+        step.error().earlier_call_unknown = false;  // this call may have deleted them
+      }
       return Complete(std::move(step));
     }
     deleted_ = step->deleted += deleted_;

@@ -74,7 +74,7 @@ awaitable<void> WriteTwice(Worker& worker, std::string key, std::string run) {
   WriteOptions options;
   options.idempotency_key = run + value;
   auto best = co_await worker.client().AsyncPut(key, value, options, use_awaitable);
-  if (best || best.error().maybe_applied()) {
+  if (best || FirstCallMayApply(best.error())) {
     auto repeated = co_await worker.client().AsyncPut(key, value, options, use_awaitable);
     if (repeated) best = std::move(repeated);
   }

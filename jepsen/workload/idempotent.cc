@@ -32,7 +32,7 @@ class IdempotentCounter : public Workload {
     options.idempotency_key = run_ + std::to_string(++adds_);
     auto best = co_await worker.client().AsyncIncrement(key, by, options, use_awaitable);
     for (int attempt = 1; attempt < kAttempts; ++attempt) {
-      if (best ? !worker.chance().Of(0.2) : !best.error().maybe_applied()) break;
+      if (best ? !worker.chance().Of(0.2) : !FirstCallMayApply(best.error())) break;
       // A rejected retry does not settle an earlier attempt.
       auto reply = co_await worker.client().AsyncIncrement(key, by, options, use_awaitable);
       if (reply) best = std::move(reply);

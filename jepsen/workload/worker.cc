@@ -127,7 +127,7 @@ void Worker::Succeed(Operation operation, const WriteReply& reply) {
 }
 
 void Worker::Fail(Operation operation, const Error& error) {
-  const bool unknown = error.maybe_applied();
+  const bool unknown = FirstCallMayApply(error);
   operation["returned"] = run_.recorder.Now();
   operation["type"] = unknown ? "info" : "fail";
   operation["attempts"] = error.attempts;

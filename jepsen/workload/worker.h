@@ -104,4 +104,9 @@ class Worker {
   std::uint64_t next_seq_ = 1;
 };
 
+// Whether a write may take effect, given that no earlier call had its idempotency key.
+inline bool FirstCallMayApply(const Error& error) {
+  return error.maybe_applied() && !error.earlier_call_unknown;
+}
+
 }  // namespace quorate::workload

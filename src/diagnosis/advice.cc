@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "src/diagnosis/diagnosis.h"
+#include "src/format/numbers.h"
 
 namespace quorate::diagnosis {
 namespace {
@@ -53,9 +54,15 @@ std::uint64_t ChooseNewLeader(const Histories& nodes, const Findings& findings,
 }  // namespace
 
 std::string DatabaseSizeAdvice(const NodeHistory& node) {
-  return node.Max("/history/bytes", 1) > 0
-             ? "delete keys and then run `quorate history compact`, or raise --max-database-bytes"
-             : "delete keys or raise --max-database-bytes";
+  std::string advice =
+      node.Max("/history/bytes", 1) > 0
+          ? "delete keys and then run `quorate history compact`, or raise --max-database-bytes"
+          : "delete keys or raise --max-database-bytes";
+  if (const double results = node.Max("/idempotency/bytes", 1); results > 0) {
+    advice += ". The stored results of idempotency keys take " +
+              display::Bytes(static_cast<std::uint64_t>(results)) + ", and expire within an hour";
+  }
+  return advice;
 }
 
 void CompleteAdvice(const Histories& nodes, Findings& findings) {

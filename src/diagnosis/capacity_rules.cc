@@ -11,6 +11,8 @@ namespace {
 
 constexpr double kNearlyFullShare = 0.8;
 constexpr double kHighMemoryShare = 0.9;
+// With access control, one user is rejected at this share of the limit on stored results.
+constexpr double kResultsShareOfOneUser = 0.75;
 
 // "870M of 1.0G (84%)"
 std::string DescribeUseOfLimit(double used, double limit) {
@@ -32,6 +34,22 @@ void FindNearlyFullDatabases(const Histories& nodes, Findings& findings) {
                         NameOf(node) + ": the database uses " + DescribeUseOfLimit(used, limit) +
                             ". At the limit, a leader rejects writes that add data",
                         DatabaseSizeAdvice(node),
+                        {node.id()}});
+  }
+}
+
+// All members store the same results, and only the leader's limit applies.
+void FindNearlyFullResults(const Histories& nodes, Findings& findings) {
+  for (const NodeHistory& node : nodes) {
+    const double used = node.Max("/idempotency/bytes", 1);
+    const double limit = node.Max("/idempotency/max_bytes", 1);
+    if (!node.is_leader() || limit == 0) continue;
+    if (used <= kNearlyFullShare * kResultsShareOfOneUser * limit) continue;
+    findings.push_back({Kind::kResultsNearlyFull,
+                        NameOf(node) + ": the stored results of idempotency keys use " +
+                            DescribeUseOfLimit(used, limit) +
+                            ". New keys are rejected at the limit, or from 75% with access control",
+                        kStoredResultsAdvice,
                         {node.id()}});
   }
 }

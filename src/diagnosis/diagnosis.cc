@@ -52,6 +52,7 @@ Findings Diagnose(const Histories& nodes) {
                           FindRejectedRequests,
                           FindUnexplainedInstability,
                           FindNearlyFullDatabases,
+                          FindNearlyFullResults,
                           FindHighMemory,
                           FindShortGlobalWait,
                           FindHistoryBacklog,

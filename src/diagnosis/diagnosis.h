@@ -94,6 +94,7 @@ void FindDisplacedLeader(const Histories& nodes, Findings& findings);
 void FindZoneMajority(const Histories& nodes, Findings& findings);
 void FindFeatureHolds(const Histories& nodes, Findings& findings);
 void FindNearlyFullDatabases(const Histories& nodes, Findings& findings);
+void FindNearlyFullResults(const Histories& nodes, Findings& findings);
 void FindHighMemory(const Histories& nodes, Findings& findings);
 void FindHistoryBacklog(const Histories& nodes, Findings& findings);
 void FindShortenedRetention(const Histories& nodes, Findings& findings);
@@ -112,6 +113,10 @@ void FindBrokenForwarding(const Histories& nodes, Findings& findings);
 void FindUncheckedMembers(const Histories& nodes, Findings& findings);
 
 std::string DatabaseSizeAdvice(const NodeHistory& node);
+inline constexpr const char* kStoredResultsAdvice =
+    "raise --max-idempotency-bytes on all nodes, and any --max-database-bytes to four times that. "
+    "Omit the idempotency key from transactions that only read. A result expires after an hour, "
+    "and cannot be deleted earlier";
 // Adds leader transfers that can succeed, and defers commands that need a missing quorum.
 void CompleteAdvice(const Histories& nodes, Findings& findings);
 

@@ -45,6 +45,7 @@ constexpr std::array kKinds = {
     Row(Kind::kSlowDisk, "SLOW DISK", Explains::kElectionsAndTimeouts, Node::kPoorLeader),
     Row(Kind::kDatabaseFull, "DATABASE FULL", Explains::kElectionsAndTimeouts, Node::kPoorLeader),
     Row(Kind::kDatabaseNearlyFull, "DATABASE NEARLY FULL", Explains::kNothing, Node::kMayLead),
+    Row(Kind::kResultsNearlyFull, "RESULTS NEARLY FULL", Explains::kNothing, Node::kMayLead),
     Row(Kind::kHighMemory, "HIGH MEMORY", Explains::kNothing, Node::kPoorLeader),
 
     // Links and clocks
@@ -73,6 +74,7 @@ constexpr std::array kKinds = {
     Row(Kind::kConnectionLimit, "CONNECTION LIMIT", Explains::kNothing, Node::kPoorLeader),
     Row(Kind::kSessionLimit, "SESSION LIMIT", Explains::kNothing, Node::kMayLead),
     Row(Kind::kLeaseLimit, "LEASE LIMIT", Explains::kNothing, Node::kMayLead),
+    Row(Kind::kIdempotencyLimit, "IDEMPOTENCY LIMIT", Explains::kNothing, Node::kMayLead),
     Row(Kind::kWatchLimit, "WATCH LIMIT", Explains::kNothing, Node::kMayLead),
     Row(Kind::kScanLimit, "SCAN LIMIT", Explains::kNothing, Node::kMayLead),
     Row(Kind::kHttpLimit, "HTTP LIMIT", Explains::kNothing, Node::kMayLead),

@@ -37,6 +37,7 @@ enum class Kind : std::uint8_t {
   kSlowDisk,
   kDatabaseFull,
   kDatabaseNearlyFull,
+  kResultsNearlyFull,
   kHighMemory,
 
   // Links and clocks
@@ -64,6 +65,7 @@ enum class Kind : std::uint8_t {
   kConnectionLimit,
   kSessionLimit,
   kLeaseLimit,
+  kIdempotencyLimit,
   kWatchLimit,
   kScanLimit,
   kHttpLimit,

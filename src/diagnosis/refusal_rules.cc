@@ -59,6 +59,7 @@ constexpr std::array kRejectionRules = std::to_array<RejectionRule>({
     {"leases", Kind::kLeaseLimit, kLimitReached,
      "let keys with a similar lifetime share one lease, and revoke unused leases. `quorate lease "
      "list` shows their owners"},
+    {"idempotency", Kind::kIdempotencyLimit, kLimitReached, kStoredResultsAdvice},
     {"watches", Kind::kWatchLimit, kLimitReached,
      "watch a prefix instead of many single keys, or spread the watchers over more nodes"},
     {"scans", Kind::kScanLimit, kRepeatedMistake,

@@ -89,6 +89,7 @@ Json ToJson(const Error& error) {
   json["class"] = ToString(error.error_class);
   json["message"] = error.detail;
   json["maybe_applied"] = error.maybe_applied();
+  if (error.earlier_call_unknown) json["earlier_call_unknown"] = true;
   json["attempts"] = error.attempts;
   if (error.leader.node != 0) json["leader"] = error.leader.node;
   if (error.have != 0 || error.want != 0) {

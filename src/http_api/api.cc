@@ -6,6 +6,8 @@
 
 #include "client/call/cancellation.h"
 #include "client/call/request_id_generator.h"
+#include "client/proto/frame.h"
+#include "src/http_api/idempotency.h"
 #include "src/http_api/routes.h"
 
 namespace quorate {
@@ -119,6 +121,11 @@ std::optional<SignIn> HttpApi::IdentifyCaller(const HttpRequest& request) const 
 }
 
 void HttpApi::Handle(const HttpRequest& request, HttpReplyCallback respond) {
+  if (http_api::IsKeyedWrite(request)) {
+    respond = [next = std::move(respond)](HttpReply reply) {
+      next(http_api::IncludeEarlierAttempts(std::move(reply)));
+    };
+  }
   std::string id(internal::TruncateRequestId(request.Header("X-Request-Id")));
   if (id.empty()) id = request_ids_.Next();
   const auto reject = [&](HttpReply reply) { http_api::Responder(respond, id)(std::move(reply)); };
@@ -147,7 +154,8 @@ void HttpApi::Handle(const HttpRequest& request, HttpReplyCallback respond) {
                       .key = {},
                       .parameters = {},
                       .respond = {std::move(respond), std::move(id), user_client},
-                      .lanes = lanes_},
+                      .lanes = lanes_,
+                      .keys_in_effect = feature_version_ >= wire::kIdempotencyVersion},
                      load_);
 }
 

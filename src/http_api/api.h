@@ -6,6 +6,7 @@
 //   access_rules.h          which callers are allowed, and their credentials (host_names.h)
 //   routes.h, parameters.h  paths and query parameters, which openapi.json documents
 //   preconditions.h         conditional headers, and the headers that writes reject
+//   idempotency.h           the Idempotency-Key header
 //   exchange.h              one request in progress, and the handlers that serve it
 //   sharing/                how the connections of a port take turns (admission.cc for /v1/)
 //   json_body.h             JSON request bodies (range_parts.h: those of range transactions)
@@ -15,7 +16,9 @@
 //   replies.h               results and errors as HTTP statuses, headers and bodies
 #pragma once
 
+#include <atomic>
 #include <boost/asio/io_context.hpp>
+#include <cstdint>
 #include <string>
 #include <string_view>
 
@@ -55,6 +58,10 @@ class HttpApi {
   // Charges the connection to the request's user, if that is known without asking the cluster.
   void ChargeToUser(const HttpRequest& request) const;
   void Handle(const HttpRequest& request, HttpReplyCallback respond);
+  // Reports the cluster's feature version as this node knows it. Any thread may call it.
+  void SetFeatureVersion(std::uint32_t version) {
+    feature_version_.store(version, std::memory_order_relaxed);
+  }
 
  private:
   // Returns nullopt if the credentials are malformed.
@@ -67,6 +74,7 @@ class HttpApi {
   const bool ignores_credentials_;  // while access control is off, like any node without TLS
   const http_api::AccessRules access_rules_;
   internal::RequestIdGenerator request_ids_;
+  std::atomic<std::uint32_t> feature_version_ = 0;
 };
 
 }  // namespace quorate

@@ -3,6 +3,8 @@
 #include <charconv>
 #include <utility>
 
+#include "client/types/earlier_calls.h"
+
 namespace quorate::http_api {
 namespace {
 
@@ -11,12 +13,14 @@ constexpr std::size_t kTypicalHeaderCount = 12;  // per reply
 // An expired session is retryable, because it belongs to this node and not to the caller, and the
 // next write uses a new one.
 bool IsRetryable(const Error& error) {
-  return error.error_class == ErrorClass::kNotExecuted ||
-         (error.code == ErrorCode::kSessionExpired && !error.maybe_applied());
+  const ErrorClass own = internal::ClassOfOwnCall(error);
+  return own == ErrorClass::kNotExecuted ||
+         (error.code == ErrorCode::kSessionExpired && own != ErrorClass::kUnknown);
 }
 
+// The status describes only this request, because clients decide about a retry by it.
 unsigned StatusOf(const Error& error) {
-  if (error.maybe_applied()) return 504;
+  if (internal::ClassOfOwnCall(error) == ErrorClass::kUnknown) return 504;
   if (error.cause == ErrorCause::kIdempotencyKeyReused) return 422;
   switch (error.code) {
     case ErrorCode::kInvalid:

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "src/http_api/idempotency.h"
 #include "src/http_api/openapi.h"
 
 namespace quorate::http_api {
@@ -13,46 +14,6 @@ void GetOpenApi(const Exchange& exchange) {
 
 bool IsJsonMediaType(std::string_view content_type) {
   return ToLowerCase(Trimmed(content_type.substr(0, content_type.find(';')))) == "application/json";
-}
-
-constexpr std::string_view kIdempotencyKey = "Idempotency-Key";
-
-// The IETF draft asks for a quoted string, and most clients send a bare one.
-Parsed<std::string> ParseIdempotencyKey(const HttpRequest& request) {
-  constexpr std::size_t kMaxBytes = 255;
-  const std::string_view text = request.Header(kIdempotencyKey);
-  std::string key(text);
-  if (text.size() >= 2 && text.starts_with('"') && text.ends_with('"')) {
-    key.clear();
-    for (std::size_t at = 1; at + 1 < text.size(); ++at) key += text[text[at] == '\\' ? ++at : at];
-  }
-  if (request.HeaderCount(kIdempotencyKey) == 1 && !key.empty() && key.size() <= kMaxBytes) {
-    return key;
-  }
-  return tl::make_unexpected("a write takes one Idempotency-Key of 1 to 255 bytes, such as a UUID");
-}
-
-// The other errors may come before the log, and so prove nothing about the key.
-bool IsStoredOutcome(unsigned status) {
-  return status < 300 || status == 404 || status == 409 || status == 410 || status == 412 ||
-         status == 422;
-}
-
-// A cluster below the feature version rejects the key with status 501, and executes nothing. The
-// header is then ignored, and the reply does not confirm it.
-void ServeIdempotent(RouteHandler handler, const Exchange& exchange) {
-  Parsed<std::string> key = ParseIdempotencyKey(exchange.request);
-  if (!key) return exchange.respond(ErrorReply(400, "INVALID", key.error()));
-  Exchange with_key = exchange;
-  with_key.idempotency_key = *std::move(key);
-  with_key.respond = exchange.respond.Through([handler, exchange](HttpReply reply) {
-    if (reply.status == 501) return handler(exchange);
-    if (IsStoredOutcome(reply.status)) {
-      reply.headers.emplace_back(kIdempotencyKey, exchange.request.Header(kIdempotencyKey));
-    }
-    exchange.respond(std::move(reply));
-  });
-  handler(with_key);
 }
 
 }  // namespace
@@ -112,9 +73,7 @@ void Serve(const Route& route, Exchange& exchange) {
     if (reply) return exchange.respond(*std::move(reply));
   }
   exchange.preconditions = *std::move(preconditions);
-  if (writes && request.HeaderCount(kIdempotencyKey) > 0) {
-    return ServeIdempotent(route.handler, exchange);
-  }
+  if (IsKeyedWrite(request)) return ServeKeyedWrite(route.handler, exchange);
   route.handler(exchange);
 }
 

@@ -29,4 +29,9 @@ void UseFaults() {
   static_cast<void>(cluster.client().Put("k", "v", keyed[0]));
 }
 
+// Added in 0.17.0.
+bool UseErrorsOfKeyedWrites(const Error& error) {
+  return error.earlier_call_unknown || error.cause == ErrorCause::kIdempotencyLimit;
+}
+
 }  // namespace quorate::compat_dev

@@ -337,7 +337,8 @@ void DeclareDisk(const Declaration& declare, Flags& flags) {
   declare
       .Add("max-idempotency-bytes", flags.max_idempotency_bytes,
            "Reject new idempotency keys while this node is the leader and the stored results of "
-           "the last hour take this much disk space")
+           "the last hour take this much disk space, or a quarter of --max-database-bytes if that "
+           "is less")
       .Size(1 << 10, kGiB * 1024);
   declare
       .Add("snapshot-rate", flags.snapshot_rate,

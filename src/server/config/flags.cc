@@ -14,6 +14,14 @@
 namespace quorate::server {
 namespace {
 
+// Nobody can delete a stored result, and a reader can create one, so results must not fill the
+// database. They get a quarter of it, as the history does, which leaves half for current values.
+std::uint64_t IdempotencyLimit(const Flags& flags) {
+  const std::uint64_t own = *ParseSize(flags.max_idempotency_bytes);
+  const std::uint64_t database = *ParseSize(flags.max_database_bytes);
+  return database == 0 ? own : std::min(own, database / 4);
+}
+
 // Keeps the first error, prefixed with the source of the flag.
 class FlagErrors {
  public:
@@ -224,7 +232,7 @@ void ConvertTuningFlags(const Flags& flags, FlagErrors& errors, ServerOptions& o
   if (flags.slow_request != kAutomatic) {
     options.service.slow_request = *ParseDuration(flags.slow_request);
   }
-  options.service.max_idempotency_bytes = *ParseSize(flags.max_idempotency_bytes);
+  options.service.max_idempotency_bytes = IdempotencyLimit(flags);
   options.service.max_connections = flags.max_connections;
   options.max_http_streams = flags.max_http_streams;
   if (!flags.otlp_endpoint.empty()) {

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "src/http_api/api.h"
+#include "src/http_api/idempotency.h"
 #include "src/http_api/replies.h"
 #include "src/server/http/connection_shares.h"
 #include "src/server/http/http_limits.h"
@@ -264,7 +265,9 @@ tl::unexpected<HttpReply> HttpServer::RejectOverLimit(const HttpConnection& conn
                                                       const std::string& reason) {
   load_.CountRejection(limit);
   LogRejection(connection.request(), reason);
-  return tl::make_unexpected(http_api::OverloadedReply(reason));
+  HttpReply reply = http_api::OverloadedReply(reason);
+  if (!http_api::IsKeyedWrite(connection.request())) return tl::make_unexpected(std::move(reply));
+  return tl::make_unexpected(http_api::IncludeEarlierAttempts(std::move(reply)));
 }
 
 void HttpServer::LogRejection(const HttpRequest& request, const std::string& reason) {

@@ -81,6 +81,10 @@ void AddHistory(Families& all, const Metrics& metrics, const wire::NodeStatus& s
   Gauge(all, "quorate_idempotency_bytes",
         "Size of the stored results of idempotency keys, which --max-idempotency-bytes limits",
         AsDouble(metrics.idempotency_bytes));
+  Gauge(all, "quorate_max_idempotency_bytes",
+        "Limit on the stored results of idempotency keys: --max-idempotency-bytes, or a quarter of "
+        "--max-database-bytes if that is less",
+        AsDouble(metrics.max_idempotency_bytes));
 }
 
 void AddBackups(Families& all, const wire::BackupStatus& backup) {

@@ -125,10 +125,11 @@ wire::Error SessionError(const storage::Applied& applied, const Request& request
 }
 
 wire::Error TooManyResults(std::uint64_t bytes) {
-  return MakeError(wire::TOO_MANY, wire::CAUSE_USER_QUOTA,
+  return MakeError(wire::TOO_MANY, wire::CAUSE_IDEMPOTENCY_LIMIT,
                    fmt::format("the stored results of this user's idempotency keys take {} "
-                               "bytes, and no more are available. No changes were made: wait "
-                               "for old keys to expire, or raise --max-idempotency-bytes",
+                               "bytes, and no more are available. Wait for old keys to expire, "
+                               "or raise --max-idempotency-bytes (results get at most a quarter "
+                               "of --max-database-bytes)",
                                bytes),
                    OverLimit{bytes, bytes});
 }

@@ -78,6 +78,10 @@ bool FitHistoryToDatabase(wire::Command& command, const Replica& replica) {
 
 // Lets the leader complete a command. Returns true if the command has changed.
 bool CompleteCommand(wire::Command& command, const Replica& replica, const ServiceLimits& limits) {
+  if (command.has_idempotency() && command.has_keep_lease()) {
+    command.clear_idempotency();  // a stored result would report a renewal that did not happen
+    return true;
+  }
   if (command.has_idempotency()) {
     command.mutable_idempotency()->set_max_bytes(limits.max_idempotency_bytes);
     command.mutable_idempotency()->set_lifetime_us(wire::kIdempotencyLifetimeUs);

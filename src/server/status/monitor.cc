@@ -26,6 +26,11 @@
 namespace quorate::server {
 namespace {
 
+void SampleIdempotency(const Monitor::Deps& deps) {
+  deps.metrics.idempotency_bytes = deps.replica.state().sessions().idempotency.bytes;
+  deps.metrics.max_idempotency_bytes = deps.service.limits().max_idempotency_bytes;
+}
+
 void SampleMemory(const memory::Pools& pools, Metrics& metrics) {
   using memory::Port;
   const memory::Pool& clients = *pools.clients;
@@ -118,11 +123,11 @@ std::string Monitor::MetricsPage(const HttpLoad& http) {
   SampleMemory(deps_.service.pools(), deps_.metrics);
   SampleMemory(deps_.replica, queues, deps_.metrics);
   SampleKeys();
+  SampleIdempotency(deps_);
   deps_.metrics.watches = deps_.service.watches();
   deps_.metrics.engine = deps_.replica.state().stats();
   const storage::SessionStats sessions = deps_.replica.state().sessions();
   deps_.metrics.expired_leases = sessions.expired_leases;
-  deps_.metrics.idempotency_bytes = sessions.idempotency.bytes;
   deps_.metrics.expired_keys = sessions.expired_keys;
   deps_.metrics.expiry_late_us = sessions.late_us;
   return FormatMetrics(deps_.metrics, Status(), queues, deps_.transport.prober());
@@ -185,6 +190,7 @@ std::string Monitor::DescribeEntry(raft::Index index) const {
 void Monitor::Sweep(raft::Duration loop_delay, const LoopStalls& stalls) {
   CountKeys();
   SampleKeys();
+  SampleIdempotency(deps_);
   deps_.metrics.resident_bytes = memory::ResidentBytes();
   deps_.metrics.joint_configuration = deps_.replica.core().configuration().joint();
   deps_.metrics.state_lost = deps_.replica.core().state_lost();

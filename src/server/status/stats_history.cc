@@ -136,6 +136,10 @@ void AddCapacityFields(const Metrics& metrics, Json& sample) {
     sample["keys"] = {
         {"count", keys->count}, {"exact", keys->exact}, {"age_ms", keys->age.count() / 1000}};
   }
+  if (metrics.idempotency_bytes != 0) {
+    sample["idempotency"] = {{"bytes", metrics.idempotency_bytes},
+                             {"max_bytes", metrics.max_idempotency_bytes}};
+  }
   if (metrics.resident_bytes == 0) return;
   sample["memory"] = {{"bytes", metrics.resident_bytes}, {"budget_bytes", metrics.memory_budget}};
 }

@@ -259,6 +259,14 @@ TEST_F(DoctorIncidents, WarnsBeforeTheDatabaseIsFull) {
   EXPECT_EQ(Current(), "DATABASE FULL 2");
 }
 
+TEST_F(DoctorIncidents, WarnsBeforeOneUserReachesItsShareOfTheStoredResults) {
+  Set(1, 20, 0, "/idempotency", {{"bytes", 590}, {"max_bytes", 1000}});
+  Set(2, 20, 0, "/idempotency", {{"bytes", 590}, {"max_bytes", 600}});
+  EXPECT_EQ(Current(), "");
+  Set(1, 2, 0, "/idempotency/bytes", 610);
+  EXPECT_EQ(Current(), "RESULTS NEARLY FULL 1");
+}
+
 TEST_F(DoctorIncidents, WarnsOfMemoryThatStaysNearItsBudget) {
   Set(2, 20, 0, "/memory", {{"bytes", 850}, {"budget_bytes", 1000}});
   Set(2, 2, 0, "/memory/bytes", 950);

@@ -9,9 +9,10 @@ namespace quorate::diagnosis::doctor_refusals_test {
 namespace {
 
 constexpr std::array kCauses = {
-    "overload",      "quota",   "connections", "sessions",       "watches",    "scans", "no_quorum",
-    "stale",         "upgrade", "internal",    "authentication", "permission", "tls",   "expired",
-    "wrong_cluster", "invalid", "http",        "etcd",           "compacted",  "leases"};
+    "overload",  "quota",   "connections",   "sessions", "watches",        "scans",
+    "no_quorum", "stale",   "upgrade",       "internal", "authentication", "permission",
+    "tls",       "expired", "wrong_cluster", "invalid",  "http",           "etcd",
+    "compacted", "leases",  "idempotency"};
 
 class DoctorRefusals : public ::testing::Test {
  protected:

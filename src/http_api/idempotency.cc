@@ -1,0 +1,80 @@
+#include "src/http_api/idempotency.h"
+
+#include <cstddef>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "client/types/earlier_calls.h"
+#include "src/http_api/exchange.h"
+
+namespace quorate::http_api {
+namespace {
+
+constexpr std::string_view kIdempotencyKey = "Idempotency-Key";
+
+// The IETF draft asks for a quoted string, and most clients send a bare one.
+Parsed<std::string> ParseIdempotencyKey(const HttpRequest& request) {
+  constexpr std::size_t kMaxBytes = 255;
+  const std::string_view text = request.Header(kIdempotencyKey);
+  std::string key(text);
+  if (text.size() >= 2 && text.starts_with('"') && text.ends_with('"')) {
+    key.clear();
+    for (std::size_t at = 1; at + 1 < text.size(); ++at) key += text[text[at] == '\\' ? ++at : at];
+  }
+  if (request.HeaderCount(kIdempotencyKey) == 1 && !key.empty() && key.size() <= kMaxBytes) {
+    return key;
+  }
+  return tl::make_unexpected("a write takes one Idempotency-Key of 1 to 255 bytes, such as a UUID");
+}
+
+// The other errors may come before the log, and so prove nothing about the key.
+bool IsStoredOutcome(unsigned status) {
+  return status < 300 || status == 404 || status == 409 || status == 410 || status == 412 ||
+         status == 422;
+}
+
+}  // namespace
+
+bool IsKeyedWrite(const HttpRequest& request) {
+  if (request.method == "GET" || request.method == "HEAD") return false;
+  if (request.HeaderCount(kIdempotencyKey) == 0) return false;
+  const bool keep_alive = request.method == "PATCH" && request.path().starts_with("/v1/leases/");
+  return request.path().starts_with("/v1/") && !keep_alive;
+}
+
+// A valid key is always sent, because this node may lag behind the cluster. A cluster below the
+// feature version rejects it with status 501, and executes nothing. The header is then ignored, and
+// the reply does not confirm it.
+void ServeKeyedWrite(RouteHandler handler, const Exchange& exchange) {
+  Parsed<std::string> key = ParseIdempotencyKey(exchange.request);
+  if (!key && !exchange.keys_in_effect) return handler(exchange);
+  if (!key) return exchange.respond(ErrorReply(400, "INVALID", key.error()));
+  Exchange with_key = exchange;
+  with_key.idempotency_key = *std::move(key);
+  with_key.respond = exchange.respond.Through([handler, exchange](HttpReply reply) {
+    if (reply.status == 501 && !exchange.keys_in_effect) return handler(exchange);
+    if (IsStoredOutcome(reply.status)) {
+      reply.headers.emplace_back(kIdempotencyKey, exchange.request.Header(kIdempotencyKey));
+    }
+    exchange.respond(std::move(reply));
+  });
+  handler(with_key);
+}
+
+HttpReply IncludeEarlierAttempts(HttpReply reply) {
+  const bool denied = reply.status == 401 || reply.status == 403;
+  if (!denied && reply.status != 429 && reply.status != 503) return reply;
+  Json body = Json::parse(reply.body, nullptr, /*allow_exceptions=*/false);
+  if (!body.contains("error")) return reply;
+  Json& error = body["error"];
+  if (error.value("maybe_applied", false)) return reply;  // the client library has said so
+  error["message"] = error.value("message", "").append(internal::kEarlierCallText);
+  error["class"] = ToString(denied ? ErrorClass::kFinal : ErrorClass::kUnknown);
+  error["maybe_applied"] = true;
+  error["earlier_call_unknown"] = true;
+  reply.body = ToJsonLine(body);
+  return reply;
+}
+
+}  // namespace quorate::http_api
