@@ -43,7 +43,7 @@ def call(method: str, path: str, body: bytes | None = None, *, or_absent: bool =
         status, header, answer = send(Request(f"{NODE}/v1/{path}", body, headers, method=method))
         if status == 200 or (status == 404 and or_absent):
             return header, answer if status == 200 else b"(not found)"
-        if status not in (None, 503, 504):
+        if status not in (None, 502, 503, 504):
             sys.exit(f"{method} {path}: {status}: {answer.decode()}")
         time.sleep(0.05 * 2**attempt)
     print(f"{method} {path}: no success in {ATTEMPTS} attempts: {answer.decode()}", file=sys.stderr)

@@ -141,6 +141,15 @@ groups:
           summary: "The database of {{ $labels.instance }} is near its size limit"
           description: "It uses {{ $value | humanizePercentage }} of --max-database-bytes. Delete keys or raise the limit before writes are rejected."
           runbook: docs/operations/capacity-planning.md#early-warnings
+      - alert: QuorateResultsNearlyFull
+        # With access control, one user is rejected at 75% of the limit. This is 80% of that share.
+        expr: max by (job) (quorate_idempotency_bytes / (quorate_max_idempotency_bytes > 0)) > 0.6
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The stored results of idempotency keys in {{ $labels.job }} are near their limit"
+          description: "They use {{ $value | humanizePercentage }} of their limit. Raise --max-idempotency-bytes, and any --max-database-bytes to four times that, before new keys are rejected."
+          runbook: docs/operations/capacity-planning.md#stored-results
       - alert: QuorateDiskNearlyFull
         # Extrapolates the last hour. The delay ignores short bursts, such as an import or a log growing to --log-max.
         expr: quorate_disk_free_bytes < 1e9 or (quorate_disk_free_bytes and predict_linear(quorate_disk_free_bytes[1h], 4 * 3600) < 0)
@@ -345,7 +354,7 @@ groups:
           description: "Writes need a majority of both the old and the new voters. Start or reconnect the unreachable voters."
           runbook: docs/operations/membership.md#unfinished-changes
       - alert: QuorateLimitReached
-        expr: increase(quorate_rejections_total{cause=~"connections|sessions|leases|watches"}[2m]) > 0
+        expr: increase(quorate_rejections_total{cause=~"connections|sessions|leases|idempotency|watches"}[2m]) > 0
         for: 3m
         labels: {severity: warning}
         annotations:

@@ -30,6 +30,28 @@ tests:
               runbook: docs/operations/capacity-planning.md#early-warnings
       - {eval_time: 15m, alertname: QuorateDatabaseNearlyFull}
 
+  - name: the stored results of idempotency keys
+    interval: 1m
+    input_series:
+      - {series: 'quorate_idempotency_bytes{job="q", instance="a"}', values: 590x4 650x4 100x5}
+      - {series: 'quorate_max_idempotency_bytes{job="q", instance="a"}', values: 1000x15}
+      - {series: 'quorate_rejections_total{job="full", instance="b", cause="idempotency"}', values: 0+2x15}
+    alert_rule_test:
+      - {eval_time: 4m, alertname: QuorateResultsNearlyFull}
+      - eval_time: 7m
+        alertname: QuorateResultsNearlyFull
+        exp_alerts:
+          - exp_labels: {severity: warning, job: q}
+            exp_annotations:
+              summary: The stored results of idempotency keys in q are near their limit
+              description: They use 65% of their limit. Raise --max-idempotency-bytes, and any --max-database-bytes to four times that, before new keys are rejected.
+              runbook: docs/operations/capacity-planning.md#stored-results
+      - {eval_time: 12m, alertname: QuorateResultsNearlyFull}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing", cause="idempotency"})
+        eval_time: 10m
+        exp_samples: [{labels: '{alertname="QuorateLimitReached"}', value: 1}]
+
   - name: the memory budget
     interval: 1m
     input_series:

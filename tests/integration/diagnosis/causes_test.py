@@ -190,6 +190,18 @@ class Credentials(CauseTest):
         self.check(lambda: self.connect(self.certificate("client")).error, "OVERLOADED", "quota")
 
 
+class StoredResults(CauseTest):
+    flags = ("--max-idempotency-bytes", "1KiB")
+
+    def test_idempotency_limit(self):
+        client = self.connect()
+
+        def put(letter):
+            return client.execute(put={"key": "k"}, idempotency={"key": letter * 255}).error
+        self.assertEqual([put("a"), put("b")], [None, None])
+        self.check(lambda: put("c"), "TOO_MANY", "idempotency")
+
+
 class Coverage(unittest.TestCase):
     def test_every_cause_has_a_test(self):
         here = {"CAUSE_" + name.removeprefix("test_").upper()

@@ -2,6 +2,7 @@
 
 import base64
 import http.client
+import http.server
 import json
 import os
 import re
@@ -11,6 +12,7 @@ import socket
 import ssl
 import struct
 import subprocess
+import threading
 import unittest
 from pathlib import Path
 
@@ -336,6 +338,15 @@ class Secure(HttpTest, ClusterTest):
         self.assertEqual([get(password, f"127.0.3.{n}").status for n in (2, 1, 3)], [401, 404, 404])
 
 
+class DyingNode(http.server.BaseHTTPRequestHandler):
+    """Records each request in its server's `seen`, and closes the connection without a reply."""
+
+    def handle(self):
+        self.raw_requestline = self.rfile.readline()
+        self.parse_request()
+        self.server.seen.append((self.command, self.path))
+
+
 @needs_nginx
 class BehindNginx(HttpTest):
     def start_nginx(self, cluster, servers):
@@ -376,10 +387,25 @@ class BehindNginx(HttpTest):
         stream = self.watch(port, "key=k", headers=browser)
         self.assertEqual(self.send(port, "/v1/keys/k", "PUT", "v" * (1 << 20), browser).status, 200)
         self.assertEqual(len(next_change(stream)["value"]), 1 << 20)
+        self.assertEqual([self.send(port, f"/v1/keys/{key}", headers=browser).status for key in ("k", "absent")], [200, 404])
         cluster[1].kill()
         reply = self.send(port, "/v1/watch?key=k", headers=browser | EVENT_SOURCE)
         self.assertEqual((reply.status, reply.headers["Content-Type"]), (200, "text/event-stream"))
         self.assertEqual(reply.read(), b"retry: 1000\n\n")
+
+    def test_the_manual_repeats_reads_but_never_writes(self):
+        cluster = Cluster(1)  # only for its directory
+        self.addCleanup(cluster.stop)
+        node = self.enterContext(http.server.HTTPServer(("127.0.0.1", 0), DyingNode))
+        threading.Thread(target=node.serve_forever).start()
+        self.addCleanup(node.shutdown)
+        servers = re.search(r"```nginx\n(.*?)```", DEPLOYMENT.read_text(encoding="utf-8"), re.DOTALL)[1]
+        port = self.start_nginx(cluster, re.sub(r"10\.0\.0\.\d:7201", f"127.0.0.1:{node.server_port} max_fails=0", servers))
+        path = "/v1/keys/a%2Fb//c%20d?deadline=1s"
+        for method, attempts in {"GET": 3, "HEAD": 3, "PUT": 1, "DELETE": 1, "PATCH": 1, "POST": 1}.items():
+            node.seen = []
+            self.assertEqual(self.send(port, path, method).status, 502)
+            self.assertEqual(node.seen, [(method, path)] * attempts)
 
 
 if __name__ == "__main__":

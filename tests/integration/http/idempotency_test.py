@@ -5,16 +5,20 @@ import json
 import os
 import unittest
 
+import proto_schema
+import wire
 from cluster import Cluster, tls_environment, wait_until
-from support import COMPARE_FAILED, ClusterTest, USAGE
+from metrics_support import total
+from support import COMPARE_FAILED, ClusterTest, UNKNOWN, USAGE
 
 
-def send(node, method, path, key, body=None, **headers):
+def send(node, method, path, key, body=None, deadline="20s", **headers):
     """Returns the status, the confirmed key and the JSON body."""
     connection = http.client.HTTPConnection(node.host, node.http_port, timeout=30)
     try:
-        headers = {name.replace("_", "-"): value for name, value in headers.items()} | ({"Idempotency-Key": key} if key else {})
-        connection.request(method, f"/v1/{path}{'&' if '?' in path else '?'}deadline=20s", body, headers)
+        headers = {name.replace("_", "-"): value for name, value in headers.items()}
+        headers |= {} if key is None else {"Idempotency-Key": key}
+        connection.request(method, f"/v1/{path}{'&' if '?' in path else '?'}deadline={deadline}", body, headers)
         reply = connection.getresponse()
         return reply.status, reply.headers["Idempotency-Key"], json.loads(reply.read())
     finally:
@@ -29,6 +33,11 @@ def result_of(reply):
 
 def add(node, name, key, by=1):
     return result_of(send(node, "PATCH", f"keys/{name}?incr={by}", key))
+
+
+def verdict_of(reply):
+    status, _, body = reply
+    return status, *(body["error"].get(name) for name in ("class", "maybe_applied", "earlier_call_unknown"))
 
 
 class Repeats(ClusterTest):
@@ -57,6 +66,43 @@ class Repeats(ClusterTest):
 
     def test_a_rejection_before_the_log_confirms_nothing(self):
         self.assertEqual(send(self.cluster[1], "PATCH", "keys/no-change", "rejected")[:2], (400, None))
+
+    def test_a_rejection_keeps_its_status_and_does_not_deny_an_earlier_attempt(self):
+        node = self.cluster[1]
+        self.assertEqual(add(node, "frozen", "frozen")[0], 200)
+        self.expect(0, "freeze", "on")
+        self.addCleanup(self.expect, 0, "freeze", "off")
+        for method, path in ("PATCH", "keys/frozen?incr=1"), ("DELETE", "keys?prefix=frozen"):
+            self.assertEqual(verdict_of(send(node, method, path, "frozen", deadline="2s")), (503, "unknown", True, True))
+        self.assertEqual(verdict_of(send(node, "DELETE", "keys/frozen", None, deadline="2s")), (503, "not_executed", False, None))
+        self.assertIn("earlier attempt", self.error_of(UNKNOWN, "incr", "frozen", "--idempotency-key", "frozen"))
+
+    def test_a_rejection_by_the_port_does_not_deny_it_either(self):
+        reply = send(self.cluster[1], "DELETE", "keys/port", "port", Origin="http://other.example")
+        self.assertEqual(verdict_of(reply), (403, "final", True, True))
+
+    def test_a_stored_failure_rules_out_an_effect(self):
+        self.expect(0, "put", "text", "no number")
+        for _ in range(2):
+            self.assertEqual(verdict_of(add(self.cluster[1], "text", "text")), (409, "final", False, None))
+
+    def test_a_keep_alive_is_always_executed_and_stores_nothing(self):
+        node = self.cluster.leader()
+        schema = proto_schema.load("client/proto/wire.proto")
+        native = wire.Connection(node.address)
+        self.addCleanup(native.close)
+
+        def keep_alives():
+            command = schema.encode("Command", {"keep_lease": {"id": 77}, "idempotency": {"key": "native"}})
+            native._send([(wire.WRITE, schema.encode("RequestHeader", {"deadline_ms": 20_000}), command)])
+            error = schema.decode("ReplyHeader", native._read_frame()[1]).error
+            return error and error.code, {send(node, "PATCH", "leases/77", key)[:2] for key in ("http", "", "k" * 256)}
+        send(node, "POST", "leases", None, '{"ttl_ms": 600000, "lease": "77"}', Content_Type="application/json")
+        stored = total(node, "quorate_idempotency_bytes")
+        self.assertEqual(keep_alives(), (None, {(200, None)}))
+        send(node, "DELETE", "leases/77", None)
+        self.assertEqual(keep_alives(), ("LEASE_NOT_FOUND", {(404, None)}))
+        self.assertEqual(total(node, "quorate_idempotency_bytes"), stored)
 
     def test_every_kind_of_write_is_covered(self):
         node = self.cluster[2]
@@ -104,6 +150,22 @@ class Limits(unittest.TestCase):
             self.assertEqual([add(cluster[1], "n", "key")[:2] for _ in range(2)], [(200, None)] * 2)
             self.assertIn(b"UNSUPPORTED", cluster.quorate("incr", "n", "--idempotency-key", "key")[2])
             self.assertEqual(cluster.quorate("get", "n")[1].strip(), b"2")
+            self.assertEqual([add(cluster[1], "n", key)[:2] for key in ("", '""', "k" * 256)], [(200, None)] * 3)
+
+    def test_results_get_a_quarter_of_the_database_and_doctor_warns_first(self):
+        cluster = self.enterContext(Cluster(1, flags=["--max-database-bytes", "16MiB"]))
+        cluster.wait_ready()
+        node = cluster[1]
+        self.assertEqual(total(node, "quorate_max_idempotency_bytes"), 4 << 20)
+        send(node, "PUT", "keys/catalog", None, "v" * (512 << 10))
+        transaction = json.dumps({"then": [{"operation": "get", "key": "catalog"}]})
+
+        def read(*numbers):
+            return [send(node, "POST", "txn", str(number), transaction, Content_Type="application/json")[0] for number in numbers]
+        self.assertEqual(read(*range(5)), [200] * 5)
+        wait_until(lambda: b"RESULTS NEARLY FULL" in cluster.quorate("doctor")[1], 30, "no warning")
+        self.assertEqual(read(5, 6, 7, 8, 0), [200, 200, 200, 429, 200])
+        self.assertEqual(add(node, "n", None)[0], 200)
 
     def test_keys_belong_to_their_user_who_gets_a_share_of_the_limit(self):
         cluster = Cluster(1, flags=["--max-idempotency-bytes", "2KiB"])

@@ -104,8 +104,11 @@ The class says whether a write may have taken effect. Decide about a retry by th
 | `unknown` | The write may have taken effect, or still may. |
 | `final` | The request changed no data, and the client does not retry it. |
 
-Any error of a write has the class `unknown` if an earlier attempt may have been executed. Such an error always has HTTP status
+Any error of a write has the class `unknown` if an attempt of the same call may have been executed. It then has HTTP status
 504 and exit code 8. The [guide to writes](../concepts/writes-and-sessions.md) explains how sessions make retries safe.
+
+A rejected write with an [idempotency key](semantics.md#idempotency-keys) keeps its HTTP status, but has `maybe_applied` set and
+exit code 8, because an earlier call may have been executed. Its class is `unknown` if a retry can help, and otherwise `final`.
 
 ## Error codes
 
