@@ -50,6 +50,7 @@ Findings Diagnose(const Histories& nodes) {
                           FindUnreadyNodes,
                           FindBrokenForwarding,
                           FindRejectedRequests,
+                          FindLongWaits,
                           FindUnexplainedInstability,
                           FindNearlyFullDatabases,
                           FindNearlyFullResults,

@@ -21,6 +21,7 @@
 //   load_rules.cc       hot clients, hot keys and large requests
 //   history_rules.cc    the removal of old versions, the size limit, and history that is off
 //   backup_rules.cc     overdue backups
+//   wait_rules.cc       calls that wait long in a gateway
 //   global_rules.cc     a wait of global prefixes that is too short
 //   hold_rules.cc       holds of the feature version
 //   capacity_rules.cc   a database near its size limit, and memory near its budget
@@ -99,7 +100,10 @@ void FindHighMemory(const Histories& nodes, Findings& findings);
 void FindHistoryBacklog(const Histories& nodes, Findings& findings);
 void FindShortenedRetention(const Histories& nodes, Findings& findings);
 void FindEtcdWithoutHistory(const Histories& nodes, Findings& findings);
+void FindLongWaits(const Histories& nodes, Findings& findings);
 void FindShortGlobalWait(const Histories& nodes, Findings& findings);
+// A sentence to append if writes lately spent most of their time in the stage `global`, or "".
+std::string DescribeGlobalStage(const Histories& nodes);
 void FindOverdueBackup(const Histories& nodes, Findings& findings);
 
 void FindFrozenCluster(const Histories& nodes, Findings& findings);

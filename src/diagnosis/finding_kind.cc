@@ -65,6 +65,7 @@ constexpr std::array kKinds = {
     Row(Kind::kHugeScan, "HUGE SCAN", Explains::kTimeouts, Node::kPoorLeader),
     Row(Kind::kHotKey, "HOT KEY", Explains::kTimeouts, Node::kMayLead),
     Row(Kind::kHotClient, "HOT CLIENT", Explains::kTimeouts, Node::kMayLead),
+    Row(Kind::kLongWaits, "LONG WAITS", Explains::kTimeouts, Node::kMayLead),
 
     // Rejected requests. Elections cause some rejections, but no rejection causes an election.
     Row(Kind::kInternalErrors, "INTERNAL ERRORS", Explains::kTimeouts, Node::kPoorLeader),

@@ -56,6 +56,7 @@ enum class Kind : std::uint8_t {
   kHugeScan,
   kHotKey,
   kHotClient,
+  kLongWaits,
 
   // Rejected requests
   kInternalErrors,

@@ -18,6 +18,18 @@ std::optional<std::chrono::microseconds> SteadyBound(const NodeHistory& node) {
 
 }  // namespace
 
+std::string DescribeGlobalStage(const Histories& nodes) {
+  constexpr std::size_t kSeconds = 10;  // as for the timeouts that it explains
+  for (const NodeHistory& node : nodes) {
+    if (2 * node.Sum("/writes/stages_us/global", kSeconds) >
+        node.Sum("/writes/mean_us", kSeconds)) {
+      return ". Writes spent most of their time in the stage `global`, so their deadlines must "
+             "exceed the wait that `quorate global list` shows";
+    }
+  }
+  return "";
+}
+
 void FindShortGlobalWait(const Histories& nodes, Findings& findings) {
   if (!findings.empty()) return;  // most other problems also make a node's state old
   for (const NodeHistory& node : nodes) {

@@ -139,14 +139,15 @@ std::size_t ActiveSeconds(const Histories& nodes, const char* field, const std::
   return active_seconds;
 }
 
-// A quantile of the latency at `path`, such as "/writes/mean_us". Returns nullopt if too few of
-// these seconds had traffic.
+// A quantile of the latency at `path`, such as "/writes", without the wait of global writes.
+// Returns nullopt if too few of these seconds had traffic.
 std::optional<double> LatencyQuantile(const std::vector<const Json*>& seconds, const char* field,
-                                      const char* path, double fraction) {
+                                      const std::string& path, double fraction) {
   std::vector<double> times;
   for (const Json* second : seconds) {
-    const auto latency = NumberAt(*second, path);
-    if (latency && TotalOf(*second, field) >= kMinClientRate) times.push_back(*latency);
+    const auto latency = NumberAt(*second, (path + "/mean_us").c_str());
+    if (!latency || TotalOf(*second, field) < kMinClientRate) continue;
+    times.push_back(*latency - NumberAt(*second, (path + "/stages_us/global").c_str()).value_or(0));
   }
   if (times.size() < kMinSamples) return std::nullopt;
   return Quantile(std::move(times), fraction);
@@ -176,7 +177,7 @@ std::string DescribeImpact(const Histories& nodes, const char* field, const std:
   const NodeHistory& node = *std::ranges::max_element(nodes, {}, load_on);
   const bool writes =
       node.Sum("/writes/count", kLoadWindowSeconds) > node.Sum("/reads/count", kLoadWindowSeconds);
-  const char* const path = writes ? "/writes/mean_us" : "/reads/mean_us";
+  const char* const path = writes ? "/writes" : "/reads";
   const std::size_t active_seconds = ActiveSeconds(nodes, field, name);
   const std::vector<const Json*> recent = node.Last(std::min(active_seconds, kLoadWindowSeconds));
   const auto now = LatencyQuantile(recent, field, path, 0.5);

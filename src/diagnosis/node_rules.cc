@@ -242,7 +242,8 @@ void FindUnexplainedInstability(const Histories& nodes, Findings& findings) {
   } else if (!timeouts_explained && late >= 1 && late > kTolerableTimeoutShare * requests) {
     findings.push_back(
         {Kind::kTimeouts,
-         std::to_string(std::lround(late)) + " requests timed out in the last 10 seconds",
+         std::to_string(std::lround(late)) + " requests timed out in the last 10 seconds" +
+             DescribeGlobalStage(nodes),
          "run `quorate trace` to list them, and `quorate trace ID` to see the slow stage",
          {}});
   }

@@ -17,7 +17,7 @@ include(gateway/schema.cmake)
 quorate_list_proto_fields("${ETCD_PROTOS}" ${QUORATE_GENERATED}/src/etcd_api/gateway/schema.inc)
 
 quorate_library(quorate_etcd_api
-  api.cc call_plan.cc counted_call.cc dev_history.cc dispatcher.cc health_watch.cc node_monitor.cc probes.cc queued_call.cc
+  api.cc call_plan.cc call_subject.cc counted_call.cc dev_history.cc dispatcher.cc health_watch.cc node_monitor.cc probes.cc queued_call.cc
   scrapes.cc serializable_level.cc unimplemented.cc
   auth/callers.cc auth/policy_editor.cc auth/policy_rules.cc auth/policy_service.cc auth/service.cc auth/token.cc auth/token_authority.cc
   cluster/maintenance.cc cluster/member_list.cc cluster/service.cc

@@ -109,9 +109,13 @@ void EtcdApi::Handle(const HttpRequest& request, HttpReplyCallback respond) {
   request.on_abandoned = [has_left] { *has_left = true; };
   dispatcher_->lanes().Convert(
       request.sender(), request.body.size(),
-      [this, &request, has_left, respond = std::move(respond)] {
-        if (!*has_left) return ServeJson(request, respond);
-        respond(etcd_api::RejectionReply(408, etcd_api::Code::kCancelled, "the client has left"));
+      [this, &request, has_left, since = Waits::Clock::now(), respond = std::move(respond)] {
+        if (*has_left) {
+          return respond(
+              etcd_api::RejectionReply(408, etcd_api::Code::kCancelled, "the client has left"));
+        }
+        request.waits.queue += Waits::Clock::now() - since;
+        ServeJson(request, respond);
       });
 }
 

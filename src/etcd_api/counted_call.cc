@@ -2,28 +2,46 @@
 
 #include <cstddef>
 
+#include "src/etcd_api/call_subject.h"
+
 namespace quorate::etcd_api {
 namespace {
 
-class CountingListener final : public Call::Listener {
+http_api::CallReport::Outcome OutcomeOfCode(Code code) {
+  using enum http_api::CallReport::Outcome;
+  if (code == Code::kDeadlineExceeded || code == Code::kCancelled) return kTimedOut;
+  return code == Code::kResourceExhausted || code == Code::kUnavailable ? kRejected : kAnswered;
+}
+
+}  // namespace
+
+class CountedCall::CountingListener final : public Call::Listener {
  public:
-  CountingListener(std::shared_ptr<Call::Listener> listener, MethodCounters& counters)
-      : listener_(std::move(listener)), counters_(counters) {}
+  CountingListener(std::shared_ptr<Call::Listener> listener, CountedCall& call)
+      : listener_(std::move(listener)),
+        counters_(call.counters_),
+        counted_(call.weak_from_this()) {}
 
   void OnMessage(std::string_view message) override {
     counters_.received_bytes += message.size();
+    if (const auto call = counted_.lock()) {
+      const CallSubject subject = SubjectOfCall(call->method(), message);
+      call->timer_.SetSubject(subject.operation, subject.key);
+    }
     listener_->OnMessage(message);
   }
   void OnEndOfRequests() override { listener_->OnEndOfRequests(); }
   void OnWritable() override { listener_->OnWritable(); }
-  void OnCancelled() override { listener_->OnCancelled(); }
+  void OnCancelled() override {
+    if (const auto call = counted_.lock()) call->timer_.Stop(Clock::now());
+    listener_->OnCancelled();
+  }
 
  private:
   const std::shared_ptr<Call::Listener> listener_;
   MethodCounters& counters_;
+  const std::weak_ptr<CountedCall> counted_;
 };
-
-}  // namespace
 
 CountedCall::CountedCall(std::shared_ptr<Call> call, MethodCounters& counters, bool counts_latency)
     : call_(std::move(call)),
@@ -36,6 +54,12 @@ CountedCall::CountedCall(std::shared_ptr<Call> call, MethodCounters& counters, b
 CountedCall::~CountedCall() {
   if (counted_) return;
   Count(deadline_ && *deadline_ <= Clock::now() ? Code::kDeadlineExceeded : Code::kCancelled);
+}
+
+// A JSON request may have waited before it became a call.
+void CountedCall::ReportTo(http_api::CallInbox* inbox, std::string_view request_id) {
+  const Waits& earlier = request().waits;
+  timer_.Start(inbox, "etcd", request_id, started_ - earlier.queue - earlier.memory);
 }
 
 void CountedCall::Abort(const Status& status) {
@@ -60,7 +84,7 @@ void CountedCall::SendPieces(Pieces pieces) {
 void CountedCall::SetListener(std::shared_ptr<Listener> listener) {
   listener_ = listener;
   const std::shared_ptr<Call> call = call_;
-  call->SetListener(std::make_shared<CountingListener>(std::move(listener), counters_));
+  call->SetListener(std::make_shared<CountingListener>(std::move(listener), *this));
 }
 
 void CountedCall::Finish(const Status& status) {
@@ -73,9 +97,12 @@ void CountedCall::Finish(const Status& status) {
 void CountedCall::Count(Code code) {
   counted_ = true;
   ++counters_.ended[static_cast<std::size_t>(code)];
+  const Clock::time_point now = Clock::now();
+  timer_.Stop(now);
+  timer_.SetOutcome(call_->request(), OutcomeOfCode(code));
+  timer_.Report();
   if (!counts_latency_) return;
-  counters_.CountLatency(
-      std::chrono::duration_cast<std::chrono::microseconds>(Clock::now() - started_));
+  counters_.CountLatency(std::chrono::duration_cast<std::chrono::microseconds>(now - started_));
 }
 
 }  // namespace quorate::etcd_api

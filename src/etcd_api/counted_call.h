@@ -1,4 +1,4 @@
-// Wraps the transport's call in order to count it, and to end it from outside its service.
+// Wraps the transport's call in order to count and time it, and to end it from outside its service.
 #pragma once
 
 #include <memory>
@@ -9,16 +9,19 @@
 
 #include "src/etcd_api/rpc/call.h"
 #include "src/etcd_api/rpc/call_counters.h"
+#include "src/http_api/call_timer.h"
 
 namespace quorate::etcd_api {
 
-class CountedCall final : public Call {
+class CountedCall final : public Call, public std::enable_shared_from_this<CountedCall> {
  public:
   CountedCall(std::shared_ptr<Call> call, MethodCounters& counters, bool counts_latency);
   ~CountedCall() override;
   CountedCall(const CountedCall&) = delete;
   CountedCall& operator=(const CountedCall&) = delete;
 
+  // Reports the call at its end, if it was delayed. `inbox` may be null.
+  void ReportTo(http_api::CallInbox* inbox, std::string_view request_id);
   // Finishes the call, which the service sees as a cancellation.
   void Abort(const Status& status);
 
@@ -40,6 +43,8 @@ class CountedCall final : public Call {
   bool ended() const override { return call_->ended(); }
 
  private:
+  class CountingListener;
+
   void Count(Code code);
 
   const std::shared_ptr<Call> call_;
@@ -48,6 +53,7 @@ class CountedCall final : public Call {
   const Clock::time_point started_ = Clock::now();
   const std::optional<Clock::time_point> deadline_;
   std::weak_ptr<Listener> listener_;
+  http_api::CallTimer timer_;
   bool counted_ = false;
 };
 

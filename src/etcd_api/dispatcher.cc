@@ -117,6 +117,7 @@ void Dispatcher::Start(const std::shared_ptr<Call>& call) {
   if (id.empty()) id = request_ids_.Next();
   call->AddHeader("x-request-id", id);
   Pending pending{.method = method, .call = Count(call, method), .exchange = nullptr};
+  pending.call->ReportTo(node_.call_inbox, id);
   pending.exchange = std::make_shared<Exchange>(
       Exchange{.node = node_,
                .call = pending.call,

@@ -74,6 +74,7 @@ void Dispatch(Exchange exchange, HttpLoad& load) {
     exchange.cancellation = Cancellation::Make();
     request.on_abandoned = [write = exchange.cancellation] { internal::StopAttempts(write); };
   }
+  exchange.respond.timer().Start(load.call_inbox, *found->route, exchange);
   AdmitAndServe(*found->route, std::move(exchange), load);
 }
 

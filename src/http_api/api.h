@@ -12,6 +12,7 @@
 //   json_body.h             JSON request bodies (range_parts.h: those of range transactions)
 //   client_pool.h           one user_client.h for each user (scanner_pool.h for scans)
 //   watch_hub.h, events.h   the changes for event streams, and their format
+//   call_timer.h            reports the waits of a call (reply_timer.h for /v1/)
 //   load.h                  the resources in use, and their limits
 //   replies.h               results and errors as HTTP statuses, headers and bodies
 #pragma once

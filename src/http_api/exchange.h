@@ -12,6 +12,7 @@
 #include "src/http_api/parameters.h"
 #include "src/http_api/preconditions.h"
 #include "src/http_api/replies.h"
+#include "src/http_api/reply_timer.h"
 #include "src/http_api/sharing/lanes.h"
 
 namespace quorate::http_api {
@@ -26,6 +27,9 @@ class Responder {
       : state_(std::make_shared<State>(
             State{std::move(send), std::move(request_id), std::move(user_client)})) {}
 
+  ReplyTimer& timer() const { return state_->timer; }
+  // For the pages of a streamed reply, which is timed until the last copy is destroyed.
+  Waits& later_waits() const { return timer().later_waits(); }
   const std::string& request_id() const { return state_->request_id; }
   // These keep their arguments until the reply is sent.
   void Hold(FairQueue::Turn turn) const { state_->turn = std::move(turn); }
@@ -53,6 +57,7 @@ class Responder {
     // A failure says nothing about the size of the values.
     const bool failed = reply.status == 429 || reply.status >= 500;
     failed ? state_->turn.End() : state_->turn.EndWithReply(reply.body.size());
+    state_->timer.OnReply(reply);
     reply.headers.emplace_back("X-Request-Id", state_->request_id);
     reply.headers.emplace_back("X-Content-Type-Options",
                                // A browser must not run a stored value as a script.
@@ -69,6 +74,7 @@ class Responder {
     memory::Charge charge{};
     ReadConfirmer::Proof confirmed{};
     bool is_inner = false;
+    ReplyTimer timer{};
   };
   std::shared_ptr<State> state_;
 };

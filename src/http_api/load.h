@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <memory>
 
+#include "src/http_api/sharing/call_inbox.h"
 #include "src/memory/account.h"
 #include "src/memory/pool.h"
 
@@ -27,6 +28,7 @@ struct HttpLoad {
 
   memory::Pools pools{};
   memory::Port port = memory::Port::kHttp;
+  http_api::CallInbox* call_inbox = nullptr;
   std::size_t max_streams = 0;
   std::size_t stream_limit = 0;  // `max_streams`, or fewer if the memory is too small for them
   // Limits the clients that ClientPool keeps, and separately the WatchHubs. Each of them has its

@@ -73,7 +73,7 @@ quorate_library(quorate_server
   startup/join_responder.cc status/key_count_worker.cc status/restart_log.cc status/stall_meter.cc
   status/monitor.cc status/replica_verifier.cc status/role_reporter.cc status/stats_history.cc status/status.cc
   tracing/collector_url.cc tracing/otlp_exporter.cc tracing/read_index_log.cc tracing/request_log.cc tracing/request_spans.cc
-  tracing/resource.cc tracing/retry_after.cc tracing/span_queue.cc tracing/tracer.cc
+  tracing/gateway_call.cc tracing/resource.cc tracing/retry_after.cc tracing/span_queue.cc tracing/tracer.cc
   util/log_output.cc util/logger.cc util/watchdog.cc util/worker.cc
   watch/watch_schedule.cc watch/watch_set.cc
   ${OTLP_PB}.cc ${OTLP_PB}.h

@@ -91,6 +91,7 @@ storage::Status Server::Bind() {
 
 storage::Status Server::StartHttp() {
   http_.load().pools = pools_;
+  http_.load().call_inbox = &call_inbox_;
   http_.load().max_clients = MaxApiClients(options_);
   http_.load().max_streams = options_.max_http_streams;
   http_.SetSpareConnections(options_.http_spare_connections);
@@ -212,6 +213,7 @@ void Server::CreateComponents() {
                     std::move(recovered_.pending_access), Monitor::kDocuments},
       options_.service, pools_);
   metrics_.memory_budget = options_.memory.budget;
+  service_->request_log().SetCallInbox(call_inbox_);
   read_index_log_ = &service_->request_log().read_index_log();
   peer_dispatcher_ = std::make_unique<PeerDispatcher>(PeerDispatcher::Deps{
       loop_, metrics_, *replica_, *recovered_.directory, *verifier_, *read_index_log_,
@@ -263,6 +265,7 @@ storage::Status Server::StartServing() {
 storage::Status Server::StartEtcdPort() {
   if (!etcd_) return {};
   etcd_->OnPass(*replica_);
+  etcd_->SetCallInbox(call_inbox_);
   etcd_->SetMetricsPage([this] { return monitor_->EtcdMetricsPage(); });
   etcd_->SetForwardingCheck([this] {
     std::string failure = watchdog_.delays().DescribeStall();
@@ -363,6 +366,7 @@ void Server::Pump() {
                                                 std::memory_order_relaxed);
   http_router_->SetFeatureVersion(replica_->core().configuration().feature_version);
   service_->OnPass();
+  service_->request_log().CollectGatewayCalls();
 }
 
 raft::Time Server::NextDeadline() const {

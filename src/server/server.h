@@ -125,6 +125,7 @@ class Server final : private Host {
   const TransportSecurity etcd_security_;  // off unless the etcd port has its own certificate
   const raft::Time started_;
   const memory::Pools pools_;
+  http_api::CallInbox call_inbox_;  // outlives the calls of both gateways
   Loop loop_;
   SignalHandler signals_{loop_.io(), log_};
   StartupProgress progress_;

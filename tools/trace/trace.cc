@@ -106,10 +106,15 @@ void PrintConfirmation(const Json& record) {
 void PrintRequest(const Json& record, const std::vector<NodeDocument>& entries) {
   if (record.contains("asked_by")) return PrintConfirmation(record);
   const std::uint64_t index = record.value("index", std::uint64_t{0});
-  std::printf("%s%s \"%s\" by %s, %s through node %lu, answered at %s after %s%s\n",
+  const std::string origin =
+      record.contains("port")
+          ? "as a whole call on the " + EscapedField(record, "port") + " port of"
+          : "by " + EscapedField(record, "client") + ", " + EscapedField(record, "consistency") +
+                " through";
+  std::printf("%s%s \"%s\" %s node %lu, answered at %s after %s%s\n",
               Colour(STDOUT_FILENO, "1").c_str(), EscapedField(record, "operation").c_str(),
-              EscapedField(record, "key").c_str(), EscapedField(record, "client").c_str(),
-              EscapedField(record, "consistency").c_str(), record.value("node", std::uint64_t{0}),
+              EscapedField(record, "key").c_str(), origin.c_str(),
+              record.value("node", std::uint64_t{0}),
               TimeOfDay(record.value("at_ms", std::int64_t{0})).c_str(),
               FormatMs(record.value("took_us", 0.0)).c_str(), NoColour(STDOUT_FILENO).c_str());
   if (record.contains("error")) {
@@ -243,9 +248,11 @@ Command AddTrace(Syntax app) {
               "recent slow, timed-out and rejected requests, one row per request id")
       .NotInConfig();
   trace.Footer(
-      "Write stages: queue (waiting to enter the log), sync (local fsync), quorum (replication), "
-      "apply.\n"
+      "Write stages: global (the wait of a global prefix), queue (waiting to enter the log), "
+      "sync (local fsync), quorum (replication), apply.\n"
       "Read stages: confirm (leader confirmation), apply, read (storage).\n"
+      "Stages of a delayed HTTP or etcd call: gateway (waiting for a turn), memory (waiting for "
+      "memory), serve (the rest).\n"
       "Exit: 0 found, 3 no node has a record of the request, 6 no node is reachable.\n"
       "Examples:\n"
       "  quorate trace\n"

@@ -70,6 +70,7 @@ void JsonCall::CopyMetadata(const HttpRequest& http) {
   request_.secure = http.secure;
   request_.account = http.account;
   request_.usage = http.usage;
+  request_.waits = http.waits;
 }
 
 // Requests.

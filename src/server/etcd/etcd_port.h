@@ -34,6 +34,8 @@ class EtcdPort {
   void SetForwardingCheck(std::function<std::string()> check);
   // Before Start(). `render` returns the text of /metrics, and runs on the event loop thread.
   void SetMetricsPage(std::function<std::string()> render);
+  // Before Start(). `inbox` must outlive the port.
+  void SetCallInbox(http_api::CallInbox& inbox) { node_->call_inbox = &inbox; }
   // `client_options` and `access_rules` are those of the HTTP API. The port uses `own_security` if
   // that is enabled, and otherwise `member_security`.
   storage::Status Start(std::unique_ptr<Listener> listener,

@@ -55,6 +55,7 @@ HttpConnection::HttpConnection(boost::asio::io_context& io, Owner& owner,
 }
 
 void HttpConnection::Start() {
+  request_.connection = weak_from_this();
   if (stream_.ready()) return AwaitRequest();
   SetStage(Stage::kIncomplete);
   SetTimeout(kHttpHandshakeTimeout);
@@ -144,6 +145,7 @@ void HttpConnection::Close() {
 // The previous request may still be in use further up the stack. It is therefore freed by the next
 // read, or by a posted handler if it is large or if a pipelined request is waiting.
 void HttpConnection::AwaitRequest() {
+  request_.waits = {};
   kind_ = Kind::kShort;
   request_memory_ = {};
   request_.account = account_;

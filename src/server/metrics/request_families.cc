@@ -9,6 +9,7 @@ namespace {
 // Whether the alerts or the dashboard use the series, which must then exist from the start.
 bool IsMonitoredStage(std::string_view operation, Outcome outcome, Stage stage) {
   if (outcome == Outcome::kRejected) return false;
+  if (stage < Stage::kQueue) return false;  // most requests skip these
   const bool write_only =
       stage == Stage::kQueue || stage == Stage::kSync || stage == Stage::kQuorum;
   const bool read_only = stage == Stage::kConfirm || stage == Stage::kRead;
@@ -78,8 +79,9 @@ void AddRejections(Families& all, const Metrics& metrics, const wire::NodeStatus
 void AddStages(Families& all, const Metrics& metrics) {
   MetricFamily& stages =
       Family(all, "quorate_request_stage_seconds",
-             "Seconds that requests spent in each consecutive stage on this node: queue, sync, "
-             "quorum, confirm, apply, read and reply. Stages that took no time are omitted",
+             "Seconds that requests spent in each consecutive stage on this node: gateway, "
+             "memory, global, queue, sync, quorum, confirm, apply, read and reply. Stages that "
+             "took no time are omitted",
              MetricType::Histogram);
   constexpr const char* kNames[] = {"done", "late", "refused"};
   static_assert(std::size(kNames) == kOutcomes);

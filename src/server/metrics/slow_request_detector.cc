@@ -18,9 +18,13 @@ void RunningMedian::Add(raft::Duration value) {
 
 bool SlowRequestDetector::ObserveIsSlow(raft::Duration latency,
                                         const std::optional<raft::Duration>& threshold) {
-  const raft::Duration median = median_latency_.value();
+  const raft::Duration limit = threshold.value_or(DefaultThreshold());
   median_latency_.Add(latency);
-  return latency >= threshold.value_or(std::max(kMinSlowRequestLatency, kSlowFactor * median));
+  return latency >= limit;
+}
+
+raft::Duration SlowRequestDetector::DefaultThreshold() const {
+  return std::max(kMinSlowRequestLatency, kSlowFactor * median_latency_.value());
 }
 
 }  // namespace quorate::server

@@ -23,6 +23,7 @@ class SlowRequestDetector {
   // Records a latency, and returns true if it reaches `threshold`, which the operator may set. The
   // default is 10 times the median, and at least 20 ms.
   bool ObserveIsSlow(raft::Duration latency, const std::optional<raft::Duration>& threshold);
+  raft::Duration DefaultThreshold() const;
 
  private:
   RunningMedian median_latency_;

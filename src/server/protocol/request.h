@@ -124,6 +124,7 @@ struct Request {
   KeyPrefix key;             // the first key of the request
   raft::Index index = 0;     // the log index of a write, once it is applied
   Stages stages;             // the latency breakdown of a read
+  GlobalWait global_wait;
 };
 
 }  // namespace quorate::server

@@ -7,7 +7,8 @@
 namespace quorate::server {
 
 const char* ToString(Stage stage) {
-  constexpr const char* kNames[] = {"queue", "sync", "quorum", "confirm", "apply", "read", "reply"};
+  constexpr const char* kNames[] = {"gateway", "memory",  "serve", "global", "queue", "sync",
+                                    "quorum",  "confirm", "apply", "read",   "reply"};
   static_assert(std::size(kNames) == kStages);
   return kNames[static_cast<std::size_t>(stage)];
 }
@@ -19,11 +20,15 @@ void Stages::Complete(raft::Duration total) {
 }
 
 Stage Stages::Longest() const {
-  return static_cast<Stage>(std::max_element(durations_.begin(), durations_.end()) -
-                            durations_.begin());
+  auto delays = durations_;
+  delays[static_cast<std::size_t>(Stage::kGlobal)] -= planned;
+  const auto* const longest = std::ranges::max_element(delays);
+  if (*longest == raft::Duration(0)) return planned.count() > 0 ? Stage::kGlobal : Stage::kReply;
+  return static_cast<Stage>(longest - delays.begin());
 }
 
-Stages StagesOf(const Milestones& milestones, raft::Time received, raft::Time now) {
+Stages StagesOf(const Milestones& milestones, raft::Time received, raft::Time now,
+                const GlobalWait& global) {
   Stages stages;
   raft::Time since = received;
   // A stage takes no time if its milestone was reached during an earlier stage.
@@ -32,6 +37,8 @@ Stages StagesOf(const Milestones& milestones, raft::Time received, raft::Time no
     stages[stage] = end - since;
     since = end;
   };
+  if (global.released != raft::Time(0)) until(Stage::kGlobal, global.released);
+  stages.planned = std::min(global.planned, stages[Stage::kGlobal]);
   until(Stage::kQueue, milestones.proposed);
   if (milestones.proposed == raft::Time(0)) return stages;
   until(Stage::kSync, milestones.synced);

@@ -128,7 +128,8 @@ void NoticeGate::OnAnnounced(Ticket ticket, raft::Index notice, raft::Duration w
   Held& held = held_.at(ticket);
   held.stage = Stage::kWaiting;
   held.write.notice = notice;
-  waiting_.emplace(now + wait + 2 * ClockError(wait), ticket);
+  planned_wait_ = wait + 2 * ClockError(wait);
+  waiting_.emplace(now + planned_wait_, ticket);
 }
 
 std::optional<NoticeGate::Write> NoticeGate::NextToRelease(raft::Time now) {

@@ -66,6 +66,8 @@ class NoticeGate {
   std::vector<raft::Index> TakeAbandoned(raft::Time now);
   void OnClosed(bool applied, raft::Time now);
 
+  // The wait after the latest notice.
+  raft::Duration planned_wait() const { return planned_wait_; }
   raft::Time NextDeadline() const;
   // The writes that have not been released.
   std::vector<Ticket> Waiting() const;
@@ -107,6 +109,7 @@ class NoticeGate {
   std::vector<raft::Index> abandoned_;
   std::vector<raft::Index> closing_;  // proposed, but not applied yet
   raft::Time close_after_{0};
+  raft::Duration planned_wait_{0};
 };
 
 }  // namespace quorate::server

@@ -142,6 +142,7 @@ void WriteProposer::Add(PendingRequest& pending, const wire::Command& command,
   if (leading_term_ != 0 && (global != nullptr || gate_.HasWrites()) &&
       gate_.Hold({pending.ticket, sender, demand}, command, KeysOf(global))) {
     pending.queued = write.at_gate = true;
+    pending.request.global_wait = {raft::Time::max(), global ? global->wait : raft::Duration(0)};
     return ServeGate();
   }
   if (const auto start = scheduler_.Add(sender, pending.ticket, demand)) {
@@ -196,6 +197,7 @@ void WriteProposer::ServeGate() {
       continue;
     }
     pending->scheduled->at_gate = false;
+    pending->request.global_wait = {now, gate_.planned_wait()};
     pending->scheduled->notice = write->notice;
     if (const auto start = scheduler_.Add(write->sender, write->ticket, write->demand)) {
       StartQueued(*start, now);

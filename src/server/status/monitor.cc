@@ -115,6 +115,7 @@ wire::NodeStatus Monitor::Status() const {
 
 std::string Monitor::MetricsPage(const HttpLoad& http) {
   deps_.metrics.http = http;
+  deps_.service.request_log().CollectGatewayCalls();
   PeerQueues queues;
   for (const raft::Member& member : deps_.replica.core().configuration().members) {
     if (member.id == deps_.replica.core().id()) continue;

@@ -54,15 +54,27 @@ Json LatencyJson(const LatencyHistogram& times) {
           {"p99_us", Quantile(times, 0.99)}};
 }
 
-// Adds the mean time of each stage, over all requests, to the latency summary.
+// Sets `field` to the increases of the gateways' two stages, unless there are none.
+void AddGatewayWaits(Json& json, const char* field,
+                     const std::array<std::uint64_t, kStages>& before,
+                     const std::array<std::uint64_t, kStages>& now) {
+  for (const Stage stage : {Stage::kGateway, Stage::kMemory}) {
+    const auto i = static_cast<std::size_t>(stage);
+    if (now[i] > before[i]) json[field][ToString(stage)] = now[i] - before[i];
+  }
+}
+
+// Adds the mean time of each stage, over all requests, to the latency summary. A gateway's waits
+// are totals, because another node may have counted the requests.
 Json RequestLatencyJson(const LatencyHistogram& times,
                         const std::array<std::uint64_t, kStages>& before,
                         const std::array<std::uint64_t, kStages>& now) {
   Json json = LatencyJson(times);
   const std::uint64_t count = CountOf(times);
+  AddGatewayWaits(json, "waits_us", before, now);
   if (count == 0) return json;
   Json& stages = json["stages_us"] = Json::object();
-  for (std::size_t i = 0; i < kStages; ++i) {
+  for (auto i = static_cast<std::size_t>(Stage::kGlobal); i < kStages; ++i) {
     const std::uint64_t mean = (now[i] - before[i]) / count;
     if (mean > 0) stages[ToString(static_cast<Stage>(i))] = mean;
   }
@@ -206,6 +218,7 @@ StatsHistory::Totals StatsHistory::Sum(const Metrics& metrics) {
   totals.rejections = metrics.rejections.counts;
   for (const std::uint64_t count : metrics.http.rejections) totals.http_rejections += count;
   for (const std::uint64_t count : metrics.etcd.load.rejections) totals.etcd_rejections += count;
+  totals.long_waits = metrics.long_waits;
   totals.slow = std::accumulate(metrics.slow.begin(), metrics.slow.end(), totals.slow);
   for (const std::uint64_t reads : metrics.reads[static_cast<std::size_t>(Level::kEventual)]) {
     totals.eventual_reads += reads;
@@ -270,6 +283,7 @@ void StatsHistory::Record(const Sources& from) {
     const std::chrono::duration<double, std::ratio<86400>> left = expiry->time_since_epoch() - wall;
     second["authority_days"] = left.count();
   }
+  AddGatewayWaits(second, "long_waits", previous_.long_waits, now.long_waits);
   Json rejections = RejectionsJson(previous_.rejections, from.metrics.rejections,
                                    now.http_rejections - previous_.http_rejections,
                                    now.etcd_rejections - previous_.etcd_rejections);

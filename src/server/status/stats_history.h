@@ -47,6 +47,7 @@ class StatsHistory {
     std::uint64_t log_bytes = 0;
     std::array<std::uint64_t, kStages> write_stages{};  // microseconds
     std::array<std::uint64_t, kStages> read_stages{};
+    std::array<std::uint64_t, kStages> long_waits{};
     std::uint64_t timeouts = 0;
     std::uint64_t rejected = 0;
     decltype(Rejections::counts) rejections{};

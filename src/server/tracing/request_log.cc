@@ -24,6 +24,8 @@ constexpr raft::Duration kOthersSpacing{1'000};
 constexpr std::uint32_t kLoadSampleInterval = 8;
 constexpr std::size_t kLargeRequestBytes = 32 << 10;  // request plus reply
 constexpr std::size_t kLongScanBytes = 2 << 20;       // read by the scan's earlier pages
+// `quorate doctor` reports such waits. A full queue that moves normally has much shorter ones.
+constexpr raft::Duration kLongGatewayWait = std::chrono::seconds(1);
 
 double InMillis(raft::Duration duration) {
   return static_cast<double>(duration.count()) / 1000;
@@ -65,6 +67,7 @@ Json ToJson(const RequestRecord& record) {
     if (took.count() > 0) json["stages_us"][ToString(stage)] = took.count();
   }
   if (record.trace) json["trace_id"] = FormatTraceId(record.trace);
+  if (record.is_gateway_call) json["port"] = record.client;
   if (record.index != 0) json["index"] = record.index;
   if (record.quorum_by != raft::kNoNode) json["quorum_by"] = record.quorum_by;
   if (record.error.code() != wire::OK) {
@@ -84,6 +87,33 @@ Json ToJson(const ReadIndexRecord& record, std::string_view id) {
           {"asked_by", record.asked_by},
           {"took_us", record.took.count()},
           {"granted", record.granted}};
+}
+
+RequestRecord RecordOf(const GatewayCall& call) {
+  return {.at = call.at,
+          .request_id = std::string(call.report.request_id.view()),
+          .trace = call.report.trace,
+          .client = std::string(call.report.port),
+          .operation = call.operation,
+          .level = IsWrite(*call.operation) ? Level::kCommit : Level::kNone,
+          .key = KeyPrefix(call.report.key.view()),
+          .took = call.took,
+          .stages = call.stages,
+          .error = call.error(),
+          .is_gateway_call = true};
+}
+
+// Only the waits are counted, because the native requests count the rest.
+void ObserveWaits(const GatewayCall& call, Metrics& metrics) {
+  Stages waits = call.stages;
+  waits[Stage::kServe] = {};
+  Outcome outcome = Outcome::kDone;
+  if (call.report.outcome == http_api::CallReport::Outcome::kTimedOut) outcome = Outcome::kTimedOut;
+  if (call.report.outcome == http_api::CallReport::Outcome::kRejected) outcome = Outcome::kRejected;
+  metrics.ObserveStages(*call.operation, outcome, waits);
+  if (call.waited() >= kLongGatewayWait) {
+    ++metrics.long_waits[static_cast<std::size_t>(waits.Longest())];
+  }
 }
 
 bool IsRetryOf(const RequestRecord& later, const RequestRecord& earlier) {
@@ -125,7 +155,8 @@ Json ListWithoutRetries(const std::deque<RequestRecord>& records) {
 RequestLog::RequestLog(const Deps& deps)
     : deps_(deps),
       slow_detectors_(Operations().size()),
-      read_index_log_(deps.log, deps.limits, deps.tracer) {}
+      read_index_log_(deps.log, deps.limits, deps.tracer),
+      gateway_calls_(kMaxRecords) {}
 
 // Rejected requests are not passed here: they are fast, and would distort the usual latency.
 bool RequestLog::IsSlow(const Request& request, raft::Duration took) {
@@ -139,7 +170,8 @@ Milestones RequestLog::MilestonesOf(const Request& request) const {
   if (!IsWrite(*request.operation)) return {};
   const Timeline& timeline = deps_.replica.timeline();
   return request.index != 0 ? timeline.ForIndex(request.index)
-                            : timeline.ForWriteReceivedAt(request.received);
+                            : timeline.ForWriteReceivedAt(
+                                  std::max(request.received, request.global_wait.released));
 }
 
 void RequestLog::Record(const Request& request, const wire::Error* error, std::size_t reply_bytes) {
@@ -148,10 +180,12 @@ void RequestLog::Record(const Request& request, const wire::Error* error, std::s
   const Operation& operation = *request.operation;
   const bool timed_out = error != nullptr && now >= request.deadline;
   const bool rejected = error != nullptr && !timed_out;
-  const bool slow = !rejected && IsSlow(request, took);
   const Milestones milestones = MilestonesOf(request);
-  Stages stages = IsWrite(operation) ? StagesOf(milestones, request.received, now) : request.stages;
+  Stages stages = IsWrite(operation)
+                      ? StagesOf(milestones, request.received, now, request.global_wait)
+                      : request.stages;
   stages.Complete(took);
+  const bool slow = !rejected && IsSlow(request, took - stages.planned);
 
   Sample(request, request.bytes + reply_bytes);
   if (!rejected) deps_.metrics.ObserveRequest(operation, request.level, took, timed_out);
@@ -181,8 +215,32 @@ void RequestLog::Record(const Request& request, const wire::Error* error, std::s
                        .error = error != nullptr ? *error : wire::Error(),
                        .index = request.index,
                        .quorum_by = milestones.quorum_by};
-  if (logged) Log(request, record);
+  if (logged) Log(record, request.client->user, now);
   Retain(std::move(record), slow, first, now);
+}
+
+void RequestLog::CollectGatewayCalls() {
+  if (call_inbox_ != nullptr) call_inbox_->Take(reports_);
+  if (reports_.empty()) return;
+  const auto time_of_day = std::chrono::system_clock::now();
+  const auto now = Waits::Clock::now();
+  for (const http_api::CallReport& report : reports_) {
+    RecordGatewayCall({report, time_of_day - (now - report.ended)});
+  }
+}
+
+void RequestLog::RecordGatewayCall(GatewayCall call) {
+  ObserveWaits(call, deps_.metrics);
+  const auto& threshold = deps_.limits.slow_request;
+  const SlowRequestDetector& detector = slow_detectors_[IndexOf(*call.operation)];
+  const bool slow = call.IsSlow(threshold.value_or(detector.DefaultThreshold()), !threshold);
+  if (slow) ++deps_.metrics.slow[static_cast<std::size_t>(call.stages.Longest())];
+  if (deps_.tracer != nullptr) call.report.trace = deps_.tracer->RecordGatewayCall(call, slow);
+  if (!slow && !call.FailedWaiting()) return gateway_calls_.push_back(call);
+  const raft::Time now = BootTime();
+  RequestRecord record = RecordOf(call);
+  Log(record, /*user=*/"", now);
+  Retain(std::move(record), slow, /*first=*/false, now);
 }
 
 void RequestLog::Sample(const Request& request, std::size_t bytes) {
@@ -207,7 +265,11 @@ void RequestLog::TopLoad::Clear() {
   for (HeavyHitters* counter : {&clients, &instances, &keys, &large}) counter->Clear();
 }
 
-void RequestLog::Log(const Request& request, const RequestRecord& record) {
+void RequestLog::Log(const RequestRecord& record, const std::string& user, raft::Time now) {
+  const bool failed = record.error.code() != wire::OK;
+  LogLimit& limit = failed ? rejection_log_limit_ : slow_log_limit_;
+  std::uint64_t suppressed = 0;
+  if (!deps_.log.debugging() && !limit.Allow(now, suppressed)) return;
   const double millis = InMillis(record.took);
   const std::string stages = FormatStageTimes(record.stages);
   const std::string trace = record.trace ? FormatTraceId(record.trace) : "";
@@ -219,12 +281,10 @@ void RequestLog::Log(const Request& request, const RequestRecord& record) {
                                        {"stages", stages},
                                        {"error", wire::Code_Name(record.error.code())}});
   }
-  std::uint64_t suppressed = 0;
-  if (record.error.code() != wire::OK) {
-    if (!rejection_log_limit_.Allow(request.received, suppressed)) return;
+  if (failed) {
     deps_.log.Info("request rejected", {{"request_id", record.request_id},
                                         {"client", record.client},
-                                        {"user", request.client->user},
+                                        {"user", user},
                                         {"operation", record.operation->name},
                                         {"key", record.key.text()},
                                         {"error", wire::Code_Name(record.error.code())},
@@ -233,7 +293,7 @@ void RequestLog::Log(const Request& request, const RequestRecord& record) {
                                         {"stages", stages},
                                         {"trace_id", trace},
                                         {"left_out", suppressed}});
-  } else if (slow_log_limit_.Allow(request.received, suppressed)) {
+  } else {
     deps_.log.Warn("slow request", {{"request_id", record.request_id},
                                     {"client", record.client},
                                     {"operation", record.operation->name},
@@ -260,19 +320,22 @@ void RequestLog::Retain(RequestRecord record, bool slow, bool first, raft::Time 
   records.push_back(std::move(record));
 }
 
-std::string RequestLog::Describe(std::string_view request_id) const {
+std::string RequestLog::Describe(std::string_view request_id) {
+  CollectGatewayCalls();
   Json found = Json::array();
+  const auto add_if_matching = [&](const RequestRecord& record) {
+    const bool matches = record.request_id == request_id ||
+                         (record.trace && FormatTraceId(record.trace) == request_id);
+    if (matches && found.size() < kMaxListedRequests) found.push_back(ToJson(record));
+  };
   const auto collect = [&](const std::deque<RequestRecord>& records) {
-    std::for_each(records.rbegin(), records.rend(), [&](const RequestRecord& record) {
-      const bool matches = record.request_id == request_id ||
-                           (record.trace && FormatTraceId(record.trace) == request_id);
-      if (matches && found.size() < kMaxListedRequests) found.push_back(ToJson(record));
-    });
+    std::for_each(records.rbegin(), records.rend(), add_if_matching);
   };
   if (request_id.empty()) {
     found = ListWithoutRetries(notable_);
   } else {
     collect(notable_);
+    for (const GatewayCall& call : gateway_calls_) add_if_matching(RecordOf(call));
     collect(first_requests_);
     collect(others_);
     for (const ReadIndexRecord* record : read_index_log_.Find(request_id)) {

@@ -3,12 +3,14 @@
 //
 //   request_log.h     this file: the entry point for every completed request
 //   read_index_log.h  the leader's part in reads that followers serve
+//   gateway_call.h    the waits of calls on the HTTP and etcd ports
 //   tracer.h          decides which requests are traced (trace_options.h, collector_url.h)
 //   request_spans.h   turns a request into spans
 //   span_queue.h      batches spans, and retries failed exports
 //   otlp_exporter.h   sends them to the collector
 #pragma once
 
+#include <boost/circular_buffer.hpp>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
@@ -23,6 +25,7 @@
 #include "src/server/metrics/slow_request_detector.h"
 #include "src/server/protocol/request.h"
 #include "src/server/protocol/stages.h"
+#include "src/server/tracing/gateway_call.h"
 #include "src/server/tracing/read_index_log.h"
 #include "src/server/util/logger.h"
 
@@ -46,6 +49,7 @@ struct RequestRecord {
   wire::Error error;      // code OK on success
   raft::Index index = 0;  // log index of a write
   raft::NodeId quorum_by = raft::kNoNode;
+  bool is_gateway_call = false;  // `client` is then the port
 };
 
 // Updates the metrics for each completed request, logs it if it was slow or failed, and retains
@@ -64,9 +68,14 @@ class RequestLog {
   // `error` is null on success. `reply_bytes` is the size of the reply frame.
   void Record(const Request& request, const wire::Error* error, std::size_t reply_bytes);
 
+  // `inbox` must outlive the log.
+  void SetCallInbox(http_api::CallInbox& inbox) { call_inbox_ = &inbox; }
+  // Records the calls that the gateways have reported since the last time.
+  void CollectGatewayCalls();
+
   // Returns the retained requests with this request id or trace id, as JSON. An empty id selects
   // the most recent slow, timed-out and rejected requests, with a count in place of retries.
-  std::string Describe(std::string_view request_id) const;
+  std::string Describe(std::string_view request_id);
 
   // The largest sources of load since the last Clear(). All but `large` are sampled.
   struct TopLoad {
@@ -84,10 +93,11 @@ class RequestLog {
   LogLimit& rejection_log_limit() { return rejection_log_limit_; }
 
  private:
+  void RecordGatewayCall(GatewayCall call);
   bool IsSlow(const Request& request, raft::Duration took);
   Milestones MilestonesOf(const Request& request) const;
   void Sample(const Request& request, std::size_t bytes);
-  void Log(const Request& request, const RequestRecord& record);
+  void Log(const RequestRecord& record, const std::string& user, raft::Time now);
   void Retain(RequestRecord record, bool slow, bool first, raft::Time now);
 
   const Deps deps_;
@@ -100,6 +110,9 @@ class RequestLog {
   std::deque<RequestRecord> first_requests_;
   std::deque<RequestRecord> others_;  // at most one per millisecond
   raft::Time last_other_{0};
+  http_api::CallInbox* call_inbox_ = nullptr;
+  std::vector<http_api::CallReport> reports_;          // scratch space
+  boost::circular_buffer<GatewayCall> gateway_calls_;  // those that are not notable
   TopLoad top_load_;
   std::uint32_t sampled_ = 0;
 };

@@ -22,8 +22,11 @@ void AddWriteSteps(const CompletedRequest& completed, std::uint64_t request_span
                    SpanBuilder& builder, std::uint64_t& replicate) {
   const Milestones& milestones = completed.milestones;
   const auto known = [](raft::Time at) { return at != raft::Time(0); };
+  const raft::Time received = completed.request.received;
+  const raft::Time released = received + completed.stages[Stage::kGlobal];
+  if (released > received) builder.Add("global", request_span, received, released);
   if (!known(milestones.proposed)) return;
-  builder.Add("queue", request_span, completed.request.received, milestones.proposed);
+  builder.Add("queue", request_span, released, milestones.proposed);
   if (known(milestones.synced))
     builder.Add("log.sync", request_span, milestones.proposed, milestones.synced);
   if (!known(milestones.committed)) return;
@@ -47,6 +50,15 @@ void AddReadSteps(const CompletedRequest& completed, std::uint64_t request_span,
   builder.SetAttribute("quorate.from", from_disk ? "disk" : "memory");
 }
 
+void SetError(const wire::Error& error, SpanBuilder& builder) {
+  builder.SetAttribute("error.type", wire::Code_Name(error.code()));
+  // A failed comparison is a normal result, so the span is not marked as failed.
+  if (error.code() == wire::COMPARE_FAILED) return;
+  otlp::Status& status = *builder.last().mutable_status();
+  status.set_code(otlp::Status::ERROR);
+  status.set_message(error.message());
+}
+
 void SetRequestAttributes(const CompletedRequest& completed, raft::NodeId node, raft::Term term,
                           SpanBuilder& builder) {
   const Request& request = completed.request;
@@ -64,13 +76,7 @@ void SetRequestAttributes(const CompletedRequest& completed, raft::NodeId node, 
   if (request.index != 0) builder.SetAttribute("quorate.index", request.index);
   if (completed.slow)
     builder.SetAttribute("quorate.slow_because", ToString(completed.stages.Longest()));
-  if (completed.error == nullptr) return;
-  builder.SetAttribute("error.type", wire::Code_Name(completed.error->code()));
-  // A failed comparison is a normal result, so the span is not marked as failed.
-  if (completed.error->code() == wire::COMPARE_FAILED) return;
-  otlp::Status& status = *builder.last().mutable_status();
-  status.set_code(otlp::Status::ERROR);
-  status.set_message(completed.error->message());
+  if (completed.error != nullptr) SetError(*completed.error, builder);
 }
 
 }  // namespace
@@ -135,8 +141,10 @@ std::size_t CountSpans(const CompletedRequest& completed) {
     return 1U + waited(Stage::kConfirm) + waited(Stage::kApply) + (completed.error == nullptr);
   }
   const auto known = [](raft::Time at) { return at != raft::Time(0); };
-  if (!known(completed.milestones.proposed)) return 1;
-  return 2U + known(completed.milestones.synced) + (known(completed.milestones.committed) ? 2 : 0);
+  const std::size_t global = completed.stages[Stage::kGlobal] > raft::Duration(0) ? 1 : 0;
+  if (!known(completed.milestones.proposed)) return global + 1;
+  return global + 2 + known(completed.milestones.synced) +
+         (known(completed.milestones.committed) ? 2 : 0);
 }
 
 std::uint64_t AddSpans(const CompletedRequest& completed, std::uint64_t caller, raft::NodeId node,
@@ -152,6 +160,29 @@ std::uint64_t AddSpans(const CompletedRequest& completed, std::uint64_t caller, 
     AddWriteSteps(completed, request_span, builder, replicate);
   }
   return replicate;
+}
+
+std::size_t CountSpans(const GatewayCall& call) {
+  const auto waited = [&](Stage stage) { return call.stages[stage] > raft::Duration(0); };
+  return 1U + waited(Stage::kGateway) + waited(Stage::kMemory);
+}
+
+void AddSpans(const GatewayCall& call, bool slow, raft::NodeId node, SpanBuilder& builder) {
+  raft::Time at(0);
+  const std::uint64_t call_span = builder.Add(std::string("gateway.") + call.operation->name,
+                                              call.report.trace.span, at, call.took);
+  builder.last().set_kind(otlp::Span::SERVER);
+  builder.SetAttribute("quorate.node", node);
+  builder.SetAttribute("quorate.port", call.report.port);
+  builder.SetAttribute("quorate.request_id", call.report.request_id.view());
+  builder.SetAttribute("quorate.key_prefix", KeyPrefix(call.report.key.view()).text());
+  if (slow) builder.SetAttribute("quorate.slow_because", ToString(call.stages.Longest()));
+  if (call.FailedWaiting()) SetError(call.error(), builder);
+  for (const Stage stage : {Stage::kGateway, Stage::kMemory}) {
+    const raft::Duration wait = call.stages[stage];
+    if (wait > raft::Duration(0)) builder.Add(ToString(stage), call_span, at, at + wait);
+    at += wait;
+  }
 }
 
 }  // namespace quorate::server

@@ -1,7 +1,8 @@
 // Turns a completed request into one span, with a child span for each step on this node:
 //
-//   server.put  queue, log.sync, replicate, apply
+//   server.put  global, queue, log.sync, replicate, apply
 //   server.get  confirm, wait for apply, value
+//   gateway.get  gateway, memory
 //
 // A step has a span only if the request reached it. log.sync and replicate run in parallel.
 #pragma once
@@ -16,6 +17,7 @@
 #include "client/proto/trace_context.h"
 #include "raft/types.h"
 #include "src/server/protocol/request.h"
+#include "src/server/tracing/gateway_call.h"
 #include "src/server/tracing/span_queue.h"
 
 namespace quorate::server {
@@ -60,6 +62,11 @@ std::size_t CountSpans(const CompletedRequest& completed);
 // the `replicate` span, which is the parent of other nodes' spans, or 0 if there is none.
 std::uint64_t AddSpans(const CompletedRequest& completed, std::uint64_t caller, raft::NodeId node,
                        raft::Term term, SpanBuilder& builder);
+
+// The same for a gateway's call, which begins at the builder's time 0. Each kind of wait has one
+// span, at the start of the call.
+std::size_t CountSpans(const GatewayCall& call);
+void AddSpans(const GatewayCall& call, bool slow, raft::NodeId node, SpanBuilder& builder);
 
 std::uint64_t NewSpanId(std::mt19937_64& random);  // never 0
 

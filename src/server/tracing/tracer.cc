@@ -41,17 +41,19 @@ nanoseconds Tracer::Epoch() {
   return std::chrono::system_clock::now().time_since_epoch() - BootTime();
 }
 
+wire::TraceContext Tracer::NewTrace() {
+  return {.trace_high = NewSpanId(random_),
+          .trace_low = NewSpanId(random_),
+          .span = NewSpanId(random_),
+          .flags = wire::TraceContext::kSampled};
+}
+
 wire::TraceContext Tracer::RecordRequest(const CompletedRequest& completed) {
   wire::TraceContext trace = completed.request.trace;
   if (!ShouldTrace(completed)) return trace;
   if (!exporter_.Admit(CountSpans(completed))) return trace;
   const std::uint64_t caller = trace.span;
-  if (!trace) {
-    trace = {.trace_high = NewSpanId(random_),
-             .trace_low = NewSpanId(random_),
-             .span = NewSpanId(random_),
-             .flags = wire::TraceContext::kSampled};
-  }
+  if (!trace) trace = NewTrace();
   SpanBuilder builder(trace, Epoch(), random_, spans_);
   const std::uint64_t replicate =
       AddSpans(completed, caller, replica_.core().id(), replica_.core().term(), builder);
@@ -60,6 +62,17 @@ wire::TraceContext Tracer::RecordRequest(const CompletedRequest& completed) {
     new_entries_.push_back({completed.request.index, trace});
     new_entries_.back().trace.span = replicate;
   }
+  return trace;
+}
+
+wire::TraceContext Tracer::RecordGatewayCall(const GatewayCall& call, bool slow) {
+  wire::TraceContext trace = call.report.trace;
+  if (!slow && !trace.sampled()) return trace;
+  if (!exporter_.Admit(CountSpans(call))) return trace;
+  if (!trace) trace = NewTrace();
+  SpanBuilder builder(trace, call.at.time_since_epoch() - call.took, random_, spans_);
+  AddSpans(call, slow, replica_.core().id(), builder);
+  exporter_.Add(spans_);
   return trace;
 }
 

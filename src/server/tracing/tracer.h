@@ -33,6 +33,8 @@ class Tracer {
 
   // Returns the request's trace: the caller's, or a new one. Empty if it belongs to no trace.
   wire::TraceContext RecordRequest(const CompletedRequest& completed);
+  // The same for a gateway's call, which is traced if it is slow or its caller asks for that.
+  wire::TraceContext RecordGatewayCall(const GatewayCall& call, bool slow);
 
   // Called once a second. Returns the traced entries for which followers should add spans. Entries
   // are held back for one call, so that a slow disk has time to sync them.
@@ -48,6 +50,7 @@ class Tracer {
 
  private:
   bool ShouldTrace(const CompletedRequest& completed);
+  wire::TraceContext NewTrace();
   // The Unix time at which raft::Time was 0.
   static std::chrono::nanoseconds Epoch();
 

@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 
+#include "src/http_api/call_timer.h"
+
 namespace quorate::server::request_log_test {
 namespace {
 
@@ -27,6 +29,67 @@ TEST(Stages, AWriteThatWaitsIsWhereItStands) {
   EXPECT_EQ(no_quorum.Longest(), Stage::kQuorum);
   EXPECT_EQ(no_quorum[Stage::kApply], Duration(0));
   EXPECT_EQ(StagesOf({}, Time(100), Time(900))[Stage::kQueue], Duration(800));
+}
+
+TEST(Stages, ThePlannedWaitOfAGlobalWriteIsNoDelay) {
+  const Milestones reached{.proposed = Time(910), .synced = Time(960), .committed = Time(960)};
+  const Stages stages = StagesOf(reached, Time(100), Time(970), {Time(900), Duration(780)});
+  EXPECT_EQ(stages[Stage::kGlobal], Duration(800));
+  EXPECT_EQ(stages[Stage::kQueue], Duration(10));
+  EXPECT_EQ(stages.Longest(), Stage::kSync);
+  const Stages slow_notice = StagesOf(reached, Time(100), Time(970), {Time(900), Duration(200)});
+  EXPECT_EQ(slow_notice.Longest(), Stage::kGlobal);
+  const Stages held = StagesOf({}, Time(100), Time(300), {Time::max(), Duration(780)});
+  EXPECT_EQ(held[Stage::kGlobal], Duration(200));
+  EXPECT_EQ(held.Longest(), Stage::kGlobal);
+}
+
+using CallOutcome = http_api::CallReport::Outcome;
+
+std::vector<GatewayCall> ReportsOf(int took_us, int queue_us, int memory_us,
+                                   CallOutcome outcome = CallOutcome::kAnswered) {
+  const Waits::Clock::time_point arrived(std::chrono::seconds(1));
+  http_api::CallInbox inbox;
+  http_api::CallTimer timer;
+  HttpRequest request;
+  request.waits = {.queue = Duration(queue_us), .memory = Duration(memory_us)};
+  timer.Start(&inbox, "http", "id", arrived);
+  timer.SetSubject("get", "key");
+  timer.Stop(arrived + Duration(took_us));
+  timer.Stop(arrived + std::chrono::hours(1));
+  timer.SetOutcome(request, outcome);
+  timer.Report();
+  timer.Report();
+  std::vector<http_api::CallReport> reports;
+  inbox.Take(reports);
+  std::vector<GatewayCall> calls;
+  calls.reserve(reports.size());
+  for (const auto& report : reports) calls.emplace_back(report, std::chrono::system_clock::now());
+  return calls;
+}
+
+TEST(GatewayCall, IsReportedOnceAndOnlyIfDelayed) {
+  EXPECT_EQ(ReportsOf(900, 0, 0).size(), 0U);
+  EXPECT_EQ(ReportsOf(900, 1, 0).size(), 1U);
+  EXPECT_EQ(ReportsOf(900, 0, 1).size(), 1U);
+  EXPECT_EQ(ReportsOf(900'000, 0, 0).size(), 1U);
+}
+
+TEST(GatewayCall, HasStagesThatAddUpEvenIfAWaitOutlastsTheCaller) {
+  EXPECT_EQ(ReportsOf(900, 500, 300).at(0).stages[Stage::kServe], Duration(100));
+  const GatewayCall left = ReportsOf(900, 5'000, 300, CallOutcome::kTimedOut).at(0);
+  EXPECT_EQ(left.stages[Stage::kGateway], Duration(600));
+  EXPECT_EQ(left.stages[Stage::kMemory], Duration(300));
+  EXPECT_EQ(left.stages[Stage::kServe], Duration(0));
+  EXPECT_EQ(left.error().code(), wire::DEADLINE);
+}
+
+TEST(GatewayCall, DoesNotRepeatWhatItsNativeRequestsReport) {
+  const GatewayCall call = ReportsOf(900, 200, 0, CallOutcome::kRejected).at(0);
+  EXPECT_FALSE(call.FailedWaiting());
+  EXPECT_FALSE(call.IsSlow(Duration(500), /*is_default=*/false));
+  EXPECT_TRUE(call.IsSlow(Duration(800), /*is_default=*/false)) << "only the sum is slow";
+  EXPECT_TRUE(call.IsSlow(Duration(200), /*is_default=*/true));
 }
 
 TEST(HeavyHitters, FindsWhoHasMost) {

@@ -2,9 +2,10 @@
 import {drawChart} from "./chart.js";
 import {button, byId, el, patch} from "./dom.js";
 import {capitalize, duration, nodeList, rate} from "./format.js";
-import {mean, p99, perSecond} from "./history.js";
+import {mean, p99, perSecond, stageMean} from "./history.js";
 
-export const STAGE_COLOURS = {queue: "olive", sync: "orange", quorum: "blue", confirm: "purple", apply: "teal", read: "pink", reply: "grey"};
+export const STAGE_COLOURS = {gateway: "warn", memory: "bad", serve: "grey", global: "brown",
+  queue: "olive", sync: "orange", quorum: "blue", confirm: "purple", apply: "teal", read: "pink", reply: "grey"};
 const NODE_COLOURS = ["blue", "orange", "teal", "purple", "pink", "olive", "grey"];
 const STEP_MS = {1: 2000, 5: 5000, 10: 10000};  // by the minutes shown
 const SAMPLE_DELAY_MS = 1200;  // after this long, every member has a sample in an interval
@@ -27,8 +28,8 @@ function defineCharts(intervals, members, statistic) {
   const latency = statistic === "p99" ? p99 : mean, label = statistic === "p99" ? "highest p99" : "mean";
   const byStage = (id, title) => ({
     id, title, unit: "mean", format: duration, stacked: true, empty: `No ${id} in this period`,
-    series: Object.entries(STAGE_COLOURS).map(([stage, colour]) =>
-      series(stage, colour, (parts) => mean(parts, (sample) => sample[id], (summary) => summary.stages_us?.[stage]))),
+    series: Object.entries(STAGE_COLOURS).filter(([stage]) => stage !== "serve").map(([stage, colour]) =>
+      series(stage, colour, (parts) => stageMean(parts, (sample) => sample[id], stage))),
   });
   return [
     {id: "throughput", title: "Throughput by read level", unit: "requests per second", format: rate, stacked: true, empty: "No requests in this period",

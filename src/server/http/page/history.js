@@ -60,6 +60,13 @@ export function mean(parts, summaryOf, valueOf = (summary) => summary.mean_us) {
   return all.length ? sum(all, (summary) => summary.count * (valueOf(summary) ?? 0)) / sum(all, (summary) => summary.count) : null;
 }
 
+// A gateway reports its waits as totals, because another node may count the requests.
+export function stageMean(parts, summaryOf, stage) {
+  const count = sum(summaries(parts, summaryOf), (summary) => summary.count);
+  const waited = sum(parts.flatMap((part) => part.samples), (sample) => summaryOf(sample)?.waits_us?.[stage] ?? 0);
+  return count ? mean(parts, summaryOf, (summary) => summary.stages_us?.[stage]) + waited / count : null;
+}
+
 // Percentiles cannot be averaged, so this is the highest of any node and second.
 export function p99(parts, summaryOf) {
   const all = summaries(parts, summaryOf);

@@ -1,0 +1,65 @@
+#include "src/http_api/reply_timer.h"
+
+#include <array>
+#include <string_view>
+#include <utility>
+
+#include "src/http_api/routes.h"
+
+namespace quorate::http_api {
+namespace {
+
+std::string_view NativeOperationOf(RouteHandler handler, const Parameters& parameters) {
+  static constexpr auto kNames = std::to_array<std::pair<RouteHandler, std::string_view>>({
+      {GetKey, "get"},
+      {PutKey, "put"},
+      {DeleteKey, "delete"},
+      {DeleteKeys, "delete_range"},
+      {ExecuteTransaction, "transaction"},
+      {GetHistory, "history"},
+      {GetVersions, "history"},
+      {GrantLease, "grant_lease"},
+      {KeepLease, "keep_lease"},
+      {RevokeLease, "revoke_lease"},
+      {GetLease, "leases"},
+      {GetLeases, "leases"},
+  });
+  for (const auto& [known, name] : kNames) {
+    if (known == handler) return name;
+  }
+  if (handler == GetKeys) return parameters.keys.empty() ? "scan" : "multi_get";
+  if (handler != PatchKey) return {};
+  if (parameters.append) return "append";
+  return parameters.incr ? "increment" : "touch";
+}
+
+CallReport::Outcome OutcomeOfStatus(unsigned status) {
+  using enum CallReport::Outcome;
+  if (status == 504) return kTimedOut;
+  return status == 429 || status == 503 ? kRejected : kAnswered;
+}
+
+}  // namespace
+
+ReplyTimer::~ReplyTimer() {
+  if (!timer_.is_active()) return;
+  timer_.Stop(CallTimer::Clock::now());
+  timer_.Report();
+}
+
+void ReplyTimer::Start(CallInbox* inbox, const Route& route, const Exchange& exchange) {
+  request_ = &exchange.request;
+  connection_ = request_->connection;
+  timer_.Start(inbox, "http", exchange.respond.request_id(), CallTimer::Clock::now());
+  timer_.SetSubject(NativeOperationOf(route.handler, exchange.parameters), exchange.key);
+}
+
+void ReplyTimer::OnReply(const HttpReply& reply) {
+  if (!timer_.is_active() || connection_.expired()) return;
+  const bool is_complete = reply.next_chunk == nullptr;
+  if (is_complete) timer_.Stop(CallTimer::Clock::now());
+  timer_.SetOutcome(*request_, OutcomeOfStatus(reply.status));
+  if (is_complete) timer_.Report();
+}
+
+}  // namespace quorate::http_api
