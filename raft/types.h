@@ -38,8 +38,9 @@ inline constexpr std::uint32_t kIdempotencyKeys = 17;
 inline constexpr std::uint32_t kGlobalPrefixes = 18;
 inline constexpr std::uint32_t kSeparateValues = 19;  // long values are stored apart from their keys
 inline constexpr std::uint32_t kMixedWrites = 20;  // carried allowances; a session's oldest write
+inline constexpr std::uint32_t kCompleteReplies = 21;  // a write can limit its result
 }  // namespace feature
-inline constexpr std::uint32_t kFeatureVersion = 20;
+inline constexpr std::uint32_t kFeatureVersion = 21;
 
 // Time as the node itself measures it: microseconds of CLOCK_BOOTTIME, whose origin means nothing
 // to other nodes. The core never reads a clock; every input carries the time at which it was taken

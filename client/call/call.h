@@ -162,10 +162,13 @@ struct Call {
   std::uint64_t node = 0;  // pinned to this node id; 0: not pinned
   std::string request_id;
   std::uint64_t caller = 0;          // WriteOptions::caller
+  std::size_t max_result_bytes = 0;  // WriteOptions::max_result_bytes
+  std::uint64_t kept_view = 0;       // ReadOptions::kept_view
   std::unique_ptr<CallTrace> trace;  // null: not traced
   std::chrono::milliseconds timeout{0};
   std::chrono::milliseconds delay{0};  // before the first attempt; part of `timeout`
   bool persistent = false;             // see RetryFacts; only for the client's own calls
+  bool keeps_view = false;             // WriteOptions::keeps_view
   std::shared_ptr<Cancellation::State> cancellation;
   std::shared_ptr<Cancellation::State> slot;  // from the handler's Asio cancellation slot
   std::unique_ptr<Error> invalid;             // if set, the call fails without being sent

@@ -27,6 +27,9 @@ void FillHeader(wire::RequestHeader& header, const Call& call, std::uint32_t dea
   const auto* snapshot = std::get_if<SnapshotRequest>(&call.request);
   header.set_behind_is_fine(snapshot != nullptr && snapshot->behind_is_fine);
   header.set_caller(call.caller);
+  header.set_max_result_bytes(call.max_result_bytes);
+  header.set_keeps_view(call.keeps_view);
+  header.set_kept_view(call.kept_view);
   header.clear_traceparent();
   if (call.trace != nullptr) header.set_traceparent(call.trace->traceparent());
 }

@@ -7,7 +7,7 @@
 namespace quorate::internal {
 namespace {
 
-static_assert(static_cast<int>(ErrorCause::kIdempotencyLimit) == wire::Cause_MAX,
+static_assert(static_cast<int>(ErrorCause::kResultLimit) == wire::Cause_MAX,
               "ErrorCause must have the values of wire::Cause");
 
 struct OlderMessage {

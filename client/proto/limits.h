@@ -40,6 +40,7 @@ inline constexpr std::size_t kMaxRangeTransactionBytes = 1536 << 10;  // of the 
 inline constexpr std::size_t kMaxRangeTransactionParts = 4'096;  // including all nested parts
 inline constexpr std::size_t kMaxRangeTransactionDepth = 16;
 inline constexpr std::size_t kMaxRangeResultBytes = 1920 << 10;  // of the encoded result
+inline constexpr std::size_t kResultBytesPerRecord = 128;        // for max_result_bytes
 inline constexpr std::size_t kMaxVisitedKeys = 100'000;          // by one command
 inline constexpr std::size_t kMaxVisitedBytes = 64 << 20;        // of their keys and values
 inline constexpr std::size_t kMaxTrimmedChanges = 1'000;         // by one command

@@ -29,6 +29,9 @@ struct ReadOptions {
   bool explain = false;       // the reply or the error has an Explanation
   std::string traceparent{};  // as in CallOptions
   std::uint64_t caller = 0;   // as in WriteOptions; the callers take turns on a node's disk
+  // The revision of a write with WriteOptions::keeps_view. While the node that answered it has the
+  // view, no later compaction affects an as-of Get() there.
+  std::uint64_t kept_view = 0;
 
   ReadOptions& Level(const quorate::Level& value) { return level = value, *this; }
   ReadOptions& Sla(const quorate::Sla& value) { return sla = value, *this; }
@@ -126,7 +129,8 @@ struct ScanOptions {
   // Scan() opens no cursor, and sets ScanPage::resume instead. Nodes before 0.6.0 ignore it, and so
   // do ForEach() and ScanAll().
   bool single_page = false;
-  std::uint64_t caller = 0;  // as in ReadOptions
+  std::uint64_t caller = 0;     // as in ReadOptions
+  std::uint64_t kept_view = 0;  // as in ReadOptions, with `single_page`
 
   ScanOptions& Level(const quorate::Level& value) { return level = value, *this; }
   ScanOptions& PageItems(std::uint32_t value) { return page_items = value, *this; }

@@ -102,6 +102,7 @@ enum class ErrorCause : std::uint8_t {
   kDuplicateKey = 14,           // kInvalid: a range transaction writes a key twice
   kIdempotencyKeyReused = 15,   // kInvalid: an earlier write with that key was different
   kIdempotencyLimit = 16,       // kTooMany: the stored results of idempotency keys
+  kResultLimit = 17,            // kTooLarge: WriteOptions::max_result_bytes
 };
 
 struct LeaderHint {

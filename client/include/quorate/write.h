@@ -3,6 +3,7 @@
 #pragma once
 
 #include <chrono>
+#include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -47,6 +48,12 @@ struct WriteOptions {
   // is not executed again, even if another process of this user sends it.
   // A keep-alive ignores it. After an error, see Error::earlier_call_unknown.
   std::string idempotency_key{};
+  // For gateways, which reserve memory for a result. Each returned record counts as its key, its
+  // value and 128 bytes. A larger result changes nothing, and fails with ErrorCause::kResultLimit
+  // and its size in Error::have. 0: no limit. A cluster below feature version 21 ignores it.
+  std::size_t max_result_bytes = 0;
+  // For a member's own gateway: the leader keeps a view of its state for ReadOptions::kept_view.
+  bool keeps_view = false;
 
   WriteOptions& Timeout(std::chrono::milliseconds value) { return timeout = value, *this; }
   WriteOptions& Session(const quorate::Session& value) { return session = value, *this; }
