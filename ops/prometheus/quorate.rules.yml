@@ -228,9 +228,15 @@ groups:
   - name: quorate-requests
     rules:
       - alert: QuorateSlowWrites
+        # Global writes wait by design, so over 1% of the writes must be slow without them.
         expr: |
           job:quorate_write_seconds:p99_5m > 0.1
             and job:quorate_write_seconds:p99_5m > 8 * quantile_over_time(0.5, job:quorate_write_seconds:p99_5m[1d] offset 10m)
+            unless
+              0.99 * sum by (job) (rate(quorate_request_duration_seconds_count{level="commit"}[5m]))
+                - sum by (job) (rate(quorate_request_duration_seconds_bucket{level="commit", le="0.1024"}[5m]))
+              < (sum by (job) (rate(quorate_request_stage_seconds_count{stage="global"}[5m]))
+                - sum by (job) (rate(quorate_request_stage_seconds_bucket{stage="global", le="0.0512"}[5m])) > 0)
         for: 5m
         labels: {severity: warning}
         annotations:

@@ -9,7 +9,8 @@ namespace {
 // Whether the alerts or the dashboard use the series, which must then exist from the start.
 bool IsMonitoredStage(std::string_view operation, Outcome outcome, Stage stage) {
   if (outcome == Outcome::kRejected) return false;
-  if (stage < Stage::kQueue) return false;  // most requests skip these
+  if (stage == Stage::kGlobal) return operation == "put";
+  if (stage < Stage::kGlobal) return false;  // most requests never wait in a gateway
   const bool write_only =
       stage == Stage::kQueue || stage == Stage::kSync || stage == Stage::kQuorum;
   const bool read_only = stage == Stage::kConfirm || stage == Stage::kRead;
