@@ -489,6 +489,12 @@ class ThreeNodes(Programs):
         for name in ("keys", "keys_exact", "keys_age_seconds"):
             self.assertIn(f"\nquorate_{name} ", node.http("/metrics", timeout=30)[1])
 
+    def test_stages(self):
+        """The first four were added in release 0.17.0."""
+        page = self.cluster.leader().http("/metrics", timeout=30)[1]
+        for stage in "gateway memory serve global queue sync quorum confirm apply read reply".split():
+            self.assertIn(f'quorate_slow_requests_total{{because="{stage}"}}', page)
+
     def test_http(self):
         self.quorate("put k v")
         self.quorate("get k")

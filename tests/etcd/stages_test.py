@@ -17,10 +17,10 @@ from metrics_support import total
 from support import OK
 
 STAGE_SECONDS = "quorate_request_stage_seconds_sum"
-GLOBAL_WAIT = 2
+GLOBAL_WAIT = 1
 VALUE = "v" * 1_000_000
-CALLS = 20  # of that size fill a lane, where global writes keep their places
-TOLERANCE = 0.5  # seconds, for the transfer of a request
+CALLS = 36  # of that size fill a lane, where global writes keep their places
+TOLERANCE = 0.2  # seconds, for the transfer of a request
 
 
 class StagesTest(EtcdTest):
@@ -47,7 +47,7 @@ class FullLane(StagesTest):
     @classmethod
     def setUpClass(cls):
         cls.collector = cls.enterClassContext(Collector())
-        cls.flags = ("--slow-request", "1s", "--memory", "4GiB", "--otlp-endpoint", cls.collector.url)
+        cls.flags = ("--slow-request", "700ms", "--memory", "8GiB", "--otlp-endpoint", cls.collector.url)
         super().setUpClass()
         cls().expect(OK, "global", "add", "flags/", "--wait", f"{GLOBAL_WAIT}s")
         cls.leader = cls.cluster.leader()
@@ -90,7 +90,7 @@ class FullLane(StagesTest):
         with ThreadPoolExecutor(CALLS) as pool:
             started = [pool.submit(self.check_call, put, 30_000, True) for _ in range(CALLS)]
             time.sleep(GLOBAL_WAIT / 4)
-            _, expired = late = self.check_call(put, 800, False)
+            _, expired = late = self.check_call(put, 400, False)
             calls = [late, *(one.result() for one in started)]
         self.assertAlmostEqual((staged() - before) / sum(seen for seen, _ in calls), 1, delta=0.1)
         self.assertEqual([one["because"] for one in self.records(expired["request_id"])], ["gateway"])
