@@ -39,6 +39,8 @@ RECIPES = {
     "no-directory-sync": {"workload": "append", "nemeses": "outage", "by": ["nodes", "strong", "exactly-once"], "simulated": True},
     "resend-on-silence": {"workload": "everyday", "nemeses": "none", "simulated": True, "by": ["copies"]},
     "no-carry-over": {"workload": "everyday", "nemeses": "none", "simulated": True, "by": ["entries"]},
+    "dropped-reply": {"workload": "everyday", "nemeses": "none", "simulated": True, "by": ["answered", "served"]},
+    "lost-wake-up": {"workload": "everyday", "nemeses": "none", "simulated": True, "by": ["served"]},
     # In the workload's clients.
     "watcher-stays": {"workload": "watch", "nemeses": "isolate-leader", "hold": 14, "seconds": 24, "by": ["liveness"]},
     "lock-barging": {"workload": "lock", "nemeses": "none", "by": ["fairness"]},

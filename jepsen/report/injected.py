@@ -30,6 +30,8 @@ EXPECTED = {
     "no-directory-sync": ("nodes", "lost-write", "log-diverged"),
     "resend-on-silence": ("copies",),
     "no-carry-over": ("entries",),
+    "dropped-reply": ("answered", "served"),
+    "lost-wake-up": ("served", "answered"),  # an executed write may wait for the memory of its result
     "watcher-stays": ("liveness",),
     "lock-barging": ("fairness",),
     "lock-unguarded": ("fencing",),

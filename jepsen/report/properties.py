@@ -114,6 +114,8 @@ OTHERS = (
     Property("Released locks", "releases", "releases", "A released lock is free within 5 s of recovery"),
     # The workload everyday.
     Property("Service under load", "served", "calls", "Every call succeeds within its deadline"),
+    Property("Executed writes are answered", "answered", "writes", "A slow reader gets one complete reply for each execution"),
+    Property("Memory is freed", "drained", "members", "No request or reply holds memory after the load"),
     Property("Leases and locks under load", "held", "holders", "Renewed leases and locks stay"),
     Property("Stable leadership", "leader", "members", "The leader and its term do not change"),
     Property("Readiness under load", "ready", "probes", "No load makes the leader unready"),

@@ -1,5 +1,6 @@
 // quorate-callers: the native callers of the workload `everyday`. It reads their script
 // (jepsen/harness/everyday/script.py) from stdin, and prints journal entries (jepsen/FORMAT.md).
+#include <algorithm>
 #include <atomic>
 #include <chrono>
 #include <csignal>
@@ -26,6 +27,7 @@ using Clock = std::chrono::steady_clock;
 using namespace std::chrono_literals;
 
 constexpr int kExitFailed = 70;
+constexpr int kRenewalsPerTtl = 3;  // as in the library
 constexpr std::size_t kMaxValueBytes = std::size_t{1} << 20;
 
 std::chrono::milliseconds Seconds(const Json& number) {
@@ -58,7 +60,7 @@ class Test {
 
   // Returns false if the test has ended by then.
   bool SleepUntil(std::chrono::milliseconds due) const {
-    std::this_thread::sleep_until(start_ + due);
+    std::this_thread::sleep_until(std::min(start_ + due, end_));
     return Clock::now() < end_;
   }
   void AwaitEnd() const { std::this_thread::sleep_until(end_); }
@@ -135,6 +137,22 @@ class Caller {
     const auto put = test_.Recorded(
         "put", key, [&] { return client_.Put(key, "", WriteOptions().Lease(lease->id)); });
     if (keeper && put) test_.RecordHeld("lease", LastsUntilEnd(key) && !keeper->lost());
+  }
+
+  // Sends the same idempotency key with every keep-alive.
+  void HoldLeaseWithKey(std::chrono::milliseconds ttl) {
+    const std::string key = "held/keyed-lease";
+    const auto lease = test_.Recorded("grant", key, [&] { return client_.GrantLease(ttl); });
+    if (!lease) return;
+    const auto put = test_.Recorded(
+        "put", key, [&] { return client_.Put(key, "", WriteOptions().Lease(lease->id)); });
+    const WriteOptions keyed = WriteOptions().IdempotencyKey("renew-native");
+    for (auto due = ttl / kRenewalsPerTtl; test_.SleepUntil(due); due += ttl / kRenewalsPerTtl) {
+      if (!test_.Recorded("renew", key, [&] { return client_.RenewLease(lease->id, keyed); })) {
+        break;
+      }
+    }
+    if (put) test_.RecordHeld("lease", LastsUntilEnd(key));
   }
 
  private:
@@ -217,6 +235,9 @@ void RunCallers(const Json& settings) {
   const std::chrono::milliseconds ttl = Seconds(settings.at("ttl"));
   threads.emplace_back([&] { callers.front().HoldLock(ttl); });
   threads.emplace_back([&] { callers.back().HoldLease(ttl); });
+  if (settings.value("keyed_renewals", false)) {
+    threads.emplace_back([&] { callers.back().HoldLeaseWithKey(ttl); });
+  }
   for (std::thread& thread : threads) thread.join();
 }
 

@@ -13,7 +13,7 @@ from typing import Any
 
 CURRENT = "this build"
 TEST = "test -w everyday --simulate --time 11".split()  # one stream and one burst
-SERVICE_RULES = {"served", "held", "clients", "nodes"}  # An older release may serve a load despite breaking another rule.
+SERVICE_RULES = {"served", "answered", "held", "clients", "nodes"}  # A release may serve a load despite breaking another rule.
 NOTABLE_RATIO = 2
 LOADS_PER_OVERLOAD = 5  # seeds below the ceiling for each one above it
 MAX_JOBS = 4            # Each simulation keeps its nodes' files in memory.

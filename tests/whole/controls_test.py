@@ -7,10 +7,13 @@ from dataclasses import replace
 from pathlib import Path
 
 from harness import INVALID, controls
+from harness.everyday import scenario
 from harness.simulation import conditions, trial
 from simulation_support import SimulationTest
 
 SEEDS = range(1, 41)
+GATEWAY_CROWDS = [one.seed for one in map(scenario.of_seed, range(1, 101)) if one.crowd and not one.crowd_at_leader]
+OWN_SEEDS = dict.fromkeys(("dropped-reply", "lost-wake-up"), GATEWAY_CROWDS)
 SECONDS = {"watcher-stays": 24, "unwatched-threads": 24, "ready-without-quorum": 15, "keys-never-expire": 15, "leader-stays": 15}
 
 
@@ -24,7 +27,8 @@ def is_caught(name, seed):
 class Controls(SimulationTest):
     def test_each_is_caught(self):
         names = [name for name in controls.RECIPES if name != "expired-view"]
-        self.assertEqual([name for name in names if not any(is_caught(name, seed) for seed in SEEDS)], [])
+        missed = [name for name in names if not any(is_caught(name, seed) for seed in OWN_SEEDS.get(name, SEEDS))]
+        self.assertEqual(missed, [])
 
     def test_the_race_with_a_flush_is_caught(self):
         """all-features hits it in only some runs, so this test repeats that workload's scenario alone."""

@@ -8,7 +8,7 @@ from harness import VALID
 from harness.everyday.scenario import PORTS, of_seed
 from simulation_support import SimulationTest
 
-RULES = {"served", "held", "leader", "ready", "copies", "entries"}
+RULES = {"served", "held", "leader", "ready", "drained", "copies", "entries"}
 
 
 class Everyday(SimulationTest):

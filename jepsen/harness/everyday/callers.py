@@ -44,7 +44,7 @@ class Client:
         while held and self._sleep_until(renewed + self._settings["ttl"] / RENEWALS_PER_TTL):
             renewed = self._elapsed()
             with self._recorded("renew"):
-                held = self._port.renew()
+                held = self._port.renew("renew-http" if self._settings["keyed_renewals"] else "")
         with self._recorded("get"):
             self._journal.record("hold", who=self._caller["port"], what=self._port.held, held=held and self._port.is_held())
 

@@ -11,7 +11,7 @@ Json = dict[str, Any]
 Violations = Iterator[tuple[Json, str]]  # an entry of the journal, and a sentence
 Span = tuple[Json, Json]                 # a node's samples before and after the load
 MAX_COPIES = 1.3  # of the log's payloads, which a follower may receive
-MAX_ENTRIES = 1.5  # in the log for each write, apart from notices
+MAX_ENTRIES = 1.5  # in the log for each write, apart from notices and a crowd's deferrals
 
 
 def check(journal: list[Json], deadline: float) -> list[Json]:
@@ -21,13 +21,17 @@ def check(journal: list[Json], deadline: float) -> list[Json]:
         kinds[entry["f"]].append(entry)
     calls, holds, probes, spans = kinds["call"], kinds["hold"], kinds["probe"], _spans(kinds["node"])
     slowest = max(map(_seconds, calls), default=0)
+    notices = sum(_is_write_under(one["prefix"], call) for one in kinds["global"] for call in calls)
+    deferrals = len(kinds["executed"])  # A crowd's writes exceed the first allowance, and arrive before any cost is known.
     return [outcome.counted_row("served", _failed_calls(calls, deadline), len(calls),
                                 f"calls succeeded, the slowest in {slowest:.1f} of {deadline:g} s"),
             outcome.counted_row("held", _losses(holds), len(holds), "renewed leases and locks stayed"),
             outcome.counted_row("leader", _leader_changes(spans), len(spans), "members kept their leader and term"),
             outcome.counted_row("ready", _failed_probes(probes), len(probes), "probes found the leader ready"),
+            outcome.counted_row("drained", _leaks(kinds["pool"]), len(kinds["pool"]), "members freed their callers' memory"),
+            *([_answered_row(kinds["executed"], calls)] if kinds["executed"] else []),
             _copies_row(spans),
-            _entries_row(spans, notices=sum(_is_write_under(one["prefix"], call) for one in kinds["global"] for call in calls))]
+            _entries_row(spans, planned=notices + deferrals)]
 
 
 def _is_write_under(prefix: str, call: Json) -> bool:
@@ -50,7 +54,7 @@ def _failed_calls(calls: list[Json], deadline: float) -> Violations:
         if call["error"] or _seconds(call) > deadline:
             name = f"{call['call']} {call['key']}".strip()
             reason = call["error"] or f"the reply missed the deadline of {deadline:g} s"
-            yield call, f"{name} on the {call['who']} port failed after {_seconds(call):.1f} s: {reason}"
+            yield call, f"{name} over {call['who']} failed after {_seconds(call):.1f} s: {reason}"
 
 
 def _losses(holds: list[Json]) -> Violations:
@@ -61,6 +65,18 @@ def _failed_probes(probes: list[Json]) -> Violations:
     return ((probe, f"node {probe['node']} was not ready: {probe['error']}") for probe in probes if probe["error"])
 
 
+def _leaks(samples: list[Json]) -> Violations:
+    return ((sample, f"node {sample['node']} still held {size:,} bytes for {purpose} after the callers had gone")
+            for sample in samples for purpose, size in sample["left"].items())
+
+
+def _answered_row(writes: list[Json], calls: list[Json]) -> Json:
+    answers = collections.Counter(call["key"] for call in calls if not call["error"] and not call.get("declined"))
+    unequal = ((write, f"{write['key']} was written {write['count']} time(s), and answered {answers[write['key']]} time(s)")
+               for write in writes if write["count"] != answers[write["key"]])
+    return outcome.counted_row("answered", unequal, len(writes), "writes were executed as often as they were answered")
+
+
 def _leader_changes(spans: list[Span]) -> Violations:
     for before, after in spans:
         if (before["leader"], before["term"]) != (after["leader"], after["term"]):
@@ -68,11 +84,11 @@ def _leader_changes(spans: list[Span]) -> Violations:
                           f"to leader {after['leader']} in term {after['term']}")
 
 
-def _entries_row(spans: list[Span], notices: int) -> Json:
+def _entries_row(spans: list[Span], planned: int) -> Json:
     """The leader counts the writes, because the journal lacks those of `register` and the libraries' keep-alives."""
-    counts = [(after, after["last_index"] - before["last_index"] - notices, after["writes"] - before["writes"])
+    counts = [(after, after["last_index"] - before["last_index"] - planned, after["writes"] - before["writes"])
               for before, after in spans if before["leader"] == before["node"] and after["writes"] > before["writes"]]
-    excess = ((sample, f"{writes:,.0f} writes took {entries:,} log entries apart from notices, or {entries / writes:.2f} each")
+    excess = ((sample, f"{writes:,.0f} writes took {entries:,} log entries besides planned ones, or {entries / writes:.2f} each")
               for sample, entries, writes in counts if entries > MAX_ENTRIES * writes)
     most = max((entries / writes for _, entries, writes in counts), default=0)
     return outcome.counted_row("entries", excess, round(sum(writes for _, _, writes in counts)),

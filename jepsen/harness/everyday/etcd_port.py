@@ -48,7 +48,8 @@ class EtcdPort:
         self._lease = self._connect().call("LeaseGrant", TTL=ttl).ID
         self._lock_key = self._connect().call("Lock", name="held/etcd", lease=self._lease).key
 
-    def renew(self) -> bool:
+    def renew(self, idempotency_key: str) -> bool:
+        """The etcd API has no idempotency keys."""
         return bool(self._connect().call("LeaseKeepAlive", ID=self._lease).TTL > 0)
 
     def is_held(self) -> bool:

@@ -1,15 +1,13 @@
 """The operations on the HTTP port."""
 
-import contextlib
 import http.client
-import io
 import json
 import socket
 import threading
 from collections.abc import Iterator
-from typing import cast
 
 from harness.everyday.hidden import Stock
+from harness.everyday.pipeline import Pipeline
 from harness.everyday.port import value_of
 from harness.everyday.script import Call
 
@@ -36,33 +34,14 @@ def _body(call: Call) -> bytes:
     return json.dumps(bodies[call.operation]).encode()
 
 
-class _Connection(io.BufferedReader):
-    """Lets consecutive HTTPResponse objects share one buffer, which may already hold the next reply."""
-
-    def __init__(self, address: tuple[str, int], timeout: float) -> None:
-        self.socket = socket.create_connection(address, timeout)
-        super().__init__(socket.SocketIO(self.socket, "rb"))
-
-    def makefile(self, _mode: str) -> "_Connection":
-        return self
-
-    def close(self) -> None:
-        """Each response calls this at its end."""
-
-    def send(self, data: bytes) -> None:
-        with contextlib.suppress(OSError):  # receive() then fails, and may have the node's reason.
-            self.socket.sendall(data)
-
-    def receive(self) -> bytes | None:
-        """Returns None if the key or lease does not exist."""
-        response = http.client.HTTPResponse(cast(socket.socket, self))
-        response.begin()
-        body = response.read()
-        if response.status == http.client.NOT_FOUND and json.loads(body)["error"]["code"] in ABSENT:
-            return None
-        if response.status >= http.client.MULTIPLE_CHOICES:
-            raise http.client.HTTPException(f"status {response.status}: {body.decode(errors='replace').strip()}")
-        return body
+def _receive(connection: Pipeline) -> bytes | None:
+    """Returns None if the key or lease does not exist."""
+    status, body = connection.receive()
+    if status == http.client.NOT_FOUND and json.loads(body)["error"]["code"] in ABSENT:
+        return None
+    if status >= http.client.MULTIPLE_CHOICES:
+        raise http.client.HTTPException(f"status {status}: {body.decode(errors='replace').strip()}")
+    return body
 
 
 class HttpPort:
@@ -70,18 +49,20 @@ class HttpPort:
 
     def __init__(self, address: tuple[str, int], deadline: int) -> None:
         self._address, self._deadline = address, deadline
-        self._connection: _Connection | None = None
+        self._connection: Pipeline | None = None
         self._lease = ""
 
     def exchange(self, calls: list[Call]) -> Iterator[None]:
+        def send(part: list[Call]) -> None:
+            for call in part:
+                self._send(connection, ROUTES[call.operation].format(call.key), _body(call), call.idempotency_key)
+
         connection = self._connect()
-        first, *others = [self._request(ROUTES[call.operation].format(call.key), _body(call), call.idempotency_key)
-                          for call in calls]
-        connection.send(first)
-        if others:  # The node reads them only while this thread reads the replies.
-            threading.Thread(target=lambda: list(map(connection.send, others)), daemon=True).start()
+        send(calls[:1])
+        if calls[1:]:  # The node reads them only while this thread reads the replies.
+            threading.Thread(target=send, args=(calls[1:],), daemon=True).start()
         for _ in calls:
-            connection.receive()
+            _receive(connection)
             yield
 
     def store(self, key: str, stock: Stock) -> None:
@@ -95,8 +76,8 @@ class HttpPort:
         self._lease = json.loads(self._call("POST /v1/leases", b'{"ttl_ms": %d}' % (ttl * 1000)) or b"")["lease"]
         self._call(f"PUT {LEASED_KEY}?lease={self._lease}")
 
-    def renew(self) -> bool:
-        return self._call(f"PATCH /v1/leases/{self._lease}") is not None
+    def renew(self, idempotency_key: str) -> bool:
+        return self._call(f"PATCH /v1/leases/{self._lease}", idempotency_key=idempotency_key) is not None
 
     def is_held(self) -> bool:
         return self._call(f"GET {LEASED_KEY}") is not None
@@ -106,18 +87,16 @@ class HttpPort:
             self._connection.socket.close()
         self._connection = None
 
-    def _connect(self) -> _Connection:
+    def _connect(self) -> Pipeline:
         # The longer timeout lets the node's own error arrive.
-        self._connection = self._connection or _Connection(self._address, 2 * self._deadline)
+        self._connection = self._connection or Pipeline(socket.create_connection(self._address, 2 * self._deadline))
         return self._connection
 
-    def _request(self, route: str, body: bytes, idempotency_key: str = "") -> bytes:
-        optional = f"Idempotency-Key: {idempotency_key}\r\n" if idempotency_key else ""
-        return (f"{route}{'&' if '?' in route else '?'}deadline={self._deadline}s HTTP/1.1\r\n"
-                f"Host: {self._address[0]}\r\nContent-Type: application/json\r\n{optional}"
-                f"Content-Length: {len(body)}\r\n\r\n").encode() + body
+    def _send(self, connection: Pipeline, route: str, body: bytes, idempotency_key: str) -> None:
+        connection.send(f"{route}{'&' if '?' in route else '?'}deadline={self._deadline}s", body,
+                        {"Idempotency-Key": idempotency_key})
 
-    def _call(self, route: str, body: bytes = b"") -> bytes | None:
+    def _call(self, route: str, body: bytes = b"", idempotency_key: str = "") -> bytes | None:
         connection = self._connect()
-        connection.send(self._request(route, body))
-        return connection.receive()
+        self._send(connection, route, body, idempotency_key)
+        return _receive(connection)

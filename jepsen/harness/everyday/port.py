@@ -27,8 +27,8 @@ class Port(Protocol):
     def acquire(self, ttl: int) -> None:
         """Grants a lease, and attaches a key to it."""
 
-    def renew(self) -> bool:
-        """Returns false if the lease has ended."""
+    def renew(self, idempotency_key: str) -> bool:
+        """Returns false if the lease has ended. The key may be empty."""
 
     def is_held(self) -> bool:
         """Whether the key still exists."""

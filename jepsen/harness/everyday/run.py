@@ -13,9 +13,11 @@ from pathlib import Path
 import simulated
 from cluster import Cluster, ClusterError, Node, wait_until
 from harness import Setting, outcome
-from harness.everyday import checker, scenario as scenarios, script
+from harness.everyday import checker, pool, scenario as scenarios, script
 from harness.everyday.callers import FAILURES
 from harness.everyday.checker import Json
+from harness.everyday.crowd import data
+from harness.everyday.crowd.load import Crowd
 from harness.everyday.hidden import Stock
 from harness.everyday.http_port import HttpPort
 from harness.everyday.scenario import ETCD, GLOBAL_FOLDER, HTTP, NATIVE
@@ -31,8 +33,8 @@ PROBE_INTERVAL = 1     # seconds between two probes of the leader's readiness
 SEGMENT_SIZE = "4MiB"  # Filling segments of the default size with zeros would take an eighth of the CPU time.
 ENTRY_BYTES = re.compile(r'^quorate_peer_entry_bytes_total\{direction="(\w+)"\} (\S+)', re.MULTILINE)
 WRITES = re.compile(r'^quorate_request_duration_seconds_count\{[^}]*level="commit"[^}]*\} (\S+)', re.MULTILINE)
-PROGRAMS = {(NATIVE,): [str(BIN / "quorate-callers")],
-            (HTTP, ETCD): [sys.executable, "-B", "-S", "-m", "harness.everyday.callers"]}
+PYTHON = [sys.executable, "-B", "-S", "-m"]
+PROGRAMS = {(NATIVE,): [str(BIN / "quorate-callers")], (HTTP, ETCD): [*PYTHON, "harness.everyday.callers"]}
 
 
 def prepare(plan: Plan, cluster: Cluster) -> list[str]:
@@ -42,6 +44,8 @@ def prepare(plan: Plan, cluster: Cluster) -> list[str]:
         cluster.serve_etcd()
     for node in cluster:
         node.flags += ["--election-timeout", f"{scenario.election_timeout_ms}ms", "--segment-bytes", SEGMENT_SIZE]
+        for flag, size in ("--memory", scenario.memory), ("--max-database-bytes", scenario.max_database_bytes):
+            node.flags += [flag, str(size)] if size else []
         node.binary = (cluster.older or BIN) / "quorated"
     links = {(CALLERS_MACHINE, node.id): scenario.client_link for node in cluster}
     for (a, one), (b, other) in itertools.combinations(enumerate(scenario.member_links, 1), 2):
@@ -68,6 +72,8 @@ class Run:
         self._feature_version = self._await_feature_version()
         if self._scenario.history_prefix is not None:
             self._cluster.enable_history(self._scenario.history_prefix)
+        if self._scenario.crowd:
+            data.store(self._scenario.crowd, self._cluster.leader().etcd_address)
         self._store_stock()
         if self._scenario.global_share and self._feature_version >= script.GLOBAL_VERSION:
             self._add_global_prefix()
@@ -84,10 +90,13 @@ class Run:
     def start(self) -> None:
         self._sample_nodes()
         common = {"origin_us": self._recording.origin_us, "start_us": self._recording.now_us(), "seconds": self._plan.seconds,
-                  "deadline": self._scenario.deadline, "ttl": self._scenario.ttl}
+                  "deadline": self._scenario.deadline, "ttl": self._scenario.ttl,
+                  "keyed_renewals": self._scenario.keyed_renewals and self._feature_version >= script.IDEMPOTENCY_VERSION}
         for ports, command in PROGRAMS.items():
             callers = [self._addressed(one) for one in self._callers if one.port in ports]
             self._spawn(ports[0], command, common | {"callers": callers})
+        if self._scenario.crowd:
+            self._start_crowd(self._scenario.crowd, common)
         self._prober.start()
 
     def conclude(self) -> list[Json]:
@@ -99,6 +108,9 @@ class Run:
         with contextlib.suppress(ClusterError):  # The final verification reports a follower that stays behind.
             self._await_followers()
         self._sample_nodes()
+        self._sample_pools()
+        if self._scenario.crowd:
+            self._count_executions(self._scenario.crowd)
         return checker.check(read_lines(self._journal.path), self._scenario.deadline) + [
             outcome.row("clients", "unknown", f"the {log.stem} callers did not finish: {log.read_text(errors='replace')[-2000:]}")
             for log, process in self._processes.items() if process.returncode != 0]
@@ -133,6 +145,13 @@ class Run:
                                "root": self._scenario.root if caller.port == ETCD else "",  # which that port adds to each key
                                "calls": [call.at_version(self._feature_version) for call in caller.calls]}
 
+    def _start_crowd(self, crowd: Crowd, common: Json) -> None:
+        leader = self._cluster.leader()
+        node = next(node for node in self._cluster if (node is leader) == self._scenario.crowd_at_leader)
+        self._spawn("crowd", [*PYTHON, "harness.everyday.crowd.readers"],
+                    common | {"crowd": crowd.at_version(self._feature_version),
+                              "addresses": (node.host, node.client_port, node.http_port, node.etcd_port)})
+
     def _spawn(self, name: str, command: list[str], settings: Json) -> None:
         source, log = self._cluster.directory / f"{name}.json", self._cluster.directory / f"{name}.log"
         source.write_text(json.dumps(settings), encoding="utf-8")
@@ -153,6 +172,16 @@ class Run:
             counters = {direction: float(value) for direction, value in ENTRY_BYTES.findall(metrics)}
             self._record("node", node, term=status.get("term"), leader=status.get("leader"),
                          last_index=status.get("last_index", 0), writes=sum(map(float, WRITES.findall(metrics))), **counters)
+
+    def _sample_pools(self) -> None:
+        for node in self._cluster:
+            if node.running:
+                self._record("pool", node, left=pool.left_after_draining(node))
+
+    def _count_executions(self, crowd: Crowd) -> None:
+        leader = self._cluster.leader()
+        for key, count in data.executions(crowd, leader.etcd_address).items():
+            self._record("executed", leader, key=key, count=count)
 
     def _probe_readiness(self) -> None:
         """A follower is rightly unready while a burst leaves it more than two seconds behind the majority."""

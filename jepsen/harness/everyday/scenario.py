@@ -6,6 +6,7 @@ from dataclasses import dataclass, replace
 from typing import NamedTuple
 
 from harness.everyday import hidden
+from harness.everyday.crowd import load
 from net.profile import DEFAULT_ELECTION_TIMEOUT_MS, ELECTION_ROUND_TRIPS
 from wire import MAX_VALUE_BYTES
 
@@ -52,6 +53,8 @@ SMALL_BURST_BYTES = 1_200_000  # fits a burst of medium values, and keeps the de
 MIN_WINDOW, MAX_WINDOW = 64 << 10, 4 << 20  # of TCP, as on Linux
 DEFAULT_DEADLINE, DEFAULT_LOCK_TTL = 2, 10  # of the client library
 LOCAL_COMMIT_MS = 10  # bounds the simulated fsyncs and latencies of a commit
+SEEDS_PER_CROWD = 4   # Every multiple of this seed has a crowd.
+SMALL_DATABASE_BYTES = 32 << 20  # holds the data of a crowd without takes, but not its results
 
 
 class Link(NamedTuple):
@@ -95,6 +98,11 @@ class Scenario:
     global_share: float = 0             # of the calls
     global_wait_ms: int = 0
     idempotent_share: float = 0         # of the native and HTTP writes
+    keyed_renewals: bool = False        # Native and HTTP keep-alives repeat one idempotency key.
+    memory: int = 0                     # --memory, or 0 for the default
+    max_database_bytes: int = 0         # 0 for no limit
+    crowd: load.Crowd | None = None
+    crowd_at_leader: bool = False       # A follower forwards only the writes of its gateways.
 
     @property
     def members(self) -> int:
@@ -118,6 +126,8 @@ class Scenario:
     @property
     def tcp_window(self) -> int:
         """The simulation has no congestion control. A smaller window would leave links idle, and a larger one only queues."""
+        if self.crowd:
+            return load.TCP_WINDOW
         product = self.capacity * worst(self.client_link, *self.member_links).round_trip_ms // 1000
         return min(max(product, MIN_WINDOW), MAX_WINDOW)
 
@@ -149,8 +159,9 @@ class Scenario:
     def deadline(self) -> int:
         """The default, plus three times what the links need for a burst and for the stream's largest value before it.
 
-        A global write's delay counts thrice too, because the largest range is deleted in up to three steps."""
-        transfer = (self.burst_bytes + self.largest_value) / self.capacity
+        A global write's delay counts thrice too, because the largest range is deleted in up to three steps.
+        So does the time in which a crowd reads its replies."""
+        transfer = (self.burst_bytes + self.largest_value) / self.capacity + (self.crowd.seconds if self.crowd else 0)
         return DEFAULT_DEADLINE + math.ceil(3 * (transfer + self.write_latency + self.global_delay))
 
     @property
@@ -170,15 +181,19 @@ class Scenario:
                 f"values of {self.sizes[0]}, {self.sizes[1]} and ({self.large_share:.0%}) {self.sizes[2]} bytes",
                 f"a stream of up to {self.stream_rate} calls a second and {self.stream_share:.0%} of the narrowest link; "
                 f"bursts of up to {self.burst_bytes:,} bytes; deadlines of {self.deadline} s; TTLs of {self.ttl} s",
-                *self._describe_writes()]
+                *self._describe_options()]
 
-    def _describe_writes(self) -> list[str]:
+    def _describe_options(self) -> list[str]:
         parts = ((self.service_port, f"a busy service with {self.service_depth} calls in flight on the {self.service_port} port"),
                  (self.hidden_kinds, f"hidden work ({', '.join(self.hidden_kinds)}) in up to {self.stream_hidden_share:.0%} "
                                      f"of the stream and {self.burst_hidden_share:.0%} of a burst, "
                                      f"with documents of {self.document_size} bytes"),
                  (self.global_share, f"{self.global_share:.0%} global keys with a wait of {self.global_wait_ms} ms"),
-                 (self.idempotent_share, f"idempotency keys on {self.idempotent_share:.0%} of the writes"))
+                 (self.idempotent_share, f"idempotency keys on {self.idempotent_share:.0%} of the writes"),
+                 (self.keyed_renewals, "idempotency keys on keep-alives"),
+                 (self.memory, f"--memory {self.memory >> 20}MiB"),
+                 (self.max_database_bytes, f"--max-database-bytes {self.max_database_bytes >> 20}MiB"),
+                 (self.crowd, f"at {'the leader' if self.crowd_at_leader else 'a follower'}, {self.crowd}"))
         return [text for chosen, text in parts if chosen]
 
 
@@ -195,7 +210,25 @@ def of_seed(seed: int, above_ceiling: bool = False) -> Scenario:
         idempotent_share=chance.choice((0, 0, 0.1, 1)))
     if above_ceiling:
         return _above_ceiling(_with_service(scenario, chance), chance)
+    limits = random.Random(f"{seed}/limits")
+    scenario = replace(scenario, keyed_renewals=limits.random() < 0.2, memory=limits.choice((0, 0, load.SMALLEST_MEMORY)))
+    if seed % SEEDS_PER_CROWD == 0:
+        return _with_crowd(scenario, limits)
     return _with_service(scenario, chance) if chance.random() < 0.5 else scenario
+
+
+def _with_crowd(scenario: Scenario, chance: random.Random) -> Scenario:
+    """The links are fast, so that the readers are the bottleneck. A light stream of small calls lasts for the whole round."""
+    crowd, link = load.choose(chance), Link(1000, chance.choice((0, 2)))
+    takes = any(reply == load.TAKE for _, reply in crowd.cells)
+    at_leader = chance.random() < 0.4 or any(transport == load.NATIVE for transport, _ in crowd.cells)
+    return replace(scenario, crowd=crowd, crowd_at_leader=at_leader, memory=load.SMALLEST_MEMORY,
+                   max_database_bytes=0 if takes else SMALL_DATABASE_BYTES, member_links=(link,) * 3, client_link=link,
+                   history_prefix="", callers=6, stream_rate=20, large_share=0, sizes=(*scenario.sizes[:2], scenario.sizes[1]),
+                   burst_seconds=SMALL_BURST_BYTES / link.bytes_per_second,
+                   hidden_kinds=(), stream_hidden_share=0, burst_hidden_share=0,
+                   # Without users, all callers share the limit on stored results.
+                   idempotent_share=0 if crowd.keyed else scenario.idempotent_share)
 
 
 def _with_service(scenario: Scenario, chance: random.Random) -> Scenario:

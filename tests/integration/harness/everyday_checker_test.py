@@ -4,7 +4,8 @@ import collections
 import unittest
 
 from harness import HarnessError, plan as plans
-from harness.everyday import checker, hidden, scenario as scenarios, script
+from harness.everyday import checker, hidden, pool, scenario as scenarios, script
+from harness.everyday.crowd import load
 from harness.simulation import search
 from wire import MAX_VALUE_BYTES
 
@@ -23,9 +24,12 @@ def journal(**changes):
                "call": {"f": "call", "who": "http", "call": "put", "key": "k", "invoked": SECOND, "error": ""},
                "hold": {"f": "hold", "who": "native", "what": "lock", "held": True},
                "probe": {"f": "probe", "node": 2, "error": ""},
+               "pool": {"f": "pool", "node": 2, "left": {}},
+               "slow": {"f": "call", "who": "json", "call": "fetch", "key": "crowd/1", "invoked": SECOND, "error": ""},
+               "executed": {"f": "executed", "key": "crowd/1", "count": 1},
                "prefix": {"f": "global", "prefix": "global/"},
                "announced": {"f": "call", "who": "etcd", "call": "put", "key": "global/k", "invoked": SECOND, "error": ""},
-               "leader": sample(1, 0, 1500, last_index=161, writes=105), "follower": sample(2, 10_300, 1500)}
+               "leader": sample(1, 0, 1500, last_index=162, writes=105), "follower": sample(2, 10_300, 1500)}
     return [{"at": (1 + DEADLINE) * SECOND, **entry, **changes.get(name, {})} for name, entry in entries.items()]
 
 
@@ -41,15 +45,32 @@ class Rules(unittest.TestCase):
         for rule, changes in (("served", {"call": {"error": "status 503"}}), ("served", {"call": {"invoked": SECOND - 1}}),
                               ("held", {"hold": {"held": False}}), ("ready", {"probe": {"error": "status 503"}}),
                               ("leader", {"follower": {"leader": 0}}), ("leader", {"leader": {"term": 3}}),
-                              ("entries", {"leader": {"last_index": 162}}), ("entries", {"leader": {"writes": 104}}),
+                              ("entries", {"leader": {"last_index": 163}}), ("entries", {"leader": {"writes": 104}}),
                               ("entries", {"announced": {"call": "get"}}), ("entries", {"prefix": {"prefix": "other/"}}),
+                              ("answered", {"executed": {"count": 2}}), ("answered", {"executed": {"count": 0}}),
+                              ("answered", {"slow": {"declined": True}}), ("drained", {"pool": {"left": {"reserve": 1}}}),
                               ("copies", {"follower": {"received": 10_301}}),
                               ("copies", {"follower": {"received": 20_000, "appended": 500}})):
             with self.subTest(changes):
                 self.assertEqual(not_valid(journal(**changes)), {rule: False})
 
+    def test_a_failed_write_must_have_no_effect(self):
+        self.assertEqual(not_valid(journal(slow={"error": "cut off"})), {"served": False, "answered": False})
+        self.assertEqual(not_valid(journal(slow={"declined": True}, executed={"count": 0})), {})
+
+    def test_only_connections_and_gateway_clients_may_keep_memory(self):
+        def left(kibibytes):
+            lines = [f'quorate_memory_bytes{{purpose="{purpose}"}} {size << 10}' for purpose, size in kibibytes.items()]
+            return pool.unexplained("\n".join(["", "quorate_connections 1", "quorate_http_connections 1", *lines]))
+
+        idle = {"native_clients": 8, "http_clients": 144, "etcd_clients": 256, "reserve": 0}
+        self.assertEqual(left(idle), {})
+        for purpose, size in idle.items():
+            self.assertEqual(left(idle | {purpose: size + 2}), {purpose: 2048})
+            self.assertEqual(set(left(idle | {purpose: size + 1024})), {purpose})
+
     def test_a_rule_without_evidence_is_unknown(self):
-        self.assertEqual(not_valid([]), dict.fromkeys(("served", "held", "leader", "ready", "entries"), "unknown"))
+        self.assertEqual(not_valid([]), dict.fromkeys(("served", "held", "leader", "ready", "drained", "entries"), "unknown"))
         self.assertEqual(not_valid(journal(follower={"received": 9000})), {"copies": "unknown"})
 
     def test_copies_are_not_checked_on_a_release_without_the_metric(self):
@@ -113,6 +134,13 @@ class Loads(unittest.TestCase):
             for call in (call for call in calls if call.stock):
                 self.assertEqual(stock.pop(call.key) if call.operation in consuming else stock[call.key], call.stock)
         self.assertEqual(seen, {kind.operation for kind in hidden.KINDS.values()})
+
+    def test_crowds_have_every_transport_and_reply(self):
+        crowded = [one for one in map(scenarios.of_seed, range(1, 501)) if one.crowd]
+        self.assertEqual({cell for one in crowded for cell in one.crowd.cells}, set(load.CELLS))
+        self.assertEqual({transport for one in crowded for transport, reply in one.crowd.cells
+                          if one.crowd.compacts and reply in load.WRITES}, set(load.TRANSPORTS))
+        self.assertEqual({0 < one.max_database_bytes < load.TOTAL_BYTES for one in crowded if one.crowd.keyed}, {True})
 
     def test_a_release_gets_only_the_features_that_it_has(self):
         call = script.Call(0, "local-get", "k", 0, "key")

@@ -89,6 +89,8 @@ RECORDED = {
     "no-directory-sync": ("A node exited unexpectedly", "availability: nodes:"),
     "resend-on-silence": ("A follower received the same entries", "served: copies:"),
     "no-carry-over": ("Writes entered the log repeatedly", "served: entries:"),
+    "dropped-reply": ("The executed writes differ", "served: answered:"),
+    "lost-wake-up": ("Calls of an ordinary load failed", "served:"),
     "watcher-stays": ("A watcher fell behind", "liveness:"),
     "lock-barging": ("A waiting client was overtaken", "fairness:"),
     "lock-unguarded": ("A former holder's write", "fencing:"),
