@@ -59,7 +59,7 @@ quorate_library(quorate_server
   protocol/required_feature.cc protocol/scan_page_writer.cc protocol/session_memory.cc
   protocol/stages.cc protocol/command_traits.cc protocol/command_validation.cc protocol/known_fields.cc
   protocol/database_growth.cc protocol/leader_validation.cc protocol/write_errors.cc
-  rpc/past_reads.cc rpc/record_lookup.cc service/history_handler.cc service/lease_handler.cc
+  rpc/kept_views.cc rpc/past_reads.cc rpc/record_lookup.cc service/history_handler.cc service/lease_handler.cc
   rpc/read_executor.cc rpc/read_scheduler.cc rpc/request_memory.cc rpc/request_tracker.cc rpc/responder.cc
   rpc/conflict_index.cc rpc/footprint.cc
   rpc/heavy_senders.cc rpc/held_renewals.cc rpc/notice_gate.cc rpc/shared_senders.cc rpc/write_demand.cc rpc/write_pacer.cc rpc/write_proposer.cc rpc/write_scheduler.cc

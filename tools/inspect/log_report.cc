@@ -181,6 +181,7 @@ void AddCommand(Json& json, std::string_view data) {
     json["session"] = command.session().id();
     json["seq"] = command.session().seq();
   }
+  if (command.max_result_bytes() != 0) json["max_result_bytes"] = command.max_result_bytes();
   if (command.notice() != 0) json["notice"] = command.notice();
   if (command.has_opening()) json["opens_session"] = true;
   if (command.has_idempotency()) AddKey(json, "idempotency_key", command.idempotency().key());

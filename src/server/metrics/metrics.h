@@ -134,6 +134,7 @@ struct Metrics {
   EtcdMetrics etcd{};           // copied from the thread of the etcd port
 
   void CountRejection(const wire::Error& error) {
+    if (error.cause() == wire::CAUSE_RESULT_LIMIT) return;  // the gateway repeats the write
     ++refusals[static_cast<std::size_t>(error.code())];
     if (const auto cause = CauseOf(error)) rejections.Count(*cause, error.message());
   }

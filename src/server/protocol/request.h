@@ -119,6 +119,9 @@ struct Request {
   bool observes_keys = false;  // it asks for a document that the permissions of keys protect
   std::string request_id;      // chosen by the client, for logs
   std::uint64_t seq = 0;       // the sequence number of a write in a session
+  // These two are for writes, as in wire::RequestHeader.
+  std::uint64_t max_result_bytes = 0;
+  bool keeps_view = false;
   // For logs and traces.
   wire::TraceContext trace;  // the client's trace context, if it sent one
   KeyPrefix key;             // the first key of the request

@@ -41,6 +41,14 @@ wire::Error ResultTooLargeError(std::uint64_t bytes, const Request& request) {
       OverLimit{bytes, limit});
 }
 
+wire::Error ResultLimitError(std::uint64_t bytes, const Request& request) {
+  return MakeError(wire::TOO_LARGE, wire::CAUSE_RESULT_LIMIT,
+                   fmt::format("the result has {} bytes, and the request allows {}. This attempt "
+                               "made no changes: send a new write with a higher max_result_bytes",
+                               bytes, request.max_result_bytes),
+                   OverLimit{bytes, request.max_result_bytes});
+}
+
 // The permissions for leases and compaction depend on the state, so admission cannot check them.
 wire::Error WriteDeniedError(const Request& request) {
   switch (request.operation->command) {
@@ -178,6 +186,8 @@ wire::Error WriteError(const storage::Applied& applied, const Request& request,
           OverLimit{number, wire::kMaxValueBytes});
     case Outcome::kResultTooLarge:
       return ResultTooLargeError(number, request);
+    case Outcome::kResultLimit:
+      return ResultLimitError(number, request);
     case Outcome::kTooMuchVisited:
       return MakeError(wire::TOO_LARGE,
                        fmt::format("the transaction would visit more than {} keys or {} bytes. No "

@@ -1,5 +1,6 @@
 #include "src/server/rpc/record_lookup.h"
 
+#include <string>
 #include <utility>
 
 #include "storage/state/counting_state.h"
@@ -63,19 +64,20 @@ bool RecordLookup::OpenView(const std::shared_ptr<const storage::StateMachine>& 
 bool RecordLookup::ReadFromView(std::string_view key, std::optional<storage::Record>& record) {
   const bool covered = view_->history.Covers(key);
   ++work.lookups;
-  const storage::CountingState state(*view_->view, work);
   if (!reads_past()) {
-    auto current = state.Get(key);
+    auto current = storage::CountingState(*view_->view, work).Get(key);
     if (!Succeeded(current)) return false;
     record = std::move(*current);
     if (record && record->MayExpire()) locality = storage::Locality::kMayExpire;
     if (record) KeepReportedHead(*record, covered);
     return true;
   }
-  if (auto valid = ValidatePastRead(view_->history, covered, as_of_); !valid) {
+  auto valid = ValidatePastRead(view_->history, covered, as_of_);
+  if (!valid && (kept_ == nullptr || !kept_->CanRead(key, std::string(key) + '\0', as_of_))) {
     rejection_ = std::make_unique<wire::Error>(std::move(valid.error()));
     return false;
   }
+  const storage::CountingState state(valid ? *view_->view : *kept_->view, work);
   auto past = expects_changes_ ? storage::GetChangedAsOf(state, key, as_of_)
                                : storage::GetAsOf(state, key, as_of_);
   if (!Succeeded(past)) return false;

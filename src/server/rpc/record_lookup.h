@@ -5,7 +5,9 @@
 #include <memory>
 #include <optional>
 #include <string_view>
+#include <utility>
 
+#include "src/server/rpc/kept_views.h"
 #include "src/server/rpc/past_reads.h"
 #include "src/server/rpc/read_executor.h"
 #include "storage/state/state_machine.h"
@@ -16,8 +18,9 @@ namespace quorate::server {
 // caller must try again with a view. The records have the heads that replies report.
 class RecordLookup : public Lookup {
  protected:
-  // An `as_of` of 0 reads the current state.
-  explicit RecordLookup(raft::Index as_of) : as_of_(as_of) {}
+  // An `as_of` of 0 reads the current state. `kept` is read if history no longer has that index.
+  explicit RecordLookup(raft::Index as_of, std::shared_ptr<const KeptView> kept = nullptr)
+      : as_of_(as_of), kept_(std::move(kept)) {}
 
   // Sets `at`. A past version is found only if it is in memory, whatever `cost` is.
   bool ReadWithoutView(const storage::StateMachine& state, std::string_view key,
@@ -41,6 +44,7 @@ class RecordLookup : public Lookup {
   void CountRecord(std::string_view key, const std::optional<storage::Record>& record);
 
   raft::Index as_of_;
+  std::shared_ptr<const KeptView> kept_;
   // A key was newer than the index. Further current records are then not read in advance, because
   // nothing limits the size of those that are of no use.
   bool expects_changes_ = false;

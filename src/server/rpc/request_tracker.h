@@ -6,6 +6,8 @@
 //   read_executor.h     runs reads in memory or on the read worker
 //   read_scheduler.h    shares the read worker between users
 //   past_reads.h        the checks and views for reads of keys that have history
+//   kept_views.h        the views from which gateways read the large results of their writes
+//   expected_repeats.h  the allowances of writes that gateways will repeat
 //   record_lookup.h     reads single keys, at the current or an earlier index
 //   write_proposer.h    takes validated writes to the log, and proposes deferred ones again
 //   notice_gate.h       holds the writes of global keys until their notices are old enough

@@ -21,6 +21,7 @@ struct WriteDemand {
   bool has_range = false;
   // The write uses its chain's balance only while the chain has reserved no more than this.
   std::uint64_t max_reserved = UINT64_MAX;
+  bool exceeded = false;  // an earlier attempt needed more than its allowance
 };
 
 // `enforced` is false below raft::feature::kAllowances. The whole cost is then a fixed estimate.

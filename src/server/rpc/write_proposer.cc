@@ -124,6 +124,7 @@ void WriteProposer::Add(PendingRequest& pending, const wire::Command& command,
     return Propose(pending, command, encoded, {});
   }
   demand.max_reserved = MaxReservedFor(command, *client.memory);
+  if (!keep_alive) repeats_.RaiseDemand(pending.request, demand);
   pending.scheduled = std::make_unique<ScheduledWrite>();
   ScheduledWrite& write = *pending.scheduled;
   write.command = encoded;
@@ -289,7 +290,12 @@ void WriteProposer::Propose(PendingRequest& pending, const wire::Command& comman
   if (pending.scheduled != nullptr) {
     AppendNumberField(entry_, wire::Command::kNoticeFieldNumber, pending.scheduled->notice);
   }
+  if (deps_.replica.core().configuration().feature_version >= raft::feature::kCompleteReplies) {
+    AppendNumberField(entry_, wire::Command::kMaxResultBytesFieldNumber,
+                      pending.request.max_result_bytes);
+  }
   if (!entry_.empty()) encoded = entry_.insert(0, encoded);
+  if (command.has_change_history()) last_history_change_ = BootTime();
   if (command.has_change_access() && deps_.authorizer.is_leader()) proposed_access_ = true;
   const bool by_user =
       deps_.replica.disk().database_full() && deps_.authorizer.enforced_access() != nullptr;
@@ -327,6 +333,11 @@ bool WriteProposer::OnAttempt(std::uint64_t ticket, const storage::Applied& appl
     if (const std::string* const user = scheduler_.UserOf(ticket)) {
       deps_.authorizer.Charge(*user, bytes - paid);
     }
+  }
+  if (applied.outcome == storage::Outcome::kResultLimit && pending != nullptr &&
+      pending->scheduled != nullptr && pending->scheduled->deferred) {
+    // A surcharge may have given the attempt far more than the twofold margin that it needs.
+    repeats_.Add(pending->request, std::min(scheduler_.AllowanceOf(ticket), 2 * used.read));
   }
   if (applied.outcome != storage::Outcome::kDeferred) {
     scheduler_.Finish(ticket, used, now);

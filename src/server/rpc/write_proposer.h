@@ -12,6 +12,7 @@
 
 #include "client/proto/wire.pb.h"
 #include "raft/types.h"
+#include "src/server/rpc/expected_repeats.h"
 #include "src/server/rpc/notice_gate.h"
 #include "src/server/rpc/shared_senders.h"
 #include "src/server/rpc/write_pacer.h"
@@ -50,6 +51,8 @@ class WriteProposer {
   raft::Time NextDeadline() const { return std::min(next_poll_, gate_.NextDeadline()); }
 
   std::vector<Renewal> HeldRenewals() const;
+  // When this node last proposed a change of the history's settings.
+  raft::Time last_history_change() const { return last_history_change_; }
   std::size_t queued() const { return scheduler_.queued() + gate_.size(); }
 
  private:
@@ -72,6 +75,8 @@ class WriteProposer {
   WriteScheduler scheduler_;
   WritePacer pacer_;
   SharedSenders shared_senders_;
+  ExpectedRepeats repeats_;
+  raft::Time last_history_change_{0};
   // These two buffers are reused to avoid allocations.
   wire::Command queued_command_;
   std::string entry_;

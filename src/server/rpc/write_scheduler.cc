@@ -90,6 +90,13 @@ WriteScheduler::Expense WriteScheduler::ExpenseOf(Ticket ticket) const {
   return lane == kOverrun ? Expense::kOverrun : Expense::kOrdinary;
 }
 
+std::uint64_t WriteScheduler::AllowanceOf(Ticket ticket) const {
+  const auto found = running_.find(ticket);
+  if (found == running_.end()) return 0;
+  const auto [lane, cost] = found->second.charge;
+  return lane == kBulk ? cost + 1 : cost - found->second.write.demand.fixed;
+}
+
 const std::string* WriteScheduler::UserOf(Ticket ticket) const {
   const auto found = running_.find(ticket);
   return found == running_.end() ? nullptr : &found->second.queue->key->first.user;
@@ -147,7 +154,7 @@ bool WriteScheduler::Defer(Ticket ticket, bool exceeded, WriteUsage used) {
   UpdateHeavy(queue);
   WriteDemand& demand = ended->write.demand;
   if (exceeded) {
-    ended->write.exceeded = true;
+    demand.exceeded = true;
     // The attempt may have read far more than its own allowance. Twice that covers a value which
     // is compared and then replaced.
     const std::uint64_t measured = carry_over_ ? demand.allowance + 2 * used.read : 0;
@@ -189,7 +196,7 @@ WriteScheduler::Charge WriteScheduler::ChargeOf(const Write& write, std::uint64_
   const std::uint64_t cost = demand.fixed + demand.allowance + surcharge;
   if (cost > kMaxLargeCost) return {kBulk, kMaxLargeCost};
   if (cost > kMaxSmallCost)
-    return {write.exceeded || 2 * surcharge > cost ? kOverrun : kLarge, cost};
+    return {demand.exceeded || 2 * surcharge > cost ? kOverrun : kLarge, cost};
   return {demand.renews ? kRenewal : kSmall, cost};
 }
 

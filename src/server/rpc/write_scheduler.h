@@ -74,6 +74,8 @@ class WriteScheduler {
   // Returns null unless the write has started.
   const std::string* UserOf(Ticket ticket) const;
   Expense ExpenseOf(Ticket ticket) const;
+  // The demand that would give a new write as much as this started one has. 0 if it is unknown.
+  std::uint64_t AllowanceOf(Ticket ticket) const;
   std::size_t queued() const { return queued_; }
 
  private:
@@ -83,7 +85,6 @@ class WriteScheduler {
   struct Write {
     Ticket ticket = 0;
     WriteDemand demand;
-    bool exceeded = false;  // an earlier allowance
   };
   struct Queue;
   using Lane = WriteLane<Queue*>;

@@ -5,6 +5,7 @@
 #include "src/server/auth/authorizer.h"
 #include "src/server/auth/catch_up.h"
 #include "src/server/net/loop.h"
+#include "src/server/rpc/kept_views.h"
 #include "src/server/rpc/read_executor.h"
 #include "src/server/rpc/request_tracker.h"
 #include "src/server/rpc/responder.h"
@@ -39,10 +40,11 @@ struct ServiceComponents {
         requests(limits, authorizer, catch_up, responder),
         reads({deps.loop, deps.replica, deps.metrics, authorizer, requests, responder}),
         hello({deps.replica, limits, deps.addresses, requests, responder}),
-        write({deps.replica, deps.metrics, limits, authorizer, requests, responder, directory}),
-        get({requests, responder, reads}),
+        write({deps.replica, deps.metrics, limits, authorizer, requests, responder, directory,
+               views}),
+        get({requests, responder, reads, views}),
         multi_get({requests, responder, reads}),
-        scan({limits, requests, responder, reads}),
+        scan({limits, requests, responder, reads, views}),
         history({requests, responder, reads}),
         leases({deps.replica, requests, responder, reads}),
         snapshot({deps.replica, authorizer, requests, responder, reads}),
@@ -62,6 +64,7 @@ struct ServiceComponents {
   RequestTracker requests;
   ReadExecutor reads;
   SessionDirectory directory;
+  KeptViews views;
 
   HelloHandler hello;
   WriteHandler write;

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "src/server/protocol/command_validation.h"
+#include "src/server/rpc/kept_views.h"
 #include "src/server/rpc/read_executor.h"
 #include "src/server/rpc/record_lookup.h"
 #include "src/server/rpc/request_tracker.h"
@@ -18,7 +19,8 @@ namespace {
 
 class KeyLookup final : public RecordLookup {
  public:
-  KeyLookup(std::string_view key, raft::Index as_of) : RecordLookup(as_of), key_(key) {}
+  KeyLookup(std::string_view key, raft::Index as_of, std::shared_ptr<const KeptView> kept)
+      : RecordLookup(as_of, std::move(kept)), key_(key) {}
 
   void CopyFromFrame() override {
     owned_key_ = key_;
@@ -75,7 +77,8 @@ void GetHandler::Handle(const wire::Frame& frame, Request request) {
       !deps_.requests.Admit(request, get_.header())) {
     return;
   }
-  deps_.reads.Start(std::move(request), need, KeyLookup(frame.body, need.as_of()));
+  auto kept = deps_.views.Find(*request.client, get_.header().kept_view(), request.received);
+  deps_.reads.Start(std::move(request), need, KeyLookup(frame.body, need.as_of(), std::move(kept)));
 }
 
 }  // namespace quorate::server

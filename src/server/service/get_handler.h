@@ -7,6 +7,7 @@
 
 namespace quorate::server {
 
+class KeptViews;
 class ReadExecutor;
 class RequestTracker;
 class Responder;
@@ -18,6 +19,7 @@ class GetHandler {
     RequestTracker& requests;
     Responder& responder;
     ReadExecutor& reads;
+    KeptViews& views;
   };
   explicit GetHandler(const Deps& deps) : deps_(deps) {}
 

@@ -14,6 +14,7 @@
 #include "client/proto/limits.h"
 #include "src/server/protocol/errors.h"
 #include "src/server/protocol/scan_page_writer.h"
+#include "src/server/rpc/kept_views.h"
 #include "src/server/rpc/past_reads.h"
 #include "src/server/rpc/read_executor.h"
 #include "src/server/rpc/request_tracker.h"
@@ -239,12 +240,14 @@ class PageLookup final : public Lookup {
  public:
   // `cursor_id` identifies the cursor if more pages follow. With 0, the page names the next key.
   PageLookup(std::shared_ptr<Client> client, Cursor from, std::uint64_t cursor_id,
-             std::shared_ptr<SharedCounter> counter, std::size_t max_open)
+             std::shared_ptr<SharedCounter> counter, std::size_t max_open,
+             std::shared_ptr<const KeptView> kept = nullptr)
       : client_(std::move(client)),
         from_(std::move(from)),
         cursor_id_(cursor_id),
         counter_(std::move(counter)),
-        max_open_(max_open) {
+        max_open_(max_open),
+        kept_(std::move(kept)) {
     if (from_.view != nullptr) running_.emplace(client_->scans_running);
   }
   PageLookup(PageLookup&&) = default;
@@ -346,7 +349,7 @@ class PageLookup final : public Lookup {
     if (!history) return storage::Forward(history);
     if (from_.as_of != 0) {
       available_ = ValidatePastRead(*history, history->Covers(from_.next, from_.last), from_.as_of);
-      if (!available_) return {};
+      if (!available_) return ReadKeptPage(first);
     }
     if (from_.content == Cursor::Content::kTotal && IsViewOf(view_, *state)) {
       storage::RangeCounter& counter = counter_->For(state);
@@ -364,12 +367,19 @@ class PageLookup final : public Lookup {
     return ReadPastPage(storage::CountingState(*view_, work), from_, first, page_);
   }
 
+  storage::Status ReadKeptPage(std::string_view first) {
+    if (kept_ == nullptr || !kept_->CanRead(from_.next, from_.last, from_.as_of)) return {};
+    available_ = {};
+    return ReadPastPage(storage::CountingState(*kept_->view, work), from_, first, page_);
+  }
+
   std::shared_ptr<Client> client_;
   std::optional<ScopedCount> running_;
   Cursor from_;
   std::uint64_t cursor_id_;
   std::shared_ptr<SharedCounter> counter_;
   std::size_t max_open_;
+  std::shared_ptr<const KeptView> kept_;
   std::shared_ptr<storage::StateView> view_;
   EncodedPage page_;
   Validation<wire::Error> available_;
@@ -416,9 +426,11 @@ void ScanHandler::Handle(const wire::Frame& frame, Request request) {
   }
   if (first_page) {
     const std::uint64_t cursor_id = scan.single_page() ? 0 : ++last_cursor_;
-    return deps_.reads.Start(
-        std::move(request), need,
-        PageLookup(client, FirstPage(scan, need.as_of()), cursor_id, counter_, max_open));
+    const raft::Index write = scan.single_page() ? scan.header().kept_view() : 0;
+    auto kept = deps_.views.Find(*client, write, request.received);
+    return deps_.reads.Start(std::move(request), need,
+                             PageLookup(client, FirstPage(scan, need.as_of()), cursor_id, counter_,
+                                        max_open, std::move(kept)));
   }
   // A later page reads the cursor's view, regardless of later commits.
   Cursor cursor = std::move(client->cursors.extract(scan.cursor()).mapped());

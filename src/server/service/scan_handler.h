@@ -10,6 +10,7 @@
 
 namespace quorate::server {
 
+class KeptViews;
 class ReadExecutor;
 class RequestTracker;
 class Responder;
@@ -24,6 +25,7 @@ class ScanHandler {
     RequestTracker& requests;
     Responder& responder;
     ReadExecutor& reads;
+    KeptViews& views;
   };
   explicit ScanHandler(const Deps& deps);
 

@@ -155,6 +155,7 @@ void Service::Sweep(raft::Time now) {
                    {{"index", change.index}, {"by", change.user}, {"change", change.description}});
   }
   components_->reads.Sweep();
+  components_->views.Sweep(now);
   components_->sessions.Sweep();
   components_->requests.Sweep();
   clients_->Sweep(now);

@@ -22,6 +22,7 @@
 #include "src/server/protocol/leader_validation.h"
 #include "src/server/protocol/session_memory.h"
 #include "src/server/protocol/write_errors.h"
+#include "src/server/rpc/kept_views.h"
 #include "src/server/rpc/request_tracker.h"
 #include "src/server/rpc/responder.h"
 #include "src/server/sessions/session_directory.h"
@@ -161,6 +162,10 @@ void WriteHandler::Handle(const wire::Frame& frame, Request request) {
                             "too many writes are queued on this node. Back off and retry",
                             OverLimit{proposer_.queued(), kMaxQueuedWrites}));
   }
+  if (header_.max_result_bytes() != 0 && MayReturnValues(command_)) {
+    request.max_result_bytes = header_.max_result_bytes();
+  }
+  request.keeps_view = header_.keeps_view() && request.client->memory->is_gateway();
   PendingRequest& pending = deps_.requests.Track(std::move(request));
   pending.session =
       command_.has_keep_session() ? command_.keep_session().id() : command_.session().id();
@@ -220,6 +225,7 @@ void WriteHandler::OnWrite(std::uint64_t ticket, const WriteResult& result) {
         break;
       }
       RecordSessionUse(*pending, result.applied);
+      if (request.keeps_view) KeepView(request, result.applied);
       Reply(*pending, result.applied);
       break;
   }
@@ -235,6 +241,17 @@ void WriteHandler::RecordSessionUse(const PendingRequest& pending,
   const Client& client = *pending.request.client;
   if (id == applied.index) deps_.directory.OnOpened(id, now);
   deps_.directory.OnUsed(id, client.address, client.name, applied.term, now);
+}
+
+// The view may include later entries. Within one term, this node has proposed them all.
+void WriteHandler::KeepView(const Request& request, const storage::Applied& applied) {
+  if (applied.outcome != storage::Outcome::kDone) return;
+  KeptView kept{deps_.replica.shared_state(), deps_.replica.state().View(), std::nullopt};
+  if (!applied.repeated && kept.view->at().term == applied.term &&
+      proposer_.last_history_change() < request.received) {
+    kept.recorded_since = applied.index - 1;
+  }
+  deps_.views.Keep(*request.client, applied.executed.index, std::move(kept), BootTime());
 }
 
 // Errors carry a certificate too. They reflect the state at that entry, and the client must not

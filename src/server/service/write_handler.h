@@ -14,6 +14,7 @@
 namespace quorate::server {
 
 class Authorizer;
+class KeptViews;
 class Replica;
 class RequestTracker;
 class Responder;
@@ -34,6 +35,7 @@ class WriteHandler {
     RequestTracker& requests;
     Responder& responder;
     SessionDirectory& directory;
+    KeptViews& views;
   };
   explicit WriteHandler(const Deps& deps)
       : deps_(deps),
@@ -50,6 +52,7 @@ class WriteHandler {
 
  private:
   void RecordSessionUse(const PendingRequest& pending, const storage::Applied& applied);
+  void KeepView(const Request& request, const storage::Applied& applied);
   void Reply(const PendingRequest& pending, const storage::Applied& applied);
   bool MayShowLength(const PendingRequest& pending, const storage::Applied& applied) const;
   bool CloseIfRepliesUnread(const Request& request, const storage::Applied& applied);

@@ -175,6 +175,8 @@ Milestones RequestLog::MilestonesOf(const Request& request) const {
 }
 
 void RequestLog::Record(const Request& request, const wire::Error* error, std::size_t reply_bytes) {
+  // A gateway has asked for the size of a result, and will repeat the write. That is no failure.
+  if (error != nullptr && error->cause() == wire::CAUSE_RESULT_LIMIT) error = nullptr;
   const raft::Time now = BootTime();
   const raft::Duration took = now - request.received;
   const Operation& operation = *request.operation;

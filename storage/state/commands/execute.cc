@@ -22,6 +22,7 @@
 #include "storage/state/commands/execute_transaction.h"
 #include "storage/state/commands/execute_value.h"
 #include "storage/state/commands/idempotency.h"
+#include "storage/state/commands/result_size.h"
 
 namespace quorate::storage {
 namespace {
@@ -310,6 +311,18 @@ Status Dispatch(const wire::Command& command, const MutationContext& context, co
   return ExecuteWrite(command, context, applied);
 }
 
+// The result stays stored, for an attempt with a higher limit.
+void LimitStoredResult(const wire::Command& command, std::uint64_t limit, Applied& applied) {
+  ResultSize size(limit);
+  if (size.has_limit()) size.AddStored(command, applied.result);
+  if (size.fits()) return;
+  applied.outcome = Outcome::kResultLimit;
+  applied.have = size.bytes();
+  applied.found = applied.repeated = false;
+  applied.executed = {applied.index, applied.term};
+  applied.result = std::string();
+}
+
 // A write with an idempotency key is executed at most once while its result is stored.
 template <typename Function>
 Status ExecuteIdempotent(const wire::Command& command, const MutationContext& context,
@@ -320,6 +333,7 @@ Status ExecuteIdempotent(const wire::Command& command, const MutationContext& co
     if (!admitted) return Forward(admitted);
     return *admitted ? execute() : Status();
   }));
+  if (applied.repeated) LimitStoredResult(command, context.max_result_bytes, applied);
   write.Store(applied, context.clock_us);
   return {};
 }
@@ -460,6 +474,7 @@ Status ExecuteCommand(const wire::Command& command, KeySpace& unmetered, const B
   VisitBudget visits(allowance != 0 ? meter.Narrow(beside.limits) : beside.limits);
   LeaseAccess leases(keys, {access.get(), command.user(), beside.features}, visits);
   std::uint64_t copied_bytes = 0;
+  const bool limits_result = beside.features.Has(raft::feature::kCompleteReplies);
   const MutationContext context{.keys = keys,
                                 .ttl_expiry = beside.deadlines,
                                 .leases = leases,
@@ -472,7 +487,8 @@ Status ExecuteCommand(const wire::Command& command, KeySpace& unmetered, const B
                                 .history = beside.history.status(),
                                 .has_leases = !beside.leases.empty(),
                                 .copied_bytes = copied_bytes,
-                                .meter = allowance != 0 ? &meter : nullptr};
+                                .meter = allowance != 0 ? &meter : nullptr,
+                                .max_result_bytes = limits_result ? command.max_result_bytes() : 0};
   if (beside.global.IsAnnounced(command)) {
     QUORATE_RETURN_IF_ERROR(ExecuteOnce(command, context, beside, access.get(), applied));
   } else {

@@ -9,6 +9,7 @@
 
 #include "client/proto/limits.h"
 #include "storage/state/commands/range_put.h"
+#include "storage/state/commands/result_size.h"
 #include "storage/state/ranges/gap_skipping_state.h"
 #include "storage/state/ranges/range_compare.h"
 #include "storage/state/ranges/range_reader.h"
@@ -32,9 +33,11 @@ class RangeExecution {
         history_(history),
         state_(context.keys),
         reader_(state_, context.index - 1, history, context.visits,
-                context.features.Has(raft::feature::kBoundedWork)) {}
+                context.features.Has(raft::feature::kBoundedWork)),
+        size_(context.max_result_bytes) {}
 
   Checked<> Run(const wire::RangeTransaction& transaction, wire::RangeTransactionResult& result);
+  Checked<> CheckLimits(const wire::RangeTransactionResult& result) const;
   void Commit();
 
  private:
@@ -52,6 +55,7 @@ class RangeExecution {
   const GapSkippingState state_;
   const RangeReader reader_;
   StagedWrites staged_;
+  ResultSize size_;
   bool has_updates_ = false;    // only from then on can a write meet a key that was put before
   std::size_t item_bytes_ = 0;  // a lower bound on the size of the encoded result
 };
@@ -160,6 +164,8 @@ Checked<> RangeExecution::Run(const wire::RangeRead& read, wire::RangeOperationR
 
 Checked<> RangeExecution::AddItem(std::string key, Record record,
                                   wire::RangeOperationResult& result) {
+  size_.Add(key, record.value);
+  if (!size_.fits() || item_bytes_ > wire::kMaxRangeResultBytes) return {};
   wire::ScanPage::Item& item = *result.add_items();
   item.set_mod_index(record.mod_index);
   if (history_.Covers(key)) {
@@ -175,7 +181,14 @@ Checked<> RangeExecution::AddItem(std::string key, Record record,
   item.set_key(std::move(key));
   if (!record.value.empty()) item.set_value(std::move(record.value));
   item_bytes_ += item.ByteSizeLong();
-  return CheckResultSize(item_bytes_);
+  return size_.has_limit() ? Checked<>() : CheckResultSize(item_bytes_);
+}
+
+// A result that lacks any item exceeds one of the two limits.
+Checked<> RangeExecution::CheckLimits(const wire::RangeTransactionResult& result) const {
+  QUORATE_RETURN_IF_ERROR(size_.Check());
+  QUORATE_RETURN_IF_ERROR(CheckResultSize(item_bytes_));
+  return CheckResultSize(result.ByteSizeLong());
 }
 
 // Watchers see the changes in this order.
@@ -205,7 +218,7 @@ Checked<> ExecuteRangeTransaction(const wire::RangeTransaction& transaction,
   }
   RangeExecution execution(context, history);
   QUORATE_RETURN_IF_ERROR(execution.Run(transaction, result));
-  QUORATE_RETURN_IF_ERROR(CheckResultSize(result.ByteSizeLong()));
+  QUORATE_RETURN_IF_ERROR(execution.CheckLimits(result));
   execution.Commit();
   return {};
 }

@@ -7,8 +7,9 @@
 #include <utility>
 
 #include "base/assert.h"
-#include "storage/state/scratch_map.h"
+#include "storage/state/commands/result_size.h"
 #include "storage/state/ranges/range_compare.h"
+#include "storage/state/scratch_map.h"
 
 namespace quorate::storage {
 namespace {
@@ -129,20 +130,23 @@ Result<OperationOutcome> Execute(const wire::Transaction& command, const Mutatio
   Staged staged(change);
   const MutationContext inside = change.With(staged);
   std::size_t bytes = 0;
+  ResultSize size(change.max_result_bytes);
   for (const wire::Operation& operation : holds ? command.then() : command.otherwise()) {
     Result<OperationOutcome> part = Execute(operation, inside);
     if (!part) return Forward(part);
-    const bool failed = part->outcome != Outcome::kDone && part->outcome != Outcome::kNotFound;
+    if (part->outcome != Outcome::kDone && part->outcome != Outcome::kNotFound) return part;
     bytes += part->value.size();
-    if (failed || bytes > kMaxTransactionResultBytes) {
-      result.Clear();
-      if (failed) return part;
-      return OperationOutcome{.outcome = Outcome::kResultTooLarge, .have = bytes};
-    }
+    if (part->mod_index != 0) size.Add(operation, part->value);
+    if (bytes > kMaxTransactionResultBytes && !size.has_limit()) break;
+    if (bytes > kMaxTransactionResultBytes || !size.fits()) continue;
     wire::OperationResult& told = *result.add_results();
     told.set_found(part->found);
     told.set_mod_index(part->mod_index);
     if (!part->value.empty()) told.set_value(std::move(part->value));
+  }
+  if (!size.fits()) return ToOperationOutcome(size.Check());
+  if (bytes > kMaxTransactionResultBytes) {
+    return OperationOutcome{.outcome = Outcome::kResultTooLarge, .have = bytes};
   }
   staged.Commit();
   result.set_succeeded(holds);

@@ -8,6 +8,7 @@
 #include "client/proto/limits.h"
 #include "client/proto/stored_number.h"
 #include "raft/injected_bugs.h"
+#include "storage/state/commands/result_size.h"
 #include "storage/state/commands/sessions.h"
 
 namespace quorate::storage {
@@ -47,6 +48,14 @@ OperationOutcome FailedWith(Outcome outcome, std::uint64_t have = 0) {
   return {.outcome = outcome, .have = have};
 }
 
+template <typename Message>
+Checked<> CheckPreviousFits(const Message& command, const std::optional<Record>& current,
+                            const MutationContext& context) {
+  ResultSize size(context.max_result_bytes);
+  if (current && command.return_previous()) size.Add(command.key(), current->value);
+  return size.Check();
+}
+
 void TakePrevious(std::optional<Record>& current, OperationOutcome& result) {
   if (!current) return;
   result.mod_index = current->mod_index;
@@ -70,6 +79,9 @@ Result<OperationOutcome> Execute(const wire::Put& command, const MutationContext
   if (ReadsOldRecord(command) || lease != 0) {
     RecordLookup current = context.keys.Get(command.key());
     if (!current) return Forward(current);
+    if (const Checked<> fits = CheckPreviousFits(command, *current, context); !fits) {
+      return ToOperationOutcome(fits);
+    }
     RemoveIndexRows(command.key(), *current, context);
     result.found = current->has_value();
     if (command.return_previous()) TakePrevious(*current, result);
@@ -84,6 +96,9 @@ Result<OperationOutcome> Execute(const wire::Delete& command, const MutationCont
   RecordLookup current = context.keys.Get(command.key());
   if (!current) return Forward(current);
   if (!*current) return FailedWith(Outcome::kNotFound);
+  if (const Checked<> fits = CheckPreviousFits(command, *current, context); !fits) {
+    return ToOperationOutcome(fits);
+  }
   RemoveIndexRows(command.key(), *current, context);
   context.keys.Delete(command.key());
   OperationOutcome result{.found = true};

@@ -31,6 +31,7 @@ struct MutationContext {
   bool has_leases = false;       // any lease exists
   std::uint64_t& copied_bytes;   // of values that never reach the key space, which counts the rest
   MeteredKeys* meter = nullptr;  // null if the command has no allowance
+  std::uint64_t max_result_bytes = 0;  // 0: no limit
 
   // Removes the key's row in its lease before a put that need not read the record. It does so only
   // if the key has history, where the record is read anyway. An allowance pays for that read.
@@ -51,7 +52,7 @@ struct MutationContext {
     return TtlExpiry::DeadlineFor(features, clock_us, ttl_us);
   }
   StepBudget NewStep() const { return {features, limits}; }
-  // The same command, working on `other` instead of `keys`.
+  // The same command, working on `other` instead of `keys`. The caller checks the result's size.
   MutationContext With(KeySpace& other) const {
     return {other,   ttl_expiry, leases,  visits,     limits,       features, index,
             session, clock_us,   history, has_leases, copied_bytes, meter};

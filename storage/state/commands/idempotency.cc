@@ -201,7 +201,7 @@ void IdempotentWrite::Store(const Applied& applied, std::uint64_t clock_us) {
   using idempotency::Row;
   const Outcome outcome = applied.outcome;
   if (!admitted_ || outcome == Outcome::kDeferred || outcome == Outcome::kDenied ||
-      outcome == Outcome::kTooManyLeases) {
+      outcome == Outcome::kTooManyLeases || outcome == Outcome::kResultLimit) {
     return;
   }
   const wire::Idempotency& key = command_.idempotency();
