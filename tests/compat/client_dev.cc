@@ -34,4 +34,11 @@ bool UseErrorsOfKeyedWrites(const Error& error) {
   return error.earlier_call_unknown || error.cause == ErrorCause::kIdempotencyLimit;
 }
 
+bool UseResultLimits(Client& client) {
+  const auto reply = client.Delete("k", {.max_result_bytes = 1, .keeps_view = true});
+  if (!reply) return reply.error().cause == ErrorCause::kResultLimit;
+  return client.Get("k", ReadOptions{.kept_view = reply->revision}) &&
+         client.Scan(Range::All(), ScanOptions{.kept_view = reply->revision});
+}
+
 }  // namespace quorate::compat_dev

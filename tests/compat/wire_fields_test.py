@@ -1,4 +1,4 @@
-"""The wire fields of feature version 20. They are encoded by number, so that a change of the schema cannot hide a break."""
+"""The wire fields of feature versions 20 and 21. They are encoded by number, so that a schema change cannot hide a break."""
 
 import unittest
 
@@ -70,6 +70,15 @@ class Fields(unittest.TestCase):
         self.fill_session()
         self.assert_admitted_unless_held(self.fetch(1))
         self.assert_admitted_unless_held(self.fetch(FULL.stop, reports_received=True))
+
+    def test_result_limit(self):
+        command = wire.transaction_command(then=[wire.operation("increment", self.counter, 1), wire.operation("get", b"large")])
+        size = len(b"large") + 900_000 + 128
+        short, enough = self.connection.call_many(
+            [(wire.WRITE, wire.encode((1, DEADLINE_MS), (6, limit)), command) for limit in (size - 1, size)])
+        self.assertEqual((short.code, short.have, short.want), (Code.OK, 0, 0) if self.held else (Code.TOO_LARGE, size, size - 1))
+        self.assertEqual(enough.code, Code.OK)
+        self.assertEqual(self.connection.get(self.counter, deadline_ms=DEADLINE_MS).value, b"2" if self.held else b"1")
 
     def test_basis(self):
         def set_quota(name, quota, condition=b""):

@@ -1,6 +1,7 @@
 """A node that lags behind the leader, or has restarted, does not contradict what its clients have been told."""
 
 import os
+import time
 import unittest
 
 from cluster import wait_until
@@ -22,6 +23,40 @@ class LaggingNodeTest(EtcdTest):
     def lag(self):
         """Delays the log, but not the connections that the follower opens to forward calls."""
         self.cluster.network.slow(self.leader.id, self.follower.id, LAG_MS)
+
+
+class LargeResults(LaggingNodeTest):
+    """A result above the limit of one reply is read from history, after its write."""
+
+    def take_during_compaction(self, keys, method, **request):
+        """The leader compacts before the follower has heard of the write."""
+        at_leader = self.grpc(self.leader).call
+        records = [(key, key[-1:] * 700_000) for key in keys]
+        for key, value in records:
+            at_leader("Put", key=key, value=value)
+        client = self.grpc(self.follower)
+        client.call("Range", key="absent")
+        self.lag()
+        self.cluster.network.slow(self.follower.id, self.leader.id, LAG_MS)
+        taking = client.start(method, **request)
+        wait_until(lambda: at_leader("Range", key=keys[0], count_only=True).count == 0, 30, "the keys were not deleted")
+        self.follower.pause()
+        self.addCleanup(self.follower.resume)
+        at_leader("Compact", revision=at_leader("Put", key="later").header.revision)
+        time.sleep(2 * LAG_MS / 1000)  # so that the follower receives both entries at once
+        self.follower.resume()
+        return records, taking.result()
+
+    def test_a_range_delete_returns_every_record(self):
+        keys = [b"jobs/%d" % number for number in range(5)]
+        records, reply = self.take_during_compaction(keys, "DeleteRange", key="jobs/", range_end="jobs0", prev_kv=True)
+        self.assertTrue([(kv.key, kv.value) for kv in reply.prev_kvs] == records)
+
+    def test_a_transaction_returns_every_record(self):
+        keys = [b"tasks/%d" % number for number in range(4)]
+        deletes = [{"request_delete_range": {"key": key, "prev_kv": True}} for key in keys]
+        records, reply = self.take_during_compaction(keys, "Txn", success=deletes)
+        self.assertTrue([(kv.key, kv.value) for part in reply.responses for kv in part.response_delete_range.prev_kvs] == records)
 
 
 class Reads(LaggingNodeTest):

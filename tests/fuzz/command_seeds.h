@@ -69,6 +69,10 @@ inline std::vector<wire::Command> HistoryCommands() {
   add().mutable_keep_lease()->set_id(7);
   grant(8);
   put("k3", 8);
+  wire::Command& limited = add();
+  limited.mutable_delete_()->set_key("k3");
+  limited.mutable_delete_()->set_return_previous(true);
+  limited.set_max_result_bytes(100);
   add().mutable_compact_history()->set_index(4);
   for (const std::uint32_t allowance : {8, 100}) {  // the first is deferred
     wire::Command& revoke = add();

@@ -112,6 +112,7 @@ wire::Command CommandGenerator::Command() {
   if (OneIn(2)) command.set_stamp_us(OneIn(20) ? 1 : model_.clock_us() + Below(kSecondUs / 10));
   if (OneIn(3)) AddAllowance(command);
   if (OneIn(8)) AddIdempotencyKey(command);
+  if (OneIn(4)) command.set_max_result_bytes(Number(Below(OneOf({300U, 3'000U, 4U << 20}))));
   AddNotice(command);
   if (extreme_stamps_ && OneIn(50)) command.set_stamp_us(OneOf({kHalf, kAllBits - 1, kAllBits}));
   return command;

@@ -9,6 +9,7 @@
 
 #include "client/proto/wire.pb.h"
 #include "storage/state/state_machine.h"
+#include "tests/property/result_limit_model.h"
 
 namespace quorate::property {
 
@@ -22,11 +23,7 @@ class IdempotencyModel {
           results_, [&](const Stored& one) { return one.user == user && one.key == key.key(); });
       if (first == results_.end()) continue;
       if (first->fingerprint == key.fingerprint()) {
-        storage::Applied repeated = first->answer;
-        repeated.index = answer.index;
-        repeated.term = answer.term;
-        repeated.repeated = true;
-        answer = repeated;
+        Repeat(command, first->answer, answer);
         return false;
       }
       if (user != command.user()) continue;
@@ -45,6 +42,7 @@ class IdempotencyModel {
 
   void Store(const wire::Command& command, const storage::Applied& answer, std::uint64_t clock_us) {
     if (answer.outcome == storage::Outcome::kDenied) return;
+    if (answer.outcome == storage::Outcome::kResultLimit) return;
     const wire::Idempotency& key = command.idempotency();
     const std::uint64_t sum = clock_us + key.lifetime_us();
     results_.push_back({command.user(), key.key(), key.fingerprint(),
@@ -65,6 +63,22 @@ class IdempotencyModel {
     std::uint64_t deadline_us = 0;
     storage::Applied answer;
   };
+
+  static void Repeat(const wire::Command& command, storage::Applied first,
+                     storage::Applied& answer) {
+    wire::WriteResult result;
+    const std::uint64_t returned =
+        result.ParseFromString(first.result) ? ReturnedBytes(command, result) : 0;
+    if (ExceedsResultLimit(returned, command.max_result_bytes())) {
+      answer.outcome = storage::Outcome::kResultLimit;
+      answer.have = returned;
+      return;
+    }
+    first.index = answer.index;
+    first.term = answer.term;
+    first.repeated = true;
+    answer = first;
+  }
 
   std::uint64_t BytesOf(const std::string* user) const {
     std::uint64_t sum = 0;

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "client/proto/limits.h"
+#include "tests/property/result_limit_model.h"
 
 namespace quorate::property {
 namespace {
@@ -110,13 +111,14 @@ class Executor {
       Effect effect = part.has_get() ? Find(part.get()).AsEffect(true) : Single(part);
       if (effect.outcome != Outcome::kDone && effect.outcome != Outcome::kNotFound) return effect;
       bytes += effect.value.size();
-      if (bytes > storage::kMaxTransactionResultBytes) {
-        return {.outcome = Outcome::kResultTooLarge, .have = bytes};
-      }
+      if (bytes > storage::kMaxTransactionResultBytes && context_.max_result_bytes == 0) break;
       wire::OperationResult& one = *result.add_results();
       one.set_found(effect.found);
       one.set_value(effect.value);
       one.set_mod_index(effect.value_index);
+    }
+    if (bytes > storage::kMaxTransactionResultBytes) {
+      return {.outcome = Outcome::kResultTooLarge, .have = bytes};
     }
     return {};
   }
@@ -234,11 +236,18 @@ void ExecuteOnKeys(const wire::Command& command, const WriteContext& context, Ke
   Keys changed = keys;
   Executor executor(context, changed);
   wire::WriteResult result;
-  const Effect effect =
+  Effect effect =
       command.has_transaction()       ? executor.Transaction(command.transaction(), result)
       : command.has_delete_range()    ? executor.DeleteRange(command.delete_range(), result)
       : command.has_compare_and_set() ? executor.CompareAndSet(command.compare_and_set())
                                       : executor.Single(command);
+  result.set_value(effect.value);
+  result.set_value_mod_index(effect.value_index);
+  const std::uint64_t returned = ReturnedBytes(command, result);
+  if ((effect.outcome == Outcome::kDone || effect.outcome == Outcome::kResultTooLarge) &&
+      ExceedsResultLimit(returned, context.max_result_bytes)) {
+    effect = {.outcome = Outcome::kResultLimit, .have = returned};
+  }
   answer.outcome = effect.outcome;
   answer.found = effect.found;
   answer.have = effect.have;
@@ -251,8 +260,6 @@ void ExecuteOnKeys(const wire::Command& command, const WriteContext& context, Ke
     answer.found = !context.has_range_updates || !context.history.Covers(put.key()) ||
                    keys.contains(put.key());
   }
-  result.set_value(effect.value);
-  result.set_value_mod_index(effect.value_index);
   answer.result = result.SerializeAsString();
   keys = std::move(changed);
 }

@@ -22,6 +22,7 @@ struct WriteContext {
   const HistoryModel& history;
   const LeaseModel& leases;
   LeaseUser user;  // with the keys before the command
+  std::uint64_t max_result_bytes = 0;
 
   storage::Outcome CheckAttach(std::uint64_t lease, const std::string& key) const {
     return lease == 0 ? storage::Outcome::kDone : leases.CheckAttach(lease, key, user);

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "client/proto/limits.h"
+#include "tests/property/result_limit_model.h"
 
 namespace quorate::property {
 namespace {
@@ -189,6 +190,12 @@ class RangeExecutor {
     }
   }
 
+  void CheckItemBytes() const {
+    if (item_bytes_ > wire::kMaxRangeResultBytes) {
+      throw Refused{Outcome::kResultTooLarge, item_bytes_};
+    }
+  }
+
  private:
   bool Holds(const wire::RangeCompare& compare) {
     if (compare.has_unchanged_since()) {
@@ -314,10 +321,8 @@ class RangeExecutor {
       item.set_create_index(head.create_index);
       item.set_version(head.version);
     }
-    item_bytes_ += item.ByteSizeLong();
-    if (item_bytes_ > wire::kMaxRangeResultBytes) {
-      throw Refused{Outcome::kResultTooLarge, item_bytes_};
-    }
+    if (item_bytes_ <= wire::kMaxRangeResultBytes) item_bytes_ += item.ByteSizeLong();
+    if (context_.max_result_bytes == 0) CheckItemBytes();
   }
 
   const WriteContext& context_;
@@ -342,7 +347,13 @@ void ExecuteOnRanges(const wire::RangeTransaction& transaction, const WriteConte
     }
     Keys changed = keys;
     wire::WriteResult result;
-    RangeExecutor(context, keys, changed).Run(transaction, *result.mutable_range_transaction());
+    RangeExecutor executor(context, keys, changed);
+    executor.Run(transaction, *result.mutable_range_transaction());
+    const std::uint64_t returned = ReturnedBytes(result.range_transaction());
+    if (ExceedsResultLimit(returned, context.max_result_bytes)) {
+      throw Refused{Outcome::kResultLimit, returned};
+    }
+    executor.CheckItemBytes();
     const std::size_t bytes = result.range_transaction().ByteSizeLong();
     if (bytes > wire::kMaxRangeResultBytes) throw Refused{Outcome::kResultTooLarge, bytes};
     answer.result = result.SerializeAsString();

@@ -27,6 +27,7 @@ constexpr std::uint32_t kAllowanceVersion = 16;
 constexpr std::uint32_t kIdempotencyVersion = 17;
 constexpr std::uint32_t kGlobalVersion = 18;
 constexpr std::uint32_t kMixedWritesVersion = 20;
+constexpr std::uint32_t kResultLimitVersion = 21;
 constexpr std::size_t kTokenBytes = 16;
 
 void Reject(Applied& answer, Outcome outcome, std::uint64_t have = 0) {
@@ -104,6 +105,7 @@ Applied StateModel::Answer(const raft::Entry& entry) {
     command.clear_idempotency();
     if (command.has_expire()) command.mutable_expire()->clear_results();
   }
+  if (feature_version_ < kResultLimitVersion) command.clear_max_result_bytes();
   allowance_left_ = command.allowance() != 0 ? command.allowance() : kAmpleAllowance;
   if (allowance_left_ < command.budget()) {
     allowance_left_ = std::min<std::uint64_t>(allowance_left_ + carried_, command.budget());
@@ -392,7 +394,8 @@ WriteContext StateModel::ContextOf(const wire::Command& command, raft::Index ind
           .has_range_updates = feature_version_ >= kRangeUpdatesVersion,
           .history = history_,
           .leases = leases_,
-          .user = {command.user(), access_, keys_}};
+          .user = {command.user(), access_, keys_},
+          .max_result_bytes = command.max_result_bytes()};
 }
 
 void StateModel::ExecuteHistoryFeature(const wire::Command& command, Applied& answer) {

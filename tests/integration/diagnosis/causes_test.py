@@ -105,6 +105,13 @@ class Requests(CauseTest):
         self.assertIsNone(put(1))
         self.check(lambda: put(2), "INVALID", "invalid")
 
+    def test_result_limit(self):
+        client = self.connect()
+        client.execute(put={"key": "k"})
+        command = SCHEMA.encode("Command", {"delete": {"key": "k", "return_previous": True}})
+        header = {**HEADER, "max_result_bytes": 1}
+        self.check(lambda: client.call(wire.WRITE, "RequestHeader", header, command).error, "TOO_LARGE", None)
+
     def test_below_floor(self):
         client = self.connect()
         index = self.compact(client)

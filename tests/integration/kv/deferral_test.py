@@ -3,6 +3,7 @@
 import re
 import unittest
 
+import wire
 from cluster import wait_until
 from harness.neighbours.channels import NativeChannel
 from harness.neighbours.native_requests import write
@@ -134,8 +135,19 @@ class Deferrals(ClusterTest):
         self.channel.receive(requests, lambda *_: None)
         self.expect(OK, "get", "last")  # so the renewals had not reached their deadline
 
+    def test_the_repeat_after_a_result_limit_is_not_deferred_again(self):
+        command = wire.transaction_command(then=[wire.operation("get", b"large")] * 8)
+        counts = [self.deferrals()]
+        with wire.Connection(self.leader.address, 60) as connection:
+            for limit in 1, 2:
+                reply, = connection.call_many([(wire.WRITE, wire.encode((1, 60_000), (6, limit)), command)])
+                self.assertEqual((reply.have, reply.want), (8 * (len("large") + 1_000_000 + 128), limit))
+                counts.append(self.deferrals())
+        self.assertLess(counts[0], counts[1])
+        self.assertEqual(counts[1], counts[2])
+
     def test_a_client_cannot_choose_its_allowance_or_chain(self):
-        for field in "allowance", "chain", "starts_chain", "budget":
+        for field in "allowance", "chain", "starts_chain", "budget", "max_result_bytes":
             header, _ = self.channel.call(write("put", {"key": "k"}, **{field: 1}), "WriteResult")
             self.assertEqual(str(header.error.code), "UNSUPPORTED")
 
