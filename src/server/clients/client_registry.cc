@@ -145,6 +145,7 @@ void ClientRegistry::Sweep(raft::Time now) {
       return now - cursor.second.last_used > deps_.limits.cursor_idle;
     });
     client.connection->ReleaseBuffers();
+    client.connection->ObserveReader(now);
     const char* reason = DisconnectReason(client, now);
     if (reason == nullptr) continue;
     if (client.hello_done) {

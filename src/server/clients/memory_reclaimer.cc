@@ -13,8 +13,6 @@ namespace quorate::server {
 namespace {
 
 constexpr raft::Duration kReclaimInterval{100'000};
-// A healthy client transfers a frame, or reads its replies, within this time.
-constexpr raft::Duration kMaxScarceTransfer{1'000'000};
 
 // One holder's watches may fill more than half of the pool. A few large requests beside them make
 // memory scarce for a moment, which is no reason to end them.
@@ -28,12 +26,9 @@ bool MustEndWatches(const memory::Pool& pool, const ClientRegistry& clients) {
 // Requests in flight end by themselves. Watches and unfinished transfers wait for the client. A
 // member's port limits its callers one by one, and closing its connection would fail them all.
 bool HoldsIdleMemory(const ClientConnection& client, raft::Time now, bool end_watches) {
-  const auto transferring = client.connection->transferring_since();
   const memory::Account& account = *client.memory;
   if (account.is_gateway()) return false;
-  if (transferring && now - *transferring > kMaxScarceTransfer) {
-    return account.MustNotStall(account.held());
-  }
+  if (client.connection->HasStalled(now)) return account.MustNotStall(account.held());
   return end_watches && client.watch_bytes > account.held() / 2 && account.MustShrink();
 }
 
@@ -46,6 +41,7 @@ bool MemoryReclaimer::Reclaim() {
   std::vector<std::shared_ptr<ClientConnection>> idle;
   const bool end_watches = MustEndWatches(pool_, clients_);
   for (const auto& client : clients_.all()) {
+    client->connection->ObserveReader(now);
     if (HoldsIdleMemory(*client, now, end_watches)) idle.push_back(client);
   }
   std::ranges::sort(idle, std::greater(),

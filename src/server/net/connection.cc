@@ -20,7 +20,7 @@ namespace {
 // What has been written is cleared away once there is so much of it.
 constexpr std::size_t kClearAwayBytes = 32 << 10;
 constexpr std::size_t kSmallFrameBytes = 4 << 10;  // arrives even if the account has no room
-constexpr std::size_t kBusyReaderBytes = 1 << 20;
+constexpr std::chrono::seconds kMaxFrameTime{1};  // a healthy client sends a frame in this time
 constexpr std::chrono::seconds kLingerTime{2};
 
 using Tcp = boost::asio::ip::tcp;
@@ -127,7 +127,7 @@ Connection::Written Connection::WriteSome() {
   }
   EmptyBuffer(output_, keep_capacity_);
   written_ = 0;
-  backlog_since_.reset();
+  has_backlog_ = false;
   return Written::kAll;
 }
 
@@ -153,9 +153,16 @@ void Connection::ReleaseBuffers() {
   Account();
 }
 
-std::optional<raft::Time> Connection::transferring_since() const {
-  if (backlog_since_ || reserved_frame_ == 0 || paused_) return backlog_since_;
-  return frame_since_;
+void Connection::ObserveReader(raft::Time now) {
+  if (!has_backlog_) return;
+  // Only the second number includes the overhead of TLS, so the difference may be negative.
+  const auto delivered = static_cast<std::int64_t>(total_written_ - Stats().unacknowledged_bytes);
+  if (reader_.Observe(delivered, now)) last_progress_ = now;
+}
+
+bool Connection::HasStalled(raft::Time now) const {
+  if (has_backlog_) return reader_.HasStalled(now);
+  return reserved_frame_ != 0 && !paused_ && now - frame_since_ > kMaxFrameTime;
 }
 
 void Connection::Flush() {
@@ -167,7 +174,7 @@ void Connection::Flush() {
     case Written::kBlocked:
       if (write_armed_) return;
       last_progress_ = BootTime();  // the wait begins here, however long nothing was said before
-      if (!backlog_since_) backlog_since_ = last_progress_;
+      if (!std::exchange(has_backlog_, true)) reader_.OnBacklog(last_progress_);
       return ArmWrite();
     case Written::kBroken:
       return Fail(stream_.DescribeError(error_));
@@ -180,8 +187,6 @@ void Connection::Flush() {
 
 void Connection::ArmWrite() {
   if (written_ >= kClearAwayBytes && written_ * 2 >= output_.size()) {
-    // A client that takes a large backlog at this pace is not idle.
-    if (written_ >= kBusyReaderBytes) backlog_since_ = last_progress_;
     output_.erase(0, written_);
     written_ = 0;
     if (charge_.account()) ShrinkBuffer(output_, keep_capacity_);
@@ -233,6 +238,7 @@ std::size_t Connection::ReadLimit(std::size_t most) const {
 
 void Connection::ResumeReading() {
   if (!std::exchange(paused_, false) || state_ != State::kOpen) return;
+  if (reserved_frame_ != 0) frame_since_ = BootTime();  // the pause was not the sender's delay
   Consume({});
   if (!paused_) ArmRead();
 }

@@ -14,6 +14,7 @@
 #include "raft/types.h"
 #include "src/memory/account.h"
 #include "src/server/net/handshake_order.h"
+#include "src/server/net/reader_pace.h"
 #include "src/server/net/socket_stats.h"
 
 namespace quorate::server {
@@ -102,8 +103,11 @@ class Connection : public std::enable_shared_from_this<Connection> {
     if (!has_part() || paused_) return std::nullopt;
     return last_received_;
   }
-  // Since when output has been waiting for a slow reader, or a large frame has been arriving.
-  std::optional<raft::Time> transferring_since() const;
+  // Asks the kernel how much of a backlog has been delivered. That updates blocked_since() and
+  // HasStalled(). Call it at least once a second.
+  void ObserveReader(raft::Time now);
+  // Whether the other side has stopped reading a backlog, or is slow to complete a large frame.
+  bool HasStalled(raft::Time now) const;
   // Who is at the other end.
   const tls::Stream& stream() const { return stream_; }
   SocketStats Stats() { return ReadSocketStats(stream_.socket().native_handle()); }
@@ -161,7 +165,8 @@ class Connection : public std::enable_shared_from_this<Connection> {
   std::size_t reserved_frame_ = 0;  // the full size of the large frame in partial_
   std::size_t discarding_ = 0;      // the bytes that are left of a rejected frame
   raft::Time frame_since_{0};       // while reserved_frame_ is set
-  std::optional<raft::Time> backlog_since_;
+  bool has_backlog_ = false;
+  ReaderPace reader_;
 };
 
 // TCP_NODELAY, keepalive, and an end to a link whose packets vanish after `unacknowledged`.

@@ -77,6 +77,9 @@ class Client {
   bool is_new = true;  // no request has been answered yet
   std::size_t in_flight_bytes = 0;
   std::size_t in_flight_requests = 0;
+  std::size_t reserved_reply_bytes = 0;  // see PendingRequest::reply
+  std::size_t result_bounds = 0;         // the bytes that its writes in the log may return
+
   std::size_t ordered_writes = 0;    // pending writes other than keep-alives
   std::size_t scheduled_writes = 0;  // those of them that the WriteScheduler knows
   std::size_t scans_running = 0;     // includes abandoned scans until their disk jobs end

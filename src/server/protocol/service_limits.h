@@ -15,7 +15,7 @@ struct ServiceLimits {
   std::size_t max_in_flight_bytes = 16 << 20;
   std::size_t max_in_flight_requests = 65'536;
   // Limits on the replies that a client has not read. Above the first, the node stops reading from
-  // the connection. Above the second, it rejects reads.
+  // the connection. Above the second, large reads wait.
   std::size_t pause_output_bytes = 4 << 20;
   std::size_t max_output_bytes = 16 << 20;
   std::size_t max_session_bytes = 320 << 20;  // see session_memory.h

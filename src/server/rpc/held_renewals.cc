@@ -32,8 +32,10 @@ class StalledSenders {
 
 // A member's gateway is part of the cluster.
 bool IsStalledByClient(const PendingRequest& pending, const ServiceLimits& limits) {
-  return pending.scheduled->paused && WaitsForReader(pending, limits) &&
-         !pending.request.client->memory->is_gateway();
+  const Client& client = *pending.request.client;
+  if (!pending.scheduled->paused || client.memory->is_gateway()) return false;
+  const bool has_unread = client.connection != nullptr && client.connection->queued_bytes() > 0;
+  return WaitsForReader(pending, limits) || (pending.memory_wait != nullptr && has_unread);
 }
 
 }  // namespace

@@ -18,7 +18,7 @@
 #include "src/server/net/loop.h"
 #include "src/server/protocol/errors.h"
 #include "src/server/protocol/read_consistency.h"
-#include "src/server/rpc/request_memory.h"
+#include "src/server/rpc/reply_memory.h"
 #include "src/server/rpc/responder.h"
 #include "src/server/util/clock.h"
 #include "storage/state/skip_limit.h"
@@ -28,8 +28,8 @@ namespace {
 
 // The memory that is reserved for each unit of Lookup::DiskCost().
 constexpr std::size_t kReservedBytesPerCost = 32 << 10;
-// A job gets this much even if its client has no room, so that small reads always succeed.
-constexpr std::size_t kMinReservedBytes = 16 << 10;
+// A repeated read reserves this fraction more, because its result may have grown meanwhile.
+constexpr std::size_t kGrowthDivisor = 16;
 // The limit on records that are prefetched in one pass, so that they stay in the CPU's cache.
 constexpr std::size_t kMaxPrefetches = 256;
 // Once a pass of the event loop has copied this much, its other gets take turns on the read worker.
@@ -77,8 +77,12 @@ void Lookup::RunJob(const std::shared_ptr<const storage::StateMachine>& state,
   ReadDisk(state);
   work.Read(deleted.skipped(), 0);
   result_bytes_ = std::max(result_bytes_, ResultBytes());
-  dropped_ = status && result_bytes_ > reserved;
-  if (!dropped_) return;
+  if (status && result_bytes_ > reserved) DropForMemory();
+}
+
+void Lookup::DropForMemory() {
+  result_bytes_ = std::max(result_bytes_, ResultBytes());
+  dropped_ = true;
   DropResult();
   unfinished = false;
 }
@@ -128,7 +132,7 @@ bool ReadExecutor::TryReplyFromMemory(const Request& request, const Read& read, 
     Reject(request, read);
     return true;
   }
-  if (!deps_.responder.AdmitLargeReply(request)) return true;
+  if (request.client->connection == nullptr) return true;
   if (std::exchange(pass_, deps_.loop.pass()) != deps_.loop.pass()) bytes_in_pass_ = 0;
   if (bytes_in_pass_ >= kMaxBytesPerPass && CopiesValues(request)) return false;
   lookup.read_at = read.judged;
@@ -136,6 +140,10 @@ bool ReadExecutor::TryReplyFromMemory(const Request& request, const Read& read, 
   bytes_in_pass_ += lookup.work.bytes_read;
   ChargeQuota(*request.client, request.bytes, lookup);
   if (!answered || MustWithdrawLocalRead(read, lookup.locality)) return false;
+  if (lookup.status && !deps_.replies.HasRoom(request, lookup.ResultBytes())) {
+    lookup.DropForMemory();
+    return false;
+  }
   // The connection that uses up the pass waits until this reply is written. Otherwise the rest of
   // its pipeline would go to the read worker, where backpressure does not see the replies.
   if (bytes_in_pass_ >= kMaxBytesPerPass && CopiesValues(request)) {
@@ -238,6 +246,7 @@ void ReadExecutor::ReadDisk(PendingRequest& pending) {
     awaiting_place_[client].push_back(pending.ticket);
     return AssignPlaces(client);
   }
+  if (pending.lookup->dropped_ && !ReserveDroppedResult(pending)) return;
   pending.on_disk_since = BootTime();
   if (scheduler_.MayStartAtOnce()) return StartJob(pending);
   const ReadScheduler::Source source = SourceOf(pending);
@@ -261,28 +270,37 @@ void ReadExecutor::StartWaitingJobs() {
   }
 }
 
-// Returns false if the client has no room for a result whose size an earlier job has shown.
-bool ReadExecutor::Reserve(Client& client, Lookup& lookup) {
-  const std::size_t held = lookup.memory_.bytes();
-  std::size_t likely = lookup.DiskCost() * kReservedBytesPerCost;
-  if (!lookup.SingleKey().empty()) likely = std::max(likely, 2 * client.record_bytes);
-  const std::size_t needed = std::max(lookup.result_bytes_, kMinReservedBytes);
-  std::size_t bytes = std::max(needed, std::min(likely, wire::kMaxClientFrameBytes));
-  if (!HasRoomFor(client, bytes - held)) {
-    if (lookup.dropped_ && !HasRoomFor(client, needed)) return false;
-    bytes = needed;
+// Returns false if the read waits. It is always repeated on the worker, because OnReadDisk() checks
+// its freshness and its permissions again.
+bool ReadExecutor::ReserveDroppedResult(PendingRequest& pending) {
+  pending.lookup->dropped_ = false;
+  const std::size_t bytes = pending.lookup->result_bytes_;
+  return deps_.replies.Reserve(pending, bytes + bytes / kGrowthDivisor,
+                               [this](PendingRequest& granted) { ReadDisk(granted); });
+}
+
+// A job runs even without room, because only its result shows how much it needs.
+void ReadExecutor::ReserveForJob(PendingRequest& pending) {
+  const Request& request = pending.request;
+  Lookup& lookup = *pending.lookup;
+  if (!lookup.memory_.account()) lookup.memory_ = memory::Charge(request.client->memory);
+  if (pending.reply.charge.bytes() > 0) {
+    return lookup.memory_.Merge(std::move(pending.reply.charge));
   }
-  lookup.memory_ = memory::Charge(client.memory, bytes);
-  return true;
+  std::size_t likely = lookup.DiskCost() * kReservedBytesPerCost;
+  if (!lookup.SingleKey().empty()) likely = std::max(likely, 2 * request.client->record_bytes);
+  likely = std::max(lookup.result_bytes_, std::min(likely, wire::kMaxClientFrameBytes));
+  const std::size_t held = lookup.memory_.bytes();
+  for (const std::size_t bytes : {likely, ReplyMemory::kSmallBytes, ReplyMemory::kFreeBytes}) {
+    if (bytes <= held) return;
+    if (deps_.replies.HasRoom(request, bytes - held)) return lookup.memory_.Resize(bytes);
+  }
 }
 
 void ReadExecutor::StartJob(PendingRequest& pending) {
   const Request& request = pending.request;
   if (request.client->connection == nullptr) return deps_.requests.Release(pending.ticket);
-  if (!Reserve(*request.client, *pending.lookup)) {
-    deps_.responder.RejectForMemory(request);
-    return deps_.requests.Release(pending.ticket);
-  }
+  ReserveForJob(pending);
   const std::size_t reserved = pending.lookup->memory_.bytes();
   // The limit on the running cost therefore also limits the reserved memory.
   const std::size_t cost = std::max(pending.lookup->DiskCost(), reserved / kReservedBytesPerCost);
@@ -310,11 +328,14 @@ void ReadExecutor::StartJob(PendingRequest& pending) {
 }
 
 void ReadExecutor::OnReadDisk(std::uint64_t ticket, Lookup& lookup) {
-  // A finished result is sent or discarded at once, and the reply is charged instead.
-  lookup.memory_.Resize(lookup.unfinished ? lookup.result_bytes_ : 0);
+  // A finished result is sent or discarded at once. Its memory stays reserved until the reply is
+  // charged instead.
+  lookup.memory_.Resize(lookup.dropped_ ? 0 : lookup.result_bytes_);
+  const memory::Charge finished = lookup.unfinished ? memory::Charge() : std::move(lookup.memory_);
   PendingRequest* pending = deps_.requests.Find(ticket);
   if (pending == nullptr) return;  // its deadline has passed
   const Request& request = pending->request;
+  pending->reply = {};
   pending->request.stages[Stage::kRead] += BootTime() - pending->on_disk_since;
   if (request.deadline <= BootTime()) {
     RejectExpired(*pending);
@@ -323,7 +344,7 @@ void ReadExecutor::OnReadDisk(std::uint64_t ticket, Lookup& lookup) {
   } else if (lookup.dropped_ || lookup.unfinished ||
              MustWithdrawLocalRead(pending->read, lookup.locality)) {
     return ReadDisk(*pending);
-  } else if (deps_.responder.AdmitLargeReply(request)) {
+  } else if (request.client->connection != nullptr) {
     // The result may have become older than the staleness bound while the worker was reading.
     if (!deps_.replica.DecideAgain(pending->read, lookup.at.index, lookup.read_at)) {
       lookup.DropResult();

@@ -37,6 +37,7 @@ class Authorizer;
 class Loop;
 class ReadExecutor;
 class Replica;
+class ReplyMemory;
 struct Metrics;
 
 // A lookup may run more than once: if the disk was so slow that the result exceeds the request's
@@ -44,6 +45,8 @@ struct Metrics;
 // the event loop's thread unless they say otherwise.
 class Lookup {
  public:
+  Lookup() = default;
+  Lookup(Lookup&&) = default;
   virtual ~Lookup() = default;
   // Copies the data that points into the request's frame. It is called when the request has to
   // wait, and so outlives the frame.
@@ -88,10 +91,11 @@ class Lookup {
   friend class ReadExecutor;
 
   void RunJob(const std::shared_ptr<const storage::StateMachine>& state, std::size_t reserved);
+  void DropForMemory();
 
   memory::Charge memory_;
   std::size_t result_bytes_ = 0;  // the most of any job
-  bool dropped_ = false;          // the last job exceeded its reservation
+  bool dropped_ = false;          // the last result had no room
 };
 
 // For the event loop's thread. The dependencies must outlive it.
@@ -104,6 +108,7 @@ class ReadExecutor {
     Authorizer& authorizer;
     RequestTracker& requests;
     Responder& responder;
+    ReplyMemory& replies;
   };
   explicit ReadExecutor(const Deps& deps) : deps_(deps) {}
 
@@ -167,7 +172,8 @@ class ReadExecutor {
   void AssignPlaces(const Client* client);
   void StartWaitingJobs();
   void StartJob(PendingRequest& pending);
-  static bool Reserve(Client& client, Lookup& lookup);
+  bool ReserveDroppedResult(PendingRequest& pending);
+  void ReserveForJob(PendingRequest& pending);
   void OnReadDisk(std::uint64_t ticket, Lookup& lookup);
   void Reject(const Request& request, const Read& read);
   void RejectUnreadable(const Request& request, const storage::Error& error);

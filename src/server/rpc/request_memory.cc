@@ -9,7 +9,6 @@ namespace quorate::server {
 namespace {
 
 constexpr std::size_t kRequestStateBytes = 1 << 10;  // its PendingRequest, Lookup and timers
-constexpr std::size_t kSmallGatewayBytes = 64 << 10;
 
 bool IsEssential(const Request& request, const storage::AccessPolicy* access) {
   if (request.observes_keys) return false;
@@ -34,13 +33,22 @@ void ChargeToUser(const Client& client, const storage::AccessPolicy* access) {
   client.reserve->SetUser(user);
 }
 
-// Without a user, a gateway's connection stands for many callers, whom its port limits one by one.
-// One caller's large requests must not cause the rejection of another's small ones.
+// A gateway's reservations may have taken its user's share, and only its requests can end them. It
+// is therefore judged by its own requests. Without a user, it stands for many callers, whom its
+// port limits one by one.
 bool HasRoomFor(const Client& client, std::size_t bytes) {
   const memory::Account& account = *client.memory;
   if (account.HasRoom(bytes)) return true;
-  return account.is_gateway() && !account.has_user() && bytes <= kSmallGatewayBytes &&
-         bytes <= account.pool().Available(account.port());
+  if (!account.is_gateway()) return false;
+  const memory::Pool& pool = account.pool();
+  const std::size_t pending = PendingBytesOf(client);
+  if (account.has_user() && pending + client.watch_bytes > account.modest_limit()) return false;
+  const bool has_few = pending <= memory::Account::kSmallConnectionBytes;
+  if (bytes > kSmallGatewayBytes) {
+    return has_few && bytes <= pool.Available(account.port(), memory::Pool::kGatewayShare);
+  }
+  return bytes <= pool.Available(account.port()) ||
+         (has_few && client.watch_bytes <= memory::Account::kSmallConnectionBytes);
 }
 
 bool MayUseReserve(const Request& request, const storage::AccessPolicy* access) {
@@ -49,6 +57,10 @@ bool MayUseReserve(const Request& request, const storage::AccessPolicy* access) 
 
 std::size_t RequestBytes(const Request& request) {
   return request.bytes + kRequestStateBytes;
+}
+
+std::size_t PendingBytesOf(const Client& client) {
+  return client.in_flight_bytes + client.in_flight_requests * kRequestStateBytes;
 }
 
 memory::Charge ChargeFor(const Request& request) {

@@ -12,6 +12,10 @@ struct AccessPolicy;
 
 namespace quorate::server {
 
+// A gateway's requests and replies up to this size do not depend on its large ones. Nearly all
+// ordinary calls are smaller.
+inline constexpr std::size_t kSmallGatewayBytes = 64 << 10;
+
 // `access` is null unless access control is enforced. The client's accounts then have no user.
 void ChargeToUser(const Client& client, const storage::AccessPolicy* access);
 // Whether the client may take `bytes` more, outside the reserve.
@@ -21,6 +25,8 @@ bool MayUseReserve(const Request& request, const storage::AccessPolicy* access);
 
 // The memory of a request while it waits.
 std::size_t RequestBytes(const Request& request);
+// The same for all of the client's requests, except for held watches.
+std::size_t PendingBytesOf(const Client& client);
 memory::Charge ChargeFor(const Request& request);
 
 }  // namespace quorate::server

@@ -12,6 +12,7 @@
 #include "src/server/protocol/errors.h"
 #include "src/server/rpc/request_memory.h"
 #include "src/server/rpc/responder.h"
+#include "src/server/util/clock.h"
 
 namespace quorate::server {
 namespace {
@@ -29,6 +30,12 @@ constexpr raft::Duration kExpirySpacing{5'000};
 constexpr int kIdlePollsUntilDrained = 20;
 
 }  // namespace
+
+void PendingRequest::EndMemoryWait() {
+  if (memory_wait == nullptr) return;
+  request.stages[Stage::kMemory] += BootTime() - memory_wait->since();
+  memory_wait.reset();
+}
 
 bool ParseHeader(const Request& request, const wire::Frame& frame,
                  google::protobuf::MessageLite& header) {
@@ -142,8 +149,14 @@ void RequestTracker::Expire(raft::Time now,
       return;
     }
     if (pending.in_read_path) return;  // the read path enforces the same deadline
-    const bool is_read = pending.request.operation->kind == Operation::Kind::kRead;
-    is_read ? reject_read(pending) : RejectExpired(pending);
+    if (pending.memory_wait != nullptr) {
+      pending.EndMemoryWait();
+      responder_.RejectForMemory(pending.request);
+    } else if (pending.request.operation->kind == Operation::Kind::kRead) {
+      reject_read(pending);
+    } else {
+      RejectExpired(pending);
+    }
     Release(ticket);
   });
   next_expiry_ = next == raft::Time::max() ? next : std::max(next, now + kExpirySpacing);

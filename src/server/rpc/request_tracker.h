@@ -2,6 +2,7 @@
 //
 //   request_tracker.h   admits requests, tracks those that wait, and enforces deadlines
 //   request_memory.h    decides which account pays for a request
+//   reply_memory.h      lets a request wait until there is room for its reply
 //   responder.h         sends replies and errors
 //   read_executor.h     runs reads in memory or on the read worker
 //   read_scheduler.h    shares the read worker between users
@@ -14,13 +15,16 @@
 //   write_scheduler.h   decides when they enter the log, with the help of
 //   write_demand.h        the first allowance of a command
 //   write_lane.h          the users' turns
+//   result_gate.h       holds writes until there is room for their results
 #pragma once
 
 #include <cstddef>
 #include <functional>
 #include <memory>
 #include <string>
+#include <utility>
 
+#include "src/memory/acquire.h"
 #include "src/node/host/renewal.h"
 #include "src/node/read/read_path.h"
 #include "src/server/auth/fair_share.h"
@@ -54,19 +58,47 @@ struct ScheduledWrite {
   bool at_gate = false;                        // the NoticeGate holds it
   raft::Index notice = 0;                      // wire::Command::notice
   bool keep_alive = false;                     // IsKeepAlive()
-  bool paused = false;     // its turn has come, but its client had unread replies
+  bool paused = false;     // its turn has come, but its client had unread replies or no room
   int stalled_rounds = 0;  // the rounds of expiry that found it waiting for its own client
+
+  bool needs_room = false;   // it must pass the ResultGate, which sets the next two
+  ScopedCount promise;       // counts in RequestTracker::promised_bytes()
+  ScopedCount result_bound;  // counts in Client::result_bounds
+};
+
+struct ReservedReply {
+  memory::Charge charge;
+  ScopedCount client_bytes;  // counts in Client::reserved_reply_bytes
+};
+
+// A wait for the memory of a reply. Its destruction cancels the wait.
+class ReplyWait {
+ public:
+  ReplyWait(memory::Ticket ticket, raft::Time since) : ticket_(std::move(ticket)), since_(since) {}
+  ReplyWait(ReplyWait&&) = delete;
+  ~ReplyWait() { ticket_.Cancel(); }
+
+  raft::Time since() const { return since_; }
+
+ private:
+  memory::Ticket ticket_;
+  raft::Time since_;
 };
 
 // A request that waits for the replica or the disk. It counts against the limits until it is
 // released.
 struct PendingRequest {
+  // Ends `memory_wait`, if there is one, and records its duration.
+  void EndMemoryWait();
+
   std::uint64_t ticket = 0;  // identifies it in the RequestTracker
   Request request;
   ScopedCount client_bytes;
   ScopedCount client_requests;
   memory::Charge memory;
   FairShare::Reservation share;
+  ReservedReply reply;  // ReplyMemory sets these two
+  std::unique_ptr<ReplyWait> memory_wait;
 
   std::unique_ptr<ScheduledWrite> scheduled;  // null if the write bypasses the WriteScheduler
   bool queued = false;        // the write waits there, so no entry in the log can execute it
@@ -115,7 +147,10 @@ class RequestTracker {
   // Call it once the request has been answered.
   void Release(Ticket ticket) { waiting_.Free(ticket); }
 
-  // Visits the requests that wait.
+  // The sum of the ResultGate's promises. It is kept here because it must outlive the requests.
+  std::size_t& promised_bytes() { return promised_bytes_; }
+
+  // Visits the requests that wait. The visitor may release the one that it is given.
   template <typename Visit>
   void ForEach(const Visit& visit) {
     waiting_.ForEach([&](Ticket /*ticket*/, const PendingRequest& pending) { visit(pending); });
@@ -149,6 +184,7 @@ class RequestTracker {
   Authorizer& authorizer_;
   CatchUp& catch_up_;
   Responder& responder_;
+  std::size_t promised_bytes_ = 0;
   Slots<PendingRequest> waiting_;
   bool stopping_ = false;
   bool rejected_since_poll_ = false;  // since the last call of Drained()

@@ -8,17 +8,9 @@
 #include "src/server/metrics/metrics.h"
 #include "src/server/net/connection.h"
 #include "src/server/protocol/errors.h"
-#include "src/server/rpc/request_memory.h"
 #include "src/server/tracing/request_log.h"
-#include "src/server/util/clock.h"
 
 namespace quorate::server {
-namespace {
-
-constexpr std::size_t kSmallReplyBytes = 4 << 10;  // is sent even if the account has no room
-constexpr raft::Duration kMaxUnreadResultTime{1'000'000};  // while the account has no room
-
-}  // namespace
 
 wire::ReplyHeader& Responder::NewHeader() {
   header_.Clear();
@@ -27,12 +19,12 @@ wire::ReplyHeader& Responder::NewHeader() {
 
 void Responder::Send(const Request& request, const wire::ReplyHeader& header,
                      std::string_view body) {
-  if (AdmitBody(request, body.size())) SendFrame(request, header, body);
+  SendFrame(request, header, body);
 }
 
 void Responder::Send(const Request& request, const wire::ReplyHeader& header,
                      const google::protobuf::MessageLite& body) {
-  if (AdmitBody(request, body.ByteSizeLong())) SendFrame(request, header, body);
+  SendFrame(request, header, body);
 }
 
 template <typename Body>
@@ -57,52 +49,6 @@ void Responder::Reject(const Request& request, wire::Error error, wire::ReplyHea
 
 void Responder::RejectForMemory(const Request& request) {
   Reject(request, OutOfMemory(*request.client->memory));
-}
-
-bool Responder::AdmitBody(const Request& request, std::size_t bytes) {
-  Client& client = *request.client;
-  if (bytes <= kSmallReplyBytes || client.connection == nullptr || HasRoomFor(client, bytes))
-    return true;
-  client.connection->FlushNow();
-  if (HasRoomFor(client, bytes)) return true;
-  // A scan has moved its cursor. The read executor had reserved the memory for its page.
-  if (request.type == wire::FrameType::kScan) return true;
-  if (request.type == wire::FrameType::kWrite) {
-    // A member's port has other callers. Its further large writes are held back instead.
-    if (client.memory->is_gateway()) return true;
-    const auto blocked = client.connection->transferring_since();
-    const bool idle = blocked && BootTime() - *blocked > kMaxUnreadResultTime;
-    if (idle || bytes > client.memory->pool().Available(memory::Port::kNative)) {
-      client.Close(OutOfMemory(*client.memory));
-    }
-    return true;  // the request is recorded in any case
-  }
-  // An administrative reply is sent if it is the connection's only one.
-  if (request.operation->kind == Operation::Kind::kOther &&
-      client.connection->queued_bytes() == 0 && client.reserve->HasRoom(bytes)) {
-    return true;
-  }
-  RejectForMemory(request);
-  return false;
-}
-
-bool Responder::AdmitLargeReply(const Request& request) {
-  Connection* connection = request.client->connection.get();
-  if (connection == nullptr) return false;
-  if (connection->queued_bytes() > deps_.limits.pause_output_bytes) connection->FlushNow();
-  const bool in_reserve = request.uses_reserve && connection->queued_bytes() == 0;
-  if (!in_reserve && !HasRoomFor(*request.client, 0)) {
-    RejectForMemory(request);
-    return false;
-  }
-  const std::size_t queued = connection->queued_bytes();
-  if (queued <= deps_.limits.max_output_bytes) return true;
-  Reject(request,
-         MakeError(wire::OVERLOADED,
-                   fmt::format("this client has {} bytes of unread responses, but the limit is {}",
-                               queued, deps_.limits.max_output_bytes),
-                   OverLimit{queued, deps_.limits.max_output_bytes}));
-  return false;
 }
 
 wire::Hint Responder::LeaderHint() const {

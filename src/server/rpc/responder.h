@@ -10,7 +10,6 @@
 #include "client/proto/wire.pb.h"
 #include "raft/types.h"
 #include "src/server/protocol/request.h"
-#include "src/server/protocol/service_limits.h"
 
 namespace quorate::server {
 
@@ -26,14 +25,12 @@ class Responder {
     Metrics& metrics;
     const Replica& replica;
     const std::map<raft::NodeId, std::string>& addresses;  // known client addresses of members
-    const ServiceLimits& limits;
   };
   explicit Responder(const Deps& deps) : deps_(deps) {}
 
   // Returns an empty header. Every call reuses the same object, to avoid allocations.
   wire::ReplyHeader& NewHeader();
-  // If the client has no room for a large body, a read is rejected instead. A write has already
-  // been executed, so its connection is closed.
+  // Never refuses a reply. The caller has made sure of the room for a large one (reply_memory.h).
   void Send(const Request& request, const wire::ReplyHeader& header, std::string_view body = {});
   void Send(const Request& request, const wire::ReplyHeader& header,
             const google::protobuf::MessageLite& body);
@@ -44,16 +41,12 @@ class Responder {
   void Reject(const Request& request, wire::Error error, wire::ReplyHeader& header);
   void RejectForMemory(const Request& request);
 
-  // Whether a large reply may be sent. If not, the request has been rejected or the client has
-  // disconnected.
-  bool AdmitLargeReply(const Request& request);
   // Returns an empty hint if no leader is known.
   wire::Hint LeaderHint() const;
   // Returns NOT_LEADER with a hint, or NO_LEADER. `what` explains why the request needs the leader.
   wire::Error NotLeaderError(const std::string& what) const;
 
  private:
-  bool AdmitBody(const Request& request, std::size_t bytes);
   template <typename Body>
   void SendFrame(const Request& request, const wire::ReplyHeader& header, const Body& body);
 

@@ -84,11 +84,9 @@ WriteScheduler::Sender SenderOfWrite(const Request& request, const wire::Command
   return sender;
 }
 
-// A chain could turn all of its allowances into results at once, and a slow reader that fills the
-// pool is disconnected. Carried allowances therefore return at most half of the pool. A member's
-// gateway stays connected.
-std::uint64_t MaxReservedFor(const wire::Command& command, const memory::Account& account) {
-  if (account.is_gateway() || !MayReturnValues(command)) return UINT64_MAX;
+// A chain could turn all of its allowances into results at once. Carried allowances therefore
+// return at most half of the pool.
+std::uint64_t MaxReservedFor(const memory::Account& account) {
   return account.pool().limit(memory::Port::kNative) / 2 / storage::kValueBytesPerUnit;
 }
 
@@ -104,6 +102,9 @@ void AppendUserField(std::string& command, std::string_view user) {
 }
 
 }  // namespace
+
+WriteProposer::WriteProposer(const Deps& deps)
+    : deps_(deps), results_(scheduler_, deps.replies, deps.requests.promised_bytes()) {}
 
 bool WriteProposer::HasAllowances() const {
   return deps_.replica.core().configuration().feature_version >= raft::feature::kAllowances;
@@ -123,10 +124,12 @@ void WriteProposer::Add(PendingRequest& pending, const wire::Command& command,
       demand.fixed <= kMaxUnscheduledCost && (client.scheduled_writes == 0 || client.is_gateway)) {
     return Propose(pending, command, encoded, {});
   }
-  demand.max_reserved = MaxReservedFor(command, *client.memory);
   if (!keep_alive) repeats_.RaiseDemand(pending.request, demand);
   pending.scheduled = std::make_unique<ScheduledWrite>();
   ScheduledWrite& write = *pending.scheduled;
+  // A member's gateway reserves the memory for results itself, and reads them at once.
+  write.needs_room = !client.memory->is_gateway() && MayReturnValues(command);
+  if (write.needs_room) demand.max_reserved = MaxReservedFor(*client.memory);
   write.command = encoded;
   write.renewal = RenewalOf(command);
   write.keep_alive = keep_alive;
@@ -146,8 +149,9 @@ void WriteProposer::Add(PendingRequest& pending, const wire::Command& command,
     pending.request.global_wait = {raft::Time::max(), global ? global->wait : raft::Duration(0)};
     return ServeGate();
   }
-  if (const auto start = scheduler_.Add(sender, pending.ticket, demand)) {
-    return Propose(pending, command, encoded, *start);
+  if (auto start = scheduler_.Add(sender, pending.ticket, demand)) {
+    if (HasRoomForResult(pending, *start)) return Propose(pending, command, encoded, *start);
+    Pause(pending);
   }
   pending.queued = true;
   ProposeQueued();
@@ -238,17 +242,33 @@ void WriteProposer::ProposeQueued() {
   while (const auto start = scheduler_.Next()) StartQueued(*start, now);
 }
 
-void WriteProposer::StartQueued(const WriteScheduler::Start& start, raft::Time now) {
+void WriteProposer::StartQueued(WriteScheduler::Start start, raft::Time now) {
   PendingRequest* const pending = deps_.requests.Find(start.ticket);
-  if (pending != nullptr && WaitsForReader(*pending, deps_.limits)) {
-    pending->scheduled->paused = true;
-    scheduler_.Pause(start.ticket);
+  if (pending != nullptr &&
+      (WaitsForReader(*pending, deps_.limits) || !HasRoomForResult(*pending, start))) {
+    Pause(*pending);
   } else if (pending != nullptr && Revalidate(*pending, now)) {
     pending->scheduled->paused = false;
     Propose(*pending, queued_command_, pending->scheduled->command, start);
   } else {
     Drop(start.ticket);
   }
+}
+
+// A write that is about to be dropped or redirected has no result.
+bool WriteProposer::HasRoomForResult(PendingRequest& pending, WriteScheduler::Start& start) {
+  if (!pending.scheduled->needs_room) return true;
+  if (leading_term_ != 0 && HasAllowances() && pending.request.client->connection != nullptr) {
+    return results_.Admit(pending, start);
+  }
+  pending.EndMemoryWait();
+  return true;
+}
+
+void WriteProposer::Pause(PendingRequest& pending) {
+  pending.reply = {};  // a client that does not read must not keep a reservation
+  pending.scheduled->paused = true;
+  scheduler_.Pause(pending.ticket);
 }
 
 // For a write that has been rejected, or whose client is gone.
@@ -345,7 +365,10 @@ bool WriteProposer::OnAttempt(std::uint64_t ticket, const storage::Applied& appl
     return false;
   }
   ++deps_.metrics.deferred_writes;
-  if (pending != nullptr) pending->queued = pending->scheduled->deferred = true;
+  if (pending != nullptr) {
+    pending->queued = pending->scheduled->deferred = true;
+    ResultGate::Release(*pending);
+  }
   return scheduler_.Defer(ticket, /*exceeded=*/applied.have != 0, used);
 }
 

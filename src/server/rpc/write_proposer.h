@@ -14,6 +14,7 @@
 #include "raft/types.h"
 #include "src/server/rpc/expected_repeats.h"
 #include "src/server/rpc/notice_gate.h"
+#include "src/server/rpc/result_gate.h"
 #include "src/server/rpc/shared_senders.h"
 #include "src/server/rpc/write_pacer.h"
 #include "src/server/rpc/write_scheduler.h"
@@ -38,8 +39,9 @@ class WriteProposer {
     Authorizer& authorizer;
     RequestTracker& requests;
     Responder& responder;
+    ReplyMemory& replies;
   };
-  explicit WriteProposer(const Deps& deps) : deps_(deps) {}
+  explicit WriteProposer(const Deps& deps);
 
   // `command` names its user only while access control is on.
   void Add(PendingRequest& pending, const wire::Command& command, std::string_view encoded);
@@ -64,7 +66,9 @@ class WriteProposer {
   void ServeGate();
   void Announce(std::uint64_t ticket, raft::Time now);
   void ProposeQueued();
-  void StartQueued(const WriteScheduler::Start& start, raft::Time now);
+  void StartQueued(WriteScheduler::Start start, raft::Time now);
+  bool HasRoomForResult(PendingRequest& pending, WriteScheduler::Start& start);
+  void Pause(PendingRequest& pending);
   void Drop(std::uint64_t ticket);
   bool Revalidate(PendingRequest& pending, raft::Time now);
   void Propose(PendingRequest& pending, const wire::Command& command, std::string_view encoded,
@@ -73,6 +77,7 @@ class WriteProposer {
   const Deps deps_;
   NoticeGate gate_;
   WriteScheduler scheduler_;
+  ResultGate results_;
   WritePacer pacer_;
   SharedSenders shared_senders_;
   ExpectedRepeats repeats_;

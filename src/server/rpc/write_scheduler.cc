@@ -169,6 +169,15 @@ bool WriteScheduler::Defer(Ticket ticket, bool exceeded, WriteUsage used) {
   return true;
 }
 
+void WriteScheduler::WithdrawBonus(Start& start) {
+  Running& running = running_.at(start.ticket);
+  const std::uint64_t bonus = std::exchange(running.bonus, 0);
+  spare_ += bonus;
+  running.allowance -= bonus;
+  running.queue->reserved -= bonus;
+  start.allowance = static_cast<std::uint32_t>(running.allowance);
+}
+
 void WriteScheduler::Pause(Ticket ticket) {
   const std::optional<Running> ended = Release(ticket);
   if (!ended) return;

@@ -59,6 +59,9 @@ class WriteScheduler {
   void SetOpenLanes(OpenLanes open);
   bool HasLargeWrites() const { return !lanes_[kLarge].IsIdle() || !lanes_[kOverrun].IsIdle(); }
 
+  // Lowers the allowance of a write that has just started to what it has demanded.
+  void WithdrawBonus(Start& start);
+
   // Each started write ends with one of these three. Unknown tickets are ignored.
   // It was executed, rejected or dropped.
   void Finish(Ticket ticket, WriteUsage used = {}, raft::Time now = {});

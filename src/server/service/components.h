@@ -7,6 +7,7 @@
 #include "src/server/net/loop.h"
 #include "src/server/rpc/kept_views.h"
 #include "src/server/rpc/read_executor.h"
+#include "src/server/rpc/reply_memory.h"
 #include "src/server/rpc/request_tracker.h"
 #include "src/server/rpc/responder.h"
 #include "src/server/service/access_handler.h"
@@ -33,21 +34,22 @@ namespace quorate::server {
 struct ServiceComponents {
   ServiceComponents(const Service::Deps& deps, const ServiceLimits& limits)
       : log({deps.log, deps.metrics, deps.replica, limits, deps.traces}),
-        responder({log, deps.metrics, deps.replica, deps.addresses, limits}),
+        responder({log, deps.metrics, deps.replica, deps.addresses}),
         authorizer(deps.replica, deps.pending_access),
         catch_up(deps.loop, deps.replica),
         authenticator({deps.loop.io(), deps.replica, authorizer, catch_up}),
         requests(limits, authorizer, catch_up, responder),
-        reads({deps.loop, deps.replica, deps.metrics, authorizer, requests, responder}),
+        replies({deps.loop.io(), limits, requests, responder}),
+        reads({deps.loop, deps.replica, deps.metrics, authorizer, requests, responder, replies}),
         hello({deps.replica, limits, deps.addresses, requests, responder}),
-        write({deps.replica, deps.metrics, limits, authorizer, requests, responder, directory,
-               views}),
+        write({deps.replica, deps.metrics, limits, authorizer, requests, responder, replies,
+               directory, views}),
         get({requests, responder, reads, views}),
         multi_get({requests, responder, reads}),
         scan({limits, requests, responder, reads, views}),
         history({requests, responder, reads}),
         leases({deps.replica, requests, responder, reads}),
-        snapshot({deps.replica, authorizer, requests, responder, reads}),
+        snapshot({deps.replica, authorizer, requests, responder, replies, reads}),
         status({requests, responder, deps.status}),
         sessions({deps.replica, authorizer, reads, directory}),
         observe({requests, responder, sessions, deps.document, deps.document_names}),
@@ -62,6 +64,7 @@ struct ServiceComponents {
   CatchUp catch_up;
   Authenticator authenticator;
   RequestTracker requests;
+  ReplyMemory replies;
   ReadExecutor reads;
   SessionDirectory directory;
   KeptViews views;

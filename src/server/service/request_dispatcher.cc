@@ -45,16 +45,16 @@ void RequestDispatcher::DispatchAfterCatchUp(ClientConnection& client, const wir
   client.catching_up = true;
   client.has_waited = true;
   client.connection->PauseReading();
-  components_.catch_up.Then(
-      [this, shared = client.shared_from_this(), held = frame, header = std::string(frame.header),
-       body = std::string(frame.body),
-       charge = memory::Charge(client.memory, frame.total_bytes)](bool /*caught_up*/) mutable {
-        shared->catching_up = false;
-        held.header = header;
-        held.body = body;
-        if (shared->connection) Dispatch(*shared, held);
-        if (shared->connection) shared->connection->ResumeReading();
-      });
+  components_.catch_up.Then([this, shared = client.shared_from_this(), held = frame,
+                             header = std::string(frame.header), body = std::string(frame.body),
+                             charge = std::make_shared<memory::Charge>(
+                                 client.memory, frame.total_bytes)](bool /*caught_up*/) mutable {
+    shared->catching_up = false;
+    held.header = header;
+    held.body = body;
+    if (shared->connection) Dispatch(*shared, held);
+    if (shared->connection) shared->connection->ResumeReading();
+  });
 }
 
 Request RequestDispatcher::NewRequest(std::shared_ptr<Client> client,

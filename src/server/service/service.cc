@@ -157,6 +157,7 @@ void Service::Sweep(raft::Time now) {
   components_->reads.Sweep();
   components_->views.Sweep(now);
   components_->sessions.Sweep();
+  components_->replies.Sweep();
   components_->requests.Sweep();
   clients_->Sweep(now);
   reclaimer_->OnPass();

@@ -12,6 +12,7 @@
 #include "src/server/net/connection.h"
 #include "src/server/protocol/errors.h"
 #include "src/server/rpc/read_executor.h"
+#include "src/server/rpc/reply_memory.h"
 #include "src/server/rpc/request_tracker.h"
 #include "src/server/rpc/responder.h"
 #include "src/server/util/clock.h"
@@ -196,8 +197,10 @@ void SnapshotHandler::OnChunk(std::uint64_t ticket, const SnapshotReply& chunk) 
         MakeError(wire::SNAPSHOT_GONE, fmt::format("node {} no longer has snapshot {:016x}, or the "
                                                    "snapshot has no such file. Take a new snapshot",
                                                    deps_.replica.core().id(), chunk.snapshot)));
-  } else if (deps_.responder.AdmitLargeReply(request)) {
+  } else if (deps_.replies.HasRoom(request, chunk.data.view().size())) {
     deps_.responder.Send(request, deps_.responder.NewHeader(), chunk.data.view());
+  } else {
+    deps_.responder.RejectForMemory(request);
   }
   deps_.requests.Release(ticket);
 }

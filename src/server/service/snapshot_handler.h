@@ -19,6 +19,7 @@ namespace quorate::server {
 class Authorizer;
 class ReadExecutor;
 class Replica;
+class ReplyMemory;
 class RequestTracker;
 class Responder;
 struct PendingRequest;
@@ -32,6 +33,7 @@ class SnapshotHandler {
     const Authorizer& authorizer;
     RequestTracker& requests;
     Responder& responder;
+    ReplyMemory& replies;
     ReadExecutor& reads;
   };
   explicit SnapshotHandler(const Deps& deps) : deps_(deps) {}

@@ -151,7 +151,13 @@ class WatchHandler::ChangesLookup final : public Lookup {
     return progress_.bytes +
            static_cast<std::size_t>(page_.changes_size()) * kMessageBytesPerRecord;
   }
-  void DropResult() override { wire::WatchPage().Swap(&page_); }
+  // The page is read again on the worker. A wait for memory must not keep other watches from there.
+  void DropResult() override {
+    wire::WatchPage().Swap(&page_);
+    source_ = Source::kHistory;
+    queue_ = nullptr;
+    history_read_.reset();
+  }
 
   void Reply(const Request& request, const Read& read, ReadExecutor& reads) override {
     if (queue_ != nullptr) {

@@ -301,16 +301,20 @@ bool WriteHandler::MayShowLength(const PendingRequest& pending,
   return access->Allows(pending.request.client->user, storage::Permission::kRead, "", "");
 }
 
-// A read can be rejected when its turn comes, but an applied write cannot. A client that lets long
-// replies pile up is therefore disconnected, which tells it that the outcome is unknown. A
-// gateway's connection stays open for its other callers, and its queued writes wait instead.
-// With carried allowances, one window of writes can return more than this limit before any client
-// could read it. The next window waits for the reader, and the memory account remains the limit.
+// Without allowances, nothing bounds the results in the log, so the ResultGate cannot make room for
+// them. A client that lets long replies pile up is then disconnected, which tells it that the
+// outcome is unknown. A gateway's connection stays open for its other callers.
 bool WriteHandler::CloseIfRepliesUnread(const Request& request, const storage::Applied& applied) {
   if (applied.result.empty() || request.client->memory->is_gateway() || !request.client->connection)
     return false;
-  if (deps_.replica.core().configuration().feature_version >= raft::feature::kMixedWrites)
+  if (deps_.replica.core().configuration().feature_version >= raft::feature::kAllowances)
     return false;
+  const memory::Account& account = *request.client->memory;
+  if (applied.result.size() >
+      std::max(kShortResultBytes, account.pool().Available(account.port()))) {
+    request.client->Close(OutOfMemory(account));
+    return true;
+  }
   const std::size_t queued = request.client->connection->queued_bytes();
   // Replies to reads may fill the limit, which must not end the connection at the next small write.
   const std::size_t limit =

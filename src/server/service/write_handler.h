@@ -34,13 +34,14 @@ class WriteHandler {
     Authorizer& authorizer;
     RequestTracker& requests;
     Responder& responder;
+    ReplyMemory& replies;
     SessionDirectory& directory;
     KeptViews& views;
   };
   explicit WriteHandler(const Deps& deps)
       : deps_(deps),
         proposer_({deps.replica, deps.metrics, deps.limits, deps.authorizer, deps.requests,
-                   deps.responder}) {}
+                   deps.responder, deps.replies}) {}
 
   void Handle(const wire::Frame& frame, Request request);
   // Replies to a write that the replica has applied or rejected.

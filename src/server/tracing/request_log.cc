@@ -186,6 +186,10 @@ void RequestLog::Record(const Request& request, const wire::Error* error, std::s
   Stages stages = IsWrite(operation)
                       ? StagesOf(milestones, request.received, now, request.global_wait)
                       : request.stages;
+  if (IsWrite(operation)) {  // a write waits for memory while it is queued
+    stages[Stage::kMemory] = std::min(request.stages[Stage::kMemory], stages[Stage::kQueue]);
+    stages[Stage::kQueue] -= stages[Stage::kMemory];
+  }
   stages.Complete(took);
   const bool slow = !rejected && IsSlow(request, took - stages.planned);
 

@@ -1,0 +1,84 @@
+#include "src/server/rpc/result_gate.h"
+
+#include <algorithm>
+#include <cstdint>
+
+#include "client/proto/limits.h"
+#include "src/server/net/connection.h"
+#include "src/server/rpc/reply_memory.h"
+#include "src/server/rpc/request_memory.h"
+#include "storage/state/allowance/allowance.h"
+
+namespace quorate::server {
+namespace {
+
+// A first allowance is less than this multiple of a large request's size. See DemandOf().
+constexpr std::size_t kBoundPerRequestByte = 4;
+
+// A bulk write has no allowance.
+std::size_t ResultBoundOf(const WriteScheduler::Start& start) {
+  if (start.allowance == 0) return wire::kMaxClientFrameBytes;
+  return std::min<std::size_t>(start.allowance * storage::kValueBytesPerUnit,
+                               wire::kMaxClientFrameBytes);
+}
+
+std::size_t FreeInShare(const Client& client, std::size_t share) {
+  return client.memory->pool().Available(memory::Port::kNative, share);
+}
+
+}  // namespace
+
+bool ResultGate::Admit(PendingRequest& pending, WriteScheduler::Start& start) {
+  Client& client = *pending.request.client;
+  // A bonus and a carried balance only save deferrals, so they get half of what is free.
+  const std::size_t spare = FreeInShare(client, memory::Pool::kLargeShare) / 2;
+  if (promised_bytes_ + ResultBoundOf(start) > spare || !MayPromise(client, ResultBoundOf(start))) {
+    scheduler_.WithdrawBonus(start);
+  }
+  start.budget = static_cast<std::uint32_t>(
+      std::min<std::uint64_t>(start.budget, spare / storage::kValueBytesPerUnit));
+
+  const std::size_t bytes = ResultBoundOf(start);
+  if (pending.reply.charge.bytes() < bytes) {
+    if (MayPromise(client, bytes) || MustDrainRequests(client, bytes)) {
+      pending.scheduled->promise = ScopedCount(promised_bytes_, bytes);
+    } else if (!Reserve(pending, bytes)) {
+      return false;
+    }
+  }
+  pending.EndMemoryWait();
+  pending.scheduled->result_bound = ScopedCount(client.result_bounds, bytes);
+  return true;
+}
+
+void ResultGate::Release(PendingRequest& pending) {
+  pending.reply = {};
+  pending.scheduled->promise = {};
+  pending.scheduled->result_bound = {};
+}
+
+// A large promise leaves the room that a waiting reservation needs, and so overtakes none.
+bool ResultGate::MayPromise(const Client& client, std::size_t bytes) const {
+  const memory::Account& account = *client.memory;
+  const std::size_t total = promised_bytes_ + bytes;
+  const bool fits =
+      bytes <= memory::Account::kSmallConnectionBytes
+          ? total <= FreeInShare(client, memory::Pool::kModestShare)
+          : total + account.modest_limit() <= FreeInShare(client, memory::Pool::kLargeShare);
+  return fits && account.HasRoom(client.result_bounds + bytes);
+}
+
+// Queued requests may themselves hold the memory, and only their execution frees it.
+bool ResultGate::MustDrainRequests(const Client& client, std::size_t bytes) const {
+  return client.result_bounds == 0 && bytes <= kBoundPerRequestByte * PendingBytesOf(client) &&
+         client.connection->queued_bytes() == 0 &&
+         promised_bytes_ + bytes <= FreeInShare(client, memory::Pool::kGatewayShare);
+}
+
+// The scheduler offers a paused write again, so the end of the wait needs no action.
+bool ResultGate::Reserve(PendingRequest& pending, std::size_t bytes) {
+  return pending.memory_wait == nullptr && pending.request.client->result_bounds == 0 &&
+         replies_.Reserve(pending, bytes, [](PendingRequest& /*granted*/) {});
+}
+
+}  // namespace quorate::server
