@@ -4,6 +4,8 @@
 
 namespace quorate::server::server_memory_test {
 
+constexpr std::uint32_t kShortDeadlineMs = 500;
+
 class ServerMemory : public SingleServerTest {
  protected:
   void SetUp() override {
@@ -62,7 +64,9 @@ TEST_F(ServerMemory, IdleWatchesStopOnlyTheirOwnConnection) {
   // A large frame or reply is rejected, and the connection stays usable.
   EXPECT_EQ(hog->Put("own", std::string(wire::kMaxValueBytes, 'v')).error().code(),
             wire::OVERLOADED);
-  EXPECT_EQ(hog->Get("large").error().code(), wire::OVERLOADED);
+  wire::GetRequest get;
+  get.mutable_header()->set_deadline_ms(kShortDeadlineMs);
+  EXPECT_EQ(hog->Call(wire::FrameType::kGet, get, "large").error().code(), wire::OVERLOADED);
   command.mutable_keep_session()->set_id(session);
   EXPECT_FALSE(write().has_error());
   EXPECT_FALSE(bystander_->Get("own").found());
@@ -81,8 +85,78 @@ TEST_F(ServerMemory, AScanKeepsItsCursorWhenAPageIsRejected) {
   scan.set_cursor(page.cursor());
   // This leaves room for a request, but not for its reply.
   ASSERT_EQ(FillWithWatches(*hog, 490), 490U);
+  scan.mutable_header()->set_deadline_ms(kShortDeadlineMs);
   for (int attempt = 0; attempt < 2; ++attempt) {
     EXPECT_EQ(hog->Call(wire::FrameType::kScan, scan, {}).error().code(), wire::OVERLOADED);
+  }
+}
+
+// Its watches leave `hog_` room for requests and small replies, but not for the key "large".
+class ServerMemoryWaits : public ServerMemory {
+ protected:
+  static constexpr std::uint64_t kWaiter = 777;
+
+  void Fill(bool as_gateway = false) {
+    ASSERT_FALSE(bystander_->Put("large", std::string(wire::kMaxValueBytes, 'v')).has_error());
+    hog_ = std::make_unique<RawClient>(port());
+    wire::HelloRequest hello;
+    hello.set_protocol(wire::kProtocolVersion);
+    hello.set_gateway(as_gateway);
+    hog_->Send(wire::FrameType::kHello, 0, hello);
+    ASSERT_TRUE(hog_->Receive());
+    ASSERT_EQ(FillWithWatches(*hog_, 490), 490U);
+  }
+  // Returns the body of the reply to kWaiter.
+  std::string EndWatches() const {
+    EXPECT_FALSE(bystander_->Put("w" + std::string(4'000, 'x'), "").has_error());
+    while (const auto answer = hog_->Receive()) {
+      if (answer->request_id == kWaiter) return answer->body;
+    }
+    return {};
+  }
+  static std::string Take(const std::string& key) {
+    wire::Command command;
+    command.mutable_transaction()->add_then()->set_get(key);
+    command.mutable_transaction()->add_then()->mutable_delete_()->set_key(key);
+    return command.SerializeAsString();
+  }
+
+  std::unique_ptr<RawClient> hog_;
+};
+
+TEST_F(ServerMemoryWaits, AReadWaitsAndIsRepeated) {
+  Fill();
+  hog_->Send(wire::FrameType::kGet, kWaiter, wire::GetRequest(), "large");
+  EXPECT_TRUE(hog_->Get("now").found());
+  ASSERT_FALSE(bystander_->Put("large", "newer").has_error());
+  EXPECT_EQ(EndWatches(), "newer");
+}
+
+TEST_F(ServerMemoryWaits, AWriteWaitsBeforeItExecutes) {
+  Fill();
+  ASSERT_FALSE(bystander_->Put("job", std::string(900'000, 'j')).has_error());
+  wire::RequestHeader hurried;
+  hurried.set_deadline_ms(2 * kShortDeadlineMs);
+  EXPECT_EQ(hog_->Call(wire::FrameType::kWrite, hurried, Take("job")).error().code(),
+            wire::OVERLOADED);
+  hog_->Send(wire::FrameType::kWrite, kWaiter, wire::RequestHeader(), Take("job"));
+  EXPECT_FALSE(
+      bystander_->Call(wire::FrameType::kWrite, wire::RequestHeader(), Take("now")).has_error());
+  EXPECT_TRUE(bystander_->Get("job").found());
+  EXPECT_GT(EndWatches().size(), 900'000U);
+  EXPECT_FALSE(bystander_->Get("job").found());
+}
+
+TEST_F(ServerMemoryWaits, AGatewayAboveItsShareGetsEveryReply) {
+  Fill(/*as_gateway=*/true);
+  constexpr int kGets = 20;
+  wire::GetRequest get;
+  get.mutable_freshness()->set_max_age_us(0);
+  for (int i = 0; i < kGets; ++i) hog_->Send(wire::FrameType::kGet, kWaiter + i, get, "large");
+  for (int i = 0; i < kGets; ++i) {
+    const auto answer = hog_->Receive();
+    ASSERT_TRUE(answer);
+    EXPECT_EQ(answer->body.size(), wire::kMaxValueBytes);
   }
 }
 
