@@ -69,13 +69,13 @@ void CountedCall::Abort(const Status& status) {
   if (listener != nullptr) listener->OnCancelled();
 }
 
-void CountedCall::Send(std::string message) {
-  counters_.sent_bytes += message.size();
+void CountedCall::Send(Message message) {
+  counters_.sent_bytes += message.bytes.size();
   call_->Send(std::move(message));
 }
 
-void CountedCall::SendPieces(Pieces pieces) {
-  counters_.sent_bytes += SizeOf(pieces);
+void CountedCall::SendPieces(LargeMessage pieces) {
+  counters_.sent_bytes += SizeOf(pieces.bytes);
   call_->SendPieces(std::move(pieces));
 }
 

@@ -26,9 +26,8 @@ class CountedCall final : public Call, public std::enable_shared_from_this<Count
   void Abort(const Status& status);
 
   void SetListener(std::shared_ptr<Listener> listener) override;
-  void CreditNextMessage(std::size_t bytes) override { call_->CreditNextMessage(bytes); }
-  void Send(std::string message) override;
-  void SendPieces(Pieces pieces) override;
+  void Send(Message message) override;
+  void SendPieces(LargeMessage pieces) override;
   void Finish(const Status& status) override;
 
   std::string_view method() const override { return call_->method(); }
@@ -38,6 +37,7 @@ class CountedCall final : public Call, public std::enable_shared_from_this<Count
   void AddHeader(std::string_view name, std::string value) override {
     call_->AddHeader(name, std::move(value));
   }
+  std::size_t MemoryToSend(std::size_t bytes) const override { return call_->MemoryToSend(bytes); }
   bool writable() const override { return call_->writable(); }
   bool has_unsent_messages() const override { return call_->has_unsent_messages(); }
   bool ended() const override { return call_->ended(); }

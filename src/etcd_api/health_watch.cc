@@ -50,7 +50,7 @@ class HealthWatch final : public Call::Listener, public std::enable_shared_from_
     const bool is_first = sent_.status() == pb::HealthCheckResponse::UNKNOWN;
     if (status == sent_.status() || (!is_first && !exchange_->call->writable())) return;
     sent_.set_status(status);
-    exchange_->call->Send(sent_.SerializeAsString());
+    exchange_->call->Send({sent_.SerializeAsString()});
   }
 
   const ExchangePtr exchange_;

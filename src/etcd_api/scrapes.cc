@@ -6,6 +6,8 @@
 #include <string>
 #include <utility>
 
+#include "src/http_api/sharing/document.h"
+
 namespace quorate::etcd_api {
 namespace {
 
@@ -16,9 +18,13 @@ HttpReply TooManyScrapesReply() {
   return {.status = 503, .body = "this node has no memory for further replies (--memory)\n"};
 }
 
+HttpReply CopyOfPage(const HttpReply& page) {
+  return {.content_type = page.content_type, .body = page.body};
+}
+
 // Scrapes need no permission, so only small holders get scarce memory for them.
-bool HasRoomForScrape(const memory::Account& account, std::size_t bytes) {
-  return account.HasRoom(bytes) && (account.IsSmall(0) || !account.pool().IsScarce(account.port()));
+bool MayScrape(const memory::Account& account) {
+  return account.IsSmall(0) || !account.pool().IsScarce(account.port());
 }
 
 }  // namespace
@@ -41,11 +47,17 @@ void Scrapes::Serve(const HttpRequest& request, HttpReplyCallback respond) {
     return respond(
         {.status = 405, .body = "Method Not Allowed\n", .headers = {{"Allow", "GET, HEAD"}}});
   }
-  page_.Get([this, account = request.account, usage = request.usage,
-             respond = std::move(respond)](const std::shared_ptr<const HttpReply>& page) {
-    latest_ = page;
-    Enqueue({account, usage}, respond);
-  });
+  auto render = [this, account = request.account, usage = request.usage,
+                 is_repeated = false](HttpReplyCallback done) mutable {
+    // The reservation for a repetition must not count against its own connection.
+    if (std::exchange(is_repeated, true)) return done(CopyOfPage(*latest_));
+    page_.Get([this, account, usage,
+               done = std::move(done)](const std::shared_ptr<const HttpReply>& page) {
+      latest_ = page;
+      Enqueue({account, usage}, done);
+    });
+  };
+  http_api::SendDocument(node_.loop, request, std::move(render), std::move(respond));
 }
 
 void Scrapes::Enqueue(const Sender& sender, const HttpReplyCallback& respond) {
@@ -63,7 +75,7 @@ void Scrapes::Enqueue(const Sender& sender, const HttpReplyCallback& respond) {
 
 void Scrapes::Reply(const Sender& sender, const HttpReplyCallback& respond) const {
   lanes_.Convert(sender, latest_->body.size(), [account = sender.account, page = latest_, respond] {
-    respond(HasRoomForScrape(*account, page->body.size()) ? *page : TooManyScrapesReply());
+    respond(MayScrape(*account) ? CopyOfPage(*page) : TooManyScrapesReply());
   });
 }
 

@@ -101,13 +101,13 @@ class EventStream : public std::enable_shared_from_this<EventStream> {
     error_.reset();
     options_.from = batch->next;
     options_.quiet = WatchOptions().quiet;
-    if (!respond_) return Emit(batch->chunk);
+    if (!respond_) return Emit(batch->ToChunk());
     HttpReply reply = StreamReply();
     if (batch->certificate.node != 0) AddHeaders(reply, batch->certificate, batch->next);
-    if (batch->chunk.shared == nullptr) {
-      reply.body = batch->chunk.bytes;
+    if (batch->shared == nullptr) {
+      reply.body = batch->text;
     } else {
-      Emit(batch->chunk);
+      Emit(batch->ToChunk());
     }
     Respond(std::move(reply));
   }

@@ -25,11 +25,16 @@ std::size_t BytesOfChanges(const std::vector<KeyChange>& changes) {
   return bytes;
 }
 
-std::shared_ptr<memory::Account> AccountWithRoom(const std::vector<WatchHub::Reader>& readers,
-                                                 std::size_t bytes) {
+// Resizes the charge, which moves to another reader if its own account has no room.
+bool ChargeAnyReader(memory::Charge& charge, const std::vector<WatchHub::Reader>& readers,
+                     std::size_t bytes) {
+  if (charge.account() != nullptr && charge.TryResize(bytes)) return true;
+  charge = {};
   const auto found = std::ranges::find_if(
       readers, [bytes](const WatchHub::Reader& reader) { return reader.account->HasRoom(bytes); });
-  return found == readers.end() ? nullptr : found->account;
+  if (found == readers.end()) return false;
+  charge = memory::Charge(found->account, bytes);
+  return true;
 }
 
 // A page that needs almost the whole pool would be read again for ever, so its error is final.
@@ -49,9 +54,7 @@ tl::unexpected<Error> NoRoomForEvents(const memory::Account& account, std::size_
 struct ArrivingWrite {
   void Add(const std::vector<KeyChange>& part, const std::vector<WatchHub::Reader>& readers) {
     bytes += BytesOfChanges(part);
-    charge = {};
-    charge = memory::Charge(AccountWithRoom(readers, bytes), bytes);
-    if (charge.account() != nullptr) return;
+    if (ChargeAnyReader(charge, readers, bytes)) return;
     refusal = NoRoomForEvents(*readers.front().account, bytes);
     cancellation.Cancel();
   }
@@ -78,11 +81,10 @@ std::string IdentityOf(const ChangePage& page) {
 // The change events of a large page. They count in `total` for as long as they exist.
 class WatchHub::LargeEvents {
  public:
-  LargeEvents(std::string identity, std::string text, std::shared_ptr<memory::Account> account,
-              std::size_t& total)
+  LargeEvents(std::string identity, std::string text, memory::Charge charge, std::size_t& total)
       : identity_(std::move(identity)),
         text_(std::move(text)),
-        charge_(std::move(account), identity_.size() + text_.size()),
+        charge_(std::move(charge)),
         total_(total) {
     text_.shrink_to_fit();
     total_ += charge_.bytes();
@@ -139,11 +141,12 @@ void WatchHub::Next(const Range& range, const WatchOptions& options, Reader read
   client_.AsyncNextChanges(
       range, charged,
       [weak = weak_from_this(), entry = request, arriving](const Result<ChangePage>& page) {
-        arriving->charge = {};
+        memory::Charge charge = std::move(arriving->charge);
         const auto self = weak.lock();
         if (self == nullptr) return;
         const std::optional<Result<ChangePage>>& refusal = arriving->refusal;
-        self->Enqueue(refusal ? *refusal : page, std::move(self->waiting_.extract(entry).mapped()));
+        self->Enqueue(refusal ? *refusal : page, std::move(self->waiting_.extract(entry).mapped()),
+                      std::move(charge));
       });
 }
 
@@ -153,41 +156,43 @@ bool WatchHub::IsOverQuota(const Error& error) const {
 
 // A page that does not fit is dropped. Its streams keep their position and ask for it again.
 Result<EventBatch> WatchHub::Format(const Result<ChangePage>& page,
-                                    const std::vector<Reader>& readers) {
+                                    const std::vector<Reader>& readers, memory::Charge charge) {
   if (!page) return tl::make_unexpected(page.error());
-  EventBatch batch{.chunk = {}, .next = page->next, .certificate = page->certificate};
+  EventBatch batch{.next = page->next, .certificate = page->certificate};
   if (BytesOfChanges(page->changes) <= kSmallPageBytes) {
-    batch.chunk.bytes = ChangeEvents(*page) + CompleteEvent(*page);
-    return batch;
+    batch.text = ChangeEvents(*page) + CompleteEvent(*page);
+    if (batch.text.size() <= kSmallPageBytes || page->changes.empty()) return batch;
   }
-  auto events = FormatLarge(*page, readers);
+  auto events = FormatLarge(*page, readers, std::move(charge));
   if (!events) return tl::make_unexpected(std::move(events.error()));
-  batch.chunk = {.bytes = CompleteEvent(*page), .shared = *std::move(events)};
+  batch.shared = *std::move(events);
+  batch.text = CompleteEvent(*page);
   return batch;
 }
 
 // Fails if no reader has room for the events.
-Result<std::shared_ptr<const std::string>> WatchHub::FormatLarge(
-    const ChangePage& page, const std::vector<Reader>& readers) {
+Result<std::shared_ptr<const std::string>> WatchHub::FormatLarge(const ChangePage& page,
+                                                                 const std::vector<Reader>& readers,
+                                                                 memory::Charge charge) {
   std::string identity = IdentityOf(page);
   std::shared_ptr<const LargeEvents> events = last_large_.lock();
   if (events == nullptr || events->identity() != identity) {
     const memory::Account& any = *readers.front().account;
     std::size_t bytes = BytesOfChanges(page.changes);
-    if (AccountWithRoom(readers, bytes) == nullptr) return NoRoomForEvents(any, bytes);
+    if (!ChargeAnyReader(charge, readers, bytes)) return NoRoomForEvents(any, bytes);
     std::string text = ChangeEvents(page);  // up to six times as large, because of escapes
     bytes = identity.size() + text.size();
-    auto account = AccountWithRoom(readers, bytes);
-    if (account == nullptr) return NoRoomForEvents(any, bytes);
-    events = std::make_shared<LargeEvents>(std::move(identity), std::move(text), std::move(account),
+    if (!ChargeAnyReader(charge, readers, bytes)) return NoRoomForEvents(any, bytes);
+    events = std::make_shared<LargeEvents>(std::move(identity), std::move(text), std::move(charge),
                                            load_.event_bytes);
     last_large_ = events;
   }
   return std::shared_ptr<const std::string>(events, &events->text());
 }
 
-void WatchHub::Enqueue(const Result<ChangePage>& page, std::vector<Reader> waiting) {
-  deliveries_.push_back({Format(page, waiting), std::move(waiting)});
+void WatchHub::Enqueue(const Result<ChangePage>& page, std::vector<Reader> waiting,
+                       memory::Charge charge) {
+  deliveries_.push_back({Format(page, waiting, std::move(charge)), std::move(waiting)});
   if (deliveries_.size() == 1) DeliverSome();
 }
 

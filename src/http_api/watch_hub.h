@@ -21,7 +21,10 @@ namespace quorate::http_api {
 
 // One page of changes as events.
 struct EventBatch {
-  HttpChunk chunk;  // its shared part counts in HttpLoad::event_bytes
+  HttpChunk ToChunk() const { return {.bytes = text, .shared = shared}; }
+
+  std::shared_ptr<const std::string> shared{};  // precedes `text`, and carries its own charge
+  std::string text{};                           // short enough to need no reservation
   Token next;
   Certificate certificate;
 };
@@ -60,10 +63,13 @@ class WatchHub : public std::enable_shared_from_this<WatchHub> {
     std::vector<Reader> waiting;
   };
 
-  Result<EventBatch> Format(const Result<ChangePage>& page, const std::vector<Reader>& readers);
+  Result<EventBatch> Format(const Result<ChangePage>& page, const std::vector<Reader>& readers,
+                            memory::Charge charge);
   Result<std::shared_ptr<const std::string>> FormatLarge(const ChangePage& page,
-                                                         const std::vector<Reader>& readers);
-  void Enqueue(const Result<ChangePage>& page, std::vector<Reader> waiting);
+                                                         const std::vector<Reader>& readers,
+                                                         memory::Charge charge);
+  void Enqueue(const Result<ChangePage>& page, std::vector<Reader> waiting,
+               memory::Charge charge = {});
   void DeliverSome();
 
   boost::asio::io_context& loop_;

@@ -34,7 +34,7 @@ class Echo final : public Call::Listener {
 
   void OnMessage(std::string_view message) override {
     QUORATE_ASSERT(!call_->ended() && !saw_end_, "no message follows the end");
-    call_->Send(std::string(message));
+    call_->Send({std::string(message)});
     call_->PauseReading(!call_->writable());
   }
   void OnEndOfRequests() override {
@@ -76,6 +76,7 @@ class Peer final : public http2_frames::Surroundings {
     if (type < kRawBytes) return session_.Receive(http2_frames::Frame(type, flags, stream, bytes));
     if (type == kRawBytes) return session_.Receive(bytes);
     if (type == kTurn) return Turn(std::size_t{flags} * 256 + 1);
+    if (type == kSweep) session_.Acknowledge(stream);
     if (type == kSweep) return session_.Sweep(now_ += std::chrono::seconds(4 * flags));
     if (type == kDrain) session_.Drain();
     if (type == kReply && chunk_) {
@@ -83,7 +84,7 @@ class Peer final : public http2_frames::Surroundings {
     }
     if (calls_.empty()) return true;
     Call& call = *calls_[stream % calls_.size()];
-    if (type == kSend) call.Send(std::string(flags * bytes.size() * 8, 'x'));
+    if (type == kSend) call.Send({std::string(flags * bytes.size() * 8, 'x')});
     if (type == kPause) call.PauseReading(flags % 2 != 0);
     if (type == kFinish) call.Finish({etcd_api::Code::kInternal, std::string(bytes)});
     return true;

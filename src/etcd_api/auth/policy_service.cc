@@ -47,12 +47,14 @@ Validation<> TakePassword(const pb::AuthUserChangePasswordRequest& request,
 
 template <typename Request>
 void ServePolicyRead(PolicyEditor& editor, const ExchangePtr& exchange, Request request) {
-  editor.Read(exchange, [exchange, request = std::move(request)](const Result<Access>& access) {
+  editor.Read(exchange, [&editor, exchange,
+                         request = std::move(request)](const Result<Access>& access) {
     if (!access) return exchange->Fail(access.error());
     auto response = policy::Answer({*access, HistoryPrefixOf(*exchange)}, request);
     if (!response) return exchange->Fail(response.error());
     exchange->SetLatestHeader(access->index, *response->mutable_header());
-    exchange->Reply(*response);
+    const auto again = [&editor, exchange, request] { ServePolicyRead(editor, exchange, request); };
+    if (exchange->ReserveOrRepeat(response->ByteSizeLong(), again)) exchange->Reply(*response);
   });
 }
 

@@ -113,6 +113,7 @@ void Resign(const ExchangePtr& exchange, pb::ResignRequest& request) {
           /*must_succeed=*/false);
 }
 
+// ReadQueue() waits until the connection has room for the record.
 void ReadLeader(const ExchangePtr& exchange, const kv::ListsPtr& lists, const Range& queue,
                 int attempts) {
   const Level level = exchange->requested_level.value_or(exchange->strong_level);

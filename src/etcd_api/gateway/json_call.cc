@@ -1,5 +1,6 @@
 #include "src/etcd_api/gateway/json_call.h"
 
+#include <algorithm>
 #include <boost/asio/post.hpp>
 #include <iterator>
 
@@ -14,6 +15,12 @@ constexpr std::string_view kResultPrefix = R"({"result":)";
 constexpr std::string_view kResultSuffix = "}\n";
 // Other connections are served after this many requests of one body.
 constexpr std::size_t kRequestsPerTurn = 64;
+// With its field names, the JSON of short keys and values is up to this many times their encoding.
+constexpr std::size_t kJsonExpansion = 4;
+// HTTP/2 queues two chunks of a response, and each may exceed a step by one key and value.
+constexpr std::size_t kJsonChunkMemory = 3 * JsonSteps::kStepBytes;
+// The memory of a request includes this much output.
+constexpr std::size_t kShortLineBytes = 2 << 10;
 
 }  // namespace
 
@@ -137,38 +144,46 @@ void JsonCall::AddHeader(std::string_view name, std::string value) {
   if (respond_) headers_.emplace_back(name, std::move(value));
 }
 
-void JsonCall::Send(std::string message) {
+// A small message is replaced by its text. A large one stays beside the chunks in the transport,
+// or beside the whole line of a stream, in which base64 adds a third.
+std::size_t JsonCall::MemoryToSend(std::size_t bytes) const {
+  if (bytes <= JsonSteps::kStepBytes) return kJsonExpansion * bytes;
+  return bytes + kJsonChunkMemory + (streams() ? bytes / 3 * 4 : 0);
+}
+
+// Small messages have no reservation, so a stream without memory must first send what it has.
+bool JsonCall::writable() const {
+  if (queued_bytes_ < kShortLineBytes) return true;
+  if (queued_bytes_ < kMaxQueuedLineBytes && memory()->HasRoom(kShortLineBytes)) return true;
+  was_unwritable_ = true;
+  return false;
+}
+
+void JsonCall::Send(Message message) {
   if (ended_ || response_type_ == nullptr) return;
-  if (message.size() > JsonSteps::kStepBytes) {
-    Pieces pieces;
-    pieces.push_back(std::move(message));
+  if (message.bytes.size() > JsonSteps::kStepBytes) {
+    LargeMessage pieces{.reserved = std::move(message.reserved)};
+    pieces.bytes.push_back(std::move(message.bytes));
     return SendPieces(std::move(pieces));
   }
-  body_has_credit_ = message.size() <= std::exchange(credit_, 0);
-  std::string json(streams() ? kResultPrefix : "");
-  json.reserve(message.size() / 2 * 3 + 256);
-  AppendJsonMessage(json, *response_type_, message);
-  if (!streams()) return body_.swap(json);
-  json += kResultSuffix;
-  SendLine(std::move(json), nullptr);
-}
-
-// The request may have taken effect, so a lack of memory must look like an unknown outcome.
-void JsonCall::SendPieces(Pieces pieces) {
-  if (ended_ || response_type_ == nullptr) return;
-  const std::size_t bytes = SizeOf(pieces);
-  if (bytes <= JsonSteps::kStepBytes) return Call::SendPieces(std::move(pieces));
-  const std::size_t credit = std::exchange(credit_, 0);
-  if (bytes > credit && !memory()->HasRoom(bytes - credit)) {
-    return Cancel(
-        {Code::kUnavailable,
-         "the response was dropped, because clients have not read earlier responses (--memory)"});
+  Message json{std::string(streams() ? kResultPrefix : ""), std::move(message.reserved)};
+  json.bytes.reserve(message.bytes.size() / 2 * 3 + 256);
+  AppendJsonMessage(json.bytes, *response_type_, message.bytes);
+  if (streams()) {
+    json.bytes += kResultSuffix;
+    return SendLine(std::move(json), nullptr);
   }
-  SendLine(std::string(streams() ? kResultPrefix : ""),
-           std::make_unique<JsonSteps>(*response_type_, std::move(pieces)));
+  body_ = std::move(json);
 }
 
-void JsonCall::SendLine(std::string text, std::unique_ptr<JsonSteps> rest) {
+void JsonCall::SendPieces(LargeMessage pieces) {
+  if (ended_ || response_type_ == nullptr) return;
+  if (SizeOf(pieces.bytes) <= JsonSteps::kStepBytes) return Call::SendPieces(std::move(pieces));
+  SendLine({std::string(streams() ? kResultPrefix : ""), std::move(pieces.reserved)},
+           std::make_unique<JsonSteps>(*response_type_, std::move(pieces.bytes)));
+}
+
+void JsonCall::SendLine(Message text, std::unique_ptr<JsonSteps> rest) {
   const auto self = shared_from_this();
   Queue(std::move(text), std::move(rest));
   if (!streams()) return;  // the status is not known yet
@@ -184,11 +199,12 @@ void JsonCall::Finish(const Status& status) {
   if (listener_) boost::asio::post(loop_, [listener = std::move(listener_)] {});
   if (!streams()) {
     if (!status.ok()) return Respond(ErrorReply(status));
-    if (!lines_.empty()) return BeginStream({.content_type = kJsonContentType, .admitted = true});
-    return Respond(
-        {.content_type = kJsonContentType, .body = std::move(body_), .admitted = body_has_credit_});
+    if (!lines_.empty()) return BeginStream({.content_type = kJsonContentType});
+    return Respond({.content_type = kJsonContentType,
+                    .body = std::move(body_.bytes),
+                    .reserved = std::move(body_.reserved)});
   }
-  if (!status.ok()) Queue(ErrorLine(status));
+  if (!status.ok()) Queue({ErrorLine(status)});
   if (respond_) BeginStream(ErrorHead(status));
   Flush();
 }
@@ -206,16 +222,21 @@ void JsonCall::BeginStream(HttpReply head) {
   Respond(std::move(head));
 }
 
-void JsonCall::Queue(std::string text, std::unique_ptr<JsonSteps> rest) {
-  const std::size_t bytes = text.size() + (rest != nullptr ? rest->held_bytes() : 0);
+// A reservation may exceed MemoryToSend() of a line, if the service expects many field names.
+void JsonCall::Queue(Message text, std::unique_ptr<JsonSteps> rest) {
+  const std::size_t bytes = rest != nullptr ? rest->held_bytes() : text.bytes.size();
+  memory::Charge charge(memory());
+  charge.Merge(std::move(text.reserved));
+  charge.Resize(rest != nullptr ? std::max(charge.bytes(), MemoryToSend(bytes)) : bytes);
   queued_bytes_ += bytes;
-  lines_.push_back({std::move(text), std::move(rest), bytes, memory::Charge(memory(), bytes)});
+  lines_.push_back({std::move(text.bytes), std::move(rest), bytes, std::move(charge)});
 }
 
 void JsonCall::OnChunkWanted(ChunkSink sink) {
-  const bool was_writable = writable();
+  const bool was_writable = writable() && !was_unwritable_;
   queued_bytes_ -= std::exchange(writing_bytes_, 0);
   if (!was_writable && writable()) {
+    was_unwritable_ = false;
     boost::asio::post(loop_, [self = shared_from_this()] {
       const std::shared_ptr<Listener> listener = self->listener_;
       if (listener != nullptr && self->writable()) listener->OnWritable();
@@ -232,13 +253,10 @@ void JsonCall::Flush() {
   HttpChunk chunk;
   if (!lines_.empty()) {
     Line& line = lines_.front();
-    if (!Convert(line)) {
-      const ChunkSink sink = std::exchange(sink_, nullptr);
-      Abandon();
-      return sink({.then = HttpChunk::Then::kAbort});
-    }
+    if (line.rest != nullptr) Convert(line);
     if (line.rest != nullptr && streams()) return FlushLater();
     chunk.bytes = std::exchange(line.text, {});
+    chunk.reserved = line.charge.Split(line.rest != nullptr ? chunk.bytes.size() : SIZE_MAX);
     if (line.rest == nullptr) {
       writing_bytes_ = line.queued_bytes;
       lines_.pop_front();
@@ -256,16 +274,17 @@ void JsonCall::FlushLater() {
   });
 }
 
-// Does one step. Returns false if the line has no memory to grow.
-bool JsonCall::Convert(Line& line) const {
-  if (line.rest == nullptr) return true;
+// Does one step. A chunk takes the place of its predecessor, whose memory has just been released.
+void JsonCall::Convert(Line& line) const {
+  const std::size_t held = line.rest->held_bytes();
+  if (line.text == kResultPrefix) line.text.reserve(line.charge.bytes() - held);  // avoids doubling
   line.rest->Append(line.text);
-  const std::size_t kept_text = streams() ? line.text.capacity() : 0;
-  if (!line.charge.TryResize(kept_text + line.rest->held_bytes())) return false;
-  if (!line.rest->done()) return true;
+  const std::size_t used = line.text.size() + line.rest->held_bytes();
+  const std::size_t useful = streams() ? SIZE_MAX : line.rest->held_bytes() + kJsonChunkMemory;
+  line.charge.Resize(std::max(used, std::min(line.charge.bytes(), useful)));
+  if (!line.rest->done()) return;
   line.rest = nullptr;
   if (streams()) line.text += kResultSuffix;
-  return true;
 }
 
 }  // namespace quorate::etcd_api::gateway

@@ -42,11 +42,11 @@ class JsonCall final : public Call, public std::enable_shared_from_this<JsonCall
   void SetListener(std::shared_ptr<Listener> listener) override;
   void PauseReading(bool paused) override;
   void AddHeader(std::string_view name, std::string value) override;
-  void CreditNextMessage(std::size_t bytes) override { credit_ += bytes; }
-  void Send(std::string message) override;
-  void SendPieces(Pieces pieces) override;
+  std::size_t MemoryToSend(std::size_t bytes) const override;
+  void Send(Message message) override;
+  void SendPieces(LargeMessage pieces) override;
   void Finish(const Status& status) override;
-  bool writable() const override { return queued_bytes_ < kMaxQueuedLineBytes; }
+  bool writable() const override;
   bool has_unsent_messages() const override { return queued_bytes_ > 0; }
   bool ended() const override { return ended_; }
 
@@ -68,12 +68,12 @@ class JsonCall final : public Call, public std::enable_shared_from_this<JsonCall
   void Respond(HttpReply reply);
   void BeginStream(HttpReply head);
   bool streams() const { return route_.streaming != Streaming::kNone; }
-  void Queue(std::string text, std::unique_ptr<JsonSteps> rest = nullptr);
-  void SendLine(std::string text, std::unique_ptr<JsonSteps> rest);
+  void Queue(Message text, std::unique_ptr<JsonSteps> rest = nullptr);
+  void SendLine(Message text, std::unique_ptr<JsonSteps> rest);
   void OnChunkWanted(ChunkSink sink);
   void Flush();
   void FlushLater();
-  bool Convert(Line& line) const;
+  void Convert(Line& line) const;
 
   boost::asio::io_context& loop_;
   const Route& route_;
@@ -92,13 +92,12 @@ class JsonCall final : public Call, public std::enable_shared_from_this<JsonCall
 
   HttpReplyCallback respond_;  // empty after the reply has begun
   std::vector<std::pair<std::string_view, std::string>> headers_;
-  std::string body_;  // of a method with one small response
-  bool body_has_credit_ = false;
-  std::size_t credit_ = 0;
+  Message body_;  // of a method with one small response
   std::deque<Line> lines_;
   bool flush_posted_ = false;
   std::size_t queued_bytes_ = 0;  // includes the chunk that is being written
   std::size_t writing_bytes_ = 0;
+  mutable bool was_unwritable_ = false;
   ChunkSink sink_;  // set while the connection waits for a chunk
 };
 

@@ -110,7 +110,9 @@ void JsonSteps::Append(std::string& out) {
   if (position_ == 0) out += '{';
   while (!open_.empty() && out.size() < enough) {
     const OpenMessage& message = open_.back();
-    if (position_ < message.end) {
+    if (!value_.empty()) {
+      ContinueValue(out, enough - out.size());
+    } else if (position_ < message.end) {
       AppendNextField(out);
     } else {
       out += message.last != nullptr && message.last->repeated ? "]}" : "}";
@@ -126,6 +128,14 @@ std::string_view JsonSteps::Rest() {
     std::string().swap(pieces_.at(piece_));
   }
   return std::string_view(pieces_.at(piece_)).substr(offset_);
+}
+
+// Base64 turns three bytes into four characters, so only the last part has padding.
+void JsonSteps::ContinueValue(std::string& out, std::size_t text_bytes) {
+  const std::string_view part = value_.substr(0, (text_bytes / 4 + 1) * 3);
+  out += EncodeBase64(part);
+  value_.remove_prefix(part.size());
+  if (value_.empty()) out += '"';
 }
 
 // A nested message that is large, or continues in the next piece, stays open.
@@ -152,6 +162,11 @@ void JsonSteps::AppendNextField(std::string& out) {
   if (last != &*field) {
     AppendQuoted(out, field->name);
     out += field->repeated ? ":[" : ":";
+  }
+  if (field->kind == FieldKind::kBytes && !value.bytes.empty()) {
+    out += '"';
+    value_ = value.bytes;
+    return;
   }
   if (!stays_open) return AppendValue(out, *field, value);
   out += '{';

@@ -24,7 +24,7 @@ class JsonSteps {
 
   JsonSteps(const MessageType& type, Pieces message);
 
-  // Appends about kStepBytes of text, or one long value.
+  // Appends about kStepBytes of text.
   void Append(std::string& out);
   bool done() const { return open_.empty(); }
   std::size_t held_bytes() const { return held_bytes_; }
@@ -38,6 +38,7 @@ class JsonSteps {
 
   std::string_view Rest();
   void AppendNextField(std::string& out);
+  void ContinueValue(std::string& out, std::size_t text_bytes);
 
   Pieces pieces_;
   std::size_t held_bytes_;
@@ -45,6 +46,7 @@ class JsonSteps {
   std::size_t offset_ = 0;    // in that piece
   std::size_t position_ = 0;  // in the whole message
   std::vector<OpenMessage> open_;
+  std::string_view value_;  // the unwritten part of a bytes field, in the current piece
 };
 
 // Adds the quotes. Invalid UTF-8 is written as \xNN.

@@ -98,7 +98,7 @@ class KeepAliveStream final : public Call::Listener,
       exchange_->SetHeader(renewal.revision, *response.mutable_header());
       response.set_id(renewal.id);
       response.set_ttl(renewal.ttl.count());
-      call.Send(response.SerializeAsString());
+      call.Send({response.SerializeAsString()});
     }
     Count(renewals_.size());
     if (requests_ended_ && renewals_.empty()) return call.Finish({});

@@ -55,7 +55,9 @@ storage::Status SendSnapshot(StoreTask& task, Scratch& scratch, JobQueue& queue,
     task.job.Send(EncodeBlobs(common, bytes, remaining));
     return {};
   };
-  return file.Write(may_continue, send);
+  QUORATE_RETURN_IF_ERROR(file.Write(may_continue, send));
+  // The last part keeps its worker too, so the number of workers bounds the unsent parts.
+  return task.job.Flush(patience);
 }
 
 }  // namespace

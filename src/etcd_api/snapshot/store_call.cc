@@ -117,7 +117,7 @@ class StoreCall final : public Call::Listener, public std::enable_shared_from_th
   bool SendMessage() {
     std::optional<std::string> message = job_->TakeMessage();
     if (!message) return false;
-    exchange_->call->Send(*std::move(message));
+    exchange_->call->Send({*std::move(message)});
     return true;
   }
 

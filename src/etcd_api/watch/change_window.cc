@@ -45,13 +45,16 @@ std::size_t MemoryOf(const std::vector<KeyChange>& changes) {
   return bytes;
 }
 
-void ChangeWindow::Append(ChangePage page) {
+void ChangeWindow::Append(ChangePage page, memory::Charge charge) {
+  std::size_t total = memory_.bytes();
   for (KeyChange& change : page.changes) {
     if (change.revision <= through_) continue;
     const std::size_t bytes = MemoryOfChange(change);
     entries_.push_back({.change = std::move(change), .bytes = bytes});
-    memory_.Resize(memory_.bytes() + bytes);
+    total += bytes;
   }
+  memory_.Merge(std::move(charge));
+  memory_.Resize(total);
   through_ = std::max(through_, page.next.index);
   offset_ = page.offset;
 }

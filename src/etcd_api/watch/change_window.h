@@ -71,7 +71,8 @@ class ChangeWindow {
   const std::optional<EntryOffset>& offset() const { return offset_; }
 
   // The page must start at or before through(). Changes that the window has had are skipped.
-  void Append(ChangePage page);
+  // The window takes over the page's charge.
+  void Append(ChangePage page, memory::Charge charge = {});
   // Drops the oldest revisions until the changes need at most `bytes` of memory.
   void Trim(std::size_t bytes);
 

@@ -16,8 +16,8 @@ constexpr std::size_t kWorkPerStep = 64;
 constexpr std::size_t kMaxProgressRequests = 256;
 // Leaves room for the header and for the framing of each event.
 constexpr std::size_t kMaxRevisionBytes = kMaxResponseMessageBytes / 2;
-// The memory for one part of a large revision and for its fragments.
-constexpr std::size_t kPartBytes = 4 * kEventBytesPerMessage;
+// The memory for one part of a large revision, and separately for its fragments.
+constexpr std::size_t kPartBytes = 2 * kEventBytesPerMessage;
 constexpr std::uint64_t kNoLimit = std::numeric_limits<std::uint64_t>::max();
 // After a conversion from etcd, revisions jump by at least this much.
 constexpr std::uint64_t kMinRevisionJump = 1'000'000'000;
@@ -30,12 +30,15 @@ bool ContinuesAt(const ChangeWindow& page, std::uint64_t position) {
 
 }  // namespace
 
-Delivery::Delivery(Hub& hub, Responder& responder, std::function<void()> schedule)
+Delivery::Delivery(Hub& hub, Responder& responder, std::function<void()> schedule,
+                   Clock::duration max_memory_wait)
     : hub_(hub),
       responder_(responder),
-      schedule_(std::make_shared<const std::function<void()>>(std::move(schedule))) {}
+      schedule_(std::make_shared<const std::function<void()>>(std::move(schedule))),
+      max_memory_wait_(max_memory_wait) {}
 
 Delivery::~Delivery() {
+  memory_wait_.Cancel();
   for (const Watch& watch : idle_) watch.feed->Forget(watch.ticket);
 }
 
@@ -57,6 +60,7 @@ void Delivery::Add(WatchSpec spec, Registry::Slot slot) {
 void Delivery::Remove(std::int64_t id) {
   const Watches::iterator watch = by_id_.extract(id).mapped();
   if (watch->list == &idle_) watch->feed->Forget(watch->ticket);
+  if (waiter_ == &*watch) AwaitMemoryFor(std::nullopt);
   FinishRevision();
   watch->list->erase(watch);
 }
@@ -76,6 +80,7 @@ void Delivery::ReleasePages() {
   last_page_.reset();
   for (auto next = arrived_.begin(); next != arrived_.end();) {
     const auto watch = next++;
+    watch->reserved = {};
     if (watch->page == nullptr || watch->page->memory().bytes() <= kSmallPageBytes) continue;
     watch->page.reset();
     MoveToFront(watch);
@@ -84,6 +89,12 @@ void Delivery::ReleasePages() {
 }
 
 bool Delivery::Pump() {
+  const bool has_more = ServeWatches();
+  AwaitMemoryFor(NextStarved());
+  return has_more;
+}
+
+bool Delivery::ServeWatches() {
   for (work_ = 0; work_ < kWorkPerTurn; work_ += kWorkPerStep) {
     if (!responder_.ready()) {
       ReleasePages();
@@ -118,7 +129,7 @@ bool Delivery::Pump() {
 // Events.
 
 bool Delivery::Attach(Watches::iterator watch) {
-  if (denied_ || unfinished_ || watch->needed_bytes || watch->compacted_at != 0) return false;
+  if (denied_ || unfinished_ || watch->needs || watch->compacted_at != 0) return false;
   watch->feed = hub_.Join(watch->spec.interest, watch->position, watch->position >= revision_);
   if (watch->feed != nullptr) Move(watch, due_);
   return watch->feed != nullptr;
@@ -167,7 +178,7 @@ void Delivery::ServeDue(Watches::iterator watch) {
     if (error->code != ErrorCode::kOverloaded && error->code != ErrorCode::kCompacted) {
       return OnReadError(watch, *error);
     }
-    watch->needed_bytes = 0;  // the changes that the feed lacks may be of no concern to it
+    watch->needs = Needs();  // the changes that the feed lacks may be of no concern to it
     return;
   }
   if (!SendEvents(watch, window)) return;
@@ -192,8 +203,9 @@ bool Delivery::SendEvents(Watches::iterator watch, ChangeWindow& window) {
     End(watch, "the events of one revision are too large for one message");
     return false;
   }
-  if (!AdmitMessage(watch, selection.bytes)) return false;
-  responder_.Events(spec.id, selection.through, selection.events, spec.fragments);
+  if (!ReserveMessage(watch, selection)) return false;
+  responder_.Events(spec.id, selection.through, selection.events, spec.fragments,
+                    std::move(watch->reserved));
   watch->position = selection.through;
   watch->last_event = std::max(watch->last_event, selection.last_event);
   if (!selection.incomplete) return true;
@@ -220,9 +232,9 @@ void Delivery::SendPart(Watches::iterator watch, ChangeWindow& page) {
     watch->compacted_at = revision + 1;
     return;
   }
-  if (!AdmitMessage(watch, selection.bytes)) return;
+  if (!ReserveMessage(watch, selection)) return;
   const bool last = page.through() >= revision;
-  responder_.Part(watch->spec.id, revision, selection.events, last);
+  responder_.Part(watch->spec.id, revision, selection.events, last, std::move(watch->reserved));
   watch->position = last ? revision : revision - 1;
   watch->last_event = std::max(watch->last_event, selection.last_event);
   if (last) {
@@ -238,29 +250,32 @@ void Delivery::FinishRevision() {
   if (std::exchange(unfinished_, std::nullopt)) (*schedule_)();
 }
 
-// Starves the watch if there is no room. Many fragments need a margin, because each is admitted
-// separately, at a lower threshold.
-bool Delivery::AdmitMessage(Watches::iterator watch, std::size_t bytes) {
-  const std::size_t margin = watch->spec.fragments && bytes > kPartBytes ? bytes : 0;
-  if (bytes > kSmallPageBytes && !responder_.memory()->HasRoom(bytes + margin)) {
-    Starve(watch, 2 * bytes);  // for the page and the message
+// Starves the watch if there is no room.
+bool Delivery::ReserveMessage(Watches::iterator watch, const Selection& selection) {
+  const std::size_t bytes = responder_.MemoryFor(selection.events, watch->spec.fragments);
+  if (!TryReserve(*watch, bytes)) {
+    Starve(watch, {.page = selection.bytes, .message = bytes});
     return false;
   }
-  watch->needed_bytes.reset();
+  watch->needs.reset();
   watch->starved_at.reset();
   return true;
 }
 
+bool Delivery::TryReserve(Watch& watch, std::size_t bytes) const {
+  if (watch.reserved.account() == nullptr) watch.reserved = memory::Charge(responder_.memory());
+  return watch.reserved.TryReserve(bytes);
+}
+
 void Delivery::Fetch(Watches::iterator watch) {
   last_page_.reset();
-  memory::Charge reserved(responder_.memory());
-  const std::size_t bytes = watch->needed_bytes.value_or(0);
-  if (!TryHoldPage(reserved, bytes)) return Starve(watch, bytes);
+  const Needs needs = watch->needs.value_or(Needs());
+  if (!TryReserve(*watch, needs.total())) return Starve(watch, needs);
   Move(watch, fetching_);
   std::optional<EntryOffset> offset;
   if (watch->spec.fragments) offset = unfinished_ ? unfinished_->offset : EntryOffset();
   watch->fetch = hub_.fetcher().Fetch(
-      watch->spec.interest, watch->position, std::move(reserved),
+      watch->spec.interest, watch->position, watch->reserved.Split(needs.page),
       [this, watch](const Result<std::shared_ptr<ChangeWindow>>& page) {
         watch->fetch.reset();
         watch->page = page.value_or(nullptr);
@@ -271,27 +286,58 @@ void Delivery::Fetch(Watches::iterator watch) {
       offset);
 }
 
-// No connection can hold much more than half of the pool, so waiting for that would be in vain.
-void Delivery::Starve(Watches::iterator watch, std::size_t bytes) {
+// The needs only grow, so that a repeated read gets further. A watch with fragments reads a large
+// revision in parts, and needs more only if one part was too large.
+void Delivery::Starve(Watches::iterator watch, Needs needs) {
   last_page_.reset();
-  if (watch->spec.fragments) bytes = std::min(bytes, kPartBytes);
+  watch->reserved = {};
+  const auto grow = [&](std::size_t before, std::size_t wanted) {
+    return std::clamp(wanted, before, watch->spec.fragments ? before + kPartBytes : SIZE_MAX);
+  };
+  const Needs earlier = watch->needs.value_or(Needs());
+  needs = {grow(earlier.page, needs.page), grow(earlier.message, needs.message)};
+  // No connection can hold much more than half of the pool, so waiting for that would be in vain.
   const memory::Account& account = *responder_.memory();
-  if (bytes > account.pool().limit(account.port()) / 2)
-    return End(watch, NoMemoryError(bytes).detail);
+  if (needs.total() > account.pool().limit(account.port()) / 2)
+    return End(watch, NoMemoryError(needs.total()).detail);
   watch->feed.reset();
-  watch->needed_bytes = bytes;
+  watch->needs = needs;
   Move(watch, starved_);
   if (unfinished_) ReleasePages();  // the other watches cannot send theirs before it
 }
 
-void Delivery::RetryStarved(Clock::time_point now) {
-  if (starved_.empty() || !responder_.ready()) return;
-  while (!starved_.empty()) {
-    Watch& watch = starved_.front();
-    const Clock::time_point since = watch.starved_at.value_or(now);
-    if (now - since >= kMaxMemoryWait) failure_ = NoMemoryError(watch.needed_bytes.value_or(0));
-    watch.starved_at = since;
-    Move(starved_.begin(), behind_);
+// Returns a starved watch that could send its events if it had the memory.
+std::optional<Delivery::Watches::iterator> Delivery::NextStarved() {
+  if (starved_.empty() || !responder_.ready()) return std::nullopt;
+  const auto watch = unfinished_ ? unfinished_->watch : starved_.begin();
+  return watch->list == &starved_ ? std::optional(watch) : std::nullopt;
+}
+
+// Replaces the wait of any other watch.
+void Delivery::AwaitMemoryFor(std::optional<Watches::iterator> watch) {
+  Watch* const waiter = watch ? &**watch : nullptr;
+  if (std::exchange(waiter_, waiter) == waiter) return;
+  memory_wait_.Cancel();
+  if (!watch) return;
+  const Clock::time_point since = waiter->starved_at.value_or(Clock::now());
+  waiter->starved_at = since;
+  const std::size_t bytes = waiter->needs.value_or(Needs()).total();
+  memory_wait_ =
+      memory::Acquire(responder_.loop(), {responder_.memory(), bytes, since + max_memory_wait_},
+                      [this, starved = *watch](std::optional<memory::Charge> granted) {
+                        OnMemory(starved, std::move(granted));
+                      });
+}
+
+void Delivery::OnMemory(Watches::iterator watch, std::optional<memory::Charge> granted) {
+  waiter_ = nullptr;
+  while (!starved_.empty()) Move(starved_.begin(), behind_);
+  if (granted) {
+    watch->reserved = *std::move(granted);
+    max_fetches_ = 1;
+    Fetch(watch);
+  } else {
+    failure_ = NoMemoryError(watch->needs.value_or(Needs()).total());
   }
   (*schedule_)();
 }
@@ -312,7 +358,7 @@ void Delivery::RefreshPermissions() {
 
 void Delivery::OnReadError(Watches::iterator watch, const Error& error) {
   if (error.code == ErrorCode::kTooMany) return End(watch, error.detail);
-  if (error.code == ErrorCode::kOverloaded) return Starve(watch, error.want);
+  if (error.code == ErrorCode::kOverloaded) return Starve(watch, {.page = error.want});
   if (error.code == ErrorCode::kCompacted) {
     OnCompacted(*watch, error.have);
   } else {

@@ -18,6 +18,7 @@
 #include "src/etcd_api/watch/registry.h"
 #include "src/etcd_api/watch/responder.h"
 #include "src/memory/account.h"
+#include "src/memory/acquire.h"
 
 namespace quorate::etcd_api::watch {
 
@@ -35,7 +36,8 @@ inline constexpr std::chrono::seconds kMaxMemoryWait{10};
 class Delivery {
  public:
   // `schedule` must arrange a later call of Pump(). `hub` and `responder` must outlive this object.
-  Delivery(Hub& hub, Responder& responder, std::function<void()> schedule);
+  Delivery(Hub& hub, Responder& responder, std::function<void()> schedule,
+           Clock::duration max_memory_wait);
   ~Delivery();
   Delivery(const Delivery&) = delete;
   Delivery& operator=(const Delivery&) = delete;
@@ -63,10 +65,14 @@ class Delivery {
   bool CatchUp();
   // Reports the position of every watch that is ahead of what its client would resume from.
   void SendLastProgress();
-  // Lets the watches that wait for memory try again. Call it several times per second.
-  void RetryStarved(Clock::time_point now);
 
  private:
+  // The memory with which a watch can read and send its next events.
+  struct Needs {
+    std::size_t page = 0;
+    std::size_t message = 0;
+    std::size_t total() const { return page + message; }
+  };
   struct Watch;
   using Watches = std::list<Watch>;
   struct Watch {
@@ -84,7 +90,8 @@ class Delivery {
     std::unique_ptr<Error> error{};
     // Set after a lack of memory, or a gap in its feed. The watch then joins no feed until it has
     // sent a page of its own, for which it first reserves this much.
-    std::optional<std::size_t> needed_bytes{};
+    std::optional<Needs> needs{};
+    memory::Charge reserved{};  // for its next message
     std::optional<Clock::time_point> starved_at{};
   };
 
@@ -96,6 +103,7 @@ class Delivery {
   static void Move(Watches::iterator watch, Watches& to);
   void MoveToFront(Watches::iterator watch);
   void ReleasePages();
+  bool ServeWatches();
   bool Attach(Watches::iterator watch);
   void ServeArrived(Watches::iterator watch);
   void ServeBehind(Watches::iterator watch);
@@ -104,9 +112,13 @@ class Delivery {
   bool ContinueRevision(Watches::iterator watch);
   void SendPart(Watches::iterator watch, ChangeWindow& page);
   void FinishRevision();
-  bool AdmitMessage(Watches::iterator watch, std::size_t bytes);
+  bool ReserveMessage(Watches::iterator watch, const Selection& selection);
+  bool TryReserve(Watch& watch, std::size_t bytes) const;
   void Fetch(Watches::iterator watch);
-  void Starve(Watches::iterator watch, std::size_t bytes);
+  void Starve(Watches::iterator watch, Needs needs);
+  std::optional<Watches::iterator> NextStarved();
+  void AwaitMemoryFor(std::optional<Watches::iterator> watch);
+  void OnMemory(Watches::iterator watch, std::optional<memory::Charge> granted);
   void End(Watches::iterator watch, std::string_view reason);
   void RefreshPermissions();
   void OnReadError(Watches::iterator watch, const Error& error);
@@ -121,6 +133,7 @@ class Delivery {
   Hub& hub_;
   Responder& responder_;
   const std::shared_ptr<const std::function<void()>> schedule_;
+  const Clock::duration max_memory_wait_;
   std::uint64_t revision_ = 0;
   std::uint64_t floor_ = 0;
 
@@ -135,6 +148,9 @@ class Delivery {
   std::unordered_map<std::int64_t, Watches::iterator> by_id_;
   std::uint64_t held_at_ = 0;
   std::optional<UnfinishedRevision> unfinished_;  // no other watch is served meanwhile
+  // Only one starved watch waits at a time, because the others can often share its page.
+  const Watch* waiter_ = nullptr;
+  memory::Ticket memory_wait_;
 
   std::shared_ptr<ChangeWindow> last_page_;  // it may serve other watches too
   // It grows while pages are small. Large ones are fetched one by one, as the client reads them.

@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "src/etcd_api/watch/page_memory.h"
-
 namespace quorate::etcd_api::watch {
 
 Feed::Feed(std::shared_ptr<Source> source, std::shared_ptr<const KeySpace> keys, Range range,
@@ -45,7 +43,7 @@ void Feed::Reach(std::uint64_t revision, const Observer& observer) {
 }
 
 void Feed::Read(std::uint64_t answer_at, const Cancellation& cancellation,
-                Source::PageCallback done) {
+                ChargedPageCallback done) {
   ReadChargedPage(*source_,
                   {.range = window_.range(),
                    .after = window_.through(),
@@ -56,29 +54,31 @@ void Feed::Read(std::uint64_t answer_at, const Cancellation& cancellation,
 }
 
 void Feed::Poll() {
-  Read(/*answer_at=*/0, polling_, [weak = weak_from_this()](Result<ChangePage> page) {
-    const auto self = weak.lock();
-    if (self == nullptr) return;
-    // An idle feed keeps no changes.
-    if (page && page->changes.empty()) self->window_.Trim(0);
-    self->OnPage(std::move(page));
-    if (!self->error_) self->Poll();
-  });
+  Read(/*answer_at=*/0, polling_,
+       [weak = weak_from_this()](Result<ChangePage> page, memory::Charge charge) {
+         const auto self = weak.lock();
+         if (self == nullptr) return;
+         // An idle feed keeps no changes.
+         if (page && page->changes.empty()) self->window_.Trim(0);
+         self->OnPage(std::move(page), std::move(charge));
+         if (!self->error_) self->Poll();
+       });
 }
 
 void Feed::Probe() {
   probing_ = Cancellation::Make();
-  Read(wanted_, probing_, [weak = weak_from_this(), probe = probing_](Result<ChangePage> page) {
-    const auto self = weak.lock();
-    if (self == nullptr || self->probing_.state() != probe.state()) return;
-    self->probing_ = {};
-    // The poll holds the last watch of the user's quota, and will get there too.
-    if (!page && page.error().code == ErrorCode::kTooMany) return;
-    self->OnPage(std::move(page));
-  });
+  Read(wanted_, probing_,
+       [weak = weak_from_this(), probe = probing_](Result<ChangePage> page, memory::Charge charge) {
+         const auto self = weak.lock();
+         if (self == nullptr || self->probing_.state() != probe.state()) return;
+         self->probing_ = {};
+         // The poll holds the last watch of the user's quota, and will get there too.
+         if (!page && page.error().code == ErrorCode::kTooMany) return;
+         self->OnPage(std::move(page), std::move(charge));
+       });
 }
 
-void Feed::OnPage(Result<ChangePage> page) {
+void Feed::OnPage(Result<ChangePage> page, memory::Charge charge) {
   if (error_) return;
   if (page) {
     for (const KeyChange& change : page->changes) {
@@ -86,8 +86,8 @@ void Feed::OnPage(Result<ChangePage> page) {
       while (const auto ticket = ranges_.Find(change.key)) WakeWaiter(*ticket, change.revision - 1);
     }
     const auto& account = window_.memory().account();
-    window_.Trim(account->HasRoom(MemoryOf(page->changes)) ? window_bytes_ : 0);
-    window_.Append(*std::move(page));
+    window_.Trim(account->HasRoom(kSmallPageBytes) ? window_bytes_ : 0);
+    window_.Append(*std::move(page), std::move(charge));
   } else {
     error_ = std::move(page.error());
     while (const auto ticket = ranges_.Any()) WakeWaiter(*ticket, window_.through());

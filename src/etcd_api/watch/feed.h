@@ -13,6 +13,7 @@
 
 #include "base/range_index.h"
 #include "src/etcd_api/watch/change_window.h"
+#include "src/etcd_api/watch/page_memory.h"
 #include "src/etcd_api/watch/source.h"
 
 namespace quorate::etcd_api::watch {
@@ -59,9 +60,9 @@ class Feed : public std::enable_shared_from_this<Feed> {
     Wake wake;
   };
 
-  void Read(std::uint64_t answer_at, const Cancellation& cancellation, Source::PageCallback done);
+  void Read(std::uint64_t answer_at, const Cancellation& cancellation, ChargedPageCallback done);
   void Probe();
-  void OnPage(Result<ChangePage> page);
+  void OnPage(Result<ChangePage> page, memory::Charge charge);
   void WakeWaiter(Ticket ticket, std::uint64_t unchanged_through);
 
   const std::shared_ptr<Source> source_;

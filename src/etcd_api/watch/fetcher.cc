@@ -68,21 +68,24 @@ void Fetcher::Start(const ReadPtr& read) {
   const AccountPtr account = read->reserved.account();
   ++connections_.at(account).running;
   ++running_;
-  ReadChargedPage(*source_,
-                  {.range = {first, last},
-                   .after = position,
-                   .answer_at = position + 1,
-                   .cancellation = read->cancellation,
-                   .previous = previous,
-                   .caller = reinterpret_cast<std::uintptr_t>(account.get()),
-                   .offset = read->offset},
-                  std::move(read->reserved),
-                  [weak = weak_from_this(), read, account](Result<ChangePage> page) {
-                    if (const auto self = weak.lock()) self->OnPage(read, account, std::move(page));
-                  });
+  ReadChargedPage(
+      *source_,
+      {.range = {first, last},
+       .after = position,
+       .answer_at = position + 1,
+       .cancellation = read->cancellation,
+       .previous = previous,
+       .caller = reinterpret_cast<std::uintptr_t>(account.get()),
+       .offset = read->offset},
+      std::move(read->reserved),
+      [weak = weak_from_this(), read, account](Result<ChangePage> page, memory::Charge charge) {
+        if (const auto self = weak.lock())
+          self->OnPage(read, account, std::move(page), std::move(charge));
+      });
 }
 
-void Fetcher::OnPage(const ReadPtr& read, const AccountPtr& account, Result<ChangePage> page) {
+void Fetcher::OnPage(const ReadPtr& read, const AccountPtr& account, Result<ChangePage> page,
+                     memory::Charge charge) {
   if (!read->callbacks.empty()) {  // otherwise Prune() has removed it
     reads_.erase(read->key);
     if (page && !read->offset && page->changes.size() > kManyChanges)
@@ -96,7 +99,7 @@ void Fetcher::OnPage(const ReadPtr& read, const AccountPtr& account, Result<Chan
   Result<std::shared_ptr<ChangeWindow>> window;
   if (page) {
     window = std::make_shared<ChangeWindow>(keys_, Range{first, last}, position, previous, account);
-    (*window)->Append(*std::move(page));
+    (*window)->Append(*std::move(page), std::move(charge));
   } else {
     window = tl::make_unexpected(std::move(page.error()));
   }

@@ -78,7 +78,8 @@ class Fetcher : public std::enable_shared_from_this<Fetcher> {
   void Update(const AccountPtr& account);
   void StartReads();
   void Start(const ReadPtr& read);
-  void OnPage(const ReadPtr& read, const AccountPtr& account, Result<ChangePage> page);
+  void OnPage(const ReadPtr& read, const AccountPtr& account, Result<ChangePage> page,
+              memory::Charge charge);
 
   const std::shared_ptr<Source> source_;
   const std::shared_ptr<const KeySpace> keys_;

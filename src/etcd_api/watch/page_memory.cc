@@ -15,19 +15,14 @@ struct ArrivingPage {
   std::size_t refused_bytes = 0;
 
   bool Grow(std::size_t bytes) {
-    if (bytes <= charge.bytes() || TryHoldPage(charge, bytes)) return true;
+    if (bytes > charge.bytes() && bytes <= kSmallPageBytes) charge.Resize(bytes);
+    if (bytes <= charge.bytes() || charge.TryResize(bytes)) return true;
     refused_bytes = bytes;
     return false;
   }
 };
 
 }  // namespace
-
-bool TryHoldPage(memory::Charge& charge, std::size_t bytes) {
-  if (bytes > kSmallPageBytes) return charge.TryResize(bytes);
-  charge.Resize(bytes);
-  return true;
-}
 
 Error NoMemoryError(std::size_t bytes) {
   return internal::MakeError(ErrorCode::kOverloaded, ErrorClass::kNotExecuted,
@@ -38,7 +33,7 @@ Error NoMemoryError(std::size_t bytes) {
 }
 
 void ReadChargedPage(Source& source, PageRequest request, memory::Charge reserved,
-                     Source::PageCallback done) {
+                     ChargedPageCallback done) {
   const auto arriving = std::make_shared<ArrivingPage>(ArrivingPage{std::move(reserved)});
   request.on_growth = [arriving, cancellation = request.cancellation](std::size_t bytes) {
     if (!arriving->Grow(bytes)) cancellation.Cancel();
@@ -47,8 +42,7 @@ void ReadChargedPage(Source& source, PageRequest request, memory::Charge reserve
     if (page) arriving->Grow(MemoryOf(page->changes));
     if (arriving->refused_bytes != 0)
       page = tl::make_unexpected(NoMemoryError(arriving->refused_bytes));
-    arriving->charge.Resize(0);
-    done(std::move(page));
+    done(std::move(page), std::move(arriving->charge));
   });
 }
 

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstddef>
+#include <functional>
 
 #include "quorate/result.h"
 #include "src/etcd_api/watch/source.h"
@@ -11,16 +12,17 @@
 
 namespace quorate::etcd_api::watch {
 
-// A page or message up to this size needs no room, so that a full pool does not stop small events.
+// A page up to this size needs no room, so that a full pool does not stop small events.
 inline constexpr std::size_t kSmallPageBytes = 32 << 10;
 
-[[nodiscard]] bool TryHoldPage(memory::Charge& charge, std::size_t bytes);
 // The code is kOverloaded, and Error::want is `bytes`.
 Error NoMemoryError(std::size_t bytes);
 
+using ChargedPageCallback = std::function<void(Result<ChangePage>, memory::Charge)>;
+
 // Like Source::NextPage(). If `reserved` cannot grow with the page, it cancels the request and
-// fails with NoMemoryError(). The charge ends just before `done`, which must charge what it keeps.
+// fails with NoMemoryError(). `done` receives the charge together with the page.
 void ReadChargedPage(Source& source, PageRequest request, memory::Charge reserved,
-                     Source::PageCallback done);
+                     ChargedPageCallback done);
 
 }  // namespace quorate::etcd_api::watch

@@ -12,6 +12,10 @@ namespace {
 
 // An event's field begins with a tag of one byte, and a length of at most five bytes.
 constexpr std::size_t kMaxEventHeadBytes = 6;
+// An event counts as this much longer in a reservation, for its framing or its JSON field names.
+constexpr std::size_t kEventOverheadBytes = 32;
+// The memory of a stream includes a message of this size, so a full pool does not stop it.
+constexpr std::size_t kShortMessageBytes = 2 << 10;
 // Many clients never cancel a compacted watch, so a stream remembers only 8 KiB of their ids.
 constexpr std::size_t kMaxCompactedIds = 1024;
 
@@ -33,6 +37,18 @@ std::size_t FragmentLength(std::span<const std::string_view> events) {
 
 }  // namespace
 
+std::size_t Responder::MemoryFor(std::span<const std::string_view> events, bool fragments) const {
+  std::size_t total = 0;
+  while (!events.empty()) {
+    const std::size_t count = fragments ? FragmentLength(events) : events.size();
+    std::size_t bytes = count * kEventOverheadBytes;
+    for (const std::string_view event : events.first(count)) bytes += event.size();
+    if (bytes > kShortMessageBytes) total += exchange_->call->MemoryToSend(bytes);
+    events = events.subspan(count);
+  }
+  return total;
+}
+
 pb::WatchResponse& Responder::Begin(std::int64_t id, std::uint64_t revision) {
   highest_ = std::max(highest_, revision);
   // Clear() would free the header.
@@ -46,14 +62,14 @@ pb::WatchResponse& Responder::Begin(std::int64_t id, std::uint64_t revision) {
   return response_;
 }
 
-void Responder::Send(std::span<const std::string_view> events) {
+void Responder::Send(std::span<const std::string_view> events, memory::Charge reserved) {
   std::size_t bytes = response_.ByteSizeLong();
   for (const std::string_view event : events) bytes += kMaxEventHeadBytes + event.size();
   std::string message;
   message.reserve(bytes);
   static_cast<void>(response_.AppendToString(&message));
   for (const std::string_view event : events) AppendEventField(event, message);
-  exchange_->call->Send(std::move(message));
+  exchange_->call->Send({std::move(message), std::move(reserved)});
 }
 
 void Responder::Created(std::int64_t id, std::uint64_t revision) {
@@ -96,21 +112,23 @@ void Responder::Progress(std::int64_t id, std::uint64_t revision) {
 }
 
 void Responder::Events(std::int64_t id, std::uint64_t revision,
-                       std::span<const std::string_view> events, bool fragments) {
+                       std::span<const std::string_view> events, bool fragments,
+                       memory::Charge reserved) {
   if (events.empty()) return;
-  if (fragments) return Part(id, revision, events, /*last=*/true);
+  if (fragments) return Part(id, revision, events, /*last=*/true, std::move(reserved));
   Begin(id, revision);
-  Send(events);
+  Send(events, std::move(reserved));
 }
 
 void Responder::Part(std::int64_t id, std::uint64_t revision,
-                     std::span<const std::string_view> events, bool last) {
+                     std::span<const std::string_view> events, bool last, memory::Charge reserved) {
   // A filter may leave no event for the response that completes the earlier fragments.
   if (events.empty() && last && response_.fragment()) return Progress(id, revision);
   while (!events.empty()) {
     const std::size_t count = FragmentLength(events);
     Begin(id, revision).set_fragment(!last || count < events.size());
-    Send(events.first(count));
+    const auto fragment = events.first(count);
+    Send(fragment, reserved.Split(MemoryFor(fragment, /*fragments=*/false)));
     events = events.subspan(count);
   }
 }

@@ -1,6 +1,7 @@
 // Sends the responses of one watch stream.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <span>
 #include <string_view>
@@ -28,6 +29,9 @@ class Responder {
   // False if the call has ended, or if the client must first read what was sent.
   bool ready() const { return !exchange_->call->ended() && exchange_->call->writable(); }
   const std::shared_ptr<memory::Account>& memory() const { return exchange_->call->memory(); }
+  boost::asio::io_context& loop() const { return exchange_->node.loop; }
+  // The reservation that Events() or Part() needs, which is 0 for a short message.
+  std::size_t MemoryFor(std::span<const std::string_view> events, bool fragments) const;
   // The highest revision in a header so far. Clients resume from headers, so progress must not
   // report less.
   std::uint64_t highest() const { return highest_; }
@@ -41,16 +45,16 @@ class Responder {
   void Progress(std::int64_t id, std::uint64_t revision);
   // Sends one message, or consecutive fragments if they are allowed and the events are large.
   void Events(std::int64_t id, std::uint64_t revision, std::span<const std::string_view> events,
-              bool fragments);
+              bool fragments, memory::Charge reserved);
   // Sends some events of a revision as fragments. No other response may precede the `last` part.
   void Part(std::int64_t id, std::uint64_t revision, std::span<const std::string_view> events,
-            bool last);
+            bool last, memory::Charge reserved);
   // Ends the call, so that the client resumes its watches on a new one.
   void Abort(const Error& error);
 
  private:
   pb::WatchResponse& Begin(std::int64_t id, std::uint64_t revision);
-  void Send(std::span<const std::string_view> events = {});
+  void Send(std::span<const std::string_view> events = {}, memory::Charge reserved = {});
 
   const ExchangePtr exchange_;
   std::uint64_t highest_ = 0;

@@ -23,12 +23,14 @@ constexpr std::string_view kLongKeyReason = "etcdserver: request is too large";
 
 }  // namespace
 
-Stream::Stream(ExchangePtr exchange, std::shared_ptr<Hub> hub, std::shared_ptr<Registry> registry)
+Stream::Stream(ExchangePtr exchange, std::shared_ptr<Hub> hub, std::shared_ptr<Registry> registry,
+               Clock::duration max_memory_wait)
     : exchange_(std::move(exchange)),
       hub_(std::move(hub)),
       registry_(std::move(registry)),
       responder_(exchange_),
-      delivery_(*hub_, responder_, [this] { Schedule(); }),
+      delivery_(
+          *hub_, responder_, [this] { Schedule(); }, max_memory_wait),
       memory_(responder_.memory(), kStreamStateBytes),
       staleness_(exchange_->node, exchange_->requires_leader, Clock::now()) {}
 
@@ -199,7 +201,6 @@ void Stream::OnTick(Clock::time_point now, bool lost_leader) {
     return exchange_->Fail(valid.error());
   }
   if (staleness_.enabled()) hub_->KeepFresh();
-  delivery_.RetryStarved(now);
   if (now >= progress_at_ && responder_.ready() && !delivery_.IsWithinRevision()) {
     progress_at_ = now + kProgressInterval;
     delivery_.SendPeriodicProgress();

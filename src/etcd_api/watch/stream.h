@@ -28,7 +28,8 @@ class Stream final : public Call::Listener, public std::enable_shared_from_this<
   // Reading pauses while this many requests wait, or while any do and memory has no room.
   static constexpr std::size_t kMaxQueuedRequests = 256;
 
-  Stream(ExchangePtr exchange, std::shared_ptr<Hub> hub, std::shared_ptr<Registry> registry);
+  Stream(ExchangePtr exchange, std::shared_ptr<Hub> hub, std::shared_ptr<Registry> registry,
+         Clock::duration max_memory_wait = kMaxMemoryWait);
 
   void OnMessage(std::string_view message) override;
   void OnWritable() override { Schedule(); }

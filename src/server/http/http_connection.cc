@@ -12,6 +12,7 @@
 #include <chrono>
 #include <utility>
 
+#include "client/common/portability.h"
 #include "src/http_api/api.h"
 #include "src/server/http/http_limits.h"
 #include "src/server/http/reply_format.h"
@@ -55,6 +56,7 @@ HttpConnection::HttpConnection(boost::asio::io_context& io, Owner& owner,
 }
 
 void HttpConnection::Start() {
+  request_.owner = weak_from_this();
   request_.connection = weak_from_this();
   if (stream_.ready()) return AwaitRequest();
   SetStage(Stage::kIncomplete);
@@ -104,7 +106,14 @@ void HttpConnection::ContinueHandshake() {
   AwaitRequest();
 }
 
+// A socket becomes writable only after a third of its buffer has drained, which can take a slow
+// reader many seconds. Its acknowledgements show the progress meanwhile.
 void HttpConnection::Sweep(Clock::time_point now) {
+  if (is_writing()) {
+    const std::uint64_t bytes =
+        portability::ReadTcpCounters(stream_.socket().native_handle()).acknowledged_bytes;
+    if (std::exchange(acknowledged_bytes_, bytes) < bytes) OnOutputProgress(now);
+  }
   if (deadline_ >= now) return;
   if (kind_ != Kind::kShort) ++load_.stalled_streams;
   Close();
@@ -207,27 +216,19 @@ void HttpConnection::OnHeader() {
                            });
 }
 
-bool HttpConnection::ReserveRequest() {
-  return Reserve(request_memory_, kHttpRequestBytes + parser_.memory_bytes());
-}
-
-// A short body is part of the request's memory.
-bool HttpConnection::ReserveOutput(std::size_t bytes) {
-  return bytes <= kHttpShortBytes || Reserve(output_memory_, bytes);
-}
-
 // An urgent request moves to the reserve if it must. Until the end of a header, `request_` still
 // describes the previous request.
-bool HttpConnection::Reserve(memory::Charge& charge, std::size_t bytes) {
-  if (charge.account() == nullptr) charge = memory::Charge(request_.account);
-  if (charge.TryResize(bytes)) return true;
+bool HttpConnection::ReserveRequest() {
+  const std::size_t bytes = kHttpRequestBytes + parser_.memory_bytes();
+  if (request_memory_.account() == nullptr) request_memory_ = memory::Charge(request_.account);
+  if (request_memory_.TryResize(bytes)) return true;
   if (request_.account != account_ || stage() != Stage::kBusy || !profile_.is_urgent(request_)) {
     return false;
   }
   request_.account = load_.NewReserveAccount();
   request_.account->SetUser(request_.usage->user);
-  charge = memory::Charge(request_.account);
-  return charge.TryResize(bytes);
+  request_memory_ = memory::Charge(request_.account);
+  return request_memory_.TryResize(bytes);
 }
 
 HttpConnection::Kind HttpConnection::Classify() const {
@@ -261,11 +262,6 @@ void HttpConnection::Dispatch() {
 void HttpConnection::SendReply(HttpReply reply) {
   if (!stream_.socket().is_open()) return;
   request_.on_abandoned = nullptr;
-  if (!ReserveOutput(reply.body.capacity())) {
-    // A write may have taken effect, so a lack of memory must not look like a rejection.
-    reply = owner_.RejectForMemory(*this);
-    if (request_.method != "GET" && !parser_.is_head()) return Close();
-  }
   const bool streamed = reply.next_chunk != nullptr;
   chunked_ = streamed && parser_.accepts_chunks();
   keep_alive_ =
@@ -277,6 +273,7 @@ void HttpConnection::SendReply(HttpReply reply) {
   next_chunk_ = std::move(reply.next_chunk);
   if (next_chunk_ && is_event_stream()) BeginEventStream();
   if (next_chunk_ && !is_event_stream() && !chunked_) ResetOnClose(true);
+  ChargeOutput(reply.body, std::move(reply.reserved));
   SetBody(std::move(reply.body), nullptr);
   if (next_chunk_ || body_ != nullptr) return Write();
   WriteImmediately();
@@ -284,10 +281,7 @@ void HttpConnection::SendReply(HttpReply reply) {
 
 void HttpConnection::SendChunk(HttpChunk chunk) {
   if (!stream_.socket().is_open()) return;
-  if (!ReserveOutput(chunk.bytes.capacity())) {
-    load_.CountRejection(HttpLoad::Limit::kMemory);
-    return Close();
-  }
+  ChargeOutput(chunk.bytes, std::move(chunk.reserved));
   SetBody(std::move(chunk.bytes), std::move(chunk.shared));
   if (chunk.then != HttpChunk::Then::kMore) next_chunk_ = nullptr;
   if (chunk.then == HttpChunk::Then::kAbort) keep_alive_ = false;
@@ -296,6 +290,17 @@ void HttpConnection::SendChunk(HttpChunk chunk) {
     if (resets_on_close_) ResetOnClose(false);
   }
   Write();
+}
+
+// A short body is part of the request's memory. A reservation keeps its account, which may be in
+// the reserve.
+void HttpConnection::ChargeOutput(std::string& bytes, memory::Charge reserved) {
+  if (bytes.size() <= kHttpShortBytes) return;
+  if (bytes.capacity() > std::max(reserved.bytes(), bytes.size() + kHttpShortBytes))
+    bytes.shrink_to_fit();
+  output_memory_ =
+      reserved.account() != nullptr ? std::move(reserved) : memory::Charge(request_.account);
+  output_memory_.Resize(bytes.capacity());
 }
 
 // Adds `shared`, which may be null, and then `bytes` to the output. Events have their own metric.
@@ -329,14 +334,19 @@ void HttpConnection::Write() {
       body_ != nullptr ? boost::asio::buffer(*body_) : boost::asio::const_buffer(),
       boost::asio::buffer(tail_)};
   const auto on_progress = [this](const error_code& error, std::size_t) -> std::size_t {
-    if (kind_ != Kind::kShort) SetTimeout(kHttpTransferTimeout);
-    waits_since_ = Clock::now();
+    OnOutputProgress(Clock::now());
     return error ? 0 : kHttpMaxWriteBytes;
   };
   boost::asio::async_write(stream_, parts, on_progress,
                            [self = shared_from_this()](const error_code& error, std::size_t) {
                              error ? self->Close() : self->OnWritten();
                            });
+}
+
+void HttpConnection::OnOutputProgress(Clock::time_point now) {
+  deadline_ = now + kHttpTransferTimeout;
+  waits_since_ = now;
+  request_.usage->read_at = now;
 }
 
 void HttpConnection::OnWritten() {
@@ -354,6 +364,7 @@ void HttpConnection::OnWritten() {
 }
 
 void HttpConnection::RequestNextChunk() {
+  request_.usage->read_at = Clock::now();
   deadline_ = Clock::time_point::max();
   // The source may deliver its last chunk during the call, which resets `next_chunk_`.
   const HttpChunkSource source = next_chunk_;
@@ -425,7 +436,7 @@ void HttpConnection::DiscardInput() {
 // A reader that has only shut down its sending side looks like one that has gone. Only the latter
 // answers data with a reset, so this sends an empty comment unless a write is in progress.
 void HttpConnection::ProbeReader() {
-  if (head_.empty() && body_ == nullptr) {
+  if (!is_writing()) {
     const std::string_view comment = chunked_ ? "3\r\n: \n\r\n" : ": \n";
     error_code ignored;
     if (stream_.write_some(comment.data(), comment.size(), ignored) != comment.size()) {

@@ -36,7 +36,7 @@ class HttpConnection final : public PortConnection,
     // Called after the header. An error is sent as the reply.
     virtual Validation<HttpReply> ValidateHeader(const HttpConnection& connection,
                                                  bool has_body) = 0;
-    // Returns the reply for a request, or for the reply to a read, that the memory has no room for.
+    // Returns the reply for a request that the memory has no room for.
     virtual HttpReply RejectForMemory(const HttpConnection& connection) = 0;
     // Called for a complete request, before Serve(). An error is sent as the reply.
     virtual Validation<HttpReply> ValidateCapacity(const HttpConnection& connection) = 0;
@@ -81,16 +81,17 @@ class HttpConnection final : public PortConnection,
   void Parse();
   void OnHeader();
   bool ReserveRequest();
-  bool Reserve(memory::Charge& charge, std::size_t bytes);
-  bool ReserveOutput(std::size_t bytes);
   Kind Classify() const;
   void Dispatch();
 
   void SendReply(HttpReply reply);
   void SendChunk(HttpChunk chunk);
+  void ChargeOutput(std::string& bytes, memory::Charge reserved);
   void SetBody(std::string bytes, std::shared_ptr<const std::string> shared);
   void WriteImmediately();
   void Write();
+  bool is_writing() const { return !head_.empty() || body_ != nullptr; }
+  void OnOutputProgress(Clock::time_point now);
   void OnWritten();
   void RequestNextChunk();
 
@@ -110,6 +111,7 @@ class HttpConnection final : public PortConnection,
   Clock::time_point deadline_;  // when Sweep() closes the connection
   // While the connection waits for the rest of a request, or for the client to read.
   std::optional<Clock::time_point> waits_since_;
+  std::uint64_t acknowledged_bytes_ = 0;  // by the client, at the last sweep during a write
   bool may_be_http2_;
   const std::shared_ptr<memory::Account> account_;
   memory::Charge request_memory_;

@@ -40,7 +40,7 @@ inline constexpr std::size_t kHttpRequestBytes = 6 << 10;
 
 inline constexpr std::chrono::seconds kHttpHandshakeTimeout{10};
 inline constexpr std::chrono::seconds kHttpIdleTimeout{60};  // until a request's header is complete
-// For a body or one chunk. An event stream only has to make progress within this time.
+// For the body of a request. A reply only has to make progress within this time.
 inline constexpr std::chrono::seconds kHttpTransferTimeout{30};
 // How long a connection waits for the client to close, after its last reply.
 inline constexpr std::chrono::seconds kHttpLingerTimeout{2};

@@ -119,6 +119,7 @@ HttpReply OnlyGetAndHeadReply() {
 
 HttpRouter::HttpRouter(const Deps& deps)
     : loop_io_(deps.loop_io),
+      http_io_(deps.http_io),
       progress_(deps.progress),
       load_(deps.load),
       api_(deps.http_io, ClusterOptionsOf(deps),
@@ -155,23 +156,33 @@ void HttpRouter::Route(const HttpRequest& request, HttpReplyCallback respond) {
     if (page.status != 200) return respond(std::move(page));
     respond(http_api::EvaluateForRead(preconditions, std::nullopt).value_or(std::move(page)));
   };
-  if (auto file = PageFileReply(request.path())) return finish(*std::move(file));
-  if (request.path() == "/metrics") return ServeMetrics(request, std::move(finish));
+  auto render = request.path() == "/metrics" ? MetricsRenderer(request) : PageRenderer(request);
+  http_api::SendDocument(http_io_, request, std::move(render), std::move(finish), &load_);
+}
+
+http_api::RenderDocument HttpRouter::PageRenderer(const HttpRequest& request) {
   const bool allowed = http_api::IsAllowedAddress(request.remote_address, api_.access_rules());
-  boost::asio::post(loop_io_, [this, path = std::string(request.path()), user = request.user,
-                               allowed, finish = std::move(finish)] {
-    const std::size_t seconds = OverviewSeconds(path);
-    if (seconds != 0 && node_) return FeedFor(user, allowed).Serve(seconds, finish);
-    finish(ServePage(path, user));
-  });
+  return [this, path = std::string(request.path()), user = request.user,
+          allowed](HttpReplyCallback done) {
+    if (auto file = PageFileReply(path)) return done(*std::move(file));
+    boost::asio::post(loop_io_, [this, path, user, allowed, done = std::move(done)] {
+      const std::size_t seconds = OverviewSeconds(path);
+      if (seconds != 0 && node_) return FeedFor(user, allowed).Serve(seconds, done);
+      done(ServePage(path, user));
+    });
+  };
 }
 
 // The replies take turns with the port's other work, because the page is large.
-void HttpRouter::ServeMetrics(const HttpRequest& request, HttpReplyCallback respond) {
-  metrics_.Get([this, account = request.account, usage = request.usage,
-                respond = std::move(respond)](const std::shared_ptr<const HttpReply>& page) {
-    api_.lanes().Convert({account, usage}, page->body.size(), [page, respond] { respond(*page); });
-  });
+http_api::RenderDocument HttpRouter::MetricsRenderer(const HttpRequest& request) {
+  return [this, account = request.account, usage = request.usage](HttpReplyCallback done) {
+    metrics_.Get([this, account, usage,
+                  done = std::move(done)](const std::shared_ptr<const HttpReply>& page) {
+      api_.lanes().Convert({account, usage}, page->body.size(), [page, done] {
+        done({page->status, page->content_type, page->body});
+      });
+    });
+  };
 }
 
 void HttpRouter::RenderMetrics(HttpReplyCallback done) {

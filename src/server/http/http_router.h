@@ -15,6 +15,7 @@
 #include "client/common/validation.h"
 #include "src/http_api/api.h"
 #include "src/http_api/message.h"
+#include "src/http_api/sharing/document.h"
 #include "src/http_api/sharing/shared_page.h"
 #include "src/server/http/overview_feed.h"
 #include "src/server/peer/forwarding_table.h"
@@ -65,12 +66,13 @@ class HttpRouter {
 
   // Decides from the headers whether the body is read. The error is the reply. HTTP thread only.
   Validation<HttpReply> ValidateBodyAllowed(const HttpRequest& request) const;
-  // Calls `respond` on either thread. HTTP thread only.
+  // HTTP thread only.
   void Route(const HttpRequest& request, HttpReplyCallback respond);
 
  private:
-  // These two run on the HTTP thread.
-  void ServeMetrics(const HttpRequest& request, HttpReplyCallback respond);
+  // These run on the HTTP thread.
+  http_api::RenderDocument PageRenderer(const HttpRequest& request);
+  http_api::RenderDocument MetricsRenderer(const HttpRequest& request);
   void RenderMetrics(HttpReplyCallback done);
   // These run on the event loop thread.
   HttpReply ServePage(std::string_view path, const std::string& user) const;
@@ -82,8 +84,9 @@ class HttpRouter {
   Validation<HttpReply> ValidateAdmin(const std::string& user) const;
 
   boost::asio::io_context& loop_io_;
+  boost::asio::io_context& http_io_;
   const StartupProgress& progress_;
-  const HttpLoad& load_;                     // used by the HTTP thread
+  HttpLoad& load_;                           // used by the HTTP thread
   HttpApi api_;                              // used by the HTTP thread
   http_api::SharedPage<HttpReply> metrics_;  // used by the HTTP thread
   std::optional<Node> node_;                 // used by the event loop thread

@@ -149,31 +149,28 @@ void GrpcCall::SendHeaders() {
   metadata_.clear();
 }
 
-// The request may have taken effect, so a lack of memory must look like an unknown outcome.
-bool GrpcCall::BeginMessage(std::size_t bytes) {
-  if (ended()) return false;
-  const std::size_t credit = std::exchange(credit_, 0);
-  if (bytes > credit && !AdmitBytes(bytes - credit)) {
-    Cancel(
-        {etcd_api::Code::kUnavailable,
-         "the response was dropped, because clients have not read earlier responses (--memory)"});
-    return false;
-  }
+void GrpcCall::BeginMessage(std::size_t bytes) {
   SendHeaders();
   QueueOutput(GrpcPrefix{.length = static_cast<std::uint32_t>(bytes)}.Encode());
-  return true;
 }
 
-void GrpcCall::Send(std::string message) {
-  if (!BeginMessage(message.size())) return;
-  QueueOutput(std::move(message));
+void GrpcCall::EndMessage(memory::Charge reserved) {
+  CommitOutput(std::move(reserved));
   if (!HasRoomForOutput()) was_unwritable_ = true;
 }
 
-void GrpcCall::SendPieces(etcd_api::Pieces pieces) {
-  if (!BeginMessage(etcd_api::SizeOf(pieces))) return;
-  for (std::string& piece : pieces) QueueOutput(std::move(piece));
-  if (!HasRoomForOutput()) was_unwritable_ = true;
+void GrpcCall::Send(Message message) {
+  if (ended()) return;
+  BeginMessage(message.bytes.size());
+  QueueOutput(std::move(message.bytes));
+  EndMessage(std::move(message.reserved));
+}
+
+void GrpcCall::SendPieces(LargeMessage pieces) {
+  if (ended()) return;
+  BeginMessage(etcd_api::SizeOf(pieces.bytes));
+  for (std::string& piece : pieces.bytes) QueueOutput(std::move(piece));
+  EndMessage(std::move(pieces.reserved));
 }
 
 bool GrpcCall::writable() const {

@@ -30,10 +30,8 @@ class GrpcCall final : public Http2Stream, public etcd_api::Call {
   void PauseReading(bool paused) override;
   // Metadata that is added after the response headers have been sent goes into the trailers.
   void AddHeader(std::string_view name, std::string value) override;
-  void CreditNextMessage(std::size_t bytes) override { credit_ += bytes; }
-  // These two cancel the call if its account has no room for the message.
-  void Send(std::string message) override;
-  void SendPieces(etcd_api::Pieces pieces) override;
+  void Send(Message message) override;
+  void SendPieces(LargeMessage pieces) override;
   void Finish(const etcd_api::Status& status) override;
   bool writable() const override;
   bool has_unsent_messages() const override { return queued_bytes() > 0; }
@@ -53,7 +51,8 @@ class GrpcCall final : public Http2Stream, public etcd_api::Call {
   bool DeliverMessage();
   void RejectCompressedMessage();
   void SendHeaders();
-  bool BeginMessage(std::size_t bytes);
+  void BeginMessage(std::size_t bytes);
+  void EndMessage(memory::Charge reserved);
   // Ends the call on the transport's behalf.
   void Cancel(const etcd_api::Status& status);
 
@@ -65,7 +64,6 @@ class GrpcCall final : public Http2Stream, public etcd_api::Call {
   mutable bool was_unwritable_ = false;
   bool is_streaming_ = false;
   bool sent_headers_ = false;
-  std::size_t credit_ = 0;
   std::vector<std::pair<std::string_view, std::string>> metadata_;  // not sent yet
   etcd_api::Code code_ = etcd_api::Code::kOk;
 };

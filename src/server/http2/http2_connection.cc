@@ -7,6 +7,7 @@
 #include "src/server/http/http_connection.h"
 #include "src/server/http/http_limits.h"
 #include "src/server/http2/http2_limits.h"
+#include "src/server/net/socket_stats.h"
 #include "src/server/net/transport_security.h"
 
 namespace quorate::server {
@@ -38,6 +39,7 @@ void Http2Connection::Start() {
 // An idle connection has no timeout, since gRPC clients keep theirs. TCP detects a vanished client.
 void Http2Connection::Sweep(Clock::time_point now) {
   if (!stream_.socket().is_open()) return;
+  if (session_.has_unacknowledged_output()) ObserveAcknowledgements();
   const bool stalled = write_wait_.Observe(!writable_, now) >= kHttpTransferTimeout;
   if (stalled) ++load_.stalled_streams;
   if (stalled || linger_wait_.Observe(lingering_, now) >= kHttpLingerTimeout ||
@@ -47,6 +49,14 @@ void Http2Connection::Sweep(Clock::time_point now) {
   if (output_.empty()) output_.shrink_to_fit();
   ChargeBuffers();
   if (session_.has_work()) Wake();  // other connections have freed memory
+}
+
+// A slow reader acknowledges output long before the socket becomes writable again.
+void Http2Connection::ObserveAcknowledgements() {
+  const SocketStats stats = ReadSocketStats(stream_.socket().native_handle());
+  const std::uint64_t before = session_.acknowledged_bytes();
+  session_.Acknowledge(stats.unacknowledged_bytes + output_.size() - sent_bytes_);
+  if (session_.acknowledged_bytes() > before) write_wait_.Reset();
 }
 
 void Http2Connection::CloseIfStalled(Clock::time_point now) {

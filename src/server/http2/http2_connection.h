@@ -39,6 +39,7 @@ class Http2Connection final : public PortConnection,
   void Wake() override;
 
   void Turn();
+  void ObserveAcknowledgements();
   void ChargeBuffers();
   // Both return false if the connection has broken.
   bool Read();

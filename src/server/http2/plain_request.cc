@@ -81,13 +81,11 @@ void PlainRequest::Reject(unsigned status, std::string_view code, const std::str
   SendReply(context().handler.ErrorReply(status, code, message));
 }
 
-// The request may have taken effect, so a lack of memory must not look like a rejection.
 void PlainRequest::OnReply(HttpReply reply) {
   const auto alive = self();  // the handler's callbacks may hold the last reference
   http_request().on_abandoned = nullptr;
   if (closed() || state_ != State::kServing) return;
-  admitted_ = reply.admitted;
-  MayQueue(reply.body) ? SendReply(std::move(reply)) : Reset(NGHTTP2_INTERNAL_ERROR);
+  SendReply(std::move(reply));
 }
 
 void PlainRequest::SendReply(HttpReply reply) {
@@ -107,6 +105,7 @@ void PlainRequest::SendReply(HttpReply reply) {
   SubmitResponse(has_body);
   if (!has_body) return;
   QueueOutput(std::move(reply.body));
+  CommitOutput(std::move(reply.reserved));
   next_chunk_ = std::move(reply.next_chunk);
   next_chunk_ ? Schedule() : EndOutput(Ending::kEndOfStream);
 }
@@ -123,8 +122,8 @@ void PlainRequest::RequestChunk() {
 void PlainRequest::SendChunk(HttpChunk chunk) {
   if (closed() || !std::exchange(awaits_chunk_, false)) return;
   if (chunk.shared != nullptr) chunk.bytes.insert(0, *chunk.shared);
-  if (!MayQueue(chunk.bytes)) return Reset(NGHTTP2_INTERNAL_ERROR);
   QueueOutput(std::move(chunk.bytes));
+  CommitOutput(std::move(chunk.reserved));
   if (chunk.then == HttpChunk::Then::kMore) return Schedule();
   EndOutput(chunk.then == HttpChunk::Then::kEnd ? Ending::kEndOfStream : Ending::kReset);
   next_chunk_ = nullptr;

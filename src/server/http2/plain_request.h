@@ -24,13 +24,14 @@ class PlainRequest final : public Http2Stream {
   void Advance() override;
   bool awaits_input() const override { return !input_ended(); }
   void OnInputTimeout() override;
+  // The source already holds the memory for one chunk, which only sending can release.
+  bool yields_to_congestion() const override { return queued_bytes() > 0; }
 
   std::shared_ptr<PlainRequest> self();
   void Start();
   void ReadBody();
   void Reject(unsigned status, std::string_view code, const std::string& message);
   void OnReply(HttpReply reply);
-  bool MayQueue(std::string_view output) { return admitted_ || AdmitBytes(output.size()); }
   void SendReply(HttpReply reply);
   void RequestChunk();
   void SendChunk(HttpChunk chunk);
@@ -41,7 +42,6 @@ class PlainRequest final : public Http2Stream {
   memory::Charge body_memory_;
   HttpChunkSource next_chunk_;
   bool awaits_chunk_ = false;
-  bool admitted_ = false;  // as in HttpReply
 };
 
 }  // namespace quorate::server

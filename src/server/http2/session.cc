@@ -154,9 +154,18 @@ bool Http2Session::Produce(std::string& output, std::size_t limit) {
     const ssize_t size = nghttp2_session_mem_send(context_.session, &bytes);
     if (size < 0) return false;
     if (size == 0) break;
+    context_.produced_bytes += static_cast<std::size_t>(size);
     output.append(AsText(bytes, static_cast<std::size_t>(size)));
   }
   return true;
+}
+
+// With TLS, `unacknowledged` includes the framing of records, and may exceed what was produced.
+void Http2Session::Acknowledge(std::uint64_t unacknowledged) {
+  const std::uint64_t before = acknowledged_bytes_;
+  acknowledged_bytes_ = context_.produced_bytes - std::min(context_.produced_bytes, unacknowledged);
+  if (acknowledged_bytes_ <= before) return;
+  for (const auto& [id, stream] : streams_) stream->OnAcknowledged(before);
 }
 
 bool Http2Session::Sweep(Http2Stream::TimePoint now) {

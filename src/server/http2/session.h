@@ -40,6 +40,11 @@ class Http2Session {
   void RunStreams();
   // Appends frames until `output` has at least `limit` bytes, or no frame is left.
   bool Produce(std::string& output, std::size_t limit);
+  // Records that the client has acknowledged all produced output except the last `unacknowledged`
+  // bytes. Call it before Sweep().
+  void Acknowledge(std::uint64_t unacknowledged);
+  std::uint64_t acknowledged_bytes() const { return acknowledged_bytes_; }
+  bool has_unacknowledged_output() const { return acknowledged_bytes_ < context_.produced_bytes; }
   // Enforces timeouts. Call it about once a second.
   bool Sweep(Http2Stream::TimePoint now);
   // Resets the streams that wait for a stalled client. Call it after Sweep().
@@ -76,6 +81,7 @@ class Http2Session {
 
   Http2Context context_;
   std::unordered_map<std::int32_t, std::shared_ptr<Http2Stream>> streams_;
+  std::uint64_t acknowledged_bytes_ = 0;
   bool draining_ = false;
 
   // A connection transfers one header block at a time.

@@ -9,6 +9,8 @@
 namespace quorate::server {
 namespace {
 
+constexpr std::size_t kHttp2FrameHeaderBytes = 9;
+
 std::size_t QueuedSize(const std::string& bytes) {
   return sizeof(std::string) + bytes.size();
 }
@@ -26,7 +28,7 @@ const std::shared_ptr<memory::Account>& Http2Context::ReserveAccount() {
   return reserve_account;
 }
 
-// The streams wait while a further large message might be dropped.
+// The streams wait while a further large message would not fit.
 bool Http2Context::is_congested() const {
   const std::size_t unsent = usage->unsent_bytes;
   return unsent >= kHttp2MaxQueuedBytesPerConnection ||
@@ -76,6 +78,14 @@ void Http2Stream::Run() {
   Advance();
 }
 
+// A stream with an open window waits for its turn behind all earlier data. A closed window is the
+// client's fault only after the stream's own data has arrived. Other frames are no progress.
+void Http2Stream::OnAcknowledged(std::uint64_t from) {
+  if (closed_ || !has_output()) return;
+  const bool is_open = nghttp2_session_get_stream_remote_window_size(context_.session, id_) > 0;
+  if (from < (is_open ? context_.data_end : data_end_)) output_wait_.Reset();
+}
+
 void Http2Stream::Sweep(TimePoint now) {
   if (closed_) return;
   if (input_wait_.Observe(awaits_input(), now) >= kHttpTransferTimeout) return OnInputTimeout();
@@ -103,7 +113,7 @@ void Http2Stream::Reset(std::uint32_t error_code) {
 
 // Memory.
 
-bool Http2Stream::AdmitBytes(std::size_t bytes) {
+bool Http2Stream::AdmitInput(std::size_t bytes) {
   const std::size_t needed = MemoryFor(held_bytes_ + bytes);
   if (memory_.TryResize(std::max(needed, memory_.bytes()))) return true;
   if (memory_.account() == context_.account && context_.handler.IsUrgent(request_) &&
@@ -130,7 +140,7 @@ void Http2Stream::OnData(std::string_view data) {
   unacknowledged_bytes_ += data.size();
   if (discards_input_) return Schedule();
   const bool fits = input_.size() + data.size() <= input_.capacity();
-  if (fits || AdmitBytes(std::max(data.size(), input_.capacity()))) {  // a string doubles
+  if (fits || AdmitInput(std::max(data.size(), input_.capacity()))) {  // a string doubles
     input_.append(data);
     UpdateHeldBytes();
   } else {
@@ -210,6 +220,10 @@ void Http2Stream::QueueOutput(std::string bytes) {
   context_.handled_bytes += bytes.size();
   output_.reserve(2);  // a gRPC message and its prefix
   output_.push_back(std::move(bytes));
+}
+
+void Http2Stream::CommitOutput(memory::Charge reserved) {
+  memory_.Merge(std::move(reserved));
   UpdateHeldBytes();
   ResumeOutput();
 }
@@ -229,9 +243,13 @@ void Http2Stream::ResumeOutput() {
   context_.socket.Wake();
 }
 
+// Small messages have no reservation, so a stream without memory must first send what it has.
 bool Http2Stream::HasRoomForOutput() const {
-  const bool congested = context_.is_congested() && !context_.handler.IsUrgent(request_);
-  if (queued_bytes_ < kHttp2MaxQueuedBytes && !congested) return true;
+  const bool congested = context_.is_congested() && yields_to_congestion();
+  const bool may_grow = queued_bytes_ < kHttp2ReservedStreamBytes ||
+                        (queued_bytes_ < kHttp2MaxQueuedBytes &&
+                         memory_.account()->HasRoom(kHttp2ReservedStreamBytes));
+  if (may_grow && !congested) return true;
   if (congested) context_.was_congested = true;
   awaits_room_ = true;
   return false;
@@ -245,6 +263,10 @@ void Http2Stream::ScheduleIfWritable() {
 
 ssize_t Http2Stream::ReadOutput(std::uint8_t* to, std::size_t size, std::uint32_t& flags) {
   const auto copied = static_cast<ssize_t>(CopyOutput(to, size));
+  if (copied > 0) {
+    data_end_ = context_.data_end =
+        context_.produced_bytes + kHttp2FrameHeaderBytes + static_cast<std::size_t>(copied);
+  }
   output_wait_.Reset();
   UpdateHeldBytes();
   ScheduleIfWritable();

@@ -56,6 +56,9 @@ struct Http2Context {
   std::vector<nghttp2_nv> fields{};                  // of the next header block that is submitted
   std::size_t handled_bytes = 0;  // the messages that streams have consumed and queued so far
   bool was_congested = false;     // a stream waits for the end of the congestion
+  // Positions in the connection's output: its end, and the end of the last DATA frame.
+  std::uint64_t produced_bytes = 0;
+  std::uint64_t data_end = 0;
   // A closed stream counts until the handler has released it, so that a client cannot start
   // unlimited work by resetting its streams.
   std::shared_ptr<std::size_t> live_streams = std::make_shared<std::size_t>();
@@ -85,6 +88,9 @@ class Http2Stream : public std::enable_shared_from_this<Http2Stream> {
   // Schedules the stream if it has been waiting for room for output, and now has some.
   void ScheduleIfWritable();
 
+  // The client has acknowledged output of the connection beyond the position `from`.
+  void OnAcknowledged(std::uint64_t from);
+
   void Run();
   virtual void Sweep(TimePoint now);
   // Resets the stream if it waits for a stalled client.
@@ -102,13 +108,13 @@ class Http2Stream : public std::enable_shared_from_this<Http2Stream> {
   virtual void OnInputTimeout() = 0;
   // Adds the fields for Ending::kTrailers, and calls SubmitTrailers().
   virtual void SendTrailers() {}
+  // Whether the unsent output of other streams holds this one back.
+  virtual bool yields_to_congestion() const { return !context_.handler.IsUrgent(request_); }
 
   Http2Context& context() const { return context_; }
   const HttpRequest& http_request() const { return request_; }
   HttpRequest& http_request() { return request_; }
   bool closed() const { return closed_; }
-  // True if the stream may hold `bytes` more. Counts a rejection otherwise.
-  bool AdmitBytes(std::size_t bytes);
 
   // The view is valid until the next call of TrimInput(), DiscardInput() or Reset().
   std::string_view input() const { return std::string_view(input_).substr(input_start_); }
@@ -129,6 +135,8 @@ class Http2Stream : public std::enable_shared_from_this<Http2Stream> {
   void SubmitResponse(bool has_body);
   void SubmitTrailers();
   void QueueOutput(std::string bytes);
+  // Must follow the calls of QueueOutput(). Takes over the reservation, and corrects its size.
+  void CommitOutput(memory::Charge reserved);
   std::size_t queued_bytes() const { return queued_bytes_; }
   void EndOutput(Ending ending);
   // If this returns false, the stream is scheduled when there is room again.
@@ -137,6 +145,8 @@ class Http2Stream : public std::enable_shared_from_this<Http2Stream> {
   void Reset(std::uint32_t error_code);
 
  private:
+  // True if the stream may hold `bytes` more. Counts a rejection otherwise.
+  bool AdmitInput(std::size_t bytes);
   ssize_t ReadOutput(std::uint8_t* to, std::size_t size, std::uint32_t& flags);
   std::size_t CopyOutput(std::uint8_t* to, std::size_t size);
   void ResumeOutput();
@@ -167,6 +177,7 @@ class Http2Stream : public std::enable_shared_from_this<Http2Stream> {
   std::size_t output_index_ = 0;   // of the first string that has not been sent completely
   std::size_t output_offset_ = 0;  // in that string
   std::size_t queued_bytes_ = 0;
+  std::uint64_t data_end_ = 0;  // as in Http2Context, for this stream's frames
   Ending ending_ = Ending::kMoreOutput;
   bool output_deferred_ = false;  // libnghttp2 has found the queue empty
   mutable bool awaits_room_ = false;

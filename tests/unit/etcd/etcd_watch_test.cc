@@ -256,26 +256,55 @@ TEST(EtcdWatch, AStreamThatIsNotWritableHoldsNoPage) {
   EXPECT_EQ(port.Told(), "0@12 +a;");
 }
 
-TEST(EtcdWatch, AWatchWaitsForMemoryButNotForEver) {
-  for (const bool released : {true, false}) {
-    Port port(/*requires_leader=*/false, 8 << 20);
-    memory::Charge neighbour(std::make_shared<memory::Account>(port.pool, memory::Port::kEtcd),
-                             (7 << 20) - (300 << 10));
-    port.Send(Creation("a"));
-    port.Send(Creation("b"));
-    port.Told();
-    port.source->Put({"a"}, std::string(1 << 20, 'v'));
-    port.source->Put({"b"});
-    port.Send(Progress());
-    EXPECT_EQ(port.Told(), "1@14 +b;");
-    EXPECT_LT(port.pool->used(), neighbour.bytes() + watch::kSmallPageBytes);
-    const Clock::time_point now = Clock::now();
-    port.stream->OnTick(now);
-    EXPECT_EQ(port.Told(), "");
-    if (released) neighbour.Resize(0);
-    port.stream->OnTick(now + (released ? seconds(1) : watch::kMaxMemoryWait));
-    EXPECT_EQ(port.Told(), released ? "0@14 +a;-1@14;" : "");
-    EXPECT_EQ(port.call->ended(), !released);
+// The first of two watches has an event that does not fit beside the neighbour's memory.
+struct StarvedPort : Port {
+  explicit StarvedPort(Clock::duration max_wait = seconds(600))
+      : Port(/*requires_leader=*/false, 8 << 20, max_wait) {
+    Send(Creation("a"));
+    Send(Creation("b"));
+    Told();
+    source->Put({"a"}, std::string(1 << 20, 'v'));
+  }
+  void RunUntilWaitEnds() {
+    loop.restart();
+    while (call->memory()->has_waiters()) ASSERT_GT(loop.run_one_for(seconds(30)), 0U);
+  }
+
+  memory::Charge neighbour{std::make_shared<memory::Account>(pool, memory::Port::kEtcd),
+                           (7 << 20) - (300 << 10)};
+};
+
+TEST(EtcdWatch, AReleaseWakesAWatchThatWaitsForMemory) {
+  StarvedPort port;
+  port.source->Put({"b"});
+  port.Send(Progress());
+  EXPECT_EQ(port.Told(), "1@14 +b;");
+  EXPECT_LT(port.pool->used(), port.neighbour.bytes() + watch::kSmallPageBytes);
+  port.neighbour.Resize(0);
+  port.RunUntilWaitEnds();
+  EXPECT_EQ(port.Told(), "0@14 +a;-1@14;");
+  port.source->Put({"a"}, std::string(10'000, 'v'));
+  EXPECT_EQ(port.Told(), "0@16 +a;");
+  EXPECT_GT(port.call->last_reserved_bytes, 10'000U);
+}
+
+TEST(EtcdWatch, AWatchDoesNotWaitForMemoryForEver) {
+  StarvedPort port(std::chrono::milliseconds(1));
+  port.Settle();
+  port.RunUntilWaitEnds();
+  EXPECT_EQ(port.Told(), "");
+  EXPECT_EQ(port.call->status.value_or(Status()).code, Code::kUnavailable);
+}
+
+TEST(EtcdWatch, AWaitForMemoryEndsWithItsWatchOrStream) {
+  for (const bool whole_stream : {false, true}) {
+    StarvedPort port;
+    port.Settle();
+    EXPECT_TRUE(port.call->memory()->has_waiters());
+    port.stream.reset();
+    whole_stream ? port.call->Cancel() : port.Send(Cancel(0));
+    port.Settle();
+    EXPECT_FALSE(port.call->memory()->has_waiters());
   }
 }
 

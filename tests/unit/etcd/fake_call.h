@@ -59,6 +59,7 @@ class FakeCall final : public Call {
   bool paused = false;
   std::map<std::string, std::string> headers;  // the response metadata
   std::vector<std::string> sent;
+  std::size_t last_reserved_bytes = 0;
   std::optional<Status> status;
 
   // The service's side.
@@ -74,8 +75,10 @@ class FakeCall final : public Call {
   void AddHeader(std::string_view name, std::string value) override {
     if (!ended()) headers[std::string(name)] = std::move(value);
   }
-  void Send(std::string message) override {
-    if (!ended()) sent.push_back(std::move(message));
+  void Send(Message message) override {
+    if (ended()) return;
+    sent.push_back(std::move(message.bytes));
+    last_reserved_bytes = message.reserved.bytes();
   }
   void Finish(const Status& result) override {
     if (ended()) return;

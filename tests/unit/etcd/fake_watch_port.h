@@ -124,14 +124,15 @@ inline pb::WatchRequest Progress() {
 }
 
 struct Port {
-  explicit Port(bool requires_leader = false, std::size_t memory_bytes = 1 << 30)
+  explicit Port(bool requires_leader = false, std::size_t memory_bytes = 1 << 30,
+                Clock::duration max_memory_wait = watch::kMaxMemoryWait)
       : pool(std::make_shared<memory::Pool>(memory_bytes)) {
     call->http.account = std::make_shared<memory::Account>(pool, memory::Port::kEtcd);
     const auto keys = std::make_shared<KeySpace>("p/");
     stream = std::make_shared<watch::Stream>(
         std::make_shared<Exchange>(Exchange{node, call, nullptr, keys, "", {}, requires_leader}),
         std::make_shared<watch::Hub>(source, keys, pool),
-        std::make_shared<watch::Registry>(watches));
+        std::make_shared<watch::Registry>(watches), max_memory_wait);
     call->SetListener(stream);
   }
   ~Port() { call->Cancel(); }

@@ -165,6 +165,10 @@ struct GatewayCall : ::testing::Test {
     loop.poll();
     return recorder->events;
   }
+  memory::Charge FillPool() const {
+    return memory::Charge(std::make_shared<memory::Account>(pool, memory::Port::kEtcd),
+                          pool->Available(memory::Port::kEtcd));
+  }
   HttpChunk NextChunk() const {
     HttpChunk chunk;
     reply.next_chunk([&](HttpChunk sent) { chunk = std::move(sent); });
@@ -202,8 +206,8 @@ TEST_F(GatewayCall, StreamsOneLinePerChunkWithBackPressure) {
   EXPECT_EQ(Events(), "mmme");
   pb::WatchResponse large;
   large.set_cancel_reason(std::string(kMaxQueuedLineBytes, 'x'));
-  call->Send("");
-  call->Send(large.SerializeAsString());
+  call->Send({""});
+  call->Send({large.SerializeAsString()});
   EXPECT_EQ(NextChunk().bytes, "{\"result\":{}}\n");
   EXPECT_EQ(NextChunk().then, HttpChunk::Then::kMore);
   EXPECT_FALSE(call->writable());
@@ -227,7 +231,7 @@ TEST_F(GatewayCall, ConvertsALargeResponseAsTheClientReadsIt) {
   range.set_count(1'000);
   response.add_responses()->mutable_response_txn();
   Post("/v3/kv/txn", "");
-  call->Send(response.SerializeAsString());
+  call->Send({response.SerializeAsString()});
   call->Finish({});
   EXPECT_GT(pool->used(), 1'000'000U);
   std::string json = reply.body;
@@ -244,12 +248,57 @@ TEST_F(GatewayCall, ConvertsALargeLineInStepsAndSendsItWhole) {
   for (int i = 0; i < 500; ++i)
     response.add_events()->mutable_kv()->set_key(std::string(1'000, 'k'));
   Post("/v3/watch", "{}");
-  call->Send(response.SerializeAsString());
+  call->Send({response.SerializeAsString()});
   HttpChunk chunk;
   reply.next_chunk([&](HttpChunk sent) { chunk = std::move(sent); });
   EXPECT_GE(loop.poll(), 4U);
   EXPECT_EQ(chunk.bytes,
             ObjectWith("result", Write("WatchResponse", response.SerializeAsString())) + "\n");
+}
+
+TEST_F(GatewayCall, SendsAResponseWithinItsReservationWhileMemoryIsFull) {
+  for (const std::string_view path : {"/v3/election/leader", "/v3/election/observe"}) {
+    for (const std::size_t size : {50'000U, 200'000U, 200'001U, 1'000'000U}) {
+      pb::LeaderResponse response;
+      response.mutable_kv()->set_value(std::string(size, 'v'));
+      response.mutable_kv()->set_lease(7);
+      const std::string message = response.SerializeAsString();
+      Post(path, "");
+      memory::Charge reserved(http.account, call->MemoryToSend(message.size()));
+      const std::size_t limit = http.account->held();
+      const memory::Charge others = FillPool();
+      call->Send({message, std::move(reserved)});
+      call->Finish({});
+      std::string json = reply.body;
+      EXPECT_GE(reply.reserved.bytes(), json.size());
+      for (bool more = reply.next_chunk != nullptr; more; Events()) {
+        reply.next_chunk([&](const HttpChunk& chunk) {
+          EXPECT_GE(chunk.reserved.bytes(), chunk.bytes.size());
+          EXPECT_LE(http.account->held(), limit);
+          json += chunk.bytes;
+          more = chunk.then == HttpChunk::Then::kMore;
+        });
+      }
+      const std::string whole = Write("LeaderResponse", message);
+      EXPECT_TRUE(json == (path.ends_with("leader") ? whole : ObjectWith("result", whole) + "\n"))
+          << path << " " << size;
+    }
+  }
+}
+
+TEST_F(GatewayCall, AStreamWithoutMemoryWaitsForItsQueue) {
+  Post("/v3/watch", "");
+  call->SetListener(recorder);
+  pb::WatchResponse response;
+  response.set_cancel_reason(std::string(kMaxQueuedLineBytes / 8, 'x'));
+  call->Send({response.SerializeAsString()});
+  EXPECT_TRUE(call->writable());
+  memory::Charge others = FillPool();
+  EXPECT_FALSE(call->writable());
+  others = {};
+  NextChunk();
+  EXPECT_EQ(Events(), "ew");
+  reply = {};
 }
 
 TEST_F(GatewayCall, GivesAnEarlyStreamErrorItsHttpStatus) {
@@ -262,7 +311,7 @@ TEST_F(GatewayCall, GivesAnEarlyStreamErrorItsHttpStatus) {
 TEST_F(GatewayCall, IsCancelledWhenTheChunkSourceIsReleased) {
   Post("/v3/election/observe", "");
   call->SetListener(recorder);
-  call->Send("");
+  call->Send({""});
   reply = {};
   EXPECT_TRUE(call->ended());
   EXPECT_EQ(Events(), "mec");

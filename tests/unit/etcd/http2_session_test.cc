@@ -102,6 +102,12 @@ class Http2 : public ::testing::Test, public http2_frames::Surroundings {
     Feed();
     return open;
   }
+  void ElapseScarceSecond(std::uint64_t unacknowledged = 0) {
+    session_.Acknowledge(unacknowledged);
+    session_.Sweep(now_ += std::chrono::seconds(1));
+    session_.ResetStalledStreams(now_);
+    Feed();
+  }
   memory::Charge FillPool() const {
     return memory::Charge(load_.NewAccount(), load_.pools.clients->Available(load_.port));
   }
@@ -166,7 +172,7 @@ TEST_F(Http2, ServesAUnaryCall) {
   EXPECT_EQ(call().request().user, "user");
   EXPECT_EQ(received_[1].header_blocks, 0);
   call().AddHeader("Quorate-Index", "7");
-  call().Send("answer");
+  call().Send({"answer"});
   call().Finish({});
   Feed();
   EXPECT_EQ(received_[1].data, GrpcMessage("answer"));
@@ -237,7 +243,7 @@ TEST_F(Http2, APausedCallStopsItsClient) {
 
 TEST_F(Http2, ASlowReaderStopsTheService) {
   const auto recorder = Open(Headers(1, "/stream"));
-  call().Send(std::string(kHttp2MaxQueuedBytes, 'x'));
+  call().Send({std::string(kHttp2MaxQueuedBytes, 'x')});
   Feed();
   EXPECT_FALSE(call().writable());
   EXPECT_EQ(received_[1].data.size(), kDefaultWindow);
@@ -255,7 +261,7 @@ TEST_F(Http2, EnforcesTimeouts) {
   const auto silent = Open(Headers(3, "/stream"));
   Open(Headers(5) + Data(5, GrpcMessage("abc").substr(0, 6)));
   const auto unread = Open(Headers(7, "/stream"));
-  call().Send(std::string(2 * kDefaultWindow, 'x'));
+  call().Send({std::string(2 * kDefaultWindow, 'x')});
   Feed(Headers(9, "/json", {}, "text/json"));
   EXPECT_TRUE(Elapse(30));
   EXPECT_EQ(StatusOf(5), "14");
@@ -273,7 +279,7 @@ TEST_F(Http2, EnforcesTimeouts) {
 TEST_F(Http2, ResetsOnlyStalledStreamsToReclaimMemory) {
   const auto quiet = Open(Headers(1, "/stream"));
   Open(Headers(3, "/stream"));
-  call().Send(std::string(2 * kDefaultWindow, 'x'));
+  call().Send({std::string(2 * kDefaultWindow, 'x')});
   Feed();
   EXPECT_GT(session_.account()->held(), 2 * kDefaultWindow);
   EXPECT_TRUE(Elapse(2));
@@ -285,6 +291,35 @@ TEST_F(Http2, ResetsOnlyStalledStreamsToReclaimMemory) {
   EXPECT_LT(session_.account()->held(), kDefaultWindow);
 }
 
+TEST_F(Http2, JudgesStreamsWithOpenWindowsByTheirConnection) {
+  for (std::size_t id = 1; id < 400; id += 2) {
+    Open(Headers(id, "/stream"));
+    call().Send({std::string(2 * kDefaultWindow, 'x')});
+    Feed();
+  }
+  for (int second = 0; second < 10; ++second) {
+    Feed(Frame(NGHTTP2_WINDOW_UPDATE, 0, 0, BigEndian(kMaxFrameBytes)));
+    ElapseScarceSecond();
+  }
+  EXPECT_EQ(received_[1].reset, NGHTTP2_INTERNAL_ERROR) << "its own window is closed";
+  EXPECT_EQ(load_.stalled_streams, 1U);
+  for (int second = 0; second < 2; ++second) {
+    Feed(Frame(NGHTTP2_PING, 0, 0, "12345678"));
+    ElapseScarceSecond();
+  }
+  EXPECT_EQ(load_.stalled_streams, 200U);
+}
+
+TEST_F(Http2, AClosedWindowCountsOnlyAfterItsDataHasArrived) {
+  Open(Headers(1, "/stream"));
+  call().Send({std::string(2 * kDefaultWindow, 'x')});
+  Feed();
+  for (std::uint64_t left = 60'000; left > 0; left -= 5'000) ElapseScarceSecond(left);
+  EXPECT_EQ(received_[1].reset, -1);
+  for (int second = 0; second < 3; ++second) ElapseScarceSecond();
+  EXPECT_EQ(received_[1].reset, NGHTTP2_INTERNAL_ERROR);
+}
+
 TEST_F(Http2, OnlySmallOpenCallsWorkWhileMemoryIsFull) {
   Feed(Headers(1));
   const auto recorder = Open(Headers(3));
@@ -293,26 +328,31 @@ TEST_F(Http2, OnlySmallOpenCallsWorkWhileMemoryIsFull) {
   Feed(Data(1, GrpcMessage(large), true) + Data(3, GrpcMessage("small"), true) + Headers(5));
   EXPECT_EQ(StatusOf(1), "8");
   EXPECT_EQ(received_[5].reset, NGHTTP2_REFUSED_STREAM);
-  call().Send("small");
-  call().Send(large);
-  EXPECT_EQ(recorder->events, "small,end,");
+  call().Send({"small"});
+  EXPECT_TRUE(call().writable());
+  call().Send({large});
+  EXPECT_FALSE(call().writable());
   Feed();
-  EXPECT_EQ(recorder->events, "small,end,cancelled,");
-  EXPECT_EQ(received_[3].data, GrpcMessage("small"));
-  EXPECT_EQ(StatusOf(3), "14");
+  EXPECT_EQ(recorder->events, "small,end,writable,");
+  EXPECT_EQ(received_[3].data, GrpcMessage("small") + GrpcMessage(large));
 }
 
-TEST_F(Http2, ACreditAdmitsOneMessageWhileMemoryIsFull) {
+TEST_F(Http2, TakesOverAReservationWithoutReleasingIt) {
   Open(Headers(1));
+  memory::Charge reserved(call().memory(), 50'000);
   const memory::Charge others = FillPool();
-  const std::string large(4 * kHttp2ReservedStreamBytes, 'x');
-  call().CreditNextMessage(2 * large.size());
-  call().Send(large);
-  EXPECT_FALSE(call().ended());
-  call().Send(large);
+  bool released = false;
+  load_.pools.clients->WakeOnRelease(this, [&released] { released = true; });
+  call().SendPieces({etcd_api::Pieces(5, std::string(10'000, 'x')), std::move(reserved)});
+  load_.pools.clients->CancelWake(this);
+  EXPECT_FALSE(released);
+  EXPECT_LT(session_.account()->held(), 60'000U);
+  call().Send({"short", memory::Charge(call().memory(), 1 << 20)});
+  EXPECT_LT(session_.account()->held(), 60'000U);
+  call().Finish({});
   Feed();
-  EXPECT_EQ(received_[1].data, GrpcMessage(large));
-  EXPECT_EQ(StatusOf(1), "14");
+  EXPECT_EQ(received_[1].data, GrpcMessage(std::string(50'000, 'x')) + GrpcMessage("short"));
+  EXPECT_EQ(StatusOf(1), "0");
 }
 
 TEST_F(Http2, UrgentCallsUseTheReserveWhileMemoryIsFull) {
@@ -328,7 +368,7 @@ TEST_F(Http2, UrgentCallsUseTheReserveWhileMemoryIsFull) {
 
 TEST_F(Http2, FreesTheSentPiecesOfAMessage) {
   Open(Headers(1));
-  call().SendPieces(etcd_api::Pieces(100, std::string(1'000, 'x')));
+  call().SendPieces({etcd_api::Pieces(100, std::string(1'000, 'x'))});
   EXPECT_GT(session_.account()->held(), 100'000U);
   Feed();
   EXPECT_EQ(received_[1].data, GrpcMessage(std::string(100'000, 'x')).substr(0, kDefaultWindow));
@@ -400,22 +440,16 @@ TEST_F(Http2, StreamsAPlainReply) {
   EXPECT_EQ(received_[1].reset, NGHTTP2_INTERNAL_ERROR);
 }
 
-TEST_F(Http2, SendsOnlyAnAdmittedPlainReplyWhileMemoryIsFull) {
+TEST_F(Http2, SendsAPlainReplyWhileMemoryIsFull) {
   const std::string large(4 * kHttp2ReservedStreamBytes, 'x');
-  for (const std::size_t id : {1U, 3U}) {
-    Feed(Headers(id, "/unary", {}, "text/json") + Data(id, "{}", true));
-    const memory::Charge others = FillPool();
-    respond_({.body = large,
-              .next_chunk =
-                  [&large](const auto& deliver) {
-                    deliver({.bytes = large, .then = HttpChunk::Then::kEnd});
-                  },
-              .admitted = id == 3});
-    Feed();
-  }
-  EXPECT_EQ(received_[1].reset, NGHTTP2_INTERNAL_ERROR);
-  EXPECT_EQ(received_[3].data, large + large);
-  EXPECT_TRUE(received_[3].ended);
+  Feed(Headers(1, "/unary", {}, "text/json") + Data(1, "{}", true));
+  const memory::Charge others = FillPool();
+  respond_({.body = large, .next_chunk = [&large](const auto& deliver) {
+              deliver({.bytes = large, .then = HttpChunk::Then::kEnd});
+            }});
+  Feed();
+  EXPECT_EQ(received_[1].data, large + large);
+  EXPECT_TRUE(received_[1].ended);
 }
 
 TEST_F(Http2, DiscardsTheBodyOfARejectedPlainRequestForAWhile) {
