@@ -40,7 +40,6 @@ struct HttpRequest {
   // Unless the request is long-running, it stays valid and must still be answered.
   mutable std::function<void()> on_abandoned{};
   mutable Waits waits{};
-  std::weak_ptr<const void> connection{};  // the request's owner, on HTTP/1.1
 
   // Charges the connection to this user. The name is as in memory::Account::SetUser().
   void ChargeTo(std::string_view name) const;

@@ -49,7 +49,7 @@ ReplyTimer::~ReplyTimer() {
 
 void ReplyTimer::Start(CallInbox* inbox, const Route& route, const Exchange& exchange) {
   request_ = &exchange.request;
-  connection_ = request_->connection;
+  connection_ = request_->owner;
   timer_.Start(inbox, "http", exchange.respond.request_id(), CallTimer::Clock::now());
   timer_.SetSubject(NativeOperationOf(route.handler, exchange.parameters), exchange.key);
 }

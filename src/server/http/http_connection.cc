@@ -57,7 +57,6 @@ HttpConnection::HttpConnection(boost::asio::io_context& io, Owner& owner,
 
 void HttpConnection::Start() {
   request_.owner = weak_from_this();
-  request_.connection = weak_from_this();
   if (stream_.ready()) return AwaitRequest();
   SetStage(Stage::kIncomplete);
   SetTimeout(kHttpHandshakeTimeout);

@@ -153,7 +153,7 @@ SECTIONS = {
               "A stalled one ends, or status 429"),
         Limit("Requests that wait for `/cluster`", "src/server/http/overview_feed.h", "kMaxWaitingViewers", count, "Status 503"),
         Limit("Time between two requests", HTTP, "kHttpIdleTimeout", seconds, CLOSES),
-        Limit("Time to transfer a body", HTTP, "kHttpTransferTimeout", seconds, CLOSES),
+        Limit("Time to send a request body, or to accept more of a reply", HTTP, "kHttpTransferTimeout", seconds, CLOSES),
     ],
     "Cluster and access control": [
         Limit("Members of a cluster", "raft/membership.h", "kMaxMembers", count, "`--cluster` and `member add` are rejected"),
