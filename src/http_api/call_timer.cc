@@ -33,7 +33,7 @@ void CallTimer::SetOutcome(const HttpRequest& request, CallReport::Outcome outco
   report_.waits.queue += request.waits.queue;
   report_.waits.memory += request.waits.memory;
   if (is_stopped() && !WasDelayed()) return;
-  wire::ParseTraceparent(request.Header("traceparent"), report_.trace);
+  report_.traceparent.Assign(request.Header("traceparent"));
 }
 
 void CallTimer::Report() {

@@ -9,7 +9,6 @@
 #include <vector>
 
 #include "client/common/mutex.h"
-#include "client/proto/trace_context.h"
 #include "src/http_api/sharing/waits.h"
 
 namespace quorate::http_api {
@@ -21,7 +20,7 @@ class ShortText {
   std::string_view view() const { return {bytes_.data(), size_}; }
 
  private:
-  std::array<char, 64> bytes_{};  // the limit of a request id
+  std::array<char, 64> bytes_{};  // the limit of a request id and of a traceparent
   std::size_t size_ = 0;
 };
 
@@ -33,7 +32,7 @@ struct CallReport {
   std::string_view operation{};  // a literal: the name of the nearest native operation
   ShortText request_id{};
   ShortText key{};
-  wire::TraceContext trace{};
+  ShortText traceparent{};
   Waits::Clock::time_point arrived{};
   Waits::Clock::time_point ended{};
   Waits waits{};

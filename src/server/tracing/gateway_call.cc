@@ -26,6 +26,7 @@ GatewayCall::GatewayCall(const http_api::CallReport& from,
       at(ended),
       operation(OperationNamed(from.operation)),
       took(std::chrono::floor<raft::Duration>(from.ended - from.arrived)) {
+  wire::ParseTraceparent(from.traceparent.view(), trace);
   raft::Duration left = took;
   const auto assign = [&](Stage stage, Waits::Clock::duration wait) {
     stages[stage] = std::min(left, std::chrono::floor<raft::Duration>(wait));

@@ -4,6 +4,7 @@
 
 #include <chrono>
 
+#include "client/proto/trace_context.h"
 #include "client/proto/wire.pb.h"
 #include "raft/types.h"
 #include "src/http_api/sharing/call_inbox.h"
@@ -29,7 +30,8 @@ struct GatewayCall {
   std::chrono::system_clock::time_point at;
   const Operation* operation;
   raft::Duration took;
-  Stages stages;  // kGateway, kMemory and kServe
+  wire::TraceContext trace;  // empty if it belongs to no trace
+  Stages stages;             // kGateway, kMemory and kServe
 };
 
 }  // namespace quorate::server

@@ -92,7 +92,7 @@ Json ToJson(const ReadIndexRecord& record, std::string_view id) {
 RequestRecord RecordOf(const GatewayCall& call) {
   return {.at = call.at,
           .request_id = std::string(call.report.request_id.view()),
-          .trace = call.report.trace,
+          .trace = call.trace,
           .client = std::string(call.report.port),
           .operation = call.operation,
           .level = IsWrite(*call.operation) ? Level::kCommit : Level::kNone,
@@ -241,7 +241,7 @@ void RequestLog::RecordGatewayCall(GatewayCall call) {
   const SlowRequestDetector& detector = slow_detectors_[IndexOf(*call.operation)];
   const bool slow = call.IsSlow(threshold.value_or(detector.DefaultThreshold()), !threshold);
   if (slow) ++deps_.metrics.slow[static_cast<std::size_t>(call.stages.Longest())];
-  if (deps_.tracer != nullptr) call.report.trace = deps_.tracer->RecordGatewayCall(call, slow);
+  if (deps_.tracer != nullptr) call.trace = deps_.tracer->RecordGatewayCall(call, slow);
   if (!slow && !call.FailedWaiting()) return gateway_calls_.push_back(call);
   const raft::Time now = BootTime();
   RequestRecord record = RecordOf(call);

@@ -169,8 +169,8 @@ std::size_t CountSpans(const GatewayCall& call) {
 
 void AddSpans(const GatewayCall& call, bool slow, raft::NodeId node, SpanBuilder& builder) {
   raft::Time at(0);
-  const std::uint64_t call_span = builder.Add(std::string("gateway.") + call.operation->name,
-                                              call.report.trace.span, at, call.took);
+  const std::uint64_t call_span =
+      builder.Add(std::string("gateway.") + call.operation->name, call.trace.span, at, call.took);
   builder.last().set_kind(otlp::Span::SERVER);
   builder.SetAttribute("quorate.node", node);
   builder.SetAttribute("quorate.port", call.report.port);

@@ -66,7 +66,7 @@ wire::TraceContext Tracer::RecordRequest(const CompletedRequest& completed) {
 }
 
 wire::TraceContext Tracer::RecordGatewayCall(const GatewayCall& call, bool slow) {
-  wire::TraceContext trace = call.report.trace;
+  wire::TraceContext trace = call.trace;
   if (!slow && !trace.sampled()) return trace;
   if (!exporter_.Admit(CountSpans(call))) return trace;
   if (!trace) trace = NewTrace();
