@@ -6,7 +6,6 @@
 
 #include "client/call/cancellation.h"
 #include "client/call/request_id_generator.h"
-#include "client/proto/frame.h"
 #include "src/http_api/idempotency.h"
 #include "src/http_api/routes.h"
 
@@ -156,7 +155,7 @@ void HttpApi::Handle(const HttpRequest& request, HttpReplyCallback respond) {
                       .parameters = {},
                       .respond = {std::move(respond), std::move(id), user_client},
                       .lanes = lanes_,
-                      .keys_in_effect = feature_version_ >= wire::kIdempotencyVersion},
+                      .keys_in_effect = keys_in_effect_},
                      load_);
 }
 

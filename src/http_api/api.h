@@ -19,7 +19,6 @@
 
 #include <atomic>
 #include <boost/asio/io_context.hpp>
-#include <cstdint>
 #include <string>
 #include <string_view>
 
@@ -59,10 +58,8 @@ class HttpApi {
   // Charges the connection to the request's user, if that is known without asking the cluster.
   void ChargeToUser(const HttpRequest& request) const;
   void Handle(const HttpRequest& request, HttpReplyCallback respond);
-  // Reports the cluster's feature version as this node knows it. Any thread may call it.
-  void SetFeatureVersion(std::uint32_t version) {
-    feature_version_.store(version, std::memory_order_relaxed);
-  }
+  // Sets Exchange::keys_in_effect for later requests. Any thread may call it.
+  void SetKeysInEffect(bool value) { keys_in_effect_.store(value, std::memory_order_relaxed); }
 
  private:
   // Returns nullopt if the credentials are malformed.
@@ -75,7 +72,7 @@ class HttpApi {
   const bool ignores_credentials_;  // while access control is off, like any node without TLS
   const http_api::AccessRules access_rules_;
   internal::RequestIdGenerator request_ids_;
-  std::atomic<std::uint32_t> feature_version_ = 0;
+  std::atomic<bool> keys_in_effect_ = false;
 };
 
 }  // namespace quorate

@@ -364,7 +364,8 @@ void Server::Pump() {
   const auto access = replica_->state().access();
   http_router_->access_rules().has_users->store(access != nullptr && access->enforced,
                                                 std::memory_order_relaxed);
-  http_router_->SetFeatureVersion(replica_->core().configuration().feature_version);
+  http_router_->SetKeysInEffect(replica_->core().configuration().feature_version >=
+                                raft::feature::kIdempotencyKeys);
   service_->OnPass();
   service_->request_log().CollectGatewayCalls();
 }
