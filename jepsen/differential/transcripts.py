@@ -75,8 +75,9 @@ def cancel(watch_id: int) -> Fields:
 
 def watch_requests(session: Session) -> Responses:
     """Only the cancellations of unknown watches and the empty request have no response."""
-    requests = [create(watch_id=1), create(), create(), create(watch_id=2), create(range_end=b"a"), create(key=b""),
-                cancel(1), cancel(1), cancel(9), {}, create(watch_id=1)]
+    requests: list[Fields] = [
+        create(watch_id=1), create(), create(), create(watch_id=2), create(range_end=b"a"), create(key=b""),
+        cancel(1), cancel(1), cancel(9), {}, create(watch_id=1)]
     yield from itertools.islice(session.open("Watch", *requests), len(requests) - 3)
 
 
