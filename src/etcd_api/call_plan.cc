@@ -158,8 +158,9 @@ bool IsUrgentMethod(std::string_view method) {
          (method.starts_with("/etcdserverpb.Auth/") && !IsPolicyMethod(method));
 }
 
-tl::expected<RequestPlan, Status> PlanRequest(std::string_view method, std::string_view request,
-                                              const NeedsQuorum& needs_quorum) {
+tl::expected<http_api::CallPlan, Status> PlanRequest(std::string_view method,
+                                                     std::string_view request,
+                                                     const NeedsQuorum& needs_quorum) {
   const RequestShape shape = ShapeOf(method, request);
   if (shape.parts > wire::kMaxRangeTransactionParts) {
     return tl::make_unexpected(
@@ -169,8 +170,10 @@ tl::expected<RequestPlan, Status> PlanRequest(std::string_view method, std::stri
   }
   const std::size_t copies =
       request.size() > kFreeRequestBytes ? http_api::kRequestCopies * request.size() : 0;
-  return RequestPlan{CallPlanOf(method, shape, request.size(), MayBeLocal(shape, needs_quorum)),
-                     copies + shape.parts * kTxnPartBytes};
+  http_api::CallPlan plan =
+      CallPlanOf(method, shape, request.size(), MayBeLocal(shape, needs_quorum));
+  plan.memory_bytes = copies + shape.parts * kTxnPartBytes;
+  return plan;
 }
 
 }  // namespace quorate::etcd_api

@@ -11,10 +11,6 @@
 
 namespace quorate::etcd_api {
 
-struct RequestPlan : http_api::CallPlan {
-  std::size_t memory_bytes = 0;  // of the request's copies, while the call lasts
-};
-
 // True for the methods that may use the memory reserve, and are never queued: keep-alives, health
 // checks and administration.
 bool IsUrgentMethod(std::string_view method);
@@ -24,7 +20,8 @@ using NeedsQuorum = std::function<bool(std::string_view key, std::string_view ra
 
 // `method` has one request. A Txn with far too many parts is rejected here, because parsing it
 // would take long and need much memory. The services find all other errors.
-tl::expected<RequestPlan, Status> PlanRequest(std::string_view method, std::string_view request,
-                                              const NeedsQuorum& needs_quorum = {});
+tl::expected<http_api::CallPlan, Status> PlanRequest(std::string_view method,
+                                                     std::string_view request,
+                                                     const NeedsQuorum& needs_quorum = {});
 
 }  // namespace quorate::etcd_api

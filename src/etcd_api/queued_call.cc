@@ -1,6 +1,5 @@
 #include "src/etcd_api/queued_call.h"
 
-#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -22,20 +21,12 @@ class QueuedCall final : public Call::Listener, public std::enable_shared_from_t
       return kv::IsRaisedToStrong(*exchange_, key, range_end);
     });
     if (!plan) return exchange_->Fail(plan.error());
-    exchange_->request_copies = memory::Charge(exchange_->call->memory());
-    if (!exchange_->request_copies.TryResize(plan->memory_bytes)) {
-      return exchange_->Fail(NoMemoryStatus());
-    }
     if (exchange_->requested_level) plan->is_strong_read = false;  // it needs its own certificate
-    const HttpRequest& request = exchange_->call->request();
-    if (auto admission = lanes_.TryStart(request.sender(), *plan)) {
-      return Start(*std::move(admission), message);
-    }
+    if (!exchange_->permit.SetPlan(lanes_, *plan)) return exchange_->Fail(NoMemoryStatus());
+    if (exchange_->permit.TryStart()) return Start(message);
     waiting_request_ = message;
-    lanes_.Wait(request.sender(), *plan, Call::Clock::now() + exchange_->Timeout(),
-                [self = shared_from_this()](std::optional<Admission> admission) {
-                  self->OnTurn(std::move(admission));
-                });
+    exchange_->AwaitPermit(
+        [self = shared_from_this()] { self->Start(std::exchange(self->waiting_request_, {})); });
   }
   void OnEndOfRequests() override {
     if (!received_) exchange_->Fail(Status{Code::kInternal, "the call has no request message"});
@@ -46,25 +37,15 @@ class QueuedCall final : public Call::Listener, public std::enable_shared_from_t
   void OnCancelled() override {
     exchange_->StopAttempts();
     std::string().swap(waiting_request_);
-    if (service_ != nullptr) return service_->OnCancelled();
-    exchange_->request_copies = {};
+    exchange_->permit.Cancel();
+    if (service_ != nullptr) service_->OnCancelled();
   }
 
  private:
-  using Admission = http_api::Admission;
-
-  void OnTurn(std::optional<Admission> admission) {
-    if (exchange_->call->ended()) return;
-    if (admission) return Start(*std::move(admission), std::exchange(waiting_request_, {}));
-    exchange_->Fail(EtcdError(Code::kResourceExhausted, "too many requests",
-                              "the call waited too long behind others of its kind. Send fewer at "
-                              "once, and read their responses"));
-  }
-
-  void Start(Admission admission, std::string_view request) {
-    exchange_->turn = std::move(admission.turn);
-    if (admission.confirmed) exchange_->strong_level = AtLeast(admission.confirmed->position());
-    exchange_->lane_client = exchange_->user->For(admission.lane);
+  void Start(std::string_view request) {
+    if (const auto& confirmed = exchange_->permit.confirmed()) {
+      exchange_->strong_level = AtLeast(confirmed->position());
+    }
     const std::shared_ptr<Listener> service = service_ = method_.start(exchange_);
     service->OnMessage(request);
   }

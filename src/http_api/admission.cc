@@ -1,4 +1,5 @@
-// Decides when a request to /v1/ is served, and through which of its user's clients.
+#include "src/http_api/admission.h"
+
 #include <algorithm>
 #include <chrono>
 #include <cstddef>
@@ -8,8 +9,10 @@
 #include <string_view>
 #include <utility>
 
+#include "client/call/cancellation.h"
+#include "client/proto/frame.h"
+#include "client/types/errors.h"
 #include "client/types/level.h"
-#include "src/http_api/routes.h"
 
 namespace quorate::http_api {
 namespace {
@@ -17,6 +20,15 @@ namespace {
 // Parsed JSON is up to ten times as large as its text, but only a few long values fill a large
 // body.
 constexpr std::size_t kMaxParsedJsonBytes = 2 << 20;
+// JSON writes a control character as six bytes.
+constexpr std::size_t kJsonExpansion = 6;
+// A read stops waiting this long before its deadline, so that it can still be served.
+constexpr std::chrono::milliseconds kTimeToRead{250};
+
+std::chrono::milliseconds TimeoutOf(const Parameters& parameters) {
+  static const std::chrono::milliseconds kDefault = Options().timeout;
+  return parameters.deadline.count() != 0 ? parameters.deadline : kDefault;
+}
 
 bool IsPlainStrongRead(const Parameters& parameters) {
   const Level level = parameters.level();
@@ -56,66 +68,139 @@ bool HasStreamShare(const Exchange& exchange, const HttpLoad& load) {
          *exchange.user_client->event_streams <= free;
 }
 
-void RejectAtLimit(const Exchange& exchange, HttpLoad& load, HttpLoad::Limit limit,
-                   const std::string& reason) {
-  load.CountRejection(limit);
-  exchange.respond(OverloadedReply(reason));
-}
-
-void ServeInTurn(const Route& route, Exchange& exchange, Admission admission) {
-  exchange.respond.Hold(std::move(admission.turn));
-  exchange.user_client = exchange.user_client->For(admission.lane);
-  if (admission.confirmed) {
-    exchange.parameters.read = AtLeast(admission.confirmed->position());
-    exchange.parameters.node = admission.confirmed->certificate.node;
-    exchange.respond.Hold(std::move(admission.confirmed));
-  }
-  Serve(route, exchange);
-}
-
-// A request waits for half of its deadline at most. With less time left, a write would often end
-// with an unknown outcome.
-void WaitForTurn(const Route& route, Exchange exchange, const CallPlan& plan, HttpLoad& load) {
-  using std::chrono::milliseconds;
-  const milliseconds requested = exchange.parameters.deadline;
-  const milliseconds timeout = requested.count() != 0 ? requested : Options().timeout;
-  const auto arrived = FairQueue::Clock::now();
-  const HttpRequest& request = exchange.request;
-  const Lanes& lanes = exchange.lanes;
-  lanes.Wait(request.sender(), plan, arrived + timeout / 2,
-             [&route, exchange = std::move(exchange), &load, arrived,
-              timeout](std::optional<Admission> admission) mutable {
-               const auto waited =
-                   std::chrono::floor<milliseconds>(FairQueue::Clock::now() - arrived);
-               if (!admission || waited > timeout / 2) {
-                 return RejectAtLimit(exchange, load, HttpLoad::Limit::kRequests,
-                                      "the request waited too long behind others of its kind. "
-                                      "Send fewer at once, or use a longer deadline");
-               }
-               exchange.parameters.deadline = timeout - waited;
-               ServeInTurn(route, exchange, *std::move(admission));
-             });
-}
-
 }  // namespace
 
-void AdmitAndServe(const Route& route, Exchange exchange, HttpLoad& load) {
-  if (route.handler == Watch && !HasStreamShare(exchange, load)) {
-    return RejectAtLimit(exchange, load, HttpLoad::Limit::kStreams,
-                         "this user has most of the event streams of this node "
-                         "(--max-http-streams). Use another node");
+AdmittedRequest::AdmittedRequest(const Route& route, Exchange exchange, std::string id,
+                                 HttpReplyCallback send, HttpLoad& load)
+    : route_(route),
+      exchange_(std::move(exchange)),
+      id_(std::move(id)),
+      send_(std::move(send)),
+      load_(load),
+      timeout_(TimeoutOf(exchange_.parameters)) {}
+
+void AdmittedRequest::Start() {
+  timer_.Start(load_.call_inbox, route_, exchange_, id_);
+  if (route_.method != "GET") {
+    exchange_.cancellation = Cancellation::Make();
+    exchange_.request.on_abandoned = [write = exchange_.cancellation] {
+      internal::StopAttempts(write);
+    };
   }
-  memory::Charge copies(exchange.request.account);
-  if (!copies.TryResize(BytesOfCopies(route, exchange.request))) {
-    return RejectAtLimit(exchange, load, HttpLoad::Limit::kMemory,
-                         "this node has no memory for the request (--memory). Retry later");
+  if (route_.handler == Watch && !HasStreamShare(exchange_, load_)) {
+    return Reject(HttpLoad::Limit::kStreams,
+                  "this user has most of the event streams of this node "
+                  "(--max-http-streams). Use another node");
   }
-  exchange.respond.Hold(std::move(copies));
-  const CallPlan plan = PlanOf(route, exchange);
-  if (auto admission = exchange.lanes.TryStart(exchange.request.sender(), plan)) {
-    return ServeInTurn(route, exchange, *std::move(admission));
+  CallPlan plan = PlanOf(route_, exchange_);
+  plan.memory_bytes = BytesOfCopies(route_, exchange_.request);
+  plan.expansion = kJsonExpansion;
+  if (!permit_.SetPlan(exchange_.lanes, plan)) {
+    return Reject(HttpLoad::Limit::kMemory,
+                  "this node has no memory for the request (--memory). Retry later");
   }
-  WaitForTurn(route, std::move(exchange), plan, load);
+  permit_.TryStart() ? RunHandler() : permit_.Wait(WaitDeadline(), WhenPermitted());
+}
+
+// A write waits for half of its deadline at most. With less time left, it would often end with an
+// unknown outcome.
+AdmittedRequest::Clock::time_point AdmittedRequest::WaitDeadline() const {
+  const auto half = timeout_ / 2;
+  return arrived_ + timeout_ - (permit_.plan().demand.writes ? half : std::min(half, kTimeToRead));
+}
+
+// Zero would select the client's default.
+std::chrono::milliseconds AdmittedRequest::TimeLeft() const {
+  const auto passed = std::chrono::floor<std::chrono::milliseconds>(Clock::now() - arrived_);
+  return std::max(timeout_ - passed, std::chrono::milliseconds(1));
+}
+
+Permit::Done AdmittedRequest::WhenPermitted() {
+  return [self = shared_from_this()](Permit::Outcome outcome) { self->OnPermit(outcome); };
+}
+
+void AdmittedRequest::OnPermit(Permit::Outcome outcome) {
+  if (outcome == Permit::Outcome::kNoMemory) {
+    return Reject(HttpLoad::Limit::kMemory,
+                  "this node found no memory for the reply in time (--memory). Retry later, or use "
+                  "a longer deadline");
+  }
+  if (outcome == Permit::Outcome::kNoTurn || Clock::now() > WaitDeadline()) {
+    return Reject(HttpLoad::Limit::kRequests,
+                  "the request waited too long behind others of its kind. "
+                  "Send fewer at once, or use a longer deadline");
+  }
+  exchange_.parameters.deadline = TimeLeft();
+  RunHandler();
+}
+
+void AdmittedRequest::RunHandler() {
+  exchange_.user_client = user_client_->For(permit_.plan().lane);
+  if (const ReadConfirmer::Proof& confirmed = permit_.confirmed()) {
+    exchange_.parameters.read = AtLeast(confirmed->position());
+    exchange_.parameters.node = confirmed->certificate.node;
+  }
+  if (permit_.plan().demand.returns_values) {
+    exchange_.max_result_bytes =
+        std::max(exchange_.max_result_bytes, permit_.reserved_bytes() / kJsonExpansion);
+  }
+  exchange_.respond = Responder(shared_from_this());
+  Serve(route_, exchange_);
+  exchange_.respond = {};
+}
+
+void AdmittedRequest::RepeatRead(std::size_t reply_bytes) {
+  permit_.Repeat(Permit::WithMargin(reply_bytes), WaitDeadline(), WhenPermitted());
+}
+
+void AdmittedRequest::RepeatWrite(std::size_t result_bytes) {
+  exchange_.max_result_bytes = Permit::WithMargin(result_bytes);
+  permit_.Repeat(permit_.MemoryForResult(exchange_.max_result_bytes), WaitDeadline(),
+                 WhenPermitted());
+}
+
+void AdmittedRequest::Reply(HttpReply reply) {
+  const FairQueue::Demand& demand = permit_.plan().demand;
+  if (demand.returns_values && !TryReserve(reply.body)) {
+    if (!demand.writes) return RepeatRead(reply.body.size());
+    if (reply.status == 200 && MustDropResult()) {
+      load_.CountRejection(HttpLoad::Limit::kMemory);
+      reply = ErrorReply(
+          internal::MakeError(ErrorCode::kOverloaded, ErrorClass::kUnknown,
+                              "the write was executed, but this node has no memory for its result "
+                              "(--memory). Complete the upgrade to prevent this"));
+    }
+  }
+  Send(std::move(reply));
+}
+
+bool AdmittedRequest::TryReserve(std::string& body) {
+  if (permit_.TryReserve(body.capacity())) return true;
+  body.shrink_to_fit();
+  return permit_.TryReserve(body.size());
+}
+
+// A cluster below the feature version ignores the limit on a result, so nothing else would bound
+// the memory.
+bool AdmittedRequest::MustDropResult() const {
+  const memory::Account& account = *exchange_.request.account;
+  return exchange_.feature_version < wire::kResultLimitVersion &&
+         account.pool().Available(account.port()) == 0;
+}
+
+void AdmittedRequest::Reject(HttpLoad::Limit limit, const std::string& reason) {
+  load_.CountRejection(limit);
+  Send(OverloadedReply(reason));
+}
+
+void AdmittedRequest::Send(HttpReply reply) {
+  // A failure says nothing about the size of the values.
+  const bool failed = reply.status == 429 || reply.status >= 500;
+  failed ? permit_.LeaveLane() : permit_.LeaveLane(reply.body.size());
+  reply.reserved = permit_.TakeReservation();
+  timer_.OnReply(reply);
+  const std::shared_ptr<const void> connection = std::move(connection_);
+  send_(WithCommonHeaders(std::move(reply), id_));
 }
 
 }  // namespace quorate::http_api

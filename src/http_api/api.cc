@@ -4,8 +4,8 @@
 #include <random>
 #include <utility>
 
-#include "client/call/cancellation.h"
 #include "client/call/request_id_generator.h"
+#include "src/http_api/admission.h"
 #include "src/http_api/idempotency.h"
 #include "src/http_api/routes.h"
 
@@ -55,26 +55,23 @@ tl::expected<RouteMatch, HttpReply> FindRoute(const HttpRequest& request) {
   return tl::make_unexpected(std::move(reply));
 }
 
-void Dispatch(Exchange exchange, HttpLoad& load) {
+// Finds the route, and fills in the key and the parameters. The error is the reply.
+tl::expected<const Route*, HttpReply> ParseTarget(Exchange& exchange) {
   const HttpRequest& request = exchange.request;
   auto found = FindRoute(request);
-  if (!found) return exchange.respond(std::move(found.error()));
+  if (!found) return tl::make_unexpected(std::move(found.error()));
   const std::string_view target = request.target;
   const std::string_view query = target.substr(std::min(request.path().size() + 1, target.size()));
   auto parameters = ParseParameters(query, found->route->parameters);
-  if (!parameters) return exchange.respond(ErrorReply(400, "INVALID", parameters.error()));
+  if (!parameters) return tl::make_unexpected(ErrorReply(400, "INVALID", parameters.error()));
   auto key = DecodePercent(found->key);
-  if (!key)
-    return exchange.respond(ErrorReply(
+  if (!key) {
+    return tl::make_unexpected(ErrorReply(
         400, "INVALID", "the key has a % that is not followed by two hexadecimal digits"));
+  }
   exchange.parameters = *std::move(parameters);
   exchange.key = *std::move(key);
-  if (found->route->method != "GET") {
-    exchange.cancellation = Cancellation::Make();
-    request.on_abandoned = [write = exchange.cancellation] { internal::StopAttempts(write); };
-  }
-  exchange.respond.timer().Start(load.call_inbox, *found->route, exchange);
-  AdmitAndServe(*found->route, std::move(exchange), load);
+  return found->route;
 }
 
 Options ClientOptions(Options options) {
@@ -128,7 +125,9 @@ void HttpApi::Handle(const HttpRequest& request, HttpReplyCallback respond) {
   }
   std::string id(internal::TruncateRequestId(request.Header("X-Request-Id")));
   if (id.empty()) id = request_ids_.Next();
-  const auto reject = [&](HttpReply reply) { http_api::Responder(respond, id)(std::move(reply)); };
+  const auto reject = [&](HttpReply reply) {
+    respond(http_api::WithCommonHeaders(std::move(reply), id));
+  };
   if (auto valid = ValidateCaller(request); !valid) return reject(std::move(valid.error()));
   auto credentials = IdentifyCaller(request);
   if (!credentials) return reject(http_api::MalformedCredentialsReply(request));
@@ -149,14 +148,18 @@ void HttpApi::Handle(const HttpRequest& request, HttpReplyCallback respond) {
       next(std::move(reply));
     };
   }
-  http_api::Dispatch({.user_client = user_client,
-                      .request = request,
-                      .key = {},
-                      .parameters = {},
-                      .respond = {std::move(respond), std::move(id), user_client},
-                      .lanes = lanes_,
-                      .keys_in_effect = keys_in_effect_},
-                     load_);
+  http_api::Exchange exchange{.user_client = user_client,
+                              .request = request,
+                              .key = {},
+                              .parameters = {},
+                              .respond = {},
+                              .lanes = lanes_,
+                              .feature_version = feature_version_};
+  auto route = http_api::ParseTarget(exchange);
+  if (!route) return reject(std::move(route.error()));
+  std::make_shared<http_api::AdmittedRequest>(**route, std::move(exchange), std::move(id),
+                                              std::move(respond), load_)
+      ->Start();
 }
 
 }  // namespace quorate

@@ -8,7 +8,7 @@
 //   preconditions.h         conditional headers, and the headers that writes reject
 //   idempotency.h           the Idempotency-Key header
 //   exchange.h              one request in progress, and the handlers that serve it
-//   sharing/                how the connections of a port take turns (admission.cc for /v1/)
+//   sharing/                how the connections of a port take turns (admission.h for /v1/)
 //   json_body.h             JSON request bodies (range_parts.h: those of range transactions)
 //   client_pool.h           one user_client.h for each user (scanner_pool.h for scans)
 //   watch_hub.h, events.h   the changes for event streams, and their format

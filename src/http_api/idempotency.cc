@@ -5,6 +5,7 @@
 #include <string_view>
 #include <utility>
 
+#include "client/proto/frame.h"
 #include "client/types/earlier_calls.h"
 #include "src/http_api/exchange.h"
 
@@ -34,6 +35,10 @@ bool IsStoredOutcome(unsigned status) {
          status == 422;
 }
 
+bool KeysAreInEffect(const Exchange& exchange) {
+  return exchange.feature_version >= wire::kIdempotencyVersion;
+}
+
 }  // namespace
 
 bool IsKeyedWrite(const HttpRequest& request) {
@@ -48,12 +53,12 @@ bool IsKeyedWrite(const HttpRequest& request) {
 // the reply does not confirm it.
 void ServeKeyedWrite(RouteHandler handler, const Exchange& exchange) {
   Parsed<std::string> key = ParseIdempotencyKey(exchange.request);
-  if (!key && !exchange.keys_in_effect) return handler(exchange);
+  if (!key && !KeysAreInEffect(exchange)) return handler(exchange);
   if (!key) return exchange.respond(ErrorReply(400, "INVALID", key.error()));
   Exchange with_key = exchange;
   with_key.idempotency_key = *std::move(key);
   with_key.respond = exchange.respond.Through([handler, exchange](HttpReply reply) {
-    if (reply.status == 501 && !exchange.keys_in_effect) return handler(exchange);
+    if (reply.status == 501 && !KeysAreInEffect(exchange)) return handler(exchange);
     if (IsStoredOutcome(reply.status)) {
       reply.headers.emplace_back(kIdempotencyKey, exchange.request.Header(kIdempotencyKey));
     }

@@ -88,7 +88,7 @@ void Write(const Exchange& exchange, Change::Kind kind) {
   auto done = [respond = exchange.respond,
                written = Written{kind, exchange.key, options.return_previous}](
                   const Result<WriteReply>& write) {
-    respond(write ? ReplyTo(written, *write) : ErrorReply(write.error()));
+    write ? respond(ReplyTo(written, *write)) : respond.FailWrite(write.error());
   };
   const std::string_view body = exchange.request.body;
   switch (kind) {

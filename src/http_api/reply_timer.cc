@@ -47,15 +47,15 @@ ReplyTimer::~ReplyTimer() {
   timer_.Report();
 }
 
-void ReplyTimer::Start(CallInbox* inbox, const Route& route, const Exchange& exchange) {
+void ReplyTimer::Start(CallInbox* inbox, const Route& route, const Exchange& exchange,
+                       std::string_view request_id) {
   request_ = &exchange.request;
-  connection_ = request_->owner;
-  timer_.Start(inbox, "http", exchange.respond.request_id(), CallTimer::Clock::now());
+  timer_.Start(inbox, "http", request_id, CallTimer::Clock::now());
   timer_.SetSubject(NativeOperationOf(route.handler, exchange.parameters), exchange.key);
 }
 
 void ReplyTimer::OnReply(const HttpReply& reply) {
-  if (!timer_.is_active() || connection_.expired()) return;
+  if (!timer_.is_active()) return;
   const bool is_complete = reply.next_chunk == nullptr;
   if (is_complete) timer_.Stop(CallTimer::Clock::now());
   timer_.SetOutcome(*request_, OutcomeOfStatus(reply.status));

@@ -1,7 +1,7 @@
 // The CallTimer of a request to /v1/.
 #pragma once
 
-#include <memory>
+#include <string_view>
 
 #include "src/http_api/call_timer.h"
 #include "src/http_api/message.h"
@@ -14,19 +14,18 @@ struct Route;
 class ReplyTimer {
  public:
   ReplyTimer() = default;
-  // A timer may be moved only before Start().
-  ReplyTimer(ReplyTimer&&) = default;
+  ReplyTimer(ReplyTimer&&) = delete;
   // A streamed reply is reported here.
   ~ReplyTimer();
 
-  void Start(CallInbox* inbox, const Route& route, const Exchange& exchange);
+  void Start(CallInbox* inbox, const Route& route, const Exchange& exchange,
+             std::string_view request_id);
   void OnReply(const HttpReply& reply);
   Waits& later_waits() { return timer_.later_waits(); }
 
  private:
   CallTimer timer_;
   const HttpRequest* request_ = nullptr;
-  std::weak_ptr<const void> connection_;  // owns the request
 };
 
 }  // namespace quorate::http_api

@@ -23,9 +23,6 @@ struct Route {
 
 const std::vector<Route>& Routes();
 
-// Reserves the request's memory, waits for its turn and serves it, or else rejects it. This is in
-// admission.cc.
-void AdmitAndServe(const Route& route, Exchange exchange, HttpLoad& load);
 // Checks the request's content type and conditional headers, and calls the route's handler.
 void Serve(const Route& route, Exchange& exchange);
 

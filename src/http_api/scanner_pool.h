@@ -3,9 +3,11 @@
 #pragma once
 
 #include <boost/asio/io_context.hpp>
+#include <boost/asio/steady_timer.hpp>
 #include <chrono>
 #include <cstddef>
 #include <functional>
+#include <list>
 #include <memory>
 #include <set>
 #include <utility>
@@ -13,6 +15,7 @@
 
 #include "quorate/client.h"
 #include "src/http_api/sharing/client_memory.h"
+#include "src/http_api/sharing/connection_usage.h"
 
 namespace quorate::http_api {
 
@@ -26,7 +29,7 @@ struct Scanner {
   const memory::Charge charge;
   int abandoned_scans = 0;  // scans that were left before their end
   // These two are set while a long scan waits for its reader. `evict` must release the scanner.
-  Clock::time_point waits_since;
+  const ConnectionUsage* reader = nullptr;
   std::function<void()> evict;
 };
 
@@ -34,7 +37,7 @@ struct Scanner {
 class ScannerPool : public std::enable_shared_from_this<ScannerPool> {
  public:
   ScannerPool(boost::asio::io_context& loop, Options options, ClientMemory memory)
-      : loop_(loop), options_(std::move(options)), memory_(std::move(memory)) {}
+      : loop_(loop), options_(std::move(options)), memory_(std::move(memory)), timer_(loop) {}
 
   // The scanner returns to the pool when its last reference is dropped. Reusing it saves ephemeral
   // ports.
@@ -42,18 +45,37 @@ class ScannerPool : public std::enable_shared_from_this<ScannerPool> {
   // Lets a scan continue after its first page. The number of such scans is limited, because each
   // has its own connections. At the limit, the one whose reader has stalled longest is evicted.
   bool AdmitLongScan(Scanner& scanner);
+  // Calls `done` later with a scanner that is admitted, or with null at the deadline.
+  void AwaitLongScan(Scanner::Clock::time_point deadline,
+                     std::function<void(std::shared_ptr<Scanner>)> done);
 
  private:
-  void Release(std::unique_ptr<Scanner> scanner);
-  bool EvictStalled();
+  // The timer's handler owns it, so that the waiters end with the loop.
+  struct Waiter {
+    boost::asio::steady_timer deadline;
+    std::shared_ptr<Scanner> scanner{};
+  };
 
+  void Release(std::unique_ptr<Scanner> scanner);
+  bool HasPlace() const;
+  // The scan whose reader has taken nothing for the longest time, or null.
+  Scanner* Slowest() const;
+  bool EvictStalled();
+  void ServeAt(Scanner::Clock::time_point time);
+  void ServeWaiting();
+
+  // Each has a connection, and keeps a view of the database open.
   static constexpr std::size_t kMaxLongScans = 64;
+  // A user may have this many even if the scans of others have taken their part of the memory.
+  static constexpr std::size_t kFewLongScans = 4;
 
   boost::asio::io_context& loop_;
   const Options options_;
   const ClientMemory memory_;
   std::vector<std::unique_ptr<Scanner>> idle_;
   std::set<Scanner*> long_scans_;
+  std::list<std::weak_ptr<Waiter>> waiting_;
+  boost::asio::steady_timer timer_;
 };
 
 }  // namespace quorate::http_api

@@ -190,7 +190,7 @@ Parsed<AnyTransaction> ParseTransaction(std::string_view text, bool range) {
 template <typename Kind>
 void ExecuteAndRespond(const Exchange& exchange, const Kind& transaction) {
   auto reply_with = [respond = exchange.respond, transaction](const auto& done) {
-    if (!done) return respond(ErrorReply(done.error()));
+    if (!done) return respond.FailWrite(done.error());
     Json json;
     AddTransactionResults(json, transaction, *done);
     AddWriteReply(json, done->write);

@@ -21,12 +21,15 @@ bool Account::MayReserve(std::size_t bytes) const {
   if (bytes <= kTinyBytes) return HasRoom(bytes);
   if (IsSmall(bytes)) return bytes <= pool_->Available(port_, Pool::kGatewayShare);
   if (IsModest(bytes)) return HasRoom(bytes);
-  const std::size_t padded = bytes + std::min(bytes, pool_->limit(port_) / kHeadroomDivisor);
-  const std::size_t free = AvailableAboveSmall();
+  const auto padded = [this](std::size_t size) {
+    return size + std::min(size, pool_->limit(port_) / kHeadroomDivisor);
+  };
   // All modest sizes need the same room, or a stream of smaller replies would starve a larger one.
-  const bool fits = std::max(padded, modest_limit()) <=
-                    (has_user() ? free : pool_->Available(port_, Pool::kLargeShare));
-  const bool granted = fits && IsBelowThreshold(free - std::min(free, padded), bytes);
+  const std::size_t in_pool = padded(std::max(bytes, modest_limit()));
+  const std::size_t in_account = has_waiters() ? std::max(bytes, modest_limit()) : bytes;
+  const std::size_t free = AvailableAboveSmall();
+  const bool fits = in_pool <= (has_user() ? free : pool_->Available(port_, Pool::kLargeShare));
+  const bool granted = fits && IsBelowThreshold(free - padded(in_account), in_account);
   if (!granted || held_ + bytes > modest_limit()) StartProbation();
   return granted;
 }

@@ -73,6 +73,8 @@ class Account {
   }
   bool IsModest(std::size_t bytes) const;
   std::size_t modest_limit() const;
+  // Makes the waiters of the pool test their conditions again, as a release would.
+  void WakeWaiters() const { pool_->OnRelease(); }
   // Records that another limit has denied memory to the connection.
   void StartProbation() const { probation_ends_ = Clock::now() + kProbation; }
   // Memory is scarce, and this connection or its user is above the threshold. The port should

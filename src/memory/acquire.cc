@@ -48,6 +48,7 @@ class WaitQueue : public std::enable_shared_from_this<WaitQueue> {
     Need need;
     Acquired done;
     Line* line = nullptr;
+    bool was_modest = false;
   };
 
   // Every small request releases memory. This pause for each line, which is 50 times the cost of
@@ -96,7 +97,8 @@ Ticket WaitQueue::Add(Need need, Acquired done) {
   pools_.insert(need.account->pool_);
   kept_bytes_ += need.kept_bytes;
   ++need.account->waiters_;
-  waiters_.emplace(ticket.id_, Waiter{std::move(need), std::move(done), &line});
+  const bool modest = need.account->IsModest(need.bytes);
+  waiters_.emplace(ticket.id_, Waiter{std::move(need), std::move(done), &line, modest});
   Wake();
   return ticket;
 }
@@ -179,8 +181,10 @@ bool WaitQueue::GrantOne(Owner& owner) {
   for (auto line = owner.lines.begin(); line != owner.lines.end(); ++line) {
     if (line->ids.empty()) continue;
     const std::uint64_t id = *line->ids.begin();
-    const Need& need = waiters_.at(id).need;
-    need.account->StartProbation();  // a crowd must not become modest by waiting
+    const Waiter& waiter = waiters_.at(id);
+    const Need& need = waiter.need;
+    // A crowd must not become modest by waiting.
+    if (!waiter.was_modest) need.account->StartProbation();
     Charge charge(need.account);
     if ((need.is_ready && !need.is_ready()) || !charge.TryReserve(need.bytes)) continue;
     owner.lines.splice(owner.lines.end(), owner.lines, line);
@@ -226,11 +230,6 @@ void Ticket::Cancel() {
 Ticket Acquire(boost::asio::io_context& loop, Need need, Acquired done) {
   WaitQueue* const queue = boost::asio::use_service<WaitService>(loop).queue();
   return queue != nullptr ? queue->Add(std::move(need), std::move(done)) : Ticket();
-}
-
-void Wake(boost::asio::io_context& loop) {
-  if (!boost::asio::has_service<WaitService>(loop)) return;
-  if (WaitQueue* const queue = boost::asio::use_service<WaitService>(loop).queue()) queue->Wake();
 }
 
 }  // namespace quorate::memory

@@ -25,7 +25,8 @@ struct Need {
   // The memory that the waiter keeps meanwhile, such as a large request. Waiters that filled the
   // pool would wait for each other, so the wait fails at once if they keep too much together.
   std::size_t kept_bytes = 0;
-  // A further condition without side effects. Call Wake() if it becomes true without a release.
+  // A further condition without side effects. If it becomes true without a release, call
+  // Account::WakeWaiters().
   std::function<bool()> is_ready{};
 };
 
@@ -51,8 +52,5 @@ using Acquired = std::function<void(std::optional<Charge>)>;
 // Users take turns, and so do the connections of a user. A connection's waits for similar sizes end
 // in order. A waiter that does not fit is skipped, so it blocks no other connection.
 Ticket Acquire(boost::asio::io_context& loop, Need need, Acquired done);
-
-// Makes the waiters on `loop` check their conditions again.
-void Wake(boost::asio::io_context& loop);
 
 }  // namespace quorate::memory

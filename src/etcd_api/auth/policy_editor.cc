@@ -79,7 +79,7 @@ void PolicyEditor::Submit(Job job) {
     if (!allowed) return job.exchange->Fail(allowed.error());
     if (jobs_ >= kMaxQueuedEdits) return job.exchange->Fail(TooManyEditsStatus());
     if (!access->accepts_basis) job.queue.clear();  // any two changes conflict
-    job.exchange->turn.End();
+    job.exchange->permit.LeaveLane();
     Enqueue(job);
   });
 }

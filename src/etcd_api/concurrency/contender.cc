@@ -58,7 +58,7 @@ void Contender::OnEnqueued(const Result<RangeTransactionReply>& reply) {
     if (interrupted && ++failed_writes_ < kMaxEnqueueAttempts) return Enqueue();
     return FailQueueCall(*exchange(), error);
   }
-  exchange()->turn.End();
+  exchange()->permit.LeaveLane();
   const Item* existing = reply->succeeded ? nullptr : &reply->results.at(0).items.at(0);
   const bool first = reply->results.at(1).items.at(0).key == native_key_;
   create_revision_ = existing != nullptr ? existing->create_revision : reply->write.revision;

@@ -3,48 +3,57 @@
 #include <algorithm>
 
 namespace quorate::etcd_api::kv {
-namespace {
-
-// An account admits a single step up to all free memory. A large response must not pass the
-// threshold at which it would have stopped page by page.
-bool StaysBelowThreshold(const std::shared_ptr<memory::Account>& account, std::size_t bytes) {
-  const memory::Charge trial(account, bytes);
-  return account->HasRoom(0);
-}
-
-}  // namespace
 
 bool ListMemory::TryResize(std::size_t bytes) {
   const std::size_t held = std::max(bytes, reserved_);
   if (held > charge_.bytes()) {
     if (!owns_restart_ && !OthersLeaveRoom(held)) return false;
-    if (!charge_.account()->HasRoom(held - charge_.bytes())) return false;
+    memory::Charge more(charge_.account());
+    if (!more.TryReserve(held - charge_.bytes())) return false;
+    Add(std::move(more));
   }
-  Hold(held);
+  Remove(charge_.bytes() - held);
   bytes_ = bytes;
   return true;
+}
+
+bool ListMemory::TryResize(std::size_t bytes, memory::Charge& reservation) {
+  if (bytes > charge_.bytes()) Add(reservation.Split(bytes - charge_.bytes()));
+  return TryResize(bytes);
 }
 
 // A modest response reserves enough to complete, unless it turns out to be large.
-bool ListMemory::TryRestart(std::size_t bytes, bool may_grow) {
-  const bool large = bytes > ModestLimit();
+memory::Need ListMemory::NeedToRestart(std::size_t bytes, bool may_grow) const {
   const std::size_t others = charge_.account()->held() - charge_.bytes();
   const std::size_t modest_room = ModestLimit() - std::min(ModestLimit(), others);
   const std::size_t reserved = may_grow ? std::max(bytes, modest_room) : bytes;
-  if (!OthersLeaveRoom(reserved) || (large && shared_.restarted)) return false;
-  if (!charge_.account()->HasRoom(reserved - bytes_)) return false;
-  if (large && !StaysBelowThreshold(charge_.account(), reserved - bytes_)) return false;
-  if (large) shared_.restarted = owns_restart_ = true;
-  reserved_ = reserved;
-  Hold(reserved);
-  return true;
+  return {.account = charge_.account(),
+          .bytes = reserved - charge_.bytes(),
+          .is_ready = [this, reserved] {
+            return OthersLeaveRoom(reserved) && (reserved <= ModestLimit() || !shared_.restarted);
+          }};
+}
+
+void ListMemory::Restart(memory::Charge acquired) {
+  Add(std::move(acquired));
+  reserved_ = charge_.bytes();
+  if (reserved_ > ModestLimit()) shared_.restarted = owns_restart_ = true;
 }
 
 void ListMemory::Settle(std::size_t bytes) {
-  if (std::exchange(owns_restart_, false)) shared_.restarted = false;
+  if (std::exchange(owns_restart_, false)) {
+    shared_.restarted = false;
+    charge_.account()->WakeWaiters();
+  }
   reserved_ = 0;
   bytes_ = bytes;
-  Hold(bytes);
+  Remove(charge_.bytes() - bytes);
+}
+
+memory::Charge ListMemory::Take() {
+  memory::Charge all = Remove(charge_.bytes());
+  Settle(0);
+  return all;
 }
 
 bool ListMemory::OthersLeaveRoom(std::size_t bytes) const {
@@ -62,11 +71,19 @@ std::size_t& ListMemory::TotalFor(std::size_t bytes) const {
   return bytes > ModestLimit() ? shared_.large_bytes : shared_.modest_bytes;
 }
 
-void ListMemory::Hold(std::size_t bytes) {
-  if (bytes == charge_.bytes()) return;
+void ListMemory::Add(memory::Charge more) {
   TotalFor(charge_.bytes()) -= charge_.bytes();
-  TotalFor(bytes) += bytes;
-  charge_.Resize(bytes);
+  charge_.Merge(std::move(more));
+  TotalFor(charge_.bytes()) += charge_.bytes();
+}
+
+memory::Charge ListMemory::Remove(std::size_t bytes) {
+  if (bytes == 0) return {};
+  TotalFor(charge_.bytes()) -= charge_.bytes();
+  memory::Charge removed = charge_.Split(bytes);
+  TotalFor(charge_.bytes()) += charge_.bytes();
+  charge_.account()->WakeWaiters();  // the totals have fallen, even if the memory stays in use
+  return removed;
 }
 
 }  // namespace quorate::etcd_api::kv

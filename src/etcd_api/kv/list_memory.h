@@ -15,7 +15,7 @@
 #include <memory>
 #include <utility>
 
-#include "src/memory/account.h"
+#include "src/memory/acquire.h"
 
 namespace quorate::etcd_api::kv {
 
@@ -35,10 +35,16 @@ class ListMemory {
 
   // Returns false, and changes nothing, if there is no room.
   [[nodiscard]] bool TryResize(std::size_t bytes);
-  // Reserves `bytes` for another attempt, and more if the response may grow beyond them.
-  [[nodiscard]] bool TryRestart(std::size_t bytes, bool may_grow = true);
+  // The same, but it first uses up the call's reservation.
+  [[nodiscard]] bool TryResize(std::size_t bytes, memory::Charge& reservation);
+  // What another attempt must wait for: `bytes` in all, and more if the response may grow beyond
+  // them. The result refers to this object.
+  memory::Need NeedToRestart(std::size_t bytes, bool may_grow = true) const;
+  void Restart(memory::Charge acquired);
   // Ends an attempt, of which `bytes` remain.
   void Settle(std::size_t bytes);
+  // The response is complete.
+  memory::Charge Take();
 
   std::size_t bytes() const { return bytes_; }
 
@@ -46,7 +52,8 @@ class ListMemory {
   bool OthersLeaveRoom(std::size_t bytes) const;
   std::size_t ModestLimit() const { return charge_.account()->modest_limit(); }
   std::size_t& TotalFor(std::size_t bytes) const;
-  void Hold(std::size_t bytes);
+  void Add(memory::Charge more);
+  memory::Charge Remove(std::size_t bytes);
 
   memory::Charge charge_;
   Shared& shared_;

@@ -1,8 +1,6 @@
 #include "src/etcd_api/kv/range_stream.h"
 
 #include <algorithm>
-#include <boost/asio/steady_timer.hpp>
-#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <string>
@@ -21,7 +19,6 @@ namespace {
 constexpr std::uint64_t kFirstChunkItems = 500;
 constexpr std::uint64_t kLaterChunkItems = 10'000;
 constexpr std::size_t kChunkBytes = 1 << 20;
-constexpr std::chrono::milliseconds kChunkMemoryPoll{50};
 
 // Kubernetes falls back on Range after UNIMPLEMENTED.
 Validation<Status> ValidateForStream(const pb::RangeRequest& request) {
@@ -51,7 +48,7 @@ class RangeStream final : public Call::Listener, public std::enable_shared_from_
  private:
   void OnState(const ReadReply& state, std::uint64_t floor);
   void Continue();
-  void ReadPage(Call::Clock::time_point memory_deadline);
+  void ReadPage();
   void OnPage(ScanPage& page);
   void CountRest();
   void End(std::uint64_t rest);
@@ -62,7 +59,6 @@ class RangeStream final : public Call::Listener, public std::enable_shared_from_
   std::uint64_t current_ = 0;  // the revision of the header
   std::uint64_t sent_ = 0;     // records
   bool awaits_reader_ = false;
-  memory::Charge page_memory_{exchange_->call->memory()};
   pb::RangeStreamResponse chunk_;
 };
 
@@ -102,18 +98,12 @@ void RangeStream::Continue() {
   if (exchange_->call->ended()) return;
   if (read_.count_only) return CountRest();
   awaits_reader_ = !exchange_->call->writable();
-  if (!awaits_reader_) ReadPage(Call::Clock::now() + exchange_->Timeout());
+  if (!awaits_reader_) ReadPage();
 }
 
-void RangeStream::ReadPage(Call::Clock::time_point memory_deadline) {
-  if (!page_memory_.TryResize(kChunkBytes)) {
-    if (Call::Clock::now() >= memory_deadline) return exchange_->Fail(NoMemoryStatus());
-    auto timer =
-        std::make_shared<boost::asio::steady_timer>(exchange_->node.loop, kChunkMemoryPoll);
-    return timer->async_wait([self = shared_from_this(), timer, memory_deadline](auto /*error*/) {
-      if (!self->exchange_->call->ended()) self->ReadPage(memory_deadline);
-    });
-  }
+void RangeStream::ReadPage() {
+  const auto again = [self = shared_from_this()] { self->ReadPage(); };
+  if (!exchange_->ReserveOrRepeat(kChunkBytes, again)) return;
   const std::uint64_t most = sent_ == 0 ? kFirstChunkItems : kLaterChunkItems;
   auto options = exchange_->options<ScanOptions>();
   options.Level(AsOf(read_.as_of)).KeysOnly(read_.keys_only).SinglePage();
@@ -125,15 +115,13 @@ void RangeStream::ReadPage(Call::Clock::time_point memory_deadline) {
   (sent_ == 0 ? queues.first : queues.later)
       ->Read({exchange_, Range{read_.keys.first, read_.keys.last.value_or("")}, std::move(options),
               [self = shared_from_this()](Result<ScanPage> page) {
-                self->page_memory_.Resize(0);
                 page ? self->OnPage(*page) : self->exchange_->Fail(page.error());
               }});
 }
 
 void RangeStream::OnPage(ScanPage& page) {
-  exchange_->turn.End();  // a slow reader must not delay other calls
+  exchange_->permit.LeaveLane();  // a slow reader must not delay other calls
   sent_ += page.items.size();
-  if (!page.items.empty()) exchange_->call->CreditNextMessage(kChunkBytes);
   for (Item& item : page.items) {
     exchange_->keys->ToKeyValue(std::move(item), *chunk_.mutable_range_response()->add_kvs());
   }
@@ -141,7 +129,7 @@ void RangeStream::OnPage(ScanPage& page) {
   read_.keys.first = std::move(page.resume);
   // Kubernetes stops reading at the limit, so the chunk that reaches it must be the last.
   if (read_.limit != 0 && sent_ == read_.limit) return CountRest();
-  if (!page.items.empty()) exchange_->call->Send(std::exchange(chunk_, {}).SerializeAsString());
+  if (!page.items.empty()) exchange_->Send(std::exchange(chunk_, {}));
   Continue();
 }
 

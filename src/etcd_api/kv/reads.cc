@@ -124,7 +124,7 @@ class ReadOnlyTxn : public std::enable_shared_from_this<ReadOnlyTxn> {
   const LevelKind kind_ = internal::KindOf(level_);
   const Footprint footprint_ =
       kind_ == LevelKind::kStrongLocal ? FootprintOf(request_, *exchange_->keys) : Footprint();
-  int attempts_ = 0;
+  int overtaken_ = 0;
   ViewPtr view_;
   std::uint64_t current_ = 0;  // the revision of the headers
   std::uint64_t floor_ = 0;
@@ -158,7 +158,6 @@ std::vector<std::string> ReadOnlyTxn::FirstKeys() const {
 }
 
 void ReadOnlyTxn::Start() {
-  ++attempts_;
   response_.Clear();
   frames_.clear();
   Enter(request_, response_);
@@ -278,10 +277,15 @@ void ReadOnlyTxn::Read(const pb::RangeRequest& request, pb::ResponseOp& response
 }
 
 void ReadOnlyTxn::OnError(const Error& error, bool named_revision) {
+  if (error.cause == ErrorCause::kResultLimit) {
+    view_->Release();
+    pb::TxnResponse().Swap(&response_);
+    return exchange_->Repeat(error.have, [self = shared_from_this()] { self->Start(); });
+  }
   if (error.code != ErrorCode::kCompacted || named_revision || level_.as_of) {
     return exchange_->Fail(error);
   }
-  if (attempts_ < kMaxReadAttempts) return Start();
+  if (++overtaken_ < kMaxReadAttempts) return Start();
   exchange_->Fail(EtcdError(Code::kUnavailable, "request timed out",
                             "compactions overtook every attempt to read the current state"));
 }
@@ -292,8 +296,7 @@ void HandleRange(const ExchangePtr& exchange, const ListsPtr& lists, pb::RangeRe
   if (request.revision() < 0) request.set_revision(0);
   if (request.range_end().empty() && request.revision() == 0) {
     if (Query query = ToQuery(request, *exchange->keys); !query.read.keys.last) {
-      return ReadKey(exchange, lists, std::move(query),
-                     FreshnessOf(*exchange, request.serializable()));
+      return ReadKey(exchange, std::move(query), FreshnessOf(*exchange, request.serializable()));
     }
   }
   pb::TxnRequest txn;

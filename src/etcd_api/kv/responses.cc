@@ -105,20 +105,10 @@ void SetRevision(std::uint64_t revision, pb::ResponseOp& response) {
   }
 }
 
-bool AdmitRecords(const Exchange& exchange, std::size_t bytes) {
-  // The memory of a call includes a response of about this size.
-  constexpr std::size_t kAlwaysKeptBytes = 2 << 10;
-  return bytes <= kAlwaysKeptBytes + exchange.turn.ReleaseReservation() ||
-         exchange.call->memory()->HasRoom(bytes);
-}
-
 void Reply(View& view, Form form, std::uint64_t revision, pb::TxnResponse& response) {
   const Exchange& exchange = *view.exchange;
-  // The request's memory grows with its operations, so it covers their headers.
-  exchange.call->CreditNextMessage(view.memory.bytes() + view.write_results.bytes() +
-                                   exchange.request_copies.bytes());
-  view.memory.Settle(0);
-  view.write_results = {};
+  exchange.permit.reservation().Merge(view.memory.Take());
+  exchange.permit.reservation().Merge(std::move(view.write_results));
   if (form == Form::kTxn) {
     exchange.SetHeader(revision, *response.mutable_header());
     return view.encoded.empty() ? exchange.Reply(response)

@@ -23,10 +23,7 @@ std::string EncodeRecords(std::vector<Item> items, const KeySpace& keys,
 // As in etcd, the header of an operation has no other field, and that of a nested Txn has none.
 void SetRevision(std::uint64_t revision, pb::ResponseOp& response);
 
-// Returns whether the caller has room for records that have arrived. They replace the turn's
-// reservation. Without room, they must be released, and read again when there is.
-bool AdmitRecords(const Exchange& exchange, std::size_t bytes);
-// Adds the view's encoded records, and releases its memory.
+// Adds the view's encoded records, and passes its memory on to the transport.
 void Reply(View& view, Form form, std::uint64_t revision, pb::TxnResponse& response);
 
 Status CompactedStatus(std::uint64_t floor);

@@ -8,7 +8,6 @@
 #include <string>
 
 #include "client/types/errors.h"
-#include "src/etcd_api/kv/memory_wait.h"
 #include "src/etcd_api/kv/responses.h"
 #include "src/etcd_api/kv/selection.h"
 
@@ -48,12 +47,14 @@ class Execution : public std::enable_shared_from_this<Execution> {
   };
 
   void FailAsTooLarge();
+  void FailForRepeat(std::size_t bytes);
   void StartOver();
   void AwaitMemory(std::size_t bytes);
   void Get(const Part& part);
   void GetAt(std::uint64_t node);
   void OnGet(Result<GetReply>& reply);
   void Scan(const Part& part, const std::string& last);
+  void OnScanFailed(Error error);
   void OnPage(ScanPage& page);
   void UseKnownCounts(const Range& range);
   void RememberCounts(const Range& range);
@@ -91,14 +92,15 @@ class Execution : public std::enable_shared_from_this<Execution> {
   std::vector<Checkpoint> checkpoints_;
   std::uint64_t tail_count_ = 0;  // of the keys that UseKnownCounts() has cut off
   RangeResult summary_;
-  MemoryWait memory_wait_;
+  bool overtaken_ = false;  // by a compaction at this node
 };
 
 void Execution::Continue() {
   if (exchange_.call->ended()) return;
   const std::size_t bytes = earlier_bytes_ + collector_.bytes();
   if (bytes > exchange_.MaxResponseBytes()) return FailAsTooLarge();
-  if (!view_->memory.TryResize(bytes)) {
+  if (!view_->memory.TryResize(bytes, exchange_.permit.reservation())) {
+    if (earlier_bytes_ > 0 && !view_->changed_keys) return FailForRepeat(bytes);
     StartOver();
     return AwaitMemory(bytes);
   }
@@ -116,6 +118,14 @@ void Execution::FailAsTooLarge() {
       internal::MakeError(ErrorCode::kTooLarge, ErrorClass::kFinal, status.message)));
 }
 
+// Each attempt reserves half as much again, so all of them together read three times the response.
+void Execution::FailForRepeat(std::size_t bytes) {
+  Error error =
+      internal::MakeError(ErrorCode::kTooLarge, ErrorClass::kNotExecuted, {}, bytes + bytes / 2);
+  error.cause = ErrorCause::kResultLimit;
+  done_(tl::make_unexpected(std::move(error)));
+}
+
 // The results of a transaction's earlier operations cannot be released.
 void Execution::StartOver() {
   collector_.Clear();
@@ -124,16 +134,18 @@ void Execution::StartOver() {
   checkpoints_.clear();
   tail_count_ = 0;
   view_->memory.Settle(earlier_bytes_);
-  exchange_.turn.ReleaseReservation();  // waiting calls would otherwise block each other
 }
 
 void Execution::AwaitMemory(std::size_t bytes) {
   const bool may_grow = query_.read.keys.last.has_value() || view_->operations > 1;
-  memory_wait_.Start(
-      view_->exchange,
-      [this, bytes, may_grow] { return view_->memory.TryRestart(bytes, may_grow); },
-      [this, self = shared_from_this()](bool reserved) {
-        if (reserved) return Continue();
+  memory::Need need = view_->memory.NeedToRestart(bytes, may_grow);
+  need.deadline = exchange_.WaitDeadline();
+  exchange_.permit.Acquire(
+      std::move(need), [this, self = shared_from_this()](std::optional<memory::Charge> charge) {
+        if (charge) {
+          view_->memory.Restart(*std::move(charge));
+          return Continue();
+        }
         done_(tl::make_unexpected(internal::MakeError(
             ErrorCode::kOverloaded, ErrorClass::kNotExecuted, NoMemoryStatus().detail)));
       });
@@ -152,6 +164,7 @@ void Execution::Get(const Part& part) {
 void Execution::GetAt(std::uint64_t node) {
   const Part& part = parts_[part_];
   auto options = exchange_.options<ReadOptions>().Level(AsOf(RevisionOf(part))).Node(node);
+  options.kept_view = view_->kept_view;
   const bool has_fallback = view_->leader != 0 && view_->leader != node;
   if (has_fallback) options.timeout = std::min(options.timeout, kMaxWaitForEntry);
   exchange_.user->For(http_api::Lane::kLocal)
@@ -175,7 +188,9 @@ void Execution::Scan(const Part& part, const std::string& last) {
   const bool first_page = pages_++ == 0;
   auto options = exchange_.options<ScanOptions>();
   options.level = RevisionOf(part) == 0 ? kEventual : AsOf(RevisionOf(part));
-  options.node = exchange_.node.id;  // an older member would open a cursor
+  // Scans otherwise stay at this node, because an older member would open a cursor.
+  options.node = overtaken_ ? view_->leader : exchange_.node.id;
+  options.kept_view = view_->kept_view;
   options.single_page = true;
   options.count_only = collector_.wanted() == 0;
   options.keys_only = !NeedsValues(query_);
@@ -187,10 +202,16 @@ void Execution::Scan(const Part& part, const std::string& last) {
   PageQueue& queue = first_page ? *queues.first : *queues.later;
   queue.Read({view_->exchange, Range{part.keys.first, last}, std::move(options),
               [self = shared_from_this()](Result<ScanPage> page) {
-                if (!page) return self->done_(tl::make_unexpected(std::move(page.error())));
+                if (!page) return self->OnScanFailed(std::move(page.error()));
                 self->OnPage(*page);
                 self->Continue();
               }});
+}
+
+void Execution::OnScanFailed(Error error) {
+  const bool leader_has_it = error.code == ErrorCode::kCompacted && view_->kept_view != 0;
+  if (leader_has_it && !std::exchange(overtaken_, true)) return Continue();
+  done_(tl::make_unexpected(std::move(error)));
 }
 
 void Execution::OnPage(ScanPage& page) {

@@ -23,6 +23,8 @@
 namespace quorate::etcd_api::kv {
 
 // The first page of a list is small, and does not wait for the later pages of other lists.
+// Each queue keeps a user below the 16 scans that a connection may run. Two large pages at once
+// keep the node's read thread busy.
 struct PageQueues {
   const std::shared_ptr<PageQueue> first = std::make_shared<PageQueue>(7);
   const std::shared_ptr<PageQueue> later = std::make_shared<PageQueue>(2);
@@ -46,6 +48,13 @@ struct View {
         lists(std::move(shared)),
         memory(exchange->call->memory(), lists->memory) {}
 
+  // Drops all results, before the call starts again.
+  void Release() {
+    encoded.clear();
+    write_results = {};
+    memory.Settle(0);
+  }
+
   const ExchangePtr exchange;
   const ListsPtr lists;
   ListMemory memory;             // of the results of all queries so far
@@ -59,7 +68,8 @@ struct View {
   std::uint64_t revision = 0;
   std::uint64_t leader = 0;  // if not 0, it serves single keys in case this node lags
   bool lags = false;
-  ReadReply proof{};  // of a reply that had the state at `revision`
+  std::uint64_t kept_view = 0;  // if not 0, the leader keeps this revision safe from compactions
+  ReadReply proof{};            // of a reply that had the state at `revision`
   std::map<std::string, std::optional<Item>> prefetched;  // single keys, at `revision`
 };
 using ViewPtr = std::shared_ptr<View>;
@@ -73,6 +83,10 @@ struct Part {
 // Executes the query on `parts`, which are disjoint and in the order of their keys. `done` runs
 // later, or never if the call has ended or the response is too large, which ends it. A query with a
 // limit returns fewer records instead.
+//
+// A query waits for memory, unless the view has earlier results and the call can be repeated. Calls
+// that kept those could wait for each other. It then fails with ErrorCause::kResultLimit, and
+// Error::have is the size that the call should reserve.
 //
 // If the result is for `response`, its items may go into View::encoded instead.
 void Execute(ViewPtr view, Query query, std::vector<Part> parts,

@@ -51,6 +51,24 @@ std::size_t RecordBytesOf(const std::vector<RangeResult>& results) {
   return bytes;
 }
 
+// A read with a limit is shortened if the response would be too large.
+// NOLINTNEXTLINE(misc-no-recursion): the validation of the request limits the depth
+bool HasLimitedRead(const pb::TxnRequest& request) {
+  for (const auto* branch : {&request.success(), &request.failure()}) {
+    for (const pb::RequestOp& operation : *branch) {
+      if (operation.request_range().limit() > 0) return true;
+      if (operation.has_request_txn() && HasLimitedRead(operation.request_txn())) return true;
+    }
+  }
+  return false;
+}
+
+// The size of the largest result that the call's reservation covers.
+std::size_t CoveredResultBytes(const Exchange& exchange) {
+  const std::uint64_t reserved = exchange.permit.reserved_bytes();
+  return reserved * reserved / exchange.call->MemoryToSend(reserved);
+}
+
 class WritingTxn : public std::enable_shared_from_this<WritingTxn> {
  public:
   WritingTxn(ExchangePtr exchange, ListsPtr lists, pb::TxnRequest request, Form form)
@@ -59,12 +77,15 @@ class WritingTxn : public std::enable_shared_from_this<WritingTxn> {
         request_(std::move(request)),
         form_(form) {}
 
-  void Start();
+  // The call has reserved memory for a result of at least `covered_bytes`.
+  void Start(std::size_t covered_bytes = 0);
 
  private:
   Client& BeginAttempt();
   void EndAttempt();
   void OnRejected(const Error& error);
+  void OnResultTooLarge(std::size_t bytes);
+  void Repeat(std::size_t bytes);
   void OnExecuted(RangeTransactionReply reply);
   void ReadDeferred(std::size_t position);
   void OnReadFailed(const Error& error);
@@ -75,17 +96,17 @@ class WritingTxn : public std::enable_shared_from_this<WritingTxn> {
   const Form form_;
   const std::uint64_t caller_ = exchange_->call->request().caller();
   Defer defer_ = Defer::kGetsWithoutWrites;
-  int attempts_ = 0;
+  int overtaken_ = 0;                 // attempts, by a compaction
+  std::size_t max_result_bytes_ = 0;  // of the current attempt
   std::unique_ptr<TxnOutcome> outcome_;
   ViewPtr view_;
 };
 
 // Decides what is deferred, and returns the client for the attempt.
 Client& WritingTxn::BeginAttempt() {
-  ++attempts_;
   if (defer_ != Defer::kEverything) {
-    defer_ =
-        lists_->txns_with_values < kMaxTxnsWithValues ? Defer::kNothing : Defer::kGetsWithoutWrites;
+    const bool with_values = overtaken_ > 0 || lists_->txns_with_values < kMaxTxnsWithValues;
+    defer_ = with_values ? Defer::kNothing : Defer::kGetsWithoutWrites;
   }
   if (defer_ == Defer::kNothing) ++lists_->txns_with_values;
   const bool in_burst = MayReturnValues(request_, defer_) &&
@@ -100,20 +121,25 @@ void WritingTxn::EndAttempt() {
   }
 }
 
-void WritingTxn::Start() {
+void WritingTxn::Start(std::size_t covered_bytes) {
   if (exchange_->call->ended()) return;
   Client& client = BeginAttempt();
-  client.AsyncExecuteRange(
-      ToNative(request_, *exchange_->keys, defer_), exchange_->options<WriteOptions>(),
-      [self = shared_from_this()](Result<RangeTransactionReply> reply) {
-        self->EndAttempt();
-        reply ? self->OnExecuted(std::move(*reply)) : self->OnRejected(reply.error());
-      });
+  auto options = exchange_->options<WriteOptions>();
+  options.max_result_bytes = max_result_bytes_ =
+      std::max(covered_bytes, CoveredResultBytes(*exchange_));
+  options.keeps_view = defer_ == Defer::kEverything;
+  client.AsyncExecuteRange(ToNative(request_, *exchange_->keys, defer_), options,
+                           [self = shared_from_this()](Result<RangeTransactionReply> reply) {
+                             self->EndAttempt();
+                             reply ? self->OnExecuted(std::move(*reply))
+                                   : self->OnRejected(reply.error());
+                           });
 }
 
 // A transaction whose result is too large has changed nothing. It has passed the check of
 // permissions, which the second attempt needs because it does not ask for the previous records.
 void WritingTxn::OnRejected(const Error& error) {
+  if (error.cause == ErrorCause::kResultLimit) return OnResultTooLarge(error.have);
   if (error.code == ErrorCode::kTooLarge && error.want == wire::kMaxRangeResultBytes &&
       std::exchange(defer_, Defer::kEverything) != Defer::kEverything) {
     return Start();
@@ -127,16 +153,30 @@ void WritingTxn::OnRejected(const Error& error) {
   FailWrite(exchange_, request_, form_, error);
 }
 
+void WritingTxn::OnResultTooLarge(std::size_t bytes) {
+  if (bytes > exchange_->MaxResponseBytes() && !HasLimitedRead(request_)) {
+    return exchange_->Fail(exchange_->ResponseTooLargeStatus());
+  }
+  if (bytes > wire::kMaxRangeResultBytes) defer_ = Defer::kEverything;
+  Repeat(http_api::Permit::WithMargin(bytes));
+}
+
+void WritingTxn::Repeat(std::size_t bytes) {
+  exchange_->Repeat(bytes, [self = shared_from_this(), bytes] { self->Start(bytes); });
+}
+
 void WritingTxn::OnExecuted(RangeTransactionReply reply) {
   view_ = std::make_shared<View>(exchange_, lists_);
   view_->revision = reply.write.revision;
   view_->leader = reply.write.certificate.node;
   view_->proof.certificate = reply.write.certificate;
   view_->proof.token = reply.write.token;
-  // Records for which the caller has no room now are read again once it has.
+  if (defer_ == Defer::kEverything) view_->kept_view = reply.write.revision;
+  // A cluster below the feature version ignores the limit. Records without room are then read
+  // again.
   const std::size_t bytes = RecordBytesOf(reply.results);
-  const bool fits = AdmitRecords(*exchange_, bytes);
-  if (fits) view_->write_results = memory::Charge(exchange_->call->memory(), bytes);
+  const bool fits = bytes <= max_result_bytes_ || exchange_->TryReserve(bytes);
+  if (fits) view_->write_results = exchange_->permit.reservation().Split(bytes);
   outcome_ = std::make_unique<TxnOutcome>(request_, *exchange_->keys,
                                           fits ? defer_ : Defer::kEverything, std::move(reply));
   view_->changed_keys = outcome_->changed_keys();
@@ -163,8 +203,11 @@ void WritingTxn::ReadDeferred(std::size_t position) {
 // After a change, the error must be one that tells clients that the outcome is unknown.
 void WritingTxn::OnReadFailed(const Error& error) {
   if (!outcome_->changed_keys()) {
+    view_->Release();
+    pb::TxnResponse().Swap(&outcome_->response());
+    if (error.cause == ErrorCause::kResultLimit) return Repeat(error.have);
     if (error.code != ErrorCode::kCompacted) return exchange_->Fail(error);
-    if (attempts_ < kMaxWriteAttempts) return Start();
+    if (++overtaken_ < kMaxWriteAttempts) return Start();
   }
   exchange_->Fail(
       EtcdError(Code::kUnavailable, "request timed out",

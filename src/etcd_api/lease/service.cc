@@ -59,15 +59,20 @@ ReadOptions LeaseReadOptions(const Exchange& exchange) {
 // A response whose last field is a list, which is encoded page by page.
 class PagedResponse {
  public:
-  explicit PagedResponse(const ExchangePtr& exchange)
-      : exchange_(exchange), memory_(exchange->call->memory()) {}
+  explicit PagedResponse(ExchangePtr exchange) : exchange_(std::move(exchange)) {}
 
-  // `page` has only elements of the list. Returns false if it has ended the call instead.
-  bool Add(const google::protobuf::MessageLite& page) {
-    const std::size_t bytes = memory_.bytes() + page.ByteSizeLong();
-    const bool too_large = bytes > exchange_->MaxResponseBytes();
-    if (too_large || !memory_.TryResize(bytes)) {
-      exchange_->Fail(too_large ? exchange_->ResponseTooLargeStatus() : NoMemoryStatus());
+  // `page` has only elements of the list. Returns false if it has ended the call instead, or has
+  // dropped all pages and calls `restart` once there is memory for half as many again.
+  template <typename Restart>
+  bool Add(const google::protobuf::MessageLite& page, Restart restart) {
+    const std::size_t bytes = SizeOf(pieces_) + page.ByteSizeLong();
+    if (bytes > exchange_->MaxResponseBytes()) {
+      exchange_->Fail(exchange_->ResponseTooLargeStatus());
+      return false;
+    }
+    if (!exchange_->TryReserve(bytes)) {
+      pieces_.clear();
+      exchange_->Repeat(bytes + bytes / 2, std::move(restart));
       return false;
     }
     pieces_.push_back(page.SerializeAsString());
@@ -80,13 +85,11 @@ class PagedResponse {
     exchange_->SetHeader(read.certificate.applied_index, *rest.mutable_header());
     exchange_->AddCertificate(read.certificate, read.token);
     pieces_.insert(pieces_.begin(), rest.SerializeAsString());
-    memory_.Resize(0);
     exchange_->Reply(std::move(pieces_));
   }
 
  private:
   const ExchangePtr exchange_;
-  memory::Charge memory_;
   Pieces pieces_;
 };
 
@@ -119,7 +122,7 @@ class TimeToLive : public std::enable_shared_from_this<TimeToLive> {
     for (const std::string& key : page->keys) {
       if (key.starts_with(keys.prefix())) part.add_keys(std::string(keys.ToEtcd(key)));
     }
-    if (!keys_.Add(part)) return;
+    if (!keys_.Add(part, [self = shared_from_this(), &keys] { self->Read(keys.prefix()); })) return;
     if (!page->next.empty() && page->next.starts_with(keys.prefix())) return Read(page->next);
     response_.set_ttl(std::chrono::floor<seconds>(page->lease.remaining).count());
     response_.set_grantedttl(std::chrono::floor<seconds>(page->lease.ttl).count());
@@ -150,7 +153,8 @@ void ListLeases(const ExchangePtr& exchange, std::uint64_t after,
         for (const LeaseInfo& info : page->leases) {
           part.add_leases()->set_id(static_cast<std::int64_t>(info.id));
         }
-        if (!response->Add(part)) return;
+        if (!response->Add(part, [exchange, response] { ListLeases(exchange, 0, response); }))
+          return;
         if (page->next != 0) return ListLeases(exchange, page->next, response);
         part.Clear();
         response->Reply(*page, part);

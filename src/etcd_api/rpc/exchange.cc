@@ -23,15 +23,46 @@ constexpr std::array<std::string_view, 10> kCertificateMetadata = {
     "quorate-lag",   "quorate-basis",       "quorate-fresh-index",   "quorate-waited-ms",
     "quorate-token", "quorate-keys-current"};
 
+// Zero would select the client's default.
+std::chrono::milliseconds UsableTimeUntil(Call::Clock::time_point deadline) {
+  const auto left = std::chrono::ceil<std::chrono::milliseconds>(deadline - Call::Clock::now());
+  return std::max(left - std::min(left / 10, kMaxReplyMargin), std::chrono::milliseconds(1));
+}
+
+http_api::Permit::Done WhenPermitted(const Exchange& exchange, std::function<void()> next) {
+  return [&exchange, next = std::move(next)](http_api::Permit::Outcome outcome) {
+    if (exchange.call->ended()) return exchange.permit.LeaveLane();
+    if (outcome == http_api::Permit::Outcome::kGranted) return next();
+    if (outcome == http_api::Permit::Outcome::kNoMemory) return exchange.Fail(NoMemoryStatus());
+    exchange.Fail(EtcdError(Code::kResourceExhausted, "too many requests",
+                            "the call waited too long behind others of its kind. Send fewer at "
+                            "once, and read their responses"));
+  };
+}
+
 }  // namespace
 
 std::chrono::milliseconds Exchange::Timeout() const {
   const auto deadline = call->deadline();
-  if (!deadline) return kMaxNativeTimeout;
-  const auto left = std::chrono::ceil<std::chrono::milliseconds>(*deadline - Call::Clock::now());
-  const auto margin = std::min(left / 10, kMaxReplyMargin);
-  // Zero would select the client's default.
-  return std::clamp(left - margin, std::chrono::milliseconds(1), kMaxNativeTimeout);
+  return deadline ? std::min(UsableTimeUntil(*deadline), kMaxNativeTimeout) : kMaxNativeTimeout;
+}
+
+// A write with a long deadline keeps the time for a whole native call, so that its outcome is
+// known.
+Call::Clock::time_point Exchange::WaitDeadline() const {
+  const auto deadline = call->deadline();
+  std::chrono::milliseconds time = deadline ? UsableTimeUntil(*deadline) : kMaxNativeTimeout;
+  if (permit.plan().demand.writes) time = std::max(Timeout(), time - kMaxNativeTimeout);
+  return Call::Clock::now() + time;
+}
+
+void Exchange::AwaitPermit(std::function<void()> next) const {
+  permit.Wait(WaitDeadline(), WhenPermitted(*this, std::move(next)));
+}
+
+void Exchange::Repeat(std::size_t bytes, std::function<void()> next) const {
+  permit.Repeat(call->MemoryToSend(std::min(bytes, MaxResponseBytes())), WaitDeadline(),
+                WhenPermitted(*this, std::move(next)));
 }
 
 void Exchange::StopAttempts() const {
@@ -75,24 +106,26 @@ Status Exchange::ResponseTooLargeStatus() const {
                       ": set a limit, and read the range in pages");
 }
 
+void Exchange::Send(const google::protobuf::MessageLite& response) const {
+  call->Send({response.SerializeAsString(), permit.TakeReservation()});
+}
+
 void Exchange::Reply(const google::protobuf::MessageLite& response) const {
-  if (call->ended()) return turn.End();
+  if (call->ended()) return permit.LeaveLane();
   std::string message = response.SerializeAsString();
-  call->CreditNextMessage(turn.ReleaseReservation());
-  turn.EndWithReply(message.size());
-  call->Send(std::move(message));
+  permit.LeaveLane(message.size());
+  call->Send({std::move(message), permit.TakeReservation()});
   call->Finish({});
 }
 
 void Exchange::Reply(Pieces response) const {
-  call->CreditNextMessage(turn.ReleaseReservation());
-  turn.EndWithReply(SizeOf(response));
-  call->SendPieces(std::move(response));
+  permit.LeaveLane(SizeOf(response));
+  call->SendPieces({std::move(response), permit.TakeReservation()});
   call->Finish({});
 }
 
 void Exchange::Fail(const Status& status) const {
-  turn.End();
+  permit.LeaveLane();
   call->Finish(status);
 }
 

@@ -4,16 +4,18 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 
 #include "quorate/client.h"
 #include "src/etcd_api/proto/etcd.pb.h"
 #include "src/etcd_api/rpc/call.h"
 #include "src/etcd_api/rpc/key_space.h"
 #include "src/etcd_api/rpc/node.h"
-#include "src/http_api/sharing/fair_queue.h"
+#include "src/http_api/sharing/permit.h"
 #include "src/http_api/user_client.h"
 
 namespace quorate::etcd_api {
@@ -27,15 +29,13 @@ struct Exchange {
   std::string request_id;
   std::optional<Level> requested_level{};  // from the metadata `quorate-read`
   bool requires_leader = false;            // from the metadata `hasleader`
-  // These four are set when a call with one request gets its turn (queued_call.h).
-  std::shared_ptr<http_api::UserClient> lane_client{};
-  mutable http_api::FairQueue::Turn turn{};  // a call that goes on to wait ends it early
-  memory::Charge request_copies{};
+  // A call with one request gets its lane and its first reservation in queued_call.h.
+  mutable http_api::Permit permit{node.loop, call->request()};
   Level strong_level = kStrong;  // makes a read linearizable; a token once it has been confirmed
   Cancellation cancellation = Cancellation::Make();  // of the native calls that use options()
 
   bool is_confirmed() const { return strong_level.token.has_value(); }
-  Client& client() const { return (lane_client != nullptr ? lane_client : user)->client; }
+  Client& client() const { return user->For(permit.plan().lane)->client; }
   // The client for reads that wait for changes.
   Client& watch_client() const { return user->For(http_api::Lane::kWatch)->client; }
 
@@ -57,6 +57,25 @@ struct Exchange {
     return options;
   }
 
+  // When a wait for a turn or for memory ends, if it begins now.
+  Call::Clock::time_point WaitDeadline() const;
+  // These two call `next` later, unless the call ends or fails first. It must own this exchange.
+  void AwaitPermit(std::function<void()> next) const;
+  // For a result that was dropped: reserves memory for a message of this size.
+  void Repeat(std::size_t bytes, std::function<void()> next) const;
+  [[nodiscard]] bool TryReserve(std::size_t bytes) const {
+    return bytes <= http_api::Permit::kIncludedBytes ||
+           permit.TryReserve(call->MemoryToSend(bytes));
+  }
+  // Returns true if the call has memory for a message of this size. Otherwise the caller must drop
+  // its result, and `again` produces it anew.
+  template <typename Again>
+  [[nodiscard]] bool ReserveOrRepeat(std::size_t bytes, Again again) const {
+    if (TryReserve(bytes)) return true;
+    Repeat(http_api::Permit::WithMargin(bytes), std::move(again));
+    return false;
+  }
+
   // Keeps the native calls from being sent or repeated. Those in flight still get their replies.
   void StopAttempts() const;
 
@@ -67,6 +86,8 @@ struct Exchange {
   // Adds the certificate as response metadata, if the request chose a level.
   void AddCertificate(const Certificate& certificate, const Token& token) const;
 
+  // Sends one message of a stream, which takes the reservation with it.
+  void Send(const google::protobuf::MessageLite& response) const;
   // Each of these ends the call.
   void Reply(const google::protobuf::MessageLite& response) const;
   void Reply(Pieces response) const;

@@ -66,7 +66,7 @@ class StoreCall final : public Call::Listener, public std::enable_shared_from_th
         [this, self = shared_from_this(), revision](const Result<Access>& access) {
           if (!access) return exchange_->Fail(access.error());
           if (!IsPermitted(*access)) return exchange_->Fail(NoStoreAccessStatus());
-          exchange_->turn.End();
+          exchange_->permit.LeaveLane();
           if (!exchange_->call->ended()) Enqueue(access->asked_by, revision);
         });
   }

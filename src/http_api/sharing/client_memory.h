@@ -24,6 +24,10 @@ class ClientMemory {
   bool HasSpareRoom() const {
     return account_->held() < account_->pool().limit(account_->port()) / 8;
   }
+  // The same for the clients of scans that wait for their readers.
+  bool HasRoomForScans() const {
+    return account_->held() < account_->pool().limit(account_->port()) / 3;
+  }
 
  private:
   std::shared_ptr<memory::Account> account_;

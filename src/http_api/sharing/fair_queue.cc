@@ -14,10 +14,8 @@ constexpr std::size_t kWeightPerHandler = 1 << 20;
 // A connection's turn starts further light calls up to this weight, so that their replies share a
 // write to its socket.
 constexpr std::size_t kWeightPerTurn = 256 << 10;
-// A connection with less unsent output always gets one call at a time.
-constexpr std::size_t kSmallBacklogBytes = 256 << 10;
-// A smaller reply is not worth a reservation.
-constexpr std::size_t kMinReservedReplyBytes = 16 << 10;
+// A read goes first if its last reply was smaller than this.
+constexpr std::size_t kSmallReplyBytes = 16 << 10;
 
 }  // namespace
 
@@ -26,14 +24,12 @@ FairQueue::Turn& FairQueue::Turn::operator=(Turn&& other) noexcept {
   queue_ = std::move(other.queue_);
   usage_ = std::move(other.usage_);
   place_ = std::move(other.place_);
-  reply_ = std::move(other.reply_);
   return *this;
 }
 
 void FairQueue::Turn::End() {
   const std::shared_ptr<ConnectionUsage> usage = std::exchange(usage_, nullptr);
   if (usage == nullptr) return;
-  reply_ = {};
   if (const auto queue = queue_.lock()) queue->Release(usage.get(), place_);
 }
 
@@ -53,7 +49,7 @@ std::size_t FairQueue::ExpectedReply(const ConnectionUsage& usage, const Demand&
 std::optional<FairQueue::Turn> FairQueue::TryStart(const Sender& sender, const Demand& demand) {
   Flow& flow = FlowOf(sender);
   const bool has_room = (ready_.empty() && running_.weight < limits_.total) || MayUseReserve(flow);
-  if (has_room && flow.waiting.empty() && MayRun(flow, demand)) return Run(flow, demand);
+  if (has_room && flow.waiting.empty() && MayRun(flow)) return Run(flow, demand);
   Update(flow);
   return std::nullopt;
 }
@@ -71,7 +67,6 @@ FairQueue::Flow& FairQueue::FlowOf(const Sender& sender) {
   const auto [entry, is_new] = flows_.try_emplace(sender.usage.get());
   Flow& flow = entry->second;
   if (is_new) {
-    flow.account = sender.account;
     flow.usage = sender.usage;
     flow.running.epoch = ++last_epoch_;
   }
@@ -92,21 +87,11 @@ std::size_t FairQueue::LikelyWeightOf(const Flow& flow, const Demand& demand) co
 
 void FairQueue::RecordReply(std::size_t subject, std::size_t bytes) {
   std::size_t& entry = small_subjects_.at(subject % kRememberedSubjects);
-  if (bytes < kMinReservedReplyBytes) {
+  if (bytes < kSmallReplyBytes) {
     entry = subject;
   } else if (entry == subject) {
     entry = 0;
   }
-}
-
-// A connection without room for a further reply waits until it has read the earlier ones.
-bool FairQueue::MayRun(const Flow& flow, const Demand& demand) const {
-  if (flow.running.weight >= limits_.per_connection) return false;
-  if (!demand.returns_values) return true;
-  const ConnectionUsage& usage = *flow.usage;
-  const std::size_t backlog = usage.unsent_bytes + usage.awaited_bytes;
-  if (flow.running.weight == 0 && backlog < kSmallBacklogBytes) return true;
-  return flow.account->HasRoom(usage.awaited_bytes + ExpectedReply(usage, demand));
 }
 
 // A holder may have as much as it leaves free. Without a user, each connection is a holder.
@@ -116,8 +101,6 @@ bool FairQueue::MayUseReserve(const Flow& flow) const {
   return held + std::max(running_.weight, limits_.total) < limits_.total + limits_.reserve;
 }
 
-// While memory is scarce, a reservation that is only a guess would crowd out the connection's other
-// calls. The transport then admits the reply by its real size.
 FairQueue::Turn FairQueue::Run(Flow& flow, const Demand& demand) {
   Turn turn;
   turn.queue_ = weak_from_this();
@@ -130,12 +113,6 @@ FairQueue::Turn FairQueue::Run(Flow& flow, const Demand& demand) {
   for (Running* running : {&running_, &flow.running}) {
     running->weight += turn.place_.weight;
     running->progressed = true;
-  }
-  const std::size_t reply = ExpectedReply(*flow.usage, demand);
-  const memory::Account& account = *flow.account;
-  if (reply >= kMinReservedReplyBytes && !account.pool().IsScarce(account.port()) &&
-      account.HasRoom(reply)) {
-    turn.reply_ = memory::Charge(flow.account, reply);
   }
   return turn;
 }
@@ -164,8 +141,8 @@ void FairQueue::Update(Flow& flow) {
     if (flow.running.weight == 0) flows_.erase(flow.usage.get());
     return;
   }
+  if (!MayRun(flow)) return;
   const Demand& demand = flow.waiting.front().demand;
-  if (!MayRun(flow, demand)) return;
   flow.user = flow.usage->user;
   const std::size_t rivals = flow.user.empty() ? 1 : ++ready_by_user_[flow.user];
   flow.finish_time =
@@ -210,7 +187,7 @@ std::size_t FairQueue::ServeFlow(Flow& flow) {
     const std::size_t added = WeightOf(flow, next.demand);
     if (!calls.empty()) {  // Update() has charged the first
       const bool fits = weight + added <= kWeightPerTurn && running_.weight < limits_.total;
-      if (!fits || !MayRun(flow, next.demand)) break;
+      if (!fits || !MayRun(flow)) break;
       flow.finish_time += rivals * added;
     }
     weight += added;

@@ -21,7 +21,6 @@
 #include <utility>
 
 #include "src/http_api/sharing/connection_usage.h"
-#include "src/memory/account.h"
 
 namespace quorate::http_api {
 
@@ -54,9 +53,6 @@ class FairQueue : public std::enable_shared_from_this<FairQueue> {
     Turn& operator=(Turn&& other) noexcept;
     ~Turn() { End(); }
 
-    // Releases the memory that the turn holds for the expected reply, and returns its size.
-    std::size_t ReleaseReservation() { return std::exchange(reply_, {}).bytes(); }
-
     void End();
     // Also tells the queue what to expect of the connection's next calls.
     void EndWithReply(std::size_t bytes);
@@ -75,7 +71,6 @@ class FairQueue : public std::enable_shared_from_this<FairQueue> {
     std::weak_ptr<FairQueue> queue_;
     std::shared_ptr<ConnectionUsage> usage_;  // null after End()
     Place place_;
-    memory::Charge reply_;
   };
   // The argument is empty if the call has waited too long.
   using Start = std::function<void(std::optional<Turn>)>;
@@ -107,7 +102,6 @@ class FairQueue : public std::enable_shared_from_this<FairQueue> {
   };
   // The calls of one connection.
   struct Flow {
-    std::shared_ptr<memory::Account> account;
     std::shared_ptr<ConnectionUsage> usage;
     Running running{};
     std::list<Waiter> waiting{};
@@ -122,7 +116,7 @@ class FairQueue : public std::enable_shared_from_this<FairQueue> {
   std::size_t WeightOf(const Flow& flow, const Demand& demand) const;
   std::size_t LikelyWeightOf(const Flow& flow, const Demand& demand) const;
   void RecordReply(std::size_t subject, std::size_t bytes);
-  bool MayRun(const Flow& flow, const Demand& demand) const;
+  bool MayRun(const Flow& flow) const { return flow.running.weight < limits_.per_connection; }
   bool MayUseReserve(const Flow& flow) const;
   Turn Run(Flow& flow, const Demand& demand);
   void Release(const ConnectionUsage* usage, const Turn::Place& place);

@@ -42,10 +42,12 @@ inline constexpr std::size_t kRequestCopies = 3;
 struct CallPlan {
   Lane lane = Lane::kUrgent;
   FairQueue::Demand demand{};
-  bool is_strong_read = false;  // and any node may serve it
+  bool is_strong_read = false;   // and any node may serve it
+  std::size_t memory_bytes = 0;  // of the request's copies, while it is in flight
+  std::size_t expansion = 1;     // the most that the reply's encoding multiplies a result by
 };
 
-// The permission to start a call.
+// A call's place in a lane.
 struct Admission {
   Lane lane = Lane::kUrgent;
   FairQueue::Turn turn{};
@@ -75,20 +77,25 @@ class Lanes {
  private:
   // A node accepts 16 MiB of requests, and of unread replies, on one connection.
   static constexpr std::size_t kLaneBytes = 12 << 20;
+  // One connection leaves room for others. Writes take longer, so more of them are in flight.
   static constexpr std::size_t kConnectionBytes = 4 << 20;
   static constexpr std::size_t kConnectionWriteBytes = 10 << 20;
   // Expensive writes keep their places while the leader makes them wait.
   static constexpr std::size_t kWriteReserveBytes = 3 << 20;
+  // The least weights limit the number of calls in a lane: to 3,072 small writes, which wait for a
+  // commit, and to 768 other calls.
+  static constexpr std::size_t kMinWriteWeight = 4 << 10;
+  static constexpr std::size_t kMinWeight = 16 << 10;
   // Lists take long, and already take turns for each page, so they have no total.
   static constexpr std::array<FairQueue::Limits, 8> kLimits = {{
-      {kLaneBytes, kConnectionWriteBytes, 4 << 10, kWriteReserveBytes},
-      {kLaneBytes, kConnectionWriteBytes, 4 << 10, kWriteReserveBytes},
-      {kLaneBytes, kConnectionBytes, 16 << 10},
-      {kLaneBytes, kConnectionBytes, 16 << 10},
-      {kLaneBytes, kConnectionWriteBytes, 16 << 10},
-      {kLaneBytes, kConnectionBytes, kScanWeight},
-      {SIZE_MAX, kConnectionBytes, kScanWeight},
-      {1, 1, 1 << 20},
+      {kLaneBytes, kConnectionWriteBytes, kMinWriteWeight, kWriteReserveBytes},  // kSmall
+      {kLaneBytes, kConnectionWriteBytes, kMinWriteWeight, kWriteReserveBytes},  // kUpdate
+      {kLaneBytes, kConnectionBytes, kMinWeight},                                // kLookup
+      {kLaneBytes, kConnectionBytes, kMinWeight},                                // kLocal
+      {kLaneBytes, kConnectionWriteBytes, kMinWeight},                           // kBulk
+      {kLaneBytes, kConnectionBytes, kScanWeight},                               // kScan
+      {SIZE_MAX, kConnectionBytes, kScanWeight},                                 // kList
+      {1, 1, 1 << 20},  // kConvert: one at a time
   }};
 
   static Lane LaneFor(const Sender& sender, const CallPlan& plan);

@@ -1,0 +1,62 @@
+// Decides when a request to /v1/ is served, and through which of its user's clients.
+#pragma once
+
+#include <chrono>
+#include <cstddef>
+#include <memory>
+#include <string>
+
+#include "src/http_api/exchange.h"
+#include "src/http_api/load.h"
+#include "src/http_api/reply_timer.h"
+#include "src/http_api/routes.h"
+#include "src/http_api/sharing/permit.h"
+
+namespace quorate::http_api {
+
+// Runs the route's handler whenever the request has its permit, until a reply fits into it.
+class AdmittedRequest : public std::enable_shared_from_this<AdmittedRequest> {
+ public:
+  using Clock = Permit::Clock;
+
+  AdmittedRequest(const Route& route, Exchange exchange, std::string id, HttpReplyCallback send,
+                  HttpLoad& load);
+
+  void Start();
+  // Each run of the handler ends with one of these three.
+  void Reply(HttpReply reply);
+  void RepeatRead(std::size_t reply_bytes);
+  void RepeatWrite(std::size_t result_bytes);
+
+  const std::string& id() const { return id_; }
+  Permit& permit() { return permit_; }
+  // The caller's whole deadline, or the default.
+  std::chrono::milliseconds timeout() const { return timeout_; }
+  std::chrono::milliseconds TimeLeft() const;
+  Clock::time_point WaitDeadline() const;
+  // For the pages of a streamed reply, which is timed until this object is destroyed.
+  Waits& later_waits() { return timer_.later_waits(); }
+
+ private:
+  Permit::Done WhenPermitted();
+  void OnPermit(Permit::Outcome outcome);
+  void RunHandler();
+  bool TryReserve(std::string& body);
+  bool MustDropResult() const;
+  void Reject(HttpLoad::Limit limit, const std::string& reason);
+  void Send(HttpReply reply);
+
+  const Route& route_;
+  Exchange exchange_;  // has a responder only while the handler runs, which avoids a cycle
+  const std::string id_;
+  const HttpReplyCallback send_;
+  HttpLoad& load_;
+  const std::shared_ptr<UserClient> user_client_ = exchange_.user_client;
+  std::shared_ptr<const void> connection_ = exchange_.request.owner.lock();  // until the reply
+  const std::chrono::milliseconds timeout_;
+  const Clock::time_point arrived_ = Clock::now();
+  Permit permit_{user_client_->loop(), exchange_.request};
+  ReplyTimer timer_;
+};
+
+}  // namespace quorate::http_api

@@ -1,0 +1,45 @@
+#include "src/http_api/responder.h"
+
+#include "src/http_api/admission.h"
+#include "src/http_api/replies.h"
+
+namespace quorate::http_api {
+
+HttpReply WithCommonHeaders(HttpReply reply, const std::string& request_id) {
+  reply.headers.emplace_back("X-Request-Id", request_id);
+  // A browser must not run a stored value as a script.
+  reply.headers.emplace_back("X-Content-Type-Options", "nosniff");
+  return reply;
+}
+
+void Responder::operator()(HttpReply reply) const {
+  if (next_ != nullptr) return (*next_)(std::move(reply));
+  request_->Reply(std::move(reply));
+}
+
+void Responder::FailWrite(const Error& error) const {
+  if (error.cause == ErrorCause::kResultLimit) return request_->RepeatWrite(error.have);
+  (*this)(ErrorReply(error));
+}
+
+Responder Responder::Through(HttpReplyCallback next) const {
+  Responder inner(request_);
+  inner.next_ = std::make_shared<const HttpReplyCallback>(std::move(next));
+  return inner;
+}
+
+ReadReply Responder::Certify(const ReadReply& read) const {
+  const ReadConfirmer::Proof& confirmed = request_->permit().confirmed();
+  if (confirmed == nullptr) return read;
+  ReadReply proof = *confirmed;
+  proof.certificate.term = read.certificate.term;
+  proof.certificate.applied_index = read.certificate.applied_index;
+  proof.certificate.entry_term = read.certificate.entry_term;
+  return proof;
+}
+
+const std::string& Responder::request_id() const {
+  return request_->id();
+}
+
+}  // namespace quorate::http_api
