@@ -1,6 +1,14 @@
 # `quorated-controls`: the server with the known bugs of raft/injected_bugs.h, for `jepsen/run controls` only. The objects of
 # the simulator stand before the server's libraries, so that the linker has no need of the same parts from those.
-add_executable(quorated-controls main.cc linked_bugs.cc)
+add_executable(quorated-controls main.cc linked_bugs.cc memory_bugs.cc)
 target_link_options(quorated-controls PRIVATE LINKER:--allow-multiple-definition,--wrap=fsync  # for linked_bugs.cc
                                               LINKER:--wrap=_ZN7quorate13WatchedThread9SampleAllEv)
+# The methods that memory_bugs.cc wraps.
+set(HTTP_HANDLE _ZN7quorate7HttpApi6HandleERKNS_11HttpRequestESt8functionIFvNS_9HttpReplyEEE)
+set(ETCD_HANDLE _ZN7quorate7EtcdApi6HandleERKNS_11HttpRequestESt8functionIFvNS_9HttpReplyEEE)
+set(WAKE_ON_RELEASE _ZN7quorate6memory4Pool13WakeOnReleaseEPKvSt8functionIFvvEE)
+foreach(method HTTP_HANDLE ETCD_HANDLE WAKE_ON_RELEASE)
+  target_compile_definitions(quorated-controls PRIVATE QUORATE_${method}="${${method}}")
+  target_link_options(quorated-controls PRIVATE LINKER:--wrap=${${method}})
+endforeach()
 target_link_libraries(quorated-controls PRIVATE ${QUORATE_CONTROLLED} quorate_server)

@@ -9,3 +9,10 @@ void InjectExpiredView();
 void InjectNoDirectorySync();
 
 }  // namespace quorate::storage
+
+namespace quorate::memory {
+
+void InjectDroppedReply();
+void InjectLostWakeUp();
+
+}  // namespace quorate::memory

@@ -94,6 +94,8 @@ constexpr std::array kControls = {
           quorate::storage::InjectExpiredView},
     Named{"no-directory-sync", InjectedBug::kNone, "new and renamed files are not made durable",
           quorate::storage::InjectNoDirectorySync},
+    Named{"dropped-reply", InjectedBug::kNone, "a large HTTP reply is cut off while memory is scarce", quorate::memory::InjectDroppedReply},
+    Named{"lost-wake-up", InjectedBug::kNone, "a release of memory does not wake the requests that wait for it", quorate::memory::InjectLostWakeUp},
 };
 
 int Serve(int argc, char** argv, const Named& named) {

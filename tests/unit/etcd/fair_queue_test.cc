@@ -121,30 +121,6 @@ TEST_F(FairQueueTest, ExpectsRepliesLikeTheEarlierOnes) {
   turns_.back().EndWithReply(kMiB);
   for (int i = 0; i < 10; ++i) Send(reader, 'r', {0, true});
   EXPECT_EQ(started_, "rrr");
-  EXPECT_EQ(reader.account->held(), 2 * kMiB);
-}
-
-TEST_F(FairQueueTest, AConnectionWaitsUntilItHasReadItsReplies) {
-  const HttpRequest reader = Connect();
-  memory::Charge unsent(reader.account, reader.usage->unsent_bytes = 40 * kMiB);
-  Send(reader, 'r', {0, true});
-  EXPECT_EQ(started_, "");
-  unsent.Resize(reader.usage->unsent_bytes = 0);
-  queue_->Tick(now_);
-  Run();
-  EXPECT_EQ(started_, "r");
-}
-
-TEST_F(FairQueueTest, AConnectionLeavesRoomForItsReadsThatWaitForMemory) {
-  const HttpRequest reader = Connect();
-  reader.usage->awaited_bytes = 60 * kMiB;
-  Send(reader, 'r', {0, true});
-  Send(Connect(), 'b', {0, true});
-  EXPECT_EQ(started_, "b");
-  reader.usage->awaited_bytes = kMiB;
-  queue_->Tick(now_);
-  Run();
-  EXPECT_EQ(started_, "br");
 }
 
 TEST_F(FairQueueTest, StuckCallsStopCountingAndWaitsExpire) {

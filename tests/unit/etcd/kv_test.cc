@@ -116,6 +116,15 @@ TEST(KvWritePlan, ADeferredReadSeesOnlyTheWritesBeforeIt) {
             "p/a..p/b@8 p/d..p/e@8 p/e..@9 p/e..p/z@8 ");
 }
 
+// Does what memory::Acquire() does in one pass.
+bool TryRestart(ListMemory& list, std::size_t bytes, bool may_grow = true) {
+  const memory::Need need = list.NeedToRestart(bytes, may_grow);
+  memory::Charge charge(need.account);
+  if (!need.is_ready() || !charge.TryReserve(need.bytes)) return false;
+  list.Restart(std::move(charge));
+  return true;
+}
+
 TEST(KvListMemory, LargeResponsesStartAgainOneAtATime) {
   constexpr std::size_t kMiB = 1 << 20;
   const auto pool = std::make_shared<memory::Pool>(64 * kMiB);
@@ -126,15 +135,15 @@ TEST(KvListMemory, LargeResponsesStartAgainOneAtATime) {
   ListMemory small(account(), shared);
   EXPECT_TRUE(first.TryResize(36 * kMiB));
   EXPECT_FALSE(first.TryResize(40 * kMiB));
-  EXPECT_FALSE(second.TryRestart(16 * kMiB));
+  EXPECT_FALSE(TryRestart(second, 16 * kMiB));
   first.Settle(0);
-  EXPECT_TRUE(second.TryRestart(16 * kMiB));
+  EXPECT_TRUE(TryRestart(second, 16 * kMiB));
   EXPECT_TRUE(second.TryResize(kMiB));
   EXPECT_EQ(pool->used(), 16 * kMiB);
-  EXPECT_FALSE(first.TryRestart(6 * kMiB));
-  EXPECT_TRUE(small.TryRestart(kMiB));
+  EXPECT_FALSE(TryRestart(first, 6 * kMiB));
+  EXPECT_TRUE(TryRestart(small, kMiB));
   second.Settle(kMiB);
-  EXPECT_TRUE(first.TryRestart(6 * kMiB));
+  EXPECT_TRUE(TryRestart(first, 6 * kMiB));
 }
 
 TEST(KvListMemory, TheLargestResponseCanStartAgainBelowTheThreshold) {
@@ -144,11 +153,11 @@ TEST(KvListMemory, TheLargestResponseCanStartAgainBelowTheThreshold) {
   for (const std::size_t earlier_results : {0 * kMiB, 16 * kMiB, 31 * kMiB}) {
     ListMemory::Shared shared;
     ListMemory list(account(), shared);
-    list.Settle(earlier_results);
+    ASSERT_TRUE(list.TryResize(earlier_results));
     memory::Charge others(account(), 12 * kMiB);
-    EXPECT_FALSE(list.TryRestart(32 * kMiB));
+    EXPECT_FALSE(TryRestart(list, 32 * kMiB));
     others.Resize(kMiB);
-    EXPECT_TRUE(list.TryRestart(32 * kMiB));
+    EXPECT_TRUE(TryRestart(list, 32 * kMiB));
   }
 }
 
@@ -156,7 +165,7 @@ TEST(KvListMemory, ASingleRecordReservesOnlyItsOwnSize) {
   const auto pool = std::make_shared<memory::Pool>(64 << 20);
   ListMemory::Shared shared;
   ListMemory record(std::make_shared<memory::Account>(pool, memory::Port::kEtcd), shared);
-  EXPECT_TRUE(record.TryRestart(4'096, /*may_grow=*/false));
+  EXPECT_TRUE(TryRestart(record, 4'096, /*may_grow=*/false));
   EXPECT_EQ(pool->used(), 4'096U);
 }
 
@@ -170,10 +179,10 @@ TEST(KvListMemory, ManyResponsesLeaveRoomForTheirPages) {
         std::make_shared<memory::Account>(pool, memory::Port::kEtcd), shared));
     EXPECT_EQ(lists.back()->TryResize(kMiB), i < 16) << i;
   }
-  EXPECT_FALSE(lists.back()->TryRestart(kMiB));
+  EXPECT_FALSE(TryRestart(*lists.back(), kMiB));
   EXPECT_TRUE(lists.back()->TryResize(1000));
   lists.erase(lists.begin(), lists.begin() + 2);
-  EXPECT_TRUE(lists.back()->TryRestart(kMiB));
+  EXPECT_TRUE(TryRestart(*lists.back(), kMiB));
   lists.clear();
   EXPECT_EQ(shared.modest_bytes + shared.large_bytes, 0U);
 }
@@ -185,7 +194,7 @@ TEST(KvListMemory, LargeResponsesLeaveRoomForModestOnes) {
   ListMemory::Shared shared;
   ListMemory large(account(), shared);
   ListMemory growing(account(), shared);
-  ASSERT_TRUE(large.TryRestart(8 * kMiB) && large.TryResize(33 * kMiB));
+  ASSERT_TRUE(TryRestart(large, 8 * kMiB) && large.TryResize(33 * kMiB));
   EXPECT_TRUE(growing.TryResize(5 * kMiB));
   EXPECT_FALSE(growing.TryResize(6 * kMiB));
 }

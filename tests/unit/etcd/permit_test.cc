@@ -1,0 +1,190 @@
+// The wait for memory, and the reservation of a gateway's request.
+#include "src/http_api/sharing/permit.h"
+
+#include <gtest/gtest.h>
+
+#include <boost/asio/executor_work_guard.hpp>
+#include <chrono>
+#include <cstddef>
+#include <deque>
+#include <memory>
+#include <optional>
+#include <string>
+#include <thread>
+#include <utility>
+
+#include "src/memory/acquire.h"
+
+namespace quorate::http_api::permit_test {
+
+using memory::Charge;
+constexpr std::size_t kMiB = 1 << 20;
+constexpr auto kNever = Permit::Clock::time_point::max();
+
+class MemoryWaits : public ::testing::Test {
+ protected:
+  HttpRequest Connect(const std::string& user = "") const {
+    HttpRequest request;
+    request.account = std::make_shared<memory::Account>(pool_, memory::Port::kHttp);
+    request.usage = std::make_shared<ConnectionUsage>();
+    request.ChargeTo(user);
+    return request;
+  }
+  Charge FillPool() const { return Charge(Connect().account, 64 * kMiB); }
+
+  // `name` appears in `ended_` when the memory is granted, or "-" when the wait fails.
+  memory::Ticket Acquire(char name, memory::Need need) {
+    return memory::Acquire(loop_, std::move(need), [this, name](std::optional<Charge> charge) {
+      ended_ += charge ? name : '-';
+      if (charge) granted_.push_back(*std::move(charge));
+    });
+  }
+  Permit::Done Record(char name) {
+    return [this, name](Permit::Outcome outcome) {
+      ended_ += outcome == Permit::Outcome::kGranted ? name : '-';
+    };
+  }
+  const std::string& RunUntilEnded(std::size_t waits) {
+    const auto work = boost::asio::make_work_guard(loop_);
+    loop_.restart();
+    while (ended_.size() < waits) loop_.run_one();
+    return ended_;
+  }
+  // Runs until the queue has nothing left to do but wait.
+  void RunPass() {
+    loop_.restart();
+    loop_.run();
+  }
+
+  const std::shared_ptr<memory::Pool> pool_ = std::make_shared<memory::Pool>(64 * kMiB);
+  boost::asio::io_context loop_;
+  const Lanes lanes_{loop_, nullptr};
+  const CallPlan read_{Lane::kLocal, {.returns_values = true}};
+  std::string ended_;
+  std::deque<Charge> granted_;
+};
+
+TEST_F(MemoryWaits, AReleaseOnAnotherThreadWakesTheWaiters) {
+  for (std::size_t round = 1; round <= 200; ++round) {
+    Charge full = FillPool();
+    Acquire('a', {Connect().account, kMiB, kNever});
+    if (round % 2 == 0) RunPass();  // otherwise the release races with the first pass
+    std::thread releaser([&full] { full = {}; });
+    EXPECT_EQ(RunUntilEnded(round).back(), 'a');
+    releaser.join();
+    granted_.clear();
+  }
+  EXPECT_EQ(pool_->used(), 0U);
+}
+
+TEST_F(MemoryWaits, UsersTakeTurnsAndSoDoTheirConnections) {
+  const HttpRequest first = Connect("many");
+  const HttpRequest second = Connect("many");
+  for (const char name : {'a', 'b', 'c'}) Acquire(name, {first.account, kMiB, kNever});
+  Acquire('s', {second.account, kMiB, kNever});
+  Acquire('o', {Connect("other").account, kMiB, kNever});
+  EXPECT_EQ(RunUntilEnded(5), "aosbc");
+}
+
+TEST_F(MemoryWaits, AHolderAboveItsThresholdBlocksNobody) {
+  const HttpRequest hog = Connect("hog");
+  const Charge held(hog.account, 42 * kMiB);
+  Acquire('h', {hog.account, kMiB, kNever});
+  Acquire('o', {Connect("other").account, 4 * kMiB, kNever});
+  RunPass();
+  EXPECT_EQ(ended_, "o");
+}
+
+TEST_F(MemoryWaits, SmallerRepliesDoNotOvertakeALargerOne) {
+  Charge full = FillPool();
+  const HttpRequest large = Connect("user");
+  const Charge held(Connect("user").account, 11 * kMiB);  // the user is not modest
+  Acquire('L', {large.account, 2 * kMiB, kNever});
+  Acquire('s', {Connect("user").account, kMiB / 4, kNever});
+  while (ended_.empty()) {
+    full.Resize(full.bytes() - kMiB / 4);
+    RunPass();
+  }
+  EXPECT_EQ(ended_, "L");
+}
+
+TEST_F(MemoryWaits, AWaitEndsAtItsDeadlineOrWhenItIsCancelled) {
+  Charge full = FillPool();
+  const HttpRequest request = Connect();
+  Acquire('a', {request.account, kMiB, Permit::Clock::now()});
+  Acquire('b', {request.account, kMiB, kNever}).Cancel();
+  Acquire('c', {request.account, kMiB, kNever});
+  EXPECT_EQ(RunUntilEnded(1), "-");
+  full = {};
+  EXPECT_EQ(RunUntilEnded(2), "-c");
+  EXPECT_FALSE(request.account->has_waiters());
+}
+
+TEST_F(MemoryWaits, WaitersCannotKeepTheWholePool) {
+  const Charge full = FillPool();
+  for (int i = 0; i < 20; ++i) Acquire('a', {Connect().account, kMiB, kNever, kMiB});
+  Acquire('u', {Connect("modest").account, kMiB, kNever, kMiB});
+  RunPass();
+  EXPECT_EQ(ended_, "---");
+}
+
+TEST_F(MemoryWaits, AReservationTravelsWithoutBeingReleased) {
+  const HttpRequest request = Connect();
+  request.usage->RecordReply(kMiB, /*of_write=*/false);
+  Permit permit(loop_, request);
+  ASSERT_TRUE(permit.SetPlan(lanes_, read_) && permit.TryStart());
+  const Charge full = FillPool();
+  EXPECT_TRUE(permit.TryReserve(kMiB));
+  EXPECT_FALSE(permit.TryReserve(2 * kMiB));
+  Charge output(request.account);
+  output.Merge(permit.TakeReservation());
+  EXPECT_EQ(output.bytes(), kMiB);
+  EXPECT_EQ(request.account->held(), kMiB);
+}
+
+TEST_F(MemoryWaits, AConnectionWaitsUntilItHasReadItsReplies) {
+  const HttpRequest request = Connect();
+  Charge unsent(request.account, request.usage->unsent_bytes = 40 * kMiB);
+  Permit permit(loop_, request);
+  ASSERT_TRUE(permit.SetPlan(lanes_, read_));
+  ASSERT_FALSE(permit.TryStart());
+  permit.Wait(kNever, Record('r'));
+  RunPass();
+  EXPECT_EQ(ended_, "");
+  unsent = {};
+  EXPECT_EQ(RunUntilEnded(1), "r");
+  EXPECT_GT(request.waits.memory.count(), 0);
+}
+
+TEST_F(MemoryWaits, OnlyItsOwnConnectionQueuesBehindARepeatedRead) {
+  Charge full = FillPool();
+  const HttpRequest request = Connect();
+  const HttpRequest other = Connect();
+  Permit first(loop_, request);
+  Permit second(loop_, request);
+  Permit bystander(loop_, other);
+  ASSERT_TRUE(first.SetPlan(lanes_, read_) && first.TryStart());
+  first.Repeat(kMiB, kNever, Record('1'));
+  EXPECT_TRUE(bystander.SetPlan(lanes_, read_) && bystander.TryStart());
+  ASSERT_TRUE(second.SetPlan(lanes_, read_) && !second.TryStart());
+  second.Wait(kNever, Record('2'));
+  full = {};
+  EXPECT_EQ(RunUntilEnded(2), "12");
+}
+
+TEST_F(MemoryWaits, AWaitingWriteKeepsOneCopyAndACancelledOneNone) {
+  const HttpRequest request = Connect();
+  const CallPlan write{.lane = Lane::kBulk,
+                       .demand = {.weight = kMiB, .returns_values = true, .writes = true},
+                       .memory_bytes = 3 * kMiB};
+  Permit permit(loop_, request);
+  ASSERT_TRUE(permit.SetPlan(lanes_, write) && permit.TryStart());
+  const Charge full = FillPool();
+  permit.Repeat(8 * kMiB, kNever, Record('w'));
+  EXPECT_EQ(request.account->held(), kMiB);
+  permit.Cancel();
+  EXPECT_EQ(request.account->held(), 0U);
+  EXPECT_FALSE(request.account->has_waiters());
+}
+
+}  // namespace quorate::http_api::permit_test
