@@ -10,7 +10,6 @@
 #include <utility>
 
 #include "client/call/cancellation.h"
-#include "client/proto/frame.h"
 #include "client/types/errors.h"
 #include "client/types/level.h"
 
@@ -79,14 +78,14 @@ AdmittedRequest::AdmittedRequest(const Route& route, Exchange exchange, std::str
       load_(load),
       timeout_(TimeoutOf(exchange_.parameters)) {}
 
+AdmittedRequest::~AdmittedRequest() {
+  if (connection_ != nullptr) exchange_.request.on_abandoned = nullptr;
+}
+
 void AdmittedRequest::Start() {
   timer_.Start(load_.call_inbox, route_, exchange_, id_);
-  if (route_.method != "GET") {
-    exchange_.cancellation = Cancellation::Make();
-    exchange_.request.on_abandoned = [write = exchange_.cancellation] {
-      internal::StopAttempts(write);
-    };
-  }
+  if (route_.method != "GET") exchange_.cancellation = Cancellation::Make();
+  if (route_.handler != Watch) exchange_.request.on_abandoned = [this] { OnAbandoned(); };
   if (route_.handler == Watch && !HasStreamShare(exchange_, load_)) {
     return Reject(HttpLoad::Limit::kStreams,
                   "this user has most of the event streams of this node "
@@ -115,23 +114,29 @@ std::chrono::milliseconds AdmittedRequest::TimeLeft() const {
   return std::max(timeout_ - passed, std::chrono::milliseconds(1));
 }
 
-Permit::Done AdmittedRequest::WhenPermitted() {
-  return [self = shared_from_this()](Permit::Outcome outcome) { self->OnPermit(outcome); };
+Permit::Done AdmittedRequest::WhenPermitted(std::function<void()> again) {
+  return [this, self = shared_from_this(), again = std::move(again)](Permit::Outcome outcome) {
+    if (outcome == Permit::Outcome::kNoMemory) {
+      return Reject(HttpLoad::Limit::kMemory,
+                    "this node found no memory for the reply in time (--memory). Retry later, or "
+                    "use a longer deadline");
+    }
+    if (outcome == Permit::Outcome::kNoTurn) {
+      return Reject(HttpLoad::Limit::kRequests,
+                    "the request waited too long behind others of its kind. "
+                    "Send fewer at once, or use a longer deadline");
+    }
+    exchange_.parameters.deadline = TimeLeft();
+    again ? again() : RunHandler();
+  };
 }
 
-void AdmittedRequest::OnPermit(Permit::Outcome outcome) {
-  if (outcome == Permit::Outcome::kNoMemory) {
-    return Reject(HttpLoad::Limit::kMemory,
-                  "this node found no memory for the reply in time (--memory). Retry later, or use "
-                  "a longer deadline");
-  }
-  if (outcome == Permit::Outcome::kNoTurn || Clock::now() > WaitDeadline()) {
-    return Reject(HttpLoad::Limit::kRequests,
-                  "the request waited too long behind others of its kind. "
-                  "Send fewer at once, or use a longer deadline");
-  }
-  exchange_.parameters.deadline = TimeLeft();
-  RunHandler();
+void AdmittedRequest::OnAbandoned() {
+  const auto self = shared_from_this();
+  if (route_.method != "GET") internal::StopAttempts(exchange_.cancellation);
+  if (!permit_.is_waiting()) return;
+  permit_.Cancel();
+  Send(OverloadedReply("the client left while the request was waiting"));
 }
 
 void AdmittedRequest::RunHandler() {
@@ -149,8 +154,8 @@ void AdmittedRequest::RunHandler() {
   exchange_.respond = {};
 }
 
-void AdmittedRequest::RepeatRead(std::size_t reply_bytes) {
-  permit_.Repeat(Permit::WithMargin(reply_bytes), WaitDeadline(), WhenPermitted());
+void AdmittedRequest::RepeatRead(std::size_t reply_bytes, std::function<void()> again) {
+  permit_.Repeat(Permit::WithMargin(reply_bytes), WaitDeadline(), WhenPermitted(std::move(again)));
 }
 
 void AdmittedRequest::RepeatWrite(std::size_t result_bytes) {
@@ -184,8 +189,7 @@ bool AdmittedRequest::TryReserve(std::string& body) {
 // the memory.
 bool AdmittedRequest::MustDropResult() const {
   const memory::Account& account = *exchange_.request.account;
-  return exchange_.feature_version < wire::kResultLimitVersion &&
-         account.pool().Available(account.port()) == 0;
+  return !exchange_.features.result_limits && account.pool().Available(account.port()) == 0;
 }
 
 void AdmittedRequest::Reject(HttpLoad::Limit limit, const std::string& reason) {

@@ -3,6 +3,7 @@
 
 #include <chrono>
 #include <cstddef>
+#include <functional>
 #include <memory>
 #include <string>
 
@@ -21,12 +22,17 @@ class AdmittedRequest : public std::enable_shared_from_this<AdmittedRequest> {
 
   AdmittedRequest(const Route& route, Exchange exchange, std::string id, HttpReplyCallback send,
                   HttpLoad& load);
+  AdmittedRequest(AdmittedRequest&&) = delete;
+  ~AdmittedRequest();
 
   void Start();
   // Each run of the handler ends with one of these three.
   void Reply(HttpReply reply);
-  void RepeatRead(std::size_t reply_bytes);
   void RepeatWrite(std::size_t result_bytes);
+  // `again`, if set, runs instead of the handler.
+  void RepeatRead(std::size_t reply_bytes, std::function<void()> again = {});
+  // Returns true if Reply() will send a body like this one.
+  bool TryReserve(std::string& body);
 
   const std::string& id() const { return id_; }
   Permit& permit() { return permit_; }
@@ -38,10 +44,9 @@ class AdmittedRequest : public std::enable_shared_from_this<AdmittedRequest> {
   Waits& later_waits() { return timer_.later_waits(); }
 
  private:
-  Permit::Done WhenPermitted();
-  void OnPermit(Permit::Outcome outcome);
+  Permit::Done WhenPermitted(std::function<void()> again = {});
+  void OnAbandoned();
   void RunHandler();
-  bool TryReserve(std::string& body);
   bool MustDropResult() const;
   void Reject(HttpLoad::Limit limit, const std::string& reason);
   void Send(HttpReply reply);

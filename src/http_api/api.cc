@@ -154,7 +154,7 @@ void HttpApi::Handle(const HttpRequest& request, HttpReplyCallback respond) {
                               .parameters = {},
                               .respond = {},
                               .lanes = lanes_,
-                              .feature_version = feature_version_};
+                              .features = features_.load(std::memory_order_relaxed)};
   auto route = http_api::ParseTarget(exchange);
   if (!route) return reject(std::move(route.error()));
   std::make_shared<http_api::AdmittedRequest>(**route, std::move(exchange), std::move(id),

@@ -58,8 +58,8 @@ class HttpApi {
   // Charges the connection to the request's user, if that is known without asking the cluster.
   void ChargeToUser(const HttpRequest& request) const;
   void Handle(const HttpRequest& request, HttpReplyCallback respond);
-  // Sets Exchange::keys_in_effect for later requests. Any thread may call it.
-  void SetKeysInEffect(bool value) { keys_in_effect_.store(value, std::memory_order_relaxed); }
+  // Sets Exchange::features for later requests. Any thread may call it.
+  void SetFeatures(http_api::Features value) { features_.store(value, std::memory_order_relaxed); }
 
  private:
   // Returns nullopt if the credentials are malformed.
@@ -72,7 +72,7 @@ class HttpApi {
   const bool ignores_credentials_;  // while access control is off, like any node without TLS
   const http_api::AccessRules access_rules_;
   internal::RequestIdGenerator request_ids_;
-  std::atomic<bool> keys_in_effect_ = false;
+  std::atomic<http_api::Features> features_{http_api::Features()};
 };
 
 }  // namespace quorate

@@ -3,7 +3,6 @@
 #pragma once
 
 #include <cstddef>
-#include <cstdint>
 #include <memory>
 #include <string>
 #include <utility>
@@ -19,6 +18,12 @@
 
 namespace quorate::http_api {
 
+// What this node knows the cluster to support. It may lag behind.
+struct Features {
+  bool idempotency_keys = false;
+  bool result_limits = false;
+};
+
 struct Exchange {
   std::shared_ptr<UserClient> user_client;
   const HttpRequest& request;  // valid until the reply is sent
@@ -29,8 +34,8 @@ struct Exchange {
   Preconditions preconditions{};
   Cancellation cancellation{};  // of a write, whose attempts stop when its client leaves
   std::string idempotency_key{};
-  std::uint32_t feature_version = 0;  // in effect at this node, which may lag behind the cluster
-  std::size_t max_result_bytes = 0;   // of a write: the most that its reservation covers
+  Features features{};
+  std::size_t max_result_bytes = 0;  // of a write: the most that its reservation covers
 
   Client& client() const { return user_client->client; }
 

@@ -5,7 +5,6 @@
 #include <string_view>
 #include <utility>
 
-#include "client/proto/frame.h"
 #include "client/types/earlier_calls.h"
 #include "src/http_api/exchange.h"
 
@@ -35,10 +34,6 @@ bool IsStoredOutcome(unsigned status) {
          status == 422;
 }
 
-bool KeysAreInEffect(const Exchange& exchange) {
-  return exchange.feature_version >= wire::kIdempotencyVersion;
-}
-
 }  // namespace
 
 bool IsKeyedWrite(const HttpRequest& request) {
@@ -53,12 +48,12 @@ bool IsKeyedWrite(const HttpRequest& request) {
 // the reply does not confirm it.
 void ServeKeyedWrite(RouteHandler handler, const Exchange& exchange) {
   Parsed<std::string> key = ParseIdempotencyKey(exchange.request);
-  if (!key && !KeysAreInEffect(exchange)) return handler(exchange);
+  if (!key && !exchange.features.idempotency_keys) return handler(exchange);
   if (!key) return exchange.respond(ErrorReply(400, "INVALID", key.error()));
   Exchange with_key = exchange;
   with_key.idempotency_key = *std::move(key);
   with_key.respond = exchange.respond.Through([handler, exchange](HttpReply reply) {
-    if (reply.status == 501 && !KeysAreInEffect(exchange)) return handler(exchange);
+    if (reply.status == 501 && !exchange.features.idempotency_keys) return handler(exchange);
     if (IsStoredOutcome(reply.status)) {
       reply.headers.emplace_back(kIdempotencyKey, exchange.request.Header(kIdempotencyKey));
     }

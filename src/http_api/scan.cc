@@ -68,6 +68,7 @@ class Scan : public std::enable_shared_from_this<Scan> {
 
   void OnFirstPage(Result<ScanPage> page);
   void AwaitPlace();
+  void RepeatWithMemory(std::size_t bytes);
   void SendFirstPage();
 
   void OnChunkWanted(std::function<void(HttpChunk)> sink);
@@ -115,9 +116,8 @@ void Scan::OnFirstPage(Result<ScanPage> page) {
   const bool continues = cursor_ && (limit == 0 || page->items.size() < limit);
   if (continues && !scanners_->AdmitLongScan(*scanner_)) return AwaitPlace();
   const std::size_t bytes = EstimateLines(*page);
-  if (!request_.permit().TryReserve(bytes)) return request_.RepeatRead(bytes);
+  if (!request_.permit().TryReserve(bytes)) return RepeatWithMemory(bytes);
   page_ = *std::move(page);
-  progress_.Advance(page_);
   InTurn(&Scan::SendFirstPage);
 }
 
@@ -137,9 +137,24 @@ void Scan::AwaitPlace() {
       });
 }
 
+// A long scan keeps its place, or it could alternate between the two waits.
+void Scan::RepeatWithMemory(std::size_t bytes) {
+  if (!scanners_->HasAdmitted(*scanner_) || !scanner_->MayAbandonScan())
+    return request_.RepeatRead(bytes);
+  ++scanner_->abandoned_scans;
+  cursor_ = {};
+  request_.RepeatRead(bytes, std::bind_front(&Scan::ReadFirstPage, shared_from_this()));
+}
+
 void Scan::SendFirstPage() {
-  const ScanPage page = std::exchange(page_, {});
-  HttpChunk chunk = lines_.Format(page, progress_.count());
+  ScanPage page = std::exchange(page_, {});
+  ScanProgress progress = progress_;
+  ScanLines lines = lines_;
+  progress.Advance(page);
+  HttpChunk chunk = lines.Format(page, progress.count());
+  if (!request_.TryReserve(chunk.bytes)) return RepeatWithMemory(chunk.bytes.size());
+  progress_ = std::move(progress);
+  lines_ = lines;
   HttpReply reply{.content_type = kNdjson, .body = std::move(chunk.bytes)};
   AddHeaders(reply, respond_.Certify(page));
   if (chunk.then == HttpChunk::Then::kMore) {

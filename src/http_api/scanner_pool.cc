@@ -25,7 +25,7 @@ std::shared_ptr<Scanner> ScannerPool::Acquire() {
 }
 
 bool ScannerPool::AdmitLongScan(Scanner& scanner) {
-  if (long_scans_.contains(&scanner)) return true;
+  if (HasAdmitted(scanner)) return true;
   if (!waiting_.empty() || (!HasPlace() && !EvictStalled())) return false;
   long_scans_.insert(&scanner);
   return true;
@@ -88,10 +88,9 @@ void ScannerPool::Release(std::unique_ptr<Scanner> scanner) {
   long_scans_.erase(scanner.get());
   scanner->evict = nullptr;
   if (!waiting_.empty()) ServeAt({});
-  constexpr int kMaxAbandonedScans = 15;  // a node keeps 16 scans per connection
   constexpr std::size_t kMaxIdle = 32;
   const bool has_room = idle_.empty() || (idle_.size() < kMaxIdle && memory_.HasSpareRoom());
-  if (scanner->abandoned_scans < kMaxAbandonedScans && has_room) {
+  if (scanner->MayAbandonScan() && has_room) {
     idle_.push_back(std::move(scanner));
   }
 }

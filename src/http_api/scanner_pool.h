@@ -25,6 +25,9 @@ struct Scanner {
   Scanner(boost::asio::io_context& loop, const Options& options, const ClientMemory& memory)
       : client(loop, options), charge(memory.ChargeClient()) {}
 
+  // A node keeps 16 scans per connection.
+  bool MayAbandonScan() const { return abandoned_scans < 15; }
+
   Client client;
   const memory::Charge charge;
   int abandoned_scans = 0;  // scans that were left before their end
@@ -45,6 +48,7 @@ class ScannerPool : public std::enable_shared_from_this<ScannerPool> {
   // Lets a scan continue after its first page. The number of such scans is limited, because each
   // has its own connections. At the limit, the one whose reader has stalled longest is evicted.
   bool AdmitLongScan(Scanner& scanner);
+  bool HasAdmitted(Scanner& scanner) const { return long_scans_.contains(&scanner); }
   // Calls `done` later with a scanner that is admitted, or with null at the deadline.
   void AwaitLongScan(Scanner::Clock::time_point deadline,
                      std::function<void(std::shared_ptr<Scanner>)> done);

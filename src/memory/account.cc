@@ -24,9 +24,10 @@ bool Account::MayReserve(std::size_t bytes) const {
   const auto padded = [this](std::size_t size) {
     return size + std::min(size, pool_->limit(port_) / kHeadroomDivisor);
   };
-  // All modest sizes need the same room, or a stream of smaller replies would starve a larger one.
-  const std::size_t in_pool = padded(std::max(bytes, modest_limit()));
-  const std::size_t in_account = has_waiters() ? std::max(bytes, modest_limit()) : bytes;
+  const std::size_t awaited = pool_->awaited();
+  const std::size_t in_pool = padded(std::max(bytes, awaited));
+  const std::size_t in_account =
+      std::max(bytes, has_waiters() ? std::min(awaited, modest_limit()) : 0);
   const std::size_t free = AvailableAboveSmall();
   const bool fits = in_pool <= (has_user() ? free : pool_->Available(port_, Pool::kLargeShare));
   const bool granted = fits && IsBelowThreshold(free - padded(in_account), in_account);

@@ -13,6 +13,8 @@
 #include <tuple>
 #include <utility>
 
+#include "src/memory/precedence.h"
+
 namespace quorate::memory {
 
 // The waiters of one thread.
@@ -65,6 +67,7 @@ class WaitQueue : public std::enable_shared_from_this<WaitQueue> {
   void RunAt(Clock::time_point time);
   void Pass();
   void AwaitRelease();
+  void UpdatePrecedence(Clock::time_point now);
   void GrantInTurns();
   bool GrantOne(Owner& owner);
   void RemoveEmptyLines();
@@ -76,6 +79,7 @@ class WaitQueue : public std::enable_shared_from_this<WaitQueue> {
   std::map<decltype(Owner::key), Owner*> owner_by_key_;
   std::map<LineKey, Line*> line_by_key_;
   std::set<std::shared_ptr<Pool>> pools_;
+  std::optional<Precedence> precedence_;  // while there are waiters
   std::uint64_t last_id_ = 0;
   std::size_t kept_bytes_ = 0;
   Clock::time_point next_pass_;  // the earliest time
@@ -153,6 +157,7 @@ void WaitQueue::Pass() {
     Remove(deadlines_.begin()->second)(std::nullopt);
   }
   if (!waiters_.empty()) AwaitRelease();  // before the tests, or a release could be missed
+  UpdatePrecedence(now);
   GrantInTurns();
   RemoveEmptyLines();
   if (!deadlines_.empty()) RunAt(deadlines_.begin()->first);
@@ -162,6 +167,17 @@ void WaitQueue::AwaitRelease() {
   for (const auto& pool : pools_) {
     pool->WakeOnRelease(this, [this] { boost::asio::post(loop_, [this] { Wake(); }); });
   }
+}
+
+// A large holder probably waits for its own threshold, so others leave it only a modest amount.
+void WaitQueue::UpdatePrecedence(Clock::time_point now) {
+  if (waiters_.empty()) return precedence_.reset();
+  const Need& need = waiters_.begin()->second.need;
+  const Account& account = *need.account;
+  if (!precedence_) precedence_.emplace(account.pool_, account.port());
+  const bool holds_much = std::max(account.held(), account.held_by_user()) > account.modest_limit();
+  RunAt(precedence_->Update(holds_much ? std::min(need.bytes, account.modest_limit()) : need.bytes,
+                            now));
 }
 
 // An owner that is served goes to the end, where the same pass meets it again.
@@ -188,6 +204,7 @@ bool WaitQueue::GrantOne(Owner& owner) {
     Charge charge(need.account);
     if ((need.is_ready && !need.is_ready()) || !charge.TryReserve(need.bytes)) continue;
     owner.lines.splice(owner.lines.end(), owner.lines, line);
+    if (precedence_ && id == waiters_.begin()->first) precedence_->OnGranted();
     Remove(id)(std::move(charge));
     return true;
   }

@@ -50,7 +50,7 @@ using Acquired = std::function<void(std::optional<Charge>)>;
 // first, which allocates nothing.
 //
 // Users take turns, and so do the connections of a user. A connection's waits for similar sizes end
-// in order. A waiter that does not fit is skipped, so it blocks no other connection.
+// in order. A waiter that does not fit is skipped, and never delays a small or modest holder.
 Ticket Acquire(boost::asio::io_context& loop, Need need, Acquired done);
 
 }  // namespace quorate::memory

@@ -3,7 +3,7 @@
 //   plan.h          this file: divides the budget between purposes
 //   pool.h          the part for the requests and replies of all ports
 //   account.h       one connection's share of that part
-//   acquire.h       the wait for memory
+//   acquire.h       the wait for memory (precedence.h: for large replies)
 //   payload.h       a reply and its memory
 //   heap_trimmer.h  returns freed memory to the kernel
 #pragma once

@@ -28,6 +28,16 @@ std::size_t Pool::Available(Port port, std::size_t sixteenths) const {
                   Remainder(limit(port) / 16 * sixteenths, used(port)));
 }
 
+std::size_t Pool::awaited() const {
+  std::size_t most = 0;
+  for (const Counter& bytes : awaited_) most = std::max(most, bytes.load());
+  return most;
+}
+
+void Pool::SetAwaited(Port port, std::size_t bytes) {
+  if (awaited_.at(static_cast<std::size_t>(port)).exchange(bytes) > bytes) OnRelease();
+}
+
 void Pool::WakeOnRelease(const void* owner, std::function<void()> wake) {
   const MutexLock lock(mutex_);
   wakers_[owner] = std::move(wake);

@@ -43,6 +43,10 @@ class Pool {
   // Large holders have taken almost all that they may. The port should now close stalled ones.
   bool IsScarce(Port port) const { return Available(port, kLargeShare) < limit(port) / 8; }
 
+  // The room that large holders must leave for a waiter with precedence (precedence.h), or 0.
+  std::size_t awaited() const;
+  void SetAwaited(Port port, std::size_t bytes);
+
   // The next release of memory calls `wake` once, on the releasing thread and under the pool's
   // lock. It replaces an earlier function of the same `owner`.
   void WakeOnRelease(const void* owner, std::function<void()> wake);
@@ -69,6 +73,7 @@ class Pool {
   const std::size_t limit_;
   const std::size_t native_limit_;
   mutable std::array<Counter, kPorts> used_{};
+  std::array<Counter, kPorts> awaited_{};
   std::atomic<bool> has_wakers_{false};
   Mutex mutex_;
   std::map<const void*, std::function<void()>> wakers_ QUORATE_GUARDED_BY(mutex_);

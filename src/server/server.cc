@@ -364,8 +364,9 @@ void Server::Pump() {
   const auto access = replica_->state().access();
   http_router_->access_rules().has_users->store(access != nullptr && access->enforced,
                                                 std::memory_order_relaxed);
-  http_router_->SetKeysInEffect(replica_->core().configuration().feature_version >=
-                                raft::feature::kIdempotencyKeys);
+  const std::uint32_t version = replica_->core().configuration().feature_version;
+  http_router_->SetFeatures({.idempotency_keys = version >= raft::feature::kIdempotencyKeys,
+                             .result_limits = version >= raft::feature::kCompleteReplies});
   service_->OnPass();
   service_->request_log().CollectGatewayCalls();
 }

@@ -13,7 +13,6 @@ bool ListMemory::TryResize(std::size_t bytes) {
     Add(std::move(more));
   }
   Remove(charge_.bytes() - held);
-  bytes_ = bytes;
   return true;
 }
 
@@ -46,8 +45,7 @@ void ListMemory::Settle(std::size_t bytes) {
     charge_.account()->WakeWaiters();
   }
   reserved_ = 0;
-  bytes_ = bytes;
-  Remove(charge_.bytes() - bytes);
+  Remove(charge_.bytes() - std::min(charge_.bytes(), bytes));
 }
 
 memory::Charge ListMemory::Take() {

@@ -46,8 +46,6 @@ class ListMemory {
   // The response is complete.
   memory::Charge Take();
 
-  std::size_t bytes() const { return bytes_; }
-
  private:
   bool OthersLeaveRoom(std::size_t bytes) const;
   std::size_t ModestLimit() const { return charge_.account()->modest_limit(); }
@@ -58,7 +56,6 @@ class ListMemory {
   memory::Charge charge_;
   Shared& shared_;
   bool owns_restart_ = false;
-  std::size_t bytes_ = 0;
   std::size_t reserved_ = 0;
 };
 

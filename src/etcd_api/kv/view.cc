@@ -34,7 +34,7 @@ class Execution : public std::enable_shared_from_this<Execution> {
         all_parts_(std::move(parts)),
         done_(std::move(done)),
         response_(response),
-        earlier_bytes_(view_->memory.bytes()) {}
+        earlier_bytes_(view_->record_bytes) {}
 
   void Continue();
 
@@ -62,6 +62,7 @@ class Execution : public std::enable_shared_from_this<Execution> {
   void EncodePiece();
   void Post(void (Execution::*step)());
 
+  std::size_t MemoryFor(std::size_t bytes) const { return exchange_.call->MemoryToSend(bytes); }
   std::size_t RoomLeft() const {
     const std::size_t limit = exchange_.MaxResponseBytes();
     return limit - std::min(limit, earlier_bytes_);
@@ -99,10 +100,10 @@ void Execution::Continue() {
   if (exchange_.call->ended()) return;
   const std::size_t bytes = earlier_bytes_ + collector_.bytes();
   if (bytes > exchange_.MaxResponseBytes()) return FailAsTooLarge();
-  if (!view_->memory.TryResize(bytes, exchange_.permit.reservation())) {
+  if (!view_->memory.TryResize(MemoryFor(bytes), exchange_.permit.reservation())) {
     if (earlier_bytes_ > 0 && !view_->changed_keys) return FailForRepeat(bytes);
     StartOver();
-    return AwaitMemory(bytes);
+    return AwaitMemory(MemoryFor(bytes));
   }
   while (part_ < parts_.size() && SelectsNothing(parts_[part_].keys)) ++part_;
   if (part_ == parts_.size()) return Finish();
@@ -118,10 +119,9 @@ void Execution::FailAsTooLarge() {
       internal::MakeError(ErrorCode::kTooLarge, ErrorClass::kFinal, status.message)));
 }
 
-// Each attempt reserves half as much again, so all of them together read three times the response.
 void Execution::FailForRepeat(std::size_t bytes) {
-  Error error =
-      internal::MakeError(ErrorCode::kTooLarge, ErrorClass::kNotExecuted, {}, bytes + bytes / 2);
+  Error error = internal::MakeError(ErrorCode::kTooLarge, ErrorClass::kNotExecuted, {},
+                                    exchange_.WithRoomToGrow(bytes));
   error.cause = ErrorCause::kResultLimit;
   done_(tl::make_unexpected(std::move(error)));
 }
@@ -133,7 +133,7 @@ void Execution::StartOver() {
   part_ = 0;
   checkpoints_.clear();
   tail_count_ = 0;
-  view_->memory.Settle(earlier_bytes_);
+  view_->memory.Settle(MemoryFor(earlier_bytes_));
 }
 
 void Execution::AwaitMemory(std::size_t bytes) {
@@ -260,9 +260,9 @@ void Execution::Finish() {
   collector_.Skip(tail_count_);
   summary_ = collector_.Summary();
   if (const auto range = summary_.more ? OnlyRange() : std::nullopt) RememberCounts(*range);
-  ListMemory& memory = view_->memory;
-  memory.Settle(response_ != nullptr ? memory.bytes() : earlier_bytes_);
-  if (response_ != nullptr && memory.bytes() > kPieceBytes) return EncodePiece();
+  if (response_ != nullptr) view_->record_bytes += collector_.bytes();
+  view_->memory.Settle(MemoryFor(view_->record_bytes));
+  if (response_ != nullptr && view_->record_bytes > kPieceBytes) return EncodePiece();
   done_(std::move(collector_).Finish());
 }
 

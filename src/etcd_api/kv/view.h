@@ -52,12 +52,14 @@ struct View {
   void Release() {
     encoded.clear();
     write_results = {};
+    record_bytes = 0;
     memory.Settle(0);
   }
 
   const ExchangePtr exchange;
   const ListsPtr lists;
   ListMemory memory;             // of the results of all queries so far
+  std::size_t record_bytes = 0;  // of the complete ones, without what the transport adds
   memory::Charge write_results;  // the records that came with the reply to a write
   // The records of large results, as fields of their responses.
   std::map<const pb::ResponseOp*, Pieces> encoded;

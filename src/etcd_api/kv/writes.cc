@@ -51,16 +51,29 @@ std::size_t RecordBytesOf(const std::vector<RangeResult>& results) {
   return bytes;
 }
 
-// A read with a limit is shortened if the response would be too large.
 // NOLINTNEXTLINE(misc-no-recursion): the validation of the request limits the depth
-bool HasLimitedRead(const pb::TxnRequest& request) {
+bool HasOperation(const pb::TxnRequest& request, bool (*matches)(const pb::RequestOp&)) {
   for (const auto* branch : {&request.success(), &request.failure()}) {
     for (const pb::RequestOp& operation : *branch) {
-      if (operation.request_range().limit() > 0) return true;
-      if (operation.has_request_txn() && HasLimitedRead(operation.request_txn())) return true;
+      if (matches(operation) || HasOperation(operation.request_txn(), matches)) return true;
     }
   }
   return false;
+}
+
+// A read with a limit returns fewer records if the response would be too large. Other ranges
+// cannot.
+bool CanBeShortened(const pb::TxnRequest& request) {
+  const auto is_limited = [](const pb::RequestOp& operation) {
+    return operation.request_range().limit() > 0;
+  };
+  const auto is_unlimited = [](const pb::RequestOp& operation) {
+    const pb::RangeRequest& read = operation.request_range();
+    const pb::DeleteRangeRequest& deletion = operation.request_delete_range();
+    return (!read.range_end().empty() && read.limit() <= 0 && !read.count_only()) ||
+           (!deletion.range_end().empty() && deletion.prev_kv());
+  };
+  return HasOperation(request, is_limited) && !HasOperation(request, is_unlimited);
 }
 
 // The size of the largest result that the call's reservation covers.
@@ -154,10 +167,9 @@ void WritingTxn::OnRejected(const Error& error) {
 }
 
 void WritingTxn::OnResultTooLarge(std::size_t bytes) {
-  if (bytes > exchange_->MaxResponseBytes() && !HasLimitedRead(request_)) {
+  if (bytes > exchange_->MaxResponseBytes() && !CanBeShortened(request_)) {
     return exchange_->Fail(exchange_->ResponseTooLargeStatus());
   }
-  if (bytes > wire::kMaxRangeResultBytes) defer_ = Defer::kEverything;
   Repeat(http_api::Permit::WithMargin(bytes));
 }
 

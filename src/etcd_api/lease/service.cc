@@ -62,7 +62,7 @@ class PagedResponse {
   explicit PagedResponse(ExchangePtr exchange) : exchange_(std::move(exchange)) {}
 
   // `page` has only elements of the list. Returns false if it has ended the call instead, or has
-  // dropped all pages and calls `restart` once there is memory for half as many again.
+  // dropped all pages and calls `restart` once there is memory.
   template <typename Restart>
   bool Add(const google::protobuf::MessageLite& page, Restart restart) {
     const std::size_t bytes = SizeOf(pieces_) + page.ByteSizeLong();
@@ -72,7 +72,7 @@ class PagedResponse {
     }
     if (!exchange_->TryReserve(bytes)) {
       pieces_.clear();
-      exchange_->Repeat(bytes + bytes / 2, std::move(restart));
+      exchange_->Repeat(exchange_->WithRoomToGrow(bytes), std::move(restart));
       return false;
     }
     pieces_.push_back(page.SerializeAsString());

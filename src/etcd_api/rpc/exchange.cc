@@ -65,6 +65,13 @@ void Exchange::Repeat(std::size_t bytes, std::function<void()> next) const {
                 WhenPermitted(*this, std::move(next)));
 }
 
+// With half as much again, all attempts together read three times the response. The largest
+// responses take smaller steps, because that much more memory may never be free.
+std::size_t Exchange::WithRoomToGrow(std::size_t bytes) const {
+  return std::max(http_api::Permit::WithMargin(bytes),
+                  std::min(bytes + bytes / 2, MaxResponseBytes() / 2));
+}
+
 void Exchange::StopAttempts() const {
   internal::StopAttempts(cancellation);
 }

@@ -63,6 +63,8 @@ struct Exchange {
   void AwaitPermit(std::function<void()> next) const;
   // For a result that was dropped: reserves memory for a message of this size.
   void Repeat(std::size_t bytes, std::function<void()> next) const;
+  // The size to reserve for a response that was dropped at `bytes`, before it was complete.
+  std::size_t WithRoomToGrow(std::size_t bytes) const;
   [[nodiscard]] bool TryReserve(std::size_t bytes) const {
     return bytes <= http_api::Permit::kIncludedBytes ||
            permit.TryReserve(call->MemoryToSend(bytes));

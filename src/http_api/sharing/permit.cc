@@ -11,10 +11,15 @@ namespace {
 constexpr std::size_t kSmallExpectedBytes = 16 << 10;
 // A connection with this much unsent output reads more slowly than it asks.
 constexpr std::size_t kBacklogBytes = 256 << 10;
-// A write may reserve a 32nd of the unused part of the pool's first four sixteenths. That memory is
-// not missed, and saves a result of unexpected size a second round trip.
-constexpr std::size_t kSpareSixteenths = 4;
-constexpr std::size_t kSpareDivisor = 32;
+
+// Memory that nobody misses, with which a write saves an unexpected result a second round trip.
+// It is a 32nd of what is free in the pool's first quarter. Beyond that, and until memory is
+// scarce, it is still enough for a thousand writes with small results.
+std::size_t SpareBytes(const memory::Pool& pool, memory::Port port) {
+  if (pool.awaited() > 0) return 0;
+  return std::max(pool.Available(port, /*sixteenths=*/4) / 32,
+                  pool.Available(port, /*sixteenths=*/10) / 1'024);
+}
 
 }  // namespace
 
@@ -53,20 +58,17 @@ bool Permit::ReserveExpectedReply() {
   const bool is_small = bytes < kSmallExpectedBytes;
   if (is_small && !plan_.demand.writes) return true;
   const memory::Account& account = *request_.account;
-  if (is_small || (!account.has_waiters() && request_.usage->unsent_bytes < kBacklogBytes)) {
-    if (is_small || !account.pool().IsScarce(account.port())) static_cast<void>(TryReserve(bytes));
-    return true;
-  }
-  if (!account.has_waiters() && TryReserve(bytes)) return true;
+  const bool is_behind = request_.usage->unsent_bytes >= kBacklogBytes;
+  if (!is_small && !is_behind && account.pool().IsScarce(account.port())) return true;
+  if (TryReserve(bytes) || is_small || !is_behind) return true;
   needed_bytes_ = bytes;
   return false;
 }
 
 void Permit::ReserveSpareMemory() {
   const memory::Account& account = *request_.account;
-  const std::size_t spare =
-      std::min(account.pool().Available(account.port(), kSpareSixteenths) / kSpareDivisor,
-               ConnectionUsage::kMaxReplyBytes * plan_.expansion);
+  const std::size_t spare = std::min(SpareBytes(account.pool(), account.port()),
+                                     ConnectionUsage::kMaxReplyBytes * plan_.expansion);
   memory_.Resize(std::max(memory_.bytes(), spare));
 }
 
@@ -102,7 +104,7 @@ void Permit::WaitForTurn(Clock::time_point expires, Done done) {
                [this, expires, done = std::move(done)](std::optional<Admission> admission) mutable {
                  if (cancelled_) return;
                  EndWait();
-                 if (!admission) return done(Outcome::kNoTurn);
+                 if (!admission || Clock::now() > expires) return done(Outcome::kNoTurn);
                  if (Enter(*std::move(admission))) return done(Outcome::kGranted);
                  WaitForMemory(expires, std::move(done));
                });
@@ -137,7 +139,7 @@ std::size_t Permit::KeptBytes() const {
 // A request in flight keeps its turn and its memory until the cluster has answered.
 void Permit::Cancel() {
   cancelled_ = true;
-  if (wait_total_ == nullptr) return;
+  if (!is_waiting()) return;
   EndWait();
   memory_.Resize(0);
   ticket_.Cancel();

@@ -46,6 +46,7 @@ class Permit {
   void Acquire(memory::Need need, memory::Acquired done);
   // The caller has left. No handler is called any more.
   void Cancel();
+  bool is_waiting() const { return wait_total_ != nullptr; }
 
   // Returns true if the reservation covers a reply of this size, or could grow to it.
   [[nodiscard]] bool TryReserve(std::size_t bytes) {

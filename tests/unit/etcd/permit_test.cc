@@ -14,6 +14,7 @@
 #include <utility>
 
 #include "src/memory/acquire.h"
+#include "src/memory/precedence.h"
 
 namespace quorate::http_api::permit_test {
 
@@ -50,10 +51,14 @@ class MemoryWaits : public ::testing::Test {
     while (ended_.size() < waits) loop_.run_one();
     return ended_;
   }
-  // Runs until the queue has nothing left to do but wait.
+  // Runs until the queue has tested every waiter.
   void RunPass() {
+    bool passed = false;
+    memory::Acquire(loop_, {Connect().account, 0, kNever},
+                    [&passed](auto /*charge*/) { passed = true; });
     loop_.restart();
-    loop_.run();
+    while (!passed) loop_.run_one();
+    loop_.poll();
   }
 
   const std::shared_ptr<memory::Pool> pool_ = std::make_shared<memory::Pool>(64 * kMiB);
@@ -95,17 +100,20 @@ TEST_F(MemoryWaits, AHolderAboveItsThresholdBlocksNobody) {
   EXPECT_EQ(ended_, "o");
 }
 
-TEST_F(MemoryWaits, SmallerRepliesDoNotOvertakeALargerOne) {
-  Charge full = FillPool();
-  const HttpRequest large = Connect("user");
-  const Charge held(Connect("user").account, 11 * kMiB);  // the user is not modest
-  Acquire('L', {large.account, 2 * kMiB, kNever});
-  Acquire('s', {Connect("user").account, kMiB / 4, kNever});
-  while (ended_.empty()) {
-    full.Resize(full.bytes() - kMiB / 4);
-    RunPass();
-  }
-  EXPECT_EQ(ended_, "L");
+TEST_F(MemoryWaits, ALargeWaiterHasPrecedenceWhileThePoolDrains) {
+  Charge unsent(Connect().account, 30 * kMiB);
+  const HttpRequest smaller = Connect();
+  const Charge held(smaller.account, 6 * kMiB);  // it is not a modest holder
+  const auto smaller_fits = [&smaller] { return Charge(smaller.account).TryReserve(kMiB); };
+  memory::Precedence precedence(pool_, memory::Port::kEtcd);
+  auto due = precedence.Update(16 * kMiB, {});
+  EXPECT_FALSE(smaller_fits());
+  EXPECT_TRUE(Charge(Connect("modest").account).TryReserve(kMiB));
+  unsent.Resize(29 * kMiB);
+  due = precedence.Update(16 * kMiB, due);
+  EXPECT_FALSE(smaller_fits());
+  EXPECT_EQ(precedence.Update(16 * kMiB, due), kNever);
+  EXPECT_TRUE(smaller_fits());
 }
 
 TEST_F(MemoryWaits, AWaitEndsAtItsDeadlineOrWhenItIsCancelled) {
@@ -156,20 +164,20 @@ TEST_F(MemoryWaits, AConnectionWaitsUntilItHasReadItsReplies) {
   EXPECT_GT(request.waits.memory.count(), 0);
 }
 
-TEST_F(MemoryWaits, OnlyItsOwnConnectionQueuesBehindARepeatedRead) {
+TEST_F(MemoryWaits, RepeatedReadsLeaveTheirLaneToSmallOnes) {
   Charge full = FillPool();
   const HttpRequest request = Connect();
-  const HttpRequest other = Connect();
-  Permit first(loop_, request);
-  Permit second(loop_, request);
-  Permit bystander(loop_, other);
-  ASSERT_TRUE(first.SetPlan(lanes_, read_) && first.TryStart());
-  first.Repeat(kMiB, kNever, Record('1'));
-  EXPECT_TRUE(bystander.SetPlan(lanes_, read_) && bystander.TryStart());
-  ASSERT_TRUE(second.SetPlan(lanes_, read_) && !second.TryStart());
-  second.Wait(kNever, Record('2'));
+  std::deque<Permit> permits;
+  for (const char name : std::string("0123456789")) {
+    Permit& permit = permits.emplace_back(loop_, request);
+    ASSERT_TRUE(permit.SetPlan(lanes_, read_) && permit.TryStart());
+    permit.Repeat(kMiB, kNever, [&permit, record = Record(name)](Permit::Outcome outcome) {
+      permit.LeaveLane();
+      record(outcome);
+    });
+  }
   full = {};
-  EXPECT_EQ(RunUntilEnded(2), "12");
+  EXPECT_EQ(RunUntilEnded(10), "0123456789");
 }
 
 TEST_F(MemoryWaits, AWaitingWriteKeepsOneCopyAndACancelledOneNone) {
