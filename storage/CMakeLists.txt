@@ -17,7 +17,7 @@ quorate_library(quorate_commands
   state/commands/execute.cc state/commands/execute_transaction.cc
   state/commands/execute_value.cc state/commands/opening_tokens.cc state/commands/session_responses.cc
   state/commands/range_put.cc state/commands/read_keys.cc state/commands/session_usage.cc
-  state/backup_row.cc state/commands/idempotency.cc state/commands/response_ledger.cc state/commands/result_size.cc
+  state/backup_row.cc state/commands/idempotency.cc state/commands/response_ledger.cc state/ranges/result_size.cc
   state/commands/sessions.cc state/commands/ttl_expiry.cc state/commands/execute_range_transaction.cc
   state/commands/lease_access.cc state/commands/lease_page.cc state/commands/lease_rows.cc state/commands/leases.cc
   state/ranges/range_compare.cc state/ranges/range_reader.cc state/ranges/range_selector.cc state/ranges/range_shape.cc

@@ -8,7 +8,7 @@
 #include "src/etcd_api/gateway/gateway.h"
 #include "src/etcd_api/gateway/routes.h"
 #include "src/etcd_api/scrapes.h"
-#include "src/http_api/replies.h"
+#include "src/http_api/message/replies.h"
 
 namespace quorate {
 namespace etcd_api {

@@ -22,7 +22,7 @@
 #include "src/etcd_api/rpc/call_counters.h"
 #include "src/etcd_api/rpc/node.h"
 #include "src/http_api/access_rules.h"
-#include "src/http_api/message.h"
+#include "src/http_api/message/message.h"
 
 namespace quorate {
 namespace etcd_api {

@@ -9,7 +9,7 @@
 
 #include "src/etcd_api/rpc/call.h"
 #include "src/etcd_api/rpc/call_counters.h"
-#include "src/http_api/call_timer.h"
+#include "src/http_api/sharing/call_timer.h"
 
 namespace quorate::etcd_api {
 

@@ -19,7 +19,7 @@
 #include "src/etcd_api/rpc/call_counters.h"
 #include "src/etcd_api/rpc/method_table.h"
 #include "src/http_api/client_pool.h"
-#include "src/http_api/load.h"
+#include "src/http_api/message/load.h"
 #include "src/http_api/sharing/lanes.h"
 
 namespace quorate::etcd_api {

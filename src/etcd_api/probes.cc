@@ -11,7 +11,7 @@
 #include "src/etcd_api/auth/callers.h"
 #include "src/etcd_api/health_watch.h"
 #include "src/etcd_api/rpc/version.h"
-#include "src/http_api/replies.h"
+#include "src/http_api/message/replies.h"
 
 namespace quorate::etcd_api {
 namespace {

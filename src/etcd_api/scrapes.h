@@ -4,7 +4,7 @@
 #include <memory>
 
 #include "src/etcd_api/rpc/node.h"
-#include "src/http_api/message.h"
+#include "src/http_api/message/message.h"
 #include "src/http_api/sharing/lanes.h"
 #include "src/http_api/sharing/shared_page.h"
 

@@ -11,7 +11,7 @@
 #include "client/common/validation.h"
 #include "quorate/options.h"
 #include "src/http_api/host_names.h"
-#include "src/http_api/message.h"
+#include "src/http_api/message/message.h"
 
 namespace quorate::http_api {
 

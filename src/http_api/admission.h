@@ -8,7 +8,7 @@
 #include <string>
 
 #include "src/http_api/exchange.h"
-#include "src/http_api/load.h"
+#include "src/http_api/message/load.h"
 #include "src/http_api/reply_timer.h"
 #include "src/http_api/routes.h"
 #include "src/http_api/sharing/permit.h"

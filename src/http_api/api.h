@@ -2,19 +2,15 @@
 // order:
 //
 //   api.h                   this file: the entry point
-//   message.h               HTTP requests and replies
+//   message/                requests, replies, and the resources in use
 //   access_rules.h          which callers are allowed, and their credentials (host_names.h)
-//   routes.h, parameters.h  paths and query parameters, which openapi.json documents
-//   preconditions.h         conditional headers, and the headers that writes reject
+//   routes.h, parsing/      paths, parameters and bodies, which openapi.json documents
 //   idempotency.h           the Idempotency-Key header
-//   exchange.h              one request in progress, and the handlers that serve it
-//   sharing/                how the connections of a port take turns (admission.h for /v1/)
-//   json_body.h             JSON request bodies (range_parts.h: those of range transactions)
+//   sharing/                how the requests of a port wait for their turns and their memory
+//   admission.h             the same for one request to /v1/ (reply_timer.h reports its waits)
+//   exchange.h              what the handlers know of a request (responder.h takes their reply)
 //   client_pool.h           one user_client.h for each user (scanner_pool.h for scans)
 //   watch_hub.h, events.h   the changes for event streams, and their format
-//   call_timer.h            reports the waits of a call (reply_timer.h for /v1/)
-//   load.h                  the resources in use, and their limits
-//   replies.h               results and errors as HTTP statuses, headers and bodies
 #pragma once
 
 #include <atomic>
@@ -26,8 +22,8 @@
 #include "client/common/validation.h"
 #include "src/http_api/access_rules.h"
 #include "src/http_api/exchange.h"
-#include "src/http_api/load.h"
-#include "src/http_api/message.h"
+#include "src/http_api/message/load.h"
+#include "src/http_api/message/message.h"
 #include "src/http_api/sharing/lanes.h"
 
 namespace quorate {

@@ -15,7 +15,7 @@
 #include <utility>
 
 #include "quorate/client.h"
-#include "src/http_api/load.h"
+#include "src/http_api/message/load.h"
 #include "src/http_api/sharing/client_memory.h"
 #include "src/http_api/user_client.h"
 

@@ -3,7 +3,7 @@
 #include <string_view>
 
 #include "src/format/changes.h"
-#include "src/http_api/replies.h"
+#include "src/http_api/message/replies.h"
 
 namespace quorate::http_api {
 namespace {

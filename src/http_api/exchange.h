@@ -9,10 +9,10 @@
 
 #include "quorate/client.h"
 #include "src/http_api/client_pool.h"
-#include "src/http_api/message.h"
-#include "src/http_api/parameters.h"
-#include "src/http_api/preconditions.h"
-#include "src/http_api/replies.h"
+#include "src/http_api/message/message.h"
+#include "src/http_api/message/replies.h"
+#include "src/http_api/parsing/parameters.h"
+#include "src/http_api/parsing/preconditions.h"
 #include "src/http_api/responder.h"
 #include "src/http_api/sharing/lanes.h"
 

@@ -4,7 +4,7 @@
 #include <boost/asio/ip/address.hpp>
 
 #include "client/common/address.h"
-#include "src/http_api/message.h"
+#include "src/http_api/message/message.h"
 
 namespace quorate::http_api {
 namespace {

@@ -7,7 +7,7 @@
 #include "src/format/arguments.h"
 #include "src/format/history.h"
 #include "src/http_api/exchange.h"
-#include "src/http_api/json_body.h"
+#include "src/http_api/parsing/json_body.h"
 
 namespace quorate::http_api {
 namespace {

@@ -3,8 +3,8 @@
 
 #include <string_view>
 
-#include "src/http_api/call_timer.h"
-#include "src/http_api/message.h"
+#include "src/http_api/message/message.h"
+#include "src/http_api/sharing/call_timer.h"
 
 namespace quorate::http_api {
 

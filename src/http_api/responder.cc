@@ -1,7 +1,7 @@
 #include "src/http_api/responder.h"
 
 #include "src/http_api/admission.h"
-#include "src/http_api/replies.h"
+#include "src/http_api/message/replies.h"
 
 namespace quorate::http_api {
 

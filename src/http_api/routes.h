@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "src/http_api/exchange.h"
-#include "src/http_api/load.h"
+#include "src/http_api/message/load.h"
 
 namespace quorate::http_api {
 

@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "src/format/line.h"
-#include "src/http_api/replies.h"
+#include "src/http_api/message/replies.h"
 
 namespace quorate::http_api {
 

@@ -8,8 +8,8 @@
 #include <string_view>
 
 #include "quorate/read.h"
-#include "src/http_api/message.h"
-#include "src/http_api/parameters.h"
+#include "src/http_api/message/message.h"
+#include "src/http_api/parsing/parameters.h"
 
 namespace quorate::http_api {
 

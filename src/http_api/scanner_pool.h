@@ -14,8 +14,8 @@
 #include <vector>
 
 #include "quorate/client.h"
+#include "src/http_api/message/connection_usage.h"
 #include "src/http_api/sharing/client_memory.h"
-#include "src/http_api/sharing/connection_usage.h"
 
 namespace quorate::http_api {
 

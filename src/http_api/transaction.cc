@@ -25,8 +25,8 @@
 
 #include "src/format/input_limits.h"
 #include "src/http_api/exchange.h"
-#include "src/http_api/json_body.h"
-#include "src/http_api/range_parts.h"
+#include "src/http_api/parsing/json_body.h"
+#include "src/http_api/parsing/range_parts.h"
 
 namespace quorate::http_api {
 namespace {

@@ -11,7 +11,7 @@
 #include <string>
 
 #include "quorate/client.h"
-#include "src/http_api/load.h"
+#include "src/http_api/message/load.h"
 #include "src/http_api/scanner_pool.h"
 #include "src/http_api/sharing/client_memory.h"
 #include "src/http_api/sharing/lanes.h"

@@ -13,8 +13,8 @@
 #include <vector>
 
 #include "quorate/client.h"
-#include "src/http_api/load.h"
-#include "src/http_api/message.h"
+#include "src/http_api/message/load.h"
+#include "src/http_api/message/message.h"
 #include "src/http_api/sharing/client_memory.h"
 
 namespace quorate::http_api {

@@ -37,7 +37,7 @@ if(QUORATE_FUZZ)
       client/call/commands.cc client/call/call_trace.cc
       client/types/level.cc client/types/result.cc client/types/seen.cc client/types/sign_in.cc client/types/token.cc
       client/tls/certificate.cc src/format/arguments.cc src/format/base64.cc
-      src/http_api/access_rules.cc src/http_api/host_names.cc src/http_api/message.cc src/http_api/parameters.cc)
+      src/http_api/access_rules.cc src/http_api/host_names.cc src/http_api/message/message.cc src/http_api/parsing/parameters.cc)
   list(TRANSFORM PARSERS PREPEND ${PROJECT_SOURCE_DIR}/)
   quorate_library(fuzz_parsers ${PARSERS})
   target_include_directories(fuzz_parsers PUBLIC ${PROJECT_SOURCE_DIR}/client/include)

@@ -6,7 +6,7 @@
 #include "base/assert.h"
 #include "client/tls/certificate.h"
 #include "src/http_api/access_rules.h"
-#include "src/http_api/parameters.h"
+#include "src/http_api/parsing/parameters.h"
 #include "tests/fuzz/target.h"
 
 namespace quorate::fuzz {

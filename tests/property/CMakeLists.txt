@@ -6,7 +6,7 @@ quorate_tests(state_property_test QUICK LIBRARIES quorate_state quorate_proto OP
                       work_property_test.cc burst_generator.cc checked_machine.cc ${PROJECT_SOURCE_DIR}/tests/sim/state/model_keys.cc
                       pipeline_order_test.cc ${PROJECT_SOURCE_DIR}/src/server/rpc/notice_gate.cc
                       ${PROJECT_SOURCE_DIR}/src/server/rpc/conflict_index.cc ${PROJECT_SOURCE_DIR}/src/server/rpc/footprint.cc
-                      session_tracker.cc work_bound.cc ${PROJECT_SOURCE_DIR}/src/server/rpc/write_demand.cc)
+                      session_tracker.cc work_bound.cc ${PROJECT_SOURCE_DIR}/src/server/scheduler/write_demand.cc)
 target_link_options(state_property_test PRIVATE -Wl,--wrap=pthread_mutex_lock,--wrap=_ZN7quorate7storage15FirstPastHolderEmm)
 set_tests_properties(state_property_test flush_race_test PROPERTIES
                      ENVIRONMENT TSAN_OPTIONS=suppressions=${PROJECT_SOURCE_DIR}/tests/unit/state/rocksdb.supp)

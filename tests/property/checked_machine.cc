@@ -1,7 +1,7 @@
 #include "tests/property/checked_machine.h"
 
 #include "base/assert.h"
-#include "src/server/rpc/write_demand.h"
+#include "src/server/scheduler/write_demand.h"
 #include "storage/state/allowance/allowance.h"
 
 namespace quorate::property {

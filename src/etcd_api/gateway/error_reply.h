@@ -4,7 +4,7 @@
 #include <string>
 
 #include "src/etcd_api/rpc/status.h"
-#include "src/http_api/message.h"
+#include "src/http_api/message/message.h"
 
 namespace quorate::etcd_api::gateway {
 

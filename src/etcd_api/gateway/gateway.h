@@ -13,7 +13,7 @@
 #include <string_view>
 
 #include "src/etcd_api/rpc/call.h"
-#include "src/http_api/message.h"
+#include "src/http_api/message/message.h"
 
 namespace quorate::etcd_api {
 

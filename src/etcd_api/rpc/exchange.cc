@@ -7,7 +7,7 @@
 
 #include "client/call/cancellation.h"
 #include "src/http_api/access_rules.h"
-#include "src/http_api/replies.h"
+#include "src/http_api/message/replies.h"
 
 namespace quorate::etcd_api {
 namespace {

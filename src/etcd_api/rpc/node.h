@@ -13,7 +13,7 @@
 #include "quorate/options.h"
 #include "src/etcd_api/rpc/reported_state.h"
 #include "src/etcd_api/rpc/version.h"
-#include "src/http_api/sharing/call_inbox.h"
+#include "src/http_api/message/call_inbox.h"
 #include "src/memory/pool.h"
 
 namespace quorate::tls {

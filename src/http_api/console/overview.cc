@@ -10,7 +10,7 @@
 #include "src/diagnosis/incidents.h"
 #include "src/format/request_groups.h"
 #include "src/format/status.h"
-#include "src/http_api/replies.h"
+#include "src/http_api/message/replies.h"
 
 namespace quorate::http_api {
 namespace {

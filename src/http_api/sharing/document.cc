@@ -7,7 +7,7 @@
 #include <optional>
 #include <utility>
 
-#include "src/http_api/replies.h"
+#include "src/http_api/message/replies.h"
 #include "src/memory/acquire.h"
 
 namespace quorate::http_api {

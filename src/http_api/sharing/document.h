@@ -4,8 +4,8 @@
 #include <boost/asio/io_context.hpp>
 #include <functional>
 
-#include "src/http_api/load.h"
-#include "src/http_api/message.h"
+#include "src/http_api/message/load.h"
+#include "src/http_api/message/message.h"
 
 namespace quorate::http_api {
 

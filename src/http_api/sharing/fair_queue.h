@@ -20,7 +20,7 @@
 #include <unordered_map>
 #include <utility>
 
-#include "src/http_api/sharing/connection_usage.h"
+#include "src/http_api/message/connection_usage.h"
 
 namespace quorate::http_api {
 

@@ -12,7 +12,7 @@
 #include <functional>
 #include <utility>
 
-#include "src/http_api/message.h"
+#include "src/http_api/message/message.h"
 #include "src/http_api/sharing/lanes.h"
 #include "src/memory/acquire.h"
 

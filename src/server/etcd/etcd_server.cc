@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "src/etcd_api/api.h"
-#include "src/http_api/replies.h"
+#include "src/http_api/message/replies.h"
 #include "src/server/http/connection_shares.h"
 #include "src/server/http/http_server.h"
 #include "src/server/http2/handler.h"

@@ -9,7 +9,7 @@
 #include <string>
 
 #include "base/result.h"
-#include "src/http_api/load.h"
+#include "src/http_api/message/load.h"
 #include "src/server/net/listener.h"
 #include "src/server/net/transport_security.h"
 #include "src/server/util/logger.h"

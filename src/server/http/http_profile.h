@@ -10,7 +10,7 @@
 
 #include "client/tls/stream.h"
 #include "src/http_api/api.h"
-#include "src/http_api/message.h"
+#include "src/http_api/message/message.h"
 #include "src/server/http/http_limits.h"
 #include "src/server/http/port_connection.h"
 #include "src/server/net/transport_security.h"

@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "src/http_api/host_names.h"
-#include "src/http_api/preconditions.h"
+#include "src/http_api/parsing/preconditions.h"
 #include "src/node/replica.h"
 #include "src/server/config/options.h"
 #include "src/server/http/connection_shares.h"

@@ -14,7 +14,7 @@
 
 #include "client/common/validation.h"
 #include "src/http_api/api.h"
-#include "src/http_api/message.h"
+#include "src/http_api/message/message.h"
 #include "src/http_api/sharing/document.h"
 #include "src/http_api/sharing/shared_page.h"
 #include "src/server/http/overview_feed.h"

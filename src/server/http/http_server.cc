@@ -11,7 +11,7 @@
 
 #include "src/http_api/api.h"
 #include "src/http_api/idempotency.h"
-#include "src/http_api/replies.h"
+#include "src/http_api/message/replies.h"
 #include "src/server/http/connection_shares.h"
 #include "src/server/http/http_limits.h"
 #include "src/server/util/clock.h"

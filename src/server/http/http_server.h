@@ -24,8 +24,8 @@
 #include <utility>
 
 #include "client/common/validation.h"
-#include "src/http_api/load.h"
-#include "src/http_api/message.h"
+#include "src/http_api/message/load.h"
+#include "src/http_api/message/message.h"
 #include "src/server/http/handshake_queue.h"
 #include "src/server/http/http_connection.h"
 #include "src/server/http/http_limits.h"

@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "src/http_api/console/collector.h"
-#include "src/http_api/message.h"
+#include "src/http_api/message/message.h"
 
 namespace quorate::server {
 

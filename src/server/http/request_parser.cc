@@ -12,7 +12,7 @@
 #include <utility>
 
 #include "client/common/validation.h"
-#include "src/http_api/replies.h"
+#include "src/http_api/message/replies.h"
 
 namespace quorate::server {
 namespace {

@@ -23,7 +23,7 @@
 #include "client/proto/wire.pb.h"
 #include "raft/types.h"
 #include "src/etcd_api/rpc/call_counters.h"
-#include "src/http_api/load.h"
+#include "src/http_api/message/load.h"
 #include "src/node/read/read_path.h"
 #include "src/server/metrics/rejections.h"
 #include "src/server/protocol/operations.h"

@@ -10,7 +10,7 @@
 
 #include "client/common/fnv.h"
 #include "src/server/protocol/request.h"
-#include "src/server/rpc/write_demand.h"
+#include "src/server/scheduler/write_demand.h"
 
 namespace quorate::server {
 

@@ -17,7 +17,7 @@
 #include "base/key_set.h"
 #include "raft/types.h"
 #include "src/server/rpc/conflict_index.h"
-#include "src/server/rpc/write_scheduler.h"
+#include "src/server/scheduler/write_scheduler.h"
 
 namespace quorate::wire {
 class Command;

@@ -8,7 +8,7 @@
 #include <string>
 #include <utility>
 
-#include "src/server/rpc/write_scheduler.h"
+#include "src/server/scheduler/write_scheduler.h"
 
 namespace quorate::server {
 

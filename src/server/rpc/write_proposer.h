@@ -16,8 +16,8 @@
 #include "src/server/rpc/notice_gate.h"
 #include "src/server/rpc/result_gate.h"
 #include "src/server/rpc/shared_senders.h"
-#include "src/server/rpc/write_pacer.h"
-#include "src/server/rpc/write_scheduler.h"
+#include "src/server/scheduler/write_pacer.h"
+#include "src/server/scheduler/write_scheduler.h"
 
 namespace quorate::server {
 

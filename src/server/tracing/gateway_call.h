@@ -7,7 +7,7 @@
 #include "client/proto/trace_context.h"
 #include "client/proto/wire.pb.h"
 #include "raft/types.h"
-#include "src/http_api/sharing/call_inbox.h"
+#include "src/http_api/message/call_inbox.h"
 #include "src/server/protocol/operations.h"
 #include "src/server/protocol/stages.h"
 

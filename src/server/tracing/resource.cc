@@ -7,7 +7,7 @@
 #include "client/common/address.h"
 #include "client/common/utf8.h"
 #include "src/flags/environment.h"
-#include "src/http_api/parameters.h"
+#include "src/http_api/parsing/parameters.h"
 #include "src/server/tracing/request_spans.h"
 #include "src/server/util/logger.h"
 

@@ -22,7 +22,7 @@
 #include "storage/state/commands/execute_transaction.h"
 #include "storage/state/commands/execute_value.h"
 #include "storage/state/commands/idempotency.h"
-#include "storage/state/commands/result_size.h"
+#include "storage/state/ranges/result_size.h"
 
 namespace quorate::storage {
 namespace {

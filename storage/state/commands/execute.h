@@ -5,7 +5,7 @@
 //   execute_value.h               put, delete, compare-and-set, increment, append and touch
 //   execute_transaction.h         transactions
 //   execute_range_transaction.h   range transactions, built from the parts in ../ranges/
-//   result_size.h                 the limit that a command sets on its own result
+//   ../ranges/result_size.h       the limit that a command sets on its own result
 //   deferral.h                    runs the steps of a command within its allowance
 //   read_keys.h                   the keys that a command reads, to load them in advance
 //   step_budget.h                 the limits of commands that delete keys in steps

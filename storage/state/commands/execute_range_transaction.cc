@@ -9,12 +9,12 @@
 
 #include "client/proto/limits.h"
 #include "storage/state/commands/range_put.h"
-#include "storage/state/commands/result_size.h"
 #include "storage/state/ranges/gap_skipping_state.h"
 #include "storage/state/ranges/range_compare.h"
 #include "storage/state/ranges/range_reader.h"
 #include "storage/state/ranges/range_selector.h"
 #include "storage/state/ranges/range_shape.h"
+#include "storage/state/ranges/result_size.h"
 #include "storage/state/ranges/staged_writes.h"
 
 namespace quorate::storage {

@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "base/assert.h"
-#include "storage/state/commands/result_size.h"
+#include "storage/state/ranges/result_size.h"
 #include "storage/state/ranges/range_compare.h"
 #include "storage/state/scratch_map.h"
 

@@ -8,8 +8,8 @@
 #include "client/proto/limits.h"
 #include "client/proto/stored_number.h"
 #include "raft/injected_bugs.h"
-#include "storage/state/commands/result_size.h"
 #include "storage/state/commands/sessions.h"
+#include "storage/state/ranges/result_size.h"
 
 namespace quorate::storage {
 namespace {

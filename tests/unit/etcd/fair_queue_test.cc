@@ -11,7 +11,7 @@
 #include <string>
 #include <utility>
 
-#include "src/http_api/message.h"
+#include "src/http_api/message/message.h"
 
 namespace quorate::http_api::fair_queue_test {
 

@@ -8,9 +8,9 @@
 
 #include "src/format/line.h"
 #include "src/http_api/access_rules.h"
+#include "src/http_api/message/replies.h"
 #include "src/http_api/openapi.h"
-#include "src/http_api/parameters.h"
-#include "src/http_api/replies.h"
+#include "src/http_api/parsing/parameters.h"
 #include "src/http_api/routes.h"
 
 namespace quorate::http_api::http_api_test {

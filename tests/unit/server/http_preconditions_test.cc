@@ -1,7 +1,7 @@
 // The syntax of If-Match and If-None-Match.
 #include <gtest/gtest.h>
 
-#include "src/http_api/preconditions.h"
+#include "src/http_api/parsing/preconditions.h"
 
 namespace quorate::http_api::http_preconditions_test {
 namespace {

@@ -10,7 +10,7 @@
 #include <set>
 #include <vector>
 
-#include "src/server/rpc/write_scheduler.h"
+#include "src/server/scheduler/write_scheduler.h"
 
 namespace quorate::server {
 

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-#include "src/http_api/call_timer.h"
+#include "src/http_api/sharing/call_timer.h"
 
 namespace quorate::server::request_log_test {
 namespace {

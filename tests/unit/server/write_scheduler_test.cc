@@ -1,5 +1,5 @@
 // Cheap writes share a round trip, and expensive ones do not delay the writes of others.
-#include "src/server/rpc/write_scheduler.h"
+#include "src/server/scheduler/write_scheduler.h"
 
 #include <gtest/gtest.h>
 
@@ -12,7 +12,7 @@
 
 #include "client/proto/wire.pb.h"
 #include "src/server/auth/quotas.h"
-#include "src/server/rpc/write_pacer.h"
+#include "src/server/scheduler/write_pacer.h"
 #include "tests/unit/server/model_leader.h"
 
 namespace quorate::server::write_scheduler_test {

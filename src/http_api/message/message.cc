@@ -1,4 +1,4 @@
-#include "src/http_api/message.h"
+#include "src/http_api/message/message.h"
 
 #include <algorithm>
 

@@ -7,7 +7,7 @@
 #include <cstdint>
 #include <memory>
 
-#include "src/http_api/sharing/call_inbox.h"
+#include "src/http_api/message/call_inbox.h"
 #include "src/memory/account.h"
 #include "src/memory/pool.h"
 

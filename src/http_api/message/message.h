@@ -11,8 +11,8 @@
 #include <utility>
 #include <vector>
 
-#include "src/http_api/sharing/connection_usage.h"
-#include "src/http_api/sharing/waits.h"
+#include "src/http_api/message/connection_usage.h"
+#include "src/http_api/message/waits.h"
 #include "src/memory/account.h"
 
 namespace quorate {

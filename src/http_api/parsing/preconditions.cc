@@ -1,4 +1,4 @@
-#include "src/http_api/preconditions.h"
+#include "src/http_api/parsing/preconditions.h"
 
 #include <algorithm>
 #include <array>
@@ -6,7 +6,7 @@
 #include <string_view>
 #include <utility>
 
-#include "src/http_api/replies.h"
+#include "src/http_api/message/replies.h"
 
 namespace quorate::http_api {
 namespace {

@@ -3,8 +3,8 @@
 
 #include <string_view>
 
-#include "src/http_api/message.h"
-#include "src/http_api/sharing/call_inbox.h"
+#include "src/http_api/message/call_inbox.h"
+#include "src/http_api/message/message.h"
 
 namespace quorate::http_api {
 

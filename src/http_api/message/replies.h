@@ -6,7 +6,7 @@
 #include <string_view>
 
 #include "src/format/replies.h"
-#include "src/http_api/message.h"
+#include "src/http_api/message/message.h"
 
 namespace quorate::http_api {
 

@@ -1,4 +1,4 @@
-#include "src/http_api/call_timer.h"
+#include "src/http_api/sharing/call_timer.h"
 
 #include <chrono>
 

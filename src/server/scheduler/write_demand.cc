@@ -1,4 +1,4 @@
-#include "src/server/rpc/write_demand.h"
+#include "src/server/scheduler/write_demand.h"
 
 #include <algorithm>
 

@@ -7,8 +7,8 @@
 #include <optional>
 
 #include "raft/types.h"
-#include "src/server/rpc/overrun_share.h"
-#include "src/server/rpc/write_scheduler.h"
+#include "src/server/scheduler/overrun_share.h"
+#include "src/server/scheduler/write_scheduler.h"
 
 namespace quorate::server {
 

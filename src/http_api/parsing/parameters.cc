@@ -1,11 +1,11 @@
-#include "src/http_api/parameters.h"
+#include "src/http_api/parsing/parameters.h"
 
 #include <algorithm>
 #include <array>
 #include <set>
 
 #include "src/format/arguments.h"
-#include "src/http_api/message.h"
+#include "src/http_api/message/message.h"
 
 namespace quorate::http_api {
 namespace {

@@ -17,10 +17,10 @@
 #include <unordered_map>
 #include <vector>
 
-#include "src/server/rpc/heavy_senders.h"
-#include "src/server/rpc/write_demand.h"
-#include "src/server/rpc/write_lane.h"
-#include "src/server/rpc/write_sender.h"
+#include "src/server/scheduler/heavy_senders.h"
+#include "src/server/scheduler/write_demand.h"
+#include "src/server/scheduler/write_lane.h"
+#include "src/server/scheduler/write_sender.h"
 
 namespace quorate::server {
 

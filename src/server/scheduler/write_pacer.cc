@@ -1,4 +1,4 @@
-#include "src/server/rpc/write_pacer.h"
+#include "src/server/scheduler/write_pacer.h"
 
 #include <algorithm>
 

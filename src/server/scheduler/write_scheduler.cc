@@ -1,4 +1,4 @@
-#include "src/server/rpc/write_scheduler.h"
+#include "src/server/scheduler/write_scheduler.h"
 
 #include <algorithm>
 #include <utility>

@@ -1,4 +1,4 @@
-#include "src/server/rpc/heavy_senders.h"
+#include "src/server/scheduler/heavy_senders.h"
 
 #include <algorithm>
 #include <chrono>

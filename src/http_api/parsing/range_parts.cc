@@ -1,4 +1,4 @@
-#include "src/http_api/range_parts.h"
+#include "src/http_api/parsing/range_parts.h"
 
 #include <array>
 #include <optional>

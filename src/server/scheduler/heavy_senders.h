@@ -6,9 +6,9 @@
 #include <map>
 
 #include "raft/types.h"
-#include "src/server/rpc/overrun_share.h"
-#include "src/server/rpc/write_demand.h"
-#include "src/server/rpc/write_sender.h"
+#include "src/server/scheduler/overrun_share.h"
+#include "src/server/scheduler/write_demand.h"
+#include "src/server/scheduler/write_sender.h"
 
 namespace quorate::server {
 

@@ -1,4 +1,4 @@
-#include "src/http_api/json_body.h"
+#include "src/http_api/parsing/json_body.h"
 
 #include <algorithm>
 #include <limits>

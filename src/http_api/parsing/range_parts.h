@@ -6,7 +6,7 @@
 #pragma once
 
 #include "src/format/transaction.h"
-#include "src/http_api/json_body.h"
+#include "src/http_api/parsing/json_body.h"
 
 namespace quorate::http_api {
 

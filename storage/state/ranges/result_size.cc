@@ -1,4 +1,4 @@
-#include "storage/state/commands/result_size.h"
+#include "storage/state/ranges/result_size.h"
 
 #include <algorithm>
 

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "client/common/mutex.h"
-#include "src/http_api/sharing/waits.h"
+#include "src/http_api/message/waits.h"
 
 namespace quorate::http_api {
 

@@ -1,4 +1,4 @@
-#include "src/http_api/replies.h"
+#include "src/http_api/message/replies.h"
 
 #include <charconv>
 #include <utility>
