@@ -26,8 +26,9 @@ inline bool HoldsForAllCalls(const Error& error) {
     case ErrorCode::kFutureToken:
     // These are either stored too, or follow from the request itself.
     case ErrorCode::kInvalid:
-    case ErrorCode::kTooLarge:
       return true;
+    case ErrorCode::kTooLarge:
+      return error.cause != ErrorCause::kResultLimit;  // an earlier limit may have been higher
     // A cluster never loses a feature, but another connection may have other TLS settings.
     case ErrorCode::kUnsupported:
       return error.cause != ErrorCause::kTls;

@@ -175,8 +175,6 @@ Milestones RequestLog::MilestonesOf(const Request& request) const {
 }
 
 void RequestLog::Record(const Request& request, const wire::Error* error, std::size_t reply_bytes) {
-  // A gateway has asked for the size of a result, and will repeat the write. That is no failure.
-  if (error != nullptr && error->cause() == wire::CAUSE_RESULT_LIMIT) error = nullptr;
   const raft::Time now = BootTime();
   const raft::Duration took = now - request.received;
   const Operation& operation = *request.operation;
@@ -207,7 +205,8 @@ void RequestLog::Record(const Request& request, const wire::Error* error, std::s
   }
 
   const bool first = std::exchange(request.client->is_new, false);
-  const bool logged = slow || error != nullptr || deps_.log.debugging();
+  const bool failed = error != nullptr && error->cause() != wire::CAUSE_RESULT_LIMIT;
+  const bool logged = slow || failed || deps_.log.debugging();
   if (!logged && !first && now - last_other_ < kOthersSpacing) return;
   RequestRecord record{.at = std::chrono::system_clock::now(),
                        .request_id = request.request_id,
@@ -315,10 +314,11 @@ void RequestLog::Log(const RequestRecord& record, const std::string& user, raft:
   }
 }
 
-// A failed comparison is a normal result and may be frequent, so it is not notable.
+// A failed comparison and a result limit are normal and may be frequent, so they are not notable.
 void RequestLog::Retain(RequestRecord record, bool slow, bool first, raft::Time now) {
   const wire::Code code = record.error.code();
-  const bool notable = slow || (code != wire::OK && code != wire::COMPARE_FAILED);
+  const bool notable = slow || (code != wire::OK && code != wire::COMPARE_FAILED &&
+                                record.error.cause() != wire::CAUSE_RESULT_LIMIT);
   if (!notable && !first && now - last_other_ < kOthersSpacing) return;
   if (!notable && !first) last_other_ = now;
   std::deque<RequestRecord>& records = notable ? notable_ : first ? first_requests_ : others_;

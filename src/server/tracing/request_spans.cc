@@ -52,8 +52,8 @@ void AddReadSteps(const CompletedRequest& completed, std::uint64_t request_span,
 
 void SetError(const wire::Error& error, SpanBuilder& builder) {
   builder.SetAttribute("error.type", wire::Code_Name(error.code()));
-  // A failed comparison is a normal result, so the span is not marked as failed.
-  if (error.code() == wire::COMPARE_FAILED) return;
+  // A failed comparison and a result limit are normal, so the span is not marked as failed.
+  if (error.code() == wire::COMPARE_FAILED || error.cause() == wire::CAUSE_RESULT_LIMIT) return;
   otlp::Status& status = *builder.last().mutable_status();
   status.set_code(otlp::Status::ERROR);
   status.set_message(error.message());

@@ -20,10 +20,12 @@ class KeyedErrors : public ::testing::Test {
   }
 
   std::atomic<wire::Code> code_ = wire::DENIED;
+  std::atomic<wire::Cause> cause_ = wire::CAUSE_NONE;
   testing::FakeNode node_{{.id = 1, .feature_version = wire::kIdempotencyVersion},
                           [this](FakeSession& session, const FakeRequest& request) {
                             wire::ReplyHeader header;
                             header.mutable_error()->set_code(code_);
+                            header.mutable_error()->set_cause(cause_);
                             session.Reply(request, header);
                           }};
   Client client_{testing::At({node_.address()}).Timeout(60s)};
@@ -47,6 +49,13 @@ TEST_F(KeyedErrors, AStoredResultRulesOutAnEffect) {
     code_ = code;
     EXPECT_FALSE(PutError("key").maybe_applied()) << code;
   }
+}
+
+TEST_F(KeyedErrors, AResultLimitRulesNothingOut) {
+  code_ = wire::TOO_LARGE;
+  cause_ = wire::CAUSE_RESULT_LIMIT;
+  EXPECT_TRUE(PutError("key").maybe_applied());
+  EXPECT_FALSE(PutError("").maybe_applied());
 }
 
 TEST_F(KeyedErrors, ACallThatWasNeverSentRulesNothingOut) {
