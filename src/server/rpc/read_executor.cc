@@ -30,6 +30,8 @@ namespace {
 constexpr std::size_t kReservedBytesPerCost = 32 << 10;
 // A repeated read reserves this fraction more, because its result may have grown meanwhile.
 constexpr std::size_t kGrowthDivisor = 16;
+// A watch may find its page just as its hold ends. Its client waits about this much longer.
+constexpr raft::Duration kMinRepeatedWatchTime{1'000'000};
 // The limit on records that are prefetched in one pass, so that they stay in the CPU's cache.
 constexpr std::size_t kMaxPrefetches = 256;
 // Once a pass of the event loop has copied this much, its other gets take turns on the read worker.
@@ -274,6 +276,9 @@ void ReadExecutor::StartWaitingJobs() {
 // its freshness and its permissions again.
 bool ReadExecutor::ReserveDroppedResult(PendingRequest& pending) {
   pending.lookup->dropped_ = false;
+  if (Request& request = pending.request; request.type == wire::FrameType::kWatch) {
+    request.deadline = std::max(request.deadline, request.received + kMinRepeatedWatchTime);
+  }
   const std::size_t bytes = pending.lookup->result_bytes_;
   return deps_.replies.Reserve(pending, bytes + bytes / kGrowthDivisor,
                                [this](PendingRequest& granted) { ReadDisk(granted); });

@@ -28,8 +28,11 @@ bool GatewayHasRoom(const Client& client, std::size_t bytes) {
 bool IsSoleAdministrativeReply(const Request& request, std::size_t bytes) {
   const bool administrative = request.operation->kind == Operation::Kind::kOther ||
                               (request.uses_reserve && bytes <= ReplyMemory::kSmallBytes);
-  return administrative && ReplyBacklogOf(*request.client) == 0 &&
-         request.client->reserve->HasRoom(bytes);
+  const Client& client = *request.client;
+  const std::size_t free =
+      client.memory->pool().Available(memory::Port::kNative, memory::Pool::kGatewayShare);
+  return administrative && ReplyBacklogOf(client) == 0 && client.reserve->HasRoom(bytes) &&
+         (bytes <= memory::Account::kSmallConnectionBytes || bytes <= free);
 }
 
 void KeepForReply(PendingRequest& pending, memory::Charge charge, std::size_t bytes) {
@@ -52,7 +55,8 @@ bool ReplyMemory::Fits(const Request& request, std::size_t bytes) const {
   const Client& client = *request.client;
   const memory::Account& account = *client.memory;
   const bool small = bytes <= (account.is_gateway() ? kSmallGatewayBytes : kSmallBytes);
-  if (!small && account.has_waiters()) return false;
+  const bool queues = !small && request.operation->kind != Operation::Kind::kOther;
+  if (queues && account.has_waiters()) return false;
   // Large replies may have filled the limit, which must not stop the small ones.
   if (ReplyBacklogOf(client) > deps_.limits.max_output_bytes * (small ? 2 : 1)) return false;
   if (account.is_gateway()) return GatewayHasRoom(client, bytes);

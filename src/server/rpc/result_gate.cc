@@ -75,10 +75,9 @@ bool ResultGate::MustDrainRequests(const Client& client, std::size_t bytes) cons
          promised_bytes_ + bytes <= FreeInShare(client, memory::Pool::kGatewayShare);
 }
 
-// The scheduler offers a paused write again, so the end of the wait needs no action.
 bool ResultGate::Reserve(PendingRequest& pending, std::size_t bytes) {
   return pending.memory_wait == nullptr && pending.request.client->result_bounds == 0 &&
-         replies_.Reserve(pending, bytes, [](PendingRequest& /*granted*/) {});
+         replies_.Reserve(pending, bytes, [this](PendingRequest& /*granted*/) { on_room_(); });
 }
 
 }  // namespace quorate::server

@@ -7,6 +7,8 @@
 #pragma once
 
 #include <cstddef>
+#include <functional>
+#include <utility>
 
 #include "src/server/scheduler/write_scheduler.h"
 
@@ -19,8 +21,13 @@ struct PendingRequest;
 // For the event loop's thread. The arguments must outlive it.
 class ResultGate {
  public:
-  ResultGate(WriteScheduler& scheduler, ReplyMemory& replies, std::size_t& promised_bytes)
-      : scheduler_(scheduler), replies_(replies), promised_bytes_(promised_bytes) {}
+  // `on_room` is called when a paused write has got its reservation.
+  ResultGate(WriteScheduler& scheduler, ReplyMemory& replies, std::size_t& promised_bytes,
+             std::function<void()> on_room)
+      : scheduler_(scheduler),
+        replies_(replies),
+        promised_bytes_(promised_bytes),
+        on_room_(std::move(on_room)) {}
 
   // May lower the allowance and the budget. If it returns false, pause the write and ask again.
   bool Admit(PendingRequest& pending, WriteScheduler::Start& start);
@@ -35,6 +42,7 @@ class ResultGate {
   WriteScheduler& scheduler_;
   ReplyMemory& replies_;
   std::size_t& promised_bytes_;  // to all connections
+  std::function<void()> on_room_;
 };
 
 }  // namespace quorate::server

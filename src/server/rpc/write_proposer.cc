@@ -90,6 +90,12 @@ std::uint64_t MaxReservedFor(const memory::Account& account) {
   return account.pool().limit(memory::Port::kNative) / 2 / storage::kValueBytesPerUnit;
 }
 
+// The connection's next write may be paused until the result of this one is known.
+bool MayHoldBackOthers(const PendingRequest& pending) {
+  return pending.scheduled != nullptr && pending.scheduled->needs_room &&
+         pending.request.client->scheduled_writes > 1;
+}
+
 // Protobuf fields may come in any order.
 void AppendNumberField(std::string& command, int number, std::uint64_t value) {
   if (value != 0) storage::AppendVarints(command, wire::VarintTag(number), value);
@@ -104,7 +110,9 @@ void AppendUserField(std::string& command, std::string_view user) {
 }  // namespace
 
 WriteProposer::WriteProposer(const Deps& deps)
-    : deps_(deps), results_(scheduler_, deps.replies, deps.requests.promised_bytes()) {}
+    : deps_(deps),
+      results_(scheduler_, deps.replies, deps.requests.promised_bytes(), [this] { ResumeSoon(); }) {
+}
 
 bool WriteProposer::HasAllowances() const {
   return deps_.replica.core().configuration().feature_version >= raft::feature::kAllowances;
@@ -337,6 +345,7 @@ bool WriteProposer::OnAttempt(std::uint64_t ticket, const storage::Applied& appl
     return true;
   }
   PendingRequest* const pending = deps_.requests.Find(ticket);
+  if (pending != nullptr && MayHoldBackOthers(*pending)) ResumeSoon();
   const storage::Work& work = applied.work;
   const WriteUsage used = UsedBy(applied);
   deps_.metrics.write_rows += work.rows_read + work.rows_written;

@@ -69,6 +69,7 @@ class WriteProposer {
   void StartQueued(WriteScheduler::Start start, raft::Time now);
   bool HasRoomForResult(PendingRequest& pending, WriteScheduler::Start& start);
   void Pause(PendingRequest& pending);
+  void ResumeSoon() { next_poll_ = raft::Time(0); }
   void Drop(std::uint64_t ticket);
   bool Revalidate(PendingRequest& pending, raft::Time now);
   void Propose(PendingRequest& pending, const wire::Command& command, std::string_view encoded,

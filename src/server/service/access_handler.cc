@@ -5,6 +5,7 @@
 #include "src/node/replica.h"
 #include "src/server/auth/authorizer.h"
 #include "src/server/auth/password_authenticator.h"
+#include "src/server/rpc/reply_memory.h"
 #include "src/server/rpc/request_tracker.h"
 #include "src/server/rpc/responder.h"
 
@@ -62,6 +63,9 @@ void AccessHandler::Handle(const wire::Frame& frame, Request request) {
     reply.administers() ? AddAllUsersAndRoles(*access, reply)
                         : AddUserAndRoles(*access, user, reply);
     AddTokenKeys(*access, *request.client, reply);
+  }
+  if (!deps_.replies.HasRoom(request, reply.ByteSizeLong())) {
+    return deps_.responder.RejectForMemory(request);
   }
   deps_.responder.Send(request, deps_.responder.NewHeader(), reply);
 }

@@ -9,6 +9,7 @@ namespace quorate::server {
 
 class Authorizer;
 class Replica;
+class ReplyMemory;
 class RequestTracker;
 class Responder;
 
@@ -20,6 +21,7 @@ class AccessHandler {
     const Authorizer& authorizer;
     RequestTracker& requests;
     Responder& responder;
+    ReplyMemory& replies;
   };
   explicit AccessHandler(const Deps& deps) : deps_(deps) {}
 

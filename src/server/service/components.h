@@ -52,11 +52,11 @@ struct ServiceComponents {
         snapshot({deps.replica, authorizer, requests, responder, replies, reads}),
         status({requests, responder, deps.status}),
         sessions({deps.replica, authorizer, reads, directory}),
-        observe({requests, responder, sessions, deps.document, deps.document_names}),
+        observe({requests, responder, replies, sessions, deps.document, deps.document_names}),
         members({deps.replica, authorizer, deps.addresses, requests, responder, deps.status}),
         leader_transfer({deps.replica, requests, responder}),
         watch({deps.replica, authorizer, requests, responder, reads}),
-        access({deps.replica, authorizer, requests, responder}) {}
+        access({deps.replica, authorizer, requests, responder, replies}) {}
 
   RequestLog log;
   Responder responder;

@@ -3,6 +3,7 @@
 #include <spdlog/fmt/fmt.h>
 
 #include "src/server/protocol/errors.h"
+#include "src/server/rpc/reply_memory.h"
 #include "src/server/rpc/request_tracker.h"
 #include "src/server/rpc/responder.h"
 #include "src/server/service/session_handler.h"
@@ -16,6 +17,9 @@ void ObserveHandler::Handle(const wire::Frame& frame, Request request) {
   if (!ParseHeader(request, frame, header) || !deps_.requests.Admit(request, header)) return;
   if (query) return deps_.sessions.Handle(*std::move(query), std::move(request));
   if (const auto document = deps_.document(frame.body)) {
+    if (!deps_.replies.HasRoom(request, document->size())) {
+      return deps_.responder.RejectForMemory(request);
+    }
     return deps_.responder.Send(request, deps_.responder.NewHeader(), *document);
   }
   deps_.responder.Reject(

@@ -12,6 +12,7 @@
 
 namespace quorate::server {
 
+class ReplyMemory;
 class RequestTracker;
 class Responder;
 class SessionHandler;
@@ -22,6 +23,7 @@ class ObserveHandler {
   struct Deps {
     RequestTracker& requests;
     Responder& responder;
+    ReplyMemory& replies;
     SessionHandler& sessions;
     // Returns nullopt if there is no document with this name.
     std::function<std::optional<std::string>(std::string_view name)> document;
