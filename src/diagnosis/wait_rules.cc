@@ -1,4 +1,4 @@
-// The rule for calls that wait long in the HTTP or etcd port.
+// The rule for requests that wait long for memory, or for a turn in the HTTP or etcd port.
 #include <cmath>
 #include <string>
 
@@ -21,8 +21,7 @@ void FindLongWaits(const Histories& nodes, Findings& findings) {
     findings.push_back(
         {Kind::kLongWaits,
          NameOf(node) + ": " + std::to_string(std::lround(for_turn + for_memory)) +
-             " HTTP or etcd calls waited a second or more in the last 10 seconds, mostly in the "
-             "stage " +
+             " requests waited a second or more in the last 10 seconds, mostly in the stage " +
              (memory ? "`memory`" : "`gateway`"),
          std::string("run `quorate trace` to list them. ") +
              (memory ? "Look for clients that read large replies slowly, or raise --memory"

@@ -60,6 +60,7 @@ CountedCall::~CountedCall() {
 void CountedCall::ReportTo(http_api::CallInbox* inbox, std::string_view request_id) {
   const Waits& earlier = request().waits;
   timer_.Start(inbox, "etcd", request_id, started_ - earlier.queue - earlier.memory);
+  if (!counts_latency_) timer_.MarkOpenEnded();
 }
 
 void CountedCall::Abort(const Status& status) {

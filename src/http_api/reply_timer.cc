@@ -59,7 +59,7 @@ void ReplyTimer::OnReply(const HttpReply& reply) {
   const bool is_complete = reply.next_chunk == nullptr;
   if (is_complete) timer_.Stop(CallTimer::Clock::now());
   timer_.SetOutcome(*request_, OutcomeOfStatus(reply.status));
-  if (is_complete) timer_.Report();
+  is_complete ? timer_.Report() : timer_.MarkOpenEnded();
 }
 
 }  // namespace quorate::http_api

@@ -9,6 +9,7 @@ import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
+import simulated
 from cluster import wait_until
 from collector import Collector
 from etcd_client import GrpcError, b64
@@ -41,6 +42,7 @@ def waited(node, **labels):
     return sum(total(node, STAGE_SECONDS, stage=stage, **labels) for stage in ("gateway", "memory"))
 
 
+@unittest.skipUnless(simulated.ACTIVE, "durations can be compared only on virtual time")
 class FullLane(StagesTest):
     size = 2
 
@@ -122,6 +124,21 @@ class FullLane(StagesTest):
         self.assertAlmostEqual(total(self.leader, STAGE_SECONDS, operation="put", stage="global") - staged, seen, delta=TOLERANCE)
         self.check_call(self.put_http, 30_000, True)
         self.assertEqual(slow(), before)
+
+
+class Election(StagesTest):
+    size = 2
+
+    def test_a_call_is_slow_although_no_native_request_was(self):
+        node, client = self.cluster[1], self.grpc()
+        client.call("Put", key="k")
+        self.cluster[2].kill()
+        wait_until(lambda: not client.call("Status").leader, 30, self.cluster.logs)
+        call = client.start("Put", {"x-request-id": "held"}, key="k")
+        time.sleep(1.1)
+        self.cluster[2].start()
+        call.result()
+        self.assertIn(("held", "serve"), [(one["request_id"], one["because"]) for one in calls_at(node, "")])
 
 
 class SmallMemory(StagesTest):

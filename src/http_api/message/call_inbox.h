@@ -37,6 +37,7 @@ struct CallReport {
   Waits::Clock::time_point ended{};
   Waits waits{};
   Outcome outcome = Outcome::kAnswered;
+  bool is_open_ended = false;  // a lock or a stream, which lasts as long as clients make it
 };
 
 // Thread-safe. The reader polls, so a report costs no allocation and wakes no thread.

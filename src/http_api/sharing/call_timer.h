@@ -17,6 +17,7 @@ class CallTimer {
              Clock::time_point arrived);
   // `operation` is a literal. A call without one, such as a watch, is not reported.
   void SetSubject(std::string_view operation, std::string_view key);
+  void MarkOpenEnded() { report_.is_open_ended = true; }
   // Only the first call counts, so work that continues after the caller has left is not timed.
   void Stop(Clock::time_point now);
   // Copies what the report needs from the request. If the reply is streamed, Stop() comes later.

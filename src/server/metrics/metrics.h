@@ -66,7 +66,7 @@ struct Metrics {
   using StageTimes = std::array<LatencyHistogram, kStages>;
   std::vector<std::array<StageTimes, kOutcomes>> stages{Operations().size()};
   std::array<std::uint64_t, kStages> slow{};  // slow requests, by their longest stage
-  // Gateway calls that waited a second or more, by their longer wait.
+  // Requests that waited a second or more in a gateway or for memory, by their longer wait.
   std::array<std::uint64_t, kStages> long_waits{};
   SpanCounts spans{};
   // By consistency level: the ages stated in freshness certificates, and how reads were served.

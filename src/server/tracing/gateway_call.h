@@ -18,7 +18,7 @@ struct GatewayCall {
   GatewayCall(const http_api::CallReport& from, std::chrono::system_clock::time_point ended);
 
   raft::Duration waited() const { return took - stages[Stage::kServe]; }
-  // A call that is slow only while it is served is left to its native requests, which know the
+  // A call that is slow only while it is served is counted by its native requests, which know the
   // cause. The default threshold describes those, so only the waits are compared with it.
   bool IsSlow(raft::Duration threshold, bool is_default) const;
   // For the same reason, a failure counts only if the call spent most of its time waiting.

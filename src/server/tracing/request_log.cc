@@ -6,12 +6,14 @@
 #include <utility>
 
 #include "client/proto/wire.pb.h"
+#include "src/node/read/freshness.h"
 #include "src/node/replica.h"
 #include "src/server/metrics/metrics.h"
 #include "src/server/protocol/operations.h"
 #include "src/server/protocol/service_limits.h"
 #include "src/server/tracing/tracer.h"
 #include "src/server/util/clock.h"
+#include "storage/state/global/notice_board.h"
 
 namespace quorate::server {
 namespace {
@@ -25,7 +27,7 @@ constexpr std::uint32_t kLoadSampleInterval = 8;
 constexpr std::size_t kLargeRequestBytes = 32 << 10;  // request plus reply
 constexpr std::size_t kLongScanBytes = 2 << 20;       // read by the scan's earlier pages
 // `quorate doctor` reports such waits. A full queue that moves normally has much shorter ones.
-constexpr raft::Duration kLongGatewayWait = std::chrono::seconds(1);
+constexpr raft::Duration kLongWait = std::chrono::seconds(1);
 
 double InMillis(raft::Duration duration) {
   return static_cast<double>(duration.count()) / 1000;
@@ -111,9 +113,18 @@ void ObserveWaits(const GatewayCall& call, Metrics& metrics) {
   if (call.report.outcome == http_api::CallReport::Outcome::kTimedOut) outcome = Outcome::kTimedOut;
   if (call.report.outcome == http_api::CallReport::Outcome::kRejected) outcome = Outcome::kRejected;
   metrics.ObserveStages(*call.operation, outcome, waits);
-  if (call.waited() >= kLongGatewayWait) {
+  if (call.waited() >= kLongWait) {
     ++metrics.long_waits[static_cast<std::size_t>(waits.Longest())];
   }
+}
+
+// A gateway does not know which writes were global, so each is allowed their wait.
+bool WasServedSlowly(const GatewayCall& call, raft::Duration threshold, const Replica& replica) {
+  const bool answered = call.report.outcome == http_api::CallReport::Outcome::kAnswered;
+  if (!answered || call.report.is_open_ended || call.took < threshold) return false;
+  const storage::NoticeBoard* const board = replica.state().notices();
+  const auto global = board != nullptr && IsWrite(*call.operation) ? board->settings() : nullptr;
+  return global == nullptr || call.took >= threshold + global->wait + 2 * ClockError(global->wait);
 }
 
 bool IsRetryOf(const RequestRecord& later, const RequestRecord& earlier) {
@@ -198,6 +209,9 @@ void RequestLog::Record(const Request& request, const wire::Error* error, std::s
                                      : Outcome::kDone;
   deps_.metrics.ObserveStages(operation, outcome, stages);
   if (slow) ++deps_.metrics.slow[static_cast<std::size_t>(stages.Longest())];
+  if (stages[Stage::kMemory] >= kLongWait) {
+    ++deps_.metrics.long_waits[static_cast<std::size_t>(Stage::kMemory)];
+  }
   wire::TraceContext trace = request.trace;
   if (deps_.tracer != nullptr) {
     trace =
@@ -238,8 +252,10 @@ void RequestLog::RecordGatewayCall(GatewayCall call) {
   ObserveWaits(call, deps_.metrics);
   const auto& threshold = deps_.limits.slow_request;
   const SlowRequestDetector& detector = slow_detectors_[IndexOf(*call.operation)];
-  const bool slow = call.IsSlow(threshold.value_or(detector.DefaultThreshold()), !threshold);
-  if (slow) ++deps_.metrics.slow[static_cast<std::size_t>(call.stages.Longest())];
+  const bool waited = call.IsSlow(threshold.value_or(detector.DefaultThreshold()), !threshold);
+  if (waited) ++deps_.metrics.slow[static_cast<std::size_t>(call.stages.Longest())];
+  // A call that is slow for another reason is logged, but its native requests may have counted it.
+  const bool slow = waited || WasServedSlowly(call, threshold.value_or(kLongWait), deps_.replica);
   if (deps_.tracer != nullptr) call.trace = deps_.tracer->RecordGatewayCall(call, slow);
   if (!slow && !call.FailedWaiting()) return gateway_calls_.push_back(call);
   const raft::Time now = BootTime();

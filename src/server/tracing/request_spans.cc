@@ -25,8 +25,10 @@ void AddWriteSteps(const CompletedRequest& completed, std::uint64_t request_span
   const raft::Time received = completed.request.received;
   const raft::Time released = received + completed.stages[Stage::kGlobal];
   if (released > received) builder.Add("global", request_span, received, released);
+  const raft::Time queued = released + completed.stages[Stage::kMemory];
+  if (queued > released) builder.Add("memory", request_span, released, queued);
   if (!known(milestones.proposed)) return;
-  builder.Add("queue", request_span, released, milestones.proposed);
+  builder.Add("queue", request_span, queued, milestones.proposed);
   if (known(milestones.synced))
     builder.Add("log.sync", request_span, milestones.proposed, milestones.synced);
   if (!known(milestones.committed)) return;
@@ -44,6 +46,7 @@ void AddReadSteps(const CompletedRequest& completed, std::uint64_t request_span,
   };
   step("confirm", completed.stages[Stage::kConfirm]);
   step("wait for apply", completed.stages[Stage::kApply]);
+  step("memory", completed.stages[Stage::kMemory]);
   if (completed.error != nullptr) return;
   builder.Add("value", request_span, at, completed.now);
   const bool from_disk = completed.stages[Stage::kRead] > raft::Duration(0);
@@ -136,14 +139,15 @@ void SpanBuilder::SetAttribute(const char* key, std::uint64_t number) {
 }
 
 std::size_t CountSpans(const CompletedRequest& completed) {
+  const auto waited = [&](Stage stage) { return completed.stages[stage] > raft::Duration(0); };
+  std::size_t spans = 1U + waited(Stage::kMemory);
   if (completed.request.operation->kind == Operation::Kind::kRead) {
-    const auto waited = [&](Stage stage) { return completed.stages[stage] > raft::Duration(0); };
-    return 1U + waited(Stage::kConfirm) + waited(Stage::kApply) + (completed.error == nullptr);
+    return spans + waited(Stage::kConfirm) + waited(Stage::kApply) + (completed.error == nullptr);
   }
+  spans += waited(Stage::kGlobal);
   const auto known = [](raft::Time at) { return at != raft::Time(0); };
-  const std::size_t global = completed.stages[Stage::kGlobal] > raft::Duration(0) ? 1 : 0;
-  if (!known(completed.milestones.proposed)) return global + 1;
-  return global + 2 + known(completed.milestones.synced) +
+  if (!known(completed.milestones.proposed)) return spans;
+  return spans + 1 + known(completed.milestones.synced) +
          (known(completed.milestones.committed) ? 2 : 0);
 }
 

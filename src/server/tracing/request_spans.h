@@ -1,7 +1,7 @@
 // Turns a completed request into one span, with a child span for each step on this node:
 //
-//   server.put  global, queue, log.sync, replicate, apply
-//   server.get  confirm, wait for apply, value
+//   server.put  global, memory, queue, log.sync, replicate, apply
+//   server.get  confirm, wait for apply, memory, value
 //   gateway.get  gateway, memory
 //
 // A step has a span only if the request reached it. log.sync and replicate run in parallel.
