@@ -31,7 +31,7 @@ class ObserveStream final : public WaitingCall {
   }
   void OnCancelled() override {
     WaitingCall::OnCancelled();
-    memory_wait_.Cancel();
+    exchange()->permit.Cancel();
   }
 
  private:
@@ -107,13 +107,13 @@ class ObserveStream final : public WaitingCall {
     reserved_.Resize(0);
     if (ended()) return;
     const auto deadline = exchange()->call->deadline().value_or(Call::Clock::time_point::max());
-    memory_wait_ =
-        memory::Acquire(exchange()->node.loop, {reserved_.account(), bytes, deadline},
-                        [this, self = shared_from_this()](std::optional<memory::Charge> granted) {
-                          if (!granted) return exchange()->Fail(NoMemoryStatus());
-                          reserved_ = *std::move(granted);
-                          Continue();
-                        });
+    exchange()->permit.Acquire(
+        {reserved_.account(), bytes, deadline},
+        [this, self = shared_from_this()](std::optional<memory::Charge> granted) {
+          if (!granted) return exchange()->Fail(NoMemoryStatus());
+          reserved_ = *std::move(granted);
+          Continue();
+        });
   }
 
   void OnError(const Error& error) {
@@ -142,7 +142,6 @@ class ObserveStream final : public WaitingCall {
   std::pair<std::string, std::uint64_t> reported_;       // the key and revision that were sent last
   bool blocked_ = false;                                 // waits for OnWritable()
   memory::Charge reserved_{exchange()->call->memory()};  // for the messages of the next page
-  memory::Ticket memory_wait_;
 };
 
 }  // namespace

@@ -306,10 +306,12 @@ void Delivery::Starve(Watches::iterator watch, Needs needs) {
   if (unfinished_) ReleasePages();  // the other watches cannot send theirs before it
 }
 
-// Returns a starved watch that could send its events if it had the memory.
+// Returns the starved watch that needs least, of those that could send their events.
 std::optional<Delivery::Watches::iterator> Delivery::NextStarved() {
   if (starved_.empty() || !responder_.ready()) return std::nullopt;
-  const auto watch = unfinished_ ? unfinished_->watch : starved_.begin();
+  const auto bytes = [](const Watch& each) { return each.needs.value_or(Needs()).total(); };
+  const auto watch =
+      unfinished_ ? unfinished_->watch : std::ranges::min_element(starved_, {}, bytes);
   return watch->list == &starved_ ? std::optional(watch) : std::nullopt;
 }
 

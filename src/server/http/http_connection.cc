@@ -111,7 +111,9 @@ void HttpConnection::Sweep(Clock::time_point now) {
   if (is_writing()) {
     const std::uint64_t bytes =
         portability::ReadTcpCounters(stream_.socket().native_handle()).acknowledged_bytes;
-    if (std::exchange(acknowledged_bytes_, bytes) < bytes) OnOutputProgress(now);
+    if (pace_.OnBacklog(bytes, now)) OnOutputProgress(now);
+  } else {
+    pace_.OnNoBacklog();
   }
   if (deadline_ >= now) return;
   if (kind_ != Kind::kShort) ++load_.stalled_streams;
@@ -120,6 +122,7 @@ void HttpConnection::Sweep(Clock::time_point now) {
 
 void HttpConnection::CloseIfStalled(Clock::time_point now) {
   if (!stream_.socket().is_open() || now - waits_since_.value_or(now) < kHttpScarceTimeout) return;
+  if (is_writing() && !pace_.HasStalled(now)) return;
   if (kind_ != Kind::kShort) ++load_.stalled_streams;
   Close();
 }
@@ -327,7 +330,7 @@ void HttpConnection::WriteImmediately() {
 }
 
 void HttpConnection::Write() {
-  SetTimeout(kHttpTransferTimeout);
+  waits_since_ = Clock::now();
   const std::array<boost::asio::const_buffer, 3> parts = {
       boost::asio::buffer(head_),
       body_ != nullptr ? boost::asio::buffer(*body_) : boost::asio::const_buffer(),
@@ -344,7 +347,6 @@ void HttpConnection::Write() {
 
 void HttpConnection::OnOutputProgress(Clock::time_point now) {
   deadline_ = now + kHttpTransferTimeout;
-  waits_since_ = now;
   request_.usage->read_at = now;
 }
 

@@ -19,6 +19,7 @@
 #include "src/server/http/http_profile.h"
 #include "src/server/http/port_connection.h"
 #include "src/server/http/request_parser.h"
+#include "src/server/http/swept_pace.h"
 #include "src/server/protocol/scoped_count.h"
 
 namespace quorate::server {
@@ -111,7 +112,7 @@ class HttpConnection final : public PortConnection,
   Clock::time_point deadline_;  // when Sweep() closes the connection
   // While the connection waits for the rest of a request, or for the client to read.
   std::optional<Clock::time_point> waits_since_;
-  std::uint64_t acknowledged_bytes_ = 0;  // by the client, at the last sweep during a write
+  SweptPace pace_;
   bool may_be_http2_;
   const std::shared_ptr<memory::Account> account_;
   memory::Charge request_memory_;

@@ -45,7 +45,7 @@ inline constexpr std::chrono::seconds kHttpTransferTimeout{30};
 // How long a connection waits for the client to close, after its last reply.
 inline constexpr std::chrono::seconds kHttpLingerTimeout{2};
 // While memory or connections are scarce, a client counts as stalled if it has accepted no output,
-// or has not completed a request, for this long.
+// or has not completed a request, for this long. ReaderPace gives a steady reader more time.
 inline constexpr std::chrono::seconds kHttpScarceTimeout{2};
 
 }  // namespace quorate::server

@@ -39,7 +39,7 @@ void Http2Connection::Start() {
 // An idle connection has no timeout, since gRPC clients keep theirs. TCP detects a vanished client.
 void Http2Connection::Sweep(Clock::time_point now) {
   if (!stream_.socket().is_open()) return;
-  if (session_.has_unacknowledged_output()) ObserveAcknowledgements();
+  ObserveAcknowledgements(now);
   const bool stalled = write_wait_.Observe(!writable_, now) >= kHttpTransferTimeout;
   if (stalled) ++load_.stalled_streams;
   if (stalled || linger_wait_.Observe(lingering_, now) >= kHttpLingerTimeout ||
@@ -52,18 +52,17 @@ void Http2Connection::Sweep(Clock::time_point now) {
 }
 
 // A slow reader acknowledges output long before the socket becomes writable again.
-void Http2Connection::ObserveAcknowledgements() {
+void Http2Connection::ObserveAcknowledgements(Clock::time_point now) {
+  if (!session_.has_unacknowledged_output()) return pace_.OnNoBacklog();
   const SocketStats stats = ReadSocketStats(stream_.socket().native_handle());
-  const std::uint64_t before = session_.acknowledged_bytes();
   session_.Acknowledge(stats.unacknowledged_bytes + output_.size() - sent_bytes_);
-  if (session_.acknowledged_bytes() > before) write_wait_.Reset();
+  if (writable_ && stats.unsent_bytes == 0) return pace_.OnNoBacklog();
+  if (pace_.OnBacklog(stats.acknowledged_bytes, now)) write_wait_.Reset();
 }
 
 void Http2Connection::CloseIfStalled(Clock::time_point now) {
   if (!stream_.socket().is_open()) return;
-  if (write_wait_.Observe(!writable_, now) < kHttpScarceTimeout) {
-    return session_.ResetStalledStreams(now);
-  }
+  if (!pace_.HasStalled(now)) return session_.ResetStalledStreams(now);
   ++load_.stalled_streams;
   Close();
 }

@@ -9,6 +9,7 @@
 #include "client/tls/stream.h"
 #include "src/http_api/message/load.h"
 #include "src/server/http/port_connection.h"
+#include "src/server/http/swept_pace.h"
 #include "src/server/http2/handler.h"
 #include "src/server/http2/session.h"
 #include "src/server/http2/stopwatch.h"
@@ -39,7 +40,7 @@ class Http2Connection final : public PortConnection,
   void Wake() override;
 
   void Turn();
-  void ObserveAcknowledgements();
+  void ObserveAcknowledgements(Clock::time_point now);
   void ChargeBuffers();
   // Both return false if the connection has broken.
   bool Read();
@@ -62,6 +63,7 @@ class Http2Connection final : public PortConnection,
   std::size_t sent_bytes_ = 0;  // of `output_`
   ScopedCount unsent_;          // in HttpLoad::body_bytes
   ConditionStopwatch write_wait_;
+  SweptPace pace_;
   ConditionStopwatch linger_wait_;
 
   Http2Session session_;

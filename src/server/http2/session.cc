@@ -164,8 +164,7 @@ bool Http2Session::Produce(std::string& output, std::size_t limit) {
 void Http2Session::Acknowledge(std::uint64_t unacknowledged) {
   const std::uint64_t before = acknowledged_bytes_;
   acknowledged_bytes_ = context_.produced_bytes - std::min(context_.produced_bytes, unacknowledged);
-  if (acknowledged_bytes_ <= before) return;
-  for (const auto& [id, stream] : streams_) stream->OnAcknowledged(before);
+  for (const auto& [id, stream] : streams_) stream->ExcuseIfInTransit(before);
 }
 
 bool Http2Session::Sweep(Http2Stream::TimePoint now) {

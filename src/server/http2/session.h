@@ -43,7 +43,6 @@ class Http2Session {
   // Records that the client has acknowledged all produced output except the last `unacknowledged`
   // bytes. Call it before Sweep().
   void Acknowledge(std::uint64_t unacknowledged);
-  std::uint64_t acknowledged_bytes() const { return acknowledged_bytes_; }
   bool has_unacknowledged_output() const { return acknowledged_bytes_ < context_.produced_bytes; }
   // Enforces timeouts. Call it about once a second.
   bool Sweep(Http2Stream::TimePoint now);

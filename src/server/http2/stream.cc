@@ -80,7 +80,7 @@ void Http2Stream::Run() {
 
 // A stream with an open window waits for its turn behind all earlier data. A closed window is the
 // client's fault only after the stream's own data has arrived. Other frames are no progress.
-void Http2Stream::OnAcknowledged(std::uint64_t from) {
+void Http2Stream::ExcuseIfInTransit(std::uint64_t from) {
   if (closed_ || !has_output()) return;
   const bool is_open = nghttp2_session_get_stream_remote_window_size(context_.session, id_) > 0;
   if (from < (is_open ? context_.data_end : data_end_)) output_wait_.Reset();

@@ -88,8 +88,9 @@ class Http2Stream : public std::enable_shared_from_this<Http2Stream> {
   // Schedules the stream if it has been waiting for room for output, and now has some.
   void ScheduleIfWritable();
 
-  // The client has acknowledged output of the connection beyond the position `from`.
-  void OnAcknowledged(std::uint64_t from);
+  // The connection's output beyond the position `from` has been in transit since the last sweep. A
+  // stream that waited for it has not stalled, although its connection may have.
+  void ExcuseIfInTransit(std::uint64_t from);
 
   void Run();
   virtual void Sweep(TimePoint now);

@@ -7,6 +7,7 @@
 
 #include "src/server/http/reply_format.h"
 #include "src/server/http/request_parser.h"
+#include "src/server/http/swept_pace.h"
 
 namespace quorate::server::http_protocol_test {
 namespace {
@@ -81,6 +82,25 @@ TEST_F(HttpParsing, OnlyHttp11GetsAnInterimReply) {
   EXPECT_TRUE(parser_.expects_continue());
   ASSERT_EQ(Feed("PUT /k HTTP/1.0\r\nExpect: 100-continue\r\nContent-Length: 1\r\n\r\n"), 1U);
   EXPECT_FALSE(parser_.expects_continue());
+}
+
+// Returns the number of sweeps, up to 100, that a reader survives while memory is scarce.
+std::uint64_t SweepsUntilStall(std::uint64_t bytes_per_second, std::uint64_t step) {
+  SweptPace pace;
+  SweptPace::TimePoint now(std::chrono::hours(1));
+  std::uint64_t sweeps = 0;
+  for (; sweeps < 100; ++sweeps, now += std::chrono::seconds(1)) {
+    pace.OnBacklog((sweeps + 2) * bytes_per_second / step * step, now);
+    if (pace.HasStalled(now)) break;
+  }
+  return sweeps;
+}
+
+TEST(HttpReaders, StallOnlyIfTheyStopOrTrickle) {
+  EXPECT_EQ(SweepsUntilStall(0, 1), 2U);
+  EXPECT_EQ(SweepsUntilStall(1'000, 1), 2U);
+  EXPECT_EQ(SweepsUntilStall(20'000, 1), 100U);
+  EXPECT_EQ(SweepsUntilStall(20'000, 64 << 10), 100U);
 }
 
 TEST(HttpReplyFormat, RepliesHaveADate) {
