@@ -140,7 +140,7 @@ class ThreeNodes(Programs):
 
     def test_idempotency_keys_and_tests_of_programs(self):
         self.quorate("put idempotent 1 --idempotency-key compat")
-        self.quorate("put idempotent 1 --idempotency-key compat --node 9 --json", 8, says='"earlier_call_unknown":true')
+        self.quorate("put idempotent 1 --idempotency-key compat --node 9 --json", 6, says='"earlier_call_unknown":true')
         self.quorate("test --seeds 1..2 --faults stale,lost-reply,lost-request,late,pause,delayed-watch,broken-watch "
                      "--setup true --timeout 1m -- true", 4, says="INCONCLUSIVE")
         self.quorate("test --replay stale:1.2 -- false", 3)

@@ -3,7 +3,8 @@
 namespace quorate::tools {
 
 ExitCode ToExitCode(const Error& error) {
-  if (error.maybe_applied()) return kExitUnknown;
+  // A final error of a keyed write keeps its code, because scripts retry after kExitUnknown.
+  if (error.error_class == ErrorClass::kUnknown) return kExitUnknown;
   switch (error.code) {
     case ErrorCode::kNotLeader:
     case ErrorCode::kNoLeader:

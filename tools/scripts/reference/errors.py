@@ -107,8 +107,8 @@ The class says whether a write may have taken effect. Decide about a retry by th
 Any error of a write has the class `unknown` if an attempt of the same call may have been executed. It then has HTTP status
 504 and exit code 8. The [guide to writes](../concepts/writes-and-sessions.md) explains how sessions make retries safe.
 
-A rejected write with an [idempotency key](semantics.md#idempotency-keys) keeps its HTTP status, but has `maybe_applied` set and
-exit code 8, because an earlier call may have been executed. Its class is `unknown` if a retry can help, and otherwise `final`.
+A rejected write with an [idempotency key](semantics.md#idempotency-keys) keeps its HTTP status, but has `maybe_applied` set,
+because an earlier call may have been executed. The class `not_executed` becomes `unknown`, with exit code 8, and `final` stays.
 
 ## Error codes
 
