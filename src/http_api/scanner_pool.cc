@@ -88,6 +88,7 @@ void ScannerPool::Release(std::unique_ptr<Scanner> scanner) {
   long_scans_.erase(scanner.get());
   scanner->evict = nullptr;
   if (!waiting_.empty()) ServeAt({});
+  // An idle scanner saves the next scan a handshake, but keeps a connection and its memory.
   constexpr std::size_t kMaxIdle = 32;
   const bool has_room = idle_.empty() || (idle_.size() < kMaxIdle && memory_.HasSpareRoom());
   if (scanner->MayAbandonScan() && has_room) {

@@ -52,20 +52,20 @@ bool Account::IsModest(std::size_t bytes) const {
 }
 
 std::size_t Account::modest_limit() const {
-  return std::min(kMaxModestBytes, pool_->limit(port_) / 12);
+  return std::min(kMaxModestBytes, pool_->limit(port_) / kModestDivisor);
 }
 
 bool Account::MustShrink() const {
   if (held_ == 0 || !pool_->IsScarce(port_)) return false;
   if (!IsSmall(0)) return !IsBelowThreshold(AvailableAboveSmall());
   // Hundreds of small holders can fill the pool too.
-  return held_ > kTinyBytes && pool_->Available(port_) < pool_->limit(port_) / 16;
+  return held_ > kTinyBytes && pool_->Available(port_) < pool_->limit(port_) / kLastReserveDivisor;
 }
 
 bool Account::MustNotStall(std::size_t bytes) const {
   if (!pool_->IsScarce(port_)) return false;
   const std::size_t free = pool_->Available(port_, Pool::kLargeShare);
-  return MustShrink() || bytes > std::max(kSmallConnectionBytes, free / 8);
+  return MustShrink() || bytes > std::max(kSmallConnectionBytes, free / kStalledDivisor);
 }
 
 bool Account::HasTooManyConnections() const {

@@ -26,7 +26,8 @@ inline constexpr std::string_view kUnknownUser = "?";
 // The memory of one connection. An account and its charges belong to one thread.
 class Account {
  public:
-  // A holder of at most this much may use the whole pool.
+  // A holder of at most this much may use the whole pool. Higher limits would protect larger
+  // requests from overload, but fewer holders could then exhaust the pool.
   static constexpr std::size_t kSmallConnectionBytes = 128 << 10;
   static constexpr std::size_t kSmallUserBytes = 1 << 20;
   // A modest holder has at most this much, and at most a twelfth of the pool. Its user has at most
@@ -35,7 +36,8 @@ class Account {
   // A connection without a user counts as modest this long after it opened, was last denied memory,
   // or last asked for more than a modest amount.
   static constexpr std::chrono::seconds kProbation{1};
-  // The multiples of the free memory that one holder may have.
+  // The multiples of the free memory that one holder may have. A lone connection thus leaves a
+  // third to others, and a lone user a quarter.
   static constexpr std::size_t kConnectionFactor = 2;
   static constexpr std::size_t kUserFactor = 3;
 
@@ -101,6 +103,15 @@ class Account {
   static constexpr std::size_t kTinyBytes = 16 << 10;  // a holder of this much never has to shrink
   // A large reservation leaves this fraction of the pool free: 200 requests in the smallest pool.
   static constexpr std::size_t kHeadroomDivisor = 32;
+  // A modest holder has at most this fraction of the pool, so that it fits into the eighth between
+  // Pool::kLargeShare and Pool::kModestShare.
+  static constexpr std::size_t kModestDivisor = 12;
+  // Small holders must shrink once less than this fraction of the pool is free. That is the part
+  // above Pool::kGatewayShare, which only they can fill.
+  static constexpr std::size_t kLastReserveDivisor = 16;
+  // In a scarce pool, a stalled transfer may keep this fraction of the free memory. Evicting a
+  // smaller one would gain little.
+  static constexpr std::size_t kStalledDivisor = 8;
   // The shared counters change in steps, because atomic operations are slow.
   static constexpr std::size_t kStepBytes = 2 << 10;
 

@@ -24,7 +24,8 @@ class Pool {
  public:
   using Counter = std::atomic<std::size_t>;
 
-  // The sixteenths of the pool that each kind of holder (account.h) may fill.
+  // The sixteenths of the pool that each kind of holder (account.h) may fill. Each step is a
+  // reserve that the kinds before it cannot exhaust.
   static constexpr std::size_t kLargeShare = 12;  // with a user, kModestShare applies
   static constexpr std::size_t kModestShare = 14;
   static constexpr std::size_t kGatewayShare = 15;

@@ -35,13 +35,14 @@ class Precedence {
       lapses_at_ = now + kPatience;
     }
     const bool holds = now < lapses_at_;
-    // At most a quarter of the pool stays idle for one waiter.
-    pool_->SetAwaited(port_, holds ? std::min(bytes, pool_->limit(port_) / 4) : 0);
+    pool_->SetAwaited(port_, holds ? std::min(bytes, pool_->limit(port_) / kMaxIdleDivisor) : 0);
     return holds ? lapses_at_ : Clock::time_point::max();
   }
 
  private:
   static constexpr std::size_t kProgressBytes = 64 << 10;  // more than small requests fluctuate
+  // At most this fraction of the pool stays idle for one waiter, so that others keep running.
+  static constexpr std::size_t kMaxIdleDivisor = 4;
 
   const std::shared_ptr<Pool> pool_;
   const Port port_;

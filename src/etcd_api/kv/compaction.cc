@@ -9,6 +9,7 @@
 namespace quorate::etcd_api::kv {
 namespace {
 
+// Each poll costs a request, and a physical compaction is answered up to this much late.
 constexpr std::chrono::milliseconds kRemovalPollInterval{20};
 
 void ReplyToCompact(const Exchange& exchange, std::uint64_t index) {

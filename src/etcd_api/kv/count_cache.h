@@ -17,6 +17,7 @@ namespace quorate::etcd_api::kv {
 // It is shared by all users. A count is used only after the user has read a page of its range.
 class CountCache {
  public:
+  // Several thousand counts with ordinary keys. A forgotten range is only counted again.
   static constexpr std::size_t kMaxBytes = std::size_t{2} << 20;
 
   // The keys from `first` to the end of a range.

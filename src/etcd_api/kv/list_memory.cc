@@ -60,7 +60,12 @@ bool ListMemory::OthersLeaveRoom(std::size_t bytes) const {
   const std::size_t own = &total == &TotalFor(charge_.bytes()) ? charge_.bytes() : 0;
   const memory::Account& account = *charge_.account();
   const bool modest = account.IsModest(bytes - std::min(bytes, charge_.bytes()));
-  const bool fits = total - own < account.pool().limit(account.port()) / (modest ? 2 : 4);
+  // The fractions of the pool that other lists may hold. Lists leave room for other replies, and
+  // large holders leave room for the lists of modest ones.
+  constexpr std::size_t kModestListsDivisor = 2;
+  constexpr std::size_t kLargeListsDivisor = 4;
+  const bool fits = total - own < account.pool().limit(account.port()) /
+                                      (modest ? kModestListsDivisor : kLargeListsDivisor);
   if (!fits && !modest) account.StartProbation();
   return fits;
 }

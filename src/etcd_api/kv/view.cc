@@ -17,6 +17,7 @@ namespace {
 // A node runs fewer pages at once if they may be long. It shortens pages that are too long.
 constexpr std::uint64_t kFirstPageItems = 500;
 constexpr std::uint64_t kLaterPageItems = 100'000;
+// Bounds the counts that one list adds to the cache for its later pages.
 constexpr std::size_t kMaxCheckpoints = 1'024;
 // A follower normally applies an entry about when the leader's reply arrives.
 constexpr std::chrono::milliseconds kMaxWaitForEntry{100};

@@ -26,8 +26,11 @@ namespace quorate::etcd_api::kv {
 // Each queue keeps a user below the 16 scans that a connection may run. Two large pages at once
 // keep the node's read thread busy.
 struct PageQueues {
-  const std::shared_ptr<PageQueue> first = std::make_shared<PageQueue>(7);
-  const std::shared_ptr<PageQueue> later = std::make_shared<PageQueue>(2);
+  static constexpr std::size_t kFirstPagesAtOnce = 7;
+  static constexpr std::size_t kLaterPagesAtOnce = 2;
+
+  const std::shared_ptr<PageQueue> first = std::make_shared<PageQueue>(kFirstPagesAtOnce);
+  const std::shared_ptr<PageQueue> later = std::make_shared<PageQueue>(kLaterPagesAtOnce);
 };
 
 // What all calls share.

@@ -15,6 +15,7 @@ namespace quorate::etcd_api::watch {
 // Their steps therefore run in short turns, between which all other handlers run.
 class CatchUpQueue : public std::enable_shared_from_this<CatchUpQueue> {
  public:
+  // The port's other calls wait for a turn. Longer turns would let watches catch up sooner.
   static constexpr std::chrono::milliseconds kTurn{3};
 
   // Runs `step` later, after all earlier steps, unless the queue is destroyed first.

@@ -8,6 +8,7 @@
 namespace quorate::http_api {
 namespace {
 
+// The precision of the waiting calls' deadlines. One tick is cheaper than a timer for each call.
 constexpr std::chrono::milliseconds kQueueTickInterval{250};
 // Other handlers run after calls of this weight have started.
 constexpr std::size_t kWeightPerHandler = 1 << 20;

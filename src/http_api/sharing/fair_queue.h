@@ -110,6 +110,7 @@ class FairQueue : public std::enable_shared_from_this<FairQueue> {
     std::string user{};             // under which it counts in `ready_by_user_`
   };
 
+  // Bounds the memory for the sizes of earlier replies. A forgotten read only loses its priority.
   static constexpr std::size_t kRememberedSubjects = 1'024;
 
   Flow& FlowOf(const Sender& sender);

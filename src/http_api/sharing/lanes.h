@@ -31,9 +31,10 @@ enum class Lane : std::uint8_t {
   kUrgent,   // keep-alives, health checks and administration, which are not queued
 };
 
-// A request above this weight belongs to Lane::kBulk.
+// Weights are in bytes. A heavier request belongs to Lane::kBulk, because small calls would wait
+// behind it on a shared connection.
 inline constexpr std::size_t kMaxSmallWeight = 64 << 10;
-// The weight of one read of a range.
+// The weight of one read of a range, whose size is unknown. A connection can run 32 at once.
 inline constexpr std::size_t kScanWeight = 128 << 10;
 // While a request is in flight, the port holds about this many copies of it: parsed, encoded and in
 // the output buffer.
@@ -86,6 +87,8 @@ class Lanes {
   // commit, and to 768 other calls.
   static constexpr std::size_t kMinWriteWeight = 4 << 10;
   static constexpr std::size_t kMinWeight = 16 << 10;
+  // As much as a FairQueue starts in one handler, so other handlers run between conversions.
+  static constexpr std::size_t kConversionWeight = 1 << 20;
   // Lists take long, and already take turns for each page, so they have no total.
   static constexpr std::array<FairQueue::Limits, 8> kLimits = {{
       {kLaneBytes, kConnectionWriteBytes, kMinWriteWeight, kWriteReserveBytes},  // kSmall
@@ -95,7 +98,7 @@ class Lanes {
       {kLaneBytes, kConnectionWriteBytes, kMinWeight},                           // kBulk
       {kLaneBytes, kConnectionBytes, kScanWeight},                               // kScan
       {SIZE_MAX, kConnectionBytes, kScanWeight},                                 // kList
-      {1, 1, 1 << 20},  // kConvert: one at a time
+      {1, 1, kConversionWeight},  // kConvert: one at a time
   }};
 
   static Lane LaneFor(const Sender& sender, const CallPlan& plan);

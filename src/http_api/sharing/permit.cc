@@ -16,9 +16,11 @@ constexpr std::size_t kBacklogBytes = 256 << 10;
 // It is a 32nd of what is free in the pool's first quarter. Beyond that, and until memory is
 // scarce, it is still enough for a thousand writes with small results.
 std::size_t SpareBytes(const memory::Pool& pool, memory::Port port) {
+  constexpr std::size_t kIdlePoolDivisor = 32;
+  constexpr std::size_t kBusyPoolDivisor = 1'024;
   if (pool.awaited() > 0) return 0;
-  return std::max(pool.Available(port, /*sixteenths=*/4) / 32,
-                  pool.Available(port, /*sixteenths=*/10) / 1'024);
+  return std::max(pool.Available(port, /*sixteenths=*/4) / kIdlePoolDivisor,
+                  pool.Available(port, /*sixteenths=*/10) / kBusyPoolDivisor);
 }
 
 }  // namespace
@@ -72,10 +74,12 @@ void Permit::ReserveSpareMemory() {
   memory_.Resize(std::max(memory_.bytes(), spare));
 }
 
-// The worst case is rare, and more than a quarter of a small pool may never be free.
 std::size_t Permit::MemoryForResult(std::size_t bytes) const {
   const memory::Account& account = *request_.account;
-  return std::min(bytes * plan_.expansion, account.pool().limit(account.port()) / 4);
+  // The worst case is rare, and more than this fraction of a small pool may never be free.
+  constexpr std::size_t kMaxResultDivisor = 4;
+  return std::min(bytes * plan_.expansion,
+                  account.pool().limit(account.port()) / kMaxResultDivisor);
 }
 
 // NOLINTBEGIN(misc-no-recursion): the handlers run later

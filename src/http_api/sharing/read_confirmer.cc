@@ -8,7 +8,10 @@ namespace {
 
 // Two round trips between distant regions fit. A node that lags delays a read by this much.
 constexpr std::chrono::milliseconds kConfirmationTimeout{700};
+// A read needs this much of its time afterwards, in case the confirmation fails.
 constexpr std::chrono::milliseconds kMinTimeAfterConfirmation{150};
+// A lagging node would otherwise add the timeout to every read. A longer pause delays the return to
+// shared confirmations.
 constexpr std::chrono::seconds kPauseAfterFailedConfirmation{2};
 
 }  // namespace

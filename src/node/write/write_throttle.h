@@ -21,6 +21,7 @@ namespace quorate::server {
 class WriteThrottle {
  public:
   static constexpr std::uint64_t kUnlimited = std::numeric_limits<std::uint64_t>::max();
+  // 2 s, the default timeout of a request. Most callers have given up by then.
   static constexpr raft::Duration kMaxWait{2'000'000};
 
   // The bytes that may enter the log now. `pressure` is storage::EngineLoad::write_pressure, and
@@ -28,7 +29,8 @@ class WriteThrottle {
   static std::uint64_t Budget(double pressure, std::uint64_t backlog_bytes) {
     if (pressure <= 0) return kUnlimited;
     const double slack = (1 - pressure) * (1 - pressure);  // the applier's rate falls likewise
-    const auto limit = std::max(kMinBacklog, static_cast<std::uint64_t>(kMaxBacklog * slack));
+    const auto limit =
+        std::max(kMinBacklogBytes, static_cast<std::uint64_t>(kMaxBacklogBytes * slack));
     return limit - std::min(limit, backlog_bytes);
   }
 
@@ -58,8 +60,10 @@ class WriteThrottle {
   }
 
  private:
-  static constexpr std::uint64_t kMinBacklog = 8 << 10;
-  static constexpr double kMaxBacklog = 4 << 20;
+  // The unapplied log at full pressure, and as pressure begins. A longer backlog keeps the applier
+  // busy, but keep-alives and strong reads wait behind it.
+  static constexpr std::uint64_t kMinBacklogBytes = 8 << 10;
+  static constexpr double kMaxBacklogBytes = 4 << 20;
 
   struct Waiting {
     Proposal proposal;

@@ -11,6 +11,8 @@ namespace {
 // A healthy client also has unread replies for a moment. A renewal that has long waited for the
 // cluster must not be lost in that moment. Rounds of expiry are normally 250 ms apart.
 constexpr int kExcusedRounds = 2;
+// Deferred writes wait at this fraction of the output limit, which leaves room for their results.
+constexpr std::size_t kDeferredOutputDivisor = 4;
 
 // The senders whose queued writes cannot proceed, because a client does not read.
 class StalledSenders {
@@ -44,7 +46,8 @@ bool IsStalledByClient(const PendingRequest& pending, const ServiceLimits& limit
 // wait sooner, because their results may be large. That of a keep-alive is always short.
 bool WaitsForReader(const PendingRequest& pending, const ServiceLimits& limits) {
   const Connection* const connection = pending.request.client->connection.get();
-  const std::size_t limit = limits.pause_output_bytes / (pending.scheduled->deferred ? 4 : 1);
+  const std::size_t limit =
+      limits.pause_output_bytes / (pending.scheduled->deferred ? kDeferredOutputDivisor : 1);
   return !pending.scheduled->keep_alive && connection != nullptr &&
          connection->queued_bytes() > limit;
 }

@@ -16,6 +16,8 @@ namespace {
 
 // A longer notice is widened to one range for each prefix, which bounds its work on every member.
 constexpr std::size_t kMaxSpans = 16;
+// Strong reads of a notice's keys are slower until it closes, so a failed closing is soon repeated.
+// The pause keeps a leader that rejects writes from spinning.
 constexpr raft::Duration kClosingRetry = std::chrono::milliseconds(100);
 
 storage::Spans WidenWithinPrefixes(const storage::Spans& spans, const KeySet& global) {

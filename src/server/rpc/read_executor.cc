@@ -26,7 +26,8 @@
 namespace quorate::server {
 namespace {
 
-// The memory that is reserved for each unit of Lookup::DiskCost().
+// The memory that is reserved for each unit of Lookup::DiskCost(). More would admit fewer reads at
+// once, and less would repeat more of them.
 constexpr std::size_t kReservedBytesPerCost = 32 << 10;
 // A repeated read reserves this fraction more, because its result may have grown meanwhile.
 constexpr std::size_t kGrowthDivisor = 16;
@@ -324,6 +325,7 @@ void ReadExecutor::StartJob(PendingRequest& pending) {
         scheduler_.OnFinished(source, cost, lookup->work);
         ChargeQuota(*client, paid, *lookup);
         if (source.kind == ReadScheduler::Kind::kKey) {
+          // The estimate falls by an eighth per get, so it outlasts a few small values.
           client->record_bytes = std::max(lookup->result_bytes_, client->record_bytes / 8 * 7);
         }
         OnReadDisk(ticket, *lookup);

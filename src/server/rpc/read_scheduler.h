@@ -22,7 +22,8 @@ struct ReadWork : storage::Work {
 // For the event loop's thread. Costs are in units of single-key lookups.
 class ReadScheduler {
  public:
-  // No job starts while the running ones have this estimated cost.
+  // No job starts while the running ones have this estimated cost. More would save hand-overs to
+  // the worker, but a new get waits behind all of it.
   static constexpr std::size_t kMaxRunningCost = 256;
   // Abandoned jobs count, so that expired deadlines admit no more work.
   static constexpr std::size_t kMaxWaiting = 65'536;
@@ -47,7 +48,9 @@ class ReadScheduler {
   void OnFinished(const Source& source, std::size_t estimate, const ReadWork& work);
 
  private:
+  // A kind's turn can fill the worker once, so gets run in batches between pages.
   static constexpr std::int64_t kCostPerKindTurn = 256;
+  // The turns of users and connections are shorter, so that several share each batch.
   static constexpr std::int64_t kCostPerTurn = 16;
   using ByCaller = FairQueue<ReadTurn::Caller, Fifo<std::uint64_t>, kCostPerTurn>;
   using ByOwner = FairQueue<ReadTurn::Owner, ByCaller, kCostPerTurn>;

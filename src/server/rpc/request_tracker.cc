@@ -17,6 +17,7 @@
 namespace quorate::server {
 namespace {
 
+// Enough for a W3C traceparent, which has 55 bytes.
 constexpr std::size_t kMaxTraceBytes = 64;
 // While the node has this many requests, each connection may have only a few.
 constexpr std::size_t kManyWaiting = 1 << 20;

@@ -69,6 +69,7 @@ Replica::WriteKind KindOf(const wire::Command& command, const storage::HistorySt
 
 // The writes of one connection stay in order, except for keep-alives and those of a gateway.
 WriteScheduler::Sender SenderOfWrite(const Request& request, const wire::Command& command) {
+  // A prime, so that IDs with a common stride still spread over all senders.
   constexpr std::uint64_t kMaxDeclaredCallers = 61;
   const Client& client = *request.client;
   WriteScheduler::Sender sender{

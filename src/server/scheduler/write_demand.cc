@@ -11,6 +11,7 @@
 namespace quorate::server {
 namespace {
 
+// Costs are in the unit of allowances. Every entry pays this, so a window also bounds their number.
 constexpr std::uint64_t kEntryCost = 8;
 // A first allowance covers 16 KiB, the keys that the command names, and about ten in each range.
 constexpr std::uint64_t kBaseAllowance = 128;
@@ -165,12 +166,13 @@ bool MayReturnValues(const wire::Command& command) {
          std::ranges::any_of(command.transaction().otherwise(), returns);
 }
 
-// The CPU time counts with a margin, because caches and machines differ.
 WriteUsage UsedBy(const storage::Applied& applied) {
+  // The CPU time counts with a margin, because caches and machines differ.
+  constexpr std::uint64_t kCpuMicrosPerUnit = 4;
   const std::uint64_t counted = storage::kRecordPrice * applied.work.rows_read +
                                 applied.work.bytes_read / storage::kValueBytesPerUnit;
   return {.read = counted,
-          .total = std::max(counted + applied.skipped_rows, applied.cpu_us / 4),
+          .total = std::max(counted + applied.skipped_rows, applied.cpu_us / kCpuMicrosPerUnit),
           .spent = applied.spent,
           .rewritten = applied.rewritten,
           .elapsed = raft::Duration(applied.elapsed_us)};

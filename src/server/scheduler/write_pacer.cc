@@ -5,11 +5,18 @@
 namespace quorate::server {
 namespace {
 
+// A closed window reopens fully in this time. A shorter time restores throughput sooner, but also
+// rebuilds the backlog sooner.
 constexpr std::chrono::duration<double> kTimeToWiden{3};
+// After one write of this size, large writes could fill the next memtable before the flush ends. A
+// lower value would pause them for flushes that block nothing.
 constexpr std::uint64_t kLongFlushBytes = 32 << 20;
 // Large writes then get a turn. It starts narrow, because the followers' flushes may end later.
 constexpr raft::Duration kTurnAfterLongFlush = std::chrono::milliseconds(500);
-constexpr double kWidthAfterLongFlush = 0.2;
+constexpr double kWidthAfterLongFlush = 0.2;  // of the full window
+// The rest after a bulk write, as a multiple of its duration. Other writes then have two thirds of
+// the applier's time.
+constexpr int kBulkRestFactor = 2;
 
 }  // namespace
 
@@ -17,7 +24,7 @@ void WritePacer::OnApplied(WriteScheduler::Expense expense, raft::Duration elaps
                            std::uint64_t written_bytes) {
   if (written_bytes >= kLongFlushBytes) long_flush_until_ = now + kMaxFlushWait;
   if (expense == WriteScheduler::Expense::kBulk) {
-    bulk_from_ = now + std::min(kMaxRest, 2 * elapsed);
+    bulk_from_ = now + std::min(kMaxRest, kBulkRestFactor * elapsed);
     overruns_.RestUntil(now + std::min(kMaxRest / 2, elapsed));
     flush_seen_at_ = raft::Time::max();
   } else if (expense == WriteScheduler::Expense::kOverrun) {

@@ -15,6 +15,7 @@ namespace quorate::server {
 class WritePacer {
  public:
   static constexpr raft::Duration kMaxRest = OverrunShare::kMaxRest;
+  // Flushes may follow each other without a gap, and must not starve the writes that wait for them.
   static constexpr raft::Duration kMaxFlushWait = std::chrono::seconds(3);
   // Committed entries should wait no longer for the applier. A longer backlog adds no throughput.
   static constexpr raft::Duration kTargetBacklog = std::chrono::milliseconds(40);

@@ -6,27 +6,40 @@
 namespace quorate::server {
 namespace {
 
+// About 4 ms of work. Small writes are not paced, so a higher limit would speed up medium writes,
+// and delay the cheap ones in their lane.
 constexpr std::uint64_t kMaxSmallCost = 4'000;
+// About 0.2 s of work, and one user's part of kLargeWindow. A more expensive write runs alone.
 constexpr std::uint64_t kMaxLargeCost = 192'000;
 
 // The writes behind a deferred one are often like it. Without a surcharge, they would exceed their
-// allowances one by one, a round trip apart.
+// allowances one by one, a round trip apart. At half of kMaxSmallCost, cheap writes stay small.
 constexpr std::uint64_t kFirstSurcharge = 2'000;
+// Each deferral multiplies the demand and the surcharge by this. Faster growth saves passes through
+// the log, and reserves more that is never used.
+constexpr std::uint64_t kGrowthPerDeferral = 8;
+// A repeat also gets this multiple of its last allowance, which a bonus or a surcharge may have
+// raised far above the demand.
+constexpr std::uint64_t kMinAllowanceGrowth = 3;
+// Reservations are this multiple of a measured cost, because similar writes vary in cost.
+constexpr std::uint64_t kCostMargin = 2;
+// A write takes this fraction of the unused bonus, so that some remains for the next writes.
+constexpr std::uint64_t kBonusDivisor = 4;
 
 std::uint64_t RaisedSurcharge(std::uint64_t surcharge) {
-  return std::clamp(8 * surcharge, kFirstSurcharge, kMaxLargeCost);
+  return std::clamp(kGrowthPerDeferral * surcharge, kFirstSurcharge, kMaxLargeCost);
 }
 
 // Each window of cheap writes divides a large surcharge by about nine. A small one fades slowly.
 std::uint64_t LoweredSurcharge(std::uint64_t surcharge) {
-  constexpr std::uint64_t kScale = 24'000;
+  constexpr std::uint64_t kScale = kMaxLargeCost / kGrowthPerDeferral;
   if (surcharge > kFirstSurcharge) return surcharge * kScale / (surcharge + kScale);
   return surcharge - std::min<std::uint64_t>(surcharge, 1);
 }
 
 // The margin ignores the noise in measured CPU time.
 bool FarExceeds(std::uint64_t used, std::uint64_t paid) {
-  return used > 2 * paid + kMaxSmallCost;
+  return used > kCostMargin * paid + kMaxSmallCost;
 }
 
 }  // namespace
@@ -117,7 +130,7 @@ void WriteScheduler::UpdateSurcharge(const Running& ended, const WriteUsage& use
   const std::uint64_t paid =
       std::max(ended.charge.cost + ended.bonus, used.spent > 0 ? used.read : 0);
   const std::uint64_t needed =
-      2 * used.total - std::min(2 * used.total, ended.write.demand.allowance);
+      kCostMargin * used.total - std::min(kCostMargin * used.total, ended.write.demand.allowance);
   queue.surcharge = std::clamp(needed, LoweredSurcharge(queue.surcharge),
                                FarExceeds(used.total, paid) ? kMaxLargeCost : queue.surcharge);
 }
@@ -158,7 +171,8 @@ bool WriteScheduler::Defer(Ticket ticket, bool exceeded, WriteUsage used) {
     // The attempt may have read far more than its own allowance. Twice that covers a value which
     // is compared and then replaced.
     const std::uint64_t measured = carry_over_ ? demand.allowance + 2 * used.read : 0;
-    demand.allowance = std::max({8 * demand.allowance, 3 * ended->allowance, measured});
+    demand.allowance = std::max(
+        {kGrowthPerDeferral * demand.allowance, kMinAllowanceGrowth * ended->allowance, measured});
     queue.surcharge = RaisedSurcharge(queue.surcharge);
   }
   Queue& next = QueueOf(queue.key->first, ended->write);
@@ -216,7 +230,7 @@ WriteScheduler::Charge WriteScheduler::ChargeIn(const Queue& queue, const Write&
   const Charge charge = ChargeOf(write, queue.surcharge);
   if (!queue.heavy || charge.lane != kSmall) return charge;
   return {queue.average_cost.IsMostlyRewriting() ? kOverrun : kLarge,
-          std::clamp(2 * queue.average_cost.value(), charge.cost, kMaxLargeCost)};
+          std::clamp(kCostMargin * queue.average_cost.value(), charge.cost, kMaxLargeCost)};
 }
 
 WriteScheduler::Queue& WriteScheduler::QueueOf(const Sender& sender, const Write& write) {
@@ -255,7 +269,7 @@ WriteScheduler::Start WriteScheduler::Run(Queue& queue, const Write& write) {
 void WriteScheduler::GiveAllowance(Running& running) {
   const std::uint64_t demanded = running.write.demand.allowance;
   if (demanded == 0 && !carry_over_) return;
-  running.bonus = demanded == 0 ? 0 : spare_ / 4;
+  running.bonus = demanded == 0 ? 0 : spare_ / kBonusDivisor;
   spare_ -= running.bonus;
   running.allowance = running.charge.cost - running.write.demand.fixed + running.bonus;
   running.queue->reserved += running.allowance;

@@ -24,7 +24,8 @@
 
 namespace quorate::server {
 
-// For the event loop's thread.
+// For the event loop's thread. Costs, windows and surcharges are in the unit of allowances, which
+// is about a microsecond of the applier's work.
 class WriteScheduler {
  public:
   using Ticket = std::uint64_t;
@@ -82,7 +83,15 @@ class WriteScheduler {
   std::size_t queued() const { return queued_; }
 
  private:
+  // A window is the cost that a lane may have in the log. A wider one admits more writes per round
+  // trip, and lets more work queue ahead of other writes. One user's part of this window is exactly
+  // the cost of the largest write that is not bulk.
   static constexpr std::uint64_t kLargeWindow = 288'000;
+  // Small writes reserve far more than most of them use, so their window is wider. It admits a few
+  // thousand of them per round trip.
+  static constexpr std::uint64_t kSmallWindow = 600'000;
+  // The sum of all bonuses, which is work that the log may hold beyond the windows.
+  static constexpr std::uint64_t kTotalBonus = 160'000;
 
   enum LaneId : std::uint8_t { kRenewal, kSmall, kLarge, kOverrun, kBulk, kLaneCount };
   struct Write {
@@ -139,14 +148,15 @@ class WriteScheduler {
   // Lets the queue's first write wait for its turn, or removes a queue that is no longer needed.
   void Update(Queue& queue);
 
-  std::array<Lane, kLaneCount> lanes_{Lane(600'000), Lane(600'000), Lane(kLargeWindow),
+  // In the order of LaneId. A window of 0 admits one write at a time.
+  std::array<Lane, kLaneCount> lanes_{Lane(kSmallWindow), Lane(kSmallWindow), Lane(kLargeWindow),
                                       Lane(kLargeWindow), Lane(0)};
   OpenLanes open_;
   bool carry_over_ = false;
   HeavySenders heavy_senders_;
   bool draining_ = false;  // the next bulk write waits for the large writes that have started
   // Each allowance gets a part of what is left here, so light loads are rarely deferred.
-  std::uint64_t spare_ = 160'000;
+  std::uint64_t spare_ = kTotalBonus;
   std::map<QueueKey, Queue> queues_;
   std::map<std::string, User> users_;
   std::unordered_map<Ticket, Running> running_;

@@ -13,6 +13,8 @@ constexpr int kRestFactor = 4;
 constexpr raft::Duration kSavedRest{500'000};
 // All users' events wait during a pause, so one slow reply must not cause a long one.
 constexpr raft::Duration kMaxWatchPause{80'000};
+// Replies to newly arrived requests may take this much of each window. More would let watchers
+// catch up sooner, and delay the loop's reads and writes.
 constexpr raft::Duration kWindow{10'000};
 constexpr raft::Duration kDirectPerWindow{4'000};
 
