@@ -150,7 +150,7 @@ SECTIONS = {
         Limit("Body size", WIRE, "kMaxClientFrameBytes", size, "Status 413"),
         Limit("ETags in `If-Match` or `If-None-Match`", "src/http_api/parsing/preconditions.h", "kMaxETags", count, "Status 400"),
         Limit("Concurrent range reads of several pages, per user", "src/http_api/scanner_pool.h", "kMaxLongScans", count,
-              "A stalled one ends, or status 429"),
+              "A stalled one ends. Otherwise further ones wait, and then get status 429"),
         Limit("Requests that wait for `/cluster`", "src/server/http/overview_feed.h", "kMaxWaitingViewers", count, "Status 503"),
         Limit("Time between two requests", HTTP, "kHttpIdleTimeout", seconds, CLOSES),
         Limit("Time to send a request body, or to accept more of a reply", HTTP, "kHttpTransferTimeout", seconds, CLOSES),
