@@ -10,6 +10,7 @@ void PageQueue::Read(Page page) {
   if (lane.scanner == nullptr) lane.scanner = user->scanners->Acquire();
   const auto [pages, is_new] = lane.waiting.try_emplace(page.exchange->call->request().usage.get());
   if (is_new) lane.turns.push_back(pages->first);
+  if (lane.running >= running_per_user_) page.waits_since = Call::Clock::now();
   pages->second.push_back(std::move(page));
   StartWaiting(user);
 }
@@ -32,6 +33,8 @@ void PageQueue::StartWaiting(const http_api::UserClient* user) {
   while (lane.running < running_per_user_ && !lane.turns.empty()) {
     Page page = TakeNext(lane);
     if (page.exchange->call->ended()) continue;
+    if (page.waits_since)
+      page.exchange->call->request().waits.queue += Call::Clock::now() - *page.waits_since;
     ++lane.running;
     lane.scanner->client.AsyncScan(page.range, page.options,
                                    [self = shared_from_this(), exchange = page.exchange,

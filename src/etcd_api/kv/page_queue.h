@@ -7,6 +7,7 @@
 #include <deque>
 #include <map>
 #include <memory>
+#include <optional>
 
 #include "quorate/handler.h"
 #include "quorate/read.h"
@@ -21,6 +22,7 @@ class PageQueue : public std::enable_shared_from_this<PageQueue> {
     Range range;
     ScanOptions options;     // the timeout starts when the page's turn comes
     Handler<ScanPage> done;  // not called if the call has ended by then
+    std::optional<Call::Clock::time_point> waits_since{};  // set by the queue
   };
 
   explicit PageQueue(std::size_t running_per_user) : running_per_user_(running_per_user) {}

@@ -140,7 +140,8 @@ void Execution::StartOver() {
 void Execution::AwaitMemory(std::size_t bytes) {
   const bool may_grow = query_.read.keys.last.has_value() || view_->operations > 1;
   memory::Need need = view_->memory.NeedToRestart(bytes, may_grow);
-  need.deadline = exchange_.WaitDeadline();
+  // Only the caller gives up on the results of an executed write.
+  need.deadline = view_->changed_keys ? Call::Clock::time_point::max() : exchange_.WaitDeadline();
   exchange_.permit.Acquire(
       std::move(need), [this, self = shared_from_this()](std::optional<memory::Charge> charge) {
         if (charge) {
