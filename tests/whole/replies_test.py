@@ -33,6 +33,14 @@ class Replies(SimulationTest):
                 self.assertLessEqual(seen["resident"], load.SMALLEST_MEMORY)
                 self.assertEqual(seen["left"], {})
 
+    def test_a_steady_reader_may_take_longer_than_the_transfer_timeout(self):
+        cells = tuple((transport, load.GET) for transport in load.TRANSPORTS)
+        crowd = load.Crowd(cells, connections=len(cells), depth=1, seconds=45)
+        source = Path(__file__).with_name("slow_readers.py").read_text()
+        source += f"load.TOTAL_BYTES, DEADLINE = {len(cells) * 1_000_000}, 100\nmain([{tuple(crowd)}])"
+        calls = json.loads(self.script(source, CONDITIONS))["calls"]
+        self.assertEqual({call["who"]: call["error"] for call in calls}, dict.fromkeys(load.TRANSPORTS, ""))
+
 
 if __name__ == "__main__":
     unittest.main()
