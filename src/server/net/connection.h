@@ -108,6 +108,8 @@ class Connection : public std::enable_shared_from_this<Connection> {
   void ObserveReader(raft::Time now);
   // Whether the other side has stopped reading a backlog, or is slow to complete a large frame.
   bool HasStalled(raft::Time now) const;
+  // Allows the reader the longest pause from now on.
+  void GrantFullCredit(raft::Time now) { reader_.GrantFullCredit(now); }
   // Who is at the other end.
   const tls::Stream& stream() const { return stream_; }
   SocketStats Stats() { return ReadSocketStats(stream_.socket().native_handle()); }

@@ -33,6 +33,8 @@ class ReaderPace {
     return true;
   }
 
+  void GrantFullCredit(raft::Time now) { stalls_at_ = now + kMaxCredit; }
+
   bool HasStalled(raft::Time now) const { return delivered_ && now > stalls_at_; }
 
  private:

@@ -41,7 +41,7 @@ bool ResultGate::Admit(PendingRequest& pending, WriteScheduler::Start& start) {
   const std::size_t bytes = ResultBoundOf(start);
   if (pending.reply.charge.bytes() < bytes) {
     if (MayPromise(client, bytes) || MustDrainRequests(client, bytes)) {
-      pending.scheduled->promise = ScopedCount(promised_bytes_, bytes);
+      Promise(pending, bytes);
     } else if (!Reserve(pending, bytes)) {
       return false;
     }
@@ -55,6 +55,16 @@ void ResultGate::Release(PendingRequest& pending) {
   pending.reply = {};
   pending.scheduled->promise = {};
   pending.scheduled->result_bound = {};
+}
+
+// A deferred write has shown that it reads much. Its bound is charged, or reservations would take
+// the same room again.
+void ResultGate::Promise(PendingRequest& pending, std::size_t bytes) {
+  if (pending.scheduled->deferred && bytes > memory::Account::kSmallConnectionBytes) {
+    pending.reply.charge = memory::Charge(pending.request.client->memory, bytes);
+  } else {
+    pending.scheduled->promise = ScopedCount(promised_bytes_, bytes);
+  }
 }
 
 // A large promise leaves the room that a waiting reservation needs, and so overtakes none.

@@ -35,6 +35,7 @@ class ResultGate {
   static void Release(PendingRequest& pending);
 
  private:
+  void Promise(PendingRequest& pending, std::size_t bytes);
   bool MayPromise(const Client& client, std::size_t bytes) const;
   bool MustDrainRequests(const Client& client, std::size_t bytes) const;
   bool Reserve(PendingRequest& pending, std::size_t bytes);

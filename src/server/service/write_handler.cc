@@ -262,6 +262,10 @@ void WriteHandler::Reply(const PendingRequest& pending, const storage::Applied& 
       applied.outcome == storage::Outcome::kDone || applied.outcome == storage::Outcome::kNotFound;
   if (applied.repeated) ++deps_.metrics.deduplicated_writes;
   if (done && CloseIfRepliesUnread(request, applied)) return;
+  // A slow reader may acknowledge nothing for its first seconds, and cannot ask for a result again.
+  if (applied.result.size() > kShortResultBytes && request.client->connection != nullptr) {
+    request.client->connection->GrantFullCredit(BootTime());
+  }
   const raft::Raft& core = deps_.replica.core();
   // success_header_ is not cleared, which would free its certificate. Each reply sets the same
   // fields.
