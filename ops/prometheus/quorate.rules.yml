@@ -235,8 +235,7 @@ groups:
             unless
               0.99 * sum by (job) (rate(quorate_request_duration_seconds_count{level="commit"}[5m]))
                 - sum by (job) (rate(quorate_request_duration_seconds_bucket{level="commit", le="0.1024"}[5m]))
-              < (sum by (job) (rate(quorate_request_stage_seconds_count{stage="global"}[5m]))
-                - sum by (job) (rate(quorate_request_stage_seconds_bucket{stage="global", le="0.0512"}[5m])) > 0)
+              < (sum by (job) (rate(quorate_long_global_waits_total[5m])) > 0)
         for: 5m
         labels: {severity: warning}
         annotations:

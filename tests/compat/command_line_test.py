@@ -492,6 +492,7 @@ class ThreeNodes(Programs):
     def test_stages(self):
         """The first four were added in release 0.17.0."""
         page = self.cluster.leader().http("/metrics", timeout=30)[1]
+        self.assertIn("\nquorate_long_global_waits_total ", page)
         for stage in "gateway memory serve global queue sync quorum confirm apply read reply".split():
             self.assertIn(f'quorate_slow_requests_total{{because="{stage}"}}', page)
 

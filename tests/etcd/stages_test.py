@@ -20,7 +20,7 @@ from support import OK
 STAGE_SECONDS = "quorate_request_stage_seconds_sum"
 GLOBAL_WAIT = 1
 VALUE = "v" * 1_000_000
-CALLS = 36  # of that size fill a lane, where global writes keep their places
+CALLS = 16  # of that size overfill a lane, but not the gateway's connection to the leader
 TOLERANCE = 0.2  # seconds, for the transfer of a request
 
 
@@ -88,17 +88,19 @@ class FullLane(StagesTest):
     def check_port(self, put):
         def staged():
             return sum(total(node, STAGE_SECONDS, operation="put") for node in self.cluster)
-        before = staged()
+        before, waited_before = staged(), waited(self.follower)
         with ThreadPoolExecutor(CALLS) as pool:
             started = [pool.submit(self.check_call, put, 30_000, True) for _ in range(CALLS)]
-            time.sleep(GLOBAL_WAIT / 4)
-            _, expired = late = self.check_call(put, 400, False)
+            time.sleep(GLOBAL_WAIT / 10)
+            _, expired = late = self.check_call(put, 200, False)
             calls = [late, *(one.result() for one in started)]
         self.assertAlmostEqual((staged() - before) / sum(seen for seen, _ in calls), 1, delta=0.1)
+        waits = [us for _, record in calls for stage, us in record["stages_us"].items() if stage != "serve"]
+        self.assertAlmostEqual(waited(self.follower) - waited_before, sum(waits) / 1e6, places=4)
         self.assertEqual([one["because"] for one in self.records(expired["request_id"])], ["gateway"])
 
         _, slowest = max(calls, key=lambda call: call[0])
-        self.assertGreater(slowest["stages_us"]["gateway"], 1e6)
+        self.assertGreater(slowest["stages_us"]["gateway"], 400_000)
         self.assertRegex(self.expect(OK, "trace", slowest["request_id"]).decode(), r"whole call(.|\n)*\n  gateway ")
         self.assertEqual(waited(self.leader), 0)
         wait_until(lambda: {"gateway.put", "gateway", "server.put", "global"} <= {
@@ -112,7 +114,6 @@ class FullLane(StagesTest):
 
     def test_grpc(self):
         self.check_port(self.put_grpc)
-        self.assertIn("`gateway`", wait_until(lambda: self.findings().get("LONG WAITS"), 10, self.findings))
 
     def test_the_planned_wait_of_a_global_write_does_not_make_it_slow(self):
         def slow():
@@ -124,6 +125,7 @@ class FullLane(StagesTest):
         self.assertAlmostEqual(total(self.leader, STAGE_SECONDS, operation="put", stage="global") - staged, seen, delta=TOLERANCE)
         self.check_call(self.put_http, 30_000, True)
         self.assertEqual(slow(), before)
+        self.assertGreaterEqual(total(self.leader, "quorate_long_global_waits_total"), 2)
 
 
 class Election(StagesTest):
@@ -154,6 +156,7 @@ class SmallMemory(StagesTest):
         self.assertTrue(0.8 * whole < waited(node, operation="get") <= whole, (waited(node), whole))
         self.assertGreater(total(node, STAGE_SECONDS, stage="memory"), 1)
         self.assertRegex(self.cluster.logs(), r"slow request.*get-\d+.*because=(memory|gateway)")
+        self.assertIn("`memory`", wait_until(lambda: self.findings().get("LONG WAITS"), 10, self.findings))
 
 
 if __name__ == "__main__":

@@ -137,15 +137,13 @@ tests:
       - {series: 'quorate_request_duration_seconds_bucket{job="planned", level="commit", le="0.4096"}', values: '0+1500x160'}
       - {series: 'quorate_request_duration_seconds_bucket{job="planned", level="commit", le="+Inf"}', values: '0+1500x160'}
       - {series: 'quorate_request_duration_seconds_count{job="planned", level="commit"}', values: '0+1500x160'}
-      - {series: 'quorate_request_stage_seconds_count{job="planned", stage="global"}', values: '0x80 0+1500x80'}
-      - {series: 'quorate_request_stage_seconds_bucket{job="planned", stage="global", le="0.0512"}', values: '0x160'}
+      - {series: 'quorate_long_global_waits_total{job="planned"}', values: '0x80 0+1500x80'}
       - {series: 'quorate_request_duration_seconds_bucket{job="q", level="commit", le="0.0064"}', values: '0+1500x80 120000x80'}
       - {series: 'quorate_request_duration_seconds_bucket{job="q", level="commit", le="0.1024"}', values: '0+1500x80 120000x80'}
       - {series: 'quorate_request_duration_seconds_bucket{job="q", level="commit", le="0.4096"}', values: '0+1500x160'}
       - {series: 'quorate_request_duration_seconds_bucket{job="q", level="commit", le="+Inf"}', values: '0+1500x160'}
       - {series: 'quorate_request_duration_seconds_count{job="q", level="commit"}', values: '0+1500x160'}
-      - {series: 'quorate_request_stage_seconds_count{job="q", stage="global"}', values: '0x80 0+150x80'}
-      - {series: 'quorate_request_stage_seconds_bucket{job="q", stage="global", le="0.0512"}', values: '0x160'}
+      - {series: 'quorate_long_global_waits_total{job="q"}', values: '0x80 0+150x80'}
     promql_expr_test:
       - expr: count by (job) (ALERTS{alertname="QuorateSlowWrites"})
         eval_time: 32m

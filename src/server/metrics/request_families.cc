@@ -9,12 +9,24 @@ namespace {
 // Whether the alerts or the dashboard use the series, which must then exist from the start.
 bool IsMonitoredStage(std::string_view operation, Outcome outcome, Stage stage) {
   if (outcome == Outcome::kRejected) return false;
-  if (stage == Stage::kGlobal) return operation == "put";
-  if (stage < Stage::kGlobal) return false;  // most requests never wait in a gateway
+  if (stage < Stage::kQueue) return false;  // most requests skip these
   const bool write_only =
       stage == Stage::kQueue || stage == Stage::kSync || stage == Stage::kQuorum;
   const bool read_only = stage == Stage::kConfirm || stage == Stage::kRead;
   return (operation == "put" && !read_only) || (operation == "get" && !write_only);
+}
+
+std::uint64_t CountLongGlobalWaits(const Metrics& metrics) {
+  constexpr std::uint64_t kLongUs = 51'200;  // half of the latency that QuorateSlowWrites needs
+  std::uint64_t count = 0;
+  for (const auto& outcomes : metrics.stages) {
+    const LatencyHistogram& waits = outcomes[static_cast<std::size_t>(Outcome::kDone)]
+                                            [static_cast<std::size_t>(Stage::kGlobal)];
+    for (std::size_t bucket = 0; bucket < waits.counts.size(); ++bucket) {
+      if (LatencyHistogram::UpperBound(bucket) > kLongUs) count += waits.counts[bucket];
+    }
+  }
+  return count;
 }
 
 // Few clusters have global prefixes, so their histograms exist only once they are used.
@@ -110,6 +122,10 @@ void AddStages(Families& all, const Metrics& metrics) {
     AddCounter(slow, static_cast<double>(metrics.slow[stage]),
                {{"because", ToString(static_cast<Stage>(stage))}});
   }
+  Counter(all, "quorate_long_global_waits_total",
+          "Writes that spent over 51 ms in the stage global, which the alert for slow writes "
+          "leaves out",
+          AsDouble(CountLongGlobalWaits(metrics)));
 }
 
 void AddSpans(Families& all, const Metrics& metrics) {

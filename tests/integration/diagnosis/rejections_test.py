@@ -56,7 +56,7 @@ class Rejections(unittest.TestCase):
         self.assertEqual({(labels["outcome"], labels["stage"]): value for name, labels, value in samples
                           if name == stages and labels["operation"] == "put"},
                          {(outcome, stage): 0 for outcome in ("done", "late")
-                          for stage in ("global", "queue", "sync", "quorum", "apply", "reply")})
+                          for stage in ("queue", "sync", "quorum", "apply", "reply")})
         self.assertLess(len(samples), 2500)
         self.assertEqual(missing_series([(stages, {"operation": ["scan"]})], samples), [(stages, "operation", "scan")])
 
