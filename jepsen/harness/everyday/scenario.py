@@ -161,7 +161,7 @@ class Scenario:
 
         A global write's delay counts thrice too, because the largest range is deleted in up to three steps.
         So does the time in which a crowd reads its replies."""
-        transfer = (self.burst_bytes + self.largest_value) / self.capacity + (self.crowd.seconds if self.crowd else 0)
+        transfer = (self.burst_bytes + self.largest_value) / self.capacity + (self.crowd.transfer_seconds if self.crowd else 0)
         return DEFAULT_DEADLINE + math.ceil(3 * (transfer + self.write_latency + self.global_delay))
 
     @property

@@ -32,7 +32,7 @@ class Crowd(NamedTuple):
     cells: tuple[Cell, ...]  # The connections take these in turn.
     connections: int
     depth: int
-    seconds: float           # that a connection needs to read its replies
+    seconds: float           # that a connection needs to read its values
     compacts: bool = False   # The history is compacted meanwhile.
     keyed: bool = False      # Writes have idempotency keys, so they may be declined at the limit on stored results.
     name: str = "calls"      # separates the keys of several crowds
@@ -45,6 +45,11 @@ class Crowd(NamedTuple):
     def bytes_per_second(self) -> float:
         """Of each connection."""
         return TOTAL_BYTES / self.connections / self.seconds
+
+    @property
+    def transfer_seconds(self) -> float:
+        """Of the slowest connection. Base64 lengthens the values of etcd's JSON API by a third."""
+        return self.seconds * (4 / 3 if any(transport in (JSON, JSON2) for transport, _ in self.cells) else 1)
 
     @property
     def prefix(self) -> str:
