@@ -12,9 +12,28 @@
 namespace quorate::server {
 namespace {
 
+// The limit on a connection's backlog once a quarter of the pool is in use. The kernel's buffer
+// keeps the link busy, and a slow reader would take long to give a deeper backlog back.
+constexpr std::size_t kShortBacklogBytes = 256 << 10;
+
 // The replies that the client has not read, and those for which memory is reserved.
 std::size_t ReplyBacklogOf(const Client& client) {
   return client.reserved_reply_bytes + (client.connection ? client.connection->queued_bytes() : 0);
+}
+
+bool IsSmallReply(const Client& client, std::size_t bytes) {
+  return bytes <= (client.memory->is_gateway() ? kSmallGatewayBytes : ReplyMemory::kSmallBytes);
+}
+
+bool BacklogAllows(const Client& client, std::size_t bytes, std::size_t limit) {
+  const std::size_t backlog = ReplyBacklogOf(client);
+  // Large replies may have filled the limit, which must not stop the small ones.
+  if (IsSmallReply(client, bytes)) return backlog <= 2 * limit;
+  const memory::Pool& pool = client.memory->pool();
+  const bool ample =
+      pool.Available(memory::Port::kNative) > pool.limit(memory::Port::kNative) / 4 * 3;
+  return backlog <= limit &&
+         (backlog <= kShortBacklogBytes || ample || client.memory->is_gateway());
 }
 
 // A gateway reserves memory before it asks, perhaps all that its user may have, and frees it only
@@ -54,11 +73,10 @@ bool ReplyMemory::FitsAfterFlush(const Request& request, std::size_t bytes) cons
 bool ReplyMemory::Fits(const Request& request, std::size_t bytes) const {
   const Client& client = *request.client;
   const memory::Account& account = *client.memory;
-  const bool small = bytes <= (account.is_gateway() ? kSmallGatewayBytes : kSmallBytes);
+  const bool small = IsSmallReply(client, bytes);
   const bool queues = !small && request.operation->kind != Operation::Kind::kOther;
   if (queues && account.has_waiters()) return false;
-  // Large replies may have filled the limit, which must not stop the small ones.
-  if (ReplyBacklogOf(client) > deps_.limits.max_output_bytes * (small ? 2 : 1)) return false;
+  if (!BacklogAllows(client, bytes, deps_.limits.max_output_bytes)) return false;
   if (account.is_gateway()) return GatewayHasRoom(client, bytes);
   return (small ? account.HasRoom(bytes) : memory::Charge(client.memory).TryReserve(bytes)) ||
          IsSoleAdministrativeReply(request, bytes);
@@ -73,7 +91,8 @@ memory::Need ReplyMemory::NeedOf(const PendingRequest& pending, std::size_t byte
           .deadline = std::chrono::steady_clock::time_point::max(),  // the tracker enforces it
           .kept_bytes = gateway ? 0 : pending.memory.bytes(),
           .is_ready = [client, gateway, bytes, limit = deps_.limits.max_output_bytes] {
-            return ReplyBacklogOf(*client) <= limit && (!gateway || GatewayHasRoom(*client, bytes));
+            return BacklogAllows(*client, bytes, limit) &&
+                   (!gateway || GatewayHasRoom(*client, bytes));
           }};
 }
 

@@ -71,10 +71,10 @@ void ResultGate::Promise(PendingRequest& pending, std::size_t bytes) {
 bool ResultGate::MayPromise(const Client& client, std::size_t bytes) const {
   const memory::Account& account = *client.memory;
   const std::size_t total = promised_bytes_ + bytes;
-  const bool fits =
-      bytes <= memory::Account::kSmallConnectionBytes
-          ? total <= FreeInShare(client, memory::Pool::kModestShare)
-          : total + account.modest_limit() <= FreeInShare(client, memory::Pool::kLargeShare);
+  const bool fits = bytes <= memory::Account::kSmallConnectionBytes
+                        ? total <= FreeInShare(client, memory::Pool::kModestShare)
+                        : total + account.modest_limit() + account.pool().awaited() <=
+                              FreeInShare(client, memory::Pool::kLargeShare);
   return fits && account.HasRoom(client.result_bounds + bytes);
 }
 
