@@ -1,14 +1,17 @@
 """Servers (quorated-controls) and clients (quorate-workload --control) with a known bug, tested from outside until the checkers catch them."""
 
 import html
+import itertools
 import json
 import time
 
 from harness import HarnessError, INVALID, UNAVAILABLE, UNKNOWN, USAGE, VALID, plan as plans, test
+from harness.everyday.scenario import crowds_http_port
 from names import unknown
 from report import causes, injected
 
 # What brings each bug out, and which checkers must notice. "simulated": tests on real time would rarely catch it.
+# "seeds": a test of whether a seed chooses the conditions that the bug needs.
 RECIPES = {
     "unconfirmed-read": {"workload": "register", "nemeses": "isolate-leader,boot-slow", "by": ["strong"]},
     "last-contact": {"workload": "register", "nemeses": "pause-leader,pause-one,isolate-leader", "read": "bounded:50ms,strong",
@@ -39,8 +42,9 @@ RECIPES = {
     "no-directory-sync": {"workload": "append", "nemeses": "outage", "by": ["nodes", "strong", "exactly-once"], "simulated": True},
     "resend-on-silence": {"workload": "everyday", "nemeses": "none", "simulated": True, "by": ["copies"]},
     "no-carry-over": {"workload": "everyday", "nemeses": "none", "simulated": True, "by": ["entries"]},
-    "dropped-reply": {"workload": "everyday", "nemeses": "none", "simulated": True, "by": ["answered", "served"]},
-    "lost-wake-up": {"workload": "everyday", "nemeses": "none", "simulated": True, "by": ["served"]},
+    "dropped-reply": {"workload": "everyday", "nemeses": "none", "simulated": True, "seeds": crowds_http_port,
+                      "by": ["answered", "served"]},
+    "lost-wake-up": {"workload": "everyday", "nemeses": "none", "simulated": True, "seeds": crowds_http_port, "by": ["served"]},
     # In the workload's clients.
     "watcher-stays": {"workload": "watch", "nemeses": "isolate-leader", "hold": 14, "seconds": 24, "by": ["liveness"]},
     "lock-barging": {"workload": "lock", "nemeses": "none", "by": ["fairness"]},
@@ -91,15 +95,19 @@ def plan_for(name, seed, simulate):
                       control="" if name in REAL else name, simulate=simulate or recipe.get("simulated", False))
 
 
+def seeds_for(name, first):
+    return filter(RECIPES[name].get("seeds", lambda _: True), itertools.count(first))
+
+
 def hunt(name, limit, seed, top, simulate=False):
     """("caught" | "missed" | "skipped", in words)."""
     recipe, begun, tested = RECIPES[name], time.monotonic(), 0
     seconds = recipe.get("seconds", ROUND)
-    for number in range(1000):
-        test.say(f"{name}: {seconds} s with seed {seed + number} ...")
-        plan = plan_for(name, seed + number, simulate)
+    for number in itertools.islice(seeds_for(name, seed), 1000):
+        test.say(f"{name}: {seconds} s with seed {number} ...")
+        plan = plan_for(name, number, simulate)
         try:
-            code, directory = test.run(plan, top / f"{name}-{seed + number}", plan.nemeses, lambda text: None)
+            code, directory = test.run(plan, top / f"{name}-{number}", plan.nemeses, lambda text: None)
         except HarnessError as error:
             return ("skipped", str(error)) if error.code == UNAVAILABLE else ("missed", str(error))
         tested += seconds

@@ -1,20 +1,22 @@
 #!/usr/bin/env python3
 """Every injected bug is caught in a simulation. A seed holds for only one build, so each bug has a fixed list of seeds."""
 
+import itertools
 import threading
 import unittest
 from dataclasses import replace
 from pathlib import Path
 
 from harness import INVALID, controls
-from harness.everyday import scenario
 from harness.simulation import conditions, trial
 from simulation_support import SimulationTest
 
-SEEDS = range(1, 41)
-GATEWAY_CROWDS = [one.seed for one in map(scenario.of_seed, range(1, 101)) if one.crowd and not one.crowd_at_leader]
-OWN_SEEDS = dict.fromkeys(("dropped-reply", "lost-wake-up"), GATEWAY_CROWDS)
+MAX_SEEDS = 40
 SECONDS = {"watcher-stays": 24, "unwatched-threads": 24, "ready-without-quorum": 15, "keys-never-expire": 15, "leader-stays": 15}
+
+
+def seeds_of(name):
+    return itertools.islice(controls.seeds_for(name, 1), MAX_SEEDS)
 
 
 def is_caught(name, seed):
@@ -27,7 +29,7 @@ def is_caught(name, seed):
 class Controls(SimulationTest):
     def test_each_is_caught(self):
         names = [name for name in controls.RECIPES if name != "expired-view"]
-        missed = [name for name in names if not any(is_caught(name, seed) for seed in OWN_SEEDS.get(name, SEEDS))]
+        missed = [name for name in names if not any(is_caught(name, seed) for seed in seeds_of(name))]
         self.assertEqual(missed, [])
 
     def test_the_race_with_a_flush_is_caught(self):

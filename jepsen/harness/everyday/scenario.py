@@ -217,6 +217,12 @@ def of_seed(seed: int, above_ceiling: bool = False) -> Scenario:
     return _with_service(scenario, chance) if chance.random() < 0.5 else scenario
 
 
+def crowds_http_port(seed: int) -> bool:
+    """Whether whole replies of the HTTP port fill the pool. A pipelined connection has only one reply at a time."""
+    crowd = of_seed(seed).crowd
+    return crowd is not None and crowd.depth == 1 and set(crowd.cells) <= {(load.V1, load.GET), (load.V1, load.FETCH)}
+
+
 def _with_crowd(scenario: Scenario, chance: random.Random) -> Scenario:
     """The links are fast, so that the readers are the bottleneck. A light stream of small calls lasts for the whole round."""
     crowd, link = load.choose(chance), Link(1000, chance.choice((0, 2)))
