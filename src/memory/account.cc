@@ -93,6 +93,7 @@ void Account::Report() {
   const bool releases = rounded < reported_;
   const std::size_t difference = rounded - std::exchange(reported_, rounded);  // may wrap around
   pool_->counter(port_).fetch_add(difference);
+  if (is_gateway_) pool_->forwarded_.fetch_add(difference);
   if (user_ != nullptr) user_->held.fetch_add(difference);
   if (releases) pool_->OnRelease();
 }

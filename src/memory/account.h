@@ -58,13 +58,15 @@ class Account {
 
   // Only for the connections of a member's HTTP and etcd ports. Such a gateway reads its replies at
   // once, and needs them to complete responses that hold memory.
-  void MarkAsGateway() { is_gateway_ = true; }
+  void MarkAsGateway() {
+    if (!std::exchange(is_gateway_, true)) pool_->forwarded_.fetch_add(reported_);
+  }
   bool is_gateway() const { return is_gateway_; }
 
   // Whether the connection may take `bytes` more for its input, which is rejected otherwise.
   // A reply reserves its memory instead: see Charge::TryReserve() and acquire.h.
   bool HasRoom(std::size_t bytes) const {
-    return IsSmall(bytes) ? bytes <= pool_->Available(port_) : HasRoomAboveSmall(bytes);
+    return IsSmall(bytes) ? bytes <= pool_->AvailableToSmall(port_) : HasRoomAboveSmall(bytes);
   }
   // The same for memory that stays in use indefinitely, such as that of a watch. A crowd could
   // otherwise occupy the last quarter of the pool for good.

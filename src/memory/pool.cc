@@ -28,6 +28,12 @@ std::size_t Pool::Available(Port port, std::size_t sixteenths) const {
                   Remainder(limit(port) / 16 * sixteenths, used(port)));
 }
 
+std::size_t Pool::AvailableToSmall(Port port) const {
+  return std::min(
+      Remainder(limit_, Remainder(used(), forwarded_.load())),
+      Remainder(limit(port), Remainder(used(port), port == Port::kNative ? forwarded_.load() : 0)));
+}
+
 std::size_t Pool::awaited() const {
   std::size_t most = 0;
   for (const Counter& bytes : awaited_) most = std::max(most, bytes.load());

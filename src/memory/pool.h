@@ -37,10 +37,14 @@ class Pool {
   std::size_t used() const;
   std::size_t used(Port port) const { return counter(port).load(); }
 
-  // The bytes that a small holder on this port may still take.
+  // The bytes that are free for this port.
   std::size_t Available(Port port) const;
   // The same for a holder that may use only this many sixteenths of the pool.
   std::size_t Available(Port port, std::size_t sixteenths) const;
+  // A small holder may take all that is free, without counting what gateways hold on the client
+  // port. They have reserved for those requests and replies themselves, so a wave of replies counts
+  // twice for a moment.
+  std::size_t AvailableToSmall(Port port) const;
   // Large holders have taken almost all that they may. The port should now close stalled ones.
   bool IsScarce(Port port) const { return Available(port, kLargeShare) < limit(port) / 8; }
 
@@ -75,6 +79,7 @@ class Pool {
   const std::size_t native_limit_;
   mutable std::array<Counter, kPorts> used_{};
   std::array<Counter, kPorts> awaited_{};
+  Counter forwarded_{0};  // the part of Port::kNative that gateways hold
   std::atomic<bool> has_wakers_{false};
   Mutex mutex_;
   std::map<const void*, std::function<void()>> wakers_ QUORATE_GUARDED_BY(mutex_);

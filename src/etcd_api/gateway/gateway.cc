@@ -11,6 +11,7 @@
 #include "src/etcd_api/gateway/json_reader.h"
 #include "src/etcd_api/gateway/routes.h"
 #include "src/etcd_api/rpc/grpc_timeout.h"
+#include "src/http_api/sharing/permit.h"
 
 namespace quorate::etcd_api {
 namespace gateway {
@@ -95,7 +96,8 @@ void Serve(boost::asio::io_context& loop, const HttpRequest& request, HttpReplyC
   Requests requests = ReadRequests(*route, request.body);
   if (!requests) return respond(ErrorReply(requests.error()));
   memory::Charge charge(request.account);
-  if (!charge.TryResize(SizeOf(*requests) + requests->size() * sizeof(std::string))) {
+  if (!http_api::TryChargeRequest(charge,
+                                  SizeOf(*requests) + requests->size() * sizeof(std::string))) {
     return respond(ErrorReply(NoMemoryStatus()));
   }
   const auto call = std::make_shared<JsonCall>(loop, *route, request, std::move(*requests),

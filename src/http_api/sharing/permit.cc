@@ -9,6 +9,8 @@ namespace {
 
 // A smaller reply almost always finds room, so no request waits for it on a guess.
 constexpr std::size_t kSmallExpectedBytes = 16 << 10;
+// The memory of a request without its messages, which its port has charged.
+constexpr std::size_t kRequestStateBytes = 3 << 10;
 // A connection with this much unsent output reads more slowly than it asks.
 constexpr std::size_t kBacklogBytes = 256 << 10;
 
@@ -25,10 +27,16 @@ std::size_t SpareBytes(const memory::Pool& pool, memory::Port port) {
 
 }  // namespace
 
+bool TryChargeRequest(memory::Charge& charge, std::size_t bytes) {
+  if (bytes > kRequestStateBytes) return charge.TryResize(bytes);
+  charge.Resize(bytes);
+  return true;
+}
+
 bool Permit::SetPlan(const Lanes& lanes, const CallPlan& plan) {
   lanes_ = &lanes;
   plan_ = plan;
-  return memory_.TryResize(plan.memory_bytes);
+  return TryChargeRequest(memory_, plan.memory_bytes);
 }
 
 bool Permit::TryStart() {
@@ -115,7 +123,7 @@ void Permit::WaitForTurn(Clock::time_point expires, Done done) {
 }
 
 void Permit::WaitForMemory(Clock::time_point expires, Done done) {
-  Acquire({request_.account, needed_bytes_ - KeptBytes(), expires, KeptBytes()},
+  Acquire({request_.account, needed_bytes_ - KeptBytes(), expires},
           [this, expires, done = std::move(done)](std::optional<memory::Charge> charge) mutable {
             if (!charge) return done(Outcome::kNoMemory);
             memory_.Merge(*std::move(charge));
@@ -127,6 +135,8 @@ void Permit::WaitForMemory(Clock::time_point expires, Done done) {
 void Permit::Acquire(memory::Need need, memory::Acquired done) {
   if (cancelled_) return;
   memory_.Resize(KeptBytes());
+  // A wait without a deadline must not fail.
+  if (need.deadline != Clock::time_point::max()) need.kept_bytes = KeptBytes() + kRequestStateBytes;
   BeginWait(request_.waits.memory);
   ticket_ = memory::Acquire(loop_, std::move(need),
                             [this, done = std::move(done)](std::optional<memory::Charge> charge) {

@@ -18,6 +18,9 @@
 
 namespace quorate::http_api {
 
+// Charges the copies of a request that its port has admitted. Those of a short one always fit.
+[[nodiscard]] bool TryChargeRequest(memory::Charge& charge, std::size_t bytes);
+
 // A pending handler must keep the permit and its request alive. A permit has one wait at a time,
 // and may be moved only before the first.
 class Permit {

@@ -295,10 +295,10 @@ void HttpConnection::SendChunk(HttpChunk chunk) {
 }
 
 // A short body is part of the request's memory. A reservation keeps its account, which may be in
-// the reserve.
+// the reserve. A string that has doubled would keep its unused half as long as the client reads.
 void HttpConnection::ChargeOutput(std::string& bytes, memory::Charge reserved) {
   if (bytes.size() <= kHttpShortBytes) return;
-  if (bytes.capacity() > std::max(reserved.bytes(), bytes.size() + kHttpShortBytes))
+  if (bytes.capacity() > bytes.size() + std::max(bytes.size() / 8, kHttpShortBytes))
     bytes.shrink_to_fit();
   output_memory_ =
       reserved.account() != nullptr ? std::move(reserved) : memory::Charge(request_.account);

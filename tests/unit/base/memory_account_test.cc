@@ -38,6 +38,15 @@ TEST_F(MemoryAccount, TheLargestHolderIsRejectedFirst) {
   EXPECT_FALSE(hog.account()->MustShrink());
 }
 
+TEST_F(MemoryAccount, RepliesOnTheirWayToAGatewayLeaveRoomForSmallRequests) {
+  const Charge reserved(Open("", Port::kEtcd), 56 * kMebibyte);
+  const Charge on_the_way(Open(), 20 * kMebibyte);
+  EXPECT_FALSE(Open()->HasRoom(6'000));
+  on_the_way.account()->MarkAsGateway();
+  EXPECT_TRUE(Open()->HasRoom(6'000));
+  EXPECT_FALSE(Charge(Open()).TryReserve(100'000));
+}
+
 TEST_F(MemoryAccount, AUserGainsNothingFromMoreConnectionsOrPorts) {
   std::vector<Charge> hogs(100);
   for (std::size_t i = 0; i < hogs.size(); ++i) {
@@ -101,7 +110,7 @@ TEST_F(MemoryAccount, NeverExceedsThePoolAndReturnsEverything) {
   EXPECT_LE(pool_->used(), 64 * kMebibyte);
   EXPECT_TRUE(holders[30].account()->MustShrink()) << "small holders have filled the pool";
   holders.front().account()->SetUser("late");
-  holders.push_back(holders.front());
+  holders.push_back(holders.front().Split(kMebibyte));
   holders.clear();
   EXPECT_EQ(pool_->used(), 0U);
   EXPECT_TRUE(Open("late")->HasRoom(50 * kMebibyte));

@@ -36,7 +36,7 @@ TEST(CallPlan, ASerializableReadThatNeedsAQuorumLeavesTheLocalLane) {
   range.set_serializable(true);
   for (const bool is_global : {true, false}) {
     range.set_key(is_global ? "global" : "other");
-    const RequestPlan plan =
+    const http_api::CallPlan plan =
         PlanRequest("/etcdserverpb.KV/Range", range.SerializeAsString(), needs_quorum).value();
     EXPECT_EQ(plan.lane, is_global ? Lane::kLocal : Lane::kLookup);
     EXPECT_EQ(plan.is_strong_read, !is_global);

@@ -127,7 +127,7 @@ TEST(Challenge, IsNotSentWithoutTls) {
   error.cause = ErrorCause::kAuthenticationRequired;
   HttpReply reply = ErrorReply(error);
   EXPECT_EQ(reply.status, 401U);
-  WithoutChallenge([&reply](HttpReply sent) { reply = std::move(sent); })(reply);
+  WithoutChallenge([&reply](HttpReply sent) { reply = std::move(sent); })(ErrorReply(error));
   EXPECT_EQ(reply.status, 403U);
   EXPECT_TRUE(reply.headers.empty());
 }
