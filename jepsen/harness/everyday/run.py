@@ -17,7 +17,7 @@ from harness.everyday import checker, pool, scenario as scenarios, script
 from harness.everyday.callers import FAILURES
 from harness.everyday.checker import Json
 from harness.everyday.crowd import data
-from harness.everyday.crowd.load import Crowd
+from harness.everyday.crowd.load import IDEMPOTENCY_VERSION, Crowd
 from harness.everyday.hidden import Stock
 from harness.everyday.http_port import HttpPort
 from harness.everyday.scenario import ETCD, GLOBAL_FOLDER, HTTP, NATIVE
@@ -91,7 +91,7 @@ class Run:
         self._sample_nodes()
         common = {"origin_us": self._recording.origin_us, "start_us": self._recording.now_us(), "seconds": self._plan.seconds,
                   "deadline": self._scenario.deadline, "ttl": self._scenario.ttl,
-                  "keyed_renewals": self._scenario.keyed_renewals and self._feature_version >= script.IDEMPOTENCY_VERSION}
+                  "keyed_renewals": self._scenario.keyed_renewals and self._feature_version >= IDEMPOTENCY_VERSION}
         for ports, command in PROGRAMS.items():
             callers = [self._addressed(one) for one in self._callers if one.port in ports]
             self._spawn(ports[0], command, common | {"callers": callers})

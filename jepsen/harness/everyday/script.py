@@ -9,6 +9,7 @@ import random
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
+from harness.everyday.crowd.load import IDEMPOTENCY_VERSION
 from harness.everyday.hidden import KINDS, RANGE_KEYS, Stock
 from harness.everyday.scenario import ETCD, GLOBAL_FOLDER, HTTP, OPERATIONS, Scenario
 
@@ -23,7 +24,7 @@ MAX_STREAM_BYTES, MAX_BURST_CALLS = 4_200_000, 400
 MAX_BURST_WORK = 2.0  # ceilings of hidden work
 # The stock that a stream and a burst may consume, in ceilings. A service's burst can take over 8 MB.
 CONSUMABLE, SERVICE_CONSUMABLE = (0.1, 0.1), (0.1, 0.7)
-IDEMPOTENCY_VERSION, GLOBAL_VERSION = 17, 18  # feature versions
+GLOBAL_VERSION = 18  # the feature version of global prefixes
 
 
 class Call(NamedTuple):

@@ -146,6 +146,9 @@ class Loads(unittest.TestCase):
         call = script.Call(0, "local-get", "k", 0, "key")
         self.assertEqual([(one.operation, one.idempotency_key) for one in map(call.at_version, (16, 17, 18))],
                          [("get", ""), ("get", "key"), ("local-get", "key")])
+        crowd = load.Crowd(((load.GRPC, load.STREAM),), 1, 1, 1, keyed=True)
+        self.assertEqual([(one.cells[0][1], one.keyed) for one in map(crowd.at_version, (16, 17, 19))],
+                         [(load.LIST, False), (load.LIST, True), (load.STREAM, True)])
 
     def test_a_shorter_test_has_the_same_beginning(self):
         for short, long in zip(script.write(SCENARIOS[0], 4), self.scripts[SCENARIOS[0]], strict=True):
