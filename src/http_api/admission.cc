@@ -134,9 +134,15 @@ Permit::Done AdmittedRequest::WhenPermitted(std::function<void()> again) {
 void AdmittedRequest::OnAbandoned() {
   const auto self = shared_from_this();
   if (route_.method != "GET") internal::StopAttempts(exchange_.cancellation);
-  if (!permit_.is_waiting()) return;
+  abandoned_ = true;
+  if (permit_.is_waiting()) EndIfAbandoned();
+}
+
+bool AdmittedRequest::EndIfAbandoned() {
+  if (!abandoned_) return false;
   permit_.Cancel();
   Send(OverloadedReply("the client left while the request was waiting"));
+  return true;
 }
 
 void AdmittedRequest::RunHandler() {
@@ -155,10 +161,12 @@ void AdmittedRequest::RunHandler() {
 }
 
 void AdmittedRequest::RepeatRead(std::size_t reply_bytes, std::function<void()> again) {
+  if (EndIfAbandoned()) return;
   permit_.Repeat(Permit::WithMargin(reply_bytes), WaitDeadline(), WhenPermitted(std::move(again)));
 }
 
 void AdmittedRequest::RepeatWrite(std::size_t result_bytes) {
+  if (EndIfAbandoned()) return;
   exchange_.max_result_bytes = Permit::WithMargin(result_bytes);
   permit_.Repeat(permit_.MemoryForResult(exchange_.max_result_bytes), WaitDeadline(),
                  WhenPermitted());

@@ -31,6 +31,8 @@ class AdmittedRequest : public std::enable_shared_from_this<AdmittedRequest> {
   void RepeatWrite(std::size_t result_bytes);
   // `again`, if set, runs instead of the handler.
   void RepeatRead(std::size_t reply_bytes, std::function<void()> again = {});
+  // Ends the request and returns true if its client has left.
+  bool EndIfAbandoned();
   // Returns true if Reply() will send a body like this one.
   bool TryReserve(std::string& body);
 
@@ -62,6 +64,7 @@ class AdmittedRequest : public std::enable_shared_from_this<AdmittedRequest> {
   const Clock::time_point arrived_ = Clock::now();
   Permit permit_{user_client_->loop(), exchange_.request};
   ReplyTimer timer_;
+  bool abandoned_ = false;
 };
 
 }  // namespace quorate::http_api

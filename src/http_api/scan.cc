@@ -129,6 +129,7 @@ void Scan::AwaitPlace() {
       request_.WaitDeadline(),
       [this, self = shared_from_this(), began = Clock::now()](std::shared_ptr<Scanner> scanner) {
         request_.later_waits().queue += Clock::now() - began;
+        if (request_.EndIfAbandoned()) return;
         scanner_ = std::move(scanner);
         if (scanner_ != nullptr) return ReadFirstPage();
         respond_(

@@ -35,6 +35,14 @@ bool Account::MayReserve(std::size_t bytes) const {
   return granted;
 }
 
+// Replies take a holder's whole share. Its short requests may still queue behind them, while those
+// of the whole port hold under an eighth of the pool, and leave the headroom to small holders.
+bool Account::HasRoomForRequest(std::size_t bytes, std::size_t in_flight) const {
+  const std::size_t limit = pool_->limit(port_);
+  return HasRoom(bytes) || (bytes <= kTinyBytes && in_flight * bytes < limit / 8 &&
+                            pool_->AvailableToSmall(port_) > limit / kHeadroomDivisor);
+}
+
 bool Account::HasRoomToKeep(std::size_t bytes) const {
   const bool exempt =
       has_user() || held_ + bytes <= kTinyBytes || (IsSmall(bytes) && IsModest(bytes));

@@ -68,6 +68,8 @@ class Account {
   bool HasRoom(std::size_t bytes) const {
     return IsSmall(bytes) ? bytes <= pool_->AvailableToSmall(port_) : HasRoomAboveSmall(bytes);
   }
+  // The same for a new request to a gateway that has `in_flight` others.
+  bool HasRoomForRequest(std::size_t bytes, std::size_t in_flight) const;
   // The same for memory that stays in use indefinitely, such as that of a watch. A crowd could
   // otherwise occupy the last quarter of the pool for good.
   bool HasRoomToKeep(std::size_t bytes) const;

@@ -51,10 +51,12 @@ class WaitQueue : public std::enable_shared_from_this<WaitQueue> {
     Acquired done;
     Line* line = nullptr;
     bool was_modest = false;
+
+    bool is_ready() const { return !need.is_ready || need.is_ready(); }
   };
 
-  // Every small request releases memory. This pause for each line, which is 50 times the cost of
-  // testing it, keeps the passes from occupying the thread.
+  // Every small request releases memory. This pause for each line, which is far longer than its
+  // test, keeps the passes from occupying the thread.
   static constexpr std::chrono::microseconds kPausePerLine{5};
   // A grant starts a read, so other handlers run after this many.
   static constexpr int kGrantsPerPass = 32;
@@ -67,6 +69,7 @@ class WaitQueue : public std::enable_shared_from_this<WaitQueue> {
   void RunAt(Clock::time_point time);
   void Pass();
   void AwaitRelease();
+  std::uint64_t OldestReady() const;
   void UpdatePrecedence(Clock::time_point now);
   void GrantInTurns();
   bool GrantOne(Owner& owner);
@@ -79,7 +82,8 @@ class WaitQueue : public std::enable_shared_from_this<WaitQueue> {
   std::map<decltype(Owner::key), Owner*> owner_by_key_;
   std::map<LineKey, Line*> line_by_key_;
   std::set<std::shared_ptr<Pool>> pools_;
-  std::optional<Precedence> precedence_;  // while there are waiters
+  std::optional<Precedence> precedence_;
+  std::uint64_t preferred_ = 0;  // the waiter that has the precedence
   std::uint64_t last_id_ = 0;
   std::size_t kept_bytes_ = 0;
   Clock::time_point next_pass_;  // the earliest time
@@ -169,10 +173,22 @@ void WaitQueue::AwaitRelease() {
   }
 }
 
+// Returns the oldest waiter that lacks only memory, or 0.
+std::uint64_t WaitQueue::OldestReady() const {
+  std::uint64_t oldest = 0;
+  for (const auto& [key, line] : line_by_key_) {
+    if (line->ids.empty()) continue;
+    const std::uint64_t id = *line->ids.begin();
+    if ((oldest == 0 || id < oldest) && waiters_.at(id).is_ready()) oldest = id;
+  }
+  return oldest;
+}
+
 // A large holder probably waits for its own threshold, so others leave it only a modest amount.
 void WaitQueue::UpdatePrecedence(Clock::time_point now) {
-  if (waiters_.empty()) return precedence_.reset();
-  const Need& need = waiters_.begin()->second.need;
+  preferred_ = OldestReady();
+  if (preferred_ == 0) return precedence_.reset();
+  const Need& need = waiters_.at(preferred_).need;
   const Account& account = *need.account;
   if (!precedence_) precedence_.emplace(account.pool_, account.port());
   const bool holds_much = std::max(account.held(), account.held_by_user()) > account.modest_limit();
@@ -202,9 +218,9 @@ bool WaitQueue::GrantOne(Owner& owner) {
     // A crowd must not become modest by waiting.
     if (!waiter.was_modest) need.account->StartProbation();
     Charge charge(need.account);
-    if ((need.is_ready && !need.is_ready()) || !charge.TryReserve(need.bytes)) continue;
+    if (!waiter.is_ready() || !charge.TryReserve(need.bytes)) continue;
     owner.lines.splice(owner.lines.end(), owner.lines, line);
-    if (precedence_ && id == waiters_.begin()->first) precedence_->OnGranted();
+    if (precedence_ && id == preferred_) precedence_->OnGranted();
     Remove(id)(std::move(charge));
     return true;
   }

@@ -94,7 +94,8 @@ class Execution : public std::enable_shared_from_this<Execution> {
   std::vector<Checkpoint> checkpoints_;
   std::uint64_t tail_count_ = 0;  // of the keys that UseKnownCounts() has cut off
   RangeResult summary_;
-  bool overtaken_ = false;  // by a compaction at this node
+  std::optional<Call::Clock::time_point> wait_deadline_;  // of all restarts together
+  bool overtaken_ = false;                                // by a compaction at this node
 };
 
 void Execution::Continue() {
@@ -140,8 +141,10 @@ void Execution::StartOver() {
 void Execution::AwaitMemory(std::size_t bytes) {
   const bool may_grow = query_.read.keys.last.has_value() || view_->operations > 1;
   memory::Need need = view_->memory.NeedToRestart(bytes, may_grow);
-  // Only the caller gives up on the results of an executed write.
-  need.deadline = view_->changed_keys ? Call::Clock::time_point::max() : exchange_.WaitDeadline();
+  // Only the caller gives up on the results of an executed write, unless the wait keeps memory.
+  const bool has_no_deadline = view_->changed_keys && earlier_bytes_ == 0;
+  if (!wait_deadline_) wait_deadline_ = exchange_.WaitDeadline();
+  need.deadline = has_no_deadline ? Call::Clock::time_point::max() : *wait_deadline_;
   exchange_.permit.Acquire(
       std::move(need), [this, self = shared_from_this()](std::optional<memory::Charge> charge) {
         if (charge) {

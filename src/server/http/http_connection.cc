@@ -224,6 +224,11 @@ bool HttpConnection::ReserveRequest() {
   const std::size_t bytes = kHttpRequestBytes + parser_.memory_bytes();
   if (request_memory_.account() == nullptr) request_memory_ = memory::Charge(request_.account);
   if (request_memory_.TryResize(bytes)) return true;
+  if (stage() == Stage::kBusy &&
+      request_.account->HasRoomForRequest(bytes, load_.requests + load_.streams)) {
+    request_memory_.Resize(bytes);
+    return true;
+  }
   if (request_.account != account_ || stage() != Stage::kBusy || !profile_.is_urgent(request_)) {
     return false;
   }

@@ -262,18 +262,9 @@ bool Http2Session::AdmitStream() {
   return false;
 }
 
-// Replies take a connection's whole share. Its further calls may still queue behind them, while the
-// port's calls hold under an eighth of the pool and leave its last 32nd to small holders.
-bool Http2Session::HasRoomToWait(std::size_t bytes) const {
-  const memory::Pool& pool = context_.account->pool();
-  const memory::Port port = context_.account->port();
-  return context_.load.streams * bytes < pool.limit(port) / 8 &&
-         pool.AvailableToSmall(port) > pool.limit(port) / 32;
-}
-
 std::shared_ptr<memory::Account> Http2Session::AccountForStream() {
   const std::size_t bytes = Http2Stream::MemoryFor(block_.size());
-  if (context_.account->HasRoom(bytes) || HasRoomToWait(bytes)) return context_.account;
+  if (context_.account->HasRoomForRequest(bytes, context_.load.streams)) return context_.account;
   HttpRequest request;
   block_.Describe(request);
   if (context_.handler.IsUrgent(request) && context_.ReserveAccount()->HasRoom(bytes)) {

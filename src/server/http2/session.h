@@ -76,7 +76,6 @@ class Http2Session {
   bool AdmitStream();
   // Returns null if no account has room for the stream that `block_` opens.
   std::shared_ptr<memory::Account> AccountForStream();
-  bool HasRoomToWait(std::size_t bytes) const;
   void OpenStream(std::int32_t id);
 
   Http2Context context_;
