@@ -74,7 +74,8 @@ class Client {
   bool wants_member_notices = false;
   std::size_t watches = 0;  // held for this client
   std::size_t watch_bytes = 0;
-  bool is_new = true;  // no request has been answered yet
+  bool has_small_watch_pages = false;  // judged by the last one that had changes
+  bool is_new = true;                  // no request has been answered yet
   std::size_t in_flight_bytes = 0;
   std::size_t in_flight_requests = 0;
   std::size_t reserved_reply_bytes = 0;  // see PendingRequest::reply

@@ -35,6 +35,8 @@ constexpr raft::Duration kHistoryReadTime = std::chrono::seconds(10);
 // A watch that has queued for an expensive page this long after its deadline gets an empty one. Its
 // client would soon give up on the request, and pages for such requests would crowd out all others.
 constexpr raft::Duration kMaxQueueDelay = std::chrono::seconds(1);
+// Building a page of this size takes a small part of a batch.
+constexpr std::size_t kSmallWatchPageBytes = 64 << 10;
 // The Lookup::DiskCost() of a page from history rows.
 constexpr std::size_t kHistoryPageCost = 64;
 // The allowance for the changes of one entry. Expiry and native range deletes stay within it.
@@ -223,6 +225,8 @@ class WatchHandler::ChangesLookup final : public Lookup {
     if (progress_.next == at.index) next.set_term(at.term);
     if (watch_.partial) page_.set_skipped(watch_.partial->count);
     page_.set_position(progress_.position);
+    if (page_.changes_size() > 0)
+      request.client->has_small_watch_pages = ResultBytes() <= kSmallWatchPageBytes;
     reads.responder().Send(request, header, page_);
   }
 

@@ -22,7 +22,8 @@ constexpr raft::Duration kDirectPerWindow{4'000};
 
 void WatchQueue::Push(Watch watch) {
   const ReadTurn turn = ReadTurnOf(watch.request);
-  queue_.Push(std::move(watch), turn.owner, turn.caller);
+  const bool is_small = watch.request.client->has_small_watch_pages;
+  queue_.Push(std::move(watch), is_small, turn.owner, turn.caller);
 }
 
 void WatchBudget::OnBatch(raft::Time now, raft::Duration used, bool finished) {

@@ -23,7 +23,10 @@ class WatchQueue {
   Watch Pop() { return queue_.Pop(); }
 
  private:
-  FairQueue<ReadTurn::Owner, FairQueue<ReadTurn::Caller, Fifo<Watch>, 1>, 1> queue_;
+  using Turns = FairQueue<ReadTurn::Owner, FairQueue<ReadTurn::Caller, Fifo<Watch>, 1>, 1>;
+  // Connections with small pages alternate with all others, or each of their events would wait for
+  // a large page of every other connection.
+  FairQueue<bool, Turns, 1> queue_;
 };
 
 // Limits the event loop's time for watches. A batch matches new changes and answers queued watches.

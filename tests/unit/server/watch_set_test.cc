@@ -202,6 +202,18 @@ TEST(WatchQueue, ConnectionsTakeTurns) {
   EXPECT_TRUE(queue.empty());
 }
 
+TEST(WatchQueue, ASmallPageDoesNotWaitForEveryOtherConnection) {
+  WatchQueue queue;
+  for (int connection = 0; connection <= 48; ++connection) {
+    Watch watch;
+    watch.request.client = std::make_shared<SilentClient>();
+    watch.request.client->has_small_watch_pages = connection == 48;
+    queue.Push(std::move(watch));
+  }
+  queue.Pop();
+  EXPECT_TRUE(queue.Pop().request.client->has_small_watch_pages);
+}
+
 TEST(WatchQueue, UsersTakeTurnsHoweverManyConnectionsTheyHave) {
   const auto pool = std::make_shared<memory::Pool>(1 << 20);
   WatchQueue queue;
