@@ -38,6 +38,11 @@ option(QUORATE_WERROR "Treat compiler warnings as errors" $ENV{QUORATE_WERROR})
 if(QUORATE_WERROR)
   add_compile_options(-Werror)
 endif()
+# GCC then collects its garbage less often. That is faster, but one job can take over 4 GiB.
+option(QUORATE_LARGE_HEAP "Let GCC use more memory" $ENV{QUORATE_LARGE_HEAP})
+if(QUORATE_LARGE_HEAP AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
+  string(STRIP "${CMAKE_CXX_FLAGS} --param=ggc-min-heapsize=2097152" CMAKE_CXX_FLAGS)
+endif()
 # gcc needs this to let ccache see through a precompiled header.
 add_compile_options($<$<CXX_COMPILER_ID:GNU>:-fpch-preprocess>)
 
