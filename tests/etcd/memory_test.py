@@ -1,9 +1,11 @@
 #!/usr/bin/env python3
 """The etcd port within a small memory budget, beside clients that send much or stop reading."""
 
+import http.client
 import json
 import time
 import unittest
+from concurrent.futures import ThreadPoolExecutor
 
 from etcd_client import GrpcError, b64
 from etcd_support import EtcdTest, open_json
@@ -49,6 +51,33 @@ class SmallBudget(EtcdTest):
 
     def test_a_response_that_can_never_fit_names_the_flag(self):
         self.assertIn("--memory", self.grpc_error(RESOURCE_EXHAUSTED, self.grpc().call, "Range", **first(30)).message)
+
+    def test_a_write_whose_response_can_never_fit_is_not_executed(self):
+        call = self.grpc().call
+        delete = {"request_delete_range": {**first(30), "prev_kv": True}}
+        for operations in [delete], [delete, {"request_range": {**first(2), "limit": 1}}]:
+            self.assertIn("--memory", self.grpc_error(RESOURCE_EXHAUSTED, call, "Txn", success=operations).message)
+        self.assertEqual(call("Range", **first(30), count_only=True).count, 30)
+
+    def test_transactions_with_several_ranges_do_not_wait_for_each_other(self):
+        client = self.grpc()
+        for call in [client.start("Txn", success=[{"request_range": first(2)}] * 2) for _ in range(10)]:
+            self.assertEqual([len(one.response_range.kvs) for one in call.result().responses], [2, 2])
+
+    def test_http_lists_that_json_expands_beyond_the_pool_are_complete(self):
+        values = ["v" * 600_000, "\0" * 1_000_000]  # a page each
+
+        def send(method, path, body=None):
+            connection = http.client.HTTPConnection("127.0.0.1", self.cluster.nodes[1].http_port, timeout=60)
+            self.addCleanup(connection.close)
+            connection.request(method, path, body)
+            return connection.getresponse()
+
+        for number, value in enumerate(values):
+            self.assertEqual(send("PUT", f"/v1/keys/zeros/{number}", value).status, 200)
+        with ThreadPoolExecutor(10) as pool:
+            for body in pool.map(lambda _: send("GET", "/v1/keys?prefix=zeros/&deadline=60s").read(), range(10)):
+                self.assertTrue([json.loads(line)["value"] for line in body.splitlines()] == values, body[-300:])
 
     def test_a_large_page_with_a_limit_is_shortened(self):
         call, keys = self.grpc().call, [b"big/%02d" % number for number in range(30)]
