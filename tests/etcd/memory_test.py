@@ -68,7 +68,7 @@ class SmallBudget(EtcdTest):
         values = ["v" * 600_000, "\0" * 1_000_000]  # a page each
 
         def send(method, path, body=None):
-            connection = http.client.HTTPConnection("127.0.0.1", self.cluster.nodes[1].http_port, timeout=60)
+            connection = http.client.HTTPConnection("127.0.0.1", self.cluster[1].http_port, timeout=60)
             self.addCleanup(connection.close)
             connection.request(method, path, body)
             return connection.getresponse()
