@@ -15,6 +15,8 @@ constexpr std::size_t kWeightPerHandler = 1 << 20;
 // A connection's turn starts further light calls up to this weight, so that their replies share a
 // write to its socket.
 constexpr std::size_t kWeightPerTurn = 256 << 10;
+// The window of a slow start: 16 small writes.
+constexpr std::size_t kProbeWeight = 64 << 10;
 // A read goes first if its last reply was smaller than this.
 constexpr std::size_t kSmallReplyBytes = 16 << 10;
 
@@ -50,7 +52,7 @@ std::size_t FairQueue::ExpectedReply(const ConnectionUsage& usage, const Demand&
 std::optional<FairQueue::Turn> FairQueue::TryStart(const Sender& sender, const Demand& demand) {
   Flow& flow = FlowOf(sender);
   const bool has_room = (ready_.empty() && running_.weight < limits_.total) || MayUseReserve(flow);
-  if (has_room && flow.waiting.empty() && MayRun(flow)) return Run(flow, demand);
+  if (has_room && flow.waiting.empty() && MayRun(flow, demand)) return Run(flow, demand);
   Update(flow);
   return std::nullopt;
 }
@@ -93,6 +95,11 @@ void FairQueue::RecordReply(std::size_t subject, std::size_t bytes) {
   } else if (entry == subject) {
     entry = 0;
   }
+}
+
+bool FairQueue::MayRun(const Flow& flow, const Demand& demand) const {
+  const bool probes = demand.starts_slowly && flow.usage->expected_write_reply_bytes == 0;
+  return flow.running.weight < (probes ? kProbeWeight : limits_.per_connection);
 }
 
 // A holder may have as much as it leaves free. Without a user, each connection is a holder.
@@ -142,8 +149,8 @@ void FairQueue::Update(Flow& flow) {
     if (flow.running.weight == 0) flows_.erase(flow.usage.get());
     return;
   }
-  if (!MayRun(flow)) return;
   const Demand& demand = flow.waiting.front().demand;
+  if (!MayRun(flow, demand)) return;
   flow.user = flow.usage->user;
   const std::size_t rivals = flow.user.empty() ? 1 : ++ready_by_user_[flow.user];
   flow.finish_time =
@@ -188,7 +195,7 @@ std::size_t FairQueue::ServeFlow(Flow& flow) {
     const std::size_t added = WeightOf(flow, next.demand);
     if (!calls.empty()) {  // Update() has charged the first
       const bool fits = weight + added <= kWeightPerTurn && running_.weight < limits_.total;
-      if (!fits || !MayRun(flow)) break;
+      if (!fits || !MayRun(flow, next.demand)) break;
       flow.finish_time += rivals * added;
     }
     weight += added;

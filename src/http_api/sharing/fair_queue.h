@@ -43,6 +43,8 @@ class FairQueue : public std::enable_shared_from_this<FairQueue> {
     // from a new connection.
     std::size_t subject = 0;
     bool writes = false;
+    // Only a few such writes run until the connection's first result shows what to expect.
+    bool starts_slowly = false;
   };
 
   // The place of one running call. It may outlive the queue.
@@ -117,7 +119,7 @@ class FairQueue : public std::enable_shared_from_this<FairQueue> {
   std::size_t WeightOf(const Flow& flow, const Demand& demand) const;
   std::size_t LikelyWeightOf(const Flow& flow, const Demand& demand) const;
   void RecordReply(std::size_t subject, std::size_t bytes);
-  bool MayRun(const Flow& flow) const { return flow.running.weight < limits_.per_connection; }
+  bool MayRun(const Flow& flow, const Demand& demand) const;
   bool MayUseReserve(const Flow& flow) const;
   Turn Run(Flow& flow, const Demand& demand);
   void Release(const ConnectionUsage* usage, const Turn::Place& place);

@@ -11,6 +11,9 @@ namespace {
 constexpr std::size_t kSmallExpectedBytes = 16 << 10;
 // The memory of a request without its messages, which its port has charged.
 constexpr std::size_t kRequestStateBytes = 3 << 10;
+// A smaller pool has too little spare memory for a burst of large results, all of whose writes
+// would be rejected once.
+constexpr std::size_t kSmallPoolBytes = 256 << 20;
 // A connection with this much unsent output reads more slowly than it asks.
 constexpr std::size_t kBacklogBytes = 256 << 10;
 
@@ -36,6 +39,9 @@ bool TryChargeRequest(memory::Charge& charge, std::size_t bytes) {
 bool Permit::SetPlan(const Lanes& lanes, const CallPlan& plan) {
   lanes_ = &lanes;
   plan_ = plan;
+  const memory::Account& account = *request_.account;
+  plan_.demand.starts_slowly = plan.demand.writes && plan.demand.returns_values &&
+                               account.pool().limit(account.port()) < kSmallPoolBytes;
   return TryChargeRequest(memory_, plan.memory_bytes);
 }
 
@@ -68,7 +74,8 @@ bool Permit::ReserveExpectedReply() {
   const bool is_small = bytes < kSmallExpectedBytes;
   if (is_small && !plan_.demand.writes) return true;
   const memory::Account& account = *request_.account;
-  const bool is_behind = request_.usage->unsent_bytes >= kBacklogBytes;
+  const bool is_behind = request_.usage->unsent_bytes >= kBacklogBytes ||
+                         (plan_.demand.writes && account.has_waiters());
   if (!is_small && !is_behind && account.pool().IsScarce(account.port())) return true;
   if (TryReserve(bytes) || is_small || !is_behind) return true;
   needed_bytes_ = bytes;

@@ -86,9 +86,9 @@ WriteScheduler::Sender SenderOfWrite(const Request& request, const wire::Command
 }
 
 // A chain could turn all of its allowances into results at once. Carried allowances therefore
-// return at most half of the pool.
+// return at most the size of the pool.
 std::uint64_t MaxReservedFor(const memory::Account& account) {
-  return account.pool().limit(memory::Port::kNative) / 2 / storage::kValueBytesPerUnit;
+  return account.pool().limit(memory::Port::kNative) / storage::kValueBytesPerUnit;
 }
 
 // The connection's next write may be paused until the result of this one is known.

@@ -15,6 +15,9 @@ constexpr std::uint64_t kMaxLargeCost = 192'000;
 // The writes behind a deferred one are often like it. Without a surcharge, they would exceed their
 // allowances one by one, a round trip apart. At half of kMaxSmallCost, cheap writes stay small.
 constexpr std::uint64_t kFirstSurcharge = 2'000;
+// A gateway's caller has a queue for each kind of write, so a deferred write predicts the others
+// better. Its cost becomes their surcharge, up to this amount, with which cheap writes stay small.
+constexpr std::uint64_t kMaxMeasuredSurcharge = 3'500;
 // Each deferral multiplies the demand and the surcharge by this. Faster growth saves passes through
 // the log, and reserves more that is never used.
 constexpr std::uint64_t kGrowthPerDeferral = 8;
@@ -174,6 +177,9 @@ bool WriteScheduler::Defer(Ticket ticket, bool exceeded, WriteUsage used) {
     demand.allowance = std::max(
         {kGrowthPerDeferral * demand.allowance, kMinAllowanceGrowth * ended->allowance, measured});
     queue.surcharge = RaisedSurcharge(queue.surcharge);
+    if (carry_over_ && !queue.key->first.ordered) {
+      queue.surcharge = std::max(queue.surcharge, std::min(used.read, kMaxMeasuredSurcharge));
+    }
   }
   Queue& next = QueueOf(queue.key->first, ended->write);
   (&next == &queue ? queue.deferred : next.writes).push_back(ended->write);

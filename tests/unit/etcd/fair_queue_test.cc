@@ -115,6 +115,18 @@ TEST_F(FairQueueTest, ANewConnectionStartsAllItsSmallWrites) {
   EXPECT_EQ(started_.size(), 300U);
 }
 
+TEST_F(FairQueueTest, ASlowStartEndsWithTheFirstResult) {
+  const HttpRequest writer = Connect();
+  for (int i = 0; i < 100; ++i) {
+    Send(writer, 'w',
+         {.weight = 4 << 10, .returns_values = true, .writes = true, .starts_slowly = true});
+  }
+  EXPECT_EQ(started_.size(), 16U);
+  turns_.front().EndWithReply(100);
+  Run();
+  EXPECT_EQ(started_.size(), 100U);
+}
+
 TEST_F(FairQueueTest, ExpectsRepliesLikeTheEarlierOnes) {
   const HttpRequest reader = Connect();
   Send(reader, 'r', {0, true});
