@@ -15,6 +15,17 @@ namespace {
 // take the second for impatience would end the process before it has said what it did.
 constexpr std::chrono::milliseconds kOneWish{300};
 
+std::atomic<void (*)(int)> asio_signal_handler{nullptr};
+std::atomic<bool> interrupt_arrived{false};
+std::atomic<bool> interrupt_from_keyboard{false};
+
+// Runs before Asio's handler, which reports a signal with a delay and without its sender.
+void RecordInterrupt(int number, siginfo_t* info, void* /*context*/) {
+  if (number == SIGINT && info->si_code == SI_KERNEL) interrupt_from_keyboard = true;
+  interrupt_arrived = true;
+  asio_signal_handler.load()(number);
+}
+
 }  // namespace
 
 Interrupt::Interrupt() : signals_(loop_, SIGINT, SIGTERM) {
@@ -32,6 +43,24 @@ void Interrupt::SetHandler(std::function<void()> handler) {
   handler_ = std::move(handler);
 }
 
+void Interrupt::HandleTerminalSignals() {
+  for (const int number : {SIGINT, SIGTERM, SIGHUP, SIGQUIT}) {
+    struct sigaction action {};
+    ::sigaction(number, nullptr, &action);
+    if (action.sa_handler == SIG_IGN) continue;
+    signals_.add(number);
+    ::sigaction(number, nullptr, &action);
+    asio_signal_handler = action.sa_handler;
+    action.sa_sigaction = RecordInterrupt;
+    action.sa_flags |= SA_SIGINFO;
+    ::sigaction(number, &action, nullptr);
+  }
+}
+
+bool Interrupt::arrived() { return interrupt_arrived; }
+
+bool Interrupt::from_keyboard() { return interrupt_from_keyboard; }
+
 void Interrupt::Wait() {
   signals_.async_wait([this](const boost::system::error_code& error, int number) {
     if (error) return;
@@ -47,6 +76,8 @@ void Interrupt::OnSignal() {
   if (again && now - first_at_ < kOneWish) return;
   if (!again) first_at_ = now;
   raised_ = true;
+  repeated_ = again;
+  if (again && !exit_on_repeat_) return;
   const std::lock_guard lock(mutex_);
   // Not exit(): destructors would run under the feet of the other threads.
   if (again || handler_ == nullptr) ::_exit(kExitInterrupted);

@@ -24,6 +24,17 @@ class Interrupt {
   bool raised() const { return raised_; }
   int signal() const { return signal_; }  // the number of the last one, once raised()
 
+  // The rest is for commands that must stop their child processes before they exit.
+
+  // Also handles SIGHUP and SIGQUIT, unless they are ignored, as under nohup. Call it only once.
+  void HandleTerminalSignals();
+  // With false, a second signal only sets repeated().
+  void ExitOnRepeat(bool exit) { exit_on_repeat_ = exit; }
+  bool repeated() const { return repeated_; }
+  // These two need HandleTerminalSignals().
+  static bool arrived();        // raised() is true, or will be as soon as the thread runs
+  static bool from_keyboard();  // Ctrl-C has signalled the whole process group
+
  private:
   void Wait();
   void OnSignal();
@@ -31,6 +42,8 @@ class Interrupt {
   std::mutex mutex_;
   std::function<void()> handler_;
   std::atomic<bool> raised_{false};
+  std::atomic<bool> repeated_{false};
+  std::atomic<bool> exit_on_repeat_{true};
   std::atomic<int> signal_{0};
   std::chrono::steady_clock::time_point first_at_;  // the loop's thread alone
   boost::asio::io_context loop_{1};

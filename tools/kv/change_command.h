@@ -13,6 +13,6 @@ namespace quorate::tools {
 // started. On an interrupt, the command and its descendants get the same signal, and SIGKILL if
 // they still run a second later. Call this from the main thread.
 std::optional<int> RunChangeCommand(const std::string& command, std::string_view input,
-                                    const Interrupt& interrupt);
+                                    Interrupt& interrupt);
 
 }  // namespace quorate::tools

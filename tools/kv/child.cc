@@ -20,6 +20,22 @@ bool HasTerminal() {
   return terminal >= 0;
 }
 
+// An inherited handler would swallow a request to stop that arrives before exec().
+pid_t ForkWithoutHandlers() {
+  sigset_t all;
+  sigset_t before;
+  ::sigfillset(&all);
+  ::pthread_sigmask(SIG_BLOCK, &all, &before);
+  const pid_t pid = ::fork();
+  if (pid == 0) {
+    for (const int number : {SIGINT, SIGTERM, SIGHUP, SIGQUIT}) {
+      if (std::signal(number, SIG_DFL) == SIG_IGN) std::signal(number, SIG_IGN);
+    }
+  }
+  ::pthread_sigmask(SIG_SETMASK, &before, nullptr);
+  return pid;
+}
+
 }  // namespace
 
 Child::Child(const std::vector<std::string>& command, const std::string& variable,
@@ -37,7 +53,7 @@ Child::Child(const std::vector<std::string>& command, const std::string& variabl
   }
   environment.push_back(nullptr);
   const pid_t parent = ::getpid();
-  pid_ = ::fork();
+  pid_ = ForkWithoutHandlers();
   if (pid_ > 0 && own_group_) ::setpgid(pid_, pid_);  // both do it: neither knows who comes first
   if (pid_ != 0) return;
   if (own_group_) ::setpgid(0, 0);
@@ -50,19 +66,16 @@ Child::Child(const std::vector<std::string>& command, const std::string& variabl
 
 Child::~Child() {
   if (!started() || Ended()) return;
-  Signal(SIGKILL);
+  ::kill(own_group_ ? -pid_ : pid_, SIGKILL);
   while (::waitpid(pid_, nullptr, 0) < 0 && errno == EINTR) {
   }
-}
-
-void Child::Signal(int number) const {
-  if (started() && !status_) ::kill(own_group_ ? -pid_ : pid_, number);
 }
 
 std::optional<int> Child::Ended() {
   int status = 0;
   if (status_ || !started()) return status_;
   if (::waitpid(pid_, &status, WNOHANG) != pid_) return std::nullopt;
+  killed_by_signal_ = WIFSIGNALED(status);
   status_ = WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
   return status_;
 }

@@ -22,8 +22,8 @@ class Child {
   Child(Child&&) = delete;
 
   bool started() const { return pid_ > 0; }
-  // To all that it has started, too, unless there is a terminal.
-  void Signal(int number) const;
+  pid_t pid() const { return pid_; }
+  bool killed_by_signal() const { return killed_by_signal_; }  // once Ended()
   // Its exit status once it has ended, 128 + the signal's number if one killed it.
   std::optional<int> Ended();
 
@@ -31,6 +31,7 @@ class Child {
   const bool own_group_;
   pid_t pid_ = -1;
   std::optional<int> status_;
+  bool killed_by_signal_ = false;
 };
 
 }  // namespace quorate::tools

@@ -11,16 +11,14 @@
 
 #include "client/common/quantity.h"
 #include "tools/common/output.h"
-#include "tools/kv/child.h"
+#include "tools/kv/supervised_command.h"
 
 namespace quorate::tools {
 namespace {
 
-// The interval between checks of the command, the lock and signals.
+// The interval between checks of the lock and signals.
 constexpr std::chrono::milliseconds kHoldCheckInterval{10};
 constexpr std::chrono::milliseconds kAcquireRetryDelay{200};
-// From SIGTERM to SIGKILL.
-constexpr std::chrono::milliseconds kTerminationGrace{1000};
 constexpr std::string_view kPidLabel = " pid ";
 constexpr std::size_t kMaxShownHolderBytes = 200;
 
@@ -46,6 +44,7 @@ CommandLock::CommandLock(Kind kind, const Settings& settings, Interrupt& interru
       arguments_(arguments),
       client_(settings.client_options()) {
   interrupt.SetHandler([stop = cancellation_] { stop.Cancel(); });
+  interrupt.HandleTerminalSignals();
 }
 
 ExitCode CommandLock::Acquire(const std::string& value) {
@@ -119,33 +118,29 @@ std::string CommandLock::LostMessage() const {
 
 ExitCode CommandLock::RunCommand() {
   const std::string token = std::to_string(fencing_token());
-  Child child(arguments_.command, "QUORATE_FENCING_TOKEN", token);
-  if (!child.started()) {
+  if (settings_.verbose)
+    PrintError("holding " + Escape(arguments_.name) + ", fencing token " + token);
+  SupervisedCommand command(interrupt_, arguments_.command, "QUORATE_FENCING_TOKEN", token);
+  if (!command.started()) {
     PrintError("cannot start a process");
     return kExitOther;
   }
-  if (settings_.verbose)
-    PrintError("holding " + Escape(arguments_.name) + ", fencing token " + token);
   bool lost = false;
-  std::optional<std::chrono::steady_clock::time_point> kill_at;
-  std::optional<int> status = child.Ended();
-  for (; !status; status = child.Ended()) {
-    const auto now = std::chrono::steady_clock::now();
-    if (!lost && lock_.lost()) {
-      lost = true;
-      PrintError(LostMessage() + ", terminating the command");
-    }
-    if ((lost || interrupt_.raised()) && !kill_at) {
-      child.Signal(SIGTERM);
-      kill_at = now + kTerminationGrace;
-    }
-    if (kill_at && now > *kill_at) child.Signal(SIGKILL);
-    std::this_thread::sleep_for(kHoldCheckInterval);
+  const auto check_lost = [&] { return lost = lost || lock_.lost(); };
+  command.Wait(check_lost);
+  // A command that exits by itself may have started a service on purpose.
+  const bool cut_short = lost || interrupt_.raised() || command.killed_by_signal();
+  if (cut_short && !command.Stop(SIGTERM, check_lost)) {
+    PrintError("some processes of the command could not be killed");
+    while (!command.AllEnded() && !check_lost()) std::this_thread::sleep_for(kHoldCheckInterval);
   }
-  if (*status == 127) PrintError("cannot run " + arguments_.command.front());
+  // A full or closed stderr could block or end this process, so the command is stopped first.
+  if (lost) PrintError(LostMessage() + ", terminating the command");
+  const int status = command.ExitStatus();
+  if (status == 127) PrintError("cannot run " + arguments_.command.front());
   if (lost) return kExitRefused;
   Release();
-  return interrupt_.raised() ? kExitInterrupted : static_cast<ExitCode>(*status);
+  return interrupt_.raised() ? kExitInterrupted : static_cast<ExitCode>(status);
 }
 
 ExitCode CommandLock::HoldUntilSignal() {

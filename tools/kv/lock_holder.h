@@ -48,7 +48,7 @@ class CommandLock {
 
   const Kind kind_;
   const Settings& settings_;
-  const Interrupt& interrupt_;
+  Interrupt& interrupt_;
   const HoldArguments& arguments_;
   const Cancellation cancellation_ = Cancellation::Make();
   Client client_;

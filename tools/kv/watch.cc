@@ -196,7 +196,7 @@ class Watcher {
   }
 
   const Settings& settings_;
-  const Interrupt& interrupt_;
+  Interrupt& interrupt_;
   const WatchArguments& arguments_;
   Client client_;
   WatchOptions options_;
@@ -244,8 +244,8 @@ Command AddWatch(Syntax app) {
       "Each change is one line of tab-separated fields: index, put or del, key and value, escaped "
       "as in\n"
       "`quorate scan`. Changes arrive exactly once and in log order, even after a failover.\n"
-      "--exec passes each change to the command on stdin, as one line of JSON. SIGINT and SIGTERM\n"
-      "are passed on to the command, which is killed a second later.\n"
+      "--exec passes each change to the command on stdin, as one line of JSON. SIGINT, SIGTERM,\n"
+      "SIGHUP and SIGQUIT reach the command and its descendants, which are killed a second later.\n"
       "When the watch ends, it prints its position on stderr. --from continues exactly there for "
       "the\n"
       "same keys, also inside a transaction.\n"
@@ -266,6 +266,7 @@ Command AddWatch(Syntax app) {
             // A closed stdout must end the watch with its position. A handler is used because the
             // --exec command would inherit SIG_IGN.
             std::signal(SIGPIPE, [](int) {});
+            if (!arguments->command.empty()) interrupt.HandleTerminalSignals();
             return Watcher(settings, interrupt, *arguments).Run();
           }};
 }

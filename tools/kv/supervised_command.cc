@@ -1,0 +1,113 @@
+#include "tools/kv/supervised_command.h"
+
+#include <unistd.h>
+
+#include <algorithm>
+#include <chrono>
+#include <thread>
+
+namespace quorate::tools {
+namespace {
+
+// The interval between checks of the command doubles between these, as most commands are short.
+constexpr std::chrono::microseconds kFirstCommandPoll{100};
+constexpr std::chrono::microseconds kMaxCommandPoll{5000};
+// The time before SIGKILL for a command that must end. A lock's next holder may already run.
+constexpr std::chrono::seconds kCommandStopTime{1};
+// Limits the wait for processes that cannot be killed, such as those of another user.
+constexpr std::chrono::seconds kCommandKillTime{1};
+// A supervisor may signal the command shortly before it signals this process.
+constexpr std::chrono::milliseconds kSignalDeliveryTime{100};
+
+void PollCommand(const SupervisedCommand::Condition& done) {
+  for (auto poll = kFirstCommandPoll; !done(); poll = std::min(2 * poll, kMaxCommandPoll)) {
+    std::this_thread::sleep_for(poll);
+  }
+}
+
+void PollCommandFor(std::chrono::milliseconds limit, const SupervisedCommand::Condition& done) {
+  const auto deadline = std::chrono::steady_clock::now() + limit;
+  PollCommand([&] { return done() || std::chrono::steady_clock::now() >= deadline; });
+}
+
+// A stopped process handles a signal only after it resumes.
+void SignalAndResume(pid_t target, int signal) {
+  ::kill(target, signal);
+  ::kill(target, SIGCONT);
+}
+
+}  // namespace
+
+SupervisedCommand::SupervisedCommand(Interrupt& interrupt, const std::vector<std::string>& command,
+                                     const std::string& variable, const std::string& value,
+                                     int input)
+    : interrupt_(interrupt), child_(command, variable, value, input) {
+  interrupt_.ExitOnRepeat(false);
+}
+
+SupervisedCommand::~SupervisedCommand() {
+  interrupt_.ExitOnRepeat(true);
+}
+
+void SupervisedCommand::Wait(const Condition& must_end) {
+  PollCommand([&] { return CommandEnded() || interrupt_.raised() || must_end(); });
+  // A terminal or a supervisor signals both processes, and the command may be the first to notice.
+  const int status = child_.Ended().value_or(0);
+  if (Interrupt::arrived()) {
+    PollCommand([this] { return interrupt_.raised(); });
+  } else if (status == 128 + SIGINT || status == 128 + SIGTERM) {
+    PollCommandFor(kSignalDeliveryTime, [this] { return interrupt_.raised(); });
+  }
+}
+
+bool SupervisedCommand::Stop(int signal, const Condition& must_end) {
+  SignalAll(signal);
+  const auto wait_is_over = [&] {
+    if (CommandEnded()) SignalNewOrphans(signal);
+    return AllEnded() || interrupt_.repeated();
+  };
+  PollCommand([&] { return wait_is_over() || must_end(); });
+  PollCommandFor(kCommandStopTime, wait_is_over);
+  PollCommandFor(kCommandKillTime, [this] {
+    SignalAll(SIGKILL);
+    return AllEnded();
+  });
+  interrupt_.ExitOnRepeat(true);
+  return AllEnded();
+}
+
+bool SupervisedCommand::AllEnded() {
+  return CommandEnded() && descendants_.Children().empty();
+}
+
+bool SupervisedCommand::CommandEnded() {
+  const bool ended = child_.Ended().has_value();
+  descendants_.Reap(ended ? 0 : child_.pid());
+  return ended;
+}
+
+// Each process gets one signal, counting Ctrl-C, because another could cut its cleanup short.
+void SupervisedCommand::SignalAll(int signal) {
+  const pid_t command = child_.pid();
+  const bool running = !CommandEnded();  // Afterwards, its ID may be reused.
+  std::vector<pid_t> processes = descendants_.All();
+  if (running && processes.empty()) processes.push_back(command);  // /proc is unavailable.
+  // A signal to the group also reaches the processes that were started after the listing.
+  const bool has_group = running && ::getpgid(command) == command;
+  if (has_group) SignalAndResume(-command, signal);
+  const bool after_ctrl_c = signal != SIGKILL && Interrupt::from_keyboard();
+  for (const pid_t pid : processes) {
+    signalled_.insert(pid);
+    if (has_group && ::getpgid(pid) == command) continue;
+    SignalAndResume(pid, after_ctrl_c && ReceivesCtrlC(pid) ? 0 : signal);
+  }
+}
+
+// These were started too late for SignalAll(), and no parent is left to stop them.
+void SupervisedCommand::SignalNewOrphans(int signal) {
+  for (const pid_t pid : descendants_.Children()) {
+    if (signalled_.insert(pid).second) SignalAndResume(pid, signal);
+  }
+}
+
+}  // namespace quorate::tools

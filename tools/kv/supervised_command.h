@@ -1,0 +1,51 @@
+// Runs and stops the command of `quorate lock`, `elect` and `watch --exec`.
+#pragma once
+
+#include <csignal>
+#include <functional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "tools/common/interrupt.h"
+#include "tools/kv/child.h"
+#include "tools/kv/descendants.h"
+
+namespace quorate::tools {
+
+// Use this class on the main thread. The caller must have given `interrupt` a handler.
+class SupervisedCommand {
+ public:
+  using Condition = std::function<bool()>;
+
+  // The other arguments are those of Child.
+  SupervisedCommand(Interrupt& interrupt, const std::vector<std::string>& command,
+                    const std::string& variable, const std::string& value, int input = -1);
+  // Leaves the background processes of a command that has exited running.
+  ~SupervisedCommand();
+  SupervisedCommand(const SupervisedCommand&) = delete;
+  SupervisedCommand& operator=(const SupervisedCommand&) = delete;
+
+  bool started() const { return child_.started(); }
+  bool killed_by_signal() const { return child_.killed_by_signal(); }
+  int ExitStatus() { return child_.Ended().value_or(128 + SIGKILL); }
+
+  // Waits until the command itself has ended, an interrupt arrives or `must_end` holds.
+  void Wait(const Condition& must_end);
+  // Sends `signal` to the command and all its descendants, and waits for their end. They are killed
+  // on a repeated interrupt, or a second after `must_end` holds. Returns false if some survive.
+  bool Stop(int signal, const Condition& must_end);
+  bool AllEnded();
+
+ private:
+  bool CommandEnded();
+  void SignalAll(int signal);
+  void SignalNewOrphans(int signal);
+
+  Interrupt& interrupt_;
+  Descendants descendants_;  // precedes child_, which would otherwise count as an earlier child
+  Child child_;
+  std::set<pid_t> signalled_;
+};
+
+}  // namespace quorate::tools
