@@ -1,6 +1,6 @@
-"""virtual_time.py SCRIPT [ARGUMENTS...] runs a Python test in the whole-system simulation, where machine load cannot affect it.
+"""virtual_time.py TEST [ARGUMENTS...] runs a test in the whole-system simulation, where machine load cannot affect it.
 
-If this machine cannot run a simulation, the test runs on real time.
+TEST is a Python script or a program. If this machine cannot run a simulation, the test runs on real time.
 """
 
 import os
@@ -17,26 +17,37 @@ NO_STALLS = Conditions(seed=1, preempt_one_in=128, stall_one_in=1 << 30, slow_th
                        sync_us=400, window=1 << 20)
 VARIABLES = {"PYTHONPATH": f"{launcher.SOURCE}/jepsen:{launcher.SOURCE}/tests/integration", "QUORATE_DEADLINE": "10s",
              "PYTHONDONTWRITEBYTECODE": "1"}
+EXECUTE = "import os, sys; os.execv(sys.argv[1], sys.argv[1:])"
 
 
-def simulate(script, *arguments):
+def python_arguments(test):
+    return ["-u", str(test)] if test.suffix == ".py" else ["-c", EXECUTE, str(test)]
+
+
+def simulate(test, arguments):
     """Copies the output while the test runs, so that a test that hangs shows its progress. Returns the exit code."""
-    inside = launcher.SOURCE / Path(script).resolve().relative_to(ROOT)
+    source = ROOT if test.is_relative_to(ROOT) else test.parent
+    command = [*python_arguments(launcher.SOURCE / test.relative_to(source)), *arguments]
+    variables = VARIABLES | {name: value for name, value in os.environ.items() if name.startswith("GTEST_")}
     with tempfile.TemporaryDirectory(prefix="quorate-virtual-") as out, Path(out, launcher.LOG).open("w+b") as log:
         def copy_output():
             sys.stdout.buffer.write(log.read())
             sys.stdout.flush()
 
-        ended = launcher.run(["-u", str(inside), *arguments], NO_STALLS, Path(out), copy_output, source=ROOT, variables=VARIABLES)
+        ended = launcher.run(command, NO_STALLS, Path(out), copy_output, source=source, variables=variables)
     print(f"{ended.seconds:.1f} s of virtual time")
     return ended.code
 
 
-if __name__ == "__main__":
+def main(test, arguments):
     try:
-        sys.exit(simulate(*sys.argv[1:]))
+        sys.exit(simulate(test, arguments))
     except HarnessError as error:
         if error.code != UNAVAILABLE:
             raise
         print(f"running on real time, because {error}", flush=True)
-    os.execv(sys.executable, [sys.executable, "-u", *sys.argv[1:]])
+    os.execv(sys.executable, [sys.executable, *python_arguments(test), *arguments])
+
+
+if __name__ == "__main__":
+    main(Path(sys.argv[1]).resolve(), sys.argv[2:])
