@@ -9,11 +9,13 @@ quorate_library(test_main support/test_main.cc)
 target_link_libraries(test_main PUBLIC GTest::gtest)
 quorate_optimize(0 test_main)
 
-# quorate_tests(PROGRAM SOURCES FILES... LIBRARIES LIBS... [HEADERS <HEADER>...] [LABEL LABEL] [OPTIMIZE LEVEL] [QUICK]) declares
+# quorate_tests(PROGRAM SOURCES FILES... LIBRARIES LIBS... [HEADERS <HEADER>...] [LABEL LABEL] [OPTIMIZE LEVEL] [QUICK]
+#               [VIRTUAL PATTERNS... [REAL NAMES...]]) declares
 # a GoogleTest program, which is compiled as one file. Each NAME_test.cc becomes the ctest test NAME_test, and declares a
 # namespace of that name. Optimizing test code takes longer than running it, so the default level is 0.
+# The tests whose names match a VIRTUAL pattern run on virtual time, except for the REAL ones.
 function(quorate_tests program)
-  cmake_parse_arguments(ARG "QUICK" "LABEL;OPTIMIZE" "SOURCES;LIBRARIES;HEADERS" ${ARGN})
+  cmake_parse_arguments(ARG "QUICK" "LABEL;OPTIMIZE" "SOURCES;LIBRARIES;HEADERS;VIRTUAL;REAL" ${ARGN})
   if(NOT DEFINED ARG_OPTIMIZE)
     set(ARG_OPTIMIZE 0)
   endif()
@@ -23,9 +25,14 @@ function(quorate_tests program)
   target_link_libraries(${program} PRIVATE ${ARG_LIBRARIES} test_main)
   set_target_properties(${program} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
   list(FILTER ARG_SOURCES INCLUDE REGEX "_test\\.cc$")
+  list(JOIN ARG_VIRTUAL "|" virtual)
   foreach(source IN LISTS ARG_SOURCES)
     get_filename_component(name ${source} NAME_WE)
-    add_test(NAME ${name} COMMAND ${program} ${name})
+    if(ARG_VIRTUAL AND name MATCHES "^(${virtual})$" AND NOT name IN_LIST ARG_REAL)
+      quorate_virtual_test(${name} ${program} ${name})
+    else()
+      add_test(NAME ${name} COMMAND ${program} ${name})
+    endif()
     # The limit detects hangs. The exhaustive tests can take five minutes on a busy machine.
     set_tests_properties(${name} PROPERTIES TIMEOUT 900 LABELS "${ARG_LABEL}")
     quorate_test_needs(${name} PROGRAMS ${program})

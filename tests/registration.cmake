@@ -26,6 +26,17 @@ function(quorate_quick_tests)
   set_property(TEST ${ARGN} APPEND PROPERTY LABELS quick)
 endfunction()
 
+# quorate_virtual_test(NAME TARGET ARGUMENTS...): a program that runs on virtual time, where this machine can run a simulation.
+function(quorate_virtual_test name program)
+  if(NOT QUORATE_SIMULATION_PROGRAMS OR CMAKE_CROSSCOMPILING_EMULATOR)
+    add_test(NAME ${name} COMMAND ${program} ${ARGN})
+    return()
+  endif()
+  add_test(NAME ${name} COMMAND env QUORATE_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY} PYTHONPATH=${PROJECT_SOURCE_DIR}/jepsen
+           ${Python3_EXECUTABLE} -B -S ${PROJECT_SOURCE_DIR}/tests/support/virtual_time.py $<TARGET_FILE:${program}> ${ARGN})
+  quorate_test_needs(${name} PROGRAMS ${QUORATE_SIMULATION_PROGRAMS})
+endfunction()
+
 # quorate_python_test(NAME SCRIPT [CLASSES...] [VIRTUAL]): a unittest file, or some of its classes, that may start clusters on
 # free ports. These tests mostly wait, so their COST makes them start before the unit tests.
 # VIRTUAL runs the file on virtual time, where this machine can run a simulation.
