@@ -48,6 +48,21 @@ class World(SimulationTest):
             print(child.wait(), os.waitpid(os.posix_spawn("/bin/false", ["false"], os.environ), 0)[1] >> 8)"""),
                          ["None", "-6 1"])
 
+    def test_a_shell_runs_on_virtual_time_also_with_an_environment_of_its_own(self):
+        self.assertEqual(self.lines("""
+            began = time.monotonic()
+            print(os.system("sleep 3600; exit 3") >> 8)
+            os.waitpid(os.posix_spawn("/bin/sh", ["sh", "-c", "/bin/sleep 3600; true"], {}), 0)
+            print(round(time.monotonic() - began))"""), ["3", "7200"])
+
+    def test_a_signal_to_a_group_reaches_only_its_members(self):
+        self.assertEqual(self.lines("""
+            other = start("time.sleep(99)")
+            for name in ("TERM", "KILL"):
+                done = subprocess.run(f"(sleep 9; echo survived) & sleep 1; kill -s {name} 0", shell=True,
+                                      start_new_session=True, stdout=subprocess.PIPE)
+                print(done.returncode, done.stdout, other.poll())"""), ["-15 b'' None", "-9 b'' None"])
+
     def test_dropped_packets_arrive_in_order_after_the_link_has_healed(self):
         self.assertEqual(self.lines("""
             server = socket.create_server(("127.0.0.1", 99))

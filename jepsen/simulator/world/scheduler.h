@@ -52,6 +52,7 @@ class Scheduler {
   // Removes the process too, unless a thread survives.
   void RemoveThreads(Process& process, const Thread* survivor);
   Process* Find(int pid) const;
+  const SharedVector<Process*>& processes() const { return processes_; }
   void SetPaused(Process& process, bool paused);
 
   void Block(Thread& thread, const void* key, Time deadline);

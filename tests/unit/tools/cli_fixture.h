@@ -2,7 +2,6 @@
 #pragma once
 
 #include <gtest/gtest.h>
-#include <spawn.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -18,6 +17,7 @@
 #include <thread>
 #include <utility>
 
+#include "client/common/spawn.h"
 #include "tests/support/fake_node.h"
 
 namespace quorate::testing {
@@ -48,12 +48,12 @@ class Cli : public ::testing::Test {
   // Through the shell: `arguments` may quote and redirect.
   Output Run(const std::string& endpoints, const std::string& arguments,
              const std::string& before = "") {
-    const std::string command = before + " timeout 20 " QUORATE_BINARY " --endpoints " + endpoints +
-                                " " + arguments + " >" + Path("out") + " 2>" + Path("err");
+    const std::string command = before + " " QUORATE_BINARY " --endpoints " + endpoints + " " +
+                                arguments + " >" + Path("out") + " 2>" + Path("err");
     SynchronizeWithScripts();
-    const int status = std::system(command.c_str());  // NOLINT(concurrency-mt-unsafe)
+    const int status = AwaitExit(StartShell(command));
     SynchronizeWithScripts();
-    return {.code = WEXITSTATUS(status), .out = Slurp("out"), .err = Slurp("err")};
+    return {.code = ExitCode(status), .out = Slurp("out"), .err = Slurp("err")};
   }
 
   // SIGINT as soon as `started` says that it is at work, up to `times` times.
@@ -62,12 +62,7 @@ class Cli : public ::testing::Test {
                    std::chrono::milliseconds apart = std::chrono::milliseconds(0)) {
     const std::string command = "exec " QUORATE_BINARY " --endpoints " + endpoints + " " +
                                 arguments + " >" + Path("out") + " 2>" + Path("err");
-    const char* const argv[] = {"sh", "-c", command.c_str(), nullptr};
-    pid_t pid = -1;
-    if (::posix_spawn(&pid, "/bin/sh", nullptr, nullptr, const_cast<char* const*>(argv), environ) !=
-        0) {
-      return {};
-    }
+    const pid_t pid = StartShell(command);
     const bool working = started.wait_for(kPatience) == std::future_status::ready;
     EXPECT_TRUE(working) << "no request came";
     int status = 0;
@@ -78,13 +73,34 @@ class Cli : public ::testing::Test {
       ended = ::waitpid(pid, &status, WNOHANG) == pid;
     }
     if (!ended) ::waitpid(pid, &status, 0);
-    return {.code = WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status),
-            .out = Slurp("out"),
-            .err = Slurp("err")};
+    return {.code = ExitCode(status), .out = Slurp("out"), .err = Slurp("err")};
   }
 
   static constexpr std::chrono::seconds kPatience{20};
   std::filesystem::path directory_;
+
+ private:
+  // The shell leads a new process group.
+  static pid_t StartShell(const std::string& command) {
+    SpawnOptions shell{.arguments = {"/bin/sh", "-c", command}};
+    for (char** entry = environ; *entry != nullptr; ++entry) shell.environment.emplace_back(*entry);
+    return SpawnProcess(shell).value();
+  }
+
+  // Kills a command that hangs. timeout(1) cannot run on virtual time.
+  static int AwaitExit(pid_t shell) {
+    const auto deadline = std::chrono::steady_clock::now() + kPatience;
+    int status = -1;
+    while (::waitpid(shell, &status, WNOHANG) == 0) {
+      if (std::chrono::steady_clock::now() > deadline) ::kill(-shell, SIGKILL);
+      std::this_thread::sleep_for(std::chrono::milliseconds(2));
+    }
+    return status;
+  }
+
+  static int ExitCode(int status) {
+    return WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
+  }
 };
 
 // `script`, and a promise kept when the first request has come.
