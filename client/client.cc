@@ -102,7 +102,7 @@ void Submit(const std::shared_ptr<Core>& core, ComposedOperationPtr<T> operation
     if (alive == nullptr) return AnswerClosed(*call);
     alive->Submit(std::move(call));
   };
-  operation->Run(make, std::move(handler));
+  operation->Run(make, std::move(handler), core->callbacks().operations);
 }
 
 template void Submit(const std::shared_ptr<Core>&, ComposedOperationPtr<Lock>, Handler<Lock>,
@@ -177,8 +177,15 @@ Client::Client(asio::io_context& loop, Options options)
     : AsyncLeaseCalls(nullptr, &loop, std::move(options)) {}
 
 Client::~Client() {
-  Close();
-  if (thread_ == nullptr) return;
+  const internal::ClientCallbacks& callbacks = core_->callbacks();
+  BeginClose();
+  if (thread_ != nullptr) EndThread();
+  callbacks.observers->Close();
+  callbacks.operations->Wait(internal::EndedBy::kDestructor);
+  callbacks.observers->Wait(internal::EndedBy::kDestructor);
+}
+
+void Client::EndThread() {
   thread_->work.reset();
   if (thread_->thread.get_id() == std::this_thread::get_id()) {
     // Destroyed by one of its own handlers: the loop ends, and is freed, once that has returned.
@@ -189,6 +196,13 @@ Client::~Client() {
 }
 
 void Client::Close() {
+  const internal::CallbackGatePtr gate = core_->callbacks().operations;
+  BeginClose();
+  gate->Wait(internal::EndedBy::kExplicitCall);
+}
+
+void Client::BeginClose() {
+  core_->callbacks().operations->Close();
   // At once, not on the loop: it may never run again, and who cancels then must not find it.
   core_->CloseLoopHandle();
   // The deleter runs even if the loop is destroyed without running this handler.
@@ -244,7 +258,10 @@ Result<Session> Client::OpenSession(const SessionOptions& options, const CallOpt
 }
 
 Result<WriteReply> Client::CloseSession(const Session& session, const CallOptions& o) {
-  return Wait<WriteReply>(*loop_, core_, MakeCloseSession(session, o));
+  const internal::CallbackGatePtr gate = internal::GateOf(session);
+  auto closed = Wait<WriteReply>(*loop_, core_, MakeCloseSession(session, o));
+  if (gate != nullptr) gate->Wait(internal::EndedBy::kExplicitCall);
+  return closed;
 }
 
 Result<GetReply> Client::Get(std::string_view key, const ReadOptions& o) {

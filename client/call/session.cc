@@ -51,10 +51,16 @@ Session SessionState::Handle(std::shared_ptr<SessionState> state,
                              std::shared_ptr<LoopHandle> loop) {
   SessionState* const session = state.get();
   session->loop = loop;
-  return Session(std::shared_ptr<SessionState>(
+  Session handle(std::shared_ptr<SessionState>(
       session, [state = std::move(state), loop = std::move(loop)](SessionState*) mutable {
         loop->Abandon(std::move(state));
       }));
+  if (session->gate != nullptr) handle.subscription_ = MakeHandle(session->gate);
+  return handle;
+}
+
+CallbackGatePtr GateOf(const Session& session) {
+  return session ? StateOf(session)->gate : nullptr;
 }
 
 void GuardWrites(SessionState& session, std::string key) {
@@ -161,8 +167,10 @@ void SessionKeeper::Lost(SessionState& session) {
   session.lost = true;
   Forget(session);
   if (!std::exchange(session.notify, false) || !session.options.on_lost) return;
+  std::function<void()> on_lost = session.options.on_lost;
+  AddGate(on_lost, session.gate);
   // Not from here: whoever found out is in the middle of something.
-  boost::asio::post(timer_.get_executor(), [tell = session.options.on_lost] { tell(); });
+  boost::asio::post(timer_.get_executor(), std::move(on_lost));
 }
 
 void SessionKeeper::Abandoned(SessionState& session) {
@@ -173,6 +181,7 @@ void SessionKeeper::Abandoned(SessionState& session) {
 
 void SessionKeeper::Closed(SessionState& session) {
   session.ended = true;
+  if (session.gate != nullptr) session.gate->Close();
   Abandoned(session);
 }
 

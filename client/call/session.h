@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "client/types/boot_clock.h"
+#include "client/call/callback_gate.h"
 #include "client/call/commands.h"
 #include "client/call/received_results.h"
 #include "quorate/session.h"
@@ -36,11 +37,18 @@ struct SessionState {
   // Once all copies of the handle are gone, the session is abandoned at `loop`. Calls of the
   // session have copies too.
   static Session Handle(std::shared_ptr<SessionState> state, std::shared_ptr<LoopHandle> loop);
+  // Returns `any` for an operation to store. Its session stays open, but does not prolong on_lost.
+  template <typename AnyOptions>
+  static AnyOptions Unsubscribed(AnyOptions any) {
+    any.session.subscription_.reset();
+    return any;
+  }
 
   const void* const client;  // the SessionManager that opened it; never followed
   const std::uint64_t id;
   const std::uint64_t incarnation;  // of the history that the id counts in; 0: not known
   const SessionOptions options;
+  const CallbackGatePtr gate = options.on_lost ? std::make_shared<CallbackGate>() : nullptr;
 
   std::atomic<bool> lost{false};
   // Nobody has taken its keys before then; BootTime's count.
@@ -87,6 +95,9 @@ struct SessionState {
   std::deque<Call*> waiting;
   std::uint64_t next_ordered = 1;
 };
+
+// Returns the gate of the session's on_lost, or null.
+CallbackGatePtr GateOf(const Session& session);
 
 // For locks. Both functions may be called from any thread. StateOf() gives their argument, and a
 // weak_ptr made from it expires with the last Session handle.

@@ -41,6 +41,7 @@ class WatchState {
 
   // COMPACTED then ends the call without waiting for unreachable nodes that may have the history.
   void PreferReload() { prefers_reload_ = true; }
+  decltype(WatchOptions::on_part)& on_part() { return on_part_; }
 
   // The next request.
   const std::optional<Token>& from() const { return from_; }
@@ -90,7 +91,7 @@ class WatchState {
   const std::chrono::milliseconds max_age_;
   const std::uint64_t first_index_;  // of the caller's position
   const std::uint64_t answer_at_;
-  const decltype(WatchOptions::on_part) on_part_;
+  decltype(WatchOptions::on_part) on_part_;
   const std::optional<EntryOffset> offset_;
   bool prefers_reload_ = false;
 

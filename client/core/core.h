@@ -27,6 +27,7 @@
 
 #include "client/call/call.h"
 #include "client/call/call_reporter.h"
+#include "client/call/client_callbacks.h"
 #include "client/call/loop_handle.h"
 #include "client/call/request_id_generator.h"
 #include "client/common/validation.h"
@@ -63,6 +64,7 @@ class Core final : public std::enable_shared_from_this<Core>,
   }
   std::chrono::milliseconds default_timeout() const { return options_.timeout; }
   boost::asio::io_context& loop() const { return loop_; }
+  const ClientCallbacks& callbacks() const { return callbacks_; }  // for any thread
   Seen& seen() { return consistency_.seen(); }
 
   void Submit(CallPtr call);
@@ -131,6 +133,7 @@ class Core final : public std::enable_shared_from_this<Core>,
   void PostError(CallPtr call, Error error);
 
   boost::asio::io_context& loop_;
+  const ClientCallbacks callbacks_;
   const Options options_;
   std::shared_ptr<LoopHandle> loop_handle_;
   std::atomic<std::size_t> pending_bytes_{0};  // of all submitted calls that have not ended

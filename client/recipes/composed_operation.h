@@ -8,9 +8,11 @@
 
 #include <functional>
 #include <memory>
+#include <optional>
 #include <utility>
 
 #include "client/call/call.h"
+#include "client/call/callback_gate.h"
 #include "client/types/errors.h"
 #include "quorate/client.h"
 
@@ -21,7 +23,7 @@ namespace quorate::internal {
 // both APIs: they run on the calling thread for blocking calls, and on the client's loop for
 // asynchronous ones (except the first step). Only one step runs at a time.
 //
-// A step may call the application's callbacks directly. If one throws, the operation completes with
+// A step calls the application through RunCallback(). If that throws, the operation completes with
 // kCallbackFailed, and the exception travels on to the blocking caller or to the code that runs the
 // loop. An operation without a caller to report to, such as a Mirror, must continue instead: its
 // step catches the exception, records DescribeCurrentException(), calls SubmitStep() and rethrows.
@@ -37,7 +39,9 @@ class ComposedOperation : public std::enable_shared_from_this<ComposedOperation<
   ComposedOperation& operator=(const ComposedOperation&) = delete;
   virtual ~ComposedOperation() = default;
 
-  void Run(Submitter submit, Handler<T> done) {
+  // A blocking call has no `gate`, because its callbacks cannot outlive it.
+  void Run(Submitter submit, Handler<T> done, CallbackGatePtr gate = nullptr) {
+    gate_ = std::move(gate);
     submit_ = std::move(submit);
     done_ = std::move(done);
     Start();
@@ -63,10 +67,23 @@ class ComposedOperation : public std::enable_shared_from_this<ComposedOperation<
   void SubmitStep(const ComposedOperationPtr<Reply>& inner, void (Derived::*next)(Result<Reply>)) {
     auto self = std::static_pointer_cast<Derived>(this->shared_from_this());
     step_finished_ = true;
-    inner->Run(submit_, [self = std::move(self), next](Result<Reply> reply) {
+    auto done = [self = std::move(self), next](Result<Reply> reply) {
       ComposedOperation& operation = *self;
       operation.RunStep([&] { ((*self).*next)(std::move(reply)); });
-    });
+    };
+    inner->Run(submit_, std::move(done), gate_);
+  }
+  // Skips `callback` and returns false if the client is closed. The step may then continue with
+  // another call, which fails, but it must not report success.
+  template <typename Callback>
+  bool RunCallback(const Callback& callback) {
+    std::optional<CallbackGate::Entry> entry;
+    if (gate_ != nullptr && !entry.emplace(*gate_)) return false;
+    callback();
+    return true;
+  }
+  static Error ClosedError() {
+    return MakeError(ErrorCode::kClosed, ErrorClass::kFinal, "the client is closed");
   }
   void Complete(Result<T> result) {
     step_finished_ = true;
@@ -90,6 +107,7 @@ class ComposedOperation : public std::enable_shared_from_this<ComposedOperation<
   }
 
   bool step_finished_ = false;  // the current step has submitted a call or completed the operation
+  CallbackGatePtr gate_;
   Submitter submit_;
   Handler<T> done_;
 };

@@ -64,7 +64,7 @@ class KeyFollower final : public ComposedOperation<Token> {
   void OnRead(const ReadReply& reply) {
     position_ = reply.position();
     ReportTrouble("");
-    if (!followed_.on_items(items_)) return Complete(position_);
+    if (!ReportItems()) return Complete(position_);
     AwaitChanges();
   }
 
@@ -89,12 +89,12 @@ class KeyFollower final : public ComposedOperation<Token> {
     position_ = page->next;
     std::vector<KeyChange>& changes = page->changes;
     for (std::size_t i = 0; i < changes.size(); ++i) {
-      if (i > 0 && changes[i].revision != changes[i - 1].revision && !followed_.on_items(items_)) {
+      if (i > 0 && changes[i].revision != changes[i - 1].revision && !ReportItems()) {
         return Complete(position_);
       }
       Apply(changes[i]);
     }
-    if (!followed_.on_items(items_)) return Complete(position_);
+    if (!ReportItems()) return Complete(position_);
     AwaitChanges();
   }
 
@@ -104,10 +104,17 @@ class KeyFollower final : public ComposedOperation<Token> {
     if (!change.deleted) items_.push_back({change.key, change.value, change.revision});
   }
 
+  // Returns false if the callback wants to stop.
+  bool ReportItems() {
+    bool more = true;
+    RunCallback([&] { more = followed_.on_items(items_); });
+    return more;
+  }
+
   void ReportTrouble(const std::string& trouble) {
     if (trouble == trouble_) return;
     trouble_ = trouble;
-    if (followed_.watch.on_trouble) followed_.watch.on_trouble(trouble_);
+    if (followed_.watch.on_trouble) RunCallback([&] { followed_.watch.on_trouble(trouble_); });
   }
 
   FollowedKeys followed_;

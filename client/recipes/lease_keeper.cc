@@ -25,16 +25,19 @@ milliseconds TimeSinceBoot() {
 
 struct LeaseKeeper::State {
   explicit State(std::uint64_t lease) : id(lease) {}
-  State(const State&) = delete;
-  State& operator=(const State&) = delete;
-  ~State() { stop.Cancel(); }
+
+  void CloseAndWait(internal::EndedBy caller) const {
+    gate->Close();
+    stop.Cancel();
+    gate->Wait(caller);
+  }
 
   // The keeper gives up slightly before the lease can expire, because clocks differ in rate.
   void OnRenewed(milliseconds sent, milliseconds ttl) { safe_until = sent + ttl / 20 * 19; }
 
   const std::uint64_t id;
   const Cancellation stop = Cancellation::Make();
-  std::atomic<bool> stopped = false;
+  const internal::CallbackGatePtr gate = std::make_shared<internal::CallbackGate>();
   std::atomic<milliseconds> safe_until{milliseconds(0)};  // as TimeSinceBoot()
 };
 
@@ -47,9 +50,8 @@ bool LeaseKeeper::lost() const {
 }
 
 void LeaseKeeper::Stop() const {
-  if (state_ == nullptr) return;
-  state_->stopped = true;
-  state_->stop.Cancel();
+  // The running callback may destroy this handle.
+  if (const auto state = state_) state->CloseAndWait(internal::EndedBy::kExplicitCall);
 }
 
 namespace internal {
@@ -63,7 +65,9 @@ class RenewalLoop final : public ComposedOperation<WriteReply> {
  public:
   RenewalLoop(const std::shared_ptr<LeaseKeeper::State>& state, LeaseKeeperOptions options,
               milliseconds sent, milliseconds ttl)
-      : state_(state), options_(std::move(options)), sent_(sent), ttl_(ttl) {}
+      : state_(state), options_(std::move(options)), sent_(sent), ttl_(ttl) {
+    AddGate(options_.on_lost, state->gate);
+  }
 
  private:
   void Start() override {
@@ -88,7 +92,7 @@ class RenewalLoop final : public ComposedOperation<WriteReply> {
 
   void OnReply(Result<LeaseReply> reply) {
     const auto state = state_.lock();
-    if (state == nullptr || state->stopped || (!reply && IsStopRequest(reply.error()))) {
+    if (state == nullptr || state->gate->closed() || (!reply && IsStopRequest(reply.error()))) {
       return Complete(WriteReply());
     }
     if (reply) {
@@ -100,12 +104,12 @@ class RenewalLoop final : public ComposedOperation<WriteReply> {
       return RenewAt(*state, retry_at);
     }
     state->safe_until = milliseconds(0);
-    if (options_.on_lost) options_.on_lost(reply.error());
+    if (options_.on_lost) RunCallback([&] { options_.on_lost(reply.error()); });
     Complete(WriteReply());
   }
 
   const std::weak_ptr<LeaseKeeper::State> state_;
-  const LeaseKeeperOptions options_;
+  LeaseKeeperOptions options_;
   milliseconds sent_;  // the latest keep-alive was not sent before this time
   milliseconds ttl_;
 };
@@ -132,7 +136,7 @@ class FirstRenewal final : public ComposedOperation<LeaseKeeper> {
       Submit<WriteReply>(core, std::make_shared<RenewalLoop>(state, options_, sent_, reply->ttl),
                          [](const Result<WriteReply>& /*ended*/) {});
     }
-    Complete(LeaseKeeper(std::move(state)));
+    Complete(LeaseKeeper(MakeHandle(state)));
   }
 
   static constexpr int kMaxSlowReplies = 2;

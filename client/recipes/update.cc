@@ -29,7 +29,9 @@ constexpr milliseconds kMinUpdateRetryTime{20};
 class UpdateOperation final : public ComposedOperation<UpdateReply> {
  public:
   UpdateOperation(std::string_view key, UpdateFunction function, UpdateOptions options)
-      : key_(key), function_(std::move(function)), options_(std::move(options)) {}
+      : key_(key),
+        function_(std::move(function)),
+        options_(SessionState::Unsubscribed(std::move(options))) {}
 
  private:
   void Start() override {
@@ -51,7 +53,9 @@ class UpdateOperation final : public ComposedOperation<UpdateReply> {
     std::optional<std::string> current;
     if (read->found) current = std::move(read->value);
     ++attempts_;
-    next_ = function_(current);
+    if (!RunCallback([&] { next_ = function_(current); })) {
+      return Complete(tl::make_unexpected(ClosedError()));
+    }
     const bool deletes_absent_key = next_.kind == NewValue::Kind::kDelete && !current;
     if (next_.kind == NewValue::Kind::kAbort || deletes_absent_key) {
       return Complete(UpdateReply{.found = read->found,

@@ -72,7 +72,9 @@ class AsyncCalls::WatchOperation final : public internal::ComposedOperation<Toke
     if (next.index >= options_.answer_at) options_.answer_at = 0;
     delay_ = milliseconds(0);
     SetTrouble(page->trouble);
-    if (!each_(*page)) return Complete(next);
+    bool more = true;
+    RunCallback([&] { more = each_(*page); });
+    if (!more) return Complete(next);
     Start();
   }
 
@@ -87,7 +89,7 @@ class AsyncCalls::WatchOperation final : public internal::ComposedOperation<Toke
   void SetTrouble(const std::string& trouble) {
     if (trouble == trouble_) return;
     trouble_ = trouble;
-    if (options_.on_trouble) options_.on_trouble(trouble_);
+    if (options_.on_trouble) RunCallback([&] { options_.on_trouble(trouble_); });
   }
 
   const Range range_;

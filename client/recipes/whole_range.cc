@@ -52,7 +52,9 @@ class AsyncCalls::ForEachOperation final : public internal::ComposedOperation<Sc
 
   void OnPage(Result<ScanPage> page) {
     if (!page) return OnError(std::move(page.error()));
-    if (!VisitItems(*page) || !page->next) return Complete(summary_);
+    const Result<bool> more = VisitItems(*page);
+    if (!more) return Complete(tl::make_unexpected(more.error()));
+    if (!*more || !page->next) return Complete(summary_);
     SubmitStep(MakeScanNext(page->next, options_), &ForEachOperation::OnPage);
   }
 
@@ -70,13 +72,15 @@ class AsyncCalls::ForEachOperation final : public internal::ComposedOperation<Sc
   }
 
   // Returns false if the callback wants no more items, or the limit is reached.
-  bool VisitItems(ScanPage& page) {
+  Result<bool> VisitItems(ScanPage& page) {
     // This comes first because `each_` may move the key away.
     if (!page.items.empty()) remaining_.first = internal::KeyAfter(page.items.back().key);
     if (options_.count_only) summary_.count += page.count;
     for (Item& item : page.items) {
       ++summary_.count;
-      if (!each_(item) || ApplyScanLimit(options_, summary_.count)) return false;
+      bool more = true;
+      if (!RunCallback([&] { more = each_(item); })) return tl::make_unexpected(ClosedError());
+      if (!more || ApplyScanLimit(options_, summary_.count)) return false;
     }
     return !ApplyScanLimit(options_, summary_.count);
   }
@@ -140,7 +144,7 @@ class AsyncCalls::ScanAllOperation final : public internal::ComposedOperation<Sc
 class AsyncCalls::DeleteAllOperation final : public internal::ComposedOperation<DeleteRangeReply> {
  public:
   DeleteAllOperation(Range range, const WriteOptions& o)
-      : remaining_(std::move(range)), options_(o) {}
+      : remaining_(std::move(range)), options_(internal::SessionState::Unsubscribed(o)) {}
 
  private:
   void Start() override {

@@ -107,6 +107,7 @@ class Client : public AsyncLeaseCalls {
 
   // Completes every outstanding call now with kClosed (kUnknown for writes that may have been
   // sent). Later calls fail with kClosed, too. Sessions are left to end by themselves.
+  // Outside callbacks, it waits for a running callback of a handle or an asynchronous call.
   void Close();
 
   // The blocking calls. Not from a handler: that would wait for itself, and throws
@@ -312,6 +313,8 @@ class Client : public AsyncLeaseCalls {
   Result<SnapshotTaken> Snapshot(const CallOptions& o = {}) { return TakeStorageSnapshot(o); }
 
  private:
+  void BeginClose();
+  void EndThread();
   Result<SnapshotReader> OpenSnapshot(const Level& level, const CallOptions& o);
 };
 

@@ -11,6 +11,27 @@
 
 namespace quorate {
 
+namespace internal {
+
+// Marks this thread as running a callback or a completion handler of any client.
+class CallbackScope {
+ public:
+  CallbackScope() { ++Depth(); }
+  ~CallbackScope() { --Depth(); }
+  CallbackScope(const CallbackScope&) = delete;
+  CallbackScope& operator=(const CallbackScope&) = delete;
+
+  static bool active() { return Depth() != 0; }
+
+ private:
+  static int& Depth() {
+    thread_local int depth = 0;
+    return depth;
+  }
+};
+
+}  // namespace internal
+
 // Called at most once. Handlers of up to kInlineBytes need no allocation.
 template <typename T>
 class Handler {
@@ -46,7 +67,10 @@ class Handler {
 
   explicit operator bool() const { return table_ != nullptr; }
 
-  void operator()(Result<T> result) { table_->call(storage_, std::move(result)); }
+  void operator()(Result<T> result) {
+    const internal::CallbackScope scope;
+    table_->call(storage_, std::move(result));
+  }
 
  private:
   static constexpr std::size_t kInlineBytes = 56;

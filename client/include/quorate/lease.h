@@ -62,6 +62,9 @@ struct LeaseKeeperOptions {
 
 // Renews a lease three times per TTL, until Stop() is called or the last copy or the client is
 // destroyed. That does not revoke the lease, which other clients may still use. Thread-safe.
+//
+// No on_lost begins afterwards. Outside callbacks, Stop() waits for one that is running, and the
+// last copy's destructor does so for up to a second.
 class LeaseKeeper {
  public:
   LeaseKeeper() = default;  // keeps no lease

@@ -11,8 +11,9 @@
 namespace quorate {
 
 namespace internal {
+class CallbackGate;
 struct SessionState;
-}
+}  // namespace internal
 
 struct SessionOptions {
   // Without a sign of life for this long, by the cluster's own clock, the session ends. 1 s to 1 h.
@@ -37,6 +38,9 @@ struct SessionOptions {
 // that are under way have their own), as with Client::CloseSession(). At most 1,024 writes of a
 // session may be outstanding, counted from the oldest that has not ended: more fail with
 // kOverloaded. Default-constructed: none. Thread-safe.
+//
+// No on_lost begins after the program's last copy is destroyed. Outside callbacks, that destructor
+// waits up to a second for one that is running.
 class Session {
  public:
   Session() = default;
@@ -54,6 +58,8 @@ class Session {
   explicit Session(std::shared_ptr<internal::SessionState> state) : state_(std::move(state)) {}
 
   std::shared_ptr<internal::SessionState> state_;
+  // Null without on_lost, and in the copies that outstanding calls hold.
+  std::shared_ptr<internal::CallbackGate> subscription_;
 };
 
 }  // namespace quorate

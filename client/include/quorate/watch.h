@@ -129,9 +129,12 @@ struct MirrorOptions {
 // A local copy of a range, kept up to date until the last handle or the client is destroyed. The
 // copy is always the state at one log index. It is reloaded if changes were missed, for example
 // after the cluster was restored from a backup. Thread-safe.
+//
+// No on_change begins after the last handle is destroyed. Outside callbacks, that destructor waits
+// up to a second for one that is running.
 class Mirror {
  public:
-  // Waits for the initial load. Returns false on timeout.
+  // Waits for the initial load. Returns false on timeout, or if the mirror has stopped without it.
   bool Wait(std::chrono::milliseconds time) const;
 
   // The returned items have no TTL. Only keys that have history have a lease and a version.
@@ -144,6 +147,9 @@ class Mirror {
   // Empty while the copy is kept up to date. Otherwise the reason: no node is reachable or younger
   // than MirrorOptions::max_age, a request fails, or the last call of on_change threw.
   std::string Trouble() const;
+  // Stops the updates for all handles, which stay readable. Outside callbacks, it waits without a
+  // limit for a running on_change.
+  void Stop() const;
 
   struct State;
   explicit Mirror(std::shared_ptr<State> state) : state_(std::move(state)) {}

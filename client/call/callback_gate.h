@@ -1,0 +1,73 @@
+// Ends a subscription's callbacks from any thread. docs/reference/cpp-api.md#lifetime has the rule.
+#pragma once
+
+#include <unistd.h>
+
+#include <atomic>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <utility>
+
+#include "quorate/handler.h"
+
+namespace quorate::internal {
+
+enum class EndedBy : std::uint8_t { kDestructor, kExplicitCall };
+
+// Thread-safe. The gate has no mutex, because a forked child could inherit it in the locked state.
+class CallbackGate {
+ public:
+  // Counts as a running callback while it exists. The callback may run only if this is true.
+  class Entry {
+   public:
+    explicit Entry(CallbackGate& gate) : gate_(gate) { ++gate_.running_; }
+    ~Entry() { --gate_.running_; }
+    Entry(const Entry&) = delete;
+    Entry& operator=(const Entry&) = delete;
+
+    explicit operator bool() const { return !gate_.closed(); }
+
+   private:
+    CallbackGate& gate_;
+    const CallbackScope scope_;
+  };
+
+  bool closed() const { return closed_; }
+  // Admits no further callback.
+  void Close() { closed_ = true; }
+  // Waits for a running callback, in a destructor for at most a second. Returns at once inside any
+  // callback, because two callbacks could wait for each other, and in a forked child.
+  void Wait(EndedBy caller) const;
+  void CloseAndWait(EndedBy caller) {
+    Close();
+    Wait(caller);
+  }
+
+ private:
+  // Each side writes one of these before it reads the other, which needs sequential consistency.
+  std::atomic<int> running_ = 0;
+  std::atomic<bool> closed_ = false;
+  const pid_t process_ = ::getpid();
+};
+
+using CallbackGatePtr = std::shared_ptr<CallbackGate>;
+
+// Makes `callback` return R() without running once the gate is closed. An empty one stays empty.
+template <typename R, typename... Args>
+void AddGate(std::function<R(Args...)>& callback, const CallbackGatePtr& gate) {
+  if (!callback) return;
+  callback = [gate, inner = std::move(callback)](Args... args) {
+    const CallbackGate::Entry entry(*gate);
+    return entry ? inner(std::forward<Args>(args)...) : R();
+  };
+}
+
+// Returns the pointer for a public handle, whose last copy calls `state->CloseAndWait()`. It has
+// its own count, so the library's references to the state do not postpone that call.
+template <typename State>
+std::shared_ptr<State> MakeHandle(const std::shared_ptr<State>& state) {
+  return {state.get(), [state](State* /*same*/) { state->CloseAndWait(EndedBy::kDestructor); }};
+}
+
+}  // namespace quorate::internal
