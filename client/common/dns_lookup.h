@@ -3,12 +3,9 @@
 // name delays the others, and it joins that thread on destruction.
 #pragma once
 
-#include <pthread.h>
-
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/ip/tcp.hpp>
 #include <boost/asio/post.hpp>
-#include <csignal>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -21,6 +18,7 @@
 #include "client/common/address.h"
 #include "client/common/mutex.h"
 #include "client/common/name_cache.h"
+#include "client/common/signals.h"
 
 namespace quorate {
 
@@ -55,21 +53,11 @@ class DnsLookup final : public NameCache::Waiter, public std::enable_shared_from
   void Cancel() QUORATE_EXCLUDES(mutex_) { ExchangeCallback(nullptr); }
 
  private:
-  // The process's signals belong to its other threads.
-  static std::thread StartWithoutSignals(std::function<void()> main) {
-    struct SignalsBlocked {
-      sigset_t before{};
-      SignalsBlocked() {
-        sigset_t all;
-        sigfillset(&all);
-        pthread_sigmask(SIG_BLOCK, &all, &before);
-      }
-      ~SignalsBlocked() { pthread_sigmask(SIG_SETMASK, &before, nullptr); }
-    } const blocked;
-    return std::thread(std::move(main));
-  }
-
   static void Run(const std::string& host) {
+    sigset_t broken_pipe;  // The resolver may write to a closed TCP connection.
+    sigemptyset(&broken_pipe);
+    sigaddset(&broken_pipe, SIGPIPE);
+    pthread_sigmask(SIG_BLOCK, &broken_pipe, nullptr);
     boost::system::error_code error;
     NameCache::Addresses addresses;
     try {

@@ -12,6 +12,7 @@
 #include <utility>
 #include <vector>
 
+#include "client/common/fork.h"
 #include "client/common/mutex.h"
 
 namespace quorate {
@@ -28,10 +29,7 @@ class NameCache {
     virtual void OnAnswer(boost::system::error_code error, const Addresses& addresses) = 0;
   };
 
-  static NameCache& Shared() {
-    static auto& cache = *new NameCache;  // lookups may outlive main()
-    return cache;
-  }
+  static NameCache& Shared() { return PerProcess<NameCache>(); }
 
   Addresses LastKnown(const std::string& host) QUORATE_EXCLUDES(mutex_) {
     const MutexLock lock(mutex_);

@@ -117,10 +117,10 @@ std::string RouteAdvice(const Call& call, const NodeTable& nodes) {
 Error NodeTooOldError(const Node& node, const Call& call) {
   const std::string_view feature = call.read.level.as_of ? "as-of reads" : call.feature;
   // The first release of each feature version.
-  static const std::map<std::uint32_t, const char*> kReleases = {
+  const std::map<std::uint32_t, const char*> releases = {
       {11, "0.5.0"}, {13, "0.8.0"}, {14, "0.9.0"}, {15, "0.10.0"}, {17, "0.12.0"}, {18, "0.13.0"}};
-  const auto known = kReleases.lower_bound(call.feature_version);
-  const char* release = (known == kReleases.end() ? std::prev(known) : known)->second;
+  const auto known = releases.lower_bound(call.feature_version);
+  const char* release = (known == releases.end() ? std::prev(known) : known)->second;
   return MakeError(ErrorCode::kUnsupported, ErrorClass::kFinal,
                    Name(node) + " (" + node.address + ") runs a release that does not support " +
                        std::string(feature) + ": upgrade all members to " + release + " or later",

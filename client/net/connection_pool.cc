@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "client/common/address.h"
+#include "client/types/durations.h"
 #include "client/types/errors.h"
 
 namespace quorate::internal {
@@ -98,8 +99,8 @@ void ConnectionPool::Dial(Node& node, Connection::Purpose purpose) {
   // A gateway must reach the other members over any link on which Raft's handshake succeeds.
   constexpr std::chrono::milliseconds kMemberTimeout{1'000};
   const auto gateway_timeout = nodes_.nodes().size() == 1 ? kOnlyNodeTimeout : kMemberTimeout;
-  const auto dial_timeout =
-      options_.gateway ? std::max(options_.dial_timeout, gateway_timeout) : options_.dial_timeout;
+  const auto configured = DialTimeoutOf(options_);
+  const auto dial_timeout = options_.gateway ? std::max(configured, gateway_timeout) : configured;
   const auto patience = nodes_.Patience(node, dial_timeout);
   const auto failures = static_cast<std::size_t>(node.dial_failures);
   ConnectionOwner& owner = *this;

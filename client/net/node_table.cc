@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "client/common/fork.h"
 #include "client/retry/backoff.h"
 #include "client/retry/dial_backoff.h"
 #include "client/types/level.h"
@@ -269,7 +270,6 @@ std::string NodeTable::Troubles() const {
 }
 
 const Breakage& NodeTable::WorstTrouble() const {
-  static const Breakage kUnreachable;
   for (const auto& node : nodes_) {
     if (!node->former && node->denied() && node->dial_failures > 0) return node->trouble;
   }
@@ -281,7 +281,7 @@ const Breakage& NodeTable::WorstTrouble() const {
       return node->trouble;
     }
   }
-  return kUnreachable;
+  return PerProcess<const Breakage>();  // the default: unreachable
 }
 
 }  // namespace quorate::internal

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "client/common/expiry.h"
+#include "client/common/fork.h"
 #include "client/common/mutex.h"
 #include "client/tls/certificate_expiry.h"
 
@@ -41,8 +42,7 @@ TlsDialer::TlsDialer(const Tls& options) : options_(options) {
     if (!options.certificate.empty() || !options.name.empty() || options.or_plain)
       config_error_ = "no CA certificate is set, so node certificates cannot be verified";
   } else {
-    static CredentialsCache cache;
-    auto opened = cache.Open(
+    auto opened = PerProcess<CredentialsCache>().Open(
         {.ca = options.authority, .certificate = options.certificate, .key = options.key});
     if (opened) credentials_ = *opened;
     if (!opened) config_error_ = opened.error();

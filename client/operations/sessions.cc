@@ -4,7 +4,6 @@
 #include <chrono>
 #include <cstdint>
 #include <optional>
-#include <random>
 #include <string>
 #include <utility>
 
@@ -12,6 +11,8 @@
 #include "client/operations/make_call.h"
 #include "client/operations/writes.h"
 #include "client/proto/wire.pb.h"
+#include "client/tls/password.h"
+#include "client/types/durations.h"
 
 namespace quorate {
 namespace {
@@ -40,20 +41,14 @@ std::string EncodeCloseSession(const internal::SessionState& session) {
 
 // A generator with a seed would repeat its tokens after a fork.
 std::string NewOpeningToken() {
-  thread_local std::random_device device;
-  std::string token;
-  while (token.size() < wire::kOpeningTokenBytes) {
-    const std::uint32_t bits = device();
-    for (int shift = 0; shift < 32; shift += 8) token.push_back(static_cast<char>(bits >> shift));
-  }
-  return token;
+  return tls::RandomBytes(wire::kOpeningTokenBytes);
 }
 
 }  // namespace
 
 internal::CallPtr AsyncCalls::MakeOpenSession(const SessionOptions& options, const CallOptions& o) {
   internal::CallPtr call = internal::NewCall(internal::kOpenSession, o);
-  const auto ttl_us = std::chrono::microseconds(options.ttl).count();
+  const auto ttl_us = std::chrono::microseconds(internal::ClampWait(options.ttl)).count();
   if (ttl_us < static_cast<std::int64_t>(wire::kMinSessionTtlUs) ||
       ttl_us > static_cast<std::int64_t>(wire::kMaxSessionTtlUs)) {
     Reject(*call, internal::Invalid("a session TTL of " + std::to_string(options.ttl.count()) +

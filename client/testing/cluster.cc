@@ -5,16 +5,20 @@
 #include <thread>
 #include <utility>
 
+#include "client/call/owning_process.h"
+#include "client/common/fork.h"
 #include "client/common/quantity.h"
 #include "client/testing/faults/report.h"
 #include "client/testing/network.h"
 #include "client/testing/process/node_process.h"
+#include "client/types/durations.h"
 #include "quorate/testing.h"
 
 namespace quorate::testing {
 namespace {
 
 using internal::NodeProcess;
+using quorate::internal::ClampWait;
 
 constexpr int kMaxNodes = 7;
 constexpr std::chrono::milliseconds kPollInterval{10};
@@ -88,6 +92,14 @@ std::string EndOfLog(const NodeProcess& node) {
 }  // namespace
 
 struct Cluster::State {
+  bool inherited() const { return generation != ForkGuard::Generation(); }
+
+  void RequireOwner() const {
+    if (!inherited()) return;
+    throw std::runtime_error(
+        "this cluster was inherited through fork(): only the parent controls it");
+  }
+
   NodeProcess& Node(std::uint64_t id) {
     if (id >= 1 && id <= nodes.size()) return nodes[id - 1];
     throw std::runtime_error("there is no node " + std::to_string(id) + ": the IDs are 1 to " +
@@ -128,6 +140,7 @@ struct Cluster::State {
     if (!up) ThrowTimeout("the nodes did not become ready");
   }
 
+  const std::uint32_t generation = ForkGuard::Generation();
   std::chrono::milliseconds timeout{0};
   std::uint64_t fault_seed = 0;
   std::vector<std::string> command;
@@ -149,7 +162,7 @@ Cluster::Cluster(const ClusterOptions& options, const char* default_program)
   auto directory = ScratchDirectory::Create("quorate-test");
   if (!directory) throw std::runtime_error(directory.error());
   state.directory = *std::move(directory);
-  state.timeout = options.timeout;
+  state.timeout = ClampWait(options.timeout);
   state.fault_seed = FaultSeedOf(options);
 
   std::string members;
@@ -165,11 +178,14 @@ Cluster::Cluster(const ClusterOptions& options, const char* default_program)
   Options own = client_options();
   own.name = internal::Injector::kExemptClient;
   state.client = std::make_unique<Client>(own);
-  if (options.history) EnableHistory(client_options(), *options.history, options.timeout);
+  if (options.history) EnableHistory(client_options(), *options.history, state.timeout);
   if (state.fault_seed != 0) state.network->injector().Start(PlanOfSeed(state.fault_seed));
 }
 
-Cluster::~Cluster() = default;
+// A forked child leaves the nodes, the relays and the directory to its parent.
+Cluster::~Cluster() {
+  if (state_->inherited()) quorate::internal::KeepForever(std::move(state_));
+}
 
 std::vector<std::string> Cluster::endpoints() const {
   std::vector<std::string> addresses(state_->nodes.size());
@@ -202,6 +218,7 @@ Client& Cluster::client() {
 }
 
 std::uint64_t Cluster::Leader() {
+  state_->RequireOwner();
   std::uint64_t leader = 0;
   const bool found = WaitUntil(state_->timeout, [&] {
     if (!state_->MajorityRunning()) {
@@ -231,6 +248,7 @@ std::uint64_t Cluster::KillLeader() {
 }
 
 void Cluster::Kill(std::uint64_t node) {
+  state_->RequireOwner();
   state_->Node(node).Kill();
   state_->network->Close(node);
   // A write that client() sent over the dead connection would have an unknown outcome.
@@ -247,23 +265,28 @@ void Cluster::Restart(std::uint64_t node) {
 }
 
 void Cluster::Partition(const std::vector<std::uint64_t>& side) {
+  state_->RequireOwner();
   for (const std::uint64_t node : side) state_->Node(node);
   state_->network->Partition(side);
 }
 
 void Cluster::Lag(std::uint64_t node, std::chrono::milliseconds delay) {
-  state_->network->Lag(state_->Node(node).id(), delay);
+  state_->RequireOwner();
+  state_->network->Lag(state_->Node(node).id(), ClampWait(delay));
 }
 
 void Cluster::LoseNextReply() {
+  state_->RequireOwner();
   state_->network->injector().SetLoseNextReply(true);
 }
 
 void Cluster::Heal() {
+  state_->RequireOwner();
   state_->network->Heal();
 }
 
 std::string Cluster::FaultReport() const {
+  state_->RequireOwner();
   if (state_->fault_seed == 0) return "no faults were injected: set QUORATE_FAULT_SEED\n";
   return "faults of QUORATE_FAULT_SEED=" + std::to_string(state_->fault_seed) + ":\n" +
          internal::FormatRun(state_->network->injector().Record());

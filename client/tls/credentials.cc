@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "client/tls/alpn.h"
+#include "client/tls/openssl_use.h"
 #include "client/tls/revocation.h"
 
 namespace quorate::tls {
@@ -39,10 +40,16 @@ Validation<> ValidateDates(const X509& certificate) {
 
 }  // namespace
 
+void Credentials::Free::operator()(SSL_CTX* context) const {
+  if (const OpenSslUse openssl; openssl) SSL_CTX_free(context);
+}
+
 Credentials::Loaded Credentials::Load(const Files& files) {
   const auto fail = [](const std::string& file, const std::string& reason) {
     return tl::make_unexpected(file + ": " + reason);
   };
+  const OpenSslUse openssl;
+  if (!openssl) return fail(files.ca, "the process is exiting");
   std::shared_ptr<Credentials> credentials(new Credentials());
   credentials->context_.reset(SSL_CTX_new(TLS_method()));
   SSL_CTX* const context = credentials->context();
@@ -149,6 +156,7 @@ tl::expected<bool, std::string> ReloadableCredentials::Reload() {
 }
 
 Credentials::Loaded ReloadableCredentials::LoadReplacement() const {
+  const OpenSslUse openssl;  // Load() checks it
   auto loaded = Credentials::Load(files_);
   if (!loaded) return loaded;
   const auto old = Get();

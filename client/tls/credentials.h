@@ -45,7 +45,7 @@ class Credentials {
 
  private:
   struct Free {
-    void operator()(SSL_CTX* context) const { SSL_CTX_free(context); }
+    void operator()(SSL_CTX* context) const;
   };
 
   Credentials() = default;

@@ -11,6 +11,7 @@
 #include <system_error>
 
 #include "client/common/portability.h"
+#include "client/tls/openssl_use.h"
 
 namespace quorate::tls {
 namespace {
@@ -51,6 +52,8 @@ std::string GeneratePassword() {
 }
 
 std::string HashPassword(std::string_view password, std::string_view salt) {
+  const OpenSslUse openssl;
+  if (!openssl) return {};
   std::string hash(kHashBytes, '\0');
   const int done = EVP_PBE_scrypt(password.data(), password.size(),
                                   reinterpret_cast<const unsigned char*>(salt.data()), salt.size(),

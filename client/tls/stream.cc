@@ -8,6 +8,7 @@
 
 #include "client/tls/alpn.h"
 #include "client/tls/etcd_certificates.h"
+#include "client/tls/openssl_use.h"
 #include "client/tls/revocation.h"
 
 namespace quorate::tls {
@@ -122,7 +123,9 @@ void AcceptTls12(SSL* ssl) {
 
 struct Stream::Session {
   struct Free {
-    void operator()(SSL* ssl) const { SSL_free(ssl); }
+    void operator()(SSL* ssl) const {
+      if (const OpenSslUse openssl; openssl) SSL_free(ssl);
+    }
   };
 
   void CreateSsl(int socket);
@@ -147,6 +150,8 @@ struct Stream::Session {
 };
 
 void Stream::Session::CreateSsl(int socket) {
+  const OpenSslUse openssl;
+  if (!openssl) return;
   descriptor = socket;
   ssl.reset(SSL_new(credentials->context()));
   BIO* const bio = MakeBio(descriptor);
@@ -248,7 +253,8 @@ bool Stream::handshake_begun() const {
 
 Stream::HandshakeStatus Stream::Handshake() {
   if (ready_) return HandshakeStatus::kDone;
-  if (!socket_.is_open()) return HandshakeStatus::kFailed;
+  const OpenSslUse openssl;
+  if (!openssl || !socket_.is_open()) return HandshakeStatus::kFailed;
   if (session_->ssl == nullptr) {
     const HandshakeStatus detected = DetectProtocol();
     if (detected != HandshakeStatus::kDone || ready_) return detected;
@@ -285,6 +291,7 @@ Stream::HandshakeStatus Stream::DetectProtocol() {
 }
 
 Stream::HandshakeStatus Stream::ContinueHandshake() {
+  if (session_->ssl == nullptr) return HandshakeStatus::kFailed;  // the process is exiting
   ERR_clear_error();
   errno = 0;
   SSL* const ssl = session_->ssl.get();
@@ -330,15 +337,15 @@ void Stream::AsyncHandshake(std::function<void(const error_code&)> done) {
 }
 
 const std::optional<Certificate>& Stream::peer_certificate() const {
-  static const std::optional<Certificate> no_certificate;
-  return session_ != nullptr ? session_->peer_certificate : no_certificate;
+  return session_ != nullptr ? session_->peer_certificate : PerProcess<std::optional<Certificate>>();
 }
 
 std::size_t Stream::ReadSecure(void* data, std::size_t size, error_code& error) {
   SSL* const ssl = session_->ssl.get();
   std::size_t total = 0;
   has_buffered_data_ = false;
-  error = ssl == nullptr ? error_code(errors::bad_descriptor) : error_code();
+  const OpenSslUse openssl;
+  error = !openssl || ssl == nullptr ? error_code(errors::bad_descriptor) : error_code();
   if (error) return 0;
   while (total < size) {
     ERR_clear_error();
@@ -367,7 +374,8 @@ bool Stream::has_partial_record() const {
 }
 
 std::size_t Stream::WriteSecure(const void* data, std::size_t size, error_code& error) {
-  error = session_->ssl == nullptr ? error_code(errors::bad_descriptor) : error_code();
+  const OpenSslUse openssl;
+  error = !openssl || session_->ssl == nullptr ? error_code(errors::bad_descriptor) : error_code();
   if (error || size == 0) return 0;
   std::size_t total = 0;
   while (total < size) {  // one record at a time
@@ -387,7 +395,7 @@ std::size_t Stream::WriteSecure(const void* data, std::size_t size, error_code& 
 }
 
 void Stream::ShutdownSend() {
-  if (session_ != nullptr && ready_) {
+  if (const OpenSslUse openssl; openssl && session_ != nullptr && ready_) {
     ERR_clear_error();
     SSL_shutdown(session_->ssl.get());
   }

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "client/common/quantity.h"
+#include "client/types/durations.h"
 #include "client/types/errors.h"
 #include "client/proto/limits.h"
 #include "client/types/seen.h"
@@ -309,7 +310,7 @@ std::string ToString(const Sla& sla) {
   for (const Rung& rung : sla) {
     if (!text.empty()) text += " > ";
     text += ToString(rung.level);
-    if (rung.within.count() > 0) text += "@" + FormatDuration(rung.within);
+    if (rung.within.count() > 0) text += "@" + FormatDuration(internal::ClampWait(rung.within));
   }
   return text;
 }

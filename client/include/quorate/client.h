@@ -56,6 +56,7 @@
 #include <string_view>
 #include <vector>
 
+#include "quorate/abi.h"
 #include "quorate/access.h"
 #include "quorate/administration.h"
 #include "quorate/async_calls.h"
@@ -90,15 +91,14 @@ namespace quorate {
 // goes on.
 class Client : public AsyncLeaseCalls {
  public:
-  // The constructors have Boost's version in their names: boost_version.h says why.
+  // The constructors have Boost's version and some build flags in their names: abi.h says why.
 
   // Owns one thread, which runs the loop until the client is destroyed.
-  [[gnu::abi_tag("boost_" BOOST_LIB_VERSION)]] explicit Client(Options options);
+  [[gnu::abi_tag(QUORATE_ABI)]] explicit Client(Options options);
 
   // Runs on the caller's loop, which one thread at a time may run and which must outlive the
   // client. The blocking calls then need another thread than that one.
-  [[gnu::abi_tag("boost_" BOOST_LIB_VERSION)]] Client(boost::asio::io_context& loop,
-                                                      Options options);
+  [[gnu::abi_tag(QUORATE_SHARED_LOOP_ABI)]] Client(boost::asio::io_context& loop, Options options);
 
   // Closes. Waits for the owned thread only, thus for a handler that is running, never for the
   // network.

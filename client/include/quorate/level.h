@@ -12,8 +12,10 @@
 #pragma once
 
 #include <chrono>
+#include <concepts>
 #include <cstdint>
 #include <optional>
+#include <ratio>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -56,6 +58,15 @@ inline constexpr Level kEventual{};
 
 constexpr Level StaleBy(std::chrono::microseconds age, std::uint64_t lag = 0) {
   return {.max_age = age, .max_lag = lag};
+}
+// An age in a coarser unit, such as kWaitForever, may not fit in microseconds.
+template <std::integral Count, typename Unit>
+requires std::ratio_greater_equal_v<Unit, std::milli>
+constexpr Level StaleBy(std::chrono::duration<Count, Unit> age, std::uint64_t lag = 0) {
+  constexpr std::chrono::microseconds kLimit = std::chrono::years(100);
+  const std::chrono::duration<double> wide = age;
+  if (wide > kLimit) return StaleBy(kLimit, lag);
+  return StaleBy(wide < -kLimit ? -kLimit : std::chrono::microseconds(age), lag);
 }
 constexpr Level AtLeast(const Token& token) {
   return {.token = token};

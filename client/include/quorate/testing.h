@@ -91,8 +91,7 @@ class Cluster {
   std::string Log(std::uint64_t node) const;
 
  private:
-  [[gnu::abi_tag("boost_" BOOST_LIB_VERSION)]] Cluster(const ClusterOptions& options,
-                                                       const char* default_program);
+  [[gnu::abi_tag(QUORATE_ABI)]] Cluster(const ClusterOptions& options, const char* default_program);
 
   friend internal::Network& internal::NetworkOf(Cluster& cluster);
   struct State;

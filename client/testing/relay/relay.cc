@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "client/common/portability.h"
+#include "client/common/signals.h"
 
 namespace quorate::testing::internal {
 namespace {
@@ -58,7 +59,7 @@ void Relay::Open() {
     throw std::system_error(errno, std::generic_category(), "cannot listen on " + address());
   }
   stop_ = std::make_unique<Socket>(ends[0]);
-  acceptor_ = std::thread(
+  acceptor_ = StartWithoutSignals(
       [this, listener = std::move(listener), end = ends[1]] { Accept(*listener, Socket(end)); });
 }
 
