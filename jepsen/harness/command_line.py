@@ -437,7 +437,7 @@ def do_serve(options):
 
 def do_lab(options):
     from lab import main as lab  # pylint: disable=import-outside-toplevel
-    plans.need_programs("quorated", "quorate-proxy", "quorate-check", "quorated-controls")
+    plans.need_programs("quorated", "quorate-proxy", "quorate-check")
     if options.bug:
         plans.check_control(options.bug)
     return lab.run(options.nodes, options.port, not options.no_browser, options.bug, options.out, options.copy, options.profile)

@@ -6,7 +6,6 @@ from typing import Any, Callable, Iterator, Sequence, TypeVar
 
 import wire
 from cluster import Node
-from harness import plan
 from lab import bugs, global_key, lock
 from lab.machines import STATES
 from lab.reader import BOUNDS_US, ERRORS, KEY, LEVELS, Operation, read, state_of
@@ -231,7 +230,10 @@ class Commands:
         return {}
 
     def _bug(self, request: Json) -> Json:
-        bug = one_of(("", *plan.controls()), request, "name")
+        known = bugs.available()
+        if not known and request.get("name"):
+            raise BadCommand(bugs.NOT_BUILT)
+        bug = one_of(("", *known), request, "name")
         with self._change():
             if bug != self.session.history.bug:  # a change restarts all nodes
                 bugs.restart_with_bug(self.cluster, bug)

@@ -31,32 +31,12 @@ addresses() {
 
 endpoints() { addresses client_port; }
 
-# Prints the pid of node ID if it runs. A pid file alone proves nothing: pids are used again.
-node_pid() {
-  local pid
-  pid=$(cat "$state/node$1.pid" 2>/dev/null) && [ -r "/proc/$pid/cmdline" ] || return 1
-  [[ "$(tr '\0' ' ' 2>/dev/null <"/proc/$pid/cmdline")" == *"quorated --id $1 "*"$PWD/$state/node$1 "* ]] && echo "$pid"
-}
-
-is_paused() { [[ "$(sed 's/.*) //' "/proc/$1/stat")" == T* ]]; }
-
-# Prints "PID (name)" of who listens on a TCP port of this machine; nothing if it is free.
-port_owner() {
-  local hex inode pid
-  hex=$(printf '%04X' "$1")
-  inode=$(awk -v port=":$hex" '$4 == "0A" && substr($2, length($2) - 4) == port { print $10; exit }' \
-    /proc/net/tcp /proc/net/tcp6 2>/dev/null || true)
-  [ -n "$inode" ] || return 0
-  pid=$(find /proc/[0-9]*/fd -lname "socket:\[$inode\]" 2>/dev/null | cut -d/ -f3 | sort -u | paste -sd ' ' || true)
-  if [ -n "$pid" ]; then echo "pid ${pid%% *} ($(cat "/proc/${pid%% *}/comm" 2>/dev/null || echo gone))"
-  else echo "a process of another user"; fi
-}
-
 # With certificates, all speak TLS. `quorate` finds its own in the environment.
 readonly certs=$state/certs
+readonly inherited_tls_variables=${!QUORATE_TLS*}
 use_certificates() {
+  unset $inherited_tls_variables  # The shell may still have the exports of an earlier cluster.
   [ -d "$certs" ] || return 0
-  unset QUORATE_TLS_CA
   export QUORATE_TLS_AUTHORITY=$PWD/$certs/authority.crt QUORATE_TLS_CERTIFICATE=$PWD/$certs/client.crt \
     QUORATE_TLS_KEY=$PWD/$certs/client.key
 }
@@ -69,6 +49,21 @@ make_certificates() {
 require_free_port() {
   local owner; owner=$(port_owner "$2")
   [ -z "$owner" ] || die "node $1 needs port $2, which is in use by $owner. Stop that process and try again"
+}
+
+# A copied checkout has the same addresses and cluster ID, so its nodes and commands would act on the original's cluster.
+require_no_other_cluster() {
+  local id pid
+  for id in $(member_ids); do
+    ! node_pid "$id" >/dev/null || continue
+    pid=$(listener_pid "$(client_port "$id")")
+    works_here "$pid" || require_free_port "$id" "$(client_port "$id")"
+  done
+}
+
+require_state_of_running_nodes() {
+  [ "$(cluster_size)" != 0 ] || [ -z "$(running_nodes)" ] ||
+    die "$state was deleted, but its nodes still run. End them with ./run stop"
 }
 
 # start_node ID [--bootstrap]. The node outlives this script and a Ctrl-C of it: it gets a session of its own.
@@ -91,6 +86,7 @@ start_node() {
     --http-addr "127.0.0.1:$(http_port "$id")" "${begin[@]}" \
     >>"$state/node$id.log" 2>&1 </dev/null 9>&- &
   echo $! >"$state/node$id.pid"
+  await_exec $!
 }
 
 # Every node answers, knows a leader that has committed, and holds what was committed.
@@ -115,6 +111,15 @@ check_size() {
   [ "$have" = 0 ] || [ "$have" = "$want" ] ||
     die "$state holds a cluster bootstrapped with $have nodes, not $want. Resume it with ./run cluster," \
       "grow it with ./run node $((have + 1)) add, or delete it with ./run stop --wipe"
+}
+
+stop_moved_nodes() {
+  local id pid
+  for id in $(member_ids); do
+    pid=$(node_pid "$id") && was_moved "$id" "$pid" || continue
+    say "restarting node $id, because the checkout has moved"
+    stop_nodes "$id"
+  done
 }
 
 start_missing_nodes() {
@@ -210,6 +215,7 @@ cluster() {
   done
   have=$(cluster_size); size=${size:-$have}; [ "$size" != 0 ] || size=3
   check_size "$size" "$have"
+  require_state_of_running_nodes
   if [ -n "$secure" ] || [ -d "$certs" ]; then programs secure quorated quorate; else programs '' quorated quorate; fi
   mkdir -p "$state"
   exec 9>"$state/lock"; flock -n 9 || die "another ./run cluster is in progress"
@@ -222,6 +228,8 @@ cluster() {
   echo "$size" >"$state/size"
   [ -f "$state/members" ] || seq "$size" >"$state/members"
   size=$(member_ids | wc -l)
+  require_no_other_cluster
+  stop_moved_nodes
   [ "$(running_nodes | wc -l)" != "$size" ] || say "the cluster is already running"
   [ -z "$etcd" ] || choose_etcd
   start_missing_nodes
@@ -246,8 +254,10 @@ what_next() {
   local quorate=$bin/quorate leader curl=http
   if [ -d "$certs" ]; then
     curl="--cacert $certs/authority.crt https"
-    printf '\nTo use TLS from this shell:\n  export QUORATE_TLS_AUTHORITY=%s \\\n    QUORATE_TLS_CERTIFICATE=%s QUORATE_TLS_KEY=%s\n' \
+    printf '\nTo use TLS from this shell:\n  export QUORATE_TLS_AUTHORITY=%q \\\n    QUORATE_TLS_CERTIFICATE=%q QUORATE_TLS_KEY=%q\n' \
       "$QUORATE_TLS_AUTHORITY" "$QUORATE_TLS_CERTIFICATE" "$QUORATE_TLS_KEY"
+  elif [ -n "$inherited_tls_variables" ]; then
+    printf '\nThis cluster does not use TLS. To reach it from this shell:\n  unset %s\n' "$inherited_tls_variables"
   fi
   [ "$(member_ids | xargs)" = "1 2 3" ] || quorate="$quorate --endpoints $(endpoints)"
   leader=$(leader_id)
@@ -287,14 +297,16 @@ NEXT
 node() {
   local id=${1:-} action=${2:-} pid
   use_certificates
+  require_state_of_running_nodes
   [ "$(cluster_size)" != 0 ] || die "no local cluster exists: start one with ./run cluster"
   [[ "$id" =~ ^[1-9]$ ]] || die "node takes an id from 1 to 9, not '$id'"
+  [[ ! $action =~ ^(add|remove|replace|start)$ ]] || require_no_other_cluster
   if [ "$action" = add ]; then add_node "$id"; return; fi
   member_ids | grep -qx "$id" || die "node $id is not a member. The members are: $(member_ids | xargs)"
   pid=$(node_pid "$id") || pid=
   case $action in
     kill | pause | resume)
-      [ -n "$pid" ] || die "node $id is not running: start it with ./run node $id start"
+      [ -n "$pid" ] || { require_no_other_cluster; die "node $id is not running: start it with ./run node $id start"; }
       local -A signal=([kill]=KILL [pause]=STOP [resume]=CONT)
       kill "-${signal[$action]}" "$pid"; say "node $id (pid $pid): sent SIG${signal[$action]}" ;;
     start)
@@ -307,7 +319,8 @@ node() {
       if [ -t 1 ]; then exec tail -n 40 -F "$state/node$id.log"; else exec tail -n 200 "$state/node$id.log"; fi ;;
     remove) remove_node "$id" ;;
     replace)
-      [ -z "$pid" ] || { kill -KILL "$pid"; while node_pid "$id" >/dev/null; do sleep 0.1; done; }
+      kill_node "$id"
+      require_free_port "$id" "$(client_port "$id")"
       rm -rf "$state/node$id"
       start_node "$id"
       "$bin/quorate" --endpoints "$(endpoints)" member replace "$id" ;;
@@ -340,25 +353,51 @@ running_nodes() {
   return 0
 }
 
+kill_node() {
+  local pid
+  pid=$(node_pid "$1") || return 0
+  kill -KILL "$pid" 2>/dev/null || true
+  await_end 10 "$pid" || die "node $1 (pid $pid) still runs 10 s after SIGKILL"
+}
+
 # stop_nodes IDS...
 stop_nodes() {
-  local id pid deadline=$((SECONDS + 10))
+  local id pid pids=()
   for id in "$@"; do
     pid=$(node_pid "$id") || continue
-    kill -TERM "$pid"; kill -CONT "$pid" 2>/dev/null || true
+    # A clean shutdown would write to the old path, which may belong to another checkout by now.
+    if was_moved "$id" "$pid"; then kill_node "$id"; continue; fi
+    pids+=("$pid")
+    { kill -TERM "$pid" && kill -CONT "$pid"; } 2>/dev/null || true
   done
+  ! await_end 10 "${pids[@]}" || return 0
   for id in "$@"; do
-    while node_pid "$id" >/dev/null && [ $SECONDS -lt $deadline ]; do sleep 0.1; done
-    pid=$(node_pid "$id") || continue
+    node_pid "$id" >/dev/null || continue
     say "node $id did not stop within 10 s: killing it (acknowledged writes are safe)"
-    kill -KILL "$pid" || true
+    kill_node "$id"
+  done
+}
+
+# Prints a line for each member with a port in use. Without a list of members, it checks the default three.
+occupied_ports() {
+  local id ids port owner
+  ids=$(member_ids)
+  for id in ${ids:-1 2 3}; do
+    for port in "$(client_port "$id")" "$(peer_port "$id")" "$(http_port "$id")"; do
+      owner=$(port_owner "$port")
+      [ -z "$owner" ] || { echo "  port $port is in use by $owner"; break; }
+    done
   done
 }
 
 stop() {
+  local occupied
   [ -z "${1:-}" ] || [ "$1" = --wipe ] || die "unknown argument '$1': usage is ./run stop [--wipe]"
   stop_nodes $(running_nodes)
   rm -f "$state"/node?.pid
+  occupied=$(occupied_ports)
+  [ -z "$occupied" ] || die "these processes were not started from this checkout, so they still run${1:+, and $state was kept}." \
+    "Use ./run stop in their checkout, or kill them:"$'\n'"$occupied"
   if [ "${1:-}" = --wipe ]; then rm -rf "$state"; say "stopped and deleted the data"; else say "stopped"; fi
 }
 

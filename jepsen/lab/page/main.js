@@ -76,12 +76,12 @@ function change(command, fields) {
 }
 
 /** undefined if it was refused, which the page then says. */
-async function order(command, fields) {
+async function order(command, fields, onError = (message) => { complaint = message; }) {
   complaint = null;
   try {
     return await send(command, fields);
   } catch (error) {
-    complaint = error.message;
+    onError(error.message);
     return undefined;
   }
 }

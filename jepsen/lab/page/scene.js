@@ -26,7 +26,7 @@ function matches(frame, { serves = [], rejects = [] }, cast) {
   return serves.every(isServed) && !rejects.some(isServed);
 }
 
-/** `on`: choose(node), order(command, fields), end(). `previous` is the promise of the previous scene's cleanup.
+/** `on`: choose(node), order(command, fields, onError), end(). `previous` is the promise of the previous scene's cleanup.
  * Returns `say`: the title, text and buttons for a frame and the number of violations so far; `isAsking`: whether no fault has been
  * injected yet; and `leave`, which ends the scene and returns the promise of its cleanup. */
 export function play(scene, on, previous) {
@@ -35,11 +35,13 @@ export function play(scene, on, previous) {
   const order = (...command) => { commands = commands.then(() => on.order(...command)); return commands; };
   const say = (words) => words.map((text) => text.replace(/{(\w+)}/g, (_, name) => cast[name]));
   const exit = ['Leave', leave, true];
-  if (scene.bug) order('bug', { name: scene.bug });
+  let obstacle = null; // the reason why the scene's bug cannot be injected
+  if (scene.bug) order('bug', { name: scene.bug }, (reason) => { obstacle = reason; });
   order('bound', { max_age_us: BOUND_US });
-  order('heal').then(() => { step = ask; });
+  order('heal').then(() => { if (!obstacle) step = ask; });
 
   function prepare() {
+    if (obstacle) return ['This scene cannot start yet.', obstacle, [exit]];
     return ['The scene is starting.', 'It needs a healthy cluster with a leader.', [exit]];
   }
   function ask(frame) {

@@ -19,7 +19,7 @@ import urllib.error
 import urllib.request
 
 import browser
-from cluster import Cluster
+from cluster import BIN, Cluster
 from lab.clock import Clock
 from lab.faults import FaultTracker, active_faults
 from lab.history import History, rebase_counter
@@ -470,6 +470,31 @@ class FaultsInWords(unittest.TestCase):
         self.assertEqual(told(3, up, (1, 2), (2, 1)), [("1→2 cut", 1, 3), ("1–2 cut", 3, None)])
         self.assertEqual(told(4, up | {3: "paused"}, (1, 2), (2, 1), (1, 3), (3, 1)),
                          [("1–2 cut", 3, 4), ("node 3 paused", 4, None), ("node 1 cut off", 4, None)])
+
+
+class WithoutInjectedBugs(unittest.TestCase):
+    def test_the_lab_runs_and_says_how_to_build_them(self):
+        programs = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        for program in BIN.iterdir():
+            if program.name != "quorated-controls":
+                (programs / program.name).symlink_to(program)
+        with unittest.mock.patch.dict(os.environ, QUORATE_BIN=str(programs)):
+            lab = Lab()
+        self.addCleanup(lab.directory.cleanup)
+        self.addCleanup(lab.end)
+        status, answer = lab.post("bug", {"name": "last-contact"})
+        self.assertEqual(status, 400)
+        self.assertIn("./run lab --bug", answer["error"])
+        lab.wait(healthy, lab.order("bug", name=""))
+        if not browser.find():
+            print("SKIPPED: the scene with an injected bug needs Chromium")
+            return
+        with visit(lab) as page:
+            press(page, "Stale-read bug")
+            page.wait("document.body.innerText.includes('./run lab --bug')")
+            self.assertEqual(page.run(TITLE), "This scene cannot start yet.")
+            press(page, "Leave")
+            press(page, "Start scene")
 
 
 if __name__ == "__main__":

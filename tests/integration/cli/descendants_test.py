@@ -1,0 +1,169 @@
+"""How `quorate lock`, `elect` and `watch --exec` stop a script and its workers, with and without a terminal."""
+
+import itertools
+import os
+import signal
+import subprocess
+import tempfile
+import time
+import unittest
+from pathlib import Path
+
+from cluster import BIN, wait_until
+from support import INTERRUPTED, NOT_FOUND, OK, REFUSED, ClusterTest
+
+PATIENCE = 60
+# A worker records signals, and works until its directory has the file "finish" or is deleted.
+WORKER = """
+for name in INT TERM HUP QUIT; do trap "echo $name >>$1.signals" $name; done
+echo $$ >$1.pid
+while [ -e worker ] && [ ! -e finish ]; do sleep 0.1 & wait $!; done
+"""
+WORKERS = ("background", "session", "orphan", "foreground")
+SCRIPT = ("echo $$ >shell.pid; sh worker background & setsid sh worker session & (setsid sh worker orphan &);"
+          "sh worker foreground; true")
+
+
+class Job:
+    """A `quorate` process in a session and a directory of its own."""
+
+    def __init__(self, test, arguments, terminal=False, prefix=(), stderr=subprocess.DEVNULL):
+        self.directory = Path(test.enterContext(tempfile.TemporaryDirectory()))
+        (self.directory / "worker").write_text(WORKER)
+        self.keyboard, device = (test.enterContext(open(end, "wb", buffering=0)) for end in os.openpty())
+        command = ["setsid", *(["--ctty"] if terminal else []), "env", "--default-signal", *prefix,
+                   BIN / "quorate", "--endpoints", test.cluster.endpoints(), "--deadline", "30s", *arguments]
+        self.process = subprocess.Popen(command, cwd=self.directory, stdin=device, stdout=subprocess.DEVNULL, stderr=stderr)
+        test.addCleanup(self.process.wait)
+        test.addCleanup(self.process.kill)
+
+    def read(self, name):
+        file = self.directory / name
+        wait_until(lambda: file.exists() and file.read_text(), PATIENCE, f"{name} was not written")
+        return file.read_text().strip()
+
+    def pid(self, worker):
+        return int(self.read(f"{worker}.pid"))
+
+    def running(self, workers=WORKERS):
+        """Waits for the start of the workers, and returns those that still exist."""
+        return tuple(name for name in workers if Path(f"/proc/{self.pid(name)}").exists())
+
+    def signals(self):
+        return [self.read(f"{name}.signals") for name in WORKERS]
+
+    def finish(self):
+        (self.directory / "finish").touch()
+        return self.process.wait(PATIENCE)
+
+
+class Descendants(ClusterTest):
+    size = 1
+    keys = (f"job{number}." for number in itertools.count())
+
+    def hold(self, command="lock", **options):
+        self.key = next(self.keys)
+        value = ["leader"] if command == "elect" else []
+        job = Job(self, [command, self.key, *value, "--ttl", "1h", "--", "sh", "-c", SCRIPT], **options)
+        self.assertEqual(job.running(), WORKERS)
+        return job
+
+    def watch(self, script):
+        self.key = next(self.keys)
+        position = self.json("put", "position", "")["token"]
+        self.expect(OK, "put", self.key, "1")
+        return Job(self, ["watch", self.key, "--from", position, "--exec", script])
+
+    def assert_ends(self, job, status):
+        self.assertEqual(job.process.wait(PATIENCE), status)
+        self.assertEqual(job.running(), ())
+
+    def assert_holds_until_finished(self, job, signals=("TERM",) * 4, status=INTERRUPTED):
+        job.signals()
+        self.expect(OK, "get", self.key)
+        self.assertEqual(job.running(), WORKERS)
+        job.finish()
+        self.assert_ends(job, status)
+        self.assertEqual(job.signals(), list(signals))
+        self.expect(NOT_FOUND, "get", self.key)
+
+    def test_each_signal_reaches_each_worker_once_even_if_it_is_stopped(self):
+        for number, terminal in itertools.product((signal.SIGINT, signal.SIGTERM, signal.SIGHUP, signal.SIGQUIT), (False, True)):
+            with self.subTest(signal=number, terminal=terminal):
+                job = self.hold(terminal=terminal)
+                os.kill(job.pid("orphan"), signal.SIGSTOP)
+                job.process.send_signal(number)
+                self.assert_holds_until_finished(job)
+
+    def test_ctrl_c_is_not_followed_by_sigterm(self):
+        job = self.hold(terminal=True)
+        job.keyboard.write(b"\x03")
+        self.assert_holds_until_finished(job, ("TERM", "TERM", "TERM", "INT"))
+
+    def test_a_closed_terminal_stops_the_workers(self):
+        job = self.hold(terminal=True)
+        job.keyboard.close()
+        self.assert_holds_until_finished(job)
+
+    def test_the_workers_of_a_killed_shell_are_stopped(self):
+        job = self.hold()
+        os.kill(job.pid("shell"), signal.SIGKILL)
+        self.assert_holds_until_finished(job, status=128 + signal.SIGKILL)
+
+    def test_only_a_second_signal_kills_while_the_lock_is_held(self):
+        job = self.hold("elect")
+        job.process.terminate()
+        job.signals()
+        time.sleep(1.5)  # longer than the limit after a lost lock
+        self.assertEqual(job.running(), WORKERS)
+        job.process.terminate()
+        self.assert_ends(job, INTERRUPTED)
+        self.expect(NOT_FOUND, "get", self.key)
+
+    def test_a_lost_lock_kills_workers_that_were_asked_to_stop(self):
+        job = self.hold("elect", terminal=True)
+        job.process.terminate()
+        job.signals()
+        self.expect(OK, "del", self.key)
+        self.assert_ends(job, REFUSED)
+
+    def test_a_lost_lock_kills_the_workers_but_no_inherited_child(self):
+        job = self.hold(prefix=["sh", "-c", 'sh worker inherited & exec "$@"', "sh"])
+        job.pid("inherited")
+        self.expect(OK, "del", self.key)
+        self.assert_ends(job, REFUSED)
+        self.assertTrue(job.running(["inherited"]))
+
+    def test_a_closed_stderr_does_not_save_the_workers(self):
+        job = self.hold(stderr=subprocess.PIPE)
+        job.process.stderr.close()
+        self.expect(OK, "del", self.key)
+        self.assert_ends(job, -signal.SIGPIPE)
+
+    def test_ignored_signals_stay_ignored(self):
+        job = self.hold(prefix=["--ignore-signal=CHLD,QUIT", "nohup"])
+        for pid, number in itertools.product((job.process.pid, job.pid("shell")), (signal.SIGHUP, signal.SIGQUIT)):
+            os.kill(pid, number)
+        self.assertEqual(job.finish(), OK)
+
+    def test_a_command_may_start_a_service(self):
+        job = Job(self, ["lock", next(self.keys), "--", "sh", "-c", "sh worker service & exit 7"])
+        self.assertEqual(job.process.wait(PATIENCE), 7)
+        self.assertTrue(job.running(["service"]))
+
+    def test_a_watch_stops_only_its_current_command(self):
+        job = self.watch(f"if mkdir first; then sh worker service & else {SCRIPT}; fi")
+        self.expect(OK, "put", self.key, "2")
+        job.running(["service", *WORKERS])
+        job.process.send_signal(signal.SIGHUP)
+        self.assert_ends(job, INTERRUPTED)
+        self.assertTrue(job.running(["service"]))
+
+    def test_an_idle_watch_keeps_no_zombies(self):
+        job = self.watch("sh worker service &")
+        os.kill(job.pid("service"), signal.SIGKILL)
+        wait_until(lambda: not job.running(["service"]), PATIENCE, "the service was not reaped")
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,110 @@
+"""./run cluster, node and stop in checkouts that were renamed, copied or cleaned. The checkouts share unused ports."""
+
+import contextlib
+import os
+import re
+import shutil
+import signal
+import subprocess
+import tempfile
+import unittest
+from pathlib import Path
+
+from cluster import BIN, Cluster, wait_until
+from processes import ROOT
+
+
+def arguments_of(pid):
+    """The list is empty if the process has ended."""
+    with contextlib.suppress(FileNotFoundError, ProcessLookupError):
+        return Path(f"/proc/{pid}/cmdline").read_text().split("\0")[:-1]
+    return []
+
+
+class LocalCluster(unittest.TestCase):
+    def setUp(self):
+        self.home = Path(self.enterContext(tempfile.TemporaryDirectory())).resolve()
+        self.checkout = self.home / "my [projects]"
+        shutil.copytree(ROOT / "tools/scripts", self.checkout / "tools/scripts")
+        shutil.copy(ROOT / "run", self.checkout)
+        (self.checkout / "examples").symlink_to(ROOT / "examples")
+        (self.checkout / "build/release").mkdir(parents=True)
+        (self.checkout / "build/release/bin").symlink_to(BIN)
+        unstarted = Cluster(3)
+        self.addCleanup(unstarted.stop)
+        with open(self.checkout / "tools/scripts/local_cluster.sh", "a", encoding="utf-8") as script:
+            print("prepare() { :; }; build() { :; }", file=script)
+            for kind in ("client_port", "peer_port", "http_port"):
+                ports = " ".join(str(getattr(node, kind)) for node in unstarted)
+                print(f"{kind}() {{ local ports=(0 {ports}); echo ${{ports[$1]}}; }}", file=script)
+
+    def command(self, words, status=0, checkout=None, **variables):
+        checkout = checkout or self.checkout
+        done = subprocess.run([checkout / "run", *words.split()], stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
+                              env={**os.environ, "QUORATE_DEADLINE": "30s", **variables}, text=True, timeout=120, check=False)
+        for file in checkout.glob(".quorate/*.pid"):
+            self.addCleanup(self.kill_node, int(file.read_text()))
+        self.assertEqual(done.returncode, status, done.stdout)
+        return done.stdout
+
+    def kill_node(self, pid):
+        if str(self.home) in " ".join(arguments_of(pid)):
+            os.kill(pid, signal.SIGKILL)
+            wait_until(lambda: not arguments_of(pid), 30, "the node survives SIGKILL")
+
+    def start(self):
+        self.command("cluster 1")
+        return int((self.checkout / ".quorate/node1.pid").read_text())
+
+    def test_a_renamed_checkout_keeps_its_node(self):
+        first = self.start()
+        self.assertEqual(self.start(), first)
+        self.checkout = self.checkout.rename(self.home / "renamed")
+        self.assertIn("already running", self.command("node 1 start", 1))
+        second = self.start()
+        self.assertIn(str(self.checkout / ".quorate/node1"), arguments_of(second))
+        self.checkout = self.checkout.rename(self.home / "again")
+        self.command("node 1 pause")
+        self.command("stop")
+        self.assertEqual(arguments_of(first) + arguments_of(second), [])
+        self.assertEqual(os.listdir(self.home), ["again"])
+
+    def test_a_cleaned_checkout_stops_its_node(self):
+        pid = self.start()
+        self.command("node 1 pause")
+        shutil.rmtree(self.checkout / ".quorate")
+        for words in ("cluster", "node 1 start"):
+            self.assertIn("./run stop", self.command(words, 1))
+        self.command("stop")
+        self.assertEqual(arguments_of(pid), [])
+
+    def test_a_copy_at_the_original_path_leaves_the_node_alone(self):
+        pid = self.start()
+        self.command("node 1 pause")
+        original = self.checkout.rename(self.home / "original")
+        shutil.copytree(original, self.checkout, symlinks=True)
+        for words in ("node 1 kill", "node 1 replace", "node 1 remove", "node 2 add", "cluster", "stop --wipe"):
+            self.assertIn(f"pid {pid} (quorated) in {original}", self.command(words, 1))
+        self.assertTrue(arguments_of(pid))
+        self.assertTrue((self.checkout / ".quorate/node1/IDENTITY").exists())
+        self.command("stop", checkout=original)
+        self.command("stop --wipe")
+
+    def test_a_reused_pid_is_left_alone(self):
+        with subprocess.Popen(["cat"], stdin=subprocess.PIPE, cwd=self.checkout) as other:
+            (self.checkout / ".quorate").mkdir()
+            (self.checkout / ".quorate/node1.pid").write_text(f"{other.pid}\n")
+            self.command("stop")
+        self.assertEqual(other.returncode, 0)
+
+    def test_a_plain_cluster_ignores_the_exports_of_a_secure_one(self):
+        exports = re.search(r"export .*\n.*", self.command("cluster 1 --secure"))[0]
+        environment = subprocess.check_output(["bash", "-ec", exports + "; env"], text=True)
+        variables = dict(re.findall(r"(?m)^(QUORATE_TLS_\w+)=(.+)", environment))
+        self.assertEqual([Path(file).is_file() for file in variables.values()], [True] * 3)
+        self.command("stop --wipe", **variables)
+        self.assertIn("unset QUORATE_TLS_AUTHORITY", self.command("cluster 1", **variables))
+
+
+if __name__ == "__main__":
+    unittest.main()

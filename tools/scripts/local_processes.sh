@@ -1,0 +1,68 @@
+# Finds the processes of the local cluster, and the owners of ports. Needs `state` of local_cluster.sh.
+
+command_line() { tr '\0' ' ' 2>/dev/null <"/proc/$1/cmdline"; }
+works_here() { [ "/proc/$1/cwd" -ef . ]; }
+is_paused() { grep -qs '^State:.T' "/proc/$1/status"; }
+
+# A process keeps its ports until its last thread has ended. It may then remain as a zombie.
+has_ended() { ! grep -qs '^State:.[^ZX]' "/proc/$1"/task/*/status; }
+
+# is_own_node ID PID. A pid file alone proves nothing, because pids are reused and checkouts are copied. The working directory
+# follows a renamed checkout, and the open log identifies a node whose pid file was deleted.
+is_own_node() {
+  works_here "$2" && [[ $(command_line "$2") == *"quorated --id $1 --cluster "*"/$state/node$1 --peer-addr "* ]] || return 1
+  grep -qsx "$2" "$state/node$1.pid" || [[ $(readlink "/proc/$2/fd/1") == "$(readlink -m "$state/node$1.log")"* ]]
+}
+
+# Prints the pid of node ID if this checkout started it and it still runs.
+node_pid() {
+  local pid
+  for pid in $(grep -lsz "/$state/node$1\$" /proc/[0-9]*/cmdline | cut -d/ -f3); do
+    if is_own_node "$1" "$pid"; then echo "$pid"; return 0; fi
+  done
+  return 1
+}
+
+# was_moved ID PID: whether the node still looks for its data under an earlier path of the checkout.
+was_moved() { [[ $(command_line "$2") =~ \ --data-dir\ (.*)/$state/node$1\  && ! ${BASH_REMATCH[1]} -ef . ]]; }
+
+# Prints the pid that listens on a TCP port, "hidden" if this user cannot see it, and nothing if the port is free.
+listener_pid() {
+  local inode pid
+  inode=$(awk -v port="$(printf ':%04X' "$1")" '$4 == "0A" && substr($2, length($2) - 4) == port { print $10; exit }' \
+    /proc/net/tcp /proc/net/tcp6 2>/dev/null || true)
+  [ -n "$inode" ] || return 0
+  pid=$(find /proc/[0-9]*/fd -lname "socket:\[$inode\]" -print -quit 2>/dev/null | cut -d/ -f3 || true)
+  echo "${pid:-hidden}"
+}
+
+# Describes the process that listens on a TCP port. Prints nothing if the port is free.
+port_owner() {
+  local pid; pid=$(listener_pid "$1")
+  case $pid in
+    '') ;;
+    hidden) echo "a process of another user" ;;
+    *) echo "pid $pid ($(cat "/proc/$pid/comm" 2>/dev/null || echo gone)) in $(readlink "/proc/$pid/cwd")" ;;
+  esac
+}
+
+# node_pid cannot recognize a new process reliably until it has passed through setsid and nohup.
+await_exec() {
+  local words deadline=$((SECONDS + 10))
+  until has_ended "$1" || [ $SECONDS -ge $deadline ]; do
+    words=$(command_line "$1") || true
+    [[ $words != *"quorated --id "* || $words =~ ^(setsid|nohup) ]] || return 0
+    sleep 0.02
+  done
+}
+
+# await_end SECONDS PIDS...: fails if one of them still runs after that time.
+await_end() {
+  local pid deadline=$((SECONDS + $1))
+  for pid in "${@:2}"; do
+    until has_ended "$pid"; do
+      [ $SECONDS -lt $deadline ] || return 1
+      sleep 0.1
+    done
+  done
+}
