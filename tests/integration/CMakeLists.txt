@@ -8,6 +8,13 @@ add_executable(manual-patterns ../support/manual_patterns.cc)
 target_link_libraries(manual-patterns PRIVATE quorate_client)
 quorate_optimize(0 tamper-database illegal-faults manual-patterns)
 
+add_executable(handle-stress ../support/handle_stress.cc)
+target_link_libraries(handle-stress PRIVATE quorate_testing)
+quorate_optimize(0 handle-stress)
+add_test(NAME integration_handle_stress COMMAND handle-stress)
+set_tests_properties(integration_handle_stress PROPERTIES TIMEOUT 600 LABELS integration)
+quorate_test_needs(integration_handle_stress PROGRAMS handle-stress quorated)
+
 # SUBJECT/NAME_test.py becomes the ctest test integration_NAME. For these files, the name is application_NAME.
 set(application_tests
     cli/bench cli/dev cli/history_cli cli/import
