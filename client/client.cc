@@ -7,7 +7,6 @@
 
 #include <algorithm>
 #include <boost/asio/executor_work_guard.hpp>
-#include <boost/asio/post.hpp>
 #include <thread>
 
 #include "client/call/call.h"
@@ -159,9 +158,9 @@ bool RunUntilItThrows(asio::io_context& loop, const std::weak_ptr<internal::Core
 
 AsyncCalls::AsyncCalls(std::shared_ptr<IoThread> thread, asio::io_context* loop, Options options)
     : thread_(std::move(thread)),
-      loop_(thread_ != nullptr ? &thread_->loop : loop),
+      loop_(thread_ != nullptr ? &internal::DeclareSingleThreaded(thread_->loop) : loop),
       core_(internal::Core::Make(*loop_, std::move(options))),
-      locks_(std::make_shared<internal::LockMonitor>(*loop_, core_)) {}
+      locks_(std::make_shared<internal::LockMonitor>(core_)) {}
 
 AsyncCalls::~AsyncCalls() = default;
 
@@ -179,7 +178,7 @@ Client::Client(asio::io_context& loop, Options options)
 Client::~Client() {
   const internal::ClientCallbacks& callbacks = core_->callbacks();
   BeginClose();
-  if (thread_ != nullptr) EndThread();
+  thread_ != nullptr ? EndThread() : core_->WaitForReleases();
   callbacks.observers->Close();
   callbacks.operations->Wait(internal::EndedBy::kDestructor);
   callbacks.observers->Wait(internal::EndedBy::kDestructor);
@@ -208,7 +207,7 @@ void Client::BeginClose() {
   // The deleter runs even if the loop is destroyed without running this handler.
   auto discard = [owner = core_](internal::Core* core) { core->DiscardHandlers(); };
   std::unique_ptr<internal::Core, decltype(discard)> closing(core_.get(), std::move(discard));
-  asio::dispatch(*loop_, [core = std::move(closing), locks = locks_] {
+  core_->strand().Dispatch([core = std::move(closing), locks = locks_] {
     locks->Stop();
     core->Close();
   });
@@ -415,7 +414,7 @@ void Client::Forget() {
 std::vector<Member> Client::Members() {
   internal::RefuseOnLoop(*loop_);
   auto waiting = std::make_shared<internal::Waiting<std::vector<Member>>>();
-  asio::post(*loop_, [core = core_, waiting] { waiting->Set(core->Members()); });
+  core_->strand().Post([core = core_, waiting] { waiting->Set(core->Members()); });
   return waiting->Take(internal::kLoopGrace).value_or(std::vector<Member>());
 }
 

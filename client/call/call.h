@@ -2,7 +2,8 @@
 //
 // Reading order: call.h, request.h (arguments), commands.h (encoding of writes), session.h,
 // cancellation.h and loop_handle.h (events from other threads), call_reporter.h and call_trace.h
-// (observers), request_id_generator.h, call_heap.h, watch_state.h.
+// (observers), request_id_generator.h, call_heap.h, call_list.h, watch_state.h, strand.h,
+// pending_releases.h.
 #pragma once
 
 #include <chrono>
@@ -15,6 +16,7 @@
 #include <variant>
 #include <vector>
 
+#include "client/call/call_list.h"
 #include "client/call/call_trace.h"
 #include "client/call/request.h"
 #include "client/call/session.h"
@@ -48,6 +50,7 @@ struct Operation {
   bool has_number = false;       // its result is a number: WriteReply::number
   bool manages_session = false;  // opens, keeps or ends one, and has no place in its sequence
   bool repeatable = false;       // see RetryFacts
+  bool releases = false;         // continues briefly after Close(); see Core::Detach()
 
   // Members, or the leader: like a write it may have happened, and it may be asked again.
   bool changes_cluster = false;
@@ -56,7 +59,8 @@ struct Operation {
 // On these the way of a call depends.
 inline constexpr Operation kOpenSession{.name = "open_session", .manages_session = true};
 inline constexpr Operation kKeepSession{.name = "keep_session", .manages_session = true};
-inline constexpr Operation kCloseSession{.name = "close_session", .manages_session = true};
+inline constexpr Operation kCloseSession{
+    .name = "close_session", .manages_session = true, .releases = true};
 // The client's own request for the member list. Observers do not see it.
 inline constexpr Operation kRefreshMembers{.name = "refresh_members",
                                            .type = wire::FrameType::kMembers};
@@ -185,6 +189,9 @@ struct Call {
   SentAttempt attempt;
   std::size_t heap_index = 0;     // in the CallHeap
   std::size_t counted_bytes = 0;  // towards the client's and the connection's limits
+  CallList::Link cancellation_link;  // in the list of `cancellation`, until the call ends
+  CallList::Link slot_link;          // the same for `slot`
+  bool detached = false;  // a release that continues after its caller has received kClosed
 
   CallState state() const { return state_; }
   bool queued() const { return state_ == CallState::kQueued; }

@@ -1,6 +1,5 @@
 #include "client/call/cancellation.h"
 
-#include <algorithm>
 #include <utility>
 
 namespace quorate {
@@ -13,20 +12,23 @@ Cancellation Cancellation::Make() {
 
 void Cancellation::Cancel() const {
   if (state_ == nullptr) return;
-  std::vector<std::shared_ptr<internal::LoopHandle>> handles;
   {
     const std::lock_guard lock(state_->mutex);
-    state_->cancelled = true;
-    handles.swap(state_->handles);
+    if (std::exchange(state_->cancelled, true)) return;
   }
-  for (const auto& handle : handles) handle->Cancel(state_);
+  const std::shared_ptr<State> state = state_;  // a cancelled call's handler may destroy `this`
+  for (auto& [client, calls] : state->subscribers) client->Cancel({state, &calls});
 }
 
-bool Cancellation::State::Watch(const std::shared_ptr<internal::LoopHandle>& handle) {
+internal::CallList* Cancellation::State::Subscribe(
+    const std::shared_ptr<internal::LoopHandle>& client) {
   const std::lock_guard lock(mutex);
-  if (cancelled) return false;
-  if (std::ranges::find(handles, handle) == handles.end()) handles.push_back(handle);
-  return true;
+  if (cancelled) return nullptr;
+  for (Subscriber& subscriber : subscribers) {
+    if (subscriber.client == client) return &subscriber.calls;
+  }
+  subscribers.emplace_front().client = client;
+  return &subscribers.front().calls;
 }
 
 }  // namespace quorate

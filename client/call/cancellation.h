@@ -2,18 +2,24 @@
 #pragma once
 
 #include <atomic>
+#include <forward_list>
 #include <memory>
 #include <mutex>
-#include <vector>
 
+#include "client/call/call_list.h"
 #include "client/call/loop_handle.h"
 #include "quorate/options.h"
 
 namespace quorate {
 
 struct Cancellation::State {
-  // False: it is cancelled already.
-  bool Watch(const std::shared_ptr<internal::LoopHandle>& handle);
+  struct Subscriber {
+    std::shared_ptr<internal::LoopHandle> client;
+    internal::CallList calls;  // used only on that client's loop
+  };
+
+  // Returns the list of the client's calls that Cancel() will end, or null if it is too late.
+  internal::CallList* Subscribe(const std::shared_ptr<internal::LoopHandle>& client);
 
   // No call sends a further attempt. Unlike with Cancel(), an attempt in flight still gets its
   // reply, so the caller learns the outcome and knows when the node's work has ended.
@@ -21,8 +27,7 @@ struct Cancellation::State {
 
   std::mutex mutex;
   bool cancelled = false;
-  std::vector<std::shared_ptr<internal::LoopHandle>>
-      handles;  // of the clients that have calls of it
+  std::forward_list<Subscriber> subscribers;  // constant once `cancelled` is set
 };
 
 namespace internal {

@@ -1,15 +1,14 @@
 #include "client/call/loop_handle.h"
 
-#include <boost/asio/post.hpp>
 #include <utility>
 
 namespace quorate::internal {
 
-void LoopHandle::Cancel(std::shared_ptr<Cancellation::State> state) {
+void LoopHandle::Cancel(std::shared_ptr<const CallList> calls) {
   const MutexLock lock(mutex_);
-  if (loop_ == nullptr) return;
-  boost::asio::post(*loop_, [weak = target_, state = std::move(state)] {
-    if (const auto target = weak.lock()) target->Cancel(*state);
+  if (closed_) return;
+  strand_.Post([weak = target_, calls = std::move(calls)] {
+    if (const auto target = weak.lock()) target->Cancel(*calls);
   });
 }
 
@@ -19,14 +18,15 @@ void LoopHandle::ReportLockLost(std::shared_ptr<SessionState> session, std::stri
   };
   // `report` may own the session's last handle, whose destruction locks the mutex.
   const MutexLock lock(mutex_);
-  if (loop_ != nullptr) boost::asio::post(*loop_, std::move(report));
+  if (!closed_) strand_.Post(std::move(report));
 }
 
 void LoopHandle::Abandon(std::shared_ptr<SessionState> session) {
   const MutexLock lock(mutex_);
+  releases_.Add();
   abandoned_.push_back(std::move(session));
-  if (loop_ == nullptr) return;
-  boost::asio::post(*loop_, [weak = target_] {
+  if (closed_) return;
+  strand_.Post([weak = target_] {
     if (const auto target = weak.lock()) target->EndAbandonedSessions();
   });
 }
@@ -38,7 +38,7 @@ std::vector<std::shared_ptr<SessionState>> LoopHandle::TakeAbandoned() {
 
 void LoopHandle::Close() {
   const MutexLock lock(mutex_);
-  loop_ = nullptr;
+  closed_ = true;
 }
 
 }  // namespace quorate::internal

@@ -3,14 +3,15 @@
 // been destroyed.
 #pragma once
 
-#include <boost/asio/io_context.hpp>
 #include <memory>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "client/call/call_list.h"
+#include "client/call/pending_releases.h"
+#include "client/call/strand.h"
 #include "client/common/mutex.h"
-#include "quorate/options.h"
 
 namespace quorate::internal {
 
@@ -24,17 +25,17 @@ class LoopHandle {
    public:
     virtual ~Target() = default;
 
-    virtual void Cancel(const Cancellation::State& cancellation) = 0;
+    virtual void Cancel(const CallList& calls) = 0;
     virtual void OnLockLost(const std::shared_ptr<SessionState>& session, std::string reason) = 0;
     // TakeAbandoned() has new sessions.
     virtual void EndAbandonedSessions() = 0;
   };
 
-  LoopHandle(boost::asio::io_context& loop, std::weak_ptr<Target> target)
-      : loop_(&loop), target_(std::move(target)) {}
+  LoopHandle(Strand strand, std::weak_ptr<Target> target)
+      : strand_(std::move(strand)), target_(std::move(target)) {}
 
-  // Asks the client to end all calls that use this cancellation. Does nothing after Close().
-  void Cancel(std::shared_ptr<Cancellation::State> state);
+  // Asks the client to end the calls of a cancellation. Does nothing after Close().
+  void Cancel(std::shared_ptr<const CallList> calls);
   // Asks the client to end a session whose lock was lost. Does nothing after Close().
   void ReportLockLost(std::shared_ptr<SessionState> session, std::string reason);
   // Asks the client to close a session whose last handle is gone.
@@ -44,9 +45,14 @@ class LoopHandle {
   // The loop is not used after this has returned.
   void Close();
 
+  // Abandon() adds a release, which the caller of TakeAbandoned() removes.
+  PendingReleases& releases() { return releases_; }
+
  private:
   Mutex mutex_;
-  boost::asio::io_context* loop_ QUORATE_GUARDED_BY(mutex_);  // null after Close()
+  bool closed_ QUORATE_GUARDED_BY(mutex_) = false;
+  const Strand strand_;
+  PendingReleases releases_;
   const std::weak_ptr<Target> target_;
   std::vector<std::shared_ptr<SessionState>> abandoned_ QUORATE_GUARDED_BY(mutex_);
 };

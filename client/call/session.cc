@@ -144,7 +144,8 @@ void SessionKeeper::Add(std::shared_ptr<SessionState> session, BootTime asked_at
                         std::weak_ptr<void> guard) {
   guard_ = std::move(guard);
   session->safe_until = (asked_at + SafeTime(*session)).time_since_epoch().count();
-  sessions_.push_back(std::move(session));
+  SessionState& added = *session;
+  added.scheduled = sessions_.emplace(NextCheck(added), std::move(session));
   Arm();
 }
 
@@ -156,11 +157,14 @@ void SessionKeeper::Answered(SessionState& session, BootTime first_sent) {
 void SessionKeeper::Kept(SessionState& session, bool answered) {
   session.keeping = false;
   if (!answered) session.keep_again = BootClock::now() + nanoseconds(session.options.ttl) / 20;
+  Reschedule(session);
   Arm();
 }
 
-void SessionKeeper::ScheduleReport(const SessionState& session) {
-  if (session.received.due() < armed_for_) Arm();
+void SessionKeeper::ScheduleReport(SessionState& session) {
+  if (!session.scheduled || session.received.due() >= (*session.scheduled)->first) return;
+  Reschedule(session);
+  Arm();
 }
 
 void SessionKeeper::Lost(SessionState& session) {
@@ -185,13 +189,20 @@ void SessionKeeper::Closed(SessionState& session) {
   Abandoned(session);
 }
 
-void SessionKeeper::Forget(const SessionState& session) {
-  std::erase_if(sessions_, [&](const auto& kept) { return kept.get() == &session; });
+void SessionKeeper::Reschedule(SessionState& session) {
+  if (!session.scheduled) return;
+  auto entry = sessions_.extract(*session.scheduled);
+  entry.key() = NextCheck(session);
+  session.scheduled = sessions_.insert(std::move(entry));
+}
+
+void SessionKeeper::Forget(SessionState& session) {
+  if (const auto entry = std::exchange(session.scheduled, std::nullopt)) sessions_.erase(*entry);
 }
 
 void SessionKeeper::Stop() {
   timer_.cancel();
-  sessions_.clear();
+  while (!sessions_.empty()) Forget(*sessions_.begin()->second);
 }
 
 BootTime SessionKeeper::NextKeep(const SessionState& session) {
@@ -201,13 +212,14 @@ BootTime SessionKeeper::NextKeep(const SessionState& session) {
 
 // What is to be done next for a session: keep it after a third of its time; while that is under
 // way, and once it has failed for too long, tell its owner.
+BootTime SessionKeeper::NextCheck(const SessionState& session) {
+  const BootTime safe{nanoseconds(session.safe_until.load())};
+  return std::min({NextKeep(session), session.received.due(), safe});
+}
+
 void SessionKeeper::Arm() {
-  BootTime next = BootTime::max();
-  for (const auto& session : sessions_) {
-    const BootTime safe{nanoseconds(session->safe_until.load())};
-    next = std::min({next, NextKeep(*session), session->received.due(), safe});
-  }
-  if (next == BootTime::max()) return;
+  if (sessions_.empty()) return;
+  const BootTime next = sessions_.begin()->first;
   if (next >= armed_for_) return;
   armed_for_ = next;
   timer_.expires_after(std::max(nanoseconds(0), next - BootClock::now()));
@@ -220,19 +232,26 @@ void SessionKeeper::Arm() {
 void SessionKeeper::OnTimer() {
   armed_for_ = BootTime::max();
   const BootTime now = BootClock::now();
-  // A copy: telling an owner may change what is kept.
-  for (const auto& session : std::vector(sessions_)) {
-    if (PastSafety(*session)) {
-      Lost(*session);
-      give_up_(session);
-    } else if (NextKeep(*session) <= now) {
-      session->keeping = true;
-      keep_(session);
-    } else if (session->received.due() <= now) {
-      report_(session);
-    }
+  std::vector<std::shared_ptr<SessionState>> due;  // a copy, because checks change the schedule
+  for (const auto& [time, session] : sessions_) {
+    if (time > now) break;
+    due.push_back(session);
   }
+  for (const auto& session : due) Check(session, now);
   Arm();
+}
+
+void SessionKeeper::Check(const std::shared_ptr<SessionState>& session, BootTime now) {
+  if (PastSafety(*session)) {
+    Lost(*session);
+    give_up_(session);
+  } else if (NextKeep(*session) <= now) {
+    session->keeping = true;
+    keep_(session);
+  } else if (session->received.due() <= now) {
+    report_(session);
+  }
+  Reschedule(*session);
 }
 
 }  // namespace internal

@@ -2,20 +2,21 @@
 #pragma once
 
 #include <atomic>
-#include <boost/asio/io_context.hpp>
 #include <boost/asio/steady_timer.hpp>
 #include <cstdint>
 #include <deque>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
 #include <vector>
 
-#include "client/types/boot_clock.h"
 #include "client/call/callback_gate.h"
 #include "client/call/commands.h"
 #include "client/call/received_results.h"
+#include "client/call/strand.h"
+#include "client/types/boot_clock.h"
 #include "quorate/session.h"
 
 namespace quorate {
@@ -27,6 +28,9 @@ namespace internal {
 
 class LoopHandle;
 struct Call;
+
+// The sessions that a client keeps alive, by the time of their next check.
+using SessionSchedule = std::multimap<BootTime, std::shared_ptr<SessionState>>;
 
 // Belongs to its client's loop, but for what is atomic and what never changes.
 struct SessionState {
@@ -83,6 +87,7 @@ struct SessionState {
   bool given_up = false;  // the client takes no more writes in it, and closes it
   bool keeping = false;   // a KeepSession is under way
   BootTime keep_again{};  // not before, if the last one failed
+  std::optional<SessionSchedule::iterator> scheduled;  // while it is kept alive
 
   // Unordered: seqs [first_open, first_open + open.size()) were given out; the flags say which have
   // not ended. The first flag is always set.
@@ -135,8 +140,8 @@ class SessionKeeper {
 
   // `keep` sends a KeepSession for the session. `give_up` is called once a session is lost because
   // no keep-alive was answered in time. `report` takes all of SessionState::received.
-  SessionKeeper(boost::asio::io_context& loop, Action keep, Action give_up, Action report)
-      : timer_(loop),
+  SessionKeeper(const Strand& strand, Action keep, Action give_up, Action report)
+      : timer_(strand.executor()),
         keep_(std::move(keep)),
         give_up_(std::move(give_up)),
         report_(std::move(report)) {}
@@ -149,7 +154,7 @@ class SessionKeeper {
   // cannot have counted from before.
   void Answered(SessionState& session, BootTime first_sent);
   // Follows a change of SessionState::received.
-  void ScheduleReport(const SessionState& session);
+  void ScheduleReport(SessionState& session);
   // A node says that it has ended.
   void Lost(SessionState& session);
   // Its owner is gone: nobody is told any more.
@@ -161,7 +166,10 @@ class SessionKeeper {
  private:
   void Arm();
   void OnTimer();
-  void Forget(const SessionState& session);
+  void Check(const std::shared_ptr<SessionState>& session, BootTime now);
+  void Reschedule(SessionState& session);
+  void Forget(SessionState& session);
+  static BootTime NextCheck(const SessionState& session);
   static BootTime NextKeep(const SessionState& session);
 
   boost::asio::steady_timer timer_;
@@ -169,7 +177,7 @@ class SessionKeeper {
   Action give_up_;
   Action report_;
   std::weak_ptr<void> guard_;
-  std::vector<std::shared_ptr<SessionState>> sessions_;
+  SessionSchedule sessions_;  // a check may be early, because Answered() does not move it
   BootTime armed_for_ = BootTime::max();
 };
 

@@ -6,6 +6,7 @@
 #pragma once
 
 #include <algorithm>
+#include <boost/asio/any_io_executor.hpp>
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/ip/tcp.hpp>
 #include <boost/asio/steady_timer.hpp>
@@ -23,7 +24,7 @@
 
 namespace quorate {
 
-// For the thread of `loop`, which must outlive it. No method blocks on the name server.
+// For the thread or strand of `loop`, which must outlive it. No method blocks on the name server.
 class Dialer {
  public:
   using Socket = boost::asio::ip::tcp::socket;
@@ -38,7 +39,8 @@ class Dialer {
     std::size_t failures = 0;
   };
 
-  explicit Dialer(boost::asio::io_context& loop) : loop_(loop) {}
+  explicit Dialer(boost::asio::any_io_executor loop) : loop_(std::move(loop)) {}
+  explicit Dialer(boost::asio::io_context& loop) : Dialer(loop.get_executor()) {}
   ~Dialer() { Cancel(); }
   Dialer(const Dialer&) = delete;
   Dialer& operator=(const Dialer&) = delete;
@@ -56,8 +58,8 @@ class Dialer {
  private:
   class Operation : public std::enable_shared_from_this<Operation> {
    public:
-    Operation(boost::asio::io_context& loop, Request request, Done done)
-        : loop_(loop), request_(std::move(request)), done_(std::move(done)) {}
+    Operation(boost::asio::any_io_executor loop, Request request, Done done)
+        : loop_(std::move(loop)), request_(std::move(request)), done_(std::move(done)) {}
 
     void Start() {
       After(deadline_, request_.timeout, &Operation::OnTimeout);
@@ -142,7 +144,7 @@ class Dialer {
     }
     void Fail(const std::string& failure) { Stop()(failure, Socket(loop_)); }
 
-    boost::asio::io_context& loop_;
+    const boost::asio::any_io_executor loop_;
     const Request request_;
     Done done_;  // null once the operation has ended
     boost::asio::steady_timer deadline_{loop_};
@@ -154,7 +156,7 @@ class Dialer {
     boost::system::error_code error_;
   };
 
-  boost::asio::io_context& loop_;
+  const boost::asio::any_io_executor loop_;
   std::shared_ptr<Operation> dial_;
 };
 

@@ -3,6 +3,7 @@
 // name delays the others, and it joins that thread on destruction.
 #pragma once
 
+#include <boost/asio/any_io_executor.hpp>
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/ip/tcp.hpp>
 #include <boost/asio/post.hpp>
@@ -32,9 +33,9 @@ class DnsLookup final : public NameCache::Waiter, public std::enable_shared_from
   // Starts a thread that runs `main`. Tests replace it.
   using ThreadFactory = std::thread (*)(std::function<void()> main);
 
-  explicit DnsLookup(boost::asio::io_context& loop,
+  explicit DnsLookup(boost::asio::any_io_executor loop,
                      ThreadFactory start_thread = StartWithoutSignals)
-      : loop_(loop), start_thread_(start_thread) {}
+      : loop_(std::move(loop)), start_thread_(start_thread) {}
 
   // Calls `callback` on the loop's thread, unless the lookup is cancelled first. Call it only once.
   void Start(const HostPort& address, Callback callback) QUORATE_EXCLUDES(mutex_) {
@@ -91,7 +92,7 @@ class DnsLookup final : public NameCache::Waiter, public std::enable_shared_from
     return std::exchange(callback_, std::move(callback));
   }
 
-  boost::asio::io_context& loop_;  // Used only while mutex_ is held and callback_ is set.
+  boost::asio::any_io_executor loop_;  // Used only while mutex_ is held and callback_ is set.
   const ThreadFactory start_thread_;
   std::uint16_t port_ = 0;
   Mutex mutex_;

@@ -1,7 +1,6 @@
 // Owns a client's outstanding calls and wakes each one at its deadline or next retry.
 #pragma once
 
-#include <boost/asio/io_context.hpp>
 #include <boost/asio/steady_timer.hpp>
 #include <functional>
 #include <memory>
@@ -10,6 +9,7 @@
 
 #include "client/call/call.h"
 #include "client/call/call_heap.h"
+#include "client/call/strand.h"
 
 namespace quorate::internal {
 
@@ -19,8 +19,8 @@ class CallScheduler {
   // Must remove the call or move its wake time forward. Otherwise it is called again at once.
   using WakeHandler = std::function<void(Call& call, TimePoint now)>;
 
-  CallScheduler(boost::asio::io_context& loop, WakeHandler on_wake)
-      : on_wake_(std::move(on_wake)), timer_(loop) {}
+  CallScheduler(const Strand& strand, WakeHandler on_wake)
+      : on_wake_(std::move(on_wake)), timer_(strand.executor()) {}
 
   // `guard` keeps this object alive during its timer callback. It must be set before ArmTimer().
   void SetGuard(std::weak_ptr<void> guard) { guard_ = std::move(guard); }

@@ -2,7 +2,10 @@
 //
 // Reading order:
 //   core.h                 admits and completes calls, and connects the classes below
+//   core_closing.cc        Close(), and the releases that continue after it
 //   router.h               chooses nodes and makes attempts, by the rules in client/retry
+//   attempt.h              prepares a request for one node
+//   node_evidence.h        updates the node table from the outcomes of calls
 //   watch_router.h         chooses the nodes for watches
 //   leader_inquiry.h       avoids copies of a write while the leader is silent
 //   call_progress.h        what postpones the deadline of a bulk transfer
@@ -16,6 +19,7 @@
 
 #include <atomic>
 #include <boost/asio/io_context.hpp>
+#include <boost/asio/steady_timer.hpp>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
@@ -30,6 +34,7 @@
 #include "client/call/client_callbacks.h"
 #include "client/call/loop_handle.h"
 #include "client/call/request_id_generator.h"
+#include "client/call/strand.h"
 #include "client/common/validation.h"
 #include "client/core/call_scheduler.h"
 #include "client/core/consistency_tracker.h"
@@ -63,15 +68,18 @@ class Core final : public std::enable_shared_from_this<Core>,
     return router_.HasExtendableDeadline(call) ? kMaxTimeout : TimeFor(call);
   }
   std::chrono::milliseconds default_timeout() const { return options_.timeout; }
-  boost::asio::io_context& loop() const { return loop_; }
+  boost::asio::io_context& loop() const { return strand_.loop(); }
+  const Strand& strand() const { return strand_; }
   const ClientCallbacks& callbacks() const { return callbacks_; }  // for any thread
   Seen& seen() { return consistency_.seen(); }
 
   void Submit(CallPtr call);
   // Stops other threads from posting cancellations and abandoned sessions to the loop.
   void CloseLoopHandle() { loop_handle_->Close(); }
-  // Fails all outstanding and future calls with kClosed.
+  // Fails all outstanding and future calls with kClosed. Releases continue for kMaxReleaseTime.
   void Close();
+  // Any thread may call this once Close() is on its way. It does not wait on a thread of the loop.
+  void WaitForReleases() const;
   // Destroys the handlers of outstanding calls, for a loop that is destroyed before it has run
   // Close(). A suspended coroutine owns the core, so they would otherwise keep each other alive.
   void DiscardHandlers();
@@ -80,7 +88,7 @@ class Core final : public std::enable_shared_from_this<Core>,
 
  private:
   // LoopHandle::Target.
-  void Cancel(const Cancellation::State& cancellation) override;
+  void Cancel(const CallList& calls) override;
   void OnLockLost(const std::shared_ptr<SessionState>& session, std::string reason) override {
     sessions_.OnLockLost(session, std::move(reason));
   }
@@ -110,9 +118,13 @@ class Core final : public std::enable_shared_from_this<Core>,
 
   // The time from the start of a call to its deadline.
   std::chrono::milliseconds TimeFor(const Call& call) const;
+  // Counts the call as pending, and marks it as invalid if it exceeds the client's limit.
+  void RecordSubmission(Call& call);
+  // Like Submit(), for a caller on the loop. The call has started when this returns.
+  void SubmitNow(CallPtr call);
   void Start(CallPtr call);
   // Also subscribes this client to the call's cancellations.
-  Validation<ErrorPtr> ValidateCall(const Call& call) const;
+  Validation<ErrorPtr> ValidateCall(Call& call) const;
 
   bool OnWatchReply(Connection& connection, Call& call, const wire::Frame& frame);
   void OnRefusal(Connection& connection, Call& call, Error refusal);
@@ -128,11 +140,20 @@ class Core final : public std::enable_shared_from_this<Core>,
 
   // Removes a finished call from the scheduler and from its session's sequence.
   CallPtr Remove(Call& call, bool certainly_not_executed);
-  // Releases the call's bytes and reports it. `node` is 0 if no reply named the node.
-  void RecordEnd(const Call& call, std::uint64_t node, const Error* error);
+  // Releases the call's bytes and cancellations, and reports it. `node` is 0 if no reply named it.
+  void RecordEnd(Call& call, std::uint64_t node, const Error* error);
   void PostError(CallPtr call, Error error);
+  static void DeliverError(AnyHandler& handler, Error error);
 
-  boost::asio::io_context& loop_;
+  // Closing.
+  void Detach(Call& call, TimePoint deadline);
+  void FailAttachedCalls(bool connections_stay);
+  void DisconnectAfterReleases(TimePoint deadline);
+  // Returns false if the error ends the call.
+  bool RetryDetached(Call& call, const Error& error);
+  void Disconnect();
+
+  const Strand strand_;
   const ClientCallbacks callbacks_;
   const Options options_;
   std::shared_ptr<LoopHandle> loop_handle_;
@@ -149,6 +170,7 @@ class Core final : public std::enable_shared_from_this<Core>,
   Router router_;
   SessionManager sessions_;
   MemberRefresher members_;
+  boost::asio::steady_timer release_timer_{strand_.executor()};
 };
 
 }  // namespace quorate::internal

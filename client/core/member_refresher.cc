@@ -29,25 +29,25 @@ bool AnnouncesMembers(const std::unique_ptr<Node>& node) {
 }
 
 // Like async_wait(), but the wait does not count as work, so it does not keep run() from returning.
-// Must be called from a handler of `loop`.
+// Must be called on the strand. The timer uses the plain loop, because the count of work has to be
+// corrected even if the strand is occupied.
 template <typename Expired>
-void WaitInBackground(boost::asio::steady_timer& timer, boost::asio::io_context& loop,
-                      Expired expired) {
-  timer.async_wait([&loop, expired = std::move(expired)](const error_code& error) {
-    loop.get_executor().on_work_started();  // the loop subtracts this handler when it returns
-    expired(error);
+void WaitInBackground(boost::asio::steady_timer& timer, const Strand& strand, Expired expired) {
+  timer.async_wait([strand, expired = std::move(expired)](const error_code& error) {
+    strand.loop().get_executor().on_work_started();  // the loop subtracts this handler afterwards
+    strand.Dispatch([expired, error] { expired(error); });
   });
-  loop.get_executor().on_work_finished();
+  strand.loop().get_executor().on_work_finished();
 }
 
 }  // namespace
 
-MemberRefresher::MemberRefresher(boost::asio::io_context& loop, const NodeTable& nodes,
+MemberRefresher::MemberRefresher(const Strand& strand, const NodeTable& nodes,
                                  std::function<void(CallPtr)> submit, std::uint64_t seed)
-    : loop_(loop),
+    : strand_(strand),
       nodes_(nodes),
       submit_(std::move(submit)),
-      timer_(loop),
+      timer_(strand.loop()),
       random_(static_cast<std::minstd_rand::result_type>(seed)),
       position_(random_()) {}
 
@@ -85,7 +85,7 @@ void MemberRefresher::Schedule() {
   if (state_ == next && timer_.expiry() <= due) return;
   state_ = next;
   timer_.expires_at(due);
-  WaitInBackground(timer_, loop_, [this, guard = guard_, next](const error_code& error) {
+  WaitInBackground(timer_, strand_, [this, guard = guard_, next](const error_code& error) {
     const auto alive = guard.lock();
     if (alive && !error && state_ == next) Refresh();
   });

@@ -2,7 +2,6 @@
 // replaced.
 #pragma once
 
-#include <boost/asio/io_context.hpp>
 #include <boost/asio/steady_timer.hpp>
 #include <chrono>
 #include <cstddef>
@@ -13,6 +12,7 @@
 #include <utility>
 
 #include "client/call/call.h"
+#include "client/call/strand.h"
 #include "client/net/node_table.h"
 
 namespace quorate::internal {
@@ -24,8 +24,8 @@ namespace quorate::internal {
 class MemberRefresher {
  public:
   // `nodes` must outlive this object. `submit` starts a call, whose reply must update `nodes`.
-  MemberRefresher(boost::asio::io_context& loop, const NodeTable& nodes,
-                  std::function<void(CallPtr)> submit, std::uint64_t seed);
+  MemberRefresher(const Strand& strand, const NodeTable& nodes, std::function<void(CallPtr)> submit,
+                  std::uint64_t seed);
 
   // `guard` keeps this object alive during its callbacks. It must be set before the first call.
   void SetGuard(std::weak_ptr<void> guard) { guard_ = std::move(guard); }
@@ -54,7 +54,7 @@ class MemberRefresher {
   void Refresh();
   void OnReply(const Result<MemberList>& list);
 
-  boost::asio::io_context& loop_;
+  const Strand strand_;
   const NodeTable& nodes_;
   const std::function<void(CallPtr)> submit_;
   std::weak_ptr<void> guard_;

@@ -71,11 +71,6 @@ class Router final : private WatchRouter::Host {
   void OnRequestLost(Call& call, const Node& node, const Breakage& breakage, TimePoint now);
   void OnNodeDown(const Node& node, const Breakage& breakage, TimePoint now);
 
-  // Successful replies that show which node leads.
-  void OnWriteAnswered(const Connection& connection);
-  void OnLeaderMoved(const Leadership& leadership);
-  void OnMemberList(const Node& from, const MemberList& list);
-
   // Stops waiting for the call's current attempt, if it has one. The node may still execute it.
   static void AbandonAttempt(Call& call);
 
@@ -108,10 +103,6 @@ class Router final : private WatchRouter::Host {
   void StartSlaStep(Call& call, TimePoint now);
   void FallBackOrFail(Call& call, Error error, TimePoint now);
   void OnNodeTooOld(Call& call, const Node& node, TimePoint now);
-
-  // Updates the node table. Returns the leader that the refusal names, or null.
-  const Node* LearnFromRefusal(Node& node, const Error& refusal, TimePoint now);
-  void SuspectSilentNode(Connection& connection, TimePoint now);
 
   const std::chrono::milliseconds default_timeout_;
   const std::chrono::milliseconds dial_timeout_;

@@ -1,7 +1,6 @@
 // The life cycle of a client's sessions: opening, keep-alives, expiry and closing.
 #pragma once
 
-#include <boost/asio/io_context.hpp>
 #include <chrono>
 #include <cstdint>
 #include <functional>
@@ -11,6 +10,7 @@
 #include "client/call/call.h"
 #include "client/call/loop_handle.h"
 #include "client/call/session.h"
+#include "client/call/strand.h"
 #include "client/common/validation.h"
 #include "client/types/errors.h"
 
@@ -22,7 +22,7 @@ namespace quorate::internal {
 class SessionManager {
  public:
   // `submit` starts a call that the manager has made.
-  SessionManager(boost::asio::io_context& loop, std::function<void(CallPtr)> submit);
+  SessionManager(const Strand& strand, std::function<void(CallPtr)> submit);
 
   // `guard` keeps this object alive during its callbacks. It must be set before the first session
   // is opened.
@@ -69,7 +69,7 @@ class SessionManager {
   void AddReceived(const Call& call, std::size_t bytes);
   void ReportReceived(const std::shared_ptr<SessionState>& session);
 
-  boost::asio::io_context& loop_;
+  const Strand strand_;
   const std::function<void(CallPtr)> submit_;
   std::weak_ptr<void> guard_;
   SessionKeeper keeper_;

@@ -3,7 +3,6 @@
 #include <fcntl.h>
 
 #include <boost/asio/buffer.hpp>
-#include <boost/asio/post.hpp>
 #include <boost/asio/write.hpp>
 #include <cstring>
 #include <utility>
@@ -64,14 +63,14 @@ void Empty(std::string& buffer) {
 
 }  // namespace
 
-Connection::Connection(asio::io_context& loop, ConnectionOwner& owner, std::weak_ptr<void> guard,
+Connection::Connection(const Strand& strand, ConnectionOwner& owner, std::weak_ptr<void> guard,
                        Settings settings)
-    : loop_(loop),
+    : strand_(strand),
       owner_(owner),
       guard_(std::move(guard)),
       settings_(std::move(settings)),
-      stream_(tls::Stream::Socket(loop)),
-      timer_(loop),
+      stream_(tls::Stream::Socket(strand.executor())),
+      timer_(strand.executor()),
       in_(kReadBytes) {}
 
 Connection::~Connection() = default;
@@ -105,7 +104,7 @@ void Connection::Dial() {
   last_used_ = phase_started_;
   const Parsed<HostPort> address = ParseHostPort(settings_.dial_address);
   if (!address || !ParseHostPort(settings_.address)) {
-    asio::post(loop_, [self = shared_from_this()] {
+    strand_.Post([self = shared_from_this()] {
       if (const auto keep = self->guard_.lock()) {
         self->Break(ErrorCode::kCannotConnect, "not a host:port address");
       }
@@ -154,7 +153,7 @@ void Connection::OnSecure(const error_code& error) {
   error_code gone;
   const auto endpoint = stream_.socket().remote_endpoint(gone);
   if (gone) return Break(ErrorCode::kCannotConnect, gone.message());
-  stream_ = tls::Stream(tls::Stream::Socket(loop_));
+  stream_ = tls::Stream(tls::Stream::Socket(strand_.executor()));
   StartPhase(ConnectTimeout());
   Connect({endpoint.address().to_string(), endpoint.port()});
 }
@@ -352,7 +351,7 @@ void Connection::BreakIfDead(TimePoint now) {
   if (pending_bytes_ == 0 && now - last_used_ >= kMaxUnusedSilence) {
     return Break(ErrorCode::kConnectionLost, "does not answer");
   }
-  if (!silence_probe_) silence_probe_ = std::make_unique<SilenceProbe>(loop_, guard_, settings_);
+  if (!silence_probe_) silence_probe_ = std::make_unique<SilenceProbe>(strand_, guard_, settings_);
   if (!silence_probe_->ProvesConnectionDead(now)) return silence_probe_->DialIfDue(now);
   // After an orderly close, TCP could still deliver these requests, behind their successors.
   error_code ignored;
@@ -368,7 +367,7 @@ void Connection::BreakIfDead(TimePoint now) {
 void Connection::ScheduleFlush() {
   if (flush_scheduled_ || write_active_) return;
   flush_scheduled_ = true;
-  asio::post(loop_, [self = shared_from_this()] {
+  strand_.Post([self = shared_from_this()] {
     self->flush_scheduled_ = false;
     if (const auto keep = self->guard_.lock()) self->Flush();
   });

@@ -2,7 +2,6 @@
 #pragma once
 
 #include <algorithm>
-#include <boost/asio/io_context.hpp>
 #include <boost/asio/ip/tcp.hpp>
 #include <boost/asio/steady_timer.hpp>
 #include <cstdint>
@@ -12,8 +11,9 @@
 #include <vector>
 
 #include "client/call/call.h"
-#include "client/net/codec.h"
+#include "client/call/strand.h"
 #include "client/common/dialer.h"
+#include "client/net/codec.h"
 #include "client/net/packet_progress.h"
 #include "client/net/round_trip.h"
 #include "client/net/silence_detector.h"
@@ -92,7 +92,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   };
 
   // `guard` keeps `owner` alive: while it is gone, nothing is called.
-  Connection(boost::asio::io_context& loop, ConnectionOwner& owner, std::weak_ptr<void> guard,
+  Connection(const Strand& strand, ConnectionOwner& owner, std::weak_ptr<void> guard,
              Settings settings);
   ~Connection();
 
@@ -187,7 +187,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
              std::optional<ErrorCode> because = {});
   void CloseSocket();
 
-  boost::asio::io_context& loop_;
+  const Strand strand_;
   ConnectionOwner& owner_;
   std::weak_ptr<void> guard_;
   Settings settings_;
@@ -195,7 +195,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   tls::Stream stream_;
   bool plain_ = false;  // the node does not speak TLS, which is allowed
   boost::asio::steady_timer timer_;  // for the phases of the dial, and then for `silence_`
-  Dialer dialer_{loop_};
+  Dialer dialer_{strand_.executor()};
   TimePoint phase_started_{};
   std::chrono::nanoseconds transport_time_{0};  // of the last phase before the handshake
   bool sent_password_ = false;

@@ -44,9 +44,9 @@ Parsed<std::map<std::string, std::string>> ParseRoutes(const Options& options) {
 
 }  // namespace
 
-ConnectionPool::ConnectionPool(boost::asio::io_context& loop, const Options& options,
-                               NodeTable& nodes, const CallReporter& reporter, Listener& listener)
-    : loop_(loop),
+ConnectionPool::ConnectionPool(const Strand& strand, const Options& options, NodeTable& nodes,
+                               const CallReporter& reporter, Listener& listener)
+    : strand_(strand),
       options_(options),
       nodes_(nodes),
       reporter_(reporter),
@@ -105,7 +105,7 @@ void ConnectionPool::Dial(Node& node, Connection::Purpose purpose) {
   const auto failures = static_cast<std::size_t>(node.dial_failures);
   ConnectionOwner& owner = *this;
   node.connection = std::make_shared<Connection>(
-      loop_, owner, guard_,
+      strand_, owner, guard_,
       Connection::Settings{.address = node.address,
                            .dial_address = DialAddress(node),
                            .serial = next_serial_++,

@@ -6,7 +6,6 @@
 // silence_detector.h, packet_progress.h, silence_probe.h.
 #pragma once
 
-#include <boost/asio/io_context.hpp>
 #include <cstdint>
 #include <map>
 #include <memory>
@@ -16,6 +15,7 @@
 
 #include "client/call/call.h"
 #include "client/call/call_reporter.h"
+#include "client/call/strand.h"
 #include "client/common/parse.h"
 #include "client/common/validation.h"
 #include "client/net/connection.h"
@@ -52,7 +52,7 @@ class ConnectionPool final : private ConnectionOwner {
   };
 
   // All arguments must outlive the pool.
-  ConnectionPool(boost::asio::io_context& loop, const Options& options, NodeTable& nodes,
+  ConnectionPool(const Strand& strand, const Options& options, NodeTable& nodes,
                  const CallReporter& reporter, Listener& listener);
 
   // `guard` keeps the pool alive during its callbacks. It must be set before the first dial.
@@ -111,7 +111,7 @@ class ConnectionPool final : private ConnectionOwner {
   Validation<Breakage> ValidateClusterId(std::uint64_t cluster_id) const;
   void ReportClusterConflict(const Node& node);
 
-  boost::asio::io_context& loop_;
+  const Strand strand_;
   const Options& options_;
   NodeTable& nodes_;
   const CallReporter& reporter_;

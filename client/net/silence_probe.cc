@@ -8,9 +8,9 @@
 
 namespace quorate::internal {
 
-SilenceProbe::SilenceProbe(boost::asio::io_context& loop, std::weak_ptr<void> guard,
+SilenceProbe::SilenceProbe(const Strand& strand, std::weak_ptr<void> guard,
                            Connection::Settings settings)
-    : loop_(loop), guard_(std::move(guard)), settings_(std::move(settings)) {
+    : strand_(strand), guard_(std::move(guard)), settings_(std::move(settings)) {
   settings_.purpose = Connection::Purpose::kProbe;
 }
 
@@ -24,7 +24,7 @@ void SilenceProbe::DialIfDue(TimePoint now) {
   settings_.patience = HandshakePatience(settings_.dial_timeout, failures_ + 1, random_);
   settings_.failures = static_cast<std::size_t>(failures_);
   ConnectionOwner& owner = *this;
-  handshake_ = std::make_shared<Connection>(loop_, owner, guard_, settings_);
+  handshake_ = std::make_shared<Connection>(strand_, owner, guard_, settings_);
   handshake_->Dial();
 }
 

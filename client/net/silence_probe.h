@@ -3,11 +3,11 @@
 // A paused or overloaded node and a full link delay both connections, so the old one stays.
 #pragma once
 
-#include <boost/asio/io_context.hpp>
 #include <memory>
 #include <optional>
 #include <random>
 
+#include "client/call/strand.h"
 #include "client/net/connection.h"
 
 namespace quorate::internal {
@@ -16,8 +16,7 @@ namespace quorate::internal {
 class SilenceProbe final : private ConnectionOwner {
  public:
   // The arguments are those of the silent connection.
-  SilenceProbe(boost::asio::io_context& loop, std::weak_ptr<void> guard,
-               Connection::Settings settings);
+  SilenceProbe(const Strand& strand, std::weak_ptr<void> guard, Connection::Settings settings);
   SilenceProbe(const SilenceProbe&) = delete;
   SilenceProbe& operator=(const SilenceProbe&) = delete;
   ~SilenceProbe() override;
@@ -40,7 +39,7 @@ class SilenceProbe final : private ConnectionOwner {
   void OnMemberNotice(const wire::HelloReply&) override {}
   bool OnReply(Connection&, Call&, const wire::Frame&) override { return false; }
 
-  boost::asio::io_context& loop_;
+  const Strand strand_;
   std::weak_ptr<void> guard_;
   Connection::Settings settings_;
   std::minstd_rand random_{std::random_device{}()};

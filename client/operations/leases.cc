@@ -14,7 +14,7 @@ namespace {
 
 constexpr Operation kGrantLease{.name = "grant_lease"};
 constexpr Operation kKeepLease{.name = "keep_lease", .repeatable = true};
-constexpr Operation kRevokeLease{.name = "revoke_lease"};
+constexpr Operation kRevokeLease{.name = "revoke_lease", .releases = true};
 constexpr Operation kReadLeases{.name = "read_leases", .type = wire::FrameType::kLeases};
 
 Validation<ErrorPtr> ValidateLeaseId(std::uint64_t id) {

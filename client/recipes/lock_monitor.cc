@@ -4,6 +4,7 @@
 #include <chrono>
 #include <utility>
 
+#include "client/core/core.h"
 #include "client/recipes/calls.h"
 #include "client/recipes/key_follower.h"
 
@@ -16,8 +17,8 @@ constexpr std::chrono::milliseconds kHolderPollInterval{1000};
 
 }  // namespace
 
-LockMonitor::LockMonitor(boost::asio::io_context& loop, const std::shared_ptr<Core>& core)
-    : core_(core), timer_(loop) {}
+LockMonitor::LockMonitor(const std::shared_ptr<Core>& core)
+    : core_(core), timer_(core->strand().executor()) {}
 
 void LockMonitor::Add(const Session& session, std::string key, std::uint64_t fencing_token) {
   HeldLock lock{.session = StateOf(session),

@@ -1,7 +1,6 @@
 // The background work of a client's locks.
 #pragma once
 
-#include <boost/asio/io_context.hpp>
 #include <boost/asio/steady_timer.hpp>
 #include <cstdint>
 #include <deque>
@@ -18,7 +17,7 @@ namespace quorate::internal {
 // short delay, so a brief hold costs no request. Thread-safe, except for Stop().
 class LockMonitor : public std::enable_shared_from_this<LockMonitor> {
  public:
-  LockMonitor(boost::asio::io_context& loop, const std::shared_ptr<Core>& core);
+  explicit LockMonitor(const std::shared_ptr<Core>& core);
 
   // Follows the key until the session is lost or its last handle is gone.
   void Add(const Session& session, std::string key, std::uint64_t fencing_token);

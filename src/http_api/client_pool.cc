@@ -1,5 +1,7 @@
 #include "src/http_api/client_pool.h"
 
+#include "client/call/strand.h"
+
 namespace quorate::http_api {
 namespace {
 
@@ -16,7 +18,7 @@ constexpr std::size_t kMaxVerificationsPerUser = 16;  // from one address
 }  // namespace
 
 ClientPool::ClientPool(boost::asio::io_context& loop, Options options, HttpLoad& load)
-    : loop_(loop),
+    : loop_(internal::DeclareSingleThreaded(loop)),
       options_(std::move(options)),
       load_(load),
       memory_(load.NewAccount()),

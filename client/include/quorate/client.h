@@ -96,17 +96,18 @@ class Client : public AsyncLeaseCalls {
   // Owns one thread, which runs the loop until the client is destroyed.
   [[gnu::abi_tag(QUORATE_ABI)]] explicit Client(Options options);
 
-  // Runs on the caller's loop, which one thread at a time may run and which must outlive the
-  // client. The blocking calls then need another thread than that one.
+  // Runs on the caller's loop, which must outlive the client. Any number of threads may run it, and
+  // the client's handlers still run one at a time. Blocking calls need a thread outside the loop.
   [[gnu::abi_tag(QUORATE_SHARED_LOOP_ABI)]] Client(boost::asio::io_context& loop, Options options);
 
-  // Closes. Waits for the owned thread only, thus for a handler that is running, never for the
-  // network.
+  // Closes, and waits for the owned thread, thus for a handler that is running. It waits for the
+  // network only while a release is pending, for up to 2 s, and never on a thread of the loop.
   ~Client();
   Client(Client&&) = delete;
 
   // Completes every outstanding call now with kClosed (kUnknown for writes that may have been
-  // sent). Later calls fail with kClosed, too. Sessions are left to end by themselves.
+  // sent). Later calls fail with kClosed, too. Open sessions are left to expire. A pending release
+  // of a lock, session or lease continues in the background for up to 2 s.
   // Outside callbacks, it waits for a running callback of a handle or an asynchronous call.
   void Close();
 

@@ -15,7 +15,7 @@ std::thread RunToCompletion(std::function<void()> main) {
 
 TEST(DnsLookup, CallsBackOnTheLoop) {
   boost::asio::io_context loop;
-  const auto lookup = std::make_shared<DnsLookup>(loop, RunToCompletion);
+  const auto lookup = std::make_shared<DnsLookup>(loop.get_executor(), RunToCompletion);
   DnsLookup::Endpoints found;
   lookup->Start({"127.0.0.1", 7001},
                 [&](boost::system::error_code error, DnsLookup::Endpoints endpoints) {
@@ -29,7 +29,7 @@ TEST(DnsLookup, CallsBackOnTheLoop) {
 
 TEST(DnsLookup, CancelDestroysTheCallbackEvenIfTheResultIsQueued) {
   boost::asio::io_context loop;
-  const auto lookup = std::make_shared<DnsLookup>(loop, RunToCompletion);
+  const auto lookup = std::make_shared<DnsLookup>(loop.get_executor(), RunToCompletion);
   const auto calls = std::make_shared<int>(0);
   lookup->Start({"127.0.0.1", 7001}, [calls](const auto&, const auto&) { ++*calls; });
   lookup->Cancel();
@@ -41,10 +41,11 @@ TEST(DnsLookup, CancelDestroysTheCallbackEvenIfTheResultIsQueued) {
 TEST(DnsLookup, ACancelledLookupDoesNotUseTheLoop) {
   static std::function<void()> delayed;
   boost::asio::io_context loop;
-  const auto lookup = std::make_shared<DnsLookup>(loop, [](std::function<void()> main) {
-    delayed = std::move(main);
-    return std::thread([] {});
-  });
+  const auto lookup =
+      std::make_shared<DnsLookup>(loop.get_executor(), [](std::function<void()> main) {
+        delayed = std::move(main);
+        return std::thread([] {});
+      });
   lookup->Start({"127.0.0.1", 7001}, [](const auto&, const auto&) {});
   lookup->Cancel();
   std::exchange(delayed, nullptr)();

@@ -1,0 +1,73 @@
+#include "client/core/attempt.h"
+
+#include <algorithm>
+#include <string>
+#include <variant>
+
+#include "client/call/commands.h"
+#include "client/core/explain.h"
+
+namespace quorate::internal {
+
+using std::chrono::milliseconds;
+
+namespace {
+
+// Enough for the reply of a nearby node that is busy.
+constexpr milliseconds kMaxReplyMargin{50};
+
+}  // namespace
+
+Validation<ErrorPtr> ValidateDestination(const Call& call, const Node& node) {
+  if (node.founding && call.endpoint.empty()) {
+    return Rejected(MakeError(ErrorCode::kNoLeader, ErrorClass::kNotExecuted,
+                              Name(node) + " is waiting for the cluster to bootstrap"));
+  }
+  const Connection& connection = *node.connection;
+  if (connection.HasRoom(call.counted_bytes)) return {};
+  return Rejected(
+      MakeError(ErrorCode::kOverloaded, ErrorClass::kNotExecuted,
+                Name(node) + " accepts at most " + std::to_string(connection.max_pending_bytes()) +
+                    " bytes in flight on one connection",
+                connection.held_bytes() + call.counted_bytes, connection.max_pending_bytes()));
+}
+
+// The node gets slightly less time than the call has left, so that the node's more specific error
+// arrives before the call's own deadline.
+milliseconds TimeoutForNode(const Call& call, const Node& node, TimePoint now) {
+  const auto left = std::chrono::floor<milliseconds>(call.times.step_deadline - now);
+  const auto travel = std::chrono::floor<milliseconds>(node.round_trip.value() * 9 / 8);
+  const auto margin = std::max(std::min(left / 10, kMaxReplyMargin), std::min(left / 2, travel));
+  const auto timeout = std::max(left - margin, milliseconds(1));
+  return call.is_watch() ? std::min(timeout, call.watch().hold()) : timeout;
+}
+
+void PrepareAttempt(Call& call, const Node& node, TimePoint now) {
+  ++call.route.attempts;
+  call.attempt.sent_at = now;
+  call.attempt.sent_at_boot_time = BootClock::now();
+  WriteProgress& write = call.write;
+  if (write.first_sent == BootTime{}) write.first_sent = call.attempt.sent_at_boot_time;
+  if (write.seq != 0) {
+    // A fresh SessionRef lets the cluster drop the results that were acknowledged in the meantime.
+    std::string& command = std::get<WriteRequest>(call.request).command;
+    if (write.command_bytes == 0) write.command_bytes = command.size();
+    command.resize(write.command_bytes);
+    SessionRef session = RefFor(*write.session, call);
+    // An older node would reject the unknown field, and its cluster cannot check the key anyway.
+    if (node.feature_version < wire::kGuardKeyVersion) session.guard_key = {};
+    session.reports_received = node.feature_version >= wire::kReceivedResultsVersion;
+    write.acked_below = session.acked_below;
+    write.reports_received = session.reports_received;
+    AppendSessionRef(command, session);
+  }
+  if (auto* open = std::get_if<OpenSessionRequest>(&call.request)) {
+    open->use_opening_write = !open->token.empty() && node.feature_version >= wire::kOpeningVersion;
+    open->sent_opening_write = open->sent_opening_write || open->use_opening_write;
+  }
+  auto* transfer = std::get_if<MoveLeaderRequest>(&call.request);
+  if (transfer != nullptr && !call.route.retry.maybe_executed) transfer->from = node.id;
+  RecordAttemptStart(call, node, now);
+}
+
+}  // namespace quorate::internal
