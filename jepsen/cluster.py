@@ -466,9 +466,9 @@ class Cluster:
     def endpoints(self, *ids):
         return ",".join(self.nodes[i].endpoint for i in (ids or self.nodes))
 
-    def quorate(self, *arguments, stdin=b"", timeout=30, ids=(), env=None):
+    def quorate(self, *arguments, stdin=b"", timeout=30, ids=(), env=None, stdout=subprocess.PIPE):
         """Runs the command line against this cluster; (exit code, stdout, stderr) with the outputs as bytes."""
         done = subprocess.run([str(BIN / "quorate"), "--endpoints", self.endpoints(*ids), *map(str, arguments)],
-                              input=stdin, capture_output=True, timeout=timeout, env=env or {**os.environ, **self.environment},
-                              check=False)
+                              input=stdin, stdout=stdout, stderr=subprocess.PIPE, timeout=timeout,
+                              env=env or {**os.environ, **self.environment}, check=False)
         return done.returncode, done.stdout, done.stderr

@@ -8,11 +8,14 @@ target_link_libraries(compat_client_api PRIVATE quorate_client quorate_testing)
 quorate_compile_as_one(compat_client_api <quorate/client.h>)
 quorate_optimize(0 compat_client_api)
 
-foreach(test client_api command_line command_line_files command_line_history data harness secure_data history_data mixed_cluster
-             late_rollback links older_links wire_fields)
+foreach(test client_api command_line command_line_files command_line_history harness mixed_cluster late_rollback links
+             older_links wire_fields)
   quorate_python_test(compat_${test} ${test}_test.py)
 endforeach()
-quorate_quick_tests(compat_data compat_secure_data compat_history_data)
+foreach(test data secure_data history_data)
+  quorate_python_test(compat_${test} ${test}_test.py VIRTUAL)
+  quorate_quick_tests(compat_${test})
+endforeach()
 quorate_test_needs(compat_client_api PROGRAMS compat_client_api)
 quorate_test_needs(compat_command_line compat_harness PROGRAMS ${QUORATE_HARNESS_PROGRAMS})
 quorate_test_needs(compat_command_line compat_command_line_files compat_command_line_history PROGRAMS quorate-convert quorate-inspect)

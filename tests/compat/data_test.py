@@ -9,7 +9,7 @@ import tempfile
 import unittest
 
 from cluster import Cluster, wait_until
-from kept import HERE, check_history_can_be_enabled, check_identical, kept_cluster
+from kept import HERE, check_history_can_be_enabled, check_identical, kept_cluster, output_of
 
 
 def field(record, name):
@@ -34,9 +34,7 @@ class Data(unittest.TestCase):
         self.records = json.loads(self.archive.with_name(self.archive.name.replace(".tar.xz", ".json")).read_text("utf-8"))
 
     def quorate(self, cluster, *arguments):
-        code, out, err = cluster.quorate("--deadline", "10s", *arguments)
-        self.assertEqual(code, 0, f"{arguments}: {err.decode()}")
-        return out.decode()
+        return output_of(cluster, *arguments).decode()
 
     def check_contents(self, cluster, records):
         expected = contents(records)

@@ -3,6 +3,7 @@
 import json
 import pathlib
 import subprocess
+import tempfile
 import time
 
 from cluster import Cluster
@@ -36,10 +37,19 @@ def pack(directory, archive):
                    check=True)
 
 
+def output_of(cluster, *arguments, stdin=b""):
+    """The output of a command that must succeed. It goes to a file, because stdio cannot wait for a full pipe on virtual time."""
+    with tempfile.TemporaryFile() as file:
+        code, _, err = cluster.quorate("--deadline", "10s", *arguments, stdin=stdin, stdout=file)
+        file.seek(0)
+        out = file.read()
+    assert code == 0, f"{arguments}: {out.decode()}{err.decode()}"
+    return out
+
+
 def stable_output(cluster, *arguments, stdin=b""):
     """The JSON lines of a command that must succeed, reduced to STABLE_FIELDS."""
-    code, out, err = cluster.quorate("--deadline", "10s", "--json", *arguments, stdin=stdin)
-    assert code == 0, f"{arguments}: {out.decode()}{err.decode()}"
+    out = output_of(cluster, "--json", *arguments, stdin=stdin)
     return [{name: line[name] for name in STABLE_FIELDS if name in line} for line in map(json.loads, out.splitlines())]
 
 

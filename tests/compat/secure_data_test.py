@@ -9,7 +9,7 @@ import tempfile
 import unittest
 
 from cluster import Cluster, tls_environment
-from kept import HERE, check_history_can_be_enabled, check_identical, kept_cluster, stable_output
+from kept import HERE, check_history_can_be_enabled, check_identical, kept_cluster, output_of, stable_output
 
 KEY_FIELDS = ("key", "key_base64", "value", "value_base64", "index")
 
@@ -41,9 +41,7 @@ class SecureData(unittest.TestCase):
         return cluster
 
     def ask(self, cluster, *arguments):
-        code, out, err = cluster.quorate("--deadline", "10s", "--json", *arguments)
-        self.assertEqual(code, 0, f"{arguments}: {err.decode()}")
-        return [json.loads(line) for line in out.splitlines()]
+        return [json.loads(line) for line in output_of(cluster, "--json", *arguments).splitlines()]
 
     def check(self, cluster):
         self.assertGreater(len(self.keys), 1000)
@@ -81,9 +79,7 @@ class SecureDataWithHistory(SecureData):
     previous_cart = "empty"
 
     def text(self, cluster, *arguments):
-        code, out, err = cluster.quorate("--deadline", "10s", *arguments)
-        self.assertEqual(code, 0, f"{arguments}: {err.decode()}")
-        return out.decode()
+        return output_of(cluster, *arguments).decode()
 
     def check_lease(self, cluster):
         self.assertEqual(len(self.leased), 2)

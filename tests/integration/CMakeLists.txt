@@ -25,7 +25,7 @@ set(application_tests
     kv/bank_example kv/core kv/durable_watch kv/job_queue_example kv/locks kv/past_reads kv/polls kv/retention
     kv/routing kv/transfers kv/watch)
 
-# Tests of memory, CPU time, speed, mounts and browsers prove nothing on virtual time, and shells cannot run on it.
+# Tests of memory, CPU time, speed, mounts and browsers prove nothing on virtual time.
 set(virtual_tests
     cli/client_links
     cluster/hold cluster/recovery cluster/replication_links cluster/survivor cluster/zones

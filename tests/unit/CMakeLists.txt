@@ -24,8 +24,10 @@ quorate_unit_tests(log LIBRARIES memory_file_system quorate_log)
 quorate_unit_tests(state LIBRARIES quorate_state quorate_proto quorate_tools RocksDB::rocksdb SEPARATE storage_database_disk_test)
 quorate_unit_tests(node LIBRARIES memory_file_system quorate_node quorate_proto)
 quorate_unit_tests(server LIBRARIES fake_node quorate_server ${CMAKE_DL_LIBS} HEADERS ${NETWORK_HEADERS} SEPARATE host_names_test)
-quorate_unit_tests(client LIBRARIES fake_node quorate_tools quorate_testing HEADERS ${NETWORK_HEADERS})
-quorate_unit_tests(tools LIBRARIES fake_node memory_file_system quorate_inspection HEADERS ${NETWORK_HEADERS} <nlohmann/json.hpp>)
+quorate_unit_tests(client LIBRARIES fake_node quorate_tools quorate_testing HEADERS ${NETWORK_HEADERS}
+                   VIRTUAL .* REAL packet_progress_test tls_test)
+quorate_unit_tests(tools LIBRARIES fake_node memory_file_system quorate_inspection HEADERS ${NETWORK_HEADERS} <nlohmann/json.hpp>
+                   VIRTUAL client_.* import_batching_test import_detection_test)
 quorate_unit_tests(etcd LIBRARIES fake_node memory_file_system quorate_tools quorate_etcd_api quorate_server HEADERS ${NETWORK_HEADERS} <src/etcd_api/proto/etcd.pb.h>)
 quorate_unit_tests(check LIBRARIES quorate_checkers HEADERS <nlohmann/json.hpp>)
 

@@ -23,10 +23,15 @@ def can_simulate():
 
 
 class ThreeNodes(ClusterTest):
+    """Runs on the real kernel and clock. The long timeout keeps a busy machine from replacing the leader during a write."""
+
+    flags = ("--election-timeout", "3s")
+
     def test_a_write_survives_the_leader(self):
         token = self.json("put", "colour", "green")["token"]
         leader = self.cluster.leader()
         leader.kill()
+        self.cluster.wait_another_leader(leader, timeout=120)
         self.assertEqual(self.expect(OK, "get", "colour").strip(), b"green")
         leader.start()
         self.cluster.wait_ready()

@@ -84,6 +84,9 @@ struct Sockets {
   Tcp::socket accepted;
 };
 
+// Real time: these tests need the kernel's sockets. Each loop ends when its work is done.
+constexpr std::chrono::minutes kHangLimit{2};
+
 // One end: begins, sends its hello, and reads the other's.
 struct End {
   explicit End(Stream made) : stream(std::move(made)) {}
@@ -124,7 +127,7 @@ Meeting Meet(const Files& client, const VerifyPolicy& server_is, const Files& se
   End accepts(Stream::Accepted(std::move(sockets.accepted), Load(server), proof, client_is));
   dials.Run();
   accepts.Run();
-  io.run_for(std::chrono::seconds(5));
+  io.run_for(kHangLimit);
   EXPECT_EQ(dials.heard == kHello, dials.trouble.empty());
   EXPECT_EQ(accepts.heard == kHello, accepts.trouble.empty());
   return {dials.trouble, accepts.trouble};
@@ -295,7 +298,7 @@ TEST(Tls, APortTakesPlainConnectionsAsWell) {
                                ClientAuth::kRequired, {}));
   dials.Run();
   accepts.Run();
-  io.run_for(std::chrono::seconds(5));
+  io.run_for(kHangLimit);
   EXPECT_EQ(accepts.heard, kHello);
   EXPECT_FALSE(accepts.stream.secure());
 }
@@ -310,7 +313,7 @@ TEST(Tls, WhoSpeaksNoTlsIsToldApart) {
     dials.Run();
     boost::asio::write(sockets.accepted, boost::asio::buffer(answer));
     sockets.accepted.shutdown(Tcp::socket::shutdown_send);
-    io.run_for(std::chrono::seconds(5));
+    io.run_for(kHangLimit);
     EXPECT_HAS(dials.trouble, "using TLS");
     EXPECT_TRUE(dials.stream.peer_is_plaintext());
   }
@@ -353,7 +356,7 @@ TEST(Tls, MuchArrivesWhole) {
     boost::asio::async_read(accepts, boost::asio::buffer(received),
                             [](const error_code& failed, std::size_t) { EXPECT_FALSE(failed); });
   });
-  io.run_for(std::chrono::seconds(20));
+  io.run_for(kHangLimit);
   EXPECT_TRUE(received == sent);
 }
 
