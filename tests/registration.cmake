@@ -24,6 +24,8 @@ endfunction()
 # quorate_quick_tests(TESTS...) adds tests to a plain `./run test`. They must pass on a busy machine.
 function(quorate_quick_tests)
   set_property(TEST ${ARGN} APPEND PROPERTY LABELS quick)
+  # The limit detects hangs. The longest of these tests compute for about a minute, and may get a twentieth of a core.
+  set_property(TEST ${ARGN} PROPERTY TIMEOUT 1800)
 endfunction()
 
 # quorate_virtual_test(NAME TARGET ARGUMENTS...): a program that runs on virtual time, where this machine can run a simulation.

@@ -25,7 +25,7 @@ quorate_unit_tests(state LIBRARIES quorate_state quorate_proto quorate_tools Roc
 quorate_unit_tests(node LIBRARIES memory_file_system quorate_node quorate_proto)
 quorate_unit_tests(server LIBRARIES fake_node quorate_server ${CMAKE_DL_LIBS} HEADERS ${NETWORK_HEADERS} SEPARATE host_names_test)
 quorate_unit_tests(client LIBRARIES fake_node quorate_tools quorate_testing HEADERS ${NETWORK_HEADERS}
-                   VIRTUAL .* REAL packet_progress_test tls_test)
+                   VIRTUAL .* REAL client_scaling_test client_threads_test packet_progress_test tls_test)
 quorate_unit_tests(tools LIBRARIES fake_node memory_file_system quorate_inspection HEADERS ${NETWORK_HEADERS} <nlohmann/json.hpp>
                    VIRTUAL client_.* import_batching_test import_detection_test)
 quorate_unit_tests(etcd LIBRARIES fake_node memory_file_system quorate_tools quorate_etcd_api quorate_server HEADERS ${NETWORK_HEADERS} <src/etcd_api/proto/etcd.pb.h>)
