@@ -8,7 +8,6 @@
 #include "client/common/denial.h"
 #include "client/tls/password.h"
 #include "src/server/protocol/errors.h"
-#include "src/server/util/clock.h"
 
 namespace quorate::server {
 namespace {
@@ -41,8 +40,9 @@ std::string TokenKeyOf(const wire::User& user) {
   return user.hash().empty() ? "" : tls::Hmac(user.hash(), "token key of " + user.name());
 }
 
-PasswordAuthenticator::PasswordAuthenticator(boost::asio::io_context& io)
-    : key_(tls::RandomBytes(kKeyBytes)), checker_(io) {}
+PasswordAuthenticator::PasswordAuthenticator(boost::asio::io_context& io,
+                                             PasswordChecker::Clock now)
+    : now_(std::move(now)), key_(tls::RandomBytes(kKeyBytes)), checker_(io, now_) {}
 
 // Passwords are remembered by this digest, because hashing the password of every connection would
 // cost more than serving its requests. Its key never leaves the process.
@@ -58,7 +58,7 @@ bool PasswordAuthenticator::IsVerified(const std::string& user, const std::strin
 }
 
 void PasswordAuthenticator::Authenticate(const wire::User* user, Attempt attempt, Done done) {
-  const raft::Time now = BootTime();
+  const raft::Time now = now_();
   const wire::User& stored = user != nullptr ? *user : wire::User::default_instance();
   GuessLimiter& limiter = stored.hash().empty() ? invented_users_ : real_users_;
   const GuessLimiter::Guess guess{

@@ -12,6 +12,7 @@
 #include "client/proto/wire.pb.h"
 #include "src/server/auth/guess_limiter.h"
 #include "src/server/auth/password_checker.h"
+#include "src/server/util/clock.h"
 
 namespace quorate::server {
 
@@ -22,7 +23,8 @@ std::string TokenKeyOf(const wire::User& user);
 // For the event loop's thread.
 class PasswordAuthenticator {
  public:
-  explicit PasswordAuthenticator(boost::asio::io_context& io);
+  explicit PasswordAuthenticator(boost::asio::io_context& io,
+                                 PasswordChecker::Clock now = BootTime);
 
   struct Attempt {
     std::string user;
@@ -42,6 +44,7 @@ class PasswordAuthenticator {
                      std::string_view text) const;
   bool IsVerified(const std::string& user, const std::string& digest) const;
 
+  const PasswordChecker::Clock now_;
   const std::string key_;
   std::map<std::string, std::string> verified_;  // by user name, the digest of its password
   // Anyone can invent names, which must not displace the records of real users.

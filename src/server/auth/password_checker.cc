@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <boost/asio/post.hpp>
+#include <chrono>
 #include <string_view>
 
 #include "client/tls/password.h"
@@ -35,7 +36,7 @@ void PasswordChecker::Check(Attempt attempt, Done done) {
     return;
   }
   Job created{.attempt = std::move(attempt),
-              .arrived = Clock::now(),
+              .arrived = now_(),
               .rejection = boost::asio::steady_timer(io_, RejectionDelay(key.first))};
   Job& job = jobs_.emplace(std::move(key), std::move(created)).first->second;
   job.waiters.push_back(std::move(done));
@@ -45,7 +46,7 @@ void PasswordChecker::Check(Attempt attempt, Done done) {
   StartNext();
 }
 
-PasswordChecker::Clock::duration PasswordChecker::RejectionDelay(const std::string& user) const {
+raft::Duration PasswordChecker::RejectionDelay(const std::string& user) const {
   auto delay = kRejectionDelay;
   for (auto other = jobs_.lower_bound({user, ""});
        other != jobs_.end() && other->first.first == user && delay < kMaxRejectionDelay; ++other) {
@@ -67,9 +68,8 @@ void PasswordChecker::SortQueue() {
   for (const Job* job : queue_) {
     load[job] = of_host[job->attempt.host] * of_user[job->attempt.user] * job->attempt.guesses;
   }
-  std::ranges::sort(queue_, {}, [&load](const Job* job) {
-    return std::pair(load[job], -job->arrived.time_since_epoch());
-  });
+  std::ranges::sort(queue_, {},
+                    [&load](const Job* job) { return std::pair(load[job], -job->arrived); });
 }
 
 void PasswordChecker::DropLast() {
@@ -95,7 +95,7 @@ void PasswordChecker::StartNext() {
 }
 
 void PasswordChecker::OnHashed(Job& job) {
-  const Clock::time_point oldest = Clock::now() - kMaxPasswordWait;
+  const raft::Time oldest = now_() - kMaxPasswordWait;
   const auto late = std::partition(queue_.begin(), queue_.end(),
                                    [oldest](const Job* one) { return one->arrived >= oldest; });
   const std::vector<Job*> expired(late, queue_.end());

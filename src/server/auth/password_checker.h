@@ -9,7 +9,6 @@
 
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/steady_timer.hpp>
-#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -19,6 +18,7 @@
 #include <utility>
 #include <vector>
 
+#include "raft/types.h"
 #include "src/server/util/worker.h"
 
 namespace quorate::server {
@@ -39,24 +39,24 @@ class PasswordChecker {
   };
   enum class Verdict : std::uint8_t { kRight, kWrong, kOverloaded };
   using Done = std::function<void(Verdict verdict)>;
+  using Clock = std::function<raft::Time()>;
 
-  explicit PasswordChecker(boost::asio::io_context& io) : io_(io) {}
+  // `now` measures how long attempts wait in the queue.
+  PasswordChecker(boost::asio::io_context& io, Clock now) : io_(io), now_(std::move(now)) {}
 
   // If the queue is full, its last attempt gets kOverloaded before this returns.
   void Check(Attempt attempt, Done done);
 
  private:
-  using Clock = std::chrono::steady_clock;
-
   struct Job {
     Attempt attempt;
-    Clock::time_point arrived;
+    raft::Time arrived;
     boost::asio::steady_timer rejection;  // expires when kWrong may be reported
     std::vector<Done> waiters{};
     Verdict verdict = Verdict::kWrong;
   };
 
-  Clock::duration RejectionDelay(const std::string& user) const;
+  raft::Duration RejectionDelay(const std::string& user) const;
   void SortQueue();
   void DropLast();
   void StartNext();
@@ -65,6 +65,7 @@ class PasswordChecker {
   void Finish(Job& job, Verdict verdict);
 
   boost::asio::io_context& io_;
+  const Clock now_;
   std::map<std::pair<std::string, std::string>, Job> jobs_;  // by user and digest
   std::vector<Job*> queue_;
   bool hashing_ = false;

@@ -143,8 +143,20 @@ class Passwords : public ::testing::Test {
   wire::User user_;
   bool all_exist_ = false;
   std::vector<std::string> outcomes_;
-  PasswordAuthenticator passwords_{io_};
+  raft::Time now_{0};  // advances with each reading, which orders the attempts
+  PasswordAuthenticator passwords_{io_, [this] { return ++now_; }};
 };
+
+TEST_F(Passwords, AnAttemptLeavesTheQueueAfterFiveSeconds) {
+  Start("real-hashed", "right", "here");
+  Start("real-expired", "right", "here");
+  now_ += std::chrono::seconds(1);
+  Start("real-recent", "right", "here");
+  now_ += std::chrono::milliseconds(4'500);
+  AwaitOutcomes(3);
+  EXPECT_TRUE(outcomes_.front().starts_with("too many concurrent")) << outcomes_.front();
+  EXPECT_EQ(std::ranges::count(outcomes_, "accepted"), 2);
+}
 
 TEST_F(Passwords, ALockoutEndsWhenTheNodeLearnsTheUser) {
   for (int i = 0; i < 10; ++i) Start("sensor", "guess" + std::to_string(i), "here");
