@@ -42,10 +42,11 @@ std::vector<Partition> Partitions(const History& history) {
 
 Violation Explain(History& history, Stepper& stepper, const Partition& partition,
                   std::size_t stuck_at) {
-  const Budget budget = Budget::For(kShrinkTime);
+  const Budget budget = Budget::ForCpuTime(kShrinkTime);
   const std::vector<Operation> small =
       Shrink(stepper, history.values, partition.operations, stuck_at, budget);
-  const Linearization why = Linearize(stepper, history.values, small, Budget::For(kShrinkTime));
+  const Linearization why =
+      Linearize(stepper, history.values, small, Budget::ForCpuTime(kShrinkTime));
   // What is left ends with the return that no order reaches.
   const auto last = std::max_element(small.begin(), small.end(), [](const auto& a, const auto& b) {
     return (a.returned == kNever ? -1 : a.returned) < (b.returned == kNever ? -1 : b.returned);

@@ -1,6 +1,7 @@
 #include "jepsen/check/linearizability/linearizability.h"
 
 #include <algorithm>
+#include <ctime>
 #include <limits>
 #include <memory>
 #include <unordered_map>
@@ -165,8 +166,7 @@ class Search {
 
   bool Exhausted() const {
     // States are values too.
-    return seen_.bytes() + values_.bytes() > budget_.bytes ||
-           std::chrono::steady_clock::now() > budget_.deadline;
+    return seen_.bytes() + values_.bytes() > budget_.bytes || budget_.Expired();
   }
 
   Linearization Done(Verdict verdict) {
@@ -295,6 +295,13 @@ class Search {
 bool TakesPart(const Operation& op) {
   if (op.outcome == Outcome::kFail) return op.compared_unequal;
   return op.ok() || !op.is_read();
+}
+
+std::chrono::steady_clock::time_point CpuTime() {
+  timespec used{};
+  ::clock_gettime(CLOCK_THREAD_CPUTIME_ID, &used);
+  return std::chrono::steady_clock::time_point(std::chrono::seconds(used.tv_sec) +
+                                               std::chrono::nanoseconds(used.tv_nsec));
 }
 
 Linearization Linearize(Stepper& stepper, const ValueTable& values,

@@ -28,13 +28,22 @@ namespace quorate::check {
 
 enum class Verdict : std::uint8_t { kValid, kInvalid, kUnknown };
 
+// The CPU time that the calling thread has used.
+std::chrono::steady_clock::time_point CpuTime();
+
 struct Budget {
   std::chrono::steady_clock::time_point deadline = std::chrono::steady_clock::time_point::max();
   std::size_t bytes = std::size_t{2} << 30;
+  std::chrono::steady_clock::time_point (*now)() = [] { return std::chrono::steady_clock::now(); };
 
   static Budget For(std::chrono::milliseconds time, std::size_t bytes = std::size_t{2} << 30) {
     return {std::chrono::steady_clock::now() + time, bytes};
   }
+  // Allows the same work on a busy machine as on an idle one.
+  static Budget ForCpuTime(std::chrono::milliseconds time) {
+    return {.deadline = CpuTime() + time, .now = CpuTime};
+  }
+  bool Expired() const { return now() > deadline; }
 };
 
 struct Linearization {

@@ -77,7 +77,7 @@ class Shrinker {
     const std::vector<Value> values = ValuesInBetween(operations);
     for (std::size_t piece = values.size(); piece > 0; piece /= 2) {
       for (std::size_t begin = 0; begin < values.size(); begin += piece) {
-        if (std::chrono::steady_clock::now() > budget_.deadline) return;
+        if (budget_.Expired()) return;
         const auto first = values.begin() + static_cast<std::ptrdiff_t>(begin);
         const auto count = std::min(piece, values.size() - begin);
         std::vector<Operation> left =
@@ -178,7 +178,7 @@ class Shrinker {
     std::vector<bool> gone(operations.size());
     for (std::size_t piece = candidates.size(); piece > 0; piece /= 2) {
       for (std::size_t begin = 0; begin < candidates.size(); begin += piece) {
-        if (std::chrono::steady_clock::now() > budget_.deadline) break;
+        if (budget_.Expired()) break;
         std::vector<bool> without = gone;
         for (std::size_t i = begin; i < std::min(begin + piece, candidates.size()); ++i) {
           without[candidates[i]] = true;

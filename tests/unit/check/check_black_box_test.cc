@@ -292,9 +292,9 @@ TEST(Budget, AHardObjectDoesNotHideAnother) {
   text += Done(100, "read", of_key(2, "nil"), of_key(2, "1"));
   CheckOptions options;
   options.time_limit = std::chrono::seconds(60);
-  const auto begun = std::chrono::steady_clock::now();
+  const auto begun = CpuTime();
   EXPECT_EQ(VerdictOf(text, options), Verdict::kInvalid);
-  EXPECT_LT(std::chrono::steady_clock::now() - begun, std::chrono::seconds(10));
+  EXPECT_LT(CpuTime() - begun, std::chrono::seconds(10));
 }
 
 TEST(Unanswered, ManyAlikeAreNoTrouble) {

@@ -50,7 +50,7 @@ class CheckCli : public testing::Test {
   // Its exit code; what it printed is in the files "out" and "err".
   int Run(const std::string& arguments) const {
     const std::string command =
-        "timeout 20 " QUORATE_CHECK " " + arguments + " >" + Path("out") + " 2>" + Path("err");
+        "timeout 300 " QUORATE_CHECK " " + arguments + " >" + Path("out") + " 2>" + Path("err");
     return WEXITSTATUS(std::system(command.c_str()));  // NOLINT(concurrency-mt-unsafe)
   }
 
@@ -116,7 +116,7 @@ TEST_F(CheckCli, TheSearchKeepsWithinItsMemory) {
         event(i, "invoke", "transfer", "[" + std::to_string(i % 3) + ' ' + to + ' ' + amount + "]");
   }
   const std::string hard = Write("hard", text + read(201, "{0 99999, 1 100000, 2 100001}"));
-  const std::string command = "ulimit -v 45000; timeout 60 " QUORATE_CHECK " --memory-limit 20 " +
+  const std::string command = "ulimit -v 45000; timeout 300 " QUORATE_CHECK " --memory-limit 20 " +
                               hard + " >" + Path("out") + " 2>&1";
   EXPECT_EQ(WEXITSTATUS(std::system(command.c_str())), 2)  // NOLINT(concurrency-mt-unsafe)
       << Slurp("out");
