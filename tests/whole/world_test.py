@@ -34,6 +34,19 @@ class World(SimulationTest):
             time.sleep(86400)
             print(round(time.time() - began), round(float(last_line("print(time.time())")) - began))"""), ["86400 172200"])
 
+    def test_a_descriptor_can_be_in_several_epoll_sets(self):
+        self.assertEqual(self.lines("""
+            import select
+            read, write = os.pipe()
+            sets = [select.epoll() for _ in range(4)]
+            for one in sets:
+                one.register(read, select.EPOLLIN)
+            sets.pop().close()
+            print([len(one.poll(1)) for one in sets])
+            os.write(write, b"x")
+            sets[1].unregister(read)
+            print([len(one.poll(1)) for one in sets])"""), ["[0, 0, 0]", "[1, 0, 1]"])
+
     def test_entropy_follows_the_seed(self):
         first, again, other = (self.script("import os; print(os.urandom(8).hex())", of_seed(seed)) for seed in (1, 1, 2))
         self.assertEqual((first == again, first == other), (True, False))

@@ -4,6 +4,7 @@
 #include <sys/eventfd.h>
 #include <sys/select.h>
 
+#include <algorithm>
 #include <span>
 #include <vector>
 
@@ -20,13 +21,15 @@ Time DeadlineIn(int milliseconds) {
   return milliseconds < 0 ? kNever : Now() + 1ms * milliseconds;
 }
 
-long TakeEvents(Epoll& epoll, std::span<epoll_event> found) {
+long TakeEvents(Descriptor& set, std::span<epoll_event> found) {
+  auto& epoll = std::get<Epoll>(set.object);
   std::size_t count = 0;
   std::size_t examined = 0;
   for (const std::size_t changed = epoll.changed.size();
        examined < changed && count < found.size();) {
     Descriptor* const member = epoll.changed[examined++];
-    Descriptor::Registration& registration = member->registration;
+    Descriptor::Registration& registration =
+        *std::ranges::find(member->registrations, &set, &Descriptor::Registration::epoll);
     const unsigned events = member->Events() & (registration.events | kAlwaysReported);
     if (events != 0) found[count++] = {events, {.u64 = registration.data}};
     registration.queued = events != 0 && (registration.events & EPOLLET) == 0;
@@ -73,13 +76,10 @@ long ControlEpoll(int epoll_fd, int operation, int fd, const epoll_event* event)
   if (epoll == nullptr) return SetErrno(-EBADF);
   Descriptor* const member = FindPollable(fd);
   if (member == nullptr) return SetErrno(-EPERM);
-  const Descriptor* const current = member->registration.epoll;
-  if (current != nullptr && current != epoll)
-    Abandon("a descriptor in two epoll sets is not simulated");
-  Descriptors::Unregister(*member);
+  Descriptors::Unregister(*member, *epoll);
   if (operation == EPOLL_CTL_DEL) return 0;
   if ((event->events & EPOLLONESHOT) != 0) Abandon("EPOLLONESHOT is not simulated");
-  member->registration = {epoll, event->events, event->data.u64};
+  member->registrations.push_back({epoll, event->events, event->data.u64});
   TheWorld().descriptors.Notify(*member);
   return 0;
 }
@@ -88,7 +88,7 @@ long AwaitEpoll(int fd, epoll_event* found, int most, int timeout_ms) {
   Step();
   const Time deadline = DeadlineIn(timeout_ms);
   while (Descriptor* const epoll = FindSimulated(fd)) {
-    const long count = TakeEvents(*epoll->As<Epoll>(), {found, static_cast<std::size_t>(most)});
+    const long count = TakeEvents(*epoll, {found, static_cast<std::size_t>(most)});
     if (count > 0 || Now() >= deadline) return count;
     if (!AwaitChange(epoll, deadline)) return SetErrno(-EINTR);
   }

@@ -43,14 +43,14 @@ Descriptor& Descriptors::Add(Process* owner, Descriptor::Object object) {
 }
 
 void Descriptors::Remove(Descriptor& descriptor) {
-  Unregister(descriptor);
+  while (!descriptor.registrations.empty()) {
+    Unregister(descriptor, *descriptor.registrations.back().epoll);
+  }
   WakeWaiters(descriptor.waiters);
   std::erase(kernel_pipes_, &descriptor);
   if (descriptor.As<Counter>() != nullptr) SetTimer(descriptor, kNever);
   if (descriptor.As<Epoll>() != nullptr) {
-    for (auto& [id, member] : all_) {
-      if (member.registration.epoll == &descriptor) member.registration = {};
-    }
+    for (auto& [id, member] : all_) Unregister(member, descriptor);
   }
   all_.erase(all_.find(descriptor.id));
 }
@@ -82,10 +82,11 @@ void Descriptors::WakeWaiters(SharedVector<Thread*>& waiters) {
 
 void Descriptors::Notify(Descriptor& descriptor) {
   WakeWaiters(descriptor.waiters);
-  Descriptor* const epoll = descriptor.registration.epoll;
-  if (epoll == nullptr || std::exchange(descriptor.registration.queued, true)) return;
-  std::get<Epoll>(epoll->object).changed.push_back(&descriptor);
-  Notify(*epoll);
+  for (Descriptor::Registration& registration : descriptor.registrations) {
+    if (std::exchange(registration.queued, true)) continue;
+    std::get<Epoll>(registration.epoll->object).changed.push_back(&descriptor);
+    Notify(*registration.epoll);
+  }
 }
 
 void Descriptors::NotifyKernelWaiters() {
@@ -93,9 +94,12 @@ void Descriptors::NotifyKernelWaiters() {
   for (Descriptor* pipe : kernel_pipes_) Notify(*pipe);
 }
 
-void Descriptors::Unregister(Descriptor& descriptor) {
-  const Descriptor::Registration old = std::exchange(descriptor.registration, {});
-  if (old.queued) std::erase(std::get<Epoll>(old.epoll->object).changed, &descriptor);
+void Descriptors::Unregister(Descriptor& descriptor, Descriptor& epoll) {
+  auto& registrations = descriptor.registrations;
+  const auto old = std::ranges::find(registrations, &epoll, &Descriptor::Registration::epoll);
+  if (old == registrations.end()) return;
+  if (old->queued) std::erase(std::get<Epoll>(epoll.object).changed, &descriptor);
+  registrations.erase(old);
 }
 
 void Descriptors::SetTimer(Descriptor& timer, Time due) {

@@ -77,7 +77,7 @@ struct Descriptor {
   Process* owner = nullptr;  // null for a connection that awaits accept()
   Object object;
   bool nonblocking = false;
-  Registration registration{};
+  SharedVector<Registration> registrations{};  // one for each epoll set that contains it
   SharedVector<Thread*> waiters{};
 
   template <typename Kind>
@@ -104,7 +104,7 @@ class Descriptors {
   void AddWaiter(Descriptor* descriptor, Thread& thread);
   void Notify(Descriptor& descriptor);
   void NotifyKernelWaiters();
-  static void Unregister(Descriptor& descriptor);
+  static void Unregister(Descriptor& descriptor, Descriptor& epoll);
 
   void SetTimer(Descriptor& timer, Time due);
   // Expires the timers that are due, and returns the time of the next one.
