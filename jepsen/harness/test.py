@@ -28,7 +28,7 @@ from harness.job_queue import run as job_queue, settings as job_queue_settings
 from harness.neighbours import run as neighbours
 from harness.recording import Recording, Sampler, Stalls
 from harness.remote import RemoteCluster, RemoteSampler
-from harness.simulation import conditions, run as simulation
+from harness.simulation import run as simulation, tuning
 from installation import STORE
 from processes import INTERRUPTS, undisturbed
 
@@ -176,7 +176,7 @@ def _carry_out(plan, directory, recording, named, tell):
         if plan.faults and (idle := sorted(set(plan.nemeses) - {event.name for event in schedule(plan)})):
             notes.append(f"--faults replaces the schedule, so these nemeses inject nothing: {', '.join(idle)}")
         if plan.simulate:
-            notes += conditions.choose_sizes(plan, cluster)
+            notes += tuning.choose_sizes(plan, cluster)
         for note in notes:
             tell(note)
         nemesis.prepare(cluster, plan.nemeses)

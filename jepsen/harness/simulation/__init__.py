@@ -1,6 +1,7 @@
 """Runs a test deterministically on virtual time. jepsen/simulator/ has the simulation itself.
 
-    conditions.py    the stalls, delays and storage sizes that a seed chooses
+    conditions.py    the stalls and delays that a seed chooses
+    tuning.py        the conditions and storage sizes that suit a plan
     launcher.py      runs a command in a simulation
     debugger.py      --stop-at
     run.py           records one test in a simulation, whose first process runs __main__.py

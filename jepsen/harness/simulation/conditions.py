@@ -1,17 +1,11 @@
-"""The stalls, delays and storage sizes that a seed chooses."""
+"""The stalls and delays that a seed chooses. Each test on virtual time imports this file, so its imports must stay cheap."""
 
 import random
-from dataclasses import dataclass, replace
-
-from cluster import Cluster
-from harness import Setting
-from harness.all_features.settings import storage_flags
-from harness.plan import Plan
+from dataclasses import dataclass
 
 # For a thread of each node, the share of its calls at which it stalls. The event loops make far more calls than the others.
 SLOW_ONE_IN = {"": 0, "main": 300, "etcd": 300, "http": 100, "log": 8, "apply": 30, "read": 30, "flush": 30, "snapshot": 30,
                "prepare": 8, "verify": 30, "reclaim": 8}
-MAX_RATE_OF_SLOW_DISKS = 200
 
 
 @dataclass(frozen=True)
@@ -39,26 +33,3 @@ def of_seed(seed: int) -> Conditions:
     return Conditions(seed, preempt_one_in=4 << chance.randrange(6), stall_one_in=500 << chance.randrange(6), slow_thread=slow,
                       slow_one_in=SLOW_ONE_IN[slow], latency_us=25 << chance.randrange(5), sync_us=100 << chance.randrange(6),
                       window=32_768 << chance.randrange(6))
-
-
-def of_plan(plan: Plan) -> Conditions:
-    """With the smallest segments and a slower disk, a node would fall ever further behind the large values of all-features."""
-    chosen = of_seed(plan.seed)
-    if plan.everyday:
-        return replace(chosen, window=plan.scenario.tcp_window)
-    if not plan.all_features or plan.rate <= MAX_RATE_OF_SLOW_DISKS:
-        return chosen
-    return replace(chosen, sync_us=chosen.sync_us // 4, slow_one_in=4 * chosen.slow_one_in)
-
-
-def choose_sizes(plan: Plan, cluster: Cluster) -> list[str]:
-    """Call this before the nodes start. Returns notes for the results."""
-    if plan.all_features or plan.everyday or plan.old or "small-logs" in plan.nemeses:
-        return []
-    notes: list[str] = []
-    for node in cluster:
-        # These workloads expect a watch to be able to resume.
-        flags = storage_flags(plan.seed, node.id, defaults=("--watch-bytes",))
-        node.flags += flags
-        notes.append(Setting(f"node {node.id} runs with {' '.join(flags)}"))
-    return notes

@@ -11,7 +11,7 @@ from typing import Any
 
 from harness import BUG, HarnessError, Setting, USAGE
 from harness.plan import Plan
-from harness.simulation import conditions, launcher
+from harness.simulation import launcher, tuning
 
 FINDINGS = "findings.json"  # written by __main__.py
 
@@ -42,7 +42,7 @@ def check(plan: Plan) -> None:
 
 def record(plan: Plan, directory: Path, tell: Callable[[str], None], cancelled: threading.Event | None = None) -> Recorded:
     """Only plan.arguments() enters the simulation, so that command repeats the test exactly."""
-    chosen = conditions.of_plan(plan)
+    chosen = tuning.conditions_of(plan)
     tell(chosen.describe())
     with open(directory / launcher.LOG, "w+", encoding="utf-8", errors="replace") as log:
         def relay() -> None:
