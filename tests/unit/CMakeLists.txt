@@ -18,17 +18,19 @@ target_link_libraries(fake_node PUBLIC quorate_client quorate_proto GTest::gtest
 quorate_optimize(0 fake_node)
 set(NETWORK_HEADERS <client/proto/wire.pb.h> <quorate/client.h> <boost/asio/ip/tcp.hpp> <boost/asio/steady_timer.hpp>)
 
-quorate_unit_tests(base LIBRARIES quorate_raft quorate_flags quorate_format quorate_memory quorate_proto)
+quorate_unit_tests(base LIBRARIES quorate_raft quorate_flags quorate_format quorate_memory quorate_proto VIRTUAL memory_account_test)
 quorate_unit_tests(raft LIBRARIES quorate_raft)
 quorate_unit_tests(log LIBRARIES memory_file_system quorate_log)
 quorate_unit_tests(state LIBRARIES quorate_state quorate_proto quorate_tools RocksDB::rocksdb SEPARATE storage_database_disk_test)
 quorate_unit_tests(node LIBRARIES memory_file_system quorate_node quorate_proto)
-quorate_unit_tests(server LIBRARIES fake_node quorate_server ${CMAKE_DL_LIBS} HEADERS ${NETWORK_HEADERS} SEPARATE host_names_test)
+quorate_unit_tests(server LIBRARIES fake_node quorate_server ${CMAKE_DL_LIBS} HEADERS ${NETWORK_HEADERS} SEPARATE host_names_test
+                   VIRTUAL .*)
 quorate_unit_tests(client LIBRARIES fake_node quorate_tools quorate_testing HEADERS ${NETWORK_HEADERS}
                    VIRTUAL .* REAL client_scaling_test client_threads_test packet_progress_test tls_test)
 quorate_unit_tests(tools LIBRARIES fake_node memory_file_system quorate_inspection HEADERS ${NETWORK_HEADERS} <nlohmann/json.hpp>
                    VIRTUAL client_.* import_batching_test import_detection_test)
-quorate_unit_tests(etcd LIBRARIES fake_node memory_file_system quorate_tools quorate_etcd_api quorate_server HEADERS ${NETWORK_HEADERS} <src/etcd_api/proto/etcd.pb.h>)
+quorate_unit_tests(etcd LIBRARIES fake_node memory_file_system quorate_tools quorate_etcd_api quorate_server HEADERS ${NETWORK_HEADERS} <src/etcd_api/proto/etcd.pb.h>
+                   VIRTUAL .*)
 quorate_unit_tests(check LIBRARIES quorate_checkers HEADERS <nlohmann/json.hpp>)
 
 # The portability tests again, with the POSIX fallbacks. The program links no library that was built without them.

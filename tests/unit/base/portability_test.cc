@@ -58,6 +58,7 @@ TEST(Portability, TheMacroSelectsTheClock) {
 #else
   EXPECT_EQ(kBootClock, CLOCK_BOOTTIME);
 #endif
+  // Real time: any reading is later than the boot.
   EXPECT_GT(internal::BootClock::now(), internal::BootTime());
 }
 

@@ -5,6 +5,7 @@
 #include <chrono>
 #include <random>
 
+#include "base/cpu_time.h"
 #include "storage/log/log.h"
 #include "tests/support/memory_file_system.h"
 #include "tests/unit/log/storage_log_model.h"
@@ -380,11 +381,11 @@ TEST(StorageLogDamageTest, ValuesThatLookLikeRecordsDoNotSlowRecovery) {
   const auto batch = MakeBatch({}, std::move(entries));
   ASSERT_TRUE(opened->log->Append({&batch, 1}));
   files.Written(SegmentPath(1))[HeaderBytes() + 30] ^= 1;
-  const auto start = std::chrono::steady_clock::now();
+  const auto start = ThreadCpuTime();
   opened = Log::Open(files, kDirectory, {8 << 20});
   ASSERT_TRUE(opened) << opened.error().message;
   EXPECT_EQ(opened->recovery.cut_records, 2);
-  EXPECT_LT(std::chrono::steady_clock::now() - start, std::chrono::seconds(2));
+  EXPECT_LT(ThreadCpuTime() - start, std::chrono::seconds(2));
 }
 
 // Those of this very segment would have to be checksummed one by one, each as long as a record may

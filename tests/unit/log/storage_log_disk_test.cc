@@ -92,7 +92,8 @@ TEST_F(LogOnDisk, TheWriterHurriesSegmentPreparation) {
   std::jthread ahead([&] {
     EXPECT_TRUE(spare.PrepareAhead([&](std::uint64_t zeros) {
       reached = zeros + 1;
-      std::this_thread::sleep_for(std::chrono::milliseconds(20));  // ten seconds in total
+      // Real time: the writer has a minute to interrupt before half of the segment is written.
+      std::this_thread::sleep_for(std::chrono::milliseconds(250));
       return true;
     }));
   });

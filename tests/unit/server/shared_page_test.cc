@@ -22,15 +22,15 @@ struct Port {
     for (int i = 0; i < count; ++i) {
       page.Get([this](const auto& got) { delivered.push_back(*got); });
     }
-    Poll();
+    Run();
   }
   void Finish(const std::string& body) {
     renderings.back()(body);
-    Poll();
+    Run();
   }
-  void Poll() {
+  void Run() {
     loop.restart();
-    loop.poll();
+    loop.run_for(5s);  // poll() can miss a timer that has just expired
   }
 
   boost::asio::io_context loop{1};

@@ -48,7 +48,8 @@ class ReadAheadTest : public testing::Test {
 
   // ReadAhead waits only for the last page of a chunk, and a disk may deliver the others later.
   bool BecomesCached(std::uint64_t offset) const {
-    const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(30);
+    // Real time: the limit only guards against a hang.
+    const auto deadline = std::chrono::steady_clock::now() + std::chrono::minutes(5);
     while (!IsCached(offset) && std::chrono::steady_clock::now() < deadline) {
       std::this_thread::yield();
     }

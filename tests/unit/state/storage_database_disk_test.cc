@@ -562,7 +562,8 @@ TEST_F(FullDiskTest, OneLargeCommandDuringAFlushDelaysNoSmallWrite) {
   EXPECT_EQ(db_->flushed().index, 0);
   files_->SetStuck(false);
   // Both layers are flushed without another write.
-  for (int i = 0; i < 6'000 && db_->flushed() != db_->applied(); ++i) {
+  // Real time: the limit only guards against a hang.
+  for (int i = 0; i < 30'000 && db_->flushed() != db_->applied(); ++i) {
     std::this_thread::sleep_for(std::chrono::milliseconds(10));
   }
   EXPECT_EQ(db_->flushed().index, db_->applied().index);

@@ -283,7 +283,8 @@ TEST_F(DatabaseTest, AFullMemtableIsFlushedByItself) {
   db_ = std::move(*db);
   for (raft::Index i = 1; i <= 400; ++i)
     Apply({Put(i, std::to_string(i), std::string(10000, 'x'))});
-  for (int wait = 0; wait < 500 && db_->flushed().index == 0; ++wait) ::usleep(10000);
+  // Real time: the limit only guards against a hang.
+  for (int wait = 0; wait < 30'000 && db_->flushed().index == 0; ++wait) ::usleep(10000);
   EXPECT_GT(db_->flushed().index, 0);
   EXPECT_LE(db_->flushed().index, 400);
 }

@@ -131,6 +131,7 @@ TEST(LayersKillTest, WritesUntilItIsKilled) {
 }
 
 // The kill may come at any moment of writing, sorting or ingesting.
+// Real time: the pauses only vary that moment.
 TEST_F(LayersTest, AKillLeavesAConsistentState) {
   const std::string path = root_ / "db";
   ::setenv(kWriteThere, path.c_str(), 1);

@@ -269,7 +269,8 @@ TEST(ReclaimerTest, AnIdleDatabaseShrinks) {
     command.mutable_delete_range()->set_max_keys(100);
     const Bytes bytes = Bytes::Copy(command.SerializeAsString());
     ASSERT_TRUE(db->Apply(std::vector{raft::Entry{1, ++index, raft::EntryKind::kCommand, bytes}}));
-    for (int i = 0; i < 1'200 && db->disk_bytes() > 100'000; ++i) {
+    // Real time: the limit only guards against a hang.
+    for (int i = 0; i < 6'000 && db->disk_bytes() > 100'000; ++i) {
       std::this_thread::sleep_for(std::chrono::milliseconds(50));
     }
     EXPECT_LE(db->disk_bytes(), 100'000);

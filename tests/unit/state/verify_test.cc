@@ -123,6 +123,7 @@ class Hasher : public storage::CommandTest {
     return {.progress = StateDigest::Progress::kFailed, .error = "forgotten"};
   }
   StateDigest Await(raft::Index index) {
+    // Real time: the wait has no limit.
     while (Find(index).progress == StateDigest::Progress::kRunning) {
       std::this_thread::sleep_for(std::chrono::milliseconds(1));
     }
