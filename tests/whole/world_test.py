@@ -47,6 +47,12 @@ class World(SimulationTest):
             sets[1].unregister(read)
             print([len(one.poll(1)) for one in sets])"""), ["[0, 0, 0]", "[1, 0, 1]"])
 
+    def test_other_loopback_addresses_refuse_connections(self):
+        self.assertEqual(self.lines("""
+            server = socket.create_server(("127.0.0.1", 7000))
+            for host in ("127.0.0.1", "127.0.0.2"):
+                print(os.strerror(socket.socket().connect_ex((host, 7000))))"""), ["Success", "Connection refused"])
+
     def test_entropy_follows_the_seed(self):
         first, again, other = (self.script("import os; print(os.urandom(8).hex())", of_seed(seed)) for seed in (1, 1, 2))
         self.assertEqual((first == again, first == other), (True, False))

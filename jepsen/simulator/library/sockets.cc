@@ -19,6 +19,13 @@ std::uint16_t PortOf(const sockaddr* address) {
   return ntohs(reinterpret_cast<const sockaddr_in*>(address)->sin_port);
 }
 
+// Listeners are at 127.0.0.1, so other loopback addresses map to port 0, which refuses connections.
+std::uint16_t PortToDial(const sockaddr* address) {
+  const in_addr_t host = ntohl(reinterpret_cast<const sockaddr_in*>(address)->sin_addr.s_addr);
+  const bool loopback = host >> IN_CLASSA_NSHIFT == IN_LOOPBACKNET;
+  return loopback && host != INADDR_LOOPBACK ? 0 : PortOf(address);
+}
+
 long WriteAddress(std::uint16_t port, sockaddr* address, socklen_t* size) {
   if (address == nullptr) return 0;
   const sockaddr_in loopback{AF_INET, htons(port), {htonl(INADDR_LOOPBACK)}, {}};
@@ -82,7 +89,7 @@ long Connect(int fd, const sockaddr* address, socklen_t size) {
   Descriptor* descriptor = FindSimulated(fd);
   if (descriptor == nullptr) return SetErrno(Syscall(SYS_connect, fd, address, size));
   if (descriptor->socket().state != Socket::State::kNew) return SetErrno(-EISCONN);
-  TheWorld().network.Connect(*descriptor, PortOf(address));
+  TheWorld().network.Connect(*descriptor, PortToDial(address));
   if (descriptor->nonblocking) return SetErrno(-EINPROGRESS);
   for (; descriptor != nullptr; descriptor = FindSimulated(fd)) {
     Socket& socket = descriptor->socket();
