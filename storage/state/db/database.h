@@ -51,6 +51,8 @@ struct DatabaseOptions {
   // Values of this size are stored apart from their keys. Only tests change these two.
   std::size_t min_separate_bytes = 2048;
   std::chrono::milliseconds sweep_interval{1000};
+  // The time until the first search for garbage. Tests raise it to rule out background reads.
+  std::chrono::milliseconds reclaim_delay{1000};
 };
 
 // The raft log is the log: what is in memory only is applied again after a crash.

@@ -226,7 +226,7 @@ void Reclaimer::RunCompactions(const std::stop_token& stop) {
   // can hold up other compactions. On Linux, this affects only the calling thread.
   constexpr int kNiceIncrement = 5;
   ::setpriority(PRIO_PROCESS, 0, ::getpriority(PRIO_PROCESS, 0) + kNiceIncrement);
-  RepeatUntilStopped(stop, kCheckInterval, [&] { return CompactOnce(stop); });
+  RepeatUntilStopped(stop, options_.reclaim_delay, [&] { return CompactOnce(stop); });
 }
 
 void Reclaimer::RunSweeps(const std::stop_token& stop) {

@@ -67,9 +67,9 @@ class DatabaseTest : public testing::Test {
     db_.reset();
     ASSERT_EQ(std::system(("rm -rf '" + path_ + "'").c_str()), 0);
   }
-  void Open() {
+  void Open(const DatabaseOptions& options = {}) {
     db_.reset();
-    auto db = OpenDatabase(path_, {});
+    auto db = OpenDatabase(path_, options);
     ASSERT_TRUE(db) << db.error().message;
     db_ = std::move(*db);
   }
@@ -315,7 +315,7 @@ TEST_F(DatabaseTest, MemoryOnlySaysSoWhenItDoesNotKnow) {
   bool unknown = false;
   bool dropped = false;
   for (int attempt = 0; attempt < 10 && !unknown; ++attempt) {
-    Open();  // nothing in RocksDB's cache
+    Open({.reclaim_delay = std::chrono::hours(24)});  // nothing in RocksDB's cache
     if (!DropFromMemory(path_)) continue;
     dropped = true;
     const auto cold = db_->Get("a", Cost::kMemoryOnly);
