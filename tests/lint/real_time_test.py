@@ -6,7 +6,8 @@ import unittest
 from pathlib import Path
 
 UNIT = Path(__file__).resolve().parents[1] / "unit"
-USES_TIME = re.compile(r"\b(\w*[cC]lock::now|clock_gettime|u?sleep|nanosleep|(sleep|wait|run|run_one)_(for|until))\(|\bsteady_timer\b")
+USES_TIME = re.compile(r"\b(\w*[cC]lock::now|clock_gettime|u?sleep|nanosleep|(sleep|wait|run|run_one)_(for|until))\("
+                       r"|\bsteady_timer\b")
 EXPLANATION = "// Real time: "
 
 
@@ -36,7 +37,7 @@ class RealTime(unittest.TestCase):
                          'see "Time in unit tests" in docs/internals/testing.md')
 
     def test_sleeps_and_clocks_are_found(self) -> None:
-        for code in ("std::this_thread::sleep_for(1s);", "::usleep(1);", "Clock::now()", "steady_clock::now()", "io.run_for(1s);"):
+        for code in ("this_thread::sleep_for(1s);", "::usleep(1);", "Clock::now()", "steady_clock::now()", "io.run_for(1s);"):
             self.assertTrue(lacks_explanation(code), code)
             self.assertFalse(lacks_explanation(f"// {code}"), code)
             self.assertFalse(lacks_explanation(f"{EXPLANATION}the wait has no limit.\n{code}"), code)

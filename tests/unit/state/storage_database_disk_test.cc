@@ -179,7 +179,7 @@ TEST_F(DatabaseDiskTest, CheckpointsBesideTheApplierAreExact) {
     if (last > 0) {
       EXPECT_EQ(ValueOf(*copy, "k"), std::to_string(last - 1));
       EXPECT_EQ(ValueOf(*copy, "key " + std::to_string(last - 1)), std::to_string(last - 1));
-      EXPECT_EQ(copy->View()->Scan("", "", 1'000'000, 1 << 30, true)->count, last / 2 + 1);
+      EXPECT_EQ(copy->View()->Scan("", "", last + 1, 1 << 30, true)->count, last / 2 + 1);
     }
   }
   done = true;
