@@ -10,11 +10,12 @@
 #include <thread>
 
 #include "client/call/call.h"
+#include "client/common/signals.h"
+#include "client/core/call_errors.h"
 #include "client/core/core.h"
 #include "client/recipes/blocking.h"
 #include "client/recipes/composed_operation.h"
 #include "client/recipes/lock_monitor.h"
-#include "client/types/earlier_calls.h"
 #include "client/types/errors.h"
 
 namespace quorate {
@@ -83,10 +84,7 @@ template void Submit(const std::shared_ptr<Core>&, CallPtr, Handler<LeasePage>,
 namespace {
 
 void AnswerClosed(Call& call) {
-  Error error = MakeError(ErrorCode::kClosed, ErrorClass::kFinal, "the client is closed");
-  if (call.write.has_idempotency_key) IncludeEarlierCalls(error);
-  std::visit([&error](auto& handler) { handler(tl::make_unexpected(std::move(error))); },
-             call.handler);
+  FailUnsubmitted(call, MakeError(ErrorCode::kClosed, ErrorClass::kFinal, "the client is closed"));
 }
 
 }  // namespace
@@ -166,7 +164,8 @@ AsyncCalls::~AsyncCalls() = default;
 
 Client::Client(Options options)
     : AsyncLeaseCalls(std::make_shared<IoThread>(), nullptr, std::move(options)) {
-  thread_->thread = std::thread([io = thread_, core = std::weak_ptr(core_)] {
+  core_->owner()->Claim();
+  thread_->thread = StartWithoutSignals([io = thread_, core = std::weak_ptr(core_)] {
     while (!RunUntilItThrows(io->loop, core)) {
     }
   });
@@ -176,6 +175,12 @@ Client::Client(asio::io_context& loop, Options options)
     : AsyncLeaseCalls(nullptr, &loop, std::move(options)) {}
 
 Client::~Client() {
+  if (core_->inherited()) {
+    internal::KeepForever(thread_);
+    internal::KeepForever(core_);
+    internal::KeepForever(locks_);
+    return;
+  }
   const internal::ClientCallbacks& callbacks = core_->callbacks();
   BeginClose();
   thread_ != nullptr ? EndThread() : core_->WaitForReleases();
@@ -195,6 +200,7 @@ void Client::EndThread() {
 }
 
 void Client::Close() {
+  if (core_->inherited()) return;
   const internal::CallbackGatePtr gate = core_->callbacks().operations;
   BeginClose();
   gate->Wait(internal::EndedBy::kExplicitCall);
@@ -400,18 +406,19 @@ Result<GlobalReply> Client::ChangeGlobal(const GlobalChange& change, const CallO
 // What was seen.
 
 Token Client::Seen() const {
-  return core_->seen().Get();
+  return core_->inherited() ? core_->seen().GetAfterFork() : core_->seen().Get();
 }
 
 void Client::Include(const Token& token) {
-  core_->seen().Include(token);
+  if (!core_->inherited()) core_->seen().Include(token);
 }
 
 void Client::Forget() {
-  core_->seen().Forget();
+  if (!core_->inherited()) core_->seen().Forget();
 }
 
 std::vector<Member> Client::Members() {
+  if (core_->inherited()) return {};
   internal::RefuseOnLoop(*loop_);
   auto waiting = std::make_shared<internal::Waiting<std::vector<Member>>>();
   core_->strand().Post([core = core_, waiting] { waiting->Set(core->Members()); });

@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "client/common/fork.h"
+
 namespace quorate {
 
 Cancellation Cancellation::Make() {
@@ -13,6 +15,7 @@ Cancellation Cancellation::Make() {
 void Cancellation::Cancel() const {
   if (state_ == nullptr) return;
   {
+    const ForkGuard fork_guard;
     const std::lock_guard lock(state_->mutex);
     if (std::exchange(state_->cancelled, true)) return;
   }
@@ -22,6 +25,7 @@ void Cancellation::Cancel() const {
 
 internal::CallList* Cancellation::State::Subscribe(
     const std::shared_ptr<internal::LoopHandle>& client) {
+  const ForkGuard fork_guard;
   const std::lock_guard lock(mutex);
   if (cancelled) return nullptr;
   for (Subscriber& subscriber : subscribers) {

@@ -5,6 +5,7 @@
 namespace quorate::internal {
 
 void LoopHandle::Cancel(std::shared_ptr<const CallList> calls) {
+  if (inherited()) return;
   const MutexLock lock(mutex_);
   if (closed_) return;
   strand_.Post([weak = target_, calls = std::move(calls)] {
@@ -22,6 +23,7 @@ void LoopHandle::ReportLockLost(std::shared_ptr<SessionState> session, std::stri
 }
 
 void LoopHandle::Abandon(std::shared_ptr<SessionState> session) {
+  if (inherited()) return KeepForever(std::move(session));
   const MutexLock lock(mutex_);
   releases_.Add();
   abandoned_.push_back(std::move(session));

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "client/call/call_list.h"
+#include "client/call/owning_process.h"
 #include "client/call/pending_releases.h"
 #include "client/call/strand.h"
 #include "client/common/mutex.h"
@@ -31,8 +32,12 @@ class LoopHandle {
     virtual void EndAbandonedSessions() = 0;
   };
 
-  LoopHandle(Strand strand, std::weak_ptr<Target> target)
-      : strand_(std::move(strand)), target_(std::move(target)) {}
+  LoopHandle(Strand strand, std::weak_ptr<Target> target,
+             std::shared_ptr<const OwningProcess> owner)
+      : strand_(std::move(strand)), target_(std::move(target)), owner_(std::move(owner)) {}
+
+  // An inherited client receives no events.
+  bool inherited() const { return owner_->inherited(); }
 
   // Asks the client to end the calls of a cancellation. Does nothing after Close().
   void Cancel(std::shared_ptr<const CallList> calls);
@@ -54,6 +59,7 @@ class LoopHandle {
   const Strand strand_;
   PendingReleases releases_;
   const std::weak_ptr<Target> target_;
+  const std::shared_ptr<const OwningProcess> owner_;
   std::vector<std::shared_ptr<SessionState>> abandoned_ QUORATE_GUARDED_BY(mutex_);
 };
 

@@ -37,7 +37,7 @@ std::uint64_t Session::id() const {
 
 bool Session::lost() const {
   // Not only the flag: the timer that sets it is late where the machine slept or the loop is busy.
-  return state_ != nullptr && (state_->lost || PastSafety(*state_));
+  return state_ != nullptr && (state_->lost || PastSafety(*state_) || IsInherited(*state_));
 }
 
 const std::shared_ptr<internal::SessionState>& StateOf(const Session& session) {
@@ -61,6 +61,11 @@ Session SessionState::Handle(std::shared_ptr<SessionState> state,
 
 CallbackGatePtr GateOf(const Session& session) {
   return session ? StateOf(session)->gate : nullptr;
+}
+
+bool IsInherited(const SessionState& session) {
+  const auto loop = session.loop.lock();
+  return loop != nullptr && loop->inherited();
 }
 
 void GuardWrites(SessionState& session, std::string key) {

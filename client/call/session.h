@@ -103,6 +103,8 @@ struct SessionState {
 
 // Returns the gate of the session's on_lost, or null.
 CallbackGatePtr GateOf(const Session& session);
+// True in a forked child of the process that opened the session.
+bool IsInherited(const SessionState& session);
 
 // For locks. Both functions may be called from any thread. StateOf() gives their argument, and a
 // weak_ptr made from it expires with the last Session handle.

@@ -10,6 +10,8 @@
 #include <memory>
 #include <thread>
 
+#include "client/common/mutex.h"
+
 namespace quorate {
 
 // Delays fork() in other threads until the end of the scope, which must be short and must not call
@@ -80,6 +82,22 @@ class ForkGuard {
   static inline std::atomic<int> guarded_threads_ = 0;
   static inline std::atomic<int> pending_forks_ = 0;
   static inline std::atomic<std::uint32_t> generation_ = 1;
+};
+
+// A MutexLock for a mutex that a forked child may lock too.
+class QUORATE_THREAD_ANNOTATION(scoped_lockable) ForkSafeLock {
+ public:
+  explicit ForkSafeLock(Mutex& mutex) QUORATE_THREAD_ANNOTATION(acquire_capability(mutex))
+      : mutex_(mutex) {
+    mutex_.lock();
+  }
+  ~ForkSafeLock() QUORATE_THREAD_ANNOTATION(release_capability()) { mutex_.unlock(); }
+  ForkSafeLock(const ForkSafeLock&) = delete;
+  ForkSafeLock& operator=(const ForkSafeLock&) = delete;
+
+ private:
+  const ForkGuard guard_;
+  Mutex& mutex_;
 };
 
 // Returns this process's instance of T. A forked child gets a new one. It is never destroyed, so

@@ -3,6 +3,7 @@
 #include <iterator>
 #include <map>
 
+#include "client/types/earlier_calls.h"
 #include "client/types/errors.h"
 
 namespace quorate::internal {
@@ -136,6 +137,12 @@ void ExplainOldRelease(const Node& node, const Call& call, Error& refusal) {
   refusal.detail = Name(node) + " runs a release that does not support " +
                    std::string(call.operation.newer) +
                    ": upgrade the node (its reply: " + refusal.detail + ")";
+}
+
+void FailUnsubmitted(Call& call, Error error) {
+  if (call.write.has_idempotency_key) IncludeEarlierCalls(error);
+  std::visit([&error](auto& handler) { handler(tl::make_unexpected(std::move(error))); },
+             call.handler);
 }
 
 }  // namespace quorate::internal

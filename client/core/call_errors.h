@@ -37,4 +37,7 @@ Error NodeTooOldError(const Node& node, const Call& call);
 // Rewrites a refusal as kUnsupported if it means that the node's release lacks the operation.
 void ExplainOldRelease(const Node& node, const Call& call, Error& refusal);
 
+// Runs the handler of a call that cannot reach a loop.
+void FailUnsubmitted(Call& call, Error error);
+
 }  // namespace quorate::internal

@@ -71,8 +71,11 @@ class Core final : public std::enable_shared_from_this<Core>,
   boost::asio::io_context& loop() const { return strand_.loop(); }
   const Strand& strand() const { return strand_; }
   const ClientCallbacks& callbacks() const { return callbacks_; }  // for any thread
+  const std::shared_ptr<OwningProcess>& owner() const { return owner_; }  // for any thread
+  bool inherited() const { return owner_->inherited(); }
   Seen& seen() { return consistency_.seen(); }
 
+  // An inherited client has no loop, so it runs the handler on this thread.
   void Submit(CallPtr call);
   // Stops other threads from posting cancellations and abandoned sessions to the loop.
   void CloseLoopHandle() { loop_handle_->Close(); }
@@ -156,6 +159,7 @@ class Core final : public std::enable_shared_from_this<Core>,
   const Strand strand_;
   const ClientCallbacks callbacks_;
   const Options options_;
+  const std::shared_ptr<OwningProcess> owner_ = OwningProcess::Of(loop());
   std::shared_ptr<LoopHandle> loop_handle_;
   std::atomic<std::size_t> pending_bytes_{0};  // of all submitted calls that have not ended
   bool closed_ = false;

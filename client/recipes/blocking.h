@@ -46,7 +46,7 @@ Error LoopNotRunningError(bool has_effect);
 
 template <typename T>
 Result<T> Wait(boost::asio::io_context& loop, const std::shared_ptr<Core>& core, CallPtr call) {
-  RefuseOnLoop(loop);
+  if (!core->inherited()) RefuseOnLoop(loop);
   const auto timeout = core->MaxTimeFor(*call);
   const bool has_effect = call->has_effect();
   auto waiting = std::make_shared<Waiting<Result<T>>>();

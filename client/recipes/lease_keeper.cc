@@ -5,6 +5,7 @@
 #include <memory>
 #include <utility>
 
+#include "client/core/core.h"
 #include "client/recipes/calls.h"
 #include "client/recipes/composed_operation.h"
 #include "client/types/boot_clock.h"
@@ -36,6 +37,7 @@ struct LeaseKeeper::State {
   void OnRenewed(milliseconds sent, milliseconds ttl) { safe_until = sent + ttl / 20 * 19; }
 
   const std::uint64_t id;
+  std::shared_ptr<const internal::OwningProcess> owner;  // null if the client was already gone
   const Cancellation stop = Cancellation::Make();
   const internal::CallbackGatePtr gate = std::make_shared<internal::CallbackGate>();
   std::atomic<milliseconds> safe_until{milliseconds(0)};  // as TimeSinceBoot()
@@ -46,7 +48,9 @@ std::uint64_t LeaseKeeper::id() const {
 }
 
 bool LeaseKeeper::lost() const {
-  return state_ != nullptr && TimeSinceBoot() >= state_->safe_until.load();
+  if (state_ == nullptr) return false;
+  if (state_->owner != nullptr && state_->owner->inherited()) return true;
+  return TimeSinceBoot() >= state_->safe_until.load();
 }
 
 void LeaseKeeper::Stop() const {
@@ -133,6 +137,7 @@ class FirstRenewal final : public ComposedOperation<LeaseKeeper> {
       return Start();
     auto state = std::make_shared<LeaseKeeper::State>(id_);
     if (const std::shared_ptr<Core> core = core_.lock()) {
+      state->owner = core->owner();
       Submit<WriteReply>(core, std::make_shared<RenewalLoop>(state, options_, sent_, reply->ttl),
                          [](const Result<WriteReply>& /*ended*/) {});
     }

@@ -17,6 +17,8 @@ Token Later(const Token& a, const Token& b);
 class Seen {
  public:
   Token Get() const;
+  // For an inherited client, whose token no longer changes and whose mutex may be locked forever.
+  Token GetAfterFork() const { return token_; }
   // By a reply. One of another history leaves what was seen: the cluster was restored from a
   // backup, and the reads that include the old token say so. Returns what has been seen now.
   Token Raise(const Token& token);

@@ -35,6 +35,7 @@ std::time_t UnixSeconds(std::time_t* seconds) {
 }
 
 int ClockSleep(clockid_t clock, int flags, const timespec* time, timespec* left) {
+  if (Self() == nullptr) return 0;  // No other thread can run while a fork handler sleeps.
   Spend(1us);
   const Time end = (flags & TIMER_ABSTIME) != 0 ? DeadlineOf(clock, time) : Now() + ToTime(*time);
   while (Wait(nullptr, end) && Now() < end) {
