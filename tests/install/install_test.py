@@ -88,6 +88,8 @@ def with_pkg_config(prefix, directory):
     fails(COMPILER, "-std=c++17", "-fsyntax-only", "-Wfatal-errors", PROJECT / "ask.cc", *flags, saying="needs C++20")
     (directory / "other.cc").write_text(OTHER_BOOST)
     fails(COMPILER, "-std=c++20", directory / "other.cc", *flags, "-o", directory / "other", saying="boost_1_99")
+    fails(COMPILER, "-std=c++20", "-D_GLIBCXX_DEBUG", PROJECT / "hello.cc", PROJECT / "ask.cc", *flags, "-o", directory / "other",
+          saying="_GLIBCXX_DEBUG")
 
 
 def listens(endpoint):

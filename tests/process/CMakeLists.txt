@@ -1,0 +1,12 @@
+# The client library's contract with the process around it: exit, signals, fork, durations and build flags.
+add_executable(client-host host.cc durations.cc exit.cc fork.cc signals.cc)
+target_link_libraries(client-host PRIVATE quorate_testing quorate_tls)
+quorate_compile_as_one(client-host)
+quorate_optimize(0 client-host)
+
+quorate_python_test(process_host host_test.py)
+quorate_test_needs(process_host PROGRAMS client-host)
+
+add_test(NAME process_build_flags COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/build_flags_test.py
+                                          ${CMAKE_CXX_COMPILER} "${Boost_INCLUDE_DIRS}")
+quorate_test_needs(process_build_flags)
