@@ -1,5 +1,6 @@
 #include "tools/kv/lock_holder.h"
 
+#include <poll.h>
 #include <unistd.h>
 
 #include <array>
@@ -19,6 +20,8 @@ namespace {
 // The interval between checks of the lock and signals.
 constexpr std::chrono::milliseconds kHoldCheckInterval{10};
 constexpr std::chrono::milliseconds kAcquireRetryDelay{200};
+// A longer silence after a signal would look like a hang.
+constexpr std::chrono::seconds kSlowStopNoticeDelay{2};
 constexpr std::string_view kPidLabel = " pid ";
 constexpr std::size_t kMaxShownHolderBytes = 200;
 
@@ -26,6 +29,12 @@ constexpr std::size_t kMaxShownHolderBytes = 200;
 std::chrono::milliseconds ParsedMilliseconds(const std::string& text) {
   return std::chrono::ceil<std::chrono::milliseconds>(
       ParseDuration(text).value_or(std::chrono::microseconds(0)));
+}
+
+// False if stderr is full or closed.
+bool CanPrintAtOnce() {
+  pollfd output{.fd = STDERR_FILENO, .events = POLLOUT, .revents = 0};
+  return ::poll(&output, 1, 0) == 1 && output.revents == POLLOUT;
 }
 
 }  // namespace
@@ -126,13 +135,11 @@ ExitCode CommandLock::RunCommand() {
     return kExitOther;
   }
   bool lost = false;
-  const auto check_lost = [&] { return lost = lost || lock_.lost(); };
-  command.Wait(check_lost);
+  command.Wait([&] { return lost = lock_.lost(); });
   // A command that exits by itself may have started a service on purpose.
-  const bool cut_short = lost || interrupt_.raised() || command.killed_by_signal();
-  if (cut_short && !command.Stop(SIGTERM, check_lost)) {
-    PrintError("some processes of the command could not be killed");
-    while (!command.AllEnded() && !check_lost()) std::this_thread::sleep_for(kHoldCheckInterval);
+  if (lost || interrupt_.raised() || command.killed_by_signal()) {
+    StopCommand(command);
+    lost = lost || lock_.lost();
   }
   // A full or closed stderr could block or end this process, so the command is stopped first.
   if (lost) PrintError(LostMessage() + ", terminating the command");
@@ -141,6 +148,22 @@ ExitCode CommandLock::RunCommand() {
   if (lost) return kExitRefused;
   Release();
   return interrupt_.raised() ? kExitInterrupted : static_cast<ExitCode>(status);
+}
+
+// Only a command that was asked to stop may take its time. One that crashed needs a successor.
+void CommandLock::StopCommand(SupervisedCommand& command) {
+  const auto notice_at = std::chrono::steady_clock::now() + kSlowStopNoticeDelay;
+  bool noticed = false;
+  const auto must_end = [&] {
+    if (!noticed && std::chrono::steady_clock::now() >= notice_at && CanPrintAtOnce()) {
+      PrintError("waiting for the command's processes to stop. A second signal kills them");
+      noticed = true;
+    }
+    return lock_.lost() || !interrupt_.raised();
+  };
+  if (command.Stop(SIGTERM, must_end)) return;
+  PrintError("some processes of the command could not be killed");
+  while (!command.AllEnded() && !lock_.lost()) std::this_thread::sleep_for(kHoldCheckInterval);
 }
 
 ExitCode CommandLock::HoldUntilSignal() {

@@ -13,6 +13,8 @@
 
 namespace quorate::tools {
 
+class SupervisedCommand;
+
 struct HoldArguments {
   std::string name;
   std::vector<std::string> command;
@@ -44,6 +46,7 @@ class CommandLock {
   void ReportWait(const LockHolder& holder);
   std::string Describe(const LockHolder& holder) const;
   std::string LostMessage() const;
+  void StopCommand(SupervisedCommand& command);
   void Release();
 
   const Kind kind_;

@@ -77,7 +77,7 @@ bool SupervisedCommand::Stop(int signal, const Condition& must_end) {
 }
 
 bool SupervisedCommand::AllEnded() {
-  return CommandEnded() && descendants_.Children().empty();
+  return CommandEnded() && !GroupExists() && descendants_.Children().empty();
 }
 
 bool SupervisedCommand::CommandEnded() {
@@ -86,20 +86,29 @@ bool SupervisedCommand::CommandEnded() {
   return ended;
 }
 
-// Each process gets one signal, counting Ctrl-C, because another could cut its cleanup short.
+// The command's own process group reveals most descendants even where /proc does not list them.
+bool SupervisedCommand::GroupExists() {
+  if (group_ended_) return false;
+  const bool exists = ::kill(-child_.pid(), 0) == 0;
+  group_ended_ = !exists && CommandEnded();
+  return exists;
+}
+
+// Each descendant gets one signal, counting Ctrl-C, because another could cut its cleanup short.
+// The command always gets `signal`: a shell may continue with its next line after Ctrl-C.
 void SupervisedCommand::SignalAll(int signal) {
   const pid_t command = child_.pid();
   const bool running = !CommandEnded();  // Afterwards, its ID may be reused.
   std::vector<pid_t> processes = descendants_.All();
   if (running && processes.empty()) processes.push_back(command);  // /proc is unavailable.
   // A signal to the group also reaches the processes that were started after the listing.
-  const bool has_group = running && ::getpgid(command) == command;
+  const bool has_group = GroupExists();
   if (has_group) SignalAndResume(-command, signal);
   const bool after_ctrl_c = signal != SIGKILL && Interrupt::from_keyboard();
   for (const pid_t pid : processes) {
     signalled_.insert(pid);
     if (has_group && ::getpgid(pid) == command) continue;
-    SignalAndResume(pid, after_ctrl_c && ReceivesCtrlC(pid) ? 0 : signal);
+    SignalAndResume(pid, after_ctrl_c && pid != command && ReceivesCtrlC(pid) ? 0 : signal);
   }
 }
 

@@ -39,6 +39,7 @@ class SupervisedCommand {
 
  private:
   bool CommandEnded();
+  bool GroupExists();
   void SignalAll(int signal);
   void SignalNewOrphans(int signal);
 
@@ -46,6 +47,7 @@ class SupervisedCommand {
   Descendants descendants_;  // precedes child_, which would otherwise count as an earlier child
   Child child_;
   std::set<pid_t> signalled_;
+  bool group_ended_ = false;  // Its ID may then be reused.
 };
 
 }  // namespace quorate::tools

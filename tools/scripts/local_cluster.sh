@@ -390,15 +390,26 @@ occupied_ports() {
   done
 }
 
+# A node that was started by hand or by another user holds the lock of its data directory.
+wipe() {
+  local lock
+  for lock in "$state"/node?/LOCK; do
+    [ ! -f "$lock" ] || flock -n "$lock" true ||
+      die "${lock%/*} is in use by a process that ./run cannot stop, so the data was kept"$'\n'"$(occupied_ports)"
+  done
+  rm -rf "$state"
+}
+
 stop() {
   local occupied
   [ -z "${1:-}" ] || [ "$1" = --wipe ] || die "unknown argument '$1': usage is ./run stop [--wipe]"
   stop_nodes $(running_nodes)
   rm -f "$state"/node?.pid
+  [ -z "${1:-}" ] || wipe
   occupied=$(occupied_ports)
-  [ -z "$occupied" ] || die "these processes were not started from this checkout, so they still run${1:+, and $state was kept}." \
-    "Use ./run stop in their checkout, or kill them:"$'\n'"$occupied"
-  if [ "${1:-}" = --wipe ]; then rm -rf "$state"; say "stopped and deleted the data"; else say "stopped"; fi
+  [ -z "$occupied" ] || die "${1:+the data is deleted, but }these processes were not recognized as this checkout's nodes, and still run." \
+    "For the nodes of another checkout, use ./run stop there:"$'\n'"$occupied"
+  say "stopped${1:+ and deleted the data}"
 }
 
 # ---- ./run observe ----

@@ -5,7 +5,6 @@ import os
 import signal
 import subprocess
 import tempfile
-import time
 import unittest
 from pathlib import Path
 
@@ -78,12 +77,12 @@ class Descendants(ClusterTest):
         self.assertEqual(job.process.wait(PATIENCE), status)
         self.assertEqual(job.running(), ())
 
-    def assert_holds_until_finished(self, job, signals=("TERM",) * 4, status=INTERRUPTED):
+    def assert_holds_until_finished(self, job, signals=("TERM",) * 4):
         job.signals()
         self.expect(OK, "get", self.key)
         self.assertEqual(job.running(), WORKERS)
         job.finish()
-        self.assert_ends(job, status)
+        self.assert_ends(job, INTERRUPTED)
         self.assertEqual(job.signals(), list(signals))
         self.expect(NOT_FOUND, "get", self.key)
 
@@ -95,10 +94,17 @@ class Descendants(ClusterTest):
                 job.process.send_signal(number)
                 self.assert_holds_until_finished(job)
 
-    def test_ctrl_c_is_not_followed_by_sigterm(self):
+    def test_a_worker_gets_no_sigterm_after_ctrl_c(self):
         job = self.hold(terminal=True)
         job.keyboard.write(b"\x03")
         self.assert_holds_until_finished(job, ("TERM", "TERM", "TERM", "INT"))
+
+    def test_a_script_does_not_continue_after_ctrl_c(self):
+        job = Job(self, ["lock", next(self.keys), "--", "bash", "-c", "echo $$ >shell.pid; sh worker first; true"], terminal=True)
+        job.pid("first")
+        job.keyboard.write(b"\x03")
+        wait_until(lambda: not job.running(["shell"]), PATIENCE, "the script still runs")
+        self.assertEqual(job.finish(), INTERRUPTED)
 
     def test_a_closed_terminal_stops_the_workers(self):
         job = self.hold(terminal=True)
@@ -108,13 +114,14 @@ class Descendants(ClusterTest):
     def test_the_workers_of_a_killed_shell_are_stopped(self):
         job = self.hold()
         os.kill(job.pid("shell"), signal.SIGKILL)
-        self.assert_holds_until_finished(job, status=128 + signal.SIGKILL)
+        self.assert_ends(job, 128 + signal.SIGKILL)
 
     def test_only_a_second_signal_kills_while_the_lock_is_held(self):
-        job = self.hold("elect")
+        job = self.hold("elect", stderr=subprocess.PIPE)
         job.process.terminate()
         job.signals()
-        time.sleep(1.5)  # longer than the limit after a lost lock
+        with job.process.stderr as errors:  # The notice comes later than SIGKILL would after a lost lock.
+            self.assertIn(b"A second signal", errors.readline())
         self.assertEqual(job.running(), WORKERS)
         job.process.terminate()
         self.assert_ends(job, INTERRUPTED)

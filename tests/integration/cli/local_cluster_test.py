@@ -86,9 +86,19 @@ class LocalCluster(unittest.TestCase):
         for words in ("node 1 kill", "node 1 replace", "node 1 remove", "node 2 add", "cluster", "stop --wipe"):
             self.assertIn(f"pid {pid} (quorated) in {original}", self.command(words, 1))
         self.assertTrue(arguments_of(pid))
-        self.assertTrue((self.checkout / ".quorate/node1/IDENTITY").exists())
+        self.assertFalse((self.checkout / ".quorate").exists())
         self.command("stop", checkout=original)
         self.command("stop --wipe")
+
+    def test_a_node_that_was_started_by_hand_keeps_running_with_its_data(self):
+        arguments = [word for word in arguments_of(self.start()) if word != "--bootstrap"]
+        self.command("stop")
+        node = self.enterContext(subprocess.Popen(arguments, cwd=self.checkout, stdout=subprocess.PIPE, stderr=subprocess.STDOUT))
+        self.addCleanup(node.kill)
+        self.assertTrue(any(b" serving " in line for line in node.stdout))
+        self.assertIn(f"pid {node.pid} ", self.command("stop --wipe", 1))
+        self.assertIsNone(node.poll())
+        self.assertTrue((self.checkout / ".quorate/node1/IDENTITY").exists())
 
     def test_a_reused_pid_is_left_alone(self):
         with subprocess.Popen(["cat"], stdin=subprocess.PIPE, cwd=self.checkout) as other:
