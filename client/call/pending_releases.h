@@ -37,7 +37,8 @@ class PendingReleases {
 
  private:
   // Asio cannot tell whether any thread runs a loop. One that does not react in this time is idle.
-  static constexpr std::chrono::milliseconds kMaxLoopDelay{250};
+  // Destructors allow a running callback the same time.
+  static constexpr std::chrono::milliseconds kMaxLoopDelay{1'000};
 
   std::atomic<std::size_t> count_{0};
   std::mutex mutex_;

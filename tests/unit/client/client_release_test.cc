@@ -106,7 +106,7 @@ TEST_F(ClientRelease, ContinuesWhenAnIdleLoopRunsAgain) {
     client = std::make_unique<Client>(loop, options);
     client->AsyncRevokeLease(7, [](const Result<LeaseReply>&) {});
     if (stopped) loop.stop();
-    EXPECT_LT(TimeToDestroyClient(), stopped ? 100ms : 400ms);
+    EXPECT_LT(TimeToDestroyClient(), stopped ? 100ms : 1100ms);
     loop.restart();
     loop.run();
   }
