@@ -185,8 +185,8 @@ Client::~Client() {
   BeginClose();
   thread_ != nullptr ? EndThread() : core_->WaitForReleases();
   callbacks.observers->Close();
-  callbacks.operations->Wait(internal::EndedBy::kDestructor);
-  callbacks.observers->Wait(internal::EndedBy::kDestructor);
+  callbacks.operations->Wait(internal::WaitLimit::kOneSecond);
+  callbacks.observers->Wait(internal::WaitLimit::kOneSecond);
 }
 
 void Client::EndThread() {
@@ -203,7 +203,15 @@ void Client::Close() {
   if (core_->inherited()) return;
   const internal::CallbackGatePtr gate = core_->callbacks().operations;
   BeginClose();
-  gate->Wait(internal::EndedBy::kExplicitCall);
+  gate->Wait(internal::WaitLimit::kOneSecond);
+}
+
+void Client::StopAndWait() {
+  if (core_->inherited()) return;
+  const internal::ClientCallbacks callbacks = core_->callbacks();
+  BeginClose();
+  callbacks.observers->CloseAndWait(internal::WaitLimit::kNone);
+  callbacks.operations->Wait(internal::WaitLimit::kNone);
 }
 
 void Client::BeginClose() {
@@ -263,10 +271,7 @@ Result<Session> Client::OpenSession(const SessionOptions& options, const CallOpt
 }
 
 Result<WriteReply> Client::CloseSession(const Session& session, const CallOptions& o) {
-  const internal::CallbackGatePtr gate = internal::GateOf(session);
-  auto closed = Wait<WriteReply>(*loop_, core_, MakeCloseSession(session, o));
-  if (gate != nullptr) gate->Wait(internal::EndedBy::kExplicitCall);
-  return closed;
+  return Wait<WriteReply>(*loop_, core_, MakeCloseSession(session, o));
 }
 
 Result<GetReply> Client::Get(std::string_view key, const ReadOptions& o) {

@@ -76,7 +76,7 @@ void CallReporter::Log(Severity severity, std::string_view text) const {
 }
 
 void CallReporter::ReportException(std::string_view callback) const {
-  if (!options_.observer.on_log) return PrintException(callback);
+  if (!options_.observer.on_log || gate_.closed()) return PrintException(callback);
   Log(Severity::kWarning, DescribeCallbackFailure(callback));
 }
 

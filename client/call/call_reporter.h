@@ -5,6 +5,7 @@
 #include <string_view>
 
 #include "client/call/call.h"
+#include "client/call/callback_gate.h"
 #include "quorate/options.h"
 
 namespace quorate::internal {
@@ -15,8 +16,8 @@ void PrintException(std::string_view callback);
 // Used on the client's loop. Exceptions from the observer's callbacks do not escape.
 class CallReporter {
  public:
-  // `options` must outlive this object.
-  explicit CallReporter(const Options& options) : options_(options) {}
+  // Both arguments must outlive this object.
+  CallReporter(const Options& options, const CallbackGate& gate) : options_(options), gate_(gate) {}
 
   // Gives the call the client's default trace context if it has none, and starts its span.
   void OnCallStarted(Call& call) const;
@@ -29,6 +30,7 @@ class CallReporter {
 
  private:
   const Options& options_;
+  const CallbackGate& gate_;  // of the observer
 };
 
 }  // namespace quorate::internal

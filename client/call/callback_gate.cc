@@ -14,9 +14,9 @@ constexpr std::chrono::microseconds kGatePollInterval{200};
 
 }  // namespace
 
-void CallbackGate::Wait(EndedBy caller) const {
-  if (running_ == 0 || CallbackScope::active() || ::getpid() != process_) return;
-  const auto deadline = caller == EndedBy::kDestructor
+void CallbackGate::Wait(WaitLimit limit) const {
+  if (running_ == 0 || CallbackScope::active() || generation_ != ForkGuard::Generation()) return;
+  const auto deadline = limit == WaitLimit::kOneSecond
                             ? std::chrono::steady_clock::now() + kDestructorWait
                             : std::chrono::steady_clock::time_point::max();
   while (running_ != 0 && std::chrono::steady_clock::now() < deadline) {

@@ -1,19 +1,18 @@
 // Ends a subscription's callbacks from any thread. docs/reference/cpp-api.md#lifetime has the rule.
 #pragma once
 
-#include <unistd.h>
-
 #include <atomic>
 #include <cstdint>
 #include <functional>
 #include <memory>
 #include <utility>
 
+#include "client/common/fork.h"
 #include "quorate/handler.h"
 
 namespace quorate::internal {
 
-enum class EndedBy : std::uint8_t { kDestructor, kExplicitCall };
+enum class WaitLimit : std::uint8_t { kOneSecond, kNone };
 
 // Thread-safe. The gate has no mutex, because a forked child could inherit it in the locked state.
 class CallbackGate {
@@ -21,7 +20,10 @@ class CallbackGate {
   // Counts as a running callback while it exists. The callback may run only if this is true.
   class Entry {
    public:
-    explicit Entry(CallbackGate& gate) : gate_(gate) { ++gate_.running_; }
+    explicit Entry(CallbackGate& gate) : gate_(gate) {
+      gate_.generation_ = ForkGuard::Generation();
+      ++gate_.running_;
+    }
     ~Entry() { --gate_.running_; }
     Entry(const Entry&) = delete;
     Entry& operator=(const Entry&) = delete;
@@ -36,19 +38,19 @@ class CallbackGate {
   bool closed() const { return closed_; }
   // Admits no further callback.
   void Close() { closed_ = true; }
-  // Waits for a running callback, in a destructor for at most a second. Returns at once inside any
-  // callback, because two callbacks could wait for each other, and in a forked child.
-  void Wait(EndedBy caller) const;
-  void CloseAndWait(EndedBy caller) {
+  // Waits for a callback that is running in this process. Returns at once inside any callback,
+  // because two callbacks could wait for each other.
+  void Wait(WaitLimit limit) const;
+  void CloseAndWait(WaitLimit limit) {
     Close();
-    Wait(caller);
+    Wait(limit);
   }
 
  private:
   // Each side writes one of these before it reads the other, which needs sequential consistency.
   std::atomic<int> running_ = 0;
   std::atomic<bool> closed_ = false;
-  const pid_t process_ = ::getpid();
+  std::atomic<std::uint32_t> generation_ = 0;  // of the process that entered last
 };
 
 using CallbackGatePtr = std::shared_ptr<CallbackGate>;
@@ -67,7 +69,7 @@ void AddGate(std::function<R(Args...)>& callback, const CallbackGatePtr& gate) {
 // its own count, so the library's references to the state do not postpone that call.
 template <typename State>
 std::shared_ptr<State> MakeHandle(const std::shared_ptr<State>& state) {
-  return {state.get(), [state](State* /*same*/) { state->CloseAndWait(EndedBy::kDestructor); }};
+  return {state.get(), [state](State* /*same*/) { state->CloseAndWait(WaitLimit::kOneSecond); }};
 }
 
 }  // namespace quorate::internal

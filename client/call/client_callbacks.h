@@ -1,7 +1,11 @@
 // The gates for the callbacks that end with their client. Completion handlers pass no gate.
 #pragma once
 
+#include <cstdint>
+#include <map>
 #include <memory>
+#include <string>
+#include <utility>
 #include <variant>
 
 #include "client/call/call.h"
@@ -17,7 +21,14 @@ struct ClientCallbacks {
     AddGate(options.observer.on_span, observers);
     AddGate(options.observer.on_restore, observers);
     AddGate(options.is_cluster, observers);
-    AddGate(options.member_address, observers);
+    if (!options.member_address) return options;
+    // A pending release may outlive the gate, and must not dial an address that was overridden.
+    options.member_address =
+        [gate = observers, ask = std::move(options.member_address),
+         last = std::map<std::uint64_t, std::string>()](std::uint64_t member) mutable {
+          if (const CallbackGate::Entry entry(*gate); entry) last[member] = ask(member);
+          return last[member];
+        };
     return options;
   }
 
@@ -32,7 +43,7 @@ struct ClientCallbacks {
   // For the callbacks of handles and asynchronous operations, which end when the client is closed.
   const CallbackGatePtr operations = std::make_shared<CallbackGate>();
   // For the callbacks in Options. They also report the calls that fail with kClosed, so they end
-  // only when the client is destroyed.
+  // only when the client is destroyed, or by StopAndWait().
   const CallbackGatePtr observers = std::make_shared<CallbackGate>();
 };
 

@@ -38,6 +38,11 @@ std::vector<std::shared_ptr<SessionState>> LoopHandle::TakeAbandoned() {
   return std::exchange(abandoned_, {});
 }
 
+bool LoopHandle::OnLoopThread() {
+  const MutexLock lock(mutex_);
+  return !closed_ && strand_.loop().get_executor().running_in_this_thread();
+}
+
 void LoopHandle::Close() {
   const MutexLock lock(mutex_);
   closed_ = true;

@@ -47,6 +47,8 @@ class LoopHandle {
   void Abandon(std::shared_ptr<SessionState> session);
   // Returns the sessions that were abandoned since the last call. Also works after Close().
   std::vector<std::shared_ptr<SessionState>> TakeAbandoned();
+  // Whether this thread runs the loop. False after Close().
+  bool OnLoopThread();
   // The loop is not used after this has returned.
   void Close();
 

@@ -40,6 +40,12 @@ bool Session::lost() const {
   return state_ != nullptr && (state_->lost || PastSafety(*state_) || IsInherited(*state_));
 }
 
+void Session::StopAndWait() {
+  // The running callback may release this handle itself.
+  if (const auto gate = subscription_) gate->CloseAndWait(internal::WaitLimit::kNone);
+  *this = {};
+}
+
 const std::shared_ptr<internal::SessionState>& StateOf(const Session& session) {
   return session.state_;
 }
@@ -57,10 +63,6 @@ Session SessionState::Handle(std::shared_ptr<SessionState> state,
       }));
   if (session->gate != nullptr) handle.subscription_ = MakeHandle(session->gate);
   return handle;
-}
-
-CallbackGatePtr GateOf(const Session& session) {
-  return session ? StateOf(session)->gate : nullptr;
 }
 
 bool IsInherited(const SessionState& session) {

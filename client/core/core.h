@@ -73,6 +73,7 @@ class Core final : public std::enable_shared_from_this<Core>,
   const ClientCallbacks& callbacks() const { return callbacks_; }  // for any thread
   const std::shared_ptr<OwningProcess>& owner() const { return owner_; }  // for any thread
   bool inherited() const { return owner_->inherited(); }
+  const std::shared_ptr<LoopHandle>& loop_handle() const { return loop_handle_; }
   Seen& seen() { return consistency_.seen(); }
 
   // An inherited client has no loop, so it runs the handler on this thread.

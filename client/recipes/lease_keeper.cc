@@ -27,10 +27,10 @@ milliseconds TimeSinceBoot() {
 struct LeaseKeeper::State {
   explicit State(std::uint64_t lease) : id(lease) {}
 
-  void CloseAndWait(internal::EndedBy caller) const {
+  void CloseAndWait(internal::WaitLimit limit) const {
     gate->Close();
     stop.Cancel();
-    gate->Wait(caller);
+    gate->Wait(limit);
   }
 
   // The keeper gives up slightly before the lease can expire, because clocks differ in rate.
@@ -55,7 +55,11 @@ bool LeaseKeeper::lost() const {
 
 void LeaseKeeper::Stop() const {
   // The running callback may destroy this handle.
-  if (const auto state = state_) state->CloseAndWait(internal::EndedBy::kExplicitCall);
+  if (const auto state = state_) state->CloseAndWait(internal::WaitLimit::kOneSecond);
+}
+
+void LeaseKeeper::StopAndWait() const {
+  if (const auto state = state_) state->CloseAndWait(internal::WaitLimit::kNone);
 }
 
 namespace internal {

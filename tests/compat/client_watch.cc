@@ -30,8 +30,4 @@ static_assert(std::is_same_v<decltype(quorate::ChangePage::trouble), std::string
   watch.offset = quorate::ChangePage().offset.value_or(quorate::EntryOffset{0, 0});  // 0.11.0
 }
 
-[[maybe_unused]] void StopMirror(const quorate::Mirror& mirror) {
-  mirror.Stop();  // 0.18.0
-}
-
 }  // namespace

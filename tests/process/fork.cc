@@ -66,7 +66,7 @@ void UseInherited(Handles& held) {
   Expect(client.Members().empty() && client.Seen(), "the client keeps only its token");
   held.cancellation.Cancel();
   held.keeper.Stop();
-  held.mirror.Stop();
+  held.mirror.StopAndWait();
   held.lock.Release();
   client.Close();
 }

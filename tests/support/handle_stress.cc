@@ -160,7 +160,7 @@ class Round {
   Held MakeMirror(const std::string& /*key*/) {
     const Captures captures;
     return Hold<Mirror>(captures, client_->Mirror(range_, {.on_change = captures.Callback()}),
-                        &Mirror::Items, &Mirror::Stop);
+                        &Mirror::Items, &Mirror::StopAndWait);
   }
 
   Held MakeKeeper(const std::string& /*key*/) {
@@ -192,7 +192,7 @@ class Round {
     const Captures captures;
     return Hold(
         captures, client_->AcquireLock(key, {.wait = 0s, .on_lost = captures.Callback()}),
-        [this](Lock& lock) { Lose(lock.session()); }, &Lock::Release);
+        [this](Lock& lock) { Lose(lock.session()); }, &Lock::StopAndWait);
   }
 
   Held MakeLeader(const std::string& key) {

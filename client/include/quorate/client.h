@@ -108,8 +108,10 @@ class Client : public AsyncLeaseCalls {
   // Completes every outstanding call now with kClosed (kUnknown for writes that may have been
   // sent). Later calls fail with kClosed, too. Open sessions are left to expire. A pending release
   // of a lock, session or lease continues in the background for up to 2 s.
-  // Outside callbacks, it waits for a running callback of a handle or an asynchronous call.
+  // Outside callbacks, it waits up to a second for a running callback of a handle or a call.
   void Close();
+  // Like Close(), but also ends the callbacks in Options, and the wait has no limit.
+  void StopAndWait();
 
   // The blocking calls. Not from a handler: that would wait for itself, and throws
   // std::logic_error.

@@ -68,6 +68,7 @@ class ElectedLeader {
   const Session& session() const { return lock_.session(); }
   // Does not wait for the cluster, but Client::Resign() does.
   void Resign() { lock_.Release(); }
+  void StopAndWait() { lock_.StopAndWait(); }
 
  private:
   Lock lock_;

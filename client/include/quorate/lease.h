@@ -63,8 +63,8 @@ struct LeaseKeeperOptions {
 // Renews a lease three times per TTL, until Stop() is called or the last copy or the client is
 // destroyed. That does not revoke the lease, which other clients may still use. Thread-safe.
 //
-// No on_lost begins afterwards. Outside callbacks, Stop() waits for one that is running, and the
-// last copy's destructor does so for up to a second.
+// No on_lost begins afterwards. Outside callbacks, Stop() and the last copy's destructor wait up to
+// a second for one that is running.
 class LeaseKeeper {
  public:
   LeaseKeeper() = default;  // keeps no lease
@@ -73,6 +73,8 @@ class LeaseKeeper {
   // True if the lease has ended or may have expired.
   bool lost() const;
   void Stop() const;
+  // Like Stop(), but the wait has no limit.
+  void StopAndWait() const;
 
   struct State;
   explicit LeaseKeeper(std::shared_ptr<State> state) : state_(std::move(state)) {}

@@ -71,8 +71,8 @@ struct LockOptions {
 // The const methods are thread-safe. Release() and the destructor do not wait for the cluster, but
 // CloseSession(lock.session()) does. The lock expires at the latest `ttl` after the client is gone.
 //
-// No on_lost begins after the release. Outside callbacks, Release() waits for one that is running,
-// and the destructor does so for up to a second.
+// No on_lost begins after the release. Outside callbacks, Release() and the destructor wait up to a
+// second for one that is running.
 class Lock {
  public:
   Lock() = default;  // holds no lock
@@ -93,7 +93,9 @@ class Lock {
   // Writes in this session are executed once, and only while the lock is held. A copy of the
   // session keeps the lock held.
   const Session& session() const { return session_; }
-  void Release();
+  void Release() { session_ = {}; }
+  // Like Release(), but waits for a running on_lost without a limit.
+  void StopAndWait() { session_.StopAndWait(); }
 
  private:
   friend class internal::LockOperation;

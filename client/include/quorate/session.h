@@ -50,6 +50,9 @@ class Session {
   // It may have ended: the client could not keep it for its whole ttl, or a node said that it has
   // expired.
   bool lost() const;
+  // Ends on_lost for all copies, and empties this handle as an assignment does. Outside callbacks,
+  // it first waits without a limit for a running on_lost.
+  void StopAndWait();
 
  private:
   friend class Client;

@@ -149,7 +149,7 @@ class Mirror {
   std::string Trouble() const;
   // Stops the updates for all handles, which stay readable. Outside callbacks, it waits without a
   // limit for a running on_change.
-  void Stop() const;
+  void StopAndWait() const;
 
   struct State;
   explicit Mirror(std::shared_ptr<State> state) : state_(std::move(state)) {}

@@ -14,7 +14,6 @@
 #include <vector>
 
 #include "client/call/client_callbacks.h"
-#include "client/call/session.h"
 #include "quorate/testing.h"
 #include "tests/support/client_test_util.h"
 
@@ -91,8 +90,9 @@ struct Subscription {
   Action configure = nullptr;  // before the client exists
   Action subscribe = nullptr;
   Action trigger = nullptr;  // makes the callback run soon, without waiting for the client
-  Action destroy = nullptr;  // these two are null if the client is the only handle
+  Action destroy = nullptr;  // these three are null if the client is the only handle
   Action stop = nullptr;
+  Action stop_and_wait = nullptr;
   bool ends_on_close = true;
 };
 
@@ -169,26 +169,30 @@ constexpr Subscription kSubscriptions[] = {
      .subscribe = OpenMirror,
      .trigger = PutKey,
      .destroy = [](Program& p) { p.mirror.reset(); },
-     .stop = [](Program& p) { p.mirror->Stop(); }},
+     .stop_and_wait = [](Program& p) { p.mirror->StopAndWait(); }},
     {.name = "LeaseKeeper",
      .subscribe = KeepLease,
      .trigger = [](Program& p) { p.other.RevokeLease(p.keeper.id()).value(); },
      .destroy = [](Program& p) { p.keeper = {}; },
-     .stop = [](Program& p) { p.keeper.Stop(); }},
+     .stop = [](Program& p) { p.keeper.Stop(); },
+     .stop_and_wait = [](Program& p) { p.keeper.StopAndWait(); }},
     {.name = "Session",
      .subscribe = OpenSession,
      .trigger = WriteInRevokedSession,
-     .destroy = [](Program& p) { p.session = {}; }},
+     .destroy = [](Program& p) { p.session = {}; },
+     .stop_and_wait = [](Program& p) { p.session.StopAndWait(); }},
     {.name = "Lock",
      .subscribe = AcquireLock,
      .trigger = DeleteKey,
      .destroy = [](Program& p) { p.lock = {}; },
-     .stop = [](Program& p) { p.lock.Release(); }},
+     .stop = [](Program& p) { p.lock.Release(); },
+     .stop_and_wait = [](Program& p) { p.lock.StopAndWait(); }},
     {.name = "ElectedLeader",
      .subscribe = Campaign,
      .trigger = DeleteKey,
      .destroy = [](Program& p) { p.leader = {}; },
-     .stop = [](Program& p) { p.leader.Resign(); }},
+     .stop = [](Program& p) { p.leader.Resign(); },
+     .stop_and_wait = [](Program& p) { p.leader.StopAndWait(); }},
     {.name = "Watch",
      .trigger = [](Program& p) { p.client->AsyncWatch(p.range(), p.Callback(), p.Completion()); }},
     {.name = "WatchPart", .trigger = WatchLargeWrite},
@@ -254,9 +258,12 @@ std::vector<Ending> Endings(int threads) {
     };
     const auto close = [](Program& p) { p.client->Close(); };
     add(", destroyed", one.destroy, false);
-    add(", stopped", one.stop, true);
+    add(", stopped", one.stop, false);
+    add(", StopAndWait", one.stop_and_wait, true);
+    const auto stop_client = [](Program& p) { p.client->StopAndWait(); };
+    add(", client StopAndWait", stop_client, true);
     add(", client destroyed", DestroyClient, threads == 0);
-    if (one.ends_on_close) add(", client closed", close, true);
+    if (one.ends_on_close) add(", client closed", close, false);
   }
   return all;
 }
@@ -316,15 +323,19 @@ TEST_F(ClientLifetime, NoCallbackBeginsAfterwardsAndAStoppedLoopCausesNoWait) {
   }
 }
 
-TEST_F(ClientLifetime, ADestructorWaitsForASecondAndAnExplicitCallWithoutALimit) {
+TEST_F(ClientLifetime, TheWaitEndsAfterASecondUnlessItIsUnlimited) {
   ForEachEnding([](Program& p, const Ending& ending) {
-    p.body = [] { std::this_thread::sleep_for(1500ms); };
+    std::atomic<bool> ended = false;
+    p.body = [&] { ending.unlimited ? std::this_thread::sleep_for(1500ms) : Await(ended); };
     ending.subscription.trigger(p);
     Await(p.calls);
     const testing::Stopwatch watch;
     ending.end(p);
     EXPECT_GE(watch.elapsed(), 1s);
     EXPECT_EQ(p.returned, ending.unlimited);
+    EXPECT_LT(watch.elapsed(), 3500ms);  // includes 2 s for a pending release
+    ended = true;
+    Await(p.returned);
   });
 }
 
@@ -379,12 +390,12 @@ TEST_F(ClientLifetime, AHandlerOfAnotherClientDoesNotWait) {
 
 TEST_F(ClientLifetime, ACallbackThatThrewIsNoLongerRunning) {
   for (const Subscription& one : kSubscriptions) {
-    if (one.stop == nullptr) continue;
+    if (one.stop_and_wait == nullptr) continue;
     const auto p = Start(one, 1);
     p->body = [] { throw std::range_error("thrown"); };
     one.trigger(*p);
     Await(p->calls);
-    one.stop(*p);
+    one.stop_and_wait(*p);
     EXPECT_FALSE(p->returned);
   }
 }
@@ -403,15 +414,6 @@ TEST_F(ClientLifetime, ACopyKeepsTheSubscription) {
     p->threads.emplace_back(&Program::RunLoop, p.get());
     Await(p->calls);
   }
-}
-
-TEST_F(ClientLifetime, CloseSessionWaitsBeyondItsDeadline) {
-  const auto p = Start({.name = "Session", .subscribe = OpenSession}, 0);
-  p->body = [] { std::this_thread::sleep_for(12s); };
-  internal::MarkLost(StateOf(p->session), "deleted");
-  Await(p->calls);
-  EXPECT_FALSE(p->client->CloseSession(p->session, {.timeout = 1ms}));
-  EXPECT_TRUE(p->returned);
 }
 
 TEST_F(ClientLifetime, AScanThatSkipsItemsFails) {
@@ -433,11 +435,32 @@ TEST(ClientCallbacks, OnRestoreEndsWithTheOtherObservers) {
   EXPECT_EQ(calls, 1);
 }
 
-TEST(StoppedMirror, EndsAnUnlimitedWait) {
+TEST(ClientCallbacks, TheLastMemberAddressOutlivesItsCallback) {
+  const internal::ClientCallbacks callbacks;
+  const Options options = callbacks.WithGates({.member_address = [](auto) { return "proxy:1"; }});
+  EXPECT_EQ(options.member_address(1), "proxy:1");
+  callbacks.observers->Close();
+  EXPECT_EQ(options.member_address(1), "proxy:1");
+  EXPECT_EQ(options.member_address(2), "");
+}
+
+TEST(UnlimitedMirrorWait, EndsWithTheMirrorOrTheClientOnAnIdleLoop) {
+  for (const bool close : {false, true}) {
+    boost::asio::io_context loop;
+    Client client(loop, testing::At({testing::DeadAddress()}));
+    const Mirror mirror = client.Mirror({});
+    const std::jthread waiter([&] { EXPECT_FALSE(mirror.Wait(kWaitForever)); });
+    std::this_thread::sleep_for(kSettleTime);
+    close ? client.Close() : mirror.StopAndWait();
+  }
+}
+
+TEST(UnlimitedMirrorWait, DoesNotBlockTheLoop) {
   Client client(testing::At({testing::DeadAddress()}));
-  const Mirror mirror = client.Mirror({});
-  mirror.Stop();
-  EXPECT_FALSE(mirror.Wait(kWaitForever));
+  std::promise<bool> loaded;
+  client.AsyncGet("k",
+                  [&](const auto&) { loaded.set_value(client.Mirror({}).Wait(kWaitForever)); });
+  EXPECT_FALSE(loaded.get_future().get());
 }
 
 }  // namespace
