@@ -26,6 +26,10 @@ using internal::Wait;
 
 namespace internal {
 
+bool LibraryHasSameFlags() noexcept {
+  return true;
+}
+
 void CallDeleter::operator()(Call* call) const {
   delete call;
 }

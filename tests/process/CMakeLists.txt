@@ -8,5 +8,5 @@ quorate_python_test(process_host host_test.py)
 quorate_test_needs(process_host PROGRAMS client-host)
 
 add_test(NAME process_build_flags COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/build_flags_test.py
-                                          ${CMAKE_CXX_COMPILER} "${Boost_INCLUDE_DIRS}")
+                                          ${CMAKE_CXX_COMPILER} "$<TARGET_PROPERTY:quorate_client,INCLUDE_DIRECTORIES>")
 quorate_test_needs(process_build_flags)

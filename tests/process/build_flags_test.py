@@ -1,12 +1,10 @@
 """Checks which build flags change the names of the client's constructors. tests/install checks the linker error."""
 
-import pathlib
 import subprocess
 import sys
 import unittest
 
-COMPILER, BOOST = sys.argv[1:3]
-INCLUDE = pathlib.Path(__file__).resolve().parents[2] / "client" / "include"
+COMPILER, FOLDERS = sys.argv[1:3]
 
 REJECTED = """-D_GLIBCXX_DEBUG -D_GLIBCXX_USE_CXX11_ABI=0 -DBOOST_ASIO_ENABLE_HANDLER_TRACKING
     -DBOOST_ASIO_CUSTOM_HANDLER_TRACKING=<tracking.h> -DBOOST_ASIO_ENABLE_BUFFER_DEBUGGING -DBOOST_ASIO_DISABLE_THREADS
@@ -19,7 +17,7 @@ ACCEPTED = """-O3 -DNDEBUG -pthread -fvisibility=hidden -fsanitize=address -D_GL
 
 def tags(*flags: str) -> list[str]:
     """Returns the tags for a client with its own thread, and for one on the application's loop."""
-    includes = [f"-I{folder}" for folder in (INCLUDE, *BOOST.split(";")) if folder]
+    includes = [f"-I{folder}" for folder in FOLDERS.split(";") if folder]
     text = subprocess.check_output([COMPILER, "-std=c++20", "-E", "-P", *includes, *flags, "-x", "c++", "-"], text=True,
                                    input="#include <quorate/abi.h>\n@QUORATE_ABI@QUORATE_SHARED_LOOP_ABI\n")
     return text.split("@")[-2:]

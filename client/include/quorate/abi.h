@@ -116,6 +116,12 @@
 
 namespace quorate::internal {
 
+// A file with one of these flags refers to this function, even if it constructs no client.
+[[gnu::abi_tag(QUORATE_ABI)]] bool LibraryHasSameFlags() noexcept;
+inline constexpr auto kDefaultAbiSize = sizeof("boost_" BOOST_LIB_VERSION);
+[[maybe_unused]] const bool kSameFlags =
+    sizeof(QUORATE_ABI) == kDefaultAbiSize || LibraryHasSameFlags();
+
 struct PackingProbe {
   void* pointer;
 };
