@@ -23,16 +23,21 @@ quorate_library(quorate_tools
   HEADERS <nlohmann/json.hpp> <quorate/client.h>)
 # quorate_files: the backup file format.
 target_link_libraries(quorate_tools PUBLIC quorate_flags quorate_client quorate_diagnosis quorate_format quorate_files quorate_tls CLI11::CLI11 nlohmann_json::nlohmann_json)
+# Commands that handle many records stay optimized.
+quorate_split_rare_code(quorate_tools auth/ backup/ cluster/ completion doctor/ foreign_usage trace/ verify/
+                        "kv/(change_command|child|delete_range|descendants|elect|explain|get|history|lease|lock|supervised|txn|writes)")
 
 # `quorate test`.
 quorate_library(quorate_app_test
   app_test/etcd_calls.cc app_test/etcd_endpoints.cc app_test/etcd_json_relay.cc app_test/grpc_relay.cc app_test/http2_frames.cc
   app_test/program.cc app_test/search.cc app_test/test_command.cc app_test/trial.cc app_test/verdict_report.cc)
 target_link_libraries(quorate_app_test PUBLIC quorate_tools quorate_testing PRIVATE quorate_etcd_proto nghttp2::nghttp2)
-quorate_optimize(1 quorate_app_test)
+quorate_optimize(g quorate_app_test)
 
 add_executable(quorate main.cc)
+quorate_optimize(g quorate)
 target_link_libraries(quorate PRIVATE quorate_app_test)
+quorate_link_first(quorate quorate_client quorate_proto quorate_tls quorate_format quorate_tools)
 target_compile_definitions(quorate PRIVATE QUORATE_VERSION="${PROJECT_VERSION}")
 
 # Measures the limits of the machine, for comparison with benchmark results.

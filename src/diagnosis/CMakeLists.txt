@@ -6,4 +6,4 @@ quorate_library(quorate_diagnosis
   full_link_rules.cc link_traffic.cc packet_loss.cc replication_rules.cc wait_rules.cc
   HEADERS <nlohmann/json.hpp> <quorate/client.h>)
 target_link_libraries(quorate_diagnosis PUBLIC quorate_format)
-quorate_optimize(1 quorate_diagnosis)
+quorate_optimize(g quorate_diagnosis)

@@ -84,7 +84,14 @@ target_link_libraries(quorate_server
          prometheus-cpp::core nghttp2::nghttp2 nlohmann_json::nlohmann_json Threads::Threads
   PRIVATE quorate_flags quorate_page)
 target_compile_definitions(quorate_server PUBLIC QUORATE_VERSION="${PROJECT_VERSION}")
+quorate_split_rare_code(quorate_server config/ lifecycle/ startup/ "metrics/.*_families" "status/(certificate_report|restart_log)"
+                        "tracing/(collector_url|otlp_exporter|retry_after)")
+add_dependencies(quorate_server_rare server_proto_headers)
 
 add_executable(quorated main.cc)
+quorate_optimize(g quorated)
 quorate_use_jemalloc(quorated)
 target_link_libraries(quorated PRIVATE quorate_server)
+quorate_link_first(quorated quorate_server quorate_etcd_api quorate_etcd_proto quorate_http_api quorate_format quorate_client
+                   quorate_tls quorate_peer_codec quorate_node quorate_state quorate_commands quorate_log quorate_files
+                   quorate_raft quorate_proto quorate_memory quorate_base)

@@ -25,6 +25,17 @@ class Launcher(unittest.TestCase):
         for header in "cmake_pch.hxx.gch", "cmake_pch.hxx.pch":
             self.assertEqual(command_for(header), f"c++ -o {header}\n")
 
+    def test_the_checksum_of_a_precompiled_header_depends_only_on_its_text(self):
+        def checksum(text):
+            with tempfile.TemporaryDirectory() as directory:
+                header = Path(directory, "a.h")
+                header.write_text(f"const char* file = __FILE__;\n{text}\n")
+                subprocess.run([ROOT / "cmake/ccache", directory, "c++", "-o", f"{header}.gch", "-c", header], check=True)
+                return Path(f"{header}.gch.sum").read_text()
+
+        self.assertEqual(checksum("#define A 1"), checksum("#define A 1"))
+        self.assertNotEqual(checksum("#define A 1"), checksum("#define A 2"))
+
 
 if __name__ == "__main__":
     unittest.main()

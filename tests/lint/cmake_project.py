@@ -25,6 +25,7 @@ class ProjectTest(unittest.TestCase):
             enable_testing()
             set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
             include("{ROOT}/cmake/Targets.cmake")
+            include("{ROOT}/cmake/RareCode.cmake")
             include("{ROOT}/tests/registration.cmake")
             {commands}""")
         subprocess.run(["cmake", "-G", "Ninja", "-S", self.source, "-B", self.build], check=True, stdout=subprocess.DEVNULL)

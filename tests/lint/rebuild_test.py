@@ -41,5 +41,20 @@ class Rebuild(ProjectTest):
         self.assertEqual(self.units("program"), ["x", "y"])
 
 
+class RareCode(ProjectTest):
+    def test_rare_code_is_optimized_less_and_linked_last(self):
+        self.create("a/request.cc b/startup.cc t/main.cc", """
+            set(CMAKE_BUILD_TYPE Release)
+            quorate_library(library a/request.cc b/startup.cc)
+            quorate_split_rare_code(library b/)
+            add_executable(program t/main.cc)
+            target_link_libraries(program PRIVATE library)
+            quorate_link_first(program library)""")
+        commands = subprocess.check_output(["ninja", "-C", self.build, "-t", "commands", "program"], text=True).splitlines()
+        self.assertEqual(["library_rare.dir" in command for command in commands if " -Og " in command], [True])
+        self.assertRegex(commands[-1], r"/library\.dir/Unity/\S+\.o .*liblibrary\.a")
+        self.assertNotIn("library_rare", commands[-1])
+
+
 if __name__ == "__main__":
     unittest.main()

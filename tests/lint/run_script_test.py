@@ -177,6 +177,18 @@ class Building(Machine):
         self.assertEqual(self.shell(script).split(), ["1", "2", "8"])
         self.assertEqual(self.shell(script, CMAKE_BUILD_PARALLEL_LEVEL="5").split(), ["5", "5", "5"])
 
+    def test_the_large_heap_needs_enough_memory(self):
+        def calls_with(mebibytes):
+            self.shell(f"source ./run help >/dev/null; available_mebibytes() {{ echo {mebibytes}; }}; programs '' quorated")
+            return self.calls
+
+        for mebibytes in 2000, 30000:
+            self.assertNotIn("LARGE_HEAP", calls_with(mebibytes))
+            shutil.rmtree(self.home / "build")
+        self.assertIn("-DQUORATE_LARGE_HEAP=ON", calls_with(64000))
+        self.assertIn("-j 2 ", calls_with(10000))
+        self.assertIn("-DQUORATE_LARGE_HEAP=OFF", calls_with(4000))
+
     def test_progress_and_errors_are_shown_without_a_terminal(self):
         self.fake("ninja", 'echo "[1/9] Building a.o"; printf "a.cc: error"; exit 1')
         output = self.shell("./run build", 1, QUORATE_PROGRESS_SECONDS="0")

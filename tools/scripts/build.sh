@@ -1,7 +1,7 @@
 # Configures and builds for ./run. Needs progress.sh and dependencies.sh.
 
-# The compiler's peak for one library, which a first build compiles as one file.
-readonly mebibytes_per_job=3072
+# The compiler's peak for one library, which a first build compiles as one file. QUORATE_LARGE_HEAP raises it, to save time.
+readonly mebibytes_per_job=3072 mebibytes_per_large_job=4608
 
 # The free memory, or the limit of the container if that is lower.
 available_mebibytes() {
@@ -14,11 +14,13 @@ available_mebibytes() {
   echo $((bytes >> 20))
 }
 
+# job_count [PRESET]
 job_count() {
-  local cores jobs
+  local cores jobs peak=$mebibytes_per_job
   if [ -n "${CMAKE_BUILD_PARALLEL_LEVEL:-}" ]; then echo "$CMAKE_BUILD_PARALLEL_LEVEL"; return; fi
   cores=$(nproc)
-  jobs=$(($(available_mebibytes) / mebibytes_per_job))
+  if is_enabled "${1:-}" QUORATE_LARGE_HEAP; then peak=$mebibytes_per_large_job; fi
+  jobs=$(($(available_mebibytes) / peak))
   echo $((jobs < 1 ? 1 : jobs < cores ? jobs : cores))
 }
 
@@ -57,6 +59,18 @@ conda_settings() {
 
 is_enabled() { grep -qx "$2:BOOL=ON" "build/$1/CMakeCache.txt" 2>/dev/null; }
 
+# heap_setting PRESET: a first build gets the large heap if all its jobs fit. A later one loses it if not even one job fits,
+# and otherwise keeps it, because a change recompiles everything.
+heap_setting() {
+  local jobs=$(($(available_mebibytes) / mebibytes_per_large_job))
+  [ -z "${QUORATE_LARGE_HEAP:-}" ] || return 0
+  if [ ! -f "build/$1/build.ninja" ]; then
+    ((jobs < $(job_count))) || echo -DQUORATE_LARGE_HEAP=ON
+  elif ((jobs == 0)) && is_enabled "$1" QUORATE_LARGE_HEAP; then
+    echo -DQUORATE_LARGE_HEAP=OFF
+  fi
+}
+
 # Tests stay out of a build directory until a command needs them, because they need GoogleTest and Python.
 configure() {
   local preset=$1 settings=()
@@ -67,6 +81,7 @@ configure() {
   fi
   [ -z "${build_tests:-}" ] || is_enabled "$preset" BUILD_TESTING || settings+=(-DBUILD_TESTING=ON)
   [ "${QUORATE_WERROR:-}" != 1 ] || is_enabled "$preset" QUORATE_WERROR || settings+=(-DQUORATE_WERROR=ON)
+  settings+=($(heap_setting "$preset"))
   [ ${#settings[@]} -gt 0 ] || return 0
   say "configuring build/$preset"
   quietly configuring cmake --preset "$preset" "${settings[@]}" ||
@@ -76,7 +91,7 @@ configure() {
 # build PRESET [TARGETS...]: after `prepare`.
 build() {
   local preset=$1; shift
-  local ninja=(ninja -C "build/$preset" -j "$(job_count)")
+  local ninja=(ninja -C "build/$preset" -j "$(job_count "$preset")")
   configure "$preset"
   if [ -t 1 ]; then NINJA_STATUS='[%f/%t %es] ' "${ninja[@]}" "$@"; return; fi
   [[ $("${ninja[@]}" -n "$@" 2>&1) != *'no work to do'* ]] || return 0
