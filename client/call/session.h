@@ -101,8 +101,6 @@ struct SessionState {
   std::uint64_t next_ordered = 1;
 };
 
-// Returns the gate of the session's on_lost, or null.
-CallbackGatePtr GateOf(const Session& session);
 // True in a forked child of the process that opened the session.
 bool IsInherited(const SessionState& session);
 
