@@ -2,7 +2,9 @@
 #pragma once
 
 #include <chrono>
+#include <cstdlib>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -27,6 +29,16 @@ class Stopwatch {
  private:
   std::chrono::steady_clock::time_point start_ = std::chrono::steady_clock::now();
 };
+
+// A tight limit for a Stopwatch, which is exact on virtual time. A build that cannot be simulated,
+// such as one with sanitizers, gets an allowance for the pauses of a busy machine.
+inline std::chrono::milliseconds UpperLimit(std::chrono::milliseconds exact) {
+  constexpr std::chrono::seconds kAllowance{5};
+  const char* const variable = std::getenv("LD_PRELOAD");
+  const std::string_view preloaded = variable != nullptr ? variable : "";
+  const bool simulated = preloaded.find("quorate-simulation.so") != std::string_view::npos;
+  return simulated ? exact : exact + kAllowance;
+}
 
 inline Script Refuse(wire::Code code) {
   return

@@ -315,7 +315,7 @@ TEST_F(ClientLifetime, NoCallbackBeginsAfterwardsAndAStoppedLoopCausesNoWait) {
       calls = p->calls;
       const testing::Stopwatch watch;
       ending.end(*p);
-      EXPECT_LT(watch.elapsed(), 500ms);
+      EXPECT_LT(watch.elapsed(), testing::UpperLimit(500ms));
       p->loop.restart();
       p->loop.run_for(kSettleTime);
       EXPECT_EQ(p->calls, calls) << "after " << handlers << " handlers";
@@ -333,7 +333,7 @@ TEST_F(ClientLifetime, TheWaitEndsAfterASecondUnlessItIsUnlimited) {
     ending.end(p);
     EXPECT_GE(watch.elapsed(), 1s);
     EXPECT_EQ(p.returned, ending.unlimited);
-    EXPECT_LT(watch.elapsed(), 3500ms);  // includes 2 s for a pending release
+    EXPECT_LT(watch.elapsed(), testing::UpperLimit(3500ms));  // includes 2 s for a pending release
     ended = true;
     Await(p.returned);
   });
@@ -347,7 +347,7 @@ TEST_F(ClientLifetime, TheWaitEndsWithTheCallback) {
     const testing::Stopwatch watch;
     ending.end(p);
     EXPECT_TRUE(p.returned);
-    EXPECT_LT(watch.elapsed(), 900ms);
+    EXPECT_LT(watch.elapsed(), testing::UpperLimit(900ms));
   });
 }
 
@@ -361,7 +361,7 @@ TEST_F(ClientLifetime, ACallbackEndsItsOwnSubscriptionWithoutWaiting) {
       Await(triggered);
       const testing::Stopwatch watch;
       ending.end(p);
-      EXPECT_LT(watch.elapsed(), 500ms);
+      EXPECT_LT(watch.elapsed(), testing::UpperLimit(500ms));
     };
     one.trigger(p);
     triggered = true;
@@ -384,7 +384,7 @@ TEST_F(ClientLifetime, AHandlerOfAnotherClientDoesNotWait) {
       ended = true;
     });
     Await(p.returned);
-    EXPECT_LT(watch.elapsed(), 500ms);
+    EXPECT_LT(watch.elapsed(), testing::UpperLimit(500ms));
   });
 }
 

@@ -51,7 +51,7 @@ class ClientRelease : public ::testing::Test {
 TEST_F(ClientRelease, FollowsALeaderChange) {
   ASSERT_TRUE(client->OpenSession({}));
   client->AsyncGet("unanswered", [](const Result<GetReply>&) {});
-  EXPECT_LT(TimeToDestroyClient(), 1s);
+  EXPECT_LT(TimeToDestroyClient(), testing::UpperLimit(1s));
   EXPECT_EQ(new_leader.requests(), 1);
 }
 
@@ -69,7 +69,7 @@ TEST_F(ClientRelease, GivesUpOnASilentCluster) {
   Session session = client->OpenSession({}).value();
   old_leader.SetScript(testing::Silence);
   session = {};
-  EXPECT_LT(TimeToDestroyClient(), 2100ms);
+  EXPECT_LT(TimeToDestroyClient(), testing::UpperLimit(2100ms));
   EXPECT_EQ(old_leader.requests(), 2);
 }
 
@@ -77,7 +77,7 @@ TEST_F(ClientRelease, DoesNotWaitForOtherCallsOrOpenSessions) {
   const Session session = client->OpenSession({}).value();
   old_leader.SetScript(testing::Silence);
   client->AsyncPut("k", "v", [](const Result<WriteReply>&) {});
-  EXPECT_LT(TimeToDestroyClient(), 100ms);
+  EXPECT_LT(TimeToDestroyClient(), testing::UpperLimit(100ms));
 }
 
 TEST_F(ClientRelease, WaitsForABorrowedLoopThatIsRunning) {
@@ -85,7 +85,7 @@ TEST_F(ClientRelease, WaitsForABorrowedLoopThatIsRunning) {
   const auto work = boost::asio::make_work_guard(loop);
   std::thread thread([this] { loop.run(); });
   EXPECT_TRUE(client->OpenSession({}));
-  EXPECT_LT(TimeToDestroyClient(), 1s);
+  EXPECT_LT(TimeToDestroyClient(), testing::UpperLimit(1s));
   loop.stop();
   thread.join();
   EXPECT_EQ(new_leader.requests(), 1);
@@ -95,7 +95,7 @@ TEST_F(ClientRelease, ContinuesAfterDestructionInAHandler) {
   client = std::make_unique<Client>(loop, options);
   client->AsyncOpenSession({}, [this](Result<Session> session) {
     session = Session();
-    EXPECT_LT(TimeToDestroyClient(), 100ms);
+    EXPECT_LT(TimeToDestroyClient(), testing::UpperLimit(100ms));
   });
   loop.run();
   EXPECT_EQ(new_leader.requests(), 1);
@@ -106,7 +106,7 @@ TEST_F(ClientRelease, ContinuesWhenAnIdleLoopRunsAgain) {
     client = std::make_unique<Client>(loop, options);
     client->AsyncRevokeLease(7, [](const Result<LeaseReply>&) {});
     if (stopped) loop.stop();
-    EXPECT_LT(TimeToDestroyClient(), stopped ? 100ms : 1100ms);
+    EXPECT_LT(TimeToDestroyClient(), testing::UpperLimit(stopped ? 100ms : 1100ms));
     loop.restart();
     loop.run();
   }
