@@ -1,5 +1,6 @@
 #include "client/call/strand.h"
 
+#include <atomic>
 #include <boost/asio/execution.hpp>
 #include <cstddef>
 #include <cstdint>
@@ -37,6 +38,10 @@ class Strand::State : public std::enable_shared_from_this<State> {
 
   asio::io_context& loop() const { return loop_; }
 
+  bool CanRunDirectly() const {
+    return uncontended_.load(std::memory_order_relaxed) == std::this_thread::get_id();
+  }
+
   Entry TryEnter() {
     const MutexLock lock(mutex_);
     return TryEnterLocked();
@@ -47,6 +52,7 @@ class Strand::State : public std::enable_shared_from_this<State> {
     {
       const MutexLock lock(mutex_);
       inside_ = {};
+      uncontended_.store({}, std::memory_order_relaxed);
       if (waiting_.empty()) return;
     }
     Schedule(&State::RunWaiting);
@@ -63,7 +69,7 @@ class Strand::State : public std::enable_shared_from_this<State> {
   void Queue(TaskPtr task) {
     {
       const MutexLock lock(mutex_);
-      waiting_.push_back(std::move(task));
+      AddWaiting(std::move(task));
       if (inside_ != std::thread::id() || waiting_.size() > 1) return;
     }
     Schedule(&State::RunWaiting);
@@ -92,7 +98,13 @@ class Strand::State : public std::enable_shared_from_this<State> {
     if (inside_ == self) return Entry::kAlreadyInside;
     if (inside_ != std::thread::id()) return Entry::kDenied;
     inside_ = self;
+    uncontended_.store(self, std::memory_order_relaxed);
     return Entry::kEntered;
+  }
+
+  void AddWaiting(TaskPtr task) QUORATE_REQUIRES(mutex_) {
+    waiting_.push_back(std::move(task));
+    uncontended_.store({}, std::memory_order_relaxed);
   }
 
   void RunPosted() {
@@ -102,7 +114,7 @@ class Strand::State : public std::enable_shared_from_this<State> {
       const MutexLock lock(mutex_);
       task = TakeFirst(posted_);
       const Entry entry = TryEnterLocked();
-      if (entry == Entry::kDenied) return waiting_.push_back(std::move(task));
+      if (entry == Entry::kDenied) return AddWaiting(std::move(task));
       if (entry == Entry::kEntered) leave.reset(this);
     }
     task->Run();
@@ -140,6 +152,7 @@ class Strand::State : public std::enable_shared_from_this<State> {
   }
 
   asio::io_context& loop_;
+  std::atomic<std::thread::id> uncontended_;  // a copy of `inside_`, until a task has to wait
   Mutex mutex_;
   std::thread::id inside_ QUORATE_GUARDED_BY(mutex_);
   std::deque<TaskPtr> posted_ QUORATE_GUARDED_BY(mutex_);   // the loop has not reached them yet
@@ -185,6 +198,10 @@ Strand::Strand(asio::io_context& loop)
 asio::any_io_executor Strand::executor() const {
   if (state_ == nullptr) return loop_->get_executor();
   return Executor<false>(state_);
+}
+
+bool Strand::CanRunDirectly() const {
+  return state_ ? state_->CanRunDirectly() : loop_->get_executor().running_in_this_thread();
 }
 
 void Strand::PostTask(const StatePtr& state, TaskPtr task) {

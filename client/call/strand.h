@@ -25,10 +25,8 @@ class Strand {
   boost::asio::io_context& loop() const { return *loop_; }
   // For timers and sockets, whose handlers then run on the strand.
   boost::asio::any_io_executor executor() const;
-  // Whether the loop was declared single-threaded, and this thread runs it.
-  bool on_only_thread() const {
-    return state_ == nullptr && loop_->get_executor().running_in_this_thread();
-  }
+  // If true, this thread is on the strand and may skip Dispatch(). The check takes no lock.
+  bool CanRunDirectly() const;
 
   // Runs the function later. Posted functions keep their order.
   template <typename Function>
