@@ -7,7 +7,7 @@ from pathlib import Path
 
 UNIT = Path(__file__).resolve().parents[1] / "unit"
 USES_TIME = re.compile(r"\b(\w*[cC]lock::now|clock_gettime|u?sleep|nanosleep|(sleep|wait|run|run_one)_(for|until))\("
-                       r"|\bsteady_timer\b")
+                       r"|\b(steady_timer|Stopwatch)\b")
 EXPLANATION = "// Real time: "
 
 

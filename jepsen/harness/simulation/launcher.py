@@ -28,9 +28,6 @@ SOURCES = ("jepsen/**/*.py", "client/proto/*.proto", "src/etcd_*/**/*.proto")
 INSIDE = Path("/dev/shm")
 OUT = INSIDE / "out"
 SOURCE = INSIDE / "source"
-ENVIRONMENT = {"PATH": "/usr/bin:/bin", "LANG": "C.UTF-8", "TZ": "UTC0", "TMPDIR": INSIDE, "MALLOC_ARENA_MAX": 1,
-               "PYTHONHASHSEED": 0, "PYTHONPATH": SOURCE / "jepsen", "QUORATE_BIN": INSIDE / "bin",
-               "LD_PRELOAD": INSIDE / "bin/quorate-simulation.so"}
 
 
 @dataclasses.dataclass(frozen=True)
@@ -38,6 +35,12 @@ class Exit:
     code: int
     trace: str  # the hash of all scheduling decisions, and of all bytes that were sent or written
     seconds: float
+
+
+def _environment(root: Path) -> dict[str, object]:
+    return {"PATH": "/usr/bin:/bin", "LANG": "C.UTF-8", "TZ": "UTC0", "TMPDIR": root, "MALLOC_ARENA_MAX": 1,
+            "PYTHONHASHSEED": 0, "PYTHONPATH": root / SOURCE.name / "jepsen", "QUORATE_BIN": root / "bin",
+            "LD_PRELOAD": root / "bin/quorate-simulation.so", **({} if root == INSIDE else {"SIMULATED_ROOT": root})}
 
 
 def check_machine() -> None:
@@ -69,13 +72,16 @@ def frozen_sources() -> "tempfile.TemporaryDirectory[str]":
 
 
 def run(arguments: list[str], conditions: Conditions, directory: Path, on_poll: Callable[[], None] = lambda: None,
-        stop_at: float | None = None, source: Path | None = None, variables: Mapping[str, str] | None = None) -> Exit:
+        stop_at: float | None = None, source: Path | None = None, variables: Mapping[str, str] | None = None,
+        root: Path = INSIDE) -> Exit:
     """`directory` appears as OUT and receives the LOG. An exception from `on_poll` ends the simulation.
 
-    `source` appears as SOURCE in place of the frozen harness, and `variables` extend the ENVIRONMENT."""
-    environment = {**ENVIRONMENT, **(variables or {})}
+    `source` appears as SOURCE in place of the frozen harness, and `variables` extend the environment.
+    With an empty directory as `root`, the run needs no namespaces, but cannot be replayed exactly."""
+    environment = {**_environment(root), **(variables or {})}
     settings = {"command": [interpreter(), "-B", "-S", *arguments], "conditions": dataclasses.asdict(conditions),
-                "environment": [f"{name}={value}" for name, value in environment.items()], "log": str(OUT / LOG),
+                "environment": [f"{name}={value}" for name, value in environment.items()],
+                "root": str(root), "log": str(root / OUT.name / LOG),
                 "mounts": {SOURCE.name: str(source or frozen_sources().name), "bin": str(BIN.resolve()),
                            OUT.name: str(directory)},
                 "halt_us": None if stop_at is None else round(stop_at * 1e6)}

@@ -14,6 +14,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include <array>
 #include <csignal>
 #include <cstdlib>
 #include <cstring>
@@ -43,8 +44,8 @@ void EnterNamespaces() {
   std::ofstream("/proc/self/gid_map") << "0 " << group << " 1";
 }
 
-// When process 1 ends, the kernel kills all others in its namespace.
-void BecomeFirstProcess() {
+// The parent waits, and exits with the child's code. Returns a handle of the parent.
+int ContinueInChild() {
   const int parent = OpenProcess(::getpid());
   errno = -parent;
   Require(parent, "watch processes, which needs Linux 5.3");
@@ -53,8 +54,32 @@ void BecomeFirstProcess() {
     ::waitpid(child, &status, 0);
     std::_Exit(WIFEXITED(status) ? WEXITSTATUS(status) : EXIT_FAILURE);
   }
+  return parent;
+}
+
+// When process 1 ends, the kernel kills all others in its namespace.
+void BecomeFirstProcess() {
+  const int parent = ContinueInChild();
   ::prctl(PR_SET_PDEATHSIG, SIGKILL);
   if (KernelEvents(parent, POLLIN) != 0) std::_Exit(EXIT_FAILURE);
+}
+
+// Leaves a process behind that adopts all descendants, and kills them when the simulation ends or
+// the launcher is killed. They would otherwise wait for the turn forever.
+void ContinueUnderReaper() {
+  constexpr char kChildren[] = "/proc/thread-self/children";
+  Require(::access(kChildren, R_OK), "list child processes");
+  const int parent = ContinueInChild();
+  Require(::prctl(PR_SET_CHILD_SUBREAPER, 1), "adopt processes");
+  const pid_t supervisor = Require(::fork(), "start a process");
+  if (supervisor == 0) return;
+  std::array<pollfd, 2> ends{{{parent, POLLIN, 0}, {OpenProcess(supervisor), POLLIN, 0}}};
+  while (::poll(ends.data(), ends.size(), -1) < 0 && errno == EINTR) continue;
+  do {
+    std::ifstream children(kChildren);
+    for (pid_t child = 0; children >> child;) ::kill(child, SIGKILL);
+  } while (::wait(nullptr) > 0);
+  std::_Exit(EXIT_SUCCESS);
 }
 
 // The sources are opened first, because the new file system may hide them.
@@ -67,8 +92,8 @@ void MountDirectories(const std::map<std::string, std::string>& mounts) {
     const int fd = Require(::open(source.c_str(), O_PATH | O_CLOEXEC), "open " + source);
     opened[name] = "/proc/self/fd/" + std::to_string(fd);
   }
-  Require(::mount("tmpfs", kRootDirectory, "tmpfs", 0, nullptr), "mount a tmpfs");
-  Require(::chdir(kRootDirectory), "enter the tmpfs");
+  Require(::mount("tmpfs", kIsolatedRoot, "tmpfs", 0, nullptr), "mount a tmpfs");
+  Require(::chdir(kIsolatedRoot), "enter the tmpfs");
   for (const auto& [name, source] : opened) {
     Require(::mkdir(name.c_str(), 0755), "create " + name);
     Require(::mount(source.c_str(), name.c_str(), nullptr, MS_BIND | MS_REC, nullptr),
@@ -85,13 +110,16 @@ void StartLoopback() {
   Require(::ioctl(socket, SIOCSIFFLAGS, &request), "start the loopback interface");
 }
 
-void FixProcessSettings() {
+void FixNameAndAddresses() {
   constexpr std::string_view kHostName = "simulation";
+  Require(::sethostname(kHostName.data(), kHostName.size()), "set the host name");
+  Require(::personality(ADDR_NO_RANDOMIZE), "switch off address randomization");
+}
+
+void FixProcessSettings() {
   constexpr rlimit kOpenFiles{4096, 4096};  // the kernel's default maximum
   constexpr rlimit kStack{8 << 20, 8 << 20};
   constexpr rlimit kNoCoreFiles{0, 0};
-  Require(::sethostname(kHostName.data(), kHostName.size()), "set the host name");
-  Require(::personality(ADDR_NO_RANDOMIZE), "switch off address randomization");
   Require(::setrlimit(RLIMIT_NOFILE, &kOpenFiles), "allow 4,096 open files (ulimit -Hn)");
   Require(::setrlimit(RLIMIT_STACK, &kStack), "allow stacks of 8 MiB (ulimit -Hs)");
   ::setrlimit(RLIMIT_CORE, &kNoCoreFiles);
@@ -116,6 +144,20 @@ void Isolate(const std::map<std::string, std::string>& mounts) {
   BecomeFirstProcess();
   MountDirectories(mounts);
   StartLoopback();
+  FixNameAndAddresses();
+  FixProcessSettings();
+  StayOnOneCore();
+}
+
+void ShareMachine(const std::string& root, const std::map<std::string, std::string>& mounts) {
+  ::setpgid(0, 0);
+  ::umask(022);
+  ContinueUnderReaper();
+  ::setenv(kRootVariable, root.c_str(), 1);
+  Require(::chdir(root.c_str()), "enter " + root);
+  for (const auto& [name, source] : mounts) {
+    Require(::symlink(source.c_str(), name.c_str()), "link " + name);
+  }
   FixProcessSettings();
   StayOnOneCore();
 }

@@ -2,6 +2,7 @@
 // one line of JSON, and writes events in the same way. jepsen/harness/simulation/launcher.py is the
 // other end.
 #include <sysexits.h>
+#include <unistd.h>
 
 #include <cstdlib>
 #include <iostream>
@@ -43,9 +44,14 @@ Conditions ParseConditions(const Json& json) {
 }
 
 void Simulate(const Json& settings) {
-  Isolate(settings.at("mounts"));
+  if (settings.at("root") == kIsolatedRoot) {
+    Isolate(settings.at("mounts"));
+  } else {
+    ShareMachine(settings.at("root"), settings.at("mounts"));
+  }
   if (!MapSharedMemory(/*create=*/true)) throw std::runtime_error("cannot map the shared memory");
   World& world = *new (&TheWorld()) World(ParseConditions(settings.at("conditions")));
+  world.launcher_pid = ::getpid();
   if (const Json& halt = settings.at("halt_us"); !halt.is_null())
     world.halt_after = 1us * halt.get<long>();
   Supervisor supervisor(world, [] {

@@ -1,4 +1,4 @@
-// Process 1 of a simulation. It passes the turn on when a process exits or crashes while it has it.
+// Passes the turn on when a process exits or crashes while it has it.
 #pragma once
 
 #include <poll.h>

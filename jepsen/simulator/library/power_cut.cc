@@ -28,7 +28,7 @@ std::uint64_t InodeOf(const fs::path& path) {
 // The durable entries of each directory are mirrored here, under its inode number. A file is a hard
 // link, and a subdirectory is a symbolic link to its own mirror.
 fs::path MirrorsOf(MachineId machine) {
-  return fs::path(kRootDirectory) / "durable" / std::to_string(machine);
+  return fs::path(RootDirectory()) / "durable" / std::to_string(machine);
 }
 
 // Maps each name to its inode number and type.

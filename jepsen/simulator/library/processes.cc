@@ -18,12 +18,14 @@ namespace quorate::whole {
 namespace {
 
 // A program with an environment of its own must join the simulation too.
-std::vector<char*> WithPreloadedLibraries(char* const* environment) {
-  const auto is_preload = [](std::string_view entry) { return entry.starts_with("LD_PRELOAD="); };
+std::vector<char*> WithSimulationVariables(char* const* environment) {
+  const auto name_of = [](std::string_view entry) { return entry.substr(0, entry.find('=')); };
   std::vector<char*> entries;
   while (environment != nullptr && *environment != nullptr) entries.push_back(*environment++);
   for (char** own = environ; *own != nullptr; ++own) {
-    if (is_preload(*own) && std::ranges::none_of(entries, is_preload)) entries.push_back(*own);
+    const std::string_view name = name_of(*own);
+    const bool needed = name == "LD_PRELOAD" || name == kRootVariable;
+    if (needed && std::ranges::count(entries, name, name_of) == 0) entries.push_back(*own);
   }
   entries.push_back(nullptr);
   return entries;
@@ -87,7 +89,7 @@ int Spawn(pid_t* pid, const char* path, const posix_spawn_file_actions_t* action
   Process& process = *child.process;
   world.spawned = &child;
   const int error = QUORATE_REAL(posix_spawn)(&process.pid, path, actions, attributes, arguments,
-                                              WithPreloadedLibraries(environment).data());
+                                              WithSimulationVariables(environment).data());
   if (error != 0) {
     world.spawned = nullptr;
     world.Release(process);

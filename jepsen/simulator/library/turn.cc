@@ -54,7 +54,7 @@ void AwaitTurn() {
 void HaltIfDue(World& world) {
   if (world.scheduler.now() < world.halt_at) return;
   world.halt_at = kNever;
-  Syscall(SYS_kill, kLauncherPid, kHaltedSignal);
+  Syscall(SYS_kill, TheWorld().launcher_pid, kHaltedSignal);
   world.resume.Pass();
 }
 
@@ -165,7 +165,8 @@ void Become(Thread& thread) {
   self = &thread;
   thread.tid = static_cast<int>(Syscall(SYS_gettid));
   AwaitTurn();
-  if (thread.tid == thread.process->pid) Syscall(SYS_kill, kLauncherPid, kNewProcessSignal);
+  if (thread.tid == thread.process->pid)
+    Syscall(SYS_kill, TheWorld().launcher_pid, kNewProcessSignal);
 }
 
 void SwitchTo(Thread& next) {
@@ -183,7 +184,7 @@ void Leave() {
 
 void Abandon(std::string_view reason) {
   JoinedWorld().failure.append(program_invocation_short_name).append(": ").append(reason);
-  Syscall(SYS_kill, kLauncherPid, kFailedSignal);
+  Syscall(SYS_kill, TheWorld().launcher_pid, kFailedSignal);
   for (;;) Syscall(SYS_pause);
 }
 

@@ -13,7 +13,7 @@
 namespace quorate::whole {
 namespace {
 
-constexpr char kSharedFile[] = "/dev/shm/world";
+constexpr char kSharedFile[] = "world";
 constexpr std::size_t kSharedBytes = std::size_t{4} << 30;  // Unused pages take no memory.
 
 // Block sizes are powers of two. A new file is full of zeros, which is an empty heap.
@@ -36,8 +36,15 @@ std::size_t SizeClass(std::size_t bytes) {
 
 }  // namespace
 
+const char* RootDirectory() {
+  const char* const root = std::getenv(kRootVariable);
+  return root != nullptr ? root : kIsolatedRoot;
+}
+
 bool MapSharedMemory(bool create) {
-  const long file = Syscall(SYS_open, kSharedFile, O_RDWR | (create ? O_CREAT : 0), 0600);
+  const long root = Syscall(SYS_open, RootDirectory(), O_PATH);
+  const long file = Syscall(SYS_openat, root, kSharedFile, O_RDWR | (create ? O_CREAT : 0), 0600);
+  Syscall(SYS_close, root);
   if (file < 0 || (create && Syscall(SYS_ftruncate, file, kSharedBytes) != 0)) return false;
   const long address =
       Syscall(SYS_mmap, kSharedAddress, kSharedBytes, PROT_READ | PROT_WRITE, MAP_SHARED, file, 0);

@@ -14,9 +14,14 @@
 
 namespace quorate::whole {
 
-inline constexpr char kRootDirectory[] = "/dev/shm";  // a private, empty file system
-inline constexpr std::uintptr_t kSharedAddress = 0x6000'0000'0000;
+inline constexpr char kIsolatedRoot[] = "/dev/shm";        // a private, empty file system
+inline constexpr char kRootVariable[] = "SIMULATED_ROOT";  // replaces it if there are no namespaces
+// Address randomization places no program or library here.
+inline constexpr std::uintptr_t kSharedAddress = 0x4000'0000'0000;
 inline constexpr std::size_t kWorldBytes = 4096;  // The heap follows the World.
+
+// The directory with the files of this simulation.
+const char* RootDirectory();
 
 // Only the launcher creates it. Returns false on failure.
 bool MapSharedMemory(bool create);

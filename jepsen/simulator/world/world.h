@@ -36,8 +36,7 @@ struct Conditions {
   std::size_t window = std::size_t{1} << 18;
 };
 
-// Signals for the launcher, which is process 1.
-inline constexpr int kLauncherPid = 1;
+// Signals for the launcher.
 inline constexpr int kNewProcessSignal = 40;  // a real-time signal, so none is lost
 inline constexpr int kHaltedSignal = SIGUSR1;
 inline constexpr int kFailedSignal = SIGUSR2;
@@ -56,6 +55,7 @@ struct World {
   void Release(Process& process, const Thread* survivor = nullptr);
 
   const Conditions conditions;
+  int launcher_pid = 0;
   Scheduler scheduler{Chance(conditions.seed, 1)};
   Descriptors descriptors{scheduler};
   Network network{scheduler, descriptors, Chance(conditions.seed, 2), conditions.latency,

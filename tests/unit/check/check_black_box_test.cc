@@ -291,7 +291,7 @@ TEST(Budget, AHardObjectDoesNotHideAnother) {
   text += Done(100, "read", of_key(1, "nil"), of_key(1, "9999999"));
   text += Done(100, "read", of_key(2, "nil"), of_key(2, "1"));
   CheckOptions options;
-  options.time_limit = std::chrono::seconds(60);
+  options.time_limit = std::chrono::minutes(10);  // over 10 s of CPU time on a busy machine too
   const auto begun = CpuTime();
   EXPECT_EQ(VerdictOf(text, options), Verdict::kInvalid);
   EXPECT_LT(CpuTime() - begun, std::chrono::seconds(10));
