@@ -337,7 +337,8 @@ void Stream::AsyncHandshake(std::function<void(const error_code&)> done) {
 }
 
 const std::optional<Certificate>& Stream::peer_certificate() const {
-  return session_ != nullptr ? session_->peer_certificate : PerProcess<std::optional<Certificate>>();
+  return session_ != nullptr ? session_->peer_certificate
+                             : PerProcess<std::optional<Certificate>>();
 }
 
 std::size_t Stream::ReadSecure(void* data, std::size_t size, error_code& error) {

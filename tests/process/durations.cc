@@ -1,4 +1,6 @@
 // Every public duration, with the largest values, zero and negative values.
+#include <unistd.h>
+
 #include <optional>
 #include <thread>
 
@@ -38,7 +40,7 @@ void Check(const char* name, const Rule& rule, const std::function<std::string(T
 
 std::string NewKey() {
   static int count = 0;
-  return "durations/" + std::to_string(++count);
+  return "durations/" + std::to_string(::getpid()) + "/" + std::to_string(++count);
 }
 
 std::string Overwrite(const std::optional<std::string>& /*old*/) {
