@@ -122,6 +122,14 @@ inline constexpr auto kDefaultAbiSize = sizeof("boost_" BOOST_LIB_VERSION);
 [[maybe_unused]] const bool kSameFlags =
     sizeof(QUORATE_ABI) == kDefaultAbiSize || LibraryHasSameFlags();
 
+// Asio's per-thread state is smaller without exceptions, and asynchronous calls compile code that
+// uses it. The library needs exceptions, and never defines this function in that form.
+#if defined(BOOST_ASIO_NO_EXCEPTIONS)
+[[gnu::abi_tag("no_exceptions")]] void AsyncCallsNeedExceptions();
+#else
+inline void AsyncCallsNeedExceptions() {}
+#endif
+
 struct PackingProbe {
   void* pointer;
 };

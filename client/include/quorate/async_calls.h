@@ -20,6 +20,7 @@
 #include <utility>
 #include <vector>
 
+#include "quorate/abi.h"
 #include "quorate/access.h"
 #include "quorate/administration.h"
 #include "quorate/cancellation_slot.h"
@@ -467,6 +468,7 @@ class AsyncCalls {
 
     template <typename AnyHandler, typename AnyCall>
     void operator()(AnyHandler handler, AnyCall call) const {
+      internal::AsyncCallsNeedExceptions();
       const Cancellation slot = internal::CancellationOf(handler);
       // Keeps the handler's executor from running out of work until the handler has been invoked.
       auto work = boost::asio::prefer(boost::asio::get_associated_executor(handler, get_executor()),
