@@ -35,9 +35,8 @@ target_link_libraries(quorate_app_test PUBLIC quorate_tools quorate_testing PRIV
 quorate_optimize(g quorate_app_test)
 
 add_executable(quorate main.cc)
-quorate_optimize(g quorate)
-target_link_libraries(quorate PRIVATE quorate_app_test)
-quorate_link_first(quorate quorate_client quorate_proto quorate_tls quorate_format quorate_tools)
+# cmake/RareCode.cmake explains the order.
+target_link_libraries(quorate PRIVATE quorate_tools quorate_format quorate_client quorate_tls quorate_proto quorate_app_test)
 target_compile_definitions(quorate PRIVATE QUORATE_VERSION="${PROJECT_VERSION}")
 
 # Measures the limits of the machine, for comparison with benchmark results.

@@ -91,9 +91,9 @@ quorate_split_rare_code(quorate_server config/ leader_transfer/ lifecycle/ sessi
 add_dependencies(quorate_server_rare server_proto_headers)
 
 add_executable(quorated main.cc)
-quorate_optimize(g quorated)
 quorate_use_jemalloc(quorated)
-target_link_libraries(quorated PRIVATE quorate_server)
-quorate_link_first(quorated quorate_server quorate_etcd_api quorate_etcd_proto quorate_http_api quorate_format quorate_client
-                   quorate_tls quorate_peer_codec quorate_node quorate_state quorate_commands quorate_log quorate_files
-                   quorate_raft quorate_proto quorate_memory quorate_base)
+# cmake/RareCode.cmake explains the order.
+target_link_libraries(quorated PRIVATE
+  quorate_server quorate_etcd_api quorate_etcd_proto quorate_http_api quorate_format quorate_client quorate_tls
+  quorate_peer_codec quorate_node quorate_state quorate_commands quorate_log quorate_files quorate_raft quorate_proto
+  quorate_memory quorate_base RocksDB::rocksdb)

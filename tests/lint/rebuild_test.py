@@ -43,17 +43,18 @@ class Rebuild(ProjectTest):
 
 class RareCode(ProjectTest):
     def test_rare_code_is_optimized_less_and_linked_last(self):
-        self.create("a/request.cc b/startup.cc t/main.cc", """
+        self.create("a/request.cc b/startup.cc c/lower.cc t/main.cc", """
             set(CMAKE_BUILD_TYPE Release)
             quorate_library(library a/request.cc b/startup.cc)
+            quorate_library(lower c/lower.cc)
+            target_link_libraries(library PUBLIC lower)
             quorate_split_rare_code(library b/)
             add_executable(program t/main.cc)
-            target_link_libraries(program PRIVATE library)
-            quorate_link_first(program library)""")
+            target_link_libraries(program PRIVATE library lower)""")
         commands = subprocess.check_output(["ninja", "-C", self.build, "-t", "commands", "program"], text=True).splitlines()
         self.assertEqual(["library_rare.dir" in command for command in commands if " -Og " in command], [True])
-        self.assertRegex(commands[-1], r"/library\.dir/Unity/\S+\.o .*liblibrary\.a")
-        self.assertNotIn("library_rare", commands[-1])
+        archives = [word for word in commands[-1].split() if word.endswith(".a")]
+        self.assertEqual(list(dict.fromkeys(archives)), ["liblibrary.a", "liblower.a", "liblibrary_rare.a"])
 
 
 if __name__ == "__main__":
