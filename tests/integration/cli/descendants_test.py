@@ -14,6 +14,7 @@ from support import INTERRUPTED, NOT_FOUND, OK, REFUSED, ClusterTest
 PATIENCE = 60
 # A worker records signals, and works until its directory has the file "finish" or is deleted.
 WORKER = """
+exec 2>/dev/null
 for name in INT TERM HUP QUIT; do trap "echo $name >>$1.signals" $name; done
 echo $$ >$1.pid
 while [ -e worker ] && [ ! -e finish ]; do sleep 0.1 & wait $!; done
