@@ -33,7 +33,7 @@ add_library(quorate_client STATIC
   call/call_reporter.cc call/call_trace.cc call/cancellation.cc call/commands.cc call/loop_handle.cc call/owning_process.cc call/session.cc
   call/strand.cc call/watch_state.cc
   call/callback_gate.cc
-  core/call_errors.cc core/call_scheduler.cc core/consistency_tracker.cc core/core.cc core/core_closing.cc
+  core/call_errors.cc core/call_scheduler.cc core/consistency_tracker.cc core/core.cc core/release_finisher.cc
   core/attempt.cc core/node_evidence.cc core/router.cc core/watch_router.cc
   core/leader_inquiry.cc core/member_refresher.cc core/restore_recovery.cc core/session_manager.cc
   net/codec.cc net/error_cause.cc net/history_codec.cc net/connection.cc net/connection_pool.cc net/node_selector.cc net/node_surveyor.cc

@@ -145,4 +145,13 @@ void FailUnsubmitted(Call& call, Error error) {
              call.handler);
 }
 
+Error ClosedBeforeReplyError(bool maybe_applied) {
+  return MakeError(ErrorCode::kClosed, maybe_applied ? ErrorClass::kUnknown : ErrorClass::kFinal,
+                   "the client was closed before a reply arrived");
+}
+
+void DeliverError(AnyHandler& handler, Error error) {
+  std::visit([&error](auto& typed) { typed(tl::make_unexpected(std::move(error))); }, handler);
+}
+
 }  // namespace quorate::internal

@@ -40,4 +40,9 @@ void ExplainOldRelease(const Node& node, const Call& call, Error& refusal);
 // Runs the handler of a call that cannot reach a loop.
 void FailUnsubmitted(Call& call, Error error);
 
+Error ClosedBeforeReplyError(bool maybe_applied);
+
+// Calls the handler, whatever the type of its result.
+void DeliverError(AnyHandler& handler, Error error);
+
 }  // namespace quorate::internal

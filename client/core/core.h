@@ -2,7 +2,6 @@
 //
 // Reading order:
 //   core.h                 admits and completes calls, and connects the classes below
-//   core_closing.cc        Close(), and the releases that continue after it
 //   router.h               chooses nodes and makes attempts, by the rules in client/retry
 //   attempt.h              prepares a request for one node
 //   node_evidence.h        updates the node table from the outcomes of calls
@@ -11,6 +10,7 @@
 //   call_progress.h        what postpones the deadline of a bulk transfer
 //   call_scheduler.h       the outstanding calls, their deadlines and retry times
 //   session_manager.h      keep-alives and the end of sessions
+//   release_finisher.h     the releases that continue after Close()
 //   member_refresher.h     follows membership changes
 //   consistency_tracker.h  read-your-writes and age bounds
 //   call_errors.h          error messages
@@ -19,7 +19,6 @@
 
 #include <atomic>
 #include <boost/asio/io_context.hpp>
-#include <boost/asio/steady_timer.hpp>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
@@ -39,6 +38,7 @@
 #include "client/core/call_scheduler.h"
 #include "client/core/consistency_tracker.h"
 #include "client/core/member_refresher.h"
+#include "client/core/release_finisher.h"
 #include "client/core/restore_recovery.h"
 #include "client/core/router.h"
 #include "client/core/session_manager.h"
@@ -147,14 +147,7 @@ class Core final : public std::enable_shared_from_this<Core>,
   // Releases the call's bytes and cancellations, and reports it. `node` is 0 if no reply named it.
   void RecordEnd(Call& call, std::uint64_t node, const Error* error);
   void PostError(CallPtr call, Error error);
-  static void DeliverError(AnyHandler& handler, Error error);
-
-  // Closing.
-  void Detach(Call& call, TimePoint deadline);
   void FailAttachedCalls(bool connections_stay);
-  void DisconnectAfterReleases(TimePoint deadline);
-  // Returns false if the error ends the call.
-  bool RetryDetached(Call& call, const Error& error);
   void Disconnect();
 
   const Strand strand_;
@@ -175,7 +168,7 @@ class Core final : public std::enable_shared_from_this<Core>,
   Router router_;
   SessionManager sessions_;
   MemberRefresher members_;
-  boost::asio::steady_timer release_timer_{strand_.executor()};
+  ReleaseFinisher releases_{strand_, scheduler_, reporter_};
 };
 
 }  // namespace quorate::internal
