@@ -50,7 +50,7 @@ struct Operation {
   bool has_number = false;       // its result is a number: WriteReply::number
   bool manages_session = false;  // opens, keeps or ends one, and has no place in its sequence
   bool repeatable = false;       // see RetryFacts
-  bool releases = false;         // continues briefly after Close(); see Core::Detach()
+  bool releases = false;         // continues briefly after Close(); see ReleaseFinisher
 
   // Members, or the leader: like a write it may have happened, and it may be asked again.
   bool changes_cluster = false;

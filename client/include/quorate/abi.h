@@ -16,7 +16,7 @@
 #define QUORATE_ABI_CONTAINERS ""
 #endif
 
-#if defined(__GLIBCXX__) && !_GLIBCXX_USE_CXX11_ABI
+#if defined(_GLIBCXX_USE_CXX11_ABI) && !_GLIBCXX_USE_CXX11_ABI
 #define QUORATE_ABI_STRINGS "_old_string_abi"
 #else
 #define QUORATE_ABI_STRINGS ""
