@@ -84,9 +84,7 @@ target_link_libraries(quorate_server
          prometheus-cpp::core nghttp2::nghttp2 nlohmann_json::nlohmann_json Threads::Threads
   PRIVATE quorate_flags quorate_page)
 target_compile_definitions(quorate_server PUBLIC QUORATE_VERSION="${PROJECT_VERSION}")
-quorate_split_rare_code(quorate_server config/ leader_transfer/ lifecycle/ sessions/ startup/ "metrics/(.*_families|metrics_page)"
-                        protocol/member "service/(access|leader_transfer|members|session|status)_handler"
-                        "status/(certificate_report|monitor|replica_verifier|restart_log|role_reporter|status)"
+quorate_split_rare_code(quorate_server config/ lifecycle/ startup/ "metrics/.*_families" "status/(certificate_report|restart_log)"
                         "tracing/(collector_url|otlp_exporter|retry_after)")
 add_dependencies(quorate_server_rare server_proto_headers)
 
