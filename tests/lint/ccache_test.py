@@ -30,7 +30,8 @@ class Launcher(unittest.TestCase):
             with tempfile.TemporaryDirectory() as directory:
                 header = Path(directory, "a.h")
                 header.write_text(f"const char* file = __FILE__;\n{text}\n")
-                subprocess.run([ROOT / "cmake/ccache", directory, "c++", "-o", f"{header}.gch", "-c", header], check=True)
+                command = ["c++", "-MD", "-MT", f"{header}.gch", "-MF", f"{header}.d", "-o", f"{header}.gch", "-c", header]
+                subprocess.run([ROOT / "cmake/ccache", directory, *command], check=True)
                 return Path(f"{header}.gch.sum").read_text()
 
         self.assertEqual(checksum("#define A 1"), checksum("#define A 1"))
