@@ -21,6 +21,8 @@ awaitable<void> AppendOne(Worker& worker, std::string key) {
 
 class Append : public Workload {
  public:
+  explicit Append(const std::string& prefix) : keys_(prefix + "t", 8, 60) {}
+
   awaitable<void> Next(Worker& worker) override {
     if (worker.chance().Of(0.5)) {
       co_await worker.Read(keys_.ForRead(worker.chance()), Form::kText);
@@ -35,13 +37,13 @@ class Append : public Workload {
 
  private:
   // Short texts: each answer has all of one.
-  Keys keys_{"t", 8, 60};
+  Keys keys_;
 };
 
 }  // namespace
 
-std::unique_ptr<Workload> MakeAppend() {
-  return std::make_unique<Append>();
+std::unique_ptr<Workload> MakeAppend(const std::string& prefix) {
+  return std::make_unique<Append>(prefix);
 }
 
 }  // namespace quorate::workload

@@ -8,13 +8,13 @@ constexpr std::uint64_t kAccounts = 8;
 constexpr std::int64_t kEach = 100;
 constexpr int kTries = 20;
 
-std::string Account(std::uint64_t number) {
-  return "account" + std::to_string(number);
+std::string Account(const Worker& worker, std::uint64_t number) {
+  return worker.Key("account" + std::to_string(number));
 }
 
-std::vector<std::string> AllAccounts() {
+std::vector<std::string> AllAccounts(const Worker& worker) {
   std::vector<std::string> accounts;
-  for (std::uint64_t i = 0; i < kAccounts; ++i) accounts.push_back(Account(i));
+  for (std::uint64_t i = 0; i < kAccounts; ++i) accounts.push_back(Account(worker, i));
   return accounts;
 }
 
@@ -28,7 +28,7 @@ awaitable<void> ReadBank(Worker& worker, std::uint64_t opened, bool strong) {
     options = worker.ChooseRead(operation);
   }
   options.timeout = worker.run().settings.timeout;
-  const auto accounts = AllAccounts();
+  const auto accounts = AllAccounts(worker);
   const auto got = co_await worker.client().AsyncMultiGet(accounts, options, use_awaitable);
   if (!got) co_return worker.Fail(std::move(operation), got.error());
   // No transfer has made them, so the history could not explain that they were not there yet.
@@ -47,8 +47,8 @@ awaitable<void> Transfer(Worker& worker) {
   Operation operation = worker.Begin("transfer", "");
   Chance& chance = worker.chance();
   const std::uint64_t source = chance.Below(kAccounts);
-  const std::string from = Account(source);
-  const std::string to = Account((source + 1 + chance.Below(kAccounts - 1)) % kAccounts);
+  const std::string from = Account(worker, source);
+  const std::string to = Account(worker, (source + 1 + chance.Below(kAccounts - 1)) % kAccounts);
   const auto amount = static_cast<std::int64_t>(1 + chance.Below(30));
   operation["value"] = {from, to, amount};
   ReadOptions read;
@@ -76,7 +76,7 @@ class Bank : public Workload {
  public:
   awaitable<std::string> Prepare(Worker& worker) override {
     Transaction transaction;
-    for (const std::string& account : AllAccounts()) {
+    for (const std::string& account : AllAccounts(worker)) {
       transaction.Then(Change::Put(account, std::to_string(kEach)));
     }
     WriteOptions options;
@@ -104,7 +104,7 @@ class Bank : public Workload {
 
 }  // namespace
 
-std::unique_ptr<Workload> MakeBank() {
+std::unique_ptr<Workload> MakeBank(const std::string& /*prefix*/) {
   return std::make_unique<Bank>();
 }
 

@@ -20,6 +20,8 @@ awaitable<void> AddOne(Worker& worker, std::string key) {
 
 class Counter : public Workload {
  public:
+  explicit Counter(const std::string& prefix) : keys_(prefix + "n", 10, 200) {}
+
   awaitable<void> Next(Worker& worker) override {
     if (worker.chance().Of(0.5)) {
       co_await worker.Read(keys_.ForRead(worker.chance()), Form::kNumber);
@@ -34,13 +36,13 @@ class Counter : public Workload {
 
  private:
   // Short-lived ones: few adds of unknown outcome each, so that their sums can be told apart.
-  Keys keys_{"n", 10, 200};
+  Keys keys_;
 };
 
 }  // namespace
 
-std::unique_ptr<Workload> MakeCounter() {
-  return std::make_unique<Counter>();
+std::unique_ptr<Workload> MakeCounter(const std::string& prefix) {
+  return std::make_unique<Counter>(prefix);
 }
 
 }  // namespace quorate::workload

@@ -12,8 +12,11 @@
 namespace quorate::workload {
 namespace {
 
-constexpr const char* kElectionKey = "election/E";
 constexpr int kElectionObservers = 5;
+
+std::string ElectionKey(const Worker& worker) {
+  return worker.Key("election/E");
+}
 
 void RecordLeader(Worker& worker, Operation operation, const LeaderInfo& leader) {
   operation["result"] =
@@ -35,16 +38,17 @@ class ElectionObserver {
       OnLeader(leader);
       return true;
     };
-    Operation operation = worker_.Begin("observe", kElectionKey);
-    const auto end = co_await worker_.client().AsyncObserve(kElectionKey, each, use_awaitable);
+    Operation operation = worker_.Begin("observe", ElectionKey(worker_));
+    const auto end =
+        co_await worker_.client().AsyncObserve(ElectionKey(worker_), each, use_awaitable);
     if (end || end.error().code == ErrorCode::kClosed) co_return;
     worker_.Fail(std::move(operation), end.error());
   }
 
   void OnLeader(const LeaderInfo& leader) {
-    RecordLeader(worker_, worker_.Begin("observe", kElectionKey), leader);
+    RecordLeader(worker_, worker_.Begin("observe", ElectionKey(worker_)), leader);
     if (worker_.run().settings.bug == Bug::kObserverGoesBack && worker_.chance().Of(0.1)) {
-      RecordLeader(worker_, worker_.Begin("observe", kElectionKey), latest_);
+      RecordLeader(worker_, worker_.Begin("observe", ElectionKey(worker_)), latest_);
     }
     if (leader.found) latest_ = leader;
   }
@@ -52,7 +56,7 @@ class ElectionObserver {
   awaitable<void> RecordProgress() {
     for (;;) {
       co_await Pause(worker_.run(), kFollowInterval);
-      worker_.SucceedAt(worker_.Begin("follow", kElectionKey), latest_.fencing_token);
+      worker_.SucceedAt(worker_.Begin("follow", ElectionKey(worker_)), latest_.fencing_token);
     }
   }
 
@@ -61,12 +65,12 @@ class ElectionObserver {
 };
 
 awaitable<void> AskForLeader(Worker& worker) {
-  Operation operation = worker.Begin("observe", kElectionKey);
-  const auto leader = co_await worker.client().AsyncLeader(kElectionKey, use_awaitable);
+  Operation operation = worker.Begin("observe", ElectionKey(worker));
+  const auto leader = co_await worker.client().AsyncLeader(ElectionKey(worker), use_awaitable);
   if (!leader) co_return worker.Fail(std::move(operation), leader.error());
   RecordLeader(worker, std::move(operation), *leader);
   if (worker.run().settings.bug == Bug::kUsurping && leader->found) {
-    Operation campaign = worker.Begin("campaign", kElectionKey);
+    Operation campaign = worker.Begin("campaign", ElectionKey(worker));
     campaign["result"] = leader->fencing_token;
     worker.Succeed(std::move(campaign));
   }
@@ -74,15 +78,15 @@ awaitable<void> AskForLeader(Worker& worker) {
 
 // The result does not lead if the campaign failed.
 awaitable<ElectedLeader> Campaign(Worker& worker, std::chrono::milliseconds ttl) {
-  Operation operation = worker.Begin("campaign", kElectionKey);
+  Operation operation = worker.Begin("campaign", ElectionKey(worker));
   const std::string candidate = "c" + std::to_string(operation.at("op").get<std::uint64_t>());
   operation["value"] = candidate;
   ElectionOptions options;
   options.wait = kQueueWait;
   options.ttl = ttl;
   options.on_wait = RecordQueueing(worker, operation);
-  auto leader =
-      co_await worker.client().AsyncCampaign(kElectionKey, candidate, options, use_awaitable);
+  auto leader = co_await worker.client().AsyncCampaign(ElectionKey(worker), candidate, options,
+                                                       use_awaitable);
   worker.ObserveCalls({});
   if (!leader) {
     worker.Fail(std::move(operation), leader.error());
@@ -94,7 +98,7 @@ awaitable<ElectedLeader> Campaign(Worker& worker, std::chrono::milliseconds ttl)
 
 // A resignation also succeeds for a former leader, so the leadership is confirmed first.
 awaitable<void> Resign(Worker& worker, Hold hold, ElectedLeader leader) {
-  Operation operation = worker.Begin("resign", kElectionKey);
+  Operation operation = worker.Begin("resign", ElectionKey(worker));
   const Change nothing = Change::Get(hold.key);
   const bool leads = co_await ConfirmHold(worker, hold, nothing, operation);
   if (!leads) co_return;
@@ -116,14 +120,14 @@ class ElectionWorkload : public Workload {
   }
 
   awaitable<void> Next(Worker& worker) override {
-    co_await worker.Read(kElectionKey, Form::kText, kStrong);
+    co_await worker.Read(ElectionKey(worker), Form::kText, kStrong);
     co_await AskForLeader(worker);
-    if (worker.chance().Of(0.05)) co_return co_await DeleteHoldersKey(worker, kElectionKey);
+    if (worker.chance().Of(0.05)) co_return co_await DeleteHoldersKey(worker, ElectionKey(worker));
     const bool stalls = worker.chance().Of(0.02);
     const std::chrono::milliseconds ttl = stalls ? kShortestTtl : kHolderTtl;
     ElectedLeader leader = co_await Campaign(worker, ttl);
     if (!leader) co_return;
-    Hold hold{kElectionKey, leader.fencing_token(), leader.Held(), leader.session()};
+    Hold hold{ElectionKey(worker), leader.fencing_token(), leader.Held(), leader.session()};
     co_await WorkAsHolder(worker, hold);
     if (!stalls || worker.run().stopping) {
       co_return co_await Resign(worker, hold, std::move(leader));
@@ -139,7 +143,7 @@ class ElectionWorkload : public Workload {
 
 }  // namespace
 
-std::unique_ptr<Workload> MakeElection() {
+std::unique_ptr<Workload> MakeElection(const std::string& /*prefix*/) {
   return std::make_unique<ElectionWorkload>();
 }
 

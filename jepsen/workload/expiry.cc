@@ -29,7 +29,7 @@ class Expiry : public Workload {
 
   awaitable<void> Next(Worker& worker) override {
     if (keys_.empty() || worker.chance().Of(mix_.writes)) {
-      co_await Write(worker, "e" + std::to_string(next_++));
+      co_await Write(worker, worker.Key("e") + std::to_string(next_++));
     } else {
       co_await worker.Read(keys_[worker.chance().Below(keys_.size())], Form::kText);
     }
@@ -61,7 +61,7 @@ class Expiry : public Workload {
 
 }  // namespace
 
-std::unique_ptr<Workload> MakeExpiry() {
+std::unique_ptr<Workload> MakeExpiry(const std::string& /*prefix*/) {
   return std::make_unique<Expiry>();
 }
 

@@ -164,8 +164,9 @@ bool Followers::IsAnyBefore(std::uint64_t index) const {
 
 awaitable<void> Followers::AwaitIndex(Worker& worker, std::uint64_t index) {
   const std::int64_t deadline = run_.recorder.Now() + kCatchUpWait.count();
+  const std::string absent = worker.Key("absent");
   while (IsAnyBefore(index) && run_.recorder.Now() < deadline) {
-    co_await worker.Read("absent", Form::kText, kStrong);
+    co_await worker.Read(absent, Form::kText, kStrong);
     co_await Pause(run_, kCatchUpPollInterval);
   }
   for (const auto& follower : followers_) {

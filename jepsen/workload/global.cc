@@ -20,8 +20,9 @@ constexpr std::array kPrefixes = {"g/a/", "g/b/"};
 constexpr std::uint64_t kGroups = 5;  // of each prefix. A scan reads one group
 constexpr std::uint64_t kKeysPerGroup = 3;
 
-std::string AnyKey(Chance& chance) {
-  std::string key = kPrefixes.at(chance.Below(kPrefixes.size()));
+std::string AnyKey(Worker& worker) {
+  Chance& chance = worker.chance();
+  std::string key = worker.Key(kPrefixes.at(chance.Below(kPrefixes.size())));
   key += std::to_string(chance.Below(kGroups));
   return key + std::to_string(chance.Below(kKeysPerGroup));
 }
@@ -41,7 +42,7 @@ awaitable<void> ReadAmongOthers(Worker& worker, std::string key) {
   Operation operation = worker.Begin("read", key);
   const ReadOptions options = worker.ChooseRead(operation, kStrongLocal);
   if (worker.chance().Of(0.5)) {
-    std::vector<std::string> keys(2, AnyKey(worker.chance()));
+    std::vector<std::string> keys(2, AnyKey(worker));
     keys.at(worker.chance().Below(keys.size())) = key;
     const auto reply = co_await worker.client().AsyncMultiGet(keys, options, use_awaitable);
     co_return RecordItem(worker, std::move(operation), reply);
@@ -105,13 +106,15 @@ class Global : public Workload {
     co_return error;
   }
 
-  void Start(Run& run) override { Spawn(run, ChangeSettings(run)); }
+  void Start(Run& run) override {
+    if (!run.settings.shares_cluster()) Spawn(run, ChangeSettings(run));
+  }
 
   awaitable<void> Next(Worker& worker) override {
     Chance& chance = worker.chance();
     const double choice = chance.Uniform();
     // A stale read is most likely right after a write.
-    std::string key = written_.empty() || chance.Of(0.6) ? AnyKey(chance) : written_;
+    std::string key = written_.empty() || chance.Of(0.6) ? AnyKey(worker) : written_;
     if (choice < 0.55) {
       co_await worker.Read(key, Form::kText, kStrongLocal);
     } else if (choice < 0.75) {
@@ -119,7 +122,7 @@ class Global : public Workload {
     } else if (choice < 0.9) {
       co_await worker.Read(key, Form::kText);
     } else {
-      key = AnyKey(chance);
+      key = AnyKey(worker);
       co_await Change(worker, key);
       written_ = key;
       co_await worker.Read(key, Form::kText, kStrongLocal);
@@ -153,6 +156,7 @@ class Global : public Workload {
 // A new cluster rejects the change until it knows its members' releases.
 awaitable<std::string> AddGlobalPrefix(Worker& worker, std::string prefix) {
   constexpr int kAttempts = 50;
+  if (worker.run().settings.shares_cluster()) co_return std::string();
   GlobalChange change;
   change.add = std::move(prefix);
   for (int attempt = 1;; ++attempt) {
@@ -165,7 +169,7 @@ awaitable<std::string> AddGlobalPrefix(Worker& worker, std::string prefix) {
   }
 }
 
-std::unique_ptr<Workload> MakeGlobal() {
+std::unique_ptr<Workload> MakeGlobal(const std::string& /*prefix*/) {
   return std::make_unique<global::Global>();
 }
 

@@ -7,8 +7,8 @@
 namespace quorate::workload {
 namespace {
 
-std::string GuardedKey(const Hold& hold) {
-  return "guarded/" + hold.key;
+std::string GuardedKey(const Worker& worker, const Hold& hold) {
+  return worker.Key("guarded/" + hold.key);
 }
 
 // The token and the index of the write before this one.
@@ -20,8 +20,8 @@ awaitable<void> PutInSession(Worker& worker, Hold hold, Operation operation) {
   WriteOptions options;
   if (worker.run().settings.bug != Bug::kUnguardedWrites) options.session = hold.session;
   options.return_previous = worker.chance().Of(0.7);
-  const auto reply = co_await worker.client().AsyncPut(GuardedKey(hold), std::to_string(hold.token),
-                                                       options, use_awaitable);
+  const auto reply = co_await worker.client().AsyncPut(
+      GuardedKey(worker, hold), std::to_string(hold.token), options, use_awaitable);
   if (!reply) co_return worker.Fail(std::move(operation), reply.error());
   if (const std::optional<std::string>& previous = reply->previous) {
     operation["result"] = PreviousWrite(*previous, reply->previous_revision);
@@ -31,7 +31,8 @@ awaitable<void> PutInSession(Worker& worker, Hold hold, Operation operation) {
 
 awaitable<void> PutIfHeld(Worker& worker, Hold hold, Operation operation) {
   Transaction transaction;
-  transaction.When(hold.held).Then(Change::Put(GuardedKey(hold), std::to_string(hold.token)));
+  transaction.When(hold.held).Then(
+      Change::Put(GuardedKey(worker, hold), std::to_string(hold.token)));
   const auto reply = co_await worker.client().AsyncExecute(transaction, use_awaitable);
   if (!reply) co_return worker.Fail(std::move(operation), reply.error());
   if (!reply->succeeded) {

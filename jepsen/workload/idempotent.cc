@@ -8,6 +8,8 @@ namespace {
 
 class IdempotentCounter : public Workload {
  public:
+  explicit IdempotentCounter(const std::string& prefix) : keys_(prefix + "i", 10, 200) {}
+
   awaitable<void> Next(Worker& worker) override {
     if (worker.chance().Of(0.5)) {
       co_await worker.Read(keys_.ForRead(worker.chance()), Form::kNumber);
@@ -42,7 +44,7 @@ class IdempotentCounter : public Workload {
     worker.Succeed(std::move(operation), *best);
   }
 
-  Keys keys_{"i", 10, 200};
+  Keys keys_;
   // A cluster may remember the keys of an earlier test.
   const std::string run_ =
       std::to_string(std::chrono::system_clock::now().time_since_epoch().count()) + "/";
@@ -51,8 +53,8 @@ class IdempotentCounter : public Workload {
 
 }  // namespace
 
-std::unique_ptr<Workload> MakeIdempotentCounter() {
-  return std::make_unique<IdempotentCounter>();
+std::unique_ptr<Workload> MakeIdempotentCounter(const std::string& prefix) {
+  return std::make_unique<IdempotentCounter>(prefix);
 }
 
 }  // namespace quorate::workload

@@ -16,8 +16,8 @@ using namespace std::chrono_literals;
 
 constexpr std::uint64_t kLocks = 3;
 
-std::string LockKey(std::uint64_t number) {
-  return "lock/L" + std::to_string(number);
+std::string LockKey(const Worker& worker, std::uint64_t number) {
+  return worker.Key("lock/L" + std::to_string(number));
 }
 
 // Texts compare as their numbers do.
@@ -58,7 +58,7 @@ awaitable<std::uint64_t> AcquireIfFree(Worker& worker, std::string lock) {
 awaitable<void> Use(Worker& worker, std::string lock, std::uint64_t token, bool fenced) {
   Operation operation = worker.Begin("use", lock);
   operation["value"] = token;
-  const std::string resource = "resource/" + lock;
+  const std::string resource = worker.Key("resource/" + lock);
   Transaction transaction;
   if (fenced) {
     transaction.When(Compare::Value(resource, Relation::kGreater, Padded(token)))
@@ -107,7 +107,7 @@ class LockWorkload : public Workload {
   explicit LockWorkload(bool fenced) : fenced_(fenced) {}
 
   awaitable<void> Next(Worker& worker) override {
-    const std::string lock = LockKey(worker.chance().Below(kLocks));
+    const std::string lock = LockKey(worker, worker.chance().Below(kLocks));
     co_await worker.Read(lock, Form::kText, kStrong);
     const double choice = worker.chance().Uniform();
     if (choice < 0.05) {
@@ -121,7 +121,7 @@ class LockWorkload : public Workload {
 
   awaitable<void> Conclude(Worker& worker) override {
     for (std::uint64_t number = 0; number < kLocks; ++number) {
-      co_await worker.Read(LockKey(number), Form::kText, kStrong);
+      co_await worker.Read(LockKey(worker, number), Form::kText, kStrong);
     }
   }
 
@@ -158,10 +158,10 @@ class LockWorkload : public Workload {
 
 }  // namespace
 
-std::unique_ptr<Workload> MakeLock() {
+std::unique_ptr<Workload> MakeLock(const std::string& /*prefix*/) {
   return std::make_unique<LockWorkload>(true);
 }
-std::unique_ptr<Workload> MakeUnfencedLock() {
+std::unique_ptr<Workload> MakeUnfencedLock(const std::string& /*prefix*/) {
   return std::make_unique<LockWorkload>(false);
 }
 

@@ -27,6 +27,8 @@ struct Arguments {
   std::string history;
   std::string control;
   std::string header = "{}";
+  std::uint64_t nodes = 0;
+  std::string node_ids = "[]";
   std::int64_t origin_us = -1;
   std::string time = "10s";
   std::string timeout = "1s";
@@ -94,7 +96,9 @@ void AddOptions(Syntax app, Arguments& arguments) {
              "Give a share of the clients this address map (FROM=TO,...). Repeat it for each region");
   app.Option("--history", arguments.history, "Append the history to this file");
   app.Option("--read", arguments.read, "Pick uniformly among these read levels").ShowDefault();
-  app.Option("--nodes", settings.nodes, "Pin some reads to nodes 1 to N (0 disables pinning)");
+  app.Option("--nodes", arguments.nodes, "Pin some reads to nodes 1 to N (0 disables pinning)");
+  app.Option("--node-ids", arguments.node_ids, "Pin some reads to the nodes in this JSON array");
+  app.Option("--prefix", settings.prefix, "Use only keys with this prefix, and change no setting");
   app.Option("--clients", settings.clients, "Run this many sequential clients")
       .Between(1, 1000)
       .ShowDefault();
@@ -161,6 +165,8 @@ int Work(Arguments& arguments) {
   if (arguments.check) return 0;
   settings.bug = *bug;
   settings.levels = *levels;
+  Operation::parse(arguments.node_ids).get_to(settings.nodes);
+  for (std::uint64_t id = 1; id <= arguments.nodes; ++id) settings.nodes.push_back(id);
   const char* const secret = std::getenv("QUORATE_SECRET");
   if (secret != nullptr && !settings.sign_in.user.empty()) settings.sign_in.secret = secret;
   for (const std::string_view one : SplitList(arguments.endpoints)) {

@@ -46,20 +46,20 @@ class Register : public Workload {
 
 }  // namespace
 
-std::unique_ptr<Workload> MakeRegister() {
-  return std::make_unique<Register>(Keys{"r", 10, 500},
+std::unique_ptr<Workload> MakeRegister(const std::string& prefix) {
+  return std::make_unique<Register>(Keys{prefix + "r", 10, 500},
                                     Shares{.reads = 0.6, .writes = 0.97, .compares = 0.97});
 }
 
 // By value and by revision.
-std::unique_ptr<Workload> MakeCas() {
-  return std::make_unique<Register>(Keys{"c", 10, 300},
+std::unique_ptr<Workload> MakeCas(const std::string& prefix) {
+  return std::make_unique<Register>(Keys{prefix + "c", 10, 300},
                                     Shares{.reads = 0.4, .writes = 0.55, .compares = 1});
 }
 
 // Few keys, each for as long as the test lasts.
-std::unique_ptr<Workload> MakeMixed() {
-  return std::make_unique<Register>(Keys{"m", 5, 1'000'000'000},
+std::unique_ptr<Workload> MakeMixed(const std::string& prefix) {
+  return std::make_unique<Register>(Keys{prefix + "m", 5, 1'000'000'000},
                                     Shares{.reads = 0.7, .writes = 0.83, .compares = 0.92,
                                            .updates = 0.97});
 }

@@ -18,6 +18,8 @@ using namespace std::chrono_literals;
 constexpr auto kFlushEvery = 100ms;  // at most so much is lost with this process
 constexpr int kFlushesPerReport = 10;
 constexpr microseconds kMakesUpFor = 100ms;
+// For the final reads in a shared cluster, whose faults may outlast the test. Watchers need 12 s.
+constexpr auto kFinalReadsLimit = 15s;
 
 void Say(const Operation& line) {
   std::puts(line.dump().c_str());
@@ -31,7 +33,7 @@ class Crew {
         recorder_(recorder),
         header_(std::move(header)),
         run_{io_, settings, recorder},
-        workload_(kind.make()),
+        workload_(kind.make(settings.prefix)),
         signals_(io_, SIGTERM, SIGINT),
         end_(io_),
         flush_(io_) {
@@ -107,9 +109,17 @@ class Crew {
   void Ended(std::exception_ptr error) {
     if (error) std::rethrow_exception(error);  // out of io_.run()
     if (--living_ > 0) return;
+    if (settings_.shares_cluster()) LimitFinalReads();
     boost::asio::co_spawn(io_, workload_->Conclude(*workers_.front()), [this](auto failed) {
       if (failed) std::rethrow_exception(failed);
       io_.stop();
+    });
+  }
+
+  void LimitFinalReads() {
+    end_.expires_after(kFinalReadsLimit);
+    end_.async_wait([this](boost::system::error_code error) {
+      if (!error) io_.stop();
     });
   }
 

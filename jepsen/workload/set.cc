@@ -46,6 +46,8 @@ awaitable<void> ReadSet(Worker& worker, std::string set, bool strong) {
 
 class Set : public Workload {
  public:
+  explicit Set(const std::string& prefix) : keys_(prefix + "s", 6, 50) {}
+
   awaitable<void> Next(Worker& worker) override {
     if (worker.chance().Of(0.4)) {
       co_await ReadSet(worker, keys_.ForRead(worker.chance()), false);
@@ -59,13 +61,13 @@ class Set : public Workload {
   }
 
  private:
-  Keys keys_{"s", 6, 50};
+  Keys keys_;
 };
 
 }  // namespace
 
-std::unique_ptr<Workload> MakeSet() {
-  return std::make_unique<Set>();
+std::unique_ptr<Workload> MakeSet(const std::string& prefix) {
+  return std::make_unique<Set>(prefix);
 }
 
 }  // namespace quorate::workload

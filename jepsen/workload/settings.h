@@ -21,7 +21,7 @@ struct ReadLevel {
 
 struct Settings {
   std::vector<std::string> endpoints;
-  std::uint64_t nodes = 0;  // reads are pinned to nodes 1 to this; 0: to none
+  std::vector<std::uint64_t> nodes;  // some reads are pinned to one of these
   int clients = 20;         // each has one operation at a time
   double rate = 1000;       // operations a second that all begin together
   std::chrono::milliseconds time{10'000};
@@ -33,6 +33,10 @@ struct Settings {
   SignIn sign_in{};
   Bug bug = Bug::kNone;
   std::vector<Routes> regions{};  // clients take these address maps in turn
+  std::string prefix{};           // of all keys
+
+  // Whether the cluster has other users, so that its settings must not change.
+  bool shares_cluster() const { return !prefix.empty(); }
 };
 
 }  // namespace quorate::workload

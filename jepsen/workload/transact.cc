@@ -12,7 +12,7 @@
 namespace quorate::workload {
 namespace {
 
-constexpr std::string_view kHistoryPrefix = "txn/";  // also in harness/plan.py
+constexpr const char* kHistoryPrefix = "txn/";  // also in harness/plan.py
 constexpr std::uint64_t kKeysPerGroup = 8;
 constexpr int kFinalScanAttempts = 20;
 
@@ -31,8 +31,7 @@ struct PlannedTransaction {
   std::string id;
   std::vector<PlannedStep> steps;
   bool aborts = false;
-
-  std::string receipt() const { return std::string(kHistoryPrefix) + "receipts/" + id; }
+  std::string receipt;  // its key
 };
 
 // The last run of a transaction's function whose reads all succeeded.
@@ -103,7 +102,7 @@ void RunTransaction(Txn& txn, const PlannedTransaction& plan, CompletedRun& comp
     if (steps.back().is_null()) return;
     writes |= step.writes();
   }
-  if (writes) txn.Put(plan.receipt(), attempt);
+  if (writes) txn.Put(plan.receipt, attempt);
   if (plan.aborts) txn.Abort();
   completed.steps = std::move(steps);
   completed.snapshot = txn.snapshot().index;
@@ -134,15 +133,17 @@ awaitable<bool> ScanRange(Worker& worker, Range range, bool strong) {
 
 class Transact : public Workload {
  public:
+  explicit Transact(const std::string& prefix) : groups_(prefix + kHistoryPrefix + 'g', 4, 200) {}
+
   // Enabling history cannot be undone for older releases, so it is left to the cluster's owner.
   awaitable<std::string> Prepare(Worker& worker) override {
     ReadOptions options;
     options.timeout = std::chrono::seconds(20);
     const auto page = co_await worker.client().AsyncReadHistory(options, use_awaitable);
     if (!page) co_return page.error().detail;
-    if (page->status.enabled && kHistoryPrefix.starts_with(page->status.prefix)) co_return "";
-    co_return "this workload needs history: run `quorate history on --prefix " +
-        std::string(kHistoryPrefix) + '`';
+    const std::string needed = worker.Key(kHistoryPrefix);
+    if (page->status.enabled && needed.starts_with(page->status.prefix)) co_return "";
+    co_return "this workload needs history: run `quorate history on --prefix " + needed + '`';
   }
 
   awaitable<void> Next(Worker& worker) override {
@@ -171,9 +172,11 @@ class Transact : public Workload {
     return ScanRange(worker, Range::Prefix(group + '/'), strong);
   }
 
-  PlannedTransaction Plan(Chance& chance, std::uint64_t number) {
+  PlannedTransaction Plan(Worker& worker, std::uint64_t number) {
+    Chance& chance = worker.chance();
     PlannedTransaction plan;
     plan.id = std::to_string(number);
+    plan.receipt = worker.Key(kHistoryPrefix) + "receipts/" + plan.id;
     plan.aborts = chance.Of(0.05);
     const std::string group = groups_.ForWrite(chance);
     for (std::uint64_t left = 2 + chance.Below(3); left > 0; --left) {
@@ -184,7 +187,7 @@ class Transact : public Workload {
 
   awaitable<void> TransactOnce(Worker& worker) {
     Operation operation = worker.Begin("transaction", "");
-    const PlannedTransaction plan = Plan(worker.chance(), operation.at("op").get<std::uint64_t>());
+    const PlannedTransaction plan = Plan(worker, operation.at("op").get<std::uint64_t>());
     Operation unrecorded;  // each attempt is a command of its own, so no number identifies it
     const WriteOptions chosen = co_await worker.ChooseWrite(unrecorded);
     TransactOptions options;
@@ -200,24 +203,24 @@ class Transact : public Workload {
       operation["level"] = "strong";
       co_return worker.SucceedAt(std::move(operation), reply->revision);
     }
-    operation["key"] = plan.receipt();
+    operation["key"] = plan.receipt;
     operation["snapshot"] = completed.snapshot;
     if (!reply) {
-      unacknowledged_.push_back(plan.receipt());
+      unacknowledged_.push_back(plan.receipt);
       co_return worker.Fail(std::move(operation), reply.error());
     }
     operation["revision"] = reply->revision;
     worker.Succeed(std::move(operation));
   }
 
-  Keys groups_{std::string(kHistoryPrefix) + 'g', 4, 200};
+  Keys groups_;
   std::vector<std::string> unacknowledged_;  // the keys of their receipts
 };
 
 }  // namespace
 
-std::unique_ptr<Workload> MakeTransact() {
-  return std::make_unique<Transact>();
+std::unique_ptr<Workload> MakeTransact(const std::string& prefix) {
+  return std::make_unique<Transact>(prefix);
 }
 
 }  // namespace quorate::workload

@@ -15,8 +15,8 @@ using std::chrono::milliseconds;
 constexpr std::size_t kWatches = 5;
 constexpr std::uint64_t kMaxPauseMs = 4'000;
 
-Range WatchedRange() {
-  return Range::Prefix("w/");
+Range WatchedRange(const Run& run) {
+  return Range::Prefix(run.settings.prefix + "w/");
 }
 
 awaitable<void> Write(Worker& worker, std::string key) {
@@ -50,12 +50,12 @@ awaitable<Token> FetchNextPage(Worker& worker, Token from) {
   WatchOptions options;
   options.from = from;
   options.quiet = settings.timeout / 4;  // the call times out after four quiet periods
-  if (settings.nodes > 0 && worker.chance().Of(0.5)) {
-    options.node = 1 + worker.chance().Below(settings.nodes);
+  if (!settings.nodes.empty() && worker.chance().Of(0.5)) {
+    options.node = settings.nodes[worker.chance().Below(settings.nodes.size())];
     operation["node"] = options.node;
   }
   const auto page =
-      co_await worker.client().AsyncNextChanges(WatchedRange(), options, use_awaitable);
+      co_await worker.client().AsyncNextChanges(WatchedRange(worker.run()), options, use_awaitable);
   if (!page) {
     const bool compacted = page.error().code == ErrorCode::kCompacted;
     worker.Fail(std::move(operation), page.error());
@@ -77,7 +77,11 @@ awaitable<Token> FetchNextPage(Worker& worker, Token from) {
 
 class Watch : public Workload {
  public:
-  void Start(Run& run) override { followers_ = std::make_unique<Followers>(run, WatchedRange()); }
+  explicit Watch(const std::string& prefix) : keys_(prefix + "w/", 20, 50) {}
+
+  void Start(Run& run) override {
+    followers_ = std::make_unique<Followers>(run, WatchedRange(run));
+  }
 
   awaitable<void> Next(Worker& worker) override {
     const double choice = worker.chance().Uniform();
@@ -94,7 +98,7 @@ class Watch : public Workload {
 
   // Brings every watch up to the end of the log.
   awaitable<void> Conclude(Worker& worker) override {
-    const Token end = co_await ScanAndStartWatch(worker, WatchedRange());
+    const Token end = co_await ScanAndStartWatch(worker, WatchedRange(worker.run()));
     for (Token watch : idle_watches_) {
       for (int pages = 0; pages < 100 && watch && watch.index < end.index; ++pages) {
         watch = co_await FetchNextPage(worker, watch);
@@ -115,20 +119,20 @@ class Watch : public Workload {
     if (watch) {
       watch = co_await FetchNextPage(worker, watch);
     } else {
-      watch = co_await ScanAndStartWatch(worker, WatchedRange());
+      watch = co_await ScanAndStartWatch(worker, WatchedRange(worker.run()));
     }
     idle_watches_.push_back(watch);
   }
 
-  Keys keys_{"w/", 20, 50};
+  Keys keys_;
   std::vector<Token> idle_watches_{kWatches};  // positions of the watches not in use
   std::unique_ptr<Followers> followers_;
 };
 
 }  // namespace
 
-std::unique_ptr<Workload> MakeWatch() {
-  return std::make_unique<Watch>();
+std::unique_ptr<Workload> MakeWatch(const std::string& prefix) {
+  return std::make_unique<Watch>(prefix);
 }
 
 }  // namespace quorate::workload

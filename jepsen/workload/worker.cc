@@ -172,8 +172,8 @@ ReadOptions Worker::ChooseRead(Operation& operation, std::optional<Level> strong
     if (choice > 0.9) options.level.on_unmet = OnUnmet::kServeAnyway;
     operation["on_unmet"] = Name(options.level.on_unmet);
   }
-  if (settings.nodes > 0 && chance_.Of(chosen.name == "strong" ? 0.5 : 0.75)) {
-    options.node = 1 + chance_.Below(settings.nodes);
+  if (!settings.nodes.empty() && chance_.Of(chosen.name == "strong" ? 0.5 : 0.75)) {
+    options.node = settings.nodes[chance_.Below(settings.nodes.size())];
     operation["node"] = options.node;
   }
   return options;

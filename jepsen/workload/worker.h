@@ -47,6 +47,8 @@ class Worker {
   Run& run() { return run_; }
   Chance& chance() { return chance_; }
   Client& client() { return *client_; }
+  // The key with this name under the prefix of the run.
+  std::string Key(const std::string& name) const { return run_.settings.prefix + name; }
 
   // Reports the end of each call that the library makes for this worker. An empty function stops.
   void ObserveCalls(std::function<void(const CallEvent&)> each) { on_call_ = std::move(each); }

@@ -42,7 +42,7 @@ struct Kind {
   std::string_view name;
   std::string_view model;  // as jepsen/FORMAT.md has it
   std::string_view help;
-  std::unique_ptr<Workload> (*make)();
+  std::unique_ptr<Workload> (*make)(const std::string& prefix);  // of all its keys
 };
 
 std::span<const Kind> Kinds();
@@ -52,24 +52,24 @@ const Kind* KindNamed(std::string_view name);
 // Strong reads of these keys by one worker.
 awaitable<void> ReadAll(Worker& worker, std::vector<std::string> keys, Form form);
 
-// Returns why it failed, or an empty string.
+// Returns why it failed, or an empty string. A shared cluster is left unchanged.
 awaitable<std::string> AddGlobalPrefix(Worker& worker, std::string prefix);
 
 // One for each file.
-std::unique_ptr<Workload> MakeGlobal();
-std::unique_ptr<Workload> MakeRegister();
-std::unique_ptr<Workload> MakeCas();
-std::unique_ptr<Workload> MakeMixed();
-std::unique_ptr<Workload> MakeAppend();
-std::unique_ptr<Workload> MakeCounter();
-std::unique_ptr<Workload> MakeIdempotentCounter();
-std::unique_ptr<Workload> MakeSet();
-std::unique_ptr<Workload> MakeBank();
-std::unique_ptr<Workload> MakeLock();
-std::unique_ptr<Workload> MakeUnfencedLock();
-std::unique_ptr<Workload> MakeElection();
-std::unique_ptr<Workload> MakeExpiry();
-std::unique_ptr<Workload> MakeWatch();
-std::unique_ptr<Workload> MakeTransact();
+std::unique_ptr<Workload> MakeGlobal(const std::string& prefix);
+std::unique_ptr<Workload> MakeRegister(const std::string& prefix);
+std::unique_ptr<Workload> MakeCas(const std::string& prefix);
+std::unique_ptr<Workload> MakeMixed(const std::string& prefix);
+std::unique_ptr<Workload> MakeAppend(const std::string& prefix);
+std::unique_ptr<Workload> MakeCounter(const std::string& prefix);
+std::unique_ptr<Workload> MakeIdempotentCounter(const std::string& prefix);
+std::unique_ptr<Workload> MakeSet(const std::string& prefix);
+std::unique_ptr<Workload> MakeBank(const std::string& prefix);
+std::unique_ptr<Workload> MakeLock(const std::string& prefix);
+std::unique_ptr<Workload> MakeUnfencedLock(const std::string& prefix);
+std::unique_ptr<Workload> MakeElection(const std::string& prefix);
+std::unique_ptr<Workload> MakeExpiry(const std::string& prefix);
+std::unique_ptr<Workload> MakeWatch(const std::string& prefix);
+std::unique_ptr<Workload> MakeTransact(const std::string& prefix);
 
 }  // namespace quorate::workload

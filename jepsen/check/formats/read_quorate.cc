@@ -264,6 +264,8 @@ class Line {
         history_.total = total;
         return true;
       }
+      case Tag("external"):
+        return json_.Bool(history_.external);
       case Tag("timeout_us"):
         return ReadTime(json_, history_.timeout);
       case Tag("recovery_us"):

@@ -172,6 +172,7 @@ struct History {
   std::string file;
   Format format = Format::kQuorate;
   Model model = Model::kUnknown;
+  bool external = false;              // the faults are unknown, so only safety can be judged
   std::uint32_t nodes = 0;            // 0: not known
   std::optional<std::int64_t> total;  // of a bank
   Time recovery = 5'000'000;          // within which strong reads must be served after a fault

@@ -5,6 +5,7 @@
 namespace quorate::check {
 
 Calm::Calm(const History& history, Time settle) {
+  if (history.external) disturbed_.emplace_back(0, kNever);
   for (const Fault& fault : history.faults) {
     if (fault.nodes.empty()) continue;  // no node is any the worse for it
     const Time until = fault.until > kNever - settle ? kNever : fault.until + settle;

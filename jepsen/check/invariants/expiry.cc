@@ -33,7 +33,9 @@ class Expiry {
     for (const Level level : {Level::kStrong, Level::kBounded, Level::kSession, Level::kEventual}) {
       for (const Position at : index_.reads(level)) CheckRead(at);
     }
-    findings_.Row(kExpiry).detail = "keys expire neither early nor long after their TTL";
+    findings_.Row(kExpiry).detail = history_.external
+                                        ? "keys do not expire early"
+                                        : "keys expire neither early nor long after their TTL";
   }
 
  private:
@@ -58,8 +60,8 @@ class Expiry {
           },
           kExpiredEarly);
     }
-    // A weaker level may show an old state.
-    if (read.level != Level::kStrong) return;
+    // A weaker level may show an old state, and unknown faults may stop the cluster clock.
+    if (read.level != Level::kStrong || history_.external) return;
     const Time late = read.invoked - (write.returned + ttl);
     if (late <= AllowedDelay(write.returned, read.invoked, ttl)) return;
     findings_.Violated(

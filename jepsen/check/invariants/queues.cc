@@ -52,12 +52,11 @@ class Queues {
     }
     if (!has_queues) return;
     findings_.Row(kFairness).detail = "waiters are served in the order of their arrival";
+    for (const auto& [key, queue] : queues) CheckFairness(queue);
+    if (history_.external) return;
     findings_.Row(kHandover).detail =
         "without faults, a waiter follows a release within " + Duration(kHandoverLimit);
-    for (const auto& [key, queue] : queues) {
-      CheckFairness(queue);
-      CheckHandovers(queue);
-    }
+    for (const auto& [key, queue] : queues) CheckHandovers(queue);
   }
 
  private:

@@ -61,14 +61,14 @@ void CheckWhiteBox(const History& history, const WhiteBoxOptions& options, Repor
       CheckFencing(index, findings);
       CheckQueues(index, options, findings);
       CheckObservers(index, findings);
-      CheckLiveness(index, options, findings);
+      if (!history.external) CheckLiveness(index, options, findings);
       break;
     case Model::kExpiry:
       CheckExpiry(index, findings);
       break;
     case Model::kWatch:
       CheckWatch(index, findings);
-      CheckLiveness(index, options, findings);
+      if (!history.external) CheckLiveness(index, options, findings);
       break;
     default:
       break;
@@ -78,7 +78,7 @@ void CheckWhiteBox(const History& history, const WhiteBoxOptions& options, Repor
   CheckExactlyOnce(index, findings);
   CheckCertificates(index, findings);
   CheckRefusals(index, options, findings);
-  CheckAvailability(index, options, findings, report);
+  if (!history.external) CheckAvailability(index, options, findings, report);
 }
 
 }  // namespace quorate::check
