@@ -89,6 +89,7 @@ Report Check(History& history, const CheckOptions& options) {
   Report report;
   report.file = history.file;
   report.model = history.model;
+  report.external = history.external;
   report.operations = history.operations.size();
   const bool searchable = IsSearchable(history);
   const bool indexed = !searchable || HasIndices(history);

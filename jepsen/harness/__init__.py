@@ -12,7 +12,7 @@
     simulation/      --simulate and search; fault_list.py: the schedule of a shrunk test
     verification.py  `quorate verify` at the end of a test
     database.py      other databases: nodes by a script, and a program that speaks JSON lines; database_driver.py: their clients
-    remote.py        a cluster that runs already
+    remote.py        a running cluster; remote_prefix.py: where its test keeps its keys
     recording.py     what the harness itself adds to the history: faults, links, samples of the nodes
     outcome.py       after a test: checkers, report, EDN, repro.sh, exit code
     edn.py           history.edn

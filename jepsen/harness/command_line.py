@@ -176,8 +176,9 @@ def parser_of_all():
 
     one = add("test", help="run one test", description=TEST)
     one.add_argument("-w", "--workload", help="run this workload (see list). Required except with --database or --simulate, which default to register")
-    one.add_argument("--endpoints", default="", metavar="HOST:PORT,...", help="test this running cluster without faults. It must be "
-                     "empty, and all its keys are deleted at the end")
+    one.add_argument("--endpoints", default="", metavar="HOST:PORT,...", help="check the safety of this running cluster while you cause faults. "
+                     "The test uses only keys under a random prefix, and deletes them at the end")
+    one.add_argument("--prefix", metavar="TEXT", help="put the random prefix of --endpoints under this one (default: the shortest that the user may use)")
     one.add_argument("--database", metavar="NAME|DIR", help="test another database: redis, etcd, or your own (jepsen/databases/README.md)")
     one.add_argument("-n", "--nemesis", help="inject these comma-separated nemeses or groups (see list). The default is none, the faults that "
                      "expose the --control bug, or a mix for all-features")
@@ -348,6 +349,7 @@ def test_plan(options):
         plan.timeout = plan.limit = neighbours.UNTIMED_TIMEOUT
     if other and not options.clients:
         plan.clients = database.CLIENTS
+    plan.prefix = options.prefix
     if plan.endpoints:
         plan.nodes = len(plan.endpoints.split(","))
     return plan, named

@@ -16,12 +16,12 @@ PATIENCE = 60  # seconds, for what should take moments
 class Driver:
     """`tell(dict)` gets its reports, from a thread of its own. The clients take the address maps in `regions` in turn."""
 
-    def __init__(self, plan, endpoints, history, origin_us, header, tell=lambda report: None, environment=None, regions=()):
-        pinned = 0 if plan.spares else plan.nodes  # no request is pinned to a node that will be replaced
+    def __init__(self, plan, endpoints, history, origin_us, header, tell=lambda report: None, environment=None, regions=(), options=()):
+        pinned = 0 if plan.spares or plan.endpoints else plan.nodes  # nodes may be replaced, or have other IDs
         command = [BIN / "quorate-workload", "--workload", plan.workload, "--endpoints", endpoints, "--nodes", pinned,
                    "--read", plan.read, "--time", quantity.show(plan.seconds), "--rate", plan.rate, "--clients", plan.clients,
                    "--timeout", quantity.show(plan.timeout), "--seed", plan.seed, "--history", history, "--origin-us", origin_us,
-                   "--header", json.dumps(header), *(["--control", plan.control] if plan.client_control else []),
+                   "--header", json.dumps(header), *options, *(["--control", plan.control] if plan.client_control else []),
                    *(word for routes in regions for word in ("--region", routes))]
         self.process = spawn([*DIE_WITH_PARENT, *map(str, command)], stdin=subprocess.DEVNULL,
                              stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True, env={**os.environ, **(environment or {})})

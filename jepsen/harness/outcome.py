@@ -10,7 +10,7 @@ from pathlib import Path
 from harness import BUG, HarnessError, INVALID, Setting, UNKNOWN, USAGE, VALID
 from installation import LAUNCHER
 from processes import BIN, DIE_WITH_PARENT, spawn
-from report import terminal
+from report import observed, terminal
 from report.history import read_results
 from report.render import render
 
@@ -44,6 +44,8 @@ def judge(directory, rows=(), notes=(), say=print, limit=None, more=None):
                 say(f"note: {note}")
             verdict = amend(results, rows, notes, more)
             drawn = render(history, results, directory / "report.html")
+            if drawn.header.get("external"):
+                results.write_text(json.dumps(read_results(results)[0] | {"observed": observed.of(drawn)}) + "\n", encoding="utf-8")
             say(terminal.summary(read_results(results)[0], drawn))
         except BaseException:
             converting.kill()

@@ -51,6 +51,7 @@ class Plan:
     control: str = ""                            # a known bug to run with
     database: Database | None = None             # another one than Quorate
     endpoints: str = ""                          # of a running cluster to test, instead of one of our own
+    prefix: str | None = None                    # under which its random prefix lies; None: chosen from the user's grants
     old: str | None = None                       # the folder with the programs of an older release, for `upgrade` and everyday
     events: list = field(default_factory=list)   # instead of those that the seed would choose
     left_out: dict = field(default_factory=dict)  # nemesis: why this machine cannot do it
@@ -84,7 +85,7 @@ class Plan:
                  *nemeses, "--nodes", self.nodes, "--read", self.read,
                  "--time", quantity.show(self.seconds), "--rate", f"{self.rate:g}", "--clients", self.clients, "--timeout",
                  quantity.show(self.timeout), "--seed", self.seed, "--network", self.network]
-        more = {"--database": self.database and self.database.name, "--endpoints": self.endpoints,
+        more = {"--database": self.database and self.database.name, "--endpoints": self.endpoints, "--prefix": self.prefix,
                 "--hold": self.hold and quantity.show(self.hold), "--control": self.control, "--old": self.old,
                 "--profile": self.profile and self.profile.text, "--faults": self.faults}
         if self.endpoints:
@@ -313,13 +314,15 @@ def check(plan, named):
     check_levels(plan)
     if not (plan.simulate and plan.network == "virtual"):
         check_network(plan.network)
-    check_room(plan.nodes + plan.spares)
+    check_room(0 if plan.endpoints else plan.nodes + plan.spares)
     if plan.control:
         check_control_fits(plan)
     if plan.spares:
         check_spares(plan)
-    if plan.faults and plan.endpoints:
-        raise HarnessError("--faults cannot be injected into the running cluster of --endpoints", USAGE)
+    if (plan.faults or plan.nemeses) and plan.endpoints:
+        raise HarnessError("-n and --faults cannot be injected into the running cluster of --endpoints: cause faults yourself during the test", USAGE)
+    if plan.prefix is not None and not plan.endpoints:
+        raise HarnessError("--prefix needs --endpoints", USAGE)
     if plan.faults:
         fault_list.check(fault_list.parse(plan.faults, plan.seed), plan.seconds)
     elif plan.hold and plan.seconds < (least := nemesis.long_enough(plan.hold)):
@@ -352,8 +355,7 @@ def unsuitable(plan, names):
 def leave_out(plan, cluster, named):
     """Nemeses that this machine or network cannot do: those from groups are skipped; it is an error if one was `named`, or if no
     other is left. Then plan.left_out names them."""
-    if plan.endpoints:  # no error: whoever tests a running cluster may break it by hand
-        plan.nemeses, plan.left_out = [], dict.fromkeys(plan.nemeses, "faults cannot be injected into an external cluster")
+    if plan.endpoints:
         return
     reasons = nemesis.unavailable(cluster, plan.nemeses) | (plan.database.unsupported_nemeses(plan.nemeses, plan.network) if plan.database else {})
     reasons |= unsuitable(plan, plan.nemeses)

@@ -1,32 +1,39 @@
-"""Tests an existing cluster, which may be on other machines. Runs the clients and samples the nodes, but injects no faults."""
+"""Tests a running cluster that may have other users. Samples its nodes and deletes the test's keys, but injects no faults."""
 
 import json
+import os
+import shlex
 import subprocess
+import sys
 import tempfile
 import threading
+import time
 from pathlib import Path
 from typing import Any, Iterator
 
-from harness import HarnessError
-from processes import BIN
+from harness import HarnessError, remote_prefix
+from harness.plan import HISTORY_PREFIXES, Plan
+from processes import BIN, undisturbed
 
-TIMEOUT = 20  # seconds
-EXIT_NOT_FOUND = 3  # an exit code of quorate
+Json = dict[str, Any]
+TIMEOUT = 20     # seconds for each step before and after the test, which outlasts several elections
+RETRY_PAUSE = 1  # seconds between attempts to delete the keys
 
 
 class RemoteCluster:
-    """Stands in for a Cluster, without nodes or links to control. The cluster must be empty, because the clients write to
-    arbitrary keys and all keys are deleted at the end."""
+    """Stands in for a Cluster, without nodes or links to control. Clients inherit this process's connection settings."""
 
     network = None
-    environment: dict[str, str] = {}  # clients inherit the connection settings from this process
-    operator = environment
 
-    def __init__(self, endpoints: str) -> None:
-        self._endpoints = endpoints
+    def __init__(self, plan: Plan) -> None:
+        self._plan = plan
+        self._addresses: dict[int, str] = {}  # at which members have answered. They replace endpoints that fail
+        self.environment = _password_variables()
         self._directory = tempfile.TemporaryDirectory(prefix="quorate-remote-")
         self.directory = Path(self._directory.name)
         self.nodes: dict[int, Any] = {}
+        self.members: list[int] = []
+        self.prefix = ""  # of all the test's keys. Empty until it is chosen
 
     def __iter__(self) -> Iterator[Any]:
         return iter(self.nodes.values())
@@ -35,42 +42,90 @@ class RemoteCluster:
         return self
 
     def __exit__(self, *_: object) -> None:
-        try:
-            if self._empty:
-                self._run_cli("del", "--from", "", "--yes")
-        finally:
+        """Neither Ctrl-C nor an unreachable cluster may cost the verdict."""
+        with undisturbed() as interrupts:
+            if self.prefix and (error := self._delete_keys()):
+                command = shlex.join(["quorate", "--endpoints", self.endpoints(), "del", f"--prefix={self.prefix}"])
+                print(f"the test's keys could not be deleted ({error}). Delete them later with: {command}", file=sys.stderr)
             self.stop()
-
-    _empty = False  # when the test began
+            self._plan.interrupted |= bool(interrupts)
+            interrupts.clear()
 
     def stop(self) -> None:
         self._directory.cleanup()
 
     def endpoints(self) -> str:
-        return self._endpoints
+        return self._plan.endpoints
 
     def wait_ready(self, _timeout: float) -> None:
-        count = json.loads(self._run_cli("--json", "scan", "--count"))["count"]
-        if count:
-            raise HarnessError(f"the cluster holds {count} keys, and a test would modify its data: use an empty cluster")
-        self._empty = True
+        """Chooses the prefix, checks that it can be written, and finds the members."""
+        permissions = ("read", "write", "watch") if self._plan.workload == "watch" else ("read", "write")
+        access = self._run("whoami")[0]  # an error if the cluster predates access control
+        prefix = remote_prefix.choose(access, permissions, self._plan.prefix, self._history_prefix())
+        self._require("del", f"--prefix={prefix}")
+        self.prefix = prefix
+        self.status(TIMEOUT)
 
-    def size(self) -> int:
-        """The highest member id."""
-        return max(json.loads(line)["id"] for line in self._run_cli("--json", "status").splitlines())
+    def workload_options(self) -> list[str]:
+        """For quorate-workload. Reads are pinned only to the members that have answered."""
+        routes = os.environ.get("QUORATE_ROUTE")
+        return [f"--prefix={self.prefix}", "--node-ids", json.dumps(sorted(self._addresses)),
+                *(["--region", routes] if routes else [])]
 
-    def _run_cli(self, *words: str) -> str:
-        done = subprocess.run([BIN / "quorate", "--endpoints", self._endpoints, "--deadline", f"{TIMEOUT}s", *words],
-                              capture_output=True, text=True, check=False)
-        if done.returncode not in (0, EXIT_NOT_FOUND):
-            raise HarnessError(f"{self._endpoints}: {done.stderr.strip() or done.stdout.strip()}")
-        return done.stdout
+    def status(self, seconds: float) -> dict[int, Json | None]:
+        """The status of each member, or None if it did not answer in time."""
+        listed = {state["id"]: state for state in self._run("status", seconds=seconds) if state.get("id")}
+        answered = {member: state for member, state in listed.items() if state.get("reachable")}
+        self._addresses |= {member: state["address"] for member, state in answered.items()}
+        if answered:
+            self.members = sorted(listed)
+        return {member: answered.get(member) for member in self.members}
+
+    def _history_prefix(self) -> str:
+        """Empty if the workload needs no history."""
+        if self._plan.workload not in HISTORY_PREFIXES:
+            return ""
+        history = self._require("history", "status")
+        if not history["enabled"]:
+            wanted = shlex.quote(self._plan.prefix or HISTORY_PREFIXES[self._plan.workload])
+            raise HarnessError(f"this workload needs history: run `quorate history on --prefix {wanted}`")
+        return str(history.get("prefix", ""))
+
+    def _delete_keys(self) -> str:
+        """Returns the last error, or "". The command itself does not repeat a batch whose outcome is unknown."""
+        deadline = time.monotonic() + TIMEOUT
+        while error := self._run("del", f"--prefix={self.prefix}")[0].get("error"):
+            if error.get("class") == "final" or time.monotonic() > deadline:
+                return str(error["message"])
+            time.sleep(RETRY_PAUSE)
+        return ""
+
+    def _require(self, *words: str) -> Json:
+        reply = self._run(*words)[0]
+        if reply.get("error"):
+            raise HarnessError(f"{self.endpoints()}: {reply['error']['message']}")
+        return reply
+
+    def _run(self, *words: str, seconds: float = TIMEOUT) -> list[Json]:
+        """Returns the lines that `quorate` printed, and at least one. Its own session shields it from Ctrl-C."""
+        endpoints = ",".join(dict.fromkeys([*self.endpoints().split(","), *self._addresses.values()]))
+        variables = {name: value for name, value in os.environ.items() if name != "QUORATE_NODE"}
+        done = subprocess.run([BIN / "quorate", "--endpoints", endpoints, "--deadline", f"{seconds:g}s", "--json", *words],
+                              capture_output=True, check=False, start_new_session=True, env=variables)
+        return list(map(json.loads, done.stdout.splitlines())) or [{"error": {"message": os.fsdecode(done.stderr).strip()}}]
+
+
+def _password_variables() -> dict[str, str]:
+    """Unlike `quorate`, quorate-workload reads no password file."""
+    path = os.environ.get("QUORATE_SECRET_FILE")
+    return {"QUORATE_SECRET": Path(path).read_text("utf-8").rstrip("\r\n")} if path else {}
 
 
 class RemoteSampler:
-    """A context manager whose thread records the nodes' status for the report."""
+    """A context manager whose thread records the members' status for the report."""
 
-    INTERVAL = 0.5  # seconds
+    INTERVAL = 0.5  # seconds. Each sample opens a connection to every member
+    PATIENCE = 2    # seconds until a member counts as unreachable, which allows for TLS over a distant link
     FIELDS = ("role", "term", "leader", "commit", "applied")
 
     def __init__(self, cluster: RemoteCluster, recording: Any) -> None:
@@ -86,12 +141,13 @@ class RemoteSampler:
         self._thread.join()
 
     def _watch(self) -> None:
+        self._sample()
         while not self._stopping.wait(self.INTERVAL):
-            at = self.recording.now_us()
-            done = subprocess.run([BIN / "quorate", "--endpoints", self.cluster.endpoints(), "--json", "status"],
-                                  capture_output=True, text=True, check=False)
-            for line in done.stdout.splitlines():
-                state = json.loads(line)
-                if state.get("reachable"):
-                    fields = {name: state[name] for name in self.FIELDS if name in state}
-                    self.recording.emit({"sample": state["id"], "at": at, **fields})
+            self._sample()
+        self._sample()
+
+    def _sample(self) -> None:
+        at = self.recording.now_us()
+        for member, state in self.cluster.status(self.PATIENCE).items():
+            fields = {name: state[name] for name in self.FIELDS if name in state} if state else {"role": "unreachable"}
+            self.recording.emit({"sample": member, "at": at, **fields})

@@ -136,7 +136,7 @@ def schedule(plan):
 
 def _cluster(plan):
     if plan.endpoints:
-        return RemoteCluster(plan.endpoints)
+        return RemoteCluster(plan)
     if plan.neighbours and not (plan.nemeses or plan.profile) and plan.network == "proxy":  # the proxy would only take CPU
         return Cluster(plan.nodes, plan.flags, plan.keep)
     clients = not plan.database and any(nemesis.REGISTRY[name].needs_client_links for name in plan.nemeses)
@@ -208,7 +208,8 @@ def _carry_out(plan, directory, recording, named, tell):
         if plan.workload in plans.HISTORY_PREFIXES and not plan.endpoints:
             cluster.enable_history(plans.HISTORY_PREFIXES[plan.workload], _retention(plan))
         if plan.endpoints:  # one is enough to find all
-            plan.nodes = cluster.size()
+            plan.nodes = len(cluster.members)
+            tell(f"all keys are under {cluster.prefix}, and are deleted at the end")
         with _own_clients(plan).Run(plan, cluster, recording) if _own_clients(plan) else contextlib.nullcontext() as features:
             rows, watched = _watch(plan, cluster, events, recording, tell, features)
         verified, skipped = _verify(plan, cluster)
@@ -237,6 +238,7 @@ def _watch(plan, cluster, events, recording, tell, features):
         header["spares"] = plan.spares
     if plan.endpoints:
         del header["backend"]
+        header |= {"external": True, "prefix": cluster.prefix}
     if plan.database:
         header["database"] = plan.database.folder.name
     recording.origin_us = time.monotonic_ns() // 1000
@@ -265,7 +267,7 @@ def _watch(plan, cluster, events, recording, tell, features):
     finally:
         driver.kill()
     more = [plan.afterwards(cluster, recording)] if plan.afterwards and code == 0 and not plan.interrupted else []
-    for number, stall in enumerate(stalls.faults(recording.origin_us), len(events) + 1):
+    for number, stall in enumerate(() if plan.endpoints else stalls.faults(recording.origin_us), len(events) + 1):
         recording.emit({"fault": "machine-stalled", "id": number, "nodes": sorted(cluster.nodes), **stall})
     if health:
         more.append(health.conclude([(stall["at"], stall["until"]) for stall in stalls.faults(recording.origin_us)]))
@@ -286,7 +288,7 @@ def _driver(plan, cluster, recording, header, tell):
         nodes = ",".join(f"{node.id}={node.endpoint}" for node in cluster)
         return DatabaseDriver(plan, plan.database, nodes, recording.path, recording.origin_us, header, tell)
     return Driver(plan.register_part(), cluster.endpoints(), recording.path, recording.origin_us, header, tell, cluster.environment,
-                  cluster.network.client_routes.values() if plan.profile else ())
+                  cluster.network.client_routes.values() if plan.profile else (), cluster.workload_options() if plan.endpoints else ())
 
 
 def _wait(driver, plan, interrupts, is_finished):

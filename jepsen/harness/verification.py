@@ -55,8 +55,8 @@ def conclude(plan: Plan, cluster: Any) -> tuple[list[dict[str, Any]], list[str]]
     """Returns (rows, notes) for results.json: a row, or a note that says why there is none."""
     if why := _skip_reason(plan, cluster):
         return [], [f"verification was skipped: {why}"]
-    # Someone else's cluster may deny it or be too old for it, and a known bug may have broken the nodes.
-    required = not plan.endpoints and (not plan.control or plan.control in injected.HARMLESS)
+    # A known bug may have broken the nodes.
+    required = not plan.control or plan.control in injected.HARMLESS
     deadline, wait = time.monotonic() + PATIENCE, WAIT
     while (result := run_once(cluster, wait)).verdict == "incomplete":
         if not required:
@@ -71,6 +71,8 @@ def conclude(plan: Plan, cluster: Any) -> tuple[list[dict[str, Any]], list[str]]
 def _skip_reason(plan: Plan, cluster: Any) -> str:
     if plan.database:
         return "the database is not Quorate"
+    if plan.endpoints:
+        return "it would read the keys of other users"
     if plan.interrupted:
         return "the test was interrupted"
     if any(node.binary.parent != BIN for node in cluster):

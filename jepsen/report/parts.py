@@ -70,7 +70,7 @@ def _level_swatch(cell):
 
 def facts(history, files=()):
     header, rows = history.header, []
-    for name, key in (("Database", "database"), ("Workload", "workload"), ("Seed", "seed"), ("Network", "backend"), ("Nodes", "nodes")):
+    for name, key in (("Database", "database"), ("Workload", "workload"), ("Seed", "seed"), ("Network", "backend"), ("Nodes", "nodes"), ("Prefix", "prefix")):
         if header.get(key) is not None:
             rows.append((name, text(header[key])))
     if header.get("database") and header.get("read"):

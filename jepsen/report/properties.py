@@ -14,6 +14,8 @@ TRANSACTIONAL = ("bank", "multi-register", "ranges")
 # Quorate's models whose results are not checked for linearizability, each with its own main property.
 WITHOUT_SEARCH = {"lock": "Mutual exclusion", "election": "Election safety", "expiry": "TTL expiry",
                   "watch": "Ordered, exactly-once watches"}
+# By model: the checkers with a time limit, apart from availability.
+TIMED_CHECKERS = {"lock": ("handover",), "election": ("handover", "liveness"), "watch": ("liveness",)}
 
 
 @dataclass(frozen=True)
@@ -55,8 +57,9 @@ RECOVERY = Property("Availability after faults", "availability", "faults", "Stro
                     excused=("errors-without-fault",))
 NO_ERRORS = Property("Availability without faults", "availability", "operations", "Errors are rare while no fault is active",
                      excused=("availability",))
+LOCAL_READS = Property("Strong-local reads that were local", "local-reads", "reads", "Enough reads were local to test that level")
 OTHERS = (
-    Property("Strong-local reads that were local", "local-reads", "reads", "Enough reads were local to test that level"),
+    LOCAL_READS,
     Property("Bounded staleness", "bounded", "reads", "Bounded reads are no older than their bound",
              (), WRONG_STATE, WRONG_STATE),
     Property("Read-your-writes and monotonic reads", "session", "reads", "Session reads include all that their client has seen",
@@ -130,7 +133,30 @@ def of(results: Json) -> list[Result]:
     found = causes.found(results)
     others = [_judge(one, _checked(one, rows, results), rows, found) for one in OTHERS
               if one.checker in rows and (one is not NO_ERRORS or "operations_without_fault" in results)]
+    if results.get("external"):
+        others = _of_running_cluster(others, as_text(results.get("model")))
     return _ordering(results, rows, found) + others
+
+
+def _of_running_cluster(judged: list[Result], model: str) -> list[Result]:
+    """Adds the properties that cannot be checked beside unknown faults and other users, with the reasons."""
+    timed = "unknown faults and other traffic may cause delays"
+    reasons = dict.fromkeys(("availability", *TIMED_CHECKERS.get(model, ())), timed)
+    reasons["verify"] = "it would read the keys of other users"
+    skipped = [Result(one.name, one.meaning, NOT_CHECKED, 0, one.unit, reasons[one.checker])
+               for one in OTHERS if one.checker in reasons]
+    return [*map(_qualified, judged), *skipped]
+
+
+def _qualified(one: Result) -> Result:
+    """States the limits of a result in a running cluster."""
+    if one.name == DURABILITY.name and one.result in (HOLDS, NOT_CHECKED):
+        return replace(one, result=NOT_CHECKED, checked=0, note="no lost write was found, but crashes are unknown")
+    if one.name == WITHOUT_SEARCH["expiry"] and one.result == HOLDS:
+        return replace(one, note="late expiry was not checked")
+    if one.name == LOCAL_READS.name and one.result == NOT_CHECKED:
+        return replace(one, note="pass a global prefix as --prefix")
+    return one
 
 
 def _ordering(results: Json, rows: dict[str, Json], found: dict[str, dict[str, int]]) -> list[Result]:

@@ -14,7 +14,7 @@ from pathlib import Path
 if not __package__:  # run as a file
     sys.path.insert(0, str(Path(__file__).resolve().parent.parent))
 
-from report import causes, overview, parts, staleness, tables, words  # pylint: disable=wrong-import-position
+from report import causes, external, overview, parts, staleness, tables, words  # pylint: disable=wrong-import-position
 from report.history import LINK_STATES, MAX_NODES, MAX_OPS, as_text, count, read_history, read_results  # pylint: disable=wrong-import-position
 from report.pack import pack  # pylint: disable=wrong-import-position
 
@@ -59,6 +59,7 @@ def _assemble(history, results, violations, figures, problem, files):
         "STYLE": style,
         "VERDICT": parts.verdict(history, results, violations, problem),
         "OVERVIEW": overview.draw(history, violations),
+        "OBSERVED": external.section(history),
         "FACTS": parts.facts(history, files),
         "STORY": parts.story(results),
         "NOTES": parts.notes(history, results),

@@ -1,6 +1,6 @@
 """The report's verdict as plain text: the properties, the exceptions, the violations and the headline."""
 
-from report import causes, parts, properties, recovery, replay, words
+from report import causes, external, parts, properties, recovery, replay, words
 from report.causes import Json
 from report.history import History
 
@@ -20,6 +20,7 @@ def summary(results: Json, history: History | None = None) -> str:
     outages = [one for one in recovery.of(history, results) if one.explanation and one.outage] if history else []
     lines += [f"  Strong reads resumed {words.duration(one.outage)} after {one.fault} at {words.duration(one.at)}. "
               f"{one.explanation}" for one in outages[:MAX_EXCEPTIONS]]
+    lines += external.lines(history) if history else []
     listed = parts.violations_of(results)
     listed = causes.worst_first(listed, history) if history else listed
     commands = replay.lines(history, results, listed) if history else []

@@ -74,6 +74,8 @@ def node_count(history):
 
 def node_lanes(history):
     """The highest node ID, which includes the nodes that replaced members."""
+    if history.header.get("external"):
+        return max(history.samples["node"], default=0)
     return node_count(history) + (count(history.header.get("spares")) or 0)
 
 
@@ -135,6 +137,8 @@ def planted(history, results):
 
 
 def _faults(history):
+    if history.header.get("external"):
+        return "The faults of a running cluster are unknown, so only safety was judged."
     if not history.faults:
         return "" if history.header.get("source") else "No faults were injected."
     kinds = Counter(fault["fault"] for fault in history.faults)

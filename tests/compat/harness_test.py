@@ -25,6 +25,10 @@ class Commands(unittest.TestCase):
             plan, _ = command_line.test_plan(command_line.parse(f"test --simulate -n {names} --time 600 --seed 7".split()))
             self.assertEqual({one.name for one in test.schedule(plan)}, {"narrow", "mtu", "silence"})
 
+    def test_a_running_cluster(self):
+        plan, _ = command_line.test_plan(command_line.parse("test -w set --endpoints 127.0.0.1:1 --prefix team/".split()))
+        self.assertIn("--endpoints 127.0.0.1:1 --prefix team/", " ".join(plan.arguments()))
+
     def test_searches(self):
         self.assertEqual(command_line.parse("search --seeds 3..5 -w cas,set -n kill --json".split()).seeds, range(3, 6))
         self.assertTrue(command_line.parse("controls --simulate expired-view no-directory-sync".split()).simulate)

@@ -108,7 +108,7 @@ void CheckLocalReads(const Index& index, Findings& findings) {
   row.detail = std::to_string(local) + " of " + std::to_string(served) +
                " strong-local reads were local (violations count as strong)";
   if (local >= std::max(kLeast, served / kLeastOneIn)) return;
-  if (index.history().external) return;  // the test may not make its keys global
+  if (index.history().external && local == 0) return;  // the test may not make its keys global
   row.verdict = Verdict::kUnknown;
   row.detail = "only " + std::to_string(local) + " of " + std::to_string(served) +
                " strong-local reads were local, which is too few to test the level: use -w global";

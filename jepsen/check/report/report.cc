@@ -114,6 +114,7 @@ std::string ToJson(const Report& report) {
   nlohmann::json json = {{"valid", ToJson(report.verdict())},
                          {"file", report.file},
                          {"model", Name(report.model)},
+                         {"external", report.external},
                          {"operations", report.operations},
                          {"operations_without_fault", report.operations_without_fault},
                          {"read_ms", report.read_ms},

@@ -60,6 +60,7 @@ struct Availability {
 struct Report {
   std::string file;
   Model model = Model::kUnknown;
+  bool external = false;  // only safety was judged
   std::uint64_t operations = 0;
   std::uint64_t operations_without_fault = 0;  // whose error rate was checked
   double read_ms = 0;

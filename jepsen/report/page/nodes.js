@@ -57,10 +57,11 @@ function drawNodes(app, context) {
 function drawStretch(app, context, { at, until, role, term }, y, tall) {
   const { view, theme } = app, x = view.x(at), width = Math.max(1, view.x(until) - x);
   if (x + width < GUTTER || x > view.width) return;
-  const candidate = role === 'candidate' || role === 'pre-candidate', boxed = candidate || role === 'leader', stopped = role === 'down' || role === 'paused';
+  const silent = role === 'paused' || role === 'unreachable';
+  const candidate = role === 'candidate' || role === 'pre-candidate', boxed = candidate || role === 'leader', stopped = role === 'down' || silent;
   context.fillStyle = role === 'down' ? theme.fault : theme.ink;
   if (role === 'down') context.fillRect(x, y, Math.max(width - 1, 1), tall);
-  else if (role === 'paused') hatch(context, x, y, width, tall, theme.fault, 4);
+  else if (silent) hatch(context, x, y, width, tall, theme.fault, 4);
   else if (role === 'follower' || role === 'learner') context.fillRect(x, y + tall - 2, Math.max(width - 2, 1), 1);
   if (boxed) {
     context.strokeStyle = theme.ink;
@@ -73,7 +74,7 @@ function drawStretch(app, context, { at, until, role, term }, y, tall) {
   context.font = theme.font(11, weight);
   const shown = [...(term >= 0 ? [`${role} · term ${term}`] : []), role].find((words) => context.measureText(words).width <= room);
   if (!shown) return;
-  if (role === 'paused') {
+  if (silent) {
     context.fillStyle = theme.paper;
     context.fillRect(from - 2, y + 3, context.measureText(shown).width + 4, tall - 6);
   }

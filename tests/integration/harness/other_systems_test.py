@@ -101,18 +101,16 @@ class Databases(unittest.TestCase):
 class Endpoints(ClusterTest):
     def test_a_running_cluster_is_tested_and_left_as_it_was(self) -> None:
         with tempfile.TemporaryDirectory(prefix="quorate-endpoints-") as directory:
-            words = ("-w", "register", "--endpoints", self.cluster.endpoints(1), "-n", "kill-one", "--rate", 200,
-                     "--timeout", "5s")
+            words = ("-w", "register", "--endpoints", self.cluster.endpoints(1), "--rate", 200, "--timeout", "5s")
             done = run(*words, "--time", 2, "--out", f"{directory}/empty")
             self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
-            self.assertIn("left out: kill-one: ", done.stdout)
             report = Path(directory, "empty", "report.html").read_text(encoding="utf-8")
             self.assertRegex(report, r"node \d led")
             self.assertIn(f"on {len(self.cluster.nodes)} nodes in", report)
             self.assertEqual(self.cluster.quorate("scan", "--count")[1], b"0\n")
             self.expect(0, "put", "mine", "1")
             done = run(*words, "--time", 2, "--out", f"{directory}/full")
-            self.assertIn("holds 1 keys", done.stderr)
+            self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
             self.assertEqual(self.expect(0, "get", "mine"), b"1")
 
 
