@@ -55,7 +55,7 @@ class RemoteCluster:
         self._directory.cleanup()
 
     def endpoints(self) -> str:
-        return self._plan.endpoints
+        return ",".join(dict.fromkeys([*self._plan.endpoints.split(","), *self._addresses.values()]))
 
     def wait_ready(self, _timeout: float) -> None:
         """Chooses the prefix, checks that it can be written, and finds the members."""
@@ -108,9 +108,8 @@ class RemoteCluster:
 
     def _run(self, *words: str, seconds: float = TIMEOUT) -> list[Json]:
         """Returns the lines that `quorate` printed, and at least one. Its own session shields it from Ctrl-C."""
-        endpoints = ",".join(dict.fromkeys([*self.endpoints().split(","), *self._addresses.values()]))
         variables = {name: value for name, value in os.environ.items() if name != "QUORATE_NODE"}
-        done = subprocess.run([BIN / "quorate", "--endpoints", endpoints, "--deadline", f"{seconds:g}s", "--json", *words],
+        done = subprocess.run([BIN / "quorate", "--endpoints", self.endpoints(), "--deadline", f"{seconds:g}s", "--json", *words],
                               capture_output=True, check=False, start_new_session=True, env=variables)
         return list(map(json.loads, done.stdout.splitlines())) or [{"error": {"message": os.fsdecode(done.stderr).strip()}}]
 

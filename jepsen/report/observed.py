@@ -71,16 +71,17 @@ def _requests(history: History) -> dict[str, list[Request]]:
 
 
 def _outages(requests: list[Request]) -> Iterator[Json]:
-    """An outage lasts from a request until the next success on any node. A flexible request must confirm it, because the
-    failure of any other says little about the remaining nodes."""
+    """An outage spans the failed and slow requests between two successes on any node. A flexible request must confirm it,
+    because the failure of any other says little about the remaining nodes."""
     successes = sorted(one.returned for one in requests if one.served)
     usual = statistics.median([one.returned - one.invoked for one in requests if one.served] or [0])
     shortest = max(SHORTEST_OUTAGE, SLOWDOWN * usual)
     gaps: dict[int, list[Request]] = {}  # by the position of the next success
     for one in requests:
-        gaps.setdefault(bisect.bisect_left(successes, one.invoked), []).append(one)
+        if not one.served or one.returned - one.invoked >= shortest:
+            gaps.setdefault(bisect.bisect_left(successes, one.invoked), []).append(one)
     for position, waiting in gaps.items():
         recovered = position < len(successes)
-        until = successes[position] if recovered else max(one.returned for one in waiting)
+        until = min([max(one.returned for one in waiting), *successes[position:position + 1]])
         if any(one.flexible and until - one.invoked >= shortest for one in waiting):
             yield {"at": waiting[0].invoked, "until": until, "recovered": recovered}

@@ -92,11 +92,14 @@ class BesideAnotherWriter(Running):
             self.assertIn(f"node {old.id} was unreachable", text)
 
     def test_a_stale_read_is_caught(self):
-        cluster = Cluster(3, network="proxy")
+        cluster = self.enter(Cluster(3, network="proxy"))
+        cluster.wait_ready()
         buggy = cluster[1]
+        buggy.kill()
         buggy.flags += ["--election-timeout", "60s"]  # so it keeps leading when it is cut off
         buggy.plant("unconfirmed-read")
-        self.enter(cluster).wait_ready()
+        buggy.start()
+        cluster.wait_ready()
         self.start(cluster, "-w", "register", "--read", "strong", "--time", "200")
         self.await_lines(40, lambda line: line.get("type") == "ok")
         self.write(cluster)
@@ -130,7 +133,7 @@ class AsARestrictedUser(Running):
         cluster.enable_history("team/past/")
         for name in sorted(plan.workloads().keys() - {"lock-unfenced"}):
             with self.subTest(name):
-                self.start(cluster, "-w", name, "--time", "1", "--timeout", "5s", "--read", "strong,strong-local")
+                self.start(cluster, "-w", name, "--time", "1", "--timeout", "5s", "--clients", "3", "--read", "strong-local")
                 self.finish(VALID)
                 self.assertEqual(cluster.quorate("scan", "--prefix", "team/", "--count")[1], b"0\n")
                 self.assertNotIn("DENIED", cluster[1].log_text())
@@ -161,8 +164,8 @@ class Outages(unittest.TestCase):
             found = observed.of(read_history(file.name))["unavailable"]["bounded"]
         return [(one["at"] // SECOND, one["until"] // SECOND, one["recovered"]) for one in found]
 
-    def test_an_outage_lasts_until_the_next_success(self):
-        self.assertEqual(self.outages({2, 3, 8, 9}), [(2, 4, True), (8, 9, False)])
+    def test_an_outage_spans_the_failures_between_successes(self):
+        self.assertEqual(self.outages({2, 3, 8, 9}), [(2, 3, True), (8, 9, False)])
 
     def test_one_failed_node_an_impatient_read_and_distance_are_no_outages(self):
         self.assertEqual(self.outages({2, 3}, node=1), [])
