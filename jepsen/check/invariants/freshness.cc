@@ -7,6 +7,8 @@
 #include <algorithm>
 #include <map>
 #include <string>
+#include <string_view>
+#include <vector>
 
 #include "jepsen/check/invariants/findings.h"
 #include "jepsen/check/invariants/index.h"
@@ -17,6 +19,7 @@ namespace quorate::check {
 namespace {
 
 constexpr std::size_t kSampled = 1000;
+constexpr std::string_view kStrongLocalName = "strong-local";
 
 // "missed write #790, acknowledged 1.93 s before it began"
 std::string Missed(const History& history, const Operation& read, const Operation& shown) {
@@ -89,9 +92,13 @@ class Freshness {
   void Measure(Report& report) {
     const Timed timed(findings_, "staleness");
     for (const Level level : {Level::kStrong, Level::kBounded, Level::kSession, Level::kEventual}) {
-      if (!index_.reads(level).empty()) {
-        report.staleness.emplace(std::string(Name(level)), Measured(level));
-        findings_.Row("staleness").checked += index_.reads(level).size();
+      std::map<std::string_view, std::vector<Position>> by_name;
+      for (const Position at : index_.reads(level)) {
+        by_name[level == Level::kStrong && Op(at).local ? kStrongLocalName : Name(level)].push_back(at);
+      }
+      for (const auto& [name, reads] : by_name) {
+        report.staleness.emplace(std::string(name), Measured(level, reads));
+        findings_.Row("staleness").checked += reads.size();
       }
     }
     findings_.Row("staleness").detail = "measured only";
@@ -188,13 +195,22 @@ class Freshness {
     }
   }
 
-  Staleness Measured(Level level) const {
+  // The first proof of a write that the read lacks. A local read vouches only for its own key.
+  FirstSight FirstMissed(const Operation& read) const {
+    if (!read.is_local_read()) return index_.SightAbove(read.certificate.index);
+    const auto writes = index_.OfKey(read.key);
+    const auto next = std::ranges::partition_point(writes, [&](Position write) {
+      return index_.writes()[write].index <= read.certificate.index;
+    });
+    return next == writes.end() ? FirstSight{} : index_.SightOf(index_.writes()[*next].index);
+  }
+
+  Staleness Measured(Level level, const std::vector<Position>& reads) const {
     const auto& bounds = StalenessBounds();
     const auto bucket = [&](std::uint64_t us) {
       return static_cast<std::size_t>(std::lower_bound(bounds.begin(), bounds.end(), us) -
                                       bounds.begin());
     };
-    const auto reads = index_.reads(level);
     Staleness result;
     result.promised.resize(bounds.size() + 1);
     result.measured.resize(bounds.size() + 1);
@@ -203,10 +219,10 @@ class Freshness {
     const std::size_t stride = reads.size() / kSampled + 1;
     for (std::size_t i = 0; i < reads.size(); ++i) {
       const Operation& op = Op(reads[i]);
-      const FirstSight sight = index_.SightAbove(op.certificate.index);
+      const FirstSight sight = FirstMissed(op);
       const std::uint64_t measured =
           sight.at < op.invoked ? static_cast<std::uint64_t>(op.invoked - sight.at) : 0;
-      std::uint64_t promised = op.certificate.age_us;
+      std::uint64_t promised = op.is_local_read() ? 0 : op.certificate.age_us;
       if (promised == kAbsent) promised = level == Level::kStrong ? 0 : op.max_age_us;
       ++result.reads;
       if (promised == kAbsent) {
