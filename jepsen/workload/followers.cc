@@ -4,6 +4,8 @@
 #include <optional>
 #include <utility>
 
+#include "jepsen/workload/padding.h"
+
 namespace quorate::workload {
 namespace {
 
@@ -43,7 +45,7 @@ class Follower {
     Operation read = worker_.Begin("read", "");
     read["level"] = "eventual";
     read["result"] = Operation::object();
-    for (const Item& item : mirror_->Items()) read["result"][item.key] = item.value;
+    for (const Item& item : mirror_->Items()) read["result"][item.key] = Unpadded(item.value);
     worker_.SucceedAt(std::move(read), position());
   }
 
@@ -119,7 +121,7 @@ awaitable<Token> ScanAndStartWatch(Worker& worker, Range range) {
       worker.Fail(std::move(operation), page.error());
       co_return Token{};
     }
-    for (const Item& item : page->items) items[item.key] = item.value;
+    for (const Item& item : page->items) items[item.key] = Unpadded(item.value);
     if (!page->next) break;
     page = co_await worker.client().AsyncScanNext(page->next, options, use_awaitable);
   }

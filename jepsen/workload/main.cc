@@ -111,6 +111,7 @@ void AddOptions(Syntax app, Arguments& arguments) {
   app.Option("--timeout", arguments.timeout, "Set the timeout of each operation")
       .Duration(milliseconds(10), seconds(600))
       .ShowDefault();
+  app.Option("--value-bytes", settings.value_bytes, "Pad values to at most this size");
   app.Option("--seed", settings.seed, "Seed the random choices").ShowDefault();
   app.Option("--origin-us", arguments.origin_us,
              "Set the test's start time in CLOCK_MONOTONIC microseconds (default: now)");

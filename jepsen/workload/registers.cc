@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "jepsen/workload/padding.h"
+
 namespace quorate::workload {
 namespace {
 
@@ -27,7 +29,8 @@ awaitable<void> Write(Worker& worker, std::string key, LastWritten& last) {
   const std::string value = NewValue(operation);
   operation["value"] = value;
   const WriteOptions options = co_await worker.ChooseWrite(operation);
-  const auto reply = co_await worker.client().AsyncPut(key, value, options, use_awaitable);
+  const std::string padded = Padded(value, worker.run().settings.value_bytes);
+  const auto reply = co_await worker.client().AsyncPut(key, padded, options, use_awaitable);
   if (!reply) co_return worker.Fail(std::move(operation), reply.error());
   LastWritten::Value written{value, reply->revision, true};
   last.Note(key, std::move(written));
@@ -51,15 +54,17 @@ awaitable<void> CompareAndSet(Worker& worker, std::string key, LastWritten& last
   if (!by_revision && worker.chance().Of(0.1)) old = {"never written", 0, true};
   const std::string value = NewValue(operation);
   operation["value"] = {old.present ? Operation(old.text) : Operation(nullptr), value};
+  const std::uint64_t max_bytes = worker.run().settings.value_bytes;
+  const std::string padded = Padded(value, max_bytes);
   Expectation expect = Absent{};
   if (by_revision) {
     expect = AtRevision{old.revision};
   } else if (old.present) {
-    expect = WithValue{old.text};
+    expect = WithValue{Padded(old.text, max_bytes)};
   }
   const WriteOptions options = co_await worker.ChooseWrite(operation);
   const auto reply =
-      co_await worker.client().AsyncCompareAndSet(key, expect, value, options, use_awaitable);
+      co_await worker.client().AsyncCompareAndSet(key, expect, padded, options, use_awaitable);
   if (!reply) co_return worker.Fail(std::move(operation), reply.error());
   LastWritten::Value written{value, reply->revision, true};
   last.Note(key, std::move(written));
@@ -71,8 +76,8 @@ awaitable<void> Update(Worker& worker, std::string key, LastWritten& last) {
   const std::string value = NewValue(operation);
   operation["value"] = Operation::array({nullptr, value});
   const UpdateFunction replace = [&](const std::optional<std::string>& current) {
-    operation["value"][0] = current ? Operation(*current) : Operation(nullptr);
-    return std::string(value);
+    operation["value"][0] = current ? Operation(Unpadded(*current)) : Operation(nullptr);
+    return Padded(value, worker.run().settings.value_bytes);
   };
   UpdateOptions options;
   options.timeout = 3 * worker.run().settings.timeout;

@@ -34,6 +34,7 @@ struct Settings {
   Bug bug = Bug::kNone;
   std::vector<Routes> regions{};  // clients take these address maps in turn
   std::string prefix{};           // of all keys
+  std::uint64_t value_bytes = 0;  // values are padded to at most this size (padding.h)
 
   // Whether the cluster has other users, so that its settings must not change.
   bool shares_cluster() const { return !prefix.empty(); }

@@ -7,6 +7,8 @@
 #include <cinttypes>
 #include <cstdio>
 
+#include "jepsen/workload/padding.h"
+
 namespace quorate::workload {
 namespace {
 
@@ -195,7 +197,7 @@ awaitable<void> Worker::Read(std::string key, Form form, std::optional<Level> st
   } else if (form == Form::kNumber) {
     operation["result"] = std::stoll(got->value);
   } else {
-    operation["result"] = got->value;
+    operation["result"] = Unpadded(got->value);
   }
   operation["revision"] = got->revision;
   Succeed(std::move(operation), got->certificate);

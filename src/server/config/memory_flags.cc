@@ -1,6 +1,8 @@
 #include "src/server/config/memory_flags.h"
 
+#include <algorithm>
 #include <cstdint>
+#include <cstdlib>
 #include <optional>
 #include <string>
 
@@ -13,6 +15,15 @@ namespace {
 std::optional<std::uint64_t> SizeUnlessAutomatic(const std::string& text) {
   if (text == kAutomatic) return std::nullopt;
   return *ParseSize(text);
+}
+
+// Partition tests lower Raft's limits, so that a light load splits appends, fills windows and reads
+// entries back from disk. These are not settings for operators, so they have no flags.
+void LowerForTests(const char* variable, std::size_t& limit) {
+  const char* const text = std::getenv(variable);  // NOLINT(concurrency-mt-unsafe)
+  if (text == nullptr) return;
+  const auto bytes = ParseSize(text);
+  if (bytes && *bytes > 0) limit = std::min<std::size_t>(limit, *bytes);
 }
 
 }  // namespace
@@ -36,6 +47,9 @@ Validation<> ApplyMemoryFlags(const Flags& flags, ServerOptions& options) {
   options.replica.raft.max_backlog_bytes = plan.replication;
   options.replica.raft.max_cached_bytes = plan.replication / 4;
   options.replica.raft.max_inflight_bytes = plan.replication / 8;
+  LowerForTests("JEPSEN_APPEND_BYTES", options.replica.raft.max_append_bytes);
+  LowerForTests("JEPSEN_WINDOW_BYTES", options.replica.raft.max_inflight_bytes);
+  LowerForTests("JEPSEN_CACHED_BYTES", options.replica.raft.max_cached_bytes);
   if (plan.total() <= plan.budget) return {};
   const std::uint64_t missing_mebibytes = ((plan.total() - plan.budget) >> 20) + 1;
   return tl::make_unexpected(
