@@ -132,7 +132,7 @@ awaitable<Token> ScanAndStartWatch(Worker& worker, Range range) {
 
 void AppendChanges(const std::vector<KeyChange>& changes, Operation& list) {
   for (const KeyChange& one : changes) {
-    const Operation value = one.deleted ? Operation(nullptr) : Operation(one.value);
+    const Operation value = one.deleted ? Operation(nullptr) : Operation(Unpadded(one.value));
     list.push_back(Operation::array({one.revision, one.key, value}));
   }
 }
