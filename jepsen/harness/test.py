@@ -272,7 +272,7 @@ def _watch(plan, cluster, events, recording, tell, features):
     if health:
         more.append(health.conclude([(stall["at"], stall["until"]) for stall in stalls.faults(recording.origin_us)]))
     if plan.etcd:
-        more += driver.workload.rows()
+        more += driver.rows()
     if features and not plan.interrupted:
         more += features.conclude()
     if not plan.interrupted and code == 0:

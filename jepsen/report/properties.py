@@ -101,6 +101,12 @@ OTHERS = (
     Property("Authorized access", "users", "requests", "No authorized request is denied"),
     Property("Replica agreement during faults", "replicas", "comparisons", "Members hold the same state at the same index"),
     Property("Recovery after a restart", "restart", "nodes", "Every node serves all data after the final restart"),
+    # The workloads of the etcd port.
+    Property("Monotonic etcd revisions", "etcd-order", "responses", "Reads and watches include all that their node has reported"),
+    Property("Results of etcd calls", "etcd-model", "calls", "Ranges, writes and transactions match a model of etcd"),
+    Property("Watches from any revision", "etcd-events", "responses", "Even a stalled watch gets exactly the selected events"),
+    Property("Compaction", "etcd-compaction", "revisions", "A revision that was reported as compacted is no longer served"),
+    Property("Locks and elections of etcd", "etcd-locks", "grants", "Only the first live key of a queue holds it"),
     # The workload neighbours.
     Property("Isolation from neighbours", "losses", "checks", "Bystanders keep their locks, leases, keys, events and writes"),
     Property("Service despite neighbours", "calls", "calls", "No call of a bystander fails while the cluster is healthy"),

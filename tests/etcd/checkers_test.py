@@ -31,7 +31,8 @@ class LeaseChecker(unittest.TestCase):
     def test_each_violation_is_found(self):
         for changes in ({"ended": [149]}, {"reads": [(149, 9, 0)]}, {"deletes": [(149, 9, 3)]}, {"renewed": [0, 200]},
                         {"ended": [100], "revoke_invoked": 101}, {"reads": [(20, 6, 2)]}, {"reads": [(200, 9, 3)]},
-                        {"revoke_invoked": 60, "revoked": 8}, {"deletes": [(151, 9, 2)]}):
+                        {"revoke_invoked": 60, "revoked": 8}, {"deletes": [(151, 9, 2)]},
+                        {"revoke_invoked": 10, "ended": [20]}):
             self.assertIs(self.verdict(**changes), False, changes)
 
     def test_no_observation_is_inconclusive(self):

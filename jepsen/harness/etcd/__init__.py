@@ -6,4 +6,8 @@
     follower.py      a long-lived watch
     registers.py, transactions.py, watches.py, leases.py: the workloads
     lease_checker.py the checks of keep-alives and of keys that share a lease
+    locks.py         contended locks and elections, as a part of etcd-lease
+    mvcc/            large values, stalled readers and compactions, as a part of etcd-watch
+    reported.py      the check that reads never go backwards
+    tally.py         the result of a check that the clients make
 """

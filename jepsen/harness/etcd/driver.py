@@ -7,6 +7,7 @@ from typing import Any, Callable
 from cluster import Cluster, wait_until
 from harness.all_features.caller import tls_context
 from harness.etcd import leases, registers, settings, transactions, watches
+from harness.etcd.reported import Reported
 from harness.etcd.worker import Worker, Workload
 from harness.thread_driver import Json, ThreadDriver
 
@@ -21,7 +22,7 @@ class EtcdDriver(ThreadDriver):
         header = {"workload": plan.workload, "model": settings.WORKLOADS[plan.workload]["model"], **header}
         super().__init__(plan, history, origin_us, header, on_progress)
         self.workload = CLASSES[plan.workload]()
-        self._cluster = cluster
+        self._cluster, self._reported = cluster, Reported()
         self._tls = tls_context(cluster.directory / "certs", "client") if plan.secure else None
         if self._tls:
             self._tls.set_alpn_protocols(["h2"])
@@ -43,8 +44,12 @@ class EtcdDriver(ThreadDriver):
             for _ in self.turns(worker.chance.random()):
                 self.workload.step(worker)
 
+    def rows(self) -> list[Json]:
+        """Returns the results of the checks that the clients make themselves."""
+        return [*self.workload.rows(), self._reported.tally.row()]
+
     def _new_worker(self, name: str) -> Worker:
-        return Worker(self, self._cluster, self._tls, name)
+        return Worker(self, self._cluster, self._tls, self._reported, name)
 
     def _conclude(self, clients: list[threading.Thread]) -> None:
         try:

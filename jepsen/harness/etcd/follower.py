@@ -59,6 +59,7 @@ class Follower:
         except TimeoutError:
             self.deliver([], self.position)
             return False
+        self.worker.reported.record(self.worker.node.id, message.header.revision)
         if message.compact_revision:
             self.position = 0
         elif message.canceled:

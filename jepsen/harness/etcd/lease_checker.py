@@ -21,7 +21,7 @@ class Lease:
     attached: float = math.inf  # the revision at which its keys were written
     revoke_invoked: float = math.inf
     revoked: float = math.inf  # the revision of an acknowledged revoke
-    ended: list[int] = field(default_factory=list)  # the times of replies that called it unknown or expired
+    ended: list[int] = field(default_factory=list)  # the times of replies that called it unknown, expired or revoked
     reads: list[tuple[int, int, int]] = field(default_factory=list)  # time of the reply, revision, number of keys
     deletes: list[tuple[int, int, int]] = field(default_factory=list)  # the same for each revision of a watch
 
@@ -32,6 +32,8 @@ def violations(lease: Lease) -> Iterator[str]:
     promised = max(lease.renewed) + lease.ttl_us
     if ended < min(promised, lease.revoke_invoked):
         yield f"lease {lease.id} had ended {(promised - ended) / 1000:.0f} ms before the TTL of its last renewal was over"
+    elif ended < max(lease.renewed):
+        yield f"lease {lease.id} was renewed after it had ended"
     for _, revision, keys in lease.reads:
         if 0 < keys < KEYS_PER_LEASE:
             yield f"lease {lease.id} had {keys} of its {KEYS_PER_LEASE} keys at revision {revision}"

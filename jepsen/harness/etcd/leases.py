@@ -11,6 +11,7 @@ from etcd_client import Message
 from harness.etcd import lease_checker
 from harness.etcd.follower import Follower
 from harness.etcd.lease_checker import KEYS_PER_LEASE, Lease
+from harness.etcd.locks import Locks
 from harness.etcd.worker import Worker, Workload, prefixed
 from harness.thread_driver import Json
 
@@ -44,10 +45,12 @@ class Leases(Workload):
         self._all: dict[int, Lease] = {}
         self._attached: list[Lease] = []
         self._managed: list[Lease] = []
+        self._locks = Locks()
 
     def start(self, new_worker: Callable[[str], Worker]) -> None:
         watcher = DeleteWatcher(new_worker("watcher"), self._all)
         watcher.worker.driver.spawn(watcher.run)
+        self._locks.start(new_worker)
 
     def step(self, worker: Worker) -> None:
         choice = worker.chance.random()
@@ -67,7 +70,7 @@ class Leases(Workload):
             worker.insist(self._read, worker, lease, True)
 
     def rows(self) -> list[Json]:
-        return [lease_checker.check(list(self._all.values()))]
+        return [lease_checker.check(list(self._all.values())), self._locks.tally.row()]
 
     def _grant(self, worker: Worker) -> None:
         invoked = worker.driver.now_us()
@@ -94,6 +97,7 @@ class Leases(Workload):
             worker.call(None, "DeleteRange", key=f"{name_of(lease)}0")
         if reply := worker.call(None, "LeaseRevoke", ID=lease.id):
             lease.revoked = reply.header.revision
+            lease.ended.append(worker.driver.now_us())
 
     @staticmethod
     def _keep_alive(worker: Worker, lease: Lease) -> None:

@@ -5,7 +5,9 @@ from collections.abc import Callable
 
 from etcd_client import Message
 from harness.etcd.follower import Follower
+from harness.etcd.mvcc.clients import Clients
 from harness.etcd.worker import Keys, Worker, Workload, items_of, prefixed
+from harness.thread_driver import Json
 
 PREFIX = "w/"
 LIFETIMES = (math.inf, math.inf, math.inf, 2, 2)  # of each watcher's streams, in seconds
@@ -49,11 +51,13 @@ class Watches(Workload):
     def __init__(self) -> None:
         self._keys = Keys(PREFIX, 20, 50)
         self._watchers: list[Watcher] = []
+        self._mvcc = Clients()
 
     def start(self, new_worker: Callable[[str], Worker]) -> None:
         self._watchers = [Watcher(new_worker(f"watcher{number}"), lifetime) for number, lifetime in enumerate(LIFETIMES)]
         for watcher in self._watchers:
             watcher.worker.driver.spawn(watcher.run)
+        self._mvcc.start(new_worker)
 
     def step(self, worker: Worker) -> None:
         choice = worker.chance.random()
@@ -68,3 +72,6 @@ class Watches(Workload):
         worker.insist(list_all, worker)
         for watcher in self._watchers:
             watcher.await_position(worker, worker.highest_revision)
+
+    def rows(self) -> list[Json]:
+        return self._mvcc.rows()

@@ -1,5 +1,6 @@
 """One sequential client of the etcd port, and the interface of the workloads that direct it."""
 
+import contextlib
 import itertools
 import random
 import ssl
@@ -9,6 +10,7 @@ from typing import Any
 from cluster import Cluster, Node
 from etcd_client import GrpcClient, GrpcError, Message, prefix_end
 from harness.etcd import settings
+from harness.etcd.reported import Reported
 from harness.thread_driver import Json, ThreadDriver
 
 NOT_FOUND, OUT_OF_RANGE = 5, 11
@@ -21,8 +23,8 @@ MOVE_PROBABILITY = 0.1  # of using another node for the next call, while calls s
 
 
 class Worker:
-    def __init__(self, driver: ThreadDriver, cluster: Cluster, tls: ssl.SSLContext | None, name: str) -> None:
-        self.driver, self.bug = driver, driver.plan.control
+    def __init__(self, driver: ThreadDriver, cluster: Cluster, tls: ssl.SSLContext | None, reported: Reported, name: str) -> None:
+        self.driver, self.bug, self.reported = driver, driver.plan.control, reported
         self.chance = random.Random(f"{driver.plan.seed}/etcd/{name}")
         self.highest_revision = 0
         self._token = ""  # for highest_revision, if its reply had one
@@ -35,8 +37,20 @@ class Worker:
     def connection(self) -> GrpcClient:
         """Returns the connection to `node`. Raises OSError."""
         if self.node.id not in self._connections:
-            self._connections[self.node.id] = GrpcClient(self.node.etcd_address, self._tls, self.driver.plan.timeout)
+            self._connections[self.node.id] = self.connect()
         return self._connections[self.node.id]
+
+    def connect(self, window: int = 1 << 20) -> GrpcClient:
+        """Opens another connection to `node`, with this flow control window. Raises OSError."""
+        return GrpcClient(self.node.etcd_address, self._tls, self.driver.plan.timeout, window=window)
+
+    def repeat(self, action: Callable[["Worker"], None], mean_pause: float) -> None:
+        """Repeats the action in a new thread until the test ends, independently of --rate."""
+        def run() -> None:
+            with contextlib.closing(self):
+                while not self.driver.stopping.wait(self.chance.uniform(0, 2 * mean_pause)):
+                    action(self)
+        self.driver.spawn(run)
 
     def move(self, disconnect: bool = False) -> None:
         if disconnect and self.node.id in self._connections:
@@ -57,7 +71,7 @@ class Worker:
             self.move()
         if operation:
             operation["node"] = self.node.id
-        sent = False
+        sent, required = False, self.reported.required(self.node.id, method, metadata, fields)
         try:
             connection, sent = self.connection(), True
             stream = connection.start(method, metadata, **fields)
@@ -73,6 +87,9 @@ class Worker:
             self._failed(operation, not sent, {"code": code, "detail": str(error)})
             self.move(disconnect=True)
             return None
+        if required:
+            self.reported.check(self.driver.now_us(), f"a read at node {self.node.id}", reply.header.revision, required)
+        self.reported.record(self.node.id, reply.header.revision)
         if reply.header.revision > self.highest_revision:
             self.highest_revision, self._token = reply.header.revision, stream.metadata.get("quorate-token", "")
         return reply
