@@ -3,6 +3,7 @@
 // abandons a transfer that takes longer than an election timeout.
 #include <algorithm>
 
+#include "base/situation.h"
 #include "raft/raft.h"
 
 namespace quorate::raft {
@@ -94,6 +95,7 @@ void Raft::MaybeSendTimeoutNow() {
   if (leader->transfer_to == kNoNode || leader->timeout_now_sent) return;
   const auto peer = leader->peers.find(leader->transfer_to);
   if (peer == leader->peers.end() || peer->second.match != log_.last()) return;
+  QUORATE_SITUATION("leader-transfer");
   leader->timeout_now_sent = true;
   TellToCampaign(leader->transfer_to);
 }

@@ -6,6 +6,7 @@
 // tests/model/leases checks these rules under every order of events.
 #include <algorithm>
 
+#include "base/situation.h"
 #include "raft/injected_bugs.h"
 #include "raft/raft.h"
 
@@ -70,12 +71,15 @@ void Raft::ExtendLease(Time now, const Round& round) {
 std::optional<Index> Raft::CommittedUnderLease(Time now) const {
   const Leader* leader = AsLeader();
   const bool holds = leader != nullptr && leader->lease_until && now < *leader->lease_until;
+  QUORATE_SITUATION_IF("leader-lease-read", holds);
+  QUORATE_SITUATION_IF("leader-lease-expired", !holds && leader != nullptr && leader->lease_until);
   return holds && Votes() ? std::optional(commit_) : std::nullopt;
 }
 
 // The target's election overrides the voters' promises, and the message may be delayed. The leader
 // therefore gives up its lease for the rest of the term, even if the transfer fails.
 void Raft::TellToCampaign(NodeId to) {
+  QUORATE_SITUATION_IF("leader-lease-given-up", AsLeader()->lease_until.has_value());
   Send(to, TimeoutNow{});
   QUORATE_INJECTED_BUG(kLeaseAfterTransfer) return;
   AsLeader()->lease_given_up = true;

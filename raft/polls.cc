@@ -4,6 +4,7 @@
 #include <functional>
 #include <tuple>
 
+#include "base/situation.h"
 #include "raft/injected_bugs.h"
 #include "raft/quorum.h"
 #include "raft/raft.h"
@@ -168,6 +169,7 @@ bool Raft::MayPoll() const {
 std::optional<PollAnswer> Raft::OwnPollAnswer() const {
   bool answers = AsLeader() != nullptr || caught_up_;
   QUORATE_INJECTED_BUG(kPollAnyDirectory) answers = true;
+  QUORATE_SITUATION_IF("poll-after-restart", !answers);
   if (state_lost_ || !answers) return std::nullopt;
   PollAnswer answer{self_.id, self_.uuid, term(), log_.last_position(), std::nullopt};
   bool serves = ServesReads();
@@ -192,6 +194,7 @@ void Raft::TakePollReply(Time now, const Message& message, const PollReply& repl
   QUORATE_INJECTED_BUG(kPollOtherProcess) own = true;
   const VoterSet& voters = committed_configuration().voters;
   if (!own || !MayPoll() || !voters.Contains(message.from)) return;
+  QUORATE_SITUATION_IF("poll-across-terms", reply.id != 0 && message.term != term());
   poll_schedule_.NoteAnswer(message.from, reply.sent.at, now);
   poll_schedule_.Assess(voters, self_.id, leader());
   polls_.Record(reply.id,
@@ -239,6 +242,7 @@ void Raft::ConfirmPolls() {
   if (!confirmed) return;
   Adopt(Anchor{commit_, confirmed->at, clock_id_});
   for (const std::uint64_t id : forwarded_.TakeConfirmedBy(confirmed->id)) {
+    QUORATE_SITUATION("read-by-poll");
     ready_.reads.push_back({.id = id, .index = commit_, .polled = true});
   }
 }

@@ -4,6 +4,7 @@
 #include <functional>
 #include <utility>
 
+#include "base/situation.h"
 #include "raft/injected_bugs.h"
 #include "raft/raft.h"
 
@@ -79,6 +80,9 @@ void Raft::TakeUpRead(Time now, Leader& leader, WaitingRead read) {
       return leader.rounds.in_flight.back().reads.push_back(read);
     }
   }
+  QUORATE_SITUATION_IF("read-before-first-commit", !TermStartCommitted());
+  QUORATE_SITUATION_IF("read-during-round", !leader.rounds.in_flight.empty());
+  QUORATE_SITUATION_IF("pair-is-no-quorum", read.from != kNoNode && ServesReads());
   leader.rounds.waiting.push_back(read);
 }
 
@@ -167,6 +171,7 @@ void Raft::ConfirmRounds(Time now) {
 void Raft::NoteConfirmed(const Round& round) {
   bool own_term = round.own_term;
   QUORATE_INJECTED_BUG(kAnchorAnyTerm) own_term = true;
+  QUORATE_SITUATION_IF("round-without-anchor", !own_term && configuration().established);
   if (!own_term) return;
   Adopt(Anchor{round.commit, round.started, clock_id_});
   for (const auto& [id, clock] : round.clocks) {
@@ -192,6 +197,7 @@ void Raft::FailReads(ReadFailure failure) {
   if (Leader* leader = AsLeader()) {
     for (const WaitingRead& read : leader->rounds.waiting) AnswerRead(read, failure);
     for (const Round& round : leader->rounds.in_flight) {
+      QUORATE_SITUATION_IF("read-at-deposed-leader", !round.reads.empty());
       for (const WaitingRead& read : round.reads) AnswerRead(read, failure);
     }
     leader->rounds.waiting.clear();

@@ -7,6 +7,7 @@ import subprocess
 import sys
 from pathlib import Path
 
+import situations
 from harness import BUG, HarnessError, INVALID, Setting, UNKNOWN, USAGE, VALID
 from installation import LAUNCHER
 from processes import BIN, DIE_WITH_PARENT, spawn
@@ -58,6 +59,8 @@ def judge(directory, rows=(), notes=(), say=print, limit=None, more=None):
 def amend(path, rows, notes, more=None):
     """What the harness saw counts as much as what the checkers found. Returns the exit code of all together."""
     results = json.loads(path.read_text(encoding="utf-8"))
+    if counts := situations.load(path.parent):
+        results["situations"] = counts
     results["checkers"] += [{name: value for name, value in row.items() if name != "listed"} | {"by": "harness"} for row in rows]
     results["violations"] = [*results.get("violations", []), *(one for row in rows for one in row.get("listed", []))]
     results["notes"] = [*results.get("notes", []), *notes]

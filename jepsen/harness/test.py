@@ -14,6 +14,7 @@ from pathlib import Path
 import nemesis
 import net
 import simulated
+import situations
 from cluster import Cluster, ClusterError
 from harness import HarnessError, INTERRUPTED, fault_list, outcome, plan as plans, verification
 from harness.all_features import run as all_features, settings as all_features_settings
@@ -179,6 +180,8 @@ def _carry_out(plan, directory, recording, named, tell):
             notes += tuning.choose_sizes(plan, cluster)
         for note in notes:
             tell(note)
+        if not (plan.endpoints or plan.database):
+            situations.collect(cluster, directory)
         nemesis.prepare(cluster, plan.nemeses)
         if plan.probes_health:
             prober.prepare(cluster)

@@ -40,7 +40,7 @@ const std::vector<std::string>& KnownVariables() {
       "QUORATED_BINARY", "QUORATE_FAULT_SEED", "QUORATE_HTTP",
       // Set by `quorate lock` for its child process, or used by tests.
       "QUORATE_FENCING_TOKEN", "QUORATE_BIN", "QUORATE_HOOK", "QUORATE_HANG",
-      "QUORATE_LEADER_CHANGES", "QUORATE_LONG", "QUORATE_PROPERTY_SEEDS"};
+      "QUORATE_LEADER_CHANGES", "QUORATE_LONG", "QUORATE_PROPERTY_SEEDS", "QUORATE_SITUATIONS"};
   return names;
 }
 

@@ -11,6 +11,7 @@
 #include <memory>
 #include <string>
 
+#include "base/situation_file.h"
 #include "base/standard_files.h"
 #include "client/common/scratch_directory.h"
 #include "client/proto/protobuf_log.h"
@@ -104,6 +105,7 @@ int Serve(ServerOptions options, int argc, char** argv, std::size_t files, Logge
 int main(int argc, char** argv) {
   ExitOnStopSignals();
   quorate::ReserveStandardDescriptors();
+  quorate::CountSituationsIfRequested();
   // StartAnew() has executed /proc/self/exe, and pgrep(1) would only find an "exe".
   if (argc > 0) prctl(PR_SET_NAME, std::filesystem::path(argv[0]).filename().c_str());
   umask(umask(0) | S_IRWXO);  // for what libraries make: RocksDB's files, the log file

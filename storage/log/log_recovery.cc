@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/feature_version.h"
+#include "base/situation.h"
 #include "raft/injected_bugs.h"
 #include "storage/log/log_scan.h"
 
@@ -20,11 +21,14 @@ class Recovery {
   Result<RecoveredLog> Run() {
     QUORATE_RETURN_IF_ERROR(scan_.Run());
     QUORATE_RETURN_IF_ERROR(ValidateVersion());
+    QUORATE_SITUATION_IF("log-corrupt", scan_.damage().has_value());
     if (scan_.damage()) return tl::make_unexpected(scan_.DamageError());
     for (const SpareName name : {SpareName::kPrepared, SpareName::kRecycled}) {
       QUORATE_RETURN_IF_ERROR(RemoveSpare(files_, directory_, name));
     }
+    QUORATE_SITUATION_IF("torn-write", scan_.cut_records() > 0);
     QUORATE_RETURN_IF_ERROR(FinishTail());
+    QUORATE_SITUATION_IF("dead-segments", scan_.first() > 0);
     QUORATE_RETURN_IF_ERROR(RemoveDead());
     Report();
     return std::move(out_);

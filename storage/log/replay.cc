@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/situation.h"
 #include "storage/log/entry_codec.h"
 
 namespace quorate::storage {
@@ -73,6 +74,7 @@ std::optional<std::string> Replay::ApplyEntry(const LogRecord& record, Place pla
   if (entry->index <= contents_.start.index || entry->index > contents_.last + 1) {
     return name + " does not follow entry " + std::to_string(contents_.last);
   }
+  QUORATE_SITUATION_IF("replaced-tail-recovered", entry->index <= contents_.last);
   Truncate(entry->index);
   if (entry->term < Last().term) return name + " has an older term than the previous entry";
   if (entry->term > Last().term || contents_.terms.empty()) {

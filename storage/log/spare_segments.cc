@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/situation.h"
+
 namespace quorate::storage {
 
 namespace {
@@ -68,6 +70,7 @@ Result<Segment> SpareSegments::Name(std::uint32_t sequence, SegmentHeader header
                                         again ? SpareName::kRecycled : SpareName::kPrepared,
                                         sequence, header, previous_end);
   if (!segment) return segment;
+  QUORATE_SITUATION_IF("segment-reused", again);
   next = {};
   NoteSizes();
   return segment;

@@ -12,11 +12,12 @@
 #include <thread>
 #include <vector>
 
+#include "base/situation_file.h"
 #include "client/common/quantity.h"
 #include "tests/sim/plan/controls.h"
 #include "tests/sim/plan/crash_points.h"
-#include "tests/sim/runner.h"
 #include "tests/sim/plan/shrink.h"
+#include "tests/sim/runner.h"
 #include "tests/sim/world.h"
 
 namespace quorate::sim {
@@ -383,6 +384,7 @@ int Dispatch(const Arguments& arguments) {
 int main(int argc, char** argv) {
   // A failure is of use as soon as it is found, also in a file or a pipe.
   std::setvbuf(stdout, nullptr, _IOLBF, 0);
+  quorate::CountSituationsIfRequested();
   quorate::sim::Arguments arguments;
   CLI::App app(
       "Run the real consensus core, log and replica driver on a virtual clock, network and disk.");

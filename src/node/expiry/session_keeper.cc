@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/little_endian.h"
+#include "base/situation.h"
 #include "client/proto/wire.pb.h"
 #include "raft/injected_bugs.h"
 #include "src/node/expiry/expiry_plan.h"
@@ -30,6 +31,7 @@ bool HasLifetimes(const storage::SessionStats& stats) {
 void SessionKeeper::Lead(raft::Term term, std::uint64_t clock_us, raft::Time now) {
   if (term == term_) return;
   term_ = term;
+  QUORATE_SITUATION_IF("cluster-clock-inherited", term != 0 && clock_us != 0);
   base_us_ = clock_us;
   base_at_ = looked_at_ = now;
   next_look_ = now;
@@ -52,6 +54,7 @@ bool SessionKeeper::Look(raft::Term term, const storage::SessionStats& stats, ra
     return false;
   }
   const raft::Duration counted = paused_ ? raft::Duration(0) : kLongestGap;
+  QUORATE_SITUATION_IF("cluster-clock-gap", now - looked_at_ > kLongestGap);
   base_at_ += std::max(now - looked_at_ - counted, raft::Duration(0));
   stamp_due_ = stamp_due_ || (paused_ && !frozen);
   paused_ = frozen || disk_full_;

@@ -1,5 +1,6 @@
 #include "src/node/read/local_read.h"
 
+#include "base/situation.h"
 #include "raft/injected_bugs.h"
 
 namespace quorate::server {
@@ -26,6 +27,7 @@ bool MustWithdrawLocalRead(const Read& read, Locality found) {
 }
 
 void WithdrawLocalRead(Read& read, Locality reason) {
+  QUORATE_SITUATION("local-read-withdrawn");
   read.locality = reason;
   read.need.max_age = raft::Duration(0);
   read.confirmation.reset();

@@ -5,6 +5,7 @@
 #include <limits>
 #include <utility>
 
+#include "base/situation.h"
 #include "client/proto/field_cursor.h"
 #include "client/proto/wire.pb.h"
 #include "storage/log/log.h"
@@ -40,6 +41,7 @@ storage::Result<PendingAccess> PendingAccess::Load(storage::Log& log,
     for (const raft::Entry& entry : *entries) pending.Record(entry);
     next += entries->size();
   }
+  QUORATE_SITUATION_IF("permissions-pending", !pending.empty());
   return pending;
 }
 

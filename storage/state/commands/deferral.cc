@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <limits>
 
+#include "base/situation.h"
+
 namespace quorate::storage {
 namespace {
 
@@ -44,6 +46,7 @@ void UpdateChain(const wire::Command& command, const MutationContext& context, A
                  Sessions& sessions) {
   if (command.chain() == 0 || !context.features.Has(raft::feature::kAllowances)) return;
   const bool deferred = applied.outcome == Outcome::kDeferred;
+  QUORATE_SITUATION_IF("write-deferred", deferred);
   sessions.chains().Update(command.chain(), deferred, context.keys);
   if (!context.features.Has(raft::feature::kMixedWrites)) return;
   if (context.meter != nullptr) RecordSpending(*context.meter, context.visits, applied);

@@ -9,6 +9,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/situation.h"
 #include "base/varint.h"
 #include "raft/injected_bugs.h"
 #include "storage/state/ordered_number.h"
@@ -160,6 +161,7 @@ Result<bool> IdempotentWrite::Admit(Applied& applied) {
   QUORATE_INJECTED_BUG(kIgnoredIdempotencyKeys) looks = false;
   if (looks) repeated = Repeat(applied);
   if (!repeated) return Forward(repeated);
+  QUORATE_SITUATION_IF("idempotent-write-repeated", *repeated);
   if (*repeated) return false;
   const Result<IdempotencyTotal> total = ReadIdempotencyTotal(rows_);
   if (!total) return Forward(total);

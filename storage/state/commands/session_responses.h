@@ -18,6 +18,7 @@ struct SessionResponse {
   raft::Position executed;
   Outcome outcome = Outcome::kDone;
   bool found = false;
+  bool loaded = false;  // from a row. It differs between replicas, so only counters may use it
   std::uint32_t long_bytes = 0;  // the size of a long result, which is kept only in a row
   std::uint64_t have = 0;
   std::string result;  // a short result

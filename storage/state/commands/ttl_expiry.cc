@@ -5,6 +5,7 @@
 #include <optional>
 #include <vector>
 
+#include "base/situation.h"
 #include "client/proto/limits.h"
 #include "raft/injected_bugs.h"
 #include "storage/state/commands/lease_rows.h"
@@ -136,8 +137,10 @@ Result<std::uint64_t> TtlExpiry::ExpireRows(const std::vector<std::string>& rows
     if (!head) continue;
     bool due = head->deadline_us == deadline_us;
     QUORATE_INJECTED_BUG(kOldDeadlineCounts) due = true;
+    QUORATE_SITUATION_IF("deadline-outdated", !due);
     if (!due) continue;
     if (expired++ == 0) lag_us_ = clock_us - deadline_us;
+    QUORATE_SITUATION("key-expired");
     DeleteExpiredKey(key, *head, features, keys);
     head.reset();
   }

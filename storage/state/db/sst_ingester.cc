@@ -7,6 +7,7 @@
 #include <string>
 
 #include "base/progress.h"
+#include "base/situation.h"
 #include "client/common/mutex.h"
 #include "storage/state/env/table_deletion_guard.h"
 
@@ -129,6 +130,7 @@ Status SstIngester::WriteSst(rocksdb::ColumnFamilyHandle& family, std::string_vi
 Status SstIngester::Link() {
   const TableDeletionGuard guard;
   const auto status = engine_.db->IngestExternalFiles(files_);
+  QUORATE_SITUATION_IF("flush", status.ok());
   if (status.ok()) return {};
   engine_.listener->NoteFailure();  // GoOn() deletes the kept files that are not needed
   return FailRocksDb(status, "ingesting new tables");

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/cpu_time.h"
+#include "base/situation.h"
 #include "client/common/mutex.h"
 #include "storage/state/db/garbage_estimator.h"
 #include "storage/state/db/state_reader.h"
@@ -158,6 +159,7 @@ ReclaimStep ValueSweeper::Sweep(const SweepPlan& plan) {
       [&](std::string_view name) { return (*holders)->Find(name).IsGarbage(); });
   // RocksDB reserves this much disk space, or else the size of the inputs.
   const std::uint64_t max_table_bytes = plan.amounts.live_disk_bytes / 2 * 3 + (2 << 20);
+  QUORATE_SITUATION("values-swept");
   return engine_.CompactTables(*engine_.values->family(), names, kLastLevel, max_table_bytes);
 }
 

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/bytes.h"
+#include "base/situation.h"
 #include "base/varint.h"
 #include "client/proto/limits.h"
 #include "raft/injected_bugs.h"
@@ -75,6 +76,7 @@ bool GlobalState::LoadNotice(std::string_view name, std::string_view value) {
   const std::optional<std::uint64_t> term = TakeVarint(value);
   wire::UpdateNotices update;
   if (!index || !term || !update.ParseFromString(std::string(value))) return false;
+  QUORATE_SITUATION("notice-restored");
   Remember(*index, *term, update);
   return true;
 }
@@ -103,6 +105,7 @@ void GlobalState::Close(raft::Index notice, KeySpace& rows) {
 }
 
 void GlobalState::CloseAll(KeySpace& rows) {
+  QUORATE_SITUATION_IF("notice-outlives-term", !notices_.empty());
   while (!notices_.empty()) Close(notices_.begin()->first, rows);
 }
 

@@ -1,6 +1,7 @@
 #include "storage/state/global/notice_board.h"
 
 #include "base/bytes.h"
+#include "base/situation.h"
 #include "raft/injected_bugs.h"
 
 namespace quorate::storage {
@@ -55,9 +56,11 @@ Locality NoticeBoard::Judge(std::span<const KeySet::Span> spans,
     if (!settings_->keys.Contains(span.first, span.last)) return Locality::kNoPrefix;
   }
   QUORATE_INJECTED_BUG(kLocalAtAnyAge) age = raft::Duration(0);
+  QUORATE_SITUATION_IF("local-read-old-anchor", !age || *age > settings_->wait);
   if (!age || *age > settings_->wait) return Locality::kOldAnchor;
   QUORATE_INJECTED_BUG(kIgnoredNotice) return Locality::kLocal;
   for (const KeySet::Span& span : spans) {
+    QUORATE_SITUATION_IF("local-read-under-notice", announced_.Overlaps(span.first, span.last));
     if (announced_.Overlaps(span.first, span.last)) return Locality::kOpenNotice;
   }
   return Locality::kLocal;

@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/situation.h"
 #include "base/varint.h"
 #include "client/proto/limits.h"
 #include "client/proto/wire.pb.h"
@@ -282,6 +283,7 @@ Status History::RemoveChanges(KeySpace& rows) {
     }
     removed.emplace_back(cursor.key());
     removed.push_back(PastRow(change->key, change->index));
+    QUORATE_SITUATION("history-trimmed");
     --status.changes;
     status.bytes -= change->bytes;
   }

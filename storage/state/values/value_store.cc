@@ -6,6 +6,8 @@
 #include <optional>
 #include <utility>
 
+#include "base/situation.h"
+
 namespace quorate::storage {
 namespace {
 
@@ -76,6 +78,7 @@ rocksdb::Status ValueStore::Resolve(Family holder, std::string_view name,
   rocksdb::PinnableSlice value;
   rocksdb::Status status = rocksdb::Status::NotFound();
   if (key && family() != nullptr) {
+    QUORATE_SITUATION("separate-value-read");
     status = db_.Get(read, family(), ValueName{reference.mod_index, *key}.Encode(), &value);
   }
   if (status.IsNotFound() || (status.ok() && value.size() != reference.value_bytes)) {

@@ -9,6 +9,7 @@
 
 #include "base/crc32c.h"
 #include "base/little_endian.h"
+#include "base/situation.h"
 #include "base/varint.h"
 #include "raft/injected_bugs.h"
 
@@ -145,6 +146,7 @@ void RestoreChanges(std::string_view saved, raft::Index applied, ChangeLog& log)
     // Later entries were not flushed, and are applied again from the Raft log.
     if (change->index <= applied) changes.push_back(*change);
   }
+  QUORATE_SITUATION_IF("changes-restored", !changes.empty());
   log.Restore(after, changes, std::move(earlier));
 }
 

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/situation.h"
 #include "raft/injected_bugs.h"
 #include "storage/state/history/read_history.h"
 #include "storage/state/watch/history_page.h"
@@ -22,6 +23,7 @@ WatchProgress FillPage(const ChangeLog& changes, const WatchedRange& range, raft
                      (index != nullptr ? index->Offer(changes, after, through, builder)
                                        : changes.ForEach(after, through, take));
   if (known) return builder.progress();
+  QUORATE_SITUATION("watch-behind");
   page.clear_changes();
   page.clear_partial();
   return {.next = end, .compacted_through = changes.compacted_through()};
@@ -38,8 +40,10 @@ Result<WatchProgress> FillDurablePage(const ChangeLog& changes, const ReadableSt
   if (!history->Covers(range.first, range.last)) return recent;
   // The changes at the floor are stored too.
   if (const raft::Index floor = history->FloorFor(after); after + 1 < floor) {
+    QUORATE_SITUATION("watch-below-floor");
     return WatchProgress{.next = after, .compacted_through = floor, .below_floor = true};
   }
+  QUORATE_SITUATION("watch-from-history");
   return FillPageFromRows(state, range, after, through, page, limits);
 }
 

@@ -1,0 +1,223 @@
+"""The dangerous situations that the server counts (base/situation.h), and the file in which it counts them."""
+
+import json
+import struct
+from collections import Counter
+from collections.abc import Iterable, Mapping
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
+
+VARIABLE = "QUORATE_SITUATIONS"
+SLOT = struct.Struct("=56sQ")  # a name and its count, as in base/situation_file.cc
+PROCESSES = "processes"  # the slot in which each counting process announces itself
+COUNTERS = "situations.counters"  # in a cluster's directory, which no disk fault touches
+SAVED = "situations.json"  # in a test's directory
+
+# Each verdict names those of these that its test left out.
+MAIN = {"leader-change", "leader-cut-off", "second-vote-refused", "commit-across-terms", "tail-replaced", "log-replayed", "log-corrupt",
+        "snapshot-installed", "install-interrupted", "voters-changed", "read-at-deposed-leader", "write-repeated-after-restart"}
+
+AREAS = {
+    "Elections": {
+        "leader-change": "a leader change",
+        "leader-inherits-tail": "a new leader with entries that it does not know to be committed",
+        "second-vote-refused": "two candidates in one term",
+        "outdated-candidate": "a candidate with an outdated log",
+        "longer-log-outdated": "a candidate whose log is longer but ends in an older term",
+        "vote-withheld": "a candidate during a voter's promise to its leader",
+        "vote-remembered": "a vote request in a term in which the node voted before a restart",
+        "late-vote": "a vote for an earlier campaign",
+        "leader-cut-off": "a leader without a majority",
+        "leader-disk-stalled": "a leader that steps down for its stalled disk",
+        "deposed-leader-heard": "a message from a deposed leader",
+        "leader-transfer": "a leader transfer",
+        "transfer-abandoned": "an abandoned leader transfer",
+    },
+    "Replication": {
+        "commit-across-terms": "a commit across terms",
+        "old-term-on-majority": "an entry of an earlier term that a majority holds but that must not commit yet",
+        "commit-without-leader": "a commit before the leader's own fsync",
+        "follower-restarted": "a follower that restarts within a term",
+        "late-rejection": "a rejected append that a later acknowledgement has overtaken",
+        "entries-from-disk": "a follower that catches up from the leader's disk",
+        "tail-replaced": "a replaced log tail",
+        "unsynced-tail-replaced": "a log tail that is replaced during its fsync",
+        "sync-outlives-term": "an fsync that completes in a later term",
+        "verified-prefix-reset": "a new term at a follower with uncommitted entries",
+        "append-conflicts": "an append whose predecessor has another term at the follower",
+        "append-repeated": "an append of entries that the follower already holds",
+        "commit-over-unverified-tail": "a commit index that covers a follower's unverified entries",
+        "append-to-full-disk": "an append to a full disk",
+        "write-superseded": "a waiting write whose entry another leader replaced",
+        "write-outlives-leader": "a waiting write that commits after its leader stepped down",
+    },
+    "Log and recovery": {
+        "log-replayed": "a restart that replays the log",
+        "restart-from-flush": "a restart from a flushed database",
+        "restart-from-compacted-log": "a restart with a compacted log",
+        "database-corrupt": "a restart with a corrupt database",
+        "torn-write": "a torn write with valid records after it",
+        "log-corrupt": "a corrupt log",
+        "dead-segments": "a crash that leaves obsolete log segments",
+        "replaced-tail-recovered": "a restart with a replaced tail in the log",
+        "segment-reused": "a reused log segment",
+    },
+    "Database": {
+        "flush": "a flushed memtable",
+        "read-from-table": "a read of a record that only a table holds",
+        "cached-record-deleted": "a flush that must remove a key from the record cache",
+        "separate-value-read": "a read of a separate value",
+        "values-swept": "a sweep of separate values",
+        "past-version-read": "a read of a replaced version",
+        "history-trimmed": "a removal of old versions",
+    },
+    "Raft snapshots": {
+        "snapshot-installed": "a snapshot installation",
+        "snapshot-keeps-log": "a snapshot whose position the log already holds",
+        "snapshot-outdated": "an offer of a snapshot that is behind the commit index",
+        "snapshot-repairs": "a snapshot that replaces a corrupt database",
+        "install-interrupted": "an interrupted snapshot installation",
+        "transfer-interrupted": "a restart during a snapshot transfer",
+        "snapshot-files-reused": "a snapshot transfer that reuses local data",
+        "snapshot-covers-write": "a snapshot that hides the outcome of a waiting write",
+    },
+    "Membership": {
+        "voters-changed": "a change of the voters",
+        "change-overlaps": "a membership change during another one, or before a leader's first commit",
+        "lagging-promotion": "a promotion of a learner that lags",
+        "change-without-majority": "a membership change that would leave no working majority",
+        "leader-removed": "a leader that no longer votes",
+        "joint-election": "an election in a joint configuration",
+        "non-voter-campaigns": "a campaign of a member that does not vote",
+        "even-voters-cut-off": "a leader without a majority of an even number of voters",
+        "bootstrap-interrupted": "a leader change during bootstrap",
+        "configuration-replaced": "a membership entry that another leader replaced",
+        "foreign-directory": "a reply from a data directory that is not the member's",
+    },
+    "Reads": {
+        "read-before-first-commit": "a strong read before the leader's first commit",
+        "read-during-round": "a strong read that must not use the round in flight",
+        "pair-is-no-quorum": "a read from a member that forms no quorum with the leader",
+        "read-at-deposed-leader": "a strong read at a deposed leader",
+        "round-without-anchor": "a confirmed round that must yield no anchor",
+        "read-request-repeated": "a follower's repeated ReadIndex request",
+        "late-read-answer": "a ReadIndex reply for reads that have ended",
+        "read-by-poll": "a read that a poll confirms",
+        "poll-across-terms": "an answer to a poll from another term",
+        "poll-after-restart": "a poll that a restarted member must not answer",
+        "foreign-anchor": "an anchor for an earlier process or clock",
+        "read-waits-for-apply": "a confirmed read whose index is committed but not applied",
+        "read-too-stale": "a bounded read at a stale node",
+        "token-ahead": "a session read at a node that is behind its token",
+        "read-after-restart": "a read at a restarted node that has not caught up",
+        "read-aged-on-disk": "a bounded read that exceeds its bound while it waits for the disk",
+        "clock-went-back": "a clock that goes backwards",
+    },
+    "Leader leases": {
+        "leader-lease-read": "a read under a leader lease",
+        "leader-lease-expired": "a read after a leader lease has expired",
+        "leader-lease-given-up": "a leader transfer under a leader lease",
+        "leader-lease-at-change": "a membership change under a leader lease",
+    },
+    "Sessions and expiry": {
+        "write-repeated": "a repeated session write",
+        "write-repeated-after-restart": "a repeated session write after a restart or snapshot",
+        "write-overtaken": "a session write that arrives after its successor",
+        "write-after-acknowledgement": "a late copy of a session write whose reply was dropped",
+        "write-in-ended-session": "a write in a session that has ended",
+        "session-expired": "an expired session",
+        "idempotent-write-repeated": "a repeated write with an idempotency key",
+        "write-deferred": "a write that exceeds its allowance and is deferred",
+        "key-expired": "an expired key",
+        "deadline-outdated": "a due deadline of a key that was rewritten since",
+        "lease-expired": "an expired lease",
+        "cluster-clock-inherited": "a new leader that continues the cluster clock",
+        "cluster-clock-gap": "a pause or clock jump that the cluster clock must skip",
+    },
+    "Permissions": {
+        "permissions-pending": "a restart with unapplied changes of permissions",
+    },
+    "Watches": {
+        "watch-behind": "a watch that is behind the changes in memory",
+        "watch-from-history": "a watch that continues from the history",
+        "watch-below-floor": "a watch below the history's floor",
+        "changes-restored": "a restart that restores recent changes for watches",
+    },
+    "Global prefixes": {
+        "local-read-old-anchor": "a strong-local read with an anchor that is too old",
+        "local-read-under-notice": "a strong-local read of a key with an open notice",
+        "local-read-withdrawn": "a strong-local read whose records need a strong read",
+        "notice-outlives-term": "a leader change with open notices",
+        "notice-restored": "a restart or snapshot with an open notice",
+    },
+    "The etcd port": {
+        "etcd-reader-stalled": "an etcd watch whose client does not read",
+        "etcd-watch-overtaken": "an etcd watch that falls behind its feed",
+        "etcd-watch-catches-up": "an etcd watch that fetches past changes",
+        "etcd-watch-compacted": "an etcd watch of a compacted revision",
+        "etcd-lock-contended": "a contended etcd lock",
+        "etcd-waiter-lost-key": "a waiter for an etcd lock whose lease has ended",
+        "etcd-read-after-report": "a serializable read that must reach a revision which its node has reported",
+    },
+}
+
+
+@dataclass(frozen=True)
+class Situation:
+    name: str
+    area: str
+    text: str  # a noun phrase
+    main: bool
+
+
+CATALOGUE = {name: Situation(name, area, text, name in MAIN) for area, texts in AREAS.items() for name, text in texts.items()}
+
+
+def missing(counts: Mapping[str, int], main_only: bool = False) -> list[Situation]:
+    return [one for one in CATALOGUE.values() if not counts.get(one.name) and (one.main or not main_only)]
+
+
+def total(tests: Iterable[Mapping[str, int] | None]) -> dict[str, int]:
+    sums = Counter(dict.fromkeys(CATALOGUE, 0))
+    for counts in tests:
+        sums.update(counts or {})
+    return dict(sums)
+
+
+def create_counters(directory: Path) -> dict[str, str]:
+    """Returns the variables that make a process count in this directory."""
+    (directory / COUNTERS).write_bytes(b"".join(SLOT.pack(name.encode(), 0) for name in sorted([PROCESSES, *CATALOGUE])))
+    return {VARIABLE: str(directory / COUNTERS)}
+
+
+def read_counters(directory: Path) -> dict[str, int] | None:
+    """Returns None if no process has counted there."""
+    if not (directory / COUNTERS).exists():
+        return None
+    counts = {name.rstrip(b"\0").decode(): count for name, count in SLOT.iter_unpack((directory / COUNTERS).read_bytes())}
+    return {name: counts[name] for name in CATALOGUE} if counts[PROCESSES] else None
+
+
+def of_cluster(cluster: Any) -> dict[str, int] | None:
+    """Returns the counts of all nodes so far."""
+    return read_counters(cluster.directory)
+
+
+def collect(cluster: Any, test_directory: Path) -> None:
+    """Makes the nodes count from their next start, and saves the counts when the cluster stops."""
+    def save() -> None:
+        if counts := of_cluster(cluster):
+            (test_directory / SAVED).write_text(json.dumps(counts) + "\n", encoding="utf-8")
+    variables = create_counters(cluster.directory)
+    for node in cluster.all_nodes:
+        node.environment |= variables
+    cluster.at_stop.insert(0, save)  # runs last, so that a full disk cannot prevent any cleanup
+
+
+def load(test_directory: Path) -> dict[str, int] | None:
+    """Returns None for a test without counters, such as one of another database."""
+    try:
+        return dict(json.loads((test_directory / SAVED).read_text(encoding="utf-8")))
+    except (FileNotFoundError, ValueError):
+        return None
