@@ -13,6 +13,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/situation_file.h"
 #include "client/proto/protobuf_log.h"
 #include "raft/injected_bugs.h"
 #include "src/server/config/command_line.h"
@@ -121,6 +122,7 @@ int Serve(int argc, char** argv, const Named& named) {
 int main(int argc, char** argv) {
   std::signal(SIGPIPE, SIG_IGN);
   quorate::wire::SilenceProtobufLog();
+  quorate::CountSituationsIfRequested();
   std::vector<char*> arguments(argv, argv + argc);
   if (argc == 2 && std::string_view(argv[1]) == "--list") {
     for (const Named& named : kControls) {
