@@ -32,10 +32,19 @@ bool IsTracked(int fd) {
   return ThisMachine().disk.tracked && fd > STDERR_FILENO;
 }
 
+void PassBreakpoint(DiskCall call) {
+  Breakpoint& point = ThisMachine().disk.breakpoint;
+  while (point.stopped_at != 0) SleepFor(kHangPollInterval);
+  if ((point.counted_calls & call) == 0 || --point.calls_left != 0) return;
+  point.stopped_at = call;
+  while (point.stopped_at != 0) SleepFor(kHangPollInterval);
+}
+
 // Waits while the disk hangs. Returns false if the call must fail.
-bool ReachDisk() {
+bool ReachDisk(DiskCall call) {
   Disk& disk = ThisMachine().disk;
   while (disk.hanging) SleepFor(kHangPollInterval);
+  PassBreakpoint(call);
   return !disk.failing && (disk.fails_in == 0 || --disk.fails_in != 0);
 }
 
@@ -44,7 +53,7 @@ enum class Change : std::uint8_t { kWrite, kReserve, kTruncate };
 // Returns a negative error number if the change of [offset, offset + size) must fail.
 long Prepare(Change change, int fd, std::int64_t offset, std::int64_t size) {
   if (!IsTracked(fd)) return 0;
-  if (!ReachDisk()) return -EIO;
+  if (!ReachDisk(kWriteCall)) return -EIO;
   Disk& disk = ThisMachine().disk;
   const struct stat status = StatusOf(fd);
   if (const std::int64_t growth = offset + size - status.st_size;
@@ -119,14 +128,25 @@ long Sync(int fd) {
   const Time usual = world.conditions.sync_time;
   SleepFor(usual + world.disk.Below(world.disk.OneIn(kSlowSyncOneIn) ? kMaxSlowSyncTime : usual));
   if (!IsTracked(fd)) return 0;
-  if (!ReachDisk()) return SetErrno(-EIO);
   const struct stat status = StatusOf(fd);
+  if (!ReachDisk(S_ISDIR(status.st_mode) ? kDirectorySyncCall : kFileSyncCall))
+    return SetErrno(-EIO);
   if (S_ISDIR(status.st_mode)) RememberEntries(Self()->process->machine, fd);
   auto& unsynced = ThisMachine().disk.unsynced;
   std::erase_if(unsynced[status.st_ino],
                 [&](const UnsyncedChange& change) { return change.at <= began; });
   if (unsynced[status.st_ino].empty()) unsynced.erase(status.st_ino);
   return 0;
+}
+
+long Rename(const char* from, const char* to) {
+  if (Self() != nullptr) PassBreakpoint(kRenameCall);
+  return SetErrno(Syscall(SYS_rename, from, to));
+}
+
+long Unlink(const char* path) {
+  if (Self() != nullptr) PassBreakpoint(kUnlinkCall);
+  return SetErrno(Syscall(SYS_unlink, path));
 }
 
 int GetDiskSpace(const char* path, struct statvfs* space) {
@@ -151,6 +171,8 @@ QUORATE_REPLACE(fallocate, Reserve);
 QUORATE_REPLACE(fallocate64, Reserve);
 QUORATE_REPLACE(fsync, Sync);
 QUORATE_REPLACE(fdatasync, Sync);
+QUORATE_REPLACE(rename, Rename);
+QUORATE_REPLACE(unlink, Unlink);
 QUORATE_REPLACE(statvfs, GetDiskSpace);
 QUORATE_REPLACE(statvfs64, GetDiskSpace);
 

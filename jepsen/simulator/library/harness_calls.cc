@@ -34,6 +34,15 @@ int SimulationDiskCallsLeft(MachineId machine) {
   return static_cast<int>(TheWorld().machines[machine].disk.fails_in);
 }
 
+// Also resumes a disk that has stopped.
+void SimulationSetDiskBreakpoint(MachineId machine, int counted_calls, int number) {
+  TheWorld().machines[machine].disk.breakpoint = {counted_calls, number};
+}
+
+int SimulationDiskStoppedAt(MachineId machine) {
+  return TheWorld().machines[machine].disk.breakpoint.stopped_at;
+}
+
 // A negative number makes space again.
 void SimulationFillDisk(MachineId machine, int free_bytes) {
   Disk& disk = TheWorld().machines[machine].disk;

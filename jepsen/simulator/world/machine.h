@@ -20,6 +20,22 @@ struct UnsyncedChange {
   SharedString replaced{};   // the old bytes from `offset` on
 };
 
+// jepsen/nemesis/_simulated_disk.py has the same bits.
+enum DiskCall : std::uint8_t {
+  kWriteCall = 1,
+  kFileSyncCall = 2,
+  kDirectorySyncCall = 4,
+  kRenameCall = 8,
+  kUnlinkCall = 16,
+};
+
+// Stops a disk just before a chosen call. That call and all others then wait for the harness.
+struct Breakpoint {
+  int counted_calls = 0;  // DiskCall bits
+  int calls_left = 0;
+  int stopped_at = 0;  // the DiskCall, or 0 while the disk runs
+};
+
 struct Disk {
   static constexpr std::int64_t kBytes = std::int64_t{64} << 30;
 
@@ -27,6 +43,7 @@ struct Disk {
   bool hanging = false;       // writes and fsyncs wait
   bool failing = false;       // reads, writes and fsyncs fail
   std::int64_t fails_in = 0;  // counts writes and fsyncs down to one that fails
+  Breakpoint breakpoint{};
   bool full = false;
   std::int64_t free_bytes = kBytes / 2;  // decreases only while the disk is full
   SharedMap<std::uint64_t, SharedVector<UnsyncedChange>> unsynced{};  // by inode, oldest first
