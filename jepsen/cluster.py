@@ -303,6 +303,7 @@ class Cluster:
         self.nodes = {i + 1: self.make_node(i + 1, self.directory, ports[3 * i:3 * i + 3], "", flags) for i in range(total)}
         self.all_nodes = list(self)  # including spares and former members
         self.spares = []
+        self.learners = set()  # the IDs of the nodes that a test demotes before its load begins
         self.at_stop = []  # called, last first, before the nodes are killed
         # Of clients, on top of this process's own: which may have certificates for some other cluster.
         self.environment = self.operator = dict.fromkeys(CREDENTIALS.values(), "")  # `operator`: of those who change members
@@ -395,7 +396,7 @@ class Cluster:
             return None
         term = max(state["term"] for state in states)
         named = [state["leader"] for state in states if state["term"] == term and state["leader"]]
-        return named[0] if len(named) > len(self.nodes) // 2 and named[0] in self.nodes else None
+        return named[0] if len(named) > (len(self.nodes) - len(self.learners)) // 2 and named[0] in self.nodes else None
 
     def leader(self, timeout=15):
         """The leading node, once a majority agrees on one."""

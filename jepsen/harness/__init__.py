@@ -10,6 +10,7 @@
     job_queue/       the workload that uses the C++ library's recipes together
     everyday/        the workload of ordinary loads on narrow and distant links, without faults
     simulation/      --simulate and search; fault_list.py: the schedule of a shrunk test
+    timed_search/    search --for; shape.py: the options of a cluster that it varies
     verification.py  `quorate verify` at the end of a test
     database.py      other databases: nodes by a script, and a program that speaks JSON lines; database_driver.py: their clients
     remote.py        a running cluster; remote_prefix.py: where its test keeps its keys

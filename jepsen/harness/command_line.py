@@ -14,13 +14,14 @@ import traceback
 import nemesis
 import quantity
 from cluster import CREDENTIALS, ClusterError
-from harness import BUG, HarnessError, INTERRUPTED, INVALID, USAGE, controls, database, fault_list, kill_rounds, plan as plans, recheck, suite, test
+from harness import BUG, HarnessError, INTERRUPTED, INVALID, USAGE, controls, database, fault_list, kill_rounds, plan as plans, recheck, shape, suite, test
 from harness.all_features import settings as all_features
 from harness.etcd import settings as etcd
 from harness.everyday import settings as everyday
 from harness.job_queue import settings as job_queue
 from harness.neighbours import settings as neighbours
 from harness.simulation import search
+from harness.timed_search import rotation, run as timed_search
 from installation import COMMAND, with_command
 from names import unknown
 from net import NetworkError, profile
@@ -30,6 +31,7 @@ from report import serve
 
 TOP = """Inject faults into a cluster, check every reply against the guarantee of its read level, and write a report.
 
+  jepsen/run search --for 10m                             simulate all workloads and faults, and summarize them
   jepsen/run test -w register -n partitions --time 30     run one test
   jepsen/run test -w append -n kill,pause --network namespaces
   jepsen/run test -w register -n mix --simulate --seed 7  run on virtual time, with the same result every time
@@ -155,6 +157,7 @@ def common(parser, seconds=20, seeded=True):
                         "--secure defaults to one of the last two")
     profiled(parser)
     secured(parser)
+    shape.add_options(parser, duration(0.2, 1, bare=False))
     parser.add_argument("--control", default="", help="run servers or clients with this injected bug (see list)")
     parser.add_argument("--old", type=os.path.abspath, metavar="DIR", help="use the older release in DIR for -n upgrade or upgrade-trial, or on all nodes of everyday")
     parser.add_argument("--out", metavar="DIR", help="write results to this new directory (default: store/TIMESTAMP-NAME)")
@@ -186,6 +189,7 @@ def parser_of_all():
     one.add_argument("--faults", default="", metavar="LIST", help="inject exactly these faults, with their start and end in seconds, such as "
                      "kill-leader@2-3.5,halves@3-6. The command of a shrunk test has this option")
     one.add_argument("--simulate", action="store_true", help="run on virtual time, so that a seed always gives the same result (Linux on x86-64)")
+    one.add_argument("--inexact", action="store_true", help="simulate without namespaces, as in an unprivileged container. A replay may then differ")
     one.add_argument("--stop-at", type=duration(0, 2e6), metavar="TIME", help="halt the simulation at this time of the report, for a debugger")
     one.add_argument("--above-ceiling", action="store_true", help="make everyday send more expensive writes than the leader admits")
     neighbour_options(one)
@@ -207,10 +211,14 @@ def parser_of_all():
     check.add_argument("--corpus", metavar="DIR", help="check all histories in a directory against its verdicts.txt")
 
     seeds = add("search", help="simulate many seeds, and shrink those that fail", description=search.DESCRIPTION)
-    seeds.add_argument("--seeds", type=search.parse_seeds, required=True, metavar="FIRST..LAST", help="run these seeds")
+    seeds.add_argument("--for", dest="budget", type=duration(1, 1e7), metavar="TIME", help="rotate through all workloads, faults and cluster "
+                       "settings for this long, such as 10m, and write a summary")
+    seeds.add_argument("--seeds", type=search.parse_seeds, metavar="FIRST..LAST", help="run these seeds (default with --for: new seeds each time)")
+    seeds.add_argument("--fail-fast", action="store_true", help="stop at the first invalid test")
     seeds.add_argument("-w", "--workload", help="take turns between these comma-separated workloads (default: all that can be simulated)")
     seeds.add_argument("-n", "--nemesis", help="inject these comma-separated nemeses or groups (default: the seed chooses a few)")
     common(seeds, seeded=False)
+    seeds.set_defaults(nodes=None, read=None, time=None, rate=None)  # A search must know which options were given.
 
     demo = add("demo", help="run a 30-second demo")
     demo.add_argument("name", help="choose stale-read, last-contact, split-brain, slow-disk or clock-skew")
@@ -290,11 +298,11 @@ def new_seed():
 def plan_from(options, simulate=False, **more):
     seed = new_seed() if options.seed is None else options.seed
     for_tls = "virtual" if simulate else "namespaces"
-    return plans.Plan(nodes=options.nodes, read=options.read, seconds=options.time, rate=options.rate,
+    return plans.Plan(nodes=options.nodes + (options.learners or 0), read=options.read, seconds=options.time, rate=options.rate,
                       clients=options.clients or plans.clients_for(options.rate, options.profile), profile=options.profile,
                       timeout=options.timeout or 1 + plans.allowance(options.profile), hold=options.hold, seed=seed, secure=options.secure,
                       network=options.network or (for_tls if options.secure and not options.profile else "proxy"),
-                      control=options.control, simulate=simulate, old=options.old, **more)
+                      control=options.control, simulate=simulate, old=options.old, shape=shape.Shape.of(options), **more)
 
 
 @contextlib.contextmanager
@@ -311,6 +319,8 @@ def test_plan(options):
     """Returns the plan, and the nemeses that must not be left out."""
     if options.stop_at is not None and not (options.simulate and options.seed is not None):
         raise HarnessError("--stop-at replays a test, so it needs --simulate and --seed", USAGE)
+    if options.inexact and (not options.simulate or options.stop_at is not None):
+        raise HarnessError("--inexact needs --simulate, and cannot be combined with --stop-at", USAGE)
     if options.faults:
         words = [*(options.nemesis or "").split(","), *(event.name for event in fault_list.parse(options.faults, 0))]
         options.nemesis = ",".join(dict.fromkeys(word for word in words if word not in ("", "none"))) or "none"
@@ -341,7 +351,7 @@ def test_plan(options):
     if other and options.read == plans.LEVELS:
         options.read = other.reads[0]
     plan = plan_from(options, workload=options.workload or "register", nemeses=plans.parse_nemeses(options.nemesis), database=other, endpoints=options.endpoints,
-                     faults=options.faults, simulate=options.simulate, stop_at=options.stop_at, above_ceiling=options.above_ceiling)
+                     faults=options.faults, simulate=options.simulate, stop_at=options.stop_at, above_ceiling=options.above_ceiling, inexact=options.inexact)
     if options.simulate:
         plan.nemesis_words = options.nemesis if chosen or options.control else None
     plan.neighbour_options = neighbours.Options(options.bursts, options.memory, options.untimed)
@@ -377,13 +387,34 @@ def do_test_all(options):
         return suite.run_all(plan_from(options, workload=""), names, sets, options.out, lines.append)
 
 
+def given_options(options):
+    return {name: value for name, value in vars(options).items() if value is not None}
+
+
+def rotation_of(options, inexact=False):
+    defaults = vars(parse(["test", "--simulate"])) | {"inexact": inexact}
+    return rotation.Rotation(given_options(options), lambda chosen: test_plan(argparse.Namespace(**defaults | chosen))[0])
+
+
+def do_timed_search(options):
+    tests = rotation_of(options, timed_search.needs_inexact())
+    with results(options) as lines:
+        code, summary = timed_search.TimedSearch(options.seeds, tests.plan_of, options.out, options.fail_fast).run(options.budget)
+        lines.append(summary)
+    return code
+
+
 def do_search(options):
+    if options.budget:
+        return do_timed_search(options)
+    if not options.seeds:
+        raise HarnessError("a search needs a limit: pass --for 10m or --seeds 1..200", USAGE)
     recipe = controls.RECIPES.get(options.control)
     workloads = options.workload.split(",") if options.workload else [recipe["workload"]] if recipe else search.all_workloads(options.secure)
     if not options.workload:
         named = (options.nemesis or "").split(",")
         workloads = [name for name in workloads if not plans.unsuitable(plans.Plan(name), named)] or workloads
-    given = vars(parse(["test", "--simulate"])) | vars(options)
+    given = vars(parse(["test", "--simulate"])) | given_options(options)
 
     def plan_of(seed):
         plan, _ = test_plan(argparse.Namespace(**given | {"seed": seed, "workload": workloads[seed % len(workloads)]}))
@@ -399,7 +430,7 @@ def do_search(options):
         if options.json:
             print(json.dumps(line), file=out, flush=True)
     with results(options):
-        return search.Search(options.seeds, plan_of, report).run(options.out)
+        return search.Search(options.seeds, plan_of, report, options.fail_fast).run(options.out)
 
 
 def do_check(options):

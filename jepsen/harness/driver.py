@@ -22,6 +22,7 @@ class Driver:
                    "--read", plan.read, "--time", quantity.show(plan.seconds), "--rate", plan.rate, "--clients", plan.clients,
                    "--timeout", quantity.show(plan.timeout), "--seed", plan.seed, "--history", history, "--origin-us", origin_us,
                    "--header", json.dumps(header), *options, *(["--control", plan.control] if plan.client_control else []),
+                   *(["--value-bytes", plan.shape.value_bytes] if plan.shape.value_bytes else []),
                    *(word for routes in regions for word in ("--region", routes))]
         self.process = spawn([*DIE_WITH_PARENT, *map(str, command)], stdin=subprocess.DEVNULL,
                              stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True, env={**os.environ, **(environment or {})})

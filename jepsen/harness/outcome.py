@@ -85,9 +85,9 @@ def counted_row(name, violations, checked, success):
     return row(name, True, f"{checked} {success}", checked)
 
 
-def write_repro(directory, plan):
-    script = Path(directory) / "repro.sh"
-    how = "exactly, as long as the build is the same" if plan.simulate else "with the same seed, workload and faults. Leader elections may differ"
+def write_repro(directory, plan, name="repro.sh"):
+    script = Path(directory) / name
+    how = "exactly, as long as the build is the same" if plan.simulate and not plan.inexact else "with the same seed, workload and faults. Leader elections may differ"
     script.write_text(f"#!/bin/sh\n# Repeats the test {how}.\nexec {shlex.quote(LAUNCHER)} {shlex.join(plan.arguments())}"
                       ' "$@"\n', encoding="utf-8")
     script.chmod(0o755)

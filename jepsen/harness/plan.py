@@ -20,12 +20,14 @@ from harness.etcd import settings as etcd
 from harness.everyday import scenario, settings as everyday
 from harness.job_queue import settings as job_queue
 from harness.neighbours import settings as neighbours
+from harness.shape import NEED_ONLY_VOTERS, PADDED_WORKLOADS, Shape
 from installation import REBUILD
 from names import unknown
 from net.profile import Placement, Profile
 from processes import BIN
 
 PROGRAMS = ("quorated", "quorate-proxy", "quorate-workload", "quorate-check")
+MAX_NODES = 9
 LEVELS = "strong,bounded:200ms,session,eventual"
 # The workloads that need history.
 HISTORY_PREFIXES = {"transact": "txn/", neighbours.NAME: neighbours.HISTORY_PREFIX, job_queue.NAME: job_queue.HISTORY_PREFIX,
@@ -69,6 +71,8 @@ class Plan:
     stop_at: float | None = None                 # seconds after which the simulation halts for a debugger
     nemesis_words: str | None = ""               # -n as it was given, which an exact replay needs; None if it was not given
     above_ceiling: bool = False                  # everyday sends more hidden work than the scheduler admits
+    shape: Shape = Shape()                       # its learners are among `nodes`
+    inexact: bool = False                        # the simulation runs without namespaces
 
     def __post_init__(self):
         self.secure |= self.all_features or self.job_queue
@@ -82,7 +86,7 @@ class Plan:
             return self.again
         nemeses = [] if self.nemesis_words is None else ["-n", self.nemesis_words or ",".join(self.nemeses) or "none"]
         words = ["test", *(["--simulate"] if self.simulate else []), "-w", self.workload,
-                 *nemeses, "--nodes", self.nodes, "--read", self.read,
+                 *nemeses, "--nodes", self.voters, "--read", self.read,
                  "--time", quantity.show(self.seconds), "--rate", f"{self.rate:g}", "--clients", self.clients, "--timeout",
                  quantity.show(self.timeout), "--seed", self.seed, "--network", self.network]
         more = {"--database": self.database and self.database.name, "--endpoints": self.endpoints, "--prefix": self.prefix,
@@ -92,7 +96,17 @@ class Plan:
             more |= {flag: os.environ.get(variable) for flag, variable in CREDENTIALS.items()}
         return [*map(str, words), *(["--secure"] if self.secure else []), *(["--above-ceiling"] if self.above_ceiling else []),
                 *(self.neighbour_options.arguments() if self.neighbours else ["--untimed"] if self.untimed else []),
+                *self.shape.arguments(), *(["--inexact"] if self.inexact else []),
                 *(word for option, value in more.items() if value for word in (option, value))]
+
+    @property
+    def voters(self):
+        return self.nodes - (self.shape.learners or 0)
+
+    @property
+    def members(self):
+        """The fields of a history's header that count the members."""
+        return {"nodes": self.nodes} | ({"voters": self.voters} if self.shape.learners else {})
 
     @property
     def all_features(self):
@@ -247,6 +261,16 @@ def check_everyday(plan):
     need_programs("quorate-callers")
 
 
+def check_shape(plan):
+    if plan.shape.changes_nodes and (plan.endpoints or plan.database or plan.everyday):
+        raise HarnessError("--learners, --lease-reads, --election-timeout and --batch-bytes cannot be combined with "
+                           "--endpoints, --database or everyday", USAGE)
+    if plan.shape.value_bytes and (plan.database or plan.workload not in PADDED_WORKLOADS):
+        raise HarnessError(f"--value-bytes needs Quorate and one of the workloads {', '.join(PADDED_WORKLOADS)}", USAGE)
+    if plan.nodes > MAX_NODES and plan.shape.learners:
+        raise HarnessError(f"--nodes and --learners must not exceed {MAX_NODES} together", USAGE)
+
+
 def check_levels(plan):
     if plan.database:
         for kind in plan.read.split(","):
@@ -311,6 +335,7 @@ def check(plan, named):
         raise HarnessError(f"{plan.workload} cannot be combined with --endpoints or --profile", USAGE)
     if plan.profile and (plan.endpoints or plan.database or plan.network != "proxy"):
         raise HarnessError("--profile needs the proxy network, and cannot be combined with --endpoints or --database", USAGE)
+    check_shape(plan)
     check_levels(plan)
     if not (plan.simulate and plan.network == "virtual"):
         check_network(plan.network)
@@ -345,6 +370,10 @@ def unsuitable(plan, names):
         reasons |= job_queue.unsuitable(names)
     if plan.everyday:
         reasons |= everyday.unsuitable(names)
+    if plan.shape.learners:
+        reasons |= {name: "it needs a cluster without learners" for name in names if name in NEED_ONLY_VOTERS}
+    if plan.shape.lease_reads == "on":
+        reasons |= {name: "leader leases rely on clock rates" for name in names if name in UNBOUNDED_CLOCKS}
     if plan.reads_locally:
         reasons |= {name: "strong-local reads rely on clock rates" for name in names if name in UNBOUNDED_CLOCKS}
     if plan.workload in HISTORY_PREFIXES and "upgrade" in names:

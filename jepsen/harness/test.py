@@ -16,7 +16,7 @@ import net
 import simulated
 import situations
 from cluster import Cluster, ClusterError
-from harness import HarnessError, INTERRUPTED, fault_list, outcome, plan as plans, verification
+from harness import HarnessError, INTERRUPTED, fault_list, outcome, plan as plans, shape, verification
 from harness.all_features import run as all_features, settings as all_features_settings
 from harness.database import DatabaseCluster
 from harness.database_driver import DatabaseDriver
@@ -170,6 +170,8 @@ def _carry_out(plan, directory, recording, named, tell):
                 cluster.secure()
             if plan.etcd:
                 cluster.serve_etcd()
+        if plan.shape.changes_nodes:
+            plan.shape.configure(cluster, distant=bool(plan.profile))
         plans.leave_out(plan, cluster, named)
         left_out = [f"left out: {', '.join(name for name, its in plan.left_out.items() if its == why)}: {why}"
                     for why in dict.fromkeys(plan.left_out.values())]
@@ -202,6 +204,8 @@ def _carry_out(plan, directory, recording, named, tell):
     tell(f"{plan.workload}, {where}, seed {plan.seed}: {len(events)} faults in {plan.seconds:g} s")
     with cluster:
         cluster.wait_ready(START_TIMEOUT)
+        if plan.shape.learners:
+            shape.demote_learners(cluster)
         if plan.spares:
             cluster.route_to_spares()
         if plan.secure:
@@ -232,7 +236,7 @@ def _verify(plan, cluster):
 
 def _watch(plan, cluster, events, recording, tell, features):
     progress = Progress(plan.seconds)
-    header = {"nodes": plan.nodes, "backend": plan.network, "started_unix_us": time.time_ns() // 1000, "args": plan.arguments(),
+    header = {**plan.members, "backend": plan.network, "started_unix_us": time.time_ns() // 1000, "args": plan.arguments(),
               "faults": plan.nemeses, "read": plan.read, "control": plan.control, "recovery_us": int(plan.recovery * 1e6),
               "timeout_us": int(plan.timeout * 1e6)}
     if features:

@@ -284,6 +284,7 @@ class Line {
         return ReadTime(json_, fault_.since);
       case Tag("until"):
         return ReadTime(json_, fault_.until);
+      case Tag("voters"):  // follows "nodes" and replaces it, because only voters form a majority
       case Tag("nodes"):
         return json_.Peek() == '[' ? ReadNodes() : Small(json_, history_.nodes);
       case Tag("detail"):

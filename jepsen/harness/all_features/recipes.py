@@ -27,7 +27,7 @@ class RecipeRun:
         self._history = recording.path.with_name(f"{workload}.jsonl")
         self._ends_at = time.monotonic() + plan.seconds
         part = replace(plan, workload=workload, clients=CLIENTS, rate=max(1.0, plan.rate * RATE_SHARE))
-        header = {"nodes": plan.nodes, "recovery_us": int(plan.recovery * 1e6), "timeout_us": int(plan.timeout * 1e6)}
+        header = {**plan.members, "recovery_us": int(plan.recovery * 1e6), "timeout_us": int(plan.timeout * 1e6)}
         self._driver = Driver(part, cluster.endpoints(), self._history, recording.origin_us, header,
                               environment=cluster.environment, regions=cluster.network.client_routes.values())
 

@@ -4,16 +4,19 @@ import errno
 import json
 import os
 import sys
+from pathlib import Path
 from typing import Any
 
 from harness import HarnessError, Setting, command_line, fault_list, test
 from harness.simulation import launcher, run
 
+OUT = Path.cwd() / launcher.OUT.name
+
 
 def record() -> dict[str, Any]:
     try:
         plan, named = command_line.test_plan(command_line.parse(sys.argv[1:]))
-        rows, notes = test.record(plan, launcher.OUT, named, test.say)
+        rows, notes = test.record(plan, OUT, named, test.say)
     except HarnessError as error:
         return {"error": str(error), "code": error.code}
     return {"rows": rows, "notes": notes, "settings": [note for note in notes if isinstance(note, Setting)],
@@ -21,7 +24,7 @@ def record() -> dict[str, Any]:
 
 
 try:
-    (launcher.OUT / run.FINDINGS).write_text(json.dumps(record()), encoding="utf-8")
+    (OUT / run.FINDINGS).write_text(json.dumps(record()), encoding="utf-8")
 except OSError as error:
     if error.errno != errno.ENOSPC:
         raise

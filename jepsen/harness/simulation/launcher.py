@@ -1,5 +1,6 @@
 """Runs Python in a simulation, through quorate-simulate (jepsen/simulator/launcher/)."""
 
+import contextlib
 import dataclasses
 import functools
 import json
@@ -9,7 +10,7 @@ import shutil
 import subprocess
 import sys
 import tempfile
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from pathlib import Path
 from typing import Any
 
@@ -28,6 +29,7 @@ SOURCES = ("jepsen/**/*.py", "client/proto/*.proto", "src/etcd_*/**/*.proto")
 INSIDE = Path("/dev/shm")
 OUT = INSIDE / "out"
 SOURCE = INSIDE / "source"
+ENVIRONMENT: dict[str, object] = {}  # further variables of every simulation, for tools that drive an instrumented build
 
 
 @dataclasses.dataclass(frozen=True)
@@ -78,7 +80,7 @@ def run(arguments: list[str], conditions: Conditions, directory: Path, on_poll: 
 
     `source` appears as SOURCE in place of the frozen harness, and `variables` extend the environment.
     With an empty directory as `root`, the run needs no namespaces, but cannot be replayed exactly."""
-    environment = {**_environment(root), **(variables or {})}
+    environment = {**_environment(root), **ENVIRONMENT, **(variables or {})}
     settings = {"command": [interpreter(), "-B", "-S", *arguments], "conditions": dataclasses.asdict(conditions),
                 "environment": [f"{name}={value}" for name, value in environment.items()],
                 "root": str(root), "log": str(root / OUT.name / LOG),
@@ -104,10 +106,17 @@ def run(arguments: list[str], conditions: Conditions, directory: Path, on_poll: 
     return Exit(event["code"], f"{event['hash']:016x}", event["us"] / 1e6)
 
 
-def probe() -> None:
+@contextlib.contextmanager
+def new_root(inexact: bool) -> Iterator[Path]:
+    """Yields the `root` of one run."""
+    with tempfile.TemporaryDirectory(prefix="quorate-root-") if inexact else contextlib.nullcontext(str(INSIDE)) as name:
+        yield Path(name).resolve()
+
+
+def probe(inexact: bool = False) -> None:
     """Raises an error if this machine cannot run a simulation."""
-    with tempfile.TemporaryDirectory() as scratch:
-        run(["-c", ""], of_seed(0), Path(scratch))
+    with tempfile.TemporaryDirectory() as scratch, new_root(inexact) as root:
+        run(["-c", ""], of_seed(0), Path(scratch), root=root)
 
 
 def _exchange(process: "subprocess.Popen[bytes]", line: str, on_poll: Callable[[], None]) -> Any:

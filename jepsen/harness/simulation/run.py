@@ -14,6 +14,7 @@ from harness.plan import Plan
 from harness.simulation import launcher, tuning
 
 FINDINGS = "findings.json"  # written by __main__.py
+INEXACT = "The simulation runs without namespaces, so a replay may differ. Exact replays need root or unprivileged user namespaces."
 
 
 @dataclass(frozen=True)
@@ -44,13 +45,13 @@ def record(plan: Plan, directory: Path, tell: Callable[[str], None], cancelled: 
     """Only plan.arguments() enters the simulation, so that command repeats the test exactly."""
     chosen = tuning.conditions_of(plan)
     tell(chosen.describe())
-    with open(directory / launcher.LOG, "w+", encoding="utf-8", errors="replace") as log:
+    with open(directory / launcher.LOG, "w+", encoding="utf-8", errors="replace") as log, launcher.new_root(plan.inexact) as root:
         def relay() -> None:
             if cancelled and cancelled.is_set():
                 raise KeyboardInterrupt
             for line in log.read().splitlines():
                 tell(line)
-        ended = launcher.run(["-m", "harness.simulation", *plan.arguments()], chosen, directory, relay, plan.stop_at)
+        ended = launcher.run(["-m", "harness.simulation", *plan.arguments()], chosen, directory, relay, plan.stop_at, root=root)
     if ended.code == errno.ENOSPC:
         raise OSError(errno.ENOSPC, os.strerror(errno.ENOSPC), str(directory))
     if ended.code != 0:
@@ -61,4 +62,5 @@ def record(plan: Plan, directory: Path, tell: Callable[[str], None], cancelled: 
         raise HarnessError(found["error"], found["code"])
     tell(f"simulated {ended.seconds:.1f} s, trace hash {ended.trace}")
     notes = [Setting(note) if note in found["settings"] else note for note in found["notes"]]
+    notes += [INEXACT] if plan.inexact else []
     return Recorded(found["rows"], [Setting(chosen.describe()), *notes], found["faults"], ended.trace, ended.seconds)

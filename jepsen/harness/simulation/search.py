@@ -26,10 +26,15 @@ from harness.simulation.shrink import Shrinker
 from net.proxy import TLS_KINDS
 from report.words import plural
 
-DESCRIPTION = """Simulate one test for each seed, on all cores. The seed chooses stalls, delays, storage sizes and a slow thread.
-Unless they are given, it also chooses the workload, and the nemeses with their network.
-A failing test is shrunk, and saved with its report and repro.sh.
+DESCRIPTION = """Simulate one test for each seed, on all cores. The seed chooses the workload, the nemeses with their network, stalls,
+delays, storage sizes and a slow thread. A failing test is saved with its report and repro.sh.
 
+With --for, the seed also chooses members, learners, leader leases, regions, timeouts, the load, and the sizes of values and
+batches, in place of the defaults below. Options that you give stay fixed. The search ends with a summary of the properties,
+the situations that occurred and those that were not exercised, also after Ctrl-C.
+
+  jepsen/run search --for 10m
+  jepsen/run search --for 1h --nodes 5 --lease-reads on --fail-fast
   jepsen/run search --seeds 1..200
   jepsen/run search --seeds 1..50 -w watch,etcd-watch -n kill,partitions --time 30
   jepsen/run search --seeds 1..2 -w append --control no-dedupe    see how a failure is shrunk"""
@@ -66,7 +71,7 @@ def is_usable(kind: type[nemesis.Nemesis], plan: Plan) -> bool:
         return False
     if plan.secure and (kind.name == "clock-jump" or (plan.network == "proxy" and not set(kind.needs) <= set(TLS_KINDS))):
         return False
-    return plan.nodes >= 3 or not (kind.of in ("network", "ports") or kind.needs_majority)
+    return plan.voters >= 3 or not (kind.of in ("network", "ports") or kind.needs_majority)
 
 
 def with_seeded_nemeses(plan: Plan) -> Plan:
@@ -76,13 +81,14 @@ def with_seeded_nemeses(plan: Plan) -> Plan:
 
 
 class Search:
-    def __init__(self, seeds: range, plan_of: Callable[[int], Plan], report: Callable[[Json], None]) -> None:
+    def __init__(self, seeds: range, plan_of: Callable[[int], Plan], report: Callable[[Json], None], fail_fast: bool = False) -> None:
         """`report` receives the result of each seed."""
         self._total, self._plan_of, self._report = len(seeds), plan_of, report
         self._cancelled, self._lock = threading.Event(), threading.Lock()
         self._pending: Iterator[int] = iter(seeds)
         self._verdicts: collections.Counter[int] = collections.Counter()
         self._simulated, self._began = 0.0, time.monotonic()
+        self._fail_fast = fail_fast
         self._shrinking: set[int] = set()
 
     def run(self, out: str | None) -> int:
@@ -122,6 +128,8 @@ class Search:
     def _work(self, core: int, directory: Path) -> None:
         os.sched_setaffinity(0, {core})
         for seed in self._pending:
+            if self._fail_fast and self._verdicts[INVALID]:
+                return
             tried = self._attempt(self._plan_of(seed))
             result = {"seed": seed, "workload": tried.plan.workload, "verdict": WORDS[tried.code].lower(),
                       "checkers": tried.checkers, "trace": tried.trace, "seconds": tried.seconds, "args": tried.plan.arguments()}

@@ -4,8 +4,9 @@ import json
 import subprocess
 import tempfile
 import threading
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from pathlib import Path
+from typing import Any
 
 from harness import BUG, HarnessError, outcome
 from harness.plan import Plan
@@ -22,16 +23,21 @@ class Trial:
     trace: str = ""
     seconds: float = 0
     error: str = ""  # why the test could not be completed
+    results: dict[str, Any] = field(default_factory=dict)  # as in results.json
 
 
 def attempt(plan: Plan, cancelled: threading.Event) -> Trial:
     with tempfile.TemporaryDirectory(prefix="quorate-trial-") as name:
-        try:
-            return _judge(plan, Path(name), run.record(plan, Path(name), lambda _: None, cancelled))
-        except HarnessError as error:
-            if not (Path(name) / "node1.log").exists():  # No node has started, so the options are at fault.
-                raise
-            return Trial(plan, BUG, error=str(error))
+        return attempt_in(Path(name), plan, cancelled)
+
+
+def attempt_in(directory: Path, plan: Plan, cancelled: threading.Event) -> Trial:
+    try:
+        return _judge(plan, directory, run.record(plan, directory, lambda _: None, cancelled))
+    except HarnessError as error:
+        if not (directory / "node1.log").exists():  # No node has started, so the options are at fault.
+            raise
+        return Trial(plan, BUG, error=str(error))
 
 
 def _judge(plan: Plan, directory: Path, recorded: run.Recorded) -> Trial:
@@ -40,7 +46,7 @@ def _judge(plan: Plan, directory: Path, recorded: run.Recorded) -> Trial:
                           text=True, check=False, start_new_session=True)
     if done.returncode not in outcome.WORDS:
         raise HarnessError(f"the history could not be checked: {done.stderr.strip()}", BUG)
-    code = outcome.amend(path, recorded.rows, recorded.notes)
+    code = outcome.amend(path, recorded.rows, recorded.notes, recorded.summary())
     results = json.loads(path.read_text(encoding="utf-8"))
     checkers = tuple(row["name"] for row in results["checkers"] if row["valid"] == results["valid"] and row["valid"] is not True)
-    return Trial(plan, code, checkers, recorded.faults, recorded.trace, recorded.seconds)
+    return Trial(plan, code, checkers, recorded.faults, recorded.trace, recorded.seconds, results=results)

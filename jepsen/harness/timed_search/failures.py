@@ -1,0 +1,45 @@
+"""Saves and shrinks the failed tests of a search, within limits on disk space and time."""
+
+import shutil
+import threading
+from collections import Counter
+from pathlib import Path
+
+from harness import INVALID, outcome, test
+from harness.simulation import trial
+from harness.simulation.shrink import Shrinker
+from harness.timed_search.summary import command_of
+from report.render import render
+
+MAX_SAVED = 10  # for each verdict. One bug can fail hundreds of tests, whose commands suffice.
+
+
+class Failures:
+    def __init__(self, directory: Path) -> None:
+        self._directory, self._lock = directory, threading.Lock()
+        self._counts: Counter[int] = Counter()
+        self._has_shrunk = False
+
+    def save(self, failed: trial.Trial, files: Path) -> Path | None:
+        """Returns the test's new directory, or None if enough are saved."""
+        with self._lock:
+            self._counts[failed.code] += 1
+            if self._counts[failed.code] > MAX_SAVED:
+                return None
+        saved = self._directory / f"seed-{failed.plan.seed}"
+        shutil.copytree(files, saved)
+        shutil.copymode(self._directory, saved)
+        outcome.write_repro(saved, failed.plan)
+        if failed.results:
+            render(saved / "history.jsonl", saved / "results.json", saved / "report.html")
+        return saved
+
+    def shrink_if_first(self, failed: trial.Trial, saved: Path, cancelled: threading.Event) -> None:
+        """Shrinking costs up to two dozen tests, so later violations keep their length."""
+        with self._lock:
+            if failed.code != INVALID or self._has_shrunk:
+                return
+            self._has_shrunk = True
+        shrunk = Shrinker(failed, lambda plan: trial.attempt(plan, cancelled)).run()
+        outcome.write_repro(saved, shrunk.plan, "shrunk.sh")
+        test.say(f"seed {failed.plan.seed} was shrunk to:\n  {command_of(shrunk.plan)}")

@@ -1,0 +1,51 @@
+"""Combinations of workloads and faults that aim at one kind of bug each, with the cheapest and most telling first."""
+
+from typing import Any
+
+
+class Recipe:
+    """A test takes one of the space-separated workloads, and all the nemeses. `options` replace the seed's choices."""
+
+    def __init__(self, workloads: str, nemeses: str, **options: Any) -> None:
+        self.workloads, self.nemeses, self.options = workloads.split(), nemeses.split(), options
+
+
+PATIENT = {"timeout": 8, "clients": 60}  # Retries outlast a restart, and enough clients remain for new calls.
+TIGHT_BOUNDS = "strong,bounded:50ms,session"
+
+RECIPES = (
+    # Retries, and the read levels across leader changes.
+    Recipe("append counter", "isolate-leader blackhole-leader kill-leader pause-leader", rate=300),
+    # Acknowledged writes must be on disk.
+    Recipe("append set", "outage power-loss torn-write"),
+    Recipe("register append", "swap-quorum", nodes=3),
+    # Majorities and elections.
+    Recipe("register cas", "leader-in-minority", nodes=4),
+    Recipe("register append", "duel", nodes=3),
+    Recipe("append register", "chase-leader", batch_bytes=1),
+    Recipe("register append", "leader-in-minority", nodes=5),
+    # State that must survive a restart or a snapshot.
+    Recipe("append idempotent counter", "lost-replies", nodes=3, **PATIENT),
+    Recipe("append counter", "crash-at-switch", nodes=3, **PATIENT),
+    # The etcd port.
+    Recipe("etcd-watch", "isolate-leader kill-one"),
+    Recipe("etcd-lease", "isolate-leader kill-leader"),
+    # Reads at nodes that have lost touch.
+    Recipe("register", "pause-leader pause-one blackhole-leader one-way", read=TIGHT_BOUNDS, rate=300, clients=60),
+    Recipe("register", "transfer pause-leader blackhole-leader slow boot-drift", lease_reads="on", clients=60),
+    Recipe("global", "slow one-way halves kill-leader", rate=300),
+    Recipe("register cas", "halves blackhole-leader one-way pause-leader", learners=1, clients=60),
+    Recipe("register append", "lossy flaky swizzle kill-leader", nodes=5, network="proxy"),
+    # Membership.
+    Recipe("register append", "orphan-change"),
+    Recipe("append bank", "members replace transfer isolate-leader halves"),
+    # The features above the log.
+    Recipe("watch", "small-logs isolate-leader kill-returning rolling-restart", value_bytes=16 << 10),
+    Recipe("transact bank", "apply-pauses kill-leader halves"),
+    Recipe("lock election", "isolate-leader pause-leader kill-all"),
+    Recipe("expiry", "kill-leader kill-all slow flaky clock-jump", read="strong-local,strong,eventual"),
+    Recipe("idempotent", "small-logs kill-all rolling-restart isolate-leader"),
+    Recipe("mixed cas", "small-logs power-loss disk-glitch kill-returning halves", value_bytes=16 << 10),
+    Recipe("etcd-transact etcd-register", "isolate-leader one-way pause-leader kill-one"),
+    Recipe("all-features", "kill-leader kill-all power-loss replace isolate-leader apply-pauses", nodes=3),
+)

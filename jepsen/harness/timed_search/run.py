@@ -1,0 +1,115 @@
+"""Runs the tests of a rotation on all cores, until the time is over or the user interrupts."""
+
+import concurrent.futures
+import contextlib
+import json
+import os
+import tempfile
+import threading
+import time
+from collections.abc import Callable
+from pathlib import Path
+
+from harness import HarnessError, INTERRUPTED, INVALID, VALID, test
+from harness.plan import Plan
+from harness.simulation import launcher, run as simulation, trial
+from harness.timed_search import rotation, views
+from harness.timed_search.failures import Failures
+from harness.timed_search.summary import Json, Summary, command_of, describe
+from installation import COMMAND
+from processes import undisturbed
+from report.words import plural
+
+PROGRESS_INTERVAL = 10  # seconds
+SUSPICIOUS_AFTER = 120  # seconds, several times as long as the costliest test
+
+
+def needs_inexact() -> bool:
+    """Whether this machine simulates only without namespaces. Raises an error if it cannot simulate at all."""
+    try:
+        launcher.check_machine()
+        with contextlib.suppress(HarnessError):
+            launcher.probe()
+            return False
+        launcher.probe(inexact=True)
+        return True
+    except HarnessError as error:
+        raise HarnessError(f"{error}. No test was run. `{COMMAND} test-all` runs tests on real time", error.code) from None
+
+
+class TimedSearch:
+    def __init__(self, seeds: range | None, plan_of: Callable[[int], Plan], out: str | None, fail_fast: bool) -> None:
+        seeds = seeds or rotation.new_seeds()
+        self._first_seed, self._pending, self._plan_of, self._fail_fast = seeds[0], iter(seeds), plan_of, fail_fast
+        self._notes = [simulation.INEXACT] if plan_of(seeds[0]).inexact else []
+        self._directory: Path = test.new_directory("search", out)
+        self._summary, self._failures = Summary(), Failures(self._directory)
+        self._cancelled, self._lock = threading.Event(), threading.Lock()
+        self._began = time.monotonic()
+
+    def run(self, seconds: float) -> tuple[int, Json]:
+        """Returns the exit code and the summary. The summary's files are written even after an error."""
+        cores, interrupted = os.sched_getaffinity(0), False
+        test.say("\n".join([f"searching for {seconds:g} s on {plural(len(cores), 'core')}, from seed {self._first_seed}. "
+                            "Ctrl-C ends the search and keeps its results.",
+                            f"The command of each test is in {self._directory / 'tests.jsonl'}", *self._notes]))
+        pool = concurrent.futures.ThreadPoolExecutor(len(cores))
+        with test.interruptible():
+            try:
+                self._follow({pool.submit(self._work, core) for core in cores}, seconds)
+            except KeyboardInterrupt:
+                interrupted = True
+            finally:
+                with undisturbed() as further_interrupts:
+                    self._cancelled.set()
+                    pool.shutdown()
+                    summary = self._publish(interrupted)
+                    further_interrupts.clear()
+        test.say(f"{views.text(summary)}\n{summary['verdict'].upper()}: {self._directory / 'summary.html'}")
+        return INTERRUPTED if interrupted else self._summary.code, summary
+
+    def _follow(self, workers: "set[concurrent.futures.Future[None]]", seconds: float) -> None:
+        while workers and (left := self._began + seconds - time.monotonic()) > 0:
+            done, workers = concurrent.futures.wait(workers, min(left, PROGRESS_INTERVAL), concurrent.futures.FIRST_EXCEPTION)
+            for worker in done:
+                worker.result()
+            summary = self._publish(interrupted=True)  # These files remain only if this process is killed.
+            test.say(f"{views.clock(summary['seconds']):>6} of {views.clock(seconds)}  {views.progress(summary)}")
+
+    def _publish(self, interrupted: bool) -> Json:
+        with self._lock:
+            summary = self._summary.to_json()
+        summary |= {"seconds": round(time.monotonic() - self._began, 1), "first_seed": self._first_seed,
+                    "interrupted": interrupted, "notes": list(self._notes), "directory": str(self._directory)}
+        for name, content in (("summary.json", json.dumps(summary) + "\n"), ("summary.html", views.page(summary))):
+            partial = self._directory / f".{name}"
+            partial.write_text(content, encoding="utf-8")
+            partial.replace(self._directory / name)
+        return summary
+
+    def _work(self, core: int) -> None:
+        os.sched_setaffinity(0, {core})
+        with contextlib.suppress(KeyboardInterrupt):  # A cancelled simulation raises it.
+            while not self._cancelled.is_set() and (seed := next(self._pending, None)) is not None:
+                with tempfile.TemporaryDirectory(prefix="quorate-trial-") as files:
+                    self._test(self._plan_of(seed), Path(files))
+
+    def _test(self, plan: Plan, files: Path) -> None:
+        began = time.monotonic()
+        try:
+            tried = trial.attempt_in(files, plan, self._cancelled)
+        except KeyboardInterrupt:
+            if (took := time.monotonic() - began) > SUSPICIOUS_AFTER:
+                self._notes.append(f"This test had not finished after {took:.0f} s: {command_of(plan)}")
+            raise
+        line = describe(tried) | {"took": round(time.monotonic() - began, 1)}
+        if tried.code == INVALID and self._fail_fast:
+            self._cancelled.set()
+        if saved := None if tried.code == VALID else self._failures.save(tried, files):
+            line["directory"] = str(saved)
+        with self._lock, open(self._directory / "tests.jsonl", "a", encoding="utf-8") as journal:
+            self._summary.add(tried, line)
+            journal.write(json.dumps(line) + "\n")
+        if saved and not self._cancelled.is_set():
+            test.say(views.failure(line))
+            self._failures.shrink_if_first(tried, saved, self._cancelled)

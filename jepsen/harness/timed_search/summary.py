@@ -1,0 +1,98 @@
+"""Adds up the results of a search. jepsen/FORMAT.md describes the JSON."""
+
+import shlex
+from collections import Counter
+from dataclasses import dataclass, field
+from typing import Any
+
+import nemesis
+import situations
+from harness import BUG, INVALID, UNKNOWN, VALID
+from harness.neighbours import settings as neighbours
+from harness.plan import Plan
+from harness.simulation import search
+from harness.simulation.trial import Trial
+from installation import COMMAND
+from report import causes, properties
+from report.properties import HOLDS, NOT_CHECKED, VIOLATED
+
+Json = dict[str, Any]
+
+MAX_FAILURES = 50  # that the summary lists; tests.jsonl has all
+OUTSIDE_GUARANTEES = ("boot-slow",)
+
+
+def command_of(plan: Plan) -> str:
+    return f"{COMMAND} {shlex.join(plan.arguments())}"
+
+
+def describe(tried: Trial) -> Json:
+    """Returns the test's line of tests.jsonl."""
+    details = [one.get("sentence") for one in causes.objects(tried.results, "violations")]
+    details += [row.get("detail") for row in causes.objects(tried.results, "checkers") if row["name"] in tried.checkers]
+    return {"seed": tried.plan.seed, "workload": tried.plan.workload, "nemeses": tried.plan.nemeses,
+            "verdict": search.WORDS[tried.code].lower(), "checkers": tried.checkers, "detail": next(filter(None, details), tried.error),
+            "trace": tried.trace, "seconds": tried.seconds, "args": tried.plan.arguments(), "command": command_of(tried.plan)}
+
+
+@dataclass
+class PropertyTotal:
+    meaning: str
+    tests: Counter[str] = field(default_factory=Counter)    # by result
+    checked: Counter[str] = field(default_factory=Counter)  # by unit
+
+    def add(self, one: properties.Result) -> None:
+        self.tests[one.result] += 1
+        if one.result in (HOLDS, VIOLATED):
+            self.checked[one.unit] += one.checked
+
+    def to_json(self) -> Json:
+        result = next((word for word in (VIOLATED, HOLDS, properties.UNKNOWN) if self.tests[word]), NOT_CHECKED)
+        return {"meaning": self.meaning, "result": result, "tests": dict(self.tests), "checked": dict(self.checked)}
+
+
+class Summary:
+    def __init__(self) -> None:
+        self._verdicts: Counter[int] = Counter()
+        self._properties: dict[str, PropertyTotal] = {}
+        self._situations: Counter[str] = Counter()
+        self._workloads = Counter(dict.fromkeys([*search.all_workloads(), neighbours.NAME], 0))
+        self._faults = Counter({name: 0 for name in nemesis.REGISTRY if name not in OUTSIDE_GUARANTEES})
+        self._settings: Counter[str] = Counter()
+        self._failures: list[Json] = []
+        self._simulated = 0.0
+
+    def add(self, tried: Trial, line: Json) -> None:
+        self._verdicts[tried.code] += 1
+        self._simulated += tried.seconds
+        if tried.code != VALID:
+            self._failures = sorted([*self._failures, line], key=lambda one: one["verdict"] != "invalid")[:MAX_FAILURES]
+        if not tried.results:
+            return
+        self._workloads[tried.plan.workload] += 1
+        self._faults.update(tried.results.get("coverage", {}).get("faults", {}))
+        self._situations.update(tried.results.get("situations", {}))
+        self._settings.update({name: int(bool(used)) for name, used in _settings(tried.plan).items()})
+        for one in properties.of(tried.results):
+            self._properties.setdefault(one.name, PropertyTotal(one.meaning)).add(one)
+
+    @property
+    def code(self) -> int:
+        """A violation outweighs a test that could not be completed. A search without a test proves nothing."""
+        return next((code for code in (INVALID, BUG, UNKNOWN, VALID) if self._verdicts[code]), UNKNOWN)
+
+    def to_json(self) -> Json:
+        counts = {"situations": {name: self._situations[name] for name in situations.CATALOGUE},
+                  "workloads": dict(self._workloads), "faults": dict(self._faults), "settings": dict(self._settings)}
+        return {"verdict": search.WORDS[self.code].lower(), "tests": sum(self._verdicts.values()),
+                "verdicts": {word.lower(): self._verdicts[code] for code, word in search.WORDS.items()},
+                "simulated_seconds": round(self._simulated, 1), "failures": self._failures,
+                "properties": [{"name": name, **total.to_json()} for name, total in self._properties.items()], **counts,
+                "not_exercised": {kind: [name for name, count in named.items() if not count] for kind, named in counts.items()}}
+
+
+def _settings(plan: Plan) -> dict[str, object]:
+    return {**{f"{voters} voters": voters == plan.voters for voters in (3, 4, 5, plan.voters)},
+            "learners": plan.shape.learners, "leader leases": plan.shape.lease_reads == "on", "regions": plan.profile,
+            "TLS": plan.secure, "large values": plan.shape.value_bytes, "small batches": plan.shape.batch_bytes,
+            "other election timeouts": plan.shape.election_timeout}
