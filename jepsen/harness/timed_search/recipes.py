@@ -19,14 +19,17 @@ RECIPES = (
     # Acknowledged writes must be on disk.
     Recipe("append set", "outage power-loss torn-write"),
     Recipe("register append", "swap-quorum", nodes=3),
+    Recipe("register set", "bit-flips", nodes=3),
     # Majorities and elections.
-    Recipe("register cas", "leader-in-minority", nodes=4),
+    Recipe("register cas", "leader-in-minority", nodes=4, learners=None),
     Recipe("register append", "duel", nodes=3),
-    Recipe("append register", "chase-leader", batch_bytes=1),
+    Recipe("append register", "chase-leader", nodes=5),
+    Recipe("register append", "figure-eight", nodes=3),
     Recipe("register append", "leader-in-minority", nodes=5),
     # State that must survive a restart or a snapshot.
     Recipe("append idempotent counter", "lost-replies", nodes=3, **PATIENT),
     Recipe("append counter", "crash-at-switch", nodes=3, **PATIENT),
+    Recipe("append bank set", "crash-points", nodes=3),
     # The etcd port.
     Recipe("etcd-watch", "isolate-leader kill-one"),
     Recipe("etcd-lease", "isolate-leader kill-leader"),
@@ -42,10 +45,11 @@ RECIPES = (
     # The features above the log.
     Recipe("watch", "small-logs isolate-leader kill-returning rolling-restart", value_bytes=16 << 10),
     Recipe("transact bank", "apply-pauses kill-leader halves"),
-    Recipe("lock election", "isolate-leader pause-leader kill-all"),
+    Recipe("lock election", "isolate-leader cut-clients pause-leader kill-all"),
     Recipe("expiry", "kill-leader kill-all slow flaky clock-jump", read="strong-local,strong,eventual"),
     Recipe("idempotent", "small-logs kill-all rolling-restart isolate-leader"),
     Recipe("mixed cas", "small-logs power-loss disk-glitch kill-returning halves", value_bytes=16 << 10),
     Recipe("etcd-transact etcd-register", "isolate-leader one-way pause-leader kill-one"),
+    Recipe("watch lock expiry transact idempotent etcd-lease global etcd-watch", "crash-at-switch", nodes=3),
     Recipe("all-features", "kill-leader kill-all power-loss replace isolate-leader apply-pauses", nodes=3),
 )

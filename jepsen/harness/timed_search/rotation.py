@@ -24,6 +24,7 @@ RATE = 150          # Faults find more bugs per CPU second than operations do.
 COSTLY_RATE = 100   # of workloads whose clients are written in Python
 MAX_COMPANIONS = 3  # further faults in a test of the sweep
 SOLITARY = ("replace-all",)  # excludes most other faults
+STORIES = nemesis.GROUPS.get("stories", ())
 
 # A repeated value is more likely, and None is the default of the option.
 CHOICES: dict[str, tuple[Any, ...]] = {
@@ -31,7 +32,7 @@ CHOICES: dict[str, tuple[Any, ...]] = {
     "network": ("virtual", "virtual", "proxy"),
     "learners": (None, None, None, 1),
     "lease_reads": (None, None, "on"),
-    "profile": (*[None] * 3, profile.parse("regions"), profile.parse("A-B=4ms,A-C=10ms,B-C=20ms")),
+    "profile": (None, None, profile.parse("regions"), profile.parse("A-B=4ms,A-C=10ms,B-C=20ms")),
     "election_timeout": (None, None, 0.25, 0.35, 0.7),
     "timeout": (None, None, 0.5, 2),
     "value_bytes": (None, 1 << 10, 16 << 10, 64 << 10),
@@ -47,7 +48,8 @@ def new_seeds() -> range:
 class Rotation:
     def __init__(self, given: Options, make_plan: Callable[[Options], Plan]) -> None:
         """`given` are the user's options, which stay fixed. Raises an error if they leave no test."""
-        self._given, self._make_plan = given, make_plan
+        defaults = {"nemesis": "none", "network": "proxy" if "profile" in given else "virtual"}
+        self._given, self._make_plan = given, lambda options: make_plan(defaults | options)
         self.workloads = self._usable_workloads()
         self.faults: list[str] = (plans.parse_nemeses(given["nemesis"]) if "nemesis" in given else
                                   [name for name in nemesis.REGISTRY if name in SOLITARY or name not in search.ONLY_IF_NAMED])
@@ -57,7 +59,7 @@ class Rotation:
         recipe, turn = self._recipe(seed, chance)
         workloads = [name for name in recipe.workloads if name in self.workloads] or [chance.choice(self.workloads)]
         options = self._given | {"seed": seed, "workload": workloads[turn % len(workloads)]}
-        if (plain := self._make_plan({"nemesis": "none"} | options)).everyday:
+        if (plain := self._make_plan(options)).everyday:
             return plain
         if "nemesis" not in options:
             options["nemesis"] = ",".join(name for name in recipe.nemeses if _allows(plain, name)) or "kill-one"
@@ -78,9 +80,8 @@ class Rotation:
         return self._sweep(period, step, chance), 0
 
     def _sweep(self, period: int, step: int, chance: random.Random) -> Recipe:
-        """Workloads take turns. So do faults, each with a few companions."""
+        """Each workload and each fault is the subject of one test per lap. Those without a recipe come first."""
         lap, place = divmod(step, len(self.workloads) + len(self.faults))
-        # The sort is stable, so the order is random apart from the workloads and faults that no recipe has.
         subjects = [*self.workloads, *self.faults]
         random.Random(f"{period}/{lap}").shuffle(subjects)
         subjects.sort(key=lambda name: any(name in (one.workloads[0], *one.nemeses) for one in RECIPES))
@@ -98,7 +99,7 @@ class Rotation:
         usable, errors = [], []
         for name in self._given["workload"].split(",") if is_named else search.all_workloads():
             try:
-                plan = self._make_plan({"nemesis": "none"} | self._given | {"workload": name, "seed": 1})
+                plan = self._make_plan(self._given | {"workload": name, "seed": 1})
                 plan.seconds = self._given.get("time", _load(plan)["time"])
                 test.check(plan, named_faults)
                 if reasons := plans.unsuitable(plan, [fault for fault in plan.nemeses if fault in named_faults]):
@@ -113,7 +114,8 @@ class Rotation:
 
 
 def _is_solitary(fault: str) -> bool:
-    return fault in SOLITARY
+    """A story needs the whole test to reach all its variants."""
+    return fault in SOLITARY or fault in STORIES
 
 
 def _has_own_clients(plan: Plan) -> bool:
@@ -139,10 +141,11 @@ def _conflicts(plan: Plan) -> int:
     return sum(map(bool, (
         plan.profile and (plan.network != "proxy" or own_clients),
         plan.profile and chosen.election_timeout,
+        set(plan.nemeses) & set(STORIES) and (plan.profile or chosen.election_timeout),  # Their steps are timed for the defaults.
         is_hasty and (plan.profile or own_clients or plan.reads_locally),
         chosen.value_bytes and plan.workload not in shape.PADDED_WORKLOADS,
         chosen.batch_bytes and own_clients,  # Their large values would not pass through a small window in time.
-        plan.read != plans.LEVELS and (own_clients or plan.workload not in ("register", "expiry")))))
+        plan.read != plans.LEVELS and plan.workload not in ("register", "expiry"))))
 
 
 def _load(plan: Plan) -> Options:
