@@ -34,7 +34,8 @@ def worker_with(*replies, reported=None, node=1):
     driver = mock.MagicMock(plan=SimpleNamespace(control="", seed=1, read="strong"))
     worker = Worker(driver, [SimpleNamespace(id=node)], None, reported or Reported(), "test")
     worker.connect = mock.Mock()
-    worker.connect().start().result.side_effect = [message("RangeResponse", one) if isinstance(one, int) else one for one in replies]
+    worker.connect().start().result.side_effect = [message("RangeResponse", one) if isinstance(one, int) else one
+                                                   for one in replies]
     return worker
 
 

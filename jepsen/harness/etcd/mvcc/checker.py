@@ -98,6 +98,6 @@ def _page_violation(page: Page, timeline: Timeline) -> str | None:
     received = sorted(page.events, key=lambda event: (event.revision, event.record.key))
     for got, wanted in itertools.zip_longest(received, expected):
         # A compaction can remove the previous record, so streams.py checks its absence.
-        if not wanted or got not in (wanted, wanted._replace(previous=None)):
+        if not wanted or got not in (wanted, Event(wanted.type, wanted.record)):
             return f"{subject} had {got or 'no event'} instead of {wanted or 'no event'}. Request: {page.request}"
     return None

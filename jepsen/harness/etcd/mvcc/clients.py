@@ -68,7 +68,8 @@ class Clients:
         if worker.chance.random() < 0.2:
             self._read(worker, "txn", generator.read_only_txn())
             return
-        revision = worker.chance.choice((0, 0, 0, self._recent_change(worker), self._compaction.floor - worker.chance.randrange(2)))
+        near_floor = self._compaction.floor - worker.chance.randrange(2)
+        revision = worker.chance.choice((0, 0, 0, self._recent_change(worker), near_floor))
         self._read(worker, "range", generator.read() | {"revision": revision, "serializable": worker.chance.random() < 0.6})
 
     def _read(self, worker: Worker, kind: str, request: Json) -> None:
@@ -84,8 +85,8 @@ class Clients:
         return bool(reply)
 
     def _record(self, worker: Worker, kind: str, request: Json, reply: Message, writes: bool) -> None:
-        revision = request.get("revision") or reply.header.revision
-        self._seen.calls.append(checker.Call(worker.driver.now_us(), kind, request, revision, model.result_of(kind, reply), writes))
+        revision, result = request.get("revision") or reply.header.revision, model.result_of(kind, reply)
+        self._seen.calls.append(checker.Call(worker.driver.now_us(), kind, request, revision, result, writes))
 
     def _burst(self, worker: Worker) -> None:
         keys = [key_of(number) for number in worker.chance.sample(KEYS, 2)]

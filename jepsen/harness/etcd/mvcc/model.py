@@ -78,7 +78,8 @@ def _range(request: Json, state: State) -> tuple[list[Record], int, bool]:
         return [], len(selected), False
     records = [one for one in selected if one.mod_revision >= request.get("min_mod_revision", 0)
                and one.create_revision <= request.get("max_create_revision", one.create_revision)]
-    records.sort(key=operator.attrgetter(FIELDS[request.get("sort_target", "KEY")]), reverse=request.get("sort_order") == "DESCEND")
+    records.sort(key=operator.attrgetter(FIELDS[request.get("sort_target", "KEY")]),
+                 reverse=request.get("sort_order") == "DESCEND")
     page = [one._replace(value=b"") if request.get("keys_only") else one for one in records[:request.get("limit")]]
     return page, len(selected), len(page) < len(records)
 
