@@ -148,6 +148,8 @@ class Node:
         self.process = None
         self.paused = False
         self.crashes = []       # exit codes of ends that nobody had asked for, seen when it was started again
+        self.crash_kind = ""    # set by a fault that did more than SIGKILL, until the next start: see report/coverage.py
+        self.before_start = None  # called with this node
 
     def plant(self, bug):
         """From its next start on it has this known bug; "" for none."""
@@ -208,6 +210,9 @@ class Node:
         assert not self.running, f"node {self.id} is already running"
         if not excused:
             self.note_crash()
+        if self.before_start:
+            self.before_start(self)
+        self.crash_kind = ""
         with open(self.log_path, "ab") as log:
             # The parent's death is set last: entering a namespace forgets it.
             command = ((self.namespace.enter if self.namespace else []) + DIE_WITH_PARENT

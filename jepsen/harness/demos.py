@@ -14,6 +14,8 @@ import nemesis
 from harness import HarnessError, USAGE, plan as plans, test
 from names import unknown
 from nemesis import Event
+from report import coverage
+from report.history import read_results
 from report.render import render
 from report.words import duration, number, plural
 
@@ -134,7 +136,8 @@ def show(name, out, plan, explain, suffix=""):
     for lines in ([""], [story.title.upper(), *story.text], [""]):
         say(*lines)
     test.say("\n".join([*_columns([story.head, *story.rows]), ""]))
-    say(*story.then, VERDICTS.get(code, "The checkers could not decide every check. See the report."))
+    say(*story.then, VERDICTS.get(code, "The checkers could not decide every check. See the report."),
+        *coverage.lines(read_results(directory / "results.json")[0]))
     test.say(f"  {report}\n")
     if sys.stdout.isatty() and (os.environ.get("DISPLAY") or os.environ.get("WAYLAND_DISPLAY")):
         webbrowser.open(report.as_uri())

@@ -1,5 +1,6 @@
 """After a test: the checkers, the report, EDN, repro.sh, and what all of it comes to."""
 
+import dataclasses
 import json
 import os
 import shlex
@@ -11,7 +12,7 @@ import situations
 from harness import BUG, HarnessError, INVALID, Setting, UNKNOWN, USAGE, VALID
 from installation import LAUNCHER
 from processes import BIN, DIE_WITH_PARENT, spawn
-from report import observed, terminal
+from report import coverage, observed, properties, terminal
 from report.history import read_results
 from report.render import render
 
@@ -67,8 +68,15 @@ def amend(path, rows, notes, more=None):
     results["settings"] = [note for note in notes if isinstance(note, Setting)]
     verdicts = [results["valid"], *(row["valid"] for row in rows)]
     results["valid"] = False if False in verdicts else "unknown" if "unknown" in verdicts else True
-    path.write_text(json.dumps(results | (more or {})) + "\n", encoding="utf-8")
+    results = completed(results | (more or {}), path.with_name("history.jsonl"))
+    path.write_text(json.dumps(results) + "\n", encoding="utf-8")
     return CODES[results["valid"]]
+
+
+def completed(results, history):
+    """Adds the coverage, which may make the verdict unknown, and the table of properties."""
+    results = coverage.added(results, history)
+    return results | {"properties": [dataclasses.asdict(one) for one in properties.of(results)]}
 
 
 def row(name, valid, detail, checked=1):

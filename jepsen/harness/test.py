@@ -16,7 +16,7 @@ import net
 import simulated
 import situations
 from cluster import Cluster, ClusterError
-from harness import HarnessError, INTERRUPTED, fault_list, outcome, plan as plans, shape, verification
+from harness import HarnessError, INTERRUPTED, crashes, fault_list, outcome, plan as plans, shape, verification
 from harness.all_features import run as all_features, settings as all_features_settings
 from harness.database import DatabaseCluster
 from harness.database_driver import DatabaseDriver
@@ -219,16 +219,16 @@ def _carry_out(plan, directory, recording, named, tell):
             tell(f"all keys are under {cluster.prefix}, and are deleted at the end")
         with _own_clients(plan).Run(plan, cluster, recording) if _own_clients(plan) else contextlib.nullcontext() as features:
             rows, watched = _watch(plan, cluster, events, recording, tell, features)
-        verified, skipped = _verify(plan, cluster)
+        verified, skipped = _verify(plan, cluster, all(row["valid"] is True for row in rows if row["name"] == "faults"))
         for note in skipped:
             tell(note)
         return rows + verified, notes + watched + skipped
 
 
-def _verify(plan, cluster):
+def _verify(plan, cluster, healed):
     """Ctrl-C ends it, and the history is judged all the same."""
     try:
-        return verification.conclude(plan, cluster)
+        return verification.conclude(plan, cluster, healed)
     except KeyboardInterrupt:
         plan.interrupted = True
         return verification.conclude(plan, cluster)
@@ -241,6 +241,8 @@ def _watch(plan, cluster, events, recording, tell, features):
               "timeout_us": int(plan.timeout * 1e6)}
     if features:
         header |= {"workload": plan.workload, "model": "register"}
+    if plan.left_out:
+        header["left_out"] = list(plan.left_out)
     if plan.spares:
         header["spares"] = plan.spares
     if plan.endpoints:
@@ -265,7 +267,7 @@ def _watch(plan, cluster, events, recording, tell, features):
             recording.emit({"links": cluster.network.links(), "at": 0})
         with undisturbed() as interrupts, Stalls(cluster.directory) as stalls, (RemoteSampler if plan.endpoints else Sampler)(cluster, recording):
             try:
-                with health or contextlib.nullcontext(), runner:  # heals on the way out
+                with health or contextlib.nullcontext(), crashes.recorded([] if plan.endpoints else cluster.all_nodes, recording), runner:  # heals on the way out
                     _wait(driver, plan, interrupts, features.is_finished if plan.neighbours else lambda: runner.ends_test)
             finally:
                 code = driver.finish(3 * plan.timeout)
@@ -314,8 +316,8 @@ def _findings(plan, cluster, runner, driver, code, recording):
                             if not node.running and not node.paused]
     rows = [] if plan.endpoints else [outcome.row("nodes", not ended, "; ".join(ended) or "no unexpected exits", plan.nodes)]
     if plan.nemeses or plan.events:
-        rows.append(outcome.row("faults", "unknown" if runner.errors else True, "; ".join(runner.errors) or "all were injected and healed",
-                                runner.begun if runner.ends_test else len(runner.events)))
+        rows.append(outcome.row("faults", "unknown" if runner.errors else True, "; ".join(runner.errors) or "all that began were healed",
+                                runner.begun))
     if code != 0:
         rows.append(outcome.row("clients", "unknown", f"the clients exited with {code}: {driver.complaint()}"))
     if recording.error:

@@ -7,7 +7,7 @@ import time
 from dataclasses import dataclass
 from typing import Any
 
-from harness import outcome
+from harness import convergence, outcome
 from harness.plan import Plan
 from processes import BIN
 from report import injected
@@ -51,8 +51,8 @@ def interpret(code: int, output: str, stderr: str) -> Result:
     return Result("incomplete", errors or f"exit code {code}: {' '.join((stderr or output).split())[:300]}")
 
 
-def conclude(plan: Plan, cluster: Any) -> tuple[list[dict[str, Any]], list[str]]:
-    """Returns (rows, notes) for results.json: a row, or a note that says why there is none."""
+def conclude(plan: Plan, cluster: Any, healed: bool = True) -> tuple[list[dict[str, Any]], list[str]]:
+    """Returns (rows, notes) for results.json: a row, or a note that says why there is none. `healed`: every fault was undone."""
     if why := _skip_reason(plan, cluster):
         return [], [f"verification was skipped: {why}"]
     # A known bug may have broken the nodes.
@@ -62,10 +62,19 @@ def conclude(plan: Plan, cluster: Any) -> tuple[list[dict[str, Any]], list[str]]
         if not required:
             return [], [f"verification was skipped: {result.detail}"]
         if time.monotonic() > deadline or not all(node.running for node in cluster):
-            return [outcome.row("verify", "unknown", f"the members could not be compared: {result.detail}", 0)], []
+            return [_incomplete(cluster, result, plan.simulate and healed)], []
         time.sleep(0.3)
         wait = min(2 * wait, PATIENCE)
     return [outcome.row("verify", result.verdict == "identical", result.detail, result.members)], []
+
+
+def _incomplete(cluster: Any, result: Result, must_converge: bool) -> dict[str, Any]:
+    stuck = convergence.stuck_members(cluster) if must_converge else []
+    reasons = convergence.stated_reasons(cluster)
+    if stuck and not reasons:
+        detail = f"{'; '.join(stuck)}, although all faults were healed over {convergence.OBSERVATION} s ago"
+        return {**outcome.row("verify", False, detail, len(cluster.nodes)), "causes": {convergence.CAUSE: len(stuck)}}
+    return {**outcome.row("verify", "unknown", f"the members could not be compared: {'; '.join([*reasons, result.detail])}", 0)}
 
 
 def _skip_reason(plan: Plan, cluster: Any) -> str:

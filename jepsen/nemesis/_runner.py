@@ -118,7 +118,7 @@ class Runner:
         except Exception as error:  # pylint: disable=broad-except
             self._failed(event, "did not start", error)
             # Half of it may have been done, to any of them.
-            record |= {"nodes": sorted(self.cluster.nodes), "detail": f"did not start: {error}"}
+            record |= {"nodes": sorted(self.cluster.nodes), "detail": f"did not start: {error}", "missed": True}
             self._end(active)
 
     def _step(self, active):

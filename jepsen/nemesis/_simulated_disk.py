@@ -34,3 +34,4 @@ class SimulatedDisk:
 
     def replace(self) -> None:
         simulated.call("RestorePower", self._node.id, bytes(self._node.data_dir))
+        self._node.crash_kind = "power-loss"

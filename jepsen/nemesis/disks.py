@@ -82,6 +82,7 @@ class Disk:
         """After shut_down(), with the node gone: the disk as it is after a power loss."""
         self.unmount()
         self.mount()
+        self.node.crash_kind = "power-loss"
 
 
 class Freezer:

@@ -107,6 +107,7 @@ class TornWrite(_hook.Hooked, _Kill):
             time.sleep(0.005)
         torn = [str(node.id) for node in victims if not node.running]
         for node in victims:
+            node.crash_kind = "" if node.running else "torn-write"
             node.kill()
             node.hook.tear(0)
         return Fault([node.id for node in victims], f"node {', '.join(torn) or '-'} crashed during a write"

@@ -6,6 +6,8 @@ staleness.py  how old each read really was, beside what it promised
 causes.py     groups violations by cause, and gives each cause a headline
 injected.py   the headlines that each injected bug should produce
 properties.py the result of each property, such as linearizability
+evidence.py   finds the faults, crashes and successful writes of a history
+coverage.py   what a test left out, and whether that makes it unknown
 recovery.py   compares outages with the availability limit
 terminal.py   the properties and the headline as plain text
 tables.py     the properties, read ages and outages as HTML

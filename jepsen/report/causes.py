@@ -92,6 +92,7 @@ CAUSES = {
     "ready": "The leader was unready under an ordinary load",
     "drained": "A node kept memory after its callers had gone",
     "restart": "The cluster did not recover from the final restart",
+    "never-converged": "A member never caught up, and stated no reason",
     "ready-but-failing": "A node reported ready while writes through it failed",
     "serving-but-unready": "A node reported unready while it served requests",
     "health": "A node's health checks were wrong",
@@ -157,7 +158,8 @@ def _totals(checker: str, row: Json, listed: dict[str, int]) -> dict[str, int]:
 def evidence(results: Json, violations: list[Json], cause: str) -> str:
     """The first violation with that cause, or else the details of the check that failed."""
     sentences = [one["sentence"] for one in violations if one["group"] == cause]
-    details = [as_text(row.get("detail") or "") for row in objects(results, "checkers") if row.get("name") == cause]
+    details = [as_text(row.get("detail") or "") for row in objects(results, "checkers")
+               if row.get("name") == cause or isinstance(row.get("causes"), dict) and cause in row["causes"]]
     return next(iter(sentences + details), "") or "no details were recorded"
 
 

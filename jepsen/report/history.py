@@ -16,7 +16,7 @@ MAX_LANES = 400
 MAX_NODES = 64
 MAX_COUNT = 1 << 53  # what JavaScript can hold exactly
 
-LEVELS = ("strong", "bounded", "session", "eventual")
+LEVELS = ("strong", "bounded", "session", "eventual", "strong-local")
 TYPES = ("ok", "fail", "info", "declined")
 DECLINED = "declined"  # not in the file: a `fail` that is the answer, such as that a lock is taken
 LINK_STATES = ("ok", "cut", "slow", "lossy", "blackhole", "narrow", "mtu", "silent")
@@ -47,7 +47,7 @@ class Table:
 
 def op_columns():
     names = ["op", "invoked", "f", "type", "level", "key", "value", "result", "on_unmet", "session", "error", "code", *OP_COUNTS]
-    certificate = ["c_incarnation", "c_basis", "c_via_leader", *("c_" + name for name in CERTIFICATE_COUNTS)]
+    certificate = ["c_incarnation", "c_basis", "c_via_leader", "c_keys_current", *("c_" + name for name in CERTIFICATE_COUNTS)]
     return {name: [] for name in names + certificate}
 
 
@@ -183,8 +183,10 @@ class _Reader:
         if returned is None and kind != "info" or returned is not None and returned < invoked:
             return f"operation {number} is `{kind}` without a valid `returned`"
         history = self.history
-        if kind == "fail" and _is_answer(row.get("error")):
+        if kind == "fail" and is_answer(row.get("error")):
             kind = row["type"] = DECLINED
+        if row.get("local") is True and row.get("level", "strong") == "strong":
+            row["level"] = "strong-local"
         history.counts[kind] += 1
         history.end = max(history.end, invoked, returned or 0)
         index = _shown_index(row) if kind == "ok" else None
@@ -235,6 +237,7 @@ class _Reader:
         ops["c_incarnation"].append(None if incarnation is None else tables["text"].number(as_text(incarnation)))
         ops["c_basis"].append(None if basis is None else tables["c_basis"].number(as_text(basis)))
         ops["c_via_leader"].append(None if via is None else int(bool(via)))
+        ops["c_keys_current"].append(1 if given.get("keys_current") is True else None)
 
     def thin(self):
         history = self.history
@@ -271,7 +274,7 @@ class _Reader:
         nodes = [n for n in map(count, nodes) if n is not None] if isinstance(nodes, list) else []
         self.history.end = max(self.history.end, at, until or 0)
         self.history.faults.append({"fault": as_text(row["fault"]), "at": at, "since": count(row.get("since")), "until": until, "nodes": nodes,
-                                    "detail": as_text(row.get("detail", ""))})
+                                    "detail": as_text(row.get("detail", "")), "injected": was_injected(row)})
         return None
 
     def links(self, row):
@@ -288,7 +291,12 @@ class _Reader:
         return None
 
 
-def _is_answer(error):
+def was_injected(fault):
+    """False for a fault line that only explains an outage: a nemesis that injected nothing, or a stall of the machine."""
+    return not fault.get("missed") and fault["fault"] != "machine-stalled"
+
+
+def is_answer(error):
     """It was tried, and told that the state does not allow it."""
     return isinstance(error, dict) and error.get("code") in ("COMPARE_FAILED", "FENCED")
 

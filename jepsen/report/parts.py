@@ -6,7 +6,7 @@ import re
 from pathlib import Path
 
 from report import staleness as ages
-from report import causes, properties, replay, tables, words
+from report import causes, coverage, properties, replay, tables, words
 from report.history import LEVELS, as_text, count
 
 GLYPHS = {"valid": "✓", "invalid": "✕", "unknown": "?"}
@@ -22,8 +22,9 @@ def text(value):
 def verdict(history, results, violations, problem):
     kind = words.verdict_of(results)
     said = html.escape(words.paragraph(history, results, problem))
+    limits = "".join(f'<p class="limits">{html.escape(line)}</p>' for line in coverage.lines(results))
     return (f'<div class="verdict {kind}"><p class="word"><span class="glyph" aria-hidden="true">{GLYPHS[kind]}</span> '
-            f'{kind.capitalize()}{_planted(history, results)}</p>{_headline(results, violations)}<p class="said">{said}</p></div>')
+            f'{kind.capitalize()}{_planted(history, results)}</p>{_headline(results, violations)}<p class="said">{said}</p>{limits}</div>')
 
 
 def _planted(history, results):

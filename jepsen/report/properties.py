@@ -2,7 +2,7 @@
 
 from dataclasses import dataclass, replace
 
-from report import causes
+from report import causes, coverage
 from report.causes import Json
 from report.history import as_text, count
 
@@ -141,7 +141,20 @@ def of(results: Json) -> list[Result]:
               if one.checker in rows and (one is not NO_ERRORS or "operations_without_fault" in results)]
     if results.get("external"):
         others = _of_running_cluster(others, as_text(results.get("model")))
+    else:
+        others = [_against_crashes(one, results) if one.name == DURABILITY.name else one for one in others]
     return _ordering(results, rows, found) + others
+
+
+def _against_crashes(durability: Result, results: Json) -> Result:
+    """A lost write is a violation in any test, but only a crash can show that writes are durable."""
+    crashes = coverage.counted(results, "crashes")
+    if durability.result != HOLDS:
+        return durability
+    if crashes:
+        return replace(durability, note=coverage.tested_against(crashes))
+    note = "crashes are unknown" if crashes is None else "no node restarted after a crash"
+    return replace(durability, result=NOT_CHECKED, checked=0, note=note)
 
 
 def _of_running_cluster(judged: list[Result], model: str) -> list[Result]:

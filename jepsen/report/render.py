@@ -14,7 +14,7 @@ from pathlib import Path
 if not __package__:  # run as a file
     sys.path.insert(0, str(Path(__file__).resolve().parent.parent))
 
-from report import causes, external, overview, parts, staleness, tables, words  # pylint: disable=wrong-import-position
+from report import causes, coverage, external, overview, parts, staleness, tables, words  # pylint: disable=wrong-import-position
 from report.history import LINK_STATES, MAX_NODES, MAX_OPS, as_text, count, read_history, read_results  # pylint: disable=wrong-import-position
 from report.pack import pack  # pylint: disable=wrong-import-position
 
@@ -29,6 +29,7 @@ def render(history_path, results_path, out_path, max_ops=MAX_OPS):
     """Writes the report, whole or not at all. Raises OSError if a file cannot be read or written; a missing or damaged
     results file only makes the verdict unknown. Returns the history that was read."""
     results, problem = read_results(results_path) if results_path else ({}, "no checker has run")
+    results = coverage.added(results, Path(history_path))
     violations = parts.violations_of(results)
     history = read_history(history_path, {op for row in violations for op in row["ops"]}, max_ops)
     history.ops["measured"] = staleness.measure(history)

@@ -2,12 +2,14 @@
 
 A read of the state at index i was at least as old as the time since anyone was first *shown* an index above i, by an
 acknowledged write or by another read: what has been shown was committed. The checker measures the same.
+A strong-local read that its node answered alone vouches only for its own key, so only the writes of that key count.
 """
 
 import math
 from bisect import bisect_left, bisect_right
 from itertools import accumulate
 
+from report.evidence import NOT_WRITES
 from report.history import LEVELS, count
 
 BINS_PER_DECADE = 6
@@ -24,15 +26,30 @@ def measure(history):
     indices = [history.shown[0][i] for i in order]
     earliest = list(accumulate((history.shown[1][i] for i in reversed(order)), min))[::-1]
     read, ok = 0, 0  # numbers of "read" and "ok" in their tables
-    ages = []
-    for f, kind, index, invoked in zip(ops["f"], ops["type"], ops["c_index"], ops["invoked"]):
+    ages, writes = [], _writes_by_key(history) if any(ops["c_keys_current"]) else {}
+    for f, kind, index, invoked, key, local in zip(*(ops[name] for name in ("f", "type", "c_index", "invoked", "key", "c_keys_current"))):
         if f != read or kind != ok or index is None:
             ages.append(None)
             continue
-        above = bisect_right(indices, index)
+        above = bisect_left(indices, _next_above(writes.get(key, ()), index) if local else index + 1)
         seen = earliest[above] if above < len(indices) else invoked
         ages.append(max(0, int(invoked - seen)))
     return ages
+
+
+def _writes_by_key(history):
+    """The sorted log indexes of each key's acknowledged writes."""
+    ops, found = history.ops, {}
+    others, ok = {history.tables["f"].numbers.get(name) for name in NOT_WRITES}, 0
+    for f, kind, key, revision in zip(ops["f"], ops["type"], ops["key"], ops["revision"]):
+        if f not in others and kind == ok and revision:
+            found.setdefault(key, []).append(revision)
+    return {key: sorted(indexes) for key, indexes in found.items()}
+
+
+def _next_above(ordered, index):
+    at = bisect_right(ordered, index)
+    return ordered[at] if at < len(ordered) else math.inf
 
 
 def lies(history, measured):
@@ -61,12 +78,15 @@ def by_level(history, measured, results):
         if real is None:
             continue
         promised = age if age is not None else 0 if LEVELS[level] == "strong" else bound
+        if LEVELS[level] == "strong-local":  # the certificate's age and lag describe the other keys
+            promised = lag = 0
         if why := ANY_REPLY if not binding else NO_AGE if promised is None else LAGGING if lag else None:
             row["apart"].setdefault(why, []).append(real)
         else:
             row["pairs"].append((promised, real))
+    mixed = found["strong-local"]["reads"] > 0  # earlier releases sampled these reads as strong
     for level, row in found.items():
-        pairs = row.pop("pairs") or ([] if row["apart"] else _sampled_pairs(results, level))
+        pairs = row.pop("pairs") or ([] if row["apart"] or mixed else _sampled_pairs(results, level))
         row["promised"], row["measured"] = sorted(age for age, _ in pairs), sorted(real for _, real in pairs)
         row["broken"] = sum(real > age for age, real in pairs)
         row["apart"] = {why: sorted(ages) for why, ages in sorted(row["apart"].items())}

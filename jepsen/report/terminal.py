@@ -1,6 +1,6 @@
 """The report's verdict as plain text: the properties, the exceptions, the violations and the headline."""
 
-from report import causes, external, parts, properties, recovery, replay, words
+from report import causes, coverage, external, parts, properties, recovery, replay, words
 from report.causes import Json
 from report.history import History
 
@@ -24,7 +24,8 @@ def summary(results: Json, history: History | None = None) -> str:
     listed = parts.violations_of(results)
     listed = causes.worst_first(listed, history) if history else listed
     commands = replay.lines(history, results, listed) if history else []
-    return "\n".join(["", *lines, "", *_violations(results, listed), *commands, *_headlines(results, judged)])
+    return "\n".join(["", *lines, "", *_violations(results, listed), *commands, *coverage.lines(results),
+                      *_headlines(results, judged)])
 
 
 def _violations(results: Json, listed: list[Json]) -> list[str]:

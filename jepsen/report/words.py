@@ -5,13 +5,14 @@ from collections import Counter
 from pathlib import Path
 
 from installation import COMMAND
-from report import causes, injected
+from report import causes, coverage, injected
 from report.history import as_text, count
 
 VERDICTS = {True: "valid", False: "invalid"}  # anything else: unknown
 
 MEANINGS = (  # level, what it promises, in a sentence
     ("strong", "linearizable: includes every write acknowledged before the read began."),
+    ("strong-local", "linearizable for the keys that it reads. It may lack writes to other keys, so its age is measured by its own key."),
     ("bounded", "includes every write acknowledged longer ago than the staleness bound."),
     ("session", "includes everything that this session has written or read: read-your-writes and monotonic reads."),
     ("eventual", "a consistent prefix of the log with no staleness bound, never older than this node's earlier answers."),
@@ -24,11 +25,13 @@ def verdict_of(results):
 
 
 def title_of(header, results):
-    """What a demo calls itself; else the workload and its faults."""
+    """What a demo calls itself; else the workload and the faults that ran."""
     story = results.get("story")
     if isinstance(story, dict) and story.get("title"):
         return as_text(story["title"])
-    faults = header.get("faults")
+    faults, ran = header.get("faults"), coverage.counted(results, "faults")
+    if isinstance(faults, list) and ran is not None:
+        faults = [name for name in faults if as_text(name) in ran]
     faults = ", ".join(map(as_text, faults[:6])) + (" and more" if len(faults) > 6 else "") if isinstance(faults, list) else ""
     source = f", {Path(as_text(header['source'])).name}" if header.get("source") else ""
     return as_text(header.get("workload") or "a run") + source + (f" under {faults}" if faults else "")
@@ -139,13 +142,13 @@ def planted(history, results):
 def _faults(history):
     if history.header.get("external"):
         return "The faults of a running cluster are unknown, so only safety was judged."
-    if not history.faults:
+    kinds = Counter(fault["fault"] for fault in history.faults if fault["injected"])
+    if not kinds:
         return "" if history.header.get("source") else "No faults were injected."
-    kinds = Counter(fault["fault"] for fault in history.faults)
     named = [name if n == 1 else f"{name} ×{n}" for name, n in kinds.most_common(8)]
     if len(kinds) > 8:
         named.append(f"{len(kinds) - 8} other kinds")
-    return f"The test injected {plural(len(history.faults), 'fault')}: {', '.join(named)}."
+    return f"The test injected {plural(sum(kinds.values()), 'fault')}: {', '.join(named)}."
 
 
 def _broken(results):

@@ -7,7 +7,7 @@ const YOUNGEST = 1000; // us: the floor
 // Levels with a row: not those of a few reads at the end of a test.
 function levelsRead(store) {
   const counts = LEVELS.map(() => 0);
-  for (const kind of store.kind) if (kind < 4) counts[kind]++;
+  for (const kind of store.kind) if (kind < LEVELS.length) counts[kind]++;
   return LEVELS.map((_, kind) => kind).filter((kind) => counts[kind] > Math.max(...counts) * .02);
 }
 
@@ -17,12 +17,15 @@ function agesOf(app) {
 
 // share: where an age lies on the log axis, 0..1. measured, promised: heights of each read's two points in the track, or NaN.
 function findAges(app) {
-  const { store } = app, measured = store.column('measured'), promised = store.column('c_age_us');
+  const { store } = app, measured = store.column('measured');
+  // The age and lag in the certificate of a strong-local read describe the other keys.
+  const ofOwnKeys = (name) => store.column(name).map((value, i) => store.kind[i] === LOCAL_KIND && measured[i] >= 0 ? 0 : value);
+  const promised = ofOwnKeys('c_age_us');
   let oldest = 0;
-  for (let i = 0; i < store.rows; i++) if (store.kind[i] < 4) oldest = Math.max(oldest, measured[i], promised[i]);
+  for (let i = 0; i < store.rows; i++) if (store.kind[i] < LEVELS.length) oldest = Math.max(oldest, measured[i], promised[i]);
   const decades = Math.max(3, Math.log10(Math.max(oldest, 1) / YOUNGEST) * 1.04);
   const serve = app.meta.tables.on_unmet.indexOf('serve'), unmet = store.column('on_unmet');
-  const lag = store.column('c_lag');
+  const lag = ofOwnKeys('c_lag');
   const free = Uint8Array.from({ length: store.rows }, (_, i) => serve >= 0 && unmet[i] === serve || lag[i] > 0 || promised[i] < 0 && store.kind[i] > 1 ? 1 : 0);
   const share = (us) => Math.min(1, Math.max(0, Math.log10(Math.max(us, 1) / YOUNGEST) / decades));
   const heights = (ages) => Float32Array.from({ length: store.rows }, (_, i) => ages[i] >= 0 && app.ageLevels.includes(store.kind[i]) ? heightAt(app, store.kind[i], share(ages[i])) : NaN);

@@ -2,7 +2,7 @@
 
 const LATENCY_FROM = 50, LATENCY_DECADES = 5.5; // 50 us .. 16 s
 const PER_DECADE = 24, LATENCY_BINS = Math.ceil(LATENCY_DECADES * PER_DECADE);
-const KINDS = 6;
+const KINDS = OTHER_KIND + 1;
 const FEWEST = 4; // operations on either side of a quantile, for it to mean something; fewer are points only
 
 // Counts by step of time and kind: {step, first, steps, ok, fail, info, latency}.

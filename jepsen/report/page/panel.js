@@ -49,6 +49,7 @@ function certificateWords(app, i) {
   if (get('c_age_us') >= 0) said += get('c_age_us') === 0 ? ', current when the read began' : `, at most ${span(get('c_age_us'))} old`;
   if (get('c_lag') > 0) said += `, except for ${grouped(get('c_lag'))} unapplied entries`;
   if (basis) said += `, ${BASIS_WORDS[basis] ?? basis}`;
+  if (get('c_keys_current') > 0) said += '. The keys that it read were current';
   if (get('measured') >= 0) said += `. Measured: ${get('measured') === 0 ? 'not stale' : span(get('measured'))}`;
   return said;
 }

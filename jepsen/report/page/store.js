@@ -1,8 +1,8 @@
 // The operations and what one may ask about them.
 
 const OK = 0, FAIL = 1, INFO = 2, DECLINED = 3, READ = 0; // declined: the answer is no
-const LEVELS = ['strong', 'bounded', 'session', 'eventual'];
-const WRITE_KIND = 4, OTHER_KIND = 5; // kinds 0..3 are reads of LEVELS
+const LEVELS = ['strong', 'bounded', 'session', 'eventual', 'strong-local'];
+const LOCAL_KIND = 4, WRITE_KIND = 5, OTHER_KIND = 6; // kinds 0..4 are reads of LEVELS
 const AGE_STEPS = [1, 5_000, 20_000, 100_000, 300_000, 1_000_000]; // us: the ramp's edges
 const ABSENT_ROW = -1;
 
@@ -42,7 +42,7 @@ function endsOf(store) {
 
 function kindsOf(store) {
   const f = store.column('f'), level = store.column('level'), kinds = new Uint8Array(store.rows);
-  for (let i = 0; i < store.rows; i++) kinds[i] = f[i] !== READ ? WRITE_KIND : level[i] >= 0 && level[i] < 4 ? level[i] : OTHER_KIND;
+  for (let i = 0; i < store.rows; i++) kinds[i] = f[i] !== READ ? WRITE_KIND : level[i] >= 0 && level[i] < LEVELS.length ? level[i] : OTHER_KIND;
   return kinds;
 }
 

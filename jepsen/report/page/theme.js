@@ -38,7 +38,7 @@ function pixel(hex, alpha = 255) {
 function classNames(app) {
   const ages = AGE_STEPS.map(span);
   return {
-    level: ['strong', 'bounded', 'session', 'eventual', 'write', 'read, no level'],
+    level: [...LEVELS, 'write', 'read, no level'],
     measured: ['not stale', ...ages.slice(1).map((age) => `under ${age}`), `${ages[ages.length - 1]} and more`, 'not a measured read'],
     node: [...Array.from({ length: 8 }, (_, i) => `node ${i + 1}${app.meta.nodes > i + 8 ? `, ${i + 9}, …` : ''}`), 'no node'],
     outcome: ['ok'],
