@@ -1,5 +1,6 @@
 """Finds the members that never catch up. Only a simulation can tell them from members on a slow machine."""
 
+import os
 import time
 from typing import Any
 
@@ -16,7 +17,7 @@ def stated_reasons(cluster: Cluster) -> list[str]:
     for node in cluster:
         status = node.status() or {}
         reasons += [f"member {node.id} reports {text}" for field, text in REASONS.items() if status.get(field)]
-        if (node.files / "QUARANTINED").exists():
+        if os.path.exists(node.files / "QUARANTINED"):
             reasons.append(f"member {node.id} is quarantined")
     return reasons
 

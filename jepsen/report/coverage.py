@@ -24,7 +24,7 @@ def added(results: Json, history: Path) -> Json:
     if requested and covered["faults_not_run"] == requested:
         results = _unknown(results, "faults", "none of the requested faults ran: increase --time, or name one in --faults")
     if _too_few_successes(found):
-        results = _unknown(results, "operations", f"only {found.successful_writes} of {found.attempted_writes:,} writes "
+        results = _unknown(results, "operations", f"{found.successful_writes} of {found.attempted_writes:,} writes "
                                                   "succeeded during the test, which is too few to judge it")
     return results
 

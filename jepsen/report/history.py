@@ -19,6 +19,7 @@ MAX_COUNT = 1 << 53  # what JavaScript can hold exactly
 LEVELS = ("strong", "bounded", "session", "eventual", "strong-local")
 TYPES = ("ok", "fail", "info", "declined")
 DECLINED = "declined"  # not in the file: a `fail` that is the answer, such as that a lock is taken
+STALL = "machine-stalled"  # recorded like a fault
 LINK_STATES = ("ok", "cut", "slow", "lossy", "blackhole", "narrow", "mtu", "silent")
 
 TEXT_COLUMNS = ("value", "result", "session", "error", "c_incarnation")  # of operations: numbers in the table "text"
@@ -293,7 +294,8 @@ class _Reader:
 
 def was_injected(fault):
     """False for a fault line that only explains an outage: a nemesis that injected nothing, or a stall of the machine."""
-    return not fault.get("missed") and fault["fault"] != "machine-stalled"
+    missed = fault.get("missed", str(fault.get("detail")).startswith("did not start: "))  # the mark of earlier releases
+    return not missed and fault["fault"] != STALL
 
 
 def is_answer(error):

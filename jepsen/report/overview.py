@@ -7,7 +7,7 @@ import html
 from typing import Any, Iterable, Iterator
 
 from report import words
-from report.history import MAX_NODES, History
+from report.history import MAX_NODES, STALL, History
 
 BINS = 120
 MAX_FAULTS = 400
@@ -21,7 +21,7 @@ def fault_lanes(history: History, most: int) -> list[tuple[str, list[int]]]:
     """
     lanes: dict[str, list[list[int]]] = {}
     for i, fault in enumerate(history.faults):
-        named = lanes.setdefault(fault["fault"], [])
+        named = lanes.setdefault(fault["fault"] if fault["injected"] or fault["fault"] == STALL else "not injected", [])
         free = next((lane for lane in named if (history.faults[lane[-1]]["until"] or history.end) <= fault["at"]), None)
         if free is None and len(named) < most:
             named.append([i])

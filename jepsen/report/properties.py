@@ -193,7 +193,7 @@ def _ordering(results: Json, rows: dict[str, Json], found: dict[str, dict[str, i
     judged, levels = _judge(main, _checked(main, rows, results), rows, found), results.get("staleness")
     if judged.result == HOLDS and "total only" in as_text(rows.get("bank", {}).get("detail", "")):
         return [replace(judged, result=UNKNOWN, note="some reads could be checked only by their total")]
-    if judged.result == HOLDS and isinstance(levels, dict) and "strong" not in levels:
+    if judged.result == HOLDS and isinstance(levels, dict) and not levels.keys() & {"strong", "strong-local"}:
         return [replace(judged, note="only writes were checked, because no strong read was served")]
     return [judged]
 

@@ -8,7 +8,7 @@ import subprocess
 import unittest
 from pathlib import Path
 
-from harness import INVALID, UNAVAILABLE, USAGE, VALID
+from harness import INVALID, UNAVAILABLE, UNKNOWN, USAGE, VALID
 from simulation_support import RUN, SimulationTest
 
 FAILING = "test --simulate -w watch --control watch-twice --faults halves@0.5-1 --time 2 --rate 200 --seed 1"
@@ -43,6 +43,10 @@ class Replay(SimulationTest):
     def test_a_watch_of_a_paused_node_is_no_violation(self):
         out, _ = self.harness("test --simulate -w watch --faults pause-leader@0.2-6 --time 8 --seed 1", VALID)
         self.assertIn("is not serving the watch", (out / "history.jsonl").read_text())
+
+    def test_a_cluster_that_was_down_throughout_is_unknown(self):
+        _, [result] = self.harness("test --simulate -w register --faults outage@0-2 --time 2 --rate 100 --seed 1", UNKNOWN)
+        self.assertEqual((result["coverage"]["faults"], result["coverage"]["crashes"]), ({"outage": 1}, {"power-loss": 3}))
 
     def test_what_cannot_be_simulated_is_rejected(self):
         for options in ("-w neighbours", "-w register --network namespaces", "-w register --endpoints 127.0.0.1:1"):

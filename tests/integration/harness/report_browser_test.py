@@ -158,7 +158,7 @@ class Use(BrowserTest):
     def test_filters_agree_with_the_history(self):
         ops = self.history.ops
         for control, value, count in (("by-level", 1, sum(n == 1 for n in ops["level"])), ("by-type", 2, self.history.counts["info"]),
-                                      ("by-lane", 3, ops["lane"].count(3)), ("by-level", 4, sum(n is None for n in ops["level"]))):
+                                      ("by-lane", 3, ops["lane"].count(3)), ("by-level", 5, sum(n is None for n in ops["level"]))):
             self.page.run(f"(() => {{ document.getElementById('clear').click(); const s = document.getElementById('{control}'); "
                           f"s.value = {value}; s.dispatchEvent(new Event('change')); }})()")
             self.assertTrue(self.text("#shown").startswith(f"{count:,} of "), (control, value, self.text("#shown"), count))
@@ -325,7 +325,7 @@ class Clicks(BrowserTest):
         self.open(path=self.path / "valid.html")
         for scheme in ("light", "dark"):
             self.page.scheme(scheme)
-            colours = {name: self.colour(name) for name in ("strong", "bounded", "session", "eventual", "write", "fail", "fault", "bad")}
+            colours = {name: self.colour(name) for name in ("strong", "strong-local", "bounded", "session", "eventual", "write", "fail", "fault", "bad")}
             for (one, other), (eyes, matrix) in itertools.product(itertools.combinations(colours, 2), COLOUR_BLINDNESS.items()):
                 self.assertGreater(math.dist(lab(colours[one], matrix), lab(colours[other], matrix)), 15, (scheme, one, other, eyes))
 

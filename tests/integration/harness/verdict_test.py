@@ -8,7 +8,7 @@ import tempfile
 import unittest
 from pathlib import Path
 
-from harness import controls, outcome, plan
+from harness import controls, convergence, outcome, plan
 from harness.health import checker as health
 from processes import BIN, ROOT
 from report import causes, injected, properties, terminal
@@ -164,7 +164,7 @@ class Headlines(VerdictTest):
         for path in (ROOT / "jepsen" / "harness").rglob("*.py"):
             names |= set(re.findall(r'row\("([\w-]+)", (?!"unknown")', path.read_text()))
         names -= {"name_", "checker"}  # variables, whose values are listed above
-        self.assertEqual(names | set(HISTORIES) | {rule.cause for rule in health.RULES}, set(causes.CAUSES))
+        self.assertEqual(names | set(HISTORIES) | {rule.cause for rule in health.RULES} | {convergence.CAUSE}, set(causes.CAUSES))
         self.assertEqual(len(set(causes.CAUSES.values())), len(causes.CAUSES))
         for name in names:
             results = {"valid": False, "checkers": [outcome.row(name, False, "the reason")]}
@@ -218,7 +218,7 @@ class Properties(VerdictTest):
         results = self.check("register", [write(0, "a", 1), read(10, "a", 1, 1), unbound])
         judged, (shown, printed) = self.judged(results), self.render(results)
         self.assertEqual([judged[name] for name in ("Linearizability", "Durability", "Bounded staleness")],
-                         [("holds", 2), ("holds", 1), ("not checked", 0)])
+                         [("holds", 2), ("not checked", 0), ("not checked", 0)])
         self.assertIn("Valid Linearizable: 2 operations checked.", shown)
         self.assertIn("Bounded staleness – not checked", shown)
         self.assertRegex(printed, r"Linearizability +holds +2 operations\n +Bounded staleness +NOT CHECKED")
@@ -231,7 +231,7 @@ class Properties(VerdictTest):
                          ["not checked", "not checked", "holds"])
 
     def test_a_stale_read_leaves_durability_intact(self):
-        judged = self.judged(self.check(*HISTORIES["stale-read"]))
+        judged = self.judged(self.check(*HISTORIES["stale-read"]) | {"coverage": {"crashes": {"kill": 1}}})
         self.assertEqual([judged[name][0] for name in ("Linearizability", "Durability")], ["violated", "holds"])
 
     def test_a_log_index_that_goes_back_leaves_durability_unknown(self):
