@@ -29,7 +29,13 @@ class Commands(unittest.TestCase):
         plan, _ = command_line.test_plan(command_line.parse("test -w set --endpoints 127.0.0.1:1 --prefix team/".split()))
         self.assertIn("--endpoints 127.0.0.1:1 --prefix team/", " ".join(plan.arguments()))
 
+    def test_the_shape_of_a_cluster(self):
+        words = "--learners 1 --lease-reads on --election-timeout 0.25s --value-bytes 1024 --batch-bytes 1 --inexact"
+        plan, _ = command_line.test_plan(command_line.parse(f"test --simulate {words}".split()))
+        self.assertIn(words, " ".join(plan.arguments()))
+
     def test_searches(self):
+        self.assertEqual(command_line.parse("search --for 10m --fail-fast".split()).budget, 600)
         self.assertEqual(command_line.parse("search --seeds 3..5 -w cas,set -n kill --json".split()).seeds, range(3, 6))
         self.assertTrue(command_line.parse("controls --simulate expired-view no-directory-sync".split()).simulate)
 

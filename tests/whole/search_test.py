@@ -1,0 +1,132 @@
+#!/usr/bin/env python3
+"""search --for: its rotation, its summary, and how it ends."""
+
+import contextlib
+import dataclasses
+import io
+import json
+import signal
+import subprocess
+import unittest
+from unittest import mock
+
+import nemesis
+from cluster import wait_until
+from harness import BUG, HarnessError, INTERRUPTED, INVALID, UNAVAILABLE, UNKNOWN, USAGE, VALID, command_line, plan as plans
+from harness.simulation import launcher, search
+from harness.simulation.trial import Trial
+from harness.timed_search import failures, recipes, rotation, summary
+from simulation_support import RUN, SimulationTest
+
+TESTS = 130  # fewer than two cores run in ten minutes
+SHORT = "--time 2 --rate 100 --nodes 3 -n none"
+
+
+def planned(words="", first=1):
+    tests = command_line.rotation_of(command_line.parse(["search", "--for", "1", *words.split()]))
+    return [tests.plan_of(seed) for seed in range(first, first + TESTS)]
+
+
+class Rotation(unittest.TestCase):
+    def test_it_reaches_all_workloads_faults_and_settings(self):
+        for period in range(3):
+            tests = planned(first=period * rotation.PERIOD + 1)
+            self.assertEqual({plan.workload for plan in tests}, set(search.all_workloads()))
+            self.assertEqual(set(nemesis.REGISTRY) - {name for plan in tests for name in plan.nemeses},
+                             {"boot-slow", "upgrade", "upgrade-trial"})
+            commands = "\n".join(f"{summary.command_of(plan)} " for plan in tests)
+            for words in ("--nodes 3", "--nodes 4", "--nodes 5", "--learners 1", "--lease-reads on", "--profile", "--value-bytes",
+                          "--batch-bytes 1 ", "--election-timeout", "--timeout 2s"):
+                self.assertIn(words, commands)
+
+    def test_recipes_name_what_exists(self):
+        workloads = set(search.all_workloads())
+        for recipe in recipes.RECIPES:
+            self.assertLessEqual(set(recipe.nemeses), set(nemesis.REGISTRY))
+            self.assertLessEqual(set(recipe.workloads), workloads)
+
+    def test_each_command_is_accepted_and_means_the_same_test(self):
+        for plan in planned():
+            again, named = command_line.test_plan(command_line.parse(plan.arguments()))
+            self.assertEqual(again, dataclasses.replace(plan, timeout=round(plan.timeout, 6)))
+            plans.check(again, named)
+            self.assertEqual(plans.unsuitable(plan, plan.nemeses), {})
+
+    def test_given_options_stay_even_if_they_are_the_defaults(self):
+        tests = planned("--nodes 3 --learners 0 --lease-reads off --time 20 --rate 500 --timeout 1s -n halves")
+        self.assertEqual({(one.nodes, one.shape.lease_reads, one.seconds, one.rate, one.timeout, *one.nemeses) for one in tests},
+                         {(3, "off", 20, 500, 1, "halves")})
+
+    def test_choices_give_way_to_given_options(self):
+        for words in ("--lease-reads on --learners 1", "--profile regions", "-n boot-jump,star", "--nodes 1 --hold 30s", "--secure"):
+            for plan in planned(words)[::5]:
+                plans.check(plan, plan.nemeses)
+                self.assertEqual(plans.unsuitable(plan, plan.nemeses), {}, words)
+
+
+class Search(SimulationTest):
+    def in_process(self, words):
+        """Returns the exit code and the output."""
+        with contextlib.redirect_stdout(io.StringIO()) as said, contextlib.redirect_stderr(said):
+            return command_line.main([*words.split(), "--out", self.new_directory()]), said.getvalue()
+
+    def test_the_first_violation_ends_it_and_replays(self):
+        out, [result] = self.harness(f"search --for 1h --seeds 1..999 --fail-fast -w watch --control watch-twice {SHORT}", INVALID)
+        failed = result["failures"][0]
+        self.assertIn(failed["command"], self.said)
+        self.assertIn("Ordered, exactly-once watches", [row["name"] for row in result["properties"] if row["result"] == "violated"])
+        self.assertIn(f"seed-{failed['seed']}/report.html", (out / "summary.html").read_text())
+        self.assertTrue((out / f"seed-{failed['seed']}/report.html").exists())
+        _, [again] = self.harness(" ".join(failed["args"]), INVALID)
+        self.assertEqual(again["simulation"]["trace"], failed["trace"])
+
+    def test_an_interruption_keeps_the_results(self):
+        out = self.new_directory()
+        words = f"search --for 1h --seeds 1..99999 -w mixed --learners 1 --value-bytes 16KiB --batch-bytes 1 {SHORT} --json"
+        with subprocess.Popen([*RUN, *words.split(), "--out", out], stdout=subprocess.PIPE, stderr=subprocess.DEVNULL) as process:
+            try:
+                wait_until(lambda: (out / "tests.jsonl").exists() or process.poll() is not None, 1000, "no test has finished")
+            finally:
+                process.send_signal(signal.SIGTERM)
+            result = json.loads(process.communicate()[0])
+        self.assertEqual((process.returncode, result["verdict"], result["interrupted"]), (INTERRUPTED, "valid", True))
+        self.assertEqual(json.loads((out / "summary.json").read_text()), result)
+        self.assertEqual(result["tests"], len((out / "tests.jsonl").read_text().splitlines()))
+        self.assertIn("kill-all", result["not_exercised"]["faults"])
+        self.assertGreater(result["situations"]["voters-changed"], 0)
+        self.assertEqual({path.name for path in out.iterdir()}, {"summary.json", "summary.html", "tests.jsonl"})
+
+    def test_the_time_ends_a_running_test_and_no_test_is_no_proof(self):
+        code, said = self.in_process("search --for 1s -w register -n none --time 10h")
+        self.assertEqual(code, UNKNOWN)
+        self.assertIn("No test finished", said)
+
+    def test_a_machine_without_namespaces(self):
+        with mock.patch.object(launcher, "probe", side_effect=[HarnessError("no namespaces"), None]):
+            code, said = self.in_process("search --for 1h --seeds 1 -w append -n outage --time 8 --rate 100 --nodes 3")
+        self.assertEqual(code, VALID, said)
+        self.assertIn("a replay may differ", said)
+
+    def test_a_machine_without_a_simulator(self):
+        with mock.patch("platform.machine", return_value="aarch64"):
+            code, said = self.in_process("search --for 1h")
+        self.assertEqual(code, UNAVAILABLE)
+        self.assertIn("test-all", said)
+
+    def test_wrong_options(self):
+        for words in ("", "--for 1h -w neighbours", "--for 1h -n nonsense", "--for 1h -w bank --value-bytes 100"):
+            self.assertEqual(self.in_process(f"search {words}")[0], USAGE, words)
+
+    def test_many_errors_neither_fill_the_disk_nor_hide_a_violation(self):
+        out, files, total = self.new_directory(), self.new_directory(), summary.Summary()
+        saved = failures.Failures(out)
+        for seed, code in enumerate([BUG] * 100 + [INVALID]):
+            tried = Trial(plans.Plan("register", seed=seed), code)
+            saved.save(tried, files)
+            total.add(tried, summary.describe(tried))
+        self.assertEqual(len(list(out.iterdir())), failures.MAX_SAVED + 1)
+        self.assertEqual((total.code, total.to_json()["failures"][0]["seed"]), (INVALID, 100))
+
+
+if __name__ == "__main__":
+    unittest.main()
