@@ -74,5 +74,6 @@ def add_options(parser: argparse.ArgumentParser, parse_timeout: Callable[[str], 
                         help="set the nodes' election timeout, 200ms to 1s (default: 500ms)")
     parser.add_argument("--value-bytes", type=parse_size, metavar="SIZE",
                         help=f"pad the values of {', '.join(PADDED_WORKLOADS)} to at most this size (default: 0)")
-    parser.add_argument("--batch-bytes", type=parse_size, metavar="SIZE", help="limit Raft's appends to this size, and shrink its "
+    parser.add_argument("--batch-bytes", type=parse_size, metavar="SIZE",
+                        help="limit Raft's appends to this size, and shrink its "
                         "window and cache with them. 1 sends single entries (default: 0, the server's limits)")

@@ -58,7 +58,8 @@ class Rotation(unittest.TestCase):
                          {(3, "off", 20, 500, 1, "halves")})
 
     def test_choices_give_way_to_given_options(self):
-        for words in ("--lease-reads on --learners 1", "--profile regions", "-n boot-jump,star", "--nodes 1 --hold 30s", "--secure"):
+        for words in ("--lease-reads on --learners 1", "--profile regions", "-n boot-jump,star", "--nodes 1 --hold 30s",
+                      "--secure"):
             for plan in planned(words)[::5]:
                 plans.check(plan, plan.nemeses)
                 self.assertEqual(plans.unsuitable(plan, plan.nemeses), {}, words)
@@ -71,10 +72,11 @@ class Search(SimulationTest):
             return command_line.main([*words.split(), "--out", self.new_directory()]), said.getvalue()
 
     def test_the_first_violation_ends_it_and_replays(self):
-        out, [result] = self.harness(f"search --for 1h --seeds 1..999 --fail-fast -w watch --control watch-twice {SHORT}", INVALID)
+        out, [result] = self.harness(f"search --for 1h --seeds 1..9 --fail-fast -w watch --control watch-twice {SHORT}", INVALID)
         failed = result["failures"][0]
         self.assertIn(failed["command"], self.said)
-        self.assertIn("Ordered, exactly-once watches", [row["name"] for row in result["properties"] if row["result"] == "violated"])
+        self.assertIn("Ordered, exactly-once watches",
+                      [row["name"] for row in result["properties"] if row["result"] == "violated"])
         self.assertIn(f"seed-{failed['seed']}/report.html", (out / "summary.html").read_text())
         self.assertTrue((out / f"seed-{failed['seed']}/report.html").exists())
         _, [again] = self.harness(" ".join(failed["args"]), INVALID)
@@ -126,6 +128,14 @@ class Search(SimulationTest):
             total.add(tried, summary.describe(tried))
         self.assertEqual(len(list(out.iterdir())), failures.MAX_SAVED + 1)
         self.assertEqual((total.code, total.to_json()["failures"][0]["seed"]), (INVALID, 100))
+
+    def test_only_a_few_idle_tests_are_excused(self):
+        for checker, valid_tests, code in (("operations", 10, VALID), ("operations", 9, UNKNOWN), ("verify", 10, UNKNOWN)):
+            total, plan = summary.Summary(), plans.Plan("register")
+            results = {"checkers": [{"name": checker, "valid": "unknown", "checked": 0}]}
+            for tried in [Trial(plan, UNKNOWN, (checker,), results=results), *[Trial(plan, VALID)] * valid_tests]:
+                total.add(tried, summary.describe(tried))
+            self.assertEqual(total.code, code)
 
 
 if __name__ == "__main__":

@@ -109,7 +109,10 @@ def run(arguments: list[str], conditions: Conditions, directory: Path, on_poll: 
 @contextlib.contextmanager
 def new_root(inexact: bool) -> Iterator[Path]:
     """Yields the `root` of one run."""
-    with tempfile.TemporaryDirectory(prefix="quorate-root-") if inexact else contextlib.nullcontext(str(INSIDE)) as name:
+    if not inexact:
+        yield INSIDE
+        return
+    with tempfile.TemporaryDirectory(prefix="quorate-root-") as name:
         yield Path(name).resolve()
 
 

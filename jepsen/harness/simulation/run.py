@@ -14,7 +14,7 @@ from harness.plan import Plan
 from harness.simulation import launcher, tuning
 
 FINDINGS = "findings.json"  # written by __main__.py
-INEXACT = "The simulation runs without namespaces, so a replay may differ. Exact replays need root or unprivileged user namespaces."
+INEXACT = "The simulation runs without namespaces, so a replay may differ. Exact replays need root or user namespaces."
 
 
 @dataclass(frozen=True)

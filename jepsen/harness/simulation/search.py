@@ -26,8 +26,8 @@ from harness.simulation.shrink import Shrinker
 from net.proxy import TLS_KINDS
 from report.words import plural
 
-DESCRIPTION = """Simulate one test for each seed, on all cores. The seed chooses the workload, the nemeses with their network, stalls,
-delays, storage sizes and a slow thread. A failing test is saved with its report and repro.sh.
+DESCRIPTION = """Simulate one test for each seed, on all cores. The seed chooses the workload, the nemeses with their network,
+stalls, delays, storage sizes and a slow thread. A failing test is saved with its report and repro.sh.
 
 With --for, the seed also chooses members, learners, leader leases, regions, timeouts, the load, and the sizes of values and
 batches, in place of the defaults below. Options that you give stay fixed. The search ends with a summary of the properties,
@@ -81,7 +81,8 @@ def with_seeded_nemeses(plan: Plan) -> Plan:
 
 
 class Search:
-    def __init__(self, seeds: range, plan_of: Callable[[int], Plan], report: Callable[[Json], None], fail_fast: bool = False) -> None:
+    def __init__(self, seeds: range, plan_of: Callable[[int], Plan], report: Callable[[Json], None],
+                 fail_fast: bool = False) -> None:
         """`report` receives the result of each seed."""
         self._total, self._plan_of, self._report = len(seeds), plan_of, report
         self._cancelled, self._lock = threading.Event(), threading.Lock()

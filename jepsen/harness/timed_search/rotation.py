@@ -91,7 +91,8 @@ class Rotation:
         if subject in self.workloads:
             return Recipe(subject, " ".join(companions))
         suited = [name for name in self.workloads if _allows(Plan(name, network="virtual"), subject)] or self.workloads
-        return Recipe(chance.choice(suited), " ".join([subject] if _is_solitary(subject) else dict.fromkeys([subject, *companions])))
+        faults = [subject] if _is_solitary(subject) else [subject, *companions]
+        return Recipe(chance.choice(suited), " ".join(dict.fromkeys(faults)))
 
     def _usable_workloads(self) -> list[str]:
         is_named = "workload" in self._given

@@ -13,12 +13,14 @@ from harness.plan import Plan
 from harness.simulation import search
 from harness.simulation.trial import Trial
 from installation import COMMAND
-from report import causes, properties
+from report import causes, coverage, properties
 from report.properties import HOLDS, NOT_CHECKED, VIOLATED
 
 Json = dict[str, Any]
 
 MAX_FAILURES = 50  # that the summary lists; tests.jsonl has all
+IDLE_ROWS = ("faults", "operations")
+MAX_IDLE_SHARE = 0.1  # of the valid tests. Random faults leave a few tests idle, which is no reason to doubt the others.
 OUTSIDE_GUARANTEES = ("boot-slow",)
 
 
@@ -31,8 +33,15 @@ def describe(tried: Trial) -> Json:
     details = [one.get("sentence") for one in causes.objects(tried.results, "violations")]
     details += [row.get("detail") for row in causes.objects(tried.results, "checkers") if row["name"] in tried.checkers]
     return {"seed": tried.plan.seed, "workload": tried.plan.workload, "nemeses": tried.plan.nemeses,
-            "verdict": search.WORDS[tried.code].lower(), "checkers": tried.checkers, "detail": next(filter(None, details), tried.error),
+            "verdict": search.WORDS[tried.code].lower(), "checkers": tried.checkers,
+            "detail": next(filter(None, details), tried.error),
             "trace": tried.trace, "seconds": tried.seconds, "args": tried.plan.arguments(), "command": command_of(tried.plan)}
+
+
+def is_idle(tried: Trial) -> bool:
+    """Whether the test is unknown only because too few of its faults or writes happened (report/coverage.py)."""
+    rows = [row for row in causes.objects(tried.results, "checkers") if row["name"] in tried.checkers]
+    return tried.code == UNKNOWN and bool(rows) and all(row["name"] in IDLE_ROWS and not row["checked"] for row in rows)
 
 
 @dataclass
@@ -60,17 +69,20 @@ class Summary:
         self._faults = Counter({name: 0 for name in nemesis.REGISTRY if name not in OUTSIDE_GUARANTEES})
         self._settings: Counter[str] = Counter()
         self._failures: list[Json] = []
-        self._simulated = 0.0
+        self._crashes: Counter[str] = Counter()
+        self._simulated, self._idle = 0.0, 0
 
     def add(self, tried: Trial, line: Json) -> None:
         self._verdicts[tried.code] += 1
         self._simulated += tried.seconds
+        self._idle += is_idle(tried)
         if tried.code != VALID:
             self._failures = sorted([*self._failures, line], key=lambda one: one["verdict"] != "invalid")[:MAX_FAILURES]
         if not tried.results:
             return
         self._workloads[tried.plan.workload] += 1
-        self._faults.update(tried.results.get("coverage", {}).get("faults", {}))
+        self._faults.update(coverage.counted(tried.results, "faults") or {})
+        self._crashes.update(coverage.counted(tried.results, "crashes") or {})
         self._situations.update(tried.results.get("situations", {}))
         self._settings.update({name: int(bool(used)) for name, used in _settings(tried.plan).items()})
         for one in properties.of(tried.results):
@@ -79,14 +91,16 @@ class Summary:
     @property
     def code(self) -> int:
         """A violation outweighs a test that could not be completed. A search without a test proves nothing."""
-        return next((code for code in (INVALID, BUG, UNKNOWN, VALID) if self._verdicts[code]), UNKNOWN)
+        excused = self._idle if self._idle <= MAX_IDLE_SHARE * self._verdicts[VALID] else 0
+        verdicts = self._verdicts - Counter({UNKNOWN: excused})
+        return next((code for code in (INVALID, BUG, UNKNOWN, VALID) if verdicts[code]), UNKNOWN)
 
     def to_json(self) -> Json:
         counts = {"situations": {name: self._situations[name] for name in situations.CATALOGUE},
                   "workloads": dict(self._workloads), "faults": dict(self._faults), "settings": dict(self._settings)}
         return {"verdict": search.WORDS[self.code].lower(), "tests": sum(self._verdicts.values()),
                 "verdicts": {word.lower(): self._verdicts[code] for code, word in search.WORDS.items()},
-                "simulated_seconds": round(self._simulated, 1), "failures": self._failures,
+                "simulated_seconds": round(self._simulated, 1), "failures": self._failures, "crashes": dict(self._crashes),
                 "properties": [{"name": name, **total.to_json()} for name, total in self._properties.items()], **counts,
                 "not_exercised": {kind: [name for name, count in named.items() if not count] for kind, named in counts.items()}}
 

@@ -7,18 +7,26 @@ from pathlib import Path
 
 import situations
 from harness.timed_search.summary import Json
-from report import serve
-from report.properties import HOLDS, UNKNOWN, VIOLATED
+from report import coverage, serve
+from report.properties import DURABILITY, HOLDS, UNKNOWN, VIOLATED
 from report.words import plural
 
 WIDTH = 120
 PRINTED_FAILURES = 5
 REASONS = {"neighbours": "needs real time", "upgrade": "needs -n and --old", "upgrade-trial": "needs -n and --old"}
 STYLE = """
-h2 { margin: 32px 0 8px; font-size: 20px; } h3 { margin: 0 0 4px; font-size: 16px; } p { margin-bottom: 8px; } p b { color: var(--ink); }
-table { width: 100%; border-collapse: collapse; } td { padding: 4px 12px 4px 0; border-top: 1px solid var(--line); vertical-align: top; }
-.columns { columns: 380px; column-gap: 40px; } section { break-inside: avoid; padding-bottom: 20px; } section td + td { text-align: right; }
-code { display: block; margin: 6px 0; font-size: 13px; user-select: all; } .holds { color: var(--good); } .violated, .error { color: var(--bad); }
+h2 { margin: 32px 0 8px; font-size: 20px; }
+h3 { margin: 0 0 4px; font-size: 16px; }
+p { margin-bottom: 8px; }
+p b { color: var(--ink); }
+table { width: 100%; border-collapse: collapse; }
+td { padding: 4px 12px 4px 0; border-top: 1px solid var(--line); vertical-align: top; }
+.columns { columns: 380px; column-gap: 40px; }
+section { break-inside: avoid; padding-bottom: 20px; }
+section td + td { text-align: right; }
+code { display: block; margin: 6px 0; font-size: 13px; user-select: all; }
+.holds { color: var(--good); }
+.violated, .error { color: var(--bad); }
 """
 
 
@@ -41,14 +49,17 @@ def failure(line: Json) -> str:
 
 
 def _headline(summary: Json) -> str:
-    return (f"{progress(summary)}. They simulated {summary['simulated_seconds'] / 60:,.1f} minutes in {summary['seconds']:,.0f} s."
+    minutes = summary["simulated_seconds"] / 60
+    return (f"{progress(summary)}. They simulated {minutes:,.1f} minutes in {summary['seconds']:,.0f} s."
             + (" The search was interrupted." if summary["interrupted"] else ""))
 
 
-def _amount(row: Json) -> str:
+def _amount(row: Json, summary: Json) -> str:
     tests = row["tests"]
     amounts = " and ".join(f"{count:,} {unit}" for unit, count in row["checked"].items())
     checked = [f"{amounts} in {plural(tests.get(HOLDS, 0) + tests.get(VIOLATED, 0), 'test')}"] if amounts else []
+    if row["name"] == DURABILITY.name and summary["crashes"]:
+        checked.append(coverage.tested_against(summary["crashes"]))
     return ", ".join([*checked, *(f"{word} in {tests[word]:,}" for word in (VIOLATED, UNKNOWN) if word in tests)]) or "-"
 
 
@@ -69,7 +80,8 @@ def text(summary: Json) -> str:
     if not summary["tests"]:
         return "No test finished, so no property was checked. Give the search more time."
     rows = [("property", "result", "checked")]
-    rows += [(row["name"], HOLDS if row["result"] == HOLDS else row["result"].upper(), _amount(row)) for row in summary["properties"]]
+    rows += [(row["name"], HOLDS if row["result"] == HOLDS else row["result"].upper(), _amount(row, summary))
+             for row in summary["properties"]]
     width = max(len(name) for name, _, _ in rows)
     lines = ["", *(f"  {name:<{width}}  {result:<11}  {amount}" for name, result, amount in rows), "", "Situations:"]
     for area, names in situations.AREAS.items():
@@ -98,7 +110,7 @@ def page(summary: Json) -> str:
     notes = "".join(f"<p>{escape(note)}</p>" for note in summary["notes"])
     left_out = "".join(f"<p><b>{kind}:</b> {escape(names)}</p>" for kind, names in _left_out(summary).items())
     rows = "".join(f'<tr><td>{escape(row["name"])}<small>{escape(row["meaning"])}</small>'
-                   f'<td class="{row["result"]}">{row["result"]}<td>{_amount(row)}' for row in summary["properties"])
+                   f'<td class="{row["result"]}">{row["result"]}<td>{_amount(row, summary)}' for row in summary["properties"])
     areas = "".join(_counts(area, ((situations.CATALOGUE[name].text, summary["situations"][name]) for name in names))
                     for area, names in situations.AREAS.items())
     tested = "".join(_counts(title, summary[kind].items()) for kind, title in (
@@ -112,7 +124,8 @@ def page(summary: Json) -> str:
 <style>{serve.STYLE}{STYLE}</style>
 <h1 class="{summary["verdict"]}">{summary["verdict"].capitalize()}</h1>
 <p>{_headline(summary)}</p>{notes}
-<p><a href="tests.jsonl">tests.jsonl</a> has the command of every test, and <a href="summary.json">summary.json</a> has these figures.</p>
+<p><a href="tests.jsonl">tests.jsonl</a> has the command of every test,
+and <a href="summary.json">summary.json</a> has these figures.</p>
 {failures and f"<h2>Failures</h2><ol>{failures}</ol>"}
 <h2>Not exercised</h2>{left_out}
 <h2>Properties</h2><table>{rows}</table>
