@@ -36,8 +36,10 @@ def section(history: History) -> str:
 
 
 def _summary(seen: Json) -> str:
+    ended_early = any(not one["recovered"] for one in seen["unavailable"].get("strong", ()))
+    unread = " The test ended during an outage, so its last writes were not read back." if ended_early else ""
     return (f"The test saw {words.plural(len(seen['elections']), 'election')} and "
-            f"{words.plural(len(seen['unreachable']), 'node outage')}. Only safety is judged.")
+            f"{words.plural(len(seen['unreachable']), 'node outage')}. Only safety is judged.{unread}")
 
 
 def _length(period: Json) -> str:
