@@ -34,7 +34,7 @@ def check(events: list[Event], seconds: float) -> None:
         kind = REGISTRY[event.name]
         if event.at >= seconds:
             raise HarnessError(f"{event.name} would start after the end of the test: increase --time", USAGE)
-        lane = kind.name if kind.always else kind.of
-        if (other := latest.get(lane)) and other.until > event.at:
-            raise HarnessError(f"{other.name} and {event.name} are faults of one kind, so they must not overlap", USAGE)
-        latest[lane] = event
+        for lane in sorted(kind.lanes()):
+            if (other := latest.get(lane)) and other.until > event.at:
+                raise HarnessError(f"{other.name} and {event.name} are faults of one kind, so they must not overlap", USAGE)
+            latest[lane] = event

@@ -374,6 +374,8 @@ def unsuitable(plan, names):
         reasons |= {name: "it needs a cluster without learners" for name in names if name in NEED_ONLY_VOTERS}
     if plan.shape.lease_reads == "on":
         reasons |= {name: "leader leases rely on clock rates" for name in names if name in UNBOUNDED_CLOCKS}
+    if "cut-clients" in names and plan.etcd and plan.network != "virtual":
+        reasons["cut-clients"] = "only --network virtual carries the connections of etcd clients"
     if plan.reads_locally:
         reasons |= {name: "strong-local reads rely on clock rates" for name in names if name in UNBOUNDED_CLOCKS}
     if plan.workload in HISTORY_PREFIXES and "upgrade" in names:

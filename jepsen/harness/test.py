@@ -318,6 +318,8 @@ def _findings(plan, cluster, runner, driver, code, recording):
     if plan.nemeses or plan.events:
         rows.append(outcome.row("faults", "unknown" if runner.errors else True, "; ".join(runner.errors) or "all that began were healed",
                                 runner.begun))
+    if runner.divergences:
+        rows.append(outcome.row("verify", False, runner.divergences[0], plan.nodes))
     if code != 0:
         rows.append(outcome.row("clients", "unknown", f"the clients exited with {code}: {driver.complaint()}"))
     if recording.error:

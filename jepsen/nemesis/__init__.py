@@ -21,12 +21,17 @@ class NemesisError(Exception):
     """An unknown name, or a nemesis that cannot do its work here; the message says why."""
 
 
+class Divergence(NemesisError):
+    """A nemesis has seen members that disagree, which makes the test invalid."""
+
+
 @dataclass
 class Fault:
     """What start() did, for the history. The nemesis may add nodes until the fault has ended."""
 
     nodes: list = field(default_factory=list)
     detail: str = ""
+    missed: bool = False  # its moment has not come, so it has injected nothing
 
 
 class Nemesis:
@@ -38,6 +43,9 @@ class Nemesis:
     needs: tuple = ()  # conditions that the network must be able to make
     hold = (1.0, 4.0)  # seconds that it lasts, at the usual pace
     always = False     # lasts for the whole test
+    exclusive = False  # overlaps with no fault of the network or of nodes
+    repeats = False    # varies its faults by itself, so it needs no breaks unless other nemeses wait for their turn
+    sets_sizes = False  # chooses the nodes' storage sizes
     ends_test = False  # the test ends after its last step
     needs_majority = False  # end() waits for commands that only a working cluster completes
     outlasts_healing = False  # a network fault that network.heal() does not end
@@ -50,6 +58,11 @@ class Nemesis:
         self.cluster = self.network = self.random = None
         self.seconds = 0.0  # how long it will last
         self.passed = []    # the phases that it has checked, as text for the results
+
+    @classmethod
+    def lanes(cls):
+        """Two faults must not overlap if they share one of these."""
+        return {cls.name} if cls.always else {"network", "node"} if cls.exclusive else {cls.of}
 
     @classmethod
     def unavailable(cls, cluster):
@@ -130,6 +143,8 @@ GROUPS = {
     "clock": ("clock-jump", "clock-strobe", "clock-rate", "boot-jump", "boot-strobe", "boot-rate"),
     "mix": ("isolate-leader", "halves", "bridge", "one-way", "flaky", "lossy", "swizzle", "kill-one", "kill-leader", "kill-all",
             "pause-leader", "rolling-restart", "small-logs"),
+    "stories": ("swap-quorum", "crash-points", "crash-at-switch", "bit-flips", "lost-replies", "leader-in-minority", "chase-leader",
+                "duel", "figure-eight", "orphan-change"),
 }
 
 

@@ -6,6 +6,8 @@ import threading
 import time
 from dataclasses import dataclass
 
+from nemesis import Divergence
+
 
 @dataclass
 class Active:
@@ -34,6 +36,7 @@ class Runner:
         self._thread = None
         self.errors = []  # faults that could not be made or undone, as text
         self.ended = []   # nodes that ended by themselves, likewise
+        self.divergences = []  # disagreements between members that a nemesis saw, likewise
         self.passed = []  # Nemesis.passed of all faults
         self.ends_test = False
 
@@ -112,7 +115,8 @@ class Runner:
             record |= {"detail": fault.detail, "since": self._now_us()}
             self.say(f"{event.name}: {fault.detail}")
             # What began late, since it waited for a leader, lasts as long all the same; but not into the next one of its kind.
-            following = [other.at for other in pending if REGISTRY[other.name].of == nemesis.of]
+            following = [other.at for other in pending if REGISTRY[other.name].of == nemesis.of
+                         or REGISTRY[other.name].lanes() & nemesis.lanes()]
             active.until = max(event.until, min([self._seconds() + event.until - event.at, *following]))
             active.next_step = self._seconds()
         except Exception as error:  # pylint: disable=broad-except
@@ -124,6 +128,9 @@ class Runner:
     def _step(self, active):
         try:
             again = active.nemesis.step()
+        except Divergence as error:
+            self.divergences.append(f"at {self._seconds():.1f} s, during {active.event.name}, {error}")
+            again = None
         except Exception as error:  # pylint: disable=broad-except
             self._failed(active.event, "did not continue", error)
             again = None
@@ -149,6 +156,8 @@ class Runner:
             self._failed(active.event, "did not end", error)
         if active.fault:
             active.record.setdefault("nodes", sorted(active.fault.nodes))
+            if active.fault.missed:
+                active.record["missed"] = True
         self.emit({**active.record, "until": self._now_us()})
 
     def _failed(self, event, what, error):

@@ -18,7 +18,8 @@ GAP = (0.7, 3.0)
 def schedule(names, seed, seconds, hold=0):
     """Events in the order in which they begin. Faults of the same kind (Nemesis.of) follow each other with a gap between them;
     those of different kinds overlap. Each name has its turn before any has a second one. Short tests get short faults; but with
-    `hold` all of them last for so many seconds, for which the test must be long enough().
+    `hold` all of them last for so many seconds, for which the test must be long enough(). Beside an exclusive nemesis, faults
+    of the network and of nodes count as one kind.
 
     A quarter of the time is free of faults, in stretches a little longer than the cluster may take to recover, the last of them at
     the end: what is answered then shows whether it did."""
@@ -28,8 +29,10 @@ def schedule(names, seed, seconds, hold=0):
     rounds = max(1, int(min(seconds / quiet / 4, seconds / (hold + GAP[1] + quiet))))
     busy = [(seconds * turn / rounds, seconds * (turn + 1) / rounds - quiet) for turn in range(rounds)]
     events = [Event(0.0, seconds, name, f"{seed}/{name}") for name in names if name not in passing]
-    for kind in sorted({REGISTRY[name].of for name in passing}):
-        members = sorted(name for name in passing if REGISTRY[name].of == kind)
+    merged = {lane: "node" for name in passing if REGISTRY[name].exclusive for lane in REGISTRY[name].lanes()}
+    kinds = {name: merged.get(REGISTRY[name].of, REGISTRY[name].of) for name in passing}
+    for kind in sorted(set(kinds.values())):
+        members = sorted(name for name in passing if kinds[name] == kind)
         events += _lane(members, f"{seed}/{kind}", busy, hold)
     return sorted(events, key=lambda event: (event.at, event.name))
 
@@ -51,6 +54,8 @@ def _lane(names, seed, busy, hold):
             turn = turn or chance.sample(names, len(names))
             name = turn.pop()
             until = at + hold if hold else min(end, at + pace * chance.uniform(*REGISTRY[name].hold))
+            if names == [name] and REGISTRY[name].repeats and not hold:
+                until = end
             events.append(Event(round(at, 3), round(until, 3), name, f"{seed}/{len(events)}"))
             at = until + pace * chance.uniform(*GAP)
     return events

@@ -1,21 +1,48 @@
-"""Logs so small that they are cut all the time, and nodes that were away need snapshots. Caches hold hardly anything."""
+"""Logs so small that they are compacted all the time, and nodes that were away need snapshots. Caches hold hardly anything."""
 
-from nemesis import Fault, Nemesis
+from cluster import Cluster, Node
+from nemesis import Fault, Nemesis, _ballast
+from wire import Code
 
 SMALL_LOGS = ("--segment-bytes", "16KiB", "--log-retain", "0", "--log-max", "512KiB", "--memtable-bytes", "64KiB",
               "--cache-bytes", "64KiB")
+OVERFLOW_ENTRY_BYTES = 68 << 10  # Two of them exceed a quarter of --log-max, at which a node flushes.
+
+
+def overflow(leader: Node) -> bool:
+    """Makes the members compact their small logs within about two seconds, however light the load. Returns whether that committed."""
+    return _ballast.send_to(leader, OVERFLOW_ENTRY_BYTES, 2) == [Code.COMPARE_FAILED] * 2
 
 
 class SmallLogs(Nemesis):
     name = "small-logs"
-    help = "for the whole test: logs are compacted every second, so lagging nodes need a snapshot (combine with kills or pauses)"
+    help = "for the whole test: a node that is away for two seconds needs a snapshot (combine with kills, pauses or partitions)"
     of = "logs"
-    always = True
+    always = sets_sizes = True
+    INTERVAL = 0.2  # seconds between two looks for absent nodes
 
     @classmethod
-    def prepare(cls, cluster):
+    def prepare(cls, cluster: Cluster) -> None:
+        names = SMALL_LOGS[::2]
         for node in cluster:
-            node.flags += SMALL_LOGS
+            others = [word for before, word in zip(["", *node.flags], node.flags) if word not in names and before not in names]
+            node.flags = [*SMALL_LOGS, *others]
 
-    def begin(self):
+    def begin(self) -> Fault:
+        self._left_behind: set[int] = set()
         return Fault([], "logs of 16 to 512 KiB")  # no node is any the worse for it
+
+    def step(self) -> float:
+        absent = self._absent()
+        self._left_behind &= absent
+        if absent - self._left_behind and 2 * len(absent) < len(self.cluster.nodes):
+            leader = next((node for node in self.cluster if node.id not in absent and node.says("role") == "leader"), None)
+            if leader and overflow(leader):
+                self._left_behind = absent
+        return self.INTERVAL
+
+    def _absent(self) -> set[int]:
+        """The nodes that are down, paused, or cut off from a majority."""
+        unreached = [target for _, target, kind in (self.network.links() if self.network else ()) if kind in ("cut", "blackhole")]
+        return {node.id for node in self.cluster
+                if node.paused or not node.running or 2 * unreached.count(node.id) > len(self.cluster.nodes)}

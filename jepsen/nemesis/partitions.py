@@ -39,11 +39,11 @@ class BlackholeLeader(IsolateLeader):
 
 class Halves(_Partition):
     name = "halves"
-    help = "the cluster splits into a random majority and minority"
+    help = "the cluster splits into a random majority and minority, or evenly if its number of voters is even"
 
     def begin(self):
-        ids = self.shuffled()
-        few, many = ids[:self.minority], ids[self.minority:]
+        voters = [node for node in self.shuffled() if node not in self.cluster.learners]
+        few, many = voters[:len(voters) // 2] + sorted(self.cluster.learners), voters[len(voters) // 2:]
         self.network.partition(few, many)
         return Fault(few, f"{text(few)} cut from {text(many)}")
 

@@ -15,7 +15,7 @@ CAUSES = {
     "wrong-sum": "Increments or appends did not add up",
     "exactly-once": "Writes did not take effect exactly once",
     "log-diverged": "Replies disagreed about a committed log entry",
-    "verify": "Replicas held different data at the end of the test",
+    "verify": "Replicas held different data",
     "replicas": "Replicas held different data during the test",
     "intruder": "An unauthorized request succeeded",
     "bank": "Account balances were inconsistent",

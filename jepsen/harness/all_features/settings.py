@@ -1,6 +1,7 @@
 """What the workload changes in a test's plan, and the storage sizes that a seed selects."""
 
 import random
+from dataclasses import replace
 
 from nemesis import Event, REGISTRY
 
@@ -41,7 +42,9 @@ def unsuitable(nemeses: list[str]) -> dict[str, str]:
 
 
 def with_first_crash(events: list[Event], seed: int) -> list[Event]:
-    """Replaces the node faults that would overlap the first crash."""
+    """Replaces the node faults that would overlap the first crash. An exclusive fault starts after it instead."""
     def overlaps(event: Event) -> bool:
-        return REGISTRY[event.name].of == "node" and not REGISTRY[event.name].always and event.at <= FIRST_CRASH
+        return "node" in REGISTRY[event.name].lanes() and event.at <= FIRST_CRASH
+    after = FIRST_CRASH + 0.5
+    events = [replace(one, at=after) if REGISTRY[one.name].exclusive and one.at < after < one.until else one for one in events]
     return [Event(0.0, FIRST_CRASH, "kill-staggered", f"{seed}/first"), *(event for event in events if not overlaps(event))]

@@ -7,6 +7,7 @@ from harness import Setting
 from harness.all_features.settings import storage_flags
 from harness.plan import Plan
 from harness.simulation.conditions import Conditions, of_seed
+from nemesis import REGISTRY
 
 MAX_RATE_OF_SLOW_DISKS = 200
 
@@ -23,7 +24,7 @@ def conditions_of(plan: Plan) -> Conditions:
 
 def choose_sizes(plan: Plan, cluster: Cluster) -> list[str]:
     """Call this before the nodes start. Returns notes for the results."""
-    if plan.all_features or plan.everyday or plan.old or "small-logs" in plan.nemeses:
+    if plan.all_features or plan.everyday or plan.old or any(REGISTRY[name].sets_sizes for name in plan.nemeses):
         return []
     notes: list[str] = []
     for node in cluster:
