@@ -219,6 +219,8 @@ def _carry_out(plan, directory, recording, named, tell):
             tell(f"all keys are under {cluster.prefix}, and are deleted at the end")
         with _own_clients(plan).Run(plan, cluster, recording) if _own_clients(plan) else contextlib.nullcontext() as features:
             rows, watched = _watch(plan, cluster, events, recording, tell, features)
+        if any(row["name"] == "verify" for row in rows):  # The members have already diverged.
+            return rows, notes + watched
         verified, skipped = _verify(plan, cluster, all(row["valid"] is True for row in rows if row["name"] == "faults"))
         for note in skipped:
             tell(note)

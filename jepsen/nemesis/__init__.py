@@ -118,7 +118,7 @@ class Nemesis:
 
     @property
     def minority(self):
-        return max(1, (len(self.cluster.nodes) - 1) // 2)
+        return max(1, (len(self.cluster.nodes) - len(self.cluster.learners) - 1) // 2)
 
 
 def _load():

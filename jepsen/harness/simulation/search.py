@@ -71,11 +71,11 @@ def is_usable(kind: type[nemesis.Nemesis], plan: Plan) -> bool:
         return False
     if plan.secure and (kind.name == "clock-jump" or (plan.network == "proxy" and not set(kind.needs) <= set(TLS_KINDS))):
         return False
-    return plan.voters >= 3 or not (kind.of in ("network", "ports") or kind.needs_majority)
+    return plan.voters >= 3 or not (kind.of in ("network", "ports") or kind.needs_majority or kind.exclusive)
 
 
 def with_seeded_nemeses(plan: Plan) -> Plan:
-    usable = [name for name, kind in nemesis.REGISTRY.items() if is_usable(kind, plan)]
+    usable = [name for name, kind in nemesis.REGISTRY.items() if is_usable(kind, plan) and not kind.exclusive]
     chance = random.Random(f"{plan.seed}/nemeses")
     return dataclasses.replace(plan, nemeses=chance.sample(usable, chance.randint(2, MAX_NEMESES)), nemesis_words="")
 

@@ -40,6 +40,7 @@ class Schedules(unittest.TestCase):
     def test_the_same_seed_chooses_the_same_victims(self):
         class Ids:
             nodes = dict.fromkeys(range(1, 6))
+            learners = ()
 
             def __iter__(self):
                 return iter(self.nodes)
