@@ -24,7 +24,7 @@ inline std::string PaddedTo(std::string name, std::size_t bytes) {
 }
 
 // The name chooses the size. Most values are far below `max_bytes`, which keeps a test cheap.
-inline std::string Padded(const std::string& name, std::size_t max_bytes) {
+inline std::string PadToSize(const std::string& name, std::size_t max_bytes) {
   constexpr unsigned kHalvings = 8;
   if (max_bytes == 0) return name;
   std::minstd_rand random = GeneratorOf(name);

@@ -29,7 +29,7 @@ awaitable<void> Write(Worker& worker, std::string key, LastWritten& last) {
   const std::string value = NewValue(operation);
   operation["value"] = value;
   const WriteOptions options = co_await worker.ChooseWrite(operation);
-  const std::string padded = Padded(value, worker.run().settings.value_bytes);
+  const std::string padded = PadToSize(value, worker.run().settings.value_bytes);
   const auto reply = co_await worker.client().AsyncPut(key, padded, options, use_awaitable);
   if (!reply) co_return worker.Fail(std::move(operation), reply.error());
   LastWritten::Value written{value, reply->revision, true};
@@ -55,12 +55,12 @@ awaitable<void> CompareAndSet(Worker& worker, std::string key, LastWritten& last
   const std::string value = NewValue(operation);
   operation["value"] = {old.present ? Operation(old.text) : Operation(nullptr), value};
   const std::uint64_t max_bytes = worker.run().settings.value_bytes;
-  const std::string padded = Padded(value, max_bytes);
+  const std::string padded = PadToSize(value, max_bytes);
   Expectation expect = Absent{};
   if (by_revision) {
     expect = AtRevision{old.revision};
   } else if (old.present) {
-    expect = WithValue{Padded(old.text, max_bytes)};
+    expect = WithValue{PadToSize(old.text, max_bytes)};
   }
   const WriteOptions options = co_await worker.ChooseWrite(operation);
   const auto reply =
@@ -77,7 +77,7 @@ awaitable<void> Update(Worker& worker, std::string key, LastWritten& last) {
   operation["value"] = Operation::array({nullptr, value});
   const UpdateFunction replace = [&](const std::optional<std::string>& current) {
     operation["value"][0] = current ? Operation(Unpadded(*current)) : Operation(nullptr);
-    return Padded(value, worker.run().settings.value_bytes);
+    return PadToSize(value, worker.run().settings.value_bytes);
   };
   UpdateOptions options;
   options.timeout = 3 * worker.run().settings.timeout;

@@ -29,7 +29,7 @@ awaitable<void> Write(Worker& worker, std::string key) {
     options.ttl = milliseconds(20 + worker.chance().Below(1'000));
     operation["ttl_us"] = std::chrono::microseconds(options.ttl).count();
   }
-  const std::string padded = Padded(value, worker.run().settings.value_bytes);
+  const std::string padded = PadToSize(value, worker.run().settings.value_bytes);
   const auto reply = co_await worker.client().AsyncPut(key, padded, options, use_awaitable);
   if (!reply) co_return worker.Fail(std::move(operation), reply.error());
   worker.Succeed(std::move(operation), *reply);
