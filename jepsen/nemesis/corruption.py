@@ -92,7 +92,8 @@ class BitFlips(CrashStory):
 
     def _flip_tables(self, node: Node) -> Steps:
         """The node must notice the damage when it reads it, and rebuild its database."""
-        node.terminate()  # It flushes, and forgets its caches.
+        yield from self.flush(node)
+        node.disk.crash(power=False)  # Its caches would hide the damage.
         for number, table in enumerate(sorted(node.files.glob("db-*/*.sst"))):
             if (size := table.stat().st_size) > 0:
                 self._flip_until_repair(table, self.cluster.directory / f"damaged-{number}", size)

@@ -40,6 +40,9 @@ class CrashStory(Story):
         node.disk.stop_at(calls, number)
         return (yield from until(node.disk.has_stopped, seconds))
 
+    def flush(self, node: Node) -> Steps:
+        yield from self.command("snapshot", "--node", node.id, at=node, seconds=CALL_TIMEOUT)
+
     def crash_and_start(self, node: Node) -> None:
         """SIGKILL keeps exactly the operations so far. A power cut may also undo those that no fsync covers."""
         node.disk.crash(power=self.random.random() < 2 / 3)
@@ -181,12 +184,13 @@ class LostReplies(CrashStory):
     def scene(self, leader: Node, followers: list[Node]) -> Steps:
         leader.disk.freeze(True)  # It replies only to writes that its own disk holds.
         yield 0.6 * self.election_timeout
-        self.split_off([leader])
-        if self.variant(True, True, False):  # An orderly stop flushes, so the results must come from the database and not the log.
+        self.connect()
+        if self.variant(True, True, False):  # The results must then come from the database, and not from the log.
             for node in followers:
-                node.terminate()
+                yield from self.flush(node)
         for node in (leader, *followers):
             node.disk.crash(power=True)
+        self.split_off([leader])
         self.start_nodes(followers)
         yield from self.next_leader()
         yield SERVING

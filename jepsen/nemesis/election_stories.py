@@ -59,7 +59,6 @@ class Duel(Story):
         if self.variant(False, True):
             yield from self._restart_after_vote(rivals, judges)
         rivals[1].disk.release()
-        yield from self.next_leader()
         yield 2 * SERVING
 
     def _nominate(self, rivals: list[Node], judges: list[Node]) -> Steps:
@@ -70,13 +69,19 @@ class Duel(Story):
         yield 1.2 * self.election_timeout  # The leader steps down.
         for rival in rivals:
             rival.disk.freeze(True)
-        self.connect(*([rival, judge] for rival in rivals for judge in judges), link=SLOW)
         candidates = watch_role(rivals, "candidate")
-        yield from until(lambda: len(candidates()) == len(rivals), self.election_limit)
+        for before in range(len(rivals)):  # A candidate is cut off, because its replies would reveal the new term.
+            self._connect_each([rival for rival in rivals if rival not in candidates()], judges)
+            yield from until(lambda: len(candidates()) > before, self.election_limit)
+        self._connect_each(rivals, judges)
+        yield REDIAL
+
+    def _connect_each(self, rivals: list[Node], judges: list[Node]) -> None:
+        self.connect(*([rival, judge] for rival in rivals for judge in judges), link=SLOW)
 
     def _restart_after_vote(self, rivals: list[Node], judges: list[Node]) -> Steps:
         yield from self.next_leader()
-        self.connect(*([rivals[1], judge] for judge in judges))
+        self._connect_each(rivals[1:], judges)
         for judge in judges:
             judge.disk.crash(power=True)
         self.start_nodes(judges)
