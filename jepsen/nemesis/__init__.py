@@ -22,7 +22,7 @@ class NemesisError(Exception):
 
 
 class Divergence(NemesisError):
-    """A nemesis has seen members that disagree, which makes the test invalid."""
+    """A nemesis has seen members that disagree or never converge, which makes the test invalid."""
 
 
 @dataclass

@@ -128,9 +128,6 @@ class Runner:
     def _step(self, active):
         try:
             again = active.nemesis.step()
-        except Divergence as error:
-            self.divergences.append(f"at {self._seconds():.1f} s, during {active.event.name}, {error}")
-            again = None
         except Exception as error:  # pylint: disable=broad-except
             self._failed(active.event, "did not continue", error)
             again = None
@@ -161,6 +158,9 @@ class Runner:
         self.emit({**active.record, "until": self._now_us()})
 
     def _failed(self, event, what, error):
+        if isinstance(error, Divergence):
+            self.divergences.append(f"at {self._seconds():.1f} s, during {event.name}, {error}")
+            return
         self.errors.append(f"{event.name} {what}: {error}")
         self.say(self.errors[-1])
 

@@ -1,6 +1,7 @@
 """The base of the stories: nemeses that wait for events, and aim several faults at the same nodes."""
 
 import os
+import signal
 import subprocess
 import time
 from collections.abc import Callable, Generator, Iterable, Sequence
@@ -9,7 +10,7 @@ from typing import Any, TypeVar
 import quantity
 import simulated
 from cluster import Cluster, Node
-from nemesis import Divergence, Fault, Nemesis, NemesisError
+from nemesis import Divergence, Fault, Nemesis
 from nemesis._simulated_disk import SimulatedDisk
 from net import CLIENTS, Condition, OK
 from net.profile import DEFAULT_ELECTION_TIMEOUT_MS
@@ -26,6 +27,7 @@ SERVING = 0.3         # seconds in which the clients complete some operations
 REPAIR_TIMEOUT = 60   # seconds
 AGREEMENT_TIMEOUT = 5  # seconds in which working members finish a membership change
 VERIFY_DIFFERENT = 4  # an exit code of `quorate verify`
+IO_ERROR_EXITS = (-signal.SIGABRT, 1, os.EX_TEMPFAIL)  # the ways in which quorated stops deliberately
 
 
 def until(happened: Callable[[], T], seconds: float, every: float = EVENT_POLL) -> Generator[float, None, T]:
@@ -106,7 +108,7 @@ class Story(Nemesis):
         deadline = time.monotonic() + REPAIR_TIMEOUT
         for pause in self._repair():
             if time.monotonic() > deadline:
-                raise NemesisError(f"the cluster was not repaired within {REPAIR_TIMEOUT} s")
+                raise Divergence(f"the members did not converge within {REPAIR_TIMEOUT} s, although all links and disks worked")
             time.sleep(pause)
 
     def _play(self) -> Steps:
@@ -168,7 +170,7 @@ class Story(Nemesis):
     def start_nodes(self, nodes: Iterable[Node]) -> None:
         for node in nodes:
             if not node.running:
-                node.start(excused=node in self.may_exit)
+                node.start(excused=node in self.may_exit and node.process.returncode in IO_ERROR_EXITS)
                 self.may_exit.discard(node)
 
     def command(self, *words: object, at: Node | None = None, seconds: float = 10) -> Generator[float, None, int]:

@@ -1,7 +1,6 @@
 """Flipped bits in the log or the tables of one member at a time."""
 
 import os
-import shutil
 import struct
 from collections.abc import Iterable
 from pathlib import Path
@@ -40,13 +39,14 @@ class BitFlips(CrashStory):
     name = "bit-flips"
     help = "a bit flips in a table, or in the log of a node that must then form the only majority. A quarantined node is replaced"
     RECENT_RECORDS = 5  # so few that the outsiders lack them
+    RECENT_TABLES = 3   # as many as one flush writes. Older ones hold mostly overwritten records
     _damaged: Node | None = None  # from a flip in its log until it has started or was wiped
 
     def scene(self, leader: Node, followers: list[Node]) -> Steps:
         if harm := self.variant(self._flip_recent_record, self._flip_any_record, None):
             yield from self.swap_quorum(leader, followers, followers[0], harm)
         else:
-            yield from self._flip_tables(self.random.choice(followers + self.learners))
+            yield from self._flip_table(self.some(1)[0])
 
     def serve_with(self, victim: Node) -> Steps:
         yield from self._await_start(victim)
@@ -84,32 +84,30 @@ class BitFlips(CrashStory):
     def _replace_if_quarantined(self, node: Node) -> Steps:
         yield from self._await_start(node)
         if self._is_quarantined(node):
-            shutil.rmtree(node.files)
-            node.joins = True
+            self.wipe(node)
             node.start(excused=True)
-            self.repairs.insert(0, lambda: self.insist("member", "replace", node.id))
         self._damaged = None
 
-    def _flip_tables(self, node: Node) -> Steps:
+    def _flip_table(self, node: Node) -> Steps:
         """The node must notice the damage when it reads it, and rebuild its database."""
         yield from self.flush(node)
         node.disk.crash(power=False)  # Its caches would hide the damage.
-        for number, table in enumerate(sorted(node.files.glob("db-*/*.sst"))):
-            if (size := table.stat().st_size) > 0:
-                self._flip_until_repair(table, self.cluster.directory / f"damaged-{number}", size)
-                node.crash_kind = "bit-flip"
+        if tables := [path for path in sorted(node.files.glob("db-*/*.sst")) if path.stat().st_size]:
+            self._flip_until_repair(self.random.choice(tables[-self.RECENT_TABLES:]))
+            node.crash_kind = "bit-flip"
         node.start()
         yield 2 * SERVING
         yield from self.members_agree()  # reads all current data
 
-    def _flip_until_repair(self, table: Path, link: Path, size: int) -> None:
+    def _flip_until_repair(self, table: Path) -> None:
         """A bit that was never read must not wait there until a second member is damaged."""
         def restore() -> Steps:
             flip(link, offset, bit)
             link.unlink()
             yield from ()
         # Small tables consist mostly of metadata, which follows the data.
-        offset, bit = int(size * self.random.random() ** 4), self.random.randrange(8)
+        offset, bit = int(table.stat().st_size * self.random.random() ** 4), self.random.randrange(8)
+        link = self.cluster.directory / "damaged-table"  # The node may move or remove its own name.
         os.link(table, link)
         flip(link, offset, bit)
         self.repairs.append(restore)

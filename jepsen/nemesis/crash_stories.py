@@ -1,6 +1,7 @@
 """Stories in which a node crashes at a bad moment, and the cluster then depends on the data that it recovers."""
 
 import functools
+import shutil
 from collections.abc import Callable, Generator
 
 from cluster import Cluster, Node
@@ -17,7 +18,7 @@ class CrashStory(Story):
     def swap_quorum(self, leader: Node, followers: list[Node], victim: Node, harm: Callable[[Node], Steps]) -> Steps:
         """One majority commits alone, and another takes over. The two share the victim, and with even voters a second node.
 
-        The victim is the leader or the first follower. It loses power after `harm`, unless that has killed it.
+        The victim is the leader or the first follower. It loses power after `harm`, unless that has set its `crash_kind`.
         """
         first, outsiders = [leader, *followers[:self.majority - 1]], followers[self.majority - 1:]
         shared = [victim, *(node for node in reversed(first) if node is not victim)][:self.majority - len(outsiders)]
@@ -43,6 +44,12 @@ class CrashStory(Story):
     def flush(self, node: Node) -> Steps:
         yield from self.command("snapshot", "--node", node.id, at=node, seconds=CALL_TIMEOUT)
 
+    def wipe(self, node: Node) -> None:
+        """The stopped node loses its directory. The last repair replaces it as a member."""
+        shutil.rmtree(node.files)
+        node.joins = True
+        self.repairs.insert(0, lambda: self.insist("member", "replace", node.id))
+
     def crash_and_start(self, node: Node) -> None:
         """SIGKILL keeps exactly the operations so far. A power cut may also undo those that no fsync covers."""
         node.disk.crash(power=self.random.random() < 2 / 3)
@@ -64,16 +71,22 @@ class SmallLogStory(CrashStory):
 
 class SwapQuorum(CrashStory):
     name = "swap-quorum"
-    help = "a bare majority commits. One of its disks stalls or fails and loses power, and that node then forms the only majority with the rest"
+    help = "a bare majority commits. One of its disks stalls, fails or is lost, and that node then forms the only majority with the rest"
 
     def scene(self, leader: Node, followers: list[Node]) -> Steps:
         harm, leads = self.variant((self._stall, True), (self._stall, False), (self._fail_sync, False), (self._fail_write, False),
-                                   (self._restart_unsynced, False))
+                                   (self._restart_unsynced, False), (self._lose_disk, False))
         yield from self.swap_quorum(leader, followers, leader if leads else followers[0], harm)
 
     def _stall(self, node: Node) -> Steps:
         node.disk.freeze(True)
         yield SERVING
+
+    def _lose_disk(self, node: Node) -> Steps:
+        """The second majority must elect no leader."""
+        yield SERVING
+        node.disk.crash(power=True)
+        self.wipe(node)
 
     def _fail_write(self, node: Node) -> Steps:
         yield from self.run_to(node, Call.WRITE)

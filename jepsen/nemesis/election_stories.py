@@ -100,7 +100,7 @@ class FigureEight(Story):
     def prepare(cls, cluster: Cluster) -> None:
         super().prepare(cluster)
         for node in cluster:
-            node.environment["JEPSEN_APPEND_BYTES"] = "1"
+            node.environment.setdefault("JEPSEN_APPEND_BYTES", "1")
 
     def scene(self, leader: Node, followers: list[Node]) -> Steps:
         self.connect(followers, link=SLOW)

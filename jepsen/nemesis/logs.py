@@ -2,16 +2,15 @@
 
 from cluster import Cluster, Node
 from nemesis import Fault, Nemesis, _ballast
-from wire import Code
 
 SMALL_LOGS = ("--segment-bytes", "16KiB", "--log-retain", "0", "--log-max", "512KiB", "--memtable-bytes", "64KiB",
               "--cache-bytes", "64KiB")
 OVERFLOW_ENTRY_BYTES = 68 << 10  # Two of them exceed a quarter of --log-max, at which a node flushes.
 
 
-def overflow(leader: Node) -> bool:
-    """Makes the members compact their small logs within about two seconds, however light the load. Returns whether that committed."""
-    return _ballast.send_to(leader, OVERFLOW_ENTRY_BYTES, 2) == [Code.COMPARE_FAILED] * 2
+def overflow(leader: Node) -> None:
+    """Makes the members compact their small logs within about two seconds, however light the load."""
+    _ballast.send_to(leader, OVERFLOW_ENTRY_BYTES, 2)
 
 
 class SmallLogs(Nemesis):
@@ -37,7 +36,8 @@ class SmallLogs(Nemesis):
         self._left_behind &= absent
         if absent - self._left_behind and 2 * len(absent) < len(self.cluster.nodes):
             leader = next((node for node in self.cluster if node.id not in absent and node.says("role") == "leader"), None)
-            if leader and overflow(leader):
+            if leader:
+                overflow(leader)
                 self._left_behind = absent
         return self.INTERVAL
 

@@ -2,9 +2,11 @@
 
 import random
 import unittest
+from unittest import mock
 
 import nemesis
 from cluster import Cluster
+from harness import HarnessError, fault_list
 from nemesis import REGISTRY, NemesisError, schedule
 
 
@@ -29,6 +31,23 @@ class Schedules(unittest.TestCase):
                     self.assertLessEqual(event.until, seconds - min(5, seconds / 5))
                     last[kind] = event.until
         self.assertEqual({event.name for event in schedule(self.names, 1, 60)}, set(self.names), "each has its turn")
+
+    def test_exclusive_faults_take_turns_with_those_of_links_and_nodes(self):
+        for seed in range(50):
+            events = schedule(nemesis.parse("duel,cut-clients,halves,kill-one"), seed, 60)
+            self.assertEqual(len({event.name for event in events}), 4)
+            self.assertTrue(all(one.until < following.at for one, following in zip(events, events[1:])))
+            self.assertEqual([event.until for event in schedule(["duel"], seed, 20)], [15])
+        fault_list.check(fault_list.parse("duel@1-5,clock-jump@2-3,small-logs@0-9", 1), 9)
+        for other in ("halves", "kill-one", "bit-flips"):
+            with self.assertRaisesRegex(HarnessError, "overlap"):
+                fault_list.check(fault_list.parse(f"duel@1-5,{other}@2-3", 1), 9)
+
+    def test_halves_splits_the_voters_as_evenly_as_possible(self):
+        for voters, learners, sizes in ((3, set(), [1, 2]), (4, set(), [2, 2]), (4, {5}, [2, 2]), (5, {6}, [2, 3])):
+            cluster, network = mock.Mock(nodes=range(1, voters + len(learners) + 1), learners=learners), mock.Mock()
+            REGISTRY["halves"]().start(cluster, network, random.Random(voters))
+            self.assertEqual([len(set(side) - learners) for side in network.partition.call_args.args], sizes)
 
     def test_held_faults_last_as_long_as_was_asked(self):
         for seed in range(200):

@@ -1,0 +1,50 @@
+#!/usr/bin/env python3
+"""Each story reaches the situation that it exists for, and leaves a valid cluster wherever it is stopped."""
+
+import json
+import unittest
+
+from harness import VALID
+from simulation_support import SimulationTest
+
+# Another build times a seed differently, so a later seed may be the one that reaches a situation.
+SEEDS = range(1, 13)
+# The seconds that a scene needs, its situation, and further options.
+SCENES = {
+    "swap-quorum": (3, "leader-change", "--nodes 4"),
+    "crash-points": (3, "log-replayed", ""),
+    "crash-at-switch": (5, "install-interrupted", ""),
+    "bit-flips": (2, "log-corrupt", ""),
+    "lost-replies": (2, "write-repeated-after-restart", "-w append --timeout 8s"),
+    "leader-in-minority": (2, "verified-prefix-reset", "--learners 1"),
+    "chase-leader": (3, "tail-replaced", ""),
+    "duel": (5, "second-vote-refused", ""),
+    "figure-eight": (5, "old-term-on-majority", ""),
+    "orphan-change": (3, "configuration-replaced", ""),
+}
+
+
+class Stories(SimulationTest):
+    def assert_reaches(self, situation, faults, seconds, options=""):
+        for seed in SEEDS:
+            out, _ = self.harness(f"test --simulate -w register --network virtual --rate 60 --clients 10 --seed {seed} "
+                                  f"--faults {faults} --time {seconds + 1} {options}", VALID)
+            if json.loads((out / "results.json").read_text())["situations"][situation]:
+                return
+        self.fail(f"{faults} never reached {situation}")
+
+    def test_each_story_reaches_its_situation(self):
+        for name, (seconds, situation, options) in SCENES.items():
+            with self.subTest(name):
+                self.assert_reaches(situation, f"{name}@0.3-{seconds}", seconds, options)
+
+    def test_small_logs_force_a_snapshot_under_light_load(self):
+        self.assert_reaches("snapshot-installed", "small-logs@0-5,kill-one@0.3-4", 4)
+
+    def test_clients_repeat_writes_whose_replies_were_dropped(self):
+        self.assert_reaches("write-repeated", "cut-clients@0.3-1,cut-clients@1.3-2,cut-clients@2.3-3", 3,
+                            "-w append --timeout 8s --network proxy")
+
+
+if __name__ == "__main__":
+    unittest.main()
