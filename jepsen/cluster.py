@@ -144,6 +144,7 @@ class Node:
         self.tls = None         # ssl.SSLContext, for its HTTP port
         self.reached_at = None  # "host:port" where clients find it, if not where it listens
         self.joins = False      # with an empty directory it joins the cluster, instead of founding it
+        self.disk = None        # see nemesis/disks.py
         self.hangs = None       # see nemesis/hangs.py
         self.process = None
         self.paused = False

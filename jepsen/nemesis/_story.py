@@ -61,7 +61,7 @@ def _membership(node: Node) -> list[tuple[int, str]]:
 
 
 class Story(Nemesis):
-    """Repeats scene() until the fault ends. Each scene starts with a repaired cluster, so its damage never adds to earlier damage."""
+    """Repeats scene() until the fault ends. Each scene starts with a repaired cluster, so damage never accumulates."""
 
     exclusive = repeats = True
     hold = (10.0, 14.0)

@@ -8,7 +8,7 @@ from net import CLIENTS, Condition
 
 class CutClients(Nemesis):
     name = "cut-clients"
-    help = "clients cannot reach the leader, one node or all nodes, or lose only their replies. The members still reach each other"
+    help = "clients cannot reach the leader, one node or all nodes, or lose only their replies"
     of = "network"
     needs = ("cut",)
     needs_client_links = needs_quorate = True
@@ -31,7 +31,7 @@ class CutClients(Nemesis):
                 ("blackhole", replies, "the replies of node {} to clients are dropped"))
         kind, pairs, detail = self.random.choice([way for way in ways if way[0] in self.network.kinds])
         self.network.set(dict.fromkeys(pairs, Condition(kind)))
-        return Fault(sorted(self.cluster.nodes), detail.format(text(nodes)))  # Any of them may lead, and a leader has no substitute.
+        return Fault(sorted(self.cluster.nodes), detail.format(text(nodes)))  # Clients cannot work without the leader.
 
     def end(self) -> None:
         for (node, target), link in self.network.state().items():

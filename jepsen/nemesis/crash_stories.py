@@ -71,7 +71,7 @@ class SmallLogStory(CrashStory):
 
 class SwapQuorum(CrashStory):
     name = "swap-quorum"
-    help = "a bare majority commits. One of its disks stalls, fails or is lost, and that node then forms the only majority with the rest"
+    help = "a disk of a bare majority stalls, fails or is lost, and its node then forms the only majority with the rest"
 
     def scene(self, leader: Node, followers: list[Node]) -> Steps:
         harm, leads = self.variant((self._stall, True), (self._stall, False), (self._fail_sync, False), (self._fail_write, False),
@@ -129,7 +129,8 @@ class CrashPoints(SmallLogStory):
 
     def _run_to_point(self, leader: Node, node: Node) -> Steps:
         """Nearly all calls append to the log, so the count starts at a rarer one: in a new segment, a flush or a compaction."""
-        calls, in_new_segment = self.variant((Call.RENAME, True), (Call.RENAME, False), (Call.DIRECTORY_SYNC, False), (Call.UNLINK, False))
+        calls, in_new_segment = self.variant((Call.RENAME, True), (Call.RENAME, False), (Call.DIRECTORY_SYNC, False),
+                                             (Call.UNLINK, False))
         if not in_new_segment:
             logs.overflow(leader)
             yield STATUS_POLL

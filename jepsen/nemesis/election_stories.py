@@ -112,7 +112,8 @@ class FigureEight(Story):
         voters = [node for node in followers if node is not rival][:self.majority - 1]
         self.connect([leader, *voters], link=self.NARROW)
         yield from self.next_leader()
-        yield from until(lambda: all((node.says("durable_index") or 0) > shared for node in voters), self.election_limit, STATUS_POLL)
+        yield from until(lambda: all((node.says("durable_index") or 0) > shared for node in voters),
+                         self.election_limit, STATUS_POLL)
         yield SERVING
         self.connect([rival, *voters])
         yield from self.next_leader()
@@ -125,7 +126,8 @@ class OrphanChange(Story):
     NO_SUCH_MEMBER = 3  # an exit code
 
     def scene(self, leader: Node, followers: list[Node]) -> Steps:
-        play, change = self.variant((self._overwrite, self._demotion), (self._overwrite, self._addition), (self._interrupt, self._demotion))
+        play, change = self.variant((self._overwrite, self._demotion), (self._overwrite, self._addition),
+                                    (self._interrupt, self._demotion))
         yield from play(leader, followers, change())
 
     def _demotion(self) -> list[object]:
