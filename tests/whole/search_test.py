@@ -59,7 +59,7 @@ class Rotation(unittest.TestCase):
 
     def test_choices_give_way_to_given_options(self):
         for words in ("--lease-reads on --learners 1", "--profile regions", "-n boot-jump,star", "--nodes 1 --hold 30s",
-                      "--secure"):
+                      "--secure", "--nodes 9 --time 5"):
             for plan in planned(words)[::5]:
                 plans.check(plan, plan.nemeses)
                 self.assertEqual(plans.unsuitable(plan, plan.nemeses), {}, words)
@@ -102,6 +102,12 @@ class Search(SimulationTest):
         code, said = self.in_process("search --for 1s -w register -n none --time 10h")
         self.assertEqual(code, UNKNOWN)
         self.assertIn("No test finished", said)
+
+    def test_a_test_that_hangs_is_an_error(self):
+        with mock.patch("harness.timed_search.run.HANGS_AFTER", -1000):
+            code, said = self.in_process(f"search --for 1h --seeds 1..2 -w cas {SHORT}")
+        self.assertEqual(code, BUG)
+        self.assertIn("2 tests (2 error)", said)
 
     def test_a_machine_without_namespaces(self):
         with mock.patch.object(launcher, "probe", side_effect=[HarnessError("no namespaces"), None]):

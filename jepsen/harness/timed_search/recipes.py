@@ -18,13 +18,13 @@ RECIPES = (
     Recipe("append counter", "isolate-leader blackhole-leader kill-leader pause-leader", rate=300),
     # Acknowledged writes must be on disk.
     Recipe("append set", "outage power-loss torn-write"),
-    Recipe("register append", "swap-quorum", nodes=3),
+    Recipe("register append", "swap-quorum", nodes=3, time=28),
     Recipe("register set", "bit-flips", nodes=3),
     # Majorities and elections.
     Recipe("register cas", "leader-in-minority", nodes=4, learners=None),
     Recipe("register append", "duel", nodes=3),
     Recipe("append register", "chase-leader", nodes=5),
-    Recipe("register append", "figure-eight", nodes=3),
+    Recipe("register append", "figure-eight", nodes=3, batch_bytes=None),
     Recipe("register append", "leader-in-minority", nodes=5),
     # State that must survive a restart or a snapshot.
     Recipe("append idempotent counter", "lost-replies", nodes=3, **PATIENT),
@@ -33,6 +33,8 @@ RECIPES = (
     # The etcd port.
     Recipe("etcd-watch", "isolate-leader kill-one"),
     Recipe("etcd-lease", "isolate-leader kill-leader"),
+    # All features at once, with permissions.
+    Recipe("all-features", "apply-pauses kill-leader", nodes=3, learners=None, time=10),
     # Reads at nodes that have lost touch.
     Recipe("register", "pause-leader pause-one blackhole-leader one-way", read=TIGHT_BOUNDS, rate=300, clients=60),
     Recipe("register", "transfer pause-leader blackhole-leader slow boot-drift", lease_reads="on", clients=60),
@@ -50,6 +52,13 @@ RECIPES = (
     Recipe("idempotent", "small-logs kill-all rolling-restart isolate-leader"),
     Recipe("mixed cas", "small-logs power-loss disk-glitch kill-returning halves", value_bytes=16 << 10),
     Recipe("etcd-transact etcd-register", "isolate-leader one-way pause-leader kill-one"),
-    Recipe("watch lock expiry transact idempotent etcd-lease global etcd-watch", "crash-at-switch", nodes=3),
-    Recipe("all-features", "kill-leader kill-all power-loss replace isolate-leader apply-pauses", nodes=3),
+    # Long faults outlast sessions and leases, and a long calm shows whether every kind of call works again.
+    Recipe("watch lock append", "isolate-leader", hold=14, rate=100),
+    Recipe("mixed election", "kill-all power-loss swizzle", time=32, rate=100),
+    # Each feature's state must survive a snapshot and a replay of the log.
+    Recipe("all-features", "crash-at-switch", nodes=3, learners=None),
+    Recipe("idempotent transact", "crash-at-switch", nodes=3),
+    Recipe("expiry global", "crash-at-switch", nodes=3),
+    Recipe("etcd-watch etcd-lease", "crash-at-switch", nodes=3),
+    Recipe("all-features", "power-loss replace isolate-leader", nodes=3, learners=None),
 )

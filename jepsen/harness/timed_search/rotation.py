@@ -24,7 +24,7 @@ RATE = 150          # Faults find more bugs per CPU second than operations do.
 COSTLY_RATE = 100   # of workloads whose clients are written in Python
 MAX_COMPANIONS = 3  # further faults in a test of the sweep
 SOLITARY = ("replace-all",)  # excludes most other faults
-STORIES = nemesis.GROUPS.get("stories", ())
+STORIES = nemesis.GROUPS["stories"]
 
 # A repeated value is more likely, and None is the default of the option.
 CHOICES: dict[str, tuple[Any, ...]] = {
@@ -65,18 +65,21 @@ class Rotation:
             options["nemesis"] = ",".join(name for name in recipe.nemeses if _allows(plain, name)) or "kill-one"
         chosen = {name: chance.choice(values) for name, values in CHOICES.items()} | recipe.options
         for name, value in chosen.items():
-            if name not in options and _fits(self._make_plan(options), self._make_plan(options | {name: value})):
+            if name not in options and _fits(self._complete(options), self._complete(options | {name: value})):
                 options[name] = value
+        return self._complete(options)
+
+    def _complete(self, options: Options) -> Plan:
         return self._make_plan(_load(self._make_plan(options)) | options)
 
     def _recipe(self, seed: int, chance: random.Random) -> tuple[Recipe, int]:
-        """Returns the recipe, and how often it has had its turn."""
+        """Returns the recipe, and a number that chooses among its workloads."""
         period, position = divmod(seed - 1, PERIOD)
         if position < len(RECIPES):
             return RECIPES[position], 0
         step, is_aimed = divmod(position - len(RECIPES), 2)
         if is_aimed:
-            return RECIPES[step % len(RECIPES)], 1 + step // len(RECIPES)
+            return RECIPES[step % len(RECIPES)], 1 + period + step // len(RECIPES)
         return self._sweep(period, step, chance), 0
 
     def _sweep(self, period: int, step: int, chance: random.Random) -> Recipe:
@@ -100,8 +103,7 @@ class Rotation:
         usable, errors = [], []
         for name in self._given["workload"].split(",") if is_named else search.all_workloads():
             try:
-                plan = self._make_plan(self._given | {"workload": name, "seed": 1})
-                plan.seconds = self._given.get("time", _load(plan)["time"])
+                plan = self._complete(self._given | {"workload": name, "seed": 1})
                 test.check(plan, named_faults)
                 if reasons := plans.unsuitable(plan, [fault for fault in plan.nemeses if fault in named_faults]):
                     raise HarnessError("; ".join(f"{fault}: {why}" for fault, why in reasons.items()))
@@ -126,7 +128,7 @@ def _has_own_clients(plan: Plan) -> bool:
 def _allows(plan: Plan, fault: str) -> bool:
     if fault in SOLITARY:
         return not _has_own_clients(plan) and not plans.unsuitable(plan, [fault])
-    return fault in nemesis.REGISTRY and search.is_usable(nemesis.REGISTRY[fault], plan)
+    return search.is_usable(nemesis.REGISTRY[fault], plan)
 
 
 def _fits(before: Plan, plan: Plan) -> bool:
@@ -142,7 +144,9 @@ def _conflicts(plan: Plan) -> int:
     return sum(map(bool, (
         plan.profile and (plan.network != "proxy" or own_clients),
         plan.profile and chosen.election_timeout,
-        set(plan.nemeses) & set(STORIES) and (plan.profile or chosen.election_timeout),  # Their steps are timed for the defaults.
+        set(plan.nemeses) & set(STORIES) and plan.profile,  # Their steps are timed for near nodes.
+        plan.nodes > plans.MAX_NODES,
+        plan.hold and plan.seconds < nemesis.long_enough(plan.hold),
         is_hasty and (plan.profile or own_clients or plan.reads_locally),
         chosen.value_bytes and plan.workload not in shape.PADDED_WORKLOADS,
         chosen.batch_bytes and own_clients,  # Their large values would not pass through a small window in time.

@@ -10,18 +10,31 @@ import time
 from collections.abc import Callable
 from pathlib import Path
 
-from harness import HarnessError, INTERRUPTED, INVALID, VALID, test
+from harness import BUG, HarnessError, INTERRUPTED, INVALID, VALID, test
 from harness.plan import Plan
 from harness.simulation import launcher, run as simulation, trial
 from harness.timed_search import rotation, views
 from harness.timed_search.failures import Failures
-from harness.timed_search.summary import Json, Summary, command_of, describe
+from harness.timed_search.summary import Json, Summary, describe
 from installation import COMMAND
 from processes import undisturbed
 from report.words import plural
 
 PROGRESS_INTERVAL = 10  # seconds
-SUSPICIOUS_AFTER = 120  # seconds, several times as long as the costliest test
+# A test is taken to hang after this much real time, which is far more than a busy machine needs.
+HANGS_AFTER, SECONDS_PER_OPERATION = 240, 0.02
+
+
+class TimeLimit(threading.Event):
+    """Cancels one test when the search is cancelled, or when the test hangs."""
+
+    def __init__(self, plan: Plan, cancelled: threading.Event) -> None:
+        super().__init__()
+        self.seconds = HANGS_AFTER + plan.seconds * (1 + SECONDS_PER_OPERATION * plan.rate)
+        self._cancelled, self._deadline = cancelled, time.monotonic() + self.seconds
+
+    def is_set(self) -> bool:
+        return self._cancelled.is_set() or time.monotonic() > self._deadline
 
 
 def needs_inexact() -> bool:
@@ -43,22 +56,23 @@ class TimedSearch:
         self._first_seed, self._pending, self._plan_of, self._fail_fast = seeds[0], iter(seeds), plan_of, fail_fast
         self._notes = [simulation.INEXACT] if plan_of(seeds[0]).inexact else []
         self._directory: Path = test.new_directory("search", out)
+        self._journal = self._directory / "tests.jsonl"
         self._summary, self._failures = Summary(), Failures(self._directory)
         self._cancelled, self._lock = threading.Event(), threading.Lock()
         self._began = time.monotonic()
 
     def run(self, seconds: float) -> tuple[int, Json]:
         """Returns the exit code and the summary. The summary's files are written even after an error."""
-        cores, interrupted = os.sched_getaffinity(0), False
+        cores, interrupted = os.sched_getaffinity(0), True
         test.say("\n".join([f"searching for {seconds:g} s on {plural(len(cores), 'core')}, from seed {self._first_seed}. "
                             "Ctrl-C ends the search and keeps its results.",
-                            f"The command of each test is in {self._directory / 'tests.jsonl'}", *self._notes]))
+                            f"The command of each test is in {self._journal}", *self._notes]))
         pool = concurrent.futures.ThreadPoolExecutor(len(cores))
         with test.interruptible():
             try:
-                self._follow({pool.submit(self._work, core) for core in cores}, seconds)
-            except KeyboardInterrupt:
-                interrupted = True
+                with contextlib.suppress(KeyboardInterrupt):
+                    self._follow({pool.submit(self._work, core) for core in cores}, seconds)
+                    interrupted = False
             finally:
                 with undisturbed() as further_interrupts:
                     self._cancelled.set()
@@ -80,7 +94,7 @@ class TimedSearch:
         with self._lock:
             summary = self._summary.to_json()
         summary |= {"seconds": round(time.monotonic() - self._began, 1), "first_seed": self._first_seed,
-                    "interrupted": interrupted, "notes": list(self._notes), "directory": str(self._directory)}
+                    "interrupted": interrupted, "notes": self._notes, "directory": str(self._directory)}
         for name, content in (("summary.json", json.dumps(summary) + "\n"), ("summary.html", views.page(summary))):
             partial = self._directory / f".{name}"
             partial.write_text(content, encoding="utf-8")
@@ -94,22 +108,35 @@ class TimedSearch:
                 with tempfile.TemporaryDirectory(prefix="quorate-trial-") as files:
                     self._test(self._plan_of(seed), Path(files))
 
+    def _attempt(self, plan: Plan, files: Path) -> trial.Trial:
+        limit = TimeLimit(plan, self._cancelled)
+        try:
+            return trial.attempt_in(files, plan, limit)
+        except KeyboardInterrupt:
+            if self._cancelled.is_set():
+                raise
+            return trial.Trial(plan, BUG, error=f"the test did not finish within {limit.seconds:.0f} s of real time")
+        except HarnessError as error:
+            if not self._journal.exists():  # No test has run yet, so the user's options are at fault.
+                raise
+            return trial.Trial(plan, BUG, error=str(error))
+
     def _test(self, plan: Plan, files: Path) -> None:
         began = time.monotonic()
-        try:
-            tried = trial.attempt_in(files, plan, self._cancelled)
-        except KeyboardInterrupt:
-            if (took := time.monotonic() - began) > SUSPICIOUS_AFTER:
-                self._notes.append(f"This test had not finished after {took:.0f} s: {command_of(plan)}")
-            raise
+        tried = self._attempt(plan, files)
         line = describe(tried) | {"took": round(time.monotonic() - began, 1)}
         if tried.code == INVALID and self._fail_fast:
             self._cancelled.set()
-        if saved := None if tried.code == VALID else self._failures.save(tried, files):
-            line["directory"] = str(saved)
-        with self._lock, open(self._directory / "tests.jsonl", "a", encoding="utf-8") as journal:
-            self._summary.add(tried, line)
-            journal.write(json.dumps(line) + "\n")
+        try:
+            if saved := None if tried.code == VALID else self._failures.save(tried, files):
+                line["directory"] = str(saved)
+        except OSError:
+            test.say(views.failure(line))  # On a full disk, this may be its only record.
+            raise
+        finally:
+            with self._lock, open(self._journal, "a", encoding="utf-8") as journal:
+                self._summary.add(tried, line)
+                journal.write(json.dumps(line) + "\n")
         if saved and not self._cancelled.is_set():
             test.say(views.failure(line))
             self._failures.shrink_if_first(tried, saved, self._cancelled)

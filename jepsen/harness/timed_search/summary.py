@@ -39,9 +39,10 @@ def describe(tried: Trial) -> Json:
 
 
 def is_idle(tried: Trial) -> bool:
-    """Whether the test is unknown only because too few of its faults or writes happened (report/coverage.py)."""
+    """Whether the test is unknown only because too few of its faults, writes or local reads happened."""
     rows = [row for row in causes.objects(tried.results, "checkers") if row["name"] in tried.checkers]
-    return tried.code == UNKNOWN and bool(rows) and all(row["name"] in IDLE_ROWS and not row["checked"] for row in rows)
+    return tried.code == UNKNOWN and bool(rows) and all(
+        row["name"] == "local-reads" or (row["name"] in IDLE_ROWS and not row["checked"]) for row in rows)
 
 
 @dataclass
