@@ -240,7 +240,7 @@ def _watch(plan, cluster, events, recording, tell, features):
     progress = Progress(plan.seconds)
     header = {**plan.members, "backend": plan.network, "started_unix_us": time.time_ns() // 1000, "args": plan.arguments(),
               "faults": plan.nemeses, "read": plan.read, "control": plan.control, "recovery_us": int(plan.recovery * 1e6),
-              "timeout_us": int(plan.timeout * 1e6)}
+              "timeout_us": int(plan.timeout * 1e6), "records_crashes": not plan.endpoints}
     if features:
         header |= {"workload": plan.workload, "model": "register"}
     if plan.left_out:

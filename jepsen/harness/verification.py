@@ -69,11 +69,10 @@ def conclude(plan: Plan, cluster: Any, healed: bool = True) -> tuple[list[dict[s
 
 
 def _incomplete(cluster: Any, result: Result, must_converge: bool) -> dict[str, Any]:
-    stuck = convergence.stuck_members(cluster) if must_converge else []
-    reasons = convergence.stated_reasons(cluster)
-    if stuck and not reasons:
+    if must_converge and (stuck := convergence.stuck_members(cluster)):
         detail = f"{'; '.join(stuck)}, although all faults were healed over {convergence.OBSERVATION} s ago"
         return {**outcome.row("verify", False, detail, len(cluster.nodes)), "causes": {convergence.CAUSE: len(stuck)}}
+    reasons = convergence.stated_reasons(cluster).values()
     return {**outcome.row("verify", "unknown", f"the members could not be compared: {'; '.join([*reasons, result.detail])}", 0)}
 
 

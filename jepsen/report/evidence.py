@@ -14,7 +14,7 @@ import quantity
 from report.causes import Json
 from report.history import MAX_LINE, as_text, count, is_answer, was_injected
 
-ENOUGH_WRITES = 20  # so many give the checkers something to compare, however many others failed
+ENOUGH_WRITES = 100  # so many give the checkers something to compare, however many others failed
 NOT_WRITES = ("read", "watch", "follow", "observe", "use")
 # For the lab and for earlier releases, whose histories have no `crash` lines.
 CRASH_OF_FAULT = {
@@ -45,7 +45,8 @@ def read(path: Path) -> Evidence | None:
         reader = _Reader(Evidence(header))
         while line := file.readline(MAX_LINE):
             reader.take(line)
-    reader.found.crashes = reader.found.crashes or reader.implied_crashes
+    if not header.get("records_crashes"):
+        reader.found.crashes = reader.implied_crashes
     return reader.found
 
 

@@ -47,7 +47,7 @@ def age_tables(figures: dict[str, Json]) -> str:
     for level, row in figures.items():
         name = f'<th scope="row"><span class="swatch {level}"></span> {level}</th>'
         if row["promised"]:
-            bounds = " / ".join(map(words.duration, row["bounds"])) or ("0" if level in ("strong", "strong-local") else "no bound")
+            bounds = " / ".join(map(words.duration, row["bounds"])) or ("0" if level.startswith("strong") else "no bound")
             broken = f'<span class="invalid">✕ {row["broken"]:,}</span>' if row["broken"] else "0"
             compared.append(f'<tr>{name}{_cells(words.number(len(row["promised"])), bounds)}{ages(row["promised"])}'
                             f'{ages(row["measured"])}<td>{broken}</td></tr>')

@@ -1,6 +1,7 @@
 // The time axis that everything shares, and what the drawings have in common.
 
 let GUTTER = 84; // px on the left, for names
+const LOCAL_GUTTER = 100; // fits "strong-local"
 let RIGHT = 52; // for figures
 const isNarrow = (view) => view.width < 700;
 const headingHeight = (view) => isNarrow(view) ? 37 : 22; // above each track
@@ -96,7 +97,7 @@ function hatch(context, x, y, width, height, colour, gap = 6) {
 function layOut(app) {
   const { view, store, linkNames } = app, lanes = store.lanes.length, sampled = store.samples.some((n) => n.at.length);
   [GUTTER, RIGHT] = view.width < 560 ? [64, 42] : [84, 52];
-  GUTTER = Math.max(GUTTER, faultGutter(app));
+  GUTTER = Math.max(GUTTER, faultGutter(app), app.ageLevels.includes(LOCAL_KIND) ? LOCAL_GUTTER : 0);
   app.laneHeight = lanes ? Math.min(lanes < 6 ? 40 : 24, Math.max(4, Math.floor((view.width > 1500 ? 470 : 330) / lanes))) : 0;
   app.linkHeight = linkNames.length > 12 ? 4 : 11;
   const wanted = { faults: app.meta.faultLanes.length * FAULT_ROW, violations: app.meta.violations.some(({ at }) => at !== null) ? VIOLATION_ROW : 0,

@@ -88,7 +88,7 @@ class Verdicts(CoverageTest):
 
     def test_a_run_with_almost_no_success_is_unknown(self):
         for code, successes, at, failures in ((UNKNOWN, 3, 0, 200), (UNKNOWN, 30, 6 * SECOND, 1), (VALID, 3, 0, 10),
-                                              (VALID, 20, 0, 1000)):
+                                              (VALID, 100, 0, 2500)):
             with self.subTest(successes=successes, at=at, failures=failures):
                 operations = rejected(failures) + [write(i + 1, at) for i in range(successes)]
                 self.judge(code, operations, fault("kill-all"), faults=["kill-all"])
@@ -99,7 +99,8 @@ class Verdicts(CoverageTest):
                 ([fault("torn-write"), {"crash": "kill", "node": 1, "at": 5}], "holds",
                  "tested against SIGKILL ×1, but not against power loss"),
                 ([fault("outage")], "holds", "tested against power loss ×3")):
-            rows = {one["name"]: (one["result"], one["note"]) for one in self.judge(VALID, HEALTHY, *lines)["properties"]}
+            results = self.judge(VALID, HEALTHY, *lines, records_crashes="crash" in lines[-1])
+            rows = {one["name"]: (one["result"], one["note"]) for one in results["properties"]}
             self.assertEqual(rows["Durability"], (result, note))
             self.assert_shown(note)
 
@@ -137,8 +138,9 @@ class Members(CoverageTest):
         self.assertEqual([line["crash"] for line in lines], ["kill", "power-loss"])
 
     def conclude(self, before, after, simulate=True, healed=True):
-        """Node 1 is healthy, and node 2 reports these statuses around the observation."""
-        nodes = [mock.Mock(id=i, files=self.path, binary=verification.BIN / "quorated") for i in (1, 2)]
+        """Node 3 has a full disk, which excuses no other node. Node 2 reports these statuses around the observation."""
+        nodes = [mock.Mock(id=i, files=self.path, binary=verification.BIN / "quorated") for i in (1, 2, 3)]
+        nodes[2].status = lambda: {"applied": 1, "disk_full": True}
         nodes[0].status, nodes[1].status = lambda: {"applied": 9, "commit": 9, "leader": 1}, lambda: before
         cluster = mock.MagicMock(nodes=nodes, __iter__=lambda _: iter(nodes))
         with (mock.patch.multiple(verification, PATIENCE=-1, run_once=lambda *_: verification.Result("incomplete", "")),
