@@ -56,11 +56,12 @@ awaitable<void> CompareAndSet(Worker& worker, std::string key, LastWritten& last
   operation["value"] = {old.present ? Operation(old.text) : Operation(nullptr), value};
   const std::uint64_t max_bytes = worker.run().settings.value_bytes;
   const std::string padded = PadToSize(value, max_bytes);
+  const std::string old_padded = PadToSize(old.text, max_bytes);
   Expectation expect = Absent{};
   if (by_revision) {
     expect = AtRevision{old.revision};
   } else if (old.present) {
-    expect = WithValue{PadToSize(old.text, max_bytes)};
+    expect = WithValue{old_padded};
   }
   const WriteOptions options = co_await worker.ChooseWrite(operation);
   const auto reply =
