@@ -195,7 +195,8 @@ class Verification(ClusterTest):
         incomplete = 5, {"index": 7, "members": [{"id": 2, "error": "no answer"}]}
         self.assertEqual(self.conclude(incomplete, different), ([(False, "members [2] differ at index 7: k")], []))
         self.assertEqual(self.conclude(incomplete), ([("unknown", "the members could not be compared: member 2: no answer")], []))
-        self.assertEqual(self.conclude(incomplete, endpoints="theirs"), ([], ["verification was skipped: member 2: no answer"]))
+        self.assertEqual(self.conclude(endpoints="theirs"), ([], ["verification was skipped: it would read the keys of other users"]))
+        self.assertEqual(self.conclude(incomplete, control="no-dedupe"), ([], ["verification was skipped: member 2: no answer"]))
         self.assertEqual(self.conclude(database="redis"), ([], ["verification was skipped: the database is not Quorate"]))
 
 

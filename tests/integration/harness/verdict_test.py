@@ -162,7 +162,7 @@ class Headlines(VerdictTest):
             names |= {constants.get(name, name) for name in re.findall(r'\.Violated\(\s*"?([\w-]+)"?,', source)}
             names |= set(re.findall(r'violation\.checker = "(.*?)"', source) + re.findall(r'"(G\d[a-z-]*|G-[a-z-]+)"', source))
         for path in (ROOT / "jepsen" / "harness").rglob("*.py"):
-            names |= set(re.findall(r'row\("([\w-]+)", (?!"unknown")', path.read_text()))
+            names |= set(re.findall(r'(?:row|Tally)\("([\w-]+)", (?!"unknown")', path.read_text()))
         names -= {"name_", "checker"}  # variables, whose values are listed above
         self.assertEqual(names | set(HISTORIES) | {rule.cause for rule in health.RULES} | {convergence.CAUSE}, set(causes.CAUSES))
         self.assertEqual(len(set(causes.CAUSES.values())), len(causes.CAUSES))
