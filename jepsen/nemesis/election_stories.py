@@ -128,7 +128,10 @@ class OrphanChange(Story):
     def scene(self, leader: Node, followers: list[Node]) -> Steps:
         play, change = self.variant((self._overwrite, self._demotion), (self._overwrite, self._addition),
                                     (self._interrupt, self._demotion))
-        yield from play(leader, followers, change())
+        for node in followers:  # The change reaches their memory, but cannot commit.
+            node.disk.freeze(True)
+        yield from self.command("member", *change(), at=leader, seconds=0.6 * self.election_timeout)
+        yield from play(leader, followers)
 
     def _demotion(self) -> list[object]:
         member = self.random.choice(self.voters).id
@@ -146,10 +149,7 @@ class OrphanChange(Story):
             yield STATUS_POLL
         yield from self.insist("member", *words, accepted=(0, self.NO_SUCH_MEMBER))
 
-    def _overwrite(self, leader: Node, followers: list[Node], change: list[object]) -> Steps:
-        for node in followers:
-            node.disk.freeze(True)
-        yield from self.command("member", *change, at=leader, seconds=SERVING)
+    def _overwrite(self, leader: Node, followers: list[Node]) -> Steps:
         self.split_off([leader, *self.learners])
         for node in followers:
             node.disk.crash(power=True)
@@ -165,9 +165,9 @@ class OrphanChange(Story):
         yield from self.command("leader", "move", leader.id, seconds=self.election_limit)
         yield SERVING
 
-    def _interrupt(self, leader: Node, followers: list[Node], change: list[object]) -> Steps:
-        self.split_off([], SLOW)
-        yield from self.command("member", *change, at=leader, seconds=ROUND_TRIP * self.random.uniform(0.5, 3))
+    def _interrupt(self, leader: Node, followers: list[Node]) -> Steps:
         self.split_off([leader, *followers[:self.random.randrange(len(self.voters) // 2)]])
+        for node in followers:
+            node.disk.release()
         yield from self.next_leader()
         yield SERVING
