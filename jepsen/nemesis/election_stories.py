@@ -116,6 +116,9 @@ class FigureEight(Story):
                          self.election_limit, STATUS_POLL)
         yield SERVING
         self.connect([rival, *voters])
+        for node in voters:  # They forget the commit index, which would protect the entries.
+            node.disk.crash(power=True)
+        self.start_nodes(voters)
         yield from self.next_leader()
         yield SERVING
 
