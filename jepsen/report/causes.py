@@ -60,7 +60,7 @@ CAUSES = {
     "etcd-model": "The results of etcd calls did not match the watched changes",
     "etcd-events": "An etcd watch missed, repeated or misreported events",
     "etcd-order": "Revisions of the etcd port went backwards",
-    "etcd-compaction": "A readable revision was reported as compacted",
+    "etcd-compaction": "A compaction removed other revisions than were reported",
     "read-your-writes": "Session reads missed the client's own writes",
     "monotonic-reads": "Session reads were older than the client's earlier reads",
     "session": "Session reads were older than their session required",

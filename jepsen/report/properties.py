@@ -105,7 +105,7 @@ OTHERS = (
     Property("Monotonic etcd revisions", "etcd-order", "responses", "Reads and watches include all that their node has reported"),
     Property("Results of etcd calls", "etcd-model", "calls", "Ranges, writes and transactions match a model of etcd"),
     Property("Watches from any revision", "etcd-events", "responses", "Even a stalled watch gets exactly the selected events"),
-    Property("Compaction", "etcd-compaction", "revisions", "A revision that was reported as compacted is no longer served"),
+    Property("Compaction", "etcd-compaction", "revisions", "Exactly the revisions below the reported floor are unreadable"),
     Property("Locks and elections of etcd", "etcd-locks", "grants", "Only the first live key of a queue holds it"),
     # The workload neighbours.
     Property("Isolation from neighbours", "losses", "checks", "Bystanders keep their locks, leases, keys, events and writes"),

@@ -31,7 +31,7 @@ def message(kind, revision, **fields):
 
 def worker_with(*replies, reported=None, node=1):
     """Returns a worker whose calls receive these revisions or errors."""
-    driver = mock.MagicMock(plan=SimpleNamespace(control="", seed=1, read="strong"))
+    driver = mock.MagicMock(plan=SimpleNamespace(control="", seed=1, read="strong", nemeses=[]))
     worker = Worker(driver, [SimpleNamespace(id=node)], None, reported or Reported(), "test")
     worker.connect = mock.Mock()
     worker.connect().start().result.side_effect = [message("RangeResponse", one) if isinstance(one, int) else one
@@ -155,6 +155,15 @@ class Streams(unittest.TestCase):
         compaction = Compaction()
         compaction.compact(worker_with(20, 20), 10)
         self.assertFalse(compaction.tally.row()["valid"])
+
+    def test_only_the_retention_removes_the_floor(self):
+        gone = GrpcError(OUT_OF_RANGE, "compacted", {})
+        for floor, seconds, read, valid in ((25, 1, 30, True), (25, 1, gone, False), (25, 9, gone, True), (15, 1, gone, True)):
+            worker, compaction = worker_with(20, gone, 30, gone, read), Compaction()
+            for now, revision in ((0, 10), (seconds * 1_000_000, floor)):
+                worker.driver.now_us.return_value = now
+                compaction.compact(worker, revision)
+            self.assertIs(compaction.tally.row()["valid"], valid, (floor, seconds, read))
 
 
 if __name__ == "__main__":

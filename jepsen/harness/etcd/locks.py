@@ -13,6 +13,7 @@ LOCK, ELECTION = "lock", "election"
 CONTENDERS = 3  # for each queue, so that a waiter's predecessor can be another waiter
 TTL = 2  # seconds, the shortest that is granted
 MAX_HOLD, PAUSE = 0.3, 0.1  # seconds
+CHECK_ATTEMPTS = 20  # A wrong grant is most likely during a fault, which also makes reads fail.
 EVICT_PROBABILITY = 0.3  # that the holder revokes the lease of a given waiter
 ABANDON_PROBABILITY = 0.05  # that the holder lets its lease expire, which blocks the queue for the TTL
 
@@ -62,8 +63,11 @@ class Locks:
 
     def _check(self, worker: Worker, method: str, name: str, key: bytes, reply: Message) -> None:
         worker.call(None, "Range", key=key, serializable=True)  # Worker checks that this read includes the reply.
-        if queue := worker.call(None, "Range", revision=reply.header.revision, **prefixed(f"{name}/")):
-            self.tally.add(worker.driver.now_us(), holder_violation(method, key, reply.header.revision, queue.kvs))
+        for _ in range(CHECK_ATTEMPTS):
+            if queue := worker.call(None, "Range", revision=reply.header.revision, **prefixed(f"{name}/")):
+                self.tally.add(worker.driver.now_us(), holder_violation(method, key, reply.header.revision, queue.kvs))
+            if queue or worker.driver.stopping.wait(PAUSE):
+                return
 
     @staticmethod
     def _hold(worker: Worker, name: str, key: bytes) -> bool:

@@ -27,6 +27,7 @@ class Worker:
         self.driver, self.bug, self.reported = driver, driver.plan.control, reported
         self.chance = random.Random(f"{driver.plan.seed}/etcd/{name}")
         self.highest_revision = 0
+        self.status = 0  # the gRPC error of the last call, if it had one
         self._token = ""  # for highest_revision, if its reply had one
         self._cluster, self._tls = cluster, tls
         self._levels = settings.parse_levels(driver.plan.read)
@@ -71,12 +72,14 @@ class Worker:
             self.move()
         if operation:
             operation["node"] = self.node.id
+        self.status = 0
         sent, required = False, self.reported.required(self.node.id, method, metadata, fields)
         try:
             connection, sent = self.connection(), True
             stream = connection.start(method, metadata, **fields)
             reply = stream.result()
         except GrpcError as error:
+            self.status = error.code
             about_data = error.code in (NOT_FOUND, OUT_OF_RANGE)
             self._failed(operation, error.code in REJECTIONS or error.message == NO_LEADER,
                          {"code": f"GRPC_{error.code}", "detail": str(error), "class": "final" if about_data else None})

@@ -113,8 +113,7 @@ class Clients:
 
     def _compact(self, worker: Worker) -> None:
         """The floor lies on a change, whose events a watch from there must still receive."""
-        if (revision := self._recent_change(worker)) > self._compaction.floor:
-            self._compaction.compact(worker, revision)
+        self._compaction.compact(worker, self._recent_change(worker))
 
     def _recent_change(self, worker: Worker) -> int:
         timelines = self._seen.timelines
