@@ -1,10 +1,11 @@
 #!/usr/bin/env python3
 """Each story reaches the situation that it exists for, and leaves a valid cluster wherever it is stopped."""
 
-import json
+import threading
 import unittest
 
-from harness import VALID
+from harness import VALID, command_line
+from harness.simulation import trial
 from simulation_support import SimulationTest
 
 # Another build times a seed differently, so a later seed may be the one that reaches a situation.
@@ -27,9 +28,11 @@ SCENES = {
 class Stories(SimulationTest):
     def assert_reaches(self, situation, faults, seconds, options=""):
         for seed in SEEDS:
-            out, _ = self.harness(f"test --simulate -w register --network virtual --rate 60 --clients 10 --seed {seed} "
-                                  f"--faults {faults} --time {seconds + 1} {options}", VALID)
-            if json.loads((out / "results.json").read_text())["situations"][situation]:
+            words = (f"test --simulate -w register --network virtual --rate 60 --clients 10 --seed {seed} "
+                     f"--faults {faults} --time {seconds + 1} {options}")
+            done = trial.attempt(command_line.test_plan(command_line.parse(words.split()))[0], threading.Event())
+            self.assertEqual(done.code, VALID, (words, done.checkers, done.error))
+            if done.results["situations"][situation]:
                 return
         self.fail(f"{faults} never reached {situation}")
 
