@@ -83,7 +83,8 @@ class Dependencies(Machine):
             self.assertEqual("quorated-controls" in self.calls, built)
 
     def test_the_lab_builds_that_server_only_for_a_bug(self):
-        for words, built in (("", False), ("--copy --no-browser", False), ("--nodes 5 --bug stale-read", True), ("--bug=x", True)):
+        for words, built in (("", False), ("--copy --no-browser", False), ("--nodes 5 --bug stale-read", True),
+                             ("--bug=x", True)):
             for command in ("lab", "jepsen lab"):
                 self.shell(f"exec() {{ :; }}; source ./run {command} {words}")
                 self.assertIn("quorate-proxy", self.calls)
