@@ -21,19 +21,22 @@ from processes import undisturbed
 from report.words import plural
 
 PROGRESS_INTERVAL = 10  # seconds
-# A test is taken to hang after this much real time, which is far more than a busy machine needs.
+# A test is taken to hang if its history stops growing for this much real time, which must cover its final checks.
 HANGS_AFTER, SECONDS_PER_OPERATION = 240, 0.02
 
 
 class TimeLimit(threading.Event):
     """Cancels one test when the search is cancelled, or when the test hangs."""
 
-    def __init__(self, plan: Plan, cancelled: threading.Event) -> None:
+    def __init__(self, plan: Plan, history: Path, cancelled: threading.Event) -> None:
         super().__init__()
-        self.seconds = HANGS_AFTER + plan.seconds * (1 + SECONDS_PER_OPERATION * plan.rate)
+        self.seconds = HANGS_AFTER + SECONDS_PER_OPERATION * plan.seconds * plan.rate
         self._cancelled, self._deadline = cancelled, time.monotonic() + self.seconds
+        self._history, self._size = history, 0
 
     def is_set(self) -> bool:
+        if self._history.exists() and (size := self._history.stat().st_size) > self._size:
+            self._size, self._deadline = size, time.monotonic() + self.seconds
         return self._cancelled.is_set() or time.monotonic() > self._deadline
 
 
@@ -109,13 +112,13 @@ class TimedSearch:
                     self._test(self._plan_of(seed), Path(files))
 
     def _attempt(self, plan: Plan, files: Path) -> trial.Trial:
-        limit = TimeLimit(plan, self._cancelled)
+        limit = TimeLimit(plan, files / "history.jsonl", self._cancelled)
         try:
             return trial.attempt_in(files, plan, limit)
         except KeyboardInterrupt:
             if self._cancelled.is_set():
                 raise
-            return trial.Trial(plan, BUG, error=f"the test did not finish within {limit.seconds:.0f} s of real time")
+            return trial.Trial(plan, BUG, error=f"the test made no progress for {limit.seconds:.0f} s of real time")
         except HarnessError as error:
             if not self._journal.exists():  # No test has run yet, so the user's options are at fault.
                 raise
