@@ -15,8 +15,9 @@ COUNTERS = "situations.counters"  # in a cluster's directory, which no disk faul
 SAVED = "situations.json"  # in a test's directory
 
 # Each verdict names those of these that its test left out.
-MAIN = {"leader-change", "leader-cut-off", "second-vote-refused", "commit-across-terms", "tail-replaced", "log-replayed", "log-corrupt",
-        "snapshot-installed", "install-interrupted", "voters-changed", "read-at-deposed-leader", "write-repeated-after-restart"}
+MAIN = {"leader-change", "leader-cut-off", "second-vote-refused", "commit-across-terms", "tail-replaced", "log-replayed",
+        "log-corrupt", "snapshot-installed", "install-interrupted", "voters-changed", "read-at-deposed-leader",
+        "write-repeated-after-restart"}
 
 AREAS = {
     "Elections": {

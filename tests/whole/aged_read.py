@@ -11,7 +11,8 @@ from processes import BIN
 
 def start_scan(node, level):
     scan = subprocess.Popen([BIN / "quorate", "--endpoints", node.endpoint, "--node", str(node.id), "--deadline", "5s",
-                             "scan", "key", "--read", level, "--on-unmet", "refuse"], stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+                             "scan", "key", "--read", level, "--on-unmet", "refuse"],
+                            stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
     time.sleep(0.2)
     return scan
 
