@@ -9,17 +9,18 @@
 namespace quorate::testing::internal {
 
 // A node's two ports share the number of their endpoint, because they are one node.
-Network::Network(const std::deque<NodeProcess>& nodes) {
+Network::Network(const std::deque<NodeProcess>& nodes, const FixedPorts& first_ports) {
   Options direct{.endpoints = {}, .name = "quorate-relay", .timeout = std::chrono::seconds(1)};
   direct.session_guarantees = false;
   for (const NodeProcess& node : nodes) {
     const auto number = static_cast<int>(node.id());
+    const FixedPorts ports = node.id() == 1 ? first_ports : FixedPorts();
     native_.try_emplace(node.id(), node.endpoint(),
-                        [this, number](Link& link) { RelayNative(link, *injector_, number); });
+                        [this, number](Link& link) { RelayNative(link, *injector_, number); }, ports.native);
     http_.try_emplace(node.id(), node.http_address(), [this, number](Link& link) {
       RelayHttp(link, "",
                 [&](HttpExchange& exchange) { RelayRestCall(exchange, *injector_, number); });
-    });
+    }, ports.http);
     direct.endpoints.push_back(node.endpoint());
     direct.routes[endpoint(node.id())] = node.endpoint();
     for (const NodeProcess& from : nodes) {

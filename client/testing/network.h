@@ -18,10 +18,16 @@
 
 namespace quorate::testing::internal {
 
+// The ports of the first node's relays on 127.0.0.1, or 0 for any.
+struct FixedPorts {
+  std::uint16_t native = 0;
+  std::uint16_t http = 0;
+};
+
 // Node IDs must be those of the nodes that it was made for.
 class Network {
  public:
-  explicit Network(const std::deque<NodeProcess>& nodes);
+  Network(const std::deque<NodeProcess>& nodes, const FixedPorts& first_ports);
   ~Network() { injector_->Stop(); }
   Network(const Network&) = delete;
   Network& operator=(const Network&) = delete;

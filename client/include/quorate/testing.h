@@ -24,9 +24,12 @@
 namespace quorate::testing {
 
 class Cluster;
-namespace internal {
+struct ClusterOptions;
+namespace internal {  // for `quorate test`
 class Network;
-Network& NetworkOf(Cluster& cluster);  // for `quorate test`
+struct FixedPorts;
+Network& NetworkOf(Cluster& cluster);
+std::unique_ptr<Cluster> StartCluster(const ClusterOptions& options, const FixedPorts& ports);
 }  // namespace internal
 
 struct ClusterOptions {
@@ -41,6 +44,9 @@ struct ClusterOptions {
   // Unless it is 0, the calls of all clients except client() get the faults of `quorate test`. The
   // default is the environment variable QUORATE_FAULT_SEED, or else 0.
   std::optional<std::uint64_t> fault_seed{};
+  // The faults that the seed chooses from, named as in `quorate test --faults`. The default is that
+  // of `--seeds`, with pauses of up to 3 s. If "pause" is named, a pause may last for `timeout`.
+  std::vector<std::string> faults{};
 };
 
 // Runs quorated processes on free loopback ports, with their data in a temporary directory. Node
@@ -92,7 +98,11 @@ class Cluster {
 
  private:
   [[gnu::abi_tag(QUORATE_ABI)]] Cluster(const ClusterOptions& options, const char* default_program);
+  Cluster(const ClusterOptions& options, const char* default_program,
+          const internal::FixedPorts& ports);
 
+  friend std::unique_ptr<Cluster> internal::StartCluster(const ClusterOptions& options,
+                                                         const internal::FixedPorts& ports);
   friend internal::Network& internal::NetworkOf(Cluster& cluster);
   struct State;
   std::unique_ptr<State> state_;

@@ -20,19 +20,25 @@ std::string Printable(std::string_view bytes, std::size_t max_bytes = 40);
 // The range of one key.
 Range RangeOfKey(std::string_view key);
 
+enum class Port : std::uint8_t { kNative, kHttp, kEtcd };
+
 // The words for people. The operation and the key also identify the call in other runs.
 struct CallText {
   std::string client;
   std::string operation;
   std::string key{};
   std::string detail{};
+  // These three choose the advice.
+  Port port = Port::kNative;
+  bool is_conditional = false;
+  bool is_deduplicated = false;  // by a session or an idempotency key
 };
 
 struct WriteCall {
   enum class Role : std::uint8_t {
     kOwn,        // the program's own write
     kAuxiliary,  // a step of a lock or a session, which is shown only with a fault
-    kKeepAlive,  // never lost, because its number depends on timing
+    kKeepAlive,  // seeds never lose it, because its number depends on timing
   };
 
   CallText text;
@@ -42,6 +48,7 @@ struct WriteCall {
   std::vector<std::string> ttl_keys{};  // all keys that it gives a TTL
   std::uint64_t session = 0;            // these two are renewed
   std::uint64_t lease = 0;
+  std::chrono::microseconds timeout{0};  // for how long the client retries by itself, if known
 };
 
 struct WriteOutcome {
@@ -70,12 +77,23 @@ struct PastState {
 // A relay imitates a follower of each node under this ID, plus that of the node.
 inline constexpr std::uint64_t kImitatedNodeOffset = 100;
 
+// A fault that a call could have.
+struct Candidate {
+  FaultKind kind = FaultKind::kStale;
+  std::uint32_t holder = 0;  // of a pause or a revocation: counts the call's leases, from 0
+
+  static Candidate Of(const Fault& fault);
+  friend bool operator==(const Candidate&, const Candidate&) = default;
+};
+
 struct CallRecord {
   Clock::duration at{};  // since the start of the run
   CallText text;
   std::string result = "no reply";
   std::optional<Fault> fault{};
   bool is_minor = false;
+  Site site{};  // with the key itself, and not a pattern
+  std::vector<Candidate> candidates{};
 
   bool Has(FaultKind kind) const { return fault && fault->kind == kind; }
 };

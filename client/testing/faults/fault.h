@@ -6,13 +6,18 @@
 //   injector.h    records calls, and carries out their faults
 //   staleness.h   the states that a read may return
 //   holders.h     finds the holders of locks and leases, and lets those end
+//   sites.h       groups calls into sites, and aims faults at them
+//   replay.h      faults as text
+//   advice.h      the fix that suits a call
 //   report.h      lists the calls and explains the faults
 #pragma once
 
 #include <array>
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -25,16 +30,25 @@ enum class FaultKind : std::uint8_t {
   kLate,
   kLostRequest,
   kDelayedWatch,
-  kBrokenWatch
+  kBrokenWatch,
+  kSlow,
+  kFailedRead,
+  kOutage,
+  kBrokenTwice,
+  kCompacted,
+  kCrash,
+  kRevoked
 };
-inline constexpr std::size_t kFaultKinds = 7;
+inline constexpr std::size_t kFaultKinds = 14;
+// Seeded runs use only this many kinds, from the first, unless others are asked for.
+inline constexpr std::size_t kSeededFaultKinds = 7;
 
 struct FaultText {
   std::string_view name;
   std::string_view why_allowed;
-  std::string_view usual_fix;
 };
 const FaultText& TextOf(FaultKind kind);
+std::optional<FaultKind> FaultKindNamed(std::string_view name);
 
 // A number for each kind of fault.
 struct FaultCounts {
@@ -47,11 +61,26 @@ struct FaultCounts {
   std::vector<FaultKind> NonZero() const;
 };
 
+// Stands for a place in the program. In `key`, an asterisk matches any bytes except a slash.
+struct Site {
+  std::string operation;
+  std::string key{};
+
+  bool Covers(const Site& call) const;
+  friend bool operator==(const Site&, const Site&) = default;
+};
+
 struct Fault {
+  // The variant of a stale read that misses only the last change. Seeds draw smaller variants.
+  static constexpr std::uint32_t kPreviousVersion = 1000;
+
   FaultKind kind = FaultKind::kStale;
-  // A hash of the call's operation, key and count. It survives the removal of other faults.
+  // With a site: counts the calls that it covers and that could have this fault, from 1. Otherwise
+  // a hash of the call's operation, key and count. Both survive the removal of other faults.
   std::uint32_t call = 0;
-  std::uint32_t variant = 0;  // chooses the stale version, or how late a write arrives
+  // Chooses the stale version, how late a write arrives, or (with a site) the lease that ends.
+  std::uint32_t variant = 0;
+  std::optional<Site> site{};
 
   friend bool operator==(const Fault&, const Fault&) = default;
 };
@@ -69,6 +98,10 @@ class FaultPlan {
   // `number` counts the candidates of this kind, from 1.
   std::optional<Fault> Choose(FaultKind kind, std::uint32_t call, std::uint64_t number) const;
 
+  const std::vector<Fault>& listed() const { return listed_; }
+
+  // A lease with more time left gets no pause. The default keeps seeded runs quick.
+  std::chrono::milliseconds max_pause{3000};
   // An injected bug: strong reads are stale too, which our checkers must notice.
   bool treats_strong_reads_as_weak = false;
 

@@ -4,6 +4,7 @@
 #include <condition_variable>
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <initializer_list>
 #include <memory>
 #include <mutex>
@@ -19,25 +20,41 @@
 
 namespace quorate::testing::internal {
 
+// A lease, a session or a TTL that got no pause, because it exceeds FaultPlan::max_pause.
+struct LongLease {
+  std::string key;
+  std::chrono::seconds time_left{0};
+};
+
 struct RunRecord {
   std::vector<CallRecord> calls;  // the latest ones, and all that had a fault
-  FaultCounts candidates;
+  FaultCounts candidates;         // for seeds
+  std::vector<LongLease> long_leases{};
 
   std::vector<Fault> Faults() const;
 };
 
-// A call in progress. Its fault never changes. Only the injector uses the rest.
+// A call in progress. Relays use only its functions.
 struct ActiveCall {
   std::shared_ptr<CallRecord> record;  // null if the call is exempt, or no run has begun
   std::optional<Fault> fault{};
   Clock::time_point sent{};
+  bool is_dropped = false;
+  bool breaks_at_once = false;
+  std::function<void()> wait{};
 
   bool Has(FaultKind kind) const { return fault && fault->kind == kind; }
-  bool NeverReachesTheClient() const {
-    return Has(FaultKind::kLostRequest) || Has(FaultKind::kLate);
-  }
+  bool NeverReachesTheClient() const { return breaks_at_once; }
+  bool IsHeld() const { return wait != nullptr; }
 };
 
+// A relay takes the same steps for each request and each event of a watch, whatever its fault:
+//
+//   1. It calls one of the Begin functions, which never wait for a fault.
+//   2. If NeverReachesTheClient(), it breaks the client's connection, but not the node's.
+//   3. It calls AwaitDelivery(). That blocks only if IsHeld(), and other calls must then go on.
+//   4. It passes the message on if the result is true, and otherwise breaks the connection.
+//
 // Thread-safe. Until Start(), it passes every call on.
 class Injector {
  public:
@@ -47,20 +64,21 @@ class Injector {
   // The options must bypass the relays.
   explicit Injector(const Options& cluster) : cluster_(cluster) {}
 
-  // No read is older than this moment.
-  void Start(FaultPlan plan);
+  // No read is older than this moment. Crashes need `kill`, which a relay's thread calls between a
+  // write and its reply. The program must not run on after it has returned.
+  void Start(FaultPlan plan, std::function<void()> kill = {});
   // Ends all waits, for good.
   void Stop();
   RunRecord Record() const;
   void SetLoseNextReply(bool lose);
+  // For how long faults have kept the program waiting so far. That time is no hang.
+  Clock::duration HeldTime() const;
 
   // Blocks while any sender is paused.
   void AwaitEndOfPause();
-  // Blocks while the sender is paused. If NeverReachesTheClient(), the relay then breaks the
-  // client's connection.
-  ActiveCall BeginWrite(const WriteCall& write);
-  // Blocks while the write is late. Returns false if the relay must not send it to the node.
   bool AwaitDelivery(ActiveCall& call);
+
+  ActiveCall BeginWrite(const WriteCall& write);
   // Returns false if the relay must break the connection instead of replying.
   bool EndWrite(const ActiveCall& call, const WriteCall& write, const WriteOutcome& outcome);
 
@@ -71,9 +89,10 @@ class Injector {
   void OnServed(int endpoint, std::uint64_t index) { staleness_.RaiseFloor(endpoint, index); }
   bool treats_strong_reads_as_weak() const;
 
-  // For changes that a watch is about to deliver. A delay is carried out by AwaitWatchDelay().
+  // For the request that starts or resumes a watch.
+  ActiveCall BeginWatch(const CallText& text);
+  // For changes that a watch is about to deliver. Its confirmation must have been passed on.
   ActiveCall BeginWatchEvent(const CallText& text, std::string result);
-  void AwaitWatchDelay();
 
  private:
   // Returns the hash that identifies the call.

@@ -70,18 +70,19 @@ std::string FindServerProgram(const std::string& option, const std::string& defa
                            "or ClusterOptions::quorated to the path of the program");
 }
 
-ReservedPort::ReservedPort() : socket_(portability::OpenSocket(AF_INET)) {
+ReservedPort::ReservedPort(std::uint16_t port) : socket_(portability::OpenSocket(AF_INET)) {
   const int on = 1;
   sockaddr_in address{};
   address.sin_family = AF_INET;
   address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
+  address.sin_port = htons(port);
   socklen_t size = sizeof(address);
   auto* const generic = reinterpret_cast<sockaddr*>(&address);
   if (socket_ < 0 || ::setsockopt(socket_, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on)) != 0 ||
       ::bind(socket_, generic, size) != 0 || ::getsockname(socket_, generic, &size) != 0) {
     const int error = errno;
     if (socket_ >= 0) ::close(socket_);
-    throw std::system_error(error, std::generic_category(), "cannot reserve a port on 127.0.0.1");
+    throw std::system_error(error, std::generic_category(), "cannot listen on 127.0.0.1:" + std::to_string(port));
   }
   address_ = "127.0.0.1:" + std::to_string(ntohs(address.sin_port));
 }

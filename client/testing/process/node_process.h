@@ -18,7 +18,9 @@ std::string FindServerProgram(const std::string& option, const std::string& defa
 // no other process, while a server that sets SO_REUSEADDR can listen on it.
 class ReservedPort {
  public:
-  ReservedPort();
+  // Port 0 means any. Throws std::system_error if another process listens on the port.
+  explicit ReservedPort(std::uint16_t port);
+  ReservedPort() : ReservedPort(0) {}
   ~ReservedPort();
   ReservedPort(const ReservedPort&) = delete;
   ReservedPort& operator=(const ReservedPort&) = delete;

@@ -49,6 +49,8 @@ class HttpExchange : public HttpMessage {
   // True if the response was sent whole, and the client can tell where it ends.
   bool completed() const { return completed_; }
 
+  // Takes steps 2 to 4 of the injector. Returns false if the request must not be forwarded.
+  bool Admit(Injector& injector, ActiveCall& call);
   // These three do all of the above, with the injector's faults.
   void RelayWrite(Injector& injector, const WriteCall& write,
                   const std::function<WriteOutcome(const HttpResponse&)>& outcome_of);

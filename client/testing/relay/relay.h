@@ -45,8 +45,9 @@ class Relay {
  public:
   using Serve = std::function<void(Link& link)>;
 
-  // It refuses connections until Open().
-  Relay(std::string target, Serve serve) : target_(std::move(target)), serve_(std::move(serve)) {}
+  // It refuses connections until Open(). `port` is as in ReservedPort.
+  Relay(std::string target, Serve serve, std::uint16_t port = 0)
+      : port_(port), target_(std::move(target)), serve_(std::move(serve)) {}
   ~Relay() { Close(); }
   Relay(const Relay&) = delete;
   Relay& operator=(const Relay&) = delete;
