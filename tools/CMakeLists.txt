@@ -30,6 +30,7 @@ quorate_split_rare_code(quorate_tools auth/ backup/ cluster/ completion doctor/ 
 # `quorate test`.
 quorate_library(quorate_app_test
   app_test/etcd_calls.cc app_test/etcd_endpoints.cc app_test/etcd_json_relay.cc app_test/grpc_relay.cc app_test/http2_frames.cc
+  app_test/agenda.cc app_test/diagnosis.cc app_test/findings.cc app_test/runner.cc app_test/symptoms.cc
   app_test/program.cc app_test/search.cc app_test/test_command.cc app_test/trial.cc app_test/verdict_report.cc)
 target_link_libraries(quorate_app_test PUBLIC quorate_tools quorate_testing PRIVATE quorate_etcd_proto nghttp2::nghttp2)
 quorate_optimize(g quorate_app_test)

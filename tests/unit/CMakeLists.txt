@@ -27,7 +27,7 @@ quorate_unit_tests(server LIBRARIES fake_node quorate_server ${CMAKE_DL_LIBS} HE
                    VIRTUAL .*)
 quorate_unit_tests(client LIBRARIES fake_node quorate_tools quorate_testing HEADERS ${NETWORK_HEADERS}
                    VIRTUAL .* REAL client_scaling_test client_threads_test packet_progress_test tls_test)
-quorate_unit_tests(tools LIBRARIES fake_node memory_file_system quorate_inspection HEADERS ${NETWORK_HEADERS} <nlohmann/json.hpp>
+quorate_unit_tests(tools LIBRARIES fake_node memory_file_system quorate_app_test quorate_inspection HEADERS ${NETWORK_HEADERS} <nlohmann/json.hpp>
                    VIRTUAL client_.* import_batching_test import_detection_test)
 quorate_unit_tests(etcd LIBRARIES fake_node memory_file_system quorate_tools quorate_etcd_api quorate_server HEADERS ${NETWORK_HEADERS} <src/etcd_api/proto/etcd.pb.h>
                    VIRTUAL .*)

@@ -10,6 +10,7 @@
 #include <sstream>
 #include <stdexcept>
 #include <thread>
+#include <utility>
 
 #include "client/common/parse.h"
 #include "client/common/spawn.h"
@@ -43,6 +44,18 @@ std::set<pid_t> OwnChildren() {
     if (parent == ::getpid()) children.insert(*pid);
   }
   return children;
+}
+
+// Parents die first, so they cannot react to the death of their children.
+void KillDescendantsExcept(const std::set<pid_t>& spared) {
+  for (bool found = true; found;) {
+    found = false;
+    for (const pid_t child : OwnChildren()) {
+      if (spared.contains(child) || ::kill(child, SIGKILL) != 0) continue;
+      ReapProcess(child);
+      found = true;
+    }
+  }
 }
 
 std::uintmax_t SizeOfFile(const std::string& path) {
@@ -90,8 +103,9 @@ Programs::Programs(const std::map<std::string, std::string>& variables) {
     if (own.contains(variable.substr(0, variable.find('=')))) continue;
     if (std::ranges::none_of(kForeignSettings, is_foreign)) environment_.push_back(variable);
   }
-  for (const auto& [name, value] : own)
-    environment_.push_back(std::string(name).append("=").append(value));
+  for (const auto& [name, value] : own) {
+    if (!value.empty()) environment_.push_back(std::string(name).append("=").append(value));
+  }
   auto directory = ScratchDirectory::Create("quorate-test");
   if (!directory) throw std::runtime_error(directory.error());
   directory_ = *std::move(directory);
@@ -101,41 +115,48 @@ Programs::Programs(const std::map<std::string, std::string>& variables) {
 }
 
 Programs::~Programs() {
-  for (bool found = true; found;) {
-    found = false;
-    for (const pid_t child : OwnChildren()) {
-      if (other_children_.contains(child) || ::kill(child, SIGKILL) != 0) continue;
-      ReapProcess(child);
-      found = true;
-    }
-  }
+  KillDescendantsExcept(other_children_);
   ::prctl(PR_SET_CHILD_SUBREAPER, 0);
 }
 
 // The shell searches PATH. If this process dies, the directory's watchdog ends the process group.
-ProgramEnd Programs::Run(const std::vector<std::string>& command, std::chrono::microseconds timeout,
-                         const std::function<bool()>& cancelled) {
+ProgramEnd Programs::Run(const std::vector<std::string>& command,
+                         const std::function<bool(std::chrono::nanoseconds)>& must_stop) {
   constexpr std::chrono::milliseconds kPollInterval{2};
   SpawnOptions options{.arguments = {"/bin/sh", "-c", "exec \"$@\"", "quorate test"},
                        .environment = environment_,
                        .output = directory_->path() + "/output" + std::to_string(++runs_),
                        .group = directory_->process_group()};
   options.arguments.insert(options.arguments.end(), command.begin(), command.end());
-  const auto pid = SpawnProcess(options);
-  if (!pid) throw std::system_error(pid.error(), "cannot start " + command.front());
-  const auto deadline = std::chrono::steady_clock::now() + timeout;
+  std::unique_lock lock(mutex_);
+  children_before_run_ = runs_ == 1 ? other_children_ : OwnChildren();
+  std::chrono::steady_clock::time_point started;
   int status = 0;
-  while (::waitpid(*pid, &status, WNOHANG) == 0) {
-    if (cancelled() || std::chrono::steady_clock::now() >= deadline) {
-      return {ProgramEnd::Kind::kHung, 0, EndOfFile(options.output)};
+  bool is_hung = false;
+  while (!is_hung && (running_ == 0 || ::waitpid(running_, &status, WNOHANG) == 0)) {
+    if (running_ == 0) {
+      const auto pid = SpawnProcess(options);
+      if (!pid) throw std::system_error(pid.error(), "cannot start " + command.front());
+      running_ = *pid;
+      started = std::chrono::steady_clock::now();
     }
+    lock.unlock();
     std::error_code ignored;
     if (SizeOfFile(options.output) > kMaxOutputBytes) fs::resize_file(options.output, 0, ignored);
     std::this_thread::sleep_for(kPollInterval);
+    is_hung = must_stop(std::chrono::steady_clock::now() - started);
+    lock.lock();
   }
+  running_ = 0;
+  if (is_hung) return {ProgramEnd::Kind::kHung, 0, EndOfFile(options.output)};
   if (WIFEXITED(status))
     return {ProgramEnd::Kind::kExited, WEXITSTATUS(status), EndOfFile(options.output)};
   return {ProgramEnd::Kind::kSignalled, WTERMSIG(status), EndOfFile(options.output)};
+}
+
+void Programs::Crash() {
+  const std::lock_guard lock(mutex_);
+  if (std::exchange(running_, 0) != 0) KillDescendantsExcept(children_before_run_);
 }
 
 }  // namespace quorate::tools::app_test

@@ -7,6 +7,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <mutex>
 #include <set>
 #include <string>
 #include <vector>
@@ -18,8 +19,8 @@ namespace quorate::tools::app_test {
 struct ProgramEnd {
   enum class Kind : std::uint8_t { kExited, kSignalled, kHung };
   Kind kind = Kind::kExited;
-  int code = 0;        // the exit code, or the number of the signal
-  std::string output;  // the end of stdout and stderr
+  int code = 0;          // the exit code, or the number of the signal
+  std::string output{};  // the end of stdout and stderr
 
   bool ExitedWith(int wanted) const { return kind == Kind::kExited && code == wanted; }
   // Such as "exited with 1".
@@ -33,22 +34,29 @@ std::string OwnDirectory();
 class Programs {
  public:
   // The programs get this process's environment with `variables`, and without the credentials and
-  // settings of other clusters.
+  // settings of other clusters. An empty value removes its variable.
   explicit Programs(const std::map<std::string, std::string>& variables);
   // Kills the processes that are left, including those that have changed their process group.
   ~Programs();
   Programs(const Programs&) = delete;
   Programs& operator=(const Programs&) = delete;
 
-  // Returns once the program has ended, after `timeout`, or when `cancelled` is true.
-  ProgramEnd Run(const std::vector<std::string>& command, std::chrono::microseconds timeout,
-                 const std::function<bool()>& cancelled);
+  // Returns once the program has ended, or when `must_stop` is true for the time since its start.
+  ProgramEnd Run(const std::vector<std::string>& command,
+                 const std::function<bool(std::chrono::nanoseconds)>& must_stop);
+  // Kills the processes of the Run() in progress, which then starts its program again. Any thread
+  // may call this function.
+  void Crash();
 
  private:
   std::vector<std::string> environment_;
   std::unique_ptr<ScratchDirectory> directory_;
   std::set<pid_t> other_children_;
   int runs_ = 0;
+
+  std::mutex mutex_;
+  pid_t running_ = 0;
+  std::set<pid_t> children_before_run_;  // such as a server that the setup has started
 };
 
 }  // namespace quorate::tools::app_test

@@ -1,124 +1,156 @@
 #include "tools/app_test/search.h"
 
 #include <algorithm>
-#include <cctype>
 #include <chrono>
-#include <tuple>
 #include <utility>
 
-#include "client/common/parse.h"
-
 namespace quorate::tools::app_test {
-namespace {
 
-using testing::internal::Fault;
-using testing::internal::FaultCounts;
-using testing::internal::FaultKind;
-using testing::internal::FaultPlan;
-
-// Two runs have the same failure if they end alike, and their last lines differ only in numbers. A
-// hung program may be stopped at any line.
-auto SignatureOf(const ProgramEnd& end) {
-  const std::string_view output = end.kind == ProgramEnd::Kind::kHung ? "" : Trimmed(end.output);
-  const std::size_t last_line = output.find_last_of('\n', output.find_last_not_of("\r\n"));
-  std::string words;
-  std::string word;
-  for (const char c : std::string(output.substr(last_line + 1)) + ' ') {
-    if (std::isalnum(static_cast<unsigned char>(c)) != 0) {
-      word += c;
-      continue;
-    }
-    if (word.find_first_of("0123456789") == std::string::npos) words += word;
-    word.clear();
-  }
-  return std::tuple(end.kind, end.code, words);
+// Seeds find the bugs that need several faults, and reach many sites in few runs. A program that is
+// too large for the budget therefore gets them after half of the time.
+SearchResult Search::Sweep() {
+  constexpr std::uint64_t kSeeds = 20;  // about three for each kind of fault
+  AfterPlainRun([this](const RunRecord& plain) {
+    const Trial second = runner_.RunWith({}, "running without faults again");
+    agenda_.AddSitesOf(plain);
+    agenda_.AddSitesOf(second.run);
+    CoverSites(runner_.limits().budget / 2);
+    FaultCounts seeded;
+    std::copy_n(plain.candidates.numbers.begin(), testing::internal::kSeededFaultKinds,
+                seeded.numbers.begin());
+    RunSeeds(1, kSeeds, seeded, FaultPlan().max_pause);
+    CoverSites(std::chrono::milliseconds::max());
+    RunAlternatives();
+  });
+  agenda_.AddRecoverySites();
+  result_.coverage = agenda_.coverage();
+  return Conclude();
 }
 
-}  // namespace
+SearchResult Search::TrySeeds(std::uint64_t first, std::uint64_t last) {
+  AfterPlainRun([&](const RunRecord& plain) {
+    RunSeeds(first, last, plain.candidates, runner_.limits().max_pause);
+  });
+  return Conclude();
+}
 
-bool Search::Count(Trial trial) {
+SearchResult Search::Replay(const std::vector<Fault>& faults) {
+  try {
+    const Trial trial = runner_.RunWith(faults, "replaying");
+    Count(trial);
+    if (trial.failed()) {
+      result_.failures.push_back(
+          {.trial = trial, .faults = trial.run.Faults(), .reproduced = true});
+    }
+  } catch (const Interrupted&) {
+    result_.was_interrupted = true;
+  }
+  return Conclude();
+}
+
+void Search::AfterPlainRun(const std::function<void(const RunRecord&)>& search) {
+  try {
+    Trial plain = runner_.RunWith({}, "running without faults");
+    if (!plain.end.ExitedWith(0)) {
+      result_.failures.push_back({.trial = std::move(plain)});
+      return;
+    }
+    Observe(plain.run);
+    search(plain.run);
+    findings_.Diagnose();
+  } catch (const Interrupted&) {
+    result_.was_interrupted = true;
+  }
+  result_.failures = findings_.Distinct();
+  const std::optional<Trial>& flaky = runner_.failure_without_faults();
+  if (!flaky) return;
+  const Symptom symptom = runner_.symptoms().Of(flaky->end);
+  std::erase_if(result_.failures, [&](const Failure& failure) {
+    return !failure.reproduced || runner_.symptoms().Of(failure.trial.end) == symptom;
+  });
+  result_.failures.push_back({.trial = *flaky});
+  result_.is_flaky = true;
+}
+
+void Search::CoverSites(std::chrono::milliseconds until) {
+  while (Agenda::Entry* const entry = agenda_.Next()) {
+    if (runner_.elapsed() >= until || !MayContinue()) return;
+    const Coverage coverage = agenda_.coverage();
+    const Fault& fault = entry->target.fault;
+    Trial trial = runner_.RunWith(entry->FaultsWith(fault),
+                                  std::to_string(coverage.tried + 1) + " of " +
+                                      std::to_string(coverage.total()) + ": " + Describe(fault));
+    agenda_.Record(*entry, trial);
+    Judge(std::move(trial), 0);
+  }
+}
+
+void Search::RunSeeds(std::uint64_t first, std::uint64_t last, FaultCounts candidates,
+                      std::chrono::milliseconds max_pause) {
+  for (const FaultKind kind : candidates.NonZero()) {
+    if (std::ranges::count(kinds_, kind) == 0) candidates[kind] = 0;
+  }
+  if (candidates.NonZero().empty()) return;
+  for (auto seed = first; seed <= last && !findings_.HasWrongResult() && MayContinue(); ++seed) {
+    FaultPlan plan = FaultPlan::OfSeed(seed, candidates);
+    plan.max_pause = max_pause;
+    Judge(runner_.Run(plan, "seed " + std::to_string(seed) + " of " + std::to_string(last)), seed);
+  }
+}
+
+void Search::RunAlternatives() {
+  const std::vector<std::vector<Fault>> runs = agenda_.Alternatives();
+  for (std::size_t at = 0; at < runs.size() && !findings_.HasWrongResult() && MayContinue(); ++at) {
+    const std::string purpose = "variation " + std::to_string(at + 1) + " of " +
+                                std::to_string(runs.size()) + ": " + Describe(runs[at].back());
+    Judge(runner_.RunWith(runs[at], purpose), 0);
+  }
+}
+
+bool Search::MayContinue() {
+  result_.ran_out_of_time = !runner_.HasTime();
+  return !result_.ran_out_of_time && !runner_.failure_without_faults();
+}
+
+void Search::Observe(const RunRecord& run) {
+  result_.saw_calls = result_.saw_calls || !run.calls.empty();
+  if (std::ranges::count(kinds_, FaultKind::kPause) == 0) return;
+  for (const testing::internal::LongLease& lease : run.long_leases) {
+    // The seeds of a sweep also spare leases that its other runs wait for.
+    if (lease.time_left > runner_.limits().max_pause)
+      long_leases_.emplace(lease.key, lease.time_left);
+  }
+}
+
+void Search::Count(const Trial& trial) {
+  Observe(trial.run);
   const std::vector<Fault> faults = trial.run.Faults();
   for (const Fault& fault : faults) ++result_.injected[fault.kind];
-  if (trial.failed()) {
-    result_.verdict = faults.empty() ? Verdict::kFailsWithoutFaults : Verdict::kFailed;
-    result_.faults_before_shrinking = faults.size();
-    result_.failure = std::move(trial);
-    return false;
-  }
+  if (trial.failed()) return;
   ++(trial.end.ExitedWith(kGaveUp) ? result_.gave_up
      : faults.empty()              ? result_.without_faults
                                    : result_.passed);
-  if (result_.passed > 0) result_.verdict = Verdict::kPassed;
-  return true;
 }
 
-SearchResult Search::TrySeeds(std::uint64_t first, std::uint64_t last,
-                              const std::vector<FaultKind>& kinds) {
-  say_("running without faults");
-  Trial plain = run_(FaultPlan());
-  if (!plain.end.ExitedWith(0)) {
-    result_.verdict = Verdict::kFailsWithoutFaults;
-    result_.failure = std::move(plain);
-    return result_;
+void Search::Judge(Trial trial, std::uint64_t seed) {
+  Count(trial);
+  if (!trial.failed() || trial.run.Faults().empty()) return;
+  findings_.Add(std::move(trial), seed);
+  findings_.Diagnose();
+}
+
+SearchResult Search::Conclude() {
+  for (const auto& [key, time_left] : long_leases_) {
+    std::chrono::seconds& longest = result_.long_leases[runner_.sites().PatternOf(key)];
+    longest = std::max(longest, time_left);
   }
-  FaultCounts candidates;
-  for (const FaultKind kind : kinds) candidates[kind] = plain.run.candidates[kind];
-  if (candidates.NonZero().empty()) return result_;
-  for (std::uint64_t seed = first; seed <= last; ++seed) {
-    say_("seed " + std::to_string(seed) + " of " + std::to_string(last));
-    if (Count(run_(FaultPlan::OfSeed(seed, candidates)))) continue;
-    result_.seed = seed;
-    if (result_.verdict == Verdict::kFailed) Shrink();
-    break;
+  if (!result_.failures.empty()) {
+    const bool has_faults = !result_.failures.front().faults.empty();
+    result_.verdict = has_faults ? Verdict::kFailed : Verdict::kFailsWithoutFaults;
+  } else if (result_.passed > 0 && !result_.was_interrupted) {
+    result_.verdict = Verdict::kPassed;
   }
-  return result_;
-}
-
-SearchResult Search::Replay(std::vector<Fault> faults) {
-  result_.reproduced = !Count(run_(FaultPlan::Exactly(std::move(faults))));
-  return result_;
-}
-
-// Keeps the run if it has the same failure.
-bool Search::FailsWith(const std::vector<Fault>& faults) {
-  ++result_.shrinking_runs;
-  say_("seed " + std::to_string(result_.seed) + " has failed. Shrinking: trying " +
-       std::to_string(faults.size()) + " of " + std::to_string(result_.faults_before_shrinking) +
-       " faults");
-  Trial trial = run_(FaultPlan::Exactly(faults));
-  if (!trial.failed() || SignatureOf(trial.end) != SignatureOf(result_.failure.end)) return false;
-  result_.reproduced = true;
-  if (trial.run.Faults().empty()) result_.verdict = Verdict::kFailsWithoutFaults;
-  result_.failure = std::move(trial);
-  return true;
-}
-
-// Removes ever smaller groups of faults, the earliest first, because a program usually stops soon
-// after the fault that matters. A failure that no list reproduces may not need faults at all.
-void Search::Shrink() {
-  constexpr int kMaxRuns = 40;
-  constexpr int kRunsWithoutFaults = 3;
-  const auto deadline = std::chrono::steady_clock::now() + std::chrono::minutes(2);
-  const auto may_continue = [&] {
-    return result_.verdict == Verdict::kFailed && result_.shrinking_runs < kMaxRuns &&
-           std::chrono::steady_clock::now() < deadline;
-  };
-  std::vector<Fault> faults = result_.failure.run.Faults();
-  if (FailsWith({})) return;
-  for (std::size_t size = (faults.size() + 1) / 2; size > 0 && faults.size() > 1; size /= 2) {
-    for (std::size_t at = 0; at < faults.size() && size < faults.size() && may_continue();) {
-      std::vector<Fault> fewer = faults;
-      const auto first = fewer.begin() + static_cast<std::ptrdiff_t>(at);
-      fewer.erase(first, first + static_cast<std::ptrdiff_t>(std::min(size, faults.size() - at)));
-      if (FailsWith(fewer)) {
-        faults = result_.failure.run.Faults();
-      } else {
-        at += size;
-      }
-    }
-  }
-  if (result_.reproduced || !may_continue() || FailsWith(faults)) return;
-  for (int run = 0; run < kRunsWithoutFaults && may_continue(); ++run) FailsWith({});
+  return std::move(result_);
 }
 
 }  // namespace quorate::tools::app_test

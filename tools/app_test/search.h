@@ -1,13 +1,14 @@
-// Runs a program without faults and then with those of each seed, and shrinks the first failure.
+// Chooses the runs of a program, and reaches the verdict.
 #pragma once
 
 #include <cstdint>
-#include <functional>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
 
-#include "tools/app_test/trial.h"
+#include "tools/app_test/agenda.h"
+#include "tools/app_test/findings.h"
 
 namespace quorate::tools::app_test {
 
@@ -19,35 +20,47 @@ struct SearchResult {
   std::uint64_t passed = 0;
   std::uint64_t gave_up = 0;
   std::uint64_t without_faults = 0;
-  testing::internal::FaultCounts injected;
-  // The rest is for the two verdicts of failure.
-  Trial failure;
-  std::uint64_t seed = 0;  // 0: the run without faults, or a replay
-  std::size_t faults_before_shrinking = 0;
-  int shrinking_runs = 0;
-  bool reproduced = false;  // by a run with a list of faults
+  FaultCounts injected;
+  std::vector<Failure> failures;     // A failure without faults is the last one.
+  std::optional<Coverage> coverage;  // only of a sweep
+  // The leases that were too long for a pause, by the pattern of their key.
+  std::map<std::string, std::chrono::seconds> long_leases;
+  bool saw_calls = false;
+  bool is_flaky = false;  // Runs without faults have both passed and failed.
+  bool ran_out_of_time = false;
+  bool was_interrupted = false;
 };
 
+// Each object serves one call.
 class Search {
  public:
-  using Run = std::function<Trial(const testing::internal::FaultPlan&)>;
-  using Say = std::function<void(const std::string& progress)>;
+  Search(SearchHost host, SearchLimits limits, std::vector<FaultKind> kinds)
+      : kinds_(std::move(kinds)), runner_(std::move(host), limits) {}
 
-  Search(Run run, Say say) : run_(std::move(run)), say_(std::move(say)) {}
-
-  // Each object serves one of these two calls.
-  SearchResult TrySeeds(std::uint64_t first, std::uint64_t last,
-                        const std::vector<testing::internal::FaultKind>& kinds);
-  SearchResult Replay(std::vector<testing::internal::Fault> faults);
+  // Gives each site each fault. Unless that finds a wrong result, seeds and later calls follow.
+  SearchResult Sweep();
+  // Stops at the first wrong result.
+  SearchResult TrySeeds(std::uint64_t first, std::uint64_t last);
+  SearchResult Replay(const std::vector<Fault>& faults);
 
  private:
-  // Returns false if the trial has failed.
-  bool Count(Trial trial);
-  void Shrink();
-  bool FailsWith(const std::vector<testing::internal::Fault>& faults);
+  // Runs the program without faults, and calls `search` if it passes.
+  void AfterPlainRun(const std::function<void(const RunRecord& plain)>& search);
+  void CoverSites(std::chrono::milliseconds until);
+  void RunSeeds(std::uint64_t first, std::uint64_t last, FaultCounts candidates,
+                std::chrono::milliseconds max_pause);
+  void RunAlternatives();
+  bool MayContinue();
+  void Observe(const RunRecord& run);
+  void Count(const Trial& trial);
+  void Judge(Trial trial, std::uint64_t seed);
+  SearchResult Conclude();
 
-  const Run run_;
-  const Say say_;
+  const std::vector<FaultKind> kinds_;
+  Runner runner_;
+  Agenda agenda_{runner_.sites(), kinds_};
+  Findings findings_{runner_};
+  std::map<std::string, std::chrono::seconds> long_leases_;  // by key
   SearchResult result_;
 };
 

@@ -1,9 +1,11 @@
 // quorate test: runs a program under the faults that the manual allows.
+#include <algorithm>
 #include <iostream>
 #include <memory>
 #include <stdexcept>
 
 #include "client/common/address.h"
+#include "client/testing/faults/replay.h"
 #include "tools/app_test/verdict_report.h"
 #include "tools/common/command.h"
 #include "tools/common/output.h"
@@ -13,24 +15,38 @@ namespace quorate::tools {
 namespace app_test {
 namespace {
 
-using testing::internal::FaultKind;
+using std::chrono::milliseconds;
 
 constexpr const char* kDefaultTimeout = "1m";
+constexpr const char* kDefaultBudget = "5m";
 // By verdict. Exit code 2 remains a usage error.
 constexpr std::array kVerdictCodes = {0, 1, 3, 4};
 
 struct TestArguments {
   std::vector<std::string> command;
-  std::string seeds = "20";
+  std::string seeds;
   std::string faults;
   std::string replay;
   std::string setup;
   std::string timeout = kDefaultTimeout;
+  std::string budget;
+  std::string client_address;
+  std::string http_address;
+  std::string etcd_address;
+  bool is_restartable = false;
 
   std::vector<std::string> ForReplay() const {
     std::vector<std::string> words;
-    if (!setup.empty()) words = {"--setup", setup};
-    if (timeout != kDefaultTimeout) words.insert(words.end(), {"--timeout", timeout});
+    const auto add = [&words](const std::string& flag, const std::string& value) {
+      if (!value.empty()) words.insert(words.end(), {flag, value});
+    };
+    add("--setup", setup);
+    if (timeout != kDefaultTimeout) add("--timeout", timeout);
+    add("--budget", budget);  // It decides which leases get a pause.
+    add("--client-addr", client_address);
+    add("--http-addr", http_address);
+    add("--etcd-addr", etcd_address);
+    if (is_restartable) words.emplace_back("--restartable");
     words.emplace_back("--");
     words.insert(words.end(), command.begin(), command.end());
     return words;
@@ -47,17 +63,35 @@ Parsed<std::pair<std::uint64_t, std::uint64_t>> ParseSeeds(std::string_view text
                              " is neither a number of seeds nor a range such as 21..200");
 }
 
-// An empty text means all kinds.
-Parsed<std::vector<FaultKind>> ParseKinds(std::string_view text) {
-  testing::internal::FaultCounts named;
-  named.numbers.fill(text.empty() ? 1 : 0);
-  if (text.empty()) return named.NonZero();
+std::string NamesOfKinds() {
+  std::string names;
+  for (std::size_t kind = 0; kind < testing::internal::kFaultKinds; ++kind) {
+    names.append(names.empty() ? "" : ", ").append(TextOf(static_cast<FaultKind>(kind)).name);
+  }
+  return names;
+}
+
+Parsed<FaultCounts> ParseKinds(std::string_view text) {
+  FaultCounts named;
   for (const std::string_view name : SplitList(text)) {
-    const Parsed<FaultKind> kind = ParseFaultKind(name);
-    if (!kind) return tl::make_unexpected(kind.error());
+    const std::optional<FaultKind> kind = testing::internal::FaultKindNamed(name);
+    if (!kind) return tl::make_unexpected(Quoted(name) + " is not one of " + NamesOfKinds());
     named[*kind] = 1;
   }
-  return named.NonZero();
+  return named;
+}
+
+Parsed<std::vector<Fault>> ParseFaults(std::string_view text) {
+  if (auto faults = testing::internal::ParseReplay(text)) return *std::move(faults);
+  return tl::make_unexpected(Quoted(text) + " is not a fault: copy the command from a failed test");
+}
+
+// The node has no access control, so other machines must not reach it.
+Parsed<std::uint16_t> ParseLoopbackPort(std::string_view text) {
+  const Parsed<HostPort> address = ParseHostPort(text);
+  if (!address) return tl::make_unexpected(address.error());
+  if (address->host == "127.0.0.1" || address->host == "localhost") return address->port;
+  return tl::make_unexpected(Quoted(text) + " is not on the loopback address 127.0.0.1");
 }
 
 template <typename Parse>
@@ -68,22 +102,67 @@ auto ErrorOf(Parse parse) {
   };
 }
 
+std::vector<FaultKind> ChooseKinds(const TestArguments& arguments) {
+  FaultCounts kinds = *ParseKinds(arguments.faults);
+  if (arguments.faults.empty()) {
+    std::fill_n(kinds.numbers.begin(),
+                arguments.seeds.empty() ? testing::internal::kFaultKinds
+                                        : testing::internal::kSeededFaultKinds,
+                1);
+    kinds[FaultKind::kRevoked] = 0;
+    kinds[FaultKind::kCrash] = arguments.is_restartable ? 1 : 0;
+  }
+  if (kinds[FaultKind::kCrash] != 0 && !arguments.is_restartable) {
+    throw std::runtime_error("the fault crash needs --restartable");
+  }
+  return kinds.NonZero();
+}
+
+// Seeded runs get a budget and long pauses only on request.
+SearchLimits ChooseLimits(const TestArguments& arguments) {
+  const auto budget = std::chrono::ceil<milliseconds>(
+      *ParseDuration(arguments.budget.empty() ? kDefaultBudget : arguments.budget));
+  SearchLimits limits;
+  if (arguments.seeds.empty() || !arguments.budget.empty()) limits.budget = budget;
+  if (arguments.seeds.empty() || (*ParseKinds(arguments.faults))[FaultKind::kPause] != 0) {
+    limits.max_pause = std::max(limits.max_pause, budget / kPausesPerBudget);
+  }
+  // A replay from an earlier release has no sites, and may pause a lease of any length.
+  if (!arguments.replay.empty() &&
+      std::ranges::none_of(*ParseFaults(arguments.replay),
+                           [](const Fault& fault) { return fault.site.has_value(); })) {
+    limits.max_pause = std::max(limits.max_pause, budget);
+  }
+  return limits;
+}
+
 SearchResult RunSearch(const Settings& settings, Interrupt& interrupt,
                        const TestArguments& arguments) {
+  constexpr std::size_t kProgressColumns = 79;  // A line that wraps cannot be updated in place.
   const TrialOptions options{.command = arguments.command,
                              .setup = arguments.setup,
                              .timeout = *ParseDuration(arguments.timeout),
+                             .is_restartable = arguments.is_restartable,
+                             .client_port = ParseLoopbackPort(arguments.client_address).value_or(0),
+                             .http_port = ParseLoopbackPort(arguments.http_address).value_or(0),
+                             .etcd_port = ParseLoopbackPort(arguments.etcd_address).value_or(0),
                              .cancelled = [&interrupt] { return interrupt.raised(); }};
-  const auto run = [&](const testing::internal::FaultPlan& plan) {
-    Trial trial = RunTrial(options, plan);
-    if (interrupt.raised()) throw std::runtime_error("interrupted");
-    return trial;
+  const auto elapsed = [started = std::chrono::steady_clock::now()] {
+    return std::chrono::floor<milliseconds>(std::chrono::steady_clock::now() - started);
   };
   StatusLine line(settings.verbose);
-  Search search(run, [&line](const std::string& progress) { line.Show(progress); });
+  const auto run = [&](const FaultPlan& plan, const std::string& purpose) {
+    const std::string seconds = std::to_string(elapsed() / std::chrono::seconds(1));
+    line.Show(("[" + seconds + " s] " + purpose).substr(0, kProgressColumns));
+    Trial trial = RunTrial(options, plan);
+    if (interrupt.raised()) throw Interrupted();
+    return trial;
+  };
+  Search search({run, elapsed}, ChooseLimits(arguments), ChooseKinds(arguments));
   if (!arguments.replay.empty()) return search.Replay(*ParseFaults(arguments.replay));
+  if (arguments.seeds.empty()) return search.Sweep();
   const auto [first, last] = *ParseSeeds(arguments.seeds);
-  return search.TrySeeds(first, last, *ParseKinds(arguments.faults));
+  return search.TrySeeds(first, last);
 }
 
 ExitCode TestProgram(const Settings& settings, Interrupt& interrupt,
@@ -96,6 +175,7 @@ ExitCode TestProgram(const Settings& settings, Interrupt& interrupt,
     } else {
       std::cout << FormatVerdict(result, arguments.ForReplay());
     }
+    if (result.was_interrupted) return kExitInterrupted;
     return static_cast<ExitCode>(kVerdictCodes.at(static_cast<std::size_t>(result.verdict)));
   } catch (const std::runtime_error& error) {
     if (interrupt.raised()) return kExitInterrupted;
@@ -116,12 +196,19 @@ Command AddTest(Syntax app) {
   test.Option("command", arguments->command, "Program to test and its arguments, after --")
       .Required()
       .NotInConfig();
-  test.Option("--seeds", arguments->seeds, "Run this many seeds, or a range such as 21..200")
+  test.Option("--budget", arguments->budget,
+              std::string("Stop the search after this time, and list what is left (default: ") +
+                  app_test::kDefaultBudget + ", or no limit with --seeds)")
+      .Duration(std::chrono::seconds(1), kLongest)
+      .HiddenWhileEmpty();
+  test.Flag("--restartable", arguments->is_restartable,
+            "Also kill the program after a write, and start it again on the same data")
+      .NotInConfig();
+  test.Option("--seeds", arguments->seeds,
+              "Only draw random faults, from this many seeds or a range such as 21..200")
       .Check(ErrorOf(app_test::ParseSeeds), "SEEDS")
-      .ShowDefault();
-  test.Option("--faults", arguments->faults,
-              "Inject only these of stale, lost-reply, lost-request, late, pause, delayed-watch "
-              "and broken-watch")
+      .HiddenWhileEmpty();
+  test.Option("--faults", arguments->faults, "Inject only these of " + app_test::NamesOfKinds())
       .Check(ErrorOf(app_test::ParseKinds), "LIST")
       .HiddenWhileEmpty();
   test.Option("--replay", arguments->replay, "Run once with exactly the faults of a failed test")
@@ -129,10 +216,23 @@ Command AddTest(Syntax app) {
       .NotInConfig();
   test.Option("--setup", arguments->setup, "Run this shell command before each run, without faults")
       .NotInConfig();
-  test.Option("--timeout", arguments->timeout, "Count a run that takes longer as hung, and end it")
+  test.Option("--timeout", arguments->timeout,
+              "End a run as hung after this time, not counting pauses")
       .Duration(std::chrono::milliseconds(100), kLongest)
       .ShowDefault();
+  const auto add_address = [&test](const char* flag, std::string& address, const char* help) {
+    test.Option(flag, address, help)
+        .Check(ErrorOf(app_test::ParseLoopbackPort), "HOST:PORT")
+        .NotInConfig();
+  };
+  add_address("--client-addr", arguments->client_address,
+              "Serve native clients at this fixed port of 127.0.0.1");
+  add_address("--http-addr", arguments->http_address, "Serve HTTP at this fixed port of 127.0.0.1");
+  add_address("--etcd-addr", arguments->etcd_address,
+              "Serve etcd clients at this fixed port of 127.0.0.1, and unset ETCDCTL_ENDPOINTS");
   test.Footer(
+      "By default, each call site gets each fault except crash and revoked, one in each run.\n"
+      "A pause waits for leases of up to a sixth of the budget. Ctrl-C prints the results so far.\n"
       "Each run gets a new throwaway node, which needs quorated. Its addresses are in\n"
       "QUORATE_ENDPOINTS, QUORATE_HTTP and ETCDCTL_ENDPOINTS. The program must check its own "
       "results,\n"
@@ -141,6 +241,8 @@ Command AddTest(Syntax app) {
       "4 inconclusive, because no run passed with a fault.\n"
       "Examples:\n"
       "  quorate test -- ./shop_test\n"
+      "  quorate test --etcd-addr 127.0.0.1:2379 --budget 30m -- go test -count=1 ./...\n"
+      "  quorate test --restartable -- ./controller --once\n"
       "  quorate test --seeds 200 --setup 'quorate import stock.csv' -- python3 test_shop.py\n"
       "  quorate test --faults stale,pause --json -- ./deploy.sh");
   return {.syntax = test, .run = [arguments](const Settings& settings, Interrupt& interrupt) {

@@ -5,6 +5,7 @@
 
 #include <filesystem>
 #include <memory>
+#include <optional>
 #include <stdexcept>
 
 #include "client/testing/network.h"
@@ -25,30 +26,39 @@ std::string ServerBesideThisProgram() {
 
 }  // namespace
 
-Trial RunTrial(const TrialOptions& options, const testing::internal::FaultPlan& plan) {
-  EtcdEndpoints etcd;
-  testing::Cluster cluster(
+Trial RunTrial(const TrialOptions& options, const FaultPlan& plan) {
+  std::optional<Programs> programs;  // It outlives the relays, which call Crash().
+  EtcdEndpoints etcd(options.etcd_port);
+  const auto cluster = testing::internal::StartCluster(
       {.quorated = ServerBesideThisProgram(),
        .flags = {"--etcd-addr", etcd.target(), "--advertise-etcd-addr", etcd.first()},
-       .fault_seed = 0});
-  testing::internal::Injector& injector = testing::internal::NetworkOf(cluster).injector();
+       .fault_seed = 0},
+      {.native = options.client_port, .http = options.http_port});
+  testing::internal::Injector& injector = testing::internal::NetworkOf(*cluster).injector();
   const auto close = [&injector](EtcdEndpoints* endpoints) {
     injector.Stop();
     endpoints->Close();
   };
   const std::unique_ptr<EtcdEndpoints, decltype(close)> closes_before_the_cluster(&etcd, close);
   etcd.Open(injector);
-  Programs programs({{"QUORATE_ENDPOINTS", cluster.endpoint(1)},
-                     {"QUORATE_HTTP", cluster.http_address(1)},
-                     {"ETCDCTL_ENDPOINTS", etcd.CommaSeparated()}});
+  // etcdctl rejects --endpoints while its variable is set.
+  programs.emplace(std::map<std::string, std::string>{
+      {"QUORATE_ENDPOINTS", cluster->endpoint(1)},
+      {"QUORATE_HTTP", cluster->http_address(1)},
+      {"ETCDCTL_ENDPOINTS", options.etcd_port == 0 ? etcd.CommaSeparated() : ""}});
+  const auto must_stop = [&](std::chrono::nanoseconds elapsed) {
+    return options.cancelled() || elapsed - injector.HeldTime() >= options.timeout;
+  };
   if (!options.setup.empty()) {
-    const ProgramEnd end =
-        programs.Run({"/bin/sh", "-c", options.setup}, options.timeout, options.cancelled);
-    if (!end.ExitedWith(0))
+    const ProgramEnd end = programs->Run({"/bin/sh", "-c", options.setup}, must_stop);
+    if (!end.ExitedWith(0) && !options.cancelled())
       throw std::runtime_error("--setup " + end.Describe() + ":\n" + end.output);
   }
-  injector.Start(plan);
-  ProgramEnd end = programs.Run(options.command, options.timeout, options.cancelled);
+  const std::function<void()> crash = [&programs] {
+    if (programs) programs->Crash();
+  };
+  injector.Start(plan, options.is_restartable ? crash : nullptr);
+  ProgramEnd end = programs->Run(options.command, must_stop);
   return {std::move(end), injector.Record()};
 }
 

@@ -1,7 +1,11 @@
 // tools/app_test: `quorate test`. The faults themselves are in client/testing. Reading order:
 //
 //   test_command.cc     the command and its flags
-//   search.h            runs the seeds, and shrinks the first failure
+//   search.h            chooses the runs, and reaches the verdict
+//   agenda.h            the order of sites and faults, and the coverage
+//   findings.h          groups the failures (symptoms.h compares their output)
+//   diagnosis.h         shrinks and confirms a failure
+//   runner.h            the runs and the time of one search
 //   trial.h             this file: one run of the program against a new node
 //   program.h           the program's processes
 //   verdict_report.h    the output
@@ -19,24 +23,35 @@
 
 namespace quorate::tools::app_test {
 
+using testing::internal::Fault;
+using testing::internal::FaultCounts;
+using testing::internal::FaultKind;
+using testing::internal::FaultPlan;
+using testing::internal::RunRecord;
+
 // With this exit code (EX_TEMPFAIL), a program says that it gave up after a permitted error.
 inline constexpr int kGaveUp = 75;
 
 struct TrialOptions {
   std::vector<std::string> command;
   std::string setup{};  // a shell command that runs first, without faults
-  std::chrono::microseconds timeout = std::chrono::minutes(1);
+  std::chrono::microseconds timeout = std::chrono::minutes(1);  // without the waits of faults
+  bool is_restartable = false;
+  // Ports of 127.0.0.1, or 0 for any.
+  std::uint16_t client_port = 0;
+  std::uint16_t http_port = 0;
+  std::uint16_t etcd_port = 0;
   std::function<bool()> cancelled = [] { return false; };
 };
 
 struct Trial {
   ProgramEnd end;
-  testing::internal::RunRecord run;
+  RunRecord run;
 
   bool failed() const { return !end.ExitedWith(0) && !end.ExitedWith(kGaveUp); }
 };
 
-// Throws std::runtime_error if the node does not start, or the setup fails.
-Trial RunTrial(const TrialOptions& options, const testing::internal::FaultPlan& plan);
+// Throws std::runtime_error if a port is in use, the node does not start, or the setup fails.
+Trial RunTrial(const TrialOptions& options, const FaultPlan& plan);
 
 }  // namespace quorate::tools::app_test

@@ -1,9 +1,14 @@
 #include "tools/app_test/verdict_report.h"
 
+#include <algorithm>
 #include <array>
+#include <map>
+#include <span>
 #include <sstream>
 
-#include "client/common/address.h"
+#include "client/common/quantity.h"
+#include "client/testing/faults/advice.h"
+#include "client/testing/faults/replay.h"
 #include "client/testing/faults/report.h"
 #include "src/format/escape.h"
 
@@ -11,8 +16,6 @@ namespace quorate::tools::app_test {
 namespace {
 
 using testing::internal::CallRecord;
-using testing::internal::Fault;
-using testing::internal::FaultKind;
 using testing::internal::TextOf;
 
 std::string Counted(std::uint64_t number, const std::string& noun) {
@@ -28,13 +31,8 @@ std::string QuoteForShell(const std::string& word) {
   return quoted + "'";
 }
 
-std::string ReplayCommand(const SearchResult& result, const std::vector<std::string>& arguments) {
-  std::string faults;
-  for (const Fault& fault : result.failure.run.Faults()) {
-    faults.append(faults.empty() ? "" : ",").append(TextOf(fault.kind).name);
-    faults += ":" + std::to_string(fault.call) + "." + std::to_string(fault.variant);
-  }
-  std::string command = "quorate test --replay " + faults;
+std::string ReplayCommand(const Failure& failure, const std::vector<std::string>& arguments) {
+  std::string command = "quorate test --replay " + QuoteForShell(FormatReplay(failure.faults));
   for (const std::string& argument : arguments) command += " " + QuoteForShell(argument);
   return command;
 }
@@ -48,17 +46,100 @@ std::string FormatOutput(const ProgramEnd& end) {
   return text;
 }
 
-std::string FormatFailure(const SearchResult& result, const std::vector<std::string>& arguments) {
-  std::string text = "FAILED with " + Counted(result.failure.run.Faults().size(), "fault");
-  if (result.seed != 0) {
-    text += " (seed " + std::to_string(result.seed) + " had " +
-            std::to_string(result.faults_before_shrinking) + ", and shrinking took " +
-            Counted(static_cast<std::uint64_t>(result.shrinking_runs), "run") + ")";
+std::string FormatList(const std::string& title, std::span<const std::string> items) {
+  constexpr std::size_t kMaxShown = 12;  // half of a small terminal
+  if (items.empty()) return "";
+  std::string text = title + ":\n";
+  for (const std::string& item : items.first(std::min(items.size(), kMaxShown))) {
+    text += "  " + item + "\n";
   }
-  text += "\n\n" + FormatRun(result.failure.run) + FormatOutput(result.failure.end);
-  text += "\nReplay: " + ReplayCommand(result, arguments) + "\n";
-  if (!result.reproduced) text += "The failure depends on timing too, so a replay may pass.\n";
-  return text;
+  if (items.size() <= kMaxShown) return text;
+  return text + "  and " + std::to_string(items.size() - kMaxShown) + " more, which --json lists\n";
+}
+
+std::string FormatConfirmation(const Failure& failure) {
+  const Confirmation& runs = failure.confirmation;
+  if (runs.with_faults == 0)
+    return failure.reproduced ? "" : "Not confirmed: the search ended first.\n";
+  std::string text = failure.reproduced ? "Confirmed" : "Not confirmed";
+  text += ": the program failed in " + std::to_string(runs.failed_again) + " of " +
+          std::to_string(runs.with_faults) + " replays, and in 0 of " +
+          std::to_string(runs.without_faults) + " runs without faults.\n";
+  if (runs.failed_again == runs.with_faults) return text;
+  return text + (failure.reproduced
+                     ? "The failure depends on timing too, so a replay may pass.\n"
+                     : "The program is flaky, and the faults may not be the cause.\n");
+}
+
+std::string FormatFailure(const Failure& failure, bool is_flaky,
+                          const std::vector<std::string>& arguments) {
+  const std::string run = "\n\n" + FormatRun(failure.trial.run) + FormatOutput(failure.trial.end);
+  if (failure.faults.empty()) {
+    return (is_flaky ? "FAILS WITHOUT FAULTS in some runs: the program is FLAKY"
+                     : "FAILS WITHOUT FAULTS") +
+           run;
+  }
+  std::string text = "FAILED with " + Counted(failure.faults.size(), "fault");
+  if (failure.seed != 0) {
+    text += " (seed " + std::to_string(failure.seed) + " had " +
+            std::to_string(failure.faults_before_shrinking) + ", and shrinking took " +
+            Counted(static_cast<std::uint64_t>(failure.shrinking_runs), "run") + ")";
+  } else if (!failure.causes.empty()) {
+    text += " (" + failure.causes.front() + ")";
+  }
+  if (failure.is_unhandled_error) {
+    text +=
+        "\nThis looks like an unhandled connection error. Handle it, or exit with 75 to give up.";
+  }
+  text +=
+      run + "\nReplay: " + ReplayCommand(failure, arguments) + "\n" + FormatConfirmation(failure);
+  if (failure.causes.empty()) return text;
+  return text + FormatList("The program fails alike with", std::span(failure.causes).subspan(1));
+}
+
+std::string NameOfSite(const Fault& fault) {
+  if (!fault.site) return "";
+  return fault.site->operation + (fault.site->key.empty() ? "" : " ") + Escape(fault.site->key);
+}
+
+// Returns one line for each site.
+std::vector<std::string> ListBySite(const std::vector<Fault>& faults) {
+  std::vector<std::string> lines;
+  std::map<std::string, std::size_t> line_of_site;
+  for (const Fault& fault : faults) {
+    const auto [site, is_new] = line_of_site.emplace(NameOfSite(fault), lines.size());
+    if (is_new) lines.push_back(site->first);
+    lines[site->second].append(is_new ? ": " : ", ").append(TextOf(fault.kind).name);
+  }
+  return lines;
+}
+
+std::string FormatCoverage(const SearchResult& result) {
+  std::string text;
+  if (result.coverage && result.coverage->total() > 0) {
+    const Coverage& coverage = *result.coverage;
+    text =
+        "Coverage: " + std::to_string(coverage.tried) + " of " +
+        Counted(coverage.total() + result.long_leases.size(), "fault") + " at " +
+        Counted(coverage.sites, "call site") + ".\n" +
+        FormatList("Not tried, because the search ended first", ListBySite(coverage.not_started)) +
+        FormatList("Not tried, because the call did not recur", ListBySite(coverage.not_reached));
+  }
+  std::vector<std::string> leases;
+  leases.reserve(result.long_leases.size());
+  for (const auto& [key, time] : result.long_leases) {
+    leases.push_back(Escape(key) + " (" + FormatDuration(time) + ")");
+  }
+  text += FormatList("Untested leases, which are too long to wait for", leases);
+  if (!leases.empty()) {
+    text += "Shorten them, or use --faults pause with a --budget of " +
+            std::to_string(kPausesPerBudget) +
+            " times their length.\n--faults revoked ends them early instead.\n";
+  }
+  if (result.was_interrupted) return text + "The search was interrupted.\n";
+  return result.ran_out_of_time
+             ? text + "The search ran out of time. Raise --budget to finish it.\n"
+             : text;
 }
 
 std::string FormatCounts(const SearchResult& result) {
@@ -74,6 +155,15 @@ std::string FormatCounts(const SearchResult& result) {
   return text + ".\n" + faults + (faults.empty() ? "" : ".\n");
 }
 
+std::string ExplainInconclusive(const SearchResult& result) {
+  if (result.gave_up > 0 || result.ran_out_of_time || result.was_interrupted)
+    return FormatCounts(result);
+  if (result.saw_calls) return "none of the chosen faults applied to the program's calls.\n";
+  return "no call arrived. The program must use the address in QUORATE_ENDPOINTS, QUORATE_HTTP or "
+         "ETCDCTL_ENDPOINTS, without TLS. If its address is fixed, pass that as --client-addr, "
+         "--http-addr or --etcd-addr.\n";
+}
+
 Json CallToJson(const CallRecord& call) {
   Json json{{"seconds", std::chrono::duration<double>(call.at).count()},
             {"client", call.text.client},
@@ -82,49 +172,63 @@ Json CallToJson(const CallRecord& call) {
             {"fault", nullptr}};
   if (!call.fault) return json;
   const testing::internal::FaultText& text = TextOf(call.fault->kind);
-  json["fault"] = {{"kind", text.name}, {"why_allowed", text.why_allowed}, {"fix", text.usual_fix}};
+  json["fault"] = {{"kind", text.name},
+                   {"why_allowed", text.why_allowed},
+                   {"fix", FixFor(call.fault->kind, call.text)}};
   return json;
+}
+
+Json FailureToJson(const Failure& failure, const std::vector<std::string>& arguments) {
+  const ProgramEnd& end = failure.trial.end;
+  Json json;
+  json["seed"] = failure.seed == 0 ? Json() : Json(failure.seed);
+  json["exit_code"] = end.kind == ProgramEnd::Kind::kExited ? Json(end.code) : Json();
+  json["signal"] = end.kind == ProgramEnd::Kind::kSignalled ? Json(end.code) : Json();
+  json["hung"] = end.kind == ProgramEnd::Kind::kHung;
+  AddBytes(json, "output", end.output);
+  json["calls"] = Json::array();
+  for (const CallRecord* call : SelectCalls(failure.trial.run)) {
+    if (call != nullptr) json["calls"].push_back(CallToJson(*call));
+  }
+  json["reproduced"] = failure.reproduced;
+  json["replay"] = failure.faults.empty() ? Json() : Json(ReplayCommand(failure, arguments));
+  json["unhandled_error"] = failure.is_unhandled_error;
+  json["sites"] = failure.causes;
+  return json;
+}
+
+Json CoverageToJson(const SearchResult& result) {
+  if (!result.coverage) return nullptr;
+  const Coverage& coverage = *result.coverage;
+  Json left = Json::array();
+  const auto add = [&left](FaultKind kind, const std::string& site, const char* reason) {
+    left.push_back({{"fault", TextOf(kind).name}, {"site", site}, {"reason", reason}});
+  };
+  for (const Fault& fault : coverage.not_started) {
+    add(fault.kind, NameOfSite(fault), result.ran_out_of_time ? "budget" : "stopped");
+  }
+  for (const Fault& fault : coverage.not_reached) add(fault.kind, NameOfSite(fault), "not_reached");
+  for (const auto& [key, time] : result.long_leases)
+    add(FaultKind::kPause, Escape(key), "long_lease");
+  return {{"sites", coverage.sites},
+          {"tried", coverage.tried},
+          {"total", coverage.tried + left.size()},
+          {"left", left}};
 }
 
 }  // namespace
 
-Parsed<FaultKind> ParseFaultKind(std::string_view name) {
-  std::string names;
-  for (std::size_t number = 0; number < testing::internal::kFaultKinds; ++number) {
-    const auto kind = static_cast<FaultKind>(number);
-    if (TextOf(kind).name == name) return kind;
-    names.append(names.empty() ? "" : ", ").append(TextOf(kind).name);
-  }
-  return tl::make_unexpected(Quoted(name) + " is not one of " + names);
-}
-
-Parsed<std::vector<Fault>> ParseFaults(std::string_view text) {
-  std::vector<Fault> faults;
-  for (const std::string_view one : SplitList(text)) {
-    const std::size_t colon = one.find(':');
-    const std::size_t dot = one.rfind('.');
-    const Parsed<FaultKind> kind = ParseFaultKind(one.substr(0, colon));
-    const auto call = ParseNumber<std::uint32_t>(one.substr(colon + 1, dot - colon - 1));
-    const auto variant = ParseNumber<std::uint32_t>(one.substr(dot + 1));
-    if (!kind || !call || !variant) {
-      return tl::make_unexpected(Quoted(one) +
-                                 " is not a fault: copy the command from a failed test");
-    }
-    faults.push_back({*kind, *call, *variant});
-  }
-  return faults;
-}
-
 std::string FormatVerdict(const SearchResult& result, const std::vector<std::string>& arguments) {
-  if (result.verdict == Verdict::kPassed) return "PASSED: " + FormatCounts(result);
-  if (result.verdict == Verdict::kFailed) return FormatFailure(result, arguments);
-  if (result.verdict == Verdict::kFailsWithoutFaults) {
-    return "FAILS WITHOUT FAULTS\n\n" + FormatRun(result.failure.run) +
-           FormatOutput(result.failure.end);
+  const std::string coverage = FormatCoverage(result);
+  if (result.verdict == Verdict::kPassed) return "PASSED: " + FormatCounts(result) + coverage;
+  if (result.failures.empty()) return "INCONCLUSIVE: " + ExplainInconclusive(result) + coverage;
+  std::string text;
+  for (const Failure& failure : result.failures) {
+    text.append(text.empty() ? "" : "\n")
+        .append(FormatFailure(failure, result.is_flaky, arguments));
   }
-  if (result.gave_up > 0) return "INCONCLUSIVE: " + FormatCounts(result);
-  return "INCONCLUSIVE: no fault applied to any call. The program must use the address in "
-         "QUORATE_ENDPOINTS, QUORATE_HTTP or ETCDCTL_ENDPOINTS, without TLS.\n";
+  if (result.verdict == Verdict::kFailsWithoutFaults || coverage.empty()) return text;
+  return text + "\n" + Counted(result.failures.size(), "distinct failure") + ".\n" + coverage;
 }
 
 Json VerdictToJson(const SearchResult& result, const std::vector<std::string>& arguments) {
@@ -135,25 +239,20 @@ Json VerdictToJson(const SearchResult& result, const std::vector<std::string>& a
               {"gave_up", result.gave_up},
               {"without_faults", result.without_faults}}},
             {"faults", Json::object()},
-            {"failure", nullptr}};
+            {"failure", nullptr},
+            {"failures", Json::array()},
+            {"flaky", result.is_flaky},
+            {"coverage", CoverageToJson(result)},
+            {"untested_leases", Json::array()}};
   for (const FaultKind kind : result.injected.NonZero()) {
     json["faults"][std::string(TextOf(kind).name)] = result.injected[kind];
   }
-  if (result.verdict == Verdict::kPassed || result.verdict == Verdict::kInconclusive) return json;
-  const ProgramEnd& end = result.failure.end;
-  Json& failure = json["failure"];
-  failure["seed"] = result.seed == 0 ? Json() : Json(result.seed);
-  failure["exit_code"] = end.kind == ProgramEnd::Kind::kExited ? Json(end.code) : Json();
-  failure["signal"] = end.kind == ProgramEnd::Kind::kSignalled ? Json(end.code) : Json();
-  failure["hung"] = end.kind == ProgramEnd::Kind::kHung;
-  AddBytes(failure, "output", end.output);
-  failure["calls"] = Json::array();
-  for (const CallRecord* call : SelectCalls(result.failure.run)) {
-    if (call != nullptr) failure["calls"].push_back(CallToJson(*call));
+  for (const auto& [key, time] : result.long_leases) {
+    json["untested_leases"].push_back({{"key", Escape(key)}, {"seconds", time.count()}});
   }
-  failure["reproduced"] = result.reproduced;
-  failure["replay"] =
-      result.verdict == Verdict::kFailed ? Json(ReplayCommand(result, arguments)) : Json();
+  for (const Failure& failure : result.failures)
+    json["failures"].push_back(FailureToJson(failure, arguments));
+  if (!result.failures.empty()) json["failure"] = json["failures"].front();
   return json;
 }
 

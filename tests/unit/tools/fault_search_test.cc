@@ -1,0 +1,237 @@
+// The search of `quorate test`, against simulated programs. Each run takes one simulated second.
+#include <gtest/gtest.h>
+
+#include <map>
+#include <set>
+
+#include "tools/app_test/verdict_report.h"
+
+namespace quorate::tools::app_test::fault_search_test {
+namespace {
+
+using enum FaultKind;
+using std::chrono::seconds;
+using Strings = std::vector<std::string>;
+
+constexpr std::array kKinds = {kSlow, kLostRequest, kLostReply};
+
+struct Store {
+  const FaultPlan& plan;
+  int run_number;  // from 1
+  RunRecord run{};
+
+  std::optional<FaultKind> Put(const std::string& key) {
+    run.calls.push_back({.text = {"client", "put", key}, .site = {"put", key}});
+    auto& call = run.calls.back();
+    for (const FaultKind kind : kKinds) {
+      call.candidates.push_back({kind});
+      const std::uint64_t number = ++run.candidates[kind];
+      const auto hash =
+          static_cast<std::uint32_t>(std::hash<std::string>()(key) + CountCalls(call.site));
+      if (!call.fault) call.fault = plan.Choose(kind, hash, number);
+    }
+    for (const Fault& fault : plan.listed()) {
+      if (fault.site && fault.site->Covers(call.site) && CountCalls(*fault.site) == fault.call)
+        call.fault = fault;
+    }
+    return call.fault ? std::optional(call.fault->kind) : std::nullopt;
+  }
+
+  bool PutFails(const std::string& key) { return Put(key).value_or(kSlow) != kSlow; }
+
+  ProgramEnd FailCheck(const std::string& message) {
+    run.calls.push_back({.text = {"client", "get"}, .site = {"get"}});
+    return {.code = 1, .output = "AssertionError: " + message + "\nFAILED (failures=1)\n"};
+  }
+
+  std::size_t CountCalls(const testing::internal::Site& site) const {
+    return std::ranges::count_if(run.calls,
+                                 [&](const auto& call) { return site.Covers(call.site); });
+  }
+};
+
+using Program = std::function<ProgramEnd(Store&)>;
+
+Search SearchOf(const Program& program, seconds budget = seconds(1000)) {
+  const auto runs = std::make_shared<int>(0);
+  const auto run = [program, runs](const FaultPlan& plan, const std::string&) {
+    Store store{plan, ++*runs};
+    return Trial{program(store), store.run};
+  };
+  return {
+      {run, [runs] { return seconds(*runs); }}, {.budget = budget}, {kKinds.begin(), kKinds.end()}};
+}
+
+Strings FirstCauses(const SearchResult& result) {
+  Strings causes;
+  for (const Failure& failure : result.failures) {
+    causes.push_back(failure.causes.empty() ? "none" : failure.causes.front());
+  }
+  return causes;
+}
+
+ProgramEnd WriteFourKeys(Store& store) {
+  for (const char* key : {"w", "x", "y", "z"}) store.Put(key);
+  return {};
+}
+
+ProgramEnd Charge(Store& store, const std::string& key = "account") {
+  if (store.Put(key) != kLostReply) return {};
+  return store.FailCheck("charged twice in run " + std::to_string(store.run_number));
+}
+
+TEST(FaultSearch, GivesEachSiteEachFaultAlone) {
+  std::set<std::string> seen;
+  const SearchResult result = SearchOf([&](Store& store) {
+                                WriteFourKeys(store);
+                                if (store.plan.listed().size() == 1)
+                                  seen.insert(Describe(store.run.Faults().at(0)));
+                                return ProgramEnd();
+                              }).Sweep();
+  EXPECT_EQ(result.verdict, Verdict::kPassed);
+  EXPECT_EQ(seen.size(), 12U);
+  EXPECT_EQ(VerdictToJson(result, {})["coverage"],
+            Json::parse(R"({"sites":4,"tried":12,"total":12,"left":[]})"));
+}
+
+TEST(FaultSearch, FindsAndReplaysABugBehindHarmlessWritesAndRandomKeys) {
+  std::string name = "q";
+  const Program program = [&](Store& store) {
+    name += 'q';
+    for (int number = 0; number < 40; ++number)
+      store.Put(name + "/" + std::to_string(number) + "/item");
+    return Charge(store, name + "/account");
+  };
+  for (const SearchResult& result :
+       {SearchOf(program).Sweep(), SearchOf(program).TrySeeds(1, 200)}) {
+    ASSERT_EQ(result.failures.size(), 1U);
+    EXPECT_TRUE(result.failures[0].reproduced);
+    EXPECT_EQ(result.failures[0].faults.size(), 1U);
+    EXPECT_EQ(SearchOf(program).Replay(result.failures[0].faults).verdict, Verdict::kFailed);
+  }
+}
+
+TEST(FaultSearch, VisitsSitesOfRecovery) {
+  const SearchResult result =
+      SearchOf([](Store& store) {
+        return store.Put("order") == kLostRequest ? Charge(store, "refund") : ProgramEnd();
+      }).Sweep();
+  EXPECT_EQ(FirstCauses(result),
+            Strings{"lost-request on put order, then lost-reply on put refund"});
+}
+
+TEST(FaultSearch, VisitsLaterCallsOfASite) {
+  const SearchResult result =
+      SearchOf([](Store& store) {
+        store.Put("key");
+        return store.Put("key") == kSlow ? store.FailCheck("race") : ProgramEnd();
+      }).Sweep();
+  EXPECT_EQ(FirstCauses(result), Strings{"slow on put key"});
+}
+
+TEST(FaultSearch, FindsBugsThatNeedTwoFaults) {
+  const SearchResult result = SearchOf([](Store& store) {
+                                int errors = 0;
+                                for (int number = 0; number < 20; ++number)
+                                  errors += store.PutFails("key") ? 1 : 0;
+                                return errors > 1 ? store.FailCheck("two errors") : ProgramEnd();
+                              }).Sweep();
+  ASSERT_EQ(result.failures.size(), 1U);
+  EXPECT_EQ(result.failures[0].faults.size(), 2U);
+}
+
+TEST(FaultSearch, ReportsEachFailureOnceAndUnhandledErrorsLast) {
+  const SearchResult result = SearchOf([](Store& store) {
+                                if (store.PutFails("fixture") || store.PutFails("other"))
+                                  return store.FailCheck("no fixture");
+                                if (store.Put("seat") == kSlow)
+                                  return store.FailCheck("sold twice");
+                                return Charge(store).ExitedWith(0)
+                                           ? Charge(store, "wallet")
+                                           : store.FailCheck("charged twice in run 0");
+                              }).Sweep();
+  ASSERT_EQ(FirstCauses(result), (Strings{"lost-reply on put account", "slow on put seat",
+                                          "lost-reply on put fixture"}));
+  EXPECT_EQ(result.failures[0].causes.size(), 2U);
+  EXPECT_FALSE(result.failures[1].is_unhandled_error);
+  EXPECT_TRUE(result.failures[2].is_unhandled_error);
+}
+
+TEST(FaultSearch, AnUnhandledErrorFailsTheTest) {
+  const SearchResult result = SearchOf([](Store& store) {
+                                return ProgramEnd{.code = store.PutFails("fixture") ? 1 : 0};
+                              }).Sweep();
+  EXPECT_EQ(result.verdict, Verdict::kFailed);
+  ASSERT_EQ(result.failures.size(), 1U);
+  EXPECT_TRUE(result.failures[0].is_unhandled_error);
+}
+
+TEST(FaultSearch, SeedsReportAnUnhandledErrorOnceDespiteTheCleanupAfterIt) {
+  const SearchResult result =
+      SearchOf([](Store& store) {
+        return store.PutFails("fixture") ? store.FailCheck("no fixture") : ProgramEnd();
+      }).Sweep();
+  ASSERT_EQ(result.failures.size(), 1U);
+  EXPECT_TRUE(result.failures[0].is_unhandled_error);
+}
+
+TEST(FaultSearch, NeverBlamesAFaultForAFlakyProgram) {
+  for (int period = 2; period <= 30; ++period) {
+    const Program program = [period](Store& store) {
+      return store.run_number % period == 0 ? (WriteFourKeys(store), store.FailCheck("luck"))
+                                            : WriteFourKeys(store);
+    };
+    for (const SearchResult& result :
+         {SearchOf(program).Sweep(), SearchOf(program).TrySeeds(1, 40)}) {
+      ASSERT_FALSE(result.failures.empty()) << period;
+      EXPECT_FALSE(result.failures[0].reproduced) << period;
+      if (period > 15) continue;
+      EXPECT_TRUE(result.is_flaky) << period;
+      EXPECT_EQ(result.verdict, Verdict::kFailsWithoutFaults) << period;
+    }
+  }
+}
+
+TEST(FaultSearch, SpendsTheBudgetOnCheapFaultsAndListsTheRest) {
+  int runs = 0;
+  const SearchResult result = SearchOf(
+                                  [&](Store& store) {
+                                    ++runs;
+                                    return WriteFourKeys(store);
+                                  },
+                                  seconds(12))
+                                  .Sweep();
+  EXPECT_EQ(runs, 12);
+  EXPECT_EQ(result.verdict, Verdict::kPassed);
+  const Json left = VerdictToJson(result, {})["coverage"]["left"];
+  ASSERT_FALSE(left.empty());
+  for (const Json& one : left) {
+    EXPECT_NE(one["fault"], "lost-reply");
+    EXPECT_EQ(one["reason"], "budget");
+  }
+}
+
+TEST(FaultSearch, ListsCallsThatDoNotRecur) {
+  const SearchResult result = SearchOf([](Store& store) {
+                                if (store.run_number <= 2) store.Put("rare");
+                                return WriteFourKeys(store);
+                              }).Sweep();
+  const Json coverage = VerdictToJson(result, {})["coverage"];
+  EXPECT_EQ(coverage["tried"], 12);
+  EXPECT_EQ(coverage["total"], 15);
+  EXPECT_EQ(coverage["left"][0]["reason"], "not_reached");
+}
+
+TEST(FaultSearch, AnInterruptedSearchKeepsItsFailuresAndNeverPasses) {
+  for (const bool has_bug : {false, true}) {
+    const SearchResult result = SearchOf([has_bug](Store& store) {
+                                  if (store.run_number == 5) throw Interrupted();
+                                  return has_bug ? Charge(store) : WriteFourKeys(store);
+                                }).Sweep();
+    EXPECT_TRUE(result.was_interrupted);
+    EXPECT_EQ(result.verdict, has_bug ? Verdict::kFailed : Verdict::kInconclusive);
+  }
+}
+
+}  // namespace
+}  // namespace quorate::tools::app_test::fault_search_test

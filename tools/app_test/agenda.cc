@@ -1,0 +1,105 @@
+#include "tools/app_test/agenda.h"
+
+#include <algorithm>
+#include <array>
+#include <set>
+#include <tuple>
+
+namespace quorate::tools::app_test {
+namespace {
+
+// A call that depends on timing gets a second chance to appear.
+constexpr int kMaxAttempts = 2;
+
+// The first kinds add little time to a run, and find the most bugs. The last ones wait for seconds.
+std::ptrdiff_t RankOf(FaultKind kind) {
+  using enum FaultKind;
+  constexpr std::array kOrder = {kStale, kLostReply,  kBrokenWatch,  kCompacted, kBrokenTwice,
+                                 kCrash, kFailedRead, kDelayedWatch, kRevoked,   kLostRequest,
+                                 kSlow,  kLate,       kPause,        kOutage};
+  static_assert(kOrder.size() == testing::internal::kFaultKinds);
+  return std::ranges::find(kOrder, kind) - kOrder.begin();
+}
+
+// A run is as slow as its slowest fault.
+auto CostOf(const std::vector<Fault>& faults) {
+  std::ptrdiff_t rank = 0;
+  for (const Fault& fault : faults) rank = std::max(rank, RankOf(fault.kind));
+  return std::tuple(rank, faults.size(), RankOf(faults.back().kind));
+}
+
+}  // namespace
+
+std::vector<Fault> Agenda::Entry::FaultsWith(const Fault& last) const {
+  std::vector<Fault> faults = target.enabling;
+  faults.push_back(last);
+  return faults;
+}
+
+void Agenda::AddSitesOf(const RunRecord& run) {
+  for (testing::internal::Target& target : sites_.TakeNewTargets(run)) {
+    if (std::ranges::count(kinds_, target.fault.kind) > 0) entries_.push_back({std::move(target)});
+  }
+}
+
+void Agenda::AddRecoverySites() {
+  for (const RunRecord& run : std::exchange(recorded_runs_, {})) AddSitesOf(run);
+}
+
+Agenda::Entry* Agenda::MostUrgent() {
+  const auto order = [](const Entry& entry) {
+    return std::pair(entry.attempts, CostOf(entry.FaultsWith(entry.target.fault)));
+  };
+  Entry* best = nullptr;
+  for (Entry& entry : entries_) {
+    if (entry.was_injected || entry.attempts == kMaxAttempts) continue;
+    if (best == nullptr || order(entry) < order(*best)) best = &entry;
+  }
+  return best;
+}
+
+Agenda::Entry* Agenda::Next() {
+  if (Entry* const entry = MostUrgent()) return entry;
+  AddRecoverySites();
+  return MostUrgent();
+}
+
+void Agenda::Record(Entry& entry, const Trial& trial) {
+  // This reaches the recovery from a failed recovery, and keeps the search finite.
+  constexpr std::size_t kMaxEnablingFaults = 2;
+  constexpr std::size_t kMaxKeptCalls = 200'000;  // about 100 MB
+  const std::vector<Fault> faults = trial.run.Faults();
+  ++entry.attempts;
+  entry.was_injected = std::ranges::count(faults, entry.target.fault) > 0;
+  if (trial.failed() || faults.size() > kMaxEnablingFaults) return;
+  recorded_runs_.push_back(trial.run);
+  if (recorded_runs_.size() * trial.run.calls.size() > kMaxKeptCalls) AddRecoverySites();
+}
+
+std::vector<std::vector<Fault>> Agenda::Alternatives() const {
+  std::vector<std::vector<Fault>> runs;
+  for (const Entry& entry : entries_) {
+    if (!entry.was_injected) continue;
+    for (const Fault& fault : entry.target.alternatives) runs.push_back(entry.FaultsWith(fault));
+  }
+  std::ranges::stable_sort(runs, {}, CostOf);
+  return runs;
+}
+
+Coverage Agenda::coverage() const {
+  Coverage coverage;
+  std::set<std::pair<std::string, std::string>> sites;
+  for (const Entry& entry : entries_) {
+    const Fault& fault = entry.target.fault;
+    if (fault.site) sites.emplace(fault.site->operation, fault.site->key);
+    if (entry.was_injected) {
+      ++coverage.tried;
+    } else {
+      (entry.attempts == 0 ? coverage.not_started : coverage.not_reached).push_back(fault);
+    }
+  }
+  coverage.sites = sites.size();
+  return coverage;
+}
+
+}  // namespace quorate::tools::app_test
