@@ -76,10 +76,22 @@ std::uint64_t FaultSeedOf(const ClusterOptions& options) {
 }
 
 // The test's calls are not known in advance, so each kind is expected a few times.
-internal::FaultPlan PlanOfSeed(std::uint64_t seed) {
+internal::FaultPlan PlanOfSeed(std::uint64_t seed, const ClusterOptions& options) {
+  constexpr std::uint64_t kExpected = 4;
   internal::FaultCounts candidates;
-  candidates.numbers.fill(4);
-  return internal::FaultPlan::OfSeed(seed, candidates);
+  if (options.faults.empty()) {
+    std::fill_n(candidates.numbers.begin(), internal::kSeededFaultKinds, kExpected);
+  }
+  for (const std::string& name : options.faults) {
+    const std::optional<internal::FaultKind> kind = internal::FaultKindNamed(name);
+    if (!kind || kind == internal::FaultKind::kCrash) {
+      throw std::runtime_error("ClusterOptions::faults: a cluster has no fault " + Quoted(name));
+    }
+    candidates[*kind] = kExpected;
+  }
+  internal::FaultPlan plan = internal::FaultPlan::OfSeed(seed, candidates);
+  if (!options.faults.empty()) plan.max_pause = ClampWait(options.timeout);
+  return plan;
 }
 
 std::string EndOfLog(const NodeProcess& node) {
@@ -152,6 +164,10 @@ struct Cluster::State {
 };
 
 Cluster::Cluster(const ClusterOptions& options, const char* default_program)
+    : Cluster(options, default_program, {}) {}
+
+Cluster::Cluster(const ClusterOptions& options, const char* default_program,
+                 const internal::FixedPorts& ports)
     : state_(std::make_unique<State>()) {
   if (options.nodes < 1 || options.nodes > kMaxNodes) {
     throw std::runtime_error("ClusterOptions::nodes is " + std::to_string(options.nodes) +
@@ -164,6 +180,7 @@ Cluster::Cluster(const ClusterOptions& options, const char* default_program)
   state.directory = *std::move(directory);
   state.timeout = ClampWait(options.timeout);
   state.fault_seed = FaultSeedOf(options);
+  const internal::FaultPlan plan = PlanOfSeed(state.fault_seed, options);
 
   std::string members;
   std::vector<NodeProcess*> all;
@@ -173,13 +190,13 @@ Cluster::Cluster(const ClusterOptions& options, const char* default_program)
   }
   state.command = {program, "--bootstrap", "--cluster", members};
   state.command.insert(state.command.end(), options.flags.begin(), options.flags.end());
-  state.network = std::make_unique<internal::Network>(state.nodes);
+  state.network = std::make_unique<internal::Network>(state.nodes, ports);
   state.Start(all);
   Options own = client_options();
   own.name = internal::Injector::kExemptClient;
   state.client = std::make_unique<Client>(own);
   if (options.history) EnableHistory(client_options(), *options.history, state.timeout);
-  if (state.fault_seed != 0) state.network->injector().Start(PlanOfSeed(state.fault_seed));
+  if (state.fault_seed != 0) state.network->injector().Start(plan);
 }
 
 // A forked child leaves the nodes, the relays and the directory to its parent.
@@ -294,6 +311,11 @@ std::string Cluster::FaultReport() const {
 
 std::string Cluster::Log(std::uint64_t node) const {
   return state_->Node(node).Log();
+}
+
+std::unique_ptr<Cluster> internal::StartCluster(const ClusterOptions& options,
+                                                const FixedPorts& ports) {
+  return std::unique_ptr<Cluster>(new Cluster(options, "", ports));
 }
 
 internal::Network& internal::NetworkOf(Cluster& cluster) {

@@ -15,12 +15,16 @@ Network::Network(const std::deque<NodeProcess>& nodes, const FixedPorts& first_p
   for (const NodeProcess& node : nodes) {
     const auto number = static_cast<int>(node.id());
     const FixedPorts ports = node.id() == 1 ? first_ports : FixedPorts();
-    native_.try_emplace(node.id(), node.endpoint(),
-                        [this, number](Link& link) { RelayNative(link, *injector_, number); }, ports.native);
-    http_.try_emplace(node.id(), node.http_address(), [this, number](Link& link) {
-      RelayHttp(link, "",
-                [&](HttpExchange& exchange) { RelayRestCall(exchange, *injector_, number); });
-    }, ports.http);
+    native_.try_emplace(
+        node.id(), node.endpoint(),
+        [this, number](Link& link) { RelayNative(link, *injector_, number); }, ports.native);
+    http_.try_emplace(
+        node.id(), node.http_address(),
+        [this, number](Link& link) {
+          RelayHttp(link, "",
+                    [&](HttpExchange& exchange) { RelayRestCall(exchange, *injector_, number); });
+        },
+        ports.http);
     direct.endpoints.push_back(node.endpoint());
     direct.routes[endpoint(node.id())] = node.endpoint();
     for (const NodeProcess& from : nodes) {

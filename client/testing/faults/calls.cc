@@ -1,5 +1,7 @@
 #include "client/testing/faults/calls.h"
 
+#include <charconv>
+
 namespace quorate::testing::internal {
 
 std::string Printable(std::string_view bytes, std::size_t max_bytes) {
@@ -16,8 +18,27 @@ std::string Printable(std::string_view bytes, std::size_t max_bytes) {
   return bytes.size() > max_bytes ? text + "..." : text;
 }
 
+std::string DecodePercent(std::string_view text) {
+  std::string bytes;
+  for (std::size_t at = 0; at < text.size(); ++at) {
+    const std::string_view digits = text.substr(at + 1, 2);
+    unsigned char byte = 0;
+    const bool is_escape =
+        text[at] == '%' && digits.size() == 2 &&
+        std::from_chars(digits.begin(), digits.end(), byte, 16).ptr == digits.end();
+    bytes += is_escape ? static_cast<char>(byte) : text[at];
+    if (is_escape) at += digits.size();
+  }
+  return bytes;
+}
+
 Range RangeOfKey(std::string_view key) {
   return {std::string(key), std::string(key) + '\0'};
+}
+
+Candidate Candidate::Of(const Fault& fault) {
+  const bool has_holder = fault.kind == FaultKind::kPause || fault.kind == FaultKind::kRevoked;
+  return {fault.kind, has_holder ? fault.variant : 0};
 }
 
 }  // namespace quorate::testing::internal

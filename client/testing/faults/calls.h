@@ -17,6 +17,8 @@ using Clock = std::chrono::steady_clock;
 
 // Shortens a key or a value, and escapes what a terminal would not show.
 std::string Printable(std::string_view bytes, std::size_t max_bytes = 40);
+// Decodes escapes such as %2F, and keeps malformed ones.
+std::string DecodePercent(std::string_view text);
 // The range of one key.
 Range RangeOfKey(std::string_view key);
 
@@ -49,6 +51,7 @@ struct WriteCall {
   std::uint64_t session = 0;            // these two are renewed
   std::uint64_t lease = 0;
   std::chrono::microseconds timeout{0};  // for how long the client retries by itself, if known
+  std::string queue_key{};               // with which its session waits for a native lock
 };
 
 struct WriteOutcome {
@@ -61,11 +64,12 @@ struct WriteOutcome {
 
 struct ReadCall {
   CallText text;
-  bool is_weak = false;  // otherwise the other fields have no meaning
+  bool is_weak = false;  // otherwise the next four fields have no meaning
   Range range{};
   std::vector<std::string> keys{};  // if not empty, only these keys of the range are read
   std::optional<std::chrono::microseconds> max_age{};
   std::uint64_t min_index = 0;
+  std::chrono::microseconds timeout{0};  // as in WriteCall
 };
 
 // The state that a weak read is to return, with what a lagging node would know of it.
@@ -76,6 +80,9 @@ struct PastState {
 
 // A relay imitates a follower of each node under this ID, plus that of the node.
 inline constexpr std::uint64_t kImitatedNodeOffset = 100;
+// The message of an imitated COMPACTED error.
+inline constexpr std::string_view kCompactedMessage =
+    "the changes have been compacted. Read the range again, and watch from the index of that read";
 
 // A fault that a call could have.
 struct Candidate {
@@ -94,6 +101,7 @@ struct CallRecord {
   bool is_minor = false;
   Site site{};  // with the key itself, and not a pattern
   std::vector<Candidate> candidates{};
+  std::uint32_t hash = 0;  // as in Fault::call
 
   bool Has(FaultKind kind) const { return fault && fault->kind == kind; }
 };

@@ -9,26 +9,22 @@ namespace {
 
 constexpr std::array<FaultText, kFaultKinds> kFaultTexts = {{
     {"stale",
-     "A read that is not strong may come from a node that lags behind other clients' writes.",
-     "Make the write conditional on what was read, pass the writer's token to the reader, or use a "
-     "strong read."},
-    {"lost-reply", "A connection may break after its write was executed.",
-     "Retry only in a session, with an idempotency key, or with a condition that the first attempt "
-     "makes false."},
+     "A read that is not strong may come from a node that lags behind other clients' writes."},
+    {"lost-reply", "A connection may break after its write was executed."},
     {"pause",
-     "A process may be paused until its lock or lease has ended, and then still sends its write.",
-     "Fence the write: send it through the lock's session, or make it conditional on the lock's "
-     "key."},
+     "A process may be paused until its lock or lease has ended, and then still sends its call."},
     {"late",
-     "A write with an unknown outcome may be executed later, after reads that did not show it.",
-     "Do not decide on a retry by reading. Use a session, an idempotency key or a condition."},
-    {"lost-request", "A connection may break before its write arrives.",
-     "Treat an unknown outcome as neither success nor failure, and retry safely until it is "
-     "known."},
-    {"delayed-watch", "A watch may deliver a change some time after reads show it.",
-     "Wait until the watch has reached the index of the write, or read the key."},
-    {"broken-watch", "A watch's connection may break at any time.",
-     "Resume from the last position that was received, and not from the present."},
+     "A write with an unknown outcome may be executed later, after reads that did not show it."},
+    {"lost-request", "A connection may break before its write arrives."},
+    {"delayed-watch", "A watch may deliver a change some time after reads show it."},
+    {"broken-watch", "A watch's connection may break at any time."},
+    {"slow", "Any call may be slow, while other calls go ahead."},
+    {"failed-read", "A read or the start of a watch may fail."},
+    {"outage", "The cluster may become unreachable between executing a write and replying."},
+    {"broken-twice", "A resumed watch may break again before it delivers the missed changes."},
+    {"compacted", "The history may be compacted while a watch is disconnected."},
+    {"crash", "A process may be killed after any write, and started again."},
+    {"revoked", "An administrator may end a lease, a session or a key before it expires."},
 }};
 
 // The engine's sequence is the same everywhere, which is not true of the standard distributions.
@@ -40,7 +36,9 @@ std::mt19937_64 Chance(std::uint64_t seed, std::uint32_t call, std::uint32_t pur
 
 // A high rate of broken connections would keep most programs from getting anywhere.
 std::uint64_t HighestPercent(FaultKind kind) {
-  if (kind == FaultKind::kPause) return 0;  // each takes seconds
+  const bool takes_seconds =
+      kind == FaultKind::kPause || static_cast<std::size_t>(kind) >= kSeededFaultKinds;
+  if (takes_seconds) return 0;
   return kind == FaultKind::kStale || kind == FaultKind::kDelayedWatch ? 100 : 30;
 }
 
@@ -48,6 +46,35 @@ std::uint64_t HighestPercent(FaultKind kind) {
 
 const FaultText& TextOf(FaultKind kind) {
   return kFaultTexts.at(static_cast<std::size_t>(kind));
+}
+
+std::optional<FaultKind> FaultKindNamed(std::string_view name) {
+  const auto* const text = std::ranges::find(kFaultTexts, name, &FaultText::name);
+  if (text == kFaultTexts.end()) return std::nullopt;
+  return static_cast<FaultKind>(text - kFaultTexts.begin());
+}
+
+// After a mismatch, the latest asterisk takes one more byte.
+bool Site::Covers(const Site& call) const {
+  if (operation != call.operation) return false;
+  std::size_t own = 0;
+  std::size_t after_asterisk = 0;
+  std::size_t taken_until = 0;
+  for (std::size_t at = 0; at < call.key.size();) {
+    if (own < key.size() && key[own] == '*') {
+      after_asterisk = ++own;
+      taken_until = at;
+    } else if (own < key.size() && key[own] == call.key[at]) {
+      ++own;
+      ++at;
+    } else if (after_asterisk != 0 && call.key[taken_until] != '/') {
+      own = after_asterisk;
+      at = ++taken_until;
+    } else {
+      return false;
+    }
+  }
+  return key.find_first_not_of('*', own) == std::string::npos;
 }
 
 std::vector<FaultKind> FaultCounts::NonZero() const {
@@ -73,7 +100,7 @@ FaultPlan FaultPlan::OfSeed(std::uint64_t seed, const FaultCounts& candidates) {
   plan.percent_[favourite] = HighestPercent(favourite) * kHalves.at(round % kHalves.size()) / 2;
   // An early fault leaves the program time to go wrong.
   const std::uint64_t range = round < 2 ? (candidates[favourite] + 3) / 4 : candidates[favourite];
-  plan.certain_[favourite] = 1 + Chance(seed, 0, kFaultKinds)() % range;
+  plan.certain_[favourite] = 1 + Chance(seed, 0, kSeededFaultKinds)() % range;
   return plan;
 }
 
@@ -91,9 +118,9 @@ bool FaultPlan::MayHave(FaultKind kind) const {
 // The rate falls, so that a long program gets dozens of faults and not thousands.
 std::optional<Fault> FaultPlan::Choose(FaultKind kind, std::uint32_t call,
                                        std::uint64_t number) const {
-  constexpr std::uint32_t kVariants = 1000;
-  const auto listed = std::ranges::find_if(
-      listed_, [&](const Fault& fault) { return fault.kind == kind && fault.call == call; });
+  const auto listed = std::ranges::find_if(listed_, [&](const Fault& fault) {
+    return !fault.site && fault.kind == kind && fault.call == call;
+  });
   if (listed != listed_.end()) return *listed;
   if (percent_[kind] == 0 && number != certain_[kind]) return std::nullopt;
   const std::uint64_t at_full_rate = kind == FaultKind::kStale ? 200 : 20;
@@ -101,7 +128,7 @@ std::optional<Fault> FaultPlan::Choose(FaultKind kind, std::uint32_t call,
   const bool hit =
       chance() % (100 * std::max(number, at_full_rate)) < percent_[kind] * at_full_rate;
   if (!hit && number != certain_[kind]) return std::nullopt;
-  return Fault{kind, call, static_cast<std::uint32_t>(chance() % kVariants)};
+  return Fault{kind, call, static_cast<std::uint32_t>(chance() % Fault::kPreviousVersion)};
 }
 
 }  // namespace quorate::testing::internal

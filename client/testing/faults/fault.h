@@ -3,7 +3,8 @@
 //
 //   fault.h       this file: the kinds of faults, and the plan that chooses them
 //   calls.h       what a relay says about a call
-//   injector.h    records calls, and carries out their faults
+//   call_log.h    records calls, and chooses their faults
+//   injector.h    carries out the faults
 //   staleness.h   the states that a read may return
 //   holders.h     finds the holders of locks and leases, and lets those end
 //   sites.h       groups calls into sites, and aims faults at them

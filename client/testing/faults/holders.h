@@ -1,4 +1,4 @@
-// Finds the holder of a lock or a lease, and lets that end as if the holder had been paused.
+// Finds the holders of locks and leases, and their waiters, and lets their leases end.
 #pragma once
 
 #include <chrono>
@@ -8,8 +8,8 @@
 #include <map>
 #include <mutex>
 #include <optional>
-#include <set>
 #include <string>
+#include <vector>
 
 #include "client/testing/faults/calls.h"
 #include "quorate/client.h"
@@ -23,25 +23,27 @@ struct Holder {
   std::uint64_t session = 0;
   std::uint64_t lease = 0;
   std::chrono::microseconds time_left{0};  // at most
+  bool is_waiter = false;                  // its key is in the queue of a lock
 
   bool IsRenewedBy(const WriteCall& write) const;
+  bool MayBeRevoked() const;
 };
 
 // Thread-safe.
 class Holders {
  public:
-  // A pause lasts for the real TTL up to this. A longer TTL is cut short, but only for a lock that
-  // somebody else wants, because a program may rely on the time of other keys.
-  static constexpr std::chrono::seconds kMaxRealPause{3};
-
   // `cluster` must bypass the relays, and outlive this object.
   explicit Holders(Client& cluster) : cluster_(cluster) {}
 
   void OnWrite(const WriteCall& write, const WriteOutcome& outcome);
-  // Returns a holder that may be paused while it sends this write.
-  std::optional<Holder> FindFor(const WriteCall& write);
-  // Returns when the key is gone, or when `sleep` returns false. The caller holds the renewals.
-  void End(const Holder& holder, const std::function<bool(Clock::duration)>& sleep);
+  // A few holders with different leases: the latest first, and waiters last.
+  std::vector<Holder> FindLatest();
+  // Those whose lease may end before this write arrives. A relay cannot tell which of them sent it.
+  std::vector<Holder> FindFor(const WriteCall& write);
+  bool TakesOrReleases(const WriteCall& write);
+  // Returns when the lease has ended, or `sleep` returns false. The caller holds the renewals.
+  void AwaitExpiry(const Holder& holder, const std::function<bool()>& sleep);
+  void Revoke(const Holder& holder);
 
  private:
   struct Claim {
@@ -50,12 +52,15 @@ class Holders {
     std::uint64_t session = 0;
   };
 
-  std::optional<Holder> Find(const Claim& claim, bool& contended);
+  std::vector<Holder> Find(const Claim& claim);
+  std::vector<Holder> FindOfLease(std::uint64_t lease);
+  std::vector<Holder> QueueOf(const Holder& member);
+  bool HasEnded(const Holder& holder);
 
   Client& cluster_;
   std::mutex mutex_;
-  std::deque<Claim> claims_;  // the latest first
-  std::set<std::string> contended_;
+  std::deque<Claim> claims_;     // the latest first
+  std::optional<Claim> waiter_;  // the latest one of a native lock
   std::map<std::uint64_t, std::chrono::microseconds> session_ttls_;
 };
 

@@ -3,47 +3,42 @@
 #include <algorithm>
 #include <utility>
 
-#include "client/common/fnv.h"
-
 namespace quorate::testing::internal {
 namespace {
 
-constexpr std::size_t kMaxRecordedCalls = 100'000;
 constexpr std::chrono::milliseconds kMaxLateness{300};
 constexpr std::chrono::milliseconds kWatchDelay{300};
-// For another client to take the lock of a paused holder, and to work with it.
-constexpr std::chrono::milliseconds kHandover{400};
+// Enough for another client to do its work, and less than the usual timeouts.
+constexpr std::chrono::milliseconds kSlowCall{800};
+// For another client to take the lock of a paused holder. A pause at a site allows kSlowCall.
+constexpr std::chrono::milliseconds kSeededHandover{400};
+// Outlasts the few quick retries of most libraries.
+constexpr std::chrono::milliseconds kMinOutage{1500};
+constexpr std::chrono::milliseconds kExpiryPollInterval{50};
 
-// Long numbers, such as UUIDs, times and lease IDs, differ between runs.
-std::string WithoutLongNumbers(std::string_view key) {
-  constexpr std::size_t kMaxDigits = 4;
-  std::string rest;
-  while (!key.empty()) {
-    const std::string_view number = key.substr(0, key.find_first_not_of("0123456789abcdefABCDEF-"));
-    if (number.size() <= kMaxDigits) rest += number;
-    rest += key.substr(number.size(), 1);
-    key.remove_prefix(std::min(number.size() + 1, key.size()));
-  }
-  return rest;
+// A library hides a fault that ends before its timeout. Longer timeouts would cost too much time.
+Clock::duration TimeToOutlast(std::chrono::microseconds timeout) {
+  constexpr std::chrono::seconds kMaxTimeout{10};
+  constexpr std::chrono::milliseconds kMargin{200};
+  if (timeout.count() == 0 || timeout > kMaxTimeout) return {};
+  return timeout + kMargin;
+}
+
+bool IsRepeatOf(const CallText& first, const CallText& next) {
+  return first.client == next.client && first.operation == next.operation &&
+         first.key == next.key && first.detail == next.detail;
 }
 
 }  // namespace
 
-std::vector<Fault> RunRecord::Faults() const {
-  std::vector<Fault> faults;
-  for (const CallRecord& call : calls) {
-    if (call.fault) faults.push_back(*call.fault);
-  }
-  return faults;
-}
-
-void Injector::Start(FaultPlan plan) {
+void Injector::Start(FaultPlan plan, std::function<void()> kill) {
   if (const Result<HistoryPage> now = cluster_.ReadHistory()) {
     staleness_.RaiseAllFloors(now->certificate.applied_index);
   }
   const std::lock_guard lock(mutex_);
-  plan_ = std::move(plan);
-  started_ = Clock::now();
+  log_ = CallLog(std::move(plan));
+  kill_ = std::move(kill);
+  started_ = true;
 }
 
 void Injector::Stop() {
@@ -54,9 +49,7 @@ void Injector::Stop() {
 
 RunRecord Injector::Record() const {
   const std::lock_guard lock(mutex_);
-  RunRecord run{.calls = {}, .candidates = candidates_};
-  for (const std::shared_ptr<CallRecord>& call : calls_) run.calls.push_back(*call);
-  return run;
+  return log_.Record();
 }
 
 void Injector::SetLoseNextReply(bool lose) {
@@ -66,124 +59,75 @@ void Injector::SetLoseNextReply(bool lose) {
 
 bool Injector::treats_strong_reads_as_weak() const {
   const std::lock_guard lock(mutex_);
-  return plan_ && plan_->treats_strong_reads_as_weak;
+  return log_.plan().treats_strong_reads_as_weak;
 }
 
-std::uint32_t Injector::Add(const CallText& text, bool is_minor, ActiveCall& call) {
+// Waits.
+
+Clock::duration Injector::HeldTime() const {
   const std::lock_guard lock(mutex_);
-  if (!plan_ || text.client.starts_with(kExemptClient)) return 0;
-  if (calls_.size() >= 2 * kMaxRecordedCalls) {
-    const auto recent = calls_.end() - kMaxRecordedCalls;
-    calls_.erase(
-        std::remove_if(calls_.begin(), recent, [](const auto& one) { return !one->fault; }),
-        recent);
-  }
-  call.record = calls_.emplace_back(std::make_shared<CallRecord>(
-      CallRecord{.at = Clock::now() - started_, .text = text, .is_minor = is_minor}));
-  call.record->text.key = Printable(text.key);
-  const std::uint64_t name = Fnv1a64(text.operation + ' ' + WithoutLongNumbers(text.key));
-  return Fnv1a32(std::to_string(name) + '#' + std::to_string(++counts_[name]));
+  return excused_ - std::max(excused_until_ - Clock::now(), Clock::duration());
 }
 
-void Injector::ChooseFault(std::initializer_list<FaultKind> kinds, std::uint32_t name,
-                           ActiveCall& call) {
-  const std::lock_guard lock(mutex_);
-  if (!plan_ || call.record == nullptr) return;
-  for (const FaultKind kind : kinds) {
-    const std::uint64_t number = ++candidates_[kind];
-    if (!call.fault) call.record->fault = call.fault = plan_->Choose(kind, name, number);
-  }
-}
-
-bool Injector::Considers(FaultKind kind) const {
-  const std::lock_guard lock(mutex_);
-  return plan_ && plan_->MayHave(kind);
+// Waits that overlap count once.
+void Injector::ExcuseWaitOf(Clock::duration time) {
+  const Clock::time_point now = Clock::now();
+  const Clock::time_point from = std::max(now, excused_until_);
+  excused_until_ = std::max(from, now + time);
+  excused_ += excused_until_ - from;
 }
 
 bool Injector::Sleep(Clock::duration time) {
+  constexpr std::chrono::milliseconds kWorkBetweenSleeps{50};
   std::unique_lock lock(mutex_);
+  ExcuseWaitOf(time + kWorkBetweenSleeps);
   return !changed_.wait_for(lock, time, [this] { return stopped_; });
 }
 
-// Writes.
+// All calls.
 
-ActiveCall Injector::BeginWrite(const WriteCall& write) {
-  ActiveCall call;
-  {
-    std::unique_lock lock(mutex_);
-    changed_.wait(lock, [&] { return stopped_ || !paused_ || !paused_->IsRenewedBy(write); });
-  }
-  const std::uint32_t name = Add(write.text, write.role != WriteCall::Role::kOwn, call);
-  for (const std::string& key : write.ttl_keys) staleness_.NoteTtl(key);
-  if (call.record == nullptr) return call;
-  const std::optional<Holder> holder = holders_.FindFor(write);
-  if (holder) ChooseFault({FaultKind::kPause}, name, call);
-  if (write.role != WriteCall::Role::kKeepAlive) {
-    ChooseFault({FaultKind::kLostReply, FaultKind::kLate, FaultKind::kLostRequest}, name, call);
-  }
-  if (holder && call.Has(FaultKind::kPause)) Pause(*holder);
-  if (call.Has(FaultKind::kLostRequest)) SetResult(call, "not executed");
-  return call;
-}
-
-void Injector::AwaitEndOfPause() {
-  std::unique_lock lock(mutex_);
-  changed_.wait(lock, [this] { return stopped_ || !paused_; });
-}
-
-void Injector::Pause(const Holder& holder) {
-  std::unique_lock lock(mutex_);
-  paused_ = holder;
-  lock.unlock();
-  holders_.End(holder, [this](Clock::duration time) { return Sleep(time); });
-  lock.lock();
-  paused_ =
-      Holder{.key = {}, .session = holder.session, .lease = holder.lease};  // The key is free.
-  changed_.notify_all();
-  changed_.wait_for(lock, kHandover, [this] { return stopped_; });
-  paused_.reset();
-  changed_.notify_all();
-}
-
-// A late write follows the program's next one to three writes, which may include its retry.
-bool Injector::AwaitDelivery(ActiveCall& call) {
-  if (call.fault && call.fault->kind == FaultKind::kLate) {
-    std::unique_lock lock(mutex_);
-    const std::uint64_t turn = ended_writes_ + 1 + call.fault->variant % 3;
-    changed_.wait_for(lock, kMaxLateness, [&] { return stopped_ || ended_writes_ >= turn; });
-  }
-  call.sent = Clock::now();
-  return !call.Has(FaultKind::kLostRequest);
-}
-
-bool Injector::EndWrite(const ActiveCall& call, const WriteCall& write,
-                        const WriteOutcome& outcome) {
-  if (call.record == nullptr) {
-    staleness_.RaiseAllFloors(outcome.index);
-  } else {
-    if (outcome.index != 0) staleness_.AddAnchor(call.sent, outcome.index - 1);
-    holders_.OnWrite(write, outcome);
-  }
+bool Injector::IsExempt(const CallText& text) const {
   const std::lock_guard lock(mutex_);
-  if (call.record != nullptr) call.record->result = outcome.text;
-  if (outcome.executed && write.role == WriteCall::Role::kOwn) {
-    ++ended_writes_;
-    changed_.notify_all();
-    if (std::exchange(lose_next_reply_, false)) return false;
-  }
-  return !call.Has(FaultKind::kLostReply) && !call.Has(FaultKind::kLate);
+  return !started_ || text.client.starts_with(kExemptClient);
 }
 
-// Reads and watches.
+// The retries during an outage would fill the report.
+ActiveCall Injector::Add(const CallText& text, bool is_minor) {
+  const bool fails = Clock::now() < outage_ends_;
+  return {
+      .record = log_.Add(text, is_minor || fails), .is_dropped = fails, .breaks_at_once = fails};
+}
 
-std::optional<PastState> Injector::BeginRead(const ReadCall& read, int endpoint, ActiveCall& call) {
-  const std::uint32_t name = Add(read.text, /*is_minor=*/false, call);
-  if (call.record == nullptr || !read.is_weak) return std::nullopt;
-  const std::optional<PastState> state = staleness_.StateFor(read, endpoint, [&] {
-    ChooseFault({FaultKind::kStale}, name, call);
-    return call.fault ? std::optional(call.fault->variant) : std::nullopt;
-  });
-  return Considers(FaultKind::kStale) ? state : std::nullopt;
+// A call that fails in an outage gets no fault of its own.
+void Injector::Offer(std::initializer_list<FaultKind> kinds, ActiveCall& call, bool to_seeds) {
+  if (call.is_dropped) return;
+  for (const FaultKind kind : kinds) log_.Offer(*call.record, {kind}, to_seeds);
+  call.fault = call.record->fault;
+}
+
+// Translates the faults that act before a request reaches the node.
+void Injector::PrepareRequest(std::chrono::microseconds timeout, ActiveCall& call) {
+  if (!call.fault) return;
+  if (call.Has(FaultKind::kSlow)) {
+    call.wait = [this] { Sleep(kSlowCall); };
+  } else if (call.Has(FaultKind::kLate)) {
+    call.breaks_at_once = true;
+    call.wait = [this, variant = call.fault->variant] { AwaitLaterWrites(variant); };
+  } else if (call.Has(FaultKind::kLostRequest) || call.Has(FaultKind::kFailedRead)) {
+    const Clock::duration silence = TimeToOutlast(timeout);
+    call.record->result = "not executed";
+    call.is_dropped = true;
+    call.breaks_at_once = silence.count() == 0;
+    if (!call.breaks_at_once) call.wait = [this, silence] { Sleep(silence); };
+  }
+}
+
+bool Injector::AwaitDelivery(ActiveCall& call) {
+  if (call.IsHeld()) call.wait();
+  if (call.is_dropped) return false;
+  call.sent = Clock::now();
+  if (call.writes_keys) staleness_.OnWriteSent(call.sent);
+  return true;
 }
 
 void Injector::SetResult(const ActiveCall& call, std::string result) {
@@ -191,16 +135,222 @@ void Injector::SetResult(const ActiveCall& call, std::string result) {
   if (call.record != nullptr) call.record->result = std::move(result);
 }
 
-ActiveCall Injector::BeginWatchEvent(const CallText& text, std::string result) {
-  ActiveCall call;
-  const std::uint32_t name = Add(text, /*is_minor=*/false, call);
-  ChooseFault({FaultKind::kDelayedWatch, FaultKind::kBrokenWatch}, name, call);
-  SetResult(call, std::move(result));
+// Writes.
+
+ActiveCall Injector::BeginWrite(const WriteCall& write) {
+  for (const std::string& key : write.ttl_keys) staleness_.NoteTtl(key);
+  if (IsExempt(write.text)) return {};
+  const std::vector<Holder> holders = holders_.FindFor(write);
+  const bool takes_or_releases = holders_.TakesOrReleases(write);
+  const std::lock_guard lock(mutex_);
+  const bool is_own = write.role == WriteCall::Role::kOwn;
+  ActiveCall call = Add(write.text, !is_own);
+  call.writes_keys = write.role != WriteCall::Role::kKeepAlive;
+  if (call.is_dropped) return call;
+  HoldDuringPause(write, call);
+  if (call.IsHeld()) return call;
+  if (!call.writes_keys && !holders.empty()) {  // The key tells keep-alives apart.
+    call.record->site.key = holders.front().key;
+    if (holders.front().is_waiter) call.record->site.operation += " of waiter";
+    Offer({FaultKind::kLostRequest}, call, /*to_seeds=*/false);
+  }
+  OfferPauses(write, holders, !takes_or_releases, call);
+  if (call.writes_keys) {
+    Offer({FaultKind::kLostReply, FaultKind::kLate, FaultKind::kLostRequest, FaultKind::kSlow,
+           FaultKind::kOutage},
+          call);
+  }
+  if (is_own && kill_) Offer({FaultKind::kCrash}, call);
+  PrepareRequest(/*timeout=*/{}, call);
   return call;
 }
 
-void Injector::AwaitWatchDelay() {
-  Sleep(kWatchDelay);
+// Seeds draw only the first suitable holder.
+void Injector::OfferPauses(const WriteCall& write, const std::vector<Holder>& holders,
+                           bool to_seeds, ActiveCall& call) {
+  const auto offer = [&](FaultKind kind, std::uint32_t number) {
+    const Holder& holder = holders[number];
+    const bool is_first = std::ranges::count(call.record->candidates, kind, &Candidate::kind) == 0;
+    const bool chosen =
+        log_.Offer(*call.record, {kind, number}, to_seeds && is_first && !holder.is_waiter);
+    call.fault = call.record->fault;
+    if (!chosen || !call.fault) return;
+    call.record->text.detail += write.text.detail.empty() ? "" : " ";
+    call.record->text.detail += "(held until " + Printable(holder.key) + " ended)";
+    call.wait = [this, holder, text = write.text, fault = *call.fault] {
+      RunPause(holder, text, fault);
+    };
+  };
+  for (std::uint32_t number = 0; number < holders.size(); ++number) {
+    const Holder& holder = holders[number];
+    if (holder.time_left <= log_.plan().max_pause) {
+      offer(FaultKind::kPause, number);
+    } else {
+      log_.AddLongLease(holder.key, holder.time_left);
+    }
+    if (holder.MayBeRevoked()) offer(FaultKind::kRevoked, number);
+  }
+}
+
+// A paused process neither renews its lease nor repeats its call. After the expiry, the same call
+// may be that of a successor.
+void Injector::HoldDuringPause(const WriteCall& write, ActiveCall& call) {
+  for (const Pause& pause : pauses_) {
+    const bool repeats = write.role == WriteCall::Role::kOwn && !pause.has_expired &&
+                         IsRepeatOf(pause.call, write.text);
+    const auto is_held = [&pause, repeats, write] {
+      return !pause.is_over && (repeats || pause.holder.IsRenewedBy(write));
+    };
+    if (!is_held()) continue;
+    call.wait = [this, is_held] {
+      std::unique_lock lock(mutex_);
+      changed_.wait(lock, [&] { return stopped_ || !is_held(); });
+    };
+  }
+}
+
+void Injector::RunPause(const Holder& holder, const CallText& text, const Fault& fault) {
+  std::unique_lock lock(mutex_);
+  Pause& pause = pauses_.emplace_back(Pause{holder, text});
+  lock.unlock();
+  if (fault.kind == FaultKind::kRevoked) {
+    holders_.Revoke(holder);
+  } else {
+    holders_.AwaitExpiry(holder, [this] { return Sleep(kExpiryPollInterval); });
+  }
+  lock.lock();
+  pause.has_expired = true;
+  pause.holder.key.clear();  // Others may now take the key with a TTL.
+  changed_.notify_all();
+  lock.unlock();
+  Sleep(fault.site ? kSlowCall : kSeededHandover);
+  lock.lock();
+  pause.is_over = true;
+  changed_.notify_all();
+}
+
+// A late write follows the program's next one to three writes, which may include its retry.
+void Injector::AwaitLaterWrites(std::uint32_t variant) {
+  std::unique_lock lock(mutex_);
+  const std::uint64_t turn = ended_writes_ + 1 + variant % 3;
+  changed_.wait_for(lock, kMaxLateness, [&] { return stopped_ || ended_writes_ >= turn; });
+}
+
+bool Injector::EndWrite(const ActiveCall& call, const WriteCall& write,
+                        const WriteOutcome& outcome) {
+  if (call.record == nullptr) {
+    staleness_.RaiseAllFloors(outcome.index);
+  } else {
+    staleness_.OnWriteEnded(call.sent, outcome.index);
+    holders_.OnWrite(write, outcome);
+  }
+  SetResult(call, outcome.text);
+  if (call.Has(FaultKind::kCrash)) kill_();
+  const bool is_lost = call.Has(FaultKind::kLostReply) || call.Has(FaultKind::kLate) ||
+                       call.Has(FaultKind::kOutage) || call.Has(FaultKind::kCrash);
+  if (call.Has(FaultKind::kCrash) || (is_lost && !write.claims.empty())) ExcuseAbandonedLocks();
+  const std::lock_guard lock(mutex_);
+  if (call.Has(FaultKind::kOutage)) {
+    const auto length = std::max<Clock::duration>(kMinOutage, TimeToOutlast(write.timeout));
+    outage_ends_ = Clock::now() + length;
+    ExcuseWaitOf(length);
+  }
+  if (outcome.executed && write.role == WriteCall::Role::kOwn) {
+    ++ended_writes_;
+    changed_.notify_all();
+    if (std::exchange(lose_next_reply_, false)) return false;
+  }
+  return !is_lost;
+}
+
+// A correct program may have to wait for the expiry of a lock that it does not know to be its own.
+void Injector::ExcuseAbandonedLocks() {
+  constexpr std::chrono::minutes kLongestWait{2};  // twice the default lease of etcd's locks
+  const std::vector<Holder> holders = holders_.FindLatest();
+  const std::lock_guard lock(mutex_);
+  for (const Holder& holder : holders) {
+    if (holder.time_left <= kLongestWait) ExcuseWaitOf(holder.time_left);
+  }
+}
+
+// Reads and watches.
+
+std::optional<PastState> Injector::BeginRead(const ReadCall& read, int endpoint, ActiveCall& call) {
+  if (IsExempt(read.text)) return std::nullopt;
+  std::unique_lock lock(mutex_);
+  call = Add(read.text, /*is_minor=*/false);
+  Offer({FaultKind::kFailedRead, FaultKind::kSlow}, call);
+  PrepareRequest(read.timeout, call);
+  if (!read.is_weak || call.is_dropped || call.IsHeld()) return std::nullopt;
+  const bool may_be_stale = log_.plan().MayHave(FaultKind::kStale);
+  lock.unlock();
+  const std::optional<PastState> state = staleness_.StateFor(read, endpoint, [&] {
+    const std::lock_guard relock(mutex_);
+    Offer({FaultKind::kStale}, call);
+    return call.fault ? std::optional(call.fault->variant) : std::nullopt;
+  });
+  return may_be_stale ? state : std::nullopt;
+}
+
+// A native watch sends a request for every page, which would fill the report.
+ActiveCall Injector::BeginWatch(const CallText& text) {
+  if (IsExempt(text)) return {};
+  CallText start = text;
+  start.operation = "start " + text.operation;
+  const std::lock_guard lock(mutex_);
+  ActiveCall call = Add(start, /*is_minor=*/text.port == Port::kNative);
+  if (!call.is_dropped) call.record->result = "sent";
+  Offer({FaultKind::kFailedRead, FaultKind::kSlow}, call);
+  PrepareRequest(/*timeout=*/{}, call);
+  return call;
+}
+
+ActiveCall Injector::BeginWatchEvent(const CallText& text, std::string result) {
+  if (IsExempt(text)) return {};
+  const std::lock_guard lock(mutex_);
+  ActiveCall call = Add(text, /*is_minor=*/false);
+  if (call.is_dropped) return call;
+  call.record->result = std::move(result);
+  if (breaks_again_ == Site{text.operation, text.key}) {
+    breaks_again_.reset();
+    call.record->result += ", lost in the second break";
+    call.is_dropped = true;
+    call.wait = [this] { Sleep(kWatchDelay); };  // for the client to act on the confirmation
+    return call;
+  }
+  Offer({FaultKind::kDelayedWatch, FaultKind::kBrokenWatch, FaultKind::kBrokenTwice,
+         FaultKind::kCompacted},
+        call);
+  if (!call.fault) return call;
+  call.is_dropped = !call.Has(FaultKind::kDelayedWatch);
+  if (!call.Has(FaultKind::kBrokenWatch)) {
+    call.wait = [this, kind = call.fault->kind, text] { HoldWatchEvent(kind, text); };
+  }
+  return call;
+}
+
+// The delay lets the watch miss further changes.
+void Injector::HoldWatchEvent(FaultKind kind, const CallText& text) {
+  if (!Sleep(kWatchDelay)) return;
+  if (kind == FaultKind::kBrokenTwice) {
+    const std::lock_guard lock(mutex_);
+    breaks_again_ = Site{text.operation, text.key};
+  } else if (kind == FaultKind::kCompacted) {
+    // An etcd watch may start at the floor. The entry of the first compaction lets the second one
+    // raise the floor above the last change.
+    static_cast<void>(cluster_.CompactHistory(0));
+    static_cast<void>(cluster_.CompactHistory(0));
+    const Result<HistoryPage> now = cluster_.ReadHistory();
+    const std::lock_guard lock(mutex_);
+    if (now) compacted_through_[text.key] = now->status.floor;
+  }
+}
+
+std::uint64_t Injector::CompactedThrough(const CallText& watch) const {
+  if (IsExempt(watch)) return 0;
+  const std::lock_guard lock(mutex_);
+  const auto found = compacted_through_.find(watch.key);
+  return found == compacted_through_.end() ? 0 : found->second;
 }
 
 }  // namespace quorate::testing::internal

@@ -1,18 +1,19 @@
-// Records the calls that the relays see, chooses their faults, and carries out the waits.
+// Carries out the faults of the calls that the relays see.
 #pragma once
 
 #include <condition_variable>
 #include <cstdint>
-#include <deque>
 #include <functional>
 #include <initializer_list>
+#include <list>
+#include <map>
 #include <memory>
 #include <mutex>
 #include <optional>
 #include <string>
-#include <unordered_map>
 #include <vector>
 
+#include "client/testing/faults/call_log.h"
 #include "client/testing/faults/calls.h"
 #include "client/testing/faults/fault.h"
 #include "client/testing/faults/holders.h"
@@ -20,25 +21,12 @@
 
 namespace quorate::testing::internal {
 
-// A lease, a session or a TTL that got no pause, because it exceeds FaultPlan::max_pause.
-struct LongLease {
-  std::string key;
-  std::chrono::seconds time_left{0};
-};
-
-struct RunRecord {
-  std::vector<CallRecord> calls;  // the latest ones, and all that had a fault
-  FaultCounts candidates;         // for seeds
-  std::vector<LongLease> long_leases{};
-
-  std::vector<Fault> Faults() const;
-};
-
 // A call in progress. Relays use only its functions.
 struct ActiveCall {
   std::shared_ptr<CallRecord> record;  // null if the call is exempt, or no run has begun
   std::optional<Fault> fault{};
   Clock::time_point sent{};
+  bool writes_keys = false;
   bool is_dropped = false;
   bool breaks_at_once = false;
   std::function<void()> wait{};
@@ -74,8 +62,6 @@ class Injector {
   // For how long faults have kept the program waiting so far. That time is no hang.
   Clock::duration HeldTime() const;
 
-  // Blocks while any sender is paused.
-  void AwaitEndOfPause();
   bool AwaitDelivery(ActiveCall& call);
 
   ActiveCall BeginWrite(const WriteCall& write);
@@ -93,13 +79,32 @@ class Injector {
   ActiveCall BeginWatch(const CallText& text);
   // For changes that a watch is about to deliver. Its confirmation must have been passed on.
   ActiveCall BeginWatchEvent(const CallText& text, std::string result);
+  // A node serves native and HTTP watches from memory even after a compaction. Their relays imitate
+  // one that has forgotten the changes up to this index, which is usually 0.
+  std::uint64_t CompactedThrough(const CallText& watch) const;
 
  private:
-  // Returns the hash that identifies the call.
-  std::uint32_t Add(const CallText& text, bool is_minor, ActiveCall& call);
-  void ChooseFault(std::initializer_list<FaultKind> kinds, std::uint32_t name, ActiveCall& call);
-  bool Considers(FaultKind kind) const;
-  void Pause(const Holder& holder);
+  struct Pause {
+    Holder holder;
+    CallText call;
+    bool has_expired = false;
+    bool is_over = false;
+  };
+
+  // These need the mutex.
+  ActiveCall Add(const CallText& text, bool is_minor);
+  void Offer(std::initializer_list<FaultKind> kinds, ActiveCall& call, bool to_seeds = true);
+  void OfferPauses(const WriteCall& write, const std::vector<Holder>& holders, bool to_seeds,
+                   ActiveCall& call);
+  void HoldDuringPause(const WriteCall& write, ActiveCall& call);
+  void PrepareRequest(std::chrono::microseconds timeout, ActiveCall& call);
+  void ExcuseWaitOf(Clock::duration time);
+
+  bool IsExempt(const CallText& text) const;
+  void RunPause(const Holder& holder, const CallText& text, const Fault& fault);
+  void AwaitLaterWrites(std::uint32_t variant);
+  void ExcuseAbandonedLocks();
+  void HoldWatchEvent(FaultKind kind, const CallText& text);
   bool Sleep(Clock::duration time);
 
   Client cluster_;
@@ -108,15 +113,18 @@ class Injector {
 
   mutable std::mutex mutex_;
   std::condition_variable changed_;
-  std::optional<FaultPlan> plan_;
-  Clock::time_point started_;
+  CallLog log_;
+  std::function<void()> kill_;
+  bool started_ = false;
   bool stopped_ = false;
   bool lose_next_reply_ = false;
-  std::optional<Holder> paused_;
+  std::list<Pause> pauses_;
   std::uint64_t ended_writes_ = 0;
-  std::unordered_map<std::uint64_t, std::uint32_t> counts_;  // by the hash of operation and key
-  FaultCounts candidates_;
-  std::deque<std::shared_ptr<CallRecord>> calls_;
+  Clock::time_point outage_ends_;
+  std::optional<Site> breaks_again_;
+  std::map<std::string, std::uint64_t> compacted_through_;
+  Clock::duration excused_{};  // includes the time up to `excused_until_`
+  Clock::time_point excused_until_;
 };
 
 }  // namespace quorate::testing::internal

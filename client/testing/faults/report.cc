@@ -2,7 +2,10 @@
 
 #include <algorithm>
 #include <iomanip>
+#include <map>
 #include <sstream>
+
+#include "client/testing/faults/advice.h"
 
 namespace quorate::testing::internal {
 
@@ -49,7 +52,7 @@ std::string FormatRun(const RunRecord& run) {
     call_width = std::max(call_width, Describe(call->text).size());
   }
   std::ostringstream out;
-  FaultCounts faults;
+  std::map<FaultKind, std::string> fixes;
   for (const CallRecord* call : calls) {
     if (call == nullptr) {
       out << "     ...\n";
@@ -61,13 +64,13 @@ std::string FormatRun(const RunRecord& run) {
         << std::setw(static_cast<int>(call_width + 2)) << Describe(call->text) << call->result;
     if (call->fault) {
       out << "  <== " << TextOf(call->fault->kind).name;
-      ++faults[call->fault->kind];
+      fixes[call->fault->kind] = FixFor(call->fault->kind, call->text);
     }
     out << '\n';
   }
-  for (const FaultKind kind : faults.NonZero()) {
+  for (const auto& [kind, fix] : fixes) {
     const FaultText& text = TextOf(kind);
-    out << '\n' << text.name << ": " << text.why_allowed << "\nFix: " << text.usual_fix << '\n';
+    out << '\n' << text.name << ": " << text.why_allowed << "\nFix: " << fix << '\n';
   }
   return out.str();
 }

@@ -4,12 +4,50 @@
 #include <iterator>
 
 #include "client/common/fnv.h"
+#include "client/common/signals.h"
 
 namespace quorate::testing::internal {
 
-void Staleness::AddAnchor(Clock::time_point time, std::uint64_t index) {
+Staleness::~Staleness() {
+  {
+    const std::lock_guard lock(mutex_);
+    stopped_ = true;
+    changed_.notify_one();
+  }
+  if (anchoring_.joinable()) anchoring_.join();
+}
+
+void Staleness::OnWriteSent(Clock::time_point sent) {
   const std::lock_guard lock(mutex_);
-  InsertAnchor(time, index);
+  if (!anchoring_.joinable())
+    anchoring_ = StartWithoutSignals([this] { AnchorDuringLongWrites(); });
+  open_writes_.insert(sent);
+  changed_.notify_one();
+}
+
+void Staleness::OnWriteEnded(Clock::time_point sent, std::uint64_t index) {
+  const std::lock_guard lock(mutex_);
+  open_writes_.erase(sent);
+  if (index != 0) InsertAnchor(sent, index - 1);
+}
+
+// A write may commit long after it was sent, as that of a global key does. The time of its reply
+// is no anchor, because other clients may have seen the write before.
+void Staleness::AnchorDuringLongWrites() {
+  constexpr std::chrono::milliseconds kInterval{10};  // well below the usual bounds
+  constexpr std::chrono::seconds kLongestWrite{10};   // the end of a write may never be reported
+  std::unique_lock lock(mutex_);
+  while (true) {
+    changed_.wait(lock, [this] { return stopped_ || !open_writes_.empty(); });
+    if (changed_.wait_for(lock, kInterval, [this] { return stopped_; })) return;
+    const Clock::time_point now = Clock::now();
+    open_writes_.erase(open_writes_.begin(), open_writes_.lower_bound(now - kLongestWrite));
+    if (open_writes_.empty() || now - *open_writes_.begin() < kInterval) continue;
+    lock.unlock();
+    const Result<HistoryPage> state = cluster_.ReadHistory();
+    lock.lock();
+    if (state) InsertAnchor(now, state->certificate.applied_index);
+  }
 }
 
 void Staleness::InsertAnchor(Clock::time_point time, std::uint64_t index) {
@@ -79,7 +117,8 @@ std::optional<PastState> Staleness::StateFor(const ReadCall& read, int endpoint,
                            read.max_age ? OldestSince(received - *read.max_age) : 0});
   const auto states = oldest.index <= newest ? ListStates(read, oldest, newest) : std::nullopt;
   if (!states) return std::nullopt;
-  const std::optional<std::uint32_t> variant = states->size() > 1 ? choose() : std::nullopt;
+  std::optional<std::uint32_t> variant = states->size() > 1 ? choose() : std::nullopt;
+  if (variant == Fault::kPreviousVersion) variant = static_cast<std::uint32_t>(states->size() - 2);
   PastState state{.index = variant ? (*states)[*variant % (states->size() - 1)] : states->back(),
                   .age = std::nullopt};
   floors_[endpoint] = state.index;

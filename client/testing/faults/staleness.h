@@ -2,12 +2,15 @@
 // older than what its endpoint has served before.
 #pragma once
 
+#include <condition_variable>
 #include <cstdint>
 #include <functional>
 #include <map>
 #include <mutex>
 #include <optional>
+#include <set>
 #include <string>
+#include <thread>
 #include <unordered_set>
 #include <vector>
 
@@ -21,9 +24,13 @@ class Staleness {
  public:
   // `cluster` must bypass the relays, and outlive this object.
   explicit Staleness(Client& cluster) : cluster_(cluster) {}
+  ~Staleness();
+  Staleness(const Staleness&) = delete;
+  Staleness& operator=(const Staleness&) = delete;
 
-  // Everything that was committed by `time` is at or below `index`.
-  void AddAnchor(Clock::time_point time, std::uint64_t index);
+  // These two date the state before a write. `index` is as in WriteOutcome.
+  void OnWriteSent(Clock::time_point sent);
+  void OnWriteEnded(Clock::time_point sent, std::uint64_t index);
   // Past versions lack their TTL, so no read gets one of this key.
   void NoteTtl(const std::string& key);
   void RaiseFloor(int endpoint, std::uint64_t index);
@@ -36,6 +43,8 @@ class Staleness {
   std::optional<PastState> StateFor(const ReadCall& read, int endpoint, const Choose& choose);
 
  private:
+  void AnchorDuringLongWrites();
+  // Everything that was committed by `time` is at or below `index`.
   void InsertAnchor(Clock::time_point time, std::uint64_t index);
   std::uint64_t OldestSince(Clock::time_point time) const;
   std::optional<std::vector<std::uint64_t>> ListStates(const ReadCall& read, Token oldest,
@@ -47,6 +56,10 @@ class Staleness {
   std::unordered_set<std::uint64_t> ttl_keys_;          // hashes
   std::map<int, std::uint64_t> floors_;
   std::uint64_t common_floor_ = 1;
+  std::set<Clock::time_point> open_writes_;
+  bool stopped_ = false;
+  std::condition_variable changed_;
+  std::thread anchoring_;  // starts with the first write
 };
 
 }  // namespace quorate::testing::internal

@@ -82,7 +82,8 @@ ReservedPort::ReservedPort(std::uint16_t port) : socket_(portability::OpenSocket
       ::bind(socket_, generic, size) != 0 || ::getsockname(socket_, generic, &size) != 0) {
     const int error = errno;
     if (socket_ >= 0) ::close(socket_);
-    throw std::system_error(error, std::generic_category(), "cannot listen on 127.0.0.1:" + std::to_string(port));
+    throw std::system_error(error, std::generic_category(),
+                            "cannot listen on 127.0.0.1:" + std::to_string(port));
   }
   address_ = "127.0.0.1:" + std::to_string(ntohs(address.sin_port));
 }

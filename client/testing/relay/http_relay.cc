@@ -5,6 +5,7 @@
 #include <boost/beast/core/string.hpp>
 #include <boost/beast/http/parser.hpp>
 #include <boost/beast/http/string_body.hpp>
+#include <charconv>
 
 namespace quorate::testing::internal {
 namespace {
@@ -78,6 +79,16 @@ bool ReadRequest(Socket& client, std::string& buffer, HttpExchange& exchange, bo
   return true;
 }
 
+// The size of the first chunk with its framing, or 0 if it is incomplete.
+std::size_t SizeOfFirstChunk(std::string_view bytes) {
+  const std::size_t line = bytes.find("\r\n");
+  if (line == std::string_view::npos) return 0;
+  std::size_t size = 0;
+  std::from_chars(bytes.data(), bytes.data() + line, size, 16);
+  size += line + 4;
+  return size <= bytes.size() ? size : 0;
+}
+
 }  // namespace
 
 std::string HttpMessage::Header(std::string_view name) const {
@@ -126,7 +137,7 @@ std::optional<HttpResponse> HttpExchange::Forward() {
 void HttpExchange::Reply(HttpResponse response,
                          const std::function<bool(std::string_view)>& may_pass) {
   response.SetHeader("Connection", Header("Connection"));
-  std::string piece = response.is_stream ? std::exchange(response.body, "") : "";
+  std::string received = response.is_stream ? std::exchange(response.body, "") : "";
   on_reply(response.body);
   if (!link_.client().Send(FormatMessage(response.status_line, response))) return;
   if (!response.is_stream) {
@@ -134,34 +145,42 @@ void HttpExchange::Reply(HttpResponse response,
                  response.Header("Content-Length") == std::to_string(response.body.size());
     return;
   }
-  std::string end;
+  const bool has_chunks = IsSameName(response.Header("Transfer-Encoding"), "chunked");
   do {
-    on_reply(piece);
-    if ((may_pass && !may_pass(piece)) || !link_.client().Send(piece)) return;
-    end.append(std::exchange(piece, ""));
-    end.erase(0, end.size() - std::min(end.size(), kLastChunk.size()));
-  } while (node_->Receive(piece));
-  completed_ = end == kLastChunk;
+    while (const std::size_t size = has_chunks ? SizeOfFirstChunk(received) : received.size()) {
+      const std::string_view piece(received.data(), size);
+      on_reply(piece);
+      if ((may_pass && !may_pass(piece)) || !link_.client().Send(piece)) return;
+      completed_ = piece == kLastChunk;
+      received.erase(0, size);
+    }
+  } while (node_->Receive(received));
+  link_.client().Send(received);
+}
+
+bool HttpExchange::Admit(Injector& injector, ActiveCall& call) {
+  if (call.NeverReachesTheClient()) link_.client().Break();
+  return injector.AwaitDelivery(call);
 }
 
 void HttpExchange::RelayWrite(Injector& injector, const WriteCall& write,
                               const std::function<WriteOutcome(const HttpResponse&)>& outcome_of) {
   ActiveCall call = injector.BeginWrite(write);
-  if (call.NeverReachesTheClient()) link_.client().Break();
-  if (!injector.AwaitDelivery(call)) return;
+  if (!Admit(injector, call)) return;
   std::optional<HttpResponse> response = Forward();
   if (response && injector.EndWrite(call, write, outcome_of(*response)))
     Reply(*std::move(response));
 }
 
 void HttpExchange::RelayWatch(Injector& injector, const CallText& text, std::string_view marker) {
+  ActiveCall start = injector.BeginWatch(text);
+  if (!Admit(injector, start)) return;
   std::optional<HttpResponse> response = Forward();
   if (!response) return;
   Reply(*std::move(response), [&](std::string_view piece) {
     if (piece.find(marker) == std::string_view::npos) return true;
-    const ActiveCall event = injector.BeginWatchEvent(text, "changed");
-    if (event.Has(FaultKind::kDelayedWatch)) injector.AwaitWatchDelay();
-    return !event.Has(FaultKind::kBrokenWatch);
+    ActiveCall event = injector.BeginWatchEvent(text, "changed");
+    return Admit(injector, event);
   });
 }
 

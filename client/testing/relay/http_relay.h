@@ -44,7 +44,7 @@ class HttpExchange : public HttpMessage {
   std::string ClientName(std::string_view protocol) const;
   // Returns nullopt if the node does not answer.
   std::optional<HttpResponse> Forward();
-  // `may_pass` is asked before each piece of a stream.
+  // `may_pass` is asked before each piece of a stream, which is one whole chunk if it has chunks.
   void Reply(HttpResponse response, const std::function<bool(std::string_view)>& may_pass = {});
   // True if the response was sent whole, and the client can tell where it ends.
   bool completed() const { return completed_; }

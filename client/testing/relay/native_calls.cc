@@ -17,6 +17,9 @@ void AddExpiry(const Put& put, bool is_conditional, WriteCall& write) {
   if (put.ttl_us() != 0) write.ttl_keys.push_back(put.key());
   const bool claims = put.attach() || put.lease() != 0 || (is_conditional && put.ttl_us() != 0);
   if (claims && !IsLockInternal(put.key())) write.claims.push_back(put.key());
+  const bool queues =
+      put.key().find("/waiter/") != std::string::npos && !put.key().ends_with("/last");
+  if (claims && queues && IsLockInternal(put.key())) write.queue_key = put.key();
 }
 
 // `message` is a command or an operation of a transaction. The first write names the call.
@@ -101,6 +104,10 @@ WriteCall DescribeCommand(const Command& command, std::string client) {
   if (write.text.operation.empty())
     std::tie(write.text.operation, write.role) = NameAndRoleOf(command);
   if (IsLockInternal(write.text.key)) write.role = Role::kAuxiliary;
+  write.text.is_conditional =
+      command.has_compare_and_set() || command.transaction().compare_size() > 0 ||
+      command.range_transaction().compare_size() > 0 || !command.session().guard_key().empty();
+  write.text.is_deduplicated = command.has_session() || command.has_idempotency();
   return write;
 }
 
@@ -136,9 +143,11 @@ void DescribeLevel(const wire::Freshness& level, bool all_are_weak, ReadCall& re
   read.text.detail = "(" + words + ")";
 }
 
-std::string DescribeReadReply(bool is_get, const wire::ReplyHeader& header, std::string_view body) {
+std::string DescribeReadReply(wire::FrameType type, const wire::ReplyHeader& header,
+                              std::string_view body) {
   if (header.has_error()) return wire::Code_Name(header.error().code());
-  if (is_get)
+  if (type == wire::FrameType::kHistory || type == wire::FrameType::kLeases) return "ok";
+  if (type == wire::FrameType::kGet)
     return (header.found() ? "'" + Printable(body, 20) + "'" : "absent") + AtIndex(header);
   wire::ScanPage page;
   static_cast<void>(page.ParseFromArray(body.data(), static_cast<int>(body.size())));

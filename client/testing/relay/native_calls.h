@@ -4,6 +4,7 @@
 #include <string>
 #include <string_view>
 
+#include "client/proto/frame.h"
 #include "client/proto/wire.pb.h"
 #include "client/testing/faults/calls.h"
 
@@ -15,8 +16,8 @@ WriteOutcome DescribeWriteReply(const wire::Command& command, const wire::ReplyH
 
 // Adds the level to `read`. With `all_are_weak`, a strong read counts as an eventual one.
 void DescribeLevel(const wire::Freshness& level, bool all_are_weak, ReadCall& read);
-// `is_get` says that the body is a value, and not a page.
-std::string DescribeReadReply(bool is_get, const wire::ReplyHeader& header, std::string_view body);
+std::string DescribeReadReply(wire::FrameType type, const wire::ReplyHeader& header,
+                              std::string_view body);
 
 // True for the keys of a lock's queue.
 bool IsLockInternal(std::string_view key);

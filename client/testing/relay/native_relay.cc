@@ -57,7 +57,34 @@ void ImitateFollower(const PastState& state, wire::Certificate& certificate) {
   if (state.age) certificate.set_age_us(static_cast<std::uint64_t>(state.age->count()));
 }
 
-// One thread passes the requests on, and another one the replies.
+std::string ErrorFrame(const Frame& request, const wire::Error& error) {
+  wire::ReplyHeader header;
+  *header.mutable_error() = error;
+  std::string bytes;
+  wire::AppendFrame(bytes, request.type, wire::kFlagReply, request.request_id, header,
+                    std::string_view());
+  return bytes;
+}
+
+wire::Error DeadlineError() {
+  wire::Error error;
+  error.set_code(wire::DEADLINE);
+  error.set_message("the read was not answered in time");
+  return error;
+}
+
+wire::Error CompactedError(std::uint64_t from, std::uint64_t floor) {
+  wire::Error error;
+  error.set_code(wire::COMPACTED);
+  error.set_cause(wire::CAUSE_BELOW_FLOOR);
+  error.set_message(std::string(kCompactedMessage));
+  error.set_have(floor);
+  error.set_want(from);
+  return error;
+}
+
+// One thread passes the requests on, and another one the replies. Each held message gets a thread
+// of its own, because both may overtake each other.
 class NativeConnection {
  public:
   NativeConnection(Link& link, Socket& node, Injector& injector, int endpoint)
@@ -73,6 +100,7 @@ class NativeConnection {
     ForEachFrame(
         link_.client(), node_, std::move(received),
         [this](const Frame& frame, std::string_view bytes) { return OnRequest(frame, bytes); });
+    held_requests_.clear();
     // A node drops the queued writes of a closed connection.
     std::unique_lock lock(mutex_);
     write_ended_.wait_for(lock, std::chrono::seconds(1), [this] { return open_writes_ == 0; });
@@ -88,9 +116,9 @@ class NativeConnection {
     std::optional<PastState> state{};
   };
 
-  void Track(const Frame& frame, Pending pending) {
+  void Track(std::uint64_t id, Pending pending) {
     const std::lock_guard lock(mutex_);
-    pending_[frame.request_id] = std::move(pending);
+    pending_[id] = std::move(pending);
   }
 
   void CountOpenWrites(int change) {
@@ -99,12 +127,41 @@ class NativeConnection {
     write_ended_.notify_one();
   }
 
+  // Runs `deliver`, which returns false to break the connection.
+  template <typename Deliver>
+  bool RunOrHold(bool is_held, std::list<std::future<void>>& threads, Deliver deliver) {
+    if (!is_held) return deliver();
+    threads.remove_if([](const std::future<void>& thread) {
+      return thread.wait_for(std::chrono::seconds(0)) == std::future_status::ready;
+    });
+    threads.push_back(std::async(std::launch::async, [this, run = std::move(deliver)]() mutable {
+      if (!run()) link_.client().Break();
+    }));
+    return true;
+  }
+
+  // A read that was dropped after its deadline leaves the connection open.
+  bool Forward(const Frame& frame, std::string_view bytes, Pending pending) {
+    const bool breaks = pending.call.NeverReachesTheClient();
+    const bool is_held = pending.call.IsHeld();
+    if (breaks) link_.client().Break();
+    auto deliver =
+        [this,
+         head = Frame{.type = frame.type, .request_id = frame.request_id, .header = {}, .body = {}},
+         copy = std::string(bytes), request = std::move(pending)]() mutable {
+          if (!injector_.AwaitDelivery(request.call))
+            return Pass(ErrorFrame(head, DeadlineError()));
+          if (head.type == FrameType::kWrite) CountOpenWrites(1);
+          Track(head.request_id, std::move(request));
+          return node_.Send(copy);
+        };
+    return RunOrHold(is_held, held_requests_, std::move(deliver)) && !breaks;
+  }
+
   bool OnRequest(const Frame& frame, std::string_view bytes) {
     switch (frame.type) {
       case FrameType::kHello: {
         const auto hello = Decode<wire::HelloRequest>(frame.header);
-        // An answer would make the client replace its paused connection.
-        if (hello.probe()) injector_.AwaitEndOfPause();
         const std::string& name = hello.client();
         client_ =
             Printable(name.substr(0, name.find(' ')), 24) + " " + std::to_string(link_.number());
@@ -120,15 +177,15 @@ class NativeConnection {
         return OnMultiGet(frame, bytes);
       case FrameType::kScan:
         return OnScan(frame, bytes);
-      case FrameType::kWatch: {
-        const auto watch = Decode<wire::WatchRequest>(frame.header);
-        if (!IsLockInternal(watch.first()) && !IsLockInternal(watch.last())) {
-          Pending pending;
-          pending.write.text = {client_, "watch", watch.first()};
-          Track(frame, std::move(pending));
-        }
-        return node_.Send(bytes);
+      case FrameType::kWatch:
+        return OnWatch(frame, bytes);
+      case FrameType::kHistory: {
+        const auto request = Decode<wire::HistoryRequest>(frame.header);
+        return OnOtherRead(frame, bytes, request.header(), {client_, "history", request.key()});
       }
+      case FrameType::kLeases:
+        return OnOtherRead(frame, bytes, Decode<wire::LeaseRequest>(frame.header).header(),
+                           {client_, "read lease"});
       default:
         return node_.Send(bytes);
     }
@@ -138,13 +195,34 @@ class NativeConnection {
     Pending pending;
     pending.command = Decode<wire::Command>(frame.body);
     pending.write = DescribeCommand(pending.command, client_);
+    pending.write.timeout =
+        std::chrono::milliseconds(Decode<wire::RequestHeader>(frame.header).deadline_ms());
     pending.call = injector_.BeginWrite(pending.write);
-    const bool breaks = pending.call.NeverReachesTheClient();
-    if (breaks) link_.client().Break();
-    if (!injector_.AwaitDelivery(pending.call)) return false;
-    CountOpenWrites(1);
-    Track(frame, std::move(pending));
-    return node_.Send(bytes) && !breaks;
+    return Forward(frame, bytes, std::move(pending));
+  }
+
+  bool OnWatch(const Frame& frame, std::string_view bytes) {
+    const auto watch = Decode<wire::WatchRequest>(frame.header);
+    if (IsLockInternal(watch.first()) || IsLockInternal(watch.last())) return node_.Send(bytes);
+    Pending pending;
+    pending.write.text = {client_, "watch", watch.first()};
+    const std::uint64_t floor = injector_.CompactedThrough(pending.write.text);
+    if (watch.has_from() && watch.from().index() + 1 < floor) {
+      return Pass(ErrorFrame(frame, CompactedError(watch.from().index(), floor)));
+    }
+    pending.call = injector_.BeginWatch(pending.write.text);
+    return Forward(frame, bytes, std::move(pending));
+  }
+
+  // A read that cannot be made stale.
+  bool OnOtherRead(const Frame& frame, std::string_view bytes, const wire::RequestHeader& header,
+                   CallText text, std::optional<PastState> state = std::nullopt) {
+    Pending pending;
+    pending.state = state;
+    injector_.BeginRead(
+        {.text = std::move(text), .timeout = std::chrono::milliseconds(header.deadline_ms())},
+        endpoint_, pending.call);
+    return Forward(frame, bytes, std::move(pending));
   }
 
   bool OnMultiGet(const Frame& frame, std::string_view bytes) {
@@ -162,12 +240,13 @@ class NativeConnection {
   bool OnScan(const Frame& frame, std::string_view bytes) {
     auto request = Decode<wire::ScanRequest>(frame.header);
     if (request.cursor() != 0) {
-      const std::lock_guard lock(mutex_);
-      if (const auto scan = cursors_.extract(request.cursor())) {
-        pending_[frame.request_id].state = scan.mapped();
-      }
+      std::unique_lock lock(mutex_);
+      const auto scan = cursors_.extract(request.cursor());
+      lock.unlock();
+      return OnOtherRead(frame, bytes, request.header(), {client_, "continue scan"},
+                         scan ? std::optional(scan.mapped()) : std::nullopt);
     }
-    if (request.cursor() != 0 || IsLockInternal(request.last())) return node_.Send(bytes);
+    if (IsLockInternal(request.last())) return node_.Send(bytes);
     ReadCall read{.text = {client_, "scan", request.first()},
                   .range = {request.first(), request.last()}};
     return OnRead(frame, bytes, std::move(request), std::move(read));
@@ -176,19 +255,19 @@ class NativeConnection {
   template <typename Request>
   bool OnRead(const Frame& frame, std::string_view bytes, Request request, ReadCall read) {
     DescribeLevel(request.freshness(), injector_.treats_strong_reads_as_weak(), read);
+    read.timeout = std::chrono::milliseconds(request.header().deadline_ms());
     Pending pending;
     pending.is_weak = read.is_weak;
     const std::optional<PastState> state = pending.state =
         injector_.BeginRead(read, endpoint_, pending.call);
-    Track(frame, std::move(pending));
-    if (!state) return node_.Send(bytes);
+    if (!state) return Forward(frame, bytes, std::move(pending));
     // The node still checks that the token is from this cluster.
     wire::Token as_of = request.freshness().token();
     as_of.clear_term();
     as_of.set_index(state->index);
     request.clear_freshness();
     *request.mutable_freshness()->mutable_as_of() = as_of;
-    return node_.Send(WithHeader(frame, request));
+    return Forward(frame, WithHeader(frame, request), std::move(pending));
   }
 
   bool OnReply(const Frame& frame, std::string_view bytes) {
@@ -213,8 +292,7 @@ class NativeConnection {
   }
 
   bool OnReadReply(const Frame& frame, wire::ReplyHeader& header, const Pending& request) {
-    injector_.SetResult(request.call,
-                        DescribeReadReply(frame.type == FrameType::kGet, header, frame.body));
+    injector_.SetResult(request.call, DescribeReadReply(frame.type, header, frame.body));
     if (request.state && !header.has_error()) {
       ImitateFollower(*request.state, *header.mutable_certificate());
       const bool is_scan = frame.type == FrameType::kScan;
@@ -227,20 +305,16 @@ class NativeConnection {
     return Pass(WithHeader(frame, header));
   }
 
-  // A delay must not hold up the connection's other replies.
   bool OnWatchReply(const Frame& frame, std::string_view bytes, const CallText& text) {
     const auto page = Decode<wire::WatchPage>(frame.body);
     if (page.changes().empty()) return Pass(bytes);
-    const ActiveCall event =
+    ActiveCall event =
         injector_.BeginWatchEvent(text, Printable(page.changes(0).key()) + " changed at index " +
                                             std::to_string(page.changes(0).index()));
-    if (event.Has(FaultKind::kBrokenWatch)) return false;
-    if (!event.Has(FaultKind::kDelayedWatch)) return Pass(bytes);
-    delayed_.push_back(std::async(std::launch::async, [this, copy = std::string(bytes)] {
-      injector_.AwaitWatchDelay();
-      Pass(copy);
-    }));
-    return true;
+    return RunOrHold(event.IsHeld(), held_replies_,
+                     [this, event, copy = std::string(bytes)]() mutable {
+                       return injector_.AwaitDelivery(event) && Pass(copy);
+                     });
   }
 
   Link& link_;
@@ -253,7 +327,8 @@ class NativeConnection {
   int open_writes_ = 0;
   std::map<std::uint64_t, Pending> pending_;
   std::map<std::uint64_t, PastState> cursors_;
-  std::list<std::future<void>> delayed_;  // the thread of the replies adds to it
+  std::list<std::future<void>> held_requests_;  // each of the two threads uses only its own list
+  std::list<std::future<void>> held_replies_;
 };
 
 }  // namespace

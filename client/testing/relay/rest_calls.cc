@@ -1,7 +1,6 @@
 #include "client/testing/relay/rest_calls.h"
 
 #include <algorithm>
-#include <charconv>
 #include <map>
 #include <sstream>
 
@@ -15,26 +14,14 @@ namespace {
 constexpr std::string_view kKeyPath = "/v1/keys/";
 constexpr std::string_view kLeasePath = "/v1/leases/";
 
-std::string DecodePercent(std::string_view text) {
-  std::string bytes;
-  for (std::size_t at = 0; at < text.size(); ++at) {
-    const std::string_view digits = text.substr(at + 1, 2);
-    unsigned char byte = 0;
-    const bool is_escape =
-        text[at] == '%' && digits.size() == 2 &&
-        std::from_chars(digits.begin(), digits.end(), byte, 16).ptr == digits.end();
-    bytes += is_escape ? static_cast<char>(byte) : text[at];
-    if (is_escape) at += digits.size();
-  }
-  return bytes;
-}
-
-struct Target {
-  explicit Target(const std::string& text) : path(text.substr(0, text.find('?'))) {
+struct RestTarget {
+  explicit RestTarget(const std::string& text) : path(text.substr(0, text.find('?'))) {
     std::istringstream query(text.substr(std::min(path.size() + 1, text.size())));
     for (std::string part; std::getline(query, part, '&');) {
       const std::string name = part.substr(0, part.find('='));
-      parameters.emplace(name, DecodePercent(part.substr(std::min(name.size() + 1, part.size()))));
+      std::string value = part.substr(std::min(name.size() + 1, part.size()));
+      std::ranges::replace(value, '+', ' ');
+      parameters.emplace(name, DecodePercent(value));
       if (name != "read" && name != "on-unmet") without_level += "&" + part;
     }
     if (path.starts_with(kKeyPath)) key = DecodePercent(path.substr(kKeyPath.size()));
@@ -50,6 +37,16 @@ struct Target {
   std::string without_level;  // the other parameters, each after an ampersand
 };
 
+CallText TextOfCall(const HttpExchange& exchange, std::string operation, std::string key) {
+  return {.client = exchange.ClientName("http"),
+          .operation = std::move(operation),
+          .key = std::move(key),
+          .port = Port::kHttp,
+          .is_conditional =
+              !exchange.Header("If-Match").empty() || !exchange.Header("If-None-Match").empty(),
+          .is_deduplicated = !exchange.Header("Idempotency-Key").empty()};
+}
+
 std::uint64_t IndexOf(const HttpResponse& response) {
   return ParseNumber<std::uint64_t>(response.Header("Quorate-Applied-Index")).value_or(0);
 }
@@ -63,8 +60,10 @@ std::string DescribeResponse(const HttpResponse& response, const std::string& mo
 // Reads.
 
 // A range that is too wide only allows less.
-ReadCall DescribeRead(const HttpExchange& exchange, const Target& target) {
-  ReadCall read{.text = {exchange.ClientName("http"), exchange.method, target.key},
+ReadCall DescribeRead(const HttpExchange& exchange, const RestTarget& target) {
+  if (!target.path.starts_with("/v1/keys"))
+    return {TextOfCall(exchange, exchange.method, target.path)};
+  ReadCall read{.text = TextOfCall(exchange, exchange.method, target.key),
                 .range = RangeOfKey(target.key)};
   if (target.key.empty()) {
     read.text.key = target.Get("prefix") + target.Get("from") + target.Get("key");
@@ -78,9 +77,9 @@ ReadCall DescribeRead(const HttpExchange& exchange, const Target& target) {
   read.max_age = level->max_age;
   read.min_index = level->token.value_or(Token()).index;
   read.text.detail = "(" + Printable(target.Get("read"), 24) + ")";
-  // A count has its certificate in the body, and a plus sign may stand for a space.
+  // A count has its certificate in the body, where the relay cannot state an age.
   read.is_weak = !level->as_of && !target.Has("node") && !target.Has("sla") &&
-                 !target.Has("count") && target.without_level.find('+') == std::string::npos;
+                 (!target.Has("count") || !read.max_age);
   return read;
 }
 
@@ -98,10 +97,11 @@ void ImitateFollower(const PastState& state, HttpResponse& response) {
                      std::to_string(us / 1000) + "." + std::to_string(1000 + us % 1000).substr(1));
 }
 
-void RelayRead(HttpExchange& exchange, const Target& target, Injector& injector, int endpoint) {
+void RelayRead(HttpExchange& exchange, const RestTarget& target, Injector& injector, int endpoint) {
   const ReadCall read = DescribeRead(exchange, target);
   ActiveCall call;
   const std::optional<PastState> state = injector.BeginRead(read, endpoint, call);
+  if (!exchange.Admit(injector, call)) return;
   if (state) {
     exchange.target =
         target.path + "?read=as-of:" + std::to_string(state->index) + target.without_level;
@@ -115,6 +115,39 @@ void RelayRead(HttpExchange& exchange, const Target& target, Injector& injector,
       call,
       DescribeResponse(*response, has_value ? " '" + Printable(response->body, 20) + "'" : ""));
   exchange.Reply(*std::move(response));
+}
+
+// Watches.
+
+HttpResponse CompactedResponse(std::uint64_t from, std::uint64_t floor) {
+  HttpResponse response;
+  response.status_line = "HTTP/1.1 410 Gone";
+  response.body = R"({"error":{"code":"COMPACTED","class":")" +
+                  std::string(ToString(ErrorClass::kNotExecuted)) + R"(","message":")" +
+                  std::string(kCompactedMessage) +
+                  R"(","maybe_applied":false,"attempts":1,"have":)" + std::to_string(floor) +
+                  R"(,"want":)" + std::to_string(from) + "}}\n";
+  response.SetHeader("Content-Type", "application/json");
+  response.SetHeader("Content-Length", std::to_string(response.body.size()));
+  return response;
+}
+
+std::optional<std::uint64_t> PositionOfWatch(const HttpExchange& exchange,
+                                             const RestTarget& target) {
+  std::string from = exchange.Header("Last-Event-ID");
+  if (from.empty()) from = target.Get("from");
+  if (from.empty()) return std::nullopt;
+  if (const auto index = ParseNumber<std::uint64_t>(from)) return *index;
+  const Result<Token> token = ParseToken(from);
+  return token ? std::optional(token->index) : std::nullopt;
+}
+
+void RelayRestWatch(HttpExchange& exchange, const RestTarget& target, Injector& injector) {
+  const CallText text = TextOfCall(exchange, "watch", target.Get("prefix") + target.Get("key"));
+  const std::uint64_t floor = injector.CompactedThrough(text);
+  const std::optional<std::uint64_t> from = PositionOfWatch(exchange, target);
+  if (from && *from + 1 < floor) return exchange.Reply(CompactedResponse(*from, floor));
+  exchange.RelayWatch(injector, text, "event: change");
 }
 
 // Writes.
@@ -139,13 +172,14 @@ void DescribeTransaction(const std::string& body, WriteCall& write) {
   };
   const std::vector<std::string> keys = KeysOfTransaction(body);
   write.text.operation = "txn";
+  write.text.is_conditional = has("\"if\"");
   write.text.key = keys.empty() ? "" : keys.front();
   if (has("\"ttl_ms\"")) write.ttl_keys = keys;
   if (has("\"lease\"") || (has("\"ttl_ms\"") && has("\"if\""))) write.claims = keys;
 }
 
-WriteCall DescribeWrite(const HttpExchange& exchange, const Target& target) {
-  WriteCall write{.text = {exchange.ClientName("http"), exchange.method, target.key}};
+WriteCall DescribeWrite(const HttpExchange& exchange, const RestTarget& target) {
+  WriteCall write{.text = TextOfCall(exchange, exchange.method, target.key)};
   if (target.path == "/v1/txn") {
     DescribeTransaction(exchange.body, write);
   } else if (target.path.starts_with("/v1/leases")) {
@@ -183,15 +217,13 @@ WriteOutcome DescribeOutcome(const HttpResponse& response) {
 }  // namespace
 
 void RelayRestCall(HttpExchange& exchange, Injector& injector, int endpoint) {
-  const Target target(exchange.target);
+  const RestTarget target(exchange.target);
   const bool reads = exchange.method == "GET" || exchange.method == "HEAD";
-  if (reads && target.path == "/v1/watch") {
-    const CallText text{exchange.ClientName("http"), "watch",
-                        target.Get("prefix") + target.Get("key")};
-    return exchange.RelayWatch(injector, text, "event: change");
-  }
-  if (reads && target.path.starts_with("/v1/keys"))
-    return RelayRead(exchange, target, injector, endpoint);
+  if (reads && target.path == "/v1/watch") return RelayRestWatch(exchange, target, injector);
+  const bool has_data = target.path.starts_with("/v1/keys") ||
+                        target.path.starts_with("/v1/leases") ||
+                        target.path.starts_with("/v1/history");
+  if (reads && has_data) return RelayRead(exchange, target, injector, endpoint);
   if (reads || !target.path.starts_with("/v1/")) return exchange.RelayUnchanged();
   exchange.RelayWrite(injector, DescribeWrite(exchange, target), DescribeOutcome);
 }

@@ -1,0 +1,130 @@
+#include "client/testing/faults/sites.h"
+
+#include <algorithm>
+#include <map>
+#include <utility>
+
+namespace quorate::testing::internal {
+namespace {
+
+constexpr std::string_view kDecimalDigits = "0123456789";
+// These end a word. All other bytes belong to words, so that a binary ID is usually one.
+constexpr std::string_view kSeparators{"/-_.:,;=@#|~+ \0", 15};
+
+// Splits a key into words and single separators.
+std::vector<std::string_view> PartsOf(std::string_view key) {
+  std::vector<std::string_view> parts;
+  while (!key.empty()) {
+    parts.push_back(key.substr(0, std::max<std::size_t>(key.find_first_of(kSeparators), 1)));
+    key.remove_prefix(parts.back().size());
+  }
+  return parts;
+}
+
+// "worker" for "worker12", and empty for a number in decimal or hexadecimal.
+std::string_view StemOf(std::string_view word) {
+  const bool is_number = word.find_first_of(kDecimalDigits) != std::string_view::npos &&
+                         word.find_first_not_of("0123456789abcdefABCDEF") == std::string_view::npos;
+  return word.substr(0, is_number ? 0 : word.find_last_not_of(kDecimalDigits) + 1);
+}
+
+// Counts as CallLog does. `call` is an element of `run.calls`.
+Fault AimAt(const RunRecord& run, const CallRecord& call, Candidate candidate, const Site& site) {
+  const auto number = std::count_if(run.calls.data(), &call + 1, [&](const CallRecord& one) {
+    return std::ranges::count(one.candidates, candidate) > 0 && site.Covers(one.site);
+  });
+  return {candidate.kind, static_cast<std::uint32_t>(number), candidate.holder, site};
+}
+
+// Several places in a program may use one key, so the next few calls and the last one are offered.
+Target TargetOf(const RunRecord& run, const std::vector<const CallRecord*>& calls,
+                Candidate candidate, const Site& site) {
+  constexpr std::size_t kFirstCalls = 4;
+  constexpr std::uint32_t kLatestArrival = 2;
+  Target target{AimAt(run, *calls.front(), candidate, site)};
+  for (std::size_t at = 1; at < calls.size(); ++at) {
+    if (at >= kFirstCalls && at + 1 < calls.size()) continue;
+    target.alternatives.push_back(AimAt(run, *calls[at], candidate, site));
+  }
+  if (candidate.kind == FaultKind::kStale || candidate.kind == FaultKind::kLate) {
+    target.alternatives.emplace_back(target.fault).variant =
+        candidate.kind == FaultKind::kStale ? Fault::kPreviousVersion : kLatestArrival;
+  }
+  return target;
+}
+
+}  // namespace
+
+std::string Describe(const Fault& fault) {
+  std::string text(TextOf(fault.kind).name);
+  if (!fault.site) return text;
+  text += " on " + Printable(fault.site->operation);
+  if (!fault.site->key.empty()) text += " " + Printable(fault.site->key, 80);
+  const std::uint32_t holder = Candidate::Of(fault).holder;
+  return holder == 0 ? text : text + " (lease " + std::to_string(holder + 1) + ")";
+}
+
+void Sites::Learn(const RunRecord& run) {
+  std::set<std::string_view> stems;
+  for (const CallRecord& call : run.calls) {
+    for (const std::string_view part : PartsOf(call.site.key)) stems.insert(StemOf(part));
+  }
+  for (const std::string_view stem : stems) ++runs_by_word_[std::string(stem)];
+}
+
+std::string Sites::PatternOfWord(std::string_view word) const {
+  if (kSeparators.find(word.front()) != std::string_view::npos) return std::string(word);
+  const std::string stem(StemOf(word));
+  const auto runs = runs_by_word_.find(stem);
+  if (runs == runs_by_word_.end() || runs->second < 2) return "*";
+  return stem.size() == word.size() ? stem : stem + '*';
+}
+
+// Neighbouring random words, such as the groups of a UUID, share one asterisk.
+std::string Sites::PatternOf(std::string_view key) const {
+  std::string pattern;
+  for (const std::string_view part : PartsOf(key)) {
+    const std::string next = PatternOfWord(part);
+    const std::size_t last = pattern.find_last_not_of(kSeparators.substr(1));
+    if (next == "*" && last != std::string::npos && pattern[last] == '*') pattern.resize(last);
+    pattern += next;
+  }
+  return pattern;
+}
+
+std::vector<Target> Sites::TakeNewTargets(const RunRecord& run) {
+  std::vector<TargetName> names;
+  std::map<TargetName, std::vector<const CallRecord*>> calls;
+  for (const CallRecord& call : run.calls) {
+    const std::string pattern = PatternOf(call.site.key);
+    for (const Candidate& candidate : call.candidates) {
+      const TargetName name{candidate.kind, candidate.holder, call.site.operation, pattern};
+      if (taken_.insert(name).second) names.push_back(name);
+      calls[name].push_back(&call);
+    }
+  }
+  const std::vector<Fault> enabling = AimedFaults(run);
+  std::vector<Target> targets;
+  for (const TargetName& name : names) {
+    const auto& [kind, holder, operation, pattern] = name;
+    targets.push_back(TargetOf(run, calls[name], {kind, holder}, {operation, pattern}));
+    targets.back().enabling = enabling;
+  }
+  return targets;
+}
+
+std::vector<Fault> Sites::AimedFaults(const RunRecord& run) const {
+  std::vector<Fault> faults;
+  for (const CallRecord& call : run.calls) {
+    if (!call.fault) continue;
+    Fault& fault = faults.emplace_back(*call.fault);
+    const auto candidate = std::ranges::find(call.candidates, fault.kind, &Candidate::kind);
+    if (fault.site || candidate == call.candidates.end()) continue;
+    fault.site = {call.site.operation, PatternOf(call.site.key)};
+    fault.call = AimAt(run, call, *candidate, *fault.site).call;
+    if (Candidate::Of(fault) != *candidate) fault.variant = candidate->holder;
+  }
+  return faults;
+}
+
+}  // namespace quorate::testing::internal
