@@ -106,6 +106,14 @@ std::string HttpExchange::ClientName(std::string_view protocol) const {
   return std::string(protocol) + " " + std::to_string(link_.number());
 }
 
+// The node must learn that a waiter or a watcher has left, but first gets time for a late write.
+void HttpExchange::AwaitNode() {
+  constexpr std::chrono::milliseconds kTimeForWrite{500};
+  while (!node_->AwaitInput(kTimeForWrite)) {
+    if (link_.client().InputHasEnded()) return node_->EndOutput();
+  }
+}
+
 std::optional<HttpResponse> HttpExchange::Forward() {
   HttpMessage request = *this;  // NOLINT(cppcoreguidelines-slicing)
   request.SetHeader("Connection", "close");
@@ -113,6 +121,7 @@ std::optional<HttpResponse> HttpExchange::Forward() {
   node_ = link_.Dial();
   if (node_ == nullptr) return std::nullopt;
   node_->Send(FormatMessage(method + " " + target + " " + version, request));
+  AwaitNode();
   http::response_parser<http::string_body> parser;
   parser.header_limit(kMaxHeadBytes);
   parser.skip(true);
@@ -127,7 +136,7 @@ std::optional<HttpResponse> HttpExchange::Forward() {
   CopyHeaders(parser.get().base(), response);
   response.is_stream =
       method != "HEAD" && response.status != 304 && response.Header("Content-Length").empty();
-  while (!response.is_stream && node_->Receive(response.body)) continue;
+  while ((!response.is_stream || buffers_response) && node_->Receive(response.body)) continue;
   // A successful stream has a first piece at once.
   if (response.is_stream && response.body.empty() && method == "POST")
     node_->Receive(response.body);
@@ -154,6 +163,7 @@ void HttpExchange::Reply(HttpResponse response,
       completed_ = piece == kLastChunk;
       received.erase(0, size);
     }
+    AwaitNode();
   } while (node_->Receive(received));
   link_.client().Send(received);
 }

@@ -38,6 +38,7 @@ class HttpExchange : public HttpMessage {
   std::string version;
   // Sees the body of the response, or each piece of it, before the client does.
   std::function<void(std::string_view)> on_reply = [](std::string_view) {};
+  bool buffers_response = false;  // Forward() reads even a stream to its end
 
   explicit HttpExchange(Link& link) : link_(link) {}
 
@@ -59,6 +60,8 @@ class HttpExchange : public HttpMessage {
   void RelayUnchanged();
 
  private:
+  void AwaitNode();
+
   Link& link_;
   Socket* node_ = nullptr;
   bool completed_ = false;

@@ -83,20 +83,6 @@ ReadCall DescribeRead(const HttpExchange& exchange, const RestTarget& target) {
   return read;
 }
 
-// What a lagging follower would say about the same state.
-void ImitateFollower(const PastState& state, HttpResponse& response) {
-  const auto node = ParseNumber<std::uint64_t>(response.Header("Quorate-Node"));
-  if (!node) return;
-  response.SetHeader("Quorate-Node", std::to_string(*node + kImitatedNodeOffset));
-  response.SetHeader("Quorate-Basis", state.age ? "anchor" : "none");
-  response.SetHeader("Quorate-Fresh-Index", "");
-  response.SetHeader("Quorate-Age-Ms", "");
-  if (!state.age) return;
-  const std::int64_t us = state.age->count();
-  response.SetHeader("Quorate-Age-Ms",
-                     std::to_string(us / 1000) + "." + std::to_string(1000 + us % 1000).substr(1));
-}
-
 void RelayRead(HttpExchange& exchange, const RestTarget& target, Injector& injector, int endpoint) {
   const ReadCall read = DescribeRead(exchange, target);
   ActiveCall call;
@@ -215,6 +201,19 @@ WriteOutcome DescribeOutcome(const HttpResponse& response) {
 }
 
 }  // namespace
+
+void ImitateFollower(const PastState& state, HttpMessage& response) {
+  const auto node = ParseNumber<std::uint64_t>(response.Header("Quorate-Node"));
+  if (!node) return;
+  response.SetHeader("Quorate-Node", std::to_string(*node + kImitatedNodeOffset));
+  response.SetHeader("Quorate-Basis", state.age ? "anchor" : "none");
+  response.SetHeader("Quorate-Fresh-Index", "");
+  response.SetHeader("Quorate-Age-Ms", "");
+  if (!state.age) return;
+  const std::int64_t us = state.age->count();
+  response.SetHeader("Quorate-Age-Ms",
+                     std::to_string(us / 1000) + "." + std::to_string(1000 + us % 1000).substr(1));
+}
 
 void RelayRestCall(HttpExchange& exchange, Injector& injector, int endpoint) {
   const RestTarget target(exchange.target);

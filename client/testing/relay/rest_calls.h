@@ -6,6 +6,9 @@
 
 namespace quorate::testing::internal {
 
+// Sets the headers that a lagging follower would send with the same state.
+void ImitateFollower(const PastState& state, HttpMessage& response);
+
 // `endpoint` is as in Staleness.
 void RelayRestCall(HttpExchange& exchange, Injector& injector, int endpoint);
 

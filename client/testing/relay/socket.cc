@@ -61,6 +61,11 @@ bool Socket::AwaitInput(std::chrono::milliseconds timeout) const {
   return AwaitEvent(descriptor_, POLLIN, static_cast<int>(timeout.count()));
 }
 
+bool Socket::InputHasEnded() const {
+  char byte = 0;
+  return AwaitEvent(descriptor_, POLLIN, 0) && ::recv(descriptor_, &byte, 1, MSG_PEEK) <= 0;
+}
+
 bool Socket::Receive(std::string& buffer) const {
   std::array<char, 64 << 10> bytes;  // NOLINT(cppcoreguidelines-pro-type-member-init)
   ssize_t size = 0;

@@ -30,6 +30,7 @@ class Socket {
 
   // True if Receive() would not block. A negative timeout means no limit.
   bool AwaitInput(std::chrono::milliseconds timeout) const;
+  bool InputHasEnded() const;
   // Appends to `buffer`. Returns false at the end of the input.
   bool Receive(std::string& buffer) const;
   bool Send(std::string_view bytes);
