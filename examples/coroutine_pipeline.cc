@@ -40,6 +40,7 @@ awaitable<void> Increment(quorate::Client& client, quorate::Session session, Pro
   --progress.workers;
   if (progress.workers > 0) co_return;
   const auto total = co_await client.AsyncGet(kCounter, use_awaitable);
+  if (!total) progress.exit_code = examples::GiveUp(total.error());
   std::cout << kWorkers * kWritesEach << " increments, " << progress.failed << " failed, counter "
             << (total ? total->value : total.error().detail) << '\n';
   co_await client.AsyncCloseSession(session, use_awaitable);

@@ -41,4 +41,9 @@ bool UseResultLimits(Client& client) {
          client.Scan(Range::All(), ScanOptions{.kept_view = reply->revision});
 }
 
+// Added in 0.18.0.
+void ChooseFaults() {
+  const testing::Cluster cluster({.fault_seed = 7, .faults = {"slow", "revoked"}});
+}
+
 }  // namespace quorate::compat_dev
