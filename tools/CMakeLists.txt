@@ -27,12 +27,19 @@ target_link_libraries(quorate_tools PUBLIC quorate_flags quorate_client quorate_
 quorate_split_rare_code(quorate_tools auth/ backup/ cluster/ completion doctor/ foreign_usage trace/ verify/
                         "kv/(change_command|child|delete_range|descendants|elect|explain|get|history|lease|lock|supervised|txn|writes)")
 
+# The etcd port's JSON reader, without the server that its own library would bring along.
+set(gateway ${PROJECT_SOURCE_DIR}/src/etcd_api/gateway)
+quorate_library(quorate_etcd_json ${gateway}/json_reader.cc ${gateway}/routes.cc ${gateway}/schema.cc)
+target_link_libraries(quorate_etcd_json PRIVATE quorate_client quorate_etcd_proto quorate_format nlohmann_json::nlohmann_json)
+quorate_optimize(g quorate_etcd_json)
+
 # `quorate test`.
 quorate_library(quorate_app_test
-  app_test/etcd_calls.cc app_test/etcd_endpoints.cc app_test/etcd_json_relay.cc app_test/grpc_relay.cc app_test/http2_frames.cc
+  app_test/etcd_calls.cc app_test/etcd_encoding.cc app_test/etcd_endpoints.cc app_test/etcd_json_relay.cc app_test/etcd_past_read.cc
+  app_test/grpc_call.cc app_test/grpc_relay.cc app_test/grpc_streams.cc app_test/grpc_unary.cc app_test/http2_peer.cc
   app_test/agenda.cc app_test/diagnosis.cc app_test/findings.cc app_test/runner.cc app_test/symptoms.cc
   app_test/program.cc app_test/search.cc app_test/test_command.cc app_test/trial.cc app_test/verdict_report.cc)
-target_link_libraries(quorate_app_test PUBLIC quorate_tools quorate_testing PRIVATE quorate_etcd_proto nghttp2::nghttp2)
+target_link_libraries(quorate_app_test PUBLIC quorate_tools quorate_testing PRIVATE quorate_etcd_json quorate_etcd_proto nghttp2::nghttp2)
 quorate_optimize(g quorate_app_test)
 
 add_executable(quorate main.cc)

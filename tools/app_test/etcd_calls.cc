@@ -1,7 +1,11 @@
 #include "tools/app_test/etcd_calls.h"
 
+#include <algorithm>
 #include <sstream>
 #include <utility>
+#include <vector>
+
+#include "quorate/level.h"
 
 namespace quorate::tools::app_test {
 namespace {
@@ -9,42 +13,122 @@ namespace {
 using faults::Printable;
 using faults::WriteCall;
 
-template <typename Message>
-Message DecodeEtcd(std::string_view bytes) {
-  Message message;
-  static_cast<void>(message.ParseFromArray(bytes.data(), static_cast<int>(bytes.size())));
-  return message;
-}
+constexpr std::size_t kShownBytes = 20;  // of a value or a condition, so that a call fits on a line
+
+// The parts of a transaction, in both branches and at any depth.
+struct TransactionParts {
+  std::vector<pb::Compare> compares;
+  std::vector<pb::RangeRequest> reads;
+  std::vector<pb::RequestOp> writes;
+  bool is_nested = false;
+
+  // NOLINTNEXTLINE(misc-no-recursion): Protobuf's parser limits the depth
+  void Add(const pb::TxnRequest& transaction) {
+    compares.insert(compares.end(), transaction.compare().begin(), transaction.compare().end());
+    for (const auto* branch : {&transaction.success(), &transaction.failure()}) {
+      for (const pb::RequestOp& one : *branch) {
+        if (one.has_request_txn()) {
+          is_nested = true;
+          Add(one.request_txn());
+        } else if (one.has_request_range()) {
+          reads.push_back(one.request_range());
+        } else {
+          writes.push_back(one);
+        }
+      }
+    }
+  }
+};
 
 // The first write names the call.
 void AddPut(const pb::PutRequest& put, WriteCall& write) {
   if (put.lease() != 0) write.claims.push_back(put.key());
   if (!write.text.key.empty()) return;
   write.text.key = put.key();
-  write.text.detail = "'" + Printable(put.value(), 20) + "'";
+  write.text.detail = "'" + Printable(put.value(), kShownBytes) + "'";
 }
 
 // Returns false if the transaction only reads.
 bool AddTransaction(const pb::TxnRequest& transaction, WriteCall& write) {
-  bool writes = false;
-  for (const auto* branch : {&transaction.success(), &transaction.failure()}) {
-    for (const pb::RequestOp& one : *branch) {
-      if (one.has_request_put()) AddPut(one.request_put(), write);
-      if (write.text.key.empty()) write.text.key = one.request_delete_range().key();
-      writes = writes || !one.has_request_range();
-    }
+  TransactionParts parts;
+  parts.Add(transaction);
+  for (const pb::RequestOp& one : parts.writes) {
+    if (one.has_request_put()) AddPut(one.request_put(), write);
+    if (write.text.key.empty()) write.text.key = one.request_delete_range().key();
   }
-  if (transaction.compare_size() > 0) {
-    write.text.detail = "if " + Printable(transaction.compare(0).key(), 20);
+  if (!parts.compares.empty()) {
+    write.text.is_conditional = true;
+    write.text.detail = "if " + Printable(parts.compares.front().key(), kShownBytes);
   }
-  return writes;
+  return !parts.writes.empty();
+}
+
+// Widens the read to include these keys. The first key names the call.
+void AddKeys(const std::string& key, const std::string& range_end, faults::ReadCall& read) {
+  const std::string to_the_end(1, '\0');
+  const Range range = range_end.empty() ? faults::RangeOfKey(key)
+                                        : Range{key, range_end == to_the_end ? "" : range_end};
+  const bool is_first = read.text.key.empty();
+  if (is_first) {
+    read.text.key = key;
+    read.range = range;
+  }
+  const bool is_open = range.last.empty() || read.range.last.empty();
+  read.range = {std::min(read.range.first, range.first),
+                is_open ? "" : std::max(read.range.last, range.last)};
+  if (is_first || !read.keys.empty()) read.keys.push_back(key);
+  if (!range_end.empty()) read.keys.clear();
+}
+
+// A level overrides `serializable`.
+void ApplyLevel(std::string_view text, faults::ReadCall& read) {
+  const Level level = ParseLevel(text).value_or(kStrong);
+  read.text.detail = "(" + Printable(text, kShownBytes) + ")";
+  read.is_weak = !level.strong() && !level.as_of && level.max_lag == 0;
+  read.max_age = level.max_age;
+  read.min_index = level.token ? level.token->index : 0;
+}
+
+// As at a node, a transaction is serializable only if it consists of serializable ranges.
+faults::ReadCall DescribeKeyRead(faults::CallText text, const TransactionParts& parts,
+                                 std::string_view level) {
+  faults::ReadCall read{.text = std::move(text)};
+  for (const auto& range : parts.reads) AddKeys(range.key(), range.range_end(), read);
+  for (const auto& compare : parts.compares) AddKeys(compare.key(), compare.range_end(), read);
+  read.is_weak = !parts.is_nested && !parts.reads.empty() &&
+                 std::ranges::all_of(parts.reads, &pb::RangeRequest::serializable);
+  if (read.is_weak) read.text.detail = "(serializable)";
+  if (!level.empty()) ApplyLevel(level, read);
+  const auto names_revision = [](const pb::RangeRequest& range) { return range.revision() > 0; };
+  if (std::ranges::any_of(parts.reads, names_revision)) read.is_weak = false;
+  return read;
+}
+
+std::optional<pb::RangeResponse> FirstRangeOf(std::string_view method, std::string_view response) {
+  // The key of a leader has the same field number as the keys of a range.
+  if (method == "Range" || method == "Leader") return DecodeEtcd<pb::RangeResponse>(response);
+  if (method == "RangeStream") {
+    return DecodeEtcd<pb::RangeStreamResponse>(response).range_response();
+  }
+  if (method != "Txn") return std::nullopt;
+  const auto transaction = DecodeEtcd<pb::TxnResponse>(response);
+  for (const pb::ResponseOp& one : transaction.responses()) {
+    if (one.has_response_range()) return one.response_range();
+  }
+  return std::nullopt;
 }
 
 }  // namespace
 
-std::optional<WriteCall> DescribeEtcdWrite(std::string client, std::string_view method,
-                                           std::string_view message) {
-  WriteCall write{.text = {std::move(client), std::string(method)}};
+faults::CallText EtcdRequest::Text(std::string key) const {
+  return {
+      .client = client, .operation = method, .key = std::move(key), .port = faults::Port::kEtcd};
+}
+
+std::optional<WriteCall> DescribeEtcdWrite(const EtcdRequest& request) {
+  const std::string& method = request.method;
+  const std::string& message = request.message;
+  WriteCall write{.text = request.Text()};
   if (method == "Put") {
     AddPut(DecodeEtcd<pb::PutRequest>(message), write);
   } else if (method == "DeleteRange" || method == "Unlock") {  // the key is the first field of both
@@ -57,42 +141,81 @@ std::optional<WriteCall> DescribeEtcdWrite(std::string client, std::string_view 
     key << lock.name() << '/' << std::hex << lock.lease();
     write.text.key = lock.name();
     write.claims = {key.str()};
+  } else if (method == "Proclaim") {
+    write.text.is_conditional = true;
   } else if (method == "LeaseKeepAlive") {
     write.role = WriteCall::Role::kKeepAlive;
     write.lease = static_cast<std::uint64_t>(DecodeEtcd<pb::LeaseKeepAliveRequest>(message).id());
-  } else if (method == "LeaseGrant" || method == "LeaseRevoke" || method == "Resign") {
+  } else if (method == "LeaseGrant" || method == "LeaseRevoke" || method == "Resign" ||
+             method == "Compact") {
     write.role = WriteCall::Role::kAuxiliary;
-  } else if (method != "Proclaim") {
+  } else {
     return std::nullopt;
   }
   return write;
 }
 
-faults::ReadCall DescribeEtcdRange(std::string client, const pb::RangeRequest& range) {
-  const std::string to_the_end(1, '\0');
-  faults::ReadCall read{
-      .text = {std::move(client), "Range", range.key(),
-               range.serializable() ? "(serializable)" : ""},
-      .is_weak = range.serializable() && range.revision() == 0,
-      .range = {range.key(), range.range_end() == to_the_end ? "" : range.range_end()}};
-  if (range.range_end().empty()) read.range = faults::RangeOfKey(range.key());
-  return read;
+std::optional<faults::ReadCall> DescribeEtcdRead(const EtcdRequest& request,
+                                                 std::string_view level) {
+  const std::string& method = request.method;
+  faults::CallText text = request.Text();
+  TransactionParts parts;
+  if (method == "Range" || method == "RangeStream") {
+    parts.reads = {DecodeEtcd<pb::RangeRequest>(request.message)};
+    return DescribeKeyRead(std::move(text), parts, level);
+  }
+  if (method == "Txn") {
+    parts.Add(DecodeEtcd<pb::TxnRequest>(request.message));
+    if (!parts.writes.empty()) return std::nullopt;
+    text.operation = "ReadTxn";  // a site apart from the transactions that write the key
+    return DescribeKeyRead(std::move(text), parts, level);
+  }
+  if (method == "Leader") {
+    return faults::ReadCall{request.Text(DecodeEtcd<pb::LeaderRequest>(request.message).name())};
+  }
+  if (method == "LeaseTimeToLive" || method == "LeaseLeases") return faults::ReadCall{text};
+  return std::nullopt;
+}
+
+std::optional<faults::CallText> DescribeEtcdWatch(const EtcdRequest& request) {
+  if (request.method == "Observe") {
+    return request.Text(DecodeEtcd<pb::LeaderRequest>(request.message).name());
+  }
+  if (request.method != "Watch") return std::nullopt;
+  const auto watch = DecodeEtcd<pb::WatchRequest>(request.message);
+  if (!watch.has_create_request()) return std::nullopt;
+  return request.Text(watch.create_request().key());
+}
+
+// Every other response begins with its header, which is all that an UnlockResponse has.
+std::uint64_t RevisionOfResponse(std::string_view method, std::string_view response) {
+  return static_cast<std::uint64_t>(
+      method == "RangeStream"
+          ? DecodeEtcd<pb::RangeStreamResponse>(response).range_response().header().revision()
+          : DecodeEtcd<pb::UnlockResponse>(response).header().revision());
 }
 
 // A write that changes nothing may report the revision of an earlier one, so the index stays 0.
-faults::WriteOutcome DescribeEtcdOutcome(std::uint64_t revision, bool succeeded) {
+faults::WriteOutcome DescribeEtcdOutcome(std::string_view method, std::string_view response) {
+  const std::uint64_t revision = RevisionOfResponse(method, response);
   if (revision == 0) return {.text = "error"};
-  return {
-      .text = (succeeded ? "ok" : "condition false") + (" at index " + std::to_string(revision)),
-      .executed = true,
-      .succeeded = succeeded};
+  const std::string index = " at index " + std::to_string(revision);
+  if (method == "Txn" && !DecodeEtcd<pb::TxnResponse>(response).succeeded()) {
+    return {.text = "condition false" + index, .executed = true};
+  }
+  if (method == "LeaseKeepAlive" && DecodeEtcd<pb::LeaseKeepAliveResponse>(response).ttl() <= 0) {
+    return {.text = "lease not found" + index, .executed = true};
+  }
+  return {.text = "ok" + index, .executed = true, .succeeded = true};
 }
 
-std::string DescribeEtcdResult(std::uint64_t revision,
-                               std::optional<std::string_view> first_value) {
-  if (revision == 0) return "error";
-  return (first_value ? "'" + Printable(*first_value, 20) + "'" : "absent") + " at index " +
-         std::to_string(revision);
+std::string DescribeEtcdResult(std::string_view method, std::string_view response) {
+  const std::uint64_t revision = RevisionOfResponse(method, response);
+  const std::optional<pb::RangeResponse> range = FirstRangeOf(method, response);
+  if (revision == 0 || !range) return DescribeEtcdOutcome(method, response).text;
+  const std::string value =
+      range->kvs().empty() ? "absent" : "'" + Printable(range->kvs(0).value(), kShownBytes) + "'";
+  return value + " at index " + std::to_string(revision);
 }
 
 }  // namespace quorate::tools::app_test

@@ -1,6 +1,7 @@
-// Describes etcd's calls to the injector, for both of their encodings.
+// Describes etcd's calls to the injector, whatever their encoding.
 #pragma once
 
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -13,15 +14,31 @@ namespace quorate::tools::app_test {
 namespace faults = testing::internal;
 namespace pb = etcd_api::pb;
 
-// `method` is the last part of a gRPC path, and `message` the encoded request. Returns nullopt if
-// the call writes no key or lease.
-std::optional<faults::WriteCall> DescribeEtcdWrite(std::string client, std::string_view method,
-                                                   std::string_view message);
-faults::ReadCall DescribeEtcdRange(std::string client, const pb::RangeRequest& range);
+// The node reports a message that is malformed.
+template <typename Message>
+Message DecodeEtcd(std::string_view bytes) {
+  Message message;
+  static_cast<void>(message.ParseFromArray(bytes.data(), static_cast<int>(bytes.size())));
+  return message;
+}
 
-// `revision` is 0 for an error.
-faults::WriteOutcome DescribeEtcdOutcome(std::uint64_t revision, bool succeeded);
-// `first_value` is absent if no key was returned.
-std::string DescribeEtcdResult(std::uint64_t revision, std::optional<std::string_view> first_value);
+struct EtcdRequest {
+  std::string client;
+  std::string method;   // the last part of its gRPC path
+  std::string message;  // in Protobuf's encoding
+
+  faults::CallText Text(std::string key = "") const;
+};
+
+// Each returns nullopt for a request of another kind. `level` is the metadata `quorate-read`.
+std::optional<faults::WriteCall> DescribeEtcdWrite(const EtcdRequest& request);
+std::optional<faults::ReadCall> DescribeEtcdRead(const EtcdRequest& request,
+                                                 std::string_view level);
+std::optional<faults::CallText> DescribeEtcdWatch(const EtcdRequest& request);
+
+// These take a response in Protobuf's encoding, which is empty after an error.
+std::uint64_t RevisionOfResponse(std::string_view method, std::string_view response);
+faults::WriteOutcome DescribeEtcdOutcome(std::string_view method, std::string_view response);
+std::string DescribeEtcdResult(std::string_view method, std::string_view response);
 
 }  // namespace quorate::tools::app_test

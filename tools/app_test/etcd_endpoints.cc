@@ -14,10 +14,11 @@ constexpr int kFirstEtcdEndpoint = 10;  // above the numbers of a test cluster's
 
 }  // namespace
 
-EtcdEndpoints::EtcdEndpoints() {
+EtcdEndpoints::EtcdEndpoints(std::uint16_t first_port) {
   for (int number = 0; number < kEtcdEndpoints; ++number) {
-    relays_.emplace_back(target(),
-                         [this, number](testing::internal::Link& link) { Serve(link, number); });
+    relays_.emplace_back(
+        target(), [this, number](testing::internal::Link& link) { Serve(link, number); },
+        number == 0 ? first_port : std::uint16_t{0});
   }
 }
 

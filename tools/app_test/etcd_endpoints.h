@@ -3,6 +3,7 @@
 #pragma once
 
 #include <atomic>
+#include <cstdint>
 #include <deque>
 #include <string>
 
@@ -15,7 +16,8 @@ class EtcdEndpoints {
  public:
   // The address for the node's etcd port.
   const std::string& target() const { return target_.address(); }
-  EtcdEndpoints();
+  // Port 0 stands for any free one. Throws std::system_error if the port is in use.
+  explicit EtcdEndpoints(std::uint16_t first_port = 0);
 
   const std::string& first() const { return relays_.front().address(); }
   std::string CommaSeparated() const;

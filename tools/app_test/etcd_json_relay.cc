@@ -1,144 +1,92 @@
 #include "tools/app_test/etcd_json_relay.h"
 
-#include <array>
-#include <nlohmann/json.hpp>
+#include <algorithm>
+#include <charconv>
 #include <utility>
+#include <vector>
 
-#include "client/common/parse.h"
-#include "src/format/base64.h"
 #include "tools/app_test/etcd_calls.h"
+#include "tools/app_test/etcd_encoding.h"
+#include "tools/app_test/etcd_past_read.h"
 
 namespace quorate::tools::app_test {
 namespace {
 
-using Document = nlohmann::json;
 using faults::HttpExchange;
 using faults::HttpResponse;
 
-// The end of a path, and its method in gRPC.
-constexpr std::array<std::pair<std::string_view, std::string_view>, 13> kGatewayMethods = {{
-    {"/kv/range", "Range"},
-    {"/kv/put", "Put"},
-    {"/kv/deleterange", "DeleteRange"},
-    {"/kv/txn", "Txn"},
-    {"/watch", "Watch"},
-    {"/lease/grant", "LeaseGrant"},
-    {"/lease/keepalive", "LeaseKeepAlive"},
-    {"/lease/revoke", "LeaseRevoke"},
-    {"/lock/lock", "Lock"},
-    {"/lock/unlock", "Unlock"},
-    {"/election/campaign", "Campaign"},
-    {"/election/proclaim", "Proclaim"},
-    {"/election/resign", "Resign"},
-}};
-
-// The gateway accepts both names of a field. An absent one is null.
-const Document& Member(const Document& object, const char* name, const char* other_name = "") {
-  static const Document kAbsent;
-  if (!object.is_object()) return kAbsent;
-  return object.contains(name)         ? object[name]
-         : object.contains(other_name) ? object[other_name]
-                                       : kAbsent;
-}
-
-std::string BytesIn(const Document& value) {
-  return value.is_string() ? DecodeBase64(value.get_ref<const std::string&>()).value_or("") : "";
-}
-
-std::int64_t IntegerIn(const Document& value) {
-  if (value.is_number_integer()) return value.get<std::int64_t>();
-  return value.is_string() ? ParseNumber<std::int64_t>(value.get<std::string>()).value_or(0) : 0;
-}
-
-pb::PutRequest PutIn(const Document& request) {
-  pb::PutRequest put;
-  put.set_key(BytesIn(Member(request, "key")));
-  put.set_value(BytesIn(Member(request, "value")));
-  put.set_lease(IntegerIn(Member(request, "lease")));
-  return put;
-}
-
-pb::TxnRequest TransactionIn(const Document& request) {
-  pb::TxnRequest transaction;
-  for (const Document& compare : Member(request, "compare")) {
-    transaction.add_compare()->set_key(BytesIn(Member(compare, "key")));
+std::string BodyWithoutChunks(const HttpResponse& response) {
+  constexpr std::string_view kLineEnd = "\r\n";
+  if (response.Header("Transfer-Encoding").empty()) return response.body;
+  std::string body;
+  std::string_view rest = response.body;
+  for (std::size_t digits = 0; (digits = rest.find(kLineEnd)) != std::string_view::npos;) {
+    std::size_t size = 0;
+    std::from_chars(rest.data(), rest.data() + digits, size, 16);
+    rest.remove_prefix(digits + kLineEnd.size());
+    body += rest.substr(0, size);
+    rest.remove_prefix(std::min(rest.size(), size + kLineEnd.size()));
   }
-  for (const char* branch : {"success", "failure"}) {
-    for (const Document& one : Member(request, branch)) {
-      if (!Member(one, "request_range", "requestRange").is_null()) continue;
-      pb::RequestOp& operation = *transaction.add_success();
-      if (const Document& put = Member(one, "request_put", "requestPut"); !put.is_null()) {
-        *operation.mutable_request_put() = PutIn(put);
-      } else {
-        const Document& deleted = Member(one, "request_delete_range", "requestDeleteRange");
-        operation.mutable_request_delete_range()->set_key(BytesIn(Member(deleted, "key")));
-      }
-    }
+  return body;
+}
+
+// The result is never empty, because a blank body stands for a request without fields.
+std::vector<EtcdRequest> RequestsOf(const HttpExchange& exchange, const EtcdEncoding& encoding) {
+  const std::string& method = encoding.method();
+  const std::string client = exchange.ClientName("etcd");
+  std::vector<EtcdRequest> requests;
+  std::string_view rest = exchange.body;
+  while (std::optional<EtcdMessage> message = encoding.TakeRequest(rest)) {
+    requests.push_back({client, method, std::move(message->protobuf)});
+    if (method != "Watch" && method != "LeaseKeepAlive") break;
   }
-  return transaction;
+  if (requests.empty()) requests.push_back({client, method, ""});
+  return requests;
 }
 
-// Encodes the fields that DescribeEtcdWrite() reads.
-std::string EncodeForDescription(std::string_view method, const Document& request) {
-  if (method == "Txn") return TransactionIn(request).SerializeAsString();
-  if (method == "Lock" || method == "Campaign") {
-    pb::LockRequest lock;
-    lock.set_name(BytesIn(Member(request, "name")));
-    lock.set_lease(IntegerIn(Member(request, "lease")));
-    return lock.SerializeAsString();
-  }
-  if (method != "LeaseKeepAlive") return PutIn(request).SerializeAsString();
-  pb::LeaseKeepAliveRequest keep_alive;
-  keep_alive.set_id(IntegerIn(Member(request, "ID")));
-  return keep_alive.SerializeAsString();
-}
-
-// The highest revision that a piece of a response reports.
-std::uint64_t RevisionIn(std::string_view text) {
-  constexpr std::string_view kField = "\"revision\":\"";
-  std::uint64_t highest = 0;
-  for (std::size_t at = 0; (at = text.find(kField, at)) != std::string_view::npos;) {
-    at += kField.size();
-    const auto revision = ParseNumber<std::uint64_t>(text.substr(at, text.find('"', at) - at));
-    highest = std::max(highest, revision.value_or(0));
-  }
-  return highest;
-}
-
-// A large response is a stream. Its header is in the first piece, which must keep its size.
-void LowerRevisionIn(std::string& text, std::uint64_t revision) {
-  const std::string before = "\"revision\":\"" + std::to_string(RevisionIn(text)) + '"';
-  std::string after = "\"revision\":\"" + std::to_string(revision) + '"';
-  after.resize(std::max(after.size(), before.size()), ' ');
-  const std::size_t at = text.find(before);
-  if (at != std::string::npos && after.size() == before.size())
-    text.replace(at, before.size(), after);
-}
-
-void RelayJsonRange(HttpExchange& exchange, Document request, faults::Injector& injector,
-                    int endpoint) {
-  pb::RangeRequest range;
-  range.set_key(BytesIn(Member(request, "key")));
-  range.set_range_end(BytesIn(Member(request, "range_end", "rangeEnd")));
-  range.set_revision(IntegerIn(Member(request, "revision")));
-  range.set_serializable(Member(request, "serializable") == true);
-  faults::ActiveCall call;
-  const auto state =
-      injector.BeginRead(DescribeEtcdRange(exchange.ClientName("etcd"), range), endpoint, call);
-  if (state) {
-    request["revision"] = state->index;
-    exchange.body = request.dump();
+// The node reads a whole body before it acts, so the fault of one write holds the others too.
+void RelayJsonWrites(HttpExchange& exchange, const EtcdEncoding& encoding,
+                     const std::vector<faults::WriteCall>& writes, faults::Injector& injector) {
+  std::vector<faults::ActiveCall> calls;
+  for (const faults::WriteCall& write : writes) {
+    if (!exchange.Admit(injector, calls.emplace_back(injector.BeginWrite(write)))) return;
   }
   std::optional<HttpResponse> response = exchange.Forward();
   if (!response) return;
-  if (state) LowerRevisionIn(response->body, state->index);
-  const Document reply = Document::parse(response->body, nullptr, /*allow_exceptions=*/false);
-  const Document& records = Member(reply, "kvs");
-  const std::string value = records.is_array() ? BytesIn(Member(records[0], "value")) : "";
-  injector.SetResult(
-      call, DescribeEtcdResult(
-                RevisionIn(response->body),
-                records.is_null() ? std::nullopt : std::optional<std::string_view>(value)));
+  const std::string body = BodyWithoutChunks(*response);
+  std::string_view rest = body;
+  bool replies = true;
+  for (std::size_t i = 0; i < writes.size(); ++i) {
+    const EtcdMessage reply = encoding.TakeResponse(rest).value_or(EtcdMessage());
+    const faults::WriteOutcome outcome = DescribeEtcdOutcome(encoding.method(), reply.protobuf);
+    replies = injector.EndWrite(calls[i], writes[i], outcome) && replies;
+  }
+  if (replies) exchange.Reply(*std::move(response));
+}
+
+// Returns nullopt after an error, such as a compaction of the state.
+std::optional<HttpResponse> ReadPastJson(HttpExchange& exchange, const EtcdEncoding& encoding,
+                                         const faults::PastState& state) {
+  auto original = exchange.headers;
+  RequestPastState(state, exchange);
+  std::optional<HttpResponse> response = exchange.Forward();
+  exchange.headers = std::move(original);
+  if (!response || response->status != 200) return std::nullopt;
+  PresentAsCurrent(state, encoding, RequestedLevel(exchange), *response);
+  return response;
+}
+
+void RelayJsonRead(HttpExchange& exchange, const EtcdEncoding& encoding,
+                   const faults::ReadCall& read, faults::Injector& injector, int endpoint) {
+  faults::ActiveCall call;
+  const std::optional<faults::PastState> state = injector.BeginRead(read, endpoint, call);
+  if (!exchange.Admit(injector, call)) return;
+  std::optional<HttpResponse> response;
+  if (state) response = ReadPastJson(exchange, encoding, *state);
+  if (!response) response = exchange.Forward();
+  if (!response) return;
+  const std::string reply = encoding.MergeResponses(BodyWithoutChunks(*response));
+  injector.SetResult(call, DescribeEtcdResult(encoding.method(), reply));
   exchange.Reply(*std::move(response));
 }
 
@@ -146,26 +94,22 @@ void RelayJsonRange(HttpExchange& exchange, Document request, faults::Injector& 
 
 void RelayEtcdJson(HttpExchange& exchange, faults::Injector& injector, int endpoint) {
   exchange.on_reply = [&injector, endpoint](std::string_view piece) {
-    injector.OnServed(endpoint, RevisionIn(piece));
+    injector.OnServed(endpoint, RevisionInJson(piece));
   };
-  const auto* const route = std::ranges::find_if(
-      kGatewayMethods, [&](const auto& one) { return exchange.target.ends_with(one.first); });
-  Document request = Document::parse(exchange.body, nullptr, /*allow_exceptions=*/false);
-  if (route == kGatewayMethods.end() || !request.is_object()) return exchange.RelayUnchanged();
-  const std::string_view method = route->second;
-  const std::string client = exchange.ClientName("etcd");
-  if (method == "Range") return RelayJsonRange(exchange, std::move(request), injector, endpoint);
-  if (method == "Watch") {
-    const std::string key =
-        BytesIn(Member(Member(request, "create_request", "createRequest"), "key"));
-    return exchange.RelayWatch(injector, {client, "Watch", key}, "\"events\"");
+  const EtcdEncoding encoding = EtcdEncoding::Json(exchange.method, exchange.target);
+  const std::vector<EtcdRequest> requests = RequestsOf(exchange, encoding);
+  std::vector<faults::WriteCall> writes;
+  for (const EtcdRequest& request : requests) {
+    if (const auto watch = DescribeEtcdWatch(request)) {
+      return exchange.RelayWatch(injector, *watch, R"("kv")");
+    }
+    if (auto write = DescribeEtcdWrite(request)) writes.push_back(*std::move(write));
   }
-  const auto write = DescribeEtcdWrite(client, method, EncodeForDescription(method, request));
-  if (!write) return exchange.RelayUnchanged();
-  exchange.RelayWrite(injector, *write, [method](const HttpResponse& response) {
-    const bool is_true = response.body.find("\"succeeded\":true") != std::string::npos;
-    return DescribeEtcdOutcome(RevisionIn(response.body), method != "Txn" || is_true);
-  });
+  const auto read = DescribeEtcdRead(requests.front(), RequestedLevel(exchange));
+  if (!read && writes.empty()) return exchange.RelayUnchanged();
+  exchange.buffers_response = true;
+  if (read) return RelayJsonRead(exchange, encoding, *read, injector, endpoint);
+  RelayJsonWrites(exchange, encoding, writes, injector);
 }
 
 }  // namespace quorate::tools::app_test

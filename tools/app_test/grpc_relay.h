@@ -1,4 +1,11 @@
-// Passes the calls of one gRPC connection to the etcd port through the injector.
+// Passes the calls of one HTTP/2 connection to the etcd port through the injector. The relay is a
+// server to the client and a client to the node, so a fault affects only its own call. Reading
+// order:
+//
+//   http2_peer.h     one end of a connection
+//   grpc_call.h      the steps that all methods share
+//   grpc_unary.h     reads and writes
+//   grpc_streams.h   watches and keep-alives
 #pragma once
 
 #include <functional>

@@ -1,0 +1,90 @@
+#include "tools/app_test/grpc_call.h"
+
+#include <utility>
+
+namespace quorate::tools::app_test {
+namespace {
+
+EtcdEncoding EncodingOf(const Http2Fields& headers) {
+  return headers.Header("content-type").starts_with("application/grpc")
+             ? EtcdEncoding::Grpc(headers.Header(":path"))
+             : EtcdEncoding::Json(headers.Header(":method"), headers.Header(":path"));
+}
+
+}  // namespace
+
+GrpcResponse GrpcResponse::ReceiveFrom(Http2Stream& node) {
+  GrpcResponse response{node.AwaitHeaders().value_or(Http2Fields())};
+  while (node.Receive(response.body)) continue;
+  response.trailers = node.trailers();
+  node.Reset();
+  return response;
+}
+
+GrpcCall::GrpcCall(const GrpcConnection& connection, Http2Stream& client)
+    : connection_(connection),
+      client_(client),
+      headers_(client.AwaitHeaders().value_or(Http2Fields())),
+      encoding_(EncodingOf(headers_)) {
+  headers_.SetHeader("content-length", "");  // the requests may be forwarded separately
+}
+
+std::optional<EtcdMessage> GrpcCall::NextRequest() {
+  while (!encoding_.is_grpc() && client_.Receive(unread_)) continue;
+  if (has_failed_) return std::nullopt;
+  do {
+    std::string_view rest = unread_;
+    if (std::optional<EtcdMessage> message = encoding_.TakeRequest(rest)) {
+      unread_.erase(0, message->bytes.size());
+      return message;
+    }
+  } while (client_.Receive(unread_));
+  if (unread_.empty() || !client_.trailers()) return std::nullopt;
+  return EtcdMessage{.bytes = std::exchange(unread_, "")};
+}
+
+EtcdRequest GrpcCall::Describe(const EtcdMessage& request) const {
+  return {connection_.client_name, method(), request.protobuf};
+}
+
+bool GrpcCall::Admit(faults::ActiveCall& active) {
+  if (active.NeverReachesTheClient()) Fail();
+  const bool passes = injector().AwaitDelivery(active);
+  if (!passes) Fail();
+  return passes;
+}
+
+Http2Peer::StreamPtr GrpcCall::Forward(const Http2Fields& headers, std::string_view request) const {
+  Http2Peer::StreamPtr node = connection_.node.Request(headers);
+  node->Send(request);
+  node->End();
+  return node;
+}
+
+std::string GrpcCall::NoteResponse(std::string_view body) const {
+  std::string response = encoding_.MergeResponses(body);
+  injector().OnServed(connection_.endpoint, RevisionOfResponse(method(), response));
+  return response;
+}
+
+void GrpcCall::Reply(const GrpcResponse& response) const {
+  if (response.headers.empty()) return;
+  client_.BeginResponse(response);
+  client_.Send(response.body);
+}
+
+void GrpcCall::Finish(const std::optional<Http2Fields>& trailers) {
+  trailers ? client_.End(*trailers) : Fail();
+}
+
+// gRPC libraries report a broken connection as UNAVAILABLE, which is status 14.
+void GrpcCall::Fail() {
+  if (has_failed_.exchange(true) || connection_.client.BreakIfOnly(client_)) return;
+  if (!encoding_.is_grpc()) return client_.Reset();
+  client_.End({.headers = {{":status", "200"},
+                           {"content-type", "application/grpc"},
+                           {"grpc-status", "14"},
+                           {"grpc-message", "connection reset"}}});
+}
+
+}  // namespace quorate::tools::app_test
