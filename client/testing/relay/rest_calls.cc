@@ -158,7 +158,8 @@ void DescribeTransaction(const std::string& body, WriteCall& write) {
   };
   const std::vector<std::string> keys = KeysOfTransaction(body);
   write.text.operation = "txn";
-  write.text.is_conditional = has("\"if\"");
+  const std::size_t after_if = body.find_first_of("{]", body.find("\"if\""));
+  write.text.is_conditional = after_if != std::string::npos && body[after_if] == '{';
   write.text.key = keys.empty() ? "" : keys.front();
   if (has("\"ttl_ms\"")) write.ttl_keys = keys;
   if (has("\"lease\"") || (has("\"ttl_ms\"") && has("\"if\""))) write.claims = keys;

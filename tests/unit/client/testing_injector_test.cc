@@ -1,0 +1,111 @@
+// Faults that are aimed at a site of a native client, with a real server.
+#include <gtest/gtest.h>
+
+#include <algorithm>
+#include <atomic>
+#include <future>
+
+#include "client/testing/network.h"
+#include "quorate/testing.h"
+
+namespace quorate::testing::internal::testing_injector_test {
+namespace {
+
+using namespace std::chrono_literals;  // NOLINT(google-build-using-namespace)
+
+class TestingInjector : public ::testing::Test {
+ public:
+  void Aim(FaultKind kind, const Site& site, std::chrono::milliseconds max_pause = 3s) {
+    FaultPlan plan = FaultPlan::Exactly({{kind, 1, 0, site}});
+    plan.max_pause = max_pause;
+    injector.Start(plan, [this] { ++kills; });
+  }
+
+  std::uint64_t TakeLock(std::chrono::milliseconds ttl) {
+    const std::uint64_t lease = client.GrantLease(ttl).value().id;
+    EXPECT_TRUE(client.Put("lock", "mine", {.lease = lease}));
+    return lease;
+  }
+
+  std::atomic<int> kills = 0;
+  Cluster cluster{{.fault_seed = 0}};
+  Injector& injector = NetworkOf(cluster).injector();
+  Client client{cluster.client_options()};
+};
+
+TEST_F(TestingInjector, APauseHoldsRenewalsUntilTheLeaseHasExpired) {
+  Aim(FaultKind::kPause, {"put", "data"});
+  const Clock::time_point start = Clock::now();
+  const LeaseKeeper keeper = client.KeepLeaseAlive(TakeLock(2s)).value();
+  ASSERT_TRUE(client.Put("data", "v"));
+  EXPECT_FALSE(client.Get("lock").value().found);
+  EXPECT_GE(Clock::now() - start, 2s);
+  EXPECT_GE(injector.HeldTime(), 800ms);
+}
+
+TEST_F(TestingInjector, AHeldCallDoesNotHoldItsConnection) {
+  Aim(FaultKind::kPause, {"put", "data"}, 2h);
+  TakeLock(1h);
+  auto held = std::async(std::launch::async, [this] { return client.Put("data", "v"); });
+  while (injector.Record().Faults().empty() && held.wait_for(5ms) != std::future_status::ready)
+    continue;
+  EXPECT_TRUE(client.Put("other", "v"));
+  EXPECT_FALSE(client.Get("data").value().found);
+  EXPECT_TRUE(client.Get("lock").value().found);
+  injector.Stop();
+  EXPECT_TRUE(held.get());
+}
+
+TEST_F(TestingInjector, ALongLeaseIsReportedAndEndsOnlyByRevocation) {
+  Aim(FaultKind::kPause, {"put", "data"});
+  TakeLock(1h);
+  ASSERT_TRUE(client.Put("data", "v"));
+  EXPECT_TRUE(client.Get("lock").value().found);
+  EXPECT_EQ(injector.Record().long_leases.at(0).key, "lock");
+  Aim(FaultKind::kRevoked, {"put", "data"});
+  ASSERT_TRUE(client.Put("data", "v"));
+  EXPECT_FALSE(client.Get("lock").value().found);
+}
+
+TEST_F(TestingInjector, AFailedReadAndAnOutageOutlastTheRetriesOfTheLibrary) {
+  ASSERT_TRUE(client.Put("k", "v"));
+  Aim(FaultKind::kFailedRead, {"get", "k"});
+  EXPECT_FALSE(client.Get("k", {.timeout = 500ms}));
+  EXPECT_TRUE(client.Get("k"));
+  Aim(FaultKind::kOutage, {"incr", "n"});
+  EXPECT_FALSE(client.Increment("n", 1, WriteOptions().Timeout(1s).IdempotencyKey("once")));
+  EXPECT_EQ(cluster.client().Get("n").value().value, "1");
+}
+
+TEST_F(TestingInjector, ACrashComesBetweenAWriteAndItsReply) {
+  Aim(FaultKind::kCrash, {"put", "k"});
+  EXPECT_FALSE(client.Put("k", "v"));
+  EXPECT_EQ(kills, 1);
+  EXPECT_TRUE(client.Get("k").value().found);
+}
+
+TEST_F(TestingInjector, AWatchSurvivesTwoBreaksButNotACompaction) {
+  const Token from = client.Put("k", "old").value().token;
+  ASSERT_TRUE(client.Put("k", "new"));
+  const auto next = [&] {
+    return client.Watch(RangeOfKey("k"),
+                        [](const ChangePage& page) { return page.changes.empty(); },
+                        {.from = from});
+  };
+  Aim(FaultKind::kBrokenTwice, {"watch", "k"});
+  EXPECT_TRUE(next());
+  const RunRecord run = injector.Record();
+  EXPECT_EQ(std::ranges::count(run.calls, Site{"watch", "k"}, &CallRecord::site), 3);
+  Aim(FaultKind::kCompacted, {"watch", "k"});
+  const auto compacted = next();
+  ASSERT_FALSE(compacted);
+  EXPECT_EQ(compacted.error().code, ErrorCode::kCompacted);
+}
+
+TEST(TestingFaultNames, AClusterRejectsThoseThatItCannotInject) {
+  EXPECT_THROW(Cluster({.faults = {"crash"}}), std::runtime_error);
+  EXPECT_THROW(Cluster({.faults = {"unknown"}}), std::runtime_error);
+}
+
+}  // namespace
+}  // namespace quorate::testing::internal::testing_injector_test
