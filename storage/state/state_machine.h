@@ -276,6 +276,11 @@ class StateMachine {
   // The results of recent Verify commands (state_digest.h); null: this state machine does not hash
   // its state. Any thread.
   virtual std::shared_ptr<const StateDigests> digests() const { return nullptr; }
+  // Describes the first corruption that was found without stopping the state machine, or is empty.
+  // Any thread.
+  virtual std::string corruption() const { return {}; }
+  // Makes an error with the code kCorrupt such a finding, and ignores others. Any thread.
+  virtual void NoteReadError(const Error& /*error*/) const {}
 
   // Cheap enough for every pass of the event loop. Any thread.
   virtual EngineLoad load() const { return {}; }

@@ -74,6 +74,7 @@ Result<Manifest> SnapshotStore::Take(StateMachine& state,
   Result<Manifest> manifest = [&]() -> Result<Manifest> {
     QUORATE_RETURN_IF_ERROR(files_.CreateDirectory(directory_));
     Result<raft::SnapshotMark> mark = state.Checkpoint(kept.directory);
+    if (!mark) state.NoteReadError(mark.error());
     if (!mark) return Forward(mark);
     if (mark->configuration == raft::Configuration{}) mark->configuration = unless_recorded;
     Result<std::vector<SnapshotFile>> listed = ListSnapshotFiles(files_, kept.directory);

@@ -38,6 +38,7 @@ class DatabaseView final : public StateView {
   // A cursor for reading much data once: it bypasses the block cache. It must not outlive the view.
   Result<std::unique_ptr<MergedCursor>> NewBulkCursor(Family family, std::string_view first,
                                                       std::string_view last) const;
+  CorruptionRecord& corruption() const { return engine_->corruption(); }
 
  private:
   Status Visit(std::string_view first, std::string_view last, Caching caching, bool with_values,

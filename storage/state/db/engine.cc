@@ -174,15 +174,25 @@ void EngineListener::OnCompactionBegin(rocksdb::DB* /*db*/,
 }
 
 void EngineListener::OnCompactionCompleted(rocksdb::DB* db,
-                                           const rocksdb::CompactionJobInfo& /*info*/) {
+                                           const rocksdb::CompactionJobInfo& info) {
+  if (info.status.IsCorruption() && info.cf_name != ValueStore::kFamilyName) {
+    const Family family = info.cf_name == kMetaFamily ? Family::kRows : Family::kRecords;
+    cannot_compact_[static_cast<std::size_t>(family)] = true;
+  }
   pace_.Adjust(*db);
 }
 
 // After a hard error RocksDB before 8.11 never takes in files again, even once it goes on
 // (ErrorHandler::ClearBGError leaves the database stopped). A full disk is none, but while the
 // database opens: its one flush would wait for ever after a soft error.
-void EngineListener::OnBackgroundError(rocksdb::BackgroundErrorReason /*reason*/,
+void EngineListener::OnBackgroundError(rocksdb::BackgroundErrorReason reason,
                                        rocksdb::Status* error) {
+  corruption_.Note(*error);
+  // The failed compaction has changed no table, but its error would stop all flushes for good.
+  if (error->IsCorruption() && reason == rocksdb::BackgroundErrorReason::kCompaction) {
+    *error = rocksdb::Status::OK();
+    return;
+  }
   using Severity = rocksdb::Status::Severity;
   const bool hard = error->IsNoSpace() && error->severity() == Severity::kHardError;
   const bool open = open_.load(std::memory_order_acquire);
@@ -213,6 +223,14 @@ Result<std::optional<raft::Configuration>> Engine::Configuration() const {
       raft::Configuration::Decode(value.ToStringView());
   if (!configuration) return FailForm();
   return configuration;
+}
+
+void Engine::StopFailingCompactions() const {
+  for (const Family family : {Family::kRecords, Family::kRows}) {
+    if (listener->CannotCompact(family) && !db->GetOptions(&Of(family)).disable_auto_compactions) {
+      static_cast<void>(db->SetOptions(&Of(family), {{"disable_auto_compactions", "true"}}));
+    }
+  }
 }
 
 Status Engine::GoOn() const {
@@ -260,6 +278,8 @@ std::uint64_t Engine::TableBytes() const {
 ReclaimStep Engine::CompactTables(rocksdb::ColumnFamilyHandle& family,
                                   const std::vector<std::string>& names, int level,
                                   std::uint64_t max_table_bytes) const {
+  const auto is_corrupt = [this](const std::string& name) { return corruption().Affects(name); };
+  if (std::ranges::any_of(names, is_corrupt)) return ReclaimStep::kFailed;
   rocksdb::CompactionOptions options;
   options.compression = rocksdb::kDisableCompressionOption;  // means: as for the family
   options.output_file_size_limit = max_table_bytes;
@@ -284,6 +304,8 @@ ReclaimStep Engine::CompactTables(rocksdb::ColumnFamilyHandle& family,
   static_cast<void>(GoOn());     // the next flush reports an error that persists
   listener->pace().Adjust(*db);  // CompactFiles() does not call the listener
   if (status.ok()) return ReclaimStep::kCompacted;
+  corruption().Note(status);
+  if (status.IsCorruption()) corruption().ExamineTables(*db, family, names);
   // RocksDB's own compaction is using one of the tables, or has just replaced it.
   const bool blocked = status.IsAborted() || status.IsInvalidArgument();
   return blocked ? ReclaimStep::kBlocked : ReclaimStep::kFailed;
@@ -320,6 +342,7 @@ Result<std::unique_ptr<Engine>> OpenEngine(const std::string& path,
                          });
   if (engine) QUORATE_RETURN_IF_ERROR(Begin(**engine));
   if (engine) (*engine)->listener->NoteOpen();
+  if (engine) (*engine)->corruption().Recover(*(*engine)->db);
   if (engine) (*engine)->listener->pace().Adjust(*(*engine)->db);
   return engine;
 }

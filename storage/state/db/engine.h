@@ -42,6 +42,7 @@
 #include "storage/state/env/background_rate_limiter.h"
 #include "storage/state/db/database.h"
 #include "storage/state/db/memtable_layers.h"
+#include "storage/state/env/corruption_record.h"
 #include "storage/state/env/table_splitter.h"
 #include "storage/state/memory/lookup_counter.h"
 #include "storage/state/stored_record.h"
@@ -71,6 +72,13 @@ class EngineListener final : public rocksdb::EventListener {
                             bool* by_itself) override;
 
   BackgroundRateLimiter& pace() { return pace_; }
+  CorruptionRecord& corruption() { return corruption_; }
+  // True once one of RocksDB's own compactions of the family has met corruption.
+  bool CannotCompact(Family family) const {
+    return cannot_compact_[static_cast<std::size_t>(family)].load();
+  }
+  // While this is false, waiting for fewer level-0 files of records would not help.
+  bool CompactsRecords() const { return !failed() && !CannotCompact(Family::kRecords); }
 
   // Something has failed since the last ForgetFailure().
   bool failed() const { return failed_.load(std::memory_order_acquire); }
@@ -81,6 +89,8 @@ class EngineListener final : public rocksdb::EventListener {
 
  private:
   BackgroundRateLimiter pace_;
+  CorruptionRecord corruption_;
+  std::array<std::atomic<bool>, 2> cannot_compact_{};  // by family
   std::atomic<bool> failed_{false};
   std::atomic<bool> open_{false};
 };
@@ -117,6 +127,9 @@ struct Engine {
   SlowRanges& SlowRangesOf(Family family) const {
     return slow_ranges_[static_cast<std::size_t>(family)];
   }
+  CorruptionRecord& corruption() const { return listener->corruption(); }
+  // RocksDB repeats a compaction that has met corruption every second, until this is called.
+  void StopFailingCompactions() const;
   Result<raft::Position> Position(const rocksdb::ReadOptions& read = {}) const;
   // The last configuration applied; nothing if none has been.
   Result<std::optional<raft::Configuration>> Configuration() const;
@@ -128,7 +141,8 @@ struct Engine {
   // The largest number if the free space is unknown.
   std::uint64_t FreeBytes() const;
   std::uint64_t TableBytes() const;
-  // Compacts the named tables into `level`, on the calling thread.
+  // Compacts the named tables into `level`, on the calling thread. Fails at once if one of them is
+  // known to be corrupt.
   ReclaimStep CompactTables(rocksdb::ColumnFamilyHandle& family,
                             const std::vector<std::string>& names, int level,
                             std::uint64_t max_table_bytes) const;

@@ -39,7 +39,7 @@ Flusher::~Flusher() = default;
 
 // After an error no compaction runs, so slowing writes down would not help.
 std::int64_t Flusher::Level0Files() const {
-  return engine_->listener->failed() ? 0 : engine_->listener->pace().level0_files();
+  return engine_->listener->CompactsRecords() ? engine_->listener->pace().level0_files() : 0;
 }
 
 std::uint64_t Flusher::ThrottledBytes() const {
@@ -226,7 +226,7 @@ Status Flusher::IngestFrozen(SstIngester& ingester, const std::stop_token& stop)
 // so their writes count as this thread's progress.
 void Flusher::WaitForCompactions(const std::stop_token& stop) const {
   const auto limiter = engine_->listener->pace().limiter();
-  while (CountLevel0Files(*engine_->db) >= kMaxFiles && !engine_->listener->failed() &&
+  while (CountLevel0Files(*engine_->db) >= kMaxFiles && engine_->listener->CompactsRecords() &&
          !stop.stop_requested()) {
     const std::int64_t written = limiter->GetTotalBytesThrough();
     std::this_thread::sleep_for(kCompactionPollInterval);

@@ -29,9 +29,12 @@ std::string FileName(const std::string& path) {
 // A table of an older release has no samples, and is read to get them. The reader skips tombstones,
 // so one sample stands for all of them.
 std::vector<Sample> ReadSamples(const rocksdb::Options& options, const std::string& path,
-                                const TableInfo& table, const std::stop_token& stop) {
+                                const TableInfo& table, CorruptionRecord& corruption,
+                                const std::stop_token& stop) {
   rocksdb::SstFileReader reader(options);
-  if (!reader.Open(path).ok()) return {};
+  const rocksdb::Status opened = reader.Open(path);
+  corruption.Note(opened);
+  if (!opened.ok()) return {};
   rocksdb::ReadOptions read;
   read.fill_cache = false;
   Sampler sampler;
@@ -39,6 +42,7 @@ std::vector<Sample> ReadSamples(const rocksdb::Options& options, const std::stri
   for (entry->SeekToFirst(); entry->Valid() && !stop.stop_requested(); entry->Next()) {
     sampler.Add(entry->key().ToStringView(), entry->value().ToStringView());
   }
+  corruption.Note(entry->status());
   std::vector<Sample> samples = sampler.samples();
   if (const std::uint64_t tombstones = reader.GetTableProperties()->num_deletions; tombstones > 0) {
     samples.push_back({.key = table.first,
@@ -141,10 +145,10 @@ void LoadSamples(const Engine& engine, rocksdb::ColumnFamilyHandle& family,
   for (TableInfo* table : tables) {
     const rocksdb::Range range(table->first, table->last);
     rocksdb::TablePropertiesCollection overlapping;
-    if (stop.stop_requested() ||
-        !engine.db->GetPropertiesOfTablesInRange(&family, &range, 1, &overlapping).ok()) {
-      return;
-    }
+    if (stop.stop_requested()) return;
+    const auto status = engine.db->GetPropertiesOfTablesInRange(&family, &range, 1, &overlapping);
+    engine.corruption().Note(status);
+    if (!status.ok()) return;
     for (const auto& [path, properties] : overlapping) {
       if (FileName(path) != table->name) continue;
       const auto& collected = properties->user_collected_properties;
@@ -153,19 +157,21 @@ void LoadSamples(const Engine& engine, rocksdb::ColumnFamilyHandle& family,
       if (samples) {
         table->samples = std::move(*samples);
       } else {
-        table->samples = ReadSamples(engine.db->GetOptions(&family), path, *table, stop);
+        table->samples =
+            ReadSamples(engine.db->GetOptions(&family), path, *table, engine.corruption(), stop);
       }
     }
   }
 }
 
-// A sample that cannot be read stays live. Reads and compactions report the corruption.
+// A sample that cannot be read stays live.
 void GarbageEstimator::ClassifySamples(TableInfo& table, const std::stop_token& stop) const {
   for (Sample& sample : table.samples) {
     if (sample.state == State::kDeleted || stop.stop_requested()) continue;
     rocksdb::PinnableSlice value;
     const auto status =
         engine_.db->Get(CachedReadOptions(), &engine_.Of(family_), sample.key, &value);
+    engine_.corruption().Note(status);
     if (status.IsNotFound()) {
       sample.state = State::kDeleted;
     } else if (status.ok() && Fingerprint(value.ToStringView()) != sample.fingerprint) {

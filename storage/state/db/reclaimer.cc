@@ -252,8 +252,10 @@ Reclaimer::Clock::duration Reclaimer::SweepOnce(const std::stop_token& stop) {
 }
 
 Reclaimer::Clock::duration Reclaimer::CompactOnce(const std::stop_token& stop) {
+  engine_.StopFailingCompactions();
   // RocksDB's own compaction is due, and writes depend on it.
-  if (CountLevel0Files(*engine_.db) >= kLevel0CompactionTrigger && !engine_.listener->failed())
+  if (CountLevel0Files(*engine_.db) >= kLevel0CompactionTrigger &&
+      engine_.listener->CompactsRecords())
     return kCheckInterval;
   const Clock::time_point start = Clock::now();
   const bool low_space = IsLowOnSpace();

@@ -56,6 +56,7 @@ class StateHasher::Check {
     if (!done && done.error().code == ErrorCode::kExpired) {
       return Failed(builder_.digest(), "it kept too much memory in use while writes continued");
     }
+    if (!done) view_->corruption().Note(done.error());
     if (!done) return Failed(builder_.digest(), done.error().message);
     StateDigest digest = *done ? builder_.digest() : request_;
     digest.entries = builder_.digest().entries;

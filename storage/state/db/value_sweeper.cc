@@ -54,7 +54,10 @@ ValueSweeper::ValueSweeper(const Engine& engine, std::shared_ptr<MemtableLayers>
 ReclaimStep ValueSweeper::Run(SweepPolicy policy, const std::stop_token& stop) {
   if (engine_.values->family() == nullptr) return ReclaimStep::kIdle;
   ListValueTables(stop);
-  if (!JudgeSamples(stop)) return ReclaimStep::kFailed;
+  if (const Status judged = JudgeSamples(stop); !judged) {
+    engine_.corruption().Note(judged.error());
+    return ReclaimStep::kFailed;
+  }
   if (stop.stop_requested()) return ReclaimStep::kIdle;
   policy.free_bytes = engine_.FreeBytes();
   const std::vector<ValueAmounts> amounts = Amounts(nullptr);
@@ -69,7 +72,7 @@ ReclaimStep ValueSweeper::Run(SweepPolicy policy, const std::stop_token& stop) {
 
 Result<std::unique_ptr<ValueHolders>> ValueSweeper::HoldersIn(
     const std::vector<SharedSnapshot>& states) const {
-  auto holders = std::make_unique<ValueHolders>(*engine_.db, *engine_.meta);
+  auto holders = std::make_unique<ValueHolders>(*engine_.db, *engine_.meta, engine_.corruption());
   for (const SharedSnapshot& snapshot : states) {
     rocksdb::ReadOptions read;
     read.snapshot = snapshot.get();
@@ -136,6 +139,7 @@ std::vector<ValueAmounts> ValueSweeper::Amounts(const MemtableLayers::Stack* unf
       }
     }
     amounts.push_back(AmountsOf(table.info, uses));
+    amounts.back().corrupt = engine_.corruption().Affects(table.info.name);
   }
   return amounts;
 }

@@ -22,6 +22,7 @@ double GainOf(const ValueAmounts& amounts, const SweepPolicy& policy, double fac
 // Adds the table at either end of the plan, unless that exceeds a limit.
 bool TryExtend(SweepPlan& plan, std::span<const ValueAmounts> tables, std::size_t table,
                const SweepPolicy& policy) {
+  if (tables[table].corrupt) return false;
   const ValueAmounts sum = plan.amounts + tables[table];
   const std::size_t count = plan.end - plan.begin;
   const bool too_large =
@@ -68,7 +69,7 @@ std::optional<SweepPlan> PlanSweep(std::span<const ValueAmounts> tables,
 std::uint64_t SweepBacklog(std::span<const ValueAmounts> tables, const SweepPolicy& policy) {
   std::uint64_t bytes = 0;
   for (const ValueAmounts& table : tables) {
-    if (GainOf(table, policy) > 0) bytes += table.live_disk_bytes;
+    if (!table.corrupt && GainOf(table, policy) > 0) bytes += table.live_disk_bytes;
   }
   return bytes;
 }

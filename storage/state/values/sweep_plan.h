@@ -15,6 +15,7 @@ struct ValueAmounts {
   std::uint64_t overwritten = 0;
   std::uint64_t deleted = 0;
   std::uint64_t live_disk_bytes = 0;
+  bool corrupt = false;  // no plan includes such a table
 
   std::uint64_t garbage() const { return overwritten + deleted; }
   ValueAmounts operator+(const ValueAmounts& other) const {

@@ -29,6 +29,7 @@ ValueUse ValueHolders::FindIn(Reader& reader, const ValueName& name) {
   using Kind = ValueUse::Kind;
   rocksdb::PinnableSlice record;
   const auto status = db_.Get(reader.read, db_.DefaultColumnFamily(), name.key, &record);
+  corruption_.Note(status);
   if (!status.ok() && !status.IsNotFound()) return {};
   if (status.ok() && RefersTo(record.ToStringView(), name.mod_index)) return {Kind::kCurrent};
   const ValueUse garbage{status.ok() ? Kind::kOverwritten : Kind::kDeleted};
@@ -47,6 +48,7 @@ std::optional<ValueUse> ValueHolders::FindPastRow(Reader& reader, const ValueNam
   }
   rocksdb::Iterator& row = *reader.past;
   row.Seek(PastRow(name.key, FirstPastHolder(name.mod_index, *from)));
+  corruption_.Note(row.status());
   if (!row.status().ok()) return ValueUse();
   if (!row.Valid() || !RefersTo(row.value().ToStringView(), name.mod_index)) return std::nullopt;
   std::string key;

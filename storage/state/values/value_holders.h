@@ -11,6 +11,7 @@
 #include <string_view>
 
 #include "raft/types.h"
+#include "storage/state/env/corruption_record.h"
 #include "storage/state/values/snapshot_set.h"
 #include "storage/state/values/value_reference.h"
 
@@ -42,7 +43,8 @@ class ValueHolders {
     std::optional<raft::Index> past_from;  // the index of its oldest past rows, if it has any
   };
 
-  ValueHolders(rocksdb::DB& db, rocksdb::ColumnFamilyHandle& rows) : db_(db), rows_(rows) {}
+  ValueHolders(rocksdb::DB& db, rocksdb::ColumnFamilyHandle& rows, CorruptionRecord& corruption)
+      : db_(db), rows_(rows), corruption_(corruption) {}
 
   // The newest state goes first.
   void Add(State state);
@@ -62,6 +64,7 @@ class ValueHolders {
 
   rocksdb::DB& db_;
   rocksdb::ColumnFamilyHandle& rows_;
+  CorruptionRecord& corruption_;
   std::deque<Reader> readers_;
 };
 
