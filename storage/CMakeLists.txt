@@ -41,7 +41,7 @@ quorate_library(quorate_state
   state/db/limited_iterator.cc state/db/database_builder.cc state/db/database_copy.cc state/db/state_applier.cc
   state/db/value_sweeper.cc state/values/value_holders.cc state/values/value_separator.cc state/values/value_store.cc
   state/env/background_pause.cc state/env/corruption_record.cc
-  state/env/background_rate_limiter.cc state/env/engine_log.cc state/env/page_cache.cc state/env/quota_file_system.cc
+  state/env/background_rate_limiter.cc state/env/engine_log.cc state/env/page_cache.cc state/env/table_descriptors.cc state/env/quota_file_system.cc
   state/env/read_ahead.cc state/env/table_deletion_guard.cc state/env/table_samples.cc
   state/tombstones/empty_spans.cc state/tombstones/long_runs.cc state/tombstones/reclaim_plan.cc state/tombstones/slow_ranges.cc
   state/memory/memtable.cc state/memory/record_cache.cc)

@@ -52,7 +52,7 @@ quorate_library(quorate_server
   metrics/etcd_families.cc metrics/family_builder.cc metrics/gateway_families.cc metrics/network_families.cc metrics/process_families.cc
   metrics/raft_families.cc metrics/request_families.cc metrics/state_families.cc metrics/storage_families.cc
   metrics/heavy_hitters.cc metrics/memory_families.cc metrics/metrics_page.cc metrics/rejections.cc metrics/slow_request_detector.cc
-  net/connection.cc net/exposure.cc net/handshake_order.cc net/listener.cc net/loop.cc net/own_socket.cc net/socket_stats.cc net/transport_security.cc
+  net/connection.cc net/descriptor_shortage.cc net/exposure.cc net/handshake_order.cc net/listener.cc net/loop.cc net/own_socket.cc net/socket_stats.cc net/transport_security.cc
   peer/handshake.cc peer/message_validation.cc peer/peer_inbound.cc peer/peer_lane.cc peer/peer_prober.cc
   peer/etcd_urls.cc peer/link_watchdog.cc peer/peer_transport.cc
   protocol/errors.cc protocol/member_list.cc protocol/membership_errors.cc protocol/operations.cc protocol/read_consistency.cc

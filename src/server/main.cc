@@ -67,6 +67,7 @@ int Serve(ServerOptions options, int argc, char** argv, std::size_t files, Logge
   }
   options.restart = [&](const std::string& why) { StartAnew(argv, why, log); };
   FitToFileLimit(files, options, log);
+  quorate::storage::TableDescriptors::OfProcess().SetLimits(options.table_descriptors);
   options.reload = [&, argc] {
     auto again = ReadOptions(argc, argv);
     if (again) FitToFileLimit(files, *again, log);

@@ -11,12 +11,11 @@ namespace quorate::server {
 namespace {
 
 constexpr std::size_t kDescriptorsForFilesAndPeers = 1024;
-constexpr std::size_t kMinOpenTables = 20;  // RocksDB's own minimum
 
 // The etcd port may have a third of the sockets. If clients and event streams do not both fit, each
-// may have half of the rest. Returns the unused sockets.
-std::size_t FitConnections(std::size_t sockets, std::size_t descriptors, ServerOptions& options,
-                           const Logger& log) {
+// may have half of the rest.
+void FitConnections(std::size_t sockets, std::size_t descriptors, ServerOptions& options,
+                    const Logger& log) {
   if (options.etcd.enabled()) {
     std::size_t& etcd = options.etcd.max_connections;
     if (etcd > sockets / 3) {
@@ -37,13 +36,12 @@ std::size_t FitConnections(std::size_t sockets, std::size_t descriptors, ServerO
     options.max_http_streams = streams;
   }
   sockets -= options.max_http_streams;
-  if (clients <= sockets) return sockets - clients;
+  if (clients <= sockets) return;
   log.Warn(
       "connection limit reduced below --max-connections: raise the open file limit (ulimit -Hn, "
       "LimitNOFILE=)",
       {{"max_connections", clients}, {"taken", sockets}, {"open_files", descriptors}});
   clients = sockets;
-  return 0;
 }
 
 }  // namespace
@@ -59,14 +57,13 @@ void FitToFileLimit(std::size_t descriptors, ServerOptions& options, const Logge
   const std::size_t reserved = std::min(kDescriptorsForFilesAndPeers, descriptors / 2);
   const std::size_t sockets = descriptors - reserved;
   options.http_spare_connections = std::min(options.http_spare_connections, sockets / 3);
-  const std::size_t unused =
-      FitConnections(sockets - options.http_spare_connections, descriptors, options, log);
-  // A second database is open while a snapshot is checked or installed.
-  options.database.max_open_tables = std::min(
-      options.database.max_open_tables, std::max(kMinOpenTables, (reserved + unused) / 8 * 3));
+  FitConnections(sockets - options.http_spare_connections, descriptors, options, log);
   // The limits above omit sockets that are closing, and those that the gateways open.
   options.client_descriptors = sockets + reserved / 16;
   options.http_descriptors = sockets + reserved / 8;
+  // Borrowing ends before the HTTP port considers descriptors scarce (Listener::IsNearLimit).
+  options.table_descriptors = {.guaranteed = reserved / 8 * 3,
+                               .borrow_below = options.client_descriptors / 4 * 3};
 }
 
 }  // namespace quorate::server

@@ -31,6 +31,7 @@
 #include "src/server/util/logger.h"
 #include "storage/log/log.h"
 #include "storage/state/db/database.h"
+#include "storage/state/env/table_descriptors.h"
 
 namespace quorate::server {
 
@@ -78,6 +79,7 @@ struct ServerOptions {
   std::size_t http_spare_connections = 1'000;  // besides the streams
   std::size_t client_descriptors = SIZE_MAX;   // for the client and etcd ports
   std::size_t http_descriptors = SIZE_MAX;
+  storage::TableDescriptors::Limits table_descriptors;
   EtcdOptions etcd;
   TlsOptions tls;
   bool insecure = false;  // allows bootstrapping an open cluster that other machines can reach

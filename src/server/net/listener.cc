@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "src/server/net/descriptor_shortage.h"
+
 namespace quorate::server {
 namespace {
 
@@ -80,7 +82,9 @@ void Listener::Resume() {
 
 // The kernel assigns the lowest free number, so those from the limit on remain for other uses.
 void Listener::Admit(Tcp::socket socket) {
-  if (std::cmp_less(socket.native_handle(), descriptor_limit_)) accepted_(std::move(socket));
+  const bool admitted = std::cmp_less(socket.native_handle(), descriptor_limit_);
+  TakeBorrowedDescriptor(socket, bound_.protocol());
+  if (admitted) accepted_(std::move(socket));
 }
 
 // With one connection per turn of a busy thread, a burst of connections would delay later ones.

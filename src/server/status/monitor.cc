@@ -192,6 +192,7 @@ void Monitor::Sweep(raft::Duration loop_delay, const LoopStalls& stalls) {
   CountKeys();
   SampleKeys();
   SampleIdempotency(deps_);
+  table_shortage_.Check(BootTime(), deps_.log);
   deps_.metrics.resident_bytes = memory::ResidentBytes();
   deps_.metrics.joint_configuration = deps_.replica.core().configuration().joint();
   deps_.metrics.state_lost = deps_.replica.core().state_lost();

@@ -21,6 +21,7 @@
 
 #include "client/proto/wire.pb.h"
 #include "raft/types.h"
+#include "src/server/net/descriptor_shortage.h"
 #include "src/server/net/exposure.h"
 #include "src/server/status/key_count_worker.h"
 #include "src/server/status/stats_history.h"
@@ -92,6 +93,7 @@ class Monitor {
   const Deps deps_;
   StatsHistory history_;
   KeyCountWorker key_count_;
+  TableShortageWarning table_shortage_;
 };
 
 }  // namespace quorate::server

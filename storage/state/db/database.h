@@ -45,7 +45,6 @@ struct DatabaseOptions {
   // The rate at which a Verify command reads the state, in bytes per second; 0: unlimited.
   std::uint64_t verify_rate = 64 << 20;
   rocksdb::Env* env = nullptr;  // for tests that fill the disk; null: the real one. Outlives it
-  std::size_t max_open_tables = 2048;
   // The limit on disk_bytes(), near which garbage is removed sooner; 0: none.
   std::uint64_t max_bytes = 0;
   // Values of this size are stored apart from their keys. Only tests change these two.

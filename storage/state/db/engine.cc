@@ -19,6 +19,7 @@
 #include "storage/state/env/page_cache.h"
 #include "storage/state/tombstones/reclaim_plan.h"
 #include "storage/state/env/table_deletion_guard.h"
+#include "storage/state/env/table_descriptors.h"
 #include "storage/state/env/table_samples.h"
 
 namespace quorate::storage {
@@ -87,7 +88,8 @@ rocksdb::DBOptions EngineOptions(std::shared_ptr<EngineListener> listener,
   db.avoid_flush_during_shutdown = true;
   db.enable_write_thread_adaptive_yield = false;
   db.max_background_jobs = 2;
-  db.max_open_files = static_cast<int>(options.max_open_tables);
+  // The margin allows for uneven shards in RocksDB's cache of tables.
+  db.max_open_files = TableDescriptors::kMaxKept / 4 * 5;
   // Or a flush would hold up the log's own syncs, at its end at the latest.
   db.bytes_per_sync = 1 << 20;
   db.strict_bytes_per_sync = true;

@@ -14,6 +14,7 @@
 #include "client/common/mutex.h"
 #include "storage/state/env/sequential_reads.h"
 #include "storage/state/env/table_deletion_guard.h"
+#include "storage/state/env/table_descriptors.h"
 #include "storage/state/env/quota_file_system.h"
 
 namespace quorate::storage {
@@ -29,10 +30,10 @@ rocksdb::IOStatus Failed(const std::string& name, const char* doing) {
 // A file of a database: written once, then only read.
 class TableFile final : public rocksdb::FSRandomAccessFile {
  public:
-  TableFile(std::string name, int descriptor) : name_(std::move(name)), descriptor_(descriptor) {}
-  ~TableFile() override { ::close(descriptor_); }
-  TableFile(const TableFile&) = delete;
-  TableFile& operator=(const TableFile&) = delete;
+  explicit TableFile(std::string name)
+      : name_(std::move(name)), file_(TableDescriptors::OfProcess(), name_) {}
+
+  bool CanOpen() const { return file_.Open() != nullptr; }
 
   rocksdb::IOStatus Read(std::uint64_t offset, std::size_t size,
                          const rocksdb::IOOptions& /*options*/, rocksdb::Slice* result,
@@ -91,7 +92,9 @@ class TableFile final : public rocksdb::FSRandomAccessFile {
  private:
   ssize_t ReadSome(char* to, std::size_t size, std::uint64_t offset) const {
     const iovec part = {to, size};
-    return ::preadv2(descriptor_, &part, 1, static_cast<off_t>(offset),
+    const TableDescriptors::Descriptor descriptor = file_.Open();
+    if (descriptor == nullptr) return -1;
+    return ::preadv2(*descriptor, &part, 1, static_cast<off_t>(offset),
                      no_waiting != nullptr ? RWF_NOWAIT : 0);
   }
 
@@ -108,12 +111,14 @@ class TableFile final : public rocksdb::FSRandomAccessFile {
 
   // Only ever advice: that it fails harms nothing.
   void Advise(std::uint64_t offset, std::size_t size, int advice) const {
+    const TableDescriptors::Descriptor descriptor = file_.Open();
+    if (descriptor == nullptr) return;
     static_cast<void>(
-        ::posix_fadvise(descriptor_, static_cast<off_t>(offset), static_cast<off_t>(size), advice));
+        ::posix_fadvise(*descriptor, static_cast<off_t>(offset), static_cast<off_t>(size), advice));
   }
 
   const std::string name_;
-  const int descriptor_;
+  mutable TableDescriptors::File file_;
   mutable Mutex mutex_;
   mutable SequentialReads sequential_ QUORATE_GUARDED_BY(mutex_);
 };
@@ -128,12 +133,13 @@ class PageCacheFileSystem final : public rocksdb::FileSystemWrapper {
                                         const rocksdb::FileOptions& /*options*/,
                                         std::unique_ptr<rocksdb::FSRandomAccessFile>* file,
                                         rocksdb::IODebugContext* /*debug*/) override {
-    const int descriptor = ::open(name.c_str(), O_RDONLY | O_CLOEXEC);
-    if (descriptor < 0 && errno == ENOENT) {
+    auto table = std::make_unique<TableFile>(name);
+    const bool opened = table->CanOpen();
+    if (!opened && errno == ENOENT) {
       return rocksdb::IOStatus::PathNotFound("while opening " + name, std::strerror(errno));
     }
-    if (descriptor < 0) return Failed(name, "opening");
-    *file = std::make_unique<TableFile>(name, descriptor);
+    if (!opened) return Failed(name, "opening");
+    *file = std::move(table);
     return rocksdb::IOStatus::OK();
   }
 };

@@ -25,7 +25,7 @@ TEST(DescriptorPlan, ConnectionsLeaveRoomForTwoDatabasesAndThePeers) {
   for (const std::size_t descriptors : {256U, 1024U, 4096U, 20'000U}) {
     const ServerOptions options = Fitted(descriptors);
     EXPECT_LE(options.service.max_connections + options.max_http_streams +
-                  options.http_spare_connections + 2 * options.database.max_open_tables,
+                  options.http_spare_connections + 2 * options.table_descriptors.guaranteed,
               descriptors)
         << descriptors;
     EXPECT_LT(options.client_descriptors, options.http_descriptors) << "probes come last";
@@ -38,7 +38,13 @@ TEST(DescriptorPlan, AHighLimitChangesNothing) {
   const ServerOptions options = Fitted(1 << 20);
   EXPECT_EQ(options.service.max_connections, defaults.service.max_connections);
   EXPECT_EQ(options.max_http_streams, defaults.max_http_streams);
-  EXPECT_EQ(options.database.max_open_tables, defaults.database.max_open_tables);
+}
+
+TEST(DescriptorPlan, TheTablesOfLargeDatabasesStayOpen) {
+  constexpr std::size_t kTablesPerGigabyte = 200;  // with the smallest memory budget
+  EXPECT_GT(Fitted(20'000).table_descriptors.borrow_below, 10 * kTablesPerGigabyte);
+  EXPECT_GT(Fitted(524'288).table_descriptors.borrow_below, 100 * kTablesPerGigabyte);
+  EXPECT_GT(storage::TableDescriptors::kMaxKept, 100 * kTablesPerGigabyte);
 }
 
 TEST(Mistakes, TheInnermostMountDecidesWhetherADirectoryIsTemporary) {
