@@ -6,7 +6,9 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <atomic>
 #include <cerrno>
+#include <chrono>
 #include <cstring>
 #include <utility>
 
@@ -20,7 +22,8 @@
 namespace quorate::storage {
 namespace {
 
-thread_local NoWaiting* no_waiting = nullptr;
+// If the file system cannot tell what is cached, a read that takes this long has used the disk.
+constexpr std::chrono::microseconds kUncachedReadTime{100};
 
 rocksdb::IOStatus Failed(const std::string& name, const char* doing) {
   return rocksdb::IOStatus::IOError("while " + std::string(doing) + " " + name,
@@ -40,22 +43,14 @@ class TableFile final : public rocksdb::FSRandomAccessFile {
                          char* scratch, rocksdb::IODebugContext* /*debug*/) const override {
     NoteProgress();
     *result = rocksdb::Slice();
-    std::size_t done = 0;
-    while (done < size) {
-      const ssize_t got = ReadSome(scratch + done, size - done, offset + done);
-      if (got > 0) {
-        done += static_cast<std::size_t>(got);
-        continue;
-      }
-      if (got < 0 && errno == EINTR) continue;
-      // Linux 5.9 and 5.10 may answer 0 before the end of the file where they would have to wait.
-      const bool missed = got == 0 || errno == EAGAIN;
-      if (no_waiting != nullptr && (missed || errno == EOPNOTSUPP)) {
-        if (missed) no_waiting->miss = FileOffset{offset + done, name_};
-        return rocksdb::IOStatus::Busy("not in memory", name_);
-      }
+    NoWaiting* const no_waiting = NoWaiting::Current();
+    std::size_t done = ReadCached(scratch, size, offset);
+    if (done < size) {
+      const Range rest{offset + done, offset + size};
+      if (no_waiting != nullptr) return FailAsBusy(rest, *no_waiting);
+      const ssize_t got = ReadUncached(scratch + done, rest);
       if (got < 0) return Failed(name_, "reading");
-      break;  // the end of the file
+      done += static_cast<std::size_t>(got);
     }
     if (no_waiting == nullptr) PrefetchIfSequential({offset, offset + done});
     *result = rocksdb::Slice(scratch, done);
@@ -90,22 +85,73 @@ class TableFile final : public rocksdb::FSRandomAccessFile {
   }
 
  private:
-  ssize_t ReadSome(char* to, std::size_t size, std::uint64_t offset) const {
+  using Range = SequentialReads::Range;
+
+  ssize_t ReadSome(char* to, std::size_t size, std::uint64_t offset, int flags) const {
     const iovec part = {to, size};
     const TableDescriptors::Descriptor descriptor = file_.Open();
     if (descriptor == nullptr) return -1;
-    return ::preadv2(*descriptor, &part, 1, static_cast<off_t>(offset),
-                     no_waiting != nullptr ? RWF_NOWAIT : 0);
+    return ::preadv2(*descriptor, &part, 1, static_cast<off_t>(offset), flags);
   }
 
-  void PrefetchIfSequential(SequentialReads::Range read) const {
-    SequentialReads::Range next;
+  // Returns the number of bytes that needed no wait. Errors are left to the read of the rest.
+  std::size_t ReadCached(char* to, std::size_t size, std::uint64_t offset) const {
+    if (!reports_misses_) return 0;
+    const ssize_t got = ReadSome(to, size, offset, RWF_NOWAIT);
+    if (got < 0 && errno == EOPNOTSUPP) reports_misses_ = false;
+    return got < 0 ? 0 : static_cast<std::size_t>(got);
+  }
+
+  // Returns -1 after an error. The result is short only at the end of the file.
+  ssize_t ReadUncached(char* to, Range range) const {
+    if (reports_misses_) NoteWait(range.begin);
+    const auto began = std::chrono::steady_clock::now();
+    std::uint64_t at = range.begin;
+    while (at < range.end) {
+      const ssize_t got = ReadSome(to + (at - range.begin), range.end - at, at, 0);
+      if (got == 0) break;
+      if (got < 0 && errno != EINTR) return -1;
+      if (got > 0) at += static_cast<std::uint64_t>(got);
+    }
+    if (!reports_misses_ && std::chrono::steady_clock::now() - began >= kUncachedReadTime) {
+      NoteWait(range.begin);
+    }
+    return static_cast<ssize_t>(at - range.begin);
+  }
+
+  rocksdb::IOStatus FailAsBusy(Range range, NoWaiting& no_waiting) const {
+    if (reports_misses_) no_waiting.miss = FileOffset{range.begin, name_};
+    if (no_waiting.starts_reads) {
+      StartReading(range);
+      no_waiting.started_bytes += range.end - range.begin;
+    }
+    return rocksdb::IOStatus::Busy("not in memory", name_);
+  }
+
+  void NoteWait(std::uint64_t offset) const {
+    {
+      const MutexLock lock(mutex_);
+      if (sequential_.HasPrefetched(offset)) return;
+    }
+    ++DiskWaitsOfThread();
+    LargeReads* const large = LargeReads::Current();
+    if (large != nullptr && large->Add({offset, name_})) {
+      StartReading({offset, offset + LargeReads::kBytes});
+    }
+  }
+
+  void PrefetchIfSequential(Range read) const {
+    Range next;
     {
       const MutexLock lock(mutex_);
       next = sequential_.OnRead(read);
     }
-    for (std::uint64_t at = next.begin; at < next.end; at += kMaxAdviceBytes) {
-      Advise(at, std::min<std::uint64_t>(next.end - at, kMaxAdviceBytes), POSIX_FADV_WILLNEED);
+    StartReading(next);
+  }
+
+  void StartReading(Range range) const {
+    for (std::uint64_t at = range.begin; at < range.end; at += kMaxAdviceBytes) {
+      Advise(at, std::min<std::uint64_t>(range.end - at, kMaxAdviceBytes), POSIX_FADV_WILLNEED);
     }
   }
 
@@ -119,6 +165,7 @@ class TableFile final : public rocksdb::FSRandomAccessFile {
 
   const std::string name_;
   mutable TableDescriptors::File file_;
+  mutable std::atomic<bool> reports_misses_{true};  // the file system supports RWF_NOWAIT
   mutable Mutex mutex_;
   mutable SequentialReads sequential_ QUORATE_GUARDED_BY(mutex_);
 };
@@ -145,11 +192,6 @@ class PageCacheFileSystem final : public rocksdb::FileSystemWrapper {
 };
 
 }  // namespace
-
-NoWaiting::NoWaiting() : before_(std::exchange(no_waiting, this)) {}
-NoWaiting::~NoWaiting() {
-  no_waiting = before_;
-}
 
 rocksdb::Env* PageCacheEnv() {
   static rocksdb::Env* const env =

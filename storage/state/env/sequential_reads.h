@@ -38,6 +38,10 @@ class SequentialReads {
     return next;
   }
 
+  bool HasPrefetched(std::uint64_t offset) const {
+    return offset >= run_.end && offset < prefetched_;
+  }
+
  private:
   Range run_;
   std::uint64_t prefetched_ = 0;
