@@ -1,12 +1,16 @@
 """Sustained overwrites of objects of 2 to 20 kB that exceed the caches: bytes written, disk use, and the speed of later reads."""
 
+import base64
 import contextlib
 import json
+import math
 import pathlib
 import re
+import time
 from typing import Any
 
-from perf import rounds
+from cluster import ClusterError
+from perf import page_cache, rounds
 from perf.command import peak_mib
 from perf.etcd_rows import EtcdPort, EtcdRow, Load, require_peer_load
 from perf.peers import Etcd
@@ -21,6 +25,8 @@ MIN_OBJECTS = 200
 STEP_SECONDS = 1
 HISTORY_SHARE = 0.2  # of the data
 MAX_WRITTEN_PER_BYTE, MAX_DISK_PER_BYTE = 4, 2.5
+COLD_CASE = "small"  # A cold list of the large database would take many minutes.
+DELETED_RANGE = {"key": b"/registry/kind1000/", "range_end": b"/registry/kind1020/"}  # the first tenth of the objects
 
 
 class SingleEtcd(Etcd):
@@ -74,13 +80,32 @@ class Member:
                 "gets_per_sec": gets["total"] / gets["seconds"], "list_seconds": listed["seconds"],
                 "peak_resident_mib": peak_mib(self.pid)}
 
+    def delete_range(self) -> float:
+        request = json.dumps({name: base64.b64encode(key).decode() for name, key in DELETED_RANGE.items()})
+        began = time.monotonic()
+        deleted = int(Etcd.ask(self.port, "kv/deleterange", request.encode(), timeout=600).get("deleted", 0))
+        if deleted != math.ceil(self.objects / 10):
+            raise ClusterError(f"{self.system.name} deleted {deleted} of {self.objects} objects instead of a tenth")
+        return time.monotonic() - began
+
+    def measure_cold(self) -> Figures:
+        """Returns no figures if the files stay in the page cache."""
+        directory = self.system.directory if isinstance(self.system, Etcd) else self.system.cluster.directory
+        if not page_cache.evict(self.pid, directory):
+            return {}
+        listed = self.load("object-list", 1, 1)
+        if not page_cache.evict(self.pid, directory):
+            return {}
+        return {"cold_list_seconds": listed["seconds"], "cold_delete_seconds": self.delete_range()}
+
 
 class Overwrites(EtcdRow):
     """Runs once at each size, regardless of --runs. Only one system runs at a time, so each has the whole page cache."""
 
     name = "overwrites"
-    targets = (("server CPU", "server_cpu_us", 1, True), ("gets", "gets_per_sec", 1, False),
-               ("list time", "list_seconds", 1, True))
+    targets = (("throughput", "ops_per_sec", 1.2, False), ("server CPU", "server_cpu_us", 1, True),
+               ("gets", "gets_per_sec", 1.5, False), ("list time", "list_seconds", 1, True))
+    cold_targets = (("cold list time", "cold_list_seconds", 1, True), ("cold delete time", "cold_delete_seconds", 1, True))
 
     def new_quorate(self) -> EtcdPort:
         return EtcdPort(self.options, ("--memory", f"{BUDGET_MIB}MiB"), size=1)
@@ -95,15 +120,23 @@ class Overwrites(EtcdRow):
             with contextlib.ExitStack() as stack:
                 for system in self.start_systems(stack, with_etcd):
                     self.progress(f"{self.name}: {objects:,} objects, {system.name} ...")
-                    measured = Member(system, objects).measure(self.options.seconds)
-                    self.progress(f"{self.name}: {measured['written_per_byte']:.2f} bytes written per byte")
-                    self.note(case, system, measured)
+                    self.note(case, system, self.measure_member(case, Member(system, objects)))
                     stack.close()
         self.summarize()
+
+    def measure_member(self, case: str, member: Member) -> Figures:
+        measured = member.measure(self.options.seconds)
+        self.progress(f"{self.name}: {measured['written_per_byte']:.2f} bytes written per byte")
+        if case != COLD_CASE:
+            return measured
+        if not (cold := member.measure_cold()):
+            self.say(f"{member.system.name} has no cold figures. They need --dir on a disk, fincore and, for etcd, root")
+        return measured | cold
 
     def verdicts(self) -> list[Verdict]:
         bounds = (("bytes written per byte", "written_per_byte", MAX_WRITTEN_PER_BYTE, "x"),
                   ("database / retained data", "disk_per_byte", MAX_DISK_PER_BYTE, "x"),
                   ("peak resident memory", "peak_resident_mib", BUDGET_MIB, " MiB"))
         return [*(target(self.name, f"{case}: {what}", rounds.median(results, "quorate", figure), bound, True, unit)
-                  for case, results in self.figures.items() for what, figure, bound, unit in bounds), *super().verdicts()]
+                  for case, results in self.figures.items() for what, figure, bound, unit in bounds),
+                *super().verdicts(), *(self.against_etcd(COLD_CASE, *one) for one in self.cold_targets)]

@@ -34,7 +34,9 @@ TIME = Metric("Time (ms)", "seconds", 1e3)
 LIST_TIME = Metric("Time (ms)", "p50_us", 1e-3)
 OVERWRITES = (RATE, CPU, Metric("Bytes written per byte", "written_per_byte"),
               Metric("Database / retained data", "disk_per_byte"), Metric("Later gets (ops/s)", "gets_per_sec"),
-              Metric("Later list (s)", "list_seconds"), Metric("Peak memory, with mapped files (MiB)", "peak_resident_mib"))
+              Metric("Later list (s)", "list_seconds"), Metric("Cold list (s)", "cold_list_seconds"),
+              Metric("Cold range delete (ms)", "cold_delete_seconds", 1e3),
+              Metric("Peak memory, with mapped files (MiB)", "peak_resident_mib"))
 
 
 @dataclass(frozen=True)

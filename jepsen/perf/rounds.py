@@ -11,8 +11,8 @@ def median(results: Results, system: str, figure: str) -> float:
 
 
 def ratios(over: list[Figures], under: list[Figures], figure: str) -> list[float]:
-    """The ratio within each round, which cancels the drift of the machine. It is empty if a divisor is zero."""
-    if not all(figures[figure] for figures in under):
+    """The ratio within each round, which cancels the machine's drift. It is empty if a figure is missing or a divisor zero."""
+    if not all(figures.get(figure) for figures in under) or not all(figure in figures for figures in over):
         return []
     return [a[figure] / b[figure] for a, b in zip(over, under)]
 

@@ -17,7 +17,7 @@ def rounded(value: float) -> str:
 
 
 def cell(results: Results, system: str, metric: Metric, spread: bool = False) -> str:
-    if system not in results:
+    if system not in results or metric.figure not in results[system][0]:
         return ""
     text = rounded(metric.scale * median(results, system, metric.figure))
     values = [metric.scale * figures[metric.figure] for figures in results[system]]
@@ -44,7 +44,8 @@ def comparison(saved: Any) -> str:
             first = metric is workload.metrics[0]
             labels = [workload.api, workload.title] if first else ["", ""]
             quorate, etcd, redis = (cell(results, system, metric, spread=first) for system in SYSTEMS)
-            lines.append([*labels, metric.title, quorate, etcd, advantage_cell(results, metric), redis])
+            if quorate:
+                lines.append([*labels, metric.title, quorate, etcd, advantage_cell(results, metric), redis])
     return table(["API", "Workload", "Metric"], ["Quorate", "etcd", "Advantage", "Redis"], lines)
 
 

@@ -11,6 +11,7 @@
 #include "tools/common/bulk_writer.h"
 #include "tools/common/command.h"
 #include "tools/bench/load.h"
+#include "tools/bench/load_order.h"
 #include "tools/common/output.h"
 #include "tools/common/progress.h"
 #include "tools/common/read_arguments.h"
@@ -75,8 +76,9 @@ bool Preload(const Settings& settings, Interrupt& interrupt, const BenchArgument
   BulkWriter writer(client, progress);
   interrupt.SetHandler([&writer] { writer.Stop(); });
   for (std::uint64_t i = 0; i < workload.keys(); ++i) {
-    const Record record{.key = std::string(workload.Key(i).view()),
-                        .value = std::string(workload.InitialValue(i))};
+    const std::uint64_t key = Shuffled(i, workload.keys());
+    const Record record{.key = std::string(workload.Key(key).view()),
+                        .value = std::string(workload.InitialValue(key))};
     if (!writer.Add(record)) break;
     if (i % 64 == 0) progress.Update(i, i * record_bytes);
   }

@@ -133,11 +133,12 @@ class KubernetesLoad(unittest.TestCase):
 class SustainedOverwrites(unittest.TestCase):
     def test_each_target_can_be_missed(self):
         met = {"written_per_byte": 4, "disk_per_byte": 2.5, "peak_resident_mib": 1024, "server_cpu_us": 9, "list_seconds": 9,
-               "gets_per_sec": 9}
-        self.assertEqual(missed_targets(Overwrites, {"small": {"quorate": [met], "etcd": [met]}}), [])
+               "gets_per_sec": 15, "ops_per_sec": 12, "cold_list_seconds": 9, "cold_delete_seconds": 9}
+        etcd = [met | {"gets_per_sec": 10, "ops_per_sec": 10}]
+        self.assertEqual(missed_targets(Overwrites, {"small": {"quorate": [met], "etcd": etcd}}), [])
         for figure, value in met.items():
-            worse = met | {figure: value + (-1 if figure == "gets_per_sec" else 1)}
-            self.assertEqual(len(missed_targets(Overwrites, {"small": {"quorate": [worse], "etcd": [met]}})), 1, figure)
+            worse = met | {figure: value + (-1 if figure.endswith("_per_sec") else 1)}
+            self.assertEqual(len(missed_targets(Overwrites, {"small": {"quorate": [worse], "etcd": etcd}})), 1, figure)
 
 
 class Volume(unittest.TestCase):

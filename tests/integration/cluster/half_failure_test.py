@@ -112,6 +112,29 @@ class OneNode(unittest.TestCase):
                 self.assertEqual(self.put()[0], OK, self.cluster.logs())
             self.assertTrue(self.node.ready())
 
+    def open_tables(self):
+        descriptors = f"/proc/{self.node.process.pid}/fd"
+        return sum(os.path.realpath(f"{descriptors}/{name}").endswith(".sst") for name in os.listdir(descriptors))
+
+    def test_tables_borrow_descriptors_until_connections_need_them(self):
+        """A limit of 256 guarantees 48 descriptors to tables, and each value here fills a table that is too large to merge."""
+        with open(self.node.log_path, "wb") as log:
+            self.start(stdout=log, stderr=log, preexec_fn=lambda: resource.setrlimit(resource.RLIMIT_NOFILE, (256, 256)))
+        for key in range(64):
+            self.assertEqual(self.cluster.quorate("--deadline", "30s", "put", f"key{key}", "-", stdin=bytes(1 << 20))[0], OK)
+
+        def open_after_reads():
+            self.assertEqual(self.cluster.quorate("--deadline", "30s", "verify")[0], OK, self.cluster.logs())
+            return self.open_tables()
+
+        self.assertGreater(open_after_reads(), 55)
+        with contextlib.ExitStack() as connections:
+            for port in [self.node.client_port] * 35 + [self.node.http_port] * 30:
+                connections.enter_context(socket.create_connection((self.node.host, port), 5))
+            wait_until(lambda: open_after_reads() <= 48, PATIENCE, self.cluster.logs)
+            wait_until(lambda: b"can stay open" in self.node.log_path.read_bytes(), PATIENCE, self.cluster.logs)
+        wait_until(lambda: open_after_reads() > 55, PATIENCE, self.cluster.logs)
+
     def test_a_removed_directory_is_not_called_a_full_disk(self):
         self.cluster.__enter__().wait_ready()
         shutil.rmtree(self.node.data_dir)

@@ -4,6 +4,7 @@
 #include <cstdio>
 #include <stdexcept>
 
+#include "tools/bench/load_order.h"
 #include "tools/bench/peers/connection.h"
 #include "tools/bench/peers/loads.h"
 #include "tools/bench/peers/store.h"
@@ -48,7 +49,8 @@ class ClosedLoop {
         std::clamp<std::size_t>(kBatchBytes / (plan_.workload.value_bytes + 1), 1, kBatchRecords);
     Records records;
     for (; records.size() < most && preloaded_ < workload_.keys(); ++preloaded_) {
-      records.emplace_back(workload_.Key(preloaded_), workload_.InitialValue(preloaded_));
+      const std::uint64_t key = tools::Shuffled(preloaded_, workload_.keys());
+      records.emplace_back(workload_.Key(key), workload_.InitialValue(key));
     }
     if (records.empty()) {
       --active_clients_;

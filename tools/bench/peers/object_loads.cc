@@ -1,6 +1,7 @@
 // Loads, lists, reads or overwrites the objects, and reports the bytes of values and the time.
 #include <cstdio>
 
+#include "tools/bench/load_order.h"
 #include "tools/bench/peers/objects.h"
 
 namespace quorate::peers {
@@ -38,7 +39,7 @@ class ObjectLoad {
     pb::TxnRequest batch;
     while (batch.success_size() < kObjectsPerBatch && total_ < objects_.count()) {
       pb::PutRequest& put = *batch.add_success()->mutable_request_put();
-      put = objects_.Put(total_, 0);
+      put = objects_.Put(tools::Shuffled(total_, objects_.count()), 0);
       Count(put.value());
     }
     if (batch.success().empty()) return;
