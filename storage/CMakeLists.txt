@@ -40,6 +40,7 @@ quorate_library(quorate_state
   state/db/reclaimer.cc state/db/sst_ingester.cc state/state_digest.cc state/db/state_hasher.cc state/db/state_reader.cc
   state/db/limited_iterator.cc state/db/database_builder.cc state/db/database_copy.cc state/db/state_applier.cc
   state/db/value_sweeper.cc state/values/value_holders.cc state/values/value_separator.cc state/values/value_store.cc
+  state/values/unhashed_values.cc state/values/spilling_queue.cc state/values/value_batch.cc
   state/env/background_pause.cc state/env/corruption_record.cc
   state/env/background_rate_limiter.cc state/env/engine_log.cc state/env/page_cache.cc state/env/table_descriptors.cc state/env/quota_file_system.cc
   state/env/read_ahead.cc state/env/table_deletion_guard.cc state/env/table_samples.cc

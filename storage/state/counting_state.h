@@ -21,6 +21,7 @@ class CountingState final : public ReadableState {
   Result<std::optional<std::string>> GetRow(std::string_view name) const override;
   Result<std::unique_ptr<Cursor>> NewCursor(Family family, std::string_view first,
                                             std::string_view last) const override;
+  const ReadableState& Uncounted() const override { return state_.Uncounted(); }
 
  private:
   const ReadableState& state_;

@@ -71,6 +71,9 @@ class ReadableState {
     return ForEach(first, last, visit);
   }
 
+  // The same state for reads that only load data early, and must not count as work.
+  virtual const ReadableState& Uncounted() const { return *this; }
+
   // These return the first `max` keys or row names of a range.
   Result<std::vector<std::string>> Keys(std::string_view first, std::string_view last,
                                         std::size_t max) const;

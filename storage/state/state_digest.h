@@ -62,9 +62,15 @@ class DigestBuilder {
 
   // Entries are added in the order of their names.
   void Add(std::string_view name, std::string_view value);
+  // These two split Add(). The value may follow at any later time.
+  void AddName(std::string_view name);
+  void AddValue(std::string_view name, std::string_view value);
   const StateDigest& digest() const { return digest_; }
 
  private:
+  std::uint64_t HashOfName(std::string_view name) const;
+  std::uint64_t CountValue(std::uint64_t name_hash, std::string_view value);
+  void CountName(std::uint64_t name_hash, std::string_view name);
   void RaiseLevel();
 
   StateDigest digest_;

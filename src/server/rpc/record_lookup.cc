@@ -86,6 +86,15 @@ bool RecordLookup::ReadFromView(std::string_view key, std::optional<storage::Rec
   return true;
 }
 
+std::size_t RecordLookup::TouchInView(std::string_view key) const {
+  const storage::StateView& view = *view_->view;
+  const auto read_past = expects_changes_ ? storage::GetChangedAsOf : storage::GetAsOf;
+  const std::optional<storage::Record> record =
+      reads_past() ? read_past(view, key, as_of_).value_or(storage::PastRecord()).record
+                   : view.Get(key).value_or(std::nullopt);
+  return record ? record->value.size() : 0;
+}
+
 bool RecordLookup::RejectIfUnavailable(const Request& request, ReadExecutor& reads) {
   if (rejection_ == nullptr) return false;
   reads.Reject(request, std::move(*rejection_));

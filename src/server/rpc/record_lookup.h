@@ -28,6 +28,8 @@ class RecordLookup : public Lookup {
   // For the read worker. Takes a view of the current state for ReadFromView(), and sets `at`.
   bool OpenView(const std::shared_ptr<const storage::StateMachine>& state);
   bool ReadFromView(std::string_view key, std::optional<storage::Record>& record);
+  // Reads the same data without any effect, for storage::OverlapReads(). Returns its size.
+  std::size_t TouchInView(std::string_view key) const;
 
   bool reads_past() const { return as_of_ != 0; }
   bool failed() const { return !status || rejection_ != nullptr; }

@@ -17,6 +17,7 @@
 #include "src/server/rpc/request_tracker.h"
 #include "src/server/rpc/responder.h"
 #include "storage/state/access/access_control.h"
+#include "storage/state/env/overlapped_reads.h"
 #include "storage/state/global/written_keys.h"
 #include "storage/state/state_machine.h"
 
@@ -104,8 +105,18 @@ class KeysLookup final : public RecordLookup {
     Clear();
     if (!OpenView(state)) return;
     std::optional<storage::Record> record;
-    for (const std::string& key : multi_get_->keys()) {
-      if (!ReadFromView(key, record) || !Add(key, record)) return;
+    storage::ReadWindow window;
+    const auto& keys = multi_get_->keys();
+    for (auto key = keys.begin(); key != keys.end(); ++key) {
+      const auto look_ahead = [&](std::size_t count) {
+        count = std::min(count, static_cast<std::size_t>(keys.end() - key));
+        storage::OverlapReads(count, [&](std::size_t ahead) {
+          return TouchInView(key[static_cast<std::ptrdiff_t>(ahead)]);
+        });
+        return count;
+      };
+      const bool read = window.Read(look_ahead, [&] { return ReadFromView(*key, record); });
+      if (!read || !Add(*key, record)) return;
     }
   }
   std::size_t ResultBytes() const override {

@@ -38,6 +38,7 @@ class DatabaseView final : public StateView {
   // A cursor for reading much data once: it bypasses the block cache. It must not outlive the view.
   Result<std::unique_ptr<MergedCursor>> NewBulkCursor(Family family, std::string_view first,
                                                       std::string_view last) const;
+  const Engine& engine() const { return *engine_; }
   CorruptionRecord& corruption() const { return engine_->corruption(); }
 
  private:

@@ -6,6 +6,7 @@
 #include "base/assert.h"
 #include "storage/state/env/cached_reads.h"
 #include "storage/state/memory/prefetch.h"
+#include "storage/state/values/value_batch.h"
 
 namespace quorate::storage {
 namespace {
@@ -20,6 +21,8 @@ constexpr std::size_t kBlockPrefetchBytes = 1024;
 constexpr std::size_t kTableBlockBytes = 4 << 10;
 // A move consults the empty spans each time it has stepped over this many deleted rows.
 constexpr std::uint64_t kSkipsPerLeap = 16;
+// A look ahead steps over this many deleted rows for each value, which is faster than a disk read.
+constexpr std::size_t kSkipsPerValueAhead = 64;
 
 std::unique_ptr<TableIterator> TakeSpare(SpareIterator* spare,
                                          const std::vector<std::shared_ptr<const Layer>>& layers) {
@@ -101,21 +104,22 @@ void MemtableCursor::ResolveVersions() {
 MergedCursor::MergedCursor(MemtableLayers::Stack stack, const Engine& engine, Family family,
                            const rocksdb::ReadOptions& read, std::string_view first,
                            std::string_view last, EmptySpans* empty_spans, SpareIterator* spare)
-    : values_(*engine.values),
+    : engine_(engine),
+      snapshot_(read.snapshot),
       family_(family),
       caches_values_(read.fill_cache && empty_spans == nullptr),
-      layers_(std::move(stack.layers)),
+      stack_(std::move(stack)),
       last_(last),
       spare_(spare),
       rocksdb_(engine, family, read, last,
-               /*pauses=*/empty_spans != nullptr, TakeSpare(spare, layers_)),
+               /*pauses=*/empty_spans != nullptr, TakeSpare(spare, stack_.layers)),
       slow_ranges_(engine.SlowRangesOf(family)),
       empty_spans_(empty_spans),
       puts_at_start_(empty_spans != nullptr ? empty_spans->puts() : 0),
       stretch_{std::string(first)} {
-  QUORATE_ASSERT(!layers_.empty(), "without its layers a cursor would miss recent writes");
-  for (const auto& layer : layers_) {
-    memtables_.emplace_back((*layer)[family], *stack.mutex, stack.at.index, first);
+  QUORATE_ASSERT(!stack_.layers.empty(), "without its layers a cursor would miss recent writes");
+  for (const auto& layer : stack_.layers) {
+    memtables_.emplace_back((*layer)[family], *stack_.mutex, stack_.at.index, first);
   }
   rocksdb_.Seek(first);
   LoadRocksDbRecord();
@@ -124,7 +128,7 @@ MergedCursor::MergedCursor(MemtableLayers::Stack stack, const Engine& engine, Fa
 
 MergedCursor::~MergedCursor() {
   ReportStretch();
-  if (spare_ != nullptr) *spare_ = {std::move(rocksdb_).Release(), layers_.back()->number};
+  if (spare_ != nullptr) *spare_ = {std::move(rocksdb_).Release(), stack_.layers.back()->number};
 }
 
 void MergedCursor::Next() {
@@ -256,9 +260,25 @@ std::string_view MergedCursor::Resolve(const ValueReference& reference) const {
   if (!resolved_.empty()) return resolved_;
   const bool cached = caches_values_ && reference.value_bytes < kTableBlockBytes;
   const rocksdb::ReadOptions read = cached ? rocksdb::ReadOptions() : CachedReadOptions();
-  value_status_ = values_.Resolve(family_, key_, reference, read, resolved_);
+  value_status_ = window_.Read(
+      [this](std::size_t count) { return LoadNextValues(count); },
+      [&] { return engine_.values->Resolve(family_, key_, reference, read, resolved_); });
   if (!value_status_.ok()) resolved_.assign(outline().bytes, '\0');
   return resolved_;
+}
+
+// A second cursor finds the values, because this one cannot move back.
+std::size_t MergedCursor::LoadNextValues(std::size_t count) const {
+  const SkipLimit limit(count * kSkipsPerValueAhead);
+  rocksdb::ReadOptions read;
+  read.snapshot = snapshot_;
+  read.fill_cache = false;
+  ValueBatch batch(family_, count);
+  for (MergedCursor ahead(stack_, engine_, family_, read, key_, last_);
+       ahead.Valid() && !batch.full(); ahead.Next()) {
+    batch.Add(ahead.key_, ahead.stored_.size(), ahead.reference_);
+  }
+  return batch.Load(*engine_.values);
 }
 
 Status MergedCursor::status() const {

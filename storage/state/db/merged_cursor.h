@@ -16,6 +16,7 @@
 #include "storage/state/db/engine.h"
 #include "storage/state/db/limited_iterator.h"
 #include "storage/state/db/memtable_layers.h"
+#include "storage/state/env/overlapped_reads.h"
 
 namespace quorate::storage {
 
@@ -84,6 +85,8 @@ class MergedCursor final : public Cursor {
   void Next() override;
   void Seek(std::string_view target) override;
   Status status() const override;
+  // Set if stored() would read a separate value.
+  const std::optional<ValueReference>& reference() const { return reference_; }
 
  private:
   // The progress of one move through deleted rows.
@@ -107,11 +110,13 @@ class MergedCursor final : public Cursor {
   void LoadRocksDbRecord();
   void StopAtRocksDbRecord(std::string_view name);
   std::string_view Resolve(const ValueReference& reference) const;
+  std::size_t LoadNextValues(std::size_t count) const;
 
-  const ValueStore& values_;
+  const Engine& engine_;
+  const rocksdb::Snapshot* const snapshot_;
   const Family family_;
   const bool caches_values_;
-  const std::vector<std::shared_ptr<const Layer>> layers_;
+  const MemtableLayers::Stack stack_;
   const std::string last_;
   SpareIterator* const spare_;
   std::vector<MemtableCursor> memtables_;  // newest first
@@ -129,6 +134,7 @@ class MergedCursor final : public Cursor {
   std::optional<ValueReference> reference_;  // if `stored_` is one
   mutable std::string resolved_;             // its whole record, or empty until that is needed
   mutable rocksdb::Status value_status_;     // an error ends the cursor at its next move
+  mutable ReadWindow window_;
 };
 
 }  // namespace quorate::storage

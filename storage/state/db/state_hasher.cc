@@ -4,8 +4,11 @@
 
 #include <algorithm>
 #include <chrono>
+#include <functional>
 #include <string_view>
 #include <utility>
+
+#include "storage/state/values/unhashed_values.h"
 
 namespace quorate::storage {
 namespace {
@@ -43,16 +46,15 @@ class StateHasher::Check {
       : view_(std::move(view)),
         request_(request),
         builder_(request.index, request.first, request.last),
+        values_(std::bind_front(&Check::Resolve, this), view_->engine().db->GetName()),
         next_(request.first) {}
 
   const StateDigest& request() const { return request_; }
-  std::uint64_t cost() const { return CostOf(builder_.digest()); }
+  std::uint64_t cost() const { return CostOf(builder_.digest()) + values_.excess_bytes(); }
 
   // Hashes the next part, and returns the digest so far.
   StateDigest Step() {
-    const std::uint64_t until = cost() + kStepBytes;
-    Result<bool> done = Read(kKeyEntry, Family::kRecords, until);
-    if (done && *done) done = Read(kRowEntry, Family::kRows, until);
+    const Result<bool> done = Advance();
     if (!done && done.error().code == ErrorCode::kExpired) {
       return Failed(builder_.digest(), "it kept too much memory in use while writes continued");
     }
@@ -66,6 +68,28 @@ class StateHasher::Check {
   }
 
  private:
+  Result<std::string> Resolve(Family family, std::string_view name,
+                              const ValueReference& reference) const {
+    rocksdb::ReadOptions uncached;
+    uncached.fill_cache = false;
+    std::string record;
+    const auto read = view_->engine().values->Resolve(family, name, reference, uncached, record);
+    if (!read.ok()) return FailRocksDb(read, "reading a value");
+    return record;
+  }
+
+  // Returns true if the digest is complete.
+  Result<bool> Advance() {
+    if (!values_.full()) {
+      const std::uint64_t until = cost() + kStepBytes;
+      Result<bool> listed = Read(kKeyEntry, Family::kRecords, until);
+      if (listed && *listed) listed = Read(kRowEntry, Family::kRows, until);
+      if (!listed || !*listed || values_.empty()) return listed;
+    }
+    QUORATE_RETURN_IF_ERROR(values_.HashSome(kStepBytes, builder_));
+    return false;
+  }
+
   // Returns true if no entry whose name starts with `tag` is left.
   Result<bool> Read(char tag, Family family, std::uint64_t until_cost) {
     std::string name(1, tag);
@@ -78,8 +102,11 @@ class StateHasher::Check {
     MergedCursor& cursor = **opened;
     for (; cursor.Valid(); cursor.Next()) {
       name.erase(1).append(cursor.key());
-      if (cost() >= until_cost) break;
-      if (family == Family::kRecords || IsReplicatedRow(cursor.key())) {
+      if (cost() >= until_cost || values_.full()) break;
+      if (const std::optional<ValueReference>& reference = cursor.reference()) {
+        builder_.AddName(name);
+        values_.Add(name, *reference);
+      } else if (family == Family::kRecords || IsReplicatedRow(cursor.key())) {
         builder_.Add(name, cursor.stored());
       }
     }
@@ -91,6 +118,7 @@ class StateHasher::Check {
   const std::unique_ptr<const DatabaseView> view_;
   const StateDigest request_;
   DigestBuilder builder_;
+  UnhashedValues values_;
   std::string next_;  // the first name that has not been read
 };
 

@@ -90,4 +90,11 @@ rocksdb::Status ValueStore::Resolve(Family holder, std::string_view name,
   return status;
 }
 
+std::size_t ValueStore::Touch(std::string_view name) const {
+  rocksdb::ReadOptions uncached;
+  uncached.fill_cache = false;
+  rocksdb::PinnableSlice value;
+  return family() != nullptr && db_.Get(uncached, family(), name, &value).ok() ? value.size() : 0;
+}
+
 }  // namespace quorate::storage

@@ -47,6 +47,8 @@ class ValueStore {
   // corruption, unless the reference was read without a snapshot and has since been replaced.
   rocksdb::Status Resolve(Family holder, std::string_view name, const ValueReference& reference,
                           const rocksdb::ReadOptions& read, std::string& record) const;
+  // Reads the value with an encoded ValueName and discards it. Returns its size, or 0 on an error.
+  std::size_t Touch(std::string_view name) const;
 
  private:
   rocksdb::DB& db_;

@@ -4,10 +4,13 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "raft/injected_bugs.h"
+#include "storage/state/env/overlapped_reads.h"
 #include "storage/state/history/read_history.h"
 #include "storage/state/watch/page_builder.h"
 
@@ -18,6 +21,58 @@ namespace {
 // when the scan has grown by this factor. A page thus costs a small multiple of the cheaper way.
 constexpr std::size_t kSearchGrowth = 8;
 constexpr std::size_t kMinSearchSteps = 32;
+// A look ahead passes this many changes of other keys for each one that it wants.
+constexpr std::size_t kScannedPerUpcoming = 16;
+
+// The changes that a page will probably read next. Errors are left to the page's own reads.
+class UpcomingChanges {
+ public:
+  UpcomingChanges(const ReadableState& state, const WatchedRange& range, std::size_t count)
+      : state_(state.Uncounted()), range_(range), count_(count) {}
+
+  void AddFromRows(ChangePosition from, raft::Index through) {
+    static_cast<void>(ForEachChange(state_, from, [&](ChangePosition at, std::string_view key) {
+      if (at.index > through) return false;
+      if (range_.Contains(key)) changes_.emplace_back(at.index, key);
+      ++scanned_;
+      return !full();
+    }));
+  }
+
+  void AddFromEntries(ChangePosition from, const ChangedEntries& found) {
+    const auto& entries = found.entries;
+    for (auto next = entries.lower_bound(from.index); next != entries.end() && !full(); ++next) {
+      const auto& [index, entry] = *next;
+      if (entry.count == 1) {
+        changes_.emplace_back(index, entry.key);
+      } else {
+        AddFromRows({index, index == from.index ? from.number : 0}, index);
+      }
+    }
+  }
+
+  // Loads their records into the page cache, and returns their number.
+  std::size_t Load() const {
+    const auto bytes = [](const std::optional<Record>& one) { return one ? one->value.size() : 0; };
+    OverlapReads(changes_.size(), [&](std::size_t number) {
+      const auto& [index, key] = changes_[number];
+      const Result<ChangedRecords> read = ReadChange(state_, index, key);
+      return read ? bytes(read->previous) + bytes(read->current) : 0;
+    });
+    return changes_.size();
+  }
+
+ private:
+  bool full() const {
+    return changes_.size() >= count_ || scanned_ >= kScannedPerUpcoming * count_;
+  }
+
+  const ReadableState& state_;
+  const WatchedRange& range_;
+  const std::size_t count_;
+  std::vector<std::pair<raft::Index, std::string>> changes_;
+  std::size_t scanned_ = 0;
+};
 
 // One attempt to fill the page.
 class RowPage {
@@ -53,6 +108,7 @@ class RowPage {
   }
 
   Status Read(const ChangedEntries& found) {
+    entries_ = &found;
     for (const auto& [index, entry] : found.entries) {
       QUORATE_RETURN_IF_ERROR(entry.count == 1 ? ReadOnlyChange(index, entry.key)
                                                : ReadInOrder(index, entry.count));
@@ -100,8 +156,20 @@ class RowPage {
     return !ended_;
   }
 
+  std::size_t LoadUpcoming(std::size_t count) const {
+    UpcomingChanges upcoming(state_, builder_.range(), count);
+    if (entries_ != nullptr) {
+      upcoming.AddFromEntries(last_, *entries_);
+    } else {
+      upcoming.AddFromRows(last_, through_);
+    }
+    return upcoming.Load();
+  }
+
   bool Add(raft::Index index, std::string_view key) {
-    const Result<ChangedRecords> found = ReadChange(state_, index, key);
+    const Result<ChangedRecords> found =
+        window_.Read([this](std::size_t count) { return LoadUpcoming(count); },
+                     [&] { return ReadChange(state_, index, key); });
     if (!found) {
       status_ = Forward(found);
       return false;
@@ -127,6 +195,8 @@ class RowPage {
   const raft::Index through_;
   PageBuilder builder_;
   ChangePosition last_;  // of the last offer
+  const ChangedEntries* entries_ = nullptr;  // set after a search by key
+  ReadWindow window_;
   bool ended_ = false;
   Status status_;
 };
