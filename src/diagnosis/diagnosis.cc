@@ -26,6 +26,7 @@ void DropSymptoms(Findings& findings) {
 Findings Diagnose(const Histories& nodes) {
   Findings findings;
   for (const auto rule : {FindReplicaMismatch,
+                          FindCorruptDatabases,
                           FindNoLeader,
                           FindRestartLoops,
                           FindUnreachableNodes,

@@ -73,6 +73,7 @@ Findings Diagnose(const Histories& nodes);
 void FindRestartLoops(const Histories& nodes, Findings& findings);
 void FindUnreachableNodes(const Histories& nodes, Findings& findings);
 void FindNoLeader(const Histories& nodes, Findings& findings);
+void FindCorruptDatabases(const Histories& nodes, Findings& findings);
 void FindReplicaMismatch(const Histories& nodes, Findings& findings);
 void FindFullDisks(const Histories& nodes, Findings& findings);
 void FindStalledThreads(const Histories& nodes, Findings& findings);

@@ -41,6 +41,8 @@ constexpr std::array kKinds = {
     Row(Kind::kDiskStuck, "DISK STUCK", Explains::kElectionsAndTimeouts, Node::kPoorLeader),
     Row(Kind::kThreadStalled, "THREAD STALLED", Explains::kElectionsAndTimeouts, Node::kPoorLeader),
     Row(Kind::kDirectoryLost, "DIRECTORY LOST", Explains::kElectionsAndTimeouts, Node::kPoorLeader),
+    Row(Kind::kDatabaseCorrupt, "DATABASE CORRUPT", Explains::kElectionsAndTimeouts,
+        Node::kPoorLeader),
     Row(Kind::kDiskFull, "DISK FULL", Explains::kElectionsAndTimeouts, Node::kPoorLeader),
     Row(Kind::kSlowDisk, "SLOW DISK", Explains::kElectionsAndTimeouts, Node::kPoorLeader),
     Row(Kind::kDatabaseFull, "DATABASE FULL", Explains::kElectionsAndTimeouts, Node::kPoorLeader),

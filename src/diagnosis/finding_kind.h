@@ -33,6 +33,7 @@ enum class Kind : std::uint8_t {
   kDiskStuck,
   kThreadStalled,
   kDirectoryLost,
+  kDatabaseCorrupt,
   kDiskFull,
   kSlowDisk,
   kDatabaseFull,

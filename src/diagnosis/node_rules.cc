@@ -108,10 +108,14 @@ void FindFullDisks(const Histories& nodes, Findings& findings) {
            {node.id()}});
     }
     if (disk.full) {
-      findings.push_back({Kind::kDiskFull,
-                          NameOf(node) + " rejects writes: " + disk.full_reason,
-                          "free up space on that disk. Writes resume automatically",
-                          {node.id()}});
+      const bool inodes =
+          node.has_history() && node.samples().back().json->contains("out_of_inodes");
+      findings.push_back(
+          {Kind::kDiskFull,
+           NameOf(node) + " rejects writes: " + disk.full_reason,
+           inodes ? "delete other files on that disk (df -i). Writes resume automatically"
+                  : "free up space on that disk. Writes resume automatically",
+           {node.id()}});
     } else if (disk.database_full) {
       findings.push_back(
           {Kind::kDatabaseFull,

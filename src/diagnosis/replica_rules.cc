@@ -2,8 +2,23 @@
 #include <map>
 
 #include "src/diagnosis/diagnosis.h"
+#include "src/format/escape.h"
 
 namespace quorate::diagnosis {
+
+void FindCorruptDatabases(const Histories& nodes, Findings& findings) {
+  for (const NodeHistory& node : nodes) {
+    if (node.status() == nullptr || !node.has_history()) continue;
+    const std::string reason = node.samples().back().json->value("corruption", "");
+    if (reason.empty()) continue;
+    findings.push_back({Kind::kDatabaseCorrupt,
+                        NameOf(node) + " has a corrupt database: " + Escape(reason),
+                        "check the disk (dmesg, smartctl). The node repairs itself once a majority "
+                        "of the voters, without it, is reachable and intact. If that is "
+                        "impossible, see docs/operations/disaster-recovery.md",
+                        {node.id()}});
+  }
+}
 
 // Each node reports the peers whose hash differed from its own. The member that disagrees with
 // the most others is the likely culprit.

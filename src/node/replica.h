@@ -91,7 +91,6 @@ class Replica final : private Applier::Listener,
                       private LogRetention::Listener,
                       private LogWriter::Listener,
                       private SnapshotInstaller::Listener,
-                      private SnapshotTaker::Listener,
                       private WritePath::Listener {
  public:
   // `host` must outlive the replica. Nothing runs before the first Pump().
@@ -162,6 +161,10 @@ class Replica final : private Applier::Listener,
   void Quarantine(const std::string& why);
   // The database is damaged. If others have copies, it starts again, to get one of them.
   void DamagedState(const std::string& why);
+  // A client's read has met corruption. The database is rebuilt if that is allowed now. Otherwise
+  // the state machine records the finding, and stays in use.
+  void OnCorruptRead(const std::string& why);
+  void SetRepairOnRead(bool allowed) { repair_on_read_ = allowed; }
   // The database may be wrong, and others have copies. It starts again with an empty one.
   void RebuildState(const std::string& why);
   // The cluster goes on without this data directory for good, as its log says, or a peer.
@@ -240,6 +243,7 @@ class Replica final : private Applier::Listener,
 
   bool removed_ = false;
   bool shutting_down_ = false;
+  bool repair_on_read_ = false;
   std::function<void()> shutdown_done_;
 };
 

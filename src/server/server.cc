@@ -229,6 +229,8 @@ void Server::CreateComponents() {
       StallHandler::Deps{*replica_, *transport_, *service_, *preferred_leader_, metrics_, log_});
   replication_ = std::make_unique<ReplicationMonitor>(
       ReplicationMonitor::Deps{*replica_, *transport_, *preferred_leader_, metrics_, log_});
+  corruption_ = std::make_unique<CorruptionMonitor>(
+      CorruptionMonitor::Deps{*replica_, *transport_, *verifier_, metrics_, log_});
   reloader_ = std::make_unique<ConfigReloader>(
       ConfigReloader::Deps{options_, loop_, log_, certificates_, *service_, *slow_leader_,
                            *preferred_leader_, tracer_.get()});
@@ -402,8 +404,10 @@ void Server::Sweep(raft::Time now) {
   const raft::Duration loop_delay = now - next_sweep_;
   next_sweep_ = now + kServerSweepInterval;
   service_->Sweep(now);
+  if (!shutdown_->started()) corruption_->Sweep(now);
   verifier_->Sweep(now);
-  transport_->SetStateHashes(verifier_->hashes());
+  transport_->SetStateHashes(corruption_->MayPublishHashes() ? verifier_->hashes()
+                                                             : std::vector<StateHash>());
   transport_->SampleSockets();
   monitor_->Sweep(loop_delay, stall_meter_.Take());
   MarkRunning();

@@ -32,6 +32,7 @@
 #include "src/server/leader_transfer/slow_leader_monitor.h"
 #include "src/server/lifecycle/certificate_watcher.h"
 #include "src/server/lifecycle/config_reloader.h"
+#include "src/server/lifecycle/corruption_monitor.h"
 #include "src/server/lifecycle/replication_monitor.h"
 #include "src/server/lifecycle/shutdown_sequence.h"
 #include "src/server/lifecycle/signal_handler.h"
@@ -158,6 +159,7 @@ class Server final : private Host {
   std::unique_ptr<PreferredLeaderMonitor> preferred_leader_;
   std::unique_ptr<StallHandler> stalls_;
   std::unique_ptr<ReplicationMonitor> replication_;
+  std::unique_ptr<CorruptionMonitor> corruption_;
   std::unique_ptr<ConfigReloader> reloader_;
   std::unique_ptr<Monitor> monitor_;
   std::unique_ptr<ShutdownSequence> shutdown_;

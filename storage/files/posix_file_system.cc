@@ -1,3 +1,5 @@
+#include "storage/files/posix_file_system.h"
+
 #include <dirent.h>
 #include <fcntl.h>
 #include <sys/file.h>
@@ -16,7 +18,7 @@
 #include "base/assert.h"
 #include "base/progress.h"
 #include "storage/files/direct_file.h"
-#include "storage/files/posix_file_system.h"
+#include "storage/files/inodes.h"
 
 namespace quorate::storage {
 namespace {
@@ -44,8 +46,9 @@ ErrorCode CodeOf(int error) {
 
 tl::unexpected<Error> FailErrno(const std::string& what, const std::string& path) {
   const int error = errno;
-  return Fail(CodeOf(error),
-              "cannot " + what + " " + path + ": " + std::generic_category().message(error));
+  const bool inodes = error == ENOSPC && LacksInodesFor(path);
+  const std::string cause = inodes ? kNoInodesText : std::generic_category().message(error);
+  return Fail(CodeOf(error), "cannot " + what + " " + path + ": " + cause);
 }
 
 // Owns a file descriptor.

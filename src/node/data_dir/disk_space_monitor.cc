@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "storage/files/inodes.h"
+
 namespace quorate::server {
 
 DiskSpaceMonitor::DiskSpaceMonitor(const Limits& limits, std::string log_path, const Deps& deps)
@@ -43,10 +45,18 @@ std::uint64_t DiskSpaceMonitor::FreeBytesNeeded() const {
          (full() ? limits_.min_free_bytes / 4 : 0);
 }
 
+// A consumer stays out of space until its next attempt, even if inodes were freed before that.
+bool DiskSpaceMonitor::FailsForInodes() const {
+  const bool awaits_retry = out_of_inodes_ && usage_.free_bytes >= FreeBytesNeeded();
+  return (usage_.lacks_inodes || awaits_retry) &&
+         std::ranges::any_of(consumers_, &ConsumerState::out_of_space);
+}
+
 std::string DiskSpaceMonitor::DescribeShortage() const {
   if (!usage_.directory_error.empty()) {
     return "the data directory is missing or inaccessible (" + usage_.directory_error + ")";
   }
+  if (FailsForInodes()) return storage::kNoInodesText;
   if (IsOutOfSpace(Consumer::kLog) || IsOutOfSpace(Consumer::kNextSegment)) {
     return "no space for another log segment";
   }
@@ -73,6 +83,7 @@ void DiskSpaceMonitor::UpdateFullReason(raft::Time now) {
   }
   const bool was_full = full();
   const bool was_lost = !directory_error_.empty();
+  const bool was_out_of_inodes = std::exchange(out_of_inodes_, FailsForInodes());
   usage_.full_reason = std::move(shortage);
   directory_error_ = usage_.directory_error.empty() ? "" : usage_.full_reason;
   if (!directory_error_.empty()) {
@@ -80,6 +91,11 @@ void DiskSpaceMonitor::UpdateFullReason(raft::Time now) {
     return;
   }
   if (was_lost && !full()) return deps_.reporter.Info("the data directory is accessible again");
+  if (out_of_inodes_ && !was_out_of_inodes) {
+    return deps_.reporter.Warn("the disk of " + log_path_ + " is full: " + usage_.full_reason +
+                               ". This node rejects writes until files are deleted, but still "
+                               "serves reads");
+  }
   if (full() == was_full) return;
   if (was_full) return deps_.reporter.Info("disk space recovered, accepting writes again");
   deps_.reporter.Warn("the disk of " + log_path_ + " is full: " + usage_.full_reason +

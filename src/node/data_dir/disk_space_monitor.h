@@ -24,6 +24,7 @@ struct DiskUsage {
   std::uint64_t snapshot_bytes = 0;  // snapshots that are kept for peers and clients
   std::string full_reason;           // why entries are rejected, or empty if they are accepted
   std::string directory_error;       // why the free space could not be measured
+  bool lacks_inodes = false;
 };
 
 // The decision rests on the last disk check, on the write attempts since then, and on the
@@ -75,6 +76,8 @@ class DiskSpaceMonitor {
   // True if entries are rejected, for one of the next two reasons.
   bool full() const { return !usage_.full_reason.empty(); }
   bool out_of_space() const { return full() && directory_error_.empty(); }
+  // True if out_of_space() is due to a lack of inodes.
+  bool out_of_inodes() const { return out_of_inodes_; }
   // Empty unless the data directory is gone or inaccessible.
   const std::string& directory_error() const { return directory_error_; }
   // True from when the database exceeds its limit until it is a sixteenth below the limit again.
@@ -94,6 +97,7 @@ class DiskSpaceMonitor {
     bool retry = false;  // one more attempt is allowed
   };
 
+  bool FailsForInodes() const;
   std::string DescribeShortage() const;
   void UpdateFullReason(raft::Time now);
 
@@ -104,6 +108,7 @@ class DiskSpaceMonitor {
   std::uint64_t written_since_check_ = 0;
   DiskUsage usage_;
   std::string directory_error_;  // changes together with `full_reason`
+  bool out_of_inodes_ = false;   // likewise
   bool database_full_ = false;
   std::uint64_t smallest_while_full_ = 0;  // the current size if the database is not full
   std::array<ConsumerState, 3> consumers_;

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "raft/injected_bugs.h"
+#include "storage/files/inodes.h"
 #include "storage/state/access/access_control.h"
 
 namespace quorate::server {
@@ -72,6 +73,7 @@ void LogRetention::Measure(Check& check, const storage::StateMachine& state) con
   usage.database_bytes = state.disk_bytes();
   const storage::Result<std::uint64_t> free = deps_.files.FreeBytes(deps_.directory.log_path());
   usage.free_bytes = free.value_or(0);
+  usage.lacks_inodes = storage::LacksInodes(deps_.directory.log_path());
   if (!free) usage.directory_error = free.error().message;
   usage.log_bytes_unflushed = log.BytesAfter(usage.flushed);
 

@@ -18,7 +18,11 @@ void SnapshotTaker::TakeForFollowers(raft::Time now) {
   // Taking a snapshot flushes the database, and a flush on a full disk might stop the database.
   if (deps_.disk.full()) return;
   Take([this](const storage::Result<storage::Manifest>& manifest) {
-    if (!manifest) not_before_ = deps_.host.Now() + retry_delay_;
+    if (manifest) return;
+    // Each attempt reads the tables as far as the corruption, and will probably fail again.
+    constexpr int kDelaysAfterCorruption = 60;
+    const bool corrupt = manifest.error().code == storage::ErrorCode::kCorrupt;
+    not_before_ = deps_.host.Now() + retry_delay_ * (corrupt ? kDelaysAfterCorruption : 1);
   });
 }
 
@@ -40,11 +44,7 @@ void SnapshotTaker::OnTaken(const storage::Result<storage::Manifest>& manifest,
                         std::to_string(manifest->files.size()) + " files");
     deps_.disk.ScheduleCheck(deps_.host.Now());
   } else {
-    const std::string reason = "cannot take a snapshot: " + manifest.error().message;
-    if (manifest.error().code == storage::ErrorCode::kCorrupt) {
-      return deps_.listener.OnDatabaseCorrupt(reason);
-    }
-    deps_.reporter.WarnOnce(reason);
+    deps_.reporter.WarnOnce("cannot take a snapshot: " + manifest.error().message);
   }
   if (done) done(manifest);
   deps_.host.PumpSoon();

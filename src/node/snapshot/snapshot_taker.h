@@ -21,11 +21,6 @@ std::string DescribeSnapshotPosition(raft::Position position);
 // stores and serves the snapshots. Event loop only.
 class SnapshotTaker {
  public:
-  class Listener {
-   public:
-    virtual ~Listener() = default;
-    virtual void OnDatabaseCorrupt(const std::string& reason) = 0;
-  };
   struct Deps {
     Host& host;
     raft::Raft& core;
@@ -36,16 +31,15 @@ class SnapshotTaker {
     std::mt19937_64& random;  // for snapshot ids
     DiskSpaceMonitor& disk;
     Reporter& reporter;
-    Listener& listener;
   };
 
   SnapshotTaker(raft::Duration retry_delay, const Deps& deps);
 
-  // Takes a snapshot now. `done` may be null. It receives the manifest or the error, except after
-  // Listener::OnDatabaseCorrupt().
+  // Takes a snapshot now. `done` may be null. It receives the manifest or the error.
   void Take(SnapshotSender::Taken done);
   // Handles raft::Ready::wants_snapshot. Does nothing while a snapshot is being taken, while the
-  // disk is full, and for `retry_delay` after its own last attempt failed.
+  // disk is full, and for `retry_delay` after its own last attempt failed. After corruption, the
+  // delay is longer.
   void TakeForFollowers(raft::Time now);
 
   // The number of snapshots taken since the process started.

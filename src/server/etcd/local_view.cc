@@ -90,10 +90,11 @@ storage::Status LocalView::ForEachKey(std::uint64_t index,
   };
   const std::string first = history_.prefix + '\0';
   const std::string last = PrefixEnd(history_.prefix);
-  QUORATE_RETURN_IF_ERROR(index == revision()
-                              ? view_->ForEach(first, last, offer)
-                              : storage::ForEachAsOf(*view_, first, last, index, offer_past));
-  return visited;
+  const storage::Status read = index == revision()
+                                   ? view_->ForEach(first, last, offer)
+                                   : storage::ForEachAsOf(*view_, first, last, index, offer_past);
+  if (!read) state_->NoteReadError(read.error());
+  return read ? visited : read;
 }
 
 storage::Status LocalView::ForEachDeletion(const Visitor<std::string_view>& visit) const {

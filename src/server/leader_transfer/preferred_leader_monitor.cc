@@ -38,6 +38,7 @@ void PreferredLeaderMonitor::SetPriority(std::uint32_t priority) {
 void PreferredLeaderMonitor::SetStalling(bool stalling) {
   stalling_ = stalling;
   Fitness& fitness = deps_.transport.placement().fitness;
+  if (fitness == Fitness::kCorrupt) return;  // the repairs of peers depend on this report
   if (stalling && !deps_.replica.core().disk_full()) fitness = Fitness::kDiskStalled;
 }
 
@@ -84,6 +85,7 @@ std::set<raft::NodeId> PreferredLeaderMonitor::ReachedMembers(raft::Time now) co
 Fitness PreferredLeaderMonitor::OwnFitness(const Placement& placement, raft::Time now) const {
   const Replica& replica = deps_.replica;
   const raft::Raft& core = replica.core();
+  if (!replica.state().corruption().empty()) return Fitness::kCorrupt;
   if (!replica.disk().directory_error().empty()) return Fitness::kDiskStalled;
   if (core.disk_full()) return Fitness::kDiskFull;
   if (core.DiskStuck(now) || stalling_) return Fitness::kDiskStalled;

@@ -42,6 +42,8 @@ std::string DescribeUnfitness(const Placement& placement) {
       return "it cannot reach a majority of the voters";
     case Fitness::kGaveWay:
       return "as the leader, it recently could not replicate its entries";
+    case Fitness::kCorrupt:
+      return "its database is corrupt";
   }
   return "it reports that it cannot lead";
 }

@@ -47,6 +47,7 @@ LeaderTransferPolicy::Input SlowLeaderMonitor::PolicyInput(
     const bool ready = core.configuration().IsVoter(id) && (!leads || core.KeepsUp(now, id)) &&
                        link.last_heard && now - *link.last_heard < kMaxCandidateSilence &&
                        link.placement.fitness != Fitness::kShuttingDown &&
+                       link.placement.fitness != Fitness::kCorrupt &&
                        link.placement.fitness != Fitness::kGaveWay;
     if (!ready || !link.reported.commit) continue;
     input.candidates[id] = *link.reported.commit;

@@ -23,6 +23,7 @@ void StalledLeaderPolicy::Observe(const Input& input, raft::Time now) {
   for (const auto& [id, voter] : input.others) {
     const bool works = voter.fitness == Fitness::kFit || voter.fitness == Fitness::kSlow ||
                        voter.fitness == Fitness::kSuspended || voter.fitness == Fitness::kGaveWay ||
+                       (voter.fitness == Fitness::kCorrupt && voter.keeps_up) ||
                        (voter.fitness == Fitness::kDiskFull && voter.keeps_up);
     if (works) healthy[id] = healthy_since_.try_emplace(id, now).first->second;
   }

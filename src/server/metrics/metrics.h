@@ -129,6 +129,8 @@ struct Metrics {
   bool joint_configuration = false;
   bool state_lost = false;
   std::string directory_error;  // DiskSpaceMonitor::directory_error()
+  std::string corruption;       // StateMachine::corruption()
+  bool out_of_inodes = false;   // DiskSpaceMonitor::out_of_inodes()
   ThreadDelays threads;         // copied from the watchdog
   HttpLoad http{};              // copied from the HTTP thread
   EtcdMetrics etcd{};           // copied from the thread of the etcd port

@@ -108,6 +108,12 @@ void AddVerification(Families& all, const Metrics& metrics) {
         "Number of peers whose state differed from this node's in the last replica verification "
         "that both completed",
         static_cast<double>(metrics.differing_peers.size()));
+  MetricFamily& corrupt =
+      Family(all, "quorate_database_corrupt",
+             "1 while this node's database is corrupt and its repair has not started, otherwise "
+             "absent",
+             MetricType::Gauge);
+  if (!metrics.corruption.empty()) AddGauge(corrupt, 1);
 }
 
 }  // namespace quorate::server::families

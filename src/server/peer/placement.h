@@ -27,7 +27,8 @@ enum class Fitness : std::uint8_t {
   kSuspended = 7,    // it did so recently
   kIsolated = 8,     // from a majority of the voters
   kGaveWay = 9,      // as the leader, it recently could not replicate its entries
-  kLast = kGaveWay,
+  kCorrupt = 10,     // its database is, and waits for a repair
+  kLast = kCorrupt,
 };
 
 struct Placement {

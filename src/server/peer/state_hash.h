@@ -11,6 +11,8 @@ namespace quorate::server {
 struct StateHash {
   raft::Index index = 0;
   std::uint64_t hash = 0;
+
+  friend bool operator==(const StateHash&, const StateHash&) = default;
 };
 
 // A ping carries the latest few, because members finish hashing at different times.

@@ -413,15 +413,15 @@ void ReadExecutor::RejectExpired(PendingRequest& pending) {
   Reject(pending.request, pending.read);
 }
 
-// Corrupt data is never served, and the database is abandoned because the extent of the corruption
-// is unknown. A node whose disk fails a read must not keep running, and perhaps leading.
+// Corrupt data is never served. A node whose disk fails a read must not keep running, and perhaps
+// leading.
 void ReadExecutor::RejectUnreadable(const Request& request, const storage::Error& error) {
   if (error.code == storage::ErrorCode::kExpired) {
     return deps_.responder.Reject(request, MakeError(wire::CURSOR_EXPIRED, error.message));
   }
   const std::string what = "cannot read the database: " + error.message;
   deps_.responder.Reject(request, MakeError(wire::INTERNAL, what));
-  if (error.code == storage::ErrorCode::kCorrupt) deps_.replica.DamagedState(what);
+  if (error.code == storage::ErrorCode::kCorrupt) deps_.replica.OnCorruptRead(what);
   if (error.code == storage::ErrorCode::kIo) deps_.replica.Fail(what);
 }
 

@@ -16,6 +16,7 @@
 #include "src/server/rpc/request_tracker.h"
 #include "src/server/rpc/responder.h"
 #include "src/server/util/clock.h"
+#include "storage/files/inodes.h"
 
 namespace quorate::server {
 namespace {
@@ -142,14 +143,16 @@ void SnapshotHandler::OnTaken(std::uint64_t ticket, raft::Duration current_at,
   } else {
     const std::uint64_t free = deps_.replica.disk().usage().free_bytes;
     const bool no_space = taken.error().code == storage::ErrorCode::kNoSpace;
+    const bool no_inodes = no_space && deps_.replica.disk().usage().lacks_inodes;
+    const std::string cause = no_inodes ? storage::kNoInodesText : taken.error().message;
     deps_.responder.Reject(
         request,
         MakeError(no_space ? wire::DISK_FULL : wire::INTERNAL,
-                  no_space
+                  no_space && !no_inodes
                       ? fmt::format("node {} has too little disk space for a snapshot ({} bytes "
                                     "are free): {}. Free some space, or use another node",
-                                    deps_.replica.core().id(), free, taken.error().message)
-                      : "cannot take a snapshot: " + taken.error().message,
+                                    deps_.replica.core().id(), free, cause)
+                      : "cannot take a snapshot: " + cause,
                   FreeSpace{free}));
   }
   deps_.requests.Release(ticket);

@@ -339,6 +339,14 @@ wire::Error WriteHandler::DiskFullError() const {
                                                 deps_.replica.core().id(), lost));
   }
   const std::uint64_t free = deps_.replica.disk().usage().free_bytes;
+  if (deps_.replica.disk().out_of_inodes()) {
+    return MakeError(
+        wire::DISK_FULL,
+        fmt::format("node {} rejects writes, because {}. Writes resume when other "
+                    "files on its disk are deleted",
+                    deps_.replica.core().id(), deps_.replica.disk().usage().full_reason),
+        FreeSpace{free});
+  }
   return MakeError(
       wire::DISK_FULL,
       fmt::format(

@@ -21,6 +21,7 @@
 #include "storage/files/backup.h"
 #include "storage/files/copy_on_write.h"
 #include "storage/files/first_index.h"
+#include "storage/files/inodes.h"
 #include "storage/files/posix_file_system.h"
 
 namespace quorate::server {
@@ -241,10 +242,11 @@ storage::Result<storage::RecoveredNode> RecoverWhenDiskHasSpace(Recovered& node,
     auto recovered = storage::RecoverNode(*node.files, *node.directory, options, node.open);
     if (recovered || recovered.error().code != storage::ErrorCode::kNoSpace) return recovered;
     if (!logged) {
-      log.Error("disk full: waiting for free space before starting",
+      const std::string lacking = storage::LacksInodes(node.directory->path()) ? "inodes" : "space";
+      log.Error("disk full: waiting for free " + lacking + " before starting",
                 {{"reason", recovered.error().message}});
-      progress.SetActivity("waiting for free space on a full disk (" + recovered.error().message +
-                           ")");
+      progress.SetActivity("waiting for free " + lacking + " on a full disk (" +
+                           recovered.error().message + ")");
     }
     std::this_thread::sleep_for(std::chrono::seconds(1));
   }

@@ -197,6 +197,7 @@ void Monitor::Sweep(raft::Duration loop_delay, const LoopStalls& stalls) {
   deps_.metrics.joint_configuration = deps_.replica.core().configuration().joint();
   deps_.metrics.state_lost = deps_.replica.core().state_lost();
   deps_.metrics.directory_error = deps_.replica.disk().directory_error();
+  deps_.metrics.out_of_inodes = deps_.replica.disk().out_of_inodes();
   history_.Record({deps_.metrics, Status(), deps_.transport.prober(),
                    deps_.service.request_log().top_load(), BootTime(), loop_delay, stalls,
                    !ForwardingFailure().empty()});

@@ -59,13 +59,28 @@ ReplicaVerifier::ReplicaVerifier(Replica& replica, Metrics& metrics, const Logge
 // Followers keep the schedule too, so that a change of leader does not postpone the next check.
 void ReplicaVerifier::Sweep(raft::Time now) {
   ForgetFormerMembers();
-  if (CollectResults()) next_check_ = now + interval_;
-  if (interval_.count() == 0 || now < next_check_) return;
+  if (CollectResults()) return ScheduleNextCheck(now);
+  if (!requested_ && (interval_.count() == 0 || now < next_check_)) return;
   const raft::Raft& core = replica_.core();
   if (core.role() != raft::Role::kLeader) return;
   if (core.configuration().feature_version < raft::feature::kReplicaVerification) return;
   replica_.ProposeVerification();
+  ScheduleNextCheck(now);
+}
+
+void ReplicaVerifier::ScheduleNextCheck(raft::Time now) {
   next_check_ = now + interval_;
+  requested_ = false;
+}
+
+raft::Index ReplicaVerifier::FirstOpenCheck() const {
+  const raft::Index next = replica_.core().log().last() + 1;
+  raft::Index first = next;
+  for (const auto& digest : DigestsOf(replica_)) {
+    if (!digest->whole_state()) continue;
+    first = digest->progress == StateDigest::Progress::kDone ? next : digest->index;
+  }
+  return first;
 }
 
 bool ReplicaVerifier::CollectResults() {
@@ -101,6 +116,9 @@ void ReplicaVerifier::ForgetFormerMembers() {
 }
 
 void ReplicaVerifier::OnPeerHash(raft::NodeId peer, const StateHash& theirs) {
+  std::vector<StateHash>& received = peer_hashes_[peer];
+  if (received.size() == kMaxStateHashesPerPing) received.erase(received.begin());
+  received.push_back(theirs);
   const auto ours = std::ranges::find(hashes_, theirs.index, &StateHash::index);
   if (ours == hashes_.end() || theirs.index <= compared_[peer]) return;
   compared_[peer] = theirs.index;

@@ -4,6 +4,7 @@
 
 #include <map>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "raft/types.h"
@@ -18,6 +19,8 @@ struct Metrics;
 // Event loop thread only. The constructor's arguments must outlive it.
 class ReplicaVerifier {
  public:
+  using PeerHashes = std::map<raft::NodeId, std::vector<StateHash>>;
+
   // `interval` is the time from the end of one check to the start of the next. Zero disables the
   // periodic check.
   ReplicaVerifier(Replica& replica, Metrics& metrics, const Logger& log, raft::Duration interval,
@@ -28,10 +31,18 @@ class ReplicaVerifier {
   // This member's latest hashes, oldest first, for its pings.
   const std::vector<StateHash>& hashes() const { return hashes_; }
   void OnPeerHash(raft::NodeId peer, const StateHash& theirs);
+  // Returns the hashes that each peer has sent since the previous call.
+  PeerHashes TakePeerHashes() { return std::exchange(peer_hashes_, {}); }
+  // Makes a check due, even if the periodic check is disabled. The request lasts until any leader
+  // has started one.
+  void RequestCheck() { requested_ = true; }
+  // The index of the latest check unless this member has passed it, or else the next log index.
+  raft::Index FirstOpenCheck() const;
 
  private:
   // Returns true if a check of the whole state is running or has just ended.
   bool CollectResults();
+  void ScheduleNextCheck(raft::Time now);
   void ForgetFormerMembers();
 
   Replica& replica_;
@@ -40,6 +51,8 @@ class ReplicaVerifier {
   const raft::Duration interval_;
   raft::Time next_check_;
   std::vector<StateHash> hashes_;
+  PeerHashes peer_hashes_;
+  bool requested_ = false;
   raft::Index reported_failure_ = 0;
   std::map<raft::NodeId, raft::Index> compared_;  // the latest check compared with each peer
 };

@@ -300,6 +300,8 @@ void StatsHistory::Record(const Sources& from) {
   if (!from.metrics.directory_error.empty()) {
     second["directory_error"] = from.metrics.directory_error;
   }
+  if (!from.metrics.corruption.empty()) second["corruption"] = from.metrics.corruption;
+  if (from.metrics.out_of_inodes) second["out_of_inodes"] = true;
   if (from.cannot_forward) second["cannot_forward"] = true;
   if (from.metrics.transfers_for_replication > 0) {
     second["gave_way"] = from.metrics.transfers_for_replication;

@@ -102,7 +102,8 @@ TableInfos ListTables(const Engine& engine, rocksdb::ColumnFamilyHandle& family)
                         .last = file.largestkey,
                         .bytes = file.size,
                         .largest_sequence = file.largest_seqno,
-                        .compacting = file.being_compacted,
+                        .compacting = file.being_compacted ||  // plans avoid both kinds of table
+                                      engine.corruption().Affects(file.relative_filename),
                         .samples = {}});
     }
   }

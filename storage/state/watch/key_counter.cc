@@ -19,9 +19,9 @@ std::optional<KeyCount> KeyCounter::Step(const StateMachine& state, raft::Time a
   count_.exact = first_index_ == index;
   for (std::size_t i = 0; resume_ && i < parts_per_step_; ++i) {
     Work work;
-    std::optional<RangeCounter::Part> part =
-        ranges_.Count({*view, state.changes(), index, 0, *resume_, ""}, work)
-            .value_or(std::nullopt);
+    const auto counted = ranges_.Count({*view, state.changes(), index, 0, *resume_, ""}, work);
+    if (!counted) state.NoteReadError(counted.error());
+    std::optional<RangeCounter::Part> part = counted.value_or(std::nullopt);
     if (!part) break;
     count_.keys += part->count;
     resume_ = std::move(part->resume);

@@ -1,6 +1,7 @@
 // Long values are stored once, and are swept only when nothing needs them.
 #include <gtest/gtest.h>
 
+#include <fstream>
 #include <memory>
 #include <optional>
 #include <string>
@@ -152,6 +153,20 @@ TEST_F(SeparateValues, ADeleteFreesTheTable) {
   Flush();
   EXPECT_EQ(Sweep(), ReclaimStep::kIdle);
   EXPECT_TRUE(ListTables(*engine_, *engine_->values->family()).empty());
+}
+
+TEST_F(SeparateValues, ACorruptTableIsReportedAndLeftOutOfLaterSweeps) {
+  Upgrade();
+  PutAndFlush('a');
+  const std::string table = ListTables(*engine_, *engine_->values->family()).at(0).name;
+  std::fstream(root_ / ("db/" + table)).seekp(100) << "rot";
+  for (const char letter : {'b', 'c'}) PutAndFlush(letter);
+  EXPECT_EQ(Sweep(), ReclaimStep::kFailed);
+  EXPECT_NE(engine_->corruption().reason().find(table), std::string::npos);
+  const raft::Index last = PutAndFlush('d');
+  EXPECT_EQ(Sweep(), ReclaimStep::kIdle);
+  EXPECT_EQ(ListTables(*engine_, *engine_->values->family()).size(), 2U);
+  EXPECT_TRUE(Has(*View(), last, 'd'));
 }
 
 TEST_F(SeparateValues, AMissingValueIsCorruptionButHeadsDoNotReadIt) {

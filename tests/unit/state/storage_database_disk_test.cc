@@ -681,6 +681,29 @@ TEST_F(BitRotTest, DoesNotTravelInACheckpoint) {
   EXPECT_EQ(mark.error().code, ErrorCode::kCorrupt) << mark.error().message;
 }
 
+TEST_F(BitRotTest, IsRememberedAcrossRestartsWhileItLasts) {
+  FlipAByte();
+  db_->NoteReadError(Fail(ErrorCode::kCorrupt, "found").value());
+  for (const bool corrupt : {true, false}) {
+    db_.reset();
+    if (!corrupt) FlipAByte();
+    db_ = Open(root_ / "db", {.reclaim_delay = std::chrono::hours(1)});
+    EXPECT_EQ(!db_->corruption().empty(), corrupt);
+  }
+}
+
+// The flushes exceed the number of level-0 files at which they normally wait for a compaction.
+TEST_F(BitRotTest, InACompactionIsReportedAndDoesNotStopFlushes) {
+  db_.reset();
+  FlipAByte();
+  db_ = Open(root_ / "db", {.reclaim_delay = std::chrono::hours(1)});
+  for (raft::Index i = 201; i <= 240; ++i) {
+    ASSERT_TRUE(db_->Apply(std::vector{PutEntry(i, "key1150", "new")}));
+    ASSERT_TRUE(db_->Flush());
+  }
+  EXPECT_NE(db_->corruption().find(table_), std::string::npos) << db_->corruption();
+}
+
 TEST_F(BitRotTest, AShortenedFileIsReported) {
   db_.reset();
   fs::resize_file(table_, fs::file_size(table_) - 20);

@@ -1,0 +1,96 @@
+#include "src/server/lifecycle/corruption_monitor.h"
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+#include <variant>
+
+#include "src/node/replica.h"
+#include "src/server/metrics/metrics.h"
+#include "src/server/peer/peer_transport.h"
+#include "src/server/status/replica_verifier.h"
+#include "src/server/util/logger.h"
+
+namespace quorate::server {
+namespace {
+
+// A snapshot reads all tables, and a leadership transfer pauses writes, so neither is retried
+// often.
+constexpr std::chrono::seconds kCorruptionRetryPause{10};
+
+}  // namespace
+
+void CorruptionMonitor::Sweep(raft::Time now) {
+  const std::string corruption = deps_.replica.state().corruption();
+  Report(corruption);
+  NoteCorruptPeers();
+  const RepairPolicy::Input input = TakePolicyInput();
+  const RepairPolicy::Decision decision = policy_.Decide(input, now);
+  deps_.replica.SetRepairOnRead(decision.repair_on_read);
+  if (decision.repair) return deps_.replica.RebuildState(corruption);
+  if (decision.start_check) deps_.verifier.RequestCheck();
+  if (corruption.empty()) return VerifyTables(now);
+  GiveUpLeadership(input, now);
+}
+
+void CorruptionMonitor::Report(const std::string& corruption) {
+  if (std::exchange(deps_.metrics.corruption, corruption) == corruption) return;
+  if (corruption.empty()) return deps_.log.Info("a snapshot has replaced the corrupt database");
+  deps_.log.Error(
+      "the database is corrupt. This node keeps serving its intact data, and rebuilds the database "
+      "once a majority of the voters, without it, has passed a replica check",
+      {{"reason", corruption}, {"way_out", "see docs/operations/disaster-recovery.md"}});
+}
+
+RepairPolicy::Input CorruptionMonitor::TakePolicyInput() {
+  const raft::Raft& core = deps_.replica.core();
+  const Placement& own = deps_.transport.placement();
+  RepairPolicy::Input input{.self = core.id(),
+                            .voters = core.configuration().voters,
+                            .first_open_check = deps_.verifier.FirstOpenCheck()};
+  input.reachable[core.id()].fitness =
+      deps_.metrics.corruption.empty() ? Fitness::kFit : Fitness::kCorrupt;
+  auto hashes = deps_.verifier.TakePeerHashes();
+  for (const raft::NodeId id : own.reaches) {
+    input.reachable[id] = {deps_.transport.prober().PlacementOf(id).fitness, std::move(hashes[id])};
+  }
+  return input;
+}
+
+void CorruptionMonitor::NoteCorruptPeers() {
+  std::set<raft::NodeId> corrupt;
+  for (const auto& [id, link] : deps_.transport.prober().links()) {
+    if (link.placement.fitness == Fitness::kCorrupt) corrupt.insert(id);
+  }
+  if (!std::ranges::includes(corrupt_peers_, corrupt)) must_verify_tables_ = true;
+  if (corrupt.empty()) must_verify_tables_ = false;
+  corrupt_peers_ = std::move(corrupt);
+}
+
+// A replica check skips garbage and cached blocks, but the peer's repair needs a snapshot, which
+// verifies every checksum. Taking one proves that this node can supply it.
+void CorruptionMonitor::VerifyTables(raft::Time now) {
+  Replica& replica = deps_.replica;
+  if (!must_verify_tables_ || now < next_verification_) return;
+  if (replica.disk().full() || replica.core().state_lost() || replica.snapshots().taking()) return;
+  next_verification_ = now + kCorruptionRetryPause;
+  replica.TakeSnapshot([this](const storage::Result<storage::Manifest>& taken) {
+    if (taken) must_verify_tables_ = false;
+  });
+}
+
+// A corrupt leader cannot take the snapshot that a follower may need before it passes a check.
+void CorruptionMonitor::GiveUpLeadership(const RepairPolicy::Input& input, raft::Time now) {
+  const raft::Raft& core = deps_.replica.core();
+  if (core.role() != raft::Role::kLeader || now < next_transfer_) return;
+  for (const auto& [id, member] : input.reachable) {
+    if (member.fitness != Fitness::kFit || !input.voters.Contains(id)) continue;
+    if (!core.KeepsUp(now, id)) continue;
+    if (std::holds_alternative<raft::ChangeRejection>(deps_.replica.TransferLeadership(id)))
+      continue;
+    next_transfer_ = now + kCorruptionRetryPause;
+    return deps_.log.Info("transferring leadership, because the database is corrupt", {{"to", id}});
+  }
+}
+
+}  // namespace quorate::server

@@ -1,0 +1,49 @@
+// Decides when a member may discard its corrupt database. It does no I/O: corruption_monitor.h
+// supplies the inputs and carries out the decisions.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <vector>
+
+#include "raft/quorum.h"
+#include "raft/types.h"
+#include "src/server/peer/placement.h"
+#include "src/server/peer/state_hash.h"
+
+namespace quorate::server {
+
+// A corrupt member counts towards no majority here, so only a minority can be repaired at a time.
+class RepairPolicy {
+ public:
+  struct Member {
+    Fitness fitness = Fitness::kUnknown;
+    std::vector<StateHash> hashes{};  // received since the previous decision
+  };
+  struct Input {
+    raft::NodeId self = raft::kNoNode;
+    raft::VoterSet voters{};
+    std::map<raft::NodeId, Member> reachable{};  // includes this node
+    // The index of the first replica check that this node has not passed, perhaps a future one.
+    raft::Index first_open_check = 0;
+  };
+  struct Decision {
+    bool repair = false;          // this node discards its database now
+    bool repair_on_read = false;  // it does so if a client's read meets corruption
+    bool start_check = false;     // the repair of a member waits only for a replica check
+  };
+
+  // Called once a second.
+  Decision Decide(const Input& input, raft::Time now);
+
+ private:
+  bool IsRepairDue(const Input& input, raft::Time now);
+  bool IsCheckDue(bool needed, raft::Time now);
+
+  std::optional<raft::Index> first_valid_check_;  // set while this node is corrupt
+  std::optional<raft::Time> confirmed_since_;
+  std::optional<raft::Time> last_check_;
+  int checks_ = 0;  // since a repair began to wait for one
+};
+
+}  // namespace quorate::server
