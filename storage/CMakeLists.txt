@@ -29,7 +29,7 @@ quorate_library(quorate_commands
   state/readable_state.cc state/stored_record.cc state/watch/change_recorder.cc
   state/env/overlapped_reads.cc state/skip_limit.cc state/watch/change_index.cc state/watch/history_page.cc
   state/watch/change_log.cc state/watch/change_summary.cc state/watch/key_counter.cc state/watch/range_counter.cc
-  state/watch/page_builder.cc state/watch/saved_changes.cc state/watch/watch_page.cc
+  state/watch/page_builder.cc state/watch/saved_changes.cc state/watch/watch_page.cc state/values/deferred_values.cc
   state/values/sweep_plan.cc state/values/value_reference.cc)
 target_link_libraries(quorate_commands PUBLIC quorate_raft PRIVATE quorate_proto)
 
@@ -45,5 +45,5 @@ quorate_library(quorate_state
   state/env/background_rate_limiter.cc state/env/engine_log.cc state/env/page_cache.cc state/env/table_descriptors.cc state/env/quota_file_system.cc
   state/env/read_ahead.cc state/env/table_deletion_guard.cc state/env/table_samples.cc
   state/tombstones/empty_spans.cc state/tombstones/long_runs.cc state/tombstones/reclaim_plan.cc state/tombstones/slow_ranges.cc
-  state/memory/memtable.cc state/memory/record_cache.cc)
+  state/memory/memtable.cc state/values/deferred_loader.cc state/memory/record_cache.cc)
 target_link_libraries(quorate_state PUBLIC quorate_commands PRIVATE quorate_proto RocksDB::rocksdb)

@@ -53,6 +53,15 @@ Result<std::optional<Record>> CountingState::Get(std::string_view key) const {
   return found;
 }
 
+Result<std::optional<SharedRecord>> CountingState::GetShared(std::string_view key,
+                                                             bool with_value) const {
+  Result<std::optional<SharedRecord>> found = state_.GetShared(key, with_value);
+  if (!found) return found;
+  const std::optional<SharedRecord>& record = *found;
+  work_.Read(1, key.size() + (record ? record->value_bytes : 0));
+  return found;
+}
+
 Result<std::optional<std::string>> CountingState::GetRow(std::string_view name) const {
   Result<std::optional<std::string>> found = state_.GetRow(name);
   if (!found) return found;

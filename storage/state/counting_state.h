@@ -18,6 +18,8 @@ class CountingState final : public ReadableState {
   CountingState(const ReadableState& state, Work& work) : state_(state), work_(work) {}
 
   Result<std::optional<Record>> Get(std::string_view key) const override;
+  Result<std::optional<SharedRecord>> GetShared(std::string_view key,
+                                                bool with_value) const override;
   Result<std::optional<std::string>> GetRow(std::string_view name) const override;
   Result<std::unique_ptr<Cursor>> NewCursor(Family family, std::string_view first,
                                             std::string_view last) const override;
@@ -38,6 +40,10 @@ class CountingKeySpace final : public KeySpace {
   void ResetWork() { work_ = {}; }
 
   Result<std::optional<Record>> Get(std::string_view key) const override { return reads_.Get(key); }
+  Result<std::optional<SharedRecord>> GetShared(std::string_view key,
+                                                bool with_value) const override {
+    return reads_.GetShared(key, with_value);
+  }
   Result<std::optional<std::string>> GetRow(std::string_view name) const override {
     return reads_.GetRow(name);
   }
@@ -58,9 +64,9 @@ class CountingKeySpace final : public KeySpace {
     work_.Write(1, key.size() + record.value_bytes);
     keys_.PutShared(key, record);
   }
-  void PutSharedRow(std::string_view name, const Bytes& value) override {
-    work_.Write(1, name.size() + value.size());
-    keys_.PutSharedRow(name, value);
+  void PutPastRow(std::string_view name, const SharedRecord& record, bool share) override {
+    work_.Write(1, name.size() + record.whole_bytes());
+    keys_.PutPastRow(name, record, share);
   }
   void PutRow(std::string_view name, std::string_view value) override {
     work_.Write(1, name.size() + value.size());

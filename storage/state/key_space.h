@@ -17,23 +17,22 @@ namespace quorate::storage {
 // A log entry writes each key at most once, because history has one row for a key and an index.
 class KeySpace : public ReadableState {
  public:
-  // Like Get(), for a caller that passes the record back if it writes the key. The key space then
-  // need not remember it for watchers.
-  virtual Result<std::optional<Record>> Peek(std::string_view key) const { return Get(key); }
+  // Like GetShared() without the value, for a caller that passes the record back if it writes the
+  // key. The key space then need not remember it for watchers.
+  virtual Result<std::optional<SharedRecord>> Peek(std::string_view key) const {
+    return GetShared(key, /*with_value=*/false);
+  }
   // A record with the mod_index of an earlier entry is no new version: only its TTL has changed.
   virtual void Put(std::string_view key, const RecordHead& head, std::string_view value) = 0;
   // Like Put(), for a caller that has the key's current record.
   virtual void ReplaceRecord(std::string_view key, const RecordHead& head, std::string_view value,
-                             const Record& /*current*/) {
+                             const SharedRecord& /*current*/) {
     Put(key, head, value);
   }
   virtual void Delete(std::string_view key) = 0;
   // Like Delete(), for a caller that has the key's current record, which history then need not
   // read again.
-  virtual void DeleteRecord(std::string_view key, const RecordHead& /*head*/,
-                            std::string_view /*value*/) {
-    Delete(key);
-  }
+  virtual void DeleteRecord(std::string_view key, const SharedRecord& /*current*/) { Delete(key); }
   // True if the last Put() is known to have created its key. Only history reads replaced records.
   virtual bool PutCreatedKey() const { return false; }
   // True once the current entry has copied wire::kMaxVisitedBytes of replaced records into history.
@@ -42,15 +41,14 @@ class KeySpace : public ReadableState {
   // What the current entry has read and written so far, if this key space counts it.
   virtual Work work() const { return {}; }
 
-  // Like Put(), DeleteRecord() and PutRow(), but these may keep the buffer instead of a copy.
+  // Like Put(), but may keep the buffer instead of a copy.
   virtual void PutShared(std::string_view key, const SharedRecord& record) {
     Put(key, record.head, record.value());
   }
-  virtual void DeleteShared(std::string_view key, const SharedRecord& current) {
-    DeleteRecord(key, current.head, current.value());
-  }
-  virtual void PutSharedRow(std::string_view name, const Bytes& value) {
-    PutRow(name, value.view());
+  // Stores the record that the current entry replaces. With `share`, it may keep the buffer.
+  virtual void PutPastRow(std::string_view name, const SharedRecord& record, bool /*share*/) {
+    QUORATE_ASSERT(!record.unread, "a key space that leaves values unread stores references");
+    PutRow(name, record.stored.view());
   }
 
   // db/engine.h lists the kinds of rows.

@@ -22,6 +22,15 @@ tl::unexpected<Error> FailRecordAt(const Cursor& cursor) {
   return status ? FailForm() : Forward(status);
 }
 
+Result<std::optional<SharedRecord>> ReadableState::GetShared(std::string_view key,
+                                                             bool /*with_value*/) const {
+  const Result<std::optional<Record>> found = Get(key);
+  if (!found) return Forward(found);
+  const std::optional<Record>& record = *found;
+  if (!record) return std::nullopt;
+  return SharedRecord::Encode(*record, record->value);
+}
+
 Status ReadableState::ForEach(std::string_view first, std::string_view last,
                               const Visitor& visit) const {
   const Result<std::unique_ptr<Cursor>> opened = NewCursor(Family::kRecords, first, last);

@@ -12,6 +12,7 @@
 
 #include "base/result.h"
 #include "storage/state/record.h"
+#include "storage/state/stored_record.h"
 
 namespace quorate::storage {
 
@@ -54,6 +55,11 @@ class ReadableState {
   virtual ~ReadableState() = default;
 
   virtual Result<std::optional<Record>> Get(std::string_view key) const = 0;
+  // Like Get(), and counted and priced alike. Without `with_value`, a separate value may stay
+  // unread.
+  virtual Result<std::optional<SharedRecord>> GetShared(std::string_view key,
+                                                        bool with_value) const;
+  // Past rows may be references, so they are read only with cursors.
   virtual Result<std::optional<std::string>> GetRow(std::string_view name) const = 0;
   // The cursor copies the bounds. It must not be used after this object is written to or destroyed.
   virtual Result<std::unique_ptr<Cursor>> NewCursor(Family family, std::string_view first,

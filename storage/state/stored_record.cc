@@ -1,5 +1,7 @@
 #include "storage/state/stored_record.h"
 
+#include <utility>
+
 #include "base/varint.h"
 
 namespace quorate::storage {
@@ -46,6 +48,18 @@ void RecordPrefix::Append(std::uint64_t number) {
 
 std::string EncodeRecord(const RecordHead& head, std::string_view value) {
   return std::string(RecordPrefix(head).view()).append(value);
+}
+
+Result<SharedRecord> SharedRecord::Decode(Bytes stored, std::size_t unread_bytes) {
+  std::string_view rest = stored.view();
+  const std::optional<RecordHead> taken = TakeRecordHead(rest);
+  if (!taken) return FailForm();
+  return SharedRecord{*taken, std::move(stored), rest.size() + unread_bytes, unread_bytes != 0};
+}
+
+std::optional<Record> CopyRecord(const std::optional<SharedRecord>& record) {
+  if (!record) return std::nullopt;
+  return Record{record->head, std::string(record->value())};
 }
 
 std::optional<RecordHead> TakeRecordHead(std::string_view& stored) {

@@ -14,6 +14,7 @@
 #include <string>
 #include <string_view>
 
+#include "base/assert.h"
 #include "base/bytes.h"
 #include "base/result.h"
 #include "storage/state/record.h"
@@ -35,7 +36,30 @@ class RecordPrefix {
 
 std::string EncodeRecord(const RecordHead& head, std::string_view value);
 
-// An encoded record in a buffer that the memtable and the change log can keep without a copy.
+// A value, or only the size of a separate value that was not read. Replicas differ in which values
+// are separate, so the effect of a command must not depend on unread().
+class ValueView {
+ public:
+  ValueView() = default;
+  explicit ValueView(std::string_view text) : text_(text), size_(text.size()) {}
+  // `text` is the value, or empty if that was not read.
+  ValueView(std::string_view text, std::size_t size) : text_(text), size_(size) {}
+
+  std::size_t size() const { return size_; }
+  bool unread() const { return text_.size() != size_; }
+  std::string_view text() const {
+    QUORATE_ASSERT(!unread(), "a value is read before it is used");
+    return text_;
+  }
+  std::string_view text_or_empty() const { return text_; }
+
+ private:
+  std::string_view text_;
+  std::size_t size_ = 0;
+};
+
+// An encoded record in a buffer that commands, the memtable and the change log can keep without a
+// copy.
 struct SharedRecord {
   // Shorter values are cheaper to copy.
   static constexpr std::size_t kMinValueBytes = 512;
@@ -43,13 +67,25 @@ struct SharedRecord {
   static SharedRecord Encode(const RecordHead& head, std::string_view value) {
     return {head, Bytes::Concatenate(RecordPrefix(head).view(), value), value.size()};
   }
-  std::string_view value() const { return stored.view().substr(stored.size() - value_bytes); }
+  // If `unread_bytes` is not 0, `stored` lacks a value of that size.
+  static Result<SharedRecord> Decode(Bytes stored, std::size_t unread_bytes = 0);
+
+  ValueView view() const {
+    return {stored.view().substr(stored.size() - (unread ? 0 : value_bytes)), value_bytes};
+  }
+  std::string_view value() const { return view().text(); }
   Bytes ShareValue() const { return stored.Share(value()); }
+  // The size of the encoding with its value.
+  std::size_t whole_bytes() const { return stored.size() + (unread ? value_bytes : 0); }
 
   RecordHead head;
   Bytes stored;
   std::size_t value_bytes = 0;
+  bool unread = false;  // the value is separate, and `stored` ends before it
 };
+
+// The record must have its value.
+std::optional<Record> CopyRecord(const std::optional<SharedRecord>& record);
 
 // Removes the head from the front of `stored`, which leaves the value. Returns nullopt if `stored`
 // is not a whole record.

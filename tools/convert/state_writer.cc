@@ -113,7 +113,7 @@ class VersionWriter {
 
  private:
   Status WriteChange(std::string_view past_row, std::uint32_t number) {
-    const std::uint64_t bytes = storage::ChangeBytes(key_, past_row, record_);
+    const std::uint64_t bytes = storage::ChangeBytes(key_, past_row, record_.size());
     history_.status.bytes += bytes;
     ++history_.status.changes;
     history_.last_change = std::max(history_.last_change, revision_);

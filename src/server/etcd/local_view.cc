@@ -100,7 +100,7 @@ storage::Status LocalView::ForEachKey(std::uint64_t index,
 storage::Status LocalView::ForEachDeletion(const Visitor<std::string_view>& visit) const {
   storage::Status visited;
   const auto offer = [&](storage::ChangePosition /*at*/, std::string_view key) {
-    const auto record = view_->Get(key);
+    const auto record = view_->GetShared(key, /*with_value=*/false);
     if (!record) {
       visited = storage::Forward(record);
     } else if (!record->has_value() && key.size() > history_.prefix.size()) {

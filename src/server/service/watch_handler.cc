@@ -130,7 +130,7 @@ class WatchHandler::ChangesLookup final : public Lookup {
     RecheckCompaction(state.changes());
     work.Read(progress_.scanned, progress_.bytes);
     if (progress_.deferred) queue_ = &handler_.large_;
-    if (progress_.compacted_through != 0) queue_ = &handler_.behind_;
+    if (progress_.compacted_through != 0 || progress_.needs_disk) queue_ = &handler_.behind_;
     return true;
   }
 

@@ -68,11 +68,12 @@ std::uint64_t MeteredKeys::Spent(std::size_t visited_keys, std::size_t visited_b
   return std::clamp(visits, allowance_ - left_, allowance_);
 }
 
-Result<std::optional<Record>> MeteredKeys::Get(std::string_view key) const {
-  Result<std::optional<Record>> found = keys_.Get(key);
+Result<std::optional<SharedRecord>> MeteredKeys::GetShared(std::string_view key,
+                                                           bool with_value) const {
+  Result<std::optional<SharedRecord>> found = keys_.GetShared(key, with_value);
   if (!found) return found;
-  const std::optional<Record>& record = *found;
-  const std::size_t bytes = record ? record->value.size() : 0;
+  const std::optional<SharedRecord>& record = *found;
+  const std::size_t bytes = record ? record->value_bytes : 0;
   QUORATE_RETURN_IF_ERROR(Spend(PriceOfRead(Family::kRecords, key.size(), bytes)));
   return found;
 }

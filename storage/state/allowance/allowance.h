@@ -59,7 +59,11 @@ class MeteredKeys final : public KeySpace {
   // The price of the values that the command has stored, as if they were read.
   std::uint64_t stored() const { return stored_bytes_ / kValueBytesPerUnit; }
 
-  Result<std::optional<Record>> Get(std::string_view key) const override;
+  Result<std::optional<Record>> Get(std::string_view key) const override {
+    return GetShared(key, /*with_value=*/true).map(CopyRecord);
+  }
+  Result<std::optional<SharedRecord>> GetShared(std::string_view key,
+                                                bool with_value) const override;
   Result<std::optional<std::string>> GetRow(std::string_view name) const override;
   Result<std::unique_ptr<Cursor>> NewCursor(Family family, std::string_view first,
                                             std::string_view last) const override;
@@ -68,17 +72,14 @@ class MeteredKeys final : public KeySpace {
     if (StartWriting(value.size())) keys_.Put(key, head, value);
   }
   void ReplaceRecord(std::string_view key, const RecordHead& head, std::string_view value,
-                     const Record& current) override {
+                     const SharedRecord& current) override {
     if (StartWriting(value.size())) keys_.ReplaceRecord(key, head, value, current);
   }
   void Delete(std::string_view key) override {
     if (StartWriting()) keys_.Delete(key);
   }
-  void DeleteRecord(std::string_view key, const RecordHead& head, std::string_view value) override {
-    if (StartWriting()) keys_.DeleteRecord(key, head, value);
-  }
-  void DeleteShared(std::string_view key, const SharedRecord& current) override {
-    if (StartWriting()) keys_.DeleteShared(key, current);
+  void DeleteRecord(std::string_view key, const SharedRecord& current) override {
+    if (StartWriting()) keys_.DeleteRecord(key, current);
   }
   void PutRow(std::string_view name, std::string_view value) override {
     if (StartWriting(value.size())) keys_.PutRow(name, value);

@@ -23,6 +23,7 @@
 #include "storage/state/commands/execute_value.h"
 #include "storage/state/commands/idempotency.h"
 #include "storage/state/ranges/result_size.h"
+#include "storage/state/record_at_cursor.h"
 
 namespace quorate::storage {
 namespace {
@@ -68,25 +69,38 @@ OperationGroup GroupOf(const wire::Command& command) {
   return OperationGroup::kOther;
 }
 
+using KeyHeads = std::vector<std::pair<std::string, RecordHead>>;
+
+// Returns the keys that fit into this step, and sets `resume` in the result if more follow.
+Result<KeyHeads> ListKeysToDelete(const wire::DeleteRange& command, const MutationContext& context,
+                                  wire::WriteResult& result) {
+  const auto opened = context.keys.NewCursor(Family::kRecords, command.first(), command.last());
+  if (!opened) return Forward(opened);
+  Cursor& cursor = **opened;
+  KeyHeads records;
+  for (StepBudget step = context.NewStep(); cursor.Valid(); cursor.Next()) {
+    const RecordAtCursor record = RecordAtCursor::Of(cursor.outline());
+    if (!record.head) return FailRecordAt(cursor);
+    if (records.size() == command.max_keys() || !step.has_bytes_left()) {
+      result.set_resume(std::string(cursor.key()));
+      break;
+    }
+    step.SpendBytes(cursor.key().size() + record.value_bytes);
+    records.emplace_back(cursor.key(), *record.head);
+  }
+  QUORATE_RETURN_IF_ERROR(cursor.status());
+  return records;
+}
+
 Result<OperationOutcome> Execute(const wire::DeleteRange& command, const MutationContext& context,
                                  wire::WriteResult& result) {
   if (command.max_keys() == 0 || command.max_keys() > wire::kMaxDeleteRangeKeys) {
     return OperationOutcome{.outcome = Outcome::kRejected};
   }
-  std::vector<std::pair<std::string, RecordHead>> records;
-  StepBudget step = context.NewStep();
-  const auto add = [&](std::string_view key, const RecordHead& head, std::string_view value) {
-    if (records.size() == command.max_keys() || !step.has_bytes_left()) {
-      result.set_resume(std::string(key));
-      return false;
-    }
-    step.SpendBytes(key.size() + value.size());
-    records.emplace_back(key, head);
-    return true;
-  };
-  QUORATE_RETURN_IF_ERROR(context.keys.ForEach(command.first(), command.last(), add));
+  Result<KeyHeads> records = ListKeysToDelete(command, context, result);
+  if (!records) return Forward(records);
   std::size_t deleted = 0;
-  for (auto& [key, head] : records) {
+  for (auto& [key, head] : *records) {
     if (context.keys.StepIsFull()) {
       result.set_resume(std::move(key));
       break;
@@ -373,10 +387,10 @@ Status ExecuteGuarded(const wire::Command& command, const MutationContext& conte
   }
   const wire::SessionRef& session = command.session();
   QUORATE_RETURN_IF_ERROR(RunOrDefer(context, applied, [&]() -> Status {
-    const Result<std::optional<Record>> found = context.keys.Get(session.guard_key());
+    const auto found = context.keys.GetShared(session.guard_key(), /*with_value=*/false);
     if (!found) return Forward(found);
-    const std::optional<Record>& guard = *found;
-    if (!guard || guard->owner != session.id()) applied.outcome = Outcome::kLockLost;
+    const std::optional<SharedRecord>& guard = *found;
+    if (!guard || guard->head.owner != session.id()) applied.outcome = Outcome::kLockLost;
     return {};
   }));
   if (applied.outcome != Outcome::kDone) return {};

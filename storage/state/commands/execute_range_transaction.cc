@@ -99,10 +99,10 @@ Checked<> RangeExecution::Run(const wire::RangePut& put, wire::RangeOperationRes
     QUORATE_RETURN_IF_ERROR(context_.visits.Check());
     return Change(put, *staged, result);
   }
-  Checked<std::optional<Record>> found = reader_.Get(put.key());
+  Checked<std::optional<SharedRecord>> found = reader_.Get(put.key(), UsesValues(put));
   if (!found) return Forward(found);
   StagedWrite write{.previous = *std::move(found)};
-  write.head = write.previous;
+  if (write.previous) write.head = write.previous->head;
   QUORATE_RETURN_IF_ERROR(Change(put, write, result));
   if (write.head) staged_.Add(put.key(), std::move(write));
   return {};
@@ -112,7 +112,8 @@ Checked<> RangeExecution::Change(const wire::RangePut& put, StagedWrite& key,
                                  wire::RangeOperationResult& result) {
   result.set_count(key.head ? 1 : 0);
   std::optional<Record> replaced;
-  if (key.head && put.return_previous()) replaced = Record{*key.head, std::string(key.value())};
+  if (key.head && put.return_previous())
+    replaced = Record{*key.head, std::string(key.value().text())};
   QUORATE_RETURN_IF_ERROR(StageRangePut(put, context_, key, result));
   return replaced ? AddItem(put.key(), *std::move(replaced), result) : Checked<>();
 }
@@ -120,34 +121,39 @@ Checked<> RangeExecution::Change(const wire::RangePut& put, StagedWrite& key,
 Checked<> RangeExecution::Run(const wire::RangeDelete& deletion,
                               wire::RangeOperationResult& result) {
   Checked<> added;
-  const auto stage = [&](std::string_view key, const RecordHead& head, std::string_view value) {
+  const auto stage = [&](std::string_view key, const RecordHead& head, ValueView value) {
     if (!added) return false;
     StagedWrite* const staged = has_updates_ ? staged_.Find(key) : nullptr;
     // An earlier delete may have covered the key too.
     if (staged == nullptr && !staged_.AddDeletion(key, head, value)) return true;
     result.set_count(result.count() + 1);
     if (deletion.return_previous()) {
-      added = AddItem(std::string(key), {head, std::string(value)}, result);
+      added = AddItem(std::string(key), {head, std::string(value.text())}, result);
     }
     if (staged != nullptr) staged->head.reset();
     return added.has_value();
   };
-  QUORATE_RETURN_IF_ERROR(has_updates_ ? staged_.ForEach(reader_, deletion.range(), stage)
-                                       : reader_.ForEach(deletion.range(), stage));
+  const UsedValues used{.any = deletion.return_previous()};
+  QUORATE_RETURN_IF_ERROR(has_updates_ ? staged_.ForEach(reader_, deletion.range(), used, stage)
+                                       : reader_.ForEach(deletion.range(), used, stage));
   return added;
 }
 
 Checked<> RangeExecution::Select(const wire::RangeRead& read, RangeSelector& selector) {
   if (read.as_of() != 0) {
-    return reader_.ForEachAsOf(read.range(), read.as_of(), [&](const PastKey& past) {
-      if (past.head) selector.Add(past.key, *past.head, past.value);
-      return true;
-    });
+    return reader_.ForEachAsOf(read.range(), read.as_of(), UsesValues(read),
+                               [&](const PastKey& past) {
+                                 if (past.head) selector.Add(past.key, *past.head, past.value);
+                                 return true;
+                               });
   }
-  return staged_.ForEach(reader_, read.range(),
-                         [&](std::string_view key, const RecordHead& head, std::string_view value) {
-                           selector.Add(key, head, value);
-                         });
+  const UsedValues used{UsesValues(read), [&](std::string_view key, const RecordHead& head) {
+                          return selector.UsesValueOf(key, head);
+                        }};
+  const auto add = [&](std::string_view key, const RecordHead& head, ValueView value) {
+    selector.Add(key, head, value.text_or_empty());
+  };
+  return staged_.ForEach(reader_, read.range(), used, add);
 }
 
 Checked<> RangeExecution::Run(const wire::RangeRead& read, wire::RangeOperationResult& result) {
@@ -194,16 +200,17 @@ Checked<> RangeExecution::CheckLimits(const wire::RangeTransactionResult& result
 // Watchers see the changes in this order.
 void RangeExecution::Commit() {
   const auto commit = [this](const std::string& key, const StagedWrite& write) {
-    if (write.previous) context_.RemoveIndexRows(key, *write.previous);
+    if (write.previous) context_.RemoveIndexRows(key, write.previous->head);
     if (write.head) {
-      context_.Write(key, *write.head, write.value(), write.previous ? &*write.previous : nullptr);
+      context_.Write(key, *write.head, write.value().text(),
+                     write.previous ? &*write.previous : nullptr);
     } else if (write.previous) {
-      context_.keys.DeleteRecord(key, *write.previous, write.previous->value);
+      context_.keys.DeleteRecord(key, *write.previous);
     }
   };
   staged_.Consume(commit, [this](std::string_view key, const SharedRecord& deleted) {
     context_.RemoveIndexRows(key, deleted.head);
-    context_.keys.DeleteShared(key, deleted);
+    context_.keys.DeleteRecord(key, deleted);
   });
 }
 

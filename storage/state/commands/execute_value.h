@@ -39,7 +39,7 @@ struct MutationContext {
   // Writes a record, and the rows that index it by session, deadline and lease.
   // `current` is the replaced record, if the caller has it.
   void Write(std::string_view key, const RecordHead& head, std::string_view value,
-             const Record* current = nullptr) const;
+             const SharedRecord* current = nullptr) const;
   // Removes those rows of a record that is about to be replaced or deleted.
   void RemoveIndexRows(std::string_view key, const RecordHead& head) const;
   // Older releases skip the unknown field, so a put's lease counts only once every member knows it.
@@ -72,7 +72,7 @@ Result<OperationOutcome> ToOperationOutcome(const Checked<>& step);
 
 // The value as increments and comparisons read it. An absent key counts as 0. Returns nullopt if
 // the value is not a signed 64-bit decimal number.
-std::optional<std::int64_t> NumericValue(const std::optional<Record>& record);
+std::optional<std::int64_t> NumericValue(const std::optional<SharedRecord>& record);
 
 // A put with a TTL reads the old record, so that frequent renewals leave no stale deadline rows.
 inline bool ReadsOldRecord(const wire::Put& put) {

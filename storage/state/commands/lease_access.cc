@@ -75,12 +75,12 @@ Checked<> LeaseAccess::CheckWritesAllKeys(const Lease& lease, LeaseUse use) {
 
 Result<std::optional<RecordHead>> ReadAttached(const ReadableState& state, std::uint64_t id,
                                                std::string_view key, VisitBudget& budget) {
-  const Result<std::optional<Record>> found = state.Get(key);
+  const Result<std::optional<SharedRecord>> found = state.GetShared(key, /*with_value=*/false);
   if (!found) return Forward(found);
-  const std::optional<Record>& record = *found;
-  budget.Spend(key.size() + (record ? record->value.size() : 0));
-  if (!record || record->lease != id) return std::nullopt;
-  return std::optional<RecordHead>(*record);
+  const std::optional<SharedRecord>& record = *found;
+  budget.Spend(key.size() + (record ? record->value_bytes : 0));
+  if (!record || record->head.lease != id) return std::nullopt;
+  return record->head;
 }
 
 }  // namespace quorate::storage

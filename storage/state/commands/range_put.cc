@@ -14,7 +14,7 @@ namespace {
 Checked<> StageIncrement(std::int64_t by, StagedWrite& key, wire::RangeOperationResult& result) {
   std::int64_t sum = by;
   if (const std::optional<RecordHead>& head = key.head) {
-    const std::optional<std::int64_t> number = wire::ParseStoredNumber(key.value());
+    const std::optional<std::int64_t> number = wire::ParseStoredNumber(key.value().text());
     if (!number) return Refuse(Outcome::kNotANumber, head->mod_index);
     if (__builtin_add_overflow(*number, by, &sum)) {
       return Refuse(Outcome::kOutOfRange, head->mod_index);
@@ -26,7 +26,7 @@ Checked<> StageIncrement(std::int64_t by, StagedWrite& key, wire::RangeOperation
 }
 
 Checked<> StageAppend(const std::string& suffix, StagedWrite& key) {
-  const std::string_view current = key.head ? key.value() : std::string_view();
+  const std::string_view current = key.head ? key.value().text() : std::string_view();
   const std::size_t bytes = current.size() + suffix.size();
   if (bytes > wire::kMaxValueBytes) return Refuse(Outcome::kValueTooLarge, bytes);
   std::string value;
@@ -53,8 +53,9 @@ RecordHead HeadAfter(const wire::RangePut& put, const MutationContext& context,
       .owner = put.attach() ? context.session : 0,
       .deadline_us = keeps_expiry ? current.deadline_us : context.DeadlineFor(put.ttl_us()),
       .lease = keeps_expiry || put.keep_lease() ? current.lease : put.lease()};
-  const std::optional<Record>& previous = key.previous;
-  return NextVersion(head, previous && context.history.Covers(put.key()) ? &*previous : nullptr);
+  const std::optional<SharedRecord>& previous = key.previous;
+  return NextVersion(head,
+                     previous && context.history.Covers(put.key()) ? &previous->head : nullptr);
 }
 
 }  // namespace

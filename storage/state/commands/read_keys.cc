@@ -1,5 +1,6 @@
 #include "storage/state/commands/read_keys.h"
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 
@@ -67,6 +68,33 @@ bool ListKeysOfRangeTransaction(const wire::RangeTransaction& transaction,
     return operation.read().as_of() == 0 && list(operation.read().range());
   };
   return AllParts(transaction, list_compare, list_operation);
+}
+
+template <typename Message>
+bool WriteUsesValue(const Message& message) {
+  return message.put().return_previous() || message.delete_().return_previous() ||
+         message.has_increment() || message.has_append() || message.has_touch();
+}
+
+bool TransactionUsesValues(const wire::Transaction& transaction) {
+  const auto uses_value = [](const wire::Operation& operation) {
+    return operation.has_get() || WriteUsesValue(operation);
+  };
+  return !std::ranges::all_of(transaction.compare(), &wire::Compare::has_mod_index) ||
+         std::ranges::any_of(transaction.then(), uses_value) ||
+         std::ranges::any_of(transaction.otherwise(), uses_value);
+}
+
+bool TransactionUsesValues(const wire::RangeTransaction& transaction) {
+  const auto compares_heads = [](const wire::RangeCompare& compare) {
+    return !UsesValues(compare);
+  };
+  const auto needs_only_heads = [](const wire::RangeOperation& operation) {
+    if (operation.has_put()) return !UsesValues(operation.put());
+    if (operation.has_delete_()) return !operation.delete_().return_previous();
+    return !UsesValues(operation.read());
+  };
+  return !AllParts(transaction, compares_heads, needs_only_heads);
 }
 
 // A length-delimited Protobuf field. Its number is 0 if there is none.
@@ -149,6 +177,12 @@ bool ListReadKeys(const wire::Command& command, const HistoryStatus& history,
   }
   return ListKeyOfWrite(command, history, keys) || command.has_keep_session() ||
          command.has_update_notices();
+}
+
+bool MayUseValues(const wire::Command& command) {
+  if (command.has_transaction()) return TransactionUsesValues(command.transaction());
+  if (command.has_range_transaction()) return TransactionUsesValues(command.range_transaction());
+  return command.compare_and_set().has_expected_value() || WriteUsesValue(command);
 }
 
 void GuessReadKeys(std::string_view encoded, const HistoryStatus& history,

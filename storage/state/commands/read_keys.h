@@ -15,6 +15,9 @@ namespace quorate::storage {
 bool ListReadKeys(const wire::Command& command, const HistoryStatus& history,
                   std::vector<std::string_view>& keys);
 
+// False if the heads and sizes of the records suffice to execute `command`, in either branch.
+bool MayUseValues(const wire::Command& command);
+
 // Appends the keys that an encoded command probably reads, without the cost of parsing it. The
 // result may be wrong or incomplete, so it serves only for prefetching. Accepts any bytes.
 void GuessReadKeys(std::string_view encoded, const HistoryStatus& history,

@@ -33,11 +33,11 @@ std::uint64_t ConsumeDeadline(std::string_view& row) {
 
 Result<std::optional<RecordHead>> ReadExpiringHead(std::string_view key, const KeySpace& keys,
                                                    StepBudget& step) {
-  const Result<std::optional<Record>> found = keys.Get(key);
+  const Result<std::optional<SharedRecord>> found = keys.GetShared(key, /*with_value=*/false);
   if (!found) return Forward(found);
-  const std::optional<Record>& record = *found;
-  step.SpendBytes(key.size() + (record ? record->value.size() : 0));
-  return record ? std::optional<RecordHead>(*record) : std::nullopt;
+  const std::optional<SharedRecord>& record = *found;
+  step.SpendBytes(key.size() + (record ? record->value_bytes : 0));
+  return record ? std::optional(record->head) : std::nullopt;
 }
 
 void DeleteExpiredKey(std::string_view key, const RecordHead& head, Features features,

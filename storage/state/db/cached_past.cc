@@ -22,13 +22,11 @@ constexpr std::size_t kMaxSkippedTombstones = 64;
 struct FirstPastRow {
   std::string first;
   std::string last;
-  std::optional<Record> record{};
+  std::string stored{};  // of the row at `last`; empty if there is none, or the key was absent
 
-  // Returns false if the row is malformed.
-  bool Take(std::string_view name, std::string_view stored) {
+  void Take(std::string_view name, std::string_view value) {
     last = name;
-    record = stored.empty() ? std::nullopt : DecodeRecord(stored);
-    return stored.empty() || record.has_value();
+    stored = value;
   }
 };
 
@@ -46,7 +44,8 @@ bool SearchMemtable(const Memtable& table, Mutex& mutex, FirstPastRow& row) {
   const MutexLock lock(mutex);
   const Memtable::Version* const version = table.Get(name);
   const auto stored = version != nullptr ? version->stored() : std::nullopt;
-  return stored && row.Take(name, *stored);
+  if (stored) row.Take(name, *stored);
+  return stored.has_value();
 }
 
 bool SearchBlockCache(const Engine& engine, FirstPastRow& row) {
@@ -62,15 +61,19 @@ bool SearchBlockCache(const Engine& engine, FirstPastRow& row) {
       engine.db->NewIterator(read, &engine.Of(Family::kRows)));
   rows->Seek(row.first);
   if (!rows->Valid()) return rows->status().ok();
-  const std::string_view name = rows->key().ToStringView();
-  const std::optional<ValueReference> reference =
-      ValueReference::Parse(rows->value().ToStringView());
-  if (!reference) return row.Take(name, rows->value().ToStringView());
+  row.Take(rows->key().ToStringView(), rows->value().ToStringView());
+  return true;
+}
+
+// Returns nullopt if the row is malformed, or refers to a value that is not in the block cache.
+std::optional<Record> DecodeCached(const Engine& engine, const FirstPastRow& row) {
+  const std::optional<ValueReference> reference = ValueReference::Parse(row.stored);
+  if (!reference) return DecodeRecord(row.stored);
   rocksdb::ReadOptions cached;
   cached.read_tier = rocksdb::kBlockCacheTier;
-  std::string record;
-  return engine.values->Resolve(Family::kRows, name, *reference, cached, record).ok() &&
-         row.Take(name, record);
+  std::string whole;
+  const auto status = engine.values->Resolve(Family::kRows, row.last, *reference, cached, whole);
+  return status.ok() ? DecodeRecord(whole) : std::nullopt;
 }
 
 }  // namespace
@@ -85,7 +88,10 @@ std::optional<ReadOutcome> TryReadReplaced(const MemtableLayers& layers, const E
     if (!SearchMemtable((*layer)[Family::kRows], *stack.mutex, row)) return std::nullopt;
   }
   if (!SearchBlockCache(engine, row)) return std::nullopt;
-  return ReadOutcome{std::move(row.record), stack.at};
+  if (row.stored.empty()) return ReadOutcome{std::nullopt, stack.at};
+  std::optional<Record> record = DecodeCached(engine, row);
+  if (!record) return std::nullopt;
+  return ReadOutcome{std::move(record), stack.at};
 }
 
 }  // namespace quorate::storage

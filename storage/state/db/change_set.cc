@@ -6,6 +6,7 @@
 #include "storage/state/env/page_cache.h"
 #include "storage/state/overlay_cursor.h"
 #include "storage/state/stored_record.h"
+#include "storage/state/values/value_reference.h"
 
 namespace quorate::storage {
 namespace {
@@ -56,8 +57,15 @@ void ChangeSet::PutShared(std::string_view key, const SharedRecord& record) {
   ShareValue(Add(Family::kRecords, key), record.stored);
 }
 
-void ChangeSet::PutSharedRow(std::string_view name, const Bytes& value) {
-  ShareValue(Add(Family::kRows, name), value);
+void ChangeSet::PutPastRow(std::string_view name, const SharedRecord& record, bool share) {
+  const std::string_view stored = record.stored.view();
+  if (record.unread) {
+    PutRow(name, ValueReference{record.head.mod_index, stored, record.value_bytes}.Encode());
+  } else if (share) {
+    ShareValue(Add(Family::kRows, name), record.stored);
+  } else {
+    PutRow(name, stored);
+  }
 }
 
 void ChangeSet::Put(std::string_view key, const RecordHead& head, std::string_view value) {
@@ -122,17 +130,17 @@ const StoredChange* ChangeSet::FindChange(Family family, std::string_view name) 
   return nullptr;
 }
 
-Result<std::optional<Record>> ChangeSet::Get(std::string_view key) const {
+Result<std::optional<SharedRecord>> ChangeSet::GetShared(std::string_view key,
+                                                         bool with_value) const {
   if (const StoredChange* const change = FindChange(Family::kRecords, key)) {
     if (change->deleted) return std::nullopt;
-    std::optional<Record> record = DecodeRecord(change->value());
-    if (!record) return FailForm();
-    return record;
+    return SharedRecord::Decode(change->shared.empty() ? Bytes::Copy(change->stored)
+                                                       : change->shared);
   }
   for (const auto& [preloaded_key, record] : preloaded_) {
-    if (preloaded_key == key) return record;
+    if (preloaded_key == key && !(with_value && record && record->unread)) return record;
   }
-  return state_.Get(key);
+  return state_.GetShared(key, with_value);
 }
 
 Result<std::optional<std::string>> ChangeSet::GetRow(std::string_view name) const {
@@ -142,16 +150,16 @@ Result<std::optional<std::string>> ChangeSet::GetRow(std::string_view name) cons
 }
 
 // An error is not reported here. It recurs if the command really reads the key.
-std::optional<std::size_t> ChangeSet::Preload(std::string_view key) {
+std::optional<std::size_t> ChangeSet::Preload(std::string_view key, bool with_value) {
   // A transaction often compares a key, and then names it in both branches.
   for (const auto& [preloaded_key, known] : preloaded_) {
-    if (preloaded_key == key) return known ? known->value.size() : 0;
+    if (preloaded_key == key) return known ? known->stored.size() : 0;
   }
   NoWaiting memory_only;
-  Result<std::optional<Record>> found = Get(key);
+  Result<std::optional<SharedRecord>> found = GetShared(key, with_value);
   if (!found) return std::nullopt;
-  const std::optional<Record>& record = preloaded_.emplace_back(key, std::move(*found)).second;
-  return record ? record->value.size() : 0;
+  const auto& record = preloaded_.emplace_back(key, std::move(*found)).second;
+  return record ? record->stored.size() : 0;
 }
 
 Result<std::unique_ptr<Cursor>> ChangeSet::NewCursor(Family family, std::string_view first,

@@ -23,7 +23,11 @@ class ChangeSet final : public KeySpace {
  public:
   explicit ChangeSet(const ReadableState& state) : state_(state) {}
 
-  Result<std::optional<Record>> Get(std::string_view key) const override;
+  Result<std::optional<Record>> Get(std::string_view key) const override {
+    return GetShared(key, /*with_value=*/true).map(CopyRecord);
+  }
+  Result<std::optional<SharedRecord>> GetShared(std::string_view key,
+                                                bool with_value) const override;
   Result<std::optional<std::string>> GetRow(std::string_view name) const override;
   Result<std::unique_ptr<Cursor>> NewCursor(Family family, std::string_view first,
                                             std::string_view last) const override;
@@ -32,7 +36,7 @@ class ChangeSet final : public KeySpace {
   void PutRow(std::string_view name, std::string_view value) override;
   void DeleteRow(std::string_view name) override;
   void PutShared(std::string_view key, const SharedRecord& record) override;
-  void PutSharedRow(std::string_view name, const Bytes& value) override;
+  void PutPastRow(std::string_view name, const SharedRecord& record, bool share) override;
 
   // While a sink is set, a buffer that exceeds a few MiB or thousands of changes is passed to it
   // and emptied, and after that each few hundred changes. The sink must add the changes to the
@@ -40,10 +44,10 @@ class ChangeSet final : public KeySpace {
   using Sink = std::function<void(std::span<const StoredChange>)>;
   void SetOverflowSink(Sink sink) { overflow_sink_ = std::move(sink); }
 
-  // Reads `key` if that needs no disk access, so that Get() can neither wait nor fail for it.
-  // Returns the size of the value, or nullopt if the key was not loaded. The text of `key` must
-  // stay valid until DropPreloaded() or Clear().
-  std::optional<std::size_t> Preload(std::string_view key);
+  // Reads `key` if that needs no disk access, so that GetShared() can neither wait nor fail for it.
+  // Returns the bytes that it has read, or nullopt if the key was not loaded. The text of `key`
+  // must stay valid until DropPreloaded() or Clear().
+  std::optional<std::size_t> Preload(std::string_view key, bool with_value);
   void DropPreloaded() { preloaded_.clear(); }
 
   // The buffered changes, oldest first.
@@ -76,7 +80,7 @@ class ChangeSet final : public KeySpace {
   Sink overflow_sink_;
   bool overflowed_ = false;
   mutable std::array<SortedChanges, 2> sorted_;  // by family
-  std::vector<std::pair<std::string_view, std::optional<Record>>> preloaded_;
+  std::vector<std::pair<std::string_view, std::optional<SharedRecord>>> preloaded_;
 };
 
 }  // namespace quorate::storage

@@ -95,6 +95,17 @@ Result<std::optional<Record>> DatabaseView::Get(std::string_view key) const {
   return std::move(outcome->record);
 }
 
+Result<std::optional<SharedRecord>> DatabaseView::GetShared(std::string_view key,
+                                                            bool with_value) const {
+  const std::optional<MemtableLayers::Stack> stack = view_.stack();
+  if (!stack) return FailExpired();
+  const Memtable::Version* const version = FindInLayers(*stack, Family::kRecords, key);
+  if (version == nullptr) return GetSharedFromRocksDb(*engine_, key, read_options_, with_value);
+  const std::optional<std::string_view> stored = version->stored();
+  if (!stored) return std::nullopt;
+  return SharedRecord::Decode(Bytes::Copy(*stored));
+}
+
 Result<std::optional<std::string>> DatabaseView::GetRow(std::string_view name) const {
   const std::optional<MemtableLayers::Stack> stack = view_.stack();
   if (!stack) return FailExpired();

@@ -26,6 +26,8 @@ class DatabaseView final : public StateView {
 
   raft::Position at() const override { return view_.at(); }
   Result<std::optional<Record>> Get(std::string_view key) const override;
+  Result<std::optional<SharedRecord>> GetShared(std::string_view key,
+                                                bool with_value) const override;
   Result<std::optional<std::string>> GetRow(std::string_view name) const override;
   Result<std::unique_ptr<Cursor>> NewCursor(Family family, std::string_view first,
                                             std::string_view last) const override;

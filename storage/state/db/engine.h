@@ -38,16 +38,17 @@
 #include "base/result.h"
 #include "raft/configuration.h"
 #include "raft/types.h"
-#include "storage/state/env/background_pause.h"
-#include "storage/state/env/background_rate_limiter.h"
 #include "storage/state/db/database.h"
 #include "storage/state/db/memtable_layers.h"
+#include "storage/state/env/background_pause.h"
+#include "storage/state/env/background_rate_limiter.h"
 #include "storage/state/env/corruption_record.h"
 #include "storage/state/env/table_splitter.h"
 #include "storage/state/memory/lookup_counter.h"
 #include "storage/state/stored_record.h"
 #include "storage/state/tombstones/reclaim_plan.h"
 #include "storage/state/tombstones/slow_ranges.h"
+#include "storage/state/values/deferred_loader.h"
 #include "storage/state/values/snapshot_set.h"
 #include "storage/state/values/value_store.h"
 
@@ -109,6 +110,8 @@ struct Engine {
   std::unique_ptr<rocksdb::ColumnFamilyHandle> data;
   std::unique_ptr<rocksdb::ColumnFamilyHandle> meta;
   std::unique_ptr<ValueStore> values;
+  mutable DeferredValues deferred_values{
+      [this](const DeferredValue::List& list) { LoadDeferredValues(*values, list); }};
   std::size_t min_separate_bytes = 0;
   mutable SnapshotSet snapshots;  // a sweep respects only these
 

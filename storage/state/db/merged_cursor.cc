@@ -180,10 +180,7 @@ void MergedCursor::FindNextLive() {
     valid_ = source_ != nullptr && (last_.empty() || source_->key() < last_);
     if (!valid_) return;
     key_ = source_->key();
-    if (const auto& stored = source_->stored()) {
-      stored_ = *stored;
-      return;
-    }
+    if (const auto& stored = source_->stored()) return SetStored(*stored);
     if (empty_spans_ != nullptr && rocksdb_.skipped() - crossing.skipped >= kSkipsPerLeap) {
       valid_ = Leap(key_, crossing);
     } else {
@@ -248,9 +245,13 @@ void MergedCursor::LoadRocksDbRecord() {
 void MergedCursor::StopAtRocksDbRecord(std::string_view name) {
   source_ = nullptr;
   key_ = name;
-  stored_ = rocksdb_value_;
   valid_ = true;
-  if (!stored_.starts_with(ValueReference::kMarker) || !HoldsRecord(family_, name)) return;
+  SetStored(rocksdb_value_);
+}
+
+void MergedCursor::SetStored(std::string_view stored) {
+  stored_ = stored;
+  if (!stored_.starts_with(ValueReference::kMarker) || !HoldsRecord(family_, key_)) return;
   reference_ = ValueReference::Parse(stored_);
   resolved_.clear();
 }

@@ -109,6 +109,7 @@ class MergedCursor final : public Cursor {
   void SkipCurrentKey();
   void LoadRocksDbRecord();
   void StopAtRocksDbRecord(std::string_view name);
+  void SetStored(std::string_view stored);
   std::string_view Resolve(const ValueReference& reference) const;
   std::size_t LoadNextValues(std::size_t count) const;
 

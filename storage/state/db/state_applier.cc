@@ -60,7 +60,7 @@ StateApplier::StateApplier(const StateReader& reader, MemtableLayers& layers, Ch
       wait_for_flush_(std::move(wait_for_flush)),
       changes_(reader),
       features_(configuration),
-      recorder_(changes_, change_log, history_) {
+      recorder_(changes_, change_log, history_, &reader.deferred_values()) {
   configuration_ = std::move(configuration);
 }
 
@@ -267,15 +267,21 @@ void StateApplier::PrefetchReads(std::span<const raft::Entry> entries) {
 // On recent kernels, a read that must not wait still starts its I/O. The disk then serves the next
 // entries in parallel. A command reports an error when it repeats the read.
 void StateApplier::StartDiskReads(std::span<const raft::Entry> entries) {
-  PrefetchReads(entries);
   const NoWaiting no_waiting;
+  wire::Command scratch;
   std::size_t bytes = 0;
-  read_keys_.erase(std::unique(read_keys_.begin(), read_keys_.end()), read_keys_.end());
-  for (const std::string_view key : read_keys_) {
-    if (reader_.IsInMemory(key)) continue;
-    const std::optional<Record> record = reader_.Get(key).value_or(std::nullopt);
-    bytes += std::max(kBytesPerDiskRead, record ? record->value.size() : 0);
-    if (bytes >= kMaxBytesAtOnce) return;
+  for (const raft::Entry& entry : entries.first(std::min(entries.size(), kEntriesPerPrefetch))) {
+    read_keys_.clear();
+    GuessReadKeys(entry.data.view(), history_.status(), read_keys_);
+    read_keys_.erase(std::unique(read_keys_.begin(), read_keys_.end()), read_keys_.end());
+    std::erase_if(read_keys_, [this](std::string_view key) { return reader_.IsInMemory(key); });
+    if (read_keys_.empty() || ParseEntry(entry, scratch) == nullptr) continue;
+    const bool with_values = MayUseValues(scratch);
+    for (const std::string_view key : read_keys_) {
+      const auto record = reader_.GetShared(key, with_values).value_or(std::nullopt);
+      bytes += std::max(kBytesPerDiskRead, record ? record->stored.size() : 0);
+      if (bytes >= kMaxBytesAtOnce) return;
+    }
   }
 }
 
@@ -287,10 +293,12 @@ std::optional<std::size_t> StateApplier::PreloadReads(const wire::Command& comma
   if (sessions_.RepeatsLongResult(command)) return std::nullopt;
   read_keys_.clear();
   if (!ListReadKeys(command, history_.status(), read_keys_)) return std::nullopt;
+  const bool with_values = !read_keys_.empty() && MayUseValues(command);
   std::size_t bytes = 0;
   for (const std::string_view key : read_keys_) {
     // A transaction may also read what it has written itself.
-    bytes += changes_.Preload(key).value_or(kMaxBytesAtOnce) + encoded_bytes + kBytesPerRead;
+    bytes += changes_.Preload(key, with_values).value_or(kMaxBytesAtOnce) + encoded_bytes +
+             kBytesPerRead;
     if (bytes <= kMaxBytesAtOnce) continue;
     changes_.DropPreloaded();
     return std::nullopt;

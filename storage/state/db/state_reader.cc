@@ -32,6 +32,18 @@ rocksdb::Status ResolveStored(const Engine& engine, Family family, std::string_v
   return status;
 }
 
+rocksdb::Status ReadStoredRecord(const Engine& engine, std::string_view key,
+                                 const rocksdb::ReadOptions& read, bool with_value,
+                                 rocksdb::PinnableSlice& stored) {
+  const CacheLookups before = BlockLookupsOfThisThread();
+  auto status = engine.db->Get(read, engine.data.get(), rocksdb::Slice(key), &stored);
+  if (status.ok() && with_value) status = ResolveStored(engine, Family::kRecords, key, stored);
+  if (status.IsBusy()) return status;
+  const CacheLookups after = BlockLookupsOfThisThread();
+  engine.block_lookups.Add({after.hits - before.hits, after.misses - before.misses});
+  return status;
+}
+
 }  // namespace
 
 void StateReader::Prefetch(std::span<const std::string_view> keys) const {
@@ -51,17 +63,26 @@ bool StateReader::IsInMemory(std::string_view key) const {
 Result<bool> GetFromRocksDb(const Engine& engine, std::string_view key,
                             const rocksdb::ReadOptions& read, std::optional<Record>& record,
                             rocksdb::PinnableSlice& stored) {
-  const CacheLookups before = BlockLookupsOfThisThread();
-  auto status = engine.db->Get(read, engine.data.get(), rocksdb::Slice(key), &stored);
-  if (status.ok()) status = ResolveStored(engine, Family::kRecords, key, stored);
+  const rocksdb::Status status = ReadStoredRecord(engine, key, read, /*with_value=*/true, stored);
   if (status.IsBusy()) return false;
-  const CacheLookups after = BlockLookupsOfThisThread();
-  engine.block_lookups.Add({after.hits - before.hits, after.misses - before.misses});
   if (status.IsNotFound()) return true;
   if (!status.ok()) return FailRocksDb(status, "reading a key");
   record = DecodeRecord(stored.ToStringView());
   if (!record) return FailForm();
   return true;
+}
+
+Result<std::optional<SharedRecord>> GetSharedFromRocksDb(const Engine& engine, std::string_view key,
+                                                         const rocksdb::ReadOptions& read,
+                                                         bool with_value) {
+  rocksdb::PinnableSlice stored;
+  const rocksdb::Status status = ReadStoredRecord(engine, key, read, with_value, stored);
+  if (status.IsNotFound()) return std::nullopt;
+  if (status.IsBusy()) return Fail(ErrorCode::kIo, "the database was busy while it read a key");
+  if (!status.ok()) return FailRocksDb(status, "reading a key");
+  const std::optional<ValueReference> reference = ValueReference::Parse(stored.ToStringView());
+  if (!reference) return SharedRecord::Decode(Bytes::Copy(stored.ToStringView()));
+  return SharedRecord::Decode(Bytes::Copy(reference->prefix), reference->value_bytes);
 }
 
 Result<std::optional<std::string>> GetRowFromRocksDb(const Engine& engine, std::string_view name,
@@ -74,29 +95,21 @@ Result<std::optional<std::string>> GetRowFromRocksDb(const Engine& engine, std::
   return value.ToString();
 }
 
-Result<std::optional<Record>> StateReader::Get(std::string_view key) const {
-  std::optional<Record> record;
-  bool well_formed = true;
-  const auto decode = [&](std::optional<std::string_view> stored) {
-    if (!stored) return;
-    record = DecodeRecord(*stored);
-    well_formed = record.has_value();
+// A value that is in memory is always returned, so that watchers need not read it.
+Result<std::optional<SharedRecord>> StateReader::GetShared(std::string_view key,
+                                                           bool with_value) const {
+  std::optional<Bytes> found;
+  const auto copy = [&](std::optional<std::string_view> stored) {
+    if (stored) found = Bytes::Copy(*stored);
   };
   MemtableLayers::ReadPoint read_point;
-  std::string cached;
-  if (layers_->Find(Family::kRecords, key, MemtableLayers::Reader::kWriter, read_point, decode)) {
-    // `decode` has set the record.
-  } else if (cache_.Get(key, cached)) {
-    decode(cached);
-  } else {
-    rocksdb::PinnableSlice stored;
-    const Result<bool> completed = GetFromRocksDb(engine_, key, {}, record, stored);
-    if (!completed) return Forward(completed);
-    if (!*completed)
-      return Fail(ErrorCode::kIo, "the database was busy while a command read a key");
+  if (!layers_->Find(Family::kRecords, key, MemtableLayers::Reader::kWriter, read_point, copy)) {
+    std::string cached;
+    if (!cache_.Get(key, cached)) return GetSharedFromRocksDb(engine_, key, {}, with_value);
+    copy(cached);
   }
-  if (!well_formed) return FailForm();
-  return record;
+  if (!found) return std::nullopt;
+  return SharedRecord::Decode(*std::move(found));
 }
 
 Result<std::optional<std::string>> StateReader::GetRow(std::string_view name) const {

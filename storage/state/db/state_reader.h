@@ -22,6 +22,11 @@ Result<bool> GetFromRocksDb(const Engine& engine, std::string_view key,
                             const rocksdb::ReadOptions& read, std::optional<Record>& record,
                             rocksdb::PinnableSlice& stored);
 
+// As ReadableState::GetShared(). It fails if the read needs the disk and this thread must not wait.
+Result<std::optional<SharedRecord>> GetSharedFromRocksDb(const Engine& engine, std::string_view key,
+                                                         const rocksdb::ReadOptions& read,
+                                                         bool with_value);
+
 // Reads a row from RocksDB. The thread must be allowed to wait.
 Result<std::optional<std::string>> GetRowFromRocksDb(const Engine& engine, std::string_view name,
                                                      const rocksdb::ReadOptions& read);
@@ -51,7 +56,11 @@ class StateReader final : public ReadableState {
               const RecordCache& cache)
       : engine_(engine), layers_(std::move(layers)), cache_(cache) {}
 
-  Result<std::optional<Record>> Get(std::string_view key) const override;
+  Result<std::optional<Record>> Get(std::string_view key) const override {
+    return GetShared(key, /*with_value=*/true).map(CopyRecord);
+  }
+  Result<std::optional<SharedRecord>> GetShared(std::string_view key,
+                                                bool with_value) const override;
   Result<std::optional<std::string>> GetRow(std::string_view name) const override;
   Result<std::unique_ptr<Cursor>> NewCursor(Family family, std::string_view first,
                                             std::string_view last) const override;
@@ -60,6 +69,7 @@ class StateReader final : public ReadableState {
   void Prefetch(std::span<const std::string_view> keys) const;
   // True if Get() will probably not need RocksDB.
   bool IsInMemory(std::string_view key) const;
+  DeferredValues& deferred_values() const { return engine_.deferred_values; }
 
  private:
   SpareIterator* SpareOf(Family family) const {

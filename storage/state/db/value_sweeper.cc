@@ -159,8 +159,9 @@ ReclaimStep ValueSweeper::Sweep(const SweepPlan& plan) {
   if (!holders) return ReclaimStep::kFailed;
   std::vector<std::string> names;
   for (std::size_t i = plan.begin; i < plan.end; ++i) names.push_back(tables_[i].info.name);
-  const ValueStore::Sweep sweep(
-      [&](std::string_view name) { return (*holders)->Find(name).IsGarbage(); });
+  const ValueStore::Sweep sweep([&](std::string_view name) {
+    return (*holders)->Find(name).IsGarbage() && engine_.deferred_values.Release(name);
+  });
   // RocksDB reserves this much disk space, or else the size of the inputs.
   const std::uint64_t max_table_bytes = plan.amounts.live_disk_bytes / 2 * 3 + (2 << 20);
   QUORATE_SITUATION("values-swept");

@@ -120,21 +120,13 @@ void History::RaiseFloor(raft::Index floor) {
   state_.removed_in_entry = 0;
 }
 
-void History::AddChange(std::string_view key, const RecordHead* previous,
-                        std::string_view previous_value, KeySpace& rows) {
+void History::AddChange(std::string_view key, const SharedRecord* previous, bool share,
+                        KeySpace& rows) {
   name_.clear();
   AppendPastRow(name_, key, index_);
-  value_.clear();
-  if (previous != nullptr) value_.append(RecordPrefix(*previous).view()).append(previous_value);
-  rows.PutRow(name_, value_);
-  AddChangeRow(key, ChangeBytes(key, name_, value_), rows);
-}
-
-void History::AddChange(std::string_view key, const SharedRecord& previous, KeySpace& rows) {
-  name_.clear();
-  AppendPastRow(name_, key, index_);
-  rows.PutSharedRow(name_, previous.stored);
-  AddChangeRow(key, ChangeBytes(key, name_, previous.stored.view()), rows);
+  previous != nullptr ? rows.PutPastRow(name_, *previous, share) : rows.PutRow(name_, "");
+  AddChangeRow(key, ChangeBytes(key, name_, previous != nullptr ? previous->whole_bytes() : 0),
+               rows);
 }
 
 void History::AddChangeRow(std::string_view key, std::uint64_t bytes, KeySpace& rows) {

@@ -51,10 +51,8 @@ class History {
     entry_bytes_ = 0;
   }
   // ChangeRecorder calls this when the current entry changes a covered key. `previous` is null if
-  // the key was absent.
-  void AddChange(std::string_view key, const RecordHead* previous, std::string_view previous_value,
-                 KeySpace& rows);
-  void AddChange(std::string_view key, const SharedRecord& previous, KeySpace& rows);
+  // the key was absent. `share` is as in KeySpace::PutPastRow().
+  void AddChange(std::string_view key, const SharedRecord* previous, bool share, KeySpace& rows);
   // A cluster is new from its first entry until a key changes, history is switched on, or it is
   // restored. All its states are empty, so a history that is switched on then has the floor 1.
   void set_new_cluster(bool is_new) { new_cluster_ = is_new; }

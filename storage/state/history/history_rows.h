@@ -12,6 +12,7 @@
 // Each is followed by a byte with its length, or with 9 if another group follows.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -63,9 +64,9 @@ struct StoredChangeRow {
 // The size that both rows of a change count for. It decides what commands do, so it can never
 // change.
 inline std::uint64_t ChangeBytes(std::string_view key, std::string_view past_row,
-                                 std::string_view replaced) {
+                                 std::size_t replaced_bytes) {
   constexpr std::uint64_t kChangeRowBytes = 16;
-  return past_row.size() + replaced.size() + kChangeRowBytes + key.size();
+  return past_row.size() + replaced_bytes + kChangeRowBytes + key.size();
 }
 void AppendChangeRow(std::string& out, raft::Index index, std::uint32_t number);
 std::string ChangeRow(raft::Index index, std::uint32_t number);

@@ -38,7 +38,11 @@ struct PastKey {
   std::string_view value;
   bool changed = false;           // the key was put or deleted after the index
   std::size_t skipped_bytes = 0;  // of the current value, if it is newer than the index
+  std::size_t value_bytes = 0;    // also if `value` was not read
 };
+// Visits `key` as of `index`, if its current record is absent or newer than that.
+Status VisitReplaced(const ReadableState& state, std::string_view key, raft::Index index,
+                     bool with_value, const std::function<void(const PastKey&)>& visit);
 // Visits the keys of [first, last) in byte order, until `visit` returns false. An empty `last`
 // means no upper bound. Keys that were absent at `index` are visited too if they exist now or have
 // stored changes, so that the caller can bound its work by counting calls. Without `with_values`,
@@ -95,8 +99,9 @@ struct ChangedRecords {
   std::optional<Record> previous;  // nullopt if the key was absent
   std::optional<Record> current;   // nullopt if the entry deleted the key
 };
-// Reads the records of a change that ForEachChange() visits. The visitor may call it.
+// Reads the records of a change that ForEachChange() visits. The visitor may call it. Without
+// `with_previous`, the previous value may be empty.
 Result<ChangedRecords> ReadChange(const ReadableState& state, raft::Index index,
-                                  std::string_view key);
+                                  std::string_view key, bool with_previous = true);
 
 }  // namespace quorate::storage

@@ -43,6 +43,10 @@ class GapSkippingState final : public ReadableState {
   explicit GapSkippingState(const ReadableState& state) : state_(state) {}
 
   Result<std::optional<Record>> Get(std::string_view key) const override { return state_.Get(key); }
+  Result<std::optional<SharedRecord>> GetShared(std::string_view key,
+                                                bool with_value) const override {
+    return state_.GetShared(key, with_value);
+  }
   Result<std::optional<std::string>> GetRow(std::string_view name) const override {
     return state_.GetRow(name);
   }

@@ -13,8 +13,7 @@
 namespace quorate::storage {
 namespace {
 
-bool HoldsForRecord(const wire::RangeCompare& compare, const RecordHead& head,
-                    std::string_view value) {
+bool HoldsForRecord(const wire::RangeCompare& compare, const RecordHead& head, ValueView value) {
   const wire::Compare::Relation relation = compare.relation();
   switch (compare.target_case()) {
     case wire::RangeCompare::kModIndex:
@@ -26,44 +25,41 @@ bool HoldsForRecord(const wire::RangeCompare& compare, const RecordHead& head,
     case wire::RangeCompare::kLease:
       return Related<std::uint64_t>(head.lease, relation, compare.lease());
     default:
-      return Related<std::string_view>(value, relation, compare.value());
+      return Related<std::string_view>(value.text(), relation, compare.value());
   }
 }
 
 Checked<bool> HoldsForEachRecord(const wire::RangeCompare& compare, const RangeReader& reader) {
   bool holds = compare.has_value() ? compare.or_absent() : HoldsForRecord(compare, {}, {});
-  const auto test = [&](std::string_view /*key*/, const RecordHead& head, std::string_view value) {
+  const auto test = [&](std::string_view /*key*/, const RecordHead& head, ValueView value) {
     holds = HoldsForRecord(compare, head, value);
     return holds;
   };
-  const bool compares_head = compare.has_mod_index() || compare.has_create_index() ||
-                             compare.has_version() || compare.has_lease();
-  QUORATE_RETURN_IF_ERROR(reader.ForEach(compare.range(), test, !compares_head));
+  QUORATE_RETURN_IF_ERROR(reader.ForEach(compare.range(), {.any = UsesValues(compare)}, test));
   return holds;
 }
 
 Checked<bool> HoldsForEachNumber(const wire::RangeCompare& compare, const RangeReader& reader) {
   Checked<bool> holds = Related<std::int64_t>(0, compare.relation(), compare.number());
-  const auto test = [&](std::string_view /*key*/, const RecordHead& head, std::string_view value) {
-    if (const auto number = wire::ParseStoredNumber(value)) {
+  const auto test = [&](std::string_view /*key*/, const RecordHead& head, ValueView value) {
+    if (const auto number = wire::ParseStoredNumber(value.text())) {
       holds = Related<std::int64_t>(*number, compare.relation(), compare.number());
     } else {
       holds = Checked<bool>(Refuse(Outcome::kNotANumber, head.mod_index));
     }
     return holds.value_or(false);
   };
-  QUORATE_RETURN_IF_ERROR(reader.ForEach(compare.range(), test));
+  QUORATE_RETURN_IF_ERROR(reader.ForEach(compare.range(), {.any = true}, test));
   return holds;
 }
 
 Checked<bool> HoldsForCount(const wire::RangeCompare& compare, const RangeReader& reader) {
   std::uint64_t count = 0;
-  const auto add = [&](std::string_view /*key*/, const RecordHead& /*head*/,
-                       std::string_view /*value*/) {
+  const auto add = [&](std::string_view /*key*/, const RecordHead& /*head*/, ValueView /*value*/) {
     ++count;
     return true;
   };
-  QUORATE_RETURN_IF_ERROR(reader.ForEach(compare.range(), add, /*with_values=*/false));
+  QUORATE_RETURN_IF_ERROR(reader.ForEach(compare.range(), {.any = false}, add));
   return Related<std::uint64_t>(count, compare.relation(), compare.count());
 }
 
@@ -97,7 +93,7 @@ class ChangeSearch {
       if (!changed_ && --step == 0) next_key.assign(past.key).push_back('\0');
       return !changed_ && step > 0;
     };
-    QUORATE_RETURN_IF_ERROR(reader_.ForEachAsOf(range_, index_, test));
+    QUORATE_RETURN_IF_ERROR(reader_.ForEachAsOf(range_, index_, /*with_values=*/false, test));
     paused_ = step == 0;
     if (paused_) range_.set_first(std::move(next_key));
     return {};

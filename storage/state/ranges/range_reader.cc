@@ -21,24 +21,24 @@ bool RangeReader::HasOutdatedVersion(std::string_view key, const RecordHead& hea
   return bounded_work_ && head.version > 1 && !history_.Covers(key);
 }
 
-Checked<std::optional<Record>> RangeReader::Get(std::string_view key) const {
-  Result<std::optional<Record>> found = state_.Get(key);
+Checked<std::optional<SharedRecord>> RangeReader::Get(std::string_view key, bool with_value) const {
+  Result<std::optional<SharedRecord>> found = state_.GetShared(key, with_value);
   if (!found) return Forward(found);
-  std::optional<Record>& record = *found;
-  budget_.Spend(key.size() + (record ? record->value.size() : 0));
+  std::optional<SharedRecord>& record = *found;
+  budget_.Spend(key.size() + (record ? record->value_bytes : 0));
   QUORATE_RETURN_IF_ERROR(budget_.Check());
-  if (record && HasOutdatedVersion(key, *record)) {
-    static_cast<RecordHead&>(*record) = NextVersion(*record, nullptr);
+  if (record && HasOutdatedVersion(key, record->head)) {
+    record->head = NextVersion(record->head, nullptr);  // no past row takes its encoding
   }
   return std::move(record);
 }
 
-Checked<> RangeReader::ForEach(const wire::KeyRange& range, const ReadableState::Visitor& visit,
-                               bool with_values) const {
+Checked<> RangeReader::ForEach(const wire::KeyRange& range, const UsedValues& used,
+                               const Visitor& visit) const {
   if (!range.has_last()) {
-    const Checked<std::optional<Record>> found = Get(range.first());
+    const Checked<std::optional<SharedRecord>> found = Get(range.first(), used.any);
     if (!found) return Forward(found);
-    if (const std::optional<Record>& record = *found) visit(range.first(), *record, record->value);
+    if (const auto& record = *found) visit(range.first(), record->head, record->view());
     return {};
   }
   if (IsInverted(range)) return {};
@@ -49,31 +49,43 @@ Checked<> RangeReader::ForEach(const wire::KeyRange& range, const ReadableState:
     const std::string_view key = cursor.key();
     const RecordAtCursor record = RecordAtCursor::Of(cursor.outline());
     if (!record.head) return FailRecordAt(cursor);
-    const RecordHead& head = *record.head;
+    const RecordHead head =
+        HasOutdatedVersion(key, *record.head) ? NextVersion(*record.head, nullptr) : *record.head;
     if (!budget_.Spend(key.size() + record.value_bytes)) break;
-    const Result<std::string_view> value = record.Value(cursor, with_values);
+    const bool needed = used.any && (!used.only || used.only(key, head));
+    const Result<std::string_view> value = record.Value(cursor, needed);
     if (!value) return Forward(value);
-    if (!visit(key, HasOutdatedVersion(key, head) ? NextVersion(head, nullptr) : head, *value))
-      break;
+    if (!visit(key, head, {*value, record.value_bytes})) break;
   }
   QUORATE_RETURN_IF_ERROR(cursor.status());
   return budget_.Check();
 }
 
 // The current record is read first so that it counts, even if the past one is much shorter.
-Checked<PastRecord> RangeReader::GetAsOf(std::string_view key, raft::Index index) const {
-  Checked<std::optional<Record>> found = Get(key);
+Checked<> RangeReader::VisitAsOf(std::string_view key, raft::Index index, bool with_value,
+                                 const std::function<bool(const PastKey&)>& visit) const {
+  const Checked<std::optional<SharedRecord>> found = Get(key, with_value);
   if (!found) return Forward(found);
-  std::optional<Record>& current = *found;
-  if (current && current->mod_index <= index) return PastRecord{std::move(current)};
-  Result<PastRecord> past = storage::GetAsOf(state_, key, index);
-  if (!past) return Forward(past);
-  if (const std::optional<Record>& record = past->record) budget_.SpendBytes(record->value.size());
-  QUORATE_RETURN_IF_ERROR(budget_.Check());
-  return std::move(*past);
+  const std::optional<SharedRecord>& current = *found;
+  if (current && current->head.mod_index <= index) {
+    visit({.key = key,
+           .head = current->head,
+           .value = current->view().text_or_empty(),
+           .value_bytes = current->value_bytes});
+    return {};
+  }
+  // Every release charges the allowance for this second lookup.
+  QUORATE_RETURN_IF_ERROR(state_.GetShared(key, /*with_value=*/false));
+  Checked<> counted;
+  QUORATE_RETURN_IF_ERROR(VisitReplaced(state_, key, index, with_value, [&](const PastKey& past) {
+    budget_.SpendBytes(past.value_bytes);
+    counted = budget_.Check();
+    if (counted) visit(past);
+  }));
+  return counted;
 }
 
-Checked<> RangeReader::ForEachAsOf(const wire::KeyRange& range, raft::Index index,
+Checked<> RangeReader::ForEachAsOf(const wire::KeyRange& range, raft::Index index, bool with_values,
                                    const std::function<bool(const PastKey&)>& visit) const {
   const bool covered = range.has_last() ? history_.Covers(range.first(), range.last())
                                         : history_.Covers(range.first());
@@ -81,19 +93,13 @@ Checked<> RangeReader::ForEachAsOf(const wire::KeyRange& range, raft::Index inde
   if (index > index_) return Refuse(Outcome::kFutureIndex, index_);
   const raft::Index floor = history_.FloorFor(index);
   if (index < floor) return Refuse(Outcome::kCompacted, floor);
-  if (!range.has_last()) {
-    const Checked<PastRecord> past = GetAsOf(range.first(), index);
-    if (!past) return Forward(past);
-    const std::optional<Record>& record = past->record;
-    visit({range.first(), record, record ? record->value : std::string_view(), past->changed});
-    return {};
-  }
-  return IsInverted(range) ? Checked<>() : ScanAsOf(range, index, visit);
+  if (!range.has_last()) return VisitAsOf(range.first(), index, with_values, visit);
+  return IsInverted(range) ? Checked<>() : ScanAsOf(range, index, with_values, visit);
 }
 
 // The scan also passes versions that it does not report, and these may be far larger. The rows on
 // which storage::ForEachAsOf() stops therefore decide what commands do.
-Checked<> RangeReader::ScanAsOf(const wire::KeyRange& range, raft::Index index,
+Checked<> RangeReader::ScanAsOf(const wire::KeyRange& range, raft::Index index, bool with_values,
                                 const std::function<bool(const PastKey&)>& visit) const {
   Work scanned;
   const auto spend_passed = [&](std::uint64_t reported) {
@@ -101,11 +107,11 @@ Checked<> RangeReader::ScanAsOf(const wire::KeyRange& range, raft::Index index,
     return !bounded_work_ || budget_.SpendOutdated(0, read - std::min(read, reported));
   };
   const auto counted = [&](const PastKey& past) {
-    const std::size_t bytes = past.key.size() + past.value.size() + past.skipped_bytes;
+    const std::size_t bytes = past.key.size() + past.value_bytes + past.skipped_bytes;
     return budget_.Spend(bytes) && spend_passed(bytes) && visit(past);
   };
   QUORATE_RETURN_IF_ERROR(storage::ForEachAsOf(CountingState(state_, scanned), range.first(),
-                                               range.last(), index, counted));
+                                               range.last(), index, counted, with_values));
   spend_passed(0);
   return budget_.Check();
 }

@@ -13,6 +13,13 @@
 
 namespace quorate::storage {
 
+// The values that a visitor uses. The others may stay unread, and still count with their full size.
+struct UsedValues {
+  bool any = false;
+  // If set, it selects among the records of a range.
+  std::function<bool(std::string_view key, const RecordHead& head)> only{};
+};
+
 // Every function refuses with kTooMuchVisited once the budget is spent. A visitor returns false to
 // stop. A range whose `last` is not after `first` is empty.
 class RangeReader {
@@ -27,13 +34,15 @@ class RangeReader {
         budget_(budget),
         bounded_work_(bounded_work) {}
 
-  Checked<std::optional<Record>> Get(std::string_view key) const;
-  // Without `with_values`, values may be passed as empty. They still count with their full size.
-  Checked<> ForEach(const wire::KeyRange& range, const ReadableState::Visitor& visit,
-                    bool with_values = true) const;
+  using Visitor =
+      std::function<bool(std::string_view key, const RecordHead& head, ValueView value)>;
+
+  Checked<std::optional<SharedRecord>> Get(std::string_view key, bool with_value) const;
+  Checked<> ForEach(const wire::KeyRange& range, const UsedValues& used,
+                    const Visitor& visit) const;
   // Also visits keys that were absent at `index` and have changed since. May refuse with
   // kNoHistory, kFutureIndex or kCompacted.
-  Checked<> ForEachAsOf(const wire::KeyRange& range, raft::Index index,
+  Checked<> ForEachAsOf(const wire::KeyRange& range, raft::Index index, bool with_values,
                         const std::function<bool(const PastKey&)>& visit) const;
   // Visits the changes of all keys that have history. `from` must be above the floor.
   Checked<> ForEachChange(
@@ -43,8 +52,9 @@ class RangeReader {
   VisitBudget& budget() const { return budget_; }
 
  private:
-  Checked<PastRecord> GetAsOf(std::string_view key, raft::Index index) const;
-  Checked<> ScanAsOf(const wire::KeyRange& range, raft::Index index,
+  Checked<> VisitAsOf(std::string_view key, raft::Index index, bool with_value,
+                      const std::function<bool(const PastKey&)>& visit) const;
+  Checked<> ScanAsOf(const wire::KeyRange& range, raft::Index index, bool with_values,
                      const std::function<bool(const PastKey&)>& visit) const;
   bool HasOutdatedVersion(std::string_view key, const RecordHead& head) const;
 

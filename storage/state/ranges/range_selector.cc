@@ -4,6 +4,8 @@
 #include <compare>
 #include <utility>
 
+#include "storage/state/ranges/range_shape.h"
+
 namespace quorate::storage {
 namespace {
 
@@ -57,6 +59,12 @@ struct ReadOrder {
 };
 
 }  // namespace
+
+bool RangeSelector::UsesValueOf(std::string_view key, const RecordHead& head) const {
+  if (!UsesValues(read_) || !PassesFilters(read_, head)) return false;
+  if (!selection_.more || read_.sort_by() == wire::RangeRead::VALUE) return true;
+  return ReadOrder{read_}(SortedFields{key, head, {}}, FieldsOf(selection_.items.front()));
+}
 
 void RangeSelector::Add(std::string_view key, const RecordHead& head, std::string_view value) {
   ++selection_.count;

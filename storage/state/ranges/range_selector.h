@@ -28,6 +28,8 @@ class RangeSelector {
   // `read` must outlive the selector. Its `range` and `as_of` are ignored.
   explicit RangeSelector(const wire::RangeRead& read) : read_(read) {}
 
+  // False if Add() will ignore the value of this record, now or later.
+  bool UsesValueOf(std::string_view key, const RecordHead& head) const;
   // Call it once for each key of the range, in any order.
   void Add(std::string_view key, const RecordHead& head, std::string_view value);
   RangeSelection Finish() &&;

@@ -29,6 +29,16 @@ bool Contains(const wire::KeyRange& range, std::string_view key);
 inline bool IsUpdate(const wire::RangePut& put) {
   return put.update() != wire::RangePut::NONE;
 }
+// Whether a part uses the current values of its keys, and not only their heads and sizes.
+inline bool UsesValues(const wire::RangePut& put) {
+  return put.return_previous() || put.keep_value() || IsUpdate(put);
+}
+inline bool UsesValues(const wire::RangeCompare& compare) {
+  return compare.has_value() || compare.has_number();
+}
+inline bool UsesValues(const wire::RangeRead& read) {
+  return !read.count_only() && (!read.keys_only() || read.sort_by() == wire::RangeRead::VALUE);
+}
 // Whether any part needs raft::feature::kRangeUpdates.
 bool NeedsRangeUpdates(const wire::RangeTransaction& transaction);
 // The puts of all branches that attach their key to the session.

@@ -18,13 +18,14 @@ std::string_view TakeFront(std::string_view& in, std::size_t bytes) {
 
 }  // namespace
 
-void RecordRun::Append(std::string_view key, const RecordHead& head, std::string_view value) {
+void RecordRun::Append(std::string_view key, const RecordHead& head, ValueView value) {
   const RecordPrefix prefix(head);
-  AppendVarints(entries_, key.size(), prefix.view().size(), value.size());
+  const std::size_t bytes = prefix.view().size() + value.text_or_empty().size();
+  AppendVarints(entries_, key.size(), bytes, value.unread() ? value.size() : 0);
   entries_.append(key);
-  (value.size() < SharedRecord::kMinValueBytes ? entries_ : long_records_)
+  (bytes < SharedRecord::kMinValueBytes ? entries_ : long_records_)
       .append(prefix.view())
-      .append(value);
+      .append(value.text_or_empty());
   last_key_ = key;
   has_records_ = true;
   if (entries_.size() + long_records_.size() >= kRunChunkBytes) Seal();
@@ -50,14 +51,13 @@ void RecordRun::Consume(const Visitor& visit) {
     std::string_view long_records = chunk.long_records.view();
     while (!entries.empty()) {
       const std::uint64_t key_bytes = TakeVarint(entries).value_or(0);
-      const std::uint64_t head_bytes = TakeVarint(entries).value_or(0);
-      const std::uint64_t value_bytes = TakeVarint(entries).value_or(0);
+      const std::uint64_t bytes = TakeVarint(entries).value_or(0);
+      const std::uint64_t unread_bytes = TakeVarint(entries).value_or(0);
       const std::string_view key = TakeFront(entries, key_bytes);
-      const bool is_short = value_bytes < SharedRecord::kMinValueBytes;
-      std::string_view stored =
-          TakeFront(is_short ? entries : long_records, head_bytes + value_bytes);
+      const bool is_short = bytes < SharedRecord::kMinValueBytes;
+      const std::string_view stored = TakeFront(is_short ? entries : long_records, bytes);
       Bytes shared = (is_short ? chunk.entries : chunk.long_records).Share(stored);
-      visit(key, {TakeRecordHead(stored).value_or(RecordHead()), std::move(shared), value_bytes});
+      visit(key, SharedRecord::Decode(std::move(shared), unread_bytes).value());
     }
     chunk = {};
   }

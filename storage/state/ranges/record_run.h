@@ -18,7 +18,7 @@ class RecordRun {
 
   // True if `key` is above all keys of the run.
   bool CanAppend(std::string_view key) const { return !has_records_ || last_key_ < key; }
-  void Append(std::string_view key, const RecordHead& head, std::string_view value);
+  void Append(std::string_view key, const RecordHead& head, ValueView value);
   void ShrinkToFit();
   // Visits the records in order, and frees them on the way.
   void Consume(const Visitor& visit);
@@ -26,8 +26,9 @@ class RecordRun {
  private:
   // Long records may stay in memory after the command, so they share a buffer only with each other.
   struct Chunk {
-    Bytes
-        entries;  // for each record: the sizes of key, head and value, the key, and a short record
+    // For each record: the sizes of its key, encoding and unread value, the key, and a short
+    // encoding.
+    Bytes entries;
     Bytes long_records;
   };
 

@@ -11,8 +11,7 @@ bool StagedWrites::Add(std::string_view key, StagedWrite write) {
   return Insert(key, std::move(write));
 }
 
-bool StagedWrites::AddDeletion(std::string_view key, const RecordHead& head,
-                               std::string_view value) {
+bool StagedWrites::AddDeletion(std::string_view key, const RecordHead& head, ValueView value) {
   if (!deletions_.CanAppend(key)) IndexDeletions();
   if (writes_.contains(key)) return false;
   deletions_.Append(key, head, value);
@@ -21,7 +20,7 @@ bool StagedWrites::AddDeletion(std::string_view key, const RecordHead& head,
 
 void StagedWrites::IndexDeletions() {
   deletions_.Consume([this](std::string_view key, const SharedRecord& record) {
-    Insert(key, {.previous = Record{record.head, std::string(record.value())}});
+    Insert(key, {.previous = record});
   });
 }
 
@@ -36,8 +35,8 @@ bool StagedWrites::Insert(std::string_view key, StagedWrite write) {
 // A staged deletion hides a record that the reader has counted, so only puts are counted here.
 // A key that the transaction has created and deleted again hides none.
 Checked<> StagedWrites::ForEach(
-    const RangeReader& reader, const wire::KeyRange& range,
-    const std::function<void(std::string_view, const RecordHead&, std::string_view)>& visit) {
+    const RangeReader& reader, const wire::KeyRange& range, const UsedValues& used,
+    const std::function<void(std::string_view, const RecordHead&, ValueView)>& visit) {
   IndexDeletions();
   auto next = writes_.lower_bound(range.first());
   const auto visit_next = [&] {
@@ -48,7 +47,7 @@ Checked<> StagedWrites::ForEach(
       visit(key, *head, write.value());
     }
   };
-  const auto merge = [&](std::string_view key, const RecordHead& head, std::string_view value) {
+  const auto merge = [&](std::string_view key, const RecordHead& head, ValueView value) {
     while (next != writes_.end() && next->first < key) visit_next();
     if (next != writes_.end() && next->first == key) {
       visit_next();
@@ -57,7 +56,7 @@ Checked<> StagedWrites::ForEach(
     }
     return true;
   };
-  QUORATE_RETURN_IF_ERROR(reader.ForEach(range, merge));
+  QUORATE_RETURN_IF_ERROR(reader.ForEach(range, used, merge));
   while (next != writes_.end() && Contains(range, next->first)) visit_next();
   return reader.budget().Check();
 }

@@ -17,7 +17,7 @@
 namespace quorate::storage {
 
 struct StagedWrite {
-  std::optional<Record> previous{};
+  std::optional<SharedRecord> previous{};
   std::optional<RecordHead> head{};             // nullopt for a deletion
   std::optional<std::string_view> new_value{};  // nullopt keeps the previous value
   std::unique_ptr<std::string> computed{};      // holds `new_value`, if the command does not
@@ -26,8 +26,9 @@ struct StagedWrite {
     computed = std::make_unique<std::string>(std::move(value));
     new_value = *computed;
   }
-  std::string_view value() const {
-    return new_value.value_or(previous ? previous->value : std::string_view());
+  ValueView value() const {
+    if (new_value) return ValueView(*new_value);
+    return previous ? previous->view() : ValueView();
   }
 };
 
@@ -38,7 +39,7 @@ class StagedWrites {
 
   // These two return false, and change nothing, if the key already has a write.
   bool Add(std::string_view key, StagedWrite write);
-  bool AddDeletion(std::string_view key, const RecordHead& head, std::string_view value);
+  bool AddDeletion(std::string_view key, const RecordHead& head, ValueView value);
   // Returns null if the key has no write.
   StagedWrite* Find(std::string_view key) {
     IndexDeletions();
@@ -47,9 +48,9 @@ class StagedWrites {
   }
 
   // Visits all records of the range in key order, as they will be after the writes.
-  Checked<> ForEach(const RangeReader& reader, const wire::KeyRange& range,
+  Checked<> ForEach(const RangeReader& reader, const wire::KeyRange& range, const UsedValues& used,
                     const std::function<void(std::string_view key, const RecordHead& head,
-                                             std::string_view value)>& visit);
+                                             ValueView value)>& visit);
 
   // Visits the writes in the order in which they were added. Each is freed after its visit, so that
   // a large transaction is not in memory twice. Deletions may go to either visitor.

@@ -33,8 +33,10 @@ struct ValueUse {
 };
 
 // A crash recovers the newest flushed state, and a checkpoint has links of its own to the tables.
-// A value is therefore garbage if neither that state nor one of an open view refers to it. For one
-// thread.
+// A value is therefore garbage if neither that state nor one of an open view refers to it.
+//
+// A reference in a memtable needs no search. It was copied from a flushed record, which remains
+// until the flush that also stores the copy. For one thread.
 class ValueHolders {
  public:
   struct State {

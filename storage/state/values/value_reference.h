@@ -1,11 +1,12 @@
 // Long values are stored once, in log order, so that compactions of keys do not rewrite them. Only
-// RocksDB's tables know this: memtables, caches and commands see whole records. Reading order:
+// RocksDB's tables and the past rows in memtables hold references. Reading order:
 //
 //   value_reference.h   this file: the names of values, and the references that replace them
 //   value_store.h       their column family
 //   value_separator.h   separates the values during a flush
 //   snapshot_set.h      the states that readers still use
 //   value_holders.h     finds out whether any of those states needs a value
+//   deferred_values.h   the replaced values that watchers may ask for, with deferred_loader.h
 //   sweep_plan.h        chooses the tables that db/value_sweeper.h rewrites
 //
 //   name of a value   mod_index (8 bytes, big-endian) KEY

@@ -25,7 +25,7 @@ std::string_view ValueSeparator::Separate(Family family, std::string_view name,
   return reference_;
 }
 
-// An older value recurs in the past row that ends it, and in a record with a new TTL.
+// An older value recurs in a record with a new TTL, and in a past row if it was in memory.
 bool ValueSeparator::IsSeparate(std::string_view key, raft::Index mod_index) const {
   rocksdb::PinnableSlice stored;
   if (!db_.Get(rocksdb::ReadOptions(), db_.DefaultColumnFamily(), key, &stored).ok()) return false;

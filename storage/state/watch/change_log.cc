@@ -18,6 +18,9 @@ constexpr std::size_t kMaxBlockCharge = 1 << 20;
 constexpr std::size_t kExactChangesPerEntry = 16'384;
 constexpr std::uint32_t kAbsent = ~std::uint32_t{0};
 
+// A block stores the bytes of a value, their address, or the address of a DeferredValue.
+enum class ValuePlace : std::uint8_t { kInBlock, kShared, kDeferred };
+
 // Precedes the metadata that is present, the key, the value and the previous value.
 struct ChangeHeader {
   raft::Index index;
@@ -26,9 +29,8 @@ struct ChangeHeader {
   std::uint32_t previous;  // kAbsent if it is unknown
   bool has_record;
   bool has_previous_record;
-  // The address of a shared value is stored instead of its bytes.
-  bool value_is_shared;
-  bool previous_is_shared;
+  ValuePlace value_place;
+  ValuePlace previous_place;
 };
 
 std::uint32_t SizeOf(const std::optional<std::string_view>& text) {
@@ -39,8 +41,12 @@ std::size_t SizeOf(const std::optional<RecordMeta>& record) {
   return record ? sizeof(RecordMeta) : 0;
 }
 
+ValuePlace PlaceOf(const void* address) {
+  return address != nullptr ? ValuePlace::kShared : ValuePlace::kInBlock;
+}
+
 // Returns the bytes that the block stores for a value. They may be those of `address`.
-std::string_view InBlock(const std::optional<std::string_view>& text, const char* const& address) {
+std::string_view InBlock(const std::optional<std::string_view>& text, const void* const& address) {
   if (address != nullptr) return {reinterpret_cast<const char*>(&address), sizeof(address)};
   return text.value_or(std::string_view());
 }
@@ -69,16 +75,17 @@ void ChangeLog::CompactThrough(raft::Index index) {
 }
 
 void ChangeLog::Add(const KeyChange& change, const SharedValues& shared) {
-  const char* const value_address = shared.value.view().data();
-  const char* const previous_address = shared.previous.view().data();
+  const void* const value_address = shared.value.view().data();
+  const void* previous_address = shared.previous.view().data();
+  if (shared.deferred) previous_address = shared.deferred.get();
   const ChangeHeader header{change.index,
                             static_cast<std::uint32_t>(change.key.size()),
                             SizeOf(change.value),
                             SizeOf(change.previous),
                             change.record.has_value(),
                             change.previous_record.has_value(),
-                            value_address != nullptr,
-                            previous_address != nullptr};
+                            PlaceOf(value_address),
+                            shared.deferred ? ValuePlace::kDeferred : PlaceOf(previous_address)};
   const std::string_view value = InBlock(change.value, value_address);
   const std::string_view previous = InBlock(change.previous, previous_address);
   const std::size_t bytes = sizeof(header) + SizeOf(change.record) +
@@ -99,14 +106,15 @@ void ChangeLog::Add(const KeyChange& change, const SharedValues& shared) {
   }
   block.last_index.store(change.index, std::memory_order_release);
   block.used.store(used + bytes, std::memory_order_release);
-  if (header.value_is_shared || header.previous_is_shared) KeepShared(shared, change.index);
+  if (value_address != nullptr || previous_address != nullptr) KeepShared(shared, change.index);
 }
 
 void ChangeLog::KeepShared(const SharedValues& shared, raft::Index index) {
-  newest_->shared.insert(newest_->shared.end(), {shared.value, shared.previous});
+  newest_->shared.push_back(shared);
+  const std::size_t deferred_bytes = shared.deferred ? shared.deferred->size() : 0;
   const bool same_buffer = shared.value.view().data() == shared.previous.view().data();
   const MutexLock lock(mutex_);
-  Charge(shared.value.size() + (same_buffer ? 0 : shared.previous.size()), index);
+  Charge(shared.value.size() + (same_buffer ? 0 : shared.previous.size()) + deferred_bytes, index);
 }
 
 KeyChange ChangeLog::Block::Read(std::size_t& at) const {
@@ -114,8 +122,8 @@ KeyChange ChangeLog::Block::Read(std::size_t& at) const {
     std::memcpy(&fixed, bytes.get() + at, sizeof(fixed));
     at += sizeof(fixed);
   };
-  const auto take = [&](std::uint32_t length, bool is_shared) {
-    if (is_shared) {
+  const auto take = [&](std::uint32_t length, ValuePlace place) {
+    if (place == ValuePlace::kShared) {
       const char* address = nullptr;
       take_fixed(address);
       return std::string_view(address, length);
@@ -130,10 +138,16 @@ KeyChange ChangeLog::Block::Read(std::size_t& at) const {
   change.index = header.index;
   if (header.has_record) take_fixed(change.record.emplace());
   if (header.has_previous_record) take_fixed(change.previous_record.emplace());
-  change.key = take(header.key, /*is_shared=*/false);
-  if (header.value != kAbsent) change.value = take(header.value, header.value_is_shared);
-  if (header.previous != kAbsent) {
-    change.previous = take(header.previous, header.previous_is_shared);
+  change.key = take(header.key, ValuePlace::kInBlock);
+  if (header.value != kAbsent) change.value = take(header.value, header.value_place);
+  if (header.previous_place == ValuePlace::kDeferred) {
+    void* address = nullptr;
+    take_fixed(address);
+    auto* const deferred = static_cast<DeferredValue*>(address);
+    change.previous = deferred->text();
+    if (!change.previous) change.unread_previous = deferred;
+  } else if (header.previous != kAbsent) {
+    change.previous = take(header.previous, header.previous_place);
   }
   return change;
 }

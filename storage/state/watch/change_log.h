@@ -28,6 +28,7 @@
 #include "client/common/mutex.h"
 #include "raft/types.h"
 #include "storage/state/record.h"
+#include "storage/state/values/deferred_values.h"
 #include "storage/state/watch/change_summary.h"
 
 namespace quorate::storage {
@@ -55,12 +56,16 @@ struct KeyChange {
   // record exists.
   std::optional<RecordMeta> record{};
   std::optional<RecordMeta> previous_record{};
+  // Takes the place of `previous` until it is loaded. Only the log sets it.
+  DeferredValue* unread_previous = nullptr;
 };
 
 // Copies of a change's values that the log keeps instead of making its own. Each may be empty.
 struct SharedValues {
   Bytes value{};
   Bytes previous{};
+  // Replaces the previous value. It counts with its full size, because it may be loaded later.
+  std::shared_ptr<DeferredValue> deferred{};
 };
 
 // The log is kept in memory, and starts empty after a snapshot install. The applier thread adds
@@ -144,7 +149,7 @@ class ChangeLog {
     const std::unique_ptr<char[]> bytes;
     std::atomic<std::size_t> used{0};
     std::atomic<raft::Index> last_index{0};  // of its newest change
-    std::vector<Bytes> shared;  // the values that changes refer to; only the applier uses it
+    std::vector<SharedValues> shared;        // that its changes refer to; only the applier uses it
     std::size_t charged = 0;    // `size` plus those values; written under the log's lock
   };
 

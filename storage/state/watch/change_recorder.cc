@@ -27,32 +27,28 @@ bool StartsWith(std::string_view value, std::string_view start) {
 
 }  // namespace
 
-Result<std::optional<Record>> ChangeRecorder::Get(std::string_view key) const {
-  Result<std::optional<Record>> found = keys_.Get(key);
+Result<std::optional<SharedRecord>> ChangeRecorder::GetShared(std::string_view key,
+                                                              bool with_value) const {
+  Result<std::optional<SharedRecord>> found = keys_.GetShared(key, with_value);
   if (!found) return found;
-  const std::optional<Record>& record = *found;
-  if (record && record->value.size() <= kMaxKnownValueBytes) {
-    known_bytes_ += key.size() + record->value.size();
-    if (known_bytes_ > kMaxKnownBytes && history_.Covers(key)) return found;
-    const RecordPrefix prefix(*record);
-    std::pmr::string& stored = known_[key];
-    if (record->mod_index != index_ && stored.starts_with(prefix.view())) return found;
-    stored.reserve(prefix.view().size() + record->value.size());
-    stored.assign(prefix.view()).append(record->value);
+  const std::optional<SharedRecord>& record = *found;
+  if (record && record->value_bytes <= kMaxKnownValueBytes) {
+    known_bytes_ += key.size() + record->value_bytes;
+    if (known_bytes_ <= kMaxKnownBytes || !history_.Covers(key)) known_[key] = record;
   } else if (!record && history_.Covers(key)) {
-    known_[key].clear();
+    known_[key].reset();
   }
   return found;
 }
 
-bool ChangeRecorder::ShouldShare(std::string_view key, std::string_view value) const {
-  if (value.size() >= kAlwaysSharedBytes && history_.Covers(key)) return true;
-  return value.size() >= SharedRecord::kMinValueBytes &&
+bool ChangeRecorder::ShouldShare(std::string_view key, std::size_t value_bytes) const {
+  if (value_bytes >= kAlwaysSharedBytes && history_.Covers(key)) return true;
+  return value_bytes >= SharedRecord::kMinValueBytes &&
          keys_.work().bytes_written > kMaxCopiedBytes;
 }
 
 Bytes ChangeRecorder::Store(std::string_view key, const RecordHead& head, std::string_view value) {
-  if (!ShouldShare(key, value)) {
+  if (!ShouldShare(key, value.size())) {
     keys_.Put(key, head, value);
     return {};
   }
@@ -61,15 +57,21 @@ Bytes ChangeRecorder::Store(std::string_view key, const RecordHead& head, std::s
   return record.ShareValue();
 }
 
-Bytes ChangeRecorder::AddToHistory(std::string_view key, const RecordHead* previous,
-                                   std::string_view value) {
-  if (previous == nullptr || !ShouldShare(key, value)) {
-    history_.AddChange(key, previous, value, keys_);
-    return {};
+Bytes ChangeRecorder::AddToHistory(std::string_view key, const SharedRecord* previous) {
+  const bool share =
+      previous != nullptr && !previous->unread && ShouldShare(key, previous->value_bytes);
+  history_.AddChange(key, previous, share, keys_);
+  return share ? previous->ShareValue() : Bytes();
+}
+
+void ChangeRecorder::AddToLog(KeyChange change, const SharedRecord* previous, SharedValues shared) {
+  if (previous != nullptr && previous->unread) {
+    QUORATE_ASSERT(deferred_ != nullptr, "a key space with separate values can read them later");
+    shared.deferred = deferred_->Add({previous->head.mod_index, change.key}, previous->value_bytes);
+  } else if (previous != nullptr) {
+    change.previous = previous->value();
   }
-  const SharedRecord record = SharedRecord::Encode(*previous, value);
-  history_.AddChange(key, record, keys_);
-  return record.ShareValue();
+  log_.Add(change, shared);
 }
 
 void ChangeRecorder::Put(std::string_view key, const RecordHead& head, std::string_view value) {
@@ -81,69 +83,54 @@ void ChangeRecorder::Put(std::string_view key, const RecordHead& head, std::stri
     return;
   }
   if (history_.Covers(key)) {
-    std::string buffer;
-    return PutCovered(key, head, value, ReadReplaced(key, buffer));
+    const std::optional<SharedRecord> replaced = ReadReplaced(key);
+    return PutCovered(key, head, value, replaced ? &*replaced : nullptr);
   }
-  const SharedValues shared{.value = Store(key, NextVersion(head, nullptr), value)};
-  log_.Add({index_, key, value, KnownValue(key)}, shared);
+  SharedValues shared{.value = Store(key, NextVersion(head, nullptr), value)};
+  AddToLog({index_, key, value, std::nullopt}, KnownRecord(key), std::move(shared));
 }
 
 void ChangeRecorder::ReplaceRecord(std::string_view key, const RecordHead& head,
-                                   std::string_view value, const Record& current) {
+                                   std::string_view value, const SharedRecord& current) {
   if (head.mod_index != index_ || !history_.Covers(key)) return Put(key, head, value);
   history_.set_new_cluster(false);
-  PutCovered(key, head, value, Replaced{current, current.value});
+  PutCovered(key, head, value, &current);
 }
 
 void ChangeRecorder::PutCovered(std::string_view key, const RecordHead& head,
-                                std::string_view value, const std::optional<Replaced>& replaced) {
-  const RecordHead* const previous = replaced ? &replaced->head : nullptr;
+                                std::string_view value, const SharedRecord* replaced) {
+  const RecordHead* const previous = replaced != nullptr ? &replaced->head : nullptr;
   created_key_ = previous == nullptr;
   const RecordHead counted = NextVersion(head, previous);
-  KeyChange change{index_, key, value, std::nullopt, WatchedMeta(&counted), WatchedMeta(previous)};
-  if (replaced) change.previous = replaced->value;
-  const std::string_view previous_value = change.previous.value_or("");
-  SharedValues shared{.previous = AddToHistory(key, previous, previous_value)};
+  SharedValues shared{.previous = AddToHistory(key, replaced)};
   shared.value = Store(key, counted, value);
   // After an append, or a put that keeps the value, the log needs only one of the two buffers.
-  if (!shared.previous.empty() && !shared.value.empty() && StartsWith(value, previous_value)) {
-    shared.previous = shared.value.Share(shared.value.view().substr(0, previous_value.size()));
+  if (!shared.previous.empty() && !shared.value.empty() &&
+      StartsWith(value, shared.previous.view())) {
+    shared.previous = shared.value.Share(shared.value.view().substr(0, shared.previous.size()));
   }
-  log_.Add(change, shared);
+  AddToLog({index_, key, value, std::nullopt, WatchedMeta(&counted), WatchedMeta(previous)},
+           replaced, std::move(shared));
 }
 
 void ChangeRecorder::Delete(std::string_view key) {
   history_.set_new_cluster(false);  // a transaction may have put the key and deleted it again
-  std::string buffer;
   if (!history_.Covers(key)) {
-    log_.Add({index_, key, std::nullopt, KnownValue(key)});
+    AddToLog({index_, key, std::nullopt, std::nullopt}, KnownRecord(key), {});
     keys_.Delete(key);
-  } else if (const std::optional<Replaced> replaced = ReadReplaced(key, buffer)) {
-    DeleteRecord(key, replaced->head, replaced->value);
+  } else if (const std::optional<SharedRecord> replaced = ReadReplaced(key)) {
+    DeleteRecord(key, *replaced);
   }
 }
 
-void ChangeRecorder::DeleteRecord(std::string_view key, const RecordHead& head,
-                                  std::string_view value) {
-  KeyChange change{index_, key, std::nullopt, value};
-  SharedValues shared;
+void ChangeRecorder::DeleteRecord(std::string_view key, const SharedRecord& current) {
+  KeyChange change{index_, key, std::nullopt, std::nullopt};
   if (history_.Covers(key)) {
-    change.previous_record = WatchedMeta(&head);
-    shared.previous = AddToHistory(key, &head, value);
-  } else if (value.size() > kMaxKnownValueBytes) {
-    change.previous.reset();
+    change.previous_record = WatchedMeta(&current.head);
+    AddToLog(change, &current, {.previous = AddToHistory(key, &current)});
+  } else {
+    AddToLog(change, current.value_bytes <= kMaxKnownValueBytes ? &current : nullptr, {});
   }
-  log_.Add(change, shared);
-  keys_.Delete(key);
-}
-
-void ChangeRecorder::DeleteShared(std::string_view key, const SharedRecord& current) {
-  if (!history_.Covers(key) || !ShouldShare(key, current.value())) {
-    return DeleteRecord(key, current.head, current.value());
-  }
-  history_.AddChange(key, current, keys_);
-  log_.Add({index_, key, std::nullopt, current.value(), std::nullopt, WatchedMeta(&current.head)},
-           {.previous = current.ShareValue()});
   keys_.Delete(key);
 }
 
@@ -151,27 +138,19 @@ bool ChangeRecorder::StepIsFull() const {
   return history_.entry_bytes() >= wire::kMaxVisitedBytes;
 }
 
-std::optional<std::string_view> ChangeRecorder::KnownValue(std::string_view key) const {
-  const std::pmr::string* const stored = known_.Find(key);
-  if (stored == nullptr) return std::nullopt;
-  std::string_view value = *stored;
-  return TakeRecordHead(value) ? std::optional(value) : std::nullopt;
+const SharedRecord* ChangeRecorder::KnownRecord(std::string_view key) const {
+  const std::optional<SharedRecord>* const known = known_.Find(key);
+  if (known == nullptr) return nullptr;
+  const std::optional<SharedRecord>& record = *known;
+  return record ? &*record : nullptr;
 }
 
-std::optional<ChangeRecorder::Replaced> ChangeRecorder::ReadReplaced(std::string_view key,
-                                                                     std::string& buffer) {
-  if (const std::pmr::string* const stored = known_.Find(key)) {
-    std::string_view value = *stored;
-    const std::optional<RecordHead> head = TakeRecordHead(value);
-    return head ? std::optional(Replaced{*head, value}) : std::nullopt;
-  }
+std::optional<SharedRecord> ChangeRecorder::ReadReplaced(std::string_view key) {
+  if (const std::optional<SharedRecord>* const known = known_.Find(key)) return *known;
   QUORATE_INJECTED_BUG(kBlindPutUnderPrefix) return std::nullopt;
-  Result<std::optional<Record>> found = keys_.Get(key);
+  Result<std::optional<SharedRecord>> found = keys_.GetShared(key, /*with_value=*/false);
   if (!found) status_ = Forward(found);
-  std::optional<Record> record = std::move(found).value_or(std::nullopt);
-  if (!record) return std::nullopt;
-  buffer = std::move(record->value);
-  return Replaced{*record, buffer};
+  return std::move(found).value_or(std::nullopt);
 }
 
 }  // namespace quorate::storage

@@ -3,7 +3,6 @@
 #pragma once
 
 #include <memory>
-#include <memory_resource>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -18,8 +17,10 @@ namespace quorate::storage {
 
 class ChangeRecorder final : public KeySpace {
  public:
-  ChangeRecorder(KeySpace& keys, ChangeLog& log, History& history)
-      : keys_(keys), log_(log), history_(history) {}
+  // `deferred` may be null if `keys` never leaves a value unread.
+  ChangeRecorder(KeySpace& keys, ChangeLog& log, History& history,
+                 DeferredValues* deferred = nullptr)
+      : keys_(keys), log_(log), history_(history), deferred_(deferred) {}
 
   // Attributes the following changes to the entry at `index`. Call it for entries of every kind.
   void BeginEntry(raft::Index index) {
@@ -34,8 +35,14 @@ class ChangeRecorder final : public KeySpace {
   // its error, and the entry's changes must be discarded.
   const Status& status() const { return status_; }
 
-  Result<std::optional<Record>> Get(std::string_view key) const override;
-  Result<std::optional<Record>> Peek(std::string_view key) const override { return keys_.Get(key); }
+  Result<std::optional<Record>> Get(std::string_view key) const override {
+    return GetShared(key, /*with_value=*/true).map(CopyRecord);
+  }
+  Result<std::optional<SharedRecord>> GetShared(std::string_view key,
+                                                bool with_value) const override;
+  Result<std::optional<SharedRecord>> Peek(std::string_view key) const override {
+    return keys_.Peek(key);
+  }
   Result<std::optional<std::string>> GetRow(std::string_view name) const override {
     return keys_.GetRow(name);
   }
@@ -46,10 +53,9 @@ class ChangeRecorder final : public KeySpace {
 
   void Put(std::string_view key, const RecordHead& head, std::string_view value) override;
   void ReplaceRecord(std::string_view key, const RecordHead& head, std::string_view value,
-                     const Record& current) override;
+                     const SharedRecord& current) override;
   void Delete(std::string_view key) override;
-  void DeleteRecord(std::string_view key, const RecordHead& head, std::string_view value) override;
-  void DeleteShared(std::string_view key, const SharedRecord& current) override;
+  void DeleteRecord(std::string_view key, const SharedRecord& current) override;
   bool PutCreatedKey() const override { return created_key_; }
   bool StepIsFull() const override;
   Work work() const override { return keys_.work(); }
@@ -57,29 +63,27 @@ class ChangeRecorder final : public KeySpace {
   void DeleteRow(std::string_view name) override { keys_.DeleteRow(name); }
 
  private:
-  struct Replaced {
-    RecordHead head;
-    std::string_view value;
-  };
-
-  std::optional<std::string_view> KnownValue(std::string_view key) const;
-  bool ShouldShare(std::string_view key, std::string_view value) const;
+  const SharedRecord* KnownRecord(std::string_view key) const;
+  bool ShouldShare(std::string_view key, std::size_t value_bytes) const;
   // These two return the value if they have stored it in a shared buffer, and otherwise nothing.
   Bytes Store(std::string_view key, const RecordHead& head, std::string_view value);
-  Bytes AddToHistory(std::string_view key, const RecordHead* previous, std::string_view value);
-  // The value is in `known_` or in `buffer`.
-  std::optional<Replaced> ReadReplaced(std::string_view key, std::string& buffer);
+  Bytes AddToHistory(std::string_view key, const SharedRecord* previous);
+  // Completes `change` with the value of `previous`, which may be null.
+  void AddToLog(KeyChange change, const SharedRecord* previous, SharedValues shared);
+  std::optional<SharedRecord> ReadReplaced(std::string_view key);
   void PutCovered(std::string_view key, const RecordHead& head, std::string_view value,
-                  const std::optional<Replaced>& replaced);
+                  const SharedRecord* replaced);
 
   CountingKeySpace keys_;
   ChangeLog& log_;
   History& history_;
+  DeferredValues* const deferred_;
   raft::Index index_ = 0;
   bool created_key_ = false;
   Status status_;
-  // The encoded records that the current entry has read. An absent key has an empty one.
-  mutable ScratchMap<std::pmr::string> known_;
+  // The records that the current entry has read. Each saves a counted read, so the choice of
+  // records must not depend on which values are separate.
+  mutable ScratchMap<std::optional<SharedRecord>> known_;
   mutable std::size_t known_bytes_ = 0;
 };
 

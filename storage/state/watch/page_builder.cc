@@ -21,9 +21,13 @@ static_assert(PageLimits().page_bytes + PageLimits().entry_bytes + wire::kMaxHea
 static_assert(kChangeOverhead + kMetaOverhead + wire::kMaxKeyBytes + wire::kMaxStoredValueBytes <=
               PageLimits().entry_bytes);
 
-std::size_t EncodedSize(std::optional<std::string_view> value,
-                        const std::optional<RecordMeta>& record) {
-  return (value ? value->size() : 0) + (record ? kMetaOverhead : 0);
+std::size_t EncodedSize(std::size_t value_bytes, const std::optional<RecordMeta>& record) {
+  return value_bytes + (record ? kMetaOverhead : 0);
+}
+
+std::size_t PreviousBytes(const KeyChange& change) {
+  if (change.unread_previous != nullptr) return change.unread_previous->size();
+  return change.previous.value_or("").size();
 }
 
 void FillMeta(const RecordMeta& meta, wire::RecordMeta& out) {
@@ -44,11 +48,6 @@ void FillCurrent(const KeyChange& change, wire::WatchPage::Change& out) {
   out.set_deleted(!change.value);
   if (change.value) out.set_value(change.value->data(), change.value->size());
   if (change.record) FillMeta(*change.record, *out.mutable_record());
-}
-
-void FillPrevious(const KeyChange& change, wire::WatchPage::Change& out) {
-  if (change.previous) out.set_previous(change.previous->data(), change.previous->size());
-  if (change.previous_record) FillMeta(*change.previous_record, *out.mutable_previous_record());
 }
 
 }  // namespace
@@ -109,20 +108,21 @@ void PageBuilder::CountRead(std::size_t bytes) {
 }
 
 bool PageBuilder::WantsPrevious(const KeyChange& change) const {
-  if (!range_.with_previous || !change.previous) return false;
+  if (!range_.with_previous || (!change.previous && change.unread_previous == nullptr))
+    return false;
   if (!range_.partial) {
     return entry_bytes_ < kEntryBytesWithPrevious &&
-           change.previous->size() <= kMaxOptionalPreviousBytes;
+           PreviousBytes(change) <= kMaxOptionalPreviousBytes;
   }
   const bool received = skip_.has_previous && entry_ == skip_.entry && page_.changes().empty();
   return !received;
 }
 
 bool PageBuilder::Add(const KeyChange& change) {
-  const std::size_t current_bytes =
-      kChangeOverhead + change.key.size() + EncodedSize(change.value, change.record);
+  const std::size_t current_bytes = kChangeOverhead + change.key.size() +
+                                    EncodedSize(change.value.value_or("").size(), change.record);
   const std::size_t both_bytes =
-      current_bytes + EncodedSize(change.previous, change.previous_record);
+      current_bytes + EncodedSize(PreviousBytes(change), change.previous_record);
   const bool splittable = range_.partial && range_.allow_split;
   const bool with_previous =
       WantsPrevious(change) && (splittable || both_bytes <= limits_.entry_bytes);
@@ -142,6 +142,13 @@ bool PageBuilder::Add(const KeyChange& change) {
   entry_bytes_ += bytes;
   page_bytes_ += bytes;
   return true;
+}
+
+void PageBuilder::FillPrevious(const KeyChange& change, wire::WatchPage::Change& out) {
+  if (change.unread_previous != nullptr)
+    unread_.push_back(change.unread_previous->shared_from_this());
+  if (change.previous) out.set_previous(change.previous->data(), change.previous->size());
+  if (change.previous_record) FillMeta(*change.previous_record, *out.mutable_previous_record());
 }
 
 void PageBuilder::AddPreviousOnly(const KeyChange& change) {

@@ -42,12 +42,15 @@ class PageBuilder {
            scanned_ >= kSparseRatio * static_cast<std::size_t>(page_.changes_size());
   }
   WatchProgress progress() const;
+  // The previous values that the page lacks. It must be built again once they are loaded.
+  const DeferredValue::List& unread() const { return unread_; }
 
  private:
   static constexpr std::size_t kSparseRatio = 8;
 
   bool IsFull() const;
   bool WantsPrevious(const KeyChange& change) const;
+  void FillPrevious(const KeyChange& change, wire::WatchPage::Change& out);
   void AddPreviousOnly(const KeyChange& change);
   void EndWithinEntry();
   void EndBeforeEntry();
@@ -57,6 +60,7 @@ class PageBuilder {
   wire::WatchPage& page_;
   SkippedChanges skip_;  // what is left to skip
   WatchProgress progress_;
+  DeferredValue::List unread_;
 
   raft::Index entry_ = 0;   // of the last offer
   int changes_before_ = 0;  // in the page, from earlier entries

@@ -112,10 +112,28 @@ std::optional<KeyChange> TakeSavedChange(std::string_view& in) {
   return change;
 }
 
+// Returns the index, from `after` on, after which all previous values are in memory.
+raft::Index LoadPreviousValues(const ChangeLog& log, raft::Index after, raft::Index through) {
+  DeferredValue::List unread;
+  std::vector<raft::Index> indexes;
+  log.ForEach(after, through, [&](const KeyChange& change) {
+    if (change.unread_previous == nullptr) return true;
+    unread.push_back(change.unread_previous->shared_from_this());
+    indexes.push_back(change.index);
+    return true;
+  });
+  DeferredValue::Load(unread);
+  for (std::size_t i = 0; i < unread.size(); ++i) {
+    if (!unread[i]->text()) after = indexes[i];
+  }
+  return after;
+}
+
 }  // namespace
 
 std::string SaveChanges(const ChangeLog& log, raft::Index through, std::size_t max_bytes) {
-  const raft::Index after = std::min(log.StartOfTail(through, max_bytes), through);
+  const raft::Index tail = std::min(log.StartOfTail(through, max_bytes), through);
+  const raft::Index after = LoadPreviousValues(log, tail, through);
   std::string out;
   AppendInt(out, after);
   AppendInt(out, through);

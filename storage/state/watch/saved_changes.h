@@ -22,7 +22,8 @@
 namespace quorate::storage {
 
 // Encodes the last whole entries up to `through` that fit into about `max_bytes`, and a summary of
-// the earlier ones. Thread-safe.
+// the earlier ones. It reads their previous values, which a sweep may drop before the restart.
+// Thread-safe.
 std::string SaveChanges(const ChangeLog& log, raft::Index through, std::size_t max_bytes);
 
 // Makes the saved changes up to `applied` the past of `log`, which must be empty and start at

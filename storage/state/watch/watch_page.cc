@@ -9,10 +9,12 @@
 #include "storage/state/watch/page_builder.h"
 
 namespace quorate::storage {
+namespace {
 
-WatchProgress FillPage(const ChangeLog& changes, const WatchedRange& range, raft::Index after,
-                       raft::Index through, wire::WatchPage& page, const PageLimits& limits,
-                       ChangeIndex* index) {
+// Sets `unread` if the page needs the disk.
+WatchProgress FillFromLog(const ChangeLog& changes, const WatchedRange& range, raft::Index after,
+                          raft::Index through, wire::WatchPage& page, const PageLimits& limits,
+                          ChangeIndex* index, DeferredValue::List& unread) {
   const raft::Index end = std::max(after, through);
   QUORATE_INJECTED_BUG(kWatchTwice) {
     if (after > changes.compacted_through()) --after;
@@ -22,19 +24,41 @@ WatchProgress FillPage(const ChangeLog& changes, const WatchedRange& range, raft
   const bool known = changes.compacted_through() <= after &&
                      (index != nullptr ? index->Offer(changes, after, through, builder)
                                        : changes.ForEach(after, through, take));
-  if (known) return builder.progress();
-  QUORATE_SITUATION("watch-behind");
+  if (known && (builder.unread().empty() || page.changes().empty())) return builder.progress();
   page.clear_changes();
   page.clear_partial();
+  if (known) {
+    unread = builder.unread();
+    return {.next = after, .needs_disk = true, .scanned = builder.scanned()};
+  }
+  QUORATE_SITUATION("watch-behind");
   return {.next = end, .compacted_through = changes.compacted_through()};
+}
+
+}  // namespace
+
+WatchProgress FillPage(const ChangeLog& changes, const WatchedRange& range, raft::Index after,
+                       raft::Index through, wire::WatchPage& page, const PageLimits& limits,
+                       ChangeIndex* index) {
+  DeferredValue::List unread;
+  return FillFromLog(changes, range, after, through, page, limits, index, unread);
 }
 
 Result<WatchProgress> FillDurablePage(const ChangeLog& changes, const ReadableState& state,
                                       const WatchedRange& range, raft::Index after,
                                       raft::Index through, wire::WatchPage& page,
                                       const PageLimits& limits) {
-  const WatchProgress recent = FillPage(changes, range, after, through, page, limits);
-  if (recent.compacted_through == 0 || changes.compacted_through() <= after) return recent;
+  DeferredValue::List unread;
+  WatchProgress recent = FillFromLog(changes, range, after, through, page, limits, nullptr, unread);
+  if (recent.needs_disk) {
+    DeferredValue::Load(unread);
+    recent = FillPage(changes, range, after, through, page, limits);
+  }
+  if (recent.needs_disk) {
+    recent = {.next = through, .compacted_through = through};
+  } else if (recent.compacted_through == 0 || changes.compacted_through() <= after) {
+    return recent;
+  }
   const Result<HistoryStatus> history = ReadHistoryStatus(state);
   if (!history) return tl::make_unexpected(history.error());
   if (!history->Covers(range.first, range.last)) return recent;
@@ -61,7 +85,7 @@ WatchProgress WatchPageCache::Fill(const ChangeLog& changes, const WatchedRange&
       FillPage(changes, range, after, through, page, {.entry_changes = entry_changes}, &index_);
   // If the values cost more than the search, building the page again is as cheap as copying it.
   constexpr std::size_t kBytesPerScannedChange = 1 << 10;
-  if (progress_.bytes > kBytesPerScannedChange * (progress_.scanned + 1)) {
+  if (progress_.needs_disk || progress_.bytes > kBytesPerScannedChange * (progress_.scanned + 1)) {
     request_.reset();
     return progress_;
   }

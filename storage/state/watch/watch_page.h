@@ -69,6 +69,7 @@ struct WatchProgress {
   std::uint32_t position = 0;
   bool below_floor = false;  // `compacted_through` is the history's floor
   bool deferred = false;     // the page is empty because of PageLimits::entry_changes
+  bool needs_disk = false;   // the page is empty because previous values must be read first
   std::size_t scanned = 0;   // the changes that were examined, inside or outside the range
   std::size_t bytes = 0;     // about the encoded size of the page
 };
@@ -80,8 +81,9 @@ WatchProgress FillPage(const ChangeLog& changes, const WatchedRange& range, raft
                        raft::Index through, wire::WatchPage& page, const PageLimits& limits = {},
                        ChangeIndex* index = nullptr);
 
-// Like FillPage(), but reads the history rows of `state` if the log has forgotten the changes and
-// the range has history. `through` must not exceed the index of `state`. May wait for the disk.
+// Like FillPage(), but reads previous values, and the history rows of `state` if the log has
+// forgotten the changes and the range has history. A change whose previous value is unreadable
+// counts as forgotten. `through` must not exceed the index of `state`. May wait for the disk.
 Result<WatchProgress> FillDurablePage(const ChangeLog& changes, const ReadableState& state,
                                       const WatchedRange& range, raft::Index after,
                                       raft::Index through, wire::WatchPage& page,
