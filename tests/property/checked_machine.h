@@ -30,6 +30,8 @@ class CheckedMachine {
   void ExpectAllowances() { expects_allowances_ = true; }
 
   const sim::ModelState& state() const { return state_; }
+  const storage::ReadableState& keys() const { return keys_; }
+  const storage::ChangeLog& changes() const { return changes_; }
   storage::SessionStats sessions() const { return sessions_.stats(); }
   const storage::Leases& leases() const { return leases_; }
   // The balance that the last command's chain had before it, or 0 for a debt.

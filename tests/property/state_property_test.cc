@@ -22,6 +22,7 @@
 #include "tests/property/command_generator.h"
 #include "tests/property/count_checks.h"
 #include "tests/property/early_sweep.h"
+#include "tests/property/event_checks.h"
 #include "tests/property/history_checks.h"
 #include "tests/property/pauses.h"
 #include "tests/support/storage_test_util.h"
@@ -39,6 +40,10 @@ auto Fields(const Applied& one) {
   return std::tuple(one.index, one.term, static_cast<int>(one.outcome), one.found, one.repeated,
                     one.have, one.executed.index, one.executed.term, one.result.size(),
                     std::hash<std::string>()(one.result));
+}
+
+auto Fields(const storage::Work& work) {
+  return std::tuple(work.rows_read, work.bytes_read, work.rows_written, work.bytes_written);
 }
 
 bool SameRecord(const storage::Record& record, const ModelRecord& expected) {
@@ -188,6 +193,8 @@ class Instance {
       for (const Applied& answer : *answers) {
         ASSERT_EQ(Fields(answer), Fields(timeline.steps[answer.index].answer))
             << "answer differs from the model at index " << answer.index;
+        ASSERT_EQ(Fields(answer.work), Fields(timeline.steps[answer.index].answer.work))
+            << "work differs from that in memory at index " << answer.index;
       }
     }
   }
@@ -313,6 +320,7 @@ class Scenario {
       CheckHistoryAndLeases(instance->state(), model_);
       EXPECT_EQ(instance->state().backups(), model_.backups());
       CheckNoticeBoard(*instance->state().notices(), model_.global());
+      CheckEvents(instance->state(), timeline_, 150);
       CheckPast(instance->state(), timeline_, random_);
     }
     ASSERT_EQ(small_.HashAt(timeline_.last()), large_.HashAt(timeline_.last()));
@@ -320,14 +328,17 @@ class Scenario {
 
   void Append(const raft::Entry& entry) {
     Findings findings;
-    const bool exceeds = in_memory_.Apply(entry, findings).outcome == storage::Outcome::kDeferred;
+    const Applied priced = in_memory_.Apply(entry, findings);
+    const bool exceeds = priced.outcome == storage::Outcome::kDeferred;
     EXPECT_EQ(findings, Findings());
     const GlobalModel global = model_.global();
-    const Applied answer = model_.Apply(entry, exceeds, in_memory_.carried());
+    Applied answer = model_.Apply(entry, exceeds, in_memory_.carried());
+    answer.work = priced.work;
     EXPECT_EQ(UnannouncedChange(entry, global, timeline_.steps.back().keys, model_.keys()),
               std::nullopt)
         << "at index " << entry.index;
-    timeline_.steps.push_back({entry, answer, model_.keys(), model_.history().status()});
+    timeline_.steps.push_back({entry, answer, model_.keys(), model_.history().status(),
+                               HashEvents(in_memory_.changes(), in_memory_.keys(), entry.index)});
   }
 
   void Disturb(int round) {

@@ -1,6 +1,7 @@
 // The log, with the model's answer to each entry and its state afterwards.
 #pragma once
 
+#include <cstddef>
 #include <vector>
 
 #include "raft/entry.h"
@@ -15,6 +16,7 @@ struct Timeline {
     storage::Applied answer;
     Keys keys;
     storage::HistoryStatus history{};
+    std::size_t events = 0;  // HashEvents() on a state in memory
   };
   std::vector<Step> steps{1};  // by index
 

@@ -56,7 +56,7 @@ class UpcomingChanges {
     const auto bytes = [](const std::optional<Record>& one) { return one ? one->value.size() : 0; };
     OverlapReads(changes_.size(), [&](std::size_t number) {
       const auto& [index, key] = changes_[number];
-      const Result<ChangedRecords> read = ReadChange(state_, index, key);
+      const Result<ChangedRecords> read = ReadChange(state_, index, key, range_.with_previous);
       return read ? bytes(read->previous) + bytes(read->current) : 0;
     });
     return changes_.size();
@@ -167,9 +167,9 @@ class RowPage {
   }
 
   bool Add(raft::Index index, std::string_view key) {
-    const Result<ChangedRecords> found =
-        window_.Read([this](std::size_t count) { return LoadUpcoming(count); },
-                     [&] { return ReadChange(state_, index, key); });
+    const Result<ChangedRecords> found = window_.Read(
+        [this](std::size_t count) { return LoadUpcoming(count); },
+        [&] { return ReadChange(state_, index, key, builder_.range().with_previous); });
     if (!found) {
       status_ = Forward(found);
       return false;

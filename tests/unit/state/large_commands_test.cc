@@ -55,7 +55,9 @@ class LargeCommandsTest : public CommandTest {
     std::size_t i = 0;
     EXPECT_TRUE(db_->changes().ForEach(index - 1, index, [&](const KeyChange& change) {
       EXPECT_EQ(change.key, KeyAt(i));
-      EXPECT_TRUE(change.previous == ValueAt(i)) << i;
+      DeferredValue* const unread = change.unread_previous;  // after a flush in the background
+      if (unread != nullptr) DeferredValue::Load({unread->shared_from_this()});
+      EXPECT_TRUE((unread != nullptr ? unread->text() : change.previous) == ValueAt(i)) << i;
       EXPECT_TRUE(deleted ? !change.value : change.value == ValueAt(i)) << i;
       ++i;
       return true;

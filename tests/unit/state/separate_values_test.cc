@@ -7,16 +7,22 @@
 #include <string>
 #include <vector>
 
+#include "storage/state/db/cached_past.h"
 #include "storage/state/db/database_view.h"
 #include "storage/state/db/garbage_estimator.h"
 #include "storage/state/db/sst_ingester.h"
 #include "storage/state/db/state_applier.h"
 #include "storage/state/db/value_sweeper.h"
 #include "storage/state/history/read_history.h"
+#include "storage/state/watch/saved_changes.h"
+#include "storage/state/watch/watch_page.h"
 #include "tests/support/storage_test_util.h"
+#include "tests/unit/state/range_command_test.h"
 
 namespace quorate::storage::separate_values_test {
 namespace {
+
+using namespace range_commands;
 
 std::string Long(char letter) {
   std::string value(300'000, letter);
@@ -38,7 +44,10 @@ class SeparateValues : public testing::Test {
   void Run(Fill fill) {
     wire::Command command;
     fill(command);
-    Apply({1, next(), raft::EntryKind::kCommand, Bytes::Copy(command.SerializeAsString())});
+    Must(command);
+  }
+  raft::Index Must(const wire::Command& command) {
+    return Apply({1, next(), raft::EntryKind::kCommand, Bytes::Copy(command.SerializeAsString())});
   }
   void Upgrade(std::uint32_t version = raft::feature::kSeparateValues) {
     raft::Configuration configuration;
@@ -77,6 +86,26 @@ class SeparateValues : public testing::Test {
     }
     return step;
   }
+  void LoseAllValues() {
+    rocksdb::ColumnFamilyHandle& family = *engine_->values->family();
+    const ValueStore::Sweep everything([](std::string_view) { return true; });
+    for (const TableInfo& table : ListTables(*engine_, family)) {
+      engine_->CompactTables(family, {table.name}, kLastLevel, 1 << 30);
+    }
+  }
+  // The previous value that a watcher gets for the only change of an entry.
+  std::string Previous(const ChangeLog& log, raft::Index index) const {
+    wire::WatchPage page;
+    const WatchedRange all{"", "", true, SkippedChanges()};
+    const WatchProgress progress =
+        FillDurablePage(log, *View(), all, index - 1, index, page).value();
+    return progress.compacted_through != 0 ? "(compacted)" : page.changes().at(0).previous();
+  }
+  bool NeedsDisk(raft::Index index, bool with_previous) const {
+    wire::WatchPage page;
+    const WatchedRange all{"", "", with_previous, SkippedChanges()};
+    return FillPage(changes_, all, index - 1, index, page).needs_disk;
+  }
   // The first letter of each separate value.
   std::string Stored() const {
     const std::unique_ptr<rocksdb::Iterator> value(
@@ -98,7 +127,7 @@ class SeparateValues : public testing::Test {
       std::make_shared<MemtableLayers>(raft::Position(), 1 << 30);
   const RecordCache cache_{0};
   const StateReader reader_{*engine_, layers_, cache_};
-  ChangeLog changes_{0, 0};
+  ChangeLog changes_{0, 64 << 20};
   StateApplier applier_{reader_, *layers_, changes_, std::nullopt, {}, [](std::uint64_t) {}};
 };
 
@@ -174,11 +203,7 @@ TEST_F(SeparateValues, AMissingValueIsCorruptionButHeadsDoNotReadIt) {
   EnableHistory();
   const raft::Index first = PutAndFlush('a');
   PutAndFlush('b');
-  rocksdb::ColumnFamilyHandle& family = *engine_->values->family();
-  const ValueStore::Sweep everything([](std::string_view) { return true; });
-  for (const TableInfo& table : ListTables(*engine_, family)) {
-    engine_->CompactTables(family, {table.name}, kLastLevel, 1 << 30);
-  }
+  LoseAllValues();
   int visited = 0;
   const auto count = [&](const auto&...) { return ++visited > 0; };
   const auto is_corrupt = [](const auto& read) {
@@ -192,6 +217,161 @@ TEST_F(SeparateValues, AMissingValueIsCorruptionButHeadsDoNotReadIt) {
   EXPECT_TRUE(View()->ForEachHead("", "", ReadableState::Caching::kBypass, count));
   EXPECT_TRUE(ForEachAsOf(*View(), "", "", first, count, /*with_values=*/false));
   EXPECT_EQ(visited, 2);
+}
+
+TEST_F(SeparateValues, AReferenceInAMemtableKeepsItsValueForAView) {
+  Upgrade();
+  EnableHistory();
+  const raft::Index first = PutAndFlush('a');
+  Must(DeleteCommand("k"));
+  EXPECT_LT(layers_->bytes(), Long('a').size());
+  if (const auto cached = TryReadReplaced(*layers_, *engine_, "k", first)) {
+    EXPECT_TRUE(cached->record.value_or(Record()).value == Long('a'));
+  }
+  std::unique_ptr<DatabaseView> view = View();
+  CompactHistory();
+  Flush();
+  Sweep();
+  EXPECT_TRUE(Has(*view, first, 'a'));
+  view.reset();
+  Sweep();
+  EXPECT_EQ(Stored(), "");
+}
+
+TEST_F(SeparateValues, OnlyTheFirstWatcherOfPreviousValuesReadsThem) {
+  Upgrade();
+  EnableHistory();
+  PutAndFlush('a');
+  const raft::Index index = Put("k", Long('b'));
+  EXPECT_FALSE(NeedsDisk(index, /*with_previous=*/false));
+  EXPECT_TRUE(NeedsDisk(index, /*with_previous=*/true));
+  EXPECT_TRUE(Previous(changes_, index) == Long('a'));
+  EXPECT_FALSE(NeedsDisk(index, /*with_previous=*/true));
+  EXPECT_FALSE(NeedsDisk(Put("k", "c"), /*with_previous=*/true)) << "its value was in memory";
+}
+
+// The parameter says whether the keys have history.
+class UnreadValues : public SeparateValues, public testing::WithParamInterface<bool> {
+ protected:
+  void SetUp() override {
+    SeparateValues::SetUp();
+    Upgrade();
+    if (GetParam()) EnableHistory();
+  }
+  // Deletes several flushed values, one by one. Returns the index of the last delete.
+  raft::Index PutFlushAndDelete() {
+    const Names keys = {"a", "b", "c", "d", "e", "f"};
+    for (const std::string& key : keys) Put(key, value_);
+    Flush();
+    for (const std::string& key : keys) Must(DeleteCommand(key));
+    const raft::Index last = next() - 1;
+    if (GetParam()) CompactHistory();
+    Flush();
+    return last;
+  }
+  std::unique_ptr<ChangeLog> RestartedLog() const {
+    const raft::Index last = next() - 1;
+    auto log = std::make_unique<ChangeLog>(last, 64 << 20);
+    RestoreChanges(SaveChanges(changes_, last, 4 << 20), last, *log);
+    return log;
+  }
+
+  const std::string value_ = std::string(60'000, 'v');
+};
+INSTANTIATE_TEST_SUITE_P(WithAndWithoutHistory, UnreadValues, testing::Bool());
+
+TEST_P(UnreadValues, APreviousValueOutlivesTheSweep) {
+  const raft::Index index = PutFlushAndDelete();
+  EXPECT_TRUE(NeedsDisk(index, /*with_previous=*/true));
+  Sweep();
+  EXPECT_EQ(Stored(), "");
+  EXPECT_TRUE(Previous(changes_, index) == value_);
+}
+
+TEST_P(UnreadValues, APreviousValueOutlivesARestart) {
+  const raft::Index index = PutFlushAndDelete();
+  const std::unique_ptr<ChangeLog> restarted = RestartedLog();
+  LoseAllValues();
+  EXPECT_TRUE(Previous(*restarted, index) == value_);
+}
+
+TEST_P(UnreadValues, AnUnreadablePreviousValueIsNeverLeftOutSilently) {
+  const raft::Index index = PutFlushAndDelete();
+  LoseAllValues();
+  EXPECT_EQ(Previous(changes_, index), "(compacted)");
+  EXPECT_EQ(Previous(*RestartedLog(), index), "(compacted)");
+}
+
+// In the following tests, any read of a flushed value would fail its command.
+TEST_P(UnreadValues, DeletesAndOverwritesReadNone) {
+  for (const char* key : {"a", "b", "c", "d", "e", "f", "g", "h"}) Put(key, value_);
+  const raft::Index last = Put("i", value_);
+  Flush();
+  LoseAllValues();
+  Must(DeleteCommand("a"));
+  Run([](wire::Command& command) {
+    command.mutable_delete_range()->set_last("c");
+    command.mutable_delete_range()->set_max_keys(10);
+  });
+  Must(Do({DeleteOp(Under("d")), DeleteOp(Key("c")), PutOp("f")}));
+  Run([](wire::Command& command) {
+    wire::Transaction& transaction = *command.mutable_transaction();
+    wire::Compare& compare = *transaction.add_compare();
+    compare.set_key("e");
+    compare.set_mod_index(0);
+    transaction.add_otherwise()->mutable_delete_()->set_key("e");
+    transaction.add_otherwise()->mutable_put()->set_key("g");
+  });
+  Put("h", "short");
+  Run([&](wire::Command& command) {
+    command.mutable_compare_and_set()->set_key("i");
+    command.mutable_compare_and_set()->set_mod_index(last);
+  });
+  EXPECT_EQ(View()->Keys("", "", 10).value(), (Names{"f", "g", "h", "i"}));
+  if (GetParam()) CompactHistory();
+}
+
+TEST_P(UnreadValues, TheEndsOfLeasesSessionsAndTtlsReadNone) {
+  Must(At(kSecond, GrantCommand(1)));
+  Must(Do({PutOp("leased", value_, 1)}));
+  const raft::Index session = Must(OpenCommand(10 * kSecond));
+  wire::Command attached = PutCommand("attached", value_);
+  attached.mutable_put()->set_attach(true);
+  Must(InSession(session, 1, attached));
+  wire::Command expiring = PutCommand("expiring", value_);
+  expiring.mutable_put()->set_ttl_us(kSecond);
+  Must(expiring);
+  Flush();
+  LoseAllValues();
+  Run([](wire::Command& command) { command.mutable_revoke_lease()->set_id(1); });
+  Run([&](wire::Command& command) { command.mutable_close_session()->set_id(session); });
+  Run([](wire::Command& command) {
+    command.set_stamp_us(3 * kSecond);
+    command.mutable_expire();
+  });
+  EXPECT_EQ(View()->Keys("", "", 10).value(), Names());
+}
+
+TEST_P(UnreadValues, ComparisonsCountsAndListsOfKeysReadNone) {
+  Put("a", "short");
+  Put("b", "short");
+  const raft::Index past = Put("k", value_);
+  Put("k", value_);
+  Flush();
+  LoseAllValues();
+  for (const wire::KeyRange& range : {Key("k"), Under("k")}) {
+    Must(If({CountIs(range, 1), Compared(range, &wire::RangeCompare::set_version, 1)}));
+    if (GetParam()) Must(If({Unchanged(range, past)}));
+    for (const raft::Index as_of : {raft::Index{0}, GetParam() ? past : 0}) {
+      Operations reads(2, ReadOp(range, as_of));
+      reads[0].mutable_read()->set_count_only(true);
+      reads[1].mutable_read()->set_keys_only(true);
+      Must(Do(reads));
+    }
+  }
+  wire::RangeOperation limited = ReadOp(Between("a", "z"));
+  limited.mutable_read()->set_limit(1);
+  Must(Do({limited}));
 }
 
 // Each table has `bytes`, of which the given percentage is overwritten.
