@@ -93,17 +93,20 @@ class BitFlips(CrashStory):
         yield from self.flush(node)
         node.disk.crash(power=False)  # Its caches would hide the damage.
         if tables := [path for path in sorted(node.files.glob("db-*/*.sst")) if path.stat().st_size]:
-            self._flip_until_repair(self.random.choice(tables[-self.RECENT_TABLES:]))
+            self._flip_until_repair(node, self.random.choice(tables[-self.RECENT_TABLES:]))
             node.crash_kind = "bit-flip"
         node.start()
         yield 2 * SERVING
         yield from self.members_agree()  # reads all current data
 
-    def _flip_until_repair(self, table: Path) -> None:
+    def _flip_until_repair(self, node: Node, table: Path) -> None:
         """A bit that was never read must not wait there until a second member is damaged."""
         def restore() -> Steps:
             flip(link, offset, bit)
             link.unlink()
+            if any(node.files.glob("db-*/corruption-found")):  # Only a start withdraws the finding.
+                node.kill()
+                node.start()
             yield from ()
         # Small tables consist mostly of metadata, which follows the data.
         offset, bit = int(table.stat().st_size * self.random.random() ** 4), self.random.randrange(8)

@@ -49,6 +49,21 @@ groups:
           summary: "The replicas of {{ $labels.job }} hold different data"
           description: "Reads may depend on the node that serves them. `quorate verify` names the member and explains the repair."
           runbook: docs/operations/disaster-recovery.md#verify-replica-consistency
+      - alert: QuorateDatabaseCorrupt
+        expr: quorate_database_corrupt == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "The database of {{ $labels.instance }} is corrupt"
+          description: "The node serves its intact data, and repairs itself once a majority of the voters, without it, is intact. Run `quorate doctor`."
+          runbook: docs/operations/disaster-recovery.md#database-corruption
+      # A repair can begin and end between two scrapes.
+      - alert: QuorateDatabaseRebuilt
+        expr: quorate_database_rebuilt == 1 and on (job, instance) time() - process_start_time_seconds < 900
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has set its database aside to rebuild it"
+          description: "The node's log gives the reason. After corruption, check its disk."
+          runbook: docs/operations/disaster-recovery.md#database-corruption
       # Only the leader is certain to know the last backup.
       - alert: QuorateBackupOverdue
         expr: max by (job) (quorate_backup_overdue and on (job, instance) quorate_role{role="leader"} == 1) == 1
@@ -130,7 +145,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "The disk or database of {{ $labels.instance }} is full"
-          description: "The disk has {{ $value | humanize1024 }}B free. Free some space, or raise --max-database-bytes if the database has reached it."
+          description: "The disk has {{ $value | humanize1024 }}B free. Free some space or inodes, or raise --max-database-bytes if the database has reached it."
           runbook: docs/operations/capacity-planning.md#full-disk
       - alert: QuorateDatabaseNearlyFull
         # The size drops at each flush, and its peaks reach the limit first.

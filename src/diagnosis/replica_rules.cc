@@ -14,7 +14,8 @@ void FindCorruptDatabases(const Histories& nodes, Findings& findings) {
     findings.push_back({Kind::kDatabaseCorrupt,
                         NameOf(node) + " has a corrupt database: " + Escape(reason),
                         "check the disk (dmesg, smartctl). The node repairs itself once a majority "
-                        "of the voters, without it, is reachable and intact. If that is "
+                        "of the voters, without it, is reachable and intact, and its disk has "
+                        "space for a second copy. If that is "
                         "impossible, see docs/operations/disaster-recovery.md",
                         {node.id()}});
   }

@@ -212,6 +212,7 @@ void Server::CreateComponents() {
                     [this] { return monitor_->Status(); }, document, tracer_.get(), security_,
                     std::move(recovered_.pending_access), Monitor::kDocuments},
       options_.service, pools_);
+  metrics_.database_set_aside = recovered_.database_set_aside;
   metrics_.memory_budget = options_.memory.budget;
   service_->request_log().SetCallInbox(call_inbox_);
   read_index_log_ = &service_->request_log().read_index_log();

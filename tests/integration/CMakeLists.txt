@@ -28,7 +28,7 @@ set(application_tests
 # Tests of memory, CPU time, speed, mounts and browsers prove nothing on virtual time.
 set(virtual_tests
     cli/client_links
-    cluster/hold cluster/recovery cluster/replication_links cluster/survivor cluster/zones
+    cluster/corruption cluster/hold cluster/recovery cluster/replication_links cluster/survivor cluster/zones
     diagnosis/restarts diagnosis/verify
     http/history_http
     kv/deferral kv/polls kv/retention kv/routing kv/session kv/transfers kv/window)

@@ -55,6 +55,32 @@ tests:
               description: Reads may depend on the node that serves them. `quorate verify` names the member and explains the repair.
               runbook: docs/operations/disaster-recovery.md#verify-replica-consistency
 
+  - name: a database is corrupt, and is rebuilt after three minutes
+    interval: 1m
+    input_series:
+      - {series: 'quorate_database_corrupt{job="q", instance="a"}', values: '_ 1 1 1 stale'}
+      - {series: 'quorate_database_rebuilt{job="q", instance="a"}', values: '_ _ _ _ 1x30'}
+      - {series: 'process_start_time_seconds{job="q", instance="a"}', values: '0x3 240x30'}
+    alert_rule_test:
+      - alertname: QuorateDatabaseCorrupt
+        eval_time: 1m
+        exp_alerts:
+          - exp_labels: {job: q, instance: a, severity: critical}
+            exp_annotations:
+              summary: The database of a is corrupt
+              description: The node serves its intact data, and repairs itself once a majority of the voters, without it, is intact. Run `quorate doctor`.
+              runbook: docs/operations/disaster-recovery.md#database-corruption
+      - {alertname: QuorateDatabaseCorrupt, eval_time: 4m, exp_alerts: []}
+      - alertname: QuorateDatabaseRebuilt
+        eval_time: 4m
+        exp_alerts:
+          - exp_labels: {job: q, instance: a, severity: warning}
+            exp_annotations:
+              summary: a has set its database aside to rebuild it
+              description: The node's log gives the reason. After corruption, check its disk.
+              runbook: docs/operations/disaster-recovery.md#database-corruption
+      - {alertname: QuorateDatabaseRebuilt, eval_time: 20m, exp_alerts: []}
+
   - name: a node is down, and the others have no leader
     interval: 15s
     input_series:

@@ -18,6 +18,11 @@ namespace {
 // often.
 constexpr std::chrono::seconds kCorruptionRetryPause{10};
 
+// The corrupt database stays on the disk until its replacement is complete.
+bool HasSpaceForRepair(const DiskSpaceMonitor& disk) {
+  return !disk.full() && disk.usage().free_bytes > disk.usage().database_bytes;
+}
+
 }  // namespace
 
 void CorruptionMonitor::Sweep(raft::Time now) {
@@ -27,7 +32,9 @@ void CorruptionMonitor::Sweep(raft::Time now) {
   const RepairPolicy::Input input = TakePolicyInput();
   const RepairPolicy::Decision decision = policy_.Decide(input, now);
   deps_.replica.SetRepairOnRead(decision.repair_on_read);
-  if (decision.repair) return deps_.replica.RebuildState(corruption);
+  if (decision.repair && HasSpaceForRepair(deps_.replica.disk())) {
+    return deps_.replica.RebuildState(corruption);
+  }
   if (decision.start_check) deps_.verifier.RequestCheck();
   if (corruption.empty()) return VerifyTables(now);
   GiveUpLeadership(input, now);

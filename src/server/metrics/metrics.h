@@ -131,6 +131,7 @@ struct Metrics {
   std::string directory_error;  // DiskSpaceMonitor::directory_error()
   std::string corruption;       // StateMachine::corruption()
   bool out_of_inodes = false;   // DiskSpaceMonitor::out_of_inodes()
+  bool database_set_aside = false;  // when this process started
   ThreadDelays threads;         // copied from the watchdog
   HttpLoad http{};              // copied from the HTTP thread
   EtcdMetrics etcd{};           // copied from the thread of the etcd port

@@ -114,6 +114,11 @@ void AddVerification(Families& all, const Metrics& metrics) {
              "absent",
              MetricType::Gauge);
   if (!metrics.corruption.empty()) AddGauge(corrupt, 1);
+  MetricFamily& rebuilt = Family(
+      all, "quorate_database_rebuilt",
+      "1 if this process began by setting its database aside to rebuild it, otherwise absent",
+      MetricType::Gauge);
+  if (metrics.database_set_aside) AddGauge(rebuilt, 1);
 }
 
 }  // namespace quorate::server::families

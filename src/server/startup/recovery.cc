@@ -314,6 +314,7 @@ storage::Result<Recovered> Recover(const ServerOptions& given, std::uint64_t clu
   result.log = std::move(node->log);
   result.state = std::move(node->state);
   result.state_lost = node->state_lost;
+  result.database_set_aside = node->damaged;
   if (node->damaged) {
     log.Error(
         "corrupt database set aside: the log is intact, so this node rejoins and rebuilds its "

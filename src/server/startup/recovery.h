@@ -36,6 +36,7 @@ struct Recovered {
   storage::OpenStateMachine open;
   raft::Origin origin;      // used if the cluster has not been bootstrapped yet
   bool state_lost = false;  // the database must be rebuilt from a snapshot
+  bool database_set_aside = false;
   RollbackState evidence;
   PendingAccess pending_access;
 };

@@ -5,6 +5,7 @@ import os
 import pathlib
 import shutil
 import subprocess
+import tempfile
 import time
 import unittest
 
@@ -75,6 +76,25 @@ class FullDisks(unittest.TestCase):
 
     def wait_full(self, node, full):
         wait_until(lambda: node.says("disk_full") == full, 20, lambda: f"{node.status()}\n{node.log_tail()}")
+
+    def test_a_lack_of_inodes_is_named(self):
+        for node in self.cluster:
+            subprocess.run(["mount", "-o", "remount,nr_inodes=100", node.data_dir], check=True)
+
+        def rejection():
+            for node in self.cluster:
+                with contextlib.suppress(OSError):
+                    while True:
+                        os.close(tempfile.mkstemp(prefix="filler", dir=node.data_dir)[0])
+            return self.cluster.quorate("put", "k", "v" * 100_000, "--deadline", "1s")[2]
+        wait_until(lambda: b"no free inodes" in rejection(), 60, self.cluster.logs)
+        self.cluster.leader().wait_logged("no free inodes")
+        wait_until(lambda: b"(df -i)" in b" ".join(self.cluster.quorate("doctor")[1].split()), 20, "doctor's advice")
+        for node in self.cluster:
+            for filler in node.data_dir.glob("filler*"):
+                filler.unlink()
+        wait_until(lambda: self.put()[0] == OK, 20, self.cluster.logs)
+        self.cluster.check_alive()
 
     def test_a_full_leader_hands_over_and_writes_go_on(self):
         self.assertEqual(self.put()[0], OK)
