@@ -36,10 +36,11 @@ target_link_libraries(quorate_commands PUBLIC quorate_raft PRIVATE quorate_proto
 # The state machine on RocksDB. No other library depends on RocksDB directly.
 quorate_library(quorate_state
   state/db/cached_past.cc state/db/change_set.cc state/db/database.cc state/db/database_view.cc state/db/engine.cc state/db/flusher.cc state/db/recent_changes_file.cc
-  state/db/garbage_estimator.cc state/db/memtable_layers.cc state/db/merged_cursor.cc
-  state/db/reclaimer.cc state/db/sst_ingester.cc state/state_digest.cc state/db/state_hasher.cc state/db/state_reader.cc
+  state/db/space/garbage_estimator.cc state/db/memtable_layers.cc state/db/merged_cursor.cc
+  state/db/space/reclaimer.cc state/db/sst_ingester.cc state/state_digest.cc state/db/state_hasher.cc state/db/state_reader.cc
   state/db/limited_iterator.cc state/db/database_builder.cc state/db/database_copy.cc state/db/state_applier.cc
-  state/db/value_sweeper.cc state/values/value_holders.cc state/values/value_separator.cc state/values/value_store.cc
+  state/db/space/defragment_pass.cc state/db/space/defragmenter.cc state/db/space/span_compactor.cc state/env/table_size.cc
+  state/db/space/value_sweeper.cc state/values/value_holders.cc state/values/value_separator.cc state/values/value_store.cc
   state/values/unhashed_values.cc state/values/spilling_queue.cc state/values/value_batch.cc
   state/env/background_pause.cc state/env/corruption_record.cc
   state/env/background_rate_limiter.cc state/env/engine_log.cc state/env/page_cache.cc state/env/table_descriptors.cc state/env/quota_file_system.cc

@@ -290,6 +290,9 @@ class StateMachine {
   virtual EngineStats stats() const { return {}; }
   // Asks for the disk space of deleted and overwritten keys to be freed soon. Does not wait.
   virtual void ReclaimSpace() {}
+  // Asks for all garbage to be measured, and removed where there is much. Does not wait, and never
+  // changes the state. Any thread.
+  virtual void Defragment() const {}
 
   // Makes everything applied durable. kNoSpace: try again later.
   virtual Status Flush() = 0;

@@ -53,4 +53,4 @@ target_compile_definitions(unit_tools PRIVATE QUORATE_BINARY="$<TARGET_FILE:quor
 target_compile_definitions(unit_check PRIVATE QUORATE_CHECK="$<TARGET_FILE:quorate-check>")
 set_tests_properties(check_corpus_test PROPERTIES SKIP_REGULAR_EXPRESSION "no recorded histories")
 set_tests_properties(storage_database_test storage_database_disk_test storage_reclaim_test storage_memtable_test verify_test
-                     separate_values_test PROPERTIES ENVIRONMENT TSAN_OPTIONS=suppressions=${CMAKE_CURRENT_SOURCE_DIR}/state/rocksdb.supp)
+                     defragment_test separate_values_test PROPERTIES ENVIRONMENT TSAN_OPTIONS=suppressions=${CMAKE_CURRENT_SOURCE_DIR}/state/rocksdb.supp)

@@ -173,6 +173,7 @@ void ServeDefragment(const ExchangePtr& exchange, const pb::DefragmentRequest& /
       return exchange->Fail(EtcdError(Code::kPermissionDenied, "permission denied",
                                       "Defragment requires administrator permission"));
     }
+    exchange->node.defragment();
     AwaitSpace(exchange, exchange->node.id, Call::Clock::now() + exchange->Timeout(),
                [exchange](bool /*has_space*/) {
                  pb::DefragmentResponse response;

@@ -11,7 +11,7 @@ void ServeStatus(const ExchangePtr& exchange, const pb::StatusRequest& request);
 void ServeAlarm(const ExchangePtr& exchange, const pb::AlarmRequest& request);
 // As in etcd, only the leader accepts it.
 void ServeMoveLeader(const ExchangePtr& exchange, const pb::MoveLeaderRequest& request);
-// Only checks the caller's permission, because the database reclaims space by itself.
+// Starts defragmenting this node's database, and waits only while the node is out of space.
 void ServeDefragment(const ExchangePtr& exchange, const pb::DefragmentRequest& request);
 
 }  // namespace quorate::etcd_api

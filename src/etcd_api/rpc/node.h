@@ -46,6 +46,8 @@ struct Node {
   std::string version{kEtcdVersion};  // the etcd release that the port reports
   int max_txn_operations = 128;       // in one list of a Txn
   Store* store = nullptr;             // for snapshots and hashes
+  // Starts defragmenting this node's database, and returns at once.
+  std::function<void()> defragment = [] {};
   // Renders /metrics, and later passes the text to its argument on the thread of `loop`.
   std::function<void(std::function<void(std::string)>)> read_metrics{};
   // The native keys under global prefixes, or null. It may lag, so it only predicts which reads are

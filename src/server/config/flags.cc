@@ -217,6 +217,7 @@ void ConvertTuningFlags(const Flags& flags, FlagErrors& errors, ServerOptions& o
   replica.min_free_bytes = *ParseSize(flags.min_free_bytes);
   replica.max_database_bytes = *ParseSize(flags.max_database_bytes);
   options.database.max_bytes = replica.max_database_bytes;
+  options.database.min_free_bytes = replica.min_free_bytes;
   replica.snapshots.leave_free_bytes = options.log.segment_bytes;
   replica.snapshots.rate = *ParseSize(flags.snapshot_rate);
   if (const auto valid = ApplyMemoryFlags(flags, options); !valid)

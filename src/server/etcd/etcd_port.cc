@@ -43,6 +43,7 @@ EtcdPort::EtcdPort(const ServerOptions& options, const Logger& log, boost::asio:
     return has_key && signs_tokens_.load();
   };
   node_->store = &store_;
+  node_->defragment = [this] { store_.Defragment(); };
   metrics_.etcd = {.max_connections = options_.max_connections};
   server_.ObserveTlsRejections([this](const std::string& reason) {
     boost::asio::post(loop_, [&metrics = metrics_, message = "etcd port: " + reason] {

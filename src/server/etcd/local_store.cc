@@ -21,6 +21,7 @@ LocalStore::LocalStore(std::string data_dir)
 
 void LocalStore::Follow(const Replica& replica) {
   free_bytes_needed_.store(replica.disk().FreeBytesNeeded(), std::memory_order_relaxed);
+  if (defragment_requested_ && defragment_requested_.exchange(false)) replica.state().Defragment();
   if (followed_ == &replica.state()) return;
   followed_ = &replica.state();
   const MutexLock lock(state_mutex_);

@@ -1,4 +1,4 @@
-// Gives the snapshots and hashes of the etcd API access to this node's database and disk.
+// Gives the etcd API's snapshots, hashes and Defragment access to this node's database and disk.
 #pragma once
 
 #include <atomic>
@@ -25,6 +25,8 @@ class LocalStore final : public etcd_api::Store {
       std::uint64_t min_revision) override;
   storage::Result<std::unique_ptr<storage::File>> CreateFile() override;
   storage::Status CheckSpace() override;
+  // Any thread. The next Follow() passes the request on.
+  void Defragment() { defragment_requested_ = true; }
 
  private:
   std::shared_ptr<const storage::StateMachine> state();
@@ -33,6 +35,7 @@ class LocalStore final : public etcd_api::Store {
   const std::unique_ptr<storage::FileSystem> files_;
   Mutex file_name_mutex_;
   std::atomic<std::uint64_t> free_bytes_needed_ = 0;
+  std::atomic<bool> defragment_requested_ = false;
   const storage::StateMachine* followed_ = nullptr;  // event loop only
   Mutex state_mutex_;
   std::weak_ptr<const storage::StateMachine> state_ QUORATE_GUARDED_BY(state_mutex_);

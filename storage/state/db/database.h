@@ -11,9 +11,7 @@
 //   cached_past.h                    reads past versions from memory, without a view
 //   flusher.h sst_ingester.h         flushing memtables to RocksDB
 //   recent_changes_file.h            the recent changes that each flush saves for watchers
-//   reclaimer.h                      compactions that free disk space, with garbage_estimator.h and
-//                                    ../tombstones/reclaim_plan.h
-//   value_sweeper.h                  frees the space of separate values (../values/)
+//   space/reclaimer.h                compactions and sweeps that free disk space
 //   state_hasher.h                   hashing the state for Verify commands (../state_digest.h)
 //   published_position.h             a log position that other threads read without a lock
 #pragma once
@@ -47,6 +45,8 @@ struct DatabaseOptions {
   rocksdb::Env* env = nullptr;  // for tests that fill the disk; null: the real one. Outlives it
   // The limit on disk_bytes(), near which garbage is removed sooner; 0: none.
   std::uint64_t max_bytes = 0;
+  // The node rejects writes below this much free disk space.
+  std::uint64_t min_free_bytes = 0;
   // Values of this size are stored apart from their keys. Only tests change these two.
   std::size_t min_separate_bytes = 2048;
   std::chrono::milliseconds sweep_interval{1000};

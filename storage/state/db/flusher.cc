@@ -217,6 +217,7 @@ Status Flusher::IngestFrozen(SstIngester& ingester, const std::stop_token& stop)
   limiter.EndFlush(*engine_->db);
   if (!status) return status;
   flushed_.Set(layer->last);
+  reclaimer_.OnFlushed(*layer);
   on_ingested_(*layer);
   layers_->DropFrozen();
   return {};

@@ -16,7 +16,7 @@
 #include "storage/state/db/engine.h"
 #include "storage/state/db/memtable_layers.h"
 #include "storage/state/db/published_position.h"
-#include "storage/state/db/reclaimer.h"
+#include "storage/state/db/space/reclaimer.h"
 #include "storage/state/env/apply_throttle.h"
 
 namespace quorate::storage {
@@ -51,6 +51,7 @@ class Flusher {
   void WaitForFrozenLayer(std::uint64_t max_bytes);
   EngineLoad load() const { return {.write_pressure = Throttle().pressure()}; }
   void ReclaimSpace() { reclaimer_.OnLowDiskSpace(); }
+  void Defragment() const { reclaimer_.Defragment(); }
   // Makes all earlier writes durable. After kNoSpace the caller may retry later.
   Status Flush();
   raft::Position flushed() const { return flushed_.Get(); }

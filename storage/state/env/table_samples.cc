@@ -71,18 +71,27 @@ void Sampler::Add(std::string_view key, std::optional<std::string_view> value) {
 void Sampler::StartRun() {
   std::size_t key_bytes = 0;
   for (const Sample& sample : samples_) key_bytes += sample.key.size();
-  if (samples_.size() >= kMaxSamples || key_bytes >= kMaxSampledKeyBytes) {
-    std::vector<Sample> merged;
-    for (std::size_t i = 0; i < samples_.size(); i += 2) {
-      const std::uint64_t second = i + 1 < samples_.size() ? samples_[i + 1].weight : 0;
-      const std::uint64_t both = samples_[i].weight + second;
-      merged.push_back(std::move(samples_[Picks(second, both) ? i + 1 : i]));
-      merged.back().weight = both;
-    }
-    samples_ = std::move(merged);
-    run_weight_ *= 2;
-  }
+  if (samples_.size() >= kMaxSamples || key_bytes >= kMaxSampledKeyBytes) MergePairs();
   samples_.emplace_back();
+}
+
+void Sampler::MergePairs() {
+  std::vector<Sample> merged;
+  for (std::size_t i = 0; i < samples_.size(); i += 2) {
+    const std::uint64_t second = i + 1 < samples_.size() ? samples_[i + 1].weight : 0;
+    const std::uint64_t both = samples_[i].weight + second;
+    merged.push_back(std::move(samples_[Picks(second, both) ? i + 1 : i]));
+    merged.back().weight = both;
+  }
+  samples_ = std::move(merged);
+  run_weight_ *= 2;
+}
+
+std::vector<Sample> Sampler::Thin(std::vector<Sample> samples, std::size_t count) {
+  Sampler sampler;
+  sampler.samples_ = std::move(samples);
+  while (sampler.samples_.size() > count) sampler.MergePairs();
+  return std::move(sampler.samples_);
 }
 
 // True with the probability weight / total.

@@ -47,10 +47,13 @@ class Sampler {
  public:
   // Entries must be added in key order. A tombstone has no value.
   void Add(std::string_view key, std::optional<std::string_view> value);
+  // Merges neighbouring samples until at most `count` are left, which must be positive.
+  static std::vector<Sample> Thin(std::vector<Sample> samples, std::size_t count);
   const std::vector<Sample>& samples() const { return samples_; }
 
  private:
   void StartRun();
+  void MergePairs();
   bool Picks(std::uint64_t weight, std::uint64_t total);
 
   std::vector<Sample> samples_;

@@ -20,6 +20,7 @@ enum class ReclaimStep : std::uint8_t {
   kBlocked,     // by a snapshot that still sees the garbage, or by another compaction
   kFailed,      // an I/O error, or not enough free space
   kNeedsFlush,  // the deletes are still in memory
+  kSkipped,     // a DefragmentPass has left one table or range as it is
 };
 
 // One of RocksDB's table files.

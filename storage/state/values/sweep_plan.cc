@@ -1,5 +1,8 @@
 #include "storage/state/values/sweep_plan.h"
 
+#include <algorithm>
+#include <functional>
+
 namespace quorate::storage {
 namespace {
 
@@ -34,9 +37,9 @@ bool TryExtend(SweepPlan& plan, std::span<const ValueAmounts> tables, std::size_
 }
 
 void AddNeighbours(SweepPlan& plan, std::span<const ValueAmounts> tables,
-                   const SweepPolicy& policy) {
+                   const std::vector<bool>& taken, const SweepPolicy& policy) {
   const auto joins = [&](std::size_t table) {
-    return GainOf(tables[table], policy, kNeighbourFactor) > 0 &&
+    return !taken[table] && GainOf(tables[table], policy, kNeighbourFactor) > 0 &&
            TryExtend(plan, tables, table, policy);
   };
   for (bool grown = true; grown;) {
@@ -45,25 +48,44 @@ void AddNeighbours(SweepPlan& plan, std::span<const ValueAmounts> tables,
   }
 }
 
+struct SweepCandidate {
+  SweepPlan plan;
+  double gain = 0;
+};
+
+// The best plan that starts at `begin`. Its gain is 0 if none pays.
+SweepCandidate BestSweepFrom(std::size_t begin, std::span<const ValueAmounts> tables,
+                             const SweepPolicy& policy) {
+  SweepCandidate best;
+  SweepPlan plan{begin, begin};
+  while (plan.end < tables.size() && TryExtend(plan, tables, plan.end, policy)) {
+    const auto merged = static_cast<double>(plan.end - begin - 1);
+    const double gain = GainOf(plan.amounts, policy) + merged * kTableWeight;
+    if (gain > best.gain) best = {plan, gain};
+  }
+  return best;
+}
+
 }  // namespace
 
-std::optional<SweepPlan> PlanSweep(std::span<const ValueAmounts> tables,
-                                   const SweepPolicy& policy) {
-  SweepPlan best;
-  double best_gain = 0;
+std::vector<SweepPlan> PlanSweeps(std::span<const ValueAmounts> tables, const SweepPolicy& policy) {
+  std::vector<SweepCandidate> candidates;
   for (std::size_t begin = 0; begin < tables.size(); ++begin) {
-    SweepPlan plan{begin, begin};
-    while (plan.end < tables.size() && TryExtend(plan, tables, plan.end, policy)) {
-      const auto merged = static_cast<double>(plan.end - begin - 1);
-      const double gain = GainOf(plan.amounts, policy) + merged * kTableWeight;
-      if (gain <= best_gain) continue;
-      best = plan;
-      best_gain = gain;
-    }
+    const SweepCandidate candidate = BestSweepFrom(begin, tables, policy);
+    if (candidate.gain > 0) candidates.push_back(candidate);
   }
-  if (best.begin == best.end) return std::nullopt;
-  AddNeighbours(best, tables, policy);
-  return best;
+  std::ranges::stable_sort(candidates, std::greater(), &SweepCandidate::gain);
+  std::vector<SweepPlan> plans;
+  std::vector<bool> taken(tables.size());
+  const auto at = [&](std::size_t i) { return taken.begin() + static_cast<std::ptrdiff_t>(i); };
+  for (SweepCandidate& candidate : candidates) {
+    SweepPlan& plan = candidate.plan;
+    if (std::find(at(plan.begin), at(plan.end), true) != at(plan.end)) continue;
+    AddNeighbours(plan, tables, taken, policy);
+    std::fill(at(plan.begin), at(plan.end), true);
+    plans.push_back(plan);
+  }
+  return plans;
 }
 
 std::uint64_t SweepBacklog(std::span<const ValueAmounts> tables, const SweepPolicy& policy) {

@@ -4,8 +4,8 @@
 #include <cstddef>
 #include <cstdint>
 #include <limits>
-#include <optional>
 #include <span>
+#include <vector>
 
 namespace quorate::storage {
 
@@ -29,6 +29,8 @@ struct SweepPolicy {
   double per_deleted = 0;
   double per_overwritten = 0;
   std::uint64_t free_bytes = std::numeric_limits<std::uint64_t>::max();
+  // Whether a flush may be requested to turn values into garbage.
+  bool may_flush = true;
 };
 
 // The adjacent tables [begin, end) become one.
@@ -38,8 +40,9 @@ struct SweepPlan {
   ValueAmounts amounts{};
 };
 
-// `tables` are in log order. Small tables are merged even if they have no garbage.
-std::optional<SweepPlan> PlanSweep(std::span<const ValueAmounts> tables, const SweepPolicy& policy);
+// Returns disjoint plans, the most profitable first. `tables` are in log order. Small tables are
+// merged even if they have no garbage.
+std::vector<SweepPlan> PlanSweeps(std::span<const ValueAmounts> tables, const SweepPolicy& policy);
 // The bytes that all sweeps which are due would write.
 std::uint64_t SweepBacklog(std::span<const ValueAmounts> tables, const SweepPolicy& policy);
 

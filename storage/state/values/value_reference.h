@@ -7,7 +7,7 @@
 //   snapshot_set.h      the states that readers still use
 //   value_holders.h     finds out whether any of those states needs a value
 //   deferred_values.h   the replaced values that watchers may ask for, with deferred_loader.h
-//   sweep_plan.h        chooses the tables that db/value_sweeper.h rewrites
+//   sweep_plan.h        chooses the tables that db/space/value_sweeper.h rewrites
 //
 //   name of a value   mod_index (8 bytes, big-endian) KEY
 //   reference         0 1 0 value_bytes (varint) PREFIX

@@ -9,7 +9,7 @@
 
 #include "storage/state/db/change_set.h"
 #include "storage/state/db/merged_cursor.h"
-#include "storage/state/db/reclaimer.h"
+#include "storage/state/db/space/reclaimer.h"
 #include "storage/state/db/sst_ingester.h"
 #include "storage/state/db/state_reader.h"
 #include "tests/support/storage_test_util.h"

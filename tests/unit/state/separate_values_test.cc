@@ -9,10 +9,10 @@
 
 #include "storage/state/db/cached_past.h"
 #include "storage/state/db/database_view.h"
-#include "storage/state/db/garbage_estimator.h"
+#include "storage/state/db/space/garbage_estimator.h"
+#include "storage/state/db/space/value_sweeper.h"
 #include "storage/state/db/sst_ingester.h"
 #include "storage/state/db/state_applier.h"
-#include "storage/state/db/value_sweeper.h"
 #include "storage/state/history/read_history.h"
 #include "storage/state/watch/saved_changes.h"
 #include "storage/state/watch/watch_page.h"
@@ -382,14 +382,28 @@ std::string Planned(const std::vector<std::uint64_t>& percentages, std::uint64_t
     const std::uint64_t live = bytes * (100 - percentage) / 100;
     tables.push_back({.live = live, .overwritten = bytes - live, .live_disk_bytes = live});
   }
-  const SweepPlan plan = PlanSweep(tables, {1, 0.75, free_bytes}).value_or(SweepPlan());
-  return std::string(tables.size(), '.')
-      .replace(plan.begin, plan.end - plan.begin, plan.end - plan.begin, 'x');
+  std::string marks(tables.size(), '.');
+  char mark = 'x';
+  for (const SweepPlan& plan : PlanSweeps(tables, {1, 0.75, free_bytes})) {
+    marks.replace(plan.begin, plan.end - plan.begin, plan.end - plan.begin, mark++);
+  }
+  return marks;
 }
 
 TEST(SweepPlan, ATableIsSweptWithItsNeighboursOnceMostOfItIsGarbage) {
   EXPECT_EQ(Planned({0, 45, 50, 45, 0}), ".....");
   EXPECT_EQ(Planned({0, 45, 60, 45, 0}), ".xxx.");
+}
+
+TEST(SweepPlan, OneRoundPlansAllSweepsWithTheBestFirst) {
+  EXPECT_EQ(Planned({60, 0, 0, 90, 45, 0, 0, 70}), "z..xx..y");
+  const std::vector<ValueAmounts> tables(30'000, {.live = 4 << 20, .overwritten = 12 << 20});
+  std::size_t planned = 0;
+  for (const SweepPlan& plan : PlanSweeps(tables, {1, 0.75})) {
+    ASSERT_EQ(plan.begin, planned);
+    planned = plan.end;
+  }
+  EXPECT_EQ(planned, tables.size());
 }
 
 TEST(SweepPlan, SmallTablesAreMerged) {

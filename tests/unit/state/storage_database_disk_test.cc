@@ -18,7 +18,7 @@
 #include "storage/state/env/page_cache.h"
 #include "storage/state/env/table_deletion_guard.h"
 #include "storage/state/env/quota_file_system.h"
-#include "storage/state/db/reclaimer.h"
+#include "storage/state/db/space/reclaimer.h"
 #include "tests/support/storage_test_util.h"
 
 namespace {

@@ -14,7 +14,7 @@
 #include <thread>
 
 #include "storage/state/db/database.h"
-#include "storage/state/db/reclaimer.h"
+#include "storage/state/db/space/reclaimer.h"
 #include "storage/state/db/sst_ingester.h"
 #include "tests/support/storage_test_util.h"
 
@@ -253,6 +253,14 @@ TEST(SamplerTest, SamplesAreFewAndAddUpToTheTable) {
     for (const Sample& sample : decoded) weight += sample.weight;
     EXPECT_EQ(weight, 5'000 * EntryWeight(key_bytes + 5));
   }
+}
+
+TEST(SamplerTest, ThinningKeepsTheTotalWeight) {
+  const std::vector<Sample> thinned = Sampler::Thin(std::vector<Sample>(63, {"key", 10}), 16);
+  EXPECT_EQ(thinned.size(), 16);
+  std::uint64_t weight = 0;
+  for (const Sample& sample : thinned) weight += sample.weight;
+  EXPECT_EQ(weight, 630);
 }
 
 // Uses the database's own threads, with no write or flush after the deletes.

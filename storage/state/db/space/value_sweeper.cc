@@ -1,23 +1,23 @@
-#include "storage/state/db/value_sweeper.h"
+#include "storage/state/db/space/value_sweeper.h"
 
 #include <algorithm>
-#include <map>
 #include <optional>
 #include <string>
+#include <unordered_map>
 #include <utility>
 
-#include "base/cpu_time.h"
 #include "base/situation.h"
 #include "client/common/mutex.h"
-#include "storage/state/db/garbage_estimator.h"
+#include "storage/state/db/space/garbage_estimator.h"
 #include "storage/state/db/state_reader.h"
 #include "storage/state/history/history_rows.h"
 
 namespace quorate::storage {
 namespace {
 
-// Looking samples up takes at most this fraction of a core.
-constexpr int kRestPerJudgement = 50;
+// Beyond 2,048 tables, each keeps fewer samples, which saves memory and lookups.
+constexpr std::size_t kMaxValueSamples = 128 << 10;
+constexpr std::size_t kMinSampleLimit = 16;
 constexpr std::uint64_t kMinGarbageForFlush = 256 << 10;
 
 // A value that is replaced by one of similar size frees no space, and is no reason to flush.
@@ -48,38 +48,16 @@ ValueAmounts AmountsOf(const TableInfo& table, const std::vector<ValueUse>& uses
 
 }  // namespace
 
-ValueSweeper::ValueSweeper(const Engine& engine, std::shared_ptr<MemtableLayers> layers)
-    : engine_(engine), layers_(std::move(layers)) {}
-
-ReclaimStep ValueSweeper::Run(SweepPolicy policy, const std::stop_token& stop) {
-  if (engine_.values->family() == nullptr) return ReclaimStep::kIdle;
-  ListValueTables(stop);
-  if (const Status judged = JudgeSamples(stop); !judged) {
-    engine_.corruption().Note(judged.error());
-    return ReclaimStep::kFailed;
-  }
-  if (stop.stop_requested()) return ReclaimStep::kIdle;
-  policy.free_bytes = engine_.FreeBytes();
-  const std::vector<ValueAmounts> amounts = Amounts(nullptr);
-  engine_.listener->pace().SetSweepBacklog(*engine_.db, SweepBacklog(amounts, policy));
-  if (const std::optional<SweepPlan> plan = PlanSweep(amounts, policy)) {
-    const ReclaimStep step = Sweep(*plan);
-    failed_ = step == ReclaimStep::kFailed;
-    return step;
-  }
-  return FlushFreesSpace(policy) ? ReclaimStep::kNeedsFlush : ReclaimStep::kIdle;
-}
-
-Result<std::unique_ptr<ValueHolders>> ValueSweeper::HoldersIn(
-    const std::vector<SharedSnapshot>& states) const {
-  auto holders = std::make_unique<ValueHolders>(*engine_.db, *engine_.meta, engine_.corruption());
+Result<std::unique_ptr<ValueHolders>> HoldersIn(const Engine& engine,
+                                                const std::vector<SharedSnapshot>& states) {
+  auto holders = std::make_unique<ValueHolders>(*engine.db, *engine.meta, engine.corruption());
   for (const SharedSnapshot& snapshot : states) {
     rocksdb::ReadOptions read;
     read.snapshot = snapshot.get();
-    const Result<raft::Position> at = engine_.Position(read);
+    const Result<raft::Position> at = engine.Position(read);
     if (!at) return Forward(at);
     const Result<HistoryState> history =
-        GetRowFromRocksDb(engine_, kHistoryStateRow, read).and_then(DecodeHistoryState);
+        GetRowFromRocksDb(engine, kHistoryStateRow, read).and_then(DecodeHistoryState);
     if (!history) return Forward(history);
     std::optional<raft::Index> past_from;
     if (history->status.floor != 0) past_from = history->status.removed_below;
@@ -88,9 +66,66 @@ Result<std::unique_ptr<ValueHolders>> ValueSweeper::HoldersIn(
   return holders;
 }
 
+ReclaimStep SweepValueTables(const Engine& engine, const std::vector<std::string>& names,
+                             std::uint64_t live_bytes) {
+  const auto holders = HoldersIn(engine, engine.snapshots.TakeAll(*engine.db));
+  if (!holders) return ReclaimStep::kFailed;
+  const ValueStore::Sweep sweep([&](std::string_view name) {
+    return (*holders)->Find(name).IsGarbage() && engine.deferred_values.Release(name);
+  });
+  // RocksDB reserves this much disk space, or else the size of the inputs.
+  const std::uint64_t max_table_bytes = live_bytes / 2 * 3 + (2 << 20);
+  QUORATE_SITUATION("values-swept");
+  return engine.CompactTables(*engine.values->family(), names, kLastLevel, max_table_bytes);
+}
+
+ValueSweeper::ValueSweeper(const Engine& engine, std::shared_ptr<MemtableLayers> layers)
+    : engine_(engine), layers_(std::move(layers)) {}
+
+ReclaimStep ValueSweeper::Run(SweepPolicy policy, const std::stop_token& stop) {
+  if (engine_.values->family() == nullptr) return ReclaimStep::kIdle;
+  policy.free_bytes = engine_.FreeBytes();
+  // While planning rests, the earlier plans remain valid, because garbage never becomes live again.
+  const bool is_current = !planning_.IsResting();
+  if (const Status planned = is_current ? Plan(policy, stop) : Status(); !planned) {
+    engine_.corruption().Note(planned.error());
+    return ReclaimStep::kFailed;
+  }
+  while (!plans_.empty() && !stop.stop_requested()) {
+    const SweepPlan plan = plans_.front();
+    plans_.pop_front();
+    if (plan.amounts.live_disk_bytes > policy.free_bytes / 2) continue;
+    const ReclaimStep step = Sweep(plan);
+    failed_ = step == ReclaimStep::kFailed;
+    return step;
+  }
+  bool needs_flush = false;
+  if (policy.may_flush && is_current && !predicting_.IsResting()) {
+    predicting_.Run([&] { needs_flush = FlushFreesSpace(policy); });
+  }
+  return needs_flush ? ReclaimStep::kNeedsFlush : ReclaimStep::kIdle;
+}
+
+Status ValueSweeper::Plan(const SweepPolicy& policy, const std::stop_token& stop) {
+  planning_.Run([&] { ListValueTables(stop); });
+  Status judged;
+  if (!judging_.IsResting()) judging_.Run([&] { judged = JudgeSamples(stop); });
+  planning_.Run([&] {
+    const std::vector<ValueAmounts> amounts = Amounts(nullptr);
+    engine_.listener->pace().SetSweepBacklog(*engine_.db, SweepBacklog(amounts, policy));
+    const std::vector<SweepPlan> plans = PlanSweeps(amounts, policy);
+    plans_.assign(plans.begin(), plans.end());
+  });
+  return judged;
+}
+
 void ValueSweeper::ListValueTables(const std::stop_token& stop) {
   rocksdb::ColumnFamilyHandle& family = *engine_.values->family();
-  std::map<std::string, Table> known;
+  std::uint64_t version = 0;
+  engine_.db->GetIntProperty(&family, rocksdb::DB::Properties::kCurrentSuperVersionNumber,
+                             &version);
+  if (std::exchange(listed_version_, version) == version) return;
+  std::unordered_map<std::string, Table> known;
   for (Table& table : std::exchange(tables_, {})) {
     const std::string name = table.info.name;
     if (!table.uses.empty()) known.emplace(name, std::move(table));
@@ -102,6 +137,9 @@ void ValueSweeper::ListValueTables(const std::stop_token& stop) {
       tables_.push_back(std::move(found->second));
     } else {
       LoadSamples(engine_, family, {&info}, stop);
+      if (info.samples.empty()) listed_version_.reset();
+      info.samples = Sampler::Thin(std::move(info.samples),
+                                   std::max(kMaxValueSamples / listed.size(), kMinSampleLimit));
       std::vector<ValueUse> unknown(info.samples.size());
       tables_.push_back({std::move(info), std::move(unknown)});
     }
@@ -109,10 +147,8 @@ void ValueSweeper::ListValueTables(const std::stop_token& stop) {
 }
 
 Status ValueSweeper::JudgeSamples(const std::stop_token& stop) {
-  if (Clock::now() < next_judgement_) return {};
-  const auto started = ThreadCpuTime();
   const std::vector<SharedSnapshot> states = engine_.snapshots.TakeAll(*engine_.db);
-  const Result<std::unique_ptr<ValueHolders>> holders = HoldersIn(states);
+  const Result<std::unique_ptr<ValueHolders>> holders = HoldersIn(engine_, states);
   if (!holders) return Forward(holders);
   std::vector<rocksdb::SequenceNumber> sequences(states.size());
   std::ranges::transform(states, sequences.begin(), &rocksdb::Snapshot::GetSequenceNumber);
@@ -123,7 +159,6 @@ Status ValueSweeper::JudgeSamples(const std::stop_token& stop) {
       if (!table.uses[i].IsGarbage()) table.uses[i] = (*holders)->Find(table.info.samples[i].key);
     }
   }
-  next_judgement_ = Clock::now() + kRestPerJudgement * (ThreadCpuTime() - started);
   return {};
 }
 
@@ -146,8 +181,9 @@ std::vector<ValueAmounts> ValueSweeper::Amounts(const MemtableLayers::Stack* unf
 
 bool ValueSweeper::FlushFreesSpace(const SweepPolicy& policy) const {
   const MemtableLayers::Stack unflushed = layers_->Current();
-  const std::optional<SweepPlan> plan = PlanSweep(Amounts(&unflushed), policy);
-  return plan && plan->amounts.garbage() >= kMinGarbageForFlush;
+  if (unflushed.at == engine_.Position().value_or(raft::Position())) return false;
+  const std::vector<SweepPlan> plans = PlanSweeps(Amounts(&unflushed), policy);
+  return !plans.empty() && plans.front().amounts.garbage() >= kMinGarbageForFlush;
 }
 
 ReclaimStep ValueSweeper::Sweep(const SweepPlan& plan) {
@@ -155,17 +191,9 @@ ReclaimStep ValueSweeper::Sweep(const SweepPlan& plan) {
   if (failed_ && !engine_.HasRoom(plan.amounts.live_disk_bytes + 1, /*try_it=*/true)) {
     return ReclaimStep::kFailed;
   }
-  const auto holders = HoldersIn(engine_.snapshots.TakeAll(*engine_.db));
-  if (!holders) return ReclaimStep::kFailed;
   std::vector<std::string> names;
   for (std::size_t i = plan.begin; i < plan.end; ++i) names.push_back(tables_[i].info.name);
-  const ValueStore::Sweep sweep([&](std::string_view name) {
-    return (*holders)->Find(name).IsGarbage() && engine_.deferred_values.Release(name);
-  });
-  // RocksDB reserves this much disk space, or else the size of the inputs.
-  const std::uint64_t max_table_bytes = plan.amounts.live_disk_bytes / 2 * 3 + (2 << 20);
-  QUORATE_SITUATION("values-swept");
-  return engine_.CompactTables(*engine_.values->family(), names, kLastLevel, max_table_bytes);
+  return SweepValueTables(engine_, names, plan.amounts.live_disk_bytes);
 }
 
 }  // namespace quorate::storage

@@ -1,18 +1,16 @@
-#include "storage/state/db/reclaimer.h"
+#include "storage/state/db/space/reclaimer.h"
 
 #include <pthread.h>
 #include <rocksdb/convenience.h>
-#include <rocksdb/version.h>
 #include <sys/resource.h>
 
 #include <algorithm>
 #include <condition_variable>
-#include <string>
 #include <utility>
-#include <vector>
 
 #include "client/common/mutex.h"
 #include "storage/state/db/limited_iterator.h"
+#include "storage/state/db/space/span_compactor.h"
 #include "storage/state/tombstones/long_runs.h"
 
 namespace quorate::storage {
@@ -65,7 +63,7 @@ FamilyReclaimer::FamilyReclaimer(const Engine& engine, std::shared_ptr<MemtableL
 Step FamilyReclaimer::Run(ReclaimPolicy policy, const std::stop_token& stop) {
   estimator_.Update(stop);
   if (stop.stop_requested()) return Step::kIdle;
-  policy.may_split = MaySplit();
+  policy.may_split = MaySplit(estimator_.tables());
   policy.free_bytes = engine_.FreeBytes();
   if (const auto plan = PlanReclaim(estimator_.tables(), policy)) return TryExecute(*plan);
   const TableInfos after_flush = estimator_.AfterFlush(layers_);
@@ -131,52 +129,20 @@ Step FamilyReclaimer::TryExecute(const ReclaimPlan& plan) {
   if (WaitsForSnapshot(plan)) return Step::kBlocked;
   // The free space does not show a quota. Only an attempt to allocate does.
   if (failed_ && !engine_.HasRoom(plan.output_bytes + 1, /*try_it=*/true)) return Step::kFailed;
-  const Step step = Execute(plan);
+  const Step step = SpanCompactor(engine_, family_).Execute(plan);
   failed_ = step == Step::kFailed;
   if (step == Step::kCompacted) awaited_sequence_.reset();
   return step;
 }
 
-// RocksDB 8 and later empty a level that so small a database does not need. That would rewrite
-// everything that the split was meant to spare.
-bool FamilyReclaimer::MaySplit() const {
-  std::uint64_t bytes = 0;
-  for (const TableInfo& table : estimator_.tables()) {
-    if (table.level == kLastLevel) bytes += table.bytes;
-  }
-  return ROCKSDB_MAJOR < 8 || bytes > kBaseLevelBytes;
-}
-
 // A compaction keeps everything that a snapshot can see. Only the snapshots that existed when the
 // wait began are waited for, so overlapping scans cannot postpone it for ever.
 bool FamilyReclaimer::WaitsForSnapshot(const ReclaimPlan& plan) {
-  std::uint64_t oldest = 0;  // 0: there is none
-  engine_.db->GetIntProperty(rocksdb::DB::Properties::kOldestSnapshotSequence, &oldest);
   const std::uint64_t needed =
       std::min(plan.largest_sequence, awaited_sequence_.value_or(plan.largest_sequence));
-  if (oldest == 0 || oldest >= needed) return false;
+  if (!HasSnapshotBefore(engine_, needed)) return false;
   awaited_sequence_ = needed;
   return true;
-}
-
-Step FamilyReclaimer::Execute(const ReclaimPlan& plan) {
-  if (!plan.split) return Compact(plan.span, 0, kLastLevel);
-  engine_.splitter->SplitAt({plan.span.begin, plan.span.end.value_or("")});
-  const Step step = Compact(plan.span, 0, kLastLevel - 1);
-  engine_.splitter->SplitAt({});
-  return step == Step::kCompacted ? Compact(plan.span, kLastLevel - 1, kLastLevel) : step;
-}
-
-Step FamilyReclaimer::Compact(const KeySpan& span, int first_level, int last_level) {
-  const TableInfos tables = ListTables(engine_, family_);
-  std::vector<std::string> names;
-  for (const TableInfo* table : CompactionInputs(tables, span, first_level, last_level)) {
-    names.push_back(table->name);
-  }
-  if (names.empty()) return Step::kCompacted;
-  rocksdb::ColumnFamilyHandle& family = engine_.Of(family_);
-  return engine_.CompactTables(family, names, last_level,
-                               engine_.db->GetOptions(&family).target_file_size_base);
 }
 
 Reclaimer::Reclaimer(const Engine& engine, const std::shared_ptr<MemtableLayers>& layers,
@@ -186,6 +152,7 @@ Reclaimer::Reclaimer(const Engine& engine, const std::shared_ptr<MemtableLayers>
       options_(options),
       records_(engine, layers, Family::kRecords),
       rows_(engine, layers, Family::kRows),
+      defragmenter_(engine, layers, options.min_free_bytes),
       values_(engine, layers),
       compacting_([this](const std::stop_token& stop) { RunCompactions(stop); }),
       sweeping_([this](const std::stop_token& stop) { RunSweeps(stop); }) {}
@@ -245,7 +212,9 @@ SweepPolicy Reclaimer::ChooseSweepPolicy() const {
 }
 
 Reclaimer::Clock::duration Reclaimer::SweepOnce(const std::stop_token& stop) {
-  const Step step = values_.Run(ChooseSweepPolicy(), stop);
+  SweepPolicy policy = ChooseSweepPolicy();
+  policy.may_flush = !IsBusy();
+  const Step step = values_.Run(policy, stop);
   if (step == Step::kNeedsFlush) RequestFlush();
   if (step == Step::kFailed) return kPauseAfterFailure;
   return step == Step::kCompacted ? Clock::duration(0) : options_.sweep_interval;
@@ -263,11 +232,12 @@ Reclaimer::Clock::duration Reclaimer::CompactOnce(const std::stop_token& stop) {
   const ReclaimPolicy& policy = low_space ? kLowSpace : (busy ? kBusy : kNormal);
   const Step records = records_.Run(policy, stop);
   const Step rows = rows_.Run(policy, stop);
-  const auto any = [&](Step step) { return records == step || rows == step; };
+  const Step pass = defragmenter_.Run(low_space, Clock::now(), stop);
+  const auto any = [&](Step step) { return records == step || rows == step || pass == step; };
   const Clock::time_point now = Clock::now();
   if (any(Step::kNeedsFlush)) RequestFlush();
   if (any(Step::kFailed)) return kPauseAfterFailure;
-  if (!any(Step::kCompacted)) return kCheckInterval;
+  if (!any(Step::kCompacted) && !any(Step::kSkipped)) return kCheckInterval;
   // Leave most of the disk's time to clients, unless they are waiting for the space.
   return low_space ? Clock::duration(0) : (busy ? 4 : 1) * (now - start);
 }

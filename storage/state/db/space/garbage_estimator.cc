@@ -1,4 +1,4 @@
-#include "storage/state/db/garbage_estimator.h"
+#include "storage/state/db/space/garbage_estimator.h"
 
 #include <rocksdb/metadata.h>
 #include <rocksdb/sst_file_reader.h>

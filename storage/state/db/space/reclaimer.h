@@ -5,6 +5,7 @@
 // picks a key range where enough of it has collected (reclaim_plan.h), and compacts that range.
 // It also compacts ranges whose deleted rows take little space but slow reads down (slow_ranges.h).
 // A second thread sweeps separate values (value_sweeper.h), and must keep up with all overwrites.
+// The first thread also finds the garbage that the estimates miss (defragmenter.h).
 #pragma once
 
 #include <atomic>
@@ -17,9 +18,10 @@
 #include <thread>
 
 #include "storage/state/db/engine.h"
-#include "storage/state/db/garbage_estimator.h"
 #include "storage/state/db/memtable_layers.h"
-#include "storage/state/db/value_sweeper.h"
+#include "storage/state/db/space/defragmenter.h"
+#include "storage/state/db/space/garbage_estimator.h"
+#include "storage/state/db/space/value_sweeper.h"
 #include "storage/state/tombstones/reclaim_plan.h"
 
 namespace quorate::storage {
@@ -40,10 +42,7 @@ class FamilyReclaimer {
   std::optional<ReclaimPlan> PlanFor(const SlowRange& range, const ReclaimPolicy& policy) const;
   bool HasTombstones(const SlowRange& range) const;
   Step TryExecute(const ReclaimPlan& plan);
-  bool MaySplit() const;
   bool WaitsForSnapshot(const ReclaimPlan& plan);
-  Step Execute(const ReclaimPlan& plan);
-  Step Compact(const KeySpan& span, int first_level, int last_level);
 
   const Engine& engine_;
   const std::shared_ptr<MemtableLayers> layers_;
@@ -72,6 +71,8 @@ class Reclaimer {
   // Makes the reclaimer less eager for a while. As long as memtables keep filling up, RocksDB's own
   // compactions remove the overwritten values.
   void OnMemtableFull();
+  void OnFlushed(const Layer& layer) { defragmenter_.OnFlushed(layer); }
+  void Defragment() const { defragmenter_.Request(); }
 
  private:
   using Clock = std::chrono::steady_clock;
@@ -92,7 +93,8 @@ class Reclaimer {
   // Only compacting_ uses these two.
   FamilyReclaimer records_;
   FamilyReclaimer rows_;
-  ValueSweeper values_;  // only sweeping_ uses it
+  Defragmenter defragmenter_;  // compacting_ runs it
+  ValueSweeper values_;        // only sweeping_ uses it
   std::atomic<Clock::time_point> next_flush_{};
   std::atomic<Clock::time_point> low_space_until_{};
   std::atomic<Clock::time_point> busy_until_{};
