@@ -1,16 +1,19 @@
 # Each folder is one program, unit_FOLDER, and its tests have the label FOLDER. A new file needs no entry here.
 
-# quorate_unit_tests(FOLDER [SEPARATE NAME] ARGUMENTS...) passes ARGUMENTS to quorate_tests(). NAME.cc replaces a function of
+# quorate_unit_tests(FOLDER [SEPARATE NAME|NAME...] ARGUMENTS...) passes ARGUMENTS to quorate_tests(). NAME.cc replaces a function of
 # the C library, so it becomes a program of its own.
 function(quorate_unit_tests folder)
   cmake_parse_arguments(ARG "" "SEPARATE" "" ${ARGN})
+  string(REPLACE "|" ";" separate_names "${ARG_SEPARATE}")
   file(GLOB sources CONFIGURE_DEPENDS ${folder}/*.cc)
-  list(FILTER sources EXCLUDE REGEX "/${ARG_SEPARATE}\\.cc$")
+  foreach(name IN LISTS separate_names)
+    list(FILTER sources EXCLUDE REGEX "/${name}\\.cc$")
+  endforeach()
   quorate_tests(unit_${folder} SOURCES ${sources} QUICK LABEL ${folder} ${ARG_UNPARSED_ARGUMENTS})
-  if(ARG_SEPARATE)
-    quorate_tests(${ARG_SEPARATE} SOURCES ${folder}/${ARG_SEPARATE}.cc QUICK LABEL ${folder} ${ARG_UNPARSED_ARGUMENTS})
-    add_dependencies(unit_${folder} ${ARG_SEPARATE})
-  endif()
+  foreach(name IN LISTS separate_names)
+    quorate_tests(${name} SOURCES ${folder}/${name}.cc QUICK LABEL ${folder} ${ARG_UNPARSED_ARGUMENTS})
+    add_dependencies(unit_${folder} ${name})
+  endforeach()
 endfunction()
 
 quorate_library(fake_node ../support/fake_node.cc)
@@ -21,7 +24,8 @@ set(NETWORK_HEADERS <client/proto/wire.pb.h> <quorate/client.h> <boost/asio/ip/t
 quorate_unit_tests(base LIBRARIES quorate_raft quorate_flags quorate_format quorate_memory quorate_proto VIRTUAL memory_account_test)
 quorate_unit_tests(raft LIBRARIES quorate_raft)
 quorate_unit_tests(log LIBRARIES memory_file_system quorate_log)
-quorate_unit_tests(state LIBRARIES quorate_state quorate_proto quorate_tools RocksDB::rocksdb SEPARATE storage_database_disk_test)
+quorate_unit_tests(state LIBRARIES quorate_state quorate_proto quorate_tools RocksDB::rocksdb
+                   SEPARATE storage_database_disk_test|cold_ranges_test)
 quorate_unit_tests(node LIBRARIES memory_file_system quorate_node quorate_proto)
 quorate_unit_tests(server LIBRARIES fake_node quorate_server ${CMAKE_DL_LIBS} HEADERS ${NETWORK_HEADERS} SEPARATE host_names_test
                    VIRTUAL .*)
@@ -53,4 +57,4 @@ target_compile_definitions(unit_tools PRIVATE QUORATE_BINARY="$<TARGET_FILE:quor
 target_compile_definitions(unit_check PRIVATE QUORATE_CHECK="$<TARGET_FILE:quorate-check>")
 set_tests_properties(check_corpus_test PROPERTIES SKIP_REGULAR_EXPRESSION "no recorded histories")
 set_tests_properties(storage_database_test storage_database_disk_test storage_reclaim_test storage_memtable_test verify_test
-                     defragment_test separate_values_test PROPERTIES ENVIRONMENT TSAN_OPTIONS=suppressions=${CMAKE_CURRENT_SOURCE_DIR}/state/rocksdb.supp)
+                     defragment_test cold_ranges_test separate_values_test PROPERTIES ENVIRONMENT TSAN_OPTIONS=suppressions=${CMAKE_CURRENT_SOURCE_DIR}/state/rocksdb.supp)

@@ -59,6 +59,8 @@ constexpr std::size_t kCountedPerSinglePage = 2'048;
 constexpr std::size_t kMaxPageBytes = 512 << 10;
 // Without a cursor, each page has to open a view and seek, so these pages are longer.
 constexpr std::size_t kMaxSinglePageBytes = 1 << 20;
+// Room for a last record that is longer than the first. Growing the buffer copies the whole page.
+constexpr std::size_t kPageSlackBytes = 64 << 10;
 static_assert(wire::kMaxStoredValueBytes + wire::kMaxKeyBytes + 2 * ScanPageWriter::kItemOverhead +
                   wire::kMaxHeaderBytes <=
               wire::kMaxClientFrameBytes);
@@ -126,7 +128,8 @@ bool AddToPage(const Cursor& from, std::string_view key, const storage::RecordHe
     if (page.count == 0) {  // the first record is the best guess at the others
       const std::size_t bytes = key.size() + sent.size() + ScanPageWriter::kItemOverhead;
       const auto items = std::min<std::uint64_t>(from.max_items, from.remaining);
-      page.items.Reserve(std::min<std::uint64_t>(items * bytes, page.max_bytes + bytes));
+      page.items.Reserve(
+          std::min<std::uint64_t>(2 * items * bytes, page.max_bytes + bytes + kPageSlackBytes));
     }
     page.items.Add(key, head, sent);
   }

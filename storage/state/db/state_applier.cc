@@ -12,7 +12,7 @@
 #include "storage/state/backup_row.h"
 #include "storage/state/commands/idempotency.h"
 #include "storage/state/commands/read_keys.h"
-#include "storage/state/env/page_cache.h"
+#include "storage/state/env/overlapped_reads.h"
 #include "storage/state/skip_limit.h"
 #include "storage/state/stored_record.h"
 
@@ -31,6 +31,8 @@ constexpr std::size_t kBytesPerRead = 256;
 constexpr std::size_t kBytesPerDiskRead = 8 << 10;
 // The number of entries whose keys are prefetched together.
 constexpr std::size_t kEntriesPerPrefetch = 16;
+// One in this many keys of a command is read twice, to learn whether the others need the disk.
+constexpr std::size_t kKeysPerSample = 9;
 // Buffered changes are written to the memtable when they reach either limit, while the CPU's cache
 // still holds them.
 constexpr std::size_t kChangesPerWrite = 16;
@@ -177,6 +179,7 @@ Result<std::vector<Applied>> StateApplier::ApplyBatch(std::span<const raft::Entr
       StartDiskReads(entries.subspan(done + 1));
       reads_started = done + kEntriesPerPrefetch;
     }
+    if (!preloaded && command != nullptr) LoadNamedKeys(entry, *command);
     if (!preloaded && done > 0) {
       bytes += changes_.bytes();
       Write(last);
@@ -282,6 +285,24 @@ void StateApplier::StartDiskReads(std::span<const raft::Entry> entries) {
       bytes += std::max(kBytesPerDiskRead, record ? record->stored.size() : 0);
       if (bytes >= kMaxBytesAtOnce) return;
     }
+  }
+}
+
+// Overlaps the reads of a transaction with many keys, unless a sample shows that they are cached.
+void StateApplier::LoadNamedKeys(const raft::Entry& entry, const wire::Command& command) {
+  read_keys_.clear();
+  GuessReadKeys(entry.data.view(), history_.status(), read_keys_);
+  if (read_keys_.size() < kKeysPerSample) return;
+  std::erase_if(read_keys_, [this](std::string_view key) { return reader_.IsInMemory(key); });
+  const auto read = [this, with_values = MayUseValues(command)](std::size_t number) {
+    const auto record = reader_.GetShared(read_keys_[number], with_values).value_or(std::nullopt);
+    return record ? record->stored.size() : 0;
+  };
+  const std::uint64_t waits = DiskWaitsOfThread();
+  std::size_t bytes = 0;
+  for (std::size_t i = 1; i < read_keys_.size() && bytes < kMaxBytesAtOnce; i += kKeysPerSample) {
+    bytes += read(i);
+    if (DiskWaitsOfThread() != waits) return OverlapReads(read_keys_.size(), read);
   }
 }
 

@@ -54,6 +54,7 @@ class StateApplier {
                                           StateMachine::Cost cost);
   Result<Applied> ApplyEntry(const raft::Entry& entry, const wire::Command* command);
   Result<Applied> ApplyUnboundedEntry(const raft::Entry& entry, const wire::Command* command);
+  void LoadNamedKeys(const raft::Entry& entry, const wire::Command& command);
   void StartDiskReads(std::span<const raft::Entry> entries);
   void PrefetchReads(std::span<const raft::Entry> entries);
   std::optional<std::size_t> PreloadReads(const wire::Command& command, std::size_t encoded_bytes);

@@ -75,7 +75,10 @@ rocksdb::Status ValueStore::Resolve(Family holder, std::string_view name,
                                     const ValueReference& reference,
                                     const rocksdb::ReadOptions& read, std::string& record) const {
   const std::optional<std::string> key = KeyOfHolder(holder, name);
-  rocksdb::PinnableSlice value;
+  record.clear();
+  record.reserve(reference.prefix.size() + reference.value_bytes);
+  // RocksDB copies the value into `record`, unless it is in the block cache.
+  rocksdb::PinnableSlice value(&record);
   rocksdb::Status status = rocksdb::Status::NotFound();
   if (key && family() != nullptr) {
     QUORATE_SITUATION("separate-value-read");
@@ -85,8 +88,8 @@ rocksdb::Status ValueStore::Resolve(Family holder, std::string_view name,
     return rocksdb::Status::Corruption("a value that was written at index " +
                                        std::to_string(reference.mod_index) + " is missing");
   }
-  record.reserve(reference.prefix.size() + value.size());
-  record.assign(reference.prefix).append(value.ToStringView());
+  if (value.IsPinned()) record.assign(value.ToStringView());
+  record.insert(0, reference.prefix);
   return status;
 }
 
