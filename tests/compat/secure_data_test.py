@@ -120,5 +120,23 @@ class SecureDataWithLargeValues(SecureDataWithHistory):
     previous_cart = ",".join(map(str, range(3, 1501)))
 
 
+class SecureDataWithSeparateValues(SecureDataWithLargeValues):
+    """Adds separately stored values, a global prefix and idempotency keys."""
+
+    name = "data-76c4b28-killed"
+    transaction_index = 78
+
+    def setUp(self):
+        super().setUp()
+        self.leased.remove("flags/")  # from `global list`
+
+    def check(self, cluster):
+        super().check(cluster)
+        self.assertIn("flags/", self.text(cluster, "global", "list"))
+        for amount, key in (5, "early"), (2, "late"):
+            self.text(cluster, "incr", "paid", amount, "--idempotency-key", key)
+        self.assertEqual(self.text(cluster, "get", "paid").strip(), "7")
+
+
 if __name__ == "__main__":
     unittest.main()

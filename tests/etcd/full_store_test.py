@@ -46,6 +46,21 @@ class FullDatabase(EtcdTest):
         call("Put", key="again")
 
 
+class Defragment(EtcdTest):
+    flags = ("--memtable-bytes", "1MiB")
+
+    def test_garbage_below_the_automatic_threshold_is_freed(self):
+        call = self.grpc().call
+        for number in range(60):
+            call("Put", key=str(number), value=os.urandom(100_000))
+        for number in range(0, 60, 3):
+            call("Put", key=str(number), value="done")
+        call("Compact", revision=call("Put", key="last").header.revision)
+        call("Defragment")
+        wait_until(lambda: call("Status").dbSize < 4_500_000, 60, lambda: call("Status").dbSize)
+        self.assertEqual([len(call("Range", key=str(number)).kvs[0].value) for number in range(60)], [4, 100_000, 100_000] * 20)
+
+
 class LargeDelete(EtcdTest):
     def test_a_range_beyond_one_transaction_is_deleted_in_steps(self):
         call = self.grpc().call
