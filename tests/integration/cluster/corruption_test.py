@@ -79,7 +79,7 @@ class Corruption(ClusterTest):
         self.start(3)
         victims = self.cluster[1], self.cluster[2]
         self.corrupt(*victims)
-        self.expect(OK, "transfer-leader", "1")
+        self.expect(OK, "leader", "move", "1")
         self.quorate("verify")
         self.wait_reported(*victims)
         self.expect_serving(*victims)
@@ -105,7 +105,7 @@ class Corruption(ClusterTest):
         self.assertEqual(node.terminate(), 0)
         node.start()
         self.expect_serving(node)
-        self.expect(OK, "export", self.cluster.directory / "export")
+        self.assertIn(b"short", self.expect(OK, "export"))
 
 
 if __name__ == "__main__":
