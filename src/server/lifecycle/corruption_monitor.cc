@@ -45,7 +45,8 @@ void CorruptionMonitor::Report(const std::string& corruption) {
   if (corruption.empty()) return deps_.log.Info("a snapshot has replaced the corrupt database");
   deps_.log.Error(
       "the database is corrupt. This node keeps serving its intact data, and rebuilds the database "
-      "once a majority of the voters, without it, has passed a replica check",
+      "once a majority of the voters, without it, has passed a replica check, and its disk has "
+      "space for a second copy",
       {{"reason", corruption}, {"way_out", "see docs/operations/disaster-recovery.md"}});
 }
 

@@ -49,14 +49,15 @@ bool ReportsCorruption(const RepairInput& input, raft::NodeId id) {
   return member != input.reachable.end() && member->second.fitness == Fitness::kCorrupt;
 }
 
-// Clients are already affected, so one other copy suffices unless several voters are corrupt.
-bool MayRepairOnRead(const RepairInput& input) {
+// Clients are already affected, so one other copy suffices unless corruption was known before.
+// Two voters have no majority without this node, and so are repaired only in this way.
+bool MayRepairOnRead(const RepairInput& input, bool any_corrupt) {
   if (HasIntactMajority(input, [&](raft::NodeId id) { return id != input.self; })) return true;
   std::vector<raft::NodeId> others = input.voters.All();
   std::erase(others, input.self);
-  return std::ranges::any_of(others, [&](raft::NodeId id) { return SeemsIntact(input, id); }) &&
-         std::ranges::none_of(others,
-                              [&](raft::NodeId id) { return ReportsCorruption(input, id); });
+  const auto intact =
+      std::ranges::count_if(others, [&](raft::NodeId id) { return SeemsIntact(input, id); });
+  return intact > 0 && (intact == std::ssize(others) || !any_corrupt);
 }
 
 }  // namespace
@@ -67,7 +68,7 @@ RepairPolicy::Decision RepairPolicy::Decide(const Input& input, raft::Time now) 
   const bool repairable =
       any_corrupt && HasIntactMajority(input, [](raft::NodeId) { return true; });
   return {.repair = IsRepairDue(input, now),
-          .repair_on_read = MayRepairOnRead(input),
+          .repair_on_read = MayRepairOnRead(input, any_corrupt),
           .start_check = IsCheckDue(repairable, now)};
 }
 

@@ -1,15 +1,38 @@
 #include "storage/state/env/corruption_record.h"
 
 #include <rocksdb/env.h>
+#include <rocksdb/metadata.h>
 #include <rocksdb/sst_file_reader.h>
 
 namespace quorate::storage {
+namespace {
+
+rocksdb::Status VerifyTable(const rocksdb::DB& db, const rocksdb::Options& options,
+                            const std::string& name) {
+  rocksdb::SstFileReader reader(options);
+  const rocksdb::Status opened = reader.Open(db.GetName() + "/" + name);
+  return opened.ok() ? reader.VerifyChecksum() : opened;
+}
+
+// A table that the earlier finding names goes first, so lasting corruption hardly delays a start.
+rocksdb::Status VerifyAgain(rocksdb::DB& db, const std::string& finding) {
+  std::vector<rocksdb::LiveFileMetaData> tables;
+  db.GetLiveFilesMetaData(&tables);
+  for (const rocksdb::LiveFileMetaData& table : tables) {
+    if (finding.find(table.relative_filename) == std::string::npos) continue;
+    rocksdb::Status status = VerifyTable(db, db.GetOptions(), table.relative_filename);
+    if (status.IsCorruption()) return status;
+  }
+  return db.VerifyChecksum();
+}
+
+}  // namespace
 
 void CorruptionRecord::Recover(rocksdb::DB& db) {
   const std::string path = db.GetName() + "/corruption-found";
   rocksdb::Env& env = *rocksdb::Env::Default();
-  if (env.FileExists(path).ok()) {
-    const rocksdb::Status verified = db.VerifyChecksum();
+  if (std::string finding; rocksdb::ReadFileToString(&env, path, &finding).ok()) {
+    const rocksdb::Status verified = VerifyAgain(db, finding);
     Note(verified);
     if (verified.ok()) static_cast<void>(env.DeleteFile(path));
   }
@@ -42,17 +65,14 @@ void CorruptionRecord::WriteMarker() const {
     if (reason_.empty() || marker_path_.empty()) return;
     path = marker_path_;
   }
-  static_cast<void>(rocksdb::WriteStringToFile(rocksdb::Env::Default(), "", path));
+  static_cast<void>(rocksdb::WriteStringToFile(rocksdb::Env::Default(), reason(), path));
 }
 
 void CorruptionRecord::ExamineTables(rocksdb::DB& db, rocksdb::ColumnFamilyHandle& family,
                                      const std::vector<std::string>& names) {
   std::vector<std::string> corrupt;
   for (const std::string& name : names) {
-    rocksdb::SstFileReader reader(db.GetOptions(&family));
-    rocksdb::Status status = reader.Open(db.GetName() + "/" + name);
-    if (status.ok()) status = reader.VerifyChecksum();
-    if (status.IsCorruption()) corrupt.push_back(name);
+    if (VerifyTable(db, db.GetOptions(&family), name).IsCorruption()) corrupt.push_back(name);
   }
   if (corrupt.empty()) corrupt = names;  // checksums do not reveal every kind of corruption
   const MutexLock lock(mutex_);

@@ -73,7 +73,7 @@ TEST(RepairPolicy, AReadNeverDiscardsTheLastCopy) {
   for (const char* voters : {"uu", "cu", "uu-", "cuu", "ccuuu"}) {
     EXPECT_TRUE(RepairPolicy().Decide(Voters(voters), {}).repair_on_read) << voters;
   }
-  for (const char* voters : {"u", "u--", "ull", "ucu", "ccc"}) {
+  for (const char* voters : {"u", "u--", "ull", "ucu", "cu-", "ccc"}) {
     EXPECT_FALSE(RepairPolicy().Decide(Voters(voters), {}).repair_on_read) << voters;
   }
 }
