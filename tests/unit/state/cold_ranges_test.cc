@@ -9,6 +9,7 @@
 #include <algorithm>
 #include <cerrno>
 #include <chrono>
+#include <filesystem>
 #include <map>
 #include <mutex>
 #include <numeric>
@@ -113,20 +114,28 @@ using Sizes = std::pair<std::size_t, std::size_t>;
 class ColdRanges : public RangeCommandTest, public testing::WithParamInterface<Sizes> {
  protected:
   void SetUp() override {
-    Reopen();
+    OpenQuietly();
     SetFeatureVersion(raft::kFeatureVersion);
     Must(HistoryOnCommand(""));
     Must(GrantCommand(kLease));
     past_ = WriteAll();
     WriteAll();
+    RestartAfterCopy("db", "saved");
   }
 
-  void Reopen() {
+  void OpenQuietly() {
     constexpr std::chrono::hours kNever{1};
-    db_.reset();
     db_ = OpenDatabase(root_ / "db",
                        {.verify_rate = 0, .sweep_interval = kNever, .reclaim_delay = kNever})
               .value();
+  }
+  // Each start adds a table, so restarting one directory would soon cause a compaction.
+  void RestartAfterCopy(const std::string& from, const std::string& to) {
+    using enum std::filesystem::copy_options;
+    db_.reset();
+    std::filesystem::remove_all(root_ / to);
+    std::filesystem::copy(root_ / from, root_ / to, recursive | create_hard_links);
+    OpenQuietly();
   }
   raft::Index WriteAll() {
     std::string noise(1 << 16, '\0');
@@ -151,7 +160,7 @@ class ColdRanges : public RangeCommandTest, public testing::WithParamInterface<S
   }
   // The restart also undoes the commands since the last flush.
   DiskUse Cold(const std::function<void()>& work) {
-    Reopen();
+    RestartAfterCopy("saved", "db");
     ModelDisk::Shared().Evict();
     const DiskUse use = Measure(work);
     EXPECT_GT(use.waits, 0U) << "the reads have bypassed the model";
@@ -221,6 +230,7 @@ TEST_P(ColdRanges, ListsOverlapTheirReads) {
 TEST_P(ColdRanges, AListOfThePastLoadsNoOtherVersions) {
   const std::size_t with_two_versions = Cold([&] { List(kKeys, past_); }).bytes;
   WriteAll();
+  RestartAfterCopy("db", "saved");
   const DiskUse use = Cold([&] { List(kKeys, past_); });
   EXPECT_LT(use.waits, kMaxWaits);
   EXPECT_TRUE(!AllSeparate() || use.bytes < with_two_versions * 5 / 4) << use.bytes;
