@@ -9,6 +9,7 @@
 #include <unordered_map>
 
 #include "jepsen/check/invariants/findings.h"
+#include "jepsen/check/invariants/increment_search.h"
 #include "jepsen/check/invariants/index.h"
 #include "jepsen/check/history/sentence.h"
 #include "jepsen/check/invariants/white_box.h"
@@ -58,7 +59,12 @@ class Sums {
   void Check() {
     const Timed timed(findings_, "values");
     Collect();
-    for (auto& [key, line] : lines_) CheckLine(line);
+    for (auto& [key, line] : lines_) {
+      const std::uint64_t undecided = undecided_;
+      gaps_.clear();
+      CheckLine(line);
+      if (is_counter_ && undecided_ > undecided && CanFillAllGaps(line)) undecided_ = undecided;
+    }
     for (const Level level : {Level::kStrong, Level::kBounded, Level::kSession, Level::kEventual}) {
       for (const Position at : index_.reads(level)) CheckRead(at);
       findings_.Row("values").checked += index_.reads(level).size();
@@ -262,12 +268,26 @@ class Sums {
     return true;
   }
 
+  void RememberGap(std::int64_t missing) {
+    IncrementGap& gap = gaps_.emplace_back(IncrementGap{missing, {}});
+    for (const std::uint64_t index : free_) gap.deadlines.push_back(index_.SightOf(index).at);
+  }
+
+  bool CanFillAllGaps(const Line& line) const {
+    std::vector<UnknownIncrement> increments;
+    for (const Loose& loose : line.loose) {
+      increments.push_back({loose.number, Op(loose.operation).invoked});
+    }
+    return CanFillGaps(increments, gaps_);
+  }
+
   bool CounterGap(Line& line, const Point& from, const std::vector<const Point*>& between,
                   const Sum& target, Time by) {
     std::int64_t missing = Minus(target.number, from.after.number);
     for (const Point* point : between)
       missing = Minus(missing, Added(history_.values, point->added));
     tries_ = kMaxTries;
+    if (missing != 0 || proves_write_) RememberGap(missing);
     // A read that shows an index of its own proves a write there.
     if (missing == 0) return !proves_write_;
     std::vector<Loose*> open;
@@ -474,6 +494,7 @@ class Sums {
   std::size_t room_ = 0;             // indices left in it, for SubsetSum
   std::vector<std::uint64_t> free_;  // indices in it that no write is known to have, descending
   std::vector<Loose*> chosen_;       // for it so far, in order
+  std::vector<IncrementGap> gaps_;   // of the current counter
   std::uint64_t undecided_ = 0;
 };
 
