@@ -36,19 +36,29 @@ std::vector<Fault> Agenda::Entry::FaultsWith(const Fault& last) const {
   return faults;
 }
 
+void Agenda::Entry::RecordAttempt(const RunRecord& run) {
+  ++attempts;
+  was_injected = std::ranges::count(run.Faults(), target.fault) > 0;
+}
+
+bool Agenda::HasUnclearSite(const RunRecord& run) const {
+  testing::internal::Sites copy = sites_;
+  return std::ranges::any_of(copy.TakeNewTargets(run), [](const testing::internal::Target& target) {
+    return target.fault.site && target.fault.site->key.find('*') != std::string::npos;
+  });
+}
+
 void Agenda::AddSitesOf(const RunRecord& run) {
   for (testing::internal::Target& target : sites_.TakeNewTargets(run)) {
     if (std::ranges::count(kinds_, target.fault.kind) > 0) entries_.push_back({std::move(target)});
   }
 }
 
-void Agenda::AddRecoverySites() {
-  for (const RunRecord& run : std::exchange(recorded_runs_, {})) AddSitesOf(run);
-}
-
-Agenda::Entry* Agenda::MostUrgent() {
+// The sites of recovery follow all others, and second attempts are last.
+Agenda::Entry* Agenda::Next() {
   const auto order = [](const Entry& entry) {
-    return std::pair(entry.attempts, CostOf(entry.FaultsWith(entry.target.fault)));
+    return std::tuple(entry.attempts, entry.target.enabling.size(),
+                      CostOf(entry.FaultsWith(entry.target.fault)));
   };
   Entry* best = nullptr;
   for (Entry& entry : entries_) {
@@ -56,24 +66,6 @@ Agenda::Entry* Agenda::MostUrgent() {
     if (best == nullptr || order(entry) < order(*best)) best = &entry;
   }
   return best;
-}
-
-Agenda::Entry* Agenda::Next() {
-  if (Entry* const entry = MostUrgent()) return entry;
-  AddRecoverySites();
-  return MostUrgent();
-}
-
-void Agenda::Record(Entry& entry, const Trial& trial) {
-  // This reaches the recovery from a failed recovery, and keeps the search finite.
-  constexpr std::size_t kMaxEnablingFaults = 2;
-  constexpr std::size_t kMaxKeptCalls = 200'000;  // about 100 MB
-  const std::vector<Fault> faults = trial.run.Faults();
-  ++entry.attempts;
-  entry.was_injected = std::ranges::count(faults, entry.target.fault) > 0;
-  if (trial.failed() || faults.size() > kMaxEnablingFaults) return;
-  recorded_runs_.push_back(trial.run);
-  if (recorded_runs_.size() * trial.run.calls.size() > kMaxKeptCalls) AddRecoverySites();
 }
 
 std::vector<std::vector<Fault>> Agenda::Alternatives() const {

@@ -29,30 +29,26 @@ class Agenda {
 
     // The faults of a run that reaches the site, and gives it `last`.
     std::vector<Fault> FaultsWith(const Fault& last) const;
+    void RecordAttempt(const RunRecord& run);
   };
 
   Agenda(testing::internal::Sites& sites, std::vector<FaultKind> kinds)
       : sites_(sites), kinds_(std::move(kinds)) {}
 
+  // True if the run has a new site whose key may be random. Only a second run can tell.
+  bool HasUnclearSite(const RunRecord& run) const;
   void AddSitesOf(const RunRecord& run);
   // Returns null if no entry is left.
   Entry* Next();
-  void Record(Entry& entry, const Trial& trial);
-  // Adds the sites that have appeared in the recorded runs. Next() does that as late as possible,
-  // because each run helps to tell the fixed parts of keys from the random ones.
-  void AddRecoverySites();
 
   // Further runs for the faults that were injected: at later calls, and with other variants.
   std::vector<std::vector<Fault>> Alternatives() const;
   Coverage coverage() const;
 
  private:
-  Entry* MostUrgent();
-
   testing::internal::Sites& sites_;
   const std::vector<FaultKind> kinds_;
   std::deque<Entry> entries_;
-  std::vector<RunRecord> recorded_runs_;
 };
 
 }  // namespace quorate::tools::app_test

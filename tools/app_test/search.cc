@@ -22,7 +22,6 @@ SearchResult Search::Sweep() {
     CoverSites(std::chrono::milliseconds::max());
     RunAlternatives();
   });
-  agenda_.AddRecoverySites();
   result_.coverage = agenda_.coverage();
   return Conclude();
 }
@@ -80,9 +79,20 @@ void Search::CoverSites(std::chrono::milliseconds until) {
     Trial trial = runner_.RunWith(entry->FaultsWith(fault),
                                   std::to_string(coverage.tried + 1) + " of " +
                                       std::to_string(coverage.total()) + ": " + Describe(fault));
-    agenda_.Record(*entry, trial);
+    entry->RecordAttempt(trial.run);
+    if (!trial.failed()) AddRecoverySites(trial.run);
     Judge(std::move(trial), 0);
   }
+}
+
+void Search::AddRecoverySites(const RunRecord& run) {
+  // This reaches the recovery from a failed recovery, and keeps the search finite.
+  constexpr std::size_t kMaxEnablingFaults = 2;
+  if (run.Faults().size() > kMaxEnablingFaults) return;
+  if (agenda_.HasUnclearSite(run) && MayContinue()) {
+    Judge(runner_.RunWith(run.Faults(), "repeating a run that made new calls"), 0);
+  }
+  agenda_.AddSitesOf(run);
 }
 
 void Search::RunSeeds(std::uint64_t first, std::uint64_t last, FaultCounts candidates,

@@ -47,6 +47,7 @@ class Search {
   // Runs the program without faults, and calls `search` if it passes.
   void AfterPlainRun(const std::function<void(const RunRecord& plain)>& search);
   void CoverSites(std::chrono::milliseconds until);
+  void AddRecoverySites(const RunRecord& run);
   void RunSeeds(std::uint64_t first, std::uint64_t last, FaultCounts candidates,
                 std::chrono::milliseconds max_pause);
   void RunAlternatives();
