@@ -1,5 +1,7 @@
 """Stories about elections, uncommitted entries and membership changes."""
 
+import functools
+
 from cluster import Cluster, Node, free_ports
 from nemesis import _ballast
 from nemesis._story import REDIAL, SERVING, STATUS_POLL, Steps, Story, until, watch_role
@@ -125,12 +127,13 @@ class FigureEight(Story):
 
 class OrphanChange(Story):
     name = "orphan-change"
-    help = "a membership change loses its leader half-way, or reaches only the leader's disk and is overwritten"
+    help = "a membership change loses its leader half-way, overlaps with another, or is overwritten on the leader's disk"
     NO_SUCH_MEMBER = 3  # an exit code
+    OVERLAP = "50ms"    # the deadline of a second change, which must not outlive its repair
 
     def scene(self, leader: Node, followers: list[Node]) -> Steps:
         play, change = self.variant((self._overwrite, self._demotion), (self._overwrite, self._addition),
-                                    (self._interrupt, self._demotion))
+                                    (self._interrupt, self._demotion), (self._overlap, self._demotion))
         for node in followers:  # The change reaches their memory, but cannot commit.
             node.disk.freeze(True)
         yield from self.command("member", *change(), at=leader, seconds=0.6 * self.election_timeout)
@@ -167,6 +170,13 @@ class OrphanChange(Story):
             yield from self.members_agree()
         yield from self.command("leader", "move", leader.id, seconds=self.election_limit)
         yield SERVING
+
+    def _overlap(self, leader: Node, followers: list[Node]) -> Steps:
+        """A second change must wait for the first. Otherwise the old and the new voters could form separate majorities."""
+        for node in followers[-2:]:  # The first change may already demote one of them.
+            self.repairs.insert(0, functools.partial(self._undo, "promote", node.id))
+            yield from self.command("--deadline", self.OVERLAP, "member", "demote", node.id, at=leader, seconds=SERVING)
+        yield from self._overwrite(leader, followers)
 
     def _interrupt(self, leader: Node, followers: list[Node]) -> Steps:
         self.split_off([leader, *followers[:self.random.randrange(len(self.voters) // 2)]])

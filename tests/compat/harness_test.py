@@ -28,7 +28,8 @@ class Commands(unittest.TestCase):
     def test_the_stories(self):
         plan, _ = command_line.test_plan(command_line.parse("test --simulate -n stories,cut-clients".split()))
         self.assertLessEqual({"swap-quorum", "crash-points", "crash-at-switch", "bit-flips", "lost-replies", "leader-in-minority",
-                              "chase-leader", "duel", "figure-eight", "orphan-change", "cut-clients"}, set(plan.nemeses))
+                              "chase-leader", "duel", "figure-eight", "orphan-change", "stale-leader",
+                              "cut-clients"}, set(plan.nemeses))
 
     def test_a_running_cluster(self):
         plan, _ = command_line.test_plan(command_line.parse("test -w set --endpoints 127.0.0.1:1 --prefix team/".split()))

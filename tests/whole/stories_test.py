@@ -4,7 +4,7 @@
 import threading
 import unittest
 
-from harness import VALID, command_line
+from harness import INVALID, VALID, command_line
 from harness.simulation import trial
 from simulation_support import SimulationTest
 
@@ -22,7 +22,12 @@ SCENES = {
     "duel": (5, "second-vote-refused", ""),
     "figure-eight": (5, "old-term-on-majority", ""),
     "orphan-change": (3, "configuration-replaced", ""),
+    "stale-leader": (3, "read-at-deposed-leader", ""),
 }
+
+
+def attempt(words):
+    return trial.attempt(command_line.test_plan(command_line.parse(words.split()))[0], threading.Event())
 
 
 class Stories(SimulationTest):
@@ -30,7 +35,7 @@ class Stories(SimulationTest):
         for seed in SEEDS:
             words = (f"test --simulate -w register --network virtual --rate 60 --clients 10 --seed {seed} "
                      f"--faults {faults} --time {seconds + 1} {options}")
-            done = trial.attempt(command_line.test_plan(command_line.parse(words.split()))[0], threading.Event())
+            done = attempt(words)
             self.assertEqual(done.code, VALID, (words, done.checkers, done.error))
             if done.results["situations"][situation]:
                 return
@@ -40,6 +45,12 @@ class Stories(SimulationTest):
         for name, (seconds, situation, options) in SCENES.items():
             with self.subTest(name):
                 self.assert_reaches(situation, f"{name}@0.3-{seconds}", seconds, options)
+
+    def test_a_stale_leader_exposes_unconfirmed_reads(self):
+        words = ("test --simulate -w register --network virtual --rate 150 --clients 60 --timeout 0.5s "
+                 "--faults stale-leader@0.3-5 --time 6 --control unconfirmed-read")
+        tests = (attempt(f"{words} --seed {seed}") for seed in SEEDS)
+        self.assertTrue(any(done.code == INVALID and "strong" in done.checkers for done in tests))
 
     def test_small_logs_force_a_snapshot_under_light_load(self):
         self.assert_reaches("snapshot-installed", "small-logs@0-5,kill-one@0.3-4", 4)

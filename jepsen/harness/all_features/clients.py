@@ -43,8 +43,8 @@ class Writer:
 
     def step(self) -> None:
         scenarios = (self._single, self._transaction, self._range_delete, self._expiring, self._during_flush, self._boundary,
-                     self._pipeline, self._idempotent, self._report)
-        self.chance.choices(scenarios, (32, 24, 8, 12, 20, 4, 10, 8, 8))[0]()
+                     self._pipeline, self._idempotent, self._report, self._late_copy)
+        self.chance.choices(scenarios, (32, 24, 8, 12, 20, 4, 10, 8, 8, 8))[0]()
 
     def send(self, *commands: Json) -> list[Json]:
         if not self._session:
@@ -150,6 +150,15 @@ class Writer:
         self._reported = self.caller.write(command, session, seq)
         self.caller.write({"kind": "keep", "id": session, "received": [seq, seq - 1, seq]})
 
+    def _late_copy(self) -> None:
+        """A copy of a write arrives after its successor has acknowledged it, and must not restore the older value."""
+        if not self.caller.journal.has_mixed_writes:
+            return
+        key = self.chance.choice(TEXT_KEYS)
+        first, second = (self.send({"kind": "put", "key": key, "value": self._value()})[0] for _ in range(2))
+        if first["answer"]["code"] == second["answer"]["code"] == "OK":
+            self.caller.write({**first["command"], "reported": True}, first["session"], first["seq"])
+
     def _boundary(self) -> None:
         """A session with an extreme sequence number and an answer too long for the session's own row. The command is repeated."""
         key = self.chance.choice(TEXT_KEYS)
@@ -226,6 +235,8 @@ class Locker:
         if ending != "expire":
             self.caller.write({"kind": "keep", "id": session})
             self.caller.write({"kind": "close", "id": session})
+            if chance.random() < 0.3:  # A late write must not revive the session.
+                self.caller.write({"kind": "put", "key": f"{LOCKS}late", "value": str(session)}, session, 5)
 
 
 class Administrator:

@@ -2,6 +2,8 @@
 
 from typing import Any
 
+from net import profile
+
 
 class Recipe:
     """A test takes one of the space-separated workloads, and all the nemeses. `options` replace the seed's choices."""
@@ -11,6 +13,8 @@ class Recipe:
 
 
 PATIENT = {"timeout": 8, "clients": 60}  # Retries outlast a restart, and enough clients remain for new calls.
+IMPATIENT = {"timeout": 0.5, "clients": 60}  # Clients leave a stuck leader in time to use its successor.
+REGIONS = {"network": "proxy", "profile": profile.parse("regions")}
 TIGHT_BOUNDS = "strong,bounded:50ms,session"
 
 RECIPES = (
@@ -26,9 +30,12 @@ RECIPES = (
     Recipe("append register", "chase-leader", nodes=5),
     Recipe("register append", "figure-eight", nodes=3, batch_bytes=None),
     Recipe("register append", "leader-in-minority", nodes=5),
-    # State that must survive a restart or a snapshot.
-    Recipe("append idempotent counter", "lost-replies", nodes=3, **PATIENT),
-    Recipe("append counter", "crash-at-switch", nodes=3, **PATIENT),
+    # Reads at a leader that has a successor.
+    Recipe("register", "stale-leader", nodes=3, learners=1, lease_reads="on", time=16, **IMPATIENT),
+    Recipe("register global etcd-register", "stale-leader", nodes=5, lease_reads=None, time=16, **IMPATIENT),
+    # State that must survive a restart or a snapshot. So many unknown outcomes would make `counter` undecidable.
+    Recipe("append idempotent", "lost-replies", nodes=3, **PATIENT),
+    Recipe("append", "crash-at-switch", nodes=3, **PATIENT),
     Recipe("append bank set", "crash-points", nodes=3),
     # The etcd port.
     Recipe("etcd-watch", "isolate-leader kill-one"),
@@ -41,8 +48,10 @@ RECIPES = (
     Recipe("global", "slow one-way halves kill-leader", rate=300),
     Recipe("register cas", "halves blackhole-leader one-way pause-leader", learners=1, clients=60),
     Recipe("register append", "lossy flaky swizzle kill-leader", nodes=5, network="proxy"),
+    # Only distant followers confirm their reads with polls.
+    Recipe("register", "one-way isolate-leader transfer kill-one", nodes=5, learners=1, clients=60, value_bytes=None, **REGIONS),
     # Membership.
-    Recipe("register append", "orphan-change"),
+    Recipe("register append", "orphan-change", time=24),
     Recipe("append bank", "members replace transfer isolate-leader halves"),
     # The features above the log.
     Recipe("watch", "small-logs isolate-leader kill-returning rolling-restart", value_bytes=16 << 10),
@@ -55,6 +64,10 @@ RECIPES = (
     # Long faults outlast sessions and leases, and a long calm shows whether every kind of call works again.
     Recipe("watch lock append", "isolate-leader", hold=14, rate=100),
     Recipe("mixed election", "kill-all power-loss swizzle", time=32, rate=100),
+    # Handovers and late expiry are judged only while all nodes are healthy.
+    Recipe("lock", "apply-pauses", nodes=3, time=12, rate=100),
+    Recipe("election", "apply-pauses", nodes=3, time=12, rate=100),
+    Recipe("expiry", "", nodes=3, time=12, rate=100),
     # Each feature's state must survive a snapshot and a replay of the log.
     Recipe("all-features", "crash-at-switch", nodes=3, learners=None),
     Recipe("idempotent transact", "crash-at-switch", nodes=3),

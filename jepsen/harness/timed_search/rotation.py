@@ -25,6 +25,7 @@ COSTLY_RATE = 100   # of workloads whose clients are written in Python
 MAX_COMPANIONS = 3  # further faults in a test of the sweep
 SOLITARY = ("replace-all",)  # excludes most other faults
 STORIES = nemesis.GROUPS["stories"]
+NOT_FOR_STORIES = ("counter",)  # A sum does not show which of many unanswered additions took effect.
 
 # A repeated value is more likely, and None is the default of the option.
 CHOICES: dict[str, tuple[Any, ...]] = {
@@ -62,7 +63,8 @@ class Rotation:
         if (plain := self._make_plan(options)).everyday:
             return plain
         if "nemesis" not in options:
-            options["nemesis"] = ",".join(name for name in recipe.nemeses if _allows(plain, name)) or "kill-one"
+            fallback = "kill-one" if recipe.nemeses else "none"
+            options["nemesis"] = ",".join(name for name in recipe.nemeses if _allows(plain, name)) or fallback
         chosen = {name: chance.choice(values) for name, values in CHOICES.items()} | recipe.options
         for name, value in chosen.items():
             if name not in options and _fits(self._complete(options), self._complete(options | {name: value})):
@@ -93,7 +95,8 @@ class Rotation:
         companions = chance.sample(sociable, min(len(sociable), chance.randint(2, MAX_COMPANIONS)))
         if subject in self.workloads:
             return Recipe(subject, " ".join(companions))
-        suited = [name for name in self.workloads if _allows(Plan(name, network="virtual"), subject)] or self.workloads
+        decidable = [name for name in self.workloads if not (subject in STORIES and name in NOT_FOR_STORIES)]
+        suited = [name for name in decidable if _allows(Plan(name, network="virtual"), subject)] or self.workloads
         faults = [subject] if _is_solitary(subject) else [subject, *companions]
         return Recipe(chance.choice(suited), " ".join(dict.fromkeys(faults)))
 
@@ -142,7 +145,8 @@ def _conflicts(plan: Plan) -> int:
     own_clients, chosen = _has_own_clients(plan), plan.shape
     is_hasty = plan.timeout < 1 + plans.allowance(plan.profile)
     return sum(map(bool, (
-        plan.profile and (plan.network != "proxy" or own_clients),
+        plan.profile and plan.network != "proxy",
+        plan.profile and own_clients,
         plan.profile and chosen.election_timeout,
         set(plan.nemeses) & set(STORIES) and plan.profile,  # Their steps are timed for near nodes.
         plan.nodes > plans.MAX_NODES,
