@@ -15,7 +15,7 @@ from cluster import wait_until
 from harness import BUG, HarnessError, INTERRUPTED, INVALID, UNAVAILABLE, UNKNOWN, USAGE, VALID, command_line, plan as plans
 from harness.simulation import launcher, search
 from harness.simulation.trial import Trial
-from harness.timed_search import failures, recipes, rotation, summary
+from harness.timed_search import failures, recipes, rotation, summary, views
 from simulation_support import RUN, SimulationTest
 
 TESTS = 130  # fewer than two cores run in ten minutes
@@ -56,6 +56,9 @@ class Rotation(unittest.TestCase):
         tests = planned("--nodes 3 --learners 0 --lease-reads off --time 20 --rate 500 --timeout 1s -n halves")
         self.assertEqual({(one.nodes, one.shape.lease_reads, one.seconds, one.rate, one.timeout, *one.nemeses) for one in tests},
                          {(3, "off", 20, 500, 1, "halves")})
+
+    def test_a_given_profile_keeps_the_proxy(self):
+        self.assertEqual({plan.network for plan in planned("--profile regions -w all-features")}, {"proxy"})
 
     def test_choices_give_way_to_given_options(self):
         for words in ("--lease-reads on --learners 1", "--profile regions", "-n boot-jump,star", "--nodes 1 --hold 30s",
@@ -99,9 +102,20 @@ class Search(SimulationTest):
         self.assertEqual({path.name for path in out.iterdir()}, {"summary.json", "summary.html", "tests.jsonl"})
 
     def test_the_time_ends_a_running_test_and_no_test_is_no_proof(self):
-        code, said = self.in_process("search --for 1s -w register -n none --time 10h")
+        with mock.patch.object(summary, "OVERDUE_SECONDS", 0):
+            code, said = self.in_process("search --for 1s -w register -n none --time 10h")
         self.assertEqual(code, UNKNOWN)
         self.assertIn("No test finished", said)
+        self.assertRegex(said, r"UNFINISHED: .*\n.* test --simulate -w register")
+
+    def test_only_unusually_long_unfinished_tests_are_named(self):
+        total, slow = summary.Summary(), plans.Plan("bank")
+        total.add(Trial(slow, VALID, results={"checkers": []}), {"took": 40})
+        for seed, (workload, took) in enumerate((("register", 10), ("register", 100), ("bank", 100), ("bank", 200))):
+            total.add_unfinished(plans.Plan(workload, seed=seed), took)
+        result = total.to_json() | {"seconds": 600, "interrupted": False, "running": False, "notes": []}
+        for shown in (views.text(result), views.page(result)):
+            self.assertEqual([one["seed"] for one in result["unfinished"] if one["command"] in shown], [1, 3])
 
     def test_a_test_that_hangs_is_an_error(self):
         with mock.patch("harness.timed_search.run.HANGS_AFTER", -1000):

@@ -90,14 +90,14 @@ class TimedSearch:
             done, workers = concurrent.futures.wait(workers, min(left, PROGRESS_INTERVAL), concurrent.futures.FIRST_EXCEPTION)
             for worker in done:
                 worker.result()
-            summary = self._publish(interrupted=True)  # These files remain only if this process is killed.
+            summary = self._publish(interrupted=True, running=True)  # These files remain only if this process is killed.
             test.say(f"{views.clock(summary['seconds']):>6} of {views.clock(seconds)}  {views.progress(summary)}")
 
-    def _publish(self, interrupted: bool) -> Json:
+    def _publish(self, interrupted: bool, running: bool = False) -> Json:
         with self._lock:
             summary = self._summary.to_json()
         summary |= {"seconds": round(time.monotonic() - self._began, 1), "first_seed": self._first_seed,
-                    "interrupted": interrupted, "notes": self._notes, "directory": str(self._directory)}
+                    "interrupted": interrupted, "running": running, "notes": self._notes, "directory": str(self._directory)}
         for name, content in (("summary.json", json.dumps(summary) + "\n"), ("summary.html", views.page(summary))):
             partial = self._directory / f".{name}"
             partial.write_text(content, encoding="utf-8")
@@ -126,7 +126,12 @@ class TimedSearch:
 
     def _test(self, plan: Plan, files: Path) -> None:
         began = time.monotonic()
-        tried = self._attempt(plan, files)
+        try:
+            tried = self._attempt(plan, files)
+        except KeyboardInterrupt:
+            with self._lock:
+                self._summary.add_unfinished(plan, time.monotonic() - began)
+            raise
         line = describe(tried) | {"took": round(time.monotonic() - began, 1)}
         if tried.code == INVALID and self._fail_fast:
             self._cancelled.set()

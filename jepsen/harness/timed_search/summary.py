@@ -1,6 +1,7 @@
 """Adds up the results of a search. jepsen/FORMAT.md describes the JSON."""
 
 import shlex
+import statistics
 from collections import Counter
 from dataclasses import dataclass, field
 from typing import Any
@@ -22,6 +23,8 @@ MAX_FAILURES = 50  # that the summary lists; tests.jsonl has all
 IDLE_ROWS = ("faults", "operations")
 MAX_IDLE_SHARE = 0.1  # of the valid tests. Random faults leave a few tests idle, which is no reason to doubt the others.
 OUTSIDE_GUARANTEES = ("boot-slow",)
+# An unfinished test is overdue after so many real seconds, and so many times the median of its workload's finished tests.
+OVERDUE_SECONDS, OVERDUE_FACTOR = 45, 3
 
 
 def command_of(plan: Plan) -> str:
@@ -72,6 +75,15 @@ class Summary:
         self._failures: list[Json] = []
         self._crashes: Counter[str] = Counter()
         self._simulated, self._idle = 0.0, 0
+        self._durations: dict[str, list[float]] = {}  # by workload
+        self._unfinished: list[Json] = []
+
+    def add_unfinished(self, plan: Plan, took: float) -> None:
+        """Records a test that the end of the search has cancelled."""
+        usual = statistics.median(self._durations.get(plan.workload, [0.0]))
+        self._unfinished.append({"seed": plan.seed, "workload": plan.workload, "args": plan.arguments(),
+                                 "command": command_of(plan), "took": round(took, 1),
+                                 "overdue": took >= max(OVERDUE_SECONDS, OVERDUE_FACTOR * usual)})
 
     def add(self, tried: Trial, line: Json) -> None:
         self._verdicts[tried.code] += 1
@@ -82,6 +94,7 @@ class Summary:
         if not tried.results:
             return
         self._workloads[tried.plan.workload] += 1
+        self._durations.setdefault(tried.plan.workload, []).append(line.get("took", 0))
         self._faults.update(coverage.counted(tried.results, "faults") or {})
         self._crashes.update(coverage.counted(tried.results, "crashes") or {})
         self._situations.update(tried.results.get("situations", {}))
@@ -102,6 +115,7 @@ class Summary:
         return {"verdict": search.WORDS[self.code].lower(), "tests": sum(self._verdicts.values()),
                 "verdicts": {word.lower(): self._verdicts[code] for code, word in search.WORDS.items()},
                 "simulated_seconds": round(self._simulated, 1), "failures": self._failures, "crashes": dict(self._crashes),
+                "unfinished": self._unfinished,
                 "properties": [{"name": name, **total.to_json()} for name, total in self._properties.items()], **counts,
                 "not_exercised": {kind: [name for name, count in named.items() if not count] for kind, named in counts.items()}}
 

@@ -8,7 +8,7 @@ from pathlib import Path
 import situations
 from harness.timed_search.summary import Json
 from report import coverage, serve
-from report.properties import DURABILITY, HOLDS, UNKNOWN, VIOLATED
+from report.properties import DURABILITY, HOLDS, NOT_CHECKED, UNKNOWN, VIOLATED
 from report.words import plural
 
 WIDTH = 120
@@ -21,6 +21,7 @@ p { margin-bottom: 8px; }
 p b { color: var(--ink); }
 table { width: 100%; border-collapse: collapse; }
 td { padding: 4px 12px 4px 0; border-top: 1px solid var(--line); vertical-align: top; }
+td:nth-child(2) { white-space: nowrap; }
 .columns { columns: 380px; column-gap: 40px; }
 section { break-inside: avoid; padding-bottom: 20px; }
 section td + td { text-align: right; }
@@ -50,8 +51,15 @@ def failure(line: Json) -> str:
 
 def _headline(summary: Json) -> str:
     minutes = summary["simulated_seconds"] / 60
+    state = "was still running when it wrote this page" if summary["running"] else "was interrupted"
     return (f"{progress(summary)}. They simulated {minutes:,.1f} minutes in {summary['seconds']:,.0f} s."
-            + (" The search was interrupted." if summary["interrupted"] else ""))
+            + (f" The search {state}." if summary["interrupted"] else ""))
+
+
+def _overdue(summary: Json) -> list[tuple[str, str]]:
+    """Returns a warning and a command for each test that may have hung."""
+    return [(f"Seed {one['seed']} ({one['workload']}) was still running after {one['took']:,.0f} s and has no verdict. "
+             "Run it alone to see whether it hangs:", one["command"]) for one in summary["unfinished"] if one["overdue"]]
 
 
 def _amount(row: Json, summary: Json) -> str:
@@ -68,8 +76,9 @@ def _left_out(summary: Json) -> dict[str, str]:
         if kind == "situations":
             return situations.CATALOGUE[name].text
         return f"{name} ({REASONS[name]})" if name in REASONS else name
+    unchecked = [row["name"] for row in summary["properties"] if row["result"] == NOT_CHECKED]
     return {kind.capitalize(): "; ".join(name_of(kind, name) for name in names)
-            for kind, names in summary["not_exercised"].items() if names}
+            for kind, names in (summary["not_exercised"] | {"properties": unchecked}).items() if names}
 
 
 def _wrapped(title: str, items: str) -> str:
@@ -77,8 +86,9 @@ def _wrapped(title: str, items: str) -> str:
 
 
 def text(summary: Json) -> str:
+    overdue = [f"UNFINISHED: {warning}\n  {command}" for warning, command in _overdue(summary)]
     if not summary["tests"]:
-        return "No test finished, so no property was checked. Give the search more time."
+        return "\n".join([*overdue, "No test finished, so no property was checked. Give the search more time."])
     rows = [("property", "result", "checked")]
     rows += [(row["name"], HOLDS if row["result"] == HOLDS else row["result"].upper(), _amount(row, summary))
              for row in summary["properties"]]
@@ -88,7 +98,8 @@ def text(summary: Json) -> str:
         counts = ", ".join(f"{name}×{count:,}" for name in names if (count := summary["situations"][name]))
         lines.append(_wrapped(area, counts or "none").replace("×", " ×"))
     lines += ["", "Not exercised:", *(_wrapped(kind, names) for kind, names in _left_out(summary).items()), ""]
-    return "\n".join([*lines, *map(failure, summary["failures"][:PRINTED_FAILURES]), *summary["notes"], _headline(summary)])
+    lines += map(failure, summary["failures"][:PRINTED_FAILURES])
+    return "\n".join([*lines, *overdue, *summary["notes"], _headline(summary)])
 
 
 def _counts(title: str, counts: Iterable[tuple[str, int]]) -> str:
@@ -107,6 +118,7 @@ def _failure_item(line: Json) -> str:
 
 def page(summary: Json) -> str:
     failures = "".join(map(_failure_item, summary["failures"]))
+    overdue = "".join(f"<p>{escape(warning)}<code>{escape(command)}</code></p>" for warning, command in _overdue(summary))
     notes = "".join(f"<p>{escape(note)}</p>" for note in summary["notes"])
     left_out = "".join(f"<p><b>{kind}:</b> {escape(names)}</p>" for kind, names in _left_out(summary).items())
     rows = "".join(f'<tr><td>{escape(row["name"])}<small>{escape(row["meaning"])}</small>'
@@ -127,6 +139,7 @@ def page(summary: Json) -> str:
 <p><a href="tests.jsonl">tests.jsonl</a> has the command of every test,
 and <a href="summary.json">summary.json</a> has these figures.</p>
 {failures and f"<h2>Failures</h2><ol>{failures}</ol>"}
+{overdue and f"<h2>Unfinished tests</h2>{overdue}"}
 <h2>Not exercised</h2>{left_out}
 <h2>Properties</h2><table>{rows}</table>
 <h2>Situations</h2><div class="columns">{areas}</div>
