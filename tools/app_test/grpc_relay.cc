@@ -59,10 +59,17 @@ class GrpcRelay {
   using LinkGuard = std::unique_ptr<faults::Link, void (*)(faults::Link*)>;
   static void BreakLink(faults::Link* link) { link->Break(); }
 
-  void Start(Http2Peer::StreamPtr stream) {
+  // Looks only when the list has doubled, so that a burst of calls takes linear time.
+  void RemoveEndedCalls() {
+    if (calls_.size() < 2 * calls_after_removal_) return;
     calls_.remove_if([](const std::future<void>& call) {
       return call.wait_for(std::chrono::seconds(0)) == std::future_status::ready;
     });
+    calls_after_removal_ = calls_.size();
+  }
+
+  void Start(Http2Peer::StreamPtr stream) {
+    RemoveEndedCalls();
     std::promise<void> own;
     Turn turn{std::exchange(last_turn_, own.get_future()), std::move(own)};
     try {
@@ -78,6 +85,7 @@ class GrpcRelay {
   Http2Peer client_;
   const GrpcConnection connection_;
   std::future<void> last_turn_;
+  std::size_t calls_after_removal_ = 0;
   std::list<std::future<void>> calls_;  // removing one waits for its thread
 };
 

@@ -9,7 +9,7 @@ namespace quorate::tools::app_test {
 namespace {
 
 // A client may open a stream long before it sends the request, which must not stop later calls.
-constexpr std::chrono::milliseconds kMaxWaitForTurn{200};
+constexpr std::chrono::milliseconds kMaxWaitForRequest{200};
 // A write gets this long to take effect after its client has left. A waiter for a lock gets it only
 // if it was held, and otherwise leaves the queue at once.
 constexpr std::chrono::milliseconds kTimeForAbandonedWrite{1000};
@@ -98,13 +98,15 @@ class UnaryRelay {
 }  // namespace
 
 void Turn::Await() const {
-  if (previous.valid()) previous.wait_for(kMaxWaitForTurn);
+  if (previous.valid()) previous.wait();
 }
 
 void RelayUnary(GrpcCall& call, Turn& turn) {
+  const bool has_arrived = call.client().AwaitEnd(kMaxWaitForRequest);
+  turn.Await();
+  if (!has_arrived) turn.End();
   std::optional<EtcdMessage> request = call.NextRequest();
   if (!request && !call.client().trailers()) return;
-  turn.Await();
   const GrpcResponse response =
       UnaryRelay(call, turn, std::move(request).value_or(EtcdMessage())).Run();
   if (response.trailers) call.Reply(response);

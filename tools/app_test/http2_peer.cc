@@ -246,6 +246,11 @@ bool Http2Stream::Receive(std::string& buffer) {
   return !std::exchange(input_, "").empty();
 }
 
+bool Http2Stream::AwaitEnd(std::chrono::milliseconds time) {
+  std::unique_lock lock(peer_.mutex_);
+  return input_changed_.wait_for(lock, time, [this] { return trailers_ || closed_; });
+}
+
 std::optional<Http2Fields> Http2Stream::trailers() const {
   const std::lock_guard lock(peer_.mutex_);
   return trailers_;

@@ -34,6 +34,8 @@ class Http2Stream {
   std::optional<Http2Fields> AwaitHeaders();
   // Appends to `buffer`. Returns false at the end of the input.
   bool Receive(std::string& buffer);
+  // Returns false if the input is still open after this time.
+  bool AwaitEnd(std::chrono::milliseconds time);
   // Returns nullopt unless the input is complete.
   std::optional<Http2Fields> trailers() const;
   // The input counts as ended after this time.
