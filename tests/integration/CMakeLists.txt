@@ -27,7 +27,7 @@ set(application_tests
 
 # Tests of memory, CPU time, speed, mounts and browsers prove nothing on virtual time.
 set(virtual_tests
-    cli/client_links
+    cli/client_links cli/etcd_relay
     cluster/hold cluster/recovery cluster/replication_links cluster/survivor cluster/zones
     diagnosis/restarts diagnosis/verify
     http/history_http
