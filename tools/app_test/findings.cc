@@ -103,10 +103,11 @@ std::vector<Findings::Group> Findings::Groups() const {
   return groups;
 }
 
-void Findings::Diagnose() {
+void Findings::Diagnose(bool with_unhandled_errors) {
   // One fault may cause a failure by luck, and another one reliably.
   constexpr std::size_t kMaxAttempts = 3;
   for (Group& group : Groups()) {
+    if (group.is_unhandled_error && !with_unhandled_errors) continue;
     group.members.resize(std::min(group.members.size(), kMaxAttempts));
     for (const std::size_t index : group.members) {
       if (runner_.failure_without_faults()) return;

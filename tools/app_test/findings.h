@@ -14,7 +14,7 @@ class Findings {
 
   void Add(Trial trial, std::uint64_t seed);
   // Shrinks and confirms one failure of each new group. Only the first may begin after the budget.
-  void Diagnose();
+  void Diagnose(bool with_unhandled_errors);
   // True if a confirmed failure is more than an unhandled error.
   bool HasWrongResult() const;
   // One failure of each group. Unhandled errors are last, and confirmed failures otherwise first.

@@ -7,7 +7,7 @@
 namespace quorate::tools::app_test {
 
 // Seeds find the bugs that need several faults, and reach many sites in few runs. A program that is
-// too large for the budget therefore gets them after half of the time.
+// too large for the budget therefore gets them in the third quarter of the time.
 SearchResult Search::Sweep() {
   constexpr std::uint64_t kSeeds = 20;  // about three for each kind of fault
   AfterPlainRun([this](const RunRecord& plain) {
@@ -18,8 +18,13 @@ SearchResult Search::Sweep() {
     FaultCounts seeded;
     std::copy_n(plain.candidates.numbers.begin(), testing::internal::kSeededFaultKinds,
                 seeded.numbers.begin());
-    RunSeeds(1, kSeeds, seeded, FaultPlan().max_pause);
+    const auto max_pause = FaultPlan().max_pause;
+    std::uint64_t seed = 1;
+    while (runner_.elapsed() < runner_.limits().budget / 4 * 3 &&
+           RunSeed(seed, kSeeds, seeded, max_pause))
+      ++seed;
     CoverSites(std::chrono::milliseconds::max());
+    while (RunSeed(seed, kSeeds, seeded, max_pause)) ++seed;
     RunAlternatives();
   });
   result_.coverage = agenda_.coverage();
@@ -28,7 +33,8 @@ SearchResult Search::Sweep() {
 
 SearchResult Search::TrySeeds(std::uint64_t first, std::uint64_t last) {
   AfterPlainRun([&](const RunRecord& plain) {
-    RunSeeds(first, last, plain.candidates, runner_.limits().max_pause);
+    std::uint64_t seed = first;
+    while (RunSeed(seed, last, plain.candidates, runner_.limits().max_pause)) ++seed;
   });
   return Conclude();
 }
@@ -56,7 +62,7 @@ void Search::AfterPlainRun(const std::function<void(const RunRecord&)>& search) 
     }
     Observe(plain.run);
     search(plain.run);
-    findings_.Diagnose();
+    findings_.Diagnose(/*with_unhandled_errors=*/true);
   } catch (const Interrupted&) {
     result_.was_interrupted = true;
   }
@@ -95,17 +101,18 @@ void Search::AddRecoverySites(const RunRecord& run) {
   agenda_.AddSitesOf(run);
 }
 
-void Search::RunSeeds(std::uint64_t first, std::uint64_t last, FaultCounts candidates,
-                      std::chrono::milliseconds max_pause) {
+bool Search::RunSeed(std::uint64_t seed, std::uint64_t last, FaultCounts candidates,
+                     std::chrono::milliseconds max_pause) {
   for (const FaultKind kind : candidates.NonZero()) {
     if (std::ranges::count(kinds_, kind) == 0) candidates[kind] = 0;
   }
-  if (candidates.NonZero().empty()) return;
-  for (auto seed = first; seed <= last && !findings_.HasWrongResult() && MayContinue(); ++seed) {
-    FaultPlan plan = FaultPlan::OfSeed(seed, candidates);
-    plan.max_pause = max_pause;
-    Judge(runner_.Run(plan, "seed " + std::to_string(seed) + " of " + std::to_string(last)), seed);
+  if (seed > last || candidates.NonZero().empty() || findings_.HasWrongResult() || !MayContinue()) {
+    return false;
   }
+  FaultPlan plan = FaultPlan::OfSeed(seed, candidates);
+  plan.max_pause = max_pause;
+  Judge(runner_.Run(plan, "seed " + std::to_string(seed) + " of " + std::to_string(last)), seed);
+  return true;
 }
 
 void Search::RunAlternatives() {
@@ -146,7 +153,8 @@ void Search::Judge(Trial trial, std::uint64_t seed) {
   Count(trial);
   if (!trial.failed() || trial.run.Faults().empty()) return;
   findings_.Add(std::move(trial), seed);
-  findings_.Diagnose();
+  // A test suite may have so many unhandled errors that their confirmation would use up the budget.
+  findings_.Diagnose(/*with_unhandled_errors=*/false);
 }
 
 SearchResult Search::Conclude() {

@@ -48,8 +48,9 @@ class Search {
   void AfterPlainRun(const std::function<void(const RunRecord& plain)>& search);
   void CoverSites(std::chrono::milliseconds until);
   void AddRecoverySites(const RunRecord& run);
-  void RunSeeds(std::uint64_t first, std::uint64_t last, FaultCounts candidates,
-                std::chrono::milliseconds max_pause);
+  // Returns false instead if the seeds are finished.
+  bool RunSeed(std::uint64_t seed, std::uint64_t last, FaultCounts candidates,
+               std::chrono::milliseconds max_pause);
   void RunAlternatives();
   bool MayContinue();
   void Observe(const RunRecord& run);
