@@ -3,8 +3,9 @@
 //
 //   example_follow_configuration 127.0.0.1:7001
 #include <chrono>
-#include <future>
+#include <condition_variable>
 #include <iostream>
+#include <mutex>
 #include <string>
 
 #include "endpoints.h"
@@ -17,13 +18,13 @@ int main(int argc, char** argv) {
   if (const auto put = client.Put("service/colour", "green"); !put)
     return examples::GiveUp(put.error());
 
-  std::promise<void> changed;
-  const auto on_change = [&changed](const std::vector<quorate::KeyChange>& changes) {
-    for (const quorate::KeyChange& change : changes) {
-      std::cout << change.key << " is " << change.value << " since index " << change.revision
-                << '\n';
-      if (change.value == "blue") changed.set_value();
-    }
+  std::mutex mutex;
+  std::condition_variable updated;
+  // The list is empty after a full load, which also follows a compaction. The callback therefore
+  // only wakes the service, which reads the mirror.
+  const auto on_change = [&](const std::vector<quorate::KeyChange>& /*changes*/) {
+    const std::lock_guard lock(mutex);
+    updated.notify_all();
   };
   const quorate::Mirror configuration =
       client.Mirror(quorate::Range::Prefix("service/"), {.on_change = on_change});
@@ -36,7 +37,10 @@ int main(int argc, char** argv) {
 
   if (const auto put = client.Put("service/colour", "blue"); !put)
     return examples::GiveUp(put.error());
-  if (changed.get_future().wait_for(seconds(5)) != std::future_status::ready) return 1;
+  const auto is_blue = [&] { return configuration.Get("service/colour")->value == "blue"; };
+  if (std::unique_lock lock(mutex); !updated.wait_for(lock, seconds(5), is_blue)) return 1;
+  std::cout << "service/colour is blue since index "
+            << configuration.Get("service/colour")->revision << '\n';
   const auto age = configuration.Age();
   std::cout << "current value: " << configuration.Get("service/colour")->value;
   if (age) std::cout << ", at most " << age->count() / 1000 << " ms old";
