@@ -47,8 +47,10 @@ class Search {
   // Runs the program without faults, and calls `search` if it passes.
   void AfterPlainRun(const std::function<void(const RunRecord& plain)>& search);
   void CoverSites(std::chrono::milliseconds until);
-  void RunSeeds(std::uint64_t first, std::uint64_t last, FaultCounts candidates,
-                std::chrono::milliseconds max_pause);
+  void AddRecoverySites(const RunRecord& run);
+  // Returns false instead if the seeds are finished.
+  bool RunSeed(std::uint64_t seed, std::uint64_t last, FaultCounts candidates,
+               std::chrono::milliseconds max_pause);
   void RunAlternatives();
   bool MayContinue();
   void Observe(const RunRecord& run);
