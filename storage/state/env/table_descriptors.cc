@@ -29,7 +29,7 @@ TableDescriptors::File::~File() {
 
 TableDescriptors::Descriptor TableDescriptors::File::Open() {
   {
-    const MutexLock lock(pool_.mutex_);
+    const MutexLock lock(mutex_);
     if (kept_ != nullptr) return kept_;
   }
   const int number = ::open(path_.c_str(), O_RDONLY | O_CLOEXEC);
@@ -57,7 +57,9 @@ bool TableDescriptors::MakeRoomFor(int socket) {
   const MutexLock lock(mutex_);
   if (std::cmp_less(socket, limits_.borrow_below)) return false;
   while (returned.size() < kReturnedPerSocket && kept_.size() > limits_.guaranteed) {
-    returned.push_back(std::move(kept_.begin()->second->kept_));
+    File& file = *kept_.begin()->second;
+    const MutexLock file_lock(file.mutex_);
+    returned.push_back(std::move(file.kept_));
     kept_.erase(kept_.begin());
   }
   return !returned.empty();
@@ -73,6 +75,7 @@ void TableDescriptors::KeepIfAllowed(File& file, const Descriptor& opened) {
   if (file.kept_ != nullptr) return;  // Another thread was faster.
   const bool may_borrow = std::cmp_less(*opened, limits_.borrow_below) && kept_.size() < kMaxKept;
   if (kept_.size() < limits_.guaranteed || may_borrow) {
+    const MutexLock file_lock(file.mutex_);
     file.kept_ = opened;
     kept_.emplace(*opened, &file);
   } else {

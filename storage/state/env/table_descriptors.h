@@ -43,7 +43,8 @@ class TableDescriptors {
 
     TableDescriptors& pool_;
     const std::string path_;
-    Descriptor kept_;  // guarded by the pool's mutex
+    Mutex mutex_;
+    Descriptor kept_;  // A change needs the pool's mutex and then this file's. A read needs either.
   };
 
   static TableDescriptors& OfProcess();
