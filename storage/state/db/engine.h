@@ -111,7 +111,7 @@ struct Engine {
   std::unique_ptr<rocksdb::ColumnFamilyHandle> meta;
   std::unique_ptr<ValueStore> values;
   mutable DeferredValues deferred_values{
-      [this](const DeferredValue::List& list) { LoadDeferredValues(*values, list); }};
+      [this](const DeferredValue::List& list) { LoadDeferredValues(*values, list, corruption()); }};
   std::size_t min_separate_bytes = 0;
   mutable SnapshotSet snapshots;  // a sweep respects only these
 

@@ -299,6 +299,7 @@ TEST_P(UnreadValues, AnUnreadablePreviousValueIsNeverLeftOutSilently) {
   const raft::Index index = PutFlushAndDelete();
   LoseAllValues();
   EXPECT_EQ(Previous(changes_, index), "(compacted)");
+  EXPECT_NE(engine_->corruption().reason(), "");
   EXPECT_EQ(Previous(*RestartedLog(), index), "(compacted)");
 }
 
