@@ -27,7 +27,7 @@ set(application_tests
 
 # Tests of memory, CPU time, speed, mounts and browsers prove nothing on virtual time.
 set(virtual_tests
-    cli/client_links cli/etcd_relay
+    cli/client_links cli/program_faults cli/etcd_relay
     cluster/hold cluster/recovery cluster/replication_links cluster/survivor cluster/zones
     diagnosis/restarts diagnosis/verify
     http/history_http
@@ -35,7 +35,7 @@ set(virtual_tests
 
 file(GLOB scripts CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} */*_test.py)
 # The classes of these files are separate tests.
-list(REMOVE_ITEM scripts diagnosis/doctor_test.py harness/report_browser_test.py)
+list(REMOVE_ITEM scripts cli/own_programs_test.py diagnosis/doctor_test.py harness/report_browser_test.py)
 foreach(script IN LISTS scripts)
   string(REGEX REPLACE "_test\\.py$" "" test ${script})
   cmake_path(GET test FILENAME name)
@@ -53,6 +53,8 @@ foreach(script IN LISTS scripts)
     quorate_test_needs(${name} PROGRAMS ${QUORATE_HARNESS_PROGRAMS})
   endif()
 endforeach()
+quorate_python_test(integration_legal_faults cli/own_programs_test.py VIRTUAL Legality)
+quorate_python_test(integration_advice cli/own_programs_test.py VIRTUAL Advice)
 quorate_python_test(integration_doctor diagnosis/doctor_test.py Faults)
 quorate_python_test(integration_doctor_healthy diagnosis/doctor_test.py Healthy)
 quorate_python_test(integration_report_browser harness/report_browser_test.py Use Clicks)
@@ -77,7 +79,8 @@ quorate_test_needs(integration_main_uses PROGRAMS example_hello example_readme $
 quorate_test_needs(integration_neighbours PROGRAMS quorate-bystander)
 file(GLOB examples RELATIVE ${PROJECT_SOURCE_DIR}/examples ${PROJECT_SOURCE_DIR}/examples/*.cc)
 list(TRANSFORM examples REPLACE "(.*)\\.cc" "example_\\1")
-quorate_test_needs(integration_program_faults PROGRAMS illegal-faults manual-patterns quorate-check quorate-workload ${examples})
+quorate_test_needs(integration_advice PROGRAMS manual-patterns ${examples})
+quorate_test_needs(integration_legal_faults PROGRAMS illegal-faults quorate-check quorate-workload)
 quorate_test_needs(integration_trace PROGRAMS example_spans)
 quorate_test_needs(integration_verify PROGRAMS tamper-database)
 
@@ -90,4 +93,4 @@ set_tests_properties(integration_disk integration_doctor_healthy integration_kil
                      PROPERTIES RESOURCE_LOCK full_load COST 100)
 # The longest start first.
 set_tests_properties(integration_doctor PROPERTIES COST 200)
-set_tests_properties(integration_jepsen integration_lab integration_nemesis integration_program_faults PROPERTIES COST 80)
+set_tests_properties(integration_jepsen integration_lab integration_nemesis integration_advice PROPERTIES COST 80)

@@ -1,0 +1,59 @@
+"""The flags, fault names, replay strings and JSON fields of `quorate test`."""
+
+import socket
+import unittest
+from collections.abc import Iterable
+
+from cli.program_trials import FAILED, INCONCLUSIVE, PASSED, USAGE, ProgramTest, faults_of, run
+from cluster import free_ports
+
+PAYS_TWICE = 'until quorate incr balance 100; do :; done; [ "$(quorate get balance)" = 100 ]'
+ADDRESS_FLAGS = ("--client-addr", "--http-addr", "--etcd-addr")
+
+
+class TestCommand(ProgramTest):
+    def has_fields(self, fields: Iterable[str], names: str) -> None:
+        self.assertLessEqual(set(names.split()), set(fields))
+
+    def test_a_replay_of_0_12(self) -> None:
+        verdict = self.verdict(FAILED, PAYS_TWICE, "--replay", "lost-reply:544838736.17", "--setup", "true", "--timeout", "2m")
+        self.assertEqual(faults_of(verdict["failure"]), ["lost-reply"])
+        self.has_fields(verdict, "verdict runs faults failure")
+        self.has_fields(verdict["runs"], "passed gave_up without_faults")
+        self.has_fields(verdict["failure"], "seed exit_code signal hung output calls reproduced replay")
+        self.has_fields(verdict["failure"]["calls"][0], "seconds client call result fault")
+        self.has_fields(verdict["failure"]["calls"][0]["fault"], "kind why_allowed fix")
+
+    def test_seeds_use_later_faults_only_when_asked(self) -> None:
+        self.verdict(INCONCLUSIVE, "quorate scan k", "--seeds", "3..4")
+        self.assertEqual(self.verdict(PASSED, "quorate scan k", "--seeds", "1", "--faults", "slow")["faults"], {"slow": 1})
+
+    def test_a_replay_of_0_18(self) -> None:
+        verdict = self.verdict(FAILED, PAYS_TWICE, "--replay", "lost-reply:1.0@incr:balance")
+        self.has_fields(verdict, "failures flaky coverage untested_leases")
+        self.has_fields(verdict["failures"][0], "unhandled_error sites")
+
+    def test_the_names_of_faults(self) -> None:
+        names = ("stale,lost-reply,lost-request,late,pause,delayed-watch,broken-watch,"
+                 "slow,failed-read,outage,broken-twice,compacted,crash,revoked")
+        verdict = self.verdict(INCONCLUSIVE, "true", "--faults", names, "--restartable", "--budget", "1m")
+        self.has_fields(verdict["coverage"], "sites tried total left")
+
+    def test_fixed_addresses(self) -> None:
+        native, http, etcd = addresses = [f"127.0.0.1:{port}" for port in free_ports(3)]
+        script = (f"quorate --endpoints {native} put k v && curl -f {http}/v1/keys/k &&"
+                  f"""curl -f {etcd}/v3/kv/range -d '{{"key": "bA=="}}' && [[ ! -v ETCDCTL_ENDPOINTS ]]""")
+        flags = [f"{flag}={address}" for flag, address in zip(ADDRESS_FLAGS, addresses)]
+        self.assertEqual(self.passes_with_full_coverage(script, "--faults", "slow", *flags)["coverage"]["sites"], 3)
+
+    def test_a_port_in_use_is_an_error(self) -> None:
+        with socket.create_server(("127.0.0.1", 0)) as taken:
+            port = taken.getsockname()[1]
+            for flag in ADDRESS_FLAGS:
+                done = run("quorate", "test", flag, f"127.0.0.1:{port}", "--", "true")
+                self.assertEqual(done.returncode, USAGE, flag)
+                self.assertIn(str(port), done.stderr)
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,35 @@
+"""The parts of `quorate test` that need the real kernel: ending processes, and Go's etcd client."""
+
+import shlex
+import shutil
+import tempfile
+import unittest
+from pathlib import Path
+
+from program_trials import FAILED, FAILS_WITHOUT_FAULTS, PASSED, ProgramTest, faults_of, run
+
+
+class Processes(ProgramTest):
+    @unittest.skipUnless(shutil.which("etcdctl"), "SKIPPED: needs etcdctl")
+    def test_the_etcd_port(self) -> None:
+        script = 'etcdctl put k v || exit 75; [ "$(etcdctl get k --print-value-only --consistency %s)" = v ]'
+        self.assertEqual(self.faults_of_failure(script % "s", "--faults", "stale"), ["stale"])
+        self.assertIn("lost-reply", self.verdict(PASSED, "etcdctl put j v;" + script % "l", "--seeds", "8")["faults"])
+
+    def test_a_hung_program_is_ended_with_its_children(self) -> None:
+        with tempfile.NamedTemporaryFile("r") as file:
+            script = f"setsid sleep 300 & echo $! >{file.name}; sleep 300"
+            self.assertTrue(self.verdict(FAILS_WITHOUT_FAULTS, script, "--timeout", "2s")["failure"]["hung"])
+            self.assertFalse(Path(f"/proc/{int(file.read())}").exists())
+
+    def test_a_restart_between_two_writes(self) -> None:
+        script = "if quorate get member; then quorate del %s; quorate del %s; fi; ! quorate get disk"
+        flags = ("--restartable", "--faults", "crash", "--setup", "quorate put member leaving && quorate put disk data")
+        failure = self.verdict(FAILED, script % ("member", "disk"), *flags)["failure"]
+        self.assertEqual(faults_of(failure), ["crash"])
+        self.assertEqual(run(*shlex.split(failure["replay"])).returncode, FAILED)
+        self.passes_with_full_coverage(script % ("disk", "member"), *flags)
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,38 @@
+"""The base class of the tests that run `quorate test`."""
+
+import json
+import os
+import subprocess
+import unittest
+from typing import Any
+
+from processes import BIN
+
+ENVIRONMENT = {**os.environ, "PATH": f"{BIN}:{os.environ['PATH']}"}
+PASSED, FAILED, USAGE, FAILS_WITHOUT_FAULTS, INCONCLUSIVE = range(5)
+Verdict = dict[str, Any]
+
+
+def run(*command: str) -> subprocess.CompletedProcess[str]:
+    return subprocess.run(command, env=ENVIRONMENT, capture_output=True, text=True)
+
+
+def faults_of(failure: dict[str, Any]) -> list[str]:
+    return [call["fault"]["kind"] for call in failure["calls"] if call["fault"]]
+
+
+class ProgramTest(unittest.TestCase):
+    def verdict(self, code: int, script: str, *flags: str) -> Verdict:
+        done = run("quorate", "test", "--json", *flags, "--", "bash", "-c", script)
+        verdict: Verdict = json.loads(done.stdout)
+        failures = [f"{failure['replay']}\n{failure['output']}" for failure in verdict.get("failures", [])]
+        self.assertEqual(done.returncode, code, "\n".join([script, *(failures or [done.stdout])]))
+        return verdict
+
+    def faults_of_failure(self, script: str, *flags: str) -> list[str]:
+        return faults_of(self.verdict(FAILED, script, *flags)["failure"])
+
+    def passes_with_full_coverage(self, script: str, *flags: str) -> Verdict:
+        verdict = self.verdict(PASSED, script, *flags)
+        self.assertEqual(verdict["coverage"]["left"], [], script)
+        return verdict
