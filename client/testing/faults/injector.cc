@@ -124,6 +124,7 @@ void Injector::PrepareRequest(std::chrono::microseconds timeout, ActiveCall& cal
 
 bool Injector::AwaitDelivery(ActiveCall& call) {
   if (call.IsHeld()) call.wait();
+  if (call.is_dropped && call.writes_keys) ExcuseAbandonedLocks();
   if (call.is_dropped) return false;
   call.sent = Clock::now();
   if (call.writes_keys) staleness_.OnWriteSent(call.sent);
@@ -263,7 +264,8 @@ bool Injector::EndWrite(const ActiveCall& call, const WriteCall& write,
   return !is_lost;
 }
 
-// A correct program may have to wait for the expiry of a lock that it does not know to be its own.
+// A correct program may have to wait for the expiry of a lock that it does not know to be its own,
+// or whose release was lost.
 void Injector::ExcuseAbandonedLocks() {
   constexpr std::chrono::minutes kLongestWait{2};  // twice the default lease of etcd's locks
   const std::vector<Holder> holders = holders_.FindLatest();

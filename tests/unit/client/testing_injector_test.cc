@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <atomic>
 #include <future>
+#include <thread>
 
 #include "client/testing/network.h"
 #include "quorate/testing.h"
@@ -41,6 +42,16 @@ TEST_F(TestingInjector, APauseHoldsRenewalsUntilTheLeaseHasExpired) {
   EXPECT_FALSE(client.Get("lock").value().found);
   EXPECT_GE(Clock::now() - start, 2s);
   EXPECT_GE(injector.HeldTime(), 800ms);
+}
+
+TEST_F(TestingInjector, TheWaitAfterALostReleaseIsNoHang) {
+  Aim(FaultKind::kLostRequest, {"release", "lock"});
+  TakeLock(60s);
+  ActiveCall release = injector.BeginWrite({.text = {"holder", "release", "lock"}});
+  ASSERT_FALSE(injector.AwaitDelivery(release));
+  EXPECT_TRUE(client.Get("lock").value().found);
+  std::this_thread::sleep_for(10ms);
+  EXPECT_GE(injector.HeldTime(), 10ms);
 }
 
 TEST_F(TestingInjector, AHeldCallDoesNotHoldItsConnection) {
