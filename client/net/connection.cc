@@ -19,7 +19,8 @@ namespace {
 
 constexpr std::size_t kReadBytes = 64 << 10;
 // Buffers that a burst has grown beyond this are given back once they are empty.
-constexpr std::size_t kKeepBytes = 512 << 10;
+// A page of a scan is a little over 512 KiB, and must not cost a new buffer each time.
+constexpr std::size_t kKeepBytes = 576 << 10;
 // Nodes hash secrets one after the other, and slowly on purpose.
 constexpr std::chrono::milliseconds kSignIn{5000};
 constexpr std::uint64_t kHelloRequest = 0;  // slots start with generation 1: their ids are never 0

@@ -149,12 +149,15 @@ void JsonSteps::AppendNextField(std::string& out) {
   const bool known = field != message.type->fields.end();
   const bool is_message = known && field->kind == FieldKind::kMessage;
   const bool stays_open = is_message && value.number > std::min(rest.size(), kStepBytes);
-  if (wire::WireTypeOf(tag) == wire::WireType::kBytes && !stays_open) {
-    value.bytes = rest.substr(0, value.number);
+  const auto consume = [this](std::size_t bytes) {
+    offset_ += bytes;
+    position_ += bytes;
+  };
+  consume(before - rest.size());
+  if (wire::WireTypeOf(tag) == wire::WireType::kBytes && !stays_open && value.number > 0) {
+    value.bytes = Rest().substr(0, value.number);
+    consume(value.bytes.size());
   }
-  const std::size_t consumed = before - rest.size() + value.bytes.size();
-  offset_ += consumed;
-  position_ += consumed;
   if (!known || (value.number == 0 && !is_message && !field->repeated)) return;
 
   const Field* const last = std::exchange(message.last, &*field);

@@ -48,6 +48,31 @@ Pieces EncodeBody(const pb::ResponseOp& operation, View& view) {
   return pieces;
 }
 
+std::uint32_t RecordFieldOf(const pb::ResponseOp& response) {
+  if (response.has_response_range()) return pb::RangeResponse::kKvsFieldNumber;
+  if (response.has_response_delete_range()) return pb::DeleteRangeResponse::kPrevKvsFieldNumber;
+  return pb::PutResponse::kPrevKvFieldNumber;
+}
+
+// A long value becomes a piece of its own, so it is not copied. The fields keep their order.
+void AppendRecord(pb::KeyValue& record, Pieces& to) {
+  constexpr std::size_t kMinMovedBytes = 4096;  // A shorter copy costs less than two more pieces.
+  if (record.value().size() >= kMinMovedBytes) {
+    std::string value = std::exchange(*record.mutable_value(), {});
+    const std::int64_t lease = record.lease();
+    record.clear_lease();
+    static_cast<void>(record.AppendToString(&to.back()));
+    storage::AppendVarints(to.back(), wire::BytesTag(pb::KeyValue::kValueFieldNumber),
+                           value.size());
+    to.back().shrink_to_fit();
+    to.push_back(std::move(value));
+    to.emplace_back();
+    record.Clear();
+    record.set_lease(lease);
+  }
+  static_cast<void>(record.AppendToString(&to.back()));
+}
+
 // NOLINTNEXTLINE(misc-no-recursion): the validation of the request limits the depth
 Pieces EncodeTxn(const pb::TxnResponse& response, View& view) {
   pb::TxnResponse head;
@@ -83,13 +108,17 @@ void FillResponse(RangeResult result, const KeySpace& keys, pb::ResponseOp& resp
   }
 }
 
-std::string EncodeRecords(std::vector<Item> items, const KeySpace& keys,
-                          const pb::ResponseOp& response) {
-  pb::ResponseOp part;
-  if (response.has_response_range()) part.mutable_response_range();
-  if (response.has_response_delete_range()) part.mutable_response_delete_range();
-  FillResponse({.items = std::move(items)}, keys, part);
-  return BodyOf(part).SerializeAsString();
+void AppendRecords(std::vector<Item> items, const KeySpace& keys, const pb::ResponseOp& response,
+                   Pieces& to) {
+  const std::uint64_t tag = wire::BytesTag(RecordFieldOf(response));
+  pb::KeyValue record;
+  to.emplace_back();
+  for (Item& item : items) {
+    keys.ToKeyValue(std::move(item), record);
+    storage::AppendVarints(to.back(), tag, record.ByteSizeLong());
+    AppendRecord(record, to);
+  }
+  to.back().shrink_to_fit();
 }
 
 void SetRevision(std::uint64_t revision, pb::ResponseOp& response) {

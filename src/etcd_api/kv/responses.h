@@ -17,9 +17,9 @@ enum class Form : std::uint8_t { kTxn, kOnlyOperation };
 
 // `response` must already be that of a range, a put or a delete.
 void FillResponse(RangeResult result, const KeySpace& keys, pb::ResponseOp& response);
-// Returns the fields that FillResponse() would add to `response` for these items.
-std::string EncodeRecords(std::vector<Item> items, const KeySpace& keys,
-                          const pb::ResponseOp& response);
+// Appends the fields that FillResponse() would add to `response` for these items.
+void AppendRecords(std::vector<Item> items, const KeySpace& keys, const pb::ResponseOp& response,
+                   Pieces& to);
 // As in etcd, the header of an operation has no other field, and that of a nested Txn has none.
 void SetRevision(std::uint64_t revision, pb::ResponseOp& response);
 

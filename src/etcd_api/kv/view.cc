@@ -273,8 +273,8 @@ void Execution::Finish() {
 
 // A piece is smaller than the records that it replaces.
 void Execution::EncodePiece() {
-  view_->encoded[response_].push_back(
-      EncodeRecords(collector_.Take(kPieceBytes), *exchange_.keys, *response_));
+  AppendRecords(collector_.Take(kPieceBytes), *exchange_.keys, *response_,
+                view_->encoded[response_]);
   collector_.items().empty() ? done_(summary_) : Post(&Execution::EncodePiece);
 }
 

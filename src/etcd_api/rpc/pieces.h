@@ -8,8 +8,8 @@
 
 namespace quorate::etcd_api {
 
-// A piece ends after a field, or after the tag and the length of a nested message. The elements of
-// a repeated field are adjacent, and no other field appears twice.
+// A piece ends after a field, or after the tag and the length of a nested message or a value. The
+// elements of a repeated field are adjacent, and no other field appears twice.
 using Pieces = std::vector<std::string>;
 
 inline std::size_t SizeOf(const Pieces& pieces) {

@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <numeric>
 #include <optional>
 #include <string>
 #include <vector>
@@ -13,6 +14,7 @@
 #include "src/etcd_api/gateway/json_reader.h"
 #include "src/etcd_api/gateway/json_writer.h"
 #include "src/etcd_api/gateway/routes.h"
+#include "src/etcd_api/kv/responses.h"
 #include "src/etcd_api/proto/etcd.pb.h"
 
 namespace quorate::etcd_api::gateway::gateway_test {
@@ -241,6 +243,33 @@ TEST_F(GatewayCall, ConvertsALargeResponseAsTheClientReadsIt) {
   }
   EXPECT_EQ(json, Write("TxnResponse", response.SerializeAsString()));
   EXPECT_LT(pool->used(), 10'000U);
+}
+
+TEST_F(GatewayCall, ConvertsRecordsWhoseLongValuesArePiecesOfTheirOwn) {
+  std::vector<Item> items;
+  for (const std::size_t size : {0U, 5'000U, 10U, 300'000U, 5'000U}) {
+    Item& item = items.emplace_back();
+    item.key = "key" + std::to_string(items.size());
+    item.value.assign(size, 'v');
+    item.lease = items.size() / 2 % 2;
+  }
+  const KeySpace keys("");
+  pb::ResponseOp response;
+  response.mutable_response_range();
+  kv::FillResponse({.items = items}, keys, response);
+  const std::string expected = response.response_range().SerializeAsString();
+  Pieces pieces;
+  kv::AppendRecords(items, keys, response, pieces);
+  EXPECT_EQ(std::accumulate(pieces.begin(), pieces.end(), std::string()), expected);
+
+  Post("/v3/kv/range", "{}");
+  call->SendPieces({std::move(pieces)});
+  call->Finish({});
+  std::string json = reply.body;
+  for (HttpChunk chunk; chunk.then == HttpChunk::Then::kMore; json += chunk.bytes) {
+    chunk = NextChunk();
+  }
+  EXPECT_EQ(json, Write("RangeResponse", expected));
 }
 
 TEST_F(GatewayCall, ConvertsALargeLineInStepsAndSendsItWhole) {
