@@ -39,11 +39,12 @@ Fault AimAt(const RunRecord& run, const CallRecord& call, Candidate candidate, c
 // Several places in a program may use one key, so the next few calls and the last one are offered.
 Target TargetOf(const RunRecord& run, const std::vector<const CallRecord*>& calls,
                 Candidate candidate, const Site& site) {
-  constexpr std::size_t kFirstCalls = 4;
+  // A lost reply adds no wait to a run and finds the most bugs, so it reaches more calls.
+  const std::size_t first_calls = candidate.kind == FaultKind::kLostReply ? 16 : 4;
   constexpr std::uint32_t kLatestArrival = 2;
   Target target{AimAt(run, *calls.front(), candidate, site)};
   for (std::size_t at = 1; at < calls.size(); ++at) {
-    if (at >= kFirstCalls && at + 1 < calls.size()) continue;
+    if (at >= first_calls && at + 1 < calls.size()) continue;
     target.alternatives.push_back(AimAt(run, *calls[at], candidate, site));
   }
   if (candidate.kind == FaultKind::kStale || candidate.kind == FaultKind::kLate) {
