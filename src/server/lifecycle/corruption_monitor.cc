@@ -31,8 +31,9 @@ void CorruptionMonitor::Sweep(raft::Time now) {
   NoteCorruptPeers();
   const RepairPolicy::Input input = TakePolicyInput();
   const RepairPolicy::Decision decision = policy_.Decide(input, now);
-  deps_.replica.SetRepairOnRead(decision.repair_on_read);
-  if (decision.repair && HasSpaceForRepair(deps_.replica.disk())) {
+  const bool has_space = HasSpaceForRepair(deps_.replica.disk());
+  deps_.replica.SetRepairOnRead(decision.repair_on_read && has_space);
+  if (decision.repair && has_space) {
     return deps_.replica.RebuildState(corruption);
   }
   if (decision.start_check) deps_.verifier.RequestCheck();

@@ -49,14 +49,22 @@ bool ReportsCorruption(const RepairInput& input, raft::NodeId id) {
   return member != input.reachable.end() && member->second.fitness == Fitness::kCorrupt;
 }
 
+// A member reports these three conditions even if it has also discarded its database.
+bool HoldsOtherCopy(const RepairInput& input, raft::NodeId id) {
+  if (id == input.self || !SeemsIntact(input, id)) return false;
+  const Fitness fitness = input.reachable.at(id).fitness;
+  return fitness != Fitness::kDiskFull && fitness != Fitness::kDiskStalled &&
+         fitness != Fitness::kSuspended;
+}
+
 // Clients are already affected, so one other copy suffices unless corruption was known before.
 // Two voters have no majority without this node, and so are repaired only in this way.
 bool MayRepairOnRead(const RepairInput& input, bool any_corrupt) {
-  if (HasIntactMajority(input, [&](raft::NodeId id) { return id != input.self; })) return true;
+  const auto holds_copy = [&](raft::NodeId id) { return HoldsOtherCopy(input, id); };
+  if (HasIntactMajority(input, holds_copy)) return true;
   std::vector<raft::NodeId> others = input.voters.All();
   std::erase(others, input.self);
-  const auto intact =
-      std::ranges::count_if(others, [&](raft::NodeId id) { return SeemsIntact(input, id); });
+  const auto intact = std::ranges::count_if(others, holds_copy);
   return intact > 0 && (intact == std::ssize(others) || !any_corrupt);
 }
 

@@ -78,6 +78,14 @@ TEST(RepairPolicy, AReadNeverDiscardsTheLastCopy) {
   }
 }
 
+TEST(RepairPolicy, AReadDoesNotRelyOnAPeerThatMayLackItsDatabase) {
+  for (const Fitness fitness : {Fitness::kDiskFull, Fitness::kDiskStalled, Fitness::kSuspended}) {
+    RepairPolicy::Input input = Voters("uu");
+    input.reachable[2].fitness = fitness;
+    EXPECT_FALSE(RepairPolicy().Decide(input, {}).repair_on_read);
+  }
+}
+
 TEST(RepairPolicy, StartsFewChecksAndOnlyIfTheyCanHelp) {
   EXPECT_EQ(Count(Voters("ucu"), &RepairPolicy::Decision::start_check), 9);
   for (const char* voters : {"uuu", "c", "uc-", "ucc"}) {
