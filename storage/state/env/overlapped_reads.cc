@@ -12,6 +12,19 @@ namespace {
 constexpr int kMaxOverlapRounds = 8;
 // Beyond this size, the transfer takes longer than the waits that overlapping saves.
 constexpr std::size_t kMaxOverlappedBytes = 4 << 20;
+// A round that finds everything loaded costs as much CPU as the reads themselves. It is left out if
+// a sample of this size needs no further block.
+constexpr std::size_t kSampledReads = 12;
+
+bool SeemLoaded(const std::vector<std::size_t>& pending,
+                const std::function<std::size_t(std::size_t)>& read) {
+  if (pending.size() < 2 * kSampledReads) return false;
+  NoWaiting attempt;
+  for (std::size_t i = 0; i < kSampledReads && !attempt.miss; ++i) {
+    read(pending[i * pending.size() / kSampledReads]);
+  }
+  return !attempt.miss;
+}
 
 }  // namespace
 
@@ -34,6 +47,7 @@ void OverlapReads(std::size_t count, const std::function<std::size_t(std::size_t
     // The read that started last ends at about the same time as the whole round.
     read_bytes += read(pending.back());
     pending.pop_back();
+    if (SeemLoaded(pending, read)) return;
   }
 }
 

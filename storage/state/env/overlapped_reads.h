@@ -24,7 +24,8 @@ class ReadWindow {
   template <typename LookAhead, typename ReadOne>
   auto Read(const LookAhead& look_ahead, const ReadOne& read) {
     if (waited_ && reads_ >= next_look_) {
-      next_look_ = reads_ + look_ahead(std::clamp(kGrowth * reads_, kMinReads, kMaxReads)) / kGrowth;
+      next_look_ =
+          reads_ + look_ahead(std::clamp(kGrowth * reads_, kMinReads, kMaxReads)) / kGrowth;
     }
     const std::uint64_t waits = DiskWaitsOfThread();
     auto result = read();

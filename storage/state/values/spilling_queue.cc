@@ -64,7 +64,8 @@ bool SpillingQueue::WriteRun() {
   bytes.reserve(unwritten_bytes_);
   for (std::size_t i = 1; i < unwritten_.size(); ++i) {
     const std::string& item = unwritten_[i];
-    AppendInt(bytes, SpilledHeader{static_cast<std::uint32_t>(item.size()), Crc32c(item, kSpillSeed)});
+    AppendInt(bytes,
+              SpilledHeader{static_cast<std::uint32_t>(item.size()), Crc32c(item, kSpillSeed)});
     bytes += item;
   }
   const std::uint64_t begin = file_bytes_;

@@ -16,7 +16,8 @@ class ValueBatch {
   ValueBatch(Family family, std::size_t max_values) : family_(family), max_values_(max_values) {}
 
   // Call it for each upcoming record or row, with its stored size and the reference that it holds.
-  void Add(std::string_view name, std::size_t bytes, const std::optional<ValueReference>& reference);
+  void Add(std::string_view name, std::size_t bytes,
+           const std::optional<ValueReference>& reference);
   bool full() const;
   // Loads the values into the page cache, and returns their number. Errors are ignored.
   std::size_t Load(const ValueStore& store);

@@ -194,7 +194,7 @@ class RowPage {
   wire::WatchPage& page_;
   const raft::Index through_;
   PageBuilder builder_;
-  ChangePosition last_;  // of the last offer
+  ChangePosition last_;                      // of the last offer
   const ChangedEntries* entries_ = nullptr;  // set after a search by key
   ReadWindow window_;
   bool ended_ = false;

@@ -219,7 +219,8 @@ class ColdRanges : public RangeCommandTest, public testing::WithParamInterface<S
 TEST_P(ColdRanges, ListsOverlapTheirReads) {
   for (const raft::Index as_of : {raft::Index{0}, past_}) {
     for (const std::size_t page_keys : {kKeys, kKeys / 10}) {
-      EXPECT_LT(Cold([&] { List(page_keys, as_of); }).waits, kMaxWaits) << page_keys << ' ' << as_of;
+      EXPECT_LT(Cold([&] { List(page_keys, as_of); }).waits, kMaxWaits)
+          << page_keys << ' ' << as_of;
     }
     EXPECT_LT(Cold([&] { List(5, as_of, 5); }).bytes, 512U << 10) << "a short page";
   }
