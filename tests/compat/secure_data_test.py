@@ -128,7 +128,7 @@ class SecureDataWithSeparateValues(SecureDataWithLargeValues):
 
     def setUp(self):
         super().setUp()
-        self.leased.remove("flags/")  # from `global list`
+        del self.leased[:2]  # These lines are from `global list`.
 
     def check(self, cluster):
         super().check(cluster)
