@@ -57,6 +57,8 @@ void ChangeSet::PutShared(std::string_view key, const SharedRecord& record) {
   ShareValue(Add(Family::kRecords, key), record.stored);
 }
 
+// Cursors do not resolve a buffered reference. None meets one, because the applier empties the
+// buffer before a command that may open a cursor, and a command reads the past before it writes.
 void ChangeSet::PutPastRow(std::string_view name, const SharedRecord& record, bool share) {
   const std::string_view stored = record.stored.view();
   if (record.unread) {
