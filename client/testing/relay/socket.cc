@@ -63,7 +63,8 @@ bool Socket::AwaitInput(std::chrono::milliseconds timeout) const {
 
 bool Socket::InputHasEnded() const {
   char byte = 0;
-  return AwaitEvent(descriptor_, POLLIN, 0) && ::recv(descriptor_, &byte, 1, MSG_PEEK) <= 0;
+  return AwaitEvent(descriptor_, POLLIN, 0) &&
+         portability::TryReceive(descriptor_, &byte, 1, MSG_PEEK) <= 0;
 }
 
 bool Socket::Receive(std::string& buffer) const {

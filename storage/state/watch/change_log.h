@@ -150,7 +150,7 @@ class ChangeLog {
     std::atomic<std::size_t> used{0};
     std::atomic<raft::Index> last_index{0};  // of its newest change
     std::vector<SharedValues> shared;        // that its changes refer to; only the applier uses it
-    std::size_t charged = 0;    // `size` plus those values; written under the log's lock
+    std::size_t charged = 0;  // `size` plus those values; written under the log's lock
   };
 
   using Blocks = std::deque<std::shared_ptr<Block>>;
