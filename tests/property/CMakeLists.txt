@@ -2,7 +2,7 @@
 quorate_tests(state_property_test QUICK LIBRARIES quorate_state quorate_proto OPTIMIZE 1
               SOURCES state_property_test.cc flush_race_test.cc generator_test.cc
                       command_generator.cc history_generator.cc history_checks.cc pauses.cc early_sweep.cc
-                      access_model.cc history_model.cc key_model.cc lease_model.cc range_model.cc state_model.cc
+                      model/access_model.cc model/history_model.cc model/key_model.cc model/lease_model.cc model/range_model.cc model/state_model.cc
                       work_property_test.cc burst_generator.cc checked_machine.cc ${PROJECT_SOURCE_DIR}/tests/sim/state/model_keys.cc
                       pipeline_order_test.cc ${PROJECT_SOURCE_DIR}/src/server/rpc/notice_gate.cc
                       ${PROJECT_SOURCE_DIR}/src/server/rpc/conflict_index.cc ${PROJECT_SOURCE_DIR}/src/server/rpc/footprint.cc

@@ -8,7 +8,7 @@
 #include <string>
 
 #include "raft/configuration.h"
-#include "tests/property/state_model.h"
+#include "tests/property/model/state_model.h"
 
 namespace quorate::property {
 

@@ -4,7 +4,7 @@
 #include <random>
 
 #include "storage/state/state_machine.h"
-#include "tests/property/state_model.h"
+#include "tests/property/model/state_model.h"
 #include "tests/property/timeline.h"
 
 namespace quorate::property {

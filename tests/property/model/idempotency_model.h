@@ -9,7 +9,7 @@
 
 #include "client/proto/wire.pb.h"
 #include "storage/state/state_machine.h"
-#include "tests/property/result_limit_model.h"
+#include "tests/property/model/result_limit_model.h"
 
 namespace quorate::property {
 

@@ -1,4 +1,4 @@
-#include "tests/property/range_model.h"
+#include "tests/property/model/range_model.h"
 
 #include <algorithm>
 #include <charconv>
@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "client/proto/limits.h"
-#include "tests/property/result_limit_model.h"
+#include "tests/property/model/result_limit_model.h"
 
 namespace quorate::property {
 namespace {

@@ -6,8 +6,8 @@
 
 #include "client/proto/wire.pb.h"
 #include "storage/state/state_machine.h"
-#include "tests/property/history_model.h"
-#include "tests/property/lease_model.h"
+#include "tests/property/model/history_model.h"
+#include "tests/property/model/lease_model.h"
 
 namespace quorate::property {
 

@@ -1,4 +1,4 @@
-#include "tests/property/history_model.h"
+#include "tests/property/model/history_model.h"
 
 #include <algorithm>
 #include <bit>

@@ -1,4 +1,4 @@
-#include "tests/property/state_model.h"
+#include "tests/property/model/state_model.h"
 
 #include <algorithm>
 #include <limits>
@@ -6,7 +6,7 @@
 
 #include "client/proto/limits.h"
 #include "raft/configuration.h"
-#include "tests/property/range_model.h"
+#include "tests/property/model/range_model.h"
 
 namespace quorate::property {
 namespace {

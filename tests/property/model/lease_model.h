@@ -7,7 +7,7 @@
 
 #include "client/proto/wire.pb.h"
 #include "storage/state/state_machine.h"
-#include "tests/property/access_model.h"
+#include "tests/property/model/access_model.h"
 #include "tests/property/model_record.h"
 
 namespace quorate::property {

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "client/proto/wire.pb.h"
-#include "tests/property/key_model.h"
+#include "tests/property/model/key_model.h"
 
 namespace quorate::property {
 

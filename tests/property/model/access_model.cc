@@ -1,4 +1,4 @@
-#include "tests/property/access_model.h"
+#include "tests/property/model/access_model.h"
 
 #include <algorithm>
 #include <utility>

@@ -29,10 +29,10 @@
 #include <string>
 
 #include "raft/entry.h"
-#include "tests/property/access_model.h"
-#include "tests/property/global_model.h"
-#include "tests/property/idempotency_model.h"
-#include "tests/property/key_model.h"
+#include "tests/property/model/access_model.h"
+#include "tests/property/model/global_model.h"
+#include "tests/property/model/idempotency_model.h"
+#include "tests/property/model/key_model.h"
 
 namespace quorate::property {
 

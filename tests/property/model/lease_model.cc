@@ -1,4 +1,4 @@
-#include "tests/property/lease_model.h"
+#include "tests/property/model/lease_model.h"
 
 #include <algorithm>
 #include <vector>
