@@ -29,13 +29,14 @@ std::uint64_t CountLongGlobalWaits(const Metrics& metrics) {
   return count;
 }
 
-// Few clusters have global prefixes, so their histograms exist only once they are used.
+// Few clusters have global prefixes or revoke sessions, so those histograms appear at first use.
 bool IsUnused(const LatencyHistogram& histogram, Level level,
               const Operation* operation = nullptr) {
-  const bool is_global =
+  const bool is_rare =
       level == Level::kStrongLocal ||
-      (operation != nullptr && operation->command == wire::Command::kChangeGlobal);
-  return is_global && histogram.counts == LatencyHistogram().counts;
+      (operation != nullptr && (operation->command == wire::Command::kChangeGlobal ||
+                                operation->command == wire::Command::kRevokeSessions));
+  return is_rare && histogram.counts == LatencyHistogram().counts;
 }
 
 }  // namespace

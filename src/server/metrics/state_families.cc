@@ -108,17 +108,12 @@ void AddVerification(Families& all, const Metrics& metrics) {
         "Number of peers whose state differed from this node's in the last replica verification "
         "that both completed",
         static_cast<double>(metrics.differing_peers.size()));
-  MetricFamily& corrupt =
-      Family(all, "quorate_database_corrupt",
-             "1 while this node's database is corrupt and its repair has not started, otherwise "
-             "absent",
-             MetricType::Gauge);
-  if (!metrics.corruption.empty()) AddGauge(corrupt, 1);
-  MetricFamily& rebuilt = Family(
-      all, "quorate_database_rebuilt",
-      "1 if this process began by setting its database aside to rebuild it, otherwise absent",
-      MetricType::Gauge);
-  if (metrics.database_set_aside) AddGauge(rebuilt, 1);
+  Gauge(all, "quorate_database_corrupt",
+        "1 while this node's database is corrupt and its repair has not started, otherwise 0",
+        metrics.corruption.empty() ? 0 : 1);
+  Gauge(all, "quorate_database_rebuilt",
+        "1 if this process began by setting its database aside to rebuild it, otherwise 0",
+        metrics.database_set_aside ? 1 : 0);
 }
 
 }  // namespace quorate::server::families

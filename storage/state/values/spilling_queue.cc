@@ -80,7 +80,7 @@ bool SpillingQueue::WriteRun() {
 bool SpillingQueue::Append(const std::string& bytes) {
   if (file_ < 0) file_ = ::open(directory_.c_str(), O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
   struct statvfs disk = {};
-  if (file_ < 0 || ::fstatvfs(file_, &disk) != 0) return false;
+  if (file_ < 0 || ::statvfs(directory_.c_str(), &disk) != 0) return false;
   const std::uint64_t end = file_bytes_ + bytes.size();
   const std::uint64_t free_bytes = std::uint64_t{disk.f_bavail} * disk.f_frsize;
   if (free_bytes < kSpillReserveBytes + kFreeBytesPerSpilledByte * end) return false;
