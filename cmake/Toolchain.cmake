@@ -24,6 +24,10 @@ endif()
 option(QUORATE_FUZZ "Build what is in tests/fuzz as libFuzzer programs; clang only" OFF)
 if(QUORATE_FUZZ)
   add_compile_options(-fsanitize=fuzzer-no-link)
+  option(QUORATE_BRIEF_FUZZ "Do not optimize the fuzzers, which takes longer than a brief run" $ENV{QUORATE_BRIEF_FUZZ})
+  if(QUORATE_BRIEF_FUZZ)
+    add_compile_options(-O0)
+  endif()
 elseif(QUORATE_SANITIZE)
   add_compile_options($<$<CONFIG:Release>:-O1>)  # Instrumented code is slow to optimize.
   # With sanitizers, GCC gives these warnings for Boost.Asio's fences and futures.

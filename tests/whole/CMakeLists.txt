@@ -15,3 +15,5 @@ foreach(test allowances calls controls everyday links replay replies search situ
                                             quorate-callers quorate-job-queue quorated-controls)
 endforeach()
 quorate_test_needs(whole_situations PROGRAMS quorate-sim)
+# The locks keep these tests from filling ctest's slots while they wait for the CPU. Two queues keep two cores busy at the end.
+set_tests_properties(whole_situations whole_stories whole_values whole_world PROPERTIES RESOURCE_LOCK whole_second)

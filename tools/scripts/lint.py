@@ -209,6 +209,7 @@ def main() -> int:
     except Skipped as reason:
         print(f"lint: all checks skipped: {reason}")
         return 0
+    os.environ.setdefault("GLIBC_TUNABLES", "glibc.malloc.hugetlb=1")  # Huge pages make clang-tidy faster.
     failed = 0
     for tool, check in CHECKS.items():
         try:
