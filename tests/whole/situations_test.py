@@ -25,7 +25,7 @@ PARTITION_TESTS = {
     "-w register --faults bit-flips@0.3-2 --time 3": "log-corrupt",
     "-w append --timeout 8s --faults lost-replies@0.3-7 --time 8": "write-repeated-after-restart",
     "-w register --faults crash-at-switch@0.3-12 --time 13": "install-interrupted snapshot-installed",
-    "-w idempotent --secure --faults kill-all@1-2 --time 4": "idempotent-write-repeated permissions-pending log-replayed",
+    "-w idempotent --secure --faults kill-all@1-2 --time 4": "idempotent-write-repeated log-replayed",
     "-w append --control small-allowances --faults none --time 2": "write-deferred",
     "-w expiry --read strong-local --nodes 1 --faults pause-leader@2-4.5 --time 6": "cluster-clock-gap local-read-withdrawn",
     "-w global --rate 200 --faults isolate-leader@1-3,rolling-restart@3.5-6 --time 7":
@@ -87,12 +87,12 @@ class Coverage(SimulationTest):
         self.simulate(f"{options} --seeds {last - SEEDS_PER_ROUND + 1}..{last}", situations.create_counters(directory))
         return {name: count for name, count in situations.read_counters(directory).items() if name not in FROM_PARTITION_TESTS}
 
-    def aged_read(self):
-        source = (ROOT / "tests/whole/aged_read.py").read_text()
+    def scripted_test(self, name):
+        source = (ROOT / f"tests/whole/{name}.py").read_text()
         return json.loads(self.script(source + "import json; print(json.dumps(count_situations()))"))
 
     def assert_all_reached(self, scripts, partition_tests, simulator_tests, rounds):
-        counts = [script() for script in scripts]
+        counts = [self.scripted_test(name) for name in scripts]
         for number in range(1, rounds + 1):
             for options, names in partition_tests.items():
                 if unreached(counts) & set(names.split()):
@@ -100,10 +100,12 @@ class Coverage(SimulationTest):
             for options in simulator_tests:
                 if unreached(counts) - FROM_PARTITION_TESTS:
                     counts.append(self.simulator_test(options, number))
+            if missing := sorted(unreached(counts)):
+                print(f"not reached after round {number}:", *missing)
         self.assertFalse(sorted(unreached(counts)), "no test reached these situations")
 
     def test_no_counter_stays_at_zero(self):
-        self.assert_all_reached([self.aged_read], PARTITION_TESTS, SIMULATOR_TESTS, ROUNDS)
+        self.assert_all_reached(["aged_read", "unflushed_permissions"], PARTITION_TESTS, SIMULATOR_TESTS, ROUNDS)
 
     def test_a_set_without_faults_fails(self):
         with self.assertRaisesRegex(AssertionError, "install-interrupted.*log-replayed.*no test reached"):

@@ -22,10 +22,8 @@
 #include "storage/state/watch/history_page.h"
 #include "tests/unit/state/range_command_test.h"
 
-namespace quorate::storage::cold_ranges_test {
+namespace quorate::storage::range_commands::cold_ranges_test {
 namespace {
-
-using namespace range_commands;
 
 struct DiskUse {
   std::size_t waits = 0;
@@ -329,11 +327,11 @@ INSTANTIATE_TEST_SUITE_P(AroundTheThreshold, ColdRanges,
                          testing::Values(Sizes{1900, 1900}, Sizes{1900, 2200}, Sizes{2200, 2200}));
 
 }  // namespace
-}  // namespace quorate::storage::cold_ranges_test
+}  // namespace quorate::storage::range_commands::cold_ranges_test
 
 // NOLINTBEGIN(readability-inconsistent-declaration-parameter-name)
 extern "C" ssize_t preadv2(int file, const iovec* parts, int count, off_t offset, int flags) {
-  auto& disk = quorate::storage::cold_ranges_test::ModelDisk::Shared();
+  auto& disk = quorate::storage::range_commands::cold_ranges_test::ModelDisk::Shared();
   if (disk.Read(file, offset, static_cast<off_t>(parts->iov_len), (flags & RWF_NOWAIT) == 0)) {
     return ::preadv(file, parts, count, offset);
   }
@@ -342,7 +340,7 @@ extern "C" ssize_t preadv2(int file, const iovec* parts, int count, off_t offset
 }
 
 extern "C" int posix_fadvise(int file, off_t offset, off_t bytes, int advice) noexcept {
-  auto& disk = quorate::storage::cold_ranges_test::ModelDisk::Shared();
+  auto& disk = quorate::storage::range_commands::cold_ranges_test::ModelDisk::Shared();
   if (advice == POSIX_FADV_WILLNEED) disk.Start(file, offset, bytes);
   return 0;
 }

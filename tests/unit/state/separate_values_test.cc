@@ -19,10 +19,8 @@
 #include "tests/support/storage_test_util.h"
 #include "tests/unit/state/range_command_test.h"
 
-namespace quorate::storage::separate_values_test {
+namespace quorate::storage::range_commands::separate_values_test {
 namespace {
-
-using namespace range_commands;
 
 std::string Long(char letter) {
   std::string value(300'000, letter);
@@ -417,4 +415,4 @@ TEST(SweepPlan, AFullDiskStillDropsTablesThatAreAllGarbage) {
 }
 
 }  // namespace
-}  // namespace quorate::storage::separate_values_test
+}  // namespace quorate::storage::range_commands::separate_values_test
