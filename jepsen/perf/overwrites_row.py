@@ -44,6 +44,7 @@ class Member:
     def __init__(self, system: Any, objects: int) -> None:
         self.system, self.objects = system, objects
         self.port, self.pid = system.ports_from_leader()[0], system.usage.pids[0]
+        self.directory = system.directory if isinstance(system, Etcd) else system.cluster.directory
         self.history_bytes = 0.0
 
     def load(self, workload: str, clients: int, seconds: float) -> Figures:
@@ -74,6 +75,7 @@ class Member:
         written, cpu = written_bytes(self.pid) - written, usage.cpu() - cpu
         puts, put_bytes, seconds = (sum(step[name] for step in steps) for name in ("total", "bytes", "seconds"))
         database, retained = (max(step[name] for step in steps) for name in ("database_bytes", "retained_bytes"))
+        page_cache.load(self.directory)
         gets, listed = self.load("object-get", 64, read_seconds), self.load("object-list", 1, 1)
         return {"bytes": size, "written_per_byte": written / put_bytes, "server_cpu_us": 1e6 * cpu / puts,
                 "ops_per_sec": puts / seconds, "disk_per_byte": database / retained,
@@ -90,11 +92,10 @@ class Member:
 
     def measure_cold(self) -> Figures:
         """Returns no figures if the files stay in the page cache."""
-        directory = self.system.directory if isinstance(self.system, Etcd) else self.system.cluster.directory
-        if not page_cache.evict(self.pid, directory):
+        if not page_cache.evict(self.pid, self.directory):
             return {}
         listed = self.load("object-list", 1, 1)
-        if not page_cache.evict(self.pid, directory):
+        if not page_cache.evict(self.pid, self.directory):
             return {}
         return {"cold_list_seconds": listed["seconds"], "cold_delete_seconds": self.delete_range()}
 

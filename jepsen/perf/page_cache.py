@@ -1,4 +1,4 @@
-"""Removes a running server's files from the page cache, and leaves those of other programs there."""
+"""Loads a running server's files into the page cache, or removes them from it."""
 
 import contextlib
 import ctypes
@@ -32,10 +32,23 @@ def _is_cold(files: list[pathlib.Path]) -> bool:
     return sum(numbers[0::2]) < MAX_CACHED_SHARE * sum(numbers[1::2])
 
 
+def _files_in(directory: pathlib.Path) -> list[pathlib.Path]:
+    return [path for path in directory.rglob("*") if path.is_file()]
+
+
+def load(directory: pathlib.Path) -> None:
+    """Some virtual machines drop idle pages within minutes, even if memory is free."""
+    buffer = bytearray(1 << 20)
+    for path in _files_in(directory):
+        with contextlib.suppress(FileNotFoundError), open(path, "rb", buffering=0) as file:
+            while file.readinto(buffer):
+                pass
+
+
 def evict(pid: int, directory: pathlib.Path) -> bool:
     """Returns whether the files are now known to be uncached."""
     os.sync()
-    files = [path for path in directory.rglob("*") if path.is_file()]
+    files = _files_in(directory)
     try:
         _page_out_mappings(pid, directory)
         for path in files:
