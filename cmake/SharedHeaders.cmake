@@ -12,8 +12,6 @@ function(quorate_share_headers level)
   if(NOT level STREQUAL 2)  # the default, which a sanitizer lowers
     quorate_optimize(${level} ${shared})
   endif()
-  # quorate/version.h tests this macro, so the header and its users must agree on it.
-  set_property(TARGET ${shared} ${ARGN} APPEND PROPERTY COMPILE_DEFINITIONS QUORATE_VERSION="${PROJECT_VERSION}")
   foreach(target IN LISTS ARGN)
     get_target_property(own_headers ${target} PRECOMPILE_HEADERS)
     if(NOT own_headers)

@@ -27,12 +27,6 @@ target_link_libraries(quorate_tools PUBLIC quorate_flags quorate_client quorate_
 quorate_split_rare_code(quorate_tools auth/ backup/ cluster/ completion doctor/ foreign_usage trace/ verify/
                         "kv/(change_command|child|delete_range|descendants|elect|explain|get|history|lease|lock|supervised|txn|writes)")
 
-# The etcd port's JSON reader, without the server that its own library would bring along.
-set(gateway ${PROJECT_SOURCE_DIR}/src/etcd_api/gateway)
-quorate_library(quorate_etcd_json ${gateway}/json_reader.cc ${gateway}/routes.cc ${gateway}/schema.cc)
-target_link_libraries(quorate_etcd_json PRIVATE quorate_client quorate_etcd_proto quorate_format nlohmann_json::nlohmann_json)
-quorate_optimize(g quorate_etcd_json)
-
 # `quorate test`.
 quorate_library(quorate_app_test
   app_test/etcd_calls.cc app_test/etcd_encoding.cc app_test/etcd_endpoints.cc app_test/etcd_json_relay.cc app_test/etcd_past_read.cc
@@ -45,7 +39,6 @@ quorate_optimize(g quorate_app_test)
 add_executable(quorate main.cc)
 # cmake/RareCode.cmake explains the order.
 target_link_libraries(quorate PRIVATE quorate_tools quorate_format quorate_client quorate_tls quorate_proto quorate_app_test)
-target_compile_definitions(quorate PRIVATE QUORATE_VERSION="${PROJECT_VERSION}")
 
 # Measures the limits of the machine, for comparison with benchmark results.
 add_executable(quorate-limits bench/limits.cc)

@@ -8,6 +8,7 @@
 
 #include "base/standard_files.h"
 #include "src/flags/program.h"
+#include "src/format/version.h"
 #include "tools/common/command.h"
 #include "tools/common/output.h"
 #include "tools/foreign_usage.h"
@@ -59,7 +60,7 @@ int Main(int argc, char** argv) {
   Program program(
       {.name = "quorate",
        .description = "Read, write and administer a Quorate cluster, a replicated key-value store.",
-       .version = QUORATE_VERSION,
+       .version = kProgramVersion,
        .config_variable = "QUORATE_CONFIG",
        .advise = AdviseOnForeignUsage});
   const Syntax syntax = program.syntax().WithCommands();

@@ -83,7 +83,6 @@ target_link_libraries(quorate_server
   PUBLIC quorate_etcd_api quorate_http_api quorate_node quorate_peer_codec quorate_proto quorate_tls Boost::headers spdlog::spdlog
          prometheus-cpp::core nghttp2::nghttp2 nlohmann_json::nlohmann_json Threads::Threads
   PRIVATE quorate_flags quorate_page)
-target_compile_definitions(quorate_server PUBLIC QUORATE_VERSION="${PROJECT_VERSION}")
 quorate_split_rare_code(quorate_server config/ lifecycle/ startup/ "metrics/.*_families" "status/(certificate_report|restart_log)"
                         "tracing/(collector_url|otlp_exporter|retry_after)")
 add_dependencies(quorate_server_rare server_proto_headers)
@@ -92,6 +91,6 @@ add_executable(quorated main.cc)
 quorate_use_jemalloc(quorated)
 # cmake/RareCode.cmake explains the order.
 target_link_libraries(quorated PRIVATE
-  quorate_server quorate_etcd_api quorate_etcd_proto quorate_http_api quorate_format quorate_client quorate_tls
+  quorate_server quorate_etcd_api quorate_etcd_json quorate_etcd_proto quorate_http_api quorate_format quorate_client quorate_tls
   quorate_peer_codec quorate_node quorate_state quorate_commands quorate_log quorate_files quorate_raft quorate_proto
   quorate_memory quorate_base RocksDB::rocksdb)

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "client/proto/limits.h"
+#include "src/format/version.h"
 #include "src/server/startup/peer_routes.h"
 #include "src/server/tracing/request_log.h"
 #include "src/server/util/clock.h"
@@ -256,7 +257,7 @@ storage::Status Server::StartServing() {
   if (!status) return status;
   http_router_->OnServing(
       {*replica_, *service_, *monitor_, [this] { return shutdown_->started(); }});
-  log_.Info("serving", {{"version", QUORATE_VERSION},
+  log_.Info("serving", {{"version", kProgramVersion},
                         {"cluster", options_.cluster_name},
                         {"cluster_id", fmt::format("{:016x}", replica_->cluster_id())},
                         {"peers", options_.peer_address.ToString()},

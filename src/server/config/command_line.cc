@@ -11,6 +11,7 @@
 #include "client/common/route.h"
 #include "client/proto/limits.h"
 #include "src/flags/program.h"
+#include "src/format/version.h"
 #include "src/http_api/host_names.h"
 #include "src/server/config/dev_mode.h"
 #include "src/server/config/etcd_hints.h"
@@ -510,7 +511,7 @@ struct Reader {
   Program program{
       {.name = "quorated",
        .description = "Run one node of a Quorate cluster, a Raft-replicated key-value store",
-       .version = QUORATE_VERSION,
+       .version = kProgramVersion,
        .config_variable = "QUORATED_CONFIG",
        .advise = [](std::string_view /*command*/, std::string_view word) {
          return EtcdFlagHint(word);

@@ -4,6 +4,7 @@
 
 #include "raft/format.h"
 #include "src/format/status.h"
+#include "src/format/version.h"
 #include "src/node/replica.h"
 #include "src/server/leader_transfer/preferred_leader_policy.h"
 #include "src/server/peer/etcd_urls.h"
@@ -191,7 +192,7 @@ wire::NodeStatus BuildStatus(const StatusSources& from, raft::Time now) {
   status.set_connections(from.service.connections());
   status.set_bytes_queued(from.service.queued_bytes());
   status.set_uptime_ms(static_cast<std::uint64_t>((now - from.started).count() / 1000));
-  status.set_version(QUORATE_VERSION);
+  status.set_version(kProgramVersion);
   status.set_feature_version(core.configuration().feature_version);
   status.set_feature_hold(core.options().feature_hold);
   status.set_member(MemberRole(core.configuration(), core.id()));

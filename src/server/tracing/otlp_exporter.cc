@@ -8,6 +8,7 @@
 #include <memory>
 #include <utility>
 
+#include "src/format/version.h"
 #include "src/server/tracing/retry_after.h"
 #include "src/server/util/clock.h"
 #include "src/server/util/logger.h"
@@ -40,7 +41,7 @@ class OtlpExporter::Exchange : public std::enable_shared_from_this<Exchange> {
   Exchange(boost::asio::io_context& io, const CollectorUrl& url, const std::string& body, Done done)
       : stream_(io), request_(http::verb::post, url.path, 11), done_(std::move(done)) {
     request_.set(http::field::host, url.address.ToString());
-    request_.set(http::field::user_agent, "quorate/" QUORATE_VERSION);
+    request_.set(http::field::user_agent, std::string("quorate/") + kProgramVersion);
     request_.set(http::field::content_type, "application/x-protobuf");
     request_.keep_alive(false);
     request_.body() = {body.data(), body.size()};

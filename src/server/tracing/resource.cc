@@ -7,6 +7,7 @@
 #include "client/common/address.h"
 #include "client/common/utf8.h"
 #include "src/flags/environment.h"
+#include "src/format/version.h"
 #include "src/http_api/parsing/parameters.h"
 #include "src/server/tracing/request_spans.h"
 #include "src/server/util/logger.h"
@@ -40,7 +41,7 @@ otlp::Resource DescribeNode(const std::string& cluster_name, raft::NodeId node, 
   ResourceAttributes attributes = {{"service.name", "quorate"},
                                    {"service.namespace", cluster_name},
                                    {"service.instance.id", std::to_string(node)},
-                                   {"service.version", QUORATE_VERSION}};
+                                   {"service.version", kProgramVersion}};
   if (const auto given = ParseResourceAttributes(ReadVariable("OTEL_RESOURCE_ATTRIBUTES"))) {
     for (const auto& [key, value] : *given) attributes[key] = value;
   } else {

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "src/format/version.h"
+
 namespace quorate::server {
 namespace {
 
@@ -23,7 +25,7 @@ SpanQueue::SpanQueue(const otlp::Resource& resource, SpanCounts& counts)
   *waiting_.mutable_from(0)->mutable_resource() = resource;
   otlp::Scope& scope = *waiting_.mutable_from(0)->mutable_from(0)->mutable_scope();
   scope.set_name("quorate");
-  scope.set_version(QUORATE_VERSION);
+  scope.set_version(kProgramVersion);
 }
 
 void SpanQueue::Count(SpanOutcome outcome, std::size_t spans) {
