@@ -11,6 +11,7 @@
 #include "src/etcd_api/kv/service.h"
 #include "src/etcd_api/lease/service.h"
 #include "src/etcd_api/queued_call.h"
+#include "src/etcd_api/rpc/method_traits.h"
 #include "src/etcd_api/snapshot/service.h"
 #include "src/etcd_api/unimplemented.h"
 #include "src/etcd_api/watch/invalid_token.h"
@@ -19,14 +20,6 @@
 
 namespace quorate::etcd_api {
 namespace {
-
-bool IsLongRunningMethod(std::string_view method) {
-  return method == "/etcdserverpb.Watch/Watch" || method == "/etcdserverpb.Lease/LeaseKeepAlive" ||
-         method == "/v3lockpb.Lock/Lock" || method == "/v3electionpb.Election/Campaign" ||
-         method == "/v3electionpb.Election/Observe" ||
-         method == "/etcdserverpb.Maintenance/Snapshot" ||
-         method == "/etcdserverpb.KV/RangeStream" || method == "/grpc.health.v1.Health/Watch";
-}
 
 bool IsWatchingMethod(std::string_view method) {
   return method.ends_with("/Watch") || method.ends_with("/Observe");
@@ -102,7 +95,8 @@ std::shared_ptr<CountedCall> Dispatcher::Count(const std::shared_ptr<Call>& call
                                                const Method* method) {
   MethodCounters& counters =
       counters_.methods[method == nullptr ? "other" : method->name.substr(1)];
-  return std::make_shared<CountedCall>(call, counters, !IsLongRunningMethod(call->method()));
+  return std::make_shared<CountedCall>(call, counters,
+                                       !TraitsOfMethod(call->method()).long_running());
 }
 
 void Dispatcher::Reject(const std::shared_ptr<Call>& call, const Status& status) {
@@ -178,15 +172,16 @@ void Dispatcher::StartMethod(const Pending& pending, const Callers::Identity& id
     const bool is_identified = *has_users_ && exchange->user->is_verified();
     call->request().ChargeTo(is_identified ? std::string_view(identity->user) : "");
   }
-  if (exchange->keys && IsLongRunningMethod(method->name)) {
+  const MethodTraits traits = TraitsOfMethod(method->name);
+  if (exchange->keys && traits.long_running()) {
     streams_.push_back(
         {.call = call,
          .keys = exchange->keys,
          .ends_without_leader = exchange->requires_leader && EndsWithoutLeader(method->name)});
   }
   if (IsWatchingMethod(method->name)) exchange->user = exchange->user->For(http_api::Lane::kWatch);
-  const bool streams = IsWatchingMethod(method->name) || method->name.ends_with("/LeaseKeepAlive");
-  call->SetListener(streams ? method->start(exchange) : StartInTurn(*method, exchange, lanes_));
+  const bool endless = traits.streams() && traits.open_ended;
+  call->SetListener(endless ? method->start(exchange) : StartInTurn(*method, exchange, lanes_));
 }
 
 void Dispatcher::SweepStreams() {

@@ -121,7 +121,7 @@ std::optional<EtcdMessage> EtcdEncoding::TakeRequest(std::string_view& body) con
 std::optional<EtcdMessage> EtcdEncoding::TakeResponse(std::string_view& body) const {
   constexpr std::string_view kWrapper = R"({"result":)";
   if (is_grpc_) return TakeGrpcMessage(body);
-  const bool has_lines = route_.streaming != gateway::Streaming::kNone;
+  const bool has_lines = route_.streaming != etcd_api::Streaming::kNone;
   std::string_view text = TakeBytes(body, has_lines ? body.find('\n') + 1 : body.size());
   if (text.empty()) return std::nullopt;
   std::string bytes(text);

@@ -23,6 +23,8 @@ class EtcdEncoding {
   // The last part of the gRPC path. It is empty unless the call belongs to etcd's API.
   const std::string& method() const { return method_; }
   bool is_grpc() const { return is_grpc_; }
+  // Whether a JSON body may hold several requests.
+  bool has_request_series() const { return route_.streaming == etcd_api::Streaming::kBoth; }
 
   // These two remove the first message from `body`, if it is whole.
   std::optional<EtcdMessage> TakeRequest(std::string_view& body) const;

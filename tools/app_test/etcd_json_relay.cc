@@ -38,7 +38,7 @@ std::vector<EtcdRequest> RequestsOf(const HttpExchange& exchange, const EtcdEnco
   std::string_view rest = exchange.body;
   while (std::optional<EtcdMessage> message = encoding.TakeRequest(rest)) {
     requests.push_back({client, method, std::move(message->protobuf)});
-    if (method != "Watch" && method != "LeaseKeepAlive") break;
+    if (!encoding.has_request_series()) break;
   }
   if (requests.empty()) requests.push_back({client, method, ""});
   return requests;

@@ -1,13 +1,9 @@
 #include "tools/convert/request_survey.h"
 
+#include "client/common/etcd_limits.h"
 #include "client/proto/limits.h"
 
 namespace quorate::convert {
-namespace {
-
-constexpr std::uint64_t kDefaultTxnOperations = 128;  // in etcd and in Quorate
-
-}  // namespace
 
 void RequestSurvey::Add(const EtcdChange& change) {
   if (change.deleted()) return;
@@ -19,7 +15,7 @@ void RequestSurvey::Add(const EtcdChange& change) {
 }
 
 void RequestSurvey::Report(std::vector<std::string>& warnings) const {
-  if (longest_.puts > kDefaultTxnOperations) {
+  if (longest_.puts > kDefaultEtcdTxnOperations) {
     const std::string advice =
         longest_.puts <= wire::kMaxRangeTransactionParts
             ? "Start the nodes with --etcd-max-txn-ops, set like etcd's --max-txn-ops"

@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 
+#include "client/common/etcd_limits.h"
 #include "src/flags/text_file.h"
 #include "src/format/base64.h"
 #include "src/format/escape.h"
@@ -151,8 +152,8 @@ class EtcdWriter : public RecordWriter {
   }
 
  private:
-  // etcd's own limits are 128 operations and 1.5 MiB.
-  static constexpr int kMaxPuts = 128;
+  // A transaction stays within etcd's default limits, which allow 1.5 MiB.
+  static constexpr int kMaxPuts = kDefaultEtcdTxnOperations;
   static constexpr std::size_t kMaxBytes = std::size_t{1} << 20;
 
   void EndTransaction() {

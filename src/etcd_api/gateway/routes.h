@@ -1,14 +1,13 @@
 // The paths of the JSON API and their gRPC methods.
 #pragma once
 
-#include <cstdint>
 #include <optional>
 #include <span>
 #include <string_view>
 
-namespace quorate::etcd_api::gateway {
+#include "src/etcd_api/rpc/method_traits.h"
 
-enum class Streaming : std::uint8_t { kNone, kResponses, kBoth };
+namespace quorate::etcd_api::gateway {
 
 struct Route {
   std::string_view path;  // after the version
@@ -16,8 +15,8 @@ struct Route {
   // The names of the messages, without "Request" and "Response". It is empty for a method that the
   // port does not serve, whose body is not read.
   std::string_view messages{};
-  Streaming streaming = Streaming::kNone;
-  bool long_running = false;
+  bool long_running = TraitsOfMethod(method).long_running();
+  Streaming streaming = TraitsOfMethod(method).streaming;
 };
 
 std::span<const Route> Routes();

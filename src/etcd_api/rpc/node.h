@@ -9,6 +9,7 @@
 #include <string>
 
 #include "base/key_set.h"
+#include "client/common/etcd_limits.h"
 #include "quorate/level.h"
 #include "quorate/options.h"
 #include "src/etcd_api/rpc/reported_state.h"
@@ -43,9 +44,9 @@ struct Node {
   std::function<std::shared_ptr<const tls::Credentials>()> credentials{};
   // True once every member can verify signed tokens.
   std::function<bool()> signs_tokens{};
-  std::string version{kEtcdVersion};  // the etcd release that the port reports
-  int max_txn_operations = 128;       // in one list of a Txn
-  Store* store = nullptr;             // for snapshots and hashes
+  std::string version{kEtcdVersion};                   // the etcd release that the port reports
+  int max_txn_operations = kDefaultEtcdTxnOperations;  // in one list of a Txn
+  Store* store = nullptr;                              // for snapshots and hashes
   // Starts defragmenting this node's database, and returns at once.
   std::function<void()> defragment = [] {};
   // Renders /metrics, and later passes the text to its argument on the thread of `loop`.

@@ -5,6 +5,7 @@
 #include <string>
 #include <string_view>
 
+#include "client/common/etcd_limits.h"
 #include "client/common/quantity.h"
 #include "src/server/config/options.h"
 
@@ -32,7 +33,7 @@ struct Flags {
   std::string advertise_etcd_addr;
   std::string etcd_serializable = "eventual";
   std::string etcd_token_ttl = "24h";
-  std::size_t etcd_max_txn_ops = 128;
+  std::size_t etcd_max_txn_ops = kDefaultEtcdTxnOperations;
   std::string etcd_version;
   std::string etcd_tls_authority;
   std::string etcd_tls_certificate;

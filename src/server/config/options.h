@@ -19,6 +19,7 @@
 #include <vector>
 
 #include "client/common/address.h"
+#include "client/common/etcd_limits.h"
 #include "raft/types.h"
 #include "src/etcd_api/rpc/version.h"
 #include "src/etcd_api/serializable_level.h"
@@ -41,7 +42,7 @@ struct EtcdOptions {
   quorate::Level serializable = quorate::kEventual;  // the level of `serializable` reads
   std::size_t max_connections = 10'000;
   std::chrono::seconds token_ttl{0};  // 0: unlimited
-  int max_txn_operations = 128;
+  int max_txn_operations = kDefaultEtcdTxnOperations;
   std::string version{etcd_api::kEtcdVersion};
   TlsOptions tls{};  // if enabled, replaces the node's on this port
 

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "src/etcd_api/api.h"
+#include "src/etcd_api/rpc/method_traits.h"
 #include "src/http_api/message/replies.h"
 #include "src/server/http/connection_shares.h"
 #include "src/server/http/http_server.h"
@@ -30,9 +31,7 @@ class EtcdServer::Impl final : public Http2Handler {
 
   void StartCall(const std::shared_ptr<etcd_api::Call>& call) override { api->Start(call); }
   bool IsStreamingMethod(std::string_view method) const override {
-    return method.ends_with("/Watch") || method.ends_with("/LeaseKeepAlive") ||
-           method.ends_with("/Observe") || method.ends_with("/Snapshot") ||
-           method.ends_with("/RangeStream");
+    return etcd_api::TraitsOfMethod(method).streams();
   }
   bool IsUrgent(const HttpRequest& request) const override { return EtcdApi::IsUrgent(request); }
   bool EndsAtShutdown(const HttpRequest& request) const override {

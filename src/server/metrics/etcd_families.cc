@@ -10,6 +10,8 @@
 #include <string_view>
 #include <utility>
 
+#include "src/etcd_api/rpc/method_traits.h"
+
 namespace quorate::server::families {
 namespace {
 
@@ -29,15 +31,15 @@ bool IsAmongMethods(std::string_view name, std::initializer_list<std::string_vie
 }
 
 const char* GrpcTypeOf(std::string_view name) {
-  if (name.ends_with("Health/Watch")) return "server_stream";
-  if (IsAmongMethods(name, {"Watch", "LeaseKeepAlive"})) return "bidi_stream";
-  return IsAmongMethods(name, {"Observe", "Snapshot", "RangeStream"}) ? "server_stream" : "unary";
+  const etcd_api::MethodTraits traits = etcd_api::TraitsOfMethod(name);
+  if (traits.streaming == etcd_api::Streaming::kBoth) return "bidi_stream";
+  return traits.streams() ? "server_stream" : "unary";
 }
 
 // A call that waits for as long as its client likes has not failed when its deadline passes.
 auto GrpcResultsOf(std::string_view name, const etcd_api::MethodCounters& counted) {
   auto ended = counted.ended;
-  if (IsAmongMethods(name, {"Watch", "LeaseKeepAlive", "Observe", "Lock", "Campaign"})) {
+  if (etcd_api::TraitsOfMethod(name).open_ended) {
     ended[kGrpcCancelled] += std::exchange(ended[kGrpcDeadline], 0);
   }
   return ended;

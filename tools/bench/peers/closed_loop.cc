@@ -4,6 +4,7 @@
 #include <cstdio>
 #include <stdexcept>
 
+#include "client/common/etcd_limits.h"
 #include "tools/bench/load_order.h"
 #include "tools/bench/peers/connection.h"
 #include "tools/bench/peers/loads.h"
@@ -15,8 +16,8 @@ namespace {
 using tools::KeyName;
 using tools::Workload;
 
-// By default, etcd accepts 128 operations and 1.5 MiB in a transaction.
-constexpr std::size_t kBatchRecords = 128;
+// By default, etcd accepts this many operations and 1.5 MiB in a transaction.
+constexpr std::size_t kBatchRecords = kDefaultEtcdTxnOperations;
 constexpr std::size_t kBatchBytes = std::size_t{1} << 20;
 
 class ClosedLoop {

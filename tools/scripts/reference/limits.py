@@ -197,8 +197,8 @@ SECTIONS = {
         Limit("These times for a large holder while memory is scarce", HTTP, "kHttpScarceTimeout", seconds, "The same"),
     ],
     "Ranges and transactions of the etcd API": [
-        Limit("Length of one list of a Txn (`--etcd-max-txn-ops`)", "src/server/config/flags.h", "etcd_max_txn_ops", count,
-              "`INVALID_ARGUMENT`"),
+        Limit("Length of one list of a Txn (`--etcd-max-txn-ops`)", "client/common/etcd_limits.h", "kDefaultEtcdTxnOperations",
+              count, "`INVALID_ARGUMENT`"),
         Limit("Response, with 128 bytes added for each record", "src/etcd_api/rpc/call.h", "kMaxResponseMessageBytes", size,
               "A shorter page with a `limit`, and otherwise `RESOURCE_EXHAUSTED`. Also above half of the memory for clients"),
         Limit("Attempts at a read that compactions overtake", "src/etcd_api/kv/reads.cc", "kMaxReadAttempts", count,
