@@ -75,8 +75,8 @@ class Member:
         written, cpu = written_bytes(self.pid) - written, usage.cpu() - cpu
         puts, put_bytes, seconds = (sum(step[name] for step in steps) for name in ("total", "bytes", "seconds"))
         database, retained = (max(step[name] for step in steps) for name in ("database_bytes", "retained_bytes"))
-        page_cache.load(self.directory)
-        gets, listed = self.load("object-get", 64, read_seconds), self.load("object-list", 1, 1)
+        with page_cache.resident(self.directory):
+            gets, listed = self.load("object-get", 64, read_seconds), self.load("object-list", 1, 1)
         return {"bytes": size, "written_per_byte": written / put_bytes, "server_cpu_us": 1e6 * cpu / puts,
                 "ops_per_sec": puts / seconds, "disk_per_byte": database / retained,
                 "gets_per_sec": gets["total"] / gets["seconds"], "list_seconds": listed["seconds"],

@@ -1,10 +1,13 @@
-"""Loads a running server's files into the page cache, or removes them from it."""
+"""Keeps a running server's files in the page cache, or removes them from it."""
 
 import contextlib
 import ctypes
+import mmap
 import os
 import pathlib
+import resource
 import subprocess
+from collections.abc import Iterator
 
 SYS_PROCESS_MADVISE, MADV_PAGEOUT = 440, 21  # on x86-64 and arm64
 CHUNK_BYTES = 1 << 30  # One call handles less than 2 GiB.
@@ -36,13 +39,18 @@ def _files_in(directory: pathlib.Path) -> list[pathlib.Path]:
     return [path for path in directory.rglob("*") if path.is_file()]
 
 
-def load(directory: pathlib.Path) -> None:
-    """Some virtual machines drop idle pages within minutes, even if memory is free."""
-    buffer = bytearray(1 << 20)
-    for path in _files_in(directory):
-        with contextlib.suppress(FileNotFoundError), open(path, "rb", buffering=0) as file:
-            while file.readinto(buffer):
-                pass
+@contextlib.contextmanager
+def resident(directory: pathlib.Path) -> Iterator[None]:
+    """Reads and maps the files. Some virtual machines drop unmapped pages within seconds, even if memory is free."""
+    with contextlib.ExitStack() as stack:
+        limits = resource.getrlimit(resource.RLIMIT_NOFILE)
+        stack.callback(resource.setrlimit, resource.RLIMIT_NOFILE, limits)
+        resource.setrlimit(resource.RLIMIT_NOFILE, (limits[1], limits[1]))  # Each mapping keeps a descriptor.
+        for path in _files_in(directory):
+            with contextlib.suppress(FileNotFoundError), open(path, "rb") as file:
+                if os.fstat(file.fileno()).st_size > 0:
+                    stack.enter_context(mmap.mmap(file.fileno(), 0, mmap.MAP_SHARED | mmap.MAP_POPULATE, mmap.PROT_READ))
+        yield
 
 
 def evict(pid: int, directory: pathlib.Path) -> bool:
