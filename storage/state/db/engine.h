@@ -42,6 +42,7 @@
 #include "storage/state/db/memtable_layers.h"
 #include "storage/state/env/background_pause.h"
 #include "storage/state/env/background_rate_limiter.h"
+#include "storage/state/env/base_level.h"
 #include "storage/state/env/corruption_record.h"
 #include "storage/state/env/table_splitter.h"
 #include "storage/state/memory/lookup_counter.h"
@@ -56,8 +57,6 @@ namespace quorate::storage {
 
 inline constexpr char kAppliedKey[] = "applied";
 inline constexpr char kConfigurationKey[] = "configuration";
-// RocksDB's max_bytes_for_level_base.
-inline constexpr std::uint64_t kBaseLevelBytes = 1 << 30;
 
 std::string EncodePosition(raft::Position position);
 tl::unexpected<Error> FailRocksDb(const rocksdb::Status& status, std::string_view doing);

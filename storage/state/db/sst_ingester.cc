@@ -82,6 +82,7 @@ Status SstIngester::Prepare(const Layer& layer) {
     return Fail(ErrorCode::kNoSpace, "not enough disk space to flush the database");
   }
   files_.clear();
+  table_bytes_ = {};
   Result<ValueSeparator> separator = SeparatorFor(engine_, layer);
   if (!separator) return Forward(separator);
   for (const Family family : {Family::kRecords, Family::kRows}) {
@@ -90,7 +91,9 @@ Status SstIngester::Prepare(const Layer& layer) {
       return AddSorted(layer, family, engine_.flush_pause, *separator, file);
     };
     const std::string_view name = family == Family::kRecords ? kNewRecords : kNewRows;
-    QUORATE_RETURN_IF_ERROR(WriteSst(engine_.Of(family), name, fill));
+    const Result<std::uint64_t> bytes = WriteSst(engine_.Of(family), name, fill);
+    if (!bytes) return Forward(bytes);
+    table_bytes_[static_cast<std::size_t>(family)] = *bytes;
   }
   return separator->new_values().empty() ? Status() : WriteValues(*separator);
 }
@@ -98,18 +101,21 @@ Status SstIngester::Prepare(const Layer& layer) {
 Status SstIngester::WriteValues(const ValueSeparator& separator) {
   const rocksdb::Status created = engine_.values->CreateFamily();
   if (!created.ok()) return FailRocksDb(created, "creating the column family for values");
-  return WriteSst(*engine_.values->family(), kNewValues, [&](rocksdb::SstFileWriter& file) {
+  const auto fill = [&](rocksdb::SstFileWriter& file) {
     for (const auto& [name, value] : separator.new_values()) {
       engine_.flush_pause.Wait();
       NoteProgress();
       if (auto status = file.Put(name, value); !status.ok()) return status;
     }
     return rocksdb::Status();
-  });
+  };
+  QUORATE_RETURN_IF_ERROR(WriteSst(*engine_.values->family(), kNewValues, fill));
+  return {};
 }
 
-Status SstIngester::WriteSst(rocksdb::ColumnFamilyHandle& family, std::string_view name,
-                             const std::function<rocksdb::Status(rocksdb::SstFileWriter&)>& fill) {
+Result<std::uint64_t> SstIngester::WriteSst(
+    rocksdb::ColumnFamilyHandle& family, std::string_view name,
+    const std::function<rocksdb::Status(rocksdb::SstFileWriter&)>& fill) {
   const std::string path = PathOf(engine_, name);
   QUORATE_RETURN_IF_ERROR(Remove(engine_, name));
   const rocksdb::Options options = engine_.db->GetOptions(&family);
@@ -124,7 +130,7 @@ Status SstIngester::WriteSst(rocksdb::ColumnFamilyHandle& family, std::string_vi
   argument.external_files = {path};
   argument.options.move_files = true;
   argument.options.write_global_seqno = false;  // that would modify a finished file
-  return {};
+  return file.FileSize();
 }
 
 Status SstIngester::Link() {
@@ -134,6 +140,14 @@ Status SstIngester::Link() {
   if (status.ok()) return {};
   engine_.listener->NoteFailure();  // GoOn() deletes the kept files that are not needed
   return FailRocksDb(status, "ingesting new tables");
+}
+
+void SstIngester::SizeBaseLevels() {
+  for (const Family family : {Family::kRecords, Family::kRows}) {
+    const auto i = static_cast<std::size_t>(family);
+    if (table_bytes_[i] > 0)
+      base_levels_[i].OnFlush(*engine_.db, engine_.Of(family), table_bytes_[i]);
+  }
 }
 
 void SstIngester::RemoveTemporaryFiles() {

@@ -4,6 +4,8 @@
 #include <rocksdb/db.h>
 #include <rocksdb/sst_file_writer.h>
 
+#include <array>
+#include <cstdint>
 #include <functional>
 #include <string_view>
 #include <vector>
@@ -11,6 +13,7 @@
 #include "base/result.h"
 #include "storage/state/db/engine.h"
 #include "storage/state/db/memtable_layers.h"
+#include "storage/state/env/base_level.h"
 #include "storage/state/values/value_separator.h"
 
 namespace quorate::storage {
@@ -32,20 +35,29 @@ class SstIngester {
       status = Link();
     }
     last_attempt_failed_ = !status;
-    if (!status) RemoveTemporaryFiles();
+    if (status) {
+      SizeBaseLevels();
+    } else {
+      RemoveTemporaryFiles();
+    }
     return status;
   }
 
  private:
   Status Prepare(const Layer& layer);
   Status WriteValues(const ValueSeparator& separator);
-  Status WriteSst(rocksdb::ColumnFamilyHandle& family, std::string_view name,
-                  const std::function<rocksdb::Status(rocksdb::SstFileWriter&)>& fill);
+  // Returns the size of the file.
+  Result<std::uint64_t> WriteSst(
+      rocksdb::ColumnFamilyHandle& family, std::string_view name,
+      const std::function<rocksdb::Status(rocksdb::SstFileWriter&)>& fill);
   Status Link();
+  void SizeBaseLevels();
   void RemoveTemporaryFiles();
 
   const Engine& engine_;
   std::vector<rocksdb::IngestExternalFileArg> files_;
+  std::array<std::uint64_t, 2> table_bytes_{};  // of the current layer, by family
+  std::array<BaseLevel, 2> base_levels_;
   bool last_attempt_failed_ = false;
 };
 

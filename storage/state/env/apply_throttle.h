@@ -5,6 +5,7 @@
 //   apply_throttle.h            slows foreground writes down
 //   background_rate_limiter.h   slows flushes and compactions down
 //   background_pause.h          suspends them during a long batch of commands
+//   base_level.h                limits how many keys a compaction rewrites
 //   page_cache.h                reads that must not wait for the disk
 //   cached_reads.h              reads that mostly bypass the block cache
 //   quota_file_system.h         treats an exhausted quota as a full disk
