@@ -34,7 +34,7 @@ class BaseLevelSize : public testing::Test {
 
  private:
   std::mt19937 random_{1};
-
+  TemporaryDirectory root_{"base_level"};
   const std::unique_ptr<Engine> engine_ = OpenEngine(root_ / "db", {}).value();
   BaseLevel level_;
 };
