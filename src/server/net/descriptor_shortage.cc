@@ -29,12 +29,12 @@ void TakeBorrowedDescriptor(boost::asio::ip::tcp::socket& socket, boost::asio::i
 
 void TableShortageWarning::Check(raft::Time now, const Logger& log) {
   const std::uint64_t shortages = storage::TableDescriptors::OfProcess().shortages();
-  if (shortages == reported_ || now < silent_until_) return;
+  const std::uint64_t extra_opens = shortages - std::exchange(seen_, shortages);
+  if (extra_opens == 0 || now < silent_until_) return;
   log.Warn(
       "not all tables of the database can stay open, which slows reads: raise the open file limit "
       "(ulimit -Hn, LimitNOFILE=), or --memory for larger tables",
-      {{"extra_opens", shortages - reported_}});
-  reported_ = shortages;
+      {{"extra_opens", extra_opens}});
   silent_until_ = now + std::chrono::hours(1);
 }
 

@@ -20,7 +20,7 @@ class TableShortageWarning {
   void Check(raft::Time now, const Logger& log);
 
  private:
-  std::uint64_t reported_ = 0;
+  std::uint64_t seen_ = 0;  // at the last check, so that a shortage that has ended is not reported
   raft::Time silent_until_{0};
 };
 

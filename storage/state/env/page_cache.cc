@@ -69,7 +69,7 @@ class TableFile final : public rocksdb::FSRandomAccessFile {
       case kNormal:
         return Advise(0, 0, POSIX_FADV_NORMAL);
       case kRandom:
-        return Advise(0, 0, POSIX_FADV_RANDOM);
+        return;  // Every descriptor starts with this advice (TableDescriptors::File::Open).
       case kSequential:
         return Advise(0, 0, POSIX_FADV_SEQUENTIAL);
       case kWillNeed:
