@@ -28,6 +28,7 @@ enum class WorkerQueue {
   kRead,      // reads that may touch the disk
   kPrepare,   // prepares the next log segment, checks the disk, compacts the log
   kSnapshot,  // takes, sends, fetches and verifies snapshots, and flushes the database
+  kUrgent,    // short reads that must not wait behind the scans in kRead
 };
 
 // The outcome of a write. With any status other than kApplied, the write has certainly not been

@@ -19,8 +19,9 @@ constexpr raft::Duration kMaxHandshakeTime = kMaxPassTime / 2;
 }  // namespace
 
 Loop::Loop() : armed_for_(raft::Time::max()), receive_buffer_(kReceiveBytes) {
-  constexpr std::array<const char*, kLanes> kNames = {"log", "apply", "read", "prepare",
-                                                      "snapshot"};
+  // The two readers share a name, because their stalls have the same causes and effects.
+  constexpr std::array<const char*, kLanes> kNames = {"log",     "apply",    "read",
+                                                      "prepare", "snapshot", "read"};
   for (std::size_t lane = 0; lane < kLanes; ++lane) {
     workers_[lane] = std::make_unique<Worker>(
         kNames[lane], [this](std::function<void()> done) { FinishFromThread(std::move(done)); },

@@ -75,7 +75,7 @@ class Loop {
   // So that a flood of input cannot postpone the replica.
   static constexpr int kMaxHandlersPerPass = 512;
   static constexpr int kMaxBeginningsPerPass = 8;  // a millisecond or two
-  static constexpr std::size_t kLanes = 5;
+  static constexpr std::size_t kLanes = 6;
 
   void Pass();
   void BeginSome();

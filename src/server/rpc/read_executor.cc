@@ -72,7 +72,7 @@ ReadScheduler::Source SourceOf(const PendingRequest& pending) {
 
 }  // namespace
 
-// Only this job can exceed its reservation, and only until it ends.
+// Only a running job can exceed its reservation, and only until it ends.
 void Lookup::RunJob(const std::shared_ptr<const storage::StateMachine>& state,
                     std::size_t reserved) {
   if (!unfinished) read_at = BootTime();
@@ -251,7 +251,7 @@ void ReadExecutor::ReadDisk(PendingRequest& pending) {
   }
   if (pending.lookup->dropped_ && !ReserveDroppedResult(pending)) return;
   pending.on_disk_since = BootTime();
-  if (scheduler_.MayStartAtOnce()) return StartJob(pending);
+  if (pending.lookup->IsUrgent() || scheduler_.MayStartAtOnce()) return StartJob(pending);
   const ReadScheduler::Source source = SourceOf(pending);
   if (scheduler_.Admits(source)) return scheduler_.Push(source, pending.ticket);
   const std::size_t waiting = scheduler_.waiting();
@@ -310,19 +310,20 @@ void ReadExecutor::StartJob(PendingRequest& pending) {
   const std::size_t reserved = pending.lookup->memory_.bytes();
   // The limit on the running cost therefore also limits the reserved memory.
   const std::size_t cost = std::max(pending.lookup->DiskCost(), reserved / kReservedBytesPerCost);
-  scheduler_.OnStarted(cost);
+  const bool urgent = pending.lookup->IsUrgent();
+  if (!urgent) scheduler_.OnStarted(cost);
   pending.awaited = std::make_shared<const bool>(true);
   // The worker only borrows the lookup, so that its counts and references are released on the event
   // loop's thread.
   deps_.loop.RunOn(
-      WorkerQueue::kRead,
+      urgent ? WorkerQueue::kUrgent : WorkerQueue::kRead,
       [lookup = pending.lookup.get(), awaited = std::weak_ptr(pending.awaited),
        state = deps_.replica.shared_state(), reserved] {
         if (!awaited.expired()) lookup->RunJob(state, reserved);
       },
       [this, ticket = pending.ticket, lookup = pending.lookup, client = request.client,
-       source = SourceOf(pending), paid = request.bytes, cost] {
-        scheduler_.OnFinished(source, cost, lookup->work);
+       source = SourceOf(pending), paid = request.bytes, cost, urgent] {
+        if (!urgent) scheduler_.OnFinished(source, cost, lookup->work);
         ChargeQuota(*client, paid, *lookup);
         if (source.kind == ReadScheduler::Kind::kKey) {
           // The estimate falls by an eighth per get, so it outlasts a few small values.

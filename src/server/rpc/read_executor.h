@@ -60,6 +60,8 @@ class Lookup {
   // The estimated cost of ReadDisk(), in units of single-key lookups. It limits the jobs on the
   // worker, and decides how much memory is reserved. The user pays for `work` instead.
   virtual std::size_t DiskCost() const { return 1; }
+  // An urgent job bypasses the ReadScheduler and its worker. The handler must limit their number.
+  virtual bool IsUrgent() const { return false; }
   // Returns false if the lookup needs the disk.
   virtual bool ReadMemory(const storage::StateMachine& state) = 0;
   // A lookup may need one of a few places of its connection. It asks after its confirmation, and

@@ -101,17 +101,20 @@ class WatchHandler::ChangesLookup final : public Lookup {
         client_(request.client),
         watch_(std::move(watch)),
         hold_until_(request.deadline),
-        source_(source),
-        history_read_(source == Source::kHistory ? handler.history_reads_ : nullptr) {}
+        source_(source) {
+    if (source == Source::kHistory) running_ = handler.behind_.running;
+    if (source == Source::kValues) running_ = handler.unread_.running;
+  }
 
   bool IsAllowed(const storage::AccessPolicy& access, const std::string& user) const override {
     return access.Allows(user, storage::Permission::kWatch, watch_.first, watch_.last);
   }
 
   std::size_t DiskCost() const override { return kHistoryPageCost; }
+  bool IsUrgent() const override { return source_ == Source::kValues; }
 
   bool ReadMemory(const storage::StateMachine& state) override {
-    if (source_ == Source::kHistory) return false;
+    if (UsesDisk(source_)) return false;
     at = state.applied();
     progress_ = {.next = source_ == Source::kNone ? watch_.from : std::max(watch_.from, at.index)};
     started_at_ = BootTime();
@@ -130,7 +133,8 @@ class WatchHandler::ChangesLookup final : public Lookup {
     RecheckCompaction(state.changes());
     work.Read(progress_.scanned, progress_.bytes);
     if (progress_.deferred) queue_ = &handler_.large_;
-    if (progress_.compacted_through != 0 || progress_.needs_disk) queue_ = &handler_.behind_;
+    if (progress_.compacted_through != 0) queue_ = &handler_.behind_.waiting;
+    if (progress_.needs_disk) queue_ = &handler_.unread_.waiting;
     return true;
   }
 
@@ -158,7 +162,7 @@ class WatchHandler::ChangesLookup final : public Lookup {
     wire::WatchPage().Swap(&page_);
     source_ = Source::kHistory;
     queue_ = nullptr;
-    history_read_.reset();
+    running_.reset();
   }
 
   void Reply(const Request& request, const Read& read, ReadExecutor& reads) override {
@@ -206,7 +210,7 @@ class WatchHandler::ChangesLookup final : public Lookup {
   // More entries may have been applied during a disk read, so memory is searched once more.
   void Wait(const Request& request) {
     watch_.from = progress_.next;
-    if (source_ == Source::kHistory) return handler_.Enqueue(TakeWatch(request), handler_.ready_);
+    if (UsesDisk(source_)) return handler_.Enqueue(TakeWatch(request), handler_.ready_);
     handler_.Hold(TakeWatch(request));
   }
 
@@ -235,8 +239,8 @@ class WatchHandler::ChangesLookup final : public Lookup {
   Watch watch_;
   raft::Time hold_until_;
   Source source_;
-  std::shared_ptr<const bool> history_read_;
-  WatchQueue* queue_ = nullptr;  // where the watch must wait for its turn
+  std::shared_ptr<const bool> running_;  // counts in a DiskQueue
+  WatchQueue* queue_ = nullptr;          // where the watch must wait for its turn
   raft::Time started_at_{0};
   wire::WatchPage page_;
   storage::WatchProgress progress_;
@@ -290,7 +294,7 @@ void WatchHandler::Handle(const wire::Frame& frame, Request request) {
 void WatchHandler::StartRead(Watch watch, const ReadNeed& need, Source source) {
   Request request = std::move(watch.request);
   ChangesLookup lookup(*this, request, std::move(watch), source);
-  if (source == Source::kHistory) request.deadline = request.received + kHistoryReadTime;
+  if (UsesDisk(source)) request.deadline = request.received + kHistoryReadTime;
   deps_.reads.Start(std::move(request), need, std::move(lookup));
 }
 
@@ -329,15 +333,17 @@ void WatchHandler::ServeBatch(WatchQueue& queue, Source source) {
 }
 
 raft::Time WatchHandler::NextDeadline() const {
-  if (MayReadHistory()) return raft::Time(0);
+  if (behind_.MayStart() || unread_.MayStart()) return raft::Time(0);
   const bool waiting = changed_ || HasQueued();
   return waiting ? std::min(budget_.next_batch(), held_.NextDeadline()) : held_.NextDeadline();
 }
 
 void WatchHandler::OnDeadline(raft::Time now) {
   if (changed_ || HasQueued()) OnPass();
-  for (int i = 0; i < kMaxHistoryReads && MayReadHistory(); ++i) {
-    ResumeNext(behind_, now, Source::kHistory);
+  for (DiskQueue* const queue : {&unread_, &behind_}) {
+    for (int i = 0; i < queue->max_running && queue->MayStart(); ++i) {
+      ResumeNext(queue->waiting, now, queue->source);
+    }
   }
   std::vector<Watch> expired;
   held_.TakeExpired(now, expired);
@@ -369,7 +375,9 @@ void WatchHandler::Stop() {
     watch.request.deadline = BootTime();
     Resume(std::move(watch), BootTime(), Source::kLarge);
   }
-  while (!behind_.empty()) deps_.responder.Reject(behind_.Pop().request, ShuttingDown());
+  for (WatchQueue* const queue : {&unread_.waiting, &behind_.waiting}) {
+    while (!queue->empty()) deps_.responder.Reject(queue->Pop().request, ShuttingDown());
+  }
 }
 
 }  // namespace quorate::server

@@ -7,6 +7,8 @@
 //
 // Changes that the ChangeLog has forgotten come from the history rows. Only a few such requests
 // are passed to the ReadExecutor at a time. The others wait here, where they can get an empty page.
+// Recent changes whose previous values are on disk have another such queue, and a worker of their
+// own, so that live events wait neither for scans nor for replays.
 #pragma once
 
 #include <cstdint>
@@ -47,7 +49,8 @@ class WatchHandler {
   raft::Time NextDeadline() const;
   void OnDeadline(raft::Time now);
   std::size_t waiting() const {
-    return held_.size() + ready_.size() + large_.size() + behind_.size();
+    return held_.size() + ready_.size() + large_.size() + behind_.waiting.size() +
+           unread_.waiting.size();
   }
   void DropOrphans() { held_.DropOrphans(); }
   // Replies to all watches. Call it after RequestTracker::Stop().
@@ -57,6 +60,8 @@ class WatchHandler {
   class ChangesLookup;
 
   static constexpr int kMaxHistoryReads = 16;
+  // These keep their worker busy. Each reserves memory for a page, and precedes any new watch.
+  static constexpr int kMaxValueReads = 4;
 
   // How one attempt to answer a watch finds its changes.
   enum class Source : std::uint8_t {
@@ -64,16 +69,28 @@ class WatchHandler {
     kBatch,    // in memory, within a batch
     kLarge,    // the same without an allowance
     kHistory,  // on the read worker
+    kValues,   // on the urgent worker, which reads the previous values of recent changes
     kNone,     // the reply is an empty page at the watcher's position
   };
 
+  // The watches that wait for one worker.
+  struct DiskQueue {
+    bool MayStart() const { return !waiting.empty() && running.use_count() <= max_running; }
+
+    Source source = Source::kHistory;
+    int max_running = 0;
+    WatchQueue waiting{};
+    // Each running lookup shares this, and may outlive the handler.
+    std::shared_ptr<const bool> running = std::make_shared<const bool>(true);
+  };
+
+  static bool UsesDisk(Source source) {
+    return source == Source::kHistory || source == Source::kValues;
+  }
   void StartRead(Watch watch, const ReadNeed& need, Source source);
   void Hold(Watch watch);
   void Enqueue(Watch watch, WatchQueue& queue);
   void Resume(Watch watch, raft::Time now, Source source);
-  bool MayReadHistory() const {
-    return !behind_.empty() && history_reads_.use_count() <= kMaxHistoryReads;
-  }
   bool HasQueued() const { return !ready_.empty() || !large_.empty(); }
   void ServeBatch(WatchQueue& queue, Source source);
   void ResumeNext(WatchQueue& queue, raft::Time now, Source source);
@@ -81,10 +98,9 @@ class WatchHandler {
   const Deps deps_;
   WatchSet held_;
   WatchQueue ready_;
-  WatchQueue large_;   // these have exceeded the allowance
-  WatchQueue behind_;  // these need the history rows
-  // Each lookup that reads them shares this, and may outlive the handler.
-  const std::shared_ptr<const bool> history_reads_ = std::make_shared<const bool>(true);
+  WatchQueue large_;  // these have exceeded the allowance
+  DiskQueue behind_{Source::kHistory, kMaxHistoryReads};
+  DiskQueue unread_{Source::kValues, kMaxValueReads};
   WatchBudget budget_;
   storage::WatchPageCache last_page_;
   bool changed_ = false;  // applied changes have not been matched with `held_` yet

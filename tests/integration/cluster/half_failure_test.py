@@ -112,6 +112,27 @@ class OneNode(unittest.TestCase):
                 self.assertEqual(self.put()[0], OK, self.cluster.logs())
             self.assertTrue(self.node.ready())
 
+    def test_an_event_with_an_uncached_previous_value_does_not_wait_for_scans(self):
+        """The thread of the scans also reloads the configuration, so a pipe in place of that file keeps it busy."""
+        config = self.cluster.directory / "quorated.conf"
+        config.touch()
+        self.node.flags = [*self.node.flags, "--config", str(config)]
+        self.cluster.__enter__().wait_ready()
+        previous = b"v" * 10_000
+        self.assertEqual(self.cluster.quorate("--deadline", "10s", "history", "on")[0], OK)
+        written = json.loads(self.cluster.quorate("--json", "--deadline", "10s", "put", "key", "-", stdin=previous)[1])
+        self.node.terminate(PATIENCE)
+        self.node.start()
+        self.cluster.wait_ready()
+        self.assertEqual(self.cluster.quorate("--deadline", "10s", "put", "key", "new")[0], OK)
+        config.unlink()
+        os.mkfifo(config)
+        self.node.signal(signal.SIGHUP)
+        with open(config, "wb"):
+            config.unlink()
+            code, event, _ = self.cluster.quorate("watch", "key", "--from", written["token"], "--previous", "--limit", "1")
+        self.assertEqual((code, event.split()[1:]), (OK, [b"put", b"key", b"new", previous]))
+
     def open_tables(self):
         descriptors = f"/proc/{self.node.process.pid}/fd"
         return sum(os.path.realpath(f"{descriptors}/{name}").endswith(".sst") for name in os.listdir(descriptors))
