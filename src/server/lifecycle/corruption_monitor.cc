@@ -23,6 +23,13 @@ bool HasSpaceForRepair(const DiskSpaceMonitor& disk) {
   return !disk.full() && disk.usage().free_bytes > disk.usage().database_bytes;
 }
 
+bool FollowerNeedsSnapshot(const raft::Raft& core) {
+  return std::ranges::any_of(core.progress(), [](const auto& follower) {
+    return follower.second.state == raft::ProgressState::kSnapshot ||
+           follower.second.state_needed_from != 0;
+  });
+}
+
 }  // namespace
 
 void CorruptionMonitor::Sweep(raft::Time now) {
@@ -38,7 +45,9 @@ void CorruptionMonitor::Sweep(raft::Time now) {
   }
   if (decision.start_check) deps_.verifier.RequestCheck();
   if (corruption.empty()) return VerifyTables(now);
-  GiveUpLeadership(input, now);
+  // A transfer would keep the check out of the log, and a successor of an older release starts
+  // none.
+  if (!decision.start_check) GiveUpLeadership(input, now);
 }
 
 void CorruptionMonitor::Report(const std::string& corruption) {
@@ -92,8 +101,7 @@ void CorruptionMonitor::VerifyTables(raft::Time now) {
 void CorruptionMonitor::GiveUpLeadership(const RepairPolicy::Input& input, raft::Time now) {
   const raft::Raft& core = deps_.replica.core();
   if (core.role() != raft::Role::kLeader || now < next_transfer_) return;
-  for (const auto& [id, member] : input.reachable) {
-    if (member.fitness != Fitness::kFit || !input.voters.Contains(id)) continue;
+  for (const raft::NodeId id : SuccessorsOfCorruptLeader(input, FollowerNeedsSnapshot(core))) {
     if (!core.KeepsUp(now, id)) continue;
     if (std::holds_alternative<raft::ChangeRejection>(deps_.replica.TransferLeadership(id)))
       continue;

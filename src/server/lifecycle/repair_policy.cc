@@ -101,4 +101,17 @@ bool RepairPolicy::IsCheckDue(bool needed, raft::Time now) {
   return true;
 }
 
+std::vector<raft::NodeId> SuccessorsOfCorruptLeader(const RepairPolicy::Input& input,
+                                                    bool snapshot_needed) {
+  std::vector<raft::NodeId> successors;
+  for (const Fitness fitness : {Fitness::kFit, Fitness::kUnknown, Fitness::kSuspended,
+                                Fitness::kSlow, Fitness::kDiskFull}) {
+    if (fitness != Fitness::kFit && !snapshot_needed) break;
+    for (const auto& [id, member] : input.reachable) {
+      if (member.fitness == fitness && input.voters.Contains(id)) successors.push_back(id);
+    }
+  }
+  return successors;
+}
+
 }  // namespace quorate::server

@@ -46,4 +46,10 @@ class RepairPolicy {
   int checks_ = 0;  // since a repair began to wait for one
 };
 
+// The voters that may take over, with the fit ones first. While a follower needs a snapshot, a
+// voter that is slow or over its database limit is still a better leader than one that cannot
+// supply it.
+std::vector<raft::NodeId> SuccessorsOfCorruptLeader(const RepairPolicy::Input& input,
+                                                    bool snapshot_needed);
+
 }  // namespace quorate::server

@@ -11,6 +11,7 @@
 #include "client/proto/limits.h"
 #include "client/proto/wire.pb.h"
 #include "src/node/read/local_read.h"
+#include "src/node/recovery/repair.h"
 #include "src/node/replica.h"
 #include "src/server/auth/authorizer.h"
 #include "src/server/metrics/metrics.h"
@@ -421,8 +422,15 @@ void ReadExecutor::RejectUnreadable(const Request& request, const storage::Error
     return deps_.responder.Reject(request, MakeError(wire::CURSOR_EXPIRED, error.message));
   }
   const std::string what = "cannot read the database: " + error.message;
-  deps_.responder.Reject(request, MakeError(wire::INTERNAL, what));
-  if (error.code == storage::ErrorCode::kCorrupt) deps_.replica.OnCorruptRead(what);
+  const bool corrupt = error.code == storage::ErrorCode::kCorrupt;
+  const raft::Raft& core = deps_.replica.core();
+  // The repair may have to wait, and clients do not try another node after INTERNAL. A scan that
+  // has returned data cannot move.
+  const bool try_another = corrupt && request.scanned_bytes == 0 &&
+                           storage::OthersHoldCopies(core.configuration(), core.id());
+  deps_.responder.Reject(request,
+                         MakeError(try_another ? wire::NOT_CAUGHT_UP : wire::INTERNAL, what));
+  if (corrupt) deps_.replica.OnCorruptRead(what);
   if (error.code == storage::ErrorCode::kIo) deps_.replica.Fail(what);
 }
 

@@ -85,6 +85,10 @@ class Corruption(ClusterTest):
         self.expect_serving(*victims)
         self.assertEqual(self.cluster.leader().id, 3)
         self.assertNotEqual(self.quorate("--node", 1, "get", "k0")[0], OK)
+        self.assertIn("NOT_CAUGHT_UP", str(self.quorate("--node", 1, "get", "k0")[2]))
+        for level in ("strong", "eventual"):  # Reads move on to the intact member.
+            self.assertIn(VALUES[0], self.expect(OK, "get", "k0", "--read", level))
+            self.assertEqual(self.expect(OK, "scan", "k0", "--read", level), self.expect(OK, "--node", 3, "scan", "k0"))
         self.expect_serving(*victims)
 
     def test_peers_with_corrupt_garbage_do_not_count_as_intact(self) -> None:

@@ -86,6 +86,18 @@ TEST(RepairPolicy, AReadDoesNotRelyOnAPeerThatMayLackItsDatabase) {
   }
 }
 
+TEST(RepairPolicy, AnUnfitVoterTakesOverOnlyToSupplyASnapshot) {
+  using Ids = std::vector<raft::NodeId>;
+  for (const Fitness fitness :
+       {Fitness::kUnknown, Fitness::kSuspended, Fitness::kSlow, Fitness::kDiskFull}) {
+    RepairPolicy::Input input = Voters("cuucl-u");
+    input.voters.incoming.pop_back();
+    input.reachable[2].fitness = fitness;
+    EXPECT_EQ(SuccessorsOfCorruptLeader(input, /*snapshot_needed=*/false), Ids{3});
+    EXPECT_EQ(SuccessorsOfCorruptLeader(input, /*snapshot_needed=*/true), (Ids{3, 2}));
+  }
+}
+
 TEST(RepairPolicy, StartsFewChecksAndOnlyIfTheyCanHelp) {
   EXPECT_EQ(Count(Voters("ucu"), &RepairPolicy::Decision::start_check), 9);
   for (const char* voters : {"uuu", "c", "uc-", "ucc"}) {
