@@ -28,6 +28,7 @@ from processes import BIN, DIE_WITH_PARENT, spawn
 from wire import Connection
 
 CALLERS_MACHINE = 100  # is no node's, and not the harness's, whose samples must not queue behind the load
+LEADER = 1             # Any member would do, because the seed chooses the links and the callers' nodes.
 PATIENCE = 60          # seconds for the last calls to end, and for the followers to catch up
 PROBE_INTERVAL = 1     # seconds between two probes of the leader's readiness
 SEGMENT_SIZE = "4MiB"  # Filling segments of the default size with zeros would take an eighth of the CPU time.
@@ -70,6 +71,7 @@ class Run:
 
     def __enter__(self) -> "Run":
         self._feature_version = self._await_feature_version()
+        self._pin_leader()
         if self._scenario.history_prefix is not None:
             self._cluster.enable_history(self._scenario.history_prefix)
         if self._scenario.crowd:
@@ -122,6 +124,14 @@ class Run:
             newest = int(connection.feature_version)
         wait_until(lambda: leader.says("feature_version") == newest, PATIENCE, f"the feature version is not {newest}", 0.2)
         return newest
+
+    def _pin_leader(self) -> None:
+        """The leader's place decides which links the load crosses, so a seed must have the same leader on every release."""
+        if self._cluster.leader().id != LEADER:
+            self._cluster.administer("leader", "move", str(LEADER))
+        wait_until(lambda: all(node.says("leader") == LEADER for node in self._cluster), PATIENCE,
+                   f"node {LEADER} does not lead", 0.2)
+        self._cluster.wait_ready(PATIENCE)
 
     def _store_stock(self) -> None:
         """Older releases fill narrow links with copies of it. Those have drained once the last, small key has arrived."""
