@@ -7,6 +7,7 @@
 #include <map>
 #include <numeric>
 #include <random>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -193,16 +194,24 @@ Order GatedOrder(const Commands& commands, std::uint64_t seed) {
   std::mt19937_64 random(seed);
   server::NoticeGate gate;
   Order order;
+  std::set<std::uint64_t> granted;
+  // The gate does not learn of the last session, as if an earlier leader had opened it.
+  const auto execute = [&](std::size_t i) {
+    order.push_back(i);
+    const std::uint64_t lease = commands[i].grant_lease().id();
+    if (i + 1 < kSessions) gate.OnCreated(i, commands[i], i + 1);
+    if (lease != 0 && granted.insert(lease).second) gate.OnCreated(i, commands[i], lease);
+  };
   for (std::size_t i = 0; i < 2 * kCommands; ++i) {
     const raft::Time now = std::chrono::milliseconds(i);
     if (i < kCommands && !gate.Hold({i, {.connection = 1}, {}}, commands[i], GlobalKeys())) {
-      order.push_back(i);
+      execute(i);
     }
     while (const auto ticket = gate.NextToAnnounce()) {
       gate.OnAnnounced(*ticket, *ticket + 1, std::chrono::milliseconds(random() % 12), now);
     }
     while (const auto write = gate.NextToRelease(now)) {
-      order.push_back(write->ticket);
+      execute(write->ticket);
       gate.End(write->ticket, /*applied=*/true);
     }
   }

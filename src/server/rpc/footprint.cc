@@ -116,11 +116,19 @@ void AddSession(const wire::SessionRef& session, Footprint& out) {
   if (!session.guard_key().empty()) out.reads.push_back(One(Kind::kKey, session.guard_key()));
 }
 
+void WriteKeysOf(const AttachedKeys::Owner* owner, Footprint& out) {
+  if (owner == nullptr) return out.writes.push_back(All(Kind::kKey));
+  for (const std::string& key : owner->keys) out.writes.push_back(One(Kind::kKey, key));
+}
+
 // A token may name any session.
-void AddClosing(const wire::CloseSession& close, Footprint& out) {
-  out.writes.push_back(All(Kind::kKey));
+void AddClosing(const wire::CloseSession& close, const AttachedKeys& attached, Footprint& out) {
+  const auto* const owner = close.token().empty() ? attached.OfSession(close.id()) : nullptr;
+  WriteKeysOf(owner, out);
   out.writes.push_back(All(Kind::kSession, close.token().empty() ? Ordered(close.id()) : ""));
-  out.writes.push_back(All(Kind::kOpeningToken));
+  if (owner == nullptr) return out.writes.push_back(All(Kind::kOpeningToken));
+  if (owner->opening_token.empty()) return;
+  out.writes.push_back(One(Kind::kOpeningToken, owner->opening_token));
 }
 
 // Any other change may alter the sender's permissions, or end the sessions of a removed user.
@@ -132,7 +140,7 @@ bool OnlySetsOtherUsers(const wire::ChangeAccess& change, const std::string& sen
 }
 
 // The switch has no default, so that the compiler reports a missing operation.
-void AddOperation(const wire::Command& command, Footprint& out) {
+void AddOperation(const wire::Command& command, const AttachedKeys& attached, Footprint& out) {
   switch (command.operation_case()) {
     case wire::Command::kPut:
     case wire::Command::kDelete:
@@ -148,14 +156,14 @@ void AddOperation(const wire::Command& command, Footprint& out) {
     case wire::Command::kKeepSession:
       return;
     case wire::Command::kCloseSession:
-      return AddClosing(command.close_session(), out);
+      return AddClosing(command.close_session(), attached, out);
     case wire::Command::kGrantLease:
       if (command.grant_lease().id() == 0) return;
       return out.writes.push_back(One(Kind::kLease, Ordered(command.grant_lease().id())));
     case wire::Command::kKeepLease:
       return ReadLease(command.keep_lease().id(), out);
     case wire::Command::kRevokeLease:
-      out.writes.push_back(All(Kind::kKey));
+      WriteKeysOf(attached.OfLease(command.revoke_lease().id()), out);
       return out.writes.push_back(One(Kind::kLease, Ordered(command.revoke_lease().id())));
     case wire::Command::kCompactHistory:
       // Without an index, it discards the versions that all earlier writes have replaced.
@@ -185,10 +193,10 @@ void AddOperation(const wire::Command& command, Footprint& out) {
 }  // namespace
 }  // namespace footprint
 
-Footprint FootprintOf(const wire::Command& command) {
+Footprint FootprintOf(const wire::Command& command, const AttachedKeys& attached) {
   using footprint::Kind;
   Footprint out{.reads = {footprint::All(Kind::kOwnPermissions)}, .writes = {}};
-  footprint::AddOperation(command, out);
+  footprint::AddOperation(command, attached, out);
   if (command.session().id() != 0) footprint::AddSession(command.session(), out);
   if (command.has_opening()) {
     out.writes.push_back(footprint::One(Kind::kOpeningToken, command.opening().token()));

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "base/key_set.h"
+#include "src/server/rpc/attached_keys.h"
 
 namespace quorate::wire {
 class Command;
@@ -19,7 +20,7 @@ struct Footprint {
   std::vector<KeySet::Span> writes;
 };
 
-// Covers every branch and every state, so the end of a lease or a session writes all keys.
-Footprint FootprintOf(const wire::Command& command);
+// Covers every branch and every state, so the end of an unknown lease or session writes all keys.
+Footprint FootprintOf(const wire::Command& command, const AttachedKeys& attached);
 
 }  // namespace quorate::server

@@ -67,7 +67,7 @@ std::string EncodeClosing(const std::vector<raft::Index>& notices) {
 bool NoticeGate::JoinLine(const Write& write, const wire::Command& command, bool needs_notice) {
   if (!needs_notice && !lines_.contains(write.sender)) return false;
   Line& line = lines_[write.sender];
-  const Footprint footprint = FootprintOf(command);
+  const Footprint footprint = FootprintOf(command, attached_);
   const ConflictIndex::Group last = line.tickets.empty() ? 0 : line.tickets.rbegin()->first;
   const ConflictIndex::Group group =
       needs_notice ? last + 1 : line.conflicts.LastConflict(footprint);
@@ -77,15 +77,23 @@ bool NoticeGate::JoinLine(const Write& write, const wire::Command& command, bool
   return true;
 }
 
+bool NoticeGate::MustSee(const wire::Command& command) const {
+  return HasWrites() || !attached_.empty() || command.has_change_global();
+}
+
 bool NoticeGate::Hold(const Write& write, const wire::Command& command, const KeySet& global) {
   const bool needs_notice = !storage::SpansToAnnounce(command, global).empty() ||
                             !storage::SpansToAnnounce(command, expected_).empty();
   const bool waits = write.sender.ordered ? JoinLine(write, command, needs_notice) : needs_notice;
-  if (!waits) return false;
-  Held& held =
-      held_[write.ticket] = {write, Stage::kReady, needs_notice, command.change_global().has_add()};
-  if (held.adds_prefix) ExpectPrefix(command.change_global().add());
-  if (!needs_notice) return true;
+  attached_.OnWrite(write.ticket, command);
+  if (global.empty()) attached_ = {};  // The last prefix is gone, so writes may bypass the gate.
+  // The first prefix is added without a wait, but the writes behind it already need notices.
+  const bool adds_prefix = command.change_global().has_add();
+  if (!waits && !adds_prefix) return false;
+  const Stage stage = waits ? Stage::kReady : Stage::kReleased;
+  Held& held = held_[write.ticket] = {write, stage, needs_notice, adds_prefix};
+  if (adds_prefix) ExpectPrefix(command.change_global().add());
+  if (!needs_notice) return waits;
   held.stage = Stage::kOverQuota;
   Quota& quota = quotas_[write.sender.Account()];
   quota.waiting.push_back(write.ticket);

@@ -16,6 +16,7 @@
 
 #include "base/key_set.h"
 #include "raft/types.h"
+#include "src/server/rpc/attached_keys.h"
 #include "src/server/rpc/conflict_index.h"
 #include "src/server/scheduler/write_scheduler.h"
 
@@ -47,8 +48,14 @@ class NoticeGate {
 
   bool HasWrites() const { return !held_.empty(); }
   std::size_t size() const { return held_.size(); }
-  // Returns false if the write may go on at once.
+  // Whether Hold() must see the command even if there is no global prefix.
+  bool MustSee(const wire::Command& command) const;
+  // Returns false if the write may go on at once. End() follows in either case.
   bool Hold(const Write& write, const wire::Command& command, const KeySet& global);
+  // The write has created the session or the lease `id`.
+  void OnCreated(Ticket ticket, const wire::Command& command, std::uint64_t id) {
+    attached_.OnCreated(ticket, command, id);
+  }
 
   // Returns a write whose notice must now be proposed. OnAnnounced() or End() follows.
   std::optional<Ticket> NextToAnnounce();
@@ -101,6 +108,7 @@ class NoticeGate {
   std::unordered_map<Ticket, Held> held_;
   std::map<Sender, Line> lines_;
   std::map<Sender, Quota> quotas_;
+  AttachedKeys attached_;
   std::size_t adding_ = 0;     // writes that add a prefix
   KeySet expected_{{}, true};  // their prefixes, which count as global until all have ended
   std::deque<Ticket> to_announce_;

@@ -142,6 +142,7 @@ void WriteProposer::Add(PendingRequest& pending, const wire::Command& command,
   write.command = encoded;
   write.renewal = RenewalOf(command);
   write.keep_alive = keep_alive;
+  write.grants_lease = command.has_grant_lease();
   const bool is_first = client.scheduled_writes == 0;
   if (!keep_alive) write.client_count = ScopedCount(client.scheduled_writes);
   Sender sender = SenderOfWrite(pending.request, command);
@@ -152,7 +153,7 @@ void WriteProposer::Add(PendingRequest& pending, const wire::Command& command,
     sender = *shared;
     write.session_sender = shared;
   }
-  if (leading_term_ != 0 && (global != nullptr || gate_.HasWrites()) &&
+  if (leading_term_ != 0 && (global != nullptr || gate_.MustSee(command)) &&
       gate_.Hold({pending.ticket, sender, demand}, command, KeysOf(global))) {
     pending.queued = write.at_gate = true;
     pending.request.global_wait = {raft::Time::max(), global ? global->wait : raft::Duration(0)};
@@ -234,6 +235,22 @@ void WriteProposer::Announce(std::uint64_t ticket, raft::Time now) {
   const auto global = GlobalSettingsOf(deps_.replica);
   deps_.replica.Write(EncodeNotice(queued_command_, gate_.KeysToAnnounce(KeysOf(global))), kind,
                       ticket);
+}
+
+// A session or a lease of an earlier term or entry may have keys that the gate has not seen.
+void WriteProposer::ReportCreatedOwner(const PendingRequest& pending,
+                                       const storage::Applied& applied) {
+  if (pending.scheduled == nullptr || !(pending.opens_session || pending.scheduled->grants_lease) ||
+      applied.outcome != storage::Outcome::kDone || applied.repeated ||
+      applied.term != leading_term_ || GlobalSettingsOf(deps_.replica) == nullptr) {
+    return;
+  }
+  wire::Command command;
+  if (!wire::ParseCommand(pending.scheduled->command, command)) return;
+  if (pending.opens_session) return gate_.OnCreated(pending.ticket, command, applied.index);
+  wire::WriteResult result;
+  if (result.ParseFromString(applied.result))
+    gate_.OnCreated(pending.ticket, command, result.lease());
 }
 
 void WriteProposer::UpdateOpenLanes(raft::Time now) {
@@ -347,6 +364,7 @@ bool WriteProposer::OnAttempt(std::uint64_t ticket, const storage::Applied& appl
   }
   PendingRequest* const pending = deps_.requests.Find(ticket);
   if (pending != nullptr && MayHoldBackOthers(*pending)) ResumeSoon();
+  if (pending != nullptr && reached_log) ReportCreatedOwner(*pending, applied);
   const storage::Work& work = applied.work;
   const WriteUsage used = UsedBy(applied);
   deps_.metrics.write_rows += work.rows_read + work.rows_written;

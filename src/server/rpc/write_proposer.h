@@ -65,6 +65,7 @@ class WriteProposer {
   void OnTermChanged();
   void ServeGate();
   void Announce(std::uint64_t ticket, raft::Time now);
+  void ReportCreatedOwner(const PendingRequest& pending, const storage::Applied& applied);
   void ProposeQueued();
   void StartQueued(WriteScheduler::Start start, raft::Time now);
   bool HasRoomForResult(PendingRequest& pending, WriteScheduler::Start& start);

@@ -133,6 +133,27 @@ class Global(ClusterTest):
         repeated = connection.write(ordered[0], DEADLINE_MS)
         self.assertEqual((repeated.repeated, repeated.mod_index), (True, indexes[0]))
 
+    def test_the_end_of_a_lock_or_a_lease_passes_an_unrelated_global_write(self):
+        connection = self.connect()
+
+        def write(*commands):
+            replies = connection.call_many([write_request(SCHEMA.encode("Command", one)) for one in commands])
+            self.assertEqual({reply.code for reply in replies}, {wire.Code.OK})
+            return [reply.mod_index for reply in replies]
+        lease = 77
+        session, *_ = write({"opening": {"ttl_us": HOUR, "token": os.urandom(16)},
+                             "transaction": {"then": [{"put": {"key": "lock", "attach": True}}]}},
+                            {"grant_lease": {"id": lease, "ttl_us": HOUR}}, {"put": {"key": "leased", "lease": lease}})
+        slow, *others = write({"put": {"key": "g/slow"}}, {"close_session": {"id": session}}, {"revoke_lease": {"id": lease}},
+                              {"put": {"key": "unrelated"}})
+        self.assertLess(max(others), slow)
+
+    def test_writes_directly_behind_the_first_prefix_succeed(self):
+        self.assertEqual(self.expect(0, "--deadline", "30s", "global", "remove", "g/"), b"")
+        commands = (wire.global_command(add=b"g/"), wire.put_command(b"g/early", b""))
+        replies = self.connect().call_many(list(map(write_request, commands)))
+        self.assertEqual([reply.code for reply in replies], [wire.Code.OK] * 2)
+
     def test_conditions_see_the_order_of_the_connection(self):
         def put(key):
             return {"put": {"key": key, "value": "set"}}

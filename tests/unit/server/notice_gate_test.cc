@@ -24,6 +24,18 @@ wire::Command Puts(const std::vector<std::string>& keys, std::uint64_t ordered_s
   return command;
 }
 
+wire::Command Attaching(const std::string& key) {
+  wire::Command command = Puts({key});
+  command.mutable_transaction()->mutable_then(0)->mutable_put()->set_attach(true);
+  return command;
+}
+
+wire::Command Closing(std::uint64_t session) {
+  wire::Command command;
+  command.mutable_close_session()->set_id(session);
+  return command;
+}
+
 class NoticeGateTest : public testing::Test {
  protected:
   bool Hold(NoticeGate::Ticket ticket, const wire::Command& command,
@@ -107,6 +119,67 @@ TEST_F(NoticeGateTest, ASessionClosesAfterWritesOfKeysThatItMayOwn) {
   EXPECT_FALSE(Hold(4, command));
   command.mutable_keep_lease()->set_id(8);
   EXPECT_FALSE(Hold(5, command));
+}
+
+TEST_F(NoticeGateTest, AKnownSessionClosesOnlyAfterWritesOfItsOwnKeys) {
+  gate_.OnCreated(0, Attaching("lock"), 7);
+  gate_.OnCreated(0, Attaching("g/lock"), 8);
+  Hold(1, Puts({"g/lock"}));
+  EXPECT_FALSE(Hold(2, Closing(7)));
+  EXPECT_TRUE(Hold(3, Closing(8)));
+  EXPECT_FALSE(Hold(4, Puts({"other"})));
+}
+
+TEST_F(NoticeGateTest, EveryWayToAttachAKeyOrdersTheClosing) {
+  std::vector<wire::Command> writes(5);
+  const auto attach = [](auto* put) {
+    put->set_key("owned");
+    put->set_attach(true);
+  };
+  attach(writes[0].mutable_put());
+  attach(writes[1].mutable_compare_and_set());
+  attach(writes[2].mutable_transaction()->add_then()->mutable_put());
+  attach(writes[3].mutable_transaction()->add_otherwise()->mutable_put());
+  wire::RangeOperation& nested = *writes[4].mutable_range_transaction()->add_then();
+  attach(nested.mutable_transaction()->add_otherwise()->mutable_put());
+  for (wire::Command& write : writes) {
+    gate_ = {};
+    gate_.OnCreated(0, {}, 7);
+    write.mutable_session()->set_id(7);
+    EXPECT_TRUE(gate_.MustSee(write));
+    EXPECT_FALSE(Hold(1, write, {.connection = 2}));
+    Hold(2, Puts({"g/a", "owned"}));
+    EXPECT_TRUE(Hold(3, Closing(7)));
+  }
+}
+
+TEST_F(NoticeGateTest, ASessionBeyondTheLimitsMayOwnAnyKey) {
+  constexpr std::uint64_t kLast = AttachedKeys::kMaxOwners + 1;
+  for (std::uint64_t id = 1; id <= kLast; ++id) gate_.OnCreated(0, {}, id);
+  gate_.OnCreated(0, Attaching(std::string(AttachedKeys::kMaxBytesPerOwner, 'k')), kLast + 1);
+  Hold(1, Puts({"g/a"}));
+  EXPECT_FALSE(Hold(2, Closing(kLast)));
+  EXPECT_TRUE(Hold(3, Closing(1)));
+  Hold(4, Puts({"g/a"}), {.connection = 2});
+  EXPECT_TRUE(Hold(5, Closing(kLast + 1), {.connection = 2}));
+}
+
+TEST_F(NoticeGateTest, AChosenLeaseIsKnownOnlyIfItsGrantSucceeds) {
+  wire::Command grant;
+  grant.mutable_grant_lease()->set_id(5);
+  wire::Command put;
+  put.mutable_put()->set_key("g/leased");
+  put.mutable_put()->set_lease(5);
+  wire::Command revoke;
+  revoke.mutable_revoke_lease()->set_id(5);
+  for (const bool granted : {false, true}) {
+    gate_ = {};
+    Hold(1, grant);
+    Hold(2, put);
+    if (granted) gate_.OnCreated(1, grant, 5);
+    EXPECT_TRUE(Hold(3, revoke));
+    EXPECT_EQ(Hold(4, Puts({"other"})), !granted);
+  }
 }
 
 TEST_F(NoticeGateTest, WritesPassIfTheyShareOnlyAConditionALeaseAndASession) {
