@@ -32,7 +32,7 @@ add_library(quorate_client STATIC
   bulk_client.cc client.cc client_history.cc
   call/call_reporter.cc call/call_trace.cc call/cancellation.cc call/commands.cc call/loop_handle.cc call/owning_process.cc call/session.cc
   call/strand.cc call/watch_state.cc
-  call/callback_gate.cc
+  call/callback_gate.cc call/pending_releases.cc
   core/call_errors.cc core/call_scheduler.cc core/consistency_tracker.cc core/core.cc core/release_finisher.cc
   core/attempt.cc core/node_evidence.cc core/router.cc core/watch_router.cc
   core/leader_inquiry.cc core/member_refresher.cc core/restore_recovery.cc core/session_manager.cc

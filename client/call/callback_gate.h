@@ -22,6 +22,7 @@ class CallbackGate {
    public:
     explicit Entry(CallbackGate& gate) : gate_(gate) {
       gate_.generation_ = ForkGuard::Generation();
+      gate_.waits_before_entry_.store(waits_begun_, std::memory_order_relaxed);
       ++gate_.running_;
     }
     ~Entry() { --gate_.running_; }
@@ -51,6 +52,9 @@ class CallbackGate {
   std::atomic<int> running_ = 0;
   std::atomic<bool> closed_ = false;
   std::atomic<std::uint32_t> generation_ = 0;  // of the process that entered last
+  // The waits of all gates are numbered, which orders them with callbacks without a clock.
+  static inline std::atomic<std::uint64_t> waits_begun_ = 0;
+  std::atomic<std::uint64_t> waits_before_entry_ = 0;
 };
 
 using CallbackGatePtr = std::shared_ptr<CallbackGate>;

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <atomic>
+#include <boost/asio/io_context.hpp>
 #include <chrono>
 #include <condition_variable>
 #include <cstddef>
@@ -28,18 +29,9 @@ class PendingReleases {
   }
 
   // Call it after asking the loop to close the client. Returns at once if no release is pending.
-  void Wait() {
-    if (count_ == 0) return;
-    std::unique_lock lock(mutex_);
-    if (!changed_.wait_for(lock, kMaxLoopDelay, [this] { return phase_ != Phase::kOpen; })) return;
-    changed_.wait_for(lock, kMaxReleaseTime, [this] { return phase_ == Phase::kClosed; });
-  }
+  void Wait(boost::asio::io_context& loop);
 
  private:
-  // Asio cannot tell whether any thread runs a loop. One that does not react in this time is idle.
-  // Destructors allow a running callback the same time.
-  static constexpr std::chrono::milliseconds kMaxLoopDelay{1'000};
-
   std::atomic<std::size_t> count_{0};
   std::mutex mutex_;
   std::condition_variable changed_;

@@ -11,6 +11,7 @@
 #include <stdexcept>
 #include <string>
 #include <thread>
+#include <utility>
 #include <vector>
 
 #include "client/call/client_callbacks.h"
@@ -337,6 +338,25 @@ TEST_F(ClientLifetime, TheWaitEndsAfterASecondUnlessItIsUnlimited) {
     ended = true;
     Await(p.returned);
   });
+}
+
+TEST_F(ClientLifetime, OnlyTwoOfManyBlockedCallbacksCostASecond) {
+  std::atomic<bool> unblocked = false;
+  std::vector<std::pair<std::unique_ptr<Program>, Action>> programs;
+  for (const Subscription& one : kSubscriptions) {
+    Program& p = *programs.emplace_back(Start(one, 1), one.destroy).first;
+    p.body = [&] { Await(unblocked); };
+    one.trigger(p);
+    Await(p.calls);
+  }
+  int whole_waits = 0;
+  for (const auto& [p, destroy] : programs) {
+    const testing::Stopwatch watch;
+    destroy != nullptr ? destroy(*p) : DestroyClient(*p);
+    whole_waits += watch.elapsed() >= 1s;
+  }
+  unblocked = true;
+  EXPECT_EQ(whole_waits, 2);
 }
 
 TEST_F(ClientLifetime, TheWaitEndsWithTheCallback) {

@@ -3,6 +3,8 @@
 
 #include <atomic>
 #include <boost/asio/executor_work_guard.hpp>
+#include <boost/asio/post.hpp>
+#include <future>
 #include <memory>
 #include <thread>
 
@@ -37,6 +39,17 @@ class ClientRelease : public ::testing::Test {
     const Stopwatch watch;
     client.reset();
     return watch.elapsed();
+  }
+
+  // Destroys clients of `loop` that have a pending release, and counts those that took a second.
+  int CountWholeWaits(int clients) {
+    int waits = 0;
+    for (int i = 0; i < clients; ++i) {
+      client = std::make_unique<Client>(loop, options);
+      client->AsyncRevokeLease(7, [](const Result<LeaseReply>&) {});
+      waits += TimeToDestroyClient() >= 1s;
+    }
+    return waits;
   }
 
   std::atomic<int> refusals = 0;
@@ -111,6 +124,27 @@ TEST_F(ClientRelease, ContinuesWhenAnIdleLoopRunsAgain) {
     loop.run();
   }
   EXPECT_EQ(new_leader.requests(), 2);
+}
+
+TEST_F(ClientRelease, WaitsOnceForALoopThatThisThreadPolls) {
+  for (const int whole_waits : {1, 0, 0}) {
+    EXPECT_EQ(CountWholeWaits(2), whole_waits);
+    loop.run();
+    loop.restart();
+  }
+  EXPECT_EQ(new_leader.requests(), 6);
+}
+
+TEST_F(ClientRelease, WaitsOnceEachTimeThatALoopIsBlocked) {
+  for (int round = 0; round < 2; ++round) {
+    std::promise<void> unblock;
+    boost::asio::post(loop, [unblocked = unblock.get_future()] { unblocked.wait(); });
+    loop.restart();
+    const std::jthread thread([this] { loop.run(); });
+    EXPECT_EQ(CountWholeWaits(3), 1);
+    unblock.set_value();
+  }
+  EXPECT_EQ(new_leader.requests(), 6);
 }
 
 }  // namespace
