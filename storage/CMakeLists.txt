@@ -22,7 +22,7 @@ quorate_library(quorate_commands
   state/commands/lease_access.cc state/commands/lease_page.cc state/commands/lease_rows.cc state/commands/leases.cc
   state/ranges/range_compare.cc state/ranges/range_reader.cc state/ranges/range_selector.cc state/ranges/range_shape.cc
   state/ranges/gap_skipping_state.cc state/ranges/staged_writes.cc state/ranges/record_run.cc
-  state/ranges/resumable_state.cc
+  state/ranges/resumable_state.cc state/ranges/selected_values.cc state/commands/attached_key_window.cc
   state/global/global_state.cc state/global/notice_board.cc state/global/written_keys.cc
   state/history/history.cc state/history/history_rows.cc state/history/read_history.cc
   state/commands/lease_rights.cc state/counting_state.cc
@@ -36,7 +36,7 @@ target_link_libraries(quorate_commands PUBLIC quorate_raft PRIVATE quorate_proto
 # The state machine on RocksDB. No other library depends on RocksDB directly.
 quorate_library(quorate_state
   state/db/cached_past.cc state/db/change_set.cc state/db/database.cc state/db/database_view.cc state/db/engine.cc state/db/flusher.cc state/db/recent_changes_file.cc
-  state/db/space/garbage_estimator.cc state/db/memtable_layers.cc state/db/merged_cursor.cc
+  state/db/space/garbage_estimator.cc state/db/memtable_layers.cc state/db/merged_cursor.cc state/db/named_keys.cc
   state/db/space/reclaimer.cc state/db/sst_ingester.cc state/state_digest.cc state/db/state_hasher.cc state/db/state_reader.cc
   state/db/limited_iterator.cc state/db/database_builder.cc state/db/database_copy.cc state/db/state_applier.cc
   state/db/space/defragment_pass.cc state/db/space/defragmenter.cc state/db/space/span_compactor.cc state/env/table_size.cc

@@ -51,6 +51,7 @@ class CountingKeySpace final : public KeySpace {
                                             std::string_view last) const override {
     return reads_.NewCursor(family, first, last);
   }
+  const ReadableState& Uncounted() const override { return keys_.Uncounted(); }
 
   void Put(std::string_view key, const RecordHead& head, std::string_view value) override {
     work_.Write(1, key.size() + value.size());

@@ -56,6 +56,9 @@ bool IsNamedExpiry(const raft::Entry& entry) {
 void CheckWork(storage::Work work, const Timeline::Step& step) {
   const storage::Work& expected = step.answer.work;
   if (work.rows_read != expected.rows_read && IsNamedExpiry(step.entry)) {
+    constexpr std::uint64_t kSearchedRows = 2;
+    EXPECT_LE(work.rows_read, expected.rows_read + kSearchedRows) << step.entry.index;
+    EXPECT_LE(expected.rows_read, work.rows_read + kSearchedRows) << step.entry.index;
     work.rows_read = expected.rows_read;
     work.bytes_read = expected.bytes_read;
   }

@@ -67,6 +67,7 @@ class MeteredKeys final : public KeySpace {
   Result<std::optional<std::string>> GetRow(std::string_view name) const override;
   Result<std::unique_ptr<Cursor>> NewCursor(Family family, std::string_view first,
                                             std::string_view last) const override;
+  const ReadableState& Uncounted() const override { return keys_.Uncounted(); }
 
   void Put(std::string_view key, const RecordHead& head, std::string_view value) override {
     if (StartWriting(value.size())) keys_.Put(key, head, value);

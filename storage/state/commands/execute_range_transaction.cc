@@ -15,6 +15,7 @@
 #include "storage/state/ranges/range_selector.h"
 #include "storage/state/ranges/range_shape.h"
 #include "storage/state/ranges/result_size.h"
+#include "storage/state/ranges/selected_values.h"
 #include "storage/state/ranges/staged_writes.h"
 
 namespace quorate::storage {
@@ -133,33 +134,32 @@ Checked<> RangeExecution::Run(const wire::RangeDelete& deletion,
     if (staged != nullptr) staged->head.reset();
     return added.has_value();
   };
-  const UsedValues used{.any = deletion.return_previous()};
-  QUORATE_RETURN_IF_ERROR(has_updates_ ? staged_.ForEach(reader_, deletion.range(), used, stage)
-                                       : reader_.ForEach(deletion.range(), used, stage));
+  const bool with_values = deletion.return_previous();
+  QUORATE_RETURN_IF_ERROR(has_updates_
+                              ? staged_.ForEach(reader_, deletion.range(), with_values, stage)
+                              : reader_.ForEach(deletion.range(), with_values, stage));
   return added;
 }
 
 Checked<> RangeExecution::Select(const wire::RangeRead& read, RangeSelector& selector) {
   if (read.as_of() != 0) {
-    return reader_.ForEachAsOf(read.range(), read.as_of(), UsesValues(read),
-                               [&](const PastKey& past) {
-                                 if (past.head) selector.Add(past.key, *past.head, past.value);
-                                 return true;
-                               });
+    const auto add_past = [&](const PastKey& past) {
+      if (past.head) selector.Add(past.key, *past.head, {past.value, past.value_bytes});
+      return true;
+    };
+    return reader_.ForEachAsOf(read.range(), read.as_of(), ScansValues(read), add_past);
   }
-  const UsedValues used{UsesValues(read), [&](std::string_view key, const RecordHead& head) {
-                          return selector.UsesValueOf(key, head);
-                        }};
   const auto add = [&](std::string_view key, const RecordHead& head, ValueView value) {
-    selector.Add(key, head, value.text_or_empty());
+    selector.Add(key, head, value);
   };
-  return staged_.ForEach(reader_, read.range(), used, add);
+  return staged_.ForEach(reader_, read.range(), ScansValues(read), add);
 }
 
 Checked<> RangeExecution::Run(const wire::RangeRead& read, wire::RangeOperationResult& result) {
   RangeSelector selector(read);
   QUORATE_RETURN_IF_ERROR(Select(read, selector));
   RangeSelection selection = std::move(selector).Finish();
+  QUORATE_RETURN_IF_ERROR(ReadSelectedValues(context_.keys, read, selection));
   result.set_count(selection.count);
   result.set_more(selection.more);
   for (RangeSelection::Item& item : selection.items) {

@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "storage/state/commands/attached_key_window.h"
 #include "storage/state/commands/lease_access.h"
 #include "storage/state/commands/lease_rows.h"
 
@@ -61,6 +62,7 @@ Status ListLeaseKeys(const ReadableState& state, const wire::LeaseRequest& reque
   if (!opened) return Forward(opened);
   Cursor& rows = **opened;
   VisitBudget examined;
+  AttachedKeyWindow window(state, lease_rows::Key);
   while (rows.Valid()) {
     const KeySet::Span* const span = readable.FindFrom(lease_rows::KeyAt(rows));
     if (span == nullptr) break;
@@ -73,7 +75,9 @@ Status ListLeaseKeys(const ReadableState& state, const wire::LeaseRequest& reque
       return {};
     }
     last_key = lease_rows::KeyAt(rows);
-    const auto head = ReadAttached(state, request.id(), last_key, examined);
+    const auto head = window.Read(request.id(), last_key, [&] {
+      return ReadAttached(state, request.id(), last_key, examined);
+    });
     if (!head) return Forward(head);
     if (head->has_value()) page.add_keys(last_key);
     rows.Next();

@@ -7,10 +7,15 @@
 #include "client/proto/field_cursor.h"
 #include "client/proto/field_tags.h"
 #include "storage/state/commands/execute_value.h"
+#include "storage/state/ranges/range_compare.h"
 #include "storage/state/ranges/range_shape.h"
 
 namespace quorate::storage {
 namespace {
+
+// No allowance pays for the prediction of a branch, so it gives up after about a millisecond.
+constexpr std::size_t kMaxPredictionBytes = 256 << 10;
+constexpr int kMaxPredictedCompares = 256;
 
 // `message` is a command or an operation of a transaction. Returns false if it is none of the
 // single-key writes that both can be, or if it reads the rows of a lease.
@@ -76,25 +81,60 @@ bool WriteUsesValue(const Message& message) {
          message.has_increment() || message.has_append() || message.has_touch();
 }
 
-bool TransactionUsesValues(const wire::Transaction& transaction) {
-  const auto uses_value = [](const wire::Operation& operation) {
-    return operation.has_get() || WriteUsesValue(operation);
-  };
-  return !std::ranges::all_of(transaction.compare(), &wire::Compare::has_mod_index) ||
-         std::ranges::any_of(transaction.then(), uses_value) ||
-         std::ranges::any_of(transaction.otherwise(), uses_value);
+bool PartUsesValues(const wire::Compare& compare) {
+  return !compare.has_mod_index();
 }
 
-bool TransactionUsesValues(const wire::RangeTransaction& transaction) {
+bool PartUsesValues(const wire::Operation& operation) {
+  return operation.has_get() || WriteUsesValue(operation);
+}
+
+bool PartUsesValues(const wire::RangeCompare& compare) {
+  return UsesValues(compare);
+}
+
+bool PartUsesValues(const wire::RangeOperation& operation) {
   const auto compares_heads = [](const wire::RangeCompare& compare) {
     return !UsesValues(compare);
   };
-  const auto needs_only_heads = [](const wire::RangeOperation& operation) {
-    if (operation.has_put()) return !UsesValues(operation.put());
-    if (operation.has_delete_()) return !operation.delete_().return_previous();
-    return !UsesValues(operation.read());
+  const auto needs_only_heads = [](const wire::RangeOperation& plain) {
+    if (plain.has_put()) return !UsesValues(plain.put());
+    if (plain.has_delete_()) return !plain.delete_().return_previous();
+    return !UsesValues(plain.read());
   };
-  return !AllParts(transaction, compares_heads, needs_only_heads);
+  if (!operation.has_transaction()) return !needs_only_heads(operation);
+  return !AllParts(operation.transaction(), compares_heads, needs_only_heads);
+}
+
+template <typename Parts>
+bool AnyUsesValues(const Parts& parts) {
+  return std::ranges::any_of(parts, [](const auto& part) { return PartUsesValues(part); });
+}
+
+const std::string* OnlyComparedKey(const wire::Compare& compare) {
+  return &compare.key();
+}
+
+const std::string* OnlyComparedKey(const wire::RangeCompare& compare) {
+  return compare.range().has_last() ? nullptr : &compare.range().first();
+}
+
+// Recognizes optimistic updates, which compare the revisions of single keys.
+template <typename Compares>
+bool CertainlyHold(const Compares& compares, const ReadableState& state) {
+  if (compares.size() > kMaxPredictedCompares) return false;
+  std::size_t bytes = 0;
+  for (const auto& compare : compares) {
+    const std::string* const key = OnlyComparedKey(compare);
+    if (key == nullptr || !compare.has_mod_index() || bytes > kMaxPredictionBytes) return false;
+    const Result<std::optional<SharedRecord>> found = state.GetShared(*key, /*with_value=*/false);
+    if (!found) return false;
+    const std::optional<SharedRecord>& record = *found;
+    const raft::Index mod_index = record ? record->head.mod_index : 0;
+    if (!Related<std::uint64_t>(mod_index, compare.relation(), compare.mod_index())) return false;
+    if (record) bytes += record->stored.size();
+  }
+  return true;
 }
 
 // A length-delimited Protobuf field. Its number is 0 if there is none.
@@ -179,10 +219,21 @@ bool ListReadKeys(const wire::Command& command, const HistoryStatus& history,
          command.has_update_notices();
 }
 
-bool MayUseValues(const wire::Command& command) {
-  if (command.has_transaction()) return TransactionUsesValues(command.transaction());
-  if (command.has_range_transaction()) return TransactionUsesValues(command.range_transaction());
+bool UsesValuesOnSuccess(const wire::Command& command) {
+  const auto uses_values = [](const auto& transaction) {
+    return AnyUsesValues(transaction.compare()) || AnyUsesValues(transaction.then());
+  };
+  if (command.has_transaction()) return uses_values(command.transaction());
+  if (command.has_range_transaction()) return uses_values(command.range_transaction());
   return command.compare_and_set().has_expected_value() || WriteUsesValue(command);
+}
+
+bool MayFailAndUseValues(const wire::Command& command, const ReadableState& state) {
+  const auto may_use_values = [&](const auto& transaction) {
+    return AnyUsesValues(transaction.otherwise()) && !CertainlyHold(transaction.compare(), state);
+  };
+  if (command.has_transaction()) return may_use_values(command.transaction());
+  return command.has_range_transaction() && may_use_values(command.range_transaction());
 }
 
 void GuessReadKeys(std::string_view encoded, const HistoryStatus& history,

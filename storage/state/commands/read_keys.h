@@ -6,6 +6,7 @@
 
 #include "client/proto/wire.pb.h"
 #include "storage/state/history_status.h"
+#include "storage/state/readable_state.h"
 
 namespace quorate::storage {
 
@@ -15,8 +16,12 @@ namespace quorate::storage {
 bool ListReadKeys(const wire::Command& command, const HistoryStatus& history,
                   std::vector<std::string_view>& keys);
 
-// False if the heads and sizes of the records suffice to execute `command`, in either branch.
-bool MayUseValues(const wire::Command& command);
+// False if the heads and sizes of the records suffice for `command`, provided that the outermost
+// comparisons of a transaction hold.
+bool UsesValuesOnSuccess(const wire::Command& command);
+// False if they suffice for the other branch, or if the comparisons certainly hold in `state`. It
+// reads only the heads of compared keys.
+bool MayFailAndUseValues(const wire::Command& command, const ReadableState& state);
 
 // Appends the keys that an encoded command probably reads, without the cost of parsing it. The
 // result may be wrong or incomplete, so it serves only for prefetching. Accepts any bytes.

@@ -24,6 +24,8 @@
 
 namespace quorate::storage {
 
+class AttachedKeyWindow;
+
 // These decide what commands do, and every node must decide alike: fixed for ever. kMaxSessions and
 // kMaxSessionPending of the wire contract belong to them.
 inline constexpr std::size_t kMaxSessionAnswerBytes = 4 << 20;  // kept for one session
@@ -144,7 +146,7 @@ class Sessions {
   void MarkEnded(std::uint64_t id, Session& session, KeySpace& rows);
   void Refuse(Applied& applied, Outcome outcome, std::uint64_t have = 0) const;
   // Goes on ending a session; takes what it does from `step`.
-  Status End(std::uint64_t id, KeySpace& keys, StepBudget& step);
+  Status End(std::uint64_t id, KeySpace& keys, StepBudget& step, AttachedKeyWindow& window);
 
   Table table_;
   std::uint64_t open_ = 0;

@@ -8,6 +8,7 @@
 #include "base/situation.h"
 #include "client/proto/limits.h"
 #include "raft/injected_bugs.h"
+#include "storage/state/commands/attached_key_window.h"
 #include "storage/state/commands/lease_rows.h"
 #include "storage/state/commands/sessions.h"
 #include "storage/state/ordered_number.h"
@@ -118,6 +119,11 @@ Result<std::uint64_t> TtlExpiry::ExpireRows(const std::vector<std::string>& rows
   std::size_t expired = 0;
   // A key with a long value may have many outdated rows, so each key is read once.
   std::map<std::string_view, std::optional<RecordHead>> heads;
+  ReadWindow window;
+  const auto touch = [&](std::size_t number) {
+    std::string_view key = rows[number];
+    return ConsumeDeadline(key) <= clock_us ? TouchHead(keys, key) : 0;
+  };
   std::size_t processed = 0;
   for (; processed < rows.size(); ++processed) {
     std::string_view key = rows[processed];
@@ -130,7 +136,8 @@ Result<std::uint64_t> TtlExpiry::ExpireRows(const std::vector<std::string>& rows
     const auto [current, first_row] = heads.try_emplace(key);
     std::optional<RecordHead>& head = current->second;
     if (first_row) {
-      const Result<std::optional<RecordHead>> read = ReadExpiringHead(key, keys, step);
+      const Result<std::optional<RecordHead>> read = window.ReadInList(
+          processed, rows.size(), touch, [&] { return ReadExpiringHead(key, keys, step); });
       if (!read) return Forward(read);
       head = *read;
     }

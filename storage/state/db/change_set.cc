@@ -155,7 +155,8 @@ Result<std::optional<std::string>> ChangeSet::GetRow(std::string_view name) cons
 std::optional<std::size_t> ChangeSet::Preload(std::string_view key, bool with_value) {
   // A transaction often compares a key, and then names it in both branches.
   for (const auto& [preloaded_key, known] : preloaded_) {
-    if (preloaded_key == key) return known ? known->stored.size() : 0;
+    if (preloaded_key != key || (with_value && known && known->unread)) continue;
+    return known ? known->stored.size() : 0;
   }
   NoWaiting memory_only;
   Result<std::optional<SharedRecord>> found = GetShared(key, with_value);

@@ -210,7 +210,7 @@ Status Flusher::IngestFrozen(SstIngester& ingester, const std::stop_token& stop)
   limiter.BeginFlush(*engine_->db, layer->bytes());
   if (IsOverfull(layer->bytes())) limiter.Boost();
   Status status = ingester.IngestLayer(*layer, [&] {
-    WriteRecentChangesFile(*engine_, history_, layer->last.index,
+    WriteRecentChangesFile(*engine_, history_, *layer,
                            RecentChangesBytes(layer->bytes(), layer_bytes_));
     layers_->BeginIngest();
   });

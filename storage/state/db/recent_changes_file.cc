@@ -5,8 +5,10 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <optional>
 #include <string>
 
+#include "storage/state/history/history_rows.h"
 #include "storage/state/watch/saved_changes.h"
 
 namespace quorate::storage {
@@ -15,6 +17,15 @@ namespace {
 // RocksDB does not recognize the name, so it never deletes or copies the file.
 std::string RecentChangesFilePath(const Engine& engine) {
   return engine.db->GetName() + "/recent-changes";
+}
+
+// Reports no history if the layer has not changed it.
+HistoryStatus HistoryIn(const Layer& layer) {
+  const Memtable::Version* const row = layer[Family::kRows].Get(kHistoryStateRow);
+  if (row == nullptr) return {};
+  return DecodeHistoryState(std::optional<std::string>(row->stored()))
+      .value_or(HistoryState())
+      .status;
 }
 
 }  // namespace
@@ -28,12 +39,12 @@ std::size_t RecentChangesBytes(std::uint64_t layer_bytes, std::uint64_t memtable
 }
 
 // A crash in between loses little: the whole layer that is being flushed is then applied again.
-void WriteRecentChangesFile(const Engine& engine, const ChangeLog& log, raft::Index through,
+void WriteRecentChangesFile(const Engine& engine, const ChangeLog& log, const Layer& layer,
                             std::size_t max_bytes) {
   rocksdb::Env* const env = rocksdb::Env::Default();
   const std::string path = RecentChangesFilePath(engine);
   env->DeleteFile(path).PermitUncheckedError();
-  const std::string saved = SaveChanges(log, through, max_bytes);
+  const std::string saved = SaveChanges(log, layer.last.index, max_bytes, HistoryIn(layer));
   // RocksDB deletes the file if the write fails.
   rocksdb::WriteStringToFile(env, saved, path, /*should_sync=*/false).PermitUncheckedError();
 }

@@ -7,12 +7,13 @@
 
 #include "raft/types.h"
 #include "storage/state/db/engine.h"
+#include "storage/state/db/memtable_layers.h"
 #include "storage/state/watch/change_log.h"
 
 namespace quorate::storage {
 
-// Must be called before the flush of `through` becomes durable.
-void WriteRecentChangesFile(const Engine& engine, const ChangeLog& log, raft::Index through,
+// Must be called before the flush of `layer` becomes durable.
+void WriteRecentChangesFile(const Engine& engine, const ChangeLog& log, const Layer& layer,
                             std::size_t max_bytes);
 // The `max_bytes` for the flush of a layer.
 std::size_t RecentChangesBytes(std::uint64_t layer_bytes, std::uint64_t memtable_bytes);

@@ -12,7 +12,8 @@
 #include "storage/state/backup_row.h"
 #include "storage/state/commands/idempotency.h"
 #include "storage/state/commands/read_keys.h"
-#include "storage/state/env/overlapped_reads.h"
+#include "storage/state/db/named_keys.h"
+#include "storage/state/env/disk_reads.h"
 #include "storage/state/skip_limit.h"
 #include "storage/state/stored_record.h"
 
@@ -31,8 +32,6 @@ constexpr std::size_t kBytesPerRead = 256;
 constexpr std::size_t kBytesPerDiskRead = 8 << 10;
 // The number of entries whose keys are prefetched together.
 constexpr std::size_t kEntriesPerPrefetch = 16;
-// One in this many keys of a command is read twice, to learn whether the others need the disk.
-constexpr std::size_t kKeysPerSample = 9;
 // Buffered changes are written to the memtable when they reach either limit, while the CPU's cache
 // still holds them.
 constexpr std::size_t kChangesPerWrite = 16;
@@ -179,7 +178,9 @@ Result<std::vector<Applied>> StateApplier::ApplyBatch(std::span<const raft::Entr
       StartDiskReads(entries.subspan(done + 1));
       reads_started = done + kEntriesPerPrefetch;
     }
-    if (!preloaded && command != nullptr) LoadNamedKeys(entry, *command);
+    if (!preloaded && command != nullptr) {
+      LoadNamedKeys(reader_, history_.status(), *command, entry.data.view());
+    }
     if (!preloaded && done > 0) {
       bytes += changes_.bytes();
       Write(last);
@@ -279,30 +280,12 @@ void StateApplier::StartDiskReads(std::span<const raft::Entry> entries) {
     read_keys_.erase(std::unique(read_keys_.begin(), read_keys_.end()), read_keys_.end());
     std::erase_if(read_keys_, [this](std::string_view key) { return reader_.IsInMemory(key); });
     if (read_keys_.empty() || ParseEntry(entry, scratch) == nullptr) continue;
-    const bool with_values = MayUseValues(scratch);
+    const bool with_values = UsesValuesOnSuccess(scratch) || MayFailAndUseValues(scratch, reader_);
     for (const std::string_view key : read_keys_) {
       const auto record = reader_.GetShared(key, with_values).value_or(std::nullopt);
       bytes += std::max(kBytesPerDiskRead, record ? record->stored.size() : 0);
       if (bytes >= kMaxBytesAtOnce) return;
     }
-  }
-}
-
-// Overlaps the reads of a transaction with many keys, unless a sample shows that they are cached.
-void StateApplier::LoadNamedKeys(const raft::Entry& entry, const wire::Command& command) {
-  read_keys_.clear();
-  GuessReadKeys(entry.data.view(), history_.status(), read_keys_);
-  if (read_keys_.size() < kKeysPerSample) return;
-  std::erase_if(read_keys_, [this](std::string_view key) { return reader_.IsInMemory(key); });
-  const auto read = [this, with_values = MayUseValues(command)](std::size_t number) {
-    const auto record = reader_.GetShared(read_keys_[number], with_values).value_or(std::nullopt);
-    return record ? record->stored.size() : 0;
-  };
-  const std::uint64_t waits = DiskWaitsOfThread();
-  std::size_t bytes = 0;
-  for (std::size_t i = 1; i < read_keys_.size() && bytes < kMaxBytesAtOnce; i += kKeysPerSample) {
-    bytes += read(i);
-    if (DiskWaitsOfThread() != waits) return OverlapReads(read_keys_.size(), read);
   }
 }
 
@@ -314,7 +297,15 @@ std::optional<std::size_t> StateApplier::PreloadReads(const wire::Command& comma
   if (sessions_.RepeatsLongResult(command)) return std::nullopt;
   read_keys_.clear();
   if (!ListReadKeys(command, history_.status(), read_keys_)) return std::nullopt;
-  const bool with_values = !read_keys_.empty() && MayUseValues(command);
+  if (read_keys_.empty()) return 0;
+  const bool with_values = UsesValuesOnSuccess(command);
+  const std::optional<std::size_t> bytes = PreloadListedKeys(with_values, encoded_bytes);
+  if (!bytes || with_values || !MayFailAndUseValues(command, changes_)) return bytes;
+  return PreloadListedKeys(/*with_values=*/true, encoded_bytes);
+}
+
+std::optional<std::size_t> StateApplier::PreloadListedKeys(bool with_values,
+                                                           std::size_t encoded_bytes) {
   std::size_t bytes = 0;
   for (const std::string_view key : read_keys_) {
     // A transaction may also read what it has written itself.

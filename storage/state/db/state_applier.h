@@ -54,10 +54,10 @@ class StateApplier {
                                           StateMachine::Cost cost);
   Result<Applied> ApplyEntry(const raft::Entry& entry, const wire::Command* command);
   Result<Applied> ApplyUnboundedEntry(const raft::Entry& entry, const wire::Command* command);
-  void LoadNamedKeys(const raft::Entry& entry, const wire::Command& command);
   void StartDiskReads(std::span<const raft::Entry> entries);
   void PrefetchReads(std::span<const raft::Entry> entries);
   std::optional<std::size_t> PreloadReads(const wire::Command& command, std::size_t encoded_bytes);
+  std::optional<std::size_t> PreloadListedKeys(bool with_values, std::size_t encoded_bytes);
   void Write(raft::Position position);
   void WriteChanges(raft::Position position);
   void Publish();

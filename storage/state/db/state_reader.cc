@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "storage/state/db/merged_cursor.h"
+#include "storage/state/env/disk_reads.h"
 #include "storage/state/stored_record.h"
 
 namespace quorate::storage {
@@ -127,6 +128,11 @@ Result<std::unique_ptr<Cursor>> StateReader::NewCursor(Family family, std::strin
                                                        std::string_view last) const {
   MemtableLayers::Stack stack = layers_->Current();
   stack.at.index = Memtable::kNewest;  // including what the current entry has written ahead
+  // A cursor that must not wait is likely to fail, so it shares no state with those of commands.
+  if (NoWaiting::Current() != nullptr) {
+    return std::make_unique<MergedCursor>(std::move(stack), engine_, family, rocksdb::ReadOptions(),
+                                          first, last);
+  }
   return std::make_unique<MergedCursor>(std::move(stack), engine_, family, rocksdb::ReadOptions(),
                                         first, last, &layers_->EmptySpansOf(family),
                                         SpareOf(family));

@@ -33,6 +33,17 @@ class ReadWindow {
     ++reads_;
     return result;
   }
+  // Like Read(), for the element at `position` of a list. touch(i) reads element i for
+  // OverlapReads().
+  template <typename Touch, typename ReadOne>
+  auto ReadInList(std::size_t position, std::size_t size, const Touch& touch, const ReadOne& read) {
+    const auto look_ahead = [&](std::size_t count) {
+      count = std::min(count, size - position);
+      OverlapReads(count, [&](std::size_t ahead) { return touch(position + ahead); });
+      return count;
+    };
+    return Read(look_ahead, read);
+  }
 
  private:
   // The series may end at any time, so the window is at most this multiple of the reads so far.

@@ -35,7 +35,7 @@ Checked<bool> HoldsForEachRecord(const wire::RangeCompare& compare, const RangeR
     holds = HoldsForRecord(compare, head, value);
     return holds;
   };
-  QUORATE_RETURN_IF_ERROR(reader.ForEach(compare.range(), {.any = UsesValues(compare)}, test));
+  QUORATE_RETURN_IF_ERROR(reader.ForEach(compare.range(), UsesValues(compare), test));
   return holds;
 }
 
@@ -49,7 +49,7 @@ Checked<bool> HoldsForEachNumber(const wire::RangeCompare& compare, const RangeR
     }
     return holds.value_or(false);
   };
-  QUORATE_RETURN_IF_ERROR(reader.ForEach(compare.range(), {.any = true}, test));
+  QUORATE_RETURN_IF_ERROR(reader.ForEach(compare.range(), /*with_values=*/true, test));
   return holds;
 }
 
@@ -59,7 +59,7 @@ Checked<bool> HoldsForCount(const wire::RangeCompare& compare, const RangeReader
     ++count;
     return true;
   };
-  QUORATE_RETURN_IF_ERROR(reader.ForEach(compare.range(), {.any = false}, add));
+  QUORATE_RETURN_IF_ERROR(reader.ForEach(compare.range(), /*with_values=*/false, add));
   return Related<std::uint64_t>(count, compare.relation(), compare.count());
 }
 

@@ -33,10 +33,10 @@ Checked<std::optional<SharedRecord>> RangeReader::Get(std::string_view key, bool
   return std::move(record);
 }
 
-Checked<> RangeReader::ForEach(const wire::KeyRange& range, const UsedValues& used,
+Checked<> RangeReader::ForEach(const wire::KeyRange& range, bool with_values,
                                const Visitor& visit) const {
   if (!range.has_last()) {
-    const Checked<std::optional<SharedRecord>> found = Get(range.first(), used.any);
+    const Checked<std::optional<SharedRecord>> found = Get(range.first(), with_values);
     if (!found) return Forward(found);
     if (const auto& record = *found) visit(range.first(), record->head, record->view());
     return {};
@@ -52,8 +52,7 @@ Checked<> RangeReader::ForEach(const wire::KeyRange& range, const UsedValues& us
     const RecordHead head =
         HasOutdatedVersion(key, *record.head) ? NextVersion(*record.head, nullptr) : *record.head;
     if (!budget_.Spend(key.size() + record.value_bytes)) break;
-    const bool needed = used.any && (!used.only || used.only(key, head));
-    const Result<std::string_view> value = record.Value(cursor, needed);
+    const Result<std::string_view> value = record.Value(cursor, with_values);
     if (!value) return Forward(value);
     if (!visit(key, head, {*value, record.value_bytes})) break;
   }

@@ -13,15 +13,9 @@
 
 namespace quorate::storage {
 
-// The values that a visitor uses. The others may stay unread, and still count with their full size.
-struct UsedValues {
-  bool any = false;
-  // If set, it selects among the records of a range.
-  std::function<bool(std::string_view key, const RecordHead& head)> only{};
-};
-
 // Every function refuses with kTooMuchVisited once the budget is spent. A visitor returns false to
-// stop. A range whose `last` is not after `first` is empty.
+// stop. A range whose `last` is not after `first` is empty. Values that are not requested may stay
+// unread, and still count with their full size.
 class RangeReader {
  public:
   // `state` is the state at `index`, and `history` is its status. `bounded_work` says that the
@@ -38,8 +32,7 @@ class RangeReader {
       std::function<bool(std::string_view key, const RecordHead& head, ValueView value)>;
 
   Checked<std::optional<SharedRecord>> Get(std::string_view key, bool with_value) const;
-  Checked<> ForEach(const wire::KeyRange& range, const UsedValues& used,
-                    const Visitor& visit) const;
+  Checked<> ForEach(const wire::KeyRange& range, bool with_values, const Visitor& visit) const;
   // Also visits keys that were absent at `index` and have changed since. May refuse with
   // kNoHistory, kFutureIndex or kCompacted.
   Checked<> ForEachAsOf(const wire::KeyRange& range, raft::Index index, bool with_values,

@@ -60,26 +60,21 @@ struct ReadOrder {
 
 }  // namespace
 
-bool RangeSelector::UsesValueOf(std::string_view key, const RecordHead& head) const {
-  if (!UsesValues(read_) || !PassesFilters(read_, head)) return false;
-  if (!selection_.more || read_.sort_by() == wire::RangeRead::VALUE) return true;
-  return ReadOrder{read_}(SortedFields{key, head, {}}, FieldsOf(selection_.items.front()));
-}
-
-void RangeSelector::Add(std::string_view key, const RecordHead& head, std::string_view value) {
+void RangeSelector::Add(std::string_view key, const RecordHead& head, ValueView value) {
   ++selection_.count;
   if (read_.count_only() || !PassesFilters(read_, head)) return;
-  if (read_.keys_only() && read_.sort_by() != wire::RangeRead::VALUE) value = {};
+  if (!UsesValues(read_)) value = {};
+  const std::string_view text = value.text_or_empty();
   std::vector<RangeSelection::Item>& items = selection_.items;
   if (read_.limit() == 0 || items.size() < read_.limit()) {
-    items.push_back({std::string(key), {head, std::string(value)}});
+    items.push_back({std::string(key), {head, std::string(text)}, value.unread()});
     return;
   }
   const ReadOrder order{read_};
   if (!std::exchange(selection_.more, true)) std::make_heap(items.begin(), items.end(), order);
-  if (!order(SortedFields{key, head, value}, FieldsOf(items.front()))) return;
+  if (!order(SortedFields{key, head, text}, FieldsOf(items.front()))) return;
   std::pop_heap(items.begin(), items.end(), order);
-  items.back() = {std::string(key), {head, std::string(value)}};
+  items.back() = {std::string(key), {head, std::string(text)}, value.unread()};
   std::push_heap(items.begin(), items.end(), order);
 }
 

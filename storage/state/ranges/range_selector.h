@@ -9,13 +9,15 @@
 
 #include "client/proto/wire.pb.h"
 #include "storage/state/record.h"
+#include "storage/state/stored_record.h"
 
 namespace quorate::storage {
 
 struct RangeSelection {
   struct Item {
     std::string key;
-    Record record;  // the value is empty with keys_only
+    Record record;        // the value is empty with keys_only
+    bool unread = false;  // the value is separate, and must still be read
   };
   std::vector<Item> items;  // empty with count_only
   std::uint64_t count = 0;  // of all records, before the filters and the limit
@@ -28,10 +30,8 @@ class RangeSelector {
   // `read` must outlive the selector. Its `range` and `as_of` are ignored.
   explicit RangeSelector(const wire::RangeRead& read) : read_(read) {}
 
-  // False if Add() will ignore the value of this record, now or later.
-  bool UsesValueOf(std::string_view key, const RecordHead& head) const;
-  // Call it once for each key of the range, in any order.
-  void Add(std::string_view key, const RecordHead& head, std::string_view value);
+  // Call it once for each key of the range, in any order. A sort by value needs all values.
+  void Add(std::string_view key, const RecordHead& head, ValueView value);
   RangeSelection Finish() &&;
 
  private:

@@ -41,6 +41,7 @@ class ResumableState final : public ReadableState {
   }
   Result<std::unique_ptr<Cursor>> NewCursor(Family family, std::string_view first,
                                             std::string_view last) const override;
+  const ReadableState& Uncounted() const override { return state_.Uncounted(); }
 
  private:
   const ReadableState& state_;

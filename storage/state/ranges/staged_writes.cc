@@ -35,7 +35,7 @@ bool StagedWrites::Insert(std::string_view key, StagedWrite write) {
 // A staged deletion hides a record that the reader has counted, so only puts are counted here.
 // A key that the transaction has created and deleted again hides none.
 Checked<> StagedWrites::ForEach(
-    const RangeReader& reader, const wire::KeyRange& range, const UsedValues& used,
+    const RangeReader& reader, const wire::KeyRange& range, bool with_values,
     const std::function<void(std::string_view, const RecordHead&, ValueView)>& visit) {
   IndexDeletions();
   auto next = writes_.lower_bound(range.first());
@@ -56,7 +56,7 @@ Checked<> StagedWrites::ForEach(
     }
     return true;
   };
-  QUORATE_RETURN_IF_ERROR(reader.ForEach(range, used, merge));
+  QUORATE_RETURN_IF_ERROR(reader.ForEach(range, with_values, merge));
   while (next != writes_.end() && Contains(range, next->first)) visit_next();
   return reader.budget().Check();
 }

@@ -48,7 +48,7 @@ class StagedWrites {
   }
 
   // Visits all records of the range in key order, as they will be after the writes.
-  Checked<> ForEach(const RangeReader& reader, const wire::KeyRange& range, const UsedValues& used,
+  Checked<> ForEach(const RangeReader& reader, const wire::KeyRange& range, bool with_values,
                     const std::function<void(std::string_view key, const RecordHead& head,
                                              ValueView value)>& visit);
 

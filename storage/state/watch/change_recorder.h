@@ -50,6 +50,7 @@ class ChangeRecorder final : public KeySpace {
                                             std::string_view last) const override {
     return keys_.NewCursor(family, first, last);
   }
+  const ReadableState& Uncounted() const override { return keys_.Uncounted(); }
 
   void Put(std::string_view key, const RecordHead& head, std::string_view value) override;
   void ReplaceRecord(std::string_view key, const RecordHead& head, std::string_view value,

@@ -112,8 +112,10 @@ std::optional<KeyChange> TakeSavedChange(std::string_view& in) {
   return change;
 }
 
-// Returns the index, from `after` on, after which all previous values are in memory.
-raft::Index LoadPreviousValues(const ChangeLog& log, raft::Index after, raft::Index through) {
+// Returns the index, from `after` on, after which all previous values are in memory. A watcher
+// continues from the history if that has its whole range, and then needs none of them.
+raft::Index LoadPreviousValues(const ChangeLog& log, raft::Index after, raft::Index through,
+                               const HistoryStatus& history) {
   DeferredValue::List unread;
   std::vector<raft::Index> indexes;
   log.ForEach(after, through, [&](const KeyChange& change) {
@@ -122,7 +124,8 @@ raft::Index LoadPreviousValues(const ChangeLog& log, raft::Index after, raft::In
     indexes.push_back(change.index);
     return true;
   });
-  DeferredValue::Load(unread);
+  const bool in_history = history.Covers("", "") && after + 1 >= history.FloorFor(after);
+  if (!in_history) DeferredValue::Load(unread);
   for (std::size_t i = 0; i < unread.size(); ++i) {
     if (!unread[i]->text()) after = indexes[i];
   }
@@ -131,9 +134,10 @@ raft::Index LoadPreviousValues(const ChangeLog& log, raft::Index after, raft::In
 
 }  // namespace
 
-std::string SaveChanges(const ChangeLog& log, raft::Index through, std::size_t max_bytes) {
+std::string SaveChanges(const ChangeLog& log, raft::Index through, std::size_t max_bytes,
+                        const HistoryStatus& history) {
   const raft::Index tail = std::min(log.StartOfTail(through, max_bytes), through);
-  const raft::Index after = LoadPreviousValues(log, tail, through);
+  const raft::Index after = LoadPreviousValues(log, tail, through, history);
   std::string out;
   AppendInt(out, after);
   AppendInt(out, through);

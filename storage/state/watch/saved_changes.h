@@ -17,14 +17,16 @@
 #include <string_view>
 
 #include "raft/types.h"
+#include "storage/state/history_status.h"
 #include "storage/state/watch/change_log.h"
 
 namespace quorate::storage {
 
 // Encodes the last whole entries up to `through` that fit into about `max_bytes`, and a summary of
 // the earlier ones. It reads their previous values, which a sweep may drop before the restart.
-// Thread-safe.
-std::string SaveChanges(const ChangeLog& log, raft::Index through, std::size_t max_bytes);
+// If `history` has all those changes, it instead starts after the last unread value. Thread-safe.
+std::string SaveChanges(const ChangeLog& log, raft::Index through, std::size_t max_bytes,
+                        const HistoryStatus& history = {});
 
 // Makes the saved changes up to `applied` the past of `log`, which must be empty and start at
 // `applied`. Does nothing if `saved` is corrupt or would leave a gap.

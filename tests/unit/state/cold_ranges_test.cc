@@ -16,6 +16,8 @@
 #include <random>
 #include <thread>
 
+#include "storage/state/commands/lease_page.h"
+#include "storage/state/commands/ttl_expiry.h"
 #include "storage/state/counting_state.h"
 #include "storage/state/db/engine.h"
 #include "storage/state/state_digest.h"
@@ -105,6 +107,11 @@ std::string KeyOf(std::size_t number) {
   return "k" + std::to_string(10'000 + number);
 }
 
+// Consecutive numbers give keys that are far apart, as do all numbers below kNamedKeys when sorted.
+std::string ScatteredKey(std::size_t number) {
+  return KeyOf(number * 37 % kNamedKeys * (kKeys / kNamedKeys));
+}
+
 // The sizes of the values of even and odd keys.
 using Sizes = std::pair<std::size_t, std::size_t>;
 
@@ -148,6 +155,24 @@ class ColdRanges : public RangeCommandTest, public testing::WithParamInterface<S
     }
     EXPECT_TRUE(db_->Flush());
     return db_->applied().index;
+  }
+  // Writes all keys again, so that the scattered ones lie among others. `put` writes those.
+  void Rewrite(const std::function<void(std::size_t number, wire::Command put)>& put) {
+    const auto copy = [&](const std::string& key) { return PutCommand(key, Value(key)); };
+    for (std::size_t i = 0; i < kKeys; ++i) Must(copy(KeyOf(i)));
+    for (std::size_t i = 0; i < kNamedKeys; ++i) put(i, copy(ScatteredKey(i)));
+    EXPECT_TRUE(db_->Flush());
+    RestartAfterCopy("db", "saved");
+  }
+  // The command must delete the scattered keys, with the same counted work as on cached data.
+  void ExpectOverlappedRemoval(const wire::Command& command) {
+    Work cold;
+    EXPECT_LT(Cold([&] { cold = Apply(command).work; }).waits, kNamedKeys / 5)
+        << command.operation_case();
+    EXPECT_EQ(db_->View()->Keys("", "", kKeys).value().size(), kKeys - kNamedKeys);
+    RestartAfterCopy("saved", "db");
+    List(kKeys);
+    EXPECT_EQ(Apply(command).work.bytes_read, cold.bytes_read);
   }
   static bool AllSeparate() { return GetParam().first >= DatabaseOptions().min_separate_bytes; }
 
@@ -254,13 +279,19 @@ TEST_P(ColdRanges, TransactionsOverlapTheirReads) {
     }
   }
   Operations gets;
+  Operations past_gets;
   Operations puts;
   for (std::size_t i = 0; i < kNamedKeys; ++i) {
     const std::string key = KeyOf(i * 337 % kKeys);
     gets.push_back(ReadOp(Key(key)));
+    past_gets.push_back(ReadOp(Key(key), past_));
     puts.emplace_back(PutOp(key, "", kLease)).mutable_put()->set_return_previous(true);
   }
   EXPECT_LT(Cold(Do(gets)).waits, kNamedKeys / 5);
+  EXPECT_LT(Cold(Do(past_gets)).waits, kNamedKeys / 5);
+  EXPECT_LT(Cold(Do({Nested(Do(gets))})).waits, kNamedKeys / 5);
+  const auto fails = Compared(Key(KeyOf(0)), &wire::RangeCompare::set_mod_index, 0);
+  EXPECT_LT(Cold(If({fails}, {}, gets)).waits, kNamedKeys / 5);
   EXPECT_LT(Cold(Do(puts)).waits, kNamedKeys / 5);
 }
 
@@ -323,6 +354,126 @@ TEST_P(ColdRanges, TheDigestEqualsThatOfWholeRecordsInKeyOrder) {
   EXPECT_EQ(sums(digest), sums(builder.digest()));
 }
 
+// These tests need values that are all separate.
+using ColdValues = ColdRanges;
+
+TEST_P(ColdValues, ALimitedReadLoadsOnlyTheValuesThatItReturns) {
+  for (const raft::Index as_of : {raft::Index{0}, past_}) {
+    for (const bool descending : {false, true}) {
+      wire::RangeOperation read = ReadOp(Under("k"), as_of);
+      read.mutable_read()->set_descending(descending);
+      read.mutable_read()->set_limit(3);
+      wire::RangeOperationResult result;
+      EXPECT_LT(Cold([&] { result = Transact(Do({read})).results(0); }).bytes, kKeys * 500);
+      const auto first = Do({ReadOp(Key(KeyOf(descending ? kKeys - 1 : 0)), as_of)});
+      EXPECT_TRUE(result.items().at(0).value() == Transact(first).results(0).items(0).value());
+    }
+  }
+}
+
+TEST_P(ColdValues, OnlyAFailedUpdateNeedsTheValueOfItsGet) {
+  const std::string key = KeyOf(0);
+  const std::string value = Value(key);
+  const raft::Index revision = HeadOf(key).mod_index;
+  for (const raft::Index expected : {revision, revision + 1}) {
+    wire::Command plain;
+    wire::Compare& compare = *plain.mutable_transaction()->add_compare();
+    compare.set_key(key);
+    compare.set_mod_index(expected);
+    plain.mutable_transaction()->add_then()->mutable_put()->set_key(key);
+    plain.mutable_transaction()->add_otherwise()->set_get(key);
+    const auto unchanged = Compared(Key(key), &wire::RangeCompare::set_mod_index, expected);
+    for (const auto& update : {plain, If({unchanged}, {PutOp(key)}, {ReadOp(Key(key))})}) {
+      Cold(If({unchanged}));  // loads the head
+      const raft::Entry entry{3, db_->applied().index + 1, raft::EntryKind::kCommand,
+                              Bytes::Copy(update.SerializeAsString())};
+      const bool needs_disk = db_->ApplyAtOnce({&entry, 1}).empty();
+      EXPECT_EQ(needs_disk, expected != revision);
+      EXPECT_EQ(ModelDisk::Shared().TakeUse().waits, 0U);
+      EXPECT_TRUE(!needs_disk || Apply(update).result.find(value) != std::string::npos);
+    }
+  }
+}
+
+TEST_P(ColdValues, AFlushLeavesPreviousValuesToTheHistory) {
+  const std::string value = Value(KeyOf(0));
+  Cold(Do({DeleteOp(Between("k", KeyOf(kReturnedKeys)))}));
+  const raft::Index index = db_->applied().index;
+  EXPECT_LT(Measure([&] { EXPECT_TRUE(db_->Flush()); }).requests, kReturnedKeys / 10);
+  RestartAfterCopy("db", "saved");
+  wire::WatchPage page;
+  const WatchedRange all{"", "", true, SkippedChanges()};
+  ASSERT_TRUE(FillDurablePage(db_->changes(), *db_->View(), all, index - 1, index, page));
+  EXPECT_TRUE(page.changes().at(0).previous() == value);
+}
+
+// These tests need records that fill many blocks.
+using ColdRecords = ColdRanges;
+
+TEST_P(ColdRecords, TheExpiryOfTtlsOverlapsItsReads) {
+  Rewrite([&](std::size_t number, wire::Command put) {
+    put.mutable_put()->set_ttl_us(kSecond + number);
+    Must(put);
+  });
+  wire::Command expire = At(2 * kSecond, {});
+  expire.mutable_expire();
+  const wire::Command unnamed = expire;
+  ASSERT_TRUE(TtlExpiry::ForEach(*db_->View(), 0, [&](std::uint64_t due_us, std::string_view key) {
+    wire::Expire::Key& named = *expire.mutable_expire()->add_keys();
+    named.set_deadline_us(due_us);
+    named.set_key(std::string(key));
+    return true;
+  }));
+  ExpectOverlappedRemoval(unnamed);
+  ExpectOverlappedRemoval(expire);
+}
+
+TEST_P(ColdRecords, TheExpiryOfManyLeasesOverlapsItsReads) {
+  wire::Command expire = At(20 * kSecond, {});
+  Rewrite([&](std::size_t number, wire::Command put) {
+    const std::uint64_t lease = kLease + 1 + number;
+    Must(GrantCommand(lease));
+    expire.mutable_expire_leases()->add_id(lease);
+    put.mutable_put()->set_lease(lease);
+    Must(put);
+  });
+  ExpectOverlappedRemoval(expire);
+}
+
+TEST_P(ColdRecords, TheKeysOfALeaseAreListedAndDeletedWithOverlappedReads) {
+  Must(GrantCommand(kLease + 1));
+  Rewrite([&](std::size_t /*number*/, wire::Command put) {
+    put.mutable_put()->set_lease(kLease + 1);
+    Must(put);
+  });
+  wire::LeaseRequest request;
+  request.set_id(kLease + 1);
+  request.set_with_keys(true);
+  wire::LeasePage page;
+  const auto list = [&] { EXPECT_TRUE(ReadLeasePage(*db_->View(), {.request = request}, page)); };
+  EXPECT_LT(Cold(list).waits, kNamedKeys / 5);
+  EXPECT_EQ(page.keys_size(), kNamedKeys);
+  wire::Command revoke;
+  revoke.mutable_revoke_lease()->set_id(kLease + 1);
+  ExpectOverlappedRemoval(revoke);
+}
+
+TEST_P(ColdRecords, TheEndsOfManySessionsOverlapTheirReads) {
+  wire::Command expire = At(20 * kSecond, {});
+  Rewrite([&](std::size_t /*number*/, wire::Command put) {
+    const raft::Index session = Must(OpenCommand(10 * kSecond));
+    expire.mutable_end_sessions()->add_id(session);
+    put.mutable_put()->set_attach(true);
+    Must(InSession(session, 1, put));
+  });
+  ExpectOverlappedRemoval(expire);
+  wire::Command revoke;
+  revoke.mutable_revoke_sessions()->set_all(true);
+  ExpectOverlappedRemoval(revoke);
+}
+
+INSTANTIATE_TEST_SUITE_P(AboveTheThreshold, ColdValues, testing::Values(Sizes{2200, 2200}));
+INSTANTIATE_TEST_SUITE_P(BelowTheThreshold, ColdRecords, testing::Values(Sizes{1900, 1900}));
 INSTANTIATE_TEST_SUITE_P(AroundTheThreshold, ColdRanges,
                          testing::Values(Sizes{1900, 1900}, Sizes{1900, 2200}, Sizes{2200, 2200}));
 

@@ -131,10 +131,10 @@ TEST(RangeShapeTest, FindsTheSameDuplicatesAsAPairwiseSearch) {
 // Returns the selected keys, followed by "+" if there are more.
 std::string Selected(const wire::RangeRead& read) {
   RangeSelector selector(read);
-  selector.Add("c", {.mod_index = 7, .create_index = 3, .version = 2}, "\xff");
-  selector.Add("a", {.mod_index = 9, .create_index = 2, .version = 2}, "y");
-  selector.Add("d", {.mod_index = 4, .create_index = 4, .version = 1}, "y");
-  selector.Add("b", {.mod_index = 8, .create_index = 1, .version = 3}, "x");
+  selector.Add("c", {.mod_index = 7, .create_index = 3, .version = 2}, ValueView("\xff"));
+  selector.Add("a", {.mod_index = 9, .create_index = 2, .version = 2}, ValueView("y"));
+  selector.Add("d", {.mod_index = 4, .create_index = 4, .version = 1}, ValueView("y"));
+  selector.Add("b", {.mod_index = 8, .create_index = 1, .version = 3}, ValueView("x"));
   const RangeSelection selection = std::move(selector).Finish();
   EXPECT_EQ(selection.count, 4);
   std::string keys;
