@@ -29,7 +29,7 @@ quorate_library(quorate_etcd_api
   concurrency/waiting_call.cc
   gateway/error_reply.cc gateway/gateway.cc gateway/json_call.cc
   kv/compaction.cc kv/comparison.cc kv/count_cache.cc kv/key_read.cc kv/list_memory.cc
-  kv/page_queue.cc kv/query.cc kv/range_stream.cc kv/read_level.cc kv/read_state.cc kv/reads.cc
+  kv/page_queue.cc kv/prefetched_keys.cc kv/query.cc kv/range_stream.cc kv/read_level.cc kv/read_state.cc kv/reads.cc
   kv/responses.cc kv/selection.cc kv/service.cc kv/validation.cc kv/view.cc kv/write_errors.cc
   kv/write_plan.cc kv/writes.cc
   lease/keep_alive.cc lease/revision.cc lease/service.cc

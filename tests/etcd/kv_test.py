@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """The KV service where random requests do not reach: long ranges, size limits, read levels and compaction."""
 
+import re
 import unittest
 
 from etcd_client import prefix_end
@@ -80,6 +81,23 @@ class Kv(EtcdTest):
             found = [[(kv.mod_revision, kv.value == value) for kv in one.response_range.kvs] for one in reply.responses]
             self.assertEqual(found, [[(written[0], True)], [], [(written[1], True)], [(written[0], True)]])
             self.assertGreaterEqual(reply.header.revision, written[1])
+
+    def test_a_transaction_reads_many_keys_with_few_requests(self):
+        def requests():
+            metrics = self.cluster.leader().http("/metrics")[1]
+            return sum(map(float, re.findall(r'(?m)^quorate_request_duration_seconds_count{.*"(?:multi_)?get".*} (.*)$', metrics)))
+
+        keys = self.fill(b"many/", 120, lambda number: f"{number:02500}")
+        past = self.call("Range", key=keys[0]).header.revision
+        old = {key: [b"%02500d" % number] for number, key in enumerate(keys)}
+        new = {**old, keys[50]: [], keys[115]: [b"v" * 100_000]}
+        self.call("Txn", success=[{"request_delete_range": {"key": keys[50]}}, put(keys[115], new[keys[115]][0])])
+        exist = [{"key": key, "target": "VERSION", "result": "GREATER"} for key in keys[:50]]
+        for compare, revision, values in ([], 0, new), (exist, 0, new), ([], past, old):
+            before = requests()
+            reply = self.call("Txn", compare=compare, success=[{"request_range": {"key": key, "revision": revision}} for key in keys])
+            self.assertTrue([[kv.value for kv in one.response_range.kvs] for one in reply.responses] == list(values.values()))
+            self.assertIn(requests() - before, range(1, 20))
 
     def test_failed_comparisons_return_the_largest_values(self):
         value = b"x" * ((1536 << 10) - 100)

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -23,8 +24,6 @@ namespace {
 
 // A read of the current state starts again if a compaction passes its revision.
 constexpr int kMaxReadAttempts = 10;
-// No memory account pays for prefetched records, so larger ones are read again one by one.
-constexpr std::size_t kMaxPrefetchedBytes = 64 << 10;
 
 // Unlike in etcd, a transaction that only compares is linearizable.
 bool IsSerializable(const pb::TxnRequest& request) {
@@ -74,12 +73,7 @@ std::vector<std::string> SingleKeysOf(const Footprint& footprint) {
 
 // Records without a version show that history has just been switched off.
 bool MayKeepPrefetched(const std::vector<Item>& items) {
-  std::size_t bytes = 0;
-  for (const Item& item : items) {
-    if (item.version == 0) return false;
-    bytes += item.key.size() + item.value.size();
-  }
-  return bytes <= kMaxPrefetchedBytes;
+  return std::ranges::none_of(items, [](const Item& item) { return item.version == 0; });
 }
 
 // Finds a state that meets the level, and then executes one comparison or range at a time on it.
@@ -111,6 +105,7 @@ class ReadOnlyTxn : public std::enable_shared_from_this<ReadOnlyTxn> {
   void OnState(const ReadReply& state, std::uint64_t floor);
   void Enter(const pb::TxnRequest& request, pb::TxnResponse& response);
   void Continue();
+  std::optional<Part> Upcoming(std::size_t ahead) const;
   void Compare(const pb::Compare& compare);
   void Read(const pb::RangeRequest& request, pb::ResponseOp& response);
   void OnError(const Error& error, bool named_revision);
@@ -162,6 +157,7 @@ void ReadOnlyTxn::Start() {
   frames_.clear();
   Enter(request_, response_);
   view_ = std::make_shared<View>(exchange_, lists_);
+  view_->upcoming = [this](std::size_t ahead) { return Upcoming(ahead); };
   view_->operations =
       static_cast<std::size_t>(std::max({request_.success_size(), request_.failure_size(), 1}));
   const bool is_met = !level_.max_age && (!level_.token || exchange_->is_confirmed());
@@ -182,11 +178,7 @@ void ReadOnlyTxn::OnKeys(const std::vector<std::string>& keys, Result<MultiGetRe
   }
   if (!MayKeepPrefetched(reply->items)) return FindState();
   UseState(*reply);
-  for (const std::string& key : keys) view_->prefetched.try_emplace(key);
-  for (Item& item : reply->items) {
-    std::optional<Item>& record = view_->prefetched[item.key];
-    record = std::move(item);
-  }
+  view_->prefetched.Replace(view_->revision, keys, std::move(reply->items));
   Continue();
 }
 
@@ -240,6 +232,22 @@ void ReadOnlyTxn::Continue() {
   const ReadReply& proof = view_->proof;
   if (proof.certificate.node != 0) exchange_->AddCertificate(proof.certificate, proof.position());
   Reply(*view_, form_, current_, response_);
+}
+
+// The branch is unknown during the comparisons, and a nested transaction looks ahead by itself.
+std::optional<Part> ReadOnlyTxn::Upcoming(std::size_t ahead) const {
+  const auto& [request, response, compared] = frames_.back();
+  if (response->responses().empty()) {
+    const int position = compared - 1 + static_cast<int>(ahead);
+    if (position >= request->compare_size()) return std::nullopt;
+    const pb::Compare& compare = request->compare(position);
+    return Part{Select(*exchange_->keys, compare.key(), compare.range_end())};
+  }
+  const Operations& branch = response->succeeded() ? request->success() : request->failure();
+  const int position = response->responses_size() - 1 + static_cast<int>(ahead);
+  if (position >= branch.size() || !branch[position].has_request_range()) return std::nullopt;
+  Query query = ToQuery(branch[position].request_range(), *exchange_->keys);
+  return Part{std::move(query.read.keys), query.read.as_of};
 }
 
 // Looks for a record that violates the comparison.

@@ -52,7 +52,8 @@ class Execution : public std::enable_shared_from_this<Execution> {
   void StartOver();
   void AwaitMemory(std::size_t bytes);
   void Get(const Part& part);
-  void GetAt(std::uint64_t node);
+  std::vector<std::string> BatchFrom(const Part& part) const;
+  void Prefetch(const std::vector<std::string>& keys, const ReadOptions& options);
   void OnGet(Result<GetReply>& reply);
   void Scan(const Part& part, const std::string& last);
   void OnScanFailed(Error error);
@@ -157,21 +158,17 @@ void Execution::AwaitMemory(std::size_t bytes) {
 }
 
 void Execution::Get(const Part& part) {
-  const auto known = view_->prefetched.find(part.keys.first);
-  if (known != view_->prefetched.end() && RevisionOf(part) == view_->revision) {
-    if (const std::optional<Item>& item = known->second) collector_.Add(*item);
+  if (const auto* const known = view_->prefetched.Find(part.keys.first, RevisionOf(part))) {
+    if (const std::optional<Item>& item = *known) collector_.Add(*item);
     ++part_;
     return Continue();
   }
-  GetAt(view_->lags ? view_->leader : exchange_.node.id);
-}
-
-void Execution::GetAt(std::uint64_t node) {
-  const Part& part = parts_[part_];
+  const std::uint64_t node = view_->lags ? view_->leader : exchange_.node.id;
   auto options = exchange_.options<ReadOptions>().Level(AsOf(RevisionOf(part))).Node(node);
   options.kept_view = view_->kept_view;
   const bool has_fallback = view_->leader != 0 && view_->leader != node;
   if (has_fallback) options.timeout = std::min(options.timeout, kMaxWaitForEntry);
+  if (const auto keys = BatchFrom(part); keys.size() > 1) return Prefetch(keys, options);
   exchange_.user->For(http_api::Lane::kLocal)
       ->client.AsyncGet(part.keys.first, options,
                         [self = shared_from_this(), has_fallback](Result<GetReply> reply) {
@@ -181,9 +178,36 @@ void Execution::GetAt(std::uint64_t node) {
                         });
 }
 
+std::vector<std::string> Execution::BatchFrom(const Part& part) const {
+  std::vector<std::string> keys{part.keys.first};
+  for (std::size_t ahead = 1; view_->upcoming && ahead < view_->prefetched.BatchSize(); ++ahead) {
+    std::optional<Part> next = view_->upcoming(ahead);
+    if (!next) break;
+    if (!next->keys.last && RevisionOf(*next) == RevisionOf(part)) {
+      keys.push_back(std::move(next->keys.first));
+    }
+  }
+  return keys;
+}
+
+// After an error, such as records that are too large together, the keys are read one by one.
+void Execution::Prefetch(const std::vector<std::string>& keys, const ReadOptions& options) {
+  auto keep = [this, self = shared_from_this(), keys](Result<MultiGetReply> reply) {
+    if (reply) {
+      RecordProof(*reply);
+      view_->prefetched.Replace(RevisionOf(parts_[part_]), keys, std::move(reply->items));
+    } else {
+      view_->prefetched.StopBatches();
+    }
+    Continue();
+  };
+  exchange_.user->For(http_api::Lane::kLocal)->client.AsyncMultiGet(keys, options, std::move(keep));
+}
+
 void Execution::OnGet(Result<GetReply>& reply) {
   if (!reply) return done_(tl::make_unexpected(std::move(reply.error())));
   RecordProof(*reply);
+  view_->prefetched.NoteRecord(parts_[part_].keys.first.size() + reply->value.size());
   if (reply->found) collector_.Add(ToItem(parts_[part_].keys.first, *reply));
   ++part_;
   Continue();

@@ -17,6 +17,7 @@
 #include "src/etcd_api/kv/count_cache.h"
 #include "src/etcd_api/kv/list_memory.h"
 #include "src/etcd_api/kv/page_queue.h"
+#include "src/etcd_api/kv/prefetched_keys.h"
 #include "src/etcd_api/kv/query.h"
 #include "src/etcd_api/rpc/exchange.h"
 
@@ -44,6 +45,12 @@ struct Lists {
   std::map<std::uint64_t, std::size_t> replies_with_values;
 };
 using ListsPtr = std::shared_ptr<Lists>;
+
+// Some of the keys of a query.
+struct Part {
+  KeyOrRange keys{};
+  std::uint64_t revision = 0;  // 0: that of the view
+};
 
 struct View {
   View(ExchangePtr call, ListsPtr shared)
@@ -75,15 +82,12 @@ struct View {
   bool lags = false;
   std::uint64_t kept_view = 0;  // if not 0, the leader keeps this revision safe from compactions
   ReadReply proof{};            // of a reply that had the state at `revision`
-  std::map<std::string, std::optional<Item>> prefetched;  // single keys, at `revision`
+  PrefetchedKeys prefetched;
+  // If set, it returns what the query `ahead` places after the running one will probably read, or
+  // nullopt if there is none. Only a running query calls it.
+  std::function<std::optional<Part>(std::size_t ahead)> upcoming;
 };
 using ViewPtr = std::shared_ptr<View>;
-
-// Some of the keys of a query.
-struct Part {
-  KeyOrRange keys{};
-  std::uint64_t revision = 0;  // 0: that of the view
-};
 
 // Executes the query on `parts`, which are disjoint and in the order of their keys. `done` runs
 // later, or never if the call has ended or the response is too large, which ends it. A query with a

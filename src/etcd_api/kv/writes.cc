@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -202,6 +203,12 @@ void WritingTxn::ReadDeferred(std::size_t position) {
     return Reply(*view_, form_, outcome_->revision(), outcome_->response());
   }
   const TxnOutcome::Deferred& operation = outcome_->deferred()[position];
+  view_->upcoming = [this, position](std::size_t ahead) -> std::optional<Part> {
+    if (position + ahead >= outcome_->deferred().size()) return std::nullopt;
+    const TxnOutcome::Deferred& later = outcome_->deferred()[position + ahead];
+    return later.query.read.keys.last ? Part{later.query.read.keys}
+                                      : outcome_->PartsOf(later).front();
+  };
   Execute(
       view_, operation.query, outcome_->PartsOf(operation),
       [self = shared_from_this(), &operation, position](Result<RangeResult> result) {

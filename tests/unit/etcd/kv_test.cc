@@ -15,6 +15,7 @@
 #include "src/etcd_api/kv/comparison.h"
 #include "src/etcd_api/kv/count_cache.h"
 #include "src/etcd_api/kv/list_memory.h"
+#include "src/etcd_api/kv/prefetched_keys.h"
 #include "src/etcd_api/kv/query.h"
 #include "src/etcd_api/kv/selection.h"
 #include "src/etcd_api/kv/validation.h"
@@ -251,6 +252,22 @@ TEST(KvCompaction, AcceptsTheFloorOnlyIfItIsCurrent) {
   for (const std::int64_t revision : {-1, 0, 4, 5, 7}) {
     EXPECT_FALSE(ValidateCompaction(revision, 5, 6)) << revision;
   }
+}
+
+TEST(PrefetchedKeysTest, ARecordThatDoesNotFitIsUnknownAndNotAbsent) {
+  PrefetchedKeys keys;
+  EXPECT_EQ(keys.BatchSize(), 0U);
+  keys.NoteRecord(2'500);
+  EXPECT_GT(keys.BatchSize(), 20U);
+  keys.Replace(
+      7, {"short", "absent", "short", "long"},
+      {{.key = "long", .value = std::string(70'000, 'v')}, {.key = "short", .value = "v"}});
+  ASSERT_TRUE(keys.Find("short", 7) != nullptr && keys.Find("absent", 7) != nullptr);
+  EXPECT_EQ(keys.Find("short", 7)->value_or(Item()).value, "v");
+  EXPECT_FALSE(keys.Find("absent", 7)->has_value());
+  EXPECT_EQ(keys.Find("short", 6), nullptr);
+  EXPECT_EQ(keys.Find("long", 7), nullptr);
+  EXPECT_EQ(keys.BatchSize(), 0U);
 }
 
 }  // namespace
