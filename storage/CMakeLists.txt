@@ -22,7 +22,7 @@ quorate_library(quorate_commands
   state/commands/lease_access.cc state/commands/lease_page.cc state/commands/lease_rows.cc state/commands/leases.cc
   state/ranges/range_compare.cc state/ranges/range_reader.cc state/ranges/range_selector.cc state/ranges/range_shape.cc
   state/ranges/gap_skipping_state.cc state/ranges/staged_writes.cc state/ranges/record_run.cc
-  state/ranges/resumable_state.cc state/ranges/selected_values.cc state/commands/attached_key_window.cc
+  state/ranges/resumable_state.cc state/ranges/selected_values.cc state/ranges/attached_key_window.cc
   state/global/global_state.cc state/global/notice_board.cc state/global/written_keys.cc
   state/history/history.cc state/history/history_rows.cc state/history/read_history.cc
   state/commands/lease_rights.cc state/counting_state.cc

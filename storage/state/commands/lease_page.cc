@@ -7,9 +7,9 @@
 #include <string>
 #include <vector>
 
-#include "storage/state/commands/attached_key_window.h"
 #include "storage/state/commands/lease_access.h"
 #include "storage/state/commands/lease_rows.h"
+#include "storage/state/ranges/attached_key_window.h"
 
 namespace quorate::storage {
 namespace {

@@ -1,4 +1,4 @@
-#include "storage/state/commands/attached_key_window.h"
+#include "storage/state/ranges/attached_key_window.h"
 
 #include <algorithm>
 #include <iterator>
