@@ -85,7 +85,8 @@ class Kv(EtcdTest):
     def test_a_transaction_reads_many_keys_with_few_requests(self):
         def requests():
             metrics = self.cluster.leader().http("/metrics")[1]
-            return sum(map(float, re.findall(r'(?m)^quorate_request_duration_seconds_count{.*"(?:multi_)?get".*} (.*)$', metrics)))
+            counts = re.findall(r'(?m)^quorate_request_duration_seconds_count{.*"(?:multi_)?get".*} (.*)$', metrics)
+            return sum(map(float, counts))
 
         keys = self.fill(b"many/", 120, lambda number: f"{number:02500}")
         past = self.call("Range", key=keys[0]).header.revision
@@ -94,8 +95,9 @@ class Kv(EtcdTest):
         self.call("Txn", success=[{"request_delete_range": {"key": keys[50]}}, put(keys[115], new[keys[115]][0])])
         exist = [{"key": key, "target": "VERSION", "result": "GREATER"} for key in keys[:50]]
         for compare, revision, values in ([], 0, new), (exist, 0, new), ([], past, old):
+            gets = [{"request_range": {"key": key, "revision": revision}} for key in keys]
             before = requests()
-            reply = self.call("Txn", compare=compare, success=[{"request_range": {"key": key, "revision": revision}} for key in keys])
+            reply = self.call("Txn", compare=compare, success=gets)
             self.assertTrue([[kv.value for kv in one.response_range.kvs] for one in reply.responses] == list(values.values()))
             self.assertIn(requests() - before, range(1, 20))
 
