@@ -31,7 +31,9 @@ inline void CheckEvents(const storage::StateMachine& state, const Timeline& time
   const raft::Index after =
       std::max(state.changes().compacted_through(), last - std::min(last, count));
   for (raft::Index index = after + 1; index <= last; ++index) {
-    ASSERT_EQ(HashEvents(state.changes(), *view, index), timeline.steps[index].events)
+    const std::size_t events = HashEvents(state.changes(), *view, index);
+    if (index <= state.changes().compacted_through()) continue;  // by a load of previous values
+    ASSERT_EQ(events, timeline.steps[index].events)
         << "the events differ from those without separate values at index " << index;
   }
 }

@@ -12,10 +12,13 @@ void DeferredValue::Load(const List& values) {
 }
 
 void DeferredValue::Set(std::string text) {
-  const MutexLock lock(owner_.mutex_);
-  if (loaded_.load(std::memory_order_relaxed)) return;
-  text_ = std::move(text);
-  loaded_.store(true, std::memory_order_release);
+  {
+    const MutexLock lock(owner_.mutex_);
+    if (loaded_.load(std::memory_order_relaxed)) return;
+    text_ = std::move(text);
+    loaded_.store(true, std::memory_order_release);
+  }
+  if (on_loaded_) on_loaded_(size_);
 }
 
 std::shared_ptr<DeferredValue> DeferredValues::Add(const ValueName& name, std::size_t size) {

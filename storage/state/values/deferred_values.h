@@ -44,6 +44,8 @@ class DeferredValue : public std::enable_shared_from_this<DeferredValue> {
   }
   // Only the first call has an effect.
   void Set(std::string text);
+  // Set() passes the size to `on_loaded`, without holding a lock. Call this before any load.
+  void OnLoaded(std::function<void(std::size_t)> on_loaded) { on_loaded_ = std::move(on_loaded); }
 
  private:
   friend class DeferredValues;
@@ -51,6 +53,7 @@ class DeferredValue : public std::enable_shared_from_this<DeferredValue> {
   DeferredValues& owner_;
   const std::string name_;
   const std::size_t size_;
+  std::function<void(std::size_t)> on_loaded_;
   std::string text_;  // written once, under the owner's lock
   std::atomic<bool> loaded_{false};
 };

@@ -16,6 +16,8 @@ constexpr std::size_t kMaxBlockCharge = 1 << 20;
 // Further changes of one entry become one span for each block, so that a huge entry is cheap to
 // drop.
 constexpr std::size_t kExactChangesPerEntry = 16'384;
+// About the memory of a DeferredValue that is not loaded, with its name and its index entries.
+constexpr std::size_t kDeferredValueBytes = 512;
 constexpr std::uint32_t kAbsent = ~std::uint32_t{0};
 
 // A block stores the bytes of a value, their address, or the address of a DeferredValue.
@@ -39,6 +41,11 @@ std::uint32_t SizeOf(const std::optional<std::string_view>& text) {
 
 std::size_t SizeOf(const std::optional<RecordMeta>& record) {
   return record ? sizeof(RecordMeta) : 0;
+}
+
+// The bytes of a deferred value that count only after its load.
+std::size_t UnreadBytesOf(std::size_t value_bytes) {
+  return value_bytes - std::min(value_bytes, kDeferredValueBytes);
 }
 
 ValuePlace PlaceOf(const void* address) {
@@ -92,6 +99,11 @@ void ChangeLog::Add(const KeyChange& change, const SharedValues& shared) {
                             SizeOf(change.previous_record) + change.key.size() + value.size() +
                             previous.size();
   Block& block = BlockWithSpace(bytes, change.index);
+  if (shared.deferred) {
+    shared.deferred->OnLoaded([this, number = block.number](std::size_t size) {
+      ChargeLoaded(number, UnreadBytesOf(size));
+    });
+  }
   const std::size_t used = block.used.load(std::memory_order_relaxed);
   char* out = block.bytes.get() + used;
   const auto put = [&out](const auto& fixed) {
@@ -114,7 +126,8 @@ void ChangeLog::KeepShared(const SharedValues& shared, raft::Index index) {
   const std::size_t deferred_bytes = shared.deferred ? shared.deferred->size() : 0;
   const bool same_buffer = shared.value.view().data() == shared.previous.view().data();
   const MutexLock lock(mutex_);
-  Charge(shared.value.size() + (same_buffer ? 0 : shared.previous.size()) + deferred_bytes, index);
+  Charge(shared.value.size() + (same_buffer ? 0 : shared.previous.size()) + deferred_bytes, index,
+         UnreadBytesOf(deferred_bytes));
 }
 
 KeyChange ChangeLog::Block::Read(std::size_t& at) const {
@@ -168,21 +181,31 @@ ChangeLog::Block& ChangeLog::BlockWithSpace(std::size_t bytes, raft::Index index
   return *newest_;
 }
 
-void ChangeLog::Charge(std::size_t bytes, raft::Index index) {
+void ChangeLog::Charge(std::size_t bytes, raft::Index index, std::size_t unread) {
   if (newest_entry_.index != index) newest_entry_ = {.index = index};
   newest_entry_.bytes += bytes;
   if (newest_entry_.bytes > std::max(max_bytes_ / 2, kBlockBytes)) exempt_entry_ = newest_entry_;
   newest_->charged += bytes;
-  bytes_ += bytes;
-  Trim(index);
+  newest_->resident += bytes - unread;
+  bytes_ += bytes - unread;
+  Trim();
 }
 
-void ChangeLog::Trim(raft::Index index) {
+void ChangeLog::ChargeLoaded(std::uint64_t block_number, std::size_t bytes) {
+  const MutexLock lock(mutex_);
+  const std::uint64_t first = blocks_.front()->number;
+  if (block_number < first) return;
+  blocks_[block_number - first]->resident += bytes;
+  bytes_ += bytes;
+  Trim();
+}
+
+void ChangeLog::Trim() {
   while (true) {
     if (exempt_entry_.index <= compacted_through_) exempt_entry_ = {};
     const raft::Index oldest = blocks_.front()->last_index.load(std::memory_order_relaxed);
-    if (bytes_ <= max_bytes_ + exempt_entry_.bytes || oldest == index) return;
-    bytes_ -= blocks_.front()->charged;
+    if (bytes_ <= max_bytes_ + exempt_entry_.bytes || oldest >= newest_entry_.index) return;
+    bytes_ -= blocks_.front()->resident;
     AddToSummary(blocks_, compacted_through_, oldest, forgotten_);
     compacted_through_ = std::max(compacted_through_, oldest);
     blocks_.pop_front();

@@ -64,7 +64,9 @@ struct KeyChange {
 struct SharedValues {
   Bytes value{};
   Bytes previous{};
-  // Replaces the previous value. It counts with its full size, because it may be loaded later.
+  // Replaces the previous value. Its size counts only once it is loaded, because commands delete
+  // unread values faster than any watcher could follow. A load may therefore compact the log, and
+  // must not outlive it.
   std::shared_ptr<DeferredValue> deferred{};
 };
 
@@ -150,7 +152,8 @@ class ChangeLog {
     std::atomic<std::size_t> used{0};
     std::atomic<raft::Index> last_index{0};  // of its newest change
     std::vector<SharedValues> shared;        // that its changes refer to; only the applier uses it
-    std::size_t charged = 0;  // `size` plus those values; written under the log's lock
+    std::size_t charged = 0;   // `size` plus those values; written under the log's lock
+    std::size_t resident = 0;  // the part of `charged` that is in memory; guarded by that lock
   };
 
   using Blocks = std::deque<std::shared_ptr<Block>>;
@@ -160,12 +163,17 @@ class ChangeLog {
   // Returns the first block from `number` on that may have changes after index `after`, or null.
   std::shared_ptr<const Block> NextBlock(raft::Index after, std::uint64_t number) const;
   Block& BlockWithSpace(std::size_t bytes, raft::Index index);
-  // Counts more memory for the newest block, to which the entry at `index` is being added.
-  void Charge(std::size_t bytes, raft::Index index) QUORATE_REQUIRES(mutex_);
+  // Counts more bytes for the newest block, to which the entry at `index` is being added. Of these,
+  // `unread` are not in memory.
+  void Charge(std::size_t bytes, raft::Index index, std::size_t unread = 0)
+      QUORATE_REQUIRES(mutex_);
+  // Any thread may call it.
+  void ChargeLoaded(std::uint64_t block_number, std::size_t bytes);
   void KeepShared(const SharedValues& shared, raft::Index index);
   void CompactThrough(raft::Index index);
-  // Drops the oldest blocks beyond the budget, but no part of the entry at `index`.
-  void Trim(raft::Index index) QUORATE_REQUIRES(mutex_);
+  // Drops the oldest blocks beyond the budget, but no part of the last charged entry or a later
+  // one.
+  void Trim() QUORATE_REQUIRES(mutex_);
 
   // The size of the blocks that were allocated for one entry.
   struct EntrySize {
@@ -178,12 +186,12 @@ class ChangeLog {
   Block* newest_ = nullptr;
   std::uint64_t last_number_ = 0;
   raft::Index last_entry_;
-  EntrySize newest_entry_;
-  EntrySize exempt_entry_;  // does not count towards `max_bytes_`
 
   mutable Mutex mutex_;
+  EntrySize newest_entry_ QUORATE_GUARDED_BY(mutex_);
+  EntrySize exempt_entry_ QUORATE_GUARDED_BY(mutex_);  // does not count towards `max_bytes_`
   Blocks blocks_ QUORATE_GUARDED_BY(mutex_);
-  std::size_t bytes_ QUORATE_GUARDED_BY(mutex_) = 0;  // of all blocks
+  std::size_t bytes_ QUORATE_GUARDED_BY(mutex_) = 0;  // resident, of all blocks
   raft::Index compacted_through_ QUORATE_GUARDED_BY(mutex_);
   ChangeSummary forgotten_ QUORATE_GUARDED_BY(mutex_);  // up to `compacted_through_`
 };

@@ -129,7 +129,8 @@ raft::Index LoadPreviousValues(const ChangeLog& log, raft::Index after, raft::In
   for (std::size_t i = 0; i < unread.size(); ++i) {
     if (!unread[i]->text()) after = indexes[i];
   }
-  return after;
+  // The loads may have compacted the log.
+  return std::clamp(log.compacted_through(), after, through);
 }
 
 }  // namespace

@@ -373,6 +373,50 @@ TEST_P(UnreadValues, ComparisonsCountsAndListsOfKeysReadNone) {
   Must(Do({limited}));
 }
 
+// Deletes of unread values that have four times the size of the log.
+class UnreadBurst : public testing::Test {
+ protected:
+  static constexpr std::size_t kLogBytes = 4 << 20;
+  static constexpr std::size_t kValueBytes = 32 << 10;
+  static constexpr raft::Index kLast = 4 * kLogBytes / kValueBytes;
+
+  UnreadBurst() {
+    for (raft::Index index = 1; index <= kLast; ++index) {
+      log_.Add({index, "k", std::nullopt, std::nullopt},
+               {.deferred = values_.Add({index, "k"}, kValueBytes)});
+    }
+  }
+  void Load(raft::Index index) {
+    EXPECT_TRUE(values_.Release(ValueName{index, "k"}.Encode()));
+    EXPECT_LE(log_.bytes(), kLogBytes);
+  }
+
+  DeferredValues values_{[](const DeferredValue::List& values) {
+    for (const auto& value : values) value->Set(std::string(value->size(), 'v'));
+  }};
+  ChangeLog log_{0, kLogBytes};
+};
+
+TEST_F(UnreadBurst, AWatcherFollowsAtItsOwnPace) {
+  for (raft::Index index = 1; index <= kLast; ++index) {
+    Load(index);
+    ASSERT_LT(log_.compacted_through(), index);
+  }
+  EXPECT_GE(log_.compacted_through(), kLast / 4 * 3);
+}
+
+TEST_F(UnreadBurst, LoadsInAnotherOrderKeepTheNewestChanges) {
+  for (raft::Index index = kLast; index > 0; --index) Load(index);
+  EXPECT_GE(log_.compacted_through(), kLast / 4 * 3);
+  EXPECT_LT(log_.compacted_through(), kLast / 8 * 7);
+}
+
+TEST_F(UnreadBurst, SavingMoreThanFitsSavesTheNewestChanges) {
+  ChangeLog restarted(kLast, 2 * kLogBytes);
+  RestoreChanges(SaveChanges(log_, kLast, 2 * kLogBytes), kLast, restarted);
+  EXPECT_LT(restarted.compacted_through(), kLast / 8 * 7);
+}
+
 // Each table has `bytes`, of which the given percentage is overwritten.
 std::string Planned(const std::vector<std::uint64_t>& percentages, std::uint64_t bytes = 8 << 20,
                     std::uint64_t free_bytes = 1 << 30) {
