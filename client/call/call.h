@@ -208,6 +208,7 @@ struct Call {
   bool is(const Operation& other) const { return &operation == &other; }
   bool is_write() const { return operation.type == wire::FrameType::kWrite; }
   bool has_effect() const { return HasEffect(kind()); }
+  bool repeatable() const { return operation.repeatable || write.has_idempotency_key; }
   bool is_read() const {
     return operation.type == wire::FrameType::kGet ||
            operation.type == wire::FrameType::kMultiGet ||

@@ -35,6 +35,7 @@ bool ShouldWithholdFrom(const Node& node, const Call& call, const NodeTable& nod
   if (!call.is_write() || call.pinned() || reported == 0 || reported == node.id) return false;
   const Node* leader = nodes.FindId(reported);
   if (leader == nullptr || !leader->ready()) return false;
+  leader->connection->OnWanted(now);
   node.connection->Ping(now);
   return true;
 }

@@ -19,6 +19,7 @@ const Node* LearnFromRefusal(NodeTable& nodes, Node& node, const Error& refusal,
       nodes.NotLeader(node);
       Node* leader = nodes.Learn(refusal.leader.node, refusal.leader.address);
       if (leader != &node) nodes.FollowTo(leader, now);
+      if (leader != nullptr && leader->ready()) leader->connection->OnWanted(now);
       node.trouble = {.code = refusal.code,
                       .text = leader == nullptr
                                   ? "has no known leader"

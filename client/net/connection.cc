@@ -35,6 +35,9 @@ constexpr std::chrono::milliseconds kPauseBetweenPings{400};
 constexpr std::chrono::seconds kMaxUnusedSilence{60};
 // Without receipts, a ping behind more than this may just be waiting in a slow proxy.
 constexpr std::size_t kMaxBytesWithoutReceipts = 64 << 10;
+// A connection that awaits a retransmission gets twice the time, so its probe starts this much
+// earlier. If the network works, a dead connection is then replaced as soon as any other.
+constexpr std::chrono::milliseconds kProbeHeadStart{1200};
 
 std::uint32_t SlotOf(std::uint64_t request) {
   return static_cast<std::uint32_t>(request);
@@ -347,13 +350,32 @@ bool Connection::SeemsDead(TimePoint now) const {
   return silence_.SeemsDead(now) && (gets_receipts_ || held_bytes() <= kMaxBytesWithoutReceipts);
 }
 
+// After an outage, a new connection works before TCP resumes the old one. Waiting for TCP saves the
+// outcome of a write that cannot be repeated, but must not hold up other writes, such as renewals.
+bool Connection::ShouldAwaitRetransmission() const {
+  if (!silent() || SeemsDead(wanted_at_)) return false;
+  bool saves_write = false;
+  for (const Call* call : Pending()) {
+    if (!call->is_write()) continue;
+    if (call->write.session != nullptr || call->is(kOpenSession) || call->repeatable())
+      return false;
+    // Later writes do not count, because a stream of them would prolong the wait.
+    const bool precedes_probe = !SeemsDead(call->attempt.sent_at + kProbeHeadStart);
+    saves_write = saves_write || (precedes_probe && SeemsDead(call->times.deadline));
+  }
+  return saves_write;
+}
+
 void Connection::BreakIfDead(TimePoint now) {
-  if (!SeemsDead(now)) return silence_probe_.reset();
+  const bool awaits_tcp = ShouldAwaitRetransmission();
+  if (!SeemsDead(awaits_tcp ? now + kProbeHeadStart : now)) return silence_probe_.reset();
   if (pending_bytes_ == 0 && now - last_used_ >= kMaxUnusedSilence) {
     return Break(ErrorCode::kConnectionLost, "does not answer");
   }
   if (!silence_probe_) silence_probe_ = std::make_unique<SilenceProbe>(strand_, guard_, settings_);
-  if (!silence_probe_->ProvesConnectionDead(now)) return silence_probe_->DialIfDue(now);
+  // TCP doubles its pauses, so it has retransmitted in the second half of the silence.
+  const TimePoint proof_due = awaits_tcp ? now - (now - silence_.pinged_at()) / 2 : now;
+  if (!silence_probe_->ProvesConnectionDead(proof_due)) return silence_probe_->DialIfDue(now);
   // After an orderly close, TCP could still deliver these requests, behind their successors.
   error_code ignored;
   stream_.socket().set_option(asio::socket_base::linger(true, 0), ignored);

@@ -128,6 +128,8 @@ class Connection : public std::enable_shared_from_this<Connection> {
   void Claim() {
     if (state_ == State::kDialling) settings_.purpose = Purpose::kRequests;
   }
+  // Another node has named this one as the leader that a call needs.
+  void OnWanted(TimePoint now) { wanted_at_ = now; }
   // Ready connections only. Does nothing while a ping is unanswered, or if the node knows no pings.
   void Ping(TimePoint now);
 
@@ -177,6 +179,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   void ScheduleSilenceCheck(TimePoint now);
   void CheckSilence();
   void CheckSocketForProgress(TimePoint now);
+  bool ShouldAwaitRetransmission() const;
   void BreakIfDead(TimePoint now);
   void TakeNotice(const wire::Frame& frame);
   bool TakeReply(const wire::Frame& frame);
@@ -203,7 +206,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   RoundTrip round_trip_;
   SilenceDetector silence_;
   PacketProgress packets_;
-  std::unique_ptr<SilenceProbe> silence_probe_;  // while SeemsDead()
+  std::unique_ptr<SilenceProbe> silence_probe_;  // during a long silence
   bool silence_check_scheduled_ = false;
   bool answers_pings_ = false;
   bool gets_receipts_ = false;
@@ -233,6 +236,8 @@ class Connection : public std::enable_shared_from_this<Connection> {
   bool flush_scheduled_ = false;
   std::uint64_t stream_queued_ = 0;       // bytes ever appended to out_
   std::uint64_t stream_handed_over_ = 0;  // bytes of these that may have left
+
+  TimePoint wanted_at_{};  // see OnWanted()
 };
 
 }  // namespace quorate::internal

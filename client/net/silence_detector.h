@@ -26,6 +26,8 @@ class SilenceDetector {
   bool silent() const { return state_ == State::kSilent; }
   // TCP can take minutes to resume a connection, or to notice that it is dead.
   bool SeemsDead(Time now) const { return silent() && now - since_ >= kTimeToSeemDead; }
+  // The time of the unanswered ping, while silent().
+  Time pinged_at() const { return since_; }
   // Whether Check() is needed, at NextCheck().
   bool waiting() const { return state_ == State::kWaiting || state_ == State::kPinged; }
 

@@ -35,6 +35,20 @@ class Links(SimulationTest):
         self.assertEqual(self.play("silence", "proxy", acknowledged=True), {"new": True, "old": False, "queued": 0})
 
 
+class UnrepeatableWrites(SimulationTest):
+    def play(self, scene):
+        return json.loads(self.script(Path(__file__).with_name("outage_scenes.py").read_text() + f"play({scene})"))
+
+    def test_they_survive_outages_within_their_deadline(self):
+        self.assertEqual(self.play("outages"), [True] * 4)
+
+    def test_they_do_not_keep_a_dead_connection_on_a_working_network(self):
+        self.assertLess(self.play("forgotten"), 3)
+
+    def test_they_do_not_keep_a_dead_connection_that_another_write_needs(self):
+        self.assertLess(self.play("forgotten_in_outage"), 2.5)
+
+
 class Nemeses(SimulationTest):
     """The tag of each fault selects the variant that the test describes."""
 
