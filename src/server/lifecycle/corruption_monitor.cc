@@ -23,8 +23,9 @@ bool HasSpaceForRepair(const DiskSpaceMonitor& disk) {
   return !disk.full() && disk.usage().free_bytes > disk.usage().database_bytes;
 }
 
-bool FollowerNeedsSnapshot(const raft::Raft& core) {
-  return std::ranges::any_of(core.progress(), [](const auto& follower) {
+bool FollowerNeedsSnapshot(const raft::Raft& core, const RepairPolicy::Input& input) {
+  return std::ranges::any_of(core.progress(), [&](const auto& follower) {
+    if (!input.reachable.contains(follower.first)) return false;
     return follower.second.state == raft::ProgressState::kSnapshot ||
            follower.second.state_needed_from != 0;
   });
@@ -101,7 +102,8 @@ void CorruptionMonitor::VerifyTables(raft::Time now) {
 void CorruptionMonitor::GiveUpLeadership(const RepairPolicy::Input& input, raft::Time now) {
   const raft::Raft& core = deps_.replica.core();
   if (core.role() != raft::Role::kLeader || now < next_transfer_) return;
-  for (const raft::NodeId id : SuccessorsOfCorruptLeader(input, FollowerNeedsSnapshot(core))) {
+  for (const raft::NodeId id :
+       SuccessorsOfCorruptLeader(input, FollowerNeedsSnapshot(core, input))) {
     if (!core.KeepsUp(now, id)) continue;
     if (std::holds_alternative<raft::ChangeRejection>(deps_.replica.TransferLeadership(id)))
       continue;
