@@ -3,12 +3,15 @@
 #include <string_view>
 
 #include "client/proto/wire.pb.h"
+#include "src/server/net/connection.h"
 #include "storage/state/access/access_control.h"
 
 namespace quorate::server {
 namespace {
 
 constexpr std::size_t kRequestStateBytes = 1 << 10;  // its PendingRequest, Lookup and timers
+// A connection may hold this much beyond its user's share: a quarter of the cost of its TLS.
+constexpr std::size_t kExcessBytes = 4 << 10;
 
 bool IsEssential(const Request& request, const storage::AccessPolicy* access) {
   if (request.observes_keys) return false;
@@ -53,6 +56,18 @@ bool HasRoomFor(const Client& client, std::size_t bytes) {
 
 bool MayUseReserve(const Request& request, const storage::AccessPolicy* access) {
   return IsEssential(request, access) && request.client->reserve->HasRoom(RequestBytes(request));
+}
+
+// Waiting replies keep the share full for a whole burst. A short request may queue behind them, as
+// in a gateway, but leaves the last quarter of the pool to other users. A watch would stay for
+// long.
+bool MayExceedUserShare(const Request& request) {
+  const Client& client = *request.client;
+  if (!client.memory->has_user() || request.type == wire::FrameType::kWatch) return false;
+  const std::size_t unread = client.connection ? client.connection->queued_bytes() : 0;
+  const memory::Pool& pool = client.memory->pool();
+  return PendingBytesOf(client) + unread + RequestBytes(request) <= kExcessBytes &&
+         pool.AvailableToSmall(memory::Port::kNative) > pool.limit(memory::Port::kNative) / 4;
 }
 
 std::size_t RequestBytes(const Request& request) {

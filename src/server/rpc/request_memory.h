@@ -22,6 +22,8 @@ void ChargeToUser(const Client& client, const storage::AccessPolicy* access);
 bool HasRoomFor(const Client& client, std::size_t bytes);
 // Whether the request is a keep-alive or administration, and the reserve has room for it.
 bool MayUseReserve(const Request& request, const storage::AccessPolicy* access);
+// Whether the request is admitted although the user's other connections have taken its share.
+bool MayExceedUserShare(const Request& request);
 
 // The memory of a request while it waits.
 std::size_t RequestBytes(const Request& request);

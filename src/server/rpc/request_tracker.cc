@@ -86,7 +86,9 @@ bool RequestTracker::Admit(Request& request, const wire::RequestHeader& header) 
   ChargeToUser(*request.client, access.get());
   if (!HasRoomFor(*request.client, RequestBytes(request))) {
     request.uses_reserve = MayUseReserve(request, access.get());
-    if (!request.uses_reserve) return reject(OutOfMemory(*request.client->memory));
+    if (!request.uses_reserve && !MayExceedUserShare(request)) {
+      return reject(OutOfMemory(*request.client->memory));
+    }
   }
   if (auto valid = ValidateInFlight(request); !valid) return reject(std::move(valid.error()));
   return true;

@@ -1,5 +1,6 @@
 // A connection that takes all the memory that it can does not harm the others.
 #include "client/proto/limits.h"
+#include "src/server/rpc/request_memory.h"
 #include "tests/unit/server/server_test_util.h"
 
 namespace quorate::server::server_memory_test {
@@ -178,6 +179,39 @@ TEST_F(ServerMemory, TheWatchesOfAClosedConnectionAreFreed) {
     later = FillWithWatches(*Connect());
   }
   EXPECT_GE(later, first * 9 / 10);
+}
+
+TEST(RequestMemory, AShortRequestQueuesBehindTheRepliesOfItsUser) {
+  struct IdleClient : Client {
+    void Close(const wire::Error& /*why*/) override {}
+  };
+  const auto pool = std::make_shared<memory::Pool>(64 << 20);
+  const auto connect = [&pool] {
+    auto account = std::make_shared<memory::Account>(pool, memory::Port::kNative);
+    account->SetUser("app");
+    return account;
+  };
+  Request request;
+  request.client = std::make_shared<IdleClient>();
+  request.client->memory = connect();
+  memory::Charge replies(connect(), 40 << 20);
+  const memory::Charge forwarded(connect(), 10 << 20);
+  forwarded.account()->MarkAsGateway();
+  ASSERT_FALSE(HasRoomFor(*request.client, RequestBytes(request)));
+  EXPECT_TRUE(MayExceedUserShare(request));
+
+  Request large = request;
+  large.bytes = 4 << 10;
+  EXPECT_FALSE(MayExceedUserShare(large));
+  Request watch = request;
+  watch.type = wire::FrameType::kWatch;
+  EXPECT_FALSE(MayExceedUserShare(watch));
+  {
+    const ScopedCount pipelined(request.client->in_flight_requests, 4);
+    EXPECT_FALSE(MayExceedUserShare(request));
+  }
+  replies.Resize(48 << 20);
+  EXPECT_FALSE(MayExceedUserShare(request));
 }
 
 }  // namespace quorate::server::server_memory_test
