@@ -6,5 +6,6 @@ target_compile_definitions(golden_test PRIVATE GOLDEN_DIR="${CMAKE_CURRENT_SOURC
 # The same cores under random schedules and every partial partition.
 quorate_tests(raft_schedule_test LABEL raft LIBRARIES quorate_raft OPTIMIZE 1 SOURCES schedule_test.cc cluster.cc)
 set(controlled_raft quorate_base_controlled quorate_raft_controlled)
-quorate_tests(raft_members_test LABEL raft LIBRARIES ${controlled_raft} OPTIMIZE 1 SOURCES members_test.cc cluster.cc)
+quorate_tests(raft_members_test LABEL raft LIBRARIES ${controlled_raft} OPTIMIZE 1 SOURCES members_test.cc feature_hold_test.cc
+              cluster.cc)
 quorate_tests(raft_lease_test LABEL raft LIBRARIES ${controlled_raft} OPTIMIZE 1 SOURCES lease_test.cc polls_test.cc cluster.cc)
