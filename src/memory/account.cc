@@ -5,10 +5,14 @@
 
 namespace quorate::memory {
 
+static_assert(SizeClasses::kMinBytes == Account::kSmallConnectionBytes);
+static_assert(SizeClasses::kMaxBytes == Account::kMaxModestBytes);
+
 bool Account::HasRoomAboveSmall(std::size_t bytes) const {
   if (IsModest(bytes)) {
     return bytes <= pool_->Available(port_, is_gateway_ ? Pool::kGatewayShare : Pool::kModestShare);
   }
+  if (HasRoomAsNewcomer(bytes)) return true;
   const std::size_t free = AvailableAboveSmall();
   const bool fits = bytes <= (has_user() ? free : pool_->Available(port_, Pool::kLargeShare));
   const bool granted = fits && IsBelowThreshold(free - std::min(free, bytes));
@@ -16,11 +20,27 @@ bool Account::HasRoomAboveSmall(std::size_t bytes) const {
   return granted;
 }
 
+// Slow readers can keep the large holders' share full for minutes. A connection on probation may
+// exceed that share a little, but always leaves room for a modest holder.
+bool Account::HasRoomAsNewcomer(std::size_t bytes) const {
+  const std::size_t limit = pool_->limit(port_);
+  return !has_user() && held_ + bytes <= std::min(modest_limit(), limit / kNewcomerDivisor) &&
+         bytes + limit / kModestDivisor <= AvailableAboveSmall();
+}
+
+// A crowd's replies would fill the newcomers' room too, and starve a waiter with precedence.
+bool Account::IsInCrowd(std::size_t bytes) const {
+  // A transport's buffers can lift the holders of equal replies into the next class.
+  const std::size_t size = held_ + bytes + kSmallConnectionBytes;
+  return pool_->holders_.TotalUpTo(size) > pool_->limit(port_) / kCrowdDivisor;
+}
+
 // Waiting replies take memory as soon as it is free, so they must leave some for new requests.
 bool Account::MayReserve(std::size_t bytes) const {
   if (bytes <= kTinyBytes) return HasRoom(bytes);
   if (IsSmall(bytes)) return bytes <= pool_->Available(port_, Pool::kGatewayShare);
   if (IsModest(bytes)) return HasRoom(bytes);
+  if (HasRoomAsNewcomer(bytes) && !IsInCrowd(bytes)) return true;
   const auto padded = [this](std::size_t size) {
     return size + std::min(size, pool_->limit(port_) / kHeadroomDivisor);
   };
@@ -99,6 +119,7 @@ void Account::SetOverhead(std::size_t bytes) {
 void Account::Report() {
   const std::size_t rounded = (held_ + kStepBytes - 1) / kStepBytes * kStepBytes;
   const bool releases = rounded < reported_;
+  pool_->holders_.OnResize(reported_, rounded);
   const std::size_t difference = rounded - std::exchange(reported_, rounded);  // may wrap around
   pool_->counter(port_).fetch_add(difference);
   if (is_gateway_) pool_->forwarded_.fetch_add(difference);

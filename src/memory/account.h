@@ -110,6 +110,11 @@ class Account {
   // A modest holder has at most this fraction of the pool, so that it fits into the eighth between
   // Pool::kLargeShare and Pool::kModestShare.
   static constexpr std::size_t kModestDivisor = 12;
+  // Connections on probation may use the rest of that eighth, which is this fraction of the pool.
+  static constexpr std::size_t kNewcomerDivisor = 24;
+  // Holders of similar or smaller size are a crowd once they have this fraction of the pool. It is
+  // well above the gateways' own memory, and leaves enough for a waiter with precedence.
+  static constexpr std::size_t kCrowdDivisor = 8;
   // Small holders must shrink once less than this fraction of the pool is free. That is the part
   // above Pool::kGatewayShare, which only they can fill.
   static constexpr std::size_t kLastReserveDivisor = 16;
@@ -133,6 +138,8 @@ class Account {
   std::size_t CountedForUser() const;
   bool MayReserve(std::size_t bytes) const;
   bool HasRoomAboveSmall(std::size_t bytes) const;
+  bool HasRoomAsNewcomer(std::size_t bytes) const;
+  bool IsInCrowd(std::size_t bytes) const;
   std::size_t AvailableAboveSmall() const { return pool_->Available(port_, Pool::kModestShare); }
   bool IsBelowThreshold(std::size_t free, std::size_t added = 0) const;
 

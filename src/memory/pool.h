@@ -12,6 +12,7 @@
 #include <string_view>
 
 #include "client/common/mutex.h"
+#include "src/memory/size_classes.h"
 
 namespace quorate::memory {
 
@@ -85,6 +86,7 @@ class Pool {
   std::map<const void*, std::function<void()>> wakers_ QUORATE_GUARDED_BY(mutex_);
   std::map<std::string, std::weak_ptr<User>, std::less<>> users_ QUORATE_GUARDED_BY(mutex_);
   std::size_t users_after_sweep_ QUORATE_GUARDED_BY(mutex_) = 0;
+  SizeClasses holders_;
 };
 
 // A node's pools. Keep-alives, health checks and administration may use the reserve when `clients`

@@ -26,6 +26,14 @@ class MemoryAccount : public ::testing::Test {
     }
     return charge;
   }
+  // Reserves one reply for each of as many new connections as fit.
+  std::vector<Charge> ReserveForCrowd(std::size_t bytes, Port port) const {
+    std::vector<Charge> crowd;
+    while (crowd.emplace_back(Open("", port)).TryReserve(bytes)) {
+    }
+    crowd.pop_back();
+    return crowd;
+  }
 
   std::shared_ptr<Pool> pool_ = std::make_shared<Pool>(64 * kMebibyte);
 };
@@ -102,6 +110,32 @@ TEST_F(MemoryAccount, ACrowdOfNewConnectionsLeavesMemoryToModestHolders) {
   EXPECT_TRUE(gateway->HasRoom(4 * kMebibyte)) << "the list can still fetch its pages";
   EXPECT_FALSE(list.TryResize(6 * kMebibyte));
   EXPECT_FALSE(established->IsModest(0));
+}
+
+TEST_F(MemoryAccount, ACrowdOfReadersLeavesRoomForTheInputAndSmallerRepliesOfNewcomers) {
+  for (const std::size_t reply : {600'000U, 1'000'000U, 2'000'000U}) {
+    const std::vector<Charge> readers = ReserveForCrowd(reply, Port::kEtcd);
+    EXPECT_LE(pool_->used(), 48 * kMebibyte);
+    const Charge waiting(Open(), pool_->Available(Port::kNative, Pool::kLargeShare));
+    pool_->SetAwaited(Port::kEtcd, reply);
+    for (const Port port : {Port::kNative, Port::kHttp, Port::kEtcd}) {
+      EXPECT_TRUE(Open("", port)->HasRoom(2 * kMebibyte));
+      const std::vector<Charge> newcomers = ReserveForCrowd(300'000, port);
+      EXPECT_EQ(newcomers.size(), 9U);
+      EXPECT_TRUE(Open("modest", port)->HasRoom(5 * kMebibyte));
+    }
+  }
+}
+
+TEST_F(MemoryAccount, NewcomersDoNotStarveAWaiterWithPrecedence) {
+  Charge draining(Open(), 36 * kMebibyte);
+  pool_->SetAwaited(Port::kEtcd, 16 * kMebibyte);
+  const std::vector<Charge> newcomers = ReserveForCrowd(300'000, Port::kHttp);
+  EXPECT_EQ(newcomers.size(), 28U) << "an eighth of the pool";
+  draining.Resize(23 * kMebibyte);
+  EXPECT_TRUE(ReserveForCrowd(300'000, Port::kHttp).empty());
+  draining.Resize(21 * kMebibyte);
+  EXPECT_TRUE(Charge(Open()).TryReserve(16 * kMebibyte));
 }
 
 TEST_F(MemoryAccount, NeverExceedsThePoolAndReturnsEverything) {
