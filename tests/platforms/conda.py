@@ -2,6 +2,7 @@
 """Run ./run cluster and ./run test --all in a fresh clone of HEAD, with the conda-forge environment of environment.yml.
 
 It needs git, and micromamba, mamba or conda. It downloads about 330 MB, builds everything, and uses the ports of ./run cluster.
+A failed check keeps its clone in build/, so that a test can be repeated without another build.
 Examples:
   ./run platform conda
   ./run platform conda -R storage_    # other arguments go to ./run test
@@ -10,6 +11,7 @@ Examples:
 import argparse
 import os
 import re
+import shutil
 import subprocess
 import sys
 import tempfile
@@ -51,11 +53,15 @@ def main() -> None:
     _, test_arguments = parser.parse_known_args()
     # /tmp is often in memory, and too small for a build.
     (ROOT / "build").mkdir(exist_ok=True)
-    with tempfile.TemporaryDirectory(prefix="conda-check-", dir=ROOT / "build") as directory:
-        try:
-            check(Path(directory) / "quorate", test_arguments)
-        except (subprocess.CalledProcessError, FileNotFoundError) as error:
-            sys.exit(f"conda: {error}")
+    clone = Path(tempfile.mkdtemp(prefix="conda-check-", dir=ROOT / "build"))
+    try:
+        check(clone, test_arguments)
+    except (subprocess.CalledProcessError, FileNotFoundError) as error:
+        sys.exit(f"conda: {error}\nThe clone is kept in {clone}. Repeat the failed command there, and then delete the clone.")
+    except KeyboardInterrupt:
+        shutil.rmtree(clone, ignore_errors=True)
+        sys.exit(130)
+    shutil.rmtree(clone)
     print("conda: ok")
 
 
