@@ -1,6 +1,7 @@
 // quorate user, role, access and whoami: manage users, roles and permissions (RBAC).
 #include <algorithm>
 #include <cstdio>
+#include <functional>
 #include <map>
 #include <memory>
 #include <string>
@@ -116,6 +117,14 @@ std::string DescribeLimits(const UserLimits& limits) {
   return all.empty() ? "-" : Joined(all);
 }
 
+// The printf width of a column that shows `cell(row)` for each row.
+template <typename Row, typename Cell>
+int ColumnWidth(std::size_t minimum, const std::vector<Row>& rows, Cell cell) {
+  std::size_t width = minimum;
+  for (const Row& row : rows) width = std::max(width, std::invoke(cell, row).size());
+  return static_cast<int>(width);
+}
+
 Json AsJson(const Access& access) {
   Json json;
   json["asked_by"] = access.asked_by.empty() ? Json() : Json(access.asked_by);
@@ -193,10 +202,15 @@ ExitCode WhoAmI(const Settings& settings) {
 ExitCode ListUsers(const Settings& settings) {
   Client client(settings.client_options());
   return ShowAccess(settings, client.ReadAccess({.node = settings.node}), [](const Access& access) {
-    std::printf("%-20s  %-6s  %-30s  %s\n", "USER", "SECRET", "LIMITS", "ROLES");
+    const auto limits = [](const User& user) { return DescribeLimits(user.limits); };
+    const int name_width = ColumnWidth(20, access.users, &User::name);
+    const int limits_width = ColumnWidth(30, access.users, limits);
+    std::printf("%-*s  %-6s  %-*s  %s\n", name_width, "USER", "SECRET", limits_width, "LIMITS",
+                "ROLES");
     for (const User& user : access.users) {
-      std::printf("%-20s  %-6s  %-30s  %s\n", user.name.c_str(), user.has_secret ? "yes" : "-",
-                  DescribeLimits(user.limits).c_str(), Joined(user.roles).c_str());
+      std::printf("%-*s  %-6s  %-*s  %s\n", name_width, user.name.c_str(),
+                  user.has_secret ? "yes" : "-", limits_width, limits(user).c_str(),
+                  Joined(user.roles).c_str());
     }
     PrintIfNotEnforced(access);
   });
@@ -205,9 +219,10 @@ ExitCode ListUsers(const Settings& settings) {
 ExitCode ListRoles(const Settings& settings) {
   Client client(settings.client_options());
   return ShowAccess(settings, client.ReadAccess({.node = settings.node}), [](const Access& access) {
-    std::printf("%-20s  %s\n", "ROLE", "MAY");
+    const int name_width = ColumnWidth(20, access.roles, &Role::name);
+    std::printf("%-*s  %s\n", name_width, "ROLE", "MAY");
     for (const Role& role : access.roles) {
-      std::printf("%-20s  %s\n", role.name.c_str(), DescribePermissions(role).c_str());
+      std::printf("%-*s  %s\n", name_width, role.name.c_str(), DescribePermissions(role).c_str());
     }
     PrintIfNotEnforced(access);
   });

@@ -204,6 +204,15 @@ class Access(ClusterTest):
         done = json.loads(out.splitlines()[-1])
         self.assertLess(done["ops"], 20 * 3 * 4, "three nodes, 20 a second each")
 
+    def test_long_names_and_limits_keep_the_lists_aligned(self):
+        name = "a-name-of-more-than-twenty-characters"
+        self.done(MANAGER, "role", "set", name)
+        self.done(MANAGER, "user", "set", name, "--roles", "shop", "--limits", "requests=1000,bytes=1MiB,watches=10")
+        for kind in ("user", "role"):
+            table = self.done(MANAGER, kind, "list")
+            (row,) = (line for line in table.splitlines() if line.startswith(name))
+            self.assertEqual(row.rindex(" "), table.splitlines()[0].rindex(" "), table)
+
     def test_a_restart_changes_nothing(self):
         for node in self.cluster:
             node.kill()
