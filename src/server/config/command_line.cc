@@ -156,7 +156,7 @@ void DeclareAddresses(const Declaration& declare, Flags& flags) {
                      "Connect to these members at the given addresses instead of their registered "
                      "peer addresses, for example through NAT or a proxy");
   declare.AddAddress("http-addr", flags.http_addr,
-                     "Listen for HTTP on this address: the node page, /metrics, /healthz, /readyz, "
+                     "Listen for HTTP on this address: the console, /metrics, /healthz, /readyz, "
                      "/status and the HTTP API under /v1/");
   declare.AddSwitch("http-api", flags.http_api,
                     "Serve the HTTP API (/v1/) to remote clients, not only to loopback addresses. "
@@ -167,7 +167,7 @@ void DeclareAddresses(const Declaration& declare, Flags& flags) {
   };
   declare
       .Add("http-allowed-hosts", flags.http_allowed_hosts,
-           "Also serve /v1/, the node page and the documents with keys or logs under these host "
+           "Also serve /v1/, the console and the documents with keys or logs under these host "
            "names, such as kv.example.com,*.kv.example.com. IP addresses, the node's own names and "
            "those in its certificate are always allowed. '*' allows any name")
       .Transform(read_hosts, "NAME,...");
