@@ -11,6 +11,8 @@ from nemesis.logs import SMALL_LOGS
 from release_support import old_server
 
 RELEASE = "40d7a68"
+# That release opens a database of up to this feature version. It takes a later one for corrupt, and discards it.
+READABLE_DATABASE = ("--hold-feature-version", "19")
 
 
 def write_until_compacted(cluster, node):
@@ -23,16 +25,24 @@ def write_until_compacted(cluster, node):
 
 class LateRollback(unittest.TestCase):
     def test_a_member_with_a_compacted_log_installs_a_snapshot(self):
+        node = self.roll_back_and_upgrade(compacted=True, hold=READABLE_DATABASE)
+        self.assertIn("must be rebuilt", node.log_text())
+        self.assertGreater(node.says("snapshots_installed"), 0)
+
+    def test_a_member_whose_database_the_old_release_discarded_installs_a_snapshot(self):
         node = self.roll_back_and_upgrade(compacted=True)
+        node.wait_logged(r"(?s)corrupt database set aside.* serving version=0\.6\.0 ")
         self.assertGreater(node.says("snapshots_installed"), 0)
 
     def test_a_member_with_its_whole_log_replays_it_into_an_empty_database(self):
         node = self.roll_back_and_upgrade(compacted=False)
+        self.assertIn("must be rebuilt", node.log_text())
         node.wait_logged(r'(?s)state_comes_from="the log".* recovered first_index=1 [^\n]* applied_index=0 ')
 
-    def roll_back_and_upgrade(self, compacted):
+    def roll_back_and_upgrade(self, compacted, hold=()):
         old_binary = old_server(RELEASE)
-        cluster = self.enterContext(Cluster(3, SMALL_LOGS if compacted else ()))
+        log_flags = SMALL_LOGS if compacted else ()
+        cluster = self.enterContext(Cluster(3, log_flags + hold))
         cluster.wait_ready()
         cluster.enable_history("")
         cluster.administer("put", "key", "before")
@@ -41,7 +51,7 @@ class LateRollback(unittest.TestCase):
         if compacted:
             write_until_compacted(cluster, node)
         self.assertEqual(node.terminate(), 0)
-        node.binary = old_binary
+        node.binary, node.flags = old_binary, list(log_flags)  # The old release has no holds.
         node.start()
         wait_until(lambda: f"RELEASE TOO OLD node {node.id}" in " ".join(cluster.quorate("doctor")[1].decode().split()), 30,
                    lambda: cluster.quorate("doctor")[1].decode() + cluster.logs())
@@ -58,7 +68,6 @@ class LateRollback(unittest.TestCase):
         node.binary = BIN / "quorated"
         node.start()
         cluster.wait_ready()
-        self.assertIn("must be rebuilt", node.log_text())
         self.assertEqual(cluster.quorate("--node", node.id, "get", "key", "--read", "strong")[1].strip(), b"after")
         check_identical(self, cluster)
         return node
