@@ -10,7 +10,10 @@ constexpr std::uint32_t kShortDeadlineMs = 500;
 class ServerMemory : public SingleServerTest {
  protected:
   void SetUp() override {
-    Start([](ServerOptions& options) { options.memory.native_clients = 8 << 20; });
+    Start([](ServerOptions& options) {
+      options.memory.native_clients = 8 << 20;
+      options.service.default_deadline *= kSanitizerSlowdown;
+    });
     bystander_ = Connect();
   }
   std::unique_ptr<RawClient> Connect() const {

@@ -26,6 +26,7 @@
 #include "client/proto/frame.h"
 #include "client/proto/wire.pb.h"
 #include "src/server/server.h"
+#include "tests/unit/server/slowdown.h"
 
 namespace quorate::server {
 
@@ -141,7 +142,7 @@ class RawClient {
   }
 
   // Nothing: closed, or nothing came in time.
-  std::optional<Answer> Receive(milliseconds timeout = seconds(10)) {
+  std::optional<Answer> Receive(milliseconds timeout = kSanitizerSlowdown * seconds(10)) {
     const auto give_up = std::chrono::steady_clock::now() + timeout;
     for (;;) {
       wire::Frame frame;
