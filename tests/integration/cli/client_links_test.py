@@ -76,6 +76,14 @@ class LinkTest(unittest.TestCase):
         timer.start()
         self.addCleanup(timer.join)
 
+    def during_upload(self, tunnel, action):
+        """Acts while the first large record crosses a tunnel of 10 Mbit/s, which takes 0.8 s."""
+        def act():
+            wait_until(lambda: tunnel.up.offered > LARGE // 2, 60, "the record was not sent")
+            time.sleep(0.3)
+            action()
+        self.after(0, act)
+
 
 class DeadConnections(LinkTest):
     def check_lock_and_watch_survive(self, kill_connections, flags=()):
@@ -104,7 +112,7 @@ class DeadConnections(LinkTest):
     def test_an_import_continues_on_a_new_connection(self):
         self.start(1)
         tunnel = self.tunnel(10)
-        self.after(0.5, tunnel.forget)
+        self.during_upload(tunnel, tunnel.forget)
         self.assertGreater(self.load(records(LARGE, LARGE), *tunnel.flags)["resent"], 0)
 
     def test_a_paused_node_keeps_its_connection_and_gets_few_handshakes(self):
@@ -169,8 +177,9 @@ class SlowLinks(LinkTest):
 
     def test_an_import_leaves_a_paused_leader(self):
         self.start()
-        self.after(0.5, self.cluster.leader().pause)
-        self.assertEqual(self.load(records(LARGE, LARGE), *self.tunnel(10).flags)["resent"], 1)
+        tunnel = self.tunnel(10)
+        self.during_upload(tunnel, self.cluster.leader().pause)
+        self.assertEqual(self.load(records(LARGE, LARGE), *tunnel.flags)["resent"], 1)
 
     def test_a_slow_write_leaves_a_deposed_leader_that_still_answers(self):
         self.start(network="proxy")
