@@ -34,7 +34,7 @@ def check_libraries(clone: Path) -> None:
         foreign = [str(path) for path in libraries
                    if not path.is_relative_to(clone / "build/conda") and not GLIBC.match(path.name)]
         if foreign or not libraries:
-            sys.exit(f"conda: {program} does not use only the environment's libraries:\n{listing}")
+            raise RuntimeError(f"{program} does not use only the environment's libraries:\n{listing}")
 
 
 def check(clone: Path, test_arguments: list[str]) -> None:
@@ -56,7 +56,7 @@ def main() -> None:
     clone = Path(tempfile.mkdtemp(prefix="conda-check-", dir=ROOT / "build"))
     try:
         check(clone, test_arguments)
-    except (subprocess.CalledProcessError, FileNotFoundError) as error:
+    except (subprocess.CalledProcessError, FileNotFoundError, RuntimeError) as error:
         sys.exit(f"conda: {error}\nThe clone is kept in {clone}. Repeat the failed command there, and then delete the clone.")
     except KeyboardInterrupt:
         shutil.rmtree(clone, ignore_errors=True)
