@@ -13,6 +13,7 @@ import subprocess
 import time
 import unittest
 
+import wire
 from cluster import BIN, Cluster, wait_until
 from metrics_support import total
 from nemesis import hangs
@@ -150,8 +151,11 @@ class OneNode(unittest.TestCase):
 
         self.assertGreater(open_after_reads(), 55)
         with contextlib.ExitStack() as connections:
-            for port in [self.node.client_port] * 35 + [self.node.http_port] * 30:
-                connections.enter_context(socket.create_connection((self.node.host, port), 5))
+            # The client port admits descriptors below 136. These 50 connections fit beside 48 tables, but not beside 64.
+            for _ in range(15):
+                connections.enter_context(socket.create_connection((self.node.host, self.node.http_port), 5))
+            for _ in range(35):
+                connections.enter_context(wire.Connection(self.node.address, PATIENCE))
             wait_until(lambda: open_after_reads() <= 48, PATIENCE, self.cluster.logs)
             wait_until(lambda: b"can stay open" in self.node.log_path.read_bytes(), PATIENCE, self.cluster.logs)
         wait_until(lambda: open_after_reads() > 55, PATIENCE, self.cluster.logs)
