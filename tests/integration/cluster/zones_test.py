@@ -23,6 +23,10 @@ class PreferredLeader(unittest.TestCase):
         lines = self.cluster.quorate("--json", "doctor")[1].splitlines()
         return {finding["finding"]: finding["what"] for finding in map(json.loads, lines)}
 
+    def all_keep_up(self):
+        members = json.loads(self.cluster.quorate("--json", "member", "list")[1])["members"]
+        return all(member.get("keeps_up") for member in members)
+
     def test_leadership_returns_and_a_shutdown_picks_the_next_priority(self):
         cluster = self.cluster
         wait_until(lambda: [peer.get("leader_priority") for peer in cluster[1].says("peers") or []] == [5, 10], 20, cluster.logs)
@@ -38,7 +42,7 @@ class PreferredLeader(unittest.TestCase):
         self.assertIn('quorate_zone_info{zone="east"} 1', cluster[3].http("/metrics")[1])
         self.assertNotIn("LEADER PRIORITY", self.findings())
 
-        wait_until(lambda: all(peer.get("state") == "replicate" for peer in cluster[3].says("peers") or [{}]), 20, cluster.logs)
+        wait_until(self.all_keep_up, 20, cluster.logs)  # A priority counts only after the new leader has seen that.
         cluster[3].terminate()
         self.assertEqual(cluster.leader().id, 2)
         self.assertIn("node 3 has the highest priority (10), but node 2 leads", self.findings()["LEADER PRIORITY"])
