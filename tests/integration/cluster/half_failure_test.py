@@ -140,6 +140,7 @@ class OneNode(unittest.TestCase):
 
     def test_tables_borrow_descriptors_until_connections_need_them(self):
         """A limit of 256 guarantees 48 descriptors to tables, and each value here fills a table that is too large to merge."""
+        self.node.flags = [*self.node.flags, "--cache-bytes", "1MiB"]  # A read of a cached block opens no table.
         with open(self.node.log_path, "wb") as log:
             self.start(stdout=log, stderr=log, preexec_fn=lambda: resource.setrlimit(resource.RLIMIT_NOFILE, (256, 256)))
         for key in range(64):

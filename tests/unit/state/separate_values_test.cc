@@ -187,6 +187,7 @@ TEST_F(SeparateValues, ACorruptTableIsReportedAndLeftOutOfLaterSweeps) {
   PutAndFlush('a');
   const std::string table = ListTables(*engine_, *engine_->values->family()).at(0).name;
   std::fstream(root_ / ("db/" + table)).seekp(100) << "rot";
+  engine_->block_cache->EraseUnRefEntries();  // RocksDB 11 caches the block while it ingests.
   for (const char letter : {'b', 'c'}) PutAndFlush(letter);
   EXPECT_EQ(Sweep(), ReclaimStep::kFailed);
   EXPECT_NE(engine_->corruption().reason().find(table), std::string::npos);
