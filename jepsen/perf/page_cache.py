@@ -9,6 +9,8 @@ import resource
 import subprocess
 from collections.abc import Iterator
 
+from pidfd import pidfd_open
+
 SYS_PROCESS_MADVISE, MADV_PAGEOUT = 440, 21  # on x86-64 and arm64
 CHUNK_BYTES = 1 << 30  # One call handles less than 2 GiB.
 MAX_CACHED_SHARE = 0.05
@@ -16,7 +18,7 @@ MAX_CACHED_SHARE = 0.05
 
 def _page_out_mappings(pid: int, directory: pathlib.Path) -> None:
     """The kernel keeps pages that are mapped, as etcd's are. The call fails without the capability CAP_SYS_NICE."""
-    process = os.pidfd_open(pid)
+    process = pidfd_open(pid)
     try:
         for line in pathlib.Path(f"/proc/{pid}/maps").read_text("utf-8").splitlines():
             if f" {directory.resolve()}/" in line:

@@ -9,6 +9,7 @@ from pathlib import Path
 
 from harness.simulation import launcher
 from harness.simulation.conditions import of_seed
+from pidfd import pidfd_open
 from processes import ROOT
 
 # Prints the ID of an orphan in a session of its own.
@@ -49,7 +50,7 @@ class Unprivileged(unittest.TestCase):
 
         def interrupt():
             if self.log.read_text().endswith("\n"):
-                orphans.append(os.pidfd_open(int(self.log.read_text())))
+                orphans.append(pidfd_open(int(self.log.read_text())))
                 self.addCleanup(os.close, orphans[0])
                 raise InterruptedError
 
