@@ -4,6 +4,7 @@
 import re
 import unittest
 
+import sanitizers
 from etcd_client import prefix_end
 from etcd_support import EtcdTest
 
@@ -106,7 +107,8 @@ class Kv(EtcdTest):
         self.call("Put", key="large", value=value)
         self.rejects("request is too large", "Put", key="large", value=value + b"x" * 100)
         request = {"compare": [{"key": "large"}], "success": [put("large")], "failure": [{"request_range": {"key": "large"}}]}
-        for call in [self.client.start("Txn", **request) for _ in range(24)]:
+        calls = 6 if sanitizers.ACTIVE else 24  # All must finish within the port's limit of 7 s.
+        for call in [self.client.start("Txn", **request) for _ in range(calls)]:
             self.assertTrue(call.result().responses[0].response_range.kvs[0].value == value)
 
     def test_keys_and_bounds_beyond_the_native_length(self):

@@ -9,6 +9,7 @@ import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
+import sanitizers
 import simulated
 from cluster import wait_until
 from collector import Collector
@@ -147,11 +148,15 @@ class SmallMemory(StagesTest):
     flags = ("--slow-request", "1s", "--memory", "384MiB")
 
     def test_gets_behind_unread_replies_count_each_wait_once(self):
-        node, client = self.cluster[1], self.grpc(window=1 << 28)
+        # The reader must be slower than the node, or the calls wait for their turn instead of for memory.
+        pause, deadline = (0.3, {"grpc-timeout": "60S"}) if sanitizers.ACTIVE else (0.1, {})
+        node, client = self.cluster[1], self.grpc(window=1 << 28, metadata=deadline)
         client.call("Put", key="big", value=VALUE)
         for call in [client.start("Range", {"x-request-id": f"get-{number}"}, key="big") for number in range(60)]:
             call.result()
-            time.sleep(0.1)
+            # The count includes the put. Pauses after the last call would use up the ten seconds that the doctor looks back.
+            if total(node, "quorate_etcd_call_duration_seconds_count") <= 60:
+                time.sleep(pause)
         whole = total(node, "quorate_etcd_call_duration_seconds_sum")
         self.assertTrue(0.8 * whole < waited(node, operation="get") <= whole, (waited(node), whole))
         self.assertGreater(total(node, STAGE_SECONDS, stage="memory"), 1)

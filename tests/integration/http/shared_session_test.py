@@ -5,13 +5,14 @@ import json
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
+import sanitizers
 from cluster import wait_until
 from metrics_support import samples_of
 from support import OK, ClusterTest
 
 JOB = b"v" * 500_000
 CALLERS = 30
-BULK_WRITES = 12
+BULK_WRITES = 3 if sanitizers.ACTIVE else 12  # They share one deadline, and each takes seconds with ThreadSanitizer.
 
 
 class SharedSession(ClusterTest):

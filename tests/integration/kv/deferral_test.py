@@ -3,6 +3,7 @@
 import re
 import unittest
 
+import sanitizers
 import wire
 from cluster import wait_until
 from harness.neighbours.channels import NativeChannel
@@ -24,6 +25,9 @@ def append(key, number, **more):
 
 
 class Deferrals(ClusterTest):
+    # An instrumented leader misses its heartbeats while it receives thousands of writes at once.
+    flags = ("--election-timeout", "6s") if sanitizers.ACTIVE else ()
+
     def setUp(self):
         self.leader = self.cluster.leader()
         self.channel = self.connect()

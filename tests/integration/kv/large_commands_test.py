@@ -1,9 +1,9 @@
 """The largest commands stay within --memory, on the leader and on a follower."""
 
-import pathlib
 import re
 import unittest
 
+import sanitizers
 import wire
 from history_wire import EVENTUAL, Client, as_of, delete_operation, grant, put, put_operation, revoke, transaction
 from perf.command import peak_mib
@@ -21,6 +21,7 @@ def write_all(connection, commands):
     return connection.call_many([(wire.WRITE, HEADER, command) for command in commands])
 
 
+@unittest.skipIf(sanitizers.ACTIVE, "sanitizers multiply resident memory")
 class LargeCommands(ClusterTest):
     size = 2
     flags = ("--memory", f"{BUDGET_MIB}MiB")
@@ -28,8 +29,6 @@ class LargeCommands(ClusterTest):
     @classmethod
     def setUpClass(cls):
         super().setUpClass()
-        if re.search(rb"__[at]san_init", pathlib.Path(cls.cluster[1].binary).read_bytes()):
-            raise unittest.SkipTest("sanitizers multiply resident memory")
         cls.cluster.enable_history("h/")
 
     def setUp(self):
