@@ -148,6 +148,7 @@ class Node:
         self.hangs = None       # see nemesis/hangs.py
         self.process = None
         self.paused = False
+        self.tables_corrupted = 0  # by injected faults
         self.crashes = []       # exit codes of ends that nobody had asked for, seen when it was started again
         self.crash_kind = ""    # set by a fault that did more than SIGKILL, until the next start: see report/coverage.py
         self.before_start = None  # called with this node

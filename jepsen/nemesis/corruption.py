@@ -113,4 +113,5 @@ class BitFlips(CrashStory):
         link = self.cluster.directory / "damaged-table"  # The node may move or remove its own name.
         os.link(table, link)
         flip(link, offset, bit)
+        node.tables_corrupted += 1
         self.repairs.append(restore)

@@ -209,13 +209,17 @@ class Run:
         node.start()
         return f"exited with code {node.crashes[-1]}" if node.crashes else ""
 
+    @staticmethod
+    def _databases_set_aside(node: Node) -> int:
+        """A snapshot from another member hides the loss and removes the directory, so the log counts too."""
+        logged = sum(map(node.log_text().count, ("corrupt database set aside", "the database was damaged")))
+        return max(logged, int((node.files / "damaged").exists()))
+
     def _await_data(self, node: Node, caller: Caller) -> str:
         """Scans until all locks and short-lived keys are gone. Returns what is wrong, if anything."""
         while True:
             read = caller.read(node, wire.STRONG, {"first": PREFIX, "last": END})
-            # A snapshot from another member would hide this, and also removes the directory.
-            if (node.files / "damaged").exists() or any(text in node.log_text() for text in
-                                                        ("corrupt database set aside", "the database was damaged")):
+            if self._databases_set_aside(node) > node.tables_corrupted:  # Each injected corruption explains one.
                 return f"could not load its database and set it aside: see node{node.id}.log"
             left = [key for key, (_, _, has_ttl) in (read["items"] if read else {}).items()
                     if key.startswith(LOCKS) or (key.startswith(EXPIRING) and (has_ttl or key in history_clients.LEASED_KEYS))]
