@@ -177,6 +177,8 @@ enum class InjectedBug {
   kIgnoredIdempotencyKeys,
   // A separate value is swept although a past version refers to it.
   kEarlySweep,
+  // A command reads through a view that a flush can expire, and then misses the keys in memory.
+  kExpiredView,
 
   // ---- Global prefixes ----
   // A write follows its notice without waiting.

@@ -1,7 +1,10 @@
 # `quorated-controls`: the server with the known bugs of raft/injected_bugs.h, for `jepsen/run controls` only. The objects of
 # the simulator stand before the server's libraries, so that the linker has no need of the same parts from those.
 add_executable(quorated-controls main.cc linked_bugs.cc memory_bugs.cc)
-target_link_options(quorated-controls PRIVATE LINKER:--allow-multiple-definition,--wrap=fsync  # for linked_bugs.cc
+# Only one file of the database has an injected bug. The linker prefers this build of it to the library's.
+target_sources(quorated-controls PRIVATE ${PROJECT_SOURCE_DIR}/storage/state/db/state_reader.cc)
+target_link_options(quorated-controls PRIVATE LINKER:--allow-multiple-definition)
+target_link_options(quorated-controls PRIVATE LINKER:--wrap=fsync  # for linked_bugs.cc
                                               LINKER:--wrap=_ZN7quorate13WatchedThread9SampleAllEv)
 # The methods that memory_bugs.cc wraps.
 set(HTTP_HANDLE _ZN7quorate7HttpApi6HandleERKNS_11HttpRequestESt8functionIFvNS_9HttpReplyEEE)

@@ -5,7 +5,6 @@
 namespace quorate::storage {
 
 // Call these before the server starts.
-void InjectExpiredView();
 void InjectNoDirectorySync();
 
 }  // namespace quorate::storage

@@ -5,6 +5,7 @@
 
 #include <utility>
 
+#include "raft/injected_bugs.h"
 #include "storage/state/db/merged_cursor.h"
 #include "storage/state/env/disk_reads.h"
 #include "storage/state/stored_record.h"
@@ -128,8 +129,14 @@ Result<std::unique_ptr<Cursor>> StateReader::NewCursor(Family family, std::strin
                                                        std::string_view last) const {
   MemtableLayers::Stack stack = layers_->Current();
   stack.at.index = Memtable::kNewest;  // including what the current entry has written ahead
-  // A cursor that must not wait is likely to fail, so it shares no state with those of commands.
-  if (NoWaiting::Current() != nullptr) {
+  // A cursor that must not wait is likely to fail, and RocksDB's iterator would repeat that error
+  // after a later seek. It therefore shares no state with the cursors of commands.
+  bool isolated = NoWaiting::Current() != nullptr;
+  QUORATE_INJECTED_BUG(kExpiredView) {
+    if (!MemtableLayers::View(layers_, [] {}).stack()) stack.layers = {std::make_shared<Layer>(1)};
+    isolated = true;
+  }
+  if (isolated) {
     return std::make_unique<MergedCursor>(std::move(stack), engine_, family, rocksdb::ReadOptions(),
                                           first, last);
   }
