@@ -2,6 +2,7 @@
 
     settings.py  what the workload changes in a plan; storage sizes by seed
     run.py       set-up, the clients' threads, and the final restart
+    rebuilds.py  the check for databases that were discarded without a cause
     clients.py   what the authorized clients do; intruder.py: the client without permissions
     history_clients.py  the clients of history, range transactions and leases
     http_reader.py  a client of the HTTP API

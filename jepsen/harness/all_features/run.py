@@ -19,6 +19,7 @@ from harness.all_features.etcd_reader import EtcdReader
 from harness.all_features.http_reader import HttpReader
 from harness.all_features.intruder import Intruder, USER as INTRUDER
 from harness.all_features.messages import END, EXPIRING, Json, LOCKS, PREFIX
+from harness.all_features.rebuilds import has_unexplained_rebuild
 from harness.plan import Plan
 from harness.recording import Recording
 
@@ -209,17 +210,11 @@ class Run:
         node.start()
         return f"exited with code {node.crashes[-1]}" if node.crashes else ""
 
-    @staticmethod
-    def _databases_set_aside(node: Node) -> int:
-        """A snapshot from another member hides the loss and removes the directory, so the log counts too."""
-        logged = sum(map(node.log_text().count, ("corrupt database set aside", "the database was damaged")))
-        return max(logged, int((node.files / "damaged").exists()))
-
     def _await_data(self, node: Node, caller: Caller) -> str:
         """Scans until all locks and short-lived keys are gone. Returns what is wrong, if anything."""
         while True:
             read = caller.read(node, wire.STRONG, {"first": PREFIX, "last": END})
-            if self._databases_set_aside(node) > node.tables_corrupted:  # Each injected corruption explains one.
+            if has_unexplained_rebuild(node):
                 return f"could not load its database and set it aside: see node{node.id}.log"
             left = [key for key, (_, _, has_ttl) in (read["items"] if read else {}).items()
                     if key.startswith(LOCKS) or (key.startswith(EXPIRING) and (has_ttl or key in history_clients.LEASED_KEYS))]

@@ -7,6 +7,7 @@ import unittest
 
 import wire
 from cluster import Cluster, Node, wait_until
+from harness.all_features.rebuilds import has_unexplained_rebuild
 from support import OK, ClusterTest
 
 VALUES = [random.Random(number).randbytes(8000) for number in range(200)]  # more than the log retains
@@ -56,6 +57,12 @@ class Corruption(ClusterTest):
             self.assertNotIn(SET_ASIDE, node.log_text())
             self.assertIn(VALUES[-1], self.expect(OK, "--node", node.id, "get", f"k{len(VALUES) - 1}"))
 
+    def expect_checker_to_notice_rebuild(self, victim: Node) -> None:
+        """The all-features workload must reject a rebuild unless a fault has declared its corruption."""
+        self.assertEqual([node.id for node in self.cluster if has_unexplained_rebuild(node)], [victim.id])
+        victim.tables_corrupted = 1
+        self.assertFalse(has_unexplained_rebuild(victim))
+
     def test_the_repair_waits_for_a_majority_even_across_a_restart(self) -> None:
         self.start(3)
         victim, absent = self.cluster[1], self.cluster[2]
@@ -74,6 +81,7 @@ class Corruption(ClusterTest):
         self.wait_reported()
         self.assertIn("\nquorate_database_rebuilt 1\n", victim.http("/metrics")[1])
         self.assertEqual(self.json("verify")["verdict"], "identical")
+        self.expect_checker_to_notice_rebuild(victim)
 
     def test_two_corrupt_members_keep_their_data_and_the_third_leads(self) -> None:
         self.start(3)
