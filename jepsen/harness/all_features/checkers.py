@@ -50,7 +50,8 @@ def check(entries: list[Json]) -> list[Json]:
         _row("leases", history_checkers.leases(leases, writes, model), len(leases) + renewals,
              "renewals and listings agreed with each lease's TTL and keys", optional=True),
         _row("sessions", sessions.violations(writes), len(sessions.opened), "sessions expired when required, and not earlier"),
-        _row("locks", _locks(locks, sessions), len(locks), "commands: locks were exclusive and guarded their writes"),
+        _row("locks", _locks(locks, sessions, _unknown_releases(kinds["write"])), len(locks),
+             "commands: locks were exclusive and guarded their writes"),
         _row("intruder", _intrusions(kinds["intrusion"]), refused, "requests were denied, and none succeeded"),
         _row("users", _denials(kinds["denied"]), len(writes) + len(reads), "authorized requests, none of them denied"),
         _row("replicas", (entry["detail"] for entry in compared if entry["verdict"] == "different"), len(compared),
@@ -205,7 +206,16 @@ def _succeeded(write: Json) -> bool:
     return "answer" in write and write["answer"]["code"] == "OK"
 
 
-def _locks(attempts: list[Json], sessions: Sessions) -> Iterator[str]:
+def _unknown_releases(writes: list[Json]) -> dict[tuple[int, str], int]:
+    """Returns the time of each release that may have taken effect without an answer, by session and key.
+
+    A session's stored results end with it, so SESSION_EXPIRED says nothing about an earlier attempt whose reply was lost."""
+    return {(write["session"], write["command"]["key"]): write["invoked"] for write in writes
+            if write["command"]["kind"] == "delete" and write["uncertain"]
+            and write.get("answer", {}).get("code") == "SESSION_EXPIRED"}
+
+
+def _locks(attempts: list[Json], sessions: Sessions, unknown_releases: dict[tuple[int, str], int]) -> Iterator[str]:
     holders: dict[str, Json] = {}
     for attempt in attempts:
         key, index = attempt["command"].get("guard", attempt["command"]["key"]), attempt["index"]
@@ -217,7 +227,8 @@ def _locks(attempts: list[Json], sessions: Sessions) -> Iterator[str]:
             elif code == "OK" and attempt["command"]["kind"] == "delete":
                 del holders[key]
         elif _succeeded(attempt):
-            if holder and attempt["returned"] < sessions.may_end_us[holder["session"]]:
+            if holder and attempt["returned"] < min(sessions.may_end_us[holder["session"]],
+                                                    unknown_releases.get((holder["session"], key), math.inf)):
                 yield f"{key} was acquired at index {index} while session {holder['session']} held it"
             holders[key] = attempt
         elif holder and attempt["answer"]["have"] == holder["index"] and index > sessions.closed_by.get(holder["session"], index):

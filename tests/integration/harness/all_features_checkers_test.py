@@ -96,6 +96,16 @@ class Checkers(unittest.TestCase):
                 found = verdicts(before | {"work": write(10, work, session, 2, code=code)})
                 self.assertEqual(found, {} if valid else {"locks": False})
 
+    def test_a_release_may_have_succeeded_if_its_reply_was_lost_and_its_session_ended(self):
+        entries = journal() | {"close": write(14, {"kind": "revoke", "id": 2})}
+        release = write(17, {"kind": "delete", "key": LOCK, "guard": LOCK}, 2, 2, code="SESSION_EXPIRED")
+        release |= {"invoked": 10 * 10**6, "after": 9, "uncertain": True}
+        self.assertEqual(verdicts(entries | {"release": release}), {})
+        for difference in ({"uncertain": False}, {"invoked": 12 * 10**6}, {"session": 3},
+                           {"command": {"kind": "delete", "key": LOCKS + "1", "guard": LOCKS + "1"}}):
+            with self.subTest(difference=difference):
+                self.assertEqual(verdicts(entries | {"release": release | difference}), {"locks": False})
+
     def test_an_unanswered_write_is_reported_and_later_states_are_not_judged(self):
         entries = journal()
         del entries["mortal"]["answer"], entries["mortal"]["index"]
