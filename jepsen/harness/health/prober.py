@@ -65,6 +65,11 @@ def serves_reads(node: Node, poller: Poller) -> bool:
     return write_result(*poller.http(f"/v1/keys/{KEY}?read=strong&node={node.id}"))[0] == WRITTEN
 
 
+def is_still_unready(poller: Poller, paths: list[str]) -> bool:
+    """Under repeated elections, every poll can start during an outage, while every write ends after it."""
+    return any(poller.http(path)[0] != 200 for path in paths)
+
+
 class Prober:
     """A context manager with one thread and one connection for each probe, so that a hanging request delays no other."""
 
@@ -124,7 +129,7 @@ class Prober:
                 result = write(writer, port, RETRY_DEADLINE if is_retry else DEADLINE)
                 if result[0] == FAILED and meter.saw_full_link():
                     result = QUEUED, result[1]
-                is_unready = any(self._latest.get((node.id, port, path)) == UNREADY for path in ENDPOINTS[port])
-                if result[0] == WRITTEN and is_unready and serves_reads(node, reader):
+                unready = [path for path in ENDPOINTS[port] if self._latest.get((node.id, port, path)) == UNREADY]
+                if result[0] == WRITTEN and unready and serves_reads(node, reader) and is_still_unready(writer, unready):
                     result = SERVED, ""
                 self._record(node, port, WRITE, at, result)

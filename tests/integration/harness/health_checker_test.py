@@ -1,5 +1,7 @@
 """The health checker on synthetic samples: each rule fails when it should, and nothing else does."""
 
+import contextlib
+import threading
 import unittest
 from unittest import mock
 
@@ -90,6 +92,40 @@ class Rules(unittest.TestCase):
         self.assertIn("/readyz on the HTTP port of node 1 reported ready for 9.6 s", row["detail"])
         self.assertEqual(causes.found(results), {"ready-but-failing": {"health": 1}})
         self.assertIn(("Accurate health checks", "violated"), [(one.name, one.result) for one in properties.of(results)])
+
+
+class Probing(unittest.TestCase):
+    @staticmethod
+    def result_of_write(status_after_write):
+        """The node serves all requests, but every regular poll finds it unready."""
+        polled, recorded = threading.Semaphore(0), threading.Event()
+
+        def connect(*_, **__):
+            writes = []
+
+            def http(path, method="GET"):
+                if method == "DELETE":
+                    if writes:
+                        recorded.set()
+                    else:  # The second poll starts after the first has been recorded.
+                        polled.acquire()
+                        polled.acquire()
+                    writes.append(path)
+                if path != "/readyz":
+                    return 200, "{}"
+                polled.release()
+                return status_after_write if writes else 503, ""
+            return contextlib.nullcontext(mock.Mock(http=http))
+
+        node = mock.Mock(etcd_port=0, paused=False, poller=connect)
+        with mock.patch.multiple(prober, PAUSE=0.001, LinkMeter=mock.Mock(), Sample=mock.DEFAULT) as patched:
+            with prober.Prober(mock.MagicMock(all_nodes=[node]), mock.Mock()):
+                recorded.wait()
+        samples = (Sample(*call.args) for call in patched["Sample"].call_args_list)
+        return next(sample.result for sample in samples if sample.probe == WRITE)
+
+    def test_a_write_contradicts_an_endpoint_unless_that_is_ready_directly_afterwards(self):
+        self.assertEqual([self.result_of_write(status) for status in (503, 0, 200)], [SERVED, SERVED, WRITTEN])
 
 
 if __name__ == "__main__":
