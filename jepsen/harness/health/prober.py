@@ -65,9 +65,10 @@ def serves_reads(node: Node, poller: Poller) -> bool:
     return write_result(*poller.http(f"/v1/keys/{KEY}?read=strong&node={node.id}"))[0] == WRITTEN
 
 
-def is_still_unready(poller: Poller, paths: list[str]) -> bool:
-    """Under repeated elections, every poll can start during an outage, while every write ends after it."""
-    return any(poller.http(path)[0] != 200 for path in paths)
+def leader_changed(before: dict[str, Any] | None, poller: Poller) -> bool:
+    """Compares the node's status with an earlier one. A missing status proves no change."""
+    after = poller.status() if before else None
+    return bool(before and after and (before["term"], before["leader"]) != (after["term"], after["leader"]))
 
 
 class Prober:
@@ -125,11 +126,15 @@ class Prober:
         with node.poller(etcd=port == "etcd") as writer, node.poller(HEALTH_TIMEOUT) as reader:
             for at in self._turns(node):
                 is_retry = self._latest.get((node.id, port, WRITE)) == FAILED
+                status = reader.status() if self._is_unready(node, port) else None
                 meter = LinkMeter(self._cluster.network)
                 result = write(writer, port, RETRY_DEADLINE if is_retry else DEADLINE)
                 if result[0] == FAILED and meter.saw_full_link():
                     result = QUEUED, result[1]
-                unready = [path for path in ENDPOINTS[port] if self._latest.get((node.id, port, path)) == UNREADY]
-                if result[0] == WRITTEN and unready and serves_reads(node, reader) and is_still_unready(writer, unready):
-                    result = SERVED, ""
+                if result[0] == WRITTEN and self._is_unready(node, port) and serves_reads(node, reader):
+                    # Requests that waited through an election do not show that the node served meanwhile.
+                    result = WRITTEN if leader_changed(status, reader) else SERVED, ""
                 self._record(node, port, WRITE, at, result)
+
+    def _is_unready(self, node: Node, port: str) -> bool:
+        return any(self._latest.get((node.id, port, path)) == UNREADY for path in ENDPOINTS[port])

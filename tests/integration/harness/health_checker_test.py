@@ -1,7 +1,8 @@
 """The health checker on synthetic samples: each rule fails when it should, and nothing else does."""
 
 import contextlib
-import threading
+import itertools
+import queue
 import unittest
 from unittest import mock
 
@@ -96,36 +97,26 @@ class Rules(unittest.TestCase):
 
 class Probing(unittest.TestCase):
     @staticmethod
-    def result_of_write(status_after_write):
-        """The node serves all requests, but every regular poll finds it unready."""
-        polled, recorded = threading.Semaphore(0), threading.Event()
+    def result_of_write(before, after):
+        """The node serves all requests but stays unready. Returns the result of a write between two statuses."""
+        statuses, results = itertools.cycle((before, after)), queue.Queue()
+        poller = mock.Mock(http=lambda path, *_: (503 if path == "/readyz" else 200, "{}"))
+        poller.status.side_effect = statuses
 
-        def connect(*_, **__):
-            writes = []
+        def record(node, port, probe, at, until, result, detail):
+            if probe == WRITE and poller.status.called:
+                results.put(result)
 
-            def http(path, method="GET"):
-                if method == "DELETE":
-                    if writes:
-                        recorded.set()
-                    else:  # The second poll starts after the first has been recorded.
-                        polled.acquire()
-                        polled.acquire()
-                    writes.append(path)
-                if path != "/readyz":
-                    return 200, "{}"
-                polled.release()
-                return status_after_write if writes else 503, ""
-            return contextlib.nullcontext(mock.Mock(http=http))
-
-        node = mock.Mock(etcd_port=0, paused=False, poller=connect)
-        with mock.patch.multiple(prober, PAUSE=0.001, LinkMeter=mock.Mock(), Sample=mock.DEFAULT) as patched:
+        node = mock.Mock(etcd_port=0, paused=False, poller=lambda *_, **__: contextlib.nullcontext(poller))
+        with mock.patch.multiple(prober, PAUSE=0.001, LinkMeter=mock.Mock(), Sample=record):
             with prober.Prober(mock.MagicMock(all_nodes=[node]), mock.Mock()):
-                recorded.wait()
-        samples = (Sample(*call.args) for call in patched["Sample"].call_args_list)
-        return next(sample.result for sample in samples if sample.probe == WRITE)
+                return results.get(timeout=60)
 
-    def test_a_write_contradicts_an_endpoint_unless_that_is_ready_directly_afterwards(self):
-        self.assertEqual([self.result_of_write(status) for status in (503, 0, 200)], [SERVED, SERVED, WRITTEN])
+    def test_a_write_contradicts_an_unready_endpoint_unless_it_spans_an_election(self):
+        led = {"term": 2, "leader": 1}
+        for before, after, result in ((led, led, SERVED), (None, led, SERVED), (led, None, SERVED),
+                                      (led, led | {"term": 3}, WRITTEN), (led | {"leader": 0}, led, WRITTEN)):
+            self.assertEqual(self.result_of_write(before, after), result, (before, after))
 
 
 if __name__ == "__main__":
