@@ -27,7 +27,6 @@ struct SnapshotQuery {
   std::uint64_t limit = 0;
   bool keys_only = false;
 
-  // NOLINTNEXTLINE(modernize-use-nullptr): clang-tidy 14 misreads the generated comparison
   friend auto operator<=>(const SnapshotQuery&, const SnapshotQuery&) = default;
 };
 

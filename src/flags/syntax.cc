@@ -138,7 +138,7 @@ Argument Argument::OneOf(const std::vector<std::string>& words) const {
   std::string all;
   for (const std::string& word : words) all += (all.empty() ? "" : ", ") + word;
   const auto parse = [words, all](const std::string& text) -> Parsed<std::string> {
-    const std::string word = CLI::detail::to_lower(std::string(Trimmed(text)));
+    std::string word = CLI::detail::to_lower(std::string(Trimmed(text)));
     if (std::find(words.begin(), words.end(), word) != words.end()) return word;
     return tl::make_unexpected(Quoted(text) + " is not one of " + all);
   };

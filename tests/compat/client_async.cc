@@ -20,6 +20,7 @@ template <typename Start>
 void WithFutureAndCallback(std::string_view what, Start start) {
   SUCCEEDS(what, start(asio::use_future).get());
   std::promise<bool> done;
+  // NOLINTNEXTLINE(performance-unnecessary-value-param): callers may take the result by value
   start([&done, only = std::make_unique<int>(1)](auto result) {
     done.set_value(static_cast<bool>(result) && *only == 1);
   });

@@ -83,7 +83,7 @@ struct Held {
 };
 
 template <typename Handle, typename Use, typename Stop>
-Held Hold(const Captures& captures, Result<Handle> made, Use use, Stop stop) {
+Held Hold(const Captures& captures, Result<Handle> made, const Use& use, const Stop& stop) {
   if (!made) return {};
   const auto owner = std::make_shared<Handle>(*std::move(made));
   return {captures, owner, [use, handle = owner.get()] { std::invoke(use, *handle); },

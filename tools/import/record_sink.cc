@@ -88,6 +88,7 @@ std::string RecordSink::RevisionWarning() const {
 
 std::vector<std::string> RecordSink::DescribeLosses() const {
   std::vector<std::string> all;
+  all.reserve(losses_.size());
   for (const auto& [what, count] : losses_) all.push_back(DescribeCount(count, what));
   if (duplicates_ > 0) {
     all.push_back(DescribeCount(duplicates_, "had a duplicate key, and the last value wins (") +

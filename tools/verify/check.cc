@@ -41,6 +41,7 @@ class Collector {
 
   void Poll(Client& client) {
     std::vector<NodeReport> nodes;
+    nodes.reserve(waiting_.size());
     for (const auto& [id, member] : waiting_) {
       nodes.push_back({.id = id, .address = member.address, .status = {}});
     }

@@ -12,7 +12,6 @@ struct WriteSender {
   std::uint64_t caller = 0;  // of a gateway
   bool ordered = true;       // its writes take effect in order
   std::string user{};        // empty: the sender has a share of its own
-  // NOLINTNEXTLINE(modernize-use-nullptr): clang-tidy 14 misreads the generated comparison
   friend auto operator<=>(const WriteSender&, const WriteSender&) = default;
 
   // The same for all senders that share a quota, which are the connections of a user.

@@ -79,6 +79,7 @@ raft::Uuid RandomUuid() {
 
 raft::Configuration FirstConfiguration(const ServerOptions& options) {
   std::vector<raft::Member> members;
+  members.reserve(options.cluster.size());
   for (const auto& [id, address] : options.cluster) {
     members.push_back({.id = id, .uuid = {}, .address = address.ToString()});
   }

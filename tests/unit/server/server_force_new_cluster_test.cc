@@ -13,6 +13,7 @@ class ForceNewClusterFlag : public ::testing::Test {
   void SetUp() override {
     nodes_ = ClusterOptions(3, directory_.path());
     std::vector<std::unique_ptr<TestServer>> servers;
+    servers.reserve(nodes_.size());
     for (const ServerOptions& node : nodes_) servers.push_back(std::make_unique<TestServer>(node));
     const raft::NodeId leader = WaitForLeader(nodes_);
     ASSERT_NE(leader, raft::kNoNode);
