@@ -1,2 +1,3 @@
 # The program knows its own commands and flags.
+# shellcheck source=/dev/null
 source <(quorate completion bash)

@@ -1,4 +1,5 @@
 # ./run cluster, node, stop and observe. Needs `bin` and `programs` of ./run, and the scripts that it sources.
+# shellcheck disable=SC2154  # ./run defines `bin`
 
 # The local cluster: nodeN/ (data), nodeN.pid, nodeN.log, size (its founders), members (ids, as it is now), imported,
 # etcd (present if the nodes serve the etcd API)
@@ -35,6 +36,7 @@ endpoints() { addresses client_port; }
 readonly certs=$state/certs
 readonly inherited_tls_variables=${!QUORATE_TLS*}
 use_certificates() {
+  # shellcheck disable=SC2086  # one word per variable
   unset $inherited_tls_variables  # The shell may still have the exports of an earlier cluster.
   [ -d "$certs" ] || return 0
   export QUORATE_TLS_AUTHORITY=$PWD/$certs/authority.crt QUORATE_TLS_CERTIFICATE=$PWD/$certs/client.crt \
@@ -251,7 +253,7 @@ leader_id() {
 }
 
 what_next() {
-  local quorate=$bin/quorate leader curl=http
+  local cli=$bin/quorate leader curl=http
   if [ -d "$certs" ]; then
     curl="--cacert $certs/authority.crt https"
     printf '\nTo use TLS from this shell:\n  export QUORATE_TLS_AUTHORITY=%q \\\n    QUORATE_TLS_CERTIFICATE=%q QUORATE_TLS_KEY=%q\n' \
@@ -259,19 +261,19 @@ what_next() {
   elif [ -n "$inherited_tls_variables" ]; then
     printf '\nThis cluster does not use TLS. To reach it from this shell:\n  unset %s\n' "$inherited_tls_variables"
   fi
-  [ "$(member_ids | xargs)" = "1 2 3" ] || quorate="$quorate --endpoints $(endpoints)"
+  [ "$(member_ids | xargs)" = "1 2 3" ] || cli="$cli --endpoints $(endpoints)"
   leader=$(leader_id)
   cat <<NEXT
 
 Try:
-  $quorate put hello world
-  $quorate get hello --read eventual --node 2      # also prints the freshness certificate on a terminal
-  $quorate get hello --read bounded:50ms --explain # show how the read was served and the cost of each level
-  $quorate scan element/c
-  ./run node $leader kill; $quorate get hello      # kill the leader and read again
-  ./run node $leader start; $quorate status
+  $cli put hello world
+  $cli get hello --read eventual --node 2      # also prints the freshness certificate on a terminal
+  $cli get hello --read bounded:50ms --explain # show how the read was served and the cost of each level
+  $cli scan element/c
+  ./run node $leader kill; $cli get hello      # kill the leader and read again
+  ./run node $leader start; $cli status
   ./run node 4 add; ./run node 4 remove            # change the membership online
-  $quorate bench --workload ycsb-b --duration 5s
+  $cli bench --workload ycsb-b --duration 5s
   curl $curl://127.0.0.1:7201/metrics           # also /status, /readyz, /healthz
   ./run node $leader log; ./run stop               # keeps the data (add --wipe to delete it)
 NEXT
@@ -403,6 +405,7 @@ wipe() {
 stop() {
   local occupied
   [ -z "${1:-}" ] || [ "$1" = --wipe ] || die "unknown argument '$1': usage is ./run stop [--wipe]"
+  # shellcheck disable=SC2046  # one word per node
   stop_nodes $(running_nodes)
   rm -f "$state"/node?.pid
   [ -z "${1:-}" ] || wipe

@@ -1,4 +1,5 @@
 # Finds the processes of the local cluster, and the owners of ports. Needs `state` of local_cluster.sh.
+# shellcheck disable=SC2154  # local_cluster.sh defines `state`
 
 command_line() { tr '\0' ' ' 2>/dev/null <"/proc/$1/cmdline"; }
 works_here() { [ "/proc/$1/cwd" -ef . ]; }
@@ -17,6 +18,7 @@ is_own_node() {
 # Prints the pid of node ID if this checkout started it and it still runs.
 node_pid() {
   local pid
+  # shellcheck disable=SC2013  # each line is one number
   for pid in $(grep -lsz "/$state/node$1\$" /proc/[0-9]*/cmdline | cut -d/ -f3); do
     if is_own_node "$1" "$pid"; then echo "$pid"; return 0; fi
   done

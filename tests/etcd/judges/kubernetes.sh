@@ -23,6 +23,7 @@ objects() {
   has "$mode: a duplicate name is rejected" 'already exists' "$(k -n "$mode" create configmap m10 2>&1)"
   same "$mode: list in pages" 30 "$(k -n "$mode" get configmaps --chunk-size 7 -o name | wc -l)"
   page=$(k get --raw "$maps?limit=20")
+  # shellcheck disable=SC2001  # sed edits each line
   before=$(sed 's/"items".*//' <<<"$page" | json resourceVersion)
   same "$mode: remainingItemCount" 10 "$(json remainingItemCount <<<"$page")"
   k -n "$mode" get configmap m38 -o json >"$work/stale"

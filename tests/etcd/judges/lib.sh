@@ -1,5 +1,6 @@
 # Functions for the judges that are shell scripts. Their argument is HOST:PORT[,HOST:PORT...] of a cluster that may be
 # written to and compacted. Programs that they start listen on 127.0.0.1, from JUDGE_PORT to JUDGE_PORT+9.
+# shellcheck disable=SC2034  # the judges use these variables
 set -u
 [ $# = 1 ] || { echo "usage: $0 HOST:PORT[,HOST:PORT...]" >&2; exit 2; }
 endpoints=${1//http:\/\//}

@@ -4,6 +4,7 @@
 set -euo pipefail
 mkdir -p "$1"
 target=$(realpath "$1")
+# shellcheck disable=SC2016  # apt expands the field
 mirror=$(apt-get indextargets --format '$(REPO_URI)' 'Label: Debian' | sed -n 1p)
 [ -n "$mirror" ] || { echo "apt knows no Debian mirror. On Debian, run: sudo apt-get update" >&2; exit 1; }
 work=$(mktemp -d)
