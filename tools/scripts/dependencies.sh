@@ -85,6 +85,7 @@ apt_install() {
 install_optional() {
   local rows; rows=$(missing optional "$@")
   [ -n "$rows" ] || return 0
+  # shellcheck disable=SC2046  # one word per package
   can_use_apt && apt_install $(packages_of $debian_column "$rows") ||
     say "continuing without $(names_of "$rows") (Debian packages: $(packages_of $debian_column "$rows"))"
 }
@@ -96,6 +97,7 @@ install_required() {
   [ -n "$rows" ] || return 0
   packages=$(packages_of $debian_column "$rows"$'\n'"$(missing extra "$@"; missing optional "$@")")
   can_use_apt || { [ "$password" = ask ] && unlock_sudo "$packages"; } || return 1
+  # shellcheck disable=SC2086  # one word per package
   apt_install $packages && hash -r && [ -z "$(missing required "$@")" ]
 }
 
@@ -138,6 +140,7 @@ create_conda_environment() {
   say "creating the conda-forge environment in build/conda with ${program##*/} (about 330 MB to download)"
   rm -rf "$conda_prefix"
   mkdir -p build
+  # shellcheck disable=SC2046  # one word per package
   quietly "creating the environment" "$program" create --yes --prefix "$conda_prefix" --override-channels --channel conda-forge \
     $(conda_packages) || die "cannot create the conda environment. Check the network and the free disk space, and try again"
   conda_identity >"$conda_prefix/identity"
@@ -183,11 +186,22 @@ choose_toolchain() {
 
 is_debian_12() { [ "$(. /etc/os-release && echo "${ID:-} ${VERSION_ID:-}")" = "debian 12" ]; }
 
+# Installs the packages of the lock file in build/eslint, unless they are already there.
+install_eslint() {
+  local settings=tools/scripts/eslint prefix=build/eslint
+  ! cmp -s $settings/package-lock.json $prefix/node_modules/.installed || return 0
+  say "installing ESLint in $prefix with npm"
+  mkdir -p $prefix && cp $settings/package{,-lock}.json $prefix &&
+    (cd $prefix && quietly "installing" npm ci --include=dev --ignore-scripts --prefer-offline --no-audit --no-fund) &&
+    cp $settings/package-lock.json $prefix/node_modules/.installed
+}
+
 # Lint skips the checks of a missing tool, so a failed installation would let CI pass without them.
 install_linters() {
   is_debian_12 || return 0
   install_optional lint
   [ -z "$(missing optional lint)" ] || ! can_use_apt || die "cannot install the linters. Fix the apt error above, and try again"
+  ! has npm || install_eslint || die "cannot install ESLint. Fix the npm error above, and try again"
 }
 
 libfuzzer_works() {
