@@ -34,7 +34,7 @@ target_include_directories(quorate_page PRIVATE ${PROJECT_SOURCE_DIR})
 
 # The rest of `quorated`, except main().
 quorate_library(quorate_server
-  peer_dispatcher.cc server.cc
+  peer_dispatcher.cc serve.cc server.cc
   etcd/etcd_port.cc etcd/etcd_server.cc etcd/local_store.cc etcd/local_view.cc
   auth/authenticator.cc auth/authorizer.cc auth/catch_up.cc auth/certificate_authentication.cc
   auth/fair_share.cc auth/guess_limiter.cc auth/password_authenticator.cc auth/password_checker.cc
@@ -83,7 +83,8 @@ target_link_libraries(quorate_server
   PUBLIC quorate_etcd_api quorate_http_api quorate_node quorate_peer_codec quorate_proto quorate_tls Boost::headers spdlog::spdlog
          prometheus-cpp::core nghttp2::nghttp2 nlohmann_json::nlohmann_json Threads::Threads
   PRIVATE quorate_flags quorate_page)
-quorate_split_rare_code(quorate_server config/ lifecycle/ startup/ "metrics/.*_families" "status/(certificate_report|restart_log)"
+quorate_split_rare_code(quorate_server config/ leader_transfer/ lifecycle/ "serve\\.cc" startup/ "metrics/.*famil"
+                        "status/(certificate_report|key_count_worker|replica_verifier|restart_log|role_reporter|stats_history)"
                         "tracing/(collector_url|otlp_exporter|retry_after)")
 add_dependencies(quorate_server_rare server_proto_headers)
 
