@@ -18,10 +18,11 @@ function(quorate_split_rare_code library)
     get_property(value TARGET ${library} PROPERTY ${property})
     set_property(TARGET ${library}_rare PROPERTY ${property} ${value})
   endforeach()
-  quorate_compile_as_one(${library}_rare)
+  get_property(headers TARGET ${library} PROPERTY PRECOMPILE_HEADERS)
+  quorate_compile_as_one(${library}_rare ${headers})
   quorate_optimize(g ${library}_rare)
 
-  # The two call each other. After an edit, each has an object per folder, and the linker needs several passes.
+  # The two call each other. If they are split, each has an object per folder, and the linker needs several passes.
   target_link_libraries(${library} INTERFACE ${library}_rare)
   target_link_libraries(${library}_rare INTERFACE ${library})
   set_property(TARGET ${library} PROPERTY LINK_INTERFACE_MULTIPLICITY 5)

@@ -5,11 +5,6 @@ set(CMAKE_CXX_EXTENSIONS OFF)
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
 
-find_program(CCACHE ccache)
-if(CCACHE)
-  set(CMAKE_CXX_COMPILER_LAUNCHER ${PROJECT_SOURCE_DIR}/cmake/ccache ${PROJECT_SOURCE_DIR})
-endif()
-
 # -g1 keeps function names and lines for profiles and crash reports at a tenth of the size of -g.
 # Assertions that guard safety are our own macro (base/assert.h) and stay on in every build.
 set(CMAKE_CXX_FLAGS_RELEASE "-O2 -g1 -DNDEBUG")
@@ -37,18 +32,17 @@ endif()
 add_compile_options(-Wall -Wextra -Wpedantic -Wshadow)
 # A switch without a default lists every case, so that a new command cannot be half added.
 add_compile_options(-Werror=switch)
-# Off by default, because a new compiler or library brings new warnings, which must not stop a user's build.
-option(QUORATE_WERROR "Treat compiler warnings as errors" $ENV{QUORATE_WERROR})
-if(QUORATE_WERROR)
-  add_compile_options(-Werror)
-endif()
 # GCC then collects its garbage less often. That is faster, but one job can take over 4 GiB.
 option(QUORATE_LARGE_HEAP "Let GCC use more memory" $ENV{QUORATE_LARGE_HEAP})
 if(QUORATE_LARGE_HEAP AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   string(STRIP "${CMAKE_CXX_FLAGS} --param=ggc-min-heapsize=2097152" CMAKE_CXX_FLAGS)
 endif()
-# gcc needs this to let ccache see through a precompiled header.
-add_compile_options($<$<CXX_COMPILER_ID:GNU>:-fpch-preprocess>)
+# These passes take a fifth of GCC's time at -O2, and make code a few percent faster. Tests and tools do without them.
+if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
+  set(QUORATE_WITHOUT_SLOW_PASSES
+      -fno-code-hoisting -fno-devirtualize-speculatively -fno-expensive-optimizations -fno-gcse -fno-inline-functions -fno-ipa-icf
+      -fno-rerun-cse-after-loop -fno-schedule-insns2 -fno-thread-jumps -fno-tree-pre -fno-tree-vectorize -fno-tree-vrp)
+endif()
 
 # Debian's binutils have gold, which links in half the time. On arm64, it can crash in its workaround for erratum 843419.
 find_program(GOLD ld.gold)

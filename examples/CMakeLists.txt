@@ -1,17 +1,12 @@
 # Small programs that show how to use the client library. They need a running cluster (./run cluster).
-add_executable(example_hello hello.cc)
-target_link_libraries(example_hello PRIVATE quorate_client)
-target_precompile_headers(example_hello PRIVATE <quorate/client.h> <iostream>)
-quorate_optimize(0 example_hello)
-
 function(quorate_example name source)
   add_executable(example_${name} ${source})
   target_link_libraries(example_${name} PRIVATE quorate_client)
-  target_precompile_headers(example_${name} REUSE_FROM example_hello)
+  quorate_share_headers(0 example_${name})
   quorate_optimize(0 example_${name})
 endfunction()
 
-foreach(example sessions_across_processes sla lock_with_fencing election coroutine_pipeline spans follow_configuration
+foreach(example hello sessions_across_processes sla lock_with_fencing election coroutine_pipeline spans follow_configuration
                 bank_transfer job_queue)
   quorate_example(${example} ${example}.cc)
 endforeach()

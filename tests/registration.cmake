@@ -1,6 +1,9 @@
 # Registers tests with ctest so that they can overlap. See "Parallel runs" in docs/internals/testing.md.
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 
+# Cached bytecode halves the time that the harness takes to start. It stays out of the sources, which simulations mount.
+set(QUORATE_BYTECODE PYTHONPYCACHEPREFIX=${CMAKE_BINARY_DIR}/bytecode)
+
 # A prefix for commands that only compute. They get the CPU time that the tests with real processes leave.
 set(QUORATE_LOW_PRIORITY nice -n 19)
 # In seconds. It includes the time in which other tests have the CPU.
@@ -35,7 +38,8 @@ function(quorate_virtual_test name program)
     return()
   endif()
   add_test(NAME ${name} COMMAND env QUORATE_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY} PYTHONPATH=${PROJECT_SOURCE_DIR}/jepsen
-           ${Python3_EXECUTABLE} -B -S ${PROJECT_SOURCE_DIR}/tests/support/virtual_time.py $<TARGET_FILE:${program}> ${ARGN})
+           ${QUORATE_BYTECODE} ${Python3_EXECUTABLE} -S ${PROJECT_SOURCE_DIR}/tests/support/virtual_time.py
+           $<TARGET_FILE:${program}> ${ARGN})
   quorate_test_needs(${name} PROGRAMS ${QUORATE_SIMULATION_PROGRAMS})
 endfunction()
 
@@ -54,7 +58,7 @@ function(quorate_python_test name script)
   # get the share of one node. Ctrl-C does not reach another session, so the test is interrupted when ctest ends.
   add_test(NAME ${name} COMMAND setsid --wait setpriv --pdeathsig INT ${Python3_EXECUTABLE} -u ${script} -v
                                 ${ARG_UNPARSED_ARGUMENTS})
-  set(environment QUORATE_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY} QUORATE_DEADLINE=10s PYTHONDONTWRITEBYTECODE=1
+  set(environment QUORATE_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY} QUORATE_DEADLINE=10s ${QUORATE_BYTECODE}
                   PYTHONPATH=${PROJECT_SOURCE_DIR}/jepsen:${PROJECT_SOURCE_DIR}/tests/integration)
   set_tests_properties(${name} PROPERTIES TIMEOUT 600 LABELS integration COST 30 ENVIRONMENT "${environment}")
   quorate_test_needs(${name} PROGRAMS ${programs})

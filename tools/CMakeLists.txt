@@ -66,3 +66,6 @@ target_link_libraries(quorate_proxy PUBLIC quorate_base quorate_proto Boost::hea
 add_executable(quorate-proxy proxy/main.cc)
 target_link_libraries(quorate-proxy PRIVATE quorate_proxy)
 quorate_optimize(1 quorate-proxy quorate_proxy)
+
+quorate_share_headers(2 quorate_tools quorate)
+quorate_share_headers(g quorate_app_test quorate_tools_rare quorate_inspection quorate-inspect)

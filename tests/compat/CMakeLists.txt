@@ -4,7 +4,7 @@ add_executable(compat_client_api client_api.cc client_types.cc client_async.cc c
                                  client_watch.cc client_zones.cc client_dev.cc client_routing.cc client_history.cc client_updates.cc
                                  client_access.cc client_lifetime.cc)
 target_include_directories(compat_client_api PRIVATE ${PROJECT_SOURCE_DIR})
-target_link_libraries(compat_client_api PRIVATE quorate_client quorate_testing)
+target_link_libraries(compat_client_api PRIVATE checkout_paths quorate_client quorate_testing)
 quorate_compile_as_one(compat_client_api <quorate/client.h>)
 quorate_optimize(0 compat_client_api)
 

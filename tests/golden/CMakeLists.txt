@@ -1,7 +1,6 @@
 # `golden_test` checks every *.txt here; `golden_test --update` rewrites their expected output.
 quorate_tests(golden_test QUICK LABEL raft LIBRARIES quorate_raft
               SOURCES golden_test.cc script.cc cluster.cc interpreter.cc member_commands.cc)
-target_compile_definitions(golden_test PRIVATE GOLDEN_DIR="${CMAKE_CURRENT_SOURCE_DIR}")
 
 # The same cores under random schedules and every partial partition.
 quorate_tests(raft_schedule_test LABEL raft LIBRARIES quorate_raft OPTIMIZE 1 SOURCES schedule_test.cc cluster.cc)

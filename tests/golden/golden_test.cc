@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <cstdlib>
 #include <filesystem>
 #include <fstream>
 #include <iterator>
@@ -61,7 +62,8 @@ TEST_P(GoldenTrace, IsUnchanged) {
 
 std::vector<std::filesystem::path> Scenarios() {
   std::vector<std::filesystem::path> paths;
-  for (const auto& file : std::filesystem::directory_iterator(GOLDEN_DIR)) {
+  const std::filesystem::path sources = std::getenv("TEST_SOURCES");
+  for (const auto& file : std::filesystem::directory_iterator(sources / "tests/golden")) {
     const bool scenario = file.path().extension() == ".txt";
     if (scenario && file.path().filename() != "CMakeLists.txt") paths.push_back(file.path());
   }

@@ -1,12 +1,15 @@
 #!/usr/bin/env python3
-"""cmake/ccache caches object files, but no precompiled header, because that is invalid in any other clone."""
+"""Clones share object files through cmake/ccache, but no precompiled header, because that is invalid in any other clone."""
 
+import os
+import shutil
 import subprocess
 import tempfile
 import unittest
 from pathlib import Path
+from unittest import mock
 
-ROOT = Path(__file__).resolve().parents[2]
+from cmake_project import ROOT, ProjectTest
 
 
 def command_for(output):
@@ -36,6 +39,52 @@ class Launcher(unittest.TestCase):
 
         self.assertEqual(checksum("#define A 1"), checksum("#define A 1"))
         self.assertNotEqual(checksum("#define A 1"), checksum("#define A 2"))
+
+
+@unittest.skipUnless(shutil.which("ccache"), "ccache is not installed")
+class Clones(ProjectTest):
+    CLEAN = "const char* File() { return __FILE__; }"
+    WARNS = "void Warn() { int unused; }"
+
+    def setUp(self):
+        cache = tempfile.TemporaryDirectory()
+        self.addCleanup(cache.cleanup)
+        self.log = Path(cache.name, "log")
+        environment = mock.patch.dict(os.environ, CCACHE_DIR=cache.name, CCACHE_STATSLOG=str(self.log))
+        environment.start()
+        self.addCleanup(environment.stop)
+        os.environ.pop("CCACHE_DISABLE", None)
+
+    def build_clone(self, text, as_ci=False, **more):
+        self.create("a/one.cc", f"""
+            include("{ROOT}/cmake/Toolchain.cmake")
+            include("{ROOT}/cmake/Launchers.cmake")
+            quorate_library(library a/one.cc)
+            target_precompile_headers(library PRIVATE <cstddef>)""", **more)
+        (self.source / "a/one.cc").write_text(text)
+        self.configure(f"-DQUORATE_WERROR={as_ci}", f"-DQUORATE_LARGE_HEAP={as_ci}").check_returncode()
+        self.log.write_text("")
+        return self.ninja()
+
+    def test_ci_reuses_the_objects_of_a_plain_build(self):
+        self.build_clone(self.CLEAN).check_returncode()
+        self.assertNotIn("cache_hit", self.log.read_text())
+        self.build_clone(self.CLEAN, as_ci=True).check_returncode()
+        self.assertIn("cache_hit", self.log.read_text())
+
+    def test_a_cached_warning_fails_ci(self):
+        self.build_clone(self.WARNS).check_returncode()
+        done = self.build_clone(self.WARNS, as_ci=True)
+        self.assertIn("cache_hit", self.log.read_text())
+        self.assertNotEqual(done.returncode, 0)
+        self.assertIn("unused", done.stdout)
+
+    def test_a_clone_depends_on_its_own_sources(self):
+        for prefix in "quorate with spaces ", "quorate-":
+            self.build_clone(self.CLEAN, prefix=prefix).check_returncode()
+            self.build_clone(self.CLEAN, prefix=prefix).check_returncode()
+            (self.source / "a/one.cc").write_text("#error edited")
+            self.assertIn("#error edited", self.ninja().stdout)
 
 
 if __name__ == "__main__":

@@ -1,6 +1,5 @@
-"""A small CMake project that uses the repository's CMake functions. It is configured, but never compiled."""
+"""A small CMake project that uses the repository's CMake functions."""
 
-import os
 import subprocess
 import tempfile
 import unittest
@@ -10,15 +9,14 @@ ROOT = Path(__file__).resolve().parents[2]
 
 
 class ProjectTest(unittest.TestCase):
-    def create(self, files, commands):
-        directory = tempfile.TemporaryDirectory(prefix="quorate-cmake-")
+    def create(self, files, commands, prefix="quorate-cmake-"):
+        directory = tempfile.TemporaryDirectory(prefix=prefix)
         self.addCleanup(directory.cleanup)
         self.source = Path(directory.name).resolve()
         self.build = self.source / "build"
         for name in files.split():
             (self.source / name).parent.mkdir(exist_ok=True)
             (self.source / name).touch()
-            os.utime(self.source / name, (1e9, 1e9))
         (self.source / "CMakeLists.txt").write_text(f"""
             cmake_minimum_required(VERSION 3.25)
             project(sample CXX)
@@ -29,3 +27,9 @@ class ProjectTest(unittest.TestCase):
             include("{ROOT}/tests/registration.cmake")
             {commands}""")
         subprocess.run(["cmake", "-G", "Ninja", "-S", self.source, "-B", self.build], check=True, stdout=subprocess.DEVNULL)
+
+    def configure(self, *settings):
+        return subprocess.run(["cmake", *settings, self.build], capture_output=True, text=True)
+
+    def ninja(self):
+        return subprocess.run(["ninja", "-C", self.build], capture_output=True, text=True)

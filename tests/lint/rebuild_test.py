@@ -1,4 +1,4 @@
-"""Checks the units in which cmake/Targets.cmake compiles a target, before and after an edit."""
+"""Checks the units in which cmake/Targets.cmake compiles a target, and the order in which it links libraries."""
 
 import json
 import subprocess
@@ -13,32 +13,50 @@ class Rebuild(ProjectTest):
         self.create("a/one.cc a/two.cc a/one.h b/three.cc t/x.cc t/y.cc", """
             quorate_library(library a/one.cc a/two.cc b/three.cc)
             add_executable(program t/x.cc t/y.cc)
-            quorate_compile_as_one(program)""")
-
-    def edit(self, name):
-        while (self.source / name).stat().st_mtime <= (self.build / "build.ninja").stat().st_mtime:
-            (self.source / name).touch()
-        subprocess.run(["ninja", "-C", self.build, "build.ninja"], check=True, stdout=subprocess.DEVNULL)
+            quorate_compile_as_one(program)
+            set(BUILD_TESTING ON)
+            quorate_check_split_names()""")
 
     def units(self, target):
         commands = json.loads((self.build / "compile_commands.json").read_text())
         return sorted(Path(one["file"]).stem for one in commands
                       if f"/{target}.dir/" in one["command"] and "cmake_pch" not in one["file"])
 
-    def test_an_edited_source_splits_its_library_by_folder(self):
+    def test_an_edit_splits_nothing(self):
+        (self.source / "a/two.cc").write_text("int two;")
+        self.configure()
         self.assertEqual(self.units("library"), ["unity_0_cxx"])
-        self.edit("a/two.cc")
+
+    def test_a_chosen_library_is_split_by_folder(self):
+        self.configure("-DQUORATE_SPLIT=library")
         self.assertEqual(self.units("library"), ["unity_a_cxx", "unity_b_cxx"])
         self.assertEqual(self.units("library_as_one"), ["unity_0_cxx"])
         self.assertEqual(self.units("program"), ["unity_0_cxx"])
 
-    def test_an_edited_header_does_too(self):
-        self.edit("a/one.h")
-        self.assertEqual(self.units("library"), ["unity_a_cxx", "unity_b_cxx"])
-
-    def test_an_edited_program_is_split_by_file(self):
-        self.edit("t/x.cc")
+    def test_a_chosen_program_is_split_by_file_until_that_is_undone(self):
+        self.configure("-DQUORATE_SPLIT=library,program")
         self.assertEqual(self.units("program"), ["x", "y"])
+        self.configure("-DQUORATE_SPLIT=")
+        self.assertEqual(self.units("program"), ["unity_0_cxx"])
+
+    def test_an_unknown_name_is_rejected_and_forgotten(self):
+        self.assertRegex(self.configure("-DQUORATE_SPLIT=libary").stderr, r"(?s)'libary'.*library,\s+program")
+        self.assertEqual(self.configure().returncode, 0)
+
+
+class Templates(ProjectTest):
+    def test_a_test_program_runs_the_copy_of_an_optimized_library(self):
+        self.create("a/upper.cc a/lower.cc t/main.cc", """
+            quorate_library(upper a/upper.cc)
+            quorate_library(lower a/lower.cc)
+            target_link_libraries(upper PRIVATE lower)
+            add_executable(program t/main.cc)
+            target_link_libraries(program PRIVATE upper)
+            quorate_prefer_optimized_templates(program)""", prefix="quorate cmake ")
+        (self.source / "a/lower.cc").write_text("inline int Copy() { return 7; } int Use() { return Copy(); }")
+        (self.source / "t/main.cc").write_text("inline int Copy() { return 1; } int main() { return Copy(); }")
+        self.ninja().check_returncode()
+        self.assertEqual(subprocess.run([self.build / "program"]).returncode, 7)
 
 
 class RareCode(ProjectTest):

@@ -173,6 +173,22 @@ class Building(Machine):
         self.build_for_cluster()
         self.assertNotIn("--preset", self.calls)
 
+    def test_the_build_of_another_checkout_is_discarded(self):
+        for sources, discarded in (self.home, False), (ROOT, True), (self.home / "old name", True):
+            self.build_for_cluster()
+            (self.home / "build/release/CMakeCache.txt").write_text(f"CMAKE_HOME_DIRECTORY:INTERNAL={sources}\n")
+            self.build_for_cluster()
+            self.assertEqual("cmake --preset release" in self.calls, discarded)
+
+    def test_a_split_is_remembered_until_it_is_undone(self):
+        self.build_for_cluster(QUORATE_SPLIT="one,two")
+        self.assertIn("-DQUORATE_SPLIT=one,two", self.calls)
+        for variables in {}, {"QUORATE_SPLIT": "one,two"}:
+            self.build_for_cluster(**variables)
+            self.assertNotIn("--preset", self.calls)
+        self.build_for_cluster(QUORATE_SPLIT="")
+        self.assertIn("-DQUORATE_SPLIT=\n", self.calls)
+
     def test_jobs_fit_the_cores_and_the_memory(self):
         script = "source ./run help >/dev/null; for m in 500 7000 64000; do available_mebibytes() { echo $m; }; job_count; done"
         self.assertEqual(self.shell(script).split(), ["1", "2", "8"])
@@ -191,9 +207,9 @@ class Building(Machine):
         self.assertIn("-DQUORATE_LARGE_HEAP=OFF", calls_with(4000))
 
     def test_progress_and_errors_are_shown_without_a_terminal(self):
-        self.fake("ninja", 'echo "[1/9] Building a.o"; printf "a.cc: error"; exit 1')
+        self.fake("ninja", '[ "$3" != build.ninja ] || exit 0; echo "[1/9] Building a.o"; printf "a.cc: error"; exit 1')
         output = self.shell("./run build", 1, QUORATE_PROGRESS_SECONDS="0")
-        self.assertRegex(output, r"building, \d+ s: \[1/9\] Building a.o\n")
+        self.assertRegex(output, r"building, \d+ s: \[1/9\] under a minute left\n")
         self.assertIn("\na.cc: error\n", output)
 
 

@@ -3,6 +3,7 @@ add_executable(client-host host.cc durations.cc exit.cc fork.cc signals.cc)
 target_link_libraries(client-host PRIVATE quorate_testing quorate_tls)
 quorate_compile_as_one(client-host)
 quorate_optimize(0 client-host)
+quorate_share_headers(0 client-host)
 
 quorate_python_test(process_host host_test.py)
 quorate_test_needs(process_host PROGRAMS client-host)

@@ -9,9 +9,9 @@ function(quorate_unit_tests folder)
   foreach(name IN LISTS separate_names)
     list(FILTER sources EXCLUDE REGEX "/${name}\\.cc$")
   endforeach()
-  quorate_tests(unit_${folder} SOURCES ${sources} QUICK LABEL ${folder} ${ARG_UNPARSED_ARGUMENTS})
+  quorate_tests(unit_${folder} SOURCES ${sources} LABEL ${folder} ${ARG_UNPARSED_ARGUMENTS})
   foreach(name IN LISTS separate_names)
-    quorate_tests(${name} SOURCES ${folder}/${name}.cc QUICK LABEL ${folder} ${ARG_UNPARSED_ARGUMENTS})
+    quorate_tests(${name} SOURCES ${folder}/${name}.cc LABEL ${folder} ${ARG_UNPARSED_ARGUMENTS})
     add_dependencies(unit_${folder} ${name})
   endforeach()
 endfunction()
@@ -22,14 +22,14 @@ quorate_optimize(0 fake_node)
 set(NETWORK_HEADERS <client/proto/wire.pb.h> <quorate/client.h> <boost/asio/ip/tcp.hpp> <boost/asio/steady_timer.hpp>)
 
 quorate_unit_tests(base LIBRARIES quorate_raft quorate_flags quorate_format quorate_memory quorate_proto VIRTUAL memory_account_test)
-quorate_unit_tests(raft LIBRARIES quorate_raft)
-quorate_unit_tests(log LIBRARIES memory_file_system quorate_log)
+quorate_unit_tests(raft QUICK LIBRARIES quorate_raft)
+quorate_unit_tests(log QUICK LIBRARIES memory_file_system quorate_log)
 quorate_unit_tests(state LIBRARIES quorate_state quorate_proto quorate_tools RocksDB::rocksdb
                    SEPARATE storage_database_disk_test|cold_ranges_test)
-quorate_unit_tests(node LIBRARIES memory_file_system quorate_node quorate_proto)
+quorate_unit_tests(node QUICK LIBRARIES memory_file_system quorate_node quorate_proto)
 quorate_unit_tests(server LIBRARIES fake_node quorate_server ${CMAKE_DL_LIBS} HEADERS ${NETWORK_HEADERS} SEPARATE host_names_test
                    VIRTUAL .*)
-quorate_unit_tests(client LIBRARIES fake_node quorate_tools quorate_testing HEADERS ${NETWORK_HEADERS}
+quorate_unit_tests(client QUICK LIBRARIES fake_node quorate_tools quorate_testing HEADERS ${NETWORK_HEADERS}
                    VIRTUAL .* REAL client_scaling_test client_threads_test packet_progress_test tls_test)
 quorate_unit_tests(tools LIBRARIES fake_node memory_file_system quorate_app_test quorate_inspection HEADERS ${NETWORK_HEADERS} <nlohmann/json.hpp>
                    VIRTUAL client_.* import_batching_test import_detection_test)
@@ -47,14 +47,12 @@ set_target_properties(portability_posix_test PROPERTIES RUNTIME_OUTPUT_DIRECTORY
 add_test(NAME portability_posix_test COMMAND portability_posix_test)
 set_tests_properties(portability_posix_test PROPERTIES TIMEOUT 300 LABELS base)
 quorate_test_needs(portability_posix_test PROGRAMS portability_posix_test)
-quorate_quick_tests(portability_posix_test)
 
 add_dependencies(unit_base portability_posix_test)
 add_dependencies(unit_client quorated)
 add_dependencies(unit_tools quorate)
 add_dependencies(unit_check quorate-check)
-target_compile_definitions(unit_tools PRIVATE QUORATE_BINARY="$<TARGET_FILE:quorate>")
-target_compile_definitions(unit_check PRIVATE QUORATE_CHECK="$<TARGET_FILE:quorate-check>")
+quorate_share_headers(0 fake_node host_names_test unit_client unit_etcd unit_server unit_tools)
 set_tests_properties(check_corpus_test PROPERTIES SKIP_REGULAR_EXPRESSION "no recorded histories")
 set_tests_properties(storage_database_test storage_database_disk_test storage_reclaim_test storage_memtable_test verify_test
                      defragment_test cold_ranges_test separate_values_test PROPERTIES ENVIRONMENT TSAN_OPTIONS=suppressions=${CMAKE_CURRENT_SOURCE_DIR}/state/rocksdb.supp)

@@ -10,7 +10,7 @@ endif()
 foreach(test allowances calls controls everyday links replay replies search situations stories unprivileged values world)
   add_test(NAME whole_${test} COMMAND ${QUORATE_LOW_PRIORITY} ${Python3_EXECUTABLE} -u ${CMAKE_CURRENT_SOURCE_DIR}/${test}_test.py -v)
   set_tests_properties(whole_${test} PROPERTIES TIMEOUT ${QUORATE_LOW_PRIORITY_TIMEOUT} COST 300 RESOURCE_LOCK whole ENVIRONMENT
-    "QUORATE_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY};PYTHONDONTWRITEBYTECODE=1;PYTHONPATH=${PROJECT_SOURCE_DIR}/jepsen")
+    "QUORATE_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY};${QUORATE_BYTECODE};PYTHONPATH=${PROJECT_SOURCE_DIR}/jepsen")
   quorate_test_needs(whole_${test} PROGRAMS ${QUORATE_CLUSTER_PROGRAMS} ${QUORATE_HARNESS_PROGRAMS} ${QUORATE_SIMULATION_PROGRAMS}
                                             quorate-callers quorate-job-queue quorated-controls)
 endforeach()

@@ -1,6 +1,3 @@
-// An installed program must not look for the server of the build.
-#undef QUORATED_LOCATION
-
 #include "tools/app_test/trial.h"
 
 #include <filesystem>

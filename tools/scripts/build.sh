@@ -1,6 +1,7 @@
-# Configures and builds for ./run. Needs progress.sh and dependencies.sh.
+# Configures and builds for ./run. Needs progress.sh, build_progress.sh and dependencies.sh.
+# shellcheck disable=SC2154  # dependencies.sh sets `toolchain`
 
-# The compiler's peak for one library, which a first build compiles as one file. QUORATE_LARGE_HEAP raises it, to save time.
+# The compiler's peak for one library, which is compiled as one file. QUORATE_LARGE_HEAP raises it, to save time.
 readonly mebibytes_per_job=3072 mebibytes_per_large_job=4608
 
 # The free memory, or the limit of the container if that is lower.
@@ -27,6 +28,15 @@ job_count() {
 # toolchain_of PRESET: prints nothing if the preset is not configured. A directory that was configured by hand is "system".
 toolchain_of() { cat "build/$1/toolchain" 2>/dev/null || [ ! -f "build/$1/build.ninja" ] || echo system; }
 
+# cached PRESET NAME: prints the value of a variable in CMake's cache.
+cached() { sed -n "s/^$2:[A-Z]*=//p" "build/$1/CMakeCache.txt" 2>/dev/null || true; }
+
+# A build directory names its sources by absolute path, so it is useless in a copied or renamed checkout.
+has_other_sources() {
+  local sources; sources=$(cached "$1" CMAKE_HOME_DIRECTORY)
+  [ -n "$sources" ] && [ ! "$sources" -ef . ]
+}
+
 # prepare PRESET GROUPS...: provides the groups of dependencies.txt. A new build directory follows the release build's toolchain.
 prepare() {
   local preset=$1 own; shift
@@ -34,6 +44,9 @@ prepare() {
   choose_toolchain "${own:-$(toolchain_of release)}" build "$@"
   if [ -n "$own" ] && [ "$own" != "$toolchain" ]; then
     say "build/$preset was built with another toolchain: deleting it"
+    rm -rf "build/$preset"
+  elif has_other_sources "$preset"; then
+    say "build/$preset was configured for the checkout at $(cached "$preset" CMAKE_HOME_DIRECTORY): deleting it"
     rm -rf "build/$preset"
   fi
   mkdir -p "build/$preset"
@@ -73,7 +86,7 @@ heap_setting() {
 
 # Tests stay out of a build directory until a command needs them, because they need GoogleTest and Python.
 configure() {
-  local preset=$1 settings=()
+  local preset=$1 name settings=()
   if [ ! -f "build/$preset/build.ninja" ]; then
     rm -f "build/$preset/CMakeCache.txt"  # of an attempt that failed
     mapfile -t settings < <(conda_settings)
@@ -81,20 +94,25 @@ configure() {
   fi
   [ -z "${build_tests:-}" ] || is_enabled "$preset" BUILD_TESTING || settings+=(-DBUILD_TESTING=ON)
   [ "${QUORATE_WERROR:-}" != 1 ] || is_enabled "$preset" QUORATE_WERROR || settings+=(-DQUORATE_WERROR=ON)
-  settings+=($(heap_setting "$preset"))
+  for name in QUORATE_SPLIT QUORATE_BRIEF_FUZZ; do  # The directory remembers these until they are set again.
+    [ ! -v $name ] || [ "${!name}" = "$(cached "$preset" $name)" ] || settings+=("-D$name=${!name}")
+  done
+  mapfile -t -O ${#settings[@]} settings < <(heap_setting "$preset")
   [ ${#settings[@]} -gt 0 ] || return 0
   say "configuring build/$preset"
   quietly configuring cmake --preset "$preset" "${settings[@]}" ||
-    die "CMake cannot use this system's compiler or libraries. See docs/operations/platforms.md, or try QUORATE_TOOLCHAIN=conda"
+    die "CMake failed. If it cannot use this system's compiler or libraries, see docs/operations/platforms.md," \
+      "or try QUORATE_TOOLCHAIN=conda"
 }
 
 # build PRESET [TARGETS...]: after `prepare`.
 build() {
-  local preset=$1; shift
-  local ninja=(ninja -C "build/$preset" -j "$(job_count "$preset")")
+  local preset=$1 jobs plan; shift
   configure "$preset"
-  if [ -t 1 ]; then NINJA_STATUS='[%f/%t %es] ' "${ninja[@]}" "$@"; return; fi
-  [[ $("${ninja[@]}" -n "$@" 2>&1) != *'no work to do'* ]] || return 0
+  jobs=$(job_count "$preset")
+  quietly configuring ninja -C "build/$preset" build.ninja
+  plan=$(planned_steps "build/$preset" "$@")
+  [[ $plan != *'no work to do'* ]] || return 0
   say "building build/$preset"
-  NINJA_STATUS='[%f/%t] ' "${ninja[@]}" "$@" 2>&1 | show_progress building '^(\[[0-9]+/[0-9]+\] |ninja: Entering|-- )'
+  NINJA_STATUS='[%f/%t] ' ninja -C "build/$preset" -j "$jobs" "$@" 2>&1 | show_build_progress "build/$preset" "$jobs" "$plan"
 }

@@ -3,10 +3,10 @@
 die() { printf 'run: %s\n' "$*" >&2; exit 1; }
 say() { printf '%s\n' "$*" >&2; }
 
-# show_progress LABEL PATTERN: reads a command's output. Prints the latest line that matches PATTERN every 10 s, even while the
-# command is silent, and every other line at once.
+# show_progress LABEL PATTERN [DESCRIBE]: reads a command's output. Prints the latest line that matches PATTERN every 10 s, even
+# while the command is silent, and every other line at once. `DESCRIBE SECONDS LINE` prints a replacement for that latest line.
 show_progress() {
-  local label=$1 pattern=$2 start=$SECONDS shown=$SECONDS latest= line= part status=0
+  local label=$1 pattern=$2 describe=${3:-} start=$SECONDS shown=$SECONDS latest='' line='' part text status=0
   while [ $status != 1 ]; do  # `read` returns 1 at the end of the input, and more than 128 after a timeout
     IFS= read -r -t 1 part && status=0 || status=$?
     line+=$part
@@ -15,7 +15,9 @@ show_progress() {
       line=
     fi
     if [ $((SECONDS - shown)) -ge "${QUORATE_PROGRESS_SECONDS:-10}" ]; then
-      say "  $label, $((SECONDS - start)) s${latest:+: ${latest:0:100}}"
+      text=$latest
+      [ -z "$describe" ] || text=$("$describe" $((SECONDS - start)) "$latest" </dev/null)
+      say "  $label, $((SECONDS - start)) s${text:+: ${text:0:100}}"
       shown=$SECONDS
     fi
   done

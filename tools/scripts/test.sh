@@ -1,4 +1,5 @@
 # ./run test: selects tests, builds the programs that they need, and runs them. Needs build.sh.
+# shellcheck disable=SC2154  # ./run sets `test_groups`, and dependencies.sh sets `toolchain`
 
 # test_names CTEST_ARGUMENTS...
 test_names() { ctest --test-dir build/release -N "$@" | sed -n 's/^ *Test *#[0-9]*: //p'; }
@@ -7,7 +8,7 @@ test_names() { ctest --test-dir build/release -N "$@" | sed -n 's/^ *Test *#[0-9
 build_fuzzers() {
   if [ "$toolchain" = system ] && libfuzzer_works; then
     QUORATE_TOOLCHAIN=system prepare fuzz python test
-    build fuzz fuzz
+    QUORATE_BRIEF_FUZZ=1 build fuzz fuzz
   else
     say "libFuzzer is not available (see ./run setup fuzz): using the built-in fuzz driver"
   fi
@@ -15,14 +16,15 @@ build_fuzzers() {
 
 # build_for_tests CTEST_ARGUMENTS...
 build_for_tests() {
-  local targets
-  targets=$(python3 tools/scripts/test_targets.py build/release "$@")
-  build release $targets
+  local listed targets
+  listed=$(python3 tools/scripts/test_targets.py build/release "$@")
+  mapfile -t targets <<<"$listed"
+  build release "${targets[@]}"
   if test_names "$@" | grep -x libfuzzer >/dev/null; then build_fuzzers; fi
 }
 
 run_tests() {
-  local report=$PWD/build/release/tests.xml outcome=0 tier= default_tier=quick only_list= argument arguments=() summary=()
+  local report=$PWD/build/release/tests.xml outcome=0 tier='' default_tier=quick only_list='' argument arguments=() summary=()
   for argument in "$@"; do
     case $argument in
       -h | --help) usage | grep '^\./run test'; return ;;

@@ -16,7 +16,7 @@
 
 #include "quorate/client.h"
 
-// The CMake target defines this as the path of the server that was built or installed with it.
+// The CMake target defines this as the path of the server that was installed with it.
 #ifndef QUORATED_LOCATION
 #define QUORATED_LOCATION ""
 #endif
@@ -35,7 +35,7 @@ std::unique_ptr<Cluster> StartCluster(const ClusterOptions& options, const Fixed
 struct ClusterOptions {
   int nodes = 1;  // 1 to 7. A cluster needs three nodes to survive the loss of one.
   // The server program. If this is empty, the first of these applies: the environment variable
-  // QUORATED_BINARY, the server that was built or installed with this library, `quorated` in PATH.
+  // QUORATED_BINARY, the server that was installed with this library, `quorated` in PATH.
   std::string quorated{};
   std::vector<std::string> flags{};           // More arguments for every node.
   std::chrono::milliseconds timeout{30'000};  // Limits each wait for a node or a leader.

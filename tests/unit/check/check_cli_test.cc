@@ -10,6 +10,9 @@
 #include <sstream>
 #include <string>
 
+// A word for the shell. See tests/support/checkout_paths.cc.
+#define QUORATE_CHECK "\"$TEST_PROGRAMS/quorate-check\""
+
 namespace quorate::check::check_cli_test {
 namespace {
 

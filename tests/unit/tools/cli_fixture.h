@@ -20,6 +20,9 @@
 #include "client/common/spawn.h"
 #include "tests/support/fake_node.h"
 
+// A word for the shell. See tests/support/checkout_paths.cc.
+#define QUORATE_BINARY "\"$TEST_PROGRAMS/quorate\""
+
 namespace quorate::testing {
 
 struct Output {
