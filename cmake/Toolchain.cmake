@@ -41,7 +41,8 @@ endif()
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   set(QUORATE_WITHOUT_SLOW_PASSES
       -fno-code-hoisting -fno-devirtualize-speculatively -fno-expensive-optimizations -fno-gcse -fno-inline-functions -fno-ipa-icf
-      -fno-rerun-cse-after-loop -fno-schedule-insns2 -fno-thread-jumps -fno-tree-pre -fno-tree-vectorize -fno-tree-vrp)
+      -fno-rerun-cse-after-loop -fno-schedule-insns2 -fno-thread-jumps -fno-tree-pre -fno-tree-vectorize -fno-tree-vrp
+      -Wno-maybe-uninitialized)  # Without those passes, it warns of paths that cannot be taken.
 endif()
 
 # Debian's binutils have gold, which links in half the time. On arm64, it can crash in its workaround for erratum 843419.
