@@ -218,7 +218,8 @@ class StateMachine {
 
   // Applies consecutive entries, atomically with the new position: all, or as many as fill a batch;
   // one result each. The first is at applied().index + 1, or at the beginning of a history, which a
-  // restored cluster puts further on. kNoSpace: none, try again later.
+  // restored cluster puts further on. kNoSpace: none, try again later. After kCorrupt, nothing more
+  // can be applied, but the state before the first of `entries` stays readable.
   virtual Result<std::vector<Applied>> Apply(std::span<const raft::Entry> entries) = 0;
   // The same for a thread that must not wait: as many of them as need no disk and about a
   // millisecond, perhaps none.
@@ -276,9 +277,12 @@ class StateMachine {
   // The results of recent Verify commands (state_digest.h); null: this state machine does not hash
   // its state. Any thread.
   virtual std::shared_ptr<const StateDigests> digests() const { return nullptr; }
-  // Describes the first corruption that was found without stopping the state machine, or is empty.
+  // Describes the first corruption that was found, or is empty. An unreadable sector counts too.
   // Any thread.
   virtual std::string corruption() const { return {}; }
+  // Returns whether that finding recurs, and forgets it otherwise. It may read the whole database.
+  // Any thread.
+  virtual bool ConfirmCorruption() const { return true; }
   // Makes an error with the code kCorrupt such a finding, and ignores others. Any thread.
   virtual void NoteReadError(const Error& /*error*/) const {}
 
