@@ -146,6 +146,7 @@ class Node:
         self.joins = False      # with an empty directory it joins the cluster, instead of founding it
         self.disk = None        # see nemesis/disks.py
         self.hangs = None       # see nemesis/hangs.py
+        self.read_faults = None  # see nemesis/_read_faults.py
         self.process = None
         self.paused = False
         self.tables_corrupted = 0  # by injected faults

@@ -72,6 +72,10 @@ AREAS = {
         "values-swept": "a sweep of separate values",
         "past-version-read": "a read of a replaced version",
         "history-trimmed": "a removal of old versions",
+        "corruption-transient": "a read error that does not recur",
+        "apply-stopped": "an entry that a corrupt database cannot apply",
+        "repair-from-log": "a corrupt database that is replaced from the node's own log",
+        "repair-from-snapshot": "a corrupt database that is kept until a snapshot replaces it",
     },
     "Raft snapshots": {
         "snapshot-installed": "a snapshot installation",

@@ -17,7 +17,7 @@ import simulated
 import situations
 from cluster import Cluster, ClusterError
 from harness import HarnessError, INTERRUPTED, crashes, fault_list, outcome, plan as plans, shape, verification
-from harness.all_features import run as all_features, settings as all_features_settings
+from harness.all_features import rebuilds, run as all_features, settings as all_features_settings
 from harness.database import DatabaseCluster
 from harness.database_driver import DatabaseDriver
 from harness.driver import Driver
@@ -316,6 +316,9 @@ def _findings(plan, cluster, runner, driver, code, recording):
              for node in cluster for code in node.crashes]
     ended += runner.ended + [f"node {node.id} exited with code {node.process.poll()}" for node in cluster
                             if not node.running and not node.paused]
+    if any(name in rebuilds.JUDGED_FAULTS for name in plan.nemeses):
+        ended += [f"node {node.id} rebuilt its database without lasting damage" for node in cluster
+                  if rebuilds.has_unexplained_rebuild(node)]
     rows = [] if plan.endpoints else [outcome.row("nodes", not ended, "; ".join(ended) or "no unexpected exits", plan.nodes)]
     if plan.nemeses or plan.events:
         rows.append(outcome.row("faults", "unknown" if runner.errors else True, "; ".join(runner.errors) or "all that began were healed",

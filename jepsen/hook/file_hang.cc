@@ -2,7 +2,6 @@
 
 #include <fcntl.h>
 #include <fnmatch.h>
-#include <sys/mman.h>
 #include <sys/syscall.h>
 #include <sys/uio.h>
 #include <unistd.h>
@@ -12,10 +11,11 @@
 #include <cerrno>
 #include <climits>
 #include <cstdio>
-#include <cstdlib>
 #include <ctime>
 #include <string>
 
+#include "jepsen/hook/mapped_order.h"
+#include "jepsen/hook/read_fault.h"
 #include "jepsen/simulator/library/wrap.h"
 
 namespace quorate::hook {
@@ -27,16 +27,8 @@ struct Order {
   std::array<char, 240> pattern;       // of absolute paths; it changes only while `call` is 0
 };
 
-Order* MapOrder() noexcept {
-  const char* const path = std::getenv("QUORATE_HANG");  // NOLINT(concurrency-mt-unsafe)
-  const int file = path == nullptr ? -1 : QUORATE_REAL(open)(path, O_RDWR | O_CLOEXEC);
-  if (file < 0) return nullptr;
-  void* const mapped = ::mmap(nullptr, sizeof(Order), PROT_READ | PROT_WRITE, MAP_SHARED, file, 0);
-  ::close(file);
-  return mapped == MAP_FAILED ? nullptr : static_cast<Order*>(mapped);
-}
-
-Order* const kOrder = MapOrder();  // NOLINT: null until this library has been initialized
+// NOLINTNEXTLINE: null until this library has been initialized
+Order* const kOrder = MapOrder<Order>("QUORATE_HANG");
 
 bool IsOrdered(FileCall call) {
   return kOrder != nullptr && kOrder->call.load() == static_cast<std::uint64_t>(call);
@@ -44,15 +36,6 @@ bool IsOrdered(FileCall call) {
 
 bool IsOrdered(FileCall call, const char* path) {
   return IsOrdered(call) && ::fnmatch(kOrder->pattern.data(), path, FNM_EXTMATCH) == 0;
-}
-
-std::string PathOf(int file) {
-  std::array<char, PATH_MAX> path{};
-  const int before = errno;
-  const std::string link = "/proc/self/fd/" + std::to_string(file);
-  const ssize_t size = ::readlink(link.c_str(), path.data(), path.size());
-  errno = before;
-  return {path.data(), size < 0 ? 0 : static_cast<std::size_t>(size)};
 }
 
 void HangIfOrdered(FileCall call, const char* path) {
@@ -64,6 +47,15 @@ void HangIfOrdered(FileCall call, const char* path) {
 }
 
 }  // namespace
+
+std::string PathOf(int file) {
+  std::array<char, PATH_MAX> path{};
+  const int before = errno;
+  const std::string link = "/proc/self/fd/" + std::to_string(file);
+  const ssize_t size = ::readlink(link.c_str(), path.data(), path.size());
+  errno = before;
+  return {path.data(), size < 0 ? 0 : static_cast<std::size_t>(size)};
+}
 
 void HangIfOrdered(FileCall call, int file) {
   if (IsOrdered(call)) HangIfOrdered(call, PathOf(file).c_str());
@@ -83,6 +75,7 @@ ssize_t HangingRead(int file, void* data, std::size_t size) {
 
 ssize_t HangingReadAt(int file, void* data, std::size_t size, off_t offset) {
   HangIfOrdered(FileCall::kRead, file);
+  if (FailReadIfOrdered(file, offset, size, /*flags=*/0)) return -1;
   return QUORATE_REAL(pread)(file, data, size, offset);
 }
 
@@ -94,6 +87,9 @@ ssize_t HangingReadParts(int file, const iovec* parts, int count, off_t offset, 
     errno = EAGAIN;
     return -1;
   }
+  std::size_t size = 0;
+  for (int part = 0; part < count; ++part) size += parts[part].iov_len;
+  if (FailReadIfOrdered(file, offset, size, flags)) return -1;
   return QUORATE_REAL(preadv2)(file, parts, count, offset, flags);
 }
 

@@ -3,10 +3,14 @@
 #pragma once
 
 #include <cstdint>
+#include <string>
 
 namespace quorate::hook {
 
 enum class FileCall : std::uint8_t { kOpen = 1, kRead, kWrite, kSync, kRename, kUnlink };
+
+// The absolute path of an open file, or an empty string.
+std::string PathOf(int file);
 
 // Returns once no order covers this call on the open file.
 void HangIfOrdered(FileCall call, int file);

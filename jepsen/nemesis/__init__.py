@@ -27,7 +27,7 @@ class Divergence(NemesisError):
 
 @dataclass
 class Fault:
-    """What start() did, for the history. The nemesis may add nodes until the fault has ended."""
+    """What start() did, for the history. The nemesis may add nodes and details until the fault has ended."""
 
     nodes: list = field(default_factory=list)
     detail: str = ""
@@ -49,6 +49,7 @@ class Nemesis:
     ends_test = False  # the test ends after its last step
     needs_majority = False  # end() waits for commands that only a working cluster completes
     outlasts_healing = False  # a network fault that network.heal() does not end
+    needs_copies = False    # only other voters can repair its damage
     needs_spares = False    # the cluster needs one spare node per member
     needs_quorate = False   # a network fault that cannot be used with another database
     needs_client_links = False  # the clients' connections must cross the network too
@@ -140,11 +141,12 @@ GROUPS = {
     "kill": ("kill-one", "kill-leader", "kill-minority", "kill-all", "torn-write"),
     "pause": ("pause-one", "pause-leader", "pause-minority"),
     "disk": ("disk-full", "disk-stuck", "disk-slow", "disk-eio", "power-loss", "outage", "slow-syncs"),
+    "failed-reads": ("read-glitch", "bad-sector"),
     "clock": ("clock-jump", "clock-strobe", "clock-rate", "boot-jump", "boot-strobe", "boot-rate"),
     "mix": ("isolate-leader", "halves", "bridge", "one-way", "flaky", "lossy", "swizzle", "kill-one", "kill-leader", "kill-all",
             "pause-leader", "rolling-restart", "small-logs"),
     "stories": ("swap-quorum", "crash-points", "crash-at-switch", "bit-flips", "lost-replies", "leader-in-minority", "chase-leader",
-                "duel", "figure-eight", "orphan-change", "stale-leader"),
+                "duel", "figure-eight", "orphan-change", "stale-leader", "bad-blocks"),
 }
 
 

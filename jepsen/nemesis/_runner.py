@@ -153,6 +153,7 @@ class Runner:
             self._failed(active.event, "did not end", error)
         if active.fault:
             active.record.setdefault("nodes", sorted(active.fault.nodes))
+            active.record["detail"] = active.fault.detail
             if active.fault.missed:
                 active.record["missed"] = True
         self.emit({**active.record, "until": self._now_us()})

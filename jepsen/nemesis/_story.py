@@ -55,6 +55,19 @@ def watch_role(nodes: Iterable[Node], role: str) -> Callable[[], list[Node]]:
     return poll
 
 
+def run_command(cluster: Cluster, *words: object, at: Node | None = None, seconds: float) -> Generator[float, None, int]:
+    """Returns the exit code of `quorate`, which is killed after these seconds."""
+    process = spawn([str(BIN / "quorate"), "--endpoints", at.endpoint if at else cluster.endpoints(), *map(str, words)],
+                    stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL,
+                    env={**os.environ, **cluster.operator})
+    try:
+        yield from until(lambda: process.poll() is not None, seconds, 4 * EVENT_POLL)
+    finally:
+        process.kill()
+        process.wait()
+    return int(process.returncode)
+
+
 def _membership(node: Node) -> list[tuple[int, str]]:
     status = node.status()
     return sorted((one["id"], one["member"]) for one in (status, *status.get("peers", ()))) if status else []
@@ -174,16 +187,7 @@ class Story(Nemesis):
                 self.may_exit.discard(node)
 
     def command(self, *words: object, at: Node | None = None, seconds: float = 10) -> Generator[float, None, int]:
-        """Returns the exit code of `quorate`, which is killed after these seconds."""
-        process = spawn([str(BIN / "quorate"), "--endpoints", at.endpoint if at else self.cluster.endpoints(), *map(str, words)],
-                        stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL,
-                        env={**os.environ, **self.cluster.operator})
-        try:
-            yield from until(lambda: process.poll() is not None, seconds, 4 * EVENT_POLL)
-        finally:
-            process.kill()
-            process.wait()
-        return int(process.returncode)
+        return run_command(self.cluster, *words, at=at, seconds=seconds)
 
     def insist(self, *words: object, accepted: tuple[int, ...] = (0,)) -> Steps:
         while (yield from self.command(*words)) not in accepted:

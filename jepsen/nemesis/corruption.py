@@ -1,11 +1,15 @@
-"""Flipped bits in the log or the tables of one member at a time."""
+"""Damage to the log or the tables of one member at a time."""
 
+import contextlib
+import itertools
 import os
 import struct
 from collections.abc import Iterable
 from pathlib import Path
 
-from cluster import Node
+from cluster import Cluster, Node
+from nemesis import _damage, _hook, _tables
+from nemesis._simulated_disk import ANY_CALL, Call
 from nemesis._story import SERVING, STATUS_POLL, Steps, until
 from nemesis.crash_stories import CrashStory, START_TIMEOUT
 
@@ -30,16 +34,65 @@ def proven_records(segment: Path) -> list[range]:
     return [record for record in records if record.stop <= durable]
 
 
-def flip(path: Path, offset: int, bit: int) -> None:
-    with open(path, "r+b") as file:
-        os.pwrite(file.fileno(), bytes([os.pread(file.fileno(), 1, offset)[0] ^ 1 << bit]), offset)
+class TableStory(CrashStory):
+    def damage_table(self, node: Node, damage: _damage.Damage, restart: bool) -> Steps:
+        """A restart empties the caches, and reads the blocks that a running node has already loaded."""
+        yield from self.flush(node)
+        if restart:
+            node.disk.crash(power=False)
+        if place := _tables.choose_place(node.files, self.random):
+            with contextlib.suppress(FileNotFoundError):
+                undo = damage(node, place, self.random)
+                self.repairs.append(lambda: self._await_repair(node, undo))
+                self.fault.detail += f"; {damage.__name__.replace('_', ' ')} at node {node.id} in {place}"
+                node.crash_kind = "bit-flip" if restart and damage is _damage.flipped_bit else ""
+        self.start_nodes([node])
+
+    @staticmethod
+    def _await_repair(node: Node, undo: _damage.Undo) -> Steps:
+        """The node must repair damage that it has noticed. Other damage must not remain until a second member is damaged."""
+        while node.running and _damage.knows_of_damage(node):
+            yield STATUS_POLL
+        undo()
 
 
-class BitFlips(CrashStory):
+class BadBlocks(TableStory):
+    name = "bad-blocks"
+    help = "a block of a table has a flipped bit or is unreadable until its node has repaired it. The node may crash meanwhile"
+    MAX_SYNCS = 8  # of directories, about as many as a repair makes
+    MAX_CALLS = 6  # file operations between two of them
+
+    @classmethod
+    def unavailable(cls, cluster: Cluster) -> str | None:
+        return super().unavailable(cluster) or _hook.unavailable()
+
+    @classmethod
+    def prepare(cls, cluster: Cluster) -> None:
+        super().prepare(cluster)
+        _damage.prepare(cluster)
+
+    def scene(self, leader: Node, followers: list[Node]) -> Steps:
+        damage, leads = self.variant(*itertools.product((_damage.flipped_bit, _damage.bad_sector), (True, False)))
+        node = leader if leads else self.random.choice(followers + self.learners)
+        yield from self.damage_table(node, damage, restart=self.random.random() < 1 / 3)
+        yield from self._expose_damage(node)
+        if _damage.knows_of_damage(node) and self.random.random() < 0.5:
+            if (yield from self.run_to(node, Call.DIRECTORY_SYNC, self.random.randint(1, self.MAX_SYNCS))):
+                yield from self.run_to(node, ANY_CALL, self.random.randint(1, self.MAX_CALLS))
+            self.crash_and_start(node)
+
+    def _expose_damage(self, node: Node) -> Steps:
+        """The clients get the first chance. A replica check then reads all current data, and a snapshot all blocks."""
+        if not (yield from until(lambda: _damage.knows_of_damage(node), 2 * SERVING, STATUS_POLL / 4)):
+            yield from self.members_agree()
+        if not _damage.knows_of_damage(node):
+            yield from self.flush(node)
+
+
+class BitFlips(TableStory):
     name = "bit-flips"
     help = "a bit flips in a table, or in the log of a node that must then form the only majority. A quarantined node is replaced"
     RECENT_RECORDS = 5  # so few that the outsiders lack them
-    RECENT_TABLES = 3   # as many as one flush writes. Older ones hold mostly overwritten records
     _damaged: Node | None = None  # from a flip in its log until it has started or was wiped
 
     def scene(self, leader: Node, followers: list[Node]) -> Steps:
@@ -72,7 +125,8 @@ class BitFlips(CrashStory):
         records = [(path, record) for path in sorted((node.files / "log").glob("*.log")) for record in proven_records(path)]
         if records:
             path, record = self.random.choice(records[among])
-            flip(path, self.random.choice(record), self.random.randrange(8))
+            with open(path, "r+b") as file:
+                _damage.flip(file, self.random.choice(record), self.random.randrange(8))
             node.crash_kind = "bit-flip"
             self._damaged = node
             self.repairs.append(lambda: self._replace_if_quarantined(node))
@@ -89,29 +143,6 @@ class BitFlips(CrashStory):
         self._damaged = None
 
     def _flip_table(self, node: Node) -> Steps:
-        """The node must notice the damage when it reads it, and rebuild its database."""
-        yield from self.flush(node)
-        node.disk.crash(power=False)  # Its caches would hide the damage.
-        if tables := [path for path in sorted(node.files.glob("db-*/*.sst")) if path.stat().st_size]:
-            self._flip_until_repair(node, self.random.choice(tables[-self.RECENT_TABLES:]))
-            node.crash_kind = "bit-flip"
-        node.start()
+        yield from self.damage_table(node, _damage.flipped_bit, restart=True)
         yield 2 * SERVING
         yield from self.members_agree()  # reads all current data
-
-    def _flip_until_repair(self, node: Node, table: Path) -> None:
-        """A bit that was never read must not wait there until a second member is damaged."""
-        def restore() -> Steps:
-            flip(link, offset, bit)
-            link.unlink()
-            if any(node.files.glob("db-*/corruption-found")):  # Only a start withdraws the finding.
-                node.kill()
-                node.start()
-            yield from ()
-        # Small tables consist mostly of metadata, which follows the data.
-        offset, bit = int(table.stat().st_size * self.random.random() ** 4), self.random.randrange(8)
-        link = self.cluster.directory / "damaged-table"  # The node may move or remove its own name.
-        os.link(table, link)
-        flip(link, offset, bit)
-        node.tables_corrupted += 1
-        self.repairs.append(restore)

@@ -8,6 +8,14 @@ SMALL_LOGS = ("--segment-bytes", "16KiB", "--log-retain", "0", "--log-max", "512
 OVERFLOW_ENTRY_BYTES = 68 << 10  # Two of them exceed a quarter of --log-max, at which a node flushes.
 
 
+def replace_flags(cluster: Cluster, flags: tuple[str, ...]) -> None:
+    """`flags` alternates names and values."""
+    names = flags[::2]
+    for node in cluster:
+        others = [word for before, word in zip(["", *node.flags], node.flags) if word not in names and before not in names]
+        node.flags = [*flags, *others]
+
+
 def overflow(leader: Node) -> None:
     """Makes the members compact their small logs within about two seconds, however light the load."""
     _ballast.send_to(leader, OVERFLOW_ENTRY_BYTES, 2)
@@ -22,10 +30,7 @@ class SmallLogs(Nemesis):
 
     @classmethod
     def prepare(cls, cluster: Cluster) -> None:
-        names = SMALL_LOGS[::2]
-        for node in cluster:
-            others = [word for before, word in zip(["", *node.flags], node.flags) if word not in names and before not in names]
-            node.flags = [*SMALL_LOGS, *others]
+        replace_flags(cluster, SMALL_LOGS)
 
     def begin(self) -> Fault:
         self._left_behind: set[int] = set()

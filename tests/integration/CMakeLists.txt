@@ -30,6 +30,7 @@ set(application_tests
 set(virtual_tests
     cli/client_links cli/program_faults cli/etcd_relay
     cluster/corruption cluster/hold cluster/recovery cluster/replication_links cluster/survivor cluster/zones
+    cluster/failed_reads
     diagnosis/restarts diagnosis/verify
     http/history_http
     kv/deferral kv/polls kv/retention kv/routing kv/session kv/transfers kv/window)

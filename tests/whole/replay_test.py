@@ -37,6 +37,9 @@ class Replay(SimulationTest):
     def test_etcd_watch(self):
         self.check_replay("-w etcd-watch -n links,power-loss --network virtual --time 6")
 
+    def test_damaged_tables(self):
+        self.check_replay("-w append --network virtual --faults read-glitch@0.1-2,bad-sector@2-3,bad-blocks@3-5 --time 6")
+
     def test_all_features(self):
         self.check_replay("-w all-features --time 12")
 

@@ -16,6 +16,7 @@ SCENES = {
     "crash-points": (3, "log-replayed", ""),
     "crash-at-switch": (5, "install-interrupted", ""),
     "bit-flips": (2, "log-corrupt", ""),
+    "bad-blocks": (3, "repair-from-log", ""),
     "lost-replies": (2, "write-repeated-after-restart", "-w append --timeout 8s"),
     "leader-in-minority": (2, "verified-prefix-reset", "--learners 1"),
     "chase-leader": (3, "tail-replaced", ""),

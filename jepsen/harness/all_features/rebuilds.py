@@ -3,11 +3,26 @@
 from cluster import Node
 
 SET_ASIDE = ("corrupt database set aside", "the database was damaged")  # Older releases log the second text.
+REPLACED = "replaced the corrupt database"
+AWAITS_SNAPSHOT = "another member's snapshot"
+INSTALLED = ("installed a snapshot", "finished a snapshot installation")
+JUDGED_FAULTS = ("read-glitch", "bad-sector", "bad-blocks")  # With these, every workload has this check.
+
+
+def count_rebuilds(log: str) -> int:
+    """Until its snapshot has arrived, a node reports the same discarded database at every start."""
+    count, waits = 0, False
+    for line in log.splitlines():
+        if any(text in line for text in SET_ASIDE):
+            count += not waits
+            waits = AWAITS_SNAPSHOT in line
+        elif any(text in line for text in INSTALLED):
+            waits = False
+    return count + log.count(REPLACED)
 
 
 def has_unexplained_rebuild(node: Node) -> bool:
-    """Each injected table corruption explains one rebuild.
+    """Each injected table corruption explains one rebuild. A read that fails only once explains none.
 
     A snapshot from another member removes the discarded directory, so the log counts too."""
-    logged = sum(map(node.log_text().count, SET_ASIDE))
-    return max(logged, int((node.files / "damaged").exists())) > node.tables_corrupted
+    return max(count_rebuilds(node.log_text()), int((node.files / "damaged").exists())) > node.tables_corrupted

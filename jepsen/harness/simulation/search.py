@@ -71,7 +71,7 @@ def is_usable(kind: type[nemesis.Nemesis], plan: Plan) -> bool:
         return False
     if plan.secure and (kind.name == "clock-jump" or (plan.network == "proxy" and not set(kind.needs) <= set(TLS_KINDS))):
         return False
-    return plan.voters >= 3 or not (kind.of in ("network", "ports") or kind.needs_majority or kind.exclusive)
+    return plan.voters >= 3 or not (kind.of in ("network", "ports") or kind.needs_majority or kind.needs_copies or kind.exclusive)
 
 
 def with_seeded_nemeses(plan: Plan) -> Plan:

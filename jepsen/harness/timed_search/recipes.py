@@ -37,6 +37,9 @@ RECIPES = (
     Recipe("append idempotent", "lost-replies", nodes=3, **PATIENT),
     Recipe("append", "crash-at-switch", nodes=3, **PATIENT),
     Recipe("append bank set", "crash-points", nodes=3),
+    # A disk error must never become a wrong answer.
+    Recipe("append transact etcd-transact all-features", "bad-blocks", nodes=3),
+    Recipe("mixed transact etcd-lease all-features", "read-glitch bad-sector kill-one", nodes=3, value_bytes=16 << 10),
     # The etcd port.
     Recipe("etcd-watch", "isolate-leader kill-one"),
     Recipe("etcd-lease", "isolate-leader kill-leader"),
