@@ -36,7 +36,7 @@ NodeId Raft::LacksLeast(Time now, bool takes_entries) const {
     const bool able = !takes_entries || (!peer.disk_full && peer.state != ProgressState::kSnapshot);
     const bool there =
         RemainsVoter(configuration().voters, id) && now - peer.last_heard < options_.election;
-    if (!able || !there || !HasState(peer, state_lost_) || peer.match < match) continue;
+    if (!able || !there || !HasState(peer, !CanApply()) || peer.match < match) continue;
     best = id;
     match = peer.match;
   }
@@ -50,8 +50,7 @@ std::optional<ChangeError> Raft::HindersTransfer(Time now, NodeId target) const 
   const Progress& peer = AsLeader()->peers.at(target);
   if (now - peer.last_heard >= options_.election) return ChangeError::kUnresponsive;
   // Such a target would transfer leadership back at once, except to a node without state.
-  const bool worse =
-      !HasState(peer, state_lost_) || (peer.disk_full && !disk_full_ && !state_lost_);
+  const bool worse = !HasState(peer, !CanApply()) || (peer.disk_full && !disk_full_ && CanApply());
   if (worse || peer.state == ProgressState::kSnapshot) return ChangeError::kLagging;
   return std::nullopt;
 }

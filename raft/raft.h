@@ -264,6 +264,8 @@ class Raft {
   // Whether this node has room for more entries on its disk. Without, it takes only a few more,
   // such as a new leader's first one, and hands leadership over.
   void OnDiskFull(bool full);
+  // The state machine is corrupt, but stays in use until OnSnapshotInstalled() (lost_state.cc).
+  void OnStateDamaged(const StateDamage& damage) { damage_ = damage; }
   // Appends to `peer` were probably lost (a connection broke).
   void OnUnreachable(NodeId peer);
   // A part of an append has arrived. If `from` is the leader, that counts like a heartbeat.
@@ -320,6 +322,9 @@ class Raft {
   bool disk_full() const { return disk_full_; }
   // Nothing can be applied before a snapshot is installed.
   bool state_lost() const { return state_lost_; }
+  bool state_damaged() const { return damage_.has_value(); }
+  bool apply_stopped() const { return damage_ && damage_->apply_stopped; }
+  bool CanApply() const { return !state_lost_ && !apply_stopped(); }
   // Of the snapshot that it keeps for others; {0, 0}: none.
   Position kept_snapshot() const { return kept_ ? kept_->position : Position{}; }
 
@@ -563,6 +568,7 @@ class Raft {
   std::optional<KeptSnapshot> kept_;
   Index prefer_snapshot_below_ = 0;
   bool state_lost_;
+  std::optional<StateDamage> damage_;
   bool disk_full_ = false;
   std::size_t full_allowance_ = 0;  // bytes of entries still taken on a full disk
 

@@ -54,14 +54,16 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "The database of {{ $labels.instance }} is corrupt"
-          description: "The node serves its intact data, and repairs itself once a majority of the voters, without it, is intact. Run `quorate doctor`."
+          description: "The node serves its intact data, and repairs itself from its own log or from an intact voter. Run `quorate doctor`."
           runbook: docs/operations/disaster-recovery.md#database-corruption
       # A repair can begin and end between two scrapes.
       - alert: QuorateDatabaseRebuilt
-        expr: quorate_database_rebuilt == 1 and on (job, instance) time() - process_start_time_seconds < 900
+        expr: >
+          quorate_database_rebuilt == 1 and on (job, instance)
+            (time() - process_start_time_seconds < 900 or changes(quorate_database_rebuilt[15m]) > 0)
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} has set its database aside to rebuild it"
+          summary: "{{ $labels.instance }} has replaced its database, or has set it aside"
           description: "The node's log gives the reason. After corruption, check its disk."
           runbook: docs/operations/disaster-recovery.md#database-corruption
       # Only the leader is certain to know the last backup.

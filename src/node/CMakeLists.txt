@@ -7,6 +7,7 @@ quorate_library(quorate_node
   log/log_retention.cc log/log_writer.cc
   read/freshness.cc read/local_read.cc read/read_path.cc
   recovery/force_new_cluster.cc recovery/recover.cc recovery/repair.cc recovery/restore.cc
+  repair/apply_stop.cc repair/database_repair.cc repair/rebuilder.cc
   snapshot/snapshot.cc snapshot/snapshot_conflict.cc snapshot/snapshot_installer.cc snapshot/snapshot_receiver.cc
   snapshot/snapshot_sender.cc snapshot/snapshot_taker.cc
   write/timeline.cc write/write_path.cc)

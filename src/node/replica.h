@@ -15,6 +15,7 @@
 //   snapshot/snapshot_transfer.h    taking, sending, fetching and installing snapshots
 //   data_dir/data_dir.h             the data directory, its free space, rollback detection
 //   recovery/recover.h              startup after a crash, restore, repair, forcing a new cluster
+//   repair/database_repair.h        replaces a corrupt database
 #pragma once
 
 #include <cstdint>
@@ -38,6 +39,7 @@
 #include "src/node/log/log_retention.h"
 #include "src/node/log/log_writer.h"
 #include "src/node/read/read_path.h"
+#include "src/node/repair/database_repair.h"
 #include "src/node/snapshot/snapshot_installer.h"
 #include "src/node/snapshot/snapshot_taker.h"
 #include "src/node/snapshot/snapshot_transfer.h"
@@ -78,6 +80,9 @@ struct ReplicaStorage {
   storage::OpenStateMachine open;  // opens another generation of the database
   raft::Origin origin{};           // of a cluster that is not founded yet
   bool state_lost = false;         // RecoveredNode::state_lost
+  // Like `open`, with little memory, because the current database stays open.
+  storage::OpenStateMachine open_for_rebuild = open;
+  std::optional<storage::ApplyStop> last_stop{};
 };
 
 // Since the start.
@@ -159,13 +164,10 @@ class Replica final : private Applier::Listener,
   // Bytes that were durable are damaged: this node may have forgotten what it promised. It says so
   // on its disk, so that it never starts again as it is, and ends.
   void Quarantine(const std::string& why);
-  // The database is damaged. If others have copies, it starts again, to get one of them.
-  void DamagedState(const std::string& why);
-  // A client's read has met corruption. The database is rebuilt if that is allowed now. Otherwise
-  // the state machine records the finding, and stays in use.
+  // A client's read has met corruption.
   void OnCorruptRead(const std::string& why);
-  void SetRepairOnRead(bool allowed) { repair_on_read_ = allowed; }
-  // The database may be wrong, and others have copies. It starts again with an empty one.
+  void SetLeaderIntact(bool intact) { repair_.SetLeaderIntact(intact); }
+  // The database cannot be kept, and others have copies. It starts again with an empty one.
   void RebuildState(const std::string& why);
   // The cluster goes on without this data directory for good, as its log says, or a peer.
   void Removed(const std::string& why);
@@ -193,6 +195,7 @@ class Replica final : private Applier::Listener,
   }
   const ReplicaOptions& options() const { return options_; }
   const DiskSpaceMonitor& disk() const { return disk_; }
+  const DatabaseRepair& repair() const { return repair_; }
   // Of writes that Host::OnWrite has not answered, or answers just now.
   const Timeline& timeline() const { return writes_.timeline(); }
   ReplicaCounters counters() const {
@@ -207,8 +210,10 @@ class Replica final : private Applier::Listener,
   void OnApplied(const std::vector<storage::Applied>& results) override;
   void OnInternalWriteDone(WriteStatus status) override { expiry_.OnCommandDone(status); }
   void OnSnapshotInstalled(raft::Index index) override;
-  void OnDatabaseCorrupt(const std::string& reason) override { DamagedState(reason); }
-  void OnDatabaseRepaired() override;
+  void OnApplyFailed(const storage::Error& error) override { repair_.OnApplyFailed(error); }
+  void OnLogCorrupt(const std::string& reason) override { Quarantine(reason); }
+  void OnDatabaseWrong(const std::string& reason) override;
+  void OnDatabaseRepaired() override { repair_.OnReplaced(); }
   void OnRetentionJobDone() override { MaybeFinishShutdown(); }
 
   void CarryOut(raft::Ready ready);
@@ -238,12 +243,12 @@ class Replica final : private Applier::Listener,
   SnapshotTaker taker_;
   SnapshotReceiver receiver_;
   SnapshotInstaller installer_;
+  DatabaseRepair repair_;
   LogRetention retention_;
   LogWriter log_writer_;
 
   bool removed_ = false;
   bool shutting_down_ = false;
-  bool repair_on_read_ = false;
   std::function<void()> shutdown_done_;
 };
 

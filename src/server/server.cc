@@ -142,7 +142,7 @@ void Server::CreateReplica() {
       options_.replica, self,
       ReplicaStorage{*recovered_.files, *recovered_.directory, std::move(recovered_.log),
                      std::move(recovered_.state), recovered_.open, recovered_.origin,
-                     recovered_.state_lost},
+                     recovered_.state_lost, recovered_.open_for_rebuild, recovered_.last_stop},
       static_cast<Host&>(*this), RandomSeed());
   replica_->Observe({[this](const ReplicaObserver::LogSync& sync) {
                        metrics_.log_sync.Observe(static_cast<std::uint64_t>(sync.took.count()));
@@ -213,7 +213,7 @@ void Server::CreateComponents() {
                     [this] { return monitor_->Status(); }, document, tracer_.get(), security_,
                     std::move(recovered_.pending_access), Monitor::kDocuments},
       options_.service, pools_);
-  metrics_.database_set_aside = recovered_.database_set_aside;
+  metrics_.database_rebuilt = recovered_.database_set_aside;
   metrics_.memory_budget = options_.memory.budget;
   service_->request_log().SetCallInbox(call_inbox_);
   read_index_log_ = &service_->request_log().read_index_log();

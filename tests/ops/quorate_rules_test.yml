@@ -68,7 +68,7 @@ tests:
           - exp_labels: {job: q, instance: a, severity: critical}
             exp_annotations:
               summary: The database of a is corrupt
-              description: The node serves its intact data, and repairs itself once a majority of the voters, without it, is intact. Run `quorate doctor`.
+              description: The node serves its intact data, and repairs itself from its own log or from an intact voter. Run `quorate doctor`.
               runbook: docs/operations/disaster-recovery.md#database-corruption
       - {alertname: QuorateDatabaseCorrupt, eval_time: 4m, exp_alerts: []}
       - alertname: QuorateDatabaseRebuilt
@@ -76,10 +76,26 @@ tests:
         exp_alerts:
           - exp_labels: {job: q, instance: a, severity: warning}
             exp_annotations:
-              summary: a has set its database aside to rebuild it
+              summary: a has replaced its database, or has set it aside
               description: The node's log gives the reason. After corruption, check its disk.
               runbook: docs/operations/disaster-recovery.md#database-corruption
       - {alertname: QuorateDatabaseRebuilt, eval_time: 20m, exp_alerts: []}
+
+  - name: a database is replaced without a restart
+    interval: 1m
+    input_series:
+      - {series: 'quorate_database_rebuilt{job="q", instance="a"}', values: '0x29 1x30'}
+      - {series: 'process_start_time_seconds{job="q", instance="a"}', values: '0x60'}
+    alert_rule_test:
+      - alertname: QuorateDatabaseRebuilt
+        eval_time: 31m
+        exp_alerts:
+          - exp_labels: {job: q, instance: a, severity: warning}
+            exp_annotations:
+              summary: a has replaced its database, or has set it aside
+              description: The node's log gives the reason. After corruption, check its disk.
+              runbook: docs/operations/disaster-recovery.md#database-corruption
+      - {alertname: QuorateDatabaseRebuilt, eval_time: 50m, exp_alerts: []}
 
   - name: a node is down, and the others have no leader
     interval: 15s

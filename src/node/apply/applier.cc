@@ -62,7 +62,7 @@ void Applier::StartBatch() {
       },
       [this, job] {
         busy_ = false;
-        if (!job->results) return OnBatchFailed(job->results.error());
+        if (!job->results) return OnBatchFailed(job->results.error(), job->entries.empty());
         if (deps_.disk.RecordAttempt(DiskSpaceMonitor::Consumer::kDatabase, /*had_space=*/true)) {
           deps_.disk.UpdateDiskFull();
         }
@@ -82,9 +82,11 @@ void Applier::OnBatchApplied(const std::vector<storage::Applied>& results, raft:
   deps_.listener.OnApplied(results);
 }
 
-void Applier::OnBatchFailed(const storage::Error& error) {
+void Applier::OnBatchFailed(const storage::Error& error, bool in_log) {
   const std::string reason = "cannot apply log entries: " + error.message;
-  if (error.code == storage::ErrorCode::kCorrupt) return deps_.listener.OnDatabaseCorrupt(reason);
+  if (error.code == storage::ErrorCode::kCorrupt) {
+    return in_log ? deps_.listener.OnLogCorrupt(reason) : deps_.listener.OnApplyFailed(error);
+  }
   if (error.code != storage::ErrorCode::kNoSpace) return deps_.host.Fatal(reason);
   // Nothing was applied. The batch is retried after the next disk check.
   deps_.disk.RecordAttempt(DiskSpaceMonitor::Consumer::kDatabase, /*had_space=*/false);

@@ -25,7 +25,9 @@ class Applier {
     virtual ~Listener() = default;
     // `results` is not empty and has consecutive indexes that end at applied().
     virtual void OnApplied(const std::vector<storage::Applied>& results) = 0;
-    virtual void OnDatabaseCorrupt(const std::string& reason) = 0;
+    // The next entry has met corruption, and this state machine cannot apply it.
+    virtual void OnApplyFailed(const storage::Error& error) = 0;
+    virtual void OnLogCorrupt(const std::string& reason) = 0;
   };
   struct Deps {
     Host& host;
@@ -69,7 +71,7 @@ class Applier {
   // The log of a restored cluster may start later than the entry after the applied one.
   raft::Index NextIndex() const { return std::max(applied_ + 1, deps_.core.log().first()); }
   void OnBatchApplied(const std::vector<storage::Applied>& results, raft::Time started);
-  void OnBatchFailed(const storage::Error& error);
+  void OnBatchFailed(const storage::Error& error, bool in_log);
 
   const Deps deps_;
   std::shared_ptr<storage::StateMachine> state_;  // the worker reads this pointer while busy_

@@ -8,6 +8,7 @@
 //   PEERS          what is remembered of the other members' directories
 //   ETCD_URLS      where the members serve the etcd API (src/server/peer/etcd_urls.h)
 //   QUARANTINED    why this node must not take part any more; there only if it must not
+//   APPLY_STOPPED  where the last process stopped applying (src/node/repair/apply_stop.h)
 //   RECOVERED, before-*/  of a survivor that went on alone (force_new_cluster.h)
 //   REMOVED        why the cluster goes on without it for good; there only if it does
 //   log/           segments (log.h)

@@ -43,7 +43,7 @@ struct LogRetention::Check {
   raft::Index prefer_snapshot_below = 0;  // for a follower below it, a snapshot is cheaper
 };
 
-void LogRetention::StartCheck() {
+void LogRetention::StartCheck(bool keep_log) {
   if (checking_) return;
   checking_ = true;
   deps_.disk.BeginCheck();
@@ -51,7 +51,7 @@ void LogRetention::StartCheck() {
   check->disk_full = deps_.disk.out_of_space();
   check->log_start = deps_.core.log().start().index;
   check->needed = NeededByFollowers();
-  check->pinned = PinnedBySnapshots();
+  check->pinned = keep_log && !check->disk_full ? check->log_start : PinnedBySnapshots();
   check->pin_above_bytes = deps_.disk.FreeBytesNeeded() + limits_.log_max_bytes;
   deps_.host.Run(
       WorkerQueue::kPrepare,
@@ -191,22 +191,20 @@ void LogRetention::Compact(raft::Position start) {
 
 // The flush does not run on the apply queue, so entries continue to be applied.
 void LogRetention::FlushDatabase() {
-  if (flushing_) return;
+  if (flushing_ || deps_.core.apply_stopped()) return;
   flushing_ = true;
   auto status = std::make_shared<storage::Status>();
   deps_.host.Run(
       WorkerQueue::kSnapshot,
-      [state = deps_.applier.shared_state(), status] { *status = state->Flush(); },
+      [state = deps_.applier.shared_state(), status] {
+        *status = state->Flush();
+        if (!*status) state->NoteReadError(status->error());
+      },
       [this, status] {
         flushing_ = false;
-        if (!*status) {
-          const storage::Error& error = status->error();
-          const std::string reason = "cannot flush the database: " + error.message;
-          if (error.code == storage::ErrorCode::kCorrupt) {
-            return deps_.listener.OnDatabaseCorrupt(reason);
-          }
-          if (error.code != storage::ErrorCode::kNoSpace) return deps_.host.Fatal(reason);
-        }
+        const bool fatal = !*status && status->error().code != storage::ErrorCode::kCorrupt &&
+                           status->error().code != storage::ErrorCode::kNoSpace;
+        if (fatal) return deps_.host.Fatal("cannot flush the database: " + status->error().message);
         deps_.listener.OnRetentionJobDone();
       });
 }

@@ -33,7 +33,6 @@ class LogRetention {
     virtual ~Listener() = default;
     // A compaction, a flush or the preparation of a segment has ended, so busy() may have changed.
     virtual void OnRetentionJobDone() = 0;
-    virtual void OnDatabaseCorrupt(const std::string& reason) = 0;
   };
   struct Deps {
     Host& host;
@@ -51,8 +50,9 @@ class LogRetention {
 
   LogRetention(const Limits& limits, const Deps& deps) : limits_(limits), deps_(deps) {}
 
-  // Starts a disk check, unless one is running.
-  void StartCheck();
+  // Starts a disk check, unless one is running. With `keep_log`, it compacts only for lack of
+  // space.
+  void StartCheck(bool keep_log);
   // Creates the next log segment ahead of time. Does nothing while segments are being changed.
   void PrepareSpareSegment();
 

@@ -115,6 +115,7 @@ struct Refusal {
   raft::Index needed = 0;
   std::optional<Divergence> diverged{};
   std::optional<raft::Duration> age{};  // the best provable; nothing: none is
+  bool apply_stopped = false;
 };
 
 struct ReadVerdict {

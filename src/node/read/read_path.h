@@ -99,6 +99,8 @@ class ReadPath {
   std::span<const Read> AskedAs(std::uint64_t id) const;
   void OnConfirmed(const raft::ReadResult& result, raft::Index applied, raft::Time now);
   void OnApplied(raft::Index applied, raft::Time now);
+  // Ends the reads that wait for an entry. No earlier process served a state after `served_before`.
+  void OnApplyStopped(raft::Index applied, raft::Index served_before, raft::Time now);
   // Serves the reads that asked for a confirmation and no longer need it, because entries were
   // applied or an anchor arrived. Call it after RequestConfirmation() and NoteFreshness().
   void ServeSatisfied(raft::Index applied, raft::Time now);

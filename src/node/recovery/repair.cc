@@ -49,8 +49,12 @@ Result<bool> ReplaceCorruptDatabase(FileSystem& files, DataDir& directory,
   return true;
 }
 
+Status RemoveCorruptDatabase(FileSystem& files, const DataDir& directory) {
+  return RemoveTree(files, directory.path() + "/" + kKeptName);
+}
+
 Status FinishDatabaseRepair(FileSystem& files, const DataDir& directory) {
-  QUORATE_RETURN_IF_ERROR(RemoveTree(files, directory.path() + "/" + kKeptName));
+  QUORATE_RETURN_IF_ERROR(RemoveCorruptDatabase(files, directory));
   QUORATE_RETURN_IF_ERROR(RemoveIfExists(files, directory.path() + "/" + kDamagedName));
   return files.SyncDirectory(directory.path());
 }

@@ -1,6 +1,6 @@
-// Repair of a corrupt database when the log is intact. The node has lost no vote or entry, so it
-// remains a member. It restarts with an empty database and installs a snapshot from a peer. These
-// functions block on the disk.
+// Sets aside a database that the node cannot keep, when the log is intact. The node has lost no
+// vote or entry, so it remains a member. It restarts with an empty database, and replays its log or
+// installs a snapshot from a peer. These functions block on the disk.
 //
 // Files in the data directory:
 //   DAMAGED        the generation of the corrupt database, and the reason
@@ -26,6 +26,8 @@ Status MarkDatabaseCorrupt(FileSystem& files, const DataDir& directory, const st
 // incomplete.
 Result<bool> ReplaceCorruptDatabase(FileSystem& files, DataDir& directory,
                                     const OpenStateMachine& open);
+// Frees the space of the database that was set aside.
+Status RemoveCorruptDatabase(FileSystem& files, const DataDir& directory);
 // Removes the mark and the corrupt database, after the state has been restored.
 Status FinishDatabaseRepair(FileSystem& files, const DataDir& directory);
 

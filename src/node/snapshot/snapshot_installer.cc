@@ -12,19 +12,23 @@ SnapshotInstaller::SnapshotInstaller(storage::OpenStateMachine open, raft::Durat
                                      const Deps& deps)
     : open_(std::move(open)), retry_delay_(retry_delay), deps_(deps) {}
 
-void SnapshotInstaller::OnFetched(const storage::Manifest& manifest) {
-  fetched_ = manifest;
+void SnapshotInstaller::OnReady(const raft::SnapshotMark& mark) {
+  fetched_ = mark;
   deps_.host.PumpSoon();
 }
 
 void SnapshotInstaller::Install() {
-  if (!deps_.core.WantsInstalled(fetched_->mark.position)) return Finish(/*useless=*/false);
+  // Clients have read from a corrupt database, so its replacement must not be older.
+  const bool wanted = deps_.core.state_damaged()
+                          ? fetched_->position.index >= deps_.applier.state().applied().index
+                          : deps_.core.WantsInstalled(fetched_->position);
+  if (!wanted) return Finish(/*useless=*/false);
   struct Job {
     raft::SnapshotMark mark;
     storage::Result<std::unique_ptr<storage::StateMachine>> state;
   };
   auto job = std::make_shared<Job>();
-  job->mark = fetched_->mark;
+  job->mark = *fetched_;
   deps_.applier.RunExclusive([this, job] { job->state = OpenAndSwitch(job->mark.position); },
                              [this, job] {
                                deps_.host.PumpSoon();
@@ -51,21 +55,23 @@ storage::Result<std::unique_ptr<storage::StateMachine>> SnapshotInstaller::OpenA
 void SnapshotInstaller::OnSwitched(const raft::SnapshotMark& mark,
                                    std::shared_ptr<storage::StateMachine> state) {
   if (ConflictsWithLog(deps_.core, mark.position)) {
-    return deps_.listener.OnDatabaseCorrupt("another member's snapshot at " +
-                                            DescribeSnapshotPosition(mark.position) +
-                                            " does not match this cluster's history");
+    return deps_.listener.OnDatabaseWrong("another member's snapshot at " +
+                                          DescribeSnapshotPosition(mark.position) +
+                                          " does not match this cluster's history");
   }
   replaced_.push_back(deps_.applier.ReplaceState(std::move(state), mark.position.index));
-  const bool repaired = deps_.core.state_lost();
+  const bool repaired = deps_.core.state_lost() || deps_.core.state_damaged();
   deps_.core.OnSnapshotInstalled(deps_.host.Now(), mark);
-  ++installed_;
+  if (deps_.receiver.progress()) {  // Otherwise the state comes from this node's log.
+    ++installed_;
+    deps_.reporter.Info("installed a snapshot at " + DescribeSnapshotPosition(mark.position));
+  }
   deps_.listener.OnSnapshotInstalled(mark.position.index);
   Finish(/*useless=*/false);
   if (repaired) deps_.listener.OnDatabaseRepaired();
   // An earlier lack of space concerned the previous database.
   deps_.disk.RecordAttempt(DiskSpaceMonitor::Consumer::kDatabase, /*had_space=*/true);
   deps_.disk.UpdateDiskFull();
-  deps_.reporter.Info("installed a snapshot at " + DescribeSnapshotPosition(mark.position));
   deps_.disk.ScheduleCheck(deps_.host.Now());
 }
 

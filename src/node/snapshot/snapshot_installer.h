@@ -1,4 +1,4 @@
-// Replaces this node's database with a snapshot that it has fetched from a peer.
+// Replaces this node's database with a snapshot that it has fetched from a peer, or has rebuilt.
 #pragma once
 
 #include <cstdint>
@@ -28,9 +28,9 @@ class SnapshotInstaller {
     virtual ~Listener() = default;
     // The applier and the core have switched to the snapshot at `index`.
     virtual void OnSnapshotInstalled(raft::Index index) = 0;
-    // That snapshot has restored the state of a node whose database was corrupt.
+    // That snapshot has replaced a lost or corrupt database.
     virtual void OnDatabaseRepaired() = 0;
-    virtual void OnDatabaseCorrupt(const std::string& reason) = 0;
+    virtual void OnDatabaseWrong(const std::string& reason) = 0;
   };
   struct Deps {
     Host& host;
@@ -47,8 +47,9 @@ class SnapshotInstaller {
   // `retry_delay`.
   SnapshotInstaller(storage::OpenStateMachine open, raft::Duration retry_delay, const Deps& deps);
 
-  // The receiver's SnapshotReceiver::ReadyCallback.
-  void OnFetched(const storage::Manifest& manifest);
+  // The next generation of the database is complete, and holds the state at `mark`.
+  void OnReady(const raft::SnapshotMark& mark);
+  bool pending() const { return fetched_.has_value(); }
   // True if a snapshot is ready to be installed. No further entries may be applied then, so that
   // the applier becomes idle.
   bool InstallDue() const { return fetched_ && deps_.host.Now() >= not_before_; }
@@ -72,7 +73,7 @@ class SnapshotInstaller {
   const storage::OpenStateMachine open_;
   const raft::Duration retry_delay_;
   const Deps deps_;
-  std::optional<storage::Manifest> fetched_;  // verified, but not installed yet
+  std::optional<raft::SnapshotMark> fetched_;  // verified, but not installed yet
   raft::Time not_before_{0};
   std::vector<std::shared_ptr<storage::StateMachine>> replaced_;  // scans may still use them
   std::uint64_t installed_ = 0;

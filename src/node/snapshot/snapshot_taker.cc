@@ -14,15 +14,11 @@ SnapshotTaker::SnapshotTaker(raft::Duration retry_delay, const Deps& deps)
 }
 
 void SnapshotTaker::TakeForFollowers(raft::Time now) {
-  if (deps_.sender.taking() || now < not_before_) return;
+  if (deps_.sender.taking() || now < not_before_ || deps_.core.state_damaged()) return;
   // Taking a snapshot flushes the database, and a flush on a full disk might stop the database.
   if (deps_.disk.full()) return;
   Take([this](const storage::Result<storage::Manifest>& manifest) {
-    if (manifest) return;
-    // Each attempt reads the tables as far as the corruption, and will probably fail again.
-    constexpr int kDelaysAfterCorruption = 60;
-    const bool corrupt = manifest.error().code == storage::ErrorCode::kCorrupt;
-    not_before_ = deps_.host.Now() + retry_delay_ * (corrupt ? kDelaysAfterCorruption : 1);
+    if (!manifest) not_before_ = deps_.host.Now() + retry_delay_;
   });
 }
 

@@ -38,8 +38,7 @@ class SnapshotTaker {
   // Takes a snapshot now. `done` may be null. It receives the manifest or the error.
   void Take(SnapshotSender::Taken done);
   // Handles raft::Ready::wants_snapshot. Does nothing while a snapshot is being taken, while the
-  // disk is full, and for `retry_delay` after its own last attempt failed. After corruption, the
-  // delay is longer.
+  // disk is full or the database corrupt, and for `retry_delay` after its own last attempt failed.
   void TakeForFollowers(raft::Time now);
 
   // The number of snapshots taken since the process started.

@@ -167,6 +167,8 @@ class SnapshotReceiver {
   raft::Time NextDeadline() const;
   void Tick(raft::Time now);
   std::optional<SnapshotProgress> progress() const;
+  // True if the last attempt found no room for its snapshot.
+  bool lacks_space() const { return lacks_space_; }
   bool busy() const { return jobs_ > 0; }
 
  private:
@@ -244,6 +246,7 @@ class SnapshotReceiver {
   std::deque<Piece> pieces_;  // together with those being written at most the window
   std::uint64_t received_ = 0;
   bool handed_out_all_ = false;
+  bool lacks_space_ = false;
   int damaged_ = 0;  // times that this snapshot has arrived so
 
   raft::Time last_progress_{0};

@@ -85,7 +85,7 @@ std::set<raft::NodeId> PreferredLeaderMonitor::ReachedMembers(raft::Time now) co
 Fitness PreferredLeaderMonitor::OwnFitness(const Placement& placement, raft::Time now) const {
   const Replica& replica = deps_.replica;
   const raft::Raft& core = replica.core();
-  if (!replica.state().corruption().empty()) return Fitness::kCorrupt;
+  if (core.state_damaged()) return Fitness::kCorrupt;
   if (!replica.disk().directory_error().empty()) return Fitness::kDiskStalled;
   if (core.disk_full()) return Fitness::kDiskFull;
   if (core.DiskStuck(now) || stalling_) return Fitness::kDiskStalled;

@@ -18,11 +18,6 @@ namespace {
 // often.
 constexpr std::chrono::seconds kCorruptionRetryPause{10};
 
-// The corrupt database stays on the disk until its replacement is complete.
-bool HasSpaceForRepair(const DiskSpaceMonitor& disk) {
-  return !disk.full() && disk.usage().free_bytes > disk.usage().database_bytes;
-}
-
 bool FollowerNeedsSnapshot(const raft::Raft& core, const RepairPolicy::Input& input) {
   return std::ranges::any_of(core.progress(), [&](const auto& follower) {
     if (!input.reachable.contains(follower.first)) return false;
@@ -34,31 +29,36 @@ bool FollowerNeedsSnapshot(const raft::Raft& core, const RepairPolicy::Input& in
 }  // namespace
 
 void CorruptionMonitor::Sweep(raft::Time now) {
-  const std::string corruption = deps_.replica.state().corruption();
-  Report(corruption);
+  Replica& replica = deps_.replica;
+  const raft::Raft& core = replica.core();
+  Report();
   NoteCorruptPeers();
+  replica.SetLeaderIntact(core.role() == raft::Role::kFollower && core.leader() != raft::kNoNode &&
+                          !corrupt_peers_.contains(core.leader()));
   const RepairPolicy::Input input = TakePolicyInput();
   const RepairPolicy::Decision decision = policy_.Decide(input, now);
-  const bool has_space = HasSpaceForRepair(deps_.replica.disk());
-  deps_.replica.SetRepairOnRead(decision.repair_on_read && has_space);
-  if (decision.repair && has_space) {
-    return deps_.replica.RebuildState(corruption);
+  if (decision.may_discard && core.apply_stopped() && replica.repair().LacksSpace()) {
+    return replica.RebuildState(replica.repair().corruption());
   }
   if (decision.start_check) deps_.verifier.RequestCheck();
-  if (corruption.empty()) return VerifyTables(now);
+  if (!core.state_damaged()) return VerifyTables(now);
   // A transfer would keep the check out of the log, and a successor of an older release starts
   // none.
   if (!decision.start_check) GiveUpLeadership(input, now);
 }
 
-void CorruptionMonitor::Report(const std::string& corruption) {
+void CorruptionMonitor::Report() {
+  const DatabaseRepair& repair = deps_.replica.repair();
+  if (repair.has_repaired()) deps_.metrics.database_rebuilt = true;
+  const std::string& corruption = repair.corruption();
   if (std::exchange(deps_.metrics.corruption, corruption) == corruption) return;
-  if (corruption.empty()) return deps_.log.Info("a snapshot has replaced the corrupt database");
+  if (corruption.empty()) return;
   deps_.log.Error(
-      "the database is corrupt. This node keeps serving its intact data, and rebuilds the database "
-      "once a majority of the voters, without it, has passed a replica check, and its disk has "
-      "space for a second copy",
-      {{"reason", corruption}, {"way_out", "see docs/operations/disaster-recovery.md"}});
+      "the database is corrupt. This node keeps serving its intact data until it can replace the "
+      "database from its own complete log or from an intact voter, which needs disk space for a "
+      "second copy",
+      {{"reason", corruption},
+       {"way_out", "run `quorate doctor`, and see docs/operations/disaster-recovery.md"}});
 }
 
 RepairPolicy::Input CorruptionMonitor::TakePolicyInput() {
@@ -98,12 +98,13 @@ void CorruptionMonitor::VerifyTables(raft::Time now) {
   });
 }
 
-// A corrupt leader cannot take the snapshot that a follower may need before it passes a check.
+// Only a leader supplies snapshots, and a corrupt one cannot take any.
 void CorruptionMonitor::GiveUpLeadership(const RepairPolicy::Input& input, raft::Time now) {
   const raft::Raft& core = deps_.replica.core();
   if (core.role() != raft::Role::kLeader || now < next_transfer_) return;
-  for (const raft::NodeId id :
-       SuccessorsOfCorruptLeader(input, FollowerNeedsSnapshot(core, input))) {
+  const bool snapshot_needed =
+      deps_.replica.repair().NeedsPeer() || FollowerNeedsSnapshot(core, input);
+  for (const raft::NodeId id : SuccessorsOfCorruptLeader(input, snapshot_needed)) {
     if (!core.KeepsUp(now, id)) continue;
     if (std::holds_alternative<raft::ChangeRejection>(deps_.replica.TransferLeadership(id)))
       continue;

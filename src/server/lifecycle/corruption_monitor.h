@@ -1,5 +1,5 @@
-// Acts on corruption in the database of this node or of a peer: reports it, proves that other
-// copies are intact, and starts the repair. repair_policy.h decides.
+// The part of a repair (src/node/repair) that depends on other members. It reports corruption,
+// finds out which copies are intact, and transfers leadership to one of them.
 #pragma once
 
 #include <set>
@@ -34,7 +34,7 @@ class CorruptionMonitor {
   bool MayPublishHashes() const { return !must_verify_tables_; }
 
  private:
-  void Report(const std::string& corruption);
+  void Report();
   RepairPolicy::Input TakePolicyInput();
   void NoteCorruptPeers();
   void VerifyTables(raft::Time now);

@@ -49,25 +49,6 @@ bool ReportsCorruption(const RepairInput& input, raft::NodeId id) {
   return member != input.reachable.end() && member->second.fitness == Fitness::kCorrupt;
 }
 
-// A member reports these three conditions even if it has also discarded its database.
-bool HoldsOtherCopy(const RepairInput& input, raft::NodeId id) {
-  if (id == input.self || !SeemsIntact(input, id)) return false;
-  const Fitness fitness = input.reachable.at(id).fitness;
-  return fitness != Fitness::kDiskFull && fitness != Fitness::kDiskStalled &&
-         fitness != Fitness::kSuspended;
-}
-
-// Clients are already affected, so one other copy suffices unless corruption was known before.
-// Two voters have no majority without this node, and so are repaired only in this way.
-bool MayRepairOnRead(const RepairInput& input, bool any_corrupt) {
-  const auto holds_copy = [&](raft::NodeId id) { return HoldsOtherCopy(input, id); };
-  if (HasIntactMajority(input, holds_copy)) return true;
-  std::vector<raft::NodeId> others = input.voters.All();
-  std::erase(others, input.self);
-  const auto intact = std::ranges::count_if(others, holds_copy);
-  return intact > 0 && (intact == std::ssize(others) || !any_corrupt);
-}
-
 }  // namespace
 
 RepairPolicy::Decision RepairPolicy::Decide(const Input& input, raft::Time now) {
@@ -75,12 +56,10 @@ RepairPolicy::Decision RepairPolicy::Decide(const Input& input, raft::Time now) 
       input.reachable, [&](const auto& member) { return ReportsCorruption(input, member.first); });
   const bool repairable =
       any_corrupt && HasIntactMajority(input, [](raft::NodeId) { return true; });
-  return {.repair = IsRepairDue(input, now),
-          .repair_on_read = MayRepairOnRead(input, any_corrupt),
-          .start_check = IsCheckDue(repairable, now)};
+  return {.may_discard = MayDiscard(input, now), .start_check = IsCheckDue(repairable, now)};
 }
 
-bool RepairPolicy::IsRepairDue(const Input& input, raft::Time now) {
+bool RepairPolicy::MayDiscard(const Input& input, raft::Time now) {
   if (!first_valid_check_) first_valid_check_ = input.first_open_check;
   if (!ReportsCorruption(input, input.self)) first_valid_check_.reset();
   if (!first_valid_check_ || !MajorityPassedCheck(input, *first_valid_check_)) {

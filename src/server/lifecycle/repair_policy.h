@@ -1,5 +1,6 @@
-// Decides when a member may discard its corrupt database. It does no I/O: corruption_monitor.h
-// supplies the inputs and carries out the decisions.
+// Decides when a member may discard its corrupt database before it has another. That is necessary
+// without space for both, and for every repair of a member that runs an older release. The policy
+// does no I/O: corruption_monitor.h supplies the inputs and carries out the decisions.
 #pragma once
 
 #include <map>
@@ -13,7 +14,7 @@
 
 namespace quorate::server {
 
-// A corrupt member counts towards no majority here, so only a minority can be repaired at a time.
+// A corrupt member counts towards no majority here, so only a minority can discard at a time.
 class RepairPolicy {
  public:
   struct Member {
@@ -28,16 +29,15 @@ class RepairPolicy {
     raft::Index first_open_check = 0;
   };
   struct Decision {
-    bool repair = false;          // this node discards its database now
-    bool repair_on_read = false;  // it does so if a client's read meets corruption
-    bool start_check = false;     // the repair of a member waits only for a replica check
+    bool may_discard = false;
+    bool start_check = false;  // only a replica check is missing before a member may discard
   };
 
   // Called once a second.
   Decision Decide(const Input& input, raft::Time now);
 
  private:
-  bool IsRepairDue(const Input& input, raft::Time now);
+  bool MayDiscard(const Input& input, raft::Time now);
   bool IsCheckDue(bool needed, raft::Time now);
 
   std::optional<raft::Index> first_valid_check_;  // set while this node is corrupt
@@ -46,7 +46,7 @@ class RepairPolicy {
   int checks_ = 0;  // since a repair began to wait for one
 };
 
-// The voters that may take over, with the fit ones first. While a follower needs a snapshot, a
+// The voters that may take over, with the fit ones first. While a member needs a snapshot, a
 // voter that is slow or over its database limit is still a better leader than one that cannot
 // supply it.
 std::vector<raft::NodeId> SuccessorsOfCorruptLeader(const RepairPolicy::Input& input,

@@ -128,13 +128,13 @@ struct Metrics {
   // Both are copied from the Raft core.
   bool joint_configuration = false;
   bool state_lost = false;
-  std::string directory_error;      // DiskSpaceMonitor::directory_error()
-  std::string corruption;           // StateMachine::corruption()
-  bool out_of_inodes = false;       // DiskSpaceMonitor::out_of_inodes()
-  bool database_set_aside = false;  // when this process started
-  ThreadDelays threads;             // copied from the watchdog
-  HttpLoad http{};                  // copied from the HTTP thread
-  EtcdMetrics etcd{};               // copied from the thread of the etcd port
+  std::string directory_error;    // DiskSpaceMonitor::directory_error()
+  std::string corruption;         // DatabaseRepair::corruption()
+  bool out_of_inodes = false;     // DiskSpaceMonitor::out_of_inodes()
+  bool database_rebuilt = false;  // by this process
+  ThreadDelays threads;           // copied from the watchdog
+  HttpLoad http{};                // copied from the HTTP thread
+  EtcdMetrics etcd{};             // copied from the thread of the etcd port
 
   void CountRejection(const wire::Error& error) {
     if (error.cause() == wire::CAUSE_RESULT_LIMIT) return;  // the gateway repeats the write

@@ -109,11 +109,11 @@ void AddVerification(Families& all, const Metrics& metrics) {
         "that both completed",
         static_cast<double>(metrics.differing_peers.size()));
   Gauge(all, "quorate_database_corrupt",
-        "1 while this node's database is corrupt and its repair has not started, otherwise 0",
+        "1 while this node's database is corrupt and still in use, otherwise 0",
         metrics.corruption.empty() ? 0 : 1);
   Gauge(all, "quorate_database_rebuilt",
-        "1 if this process began by setting its database aside to rebuild it, otherwise 0",
-        metrics.database_set_aside ? 1 : 0);
+        "1 if this process has replaced a corrupt database or has set one aside, otherwise 0",
+        metrics.database_rebuilt ? 1 : 0);
 }
 
 }  // namespace quorate::server::families

@@ -102,6 +102,12 @@ std::string ReadRejectionReason(const Read& read) {
     case wire::STALE:
       return StaleReason(read);
     case wire::NOT_CAUGHT_UP:
+      if (refusal.apply_stopped) {
+        return fmt::format(
+            "this node's database is corrupt, so it has stopped applying entries "
+            "at index {}. Run `quorate doctor`",
+            refusal.here);
+      }
       if (read.need.min_index > refusal.here) {
         return fmt::format("this node has applied up to index {}, but the {} needs {}",
                            refusal.here, read.need.exact ? "read" : "session", read.need.min_index);

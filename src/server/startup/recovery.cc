@@ -223,15 +223,38 @@ void LogRecoveryResult(const storage::LogRecovery& found, raft::Index applied, r
   }
 }
 
-// Corruption is fixed only by replacing the member, so this adds the command to the message.
-tl::unexpected<storage::Error> WithReplaceHint(storage::Error error, raft::NodeId id) {
-  if (error.code == storage::ErrorCode::kCorrupt) {
-    error.message += fmt::format(
-        ". Run `quorate member replace {}`, then start this node with --join and an empty "
-        "--data-dir",
-        id);
-  }
+// A node that began alone and has never met a peer has no cluster to rejoin.
+bool IsOnlyMember(const ServerOptions& options) {
+  std::error_code ignored;
+  return options.cluster.size() <= 1 && options.join.empty() &&
+         !std::filesystem::exists(options.data_dir + "/PEERS", ignored);
+}
+
+// Adds the remedy to the message of corruption that prevents a start.
+tl::unexpected<storage::Error> WithRemedy(storage::Error error, const ServerOptions& options) {
+  if (error.code != storage::ErrorCode::kCorrupt) return tl::make_unexpected(std::move(error));
+  error.message +=
+      IsOnlyMember(options)
+          ? ". This node is the only member, so no other copy exists. Restore a backup into an "
+            "empty --data-dir: see docs/operations/backup-restore.md"
+          : fmt::format(
+                ". Run `quorate member replace {}`, then start this node with --join and "
+                "an empty --data-dir",
+                options.id);
   return tl::make_unexpected(std::move(error));
+}
+
+// A rebuild runs beside the current database, which has the whole share of the memory. Smaller
+// memtables would make compactions slow it down.
+storage::DatabaseOptions OptionsForRebuild(storage::DatabaseOptions options) {
+  options.memtable_bytes /= 4;
+  options.cache_bytes /= 16;
+  options.watch_bytes /= 8;
+  return options;
+}
+
+storage::OpenStateMachine DatabaseOpener(const storage::DatabaseOptions& options) {
+  return [options](const std::string& path) { return storage::OpenDatabase(path, options); };
 }
 
 // Retries while the disk is full, because a node that exits would not come back by itself.
@@ -297,7 +320,7 @@ storage::Result<Recovered> Recover(const ServerOptions& given, std::uint64_t clu
     return tl::make_unexpected(status.error());
   }
   auto directory = OpenDirectory(*result.files, options, cluster_id, log, progress);
-  if (!directory) return WithReplaceHint(directory.error(), options.id);
+  if (!directory) return WithRemedy(directory.error(), options);
   result.directory = std::move(*directory);
   if (!storage::DisableCopyOnWrite(result.directory->log_path())) {
     log.Warn(
@@ -305,13 +328,15 @@ storage::Result<Recovered> Recover(const ServerOptions& given, std::uint64_t clu
         "disk is full. Raise --min-free-bytes, or put --data-dir on ext4 or XFS",
         {{"log", result.directory->log_path()}});
   }
-  result.open = [database = options.database](const std::string& path) {
-    return storage::OpenDatabase(path, database);
-  };
+  result.open = DatabaseOpener(options.database);
+  result.open_for_rebuild = DatabaseOpener(OptionsForRebuild(options.database));
   progress.SetActivity(fmt::format("recovering the log ({} MiB) and the database",
                                    MebibytesIn(result.directory->log_path())));
   auto node = RecoverWhenDiskHasSpace(result, options.log, log, progress);
-  if (!node) return WithReplaceHint(node.error(), options.id);
+  if (!node) return WithRemedy(node.error(), options);
+  const auto last_stop = storage::TakeApplyStop(*result.files, *result.directory);
+  if (!last_stop) return storage::Forward(last_stop);
+  result.last_stop = *last_stop;
   result.log = std::move(node->log);
   result.state = std::move(node->state);
   result.state_lost = node->state_lost;

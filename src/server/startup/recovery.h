@@ -34,6 +34,8 @@ struct Recovered {
   storage::Log::Opened log;
   std::unique_ptr<storage::StateMachine> state;
   storage::OpenStateMachine open;
+  storage::OpenStateMachine open_for_rebuild;
+  std::optional<storage::ApplyStop> last_stop;
   raft::Origin origin;      // used if the cluster has not been bootstrapped yet
   bool state_lost = false;  // the database must be rebuilt from a snapshot
   bool database_set_aside = false;

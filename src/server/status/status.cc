@@ -53,6 +53,10 @@ std::string NotReady(const StatusSources& from, raft::Time now) {
   const raft::Raft& core = replica.core();
   if (!core.configuration().established) return NotFounded(core, from.transport);
   if (!replica.disk().directory_error().empty()) return replica.disk().directory_error();
+  if (core.apply_stopped()) {
+    return "this node's database is corrupt, so it has stopped applying entries at index " +
+           std::to_string(core.applied());
+  }
   if (!from.stall.empty() && !core.DiskStuck(now)) return from.stall;
   if (core.leader() == raft::kNoNode) {
     return "no leader is known: an election is in progress, or a majority is unreachable";

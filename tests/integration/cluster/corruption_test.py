@@ -1,5 +1,6 @@
-"""Corruption that no client has read is reported at once, and is repaired only while a majority is intact."""
+"""A node keeps its corrupt database, and serves from it, until an intact one can replace it."""
 
+import itertools
 import json
 import random
 import time
@@ -13,6 +14,8 @@ from support import OK, ClusterTest
 VALUES = [random.Random(number).randbytes(8000) for number in range(200)]  # more than the log retains
 FLAGS = ("--verify-interval", "0s", "--segment-bytes", "1MiB", "--log-retain", "0")
 SET_ASIDE = "corrupt database set aside"
+REPLACED = "replaced the corrupt database"
+WHOLE_LOG = FLAGS[:2]
 REPAIR_SECONDS = 15  # A repair that is allowed starts in half of this time.
 
 
@@ -21,26 +24,45 @@ class Corruption(ClusterTest):
     def setUpClass(cls) -> None:
         """Each test starts its own cluster."""
 
-    def start(self, size: int) -> None:
-        self.cluster = self.enterContext(Cluster(size, flags=FLAGS))
+    def start(self, size: int, flags: tuple[str, ...] = FLAGS) -> None:
+        self.cluster = self.enterContext(Cluster(size, flags=flags))
         self.cluster.wait_ready()
         self.write(VALUES)
         self.expect(OK, "verify")
+        for node in self.cluster if flags == FLAGS else ():
+            self.expect(OK, "--node", node.id, "snapshot")
+        time.sleep(2)  # The next disk check compacts the log.
 
     def write(self, values: list[bytes]) -> None:
         with wire.Connection(self.cluster.leader().address, timeout=10) as client:
             for number, value in enumerate(values):
                 self.assertTrue(client.write(wire.put_command(b"k%d" % number, value), 9000).ok)
 
-    def corrupt(self, *nodes: Node) -> None:
-        """Changes the stored value of k0."""
-        part = VALUES[0][4000:4032]
+    def corrupt(self, *nodes: Node, key: int = 0) -> None:
+        """Changes the stored value of a key."""
+        part = VALUES[key][4000:4032]
         for node in nodes:
             self.assertEqual(node.terminate(), 0)
-            (table,) = (path for path in node.data_dir.glob("db-*/*.sst") if part in path.read_bytes())
+            (table,) = (path for path in max(node.data_dir.glob("db-*")).glob("*.sst") if part in path.read_bytes())
             table.write_bytes(table.read_bytes().replace(part, part[::-1]))
             node.start()
             self.cluster.wait_ready()
+
+    def append(self, key: int) -> int:
+        """A write that needs the stored value. Returns its exit code."""
+        return self.quorate("--deadline", "5s", "append", f"k{key}", "!")[0]
+
+    def wait_repaired(self, *nodes: Node) -> None:
+        for node in nodes:
+            wait_until(lambda: "\nquorate_database_rebuilt 1\n" in node.http("/metrics")[1], 60, self.cluster.logs)
+            self.assertNotIn(SET_ASIDE, node.log_text())
+            self.assertIn(VALUES[0], self.expect(OK, "--node", node.id, "get", "k0"))
+            wait_until(lambda: len(list(node.data_dir.glob("db-*"))) == 1, 30, self.cluster.logs)
+
+    def expect_stopped(self, node: Node) -> None:
+        wait_until(lambda: "stopped applying" in node.http("/readyz")[1], 30, self.cluster.logs)
+        self.assertIn(VALUES[-1], self.expect(OK, "--node", node.id, "get", "k199", "--read", "eventual"))
+        self.assertIn(b"database is corrupt", self.quorate("--node", node.id, "get", "k199")[2])
 
     def wait_reported(self, *nodes: Node) -> None:
         def reported() -> set[int]:
@@ -54,7 +76,7 @@ class Corruption(ClusterTest):
         time.sleep(REPAIR_SECONDS)
         self.expect(OK, "put", "later", "v")
         for node in nodes:
-            self.assertNotIn(SET_ASIDE, node.log_text())
+            self.assertNotRegex(node.log_text(), f"{SET_ASIDE}|{REPLACED}")
             self.assertIn(VALUES[-1], self.expect(OK, "--node", node.id, "get", f"k{len(VALUES) - 1}"))
 
     def expect_checker_to_notice_rebuild(self, victim: Node) -> None:
@@ -63,41 +85,115 @@ class Corruption(ClusterTest):
         victim.tables_corrupted = 1
         self.assertFalse(has_unexplained_rebuild(victim))
 
-    def test_the_repair_waits_for_a_majority_even_across_a_restart(self) -> None:
+    def test_one_intact_voter_repairs_an_idle_leader(self) -> None:
         self.start(3)
-        victim, absent = self.cluster[1], self.cluster[2]
+        victim = self.cluster[1]
         self.corrupt(victim)
-        absent.terminate()
-        self.expect(OK, "put", "elected", "v")
-        self.quorate("verify", "--wait", "1s")
-        self.wait_reported(victim)
-        victim.kill()
-        victim.start()
-        self.expect_serving(victim)
-        self.wait_reported(victim)
-        absent.start()
-        wait_until(lambda: SET_ASIDE in victim.log_text(), 60, self.cluster.logs)
-        self.cluster.wait_ready()
-        self.wait_reported()
-        self.assertIn("\nquorate_database_rebuilt 1\n", victim.http("/metrics")[1])
-        self.assertEqual(self.json("verify")["verdict"], "identical")
+        self.expect(OK, "leader", "move", "1")
+        self.cluster[2].terminate()
+        self.assertNotEqual(self.quorate("--node", 1, "backup", self.cluster.directory / "backup")[0], OK)
+        self.wait_repaired(victim)
         self.expect_checker_to_notice_rebuild(victim)
 
-    def test_two_corrupt_members_keep_their_data_and_the_third_leads(self) -> None:
+    def test_two_corrupt_members_wait_for_the_third_even_across_a_restart(self) -> None:
         self.start(3)
         victims = self.cluster[1], self.cluster[2]
-        self.corrupt(*victims)
-        self.expect(OK, "leader", "move", "1")
-        self.quorate("verify")
+        self.corrupt(victims[0])
+        self.corrupt(victims[1], key=100)
+        self.cluster[3].terminate()
+        self.expect(OK, "put", "elected", "v")
+        self.quorate("verify", "--wait", "1s")
         self.wait_reported(*victims)
+        victims[0].kill()
+        victims[0].start()
         self.expect_serving(*victims)
-        self.assertEqual(self.cluster.leader().id, 3)
-        self.assertNotEqual(self.quorate("--node", 1, "get", "k0")[0], OK)
+        self.wait_reported(*victims)
         self.assertIn("NOT_CAUGHT_UP", str(self.quorate("--node", 1, "get", "k0")[2]))
-        for level in ("strong", "eventual"):  # Reads move on to the intact member.
+        for level in ("strong", "eventual"):  # Reads move on to a member whose copy of the key is intact.
             self.assertIn(VALUES[0], self.expect(OK, "get", "k0", "--read", level))
-            self.assertEqual(self.expect(OK, "scan", "k0", "--read", level), self.expect(OK, "--node", 3, "scan", "k0"))
-        self.expect_serving(*victims)
+            self.assertEqual(self.expect(OK, "scan", "k0", "--read", level), self.expect(OK, "--node", 2, "scan", "k0"))
+        self.cluster[3].start()
+        self.wait_repaired(*victims)
+        self.wait_reported()
+        self.assertEqual(self.json("verify")["verdict"], "identical")
+
+    def test_a_node_serves_and_applies_throughout_its_repair(self) -> None:
+        for size, flags in (1, WHOLE_LOG), (3, FLAGS):
+            self.start(size, flags)
+            victim = self.cluster[1]
+            self.corrupt(victim)
+            self.quorate("verify", "--wait", "1ms")
+            for count in itertools.takewhile(lambda _: REPLACED not in victim.log_text(), range(1, 2000)):
+                self.expect(OK, "incr", "counter")
+                self.assertEqual(int(self.expect(OK, "--node", 1, "get", "counter")), count)
+                self.assertEqual(victim.http("/readyz")[0], 200)
+                time.sleep(0.05)
+            self.wait_repaired(victim)
+            self.expect(OK, "verify")
+
+    def test_a_sole_node_executes_a_failed_write_once_after_rebuilding_from_its_log(self) -> None:
+        self.start(1, WHOLE_LOG)
+        self.corrupt(self.cluster[1])
+        self.assertEqual(self.append(0), OK)
+        self.wait_repaired(self.cluster[1])
+        self.assertEqual(self.expect(OK, "get", "k0"), VALUES[0] + b"!")
+
+    def test_two_members_that_cannot_apply_are_repaired_from_the_third(self) -> None:
+        self.start(3)
+        self.corrupt(self.cluster[1], self.cluster[2])
+        self.expect(OK, "leader", "move", "1")
+        self.append(0)
+        self.wait_repaired(self.cluster[1], self.cluster[2])
+        self.assertEqual(self.expect(OK, "get", "k0"), VALUES[0] + b"!")
+        self.assertEqual(self.json("verify")["verdict"], "identical")
+
+    def test_the_last_copies_stay_readable(self) -> None:
+        self.start(3)
+        for node in self.cluster:
+            self.corrupt(node, key=node.id * 50)
+        for node in self.cluster:
+            self.expect(OK, "put", "possible", "while one member applies")
+            self.append(node.id * 50)
+            self.expect_stopped(node)
+            self.wait_reported(*self.cluster)
+        for node in self.cluster:
+            self.expect_stopped(node)
+
+    def test_a_sole_node_without_its_log_stays_readable_across_restarts(self) -> None:
+        self.start(1)
+        node = self.cluster[1]
+        self.corrupt(node)
+        self.assertNotEqual(self.append(0), OK)
+        for stop in node.kill, node.terminate:
+            self.expect_stopped(node)
+            self.wait_reported(node)
+            stop()
+            node.start()
+        self.expect_stopped(node)
+        self.wait_reported(node)
+        self.assertIn(b"export --skip-damaged", self.quorate("doctor")[1])
+        self.assertIn(b"database is corrupt", self.quorate("--deadline", "2s", "put", "k", "v")[2])
+
+    def test_a_repair_survives_a_kill_at_each_step(self) -> None:
+        """Each run of the victim lasts longer than the previous one, until one completes the repair."""
+        for size, flags in (1, WHOLE_LOG), (3, FLAGS):
+            self.start(size, flags)
+            victim = self.cluster[1]
+            self.corrupt(victim)
+            current = (victim.data_dir / "CURRENT").read_text()
+            self.quorate("--deadline", "5ms", "--node", 1, "get", "k0")
+            kills = 0
+            while (victim.data_dir / "CURRENT").read_text() == current:
+                wait_until(lambda: (victim.data_dir / "db-00000002").exists(), 60, self.cluster.logs, 0.001)
+                time.sleep(0.002 * 1.4 ** kills)
+                victim.kill()
+                kills += 1
+                victim.start()
+                wait_until(lambda: victim.http("/readyz")[0] == 200, 60, self.cluster.logs, 0.002)
+            self.assertGreater(kills, 1)
+            self.assertIn(VALUES[0], self.expect(OK, "--node", 1, "get", "k0"))
+            self.expect(OK, "verify")
+            self.assertNotIn(SET_ASIDE, victim.log_text())
 
     def test_peers_with_corrupt_garbage_do_not_count_as_intact(self) -> None:
         self.start(3)

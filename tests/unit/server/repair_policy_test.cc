@@ -37,7 +37,7 @@ int Count(const RepairPolicy::Input& input, bool RepairPolicy::Decision::*decisi
 }
 
 bool Repairs(const RepairPolicy::Input& input) {
-  return Count(input, &RepairPolicy::Decision::repair) > 0;
+  return Count(input, &RepairPolicy::Decision::may_discard) > 0;
 }
 
 TEST(RepairPolicy, NeedsAMajorityThatHasPassedTheSameCheck) {
@@ -64,26 +64,9 @@ TEST(RepairPolicy, GivesPeersTimeToWithdrawTheirHashes) {
   RepairPolicy policy;
   std::chrono::seconds now{0};
   for (const char* voters : {"cpp", "cpp", "cpp", "cpu", "cpp", "cpp", "cpp"}) {
-    EXPECT_FALSE(policy.Decide(Voters(voters), ++now).repair);
+    EXPECT_FALSE(policy.Decide(Voters(voters), ++now).may_discard);
   }
-  EXPECT_TRUE(policy.Decide(Voters("cpp"), ++now).repair);
-}
-
-TEST(RepairPolicy, AReadNeverDiscardsTheLastCopy) {
-  for (const char* voters : {"uu", "cu", "uu-", "cuu", "ccuuu"}) {
-    EXPECT_TRUE(RepairPolicy().Decide(Voters(voters), {}).repair_on_read) << voters;
-  }
-  for (const char* voters : {"u", "u--", "ull", "ucu", "cu-", "ccc"}) {
-    EXPECT_FALSE(RepairPolicy().Decide(Voters(voters), {}).repair_on_read) << voters;
-  }
-}
-
-TEST(RepairPolicy, AReadDoesNotRelyOnAPeerThatMayLackItsDatabase) {
-  for (const Fitness fitness : {Fitness::kDiskFull, Fitness::kDiskStalled, Fitness::kSuspended}) {
-    RepairPolicy::Input input = Voters("uu");
-    input.reachable[2].fitness = fitness;
-    EXPECT_FALSE(RepairPolicy().Decide(input, {}).repair_on_read);
-  }
+  EXPECT_TRUE(policy.Decide(Voters("cpp"), ++now).may_discard);
 }
 
 TEST(RepairPolicy, AnUnfitVoterTakesOverOnlyToSupplyASnapshot) {

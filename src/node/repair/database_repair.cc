@@ -1,0 +1,187 @@
+#include "src/node/repair/database_repair.h"
+
+#include <algorithm>
+#include <chrono>
+#include <memory>
+#include <utility>
+
+#include "base/situation.h"
+#include "src/node/recovery/repair.h"
+#include "src/node/snapshot/snapshot_conflict.h"
+
+namespace quorate::server {
+namespace {
+
+// The pause after a rebuild doubles if that failed, or got no further than the previous one. A
+// fault that no new database cures then cannot keep the cluster copying.
+constexpr raft::Duration kMinRebuildPause = std::chrono::seconds(1);
+constexpr raft::Duration kMaxRebuildPause = std::chrono::minutes(5);
+
+}  // namespace
+
+DatabaseRepair::DatabaseRepair(storage::OpenStateMachine open,
+                               std::optional<storage::ApplyStop> last_stop, const Deps& deps)
+    : deps_(deps),
+      rebuilder_(std::move(open), {deps.host, deps.log, deps.files, deps.directory, deps.applier},
+                 [this](const storage::Result<raft::Position>& position) { OnRebuilt(position); }),
+      last_stop_(last_stop) {}
+
+void DatabaseRepair::Check() {
+  if (deps_.core.state_lost()) {
+    // The database that was set aside is worth less than the snapshot that it keeps out.
+    if (!LacksSpace()) return;
+    return deps_.host.Run(
+        WorkerQueue::kSnapshot,
+        [this] { static_cast<void>(storage::RemoveCorruptDatabase(deps_.files, deps_.directory)); },
+        [] {});
+  }
+  if (confirming_ || !corruption_.empty()) return;
+  const storage::StateMachine& state = deps_.applier.state();
+  if (apply_error_) state.NoteReadError(*apply_error_);
+  if (const std::string finding = state.corruption(); !finding.empty()) Confirm(finding);
+}
+
+void DatabaseRepair::OnApplyFailed(const storage::Error& error) {
+  QUORATE_SITUATION("apply-stopped");
+  const raft::Index applied = deps_.applier.state().applied().index;
+  deps_.reporter.Warn("cannot apply the log entry after index " + std::to_string(applied) + ": " +
+                      error.message);
+  apply_error_ = error;
+  InformCore();
+  const raft::Index served_before = last_stop_ ? last_stop_->served : kNoIndex;
+  deps_.reads.OnApplyStopped(applied, served_before, deps_.host.Now());
+
+  const storage::ApplyStop stop{.generation = deps_.directory.current().generation,
+                                .applied = applied,
+                                .served = deps_.reads.CaughtUp(applied) ? applied : served_before};
+  // Restarts cannot form a loop, because each needs a record of progress since the previous one.
+  const bool progressed = !last_stop_ || applied > last_stop_->applied;
+  auto written = std::make_shared<storage::Status>();
+  deps_.host.Run(
+      WorkerQueue::kSnapshot,
+      [this, stop, written] { *written = WriteApplyStop(deps_.files, deps_.directory, stop); },
+      [this, progressed, written] { may_restart_ = progressed && written->has_value(); });
+  Check();
+}
+
+void DatabaseRepair::Confirm(const std::string& finding) {
+  confirming_ = true;
+  const auto state = deps_.applier.shared_state();
+  auto recurs = std::make_shared<bool>();
+  deps_.host.Run(
+      WorkerQueue::kSnapshot, [state, recurs] { *recurs = state->ConfirmCorruption(); },
+      [this, state, recurs, finding, stopped = apply_error_.has_value()] {
+        confirming_ = false;
+        deps_.host.PumpSoon();
+        if (state != deps_.applier.shared_state()) return;
+        if (*recurs || (stopped && !may_restart_)) return OnConfirmed(finding);
+        OnTransient(finding, stopped);
+      });
+}
+
+void DatabaseRepair::OnConfirmed(const std::string& finding) {
+  corruption_ = finding;
+  deps_.reporter.Warn("found corruption in the database: " + finding);
+  InformCore();
+}
+
+// A failed command may have changed the state in memory, so only a new process can repeat it.
+void DatabaseRepair::OnTransient(const std::string& finding, bool stopped_apply) {
+  QUORATE_SITUATION("corruption-transient");
+  const std::string text = "a read error did not recur, and the database is intact: " + finding;
+  stopped_apply ? deps_.host.RequestRestart(text) : deps_.reporter.Warn(text);
+}
+
+void DatabaseRepair::Continue(raft::Time now) {
+  if (corruption_.empty()) return;
+  if (MayStart(now) && CanUseOwnLog() && !deps_.receiver.progress()) StartRebuild({});
+  rebuilder_.Continue();
+  InformCore();
+}
+
+void DatabaseRepair::InformCore() {
+  deps_.core.OnStateDamaged({.apply_stopped = apply_error_.has_value(),
+                             .wants_snapshot = WantsSnapshot(),
+                             .replays_from = rebuilder_.unreadable_through()});
+}
+
+bool DatabaseRepair::MayStart(raft::Time now) const {
+  return !corruption_.empty() && !rebuilder_.active() && !deps_.installer.pending() &&
+         now >= next_attempt_;
+}
+
+bool DatabaseRepair::HasSpace() const {
+  const DiskUsage& usage = deps_.disk.usage();
+  return !deps_.disk.full() &&
+         usage.free_bytes > usage.database_bytes + deps_.disk.FreeBytesNeeded();
+}
+
+bool DatabaseRepair::CanUseOwnLog() const {
+  return deps_.core.log().start().index == 0 && rebuilder_.unreadable_through() == 0 && HasSpace();
+}
+
+// The leader's database may be smaller, so the estimate counts only after a snapshot did not fit.
+bool DatabaseRepair::NeedsPeer() const {
+  return !corruption_.empty() && MayStart(deps_.host.Now()) && !CanUseOwnLog() &&
+         (!LacksSpace() || HasSpace());
+}
+
+bool DatabaseRepair::WantsSnapshot() const {
+  return NeedsPeer() && (leader_intact_ || deps_.receiver.progress());
+}
+
+bool DatabaseRepair::NeedsLog() const {
+  if (corruption_.empty()) return confirming_;
+  return rebuilder_.active() || CanUseOwnLog() || WantsSnapshot();
+}
+
+// The receiver and the rebuilder write to the same folder.
+bool DatabaseRepair::AcceptsSnapshot() const {
+  return !deps_.core.state_damaged() || MayStart(deps_.host.Now());
+}
+
+void DatabaseRepair::OnSnapshotFetched(const raft::SnapshotMark& mark) {
+  if (corruption_.empty()) return deps_.installer.OnReady(mark);
+  if (ConflictsWithLog(deps_.core, mark.position)) return deps_.receiver.Finished(/*useless=*/true);
+  QUORATE_SITUATION("repair-from-snapshot");
+  if (mark.position.index > deps_.core.commit()) return deps_.installer.OnReady(mark);
+  StartRebuild(mark.position);
+}
+
+void DatabaseRepair::StartRebuild(raft::Position base) {
+  QUORATE_SITUATION_IF("repair-from-log", base.index == 0);
+  deps_.reporter.Info(base.index == 0 ? "building a new database from this node's log"
+                                      : "building a new database from a snapshot at index " +
+                                            std::to_string(base.index));
+  rebuilder_.Start(base);
+}
+
+void DatabaseRepair::OnRebuilt(const storage::Result<raft::Position>& position) {
+  const bool progressed = position && std::exchange(rebuilt_at_, position->index) < position->index;
+  pause_ =
+      progressed ? kMinRebuildPause : std::clamp(2 * pause_, kMinRebuildPause, kMaxRebuildPause);
+  next_attempt_ = deps_.host.Now() + pause_;
+  // The log contains that position, so the core needs no configuration with it.
+  if (position) return deps_.installer.OnReady({*position, {}});
+  const std::string reason = "cannot build a new database: " + position.error().message;
+  if (position.error().code == storage::ErrorCode::kIo) return deps_.host.Fatal(reason);
+  deps_.reporter.WarnOnce(reason);
+  deps_.receiver.Finished(/*useless=*/false);  // removes the files
+}
+
+void DatabaseRepair::OnReplaced() {
+  if (!corruption_.empty()) {
+    has_repaired_ = true;
+    deps_.reporter.Info("replaced the corrupt database at index " +
+                        std::to_string(deps_.applier.applied()));
+  }
+  corruption_.clear();
+  apply_error_.reset();
+  last_stop_.reset();
+  deps_.host.Run(
+      WorkerQueue::kSnapshot,
+      [this] { static_cast<void>(storage::FinishDatabaseRepair(deps_.files, deps_.directory)); },
+      [] {});
+}
+
+}  // namespace quorate::server
