@@ -40,7 +40,7 @@ quorate_library(quorate_state
   state/db/space/reclaimer.cc state/db/sst_ingester.cc state/state_digest.cc state/db/state_hasher.cc state/db/state_reader.cc
   state/db/limited_iterator.cc state/db/database_builder.cc state/db/database_copy.cc state/db/state_applier.cc
   state/db/space/defragment_pass.cc state/db/space/defragmenter.cc state/db/space/span_compactor.cc state/env/table_size.cc
-  state/env/base_level.cc
+  state/env/base_level.cc state/env/read_errors.cc state/env/table_ends.cc state/env/verify_files.cc state/db/confirm_corruption.cc
   state/db/space/value_sweeper.cc state/values/value_holders.cc state/values/value_separator.cc state/values/value_store.cc
   state/values/unhashed_values.cc state/values/spilling_queue.cc state/values/value_batch.cc
   state/env/background_pause.cc state/env/corruption_record.cc

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/varint.h"
+#include "storage/state/malformed_records.h"
 
 namespace quorate::storage {
 namespace {
@@ -84,6 +85,7 @@ std::optional<Record> DecodeRecord(std::string_view stored, bool with_value) {
 }
 
 tl::unexpected<Error> FailForm() {
+  ++malformed_records;
   return Fail(ErrorCode::kCorrupt, "the database holds a record of unknown form; check the disk");
 }
 

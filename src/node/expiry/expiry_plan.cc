@@ -58,6 +58,7 @@ class ExpiryPlanner {
     return std::min<std::uint64_t>({1 + more, kQuickSteps + more / 10, kMaxRoundSteps});
   }
 
+  const storage::StateMachine& state_;
   const std::unique_ptr<storage::StateView> view_;
   const std::shared_ptr<const storage::AccessPolicy> access_;
   const storage::Features features_;
@@ -73,7 +74,8 @@ class ExpiryPlanner {
 
 ExpiryPlanner::ExpiryPlanner(const storage::StateMachine& state, std::uint64_t clock_us,
                              const std::vector<HeldRenewal>& held)
-    : view_(state.BulkView()),
+    : state_(state),
+      view_(state.BulkView()),
       access_(state.access()),
       features_(state.configuration()),
       names_(features_.Has(raft::feature::kAllowances)),
@@ -94,8 +96,8 @@ ExpiryPlanner::ExpiryPlanner(const storage::StateMachine& state, std::uint64_t c
   }
 }
 
-// Admission has checked the permission for a key. If the index cannot be read, a command without
-// names reports the error.
+// Admission has checked the permission for a key. If the index cannot be read, only the keys
+// before the error expire. A command without names would overlook renewals, or fail to apply.
 void ExpiryPlanner::AddKeys(std::uint64_t from_us, ExpiryPlan& plan) const {
   std::vector<wire::Command> steps;
   std::size_t max_steps = 1;
@@ -125,10 +127,12 @@ void ExpiryPlanner::AddKeys(std::uint64_t from_us, ExpiryPlan& plan) const {
            (round_bytes < std::min(max_steps, kQuickSteps) * kMaxNamedBytes || !names_);
   };
   const storage::Status read = storage::TtlExpiry::ForEach(*view_, from_us, add);
-  if (!names_ || !read) {
-    steps.assign(
-        spared ? 0 : std::clamp<std::size_t>(steps.size(), 1, std::min(max_steps, kMaxFullSteps)),
-        {});
+  if (!read) state_.NoteReadError(read.error());
+  if (!names_) {
+    steps.assign(spared || !read
+                     ? 0
+                     : std::clamp<std::size_t>(steps.size(), 1, std::min(max_steps, kMaxFullSteps)),
+                 {});
   }
   for (wire::Command& step : steps) {
     wire::Expire& expire = *step.mutable_expire();
@@ -168,8 +172,10 @@ void ExpiryPlanner::AddLeases(std::uint64_t from_us, ExpiryPlan& plan) const {
     expire.add_id(due.id);
     --room;
   }
+  const storage::Status read = rows ? (*rows)->status() : storage::Forward(rows);
+  if (!read) state_.NoteReadError(read.error());
   if (!names_) expire.clear_id();
-  if (spared && expire.id().empty()) return;
+  if ((spared || !read) && expire.id().empty()) return;
   // Ascending IDs are cheaper to remove. The oldest stays first, because only the first is sure to
   // make progress.
   auto& ids = *expire.mutable_id();
@@ -184,8 +190,10 @@ void ExpiryPlanner::AddSessions(const std::vector<std::uint64_t>& due, ExpiryPla
   std::vector<std::uint64_t> ended;
   for (const std::uint64_t id : due) {
     if (ids.size() == storage::kMaxStepKeys) break;
-    const storage::Session session =
-        storage::Sessions::ReadHead(*view_, id).value_or(std::nullopt).value_or(storage::Session());
+    const auto head = storage::Sessions::ReadHead(*view_, id);
+    if (!head) state_.NoteReadError(head.error());
+    if (!head && sessions_.contains(id)) continue;  // the renewal may have arrived in time
+    const storage::Session session = head.value_or(std::nullopt).value_or(storage::Session());
     const auto permitted = [&](std::string_view user) {
       return access_ == nullptr || !access_->enforced || user == session.user;
     };

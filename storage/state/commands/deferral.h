@@ -30,6 +30,8 @@ template <typename Step>
 Status RunOrDefer(const MutationContext& context, Applied& applied, const Step& step) {
   if (context.meter == nullptr) return step();
   Status status = context.meter->Run(step);
+  // The meter fails with kInvalid. Other errors are local to this node, and must decide nothing.
+  if (!status && status.error().code != ErrorCode::kInvalid) return status;
   bool fits = !context.meter->exceeded() && applied.outcome != Outcome::kTooMuchVisited;
   QUORATE_INJECTED_BUG(kDeferredTwice) {
     fits = fits && (context.index % 16 != 0 || context.keys.work().rows_written == 0);

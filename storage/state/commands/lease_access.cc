@@ -66,6 +66,7 @@ Checked<> LeaseAccess::CheckWritesAllKeys(const Lease& lease, LeaseUse use) {
       needs_key = needs_key && !head->has_value();
       rows.Next();
     }
+    QUORATE_RETURN_IF_ERROR(rows.status());
     QUORATE_RETURN_IF_ERROR(budget_.Check());
   }
   QUORATE_RETURN_IF_ERROR(rows.status());

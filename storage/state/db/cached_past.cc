@@ -8,6 +8,7 @@
 #include <memory>
 #include <string>
 
+#include "storage/state/env/open_iterator.h"
 #include "storage/state/history/history_rows.h"
 #include "storage/state/stored_record.h"
 
@@ -57,8 +58,7 @@ bool SearchBlockCache(const Engine& engine, FirstPastRow& row) {
   read.max_skippable_internal_keys = kMaxSkippedTombstones;
   // The iterator may be the last user of files that a compaction has replaced.
   read.background_purge_on_iterator_cleanup = true;
-  const std::unique_ptr<rocksdb::Iterator> rows(
-      engine.db->NewIterator(read, &engine.Of(Family::kRows)));
+  const auto rows = OpenIterator(*engine.db, read, engine.Of(Family::kRows));
   rows->Seek(row.first);
   if (!rows->Valid()) return rows->status().ok();
   row.Take(rows->key().ToStringView(), rows->value().ToStringView());

@@ -98,6 +98,9 @@ rocksdb::DBOptions EngineOptions(std::shared_ptr<EngineListener> listener,
   db.info_log_level = rocksdb::WARN_LEVEL;
   // An error of the disk is final; running out of room is gone on from by GoOn().
   db.max_bgerror_resume_count = 0;
+#if ROCKSDB_MAJOR < 10
+  db.fail_if_options_file_error = false;  // nothing loads that file
+#endif
   db.rate_limiter = listener->pace().limiter();
   db.listeners.push_back(std::move(listener));
   return db;
@@ -144,6 +147,21 @@ Result<std::unique_ptr<Engine>> OpenWith(const std::string& path, const Database
 using Families = std::vector<rocksdb::ColumnFamilyDescriptor>;
 using Handles = std::vector<rocksdb::ColumnFamilyHandle*>;
 
+// Set when a compaction on this thread cannot write a table, and so never reaches the manifest.
+thread_local bool output_table_failed = false;
+
+// A failed write may leave tables in the manifest that RocksDB considers obsolete, and Resume()
+// does not always replace that manifest (#12030, #12865 and #12882, all fixed by 9.6). Setting an
+// option does. Deletions are disabled whenever such tables may exist.
+rocksdb::Status RenewManifest(rocksdb::DB& db) {
+  if (ROCKSDB_MAJOR * 100 + ROCKSDB_MINOR >= 906) return {};
+  std::uint64_t deletes = 0;
+  db.GetIntProperty(rocksdb::DB::Properties::kIsFileDeletionsEnabled, &deletes);
+  // This deletes obsolete files, whose space the write may need.
+  const rocksdb::Status purged = deletes != 0 ? db.EnableFileDeletions() : rocksdb::Status();
+  return purged.ok() ? db.SetOptions({{"report_bg_io_stats", "false"}}) : purged;
+}
+
 }  // namespace
 
 std::string EncodePosition(raft::Position position) {
@@ -180,8 +198,15 @@ void EngineListener::OnCompactionCompleted(rocksdb::DB* db,
   if (info.status.IsCorruption() && info.cf_name != ValueStore::kFamilyName) {
     const Family family = info.cf_name == kMetaFamily ? Family::kRows : Family::kRecords;
     cannot_compact_[static_cast<std::size_t>(family)] = true;
+    for (const std::string& path : info.input_files) {
+      corruption_.NoteFailedInput(path.substr(path.rfind('/') + 1));
+    }
   }
   pace_.Adjust(*db);
+}
+
+void EngineListener::OnTableFileCreated(const rocksdb::TableFileCreationInfo& info) {
+  if (info.status.IsIOError()) output_table_failed = true;
 }
 
 // After a hard error RocksDB before 8.11 never takes in files again, even once it goes on
@@ -227,11 +252,13 @@ Result<std::optional<raft::Configuration>> Engine::Configuration() const {
   return configuration;
 }
 
-void Engine::StopFailingCompactions() const {
+void Engine::UpdateAutoCompactions() const {
   for (const Family family : {Family::kRecords, Family::kRows}) {
-    if (listener->CannotCompact(family) && !db->GetOptions(&Of(family)).disable_auto_compactions) {
-      static_cast<void>(db->SetOptions(&Of(family), {{"disable_auto_compactions", "true"}}));
-    }
+    const bool off = listener->CannotCompact(family);
+    if (db->GetOptions(&Of(family)).disable_auto_compactions == off) continue;
+    const auto set =
+        db->SetOptions(&Of(family), {{"disable_auto_compactions", off ? "true" : "false"}});
+    if (!set.ok()) listener->NoteFailure();
   }
 }
 
@@ -241,6 +268,7 @@ Status Engine::GoOn() const {
   listener->ForgetFailure();
   const auto no_copy = KeepFiles();  // for EnableFileDeletions() ends what others have disabled
   auto status = db->Resume();
+  if (status.ok()) status = RenewManifest(*db);
   // A list of files that could not be written had stopped that.
   if (status.ok()) status = db->EnableFileDeletions();
   if (status.ok()) return {};
@@ -287,6 +315,7 @@ ReclaimStep Engine::CompactTables(rocksdb::ColumnFamilyHandle& family,
   options.output_file_size_limit = max_table_bytes;
   rocksdb::Status status;
   std::vector<std::string> obsolete;
+  output_table_failed = false;
   {
     // After a failed sync of the manifest, CompactFiles() deletes tables that it may name.
     const TableDeletionGuard guard;
@@ -298,16 +327,16 @@ ReclaimStep Engine::CompactTables(rocksdb::ColumnFamilyHandle& family,
       static_cast<void>(db->GetEnv()->DeleteFile(path));
     }
   } else if (!obsolete.empty()) {
-    // They must survive closing the database too; RocksDB 9 sees to that itself. GoOn() deletes
-    // them once the manifest is sound.
-    if (ROCKSDB_MAJOR < 9) static_cast<void>(db->DisableFileDeletions());
+    // They must survive closing the database too; RocksDB 9 sees to that itself (#12030). GoOn()
+    // deletes them once the manifest is sound.
+    if (ROCKSDB_MAJOR < 9 && !output_table_failed) static_cast<void>(db->DisableFileDeletions());
     listener->NoteFailure();
   }
   static_cast<void>(GoOn());     // the next flush reports an error that persists
   listener->pace().Adjust(*db);  // CompactFiles() does not call the listener
   if (status.ok()) return ReclaimStep::kCompacted;
+  if (status.IsCorruption()) corruption().ExamineTables(*db, names);
   corruption().Note(status);
-  if (status.IsCorruption()) corruption().ExamineTables(*db, family, names);
   // RocksDB's own compaction is using one of the tables, or has just replaced it.
   const bool blocked = status.IsAborted() || status.IsInvalidArgument();
   return blocked ? ReclaimStep::kBlocked : ReclaimStep::kFailed;

@@ -66,6 +66,7 @@ class EngineListener final : public rocksdb::EventListener {
  public:
   void OnCompactionBegin(rocksdb::DB* db, const rocksdb::CompactionJobInfo& info) override;
   void OnCompactionCompleted(rocksdb::DB* db, const rocksdb::CompactionJobInfo& info) override;
+  void OnTableFileCreated(const rocksdb::TableFileCreationInfo& info) override;
   void OnBackgroundError(rocksdb::BackgroundErrorReason reason, rocksdb::Status* error) override;
   // Left to itself RocksDB would look for room every few seconds, and refuse to resume meanwhile.
   void OnErrorRecoveryBegin(rocksdb::BackgroundErrorReason reason, rocksdb::Status error,
@@ -76,6 +77,9 @@ class EngineListener final : public rocksdb::EventListener {
   // True once one of RocksDB's own compactions of the family has met corruption.
   bool CannotCompact(Family family) const {
     return cannot_compact_[static_cast<std::size_t>(family)].load();
+  }
+  void ForgetFailedCompactions() {
+    for (std::atomic<bool>& cannot : cannot_compact_) cannot = false;
   }
   // While this is false, waiting for fewer level-0 files of records would not help.
   bool CompactsRecords() const { return !failed() && !CannotCompact(Family::kRecords); }
@@ -130,8 +134,9 @@ struct Engine {
     return slow_ranges_[static_cast<std::size_t>(family)];
   }
   CorruptionRecord& corruption() const { return listener->corruption(); }
-  // RocksDB repeats a compaction that has met corruption every second, until this is called.
-  void StopFailingCompactions() const;
+  // RocksDB repeats a compaction that has met corruption every second. This switches its
+  // compactions off while CannotCompact() is true, and on again afterwards.
+  void UpdateAutoCompactions() const;
   Result<raft::Position> Position(const rocksdb::ReadOptions& read = {}) const;
   // The last configuration applied; nothing if none has been.
   Result<std::optional<raft::Configuration>> Configuration() const;

@@ -163,7 +163,7 @@ Status Flusher::Flush() {
   const MutexLock lock(mutex_);
   while (flushed().index < target.index) {
     if (layers_->has_abandoned_entry()) {
-      return Fail(ErrorCode::kIo, "cannot flush the database after a command has failed");
+      return Fail(ErrorCode::kCorrupt, "cannot flush the database after a command has failed");
     }
     Freeze();
     QUORATE_RETURN_IF_ERROR(FlushOnce());

@@ -73,7 +73,7 @@ void LimitedIterator::FinishMove(std::uint64_t skipped) {
              base_->rows().GetProperty("rocksdb.iterator.internal-key", &reached_).ok()) {
     state_ = pauses_ ? State::kPaused : State::kStopped;
   } else {
-    state_ = State::kExhausted;
+    state_ = base_->rows().status().ok() ? State::kExhausted : State::kFailed;
   }
   if (state_ == State::kStopped) limit_->StopAt(family_, reached_);
 }

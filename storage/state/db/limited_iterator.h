@@ -26,17 +26,19 @@ class LimitedIterator {
   LimitedIterator(const Engine& engine, Family family, rocksdb::ReadOptions read,
                   std::string_view last, bool pauses,
                   std::unique_ptr<TableIterator> spare = nullptr);
-  std::unique_ptr<TableIterator> Release() && { return std::move(base_); }
+  // Returns null after an error.
+  std::unique_ptr<TableIterator> Release() && { return failed() ? nullptr : std::move(base_); }
 
   bool Valid() const { return state_ == State::kAtRow; }
   // A paused move has found no row below key(). Seek() continues it.
   bool paused() const { return state_ == State::kPaused; }
   // True at the end of the range and after an error. Otherwise key() says how far it has come.
-  bool exhausted() const { return state_ == State::kExhausted; }
+  bool exhausted() const { return state_ == State::kExhausted || failed(); }
+  bool failed() const { return state_ == State::kFailed; }
   std::string_view key() const { return Valid() ? base_->rows().key().ToStringView() : reached_; }
   std::string_view value() const { return base_->rows().value().ToStringView(); }
   rocksdb::Status status() const {
-    return exhausted() ? base_->rows().status() : rocksdb::Status::OK();
+    return failed() ? base_->rows().status() : rocksdb::Status::OK();
   }
   void Seek(std::string_view target);
   void Next();
@@ -47,7 +49,7 @@ class LimitedIterator {
   std::uint64_t skipped_in_memtables() const { return skipped_in_memtables_; }
 
  private:
-  enum class State : std::uint8_t { kAtRow, kPaused, kStopped, kExhausted };
+  enum class State : std::uint8_t { kAtRow, kPaused, kStopped, kExhausted, kFailed };
 
   bool ReachesLimit(std::uint64_t rows) const {
     return max_skips_ != SkipLimit::kOnlyCount && rows >= max_skips_;

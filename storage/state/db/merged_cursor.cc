@@ -163,8 +163,7 @@ void MergedCursor::SeekSources(std::string_view target) {
 void MergedCursor::FindNextLive() {
   Crossing crossing{rocksdb_.skipped()};
   reference_.reset();
-  valid_ = false;
-  while (value_status_.ok()) {
+  while (value_status_.ok() && !rocksdb_.failed()) {
     source_ = nullptr;
     for (MemtableCursor& table : memtables_) {
       if (table.Valid() && (source_ == nullptr || table.key() < source_->key())) source_ = &table;
@@ -189,12 +188,12 @@ void MergedCursor::FindNextLive() {
     }
     if (!valid_) return;
   }
+  valid_ = false;  // The keys of the memtables alone would pass for the rest of the range.
 }
 
 // Records that the move has found no live row below `name`, and continues after the spans that are
 // known from there on. Returns false if the cursor ends.
 bool MergedCursor::Leap(std::string_view name, Crossing& crossing) {
-  if (!rocksdb_.status().ok()) return false;  // live rows may have been missed
   if (crossing.from && empty_spans_->puts() == puts_at_start_) {
     empty_spans_->Add(*crossing.from, name, rocksdb_.skipped() - crossing.skipped);
   }

@@ -63,7 +63,8 @@ class MemtableCursor {
 };
 
 // Merges the memtable layers with RocksDB and skips deleted keys. It reports a range that consists
-// mostly of those to the engine's SlowRanges.
+// mostly of those to the engine's SlowRanges. It ends at the first error, so a valid cursor has
+// never missed a key.
 class MergedCursor final : public Cursor {
  public:
   // Covers [first, last), where an empty `last` means no upper bound. The snapshot in `read` must

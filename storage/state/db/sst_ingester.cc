@@ -1,7 +1,9 @@
 #include "storage/state/db/sst_ingester.h"
 
+#include <rocksdb/snapshot.h>
 #include <rocksdb/sst_file_writer.h>
 
+#include <algorithm>
 #include <limits>
 #include <optional>
 #include <string>
@@ -10,6 +12,7 @@
 #include "base/situation.h"
 #include "client/common/mutex.h"
 #include "storage/state/env/table_deletion_guard.h"
+#include "storage/state/env/table_ends.h"
 
 namespace quorate::storage {
 namespace {
@@ -18,6 +21,10 @@ namespace {
 constexpr std::string_view kNewRecords = "new-records";
 constexpr std::string_view kNewRows = "new-rows";
 constexpr std::string_view kNewValues = "new-values";
+constexpr std::string_view kRecordsOverlap = "new-overlap-records";
+constexpr std::string_view kRowsOverlap = "new-overlap-rows";
+
+constexpr std::size_t kNeverSeparate = std::numeric_limits<std::size_t>::max();
 
 std::string PathOf(const Engine& engine, std::string_view name) {
   return (engine.db->GetName() + '/').append(name);
@@ -42,9 +49,8 @@ Result<ValueSeparator> SeparatorFor(const Engine& engine, const Layer& layer) {
   if (!found) return Forward(found);
   const bool enabled =
       found->value_or(raft::Configuration()).feature_version >= raft::feature::kSeparateValues;
-  return ValueSeparator(
-      *engine.db, flushed->index,
-      enabled ? engine.min_separate_bytes : std::numeric_limits<std::size_t>::max());
+  return ValueSeparator(*engine.db, flushed->index,
+                        enabled ? engine.min_separate_bytes : kNeverSeparate);
 }
 
 // The table is frozen, so its values are read in place.
@@ -74,7 +80,30 @@ rocksdb::Status AddSorted(const Layer& layer, Family family, const BackgroundPau
 
 }  // namespace
 
-Status SstIngester::Prepare(const Layer& layer) {
+Status SstIngester::IngestLayer(const Layer& layer, const std::function<void()>& before_link) {
+  Status status = TryIngest(layer, Placement::kLowestLevel, before_link);
+  if (status || status.error().code != ErrorCode::kCorrupt) return status;
+  engine_.corruption().Note(status.error());
+  return TryIngest(layer, Placement::kLevel0, before_link);
+}
+
+Status SstIngester::TryIngest(const Layer& layer, Placement placement,
+                              const std::function<void()>& before_link) {
+  Status status = Prepare(layer, placement);
+  if (status) {
+    before_link();
+    status = Link(placement);
+  }
+  last_attempt_failed_ = !status;
+  if (status) {
+    SizeBaseLevels();
+  } else {
+    RemoveTemporaryFiles();
+  }
+  return status;
+}
+
+Status SstIngester::Prepare(const Layer& layer, Placement placement) {
   QUORATE_RETURN_IF_ERROR(engine_.GoOn());
   // Without this check, each failing attempt would use up the remaining disk space. The free space
   // does not reflect a quota, so after a failure the check tries a real allocation.
@@ -83,19 +112,33 @@ Status SstIngester::Prepare(const Layer& layer) {
   }
   files_.clear();
   table_bytes_ = {};
-  Result<ValueSeparator> separator = SeparatorFor(engine_, layer);
-  if (!separator) return Forward(separator);
+  const Result<ValueSeparator> chosen = SeparatorFor(engine_, layer);
+  if (!chosen && placement == Placement::kLowestLevel) return Forward(chosen);
+  ValueSeparator separator = chosen.value_or(ValueSeparator(*engine_.db, 0, kNeverSeparate));
   for (const Family family : {Family::kRecords, Family::kRows}) {
     if (layer[family].empty()) continue;
+    if (placement == Placement::kLevel0) QUORATE_RETURN_IF_ERROR(WriteOverlap(layer, family));
     const auto fill = [&](rocksdb::SstFileWriter& file) {
-      return AddSorted(layer, family, engine_.flush_pause, *separator, file);
+      return AddSorted(layer, family, engine_.flush_pause, separator, file);
     };
     const std::string_view name = family == Family::kRecords ? kNewRecords : kNewRows;
     const Result<std::uint64_t> bytes = WriteSst(engine_.Of(family), name, fill);
     if (!bytes) return Forward(bytes);
     table_bytes_[static_cast<std::size_t>(family)] = *bytes;
   }
-  return separator->new_values().empty() ? Status() : WriteValues(*separator);
+  return separator.new_values().empty() ? Status() : WriteValues(separator);
+}
+
+// RocksDB chooses a table's level by seeking its first key in older tables, which may be corrupt
+// there. It skips that for tables that overlap each other, if a snapshot exists. Recent versions
+// still place the first table, and then search only the levels above it. This one deletes the
+// layer's last key, and the layer's own table overrides it in the same atomic step.
+Status SstIngester::WriteOverlap(const Layer& layer, Family family) {
+  const auto* const last = std::ranges::max(layer[family].keys(), {}, &Memtable::Key::text);
+  const auto fill = [last](rocksdb::SstFileWriter& file) { return file.Delete(last->text()); };
+  const std::string_view name = family == Family::kRecords ? kRecordsOverlap : kRowsOverlap;
+  QUORATE_RETURN_IF_ERROR(WriteSst(engine_.Of(family), name, fill));
+  return {};
 }
 
 Status SstIngester::WriteValues(const ValueSeparator& separator) {
@@ -125,15 +168,25 @@ Result<std::uint64_t> SstIngester::WriteSst(
   if (status.ok()) status = fill(file);
   if (status.ok()) status = file.Finish();  // also syncs the file
   if (!status.ok()) return FailRocksDb(status, "writing " + path);
-  rocksdb::IngestExternalFileArg& argument = files_.emplace_back();
+  if (files_.empty() || files_.back().column_family != &family) files_.emplace_back();
+  rocksdb::IngestExternalFileArg& argument = files_.back();
   argument.column_family = &family;
-  argument.external_files = {path};
+  argument.external_files.push_back(path);
   argument.options.move_files = true;
   argument.options.write_global_seqno = false;  // that would modify a finished file
   return file.FileSize();
 }
 
-Status SstIngester::Link() {
+Status SstIngester::Link(Placement placement) {
+  TableEnds ends;
+  for (const rocksdb::IngestExternalFileArg& argument : files_) {
+    for (const std::string& path : argument.external_files) {
+      const auto loaded = ends.Load(engine_.db->GetOptions(argument.column_family), path);
+      if (!loaded.ok()) return FailRocksDb(loaded, "reading " + path);
+    }
+  }
+  std::optional<rocksdb::ManagedSnapshot> snapshot;  // see WriteOverlap()
+  if (placement == Placement::kLevel0) snapshot.emplace(engine_.db.get());
   const TableDeletionGuard guard;
   const auto status = engine_.db->IngestExternalFiles(files_);
   QUORATE_SITUATION_IF("flush", status.ok());
@@ -145,13 +198,15 @@ Status SstIngester::Link() {
 void SstIngester::SizeBaseLevels() {
   for (const Family family : {Family::kRecords, Family::kRows}) {
     const auto i = static_cast<std::size_t>(family);
-    if (table_bytes_[i] > 0)
-      base_levels_[i].OnFlush(*engine_.db, engine_.Of(family), table_bytes_[i]);
+    if (table_bytes_[i] == 0) continue;
+    const auto sized = base_levels_[i].OnFlush(*engine_.db, engine_.Of(family), table_bytes_[i]);
+    if (!sized.ok()) engine_.listener->NoteFailure();  // the layer is durable nevertheless
   }
 }
 
 void SstIngester::RemoveTemporaryFiles() {
-  for (const std::string_view name : {kNewRecords, kNewRows, kNewValues}) {
+  for (const std::string_view name :
+       {kNewRecords, kNewRows, kNewValues, kRecordsOverlap, kRowsOverlap}) {
     static_cast<void>(Remove(engine_, name));
   }
 }

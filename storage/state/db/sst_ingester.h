@@ -27,30 +27,22 @@ class SstIngester {
 
   // Layers must be ingested in order. The layer is durable on success. `before_link` is called just
   // before RocksDB makes it visible. After kNoSpace the caller may retry later.
-  template <typename BeforeLink>
-  Status IngestLayer(const Layer& layer, BeforeLink before_link) {
-    Status status = Prepare(layer);
-    if (status) {
-      before_link();
-      status = Link();
-    }
-    last_attempt_failed_ = !status;
-    if (status) {
-      SizeBaseLevels();
-    } else {
-      RemoveTemporaryFiles();
-    }
-    return status;
-  }
+  // Corruption is recorded in the engine, and fails the call only if a second attempt meets it too.
+  Status IngestLayer(const Layer& layer, const std::function<void()>& before_link);
 
  private:
-  Status Prepare(const Layer& layer);
+  enum class Placement : std::uint8_t { kLowestLevel, kLevel0 };
+
+  Status TryIngest(const Layer& layer, Placement placement,
+                   const std::function<void()>& before_link);
+  Status Prepare(const Layer& layer, Placement placement);
+  Status WriteOverlap(const Layer& layer, Family family);
   Status WriteValues(const ValueSeparator& separator);
   // Returns the size of the file.
   Result<std::uint64_t> WriteSst(
       rocksdb::ColumnFamilyHandle& family, std::string_view name,
       const std::function<rocksdb::Status(rocksdb::SstFileWriter&)>& fill);
-  Status Link();
+  Status Link(Placement placement);
   void SizeBaseLevels();
   void RemoveTemporaryFiles();
 

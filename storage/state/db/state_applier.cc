@@ -75,7 +75,6 @@ Status StateApplier::Load() {
   QUORATE_RETURN_IF_ERROR(PublishBackups());
   QUORATE_RETURN_IF_ERROR(LoadIdempotencyTotal());
   static_cast<void>(ttl_expiry_.HasDueKeys(0, changes_));  // a failure is retried later
-  global_.Publish();
   Publish();
   return {};
 }
@@ -85,14 +84,15 @@ Result<std::vector<Applied>> StateApplier::Apply(std::span<const raft::Entry> en
   if (cost == StateMachine::Cost::kMemoryOnly) {
     entries = entries.first(std::min(entries.size(), kMaxEntriesAtOnce));
   }
-  Result<std::vector<Applied>> results = ApplyBatch(entries, cost);
-  if (results) global_.Publish();
-  Publish();
+  std::vector<Applied> results = ApplyBatch(entries, cost);
+  if (status_) Publish();
+  if (!status_ && results.empty()) return Forward(status_);
   return results;
 }
 
-// If an index cannot be read, its expiry is reported as due, and the command reports the error.
+// If an index cannot be read, its expiry is reported as due, and the planner reads it again.
 Due StateApplier::DueAt(std::uint64_t clock_us, std::size_t max_sessions) {
+  if (!status_) return {};
   Due due{.sessions = sessions_.Due(clock_us, max_sessions),
           .keys = ttl_expiry_.HasDueKeys(clock_us, changes_).value_or(true),
           .leases = leases_.HasDue(clock_us, changes_).value_or(true),
@@ -104,6 +104,7 @@ Due StateApplier::DueAt(std::uint64_t clock_us, std::size_t max_sessions) {
 }
 
 void StateApplier::Publish() {
+  global_.Publish();
   SessionStats stats = sessions_.stats();
   stats.deadlines = ttl_expiry_.next_deadline_us() != TtlExpiry::kNoDeadline;
   stats.expired_keys = ttl_expiry_.expired_keys();
@@ -156,8 +157,8 @@ std::optional<raft::Configuration> StateApplier::configuration() const {
 
 // No layer is frozen during a batch, so the rows of sessions and the history's counters are written
 // only where the batch may end: after its last entry, and before an entry that can fail.
-Result<std::vector<Applied>> StateApplier::ApplyBatch(std::span<const raft::Entry> entries,
-                                                      StateMachine::Cost cost) {
+std::vector<Applied> StateApplier::ApplyBatch(std::span<const raft::Entry> entries,
+                                              StateMachine::Cost cost) {
   const bool memory_only = cost == StateMachine::Cost::kMemoryOnly;
   const MutexLock batch(layers_.batch_mutex());
   const StateReader::Batch reads(reader_);
@@ -184,11 +185,15 @@ Result<std::vector<Applied>> StateApplier::ApplyBatch(std::span<const raft::Entr
     if (!preloaded && done > 0) {
       bytes += changes_.bytes();
       Write(last);
+      Publish();
     }
     Result<Applied> applied =
         preloaded ? ApplyEntry(entry, command) : ApplyUnboundedEntry(entry, command);
     QUORATE_ASSERT(applied || !preloaded, "a command whose reads are preloaded cannot fail");
-    if (!applied) return Forward(applied);
+    if (!applied) {
+      status_ = Forward(applied);
+      return results;
+    }
     last = {entry.index, entry.term};
     bytes += preloaded.value_or(0) + applied->result.size();
     results.push_back(std::move(*applied));

@@ -36,8 +36,12 @@ class StateApplier {
   Status Load();
 
   // Applies as many entries as fill a batch. With kMemoryOnly it stops before an entry that may
-  // need the disk, and cannot fail. After an error the state is unusable.
+  // need the disk, and cannot fail. If an entry fails, it returns the results of the earlier
+  // ones, or the error if there are none. It must not be called again after that.
   Result<std::vector<Applied>> Apply(std::span<const raft::Entry> entries, StateMachine::Cost cost);
+  // The error of the failed entry. It is permanent, because that command may have changed the state
+  // in memory, which is therefore never published again. For the applying thread.
+  const Status& status() const { return status_; }
   Due DueAt(std::uint64_t clock_us, std::size_t max_sessions);
 
   // These are as in StateMachine.
@@ -50,8 +54,7 @@ class StateApplier {
   const ResponseLedger& responses() const { return sessions_.ledger(); }
 
  private:
-  Result<std::vector<Applied>> ApplyBatch(std::span<const raft::Entry> entries,
-                                          StateMachine::Cost cost);
+  std::vector<Applied> ApplyBatch(std::span<const raft::Entry> entries, StateMachine::Cost cost);
   Result<Applied> ApplyEntry(const raft::Entry& entry, const wire::Command* command);
   Result<Applied> ApplyUnboundedEntry(const raft::Entry& entry, const wire::Command* command);
   void StartDiskReads(std::span<const raft::Entry> entries);
@@ -80,6 +83,7 @@ class StateApplier {
   IdempotencyTotal idempotency_;
   Features features_;
   ChangeRecorder recorder_;
+  Status status_;
 
   mutable Mutex published_mutex_;
   SessionStats published_stats_ QUORATE_GUARDED_BY(published_mutex_);

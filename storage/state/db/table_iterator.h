@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "storage/state/db/engine.h"
+#include "storage/state/env/open_iterator.h"
 
 namespace quorate::storage {
 
@@ -39,7 +40,7 @@ class TableIterator {
   }
 
  private:
-  void Open() { rows_.reset(engine_.db->NewIterator(read_, &engine_.Of(family_))); }
+  void Open() { rows_ = OpenIterator(*engine_.db, read_, engine_.Of(family_)); }
 
   const Engine& engine_;
   const Family family_;

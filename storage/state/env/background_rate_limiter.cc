@@ -5,6 +5,8 @@
 #include <cstdint>
 #include <string>
 
+#include "storage/state/env/sleeping_rate_limiter.h"
+
 namespace quorate::storage {
 namespace {
 
@@ -14,8 +16,6 @@ constexpr std::int64_t kMaxSweepBytesPerSecond = 256 << 20;
 constexpr std::int64_t kSecondsToCatchUp = 20;
 constexpr std::int64_t kSecondsToFlush = 1;
 constexpr std::int64_t kSecondsToSweep = 2;
-// A short refill period keeps bursts small.
-constexpr std::int64_t kRefillUs = 10'000;
 
 std::int64_t ReadProperty(rocksdb::DB& db, const std::string& property) {
   std::uint64_t bytes = 0;
@@ -34,7 +34,7 @@ std::int64_t CountLevel0Files(rocksdb::DB& db) {
 }
 
 BackgroundRateLimiter::BackgroundRateLimiter()
-    : limiter_(rocksdb::NewGenericRateLimiter(kMinBytesPerSecond, kRefillUs)) {}
+    : limiter_(std::make_shared<SleepingRateLimiter>(kMinBytesPerSecond)) {}
 
 void BackgroundRateLimiter::BeginFlush(rocksdb::DB& db, std::uint64_t bytes) {
   flush_bytes_.store(static_cast<std::int64_t>(bytes), std::memory_order_relaxed);

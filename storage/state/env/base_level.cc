@@ -20,8 +20,8 @@ constexpr std::uint64_t kFlushDecay = 8;
 }  // namespace
 
 // A change syncs RocksDB's manifest and options, so it must at least halve or double the size.
-void BaseLevel::OnFlush(rocksdb::DB& db, rocksdb::ColumnFamilyHandle& family,
-                        std::uint64_t table_bytes) {
+rocksdb::Status BaseLevel::OnFlush(rocksdb::DB& db, rocksdb::ColumnFamilyHandle& family,
+                                   std::uint64_t table_bytes) {
   flush_bytes_ = std::max(table_bytes, flush_bytes_ - flush_bytes_ / kFlushDecay);
   std::uint64_t family_bytes = 0;
   db.GetIntProperty(&family, rocksdb::DB::Properties::kLiveSstFilesSize, &family_bytes);
@@ -30,10 +30,9 @@ void BaseLevel::OnFlush(rocksdb::DB& db, rocksdb::ColumnFamilyHandle& family,
   const std::uint64_t current = db.GetOptions(&family).max_bytes_for_level_base;
   const bool grows = wanted > 2 * current && current < kBaseLevelBytes;
   const bool shrinks = 2 * wanted < std::min(current, family_bytes);
-  if (!grows && !shrinks) return;
-  // The size affects only speed, and the next flush reports a disk error that persists.
+  if (!grows && !shrinks) return {};
   const std::string bytes = std::to_string(std::min(wanted, kBaseLevelBytes));
-  static_cast<void>(db.SetOptions(&family, {{"max_bytes_for_level_base", bytes}}));
+  return db.SetOptions(&family, {{"max_bytes_for_level_base", bytes}});
 }
 
 }  // namespace quorate::storage

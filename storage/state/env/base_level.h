@@ -16,7 +16,8 @@ inline constexpr std::uint64_t kBaseLevelBytes = 1 << 30;
 class BaseLevel {
  public:
   // Call this after each flush, with the size of the table that it added to `family`.
-  void OnFlush(rocksdb::DB& db, rocksdb::ColumnFamilyHandle& family, std::uint64_t table_bytes);
+  rocksdb::Status OnFlush(rocksdb::DB& db, rocksdb::ColumnFamilyHandle& family,
+                          std::uint64_t table_bytes);
 
  private:
   std::uint64_t flush_bytes_ = 0;  // the largest recent table, which decays with each flush

@@ -1,30 +1,17 @@
 #include "storage/state/env/corruption_record.h"
 
 #include <rocksdb/env.h>
-#include <rocksdb/metadata.h>
-#include <rocksdb/sst_file_reader.h>
+
+#include <algorithm>
+
+#include "storage/state/env/verify_files.h"
 
 namespace quorate::storage {
 namespace {
 
-rocksdb::Status VerifyTable(const rocksdb::DB& db, const rocksdb::Options& options,
-                            const std::string& name) {
-  rocksdb::SstFileReader reader(options);
-  const rocksdb::Status opened = reader.Open(db.GetName() + "/" + name);
-  return opened.ok() ? reader.VerifyChecksum() : opened;
-}
-
-// A table that the earlier finding names goes first, so lasting corruption hardly delays a start.
-rocksdb::Status VerifyAgain(rocksdb::DB& db, const std::string& finding) {
-  std::vector<rocksdb::LiveFileMetaData> tables;
-  db.GetLiveFilesMetaData(&tables);
-  for (const rocksdb::LiveFileMetaData& table : tables) {
-    if (finding.find(table.relative_filename) == std::string::npos) continue;
-    rocksdb::Status status = VerifyTable(db, db.GetOptions(), table.relative_filename);
-    if (status.IsCorruption()) return status;
-  }
-  return db.VerifyChecksum();
-}
+// If a table's compactions fail again after this many clean verifications, it has a defect that
+// checksums do not reveal, such as keys out of order.
+constexpr std::size_t kMaxForgottenFailures = 3;
 
 }  // namespace
 
@@ -32,15 +19,15 @@ void CorruptionRecord::Recover(rocksdb::DB& db) {
   const std::string path = db.GetName() + "/corruption-found";
   rocksdb::Env& env = *rocksdb::Env::Default();
   if (std::string finding; rocksdb::ReadFileToString(&env, path, &finding).ok()) {
-    const rocksdb::Status verified = VerifyAgain(db, finding);
+    const rocksdb::Status verified = VerifyFiles(db, finding);
     Note(verified);
     if (verified.ok()) static_cast<void>(env.DeleteFile(path));
   }
   {
-    const MutexLock lock(mutex_);
+    const MutexLock lock(marker_mutex_);
     marker_path_ = path;
   }
-  WriteMarker();  // a compaction may already have failed
+  if (!reason().empty()) UpdateMarker();  // a compaction may already have failed
 }
 
 void CorruptionRecord::Note(const rocksdb::Status& status) {
@@ -51,28 +38,64 @@ void CorruptionRecord::Note(const Error& error) {
   if (error.code != ErrorCode::kCorrupt) return;
   {
     const MutexLock lock(mutex_);
+    ++findings_;
+    latest_ = error.message;
     if (!reason_.empty()) return;
     reason_ = error.message;
   }
-  WriteMarker();
+  UpdateMarker();
 }
 
 // The write is best effort. Without the marker, the next process must find the corruption again.
-void CorruptionRecord::WriteMarker() const {
-  std::string path;
-  {
-    const MutexLock lock(mutex_);
-    if (reason_.empty() || marker_path_.empty()) return;
-    path = marker_path_;
-  }
-  static_cast<void>(rocksdb::WriteStringToFile(rocksdb::Env::Default(), reason(), path));
+void CorruptionRecord::UpdateMarker() {
+  const MutexLock lock(marker_mutex_);
+  if (marker_path_.empty()) return;
+  rocksdb::Env& env = *rocksdb::Env::Default();
+  const std::string finding = reason();
+  static_cast<void>(finding.empty() ? env.DeleteFile(marker_path_)
+                                    : rocksdb::WriteStringToFile(&env, finding, marker_path_));
 }
 
-void CorruptionRecord::ExamineTables(rocksdb::DB& db, rocksdb::ColumnFamilyHandle& family,
-                                     const std::vector<std::string>& names) {
+bool CorruptionRecord::Recurs(rocksdb::DB& db, const std::function<bool()>& has_lost_value) {
+  std::uint64_t findings = 0;
+  {
+    const MutexLock lock(mutex_);
+    if (malformed_records != malformed_before_ || CompactionsKeepFailing()) return true;
+    findings = findings_;
+  }
+  if (has_lost_value() || !VerifyFiles(db, reason()).ok()) return true;
+  Forget(findings);
+  UpdateMarker();
+  return false;
+}
+
+bool CorruptionRecord::CompactionsKeepFailing() const {
+  return std::ranges::any_of(failed_inputs_, [&forgotten = forgotten_inputs_](const auto& table) {
+    return forgotten.count(table) >= kMaxForgottenFailures;
+  });
+}
+
+void CorruptionRecord::Forget(std::uint64_t verified_findings) {
+  const MutexLock lock(mutex_);
+  if (findings_ != verified_findings) {
+    reason_ = latest_;
+    return;
+  }
+  reason_.clear();
+  tables_.clear();
+  forgotten_inputs_.merge(failed_inputs_);
+}
+
+void CorruptionRecord::NoteFailedInput(const std::string& table) {
+  const MutexLock lock(mutex_);
+  failed_inputs_.insert(table);
+}
+
+void CorruptionRecord::ExamineTables(rocksdb::DB& db, const std::vector<std::string>& names) {
   std::vector<std::string> corrupt;
   for (const std::string& name : names) {
-    if (VerifyTable(db, db.GetOptions(&family), name).IsCorruption()) corrupt.push_back(name);
+    NoteFailedInput(name);
+    if (VerifyFile(db, name).IsCorruption()) corrupt.push_back(name);
   }
   if (corrupt.empty()) corrupt = names;  // checksums do not reveal every kind of corruption
   const MutexLock lock(mutex_);

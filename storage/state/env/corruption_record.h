@@ -4,12 +4,15 @@
 
 #include <rocksdb/db.h>
 
+#include <cstdint>
+#include <functional>
 #include <set>
 #include <string>
 #include <vector>
 
 #include "base/result.h"
 #include "client/common/mutex.h"
+#include "storage/state/malformed_records.h"
 
 namespace quorate::storage {
 
@@ -24,8 +27,13 @@ class CorruptionRecord {
   void Note(const rocksdb::Status& status);
   void Note(const Error& error);
   // Finds the corrupt ones among the input tables of a compaction that has met corruption.
-  void ExamineTables(rocksdb::DB& db, rocksdb::ColumnFamilyHandle& family,
-                     const std::vector<std::string>& names);
+  void ExamineTables(rocksdb::DB& db, const std::vector<std::string>& names);
+  // Records an input of such a compaction without reading it.
+  void NoteFailedInput(const std::string& table);
+
+  // Reads all files again. If they are intact, it forgets the findings from before the call, and
+  // returns false. A malformed record or a lost value counts as recurring.
+  bool Recurs(rocksdb::DB& db, const std::function<bool()>& has_lost_value);
 
   // The first finding, or an empty string.
   std::string reason() const;
@@ -33,12 +41,20 @@ class CorruptionRecord {
   bool Affects(const std::string& table) const;
 
  private:
-  void WriteMarker() const;
+  bool CompactionsKeepFailing() const QUORATE_REQUIRES(mutex_);
+  void Forget(std::uint64_t verified_findings);
+  void UpdateMarker();
 
+  const std::uint64_t malformed_before_ = malformed_records;
+  Mutex marker_mutex_;  // locked before mutex_
   mutable Mutex mutex_;
   std::string reason_ QUORATE_GUARDED_BY(mutex_);
   std::set<std::string> tables_ QUORATE_GUARDED_BY(mutex_);
-  std::string marker_path_ QUORATE_GUARDED_BY(mutex_);  // empty before Recover()
+  std::string latest_ QUORATE_GUARDED_BY(mutex_);
+  std::uint64_t findings_ QUORATE_GUARDED_BY(mutex_) = 0;
+  std::set<std::string> failed_inputs_ QUORATE_GUARDED_BY(mutex_);
+  std::multiset<std::string> forgotten_inputs_ QUORATE_GUARDED_BY(mutex_);
+  std::string marker_path_ QUORATE_GUARDED_BY(marker_mutex_);  // empty before Recover()
 };
 
 }  // namespace quorate::storage

@@ -9,26 +9,22 @@
 #include <atomic>
 #include <cerrno>
 #include <chrono>
-#include <cstring>
 #include <utility>
 
 #include "base/progress.h"
 #include "client/common/mutex.h"
+#include "storage/state/env/read_errors.h"
 #include "storage/state/env/sequential_reads.h"
 #include "storage/state/env/table_deletion_guard.h"
 #include "storage/state/env/table_descriptors.h"
 #include "storage/state/env/quota_file_system.h"
+#include "storage/state/env/table_ends.h"
 
 namespace quorate::storage {
 namespace {
 
 // If the file system cannot tell what is cached, a read that takes this long has used the disk.
 constexpr std::chrono::microseconds kUncachedReadTime{100};
-
-rocksdb::IOStatus Failed(const std::string& name, const char* doing) {
-  return rocksdb::IOStatus::IOError("while " + std::string(doing) + " " + name,
-                                    std::strerror(errno));
-}
 
 // A file of a database: written once, then only read.
 class TableFile final : public rocksdb::FSRandomAccessFile {
@@ -44,14 +40,17 @@ class TableFile final : public rocksdb::FSRandomAccessFile {
     NoteProgress();
     *result = rocksdb::Slice();
     NoWaiting* const no_waiting = NoWaiting::Current();
-    std::size_t done = ReadCached(scratch, size, offset);
+    TableEnds* const ends = TableEnds::Current();
+    const bool loaded = ends != nullptr && ends->TryRead(name_, offset, size, scratch);
+    std::size_t done = loaded ? size : ReadCached(scratch, size, offset);
     if (done < size) {
       const Range rest{offset + done, offset + size};
       if (no_waiting != nullptr) return FailAsBusy(rest, *no_waiting);
       const ssize_t got = ReadUncached(scratch + done, rest);
-      if (got < 0) return Failed(name_, "reading");
+      if (got < 0) return ReadFailure(name_, "reading");
       done += static_cast<std::size_t>(got);
     }
+    if (ends != nullptr && !loaded) ends->OnRead(name_, offset, {scratch, done});
     if (no_waiting == nullptr) PrefetchIfSequential({offset, offset + done});
     *result = rocksdb::Slice(scratch, done);
     return rocksdb::IOStatus::OK();
@@ -176,16 +175,19 @@ class PageCacheFileSystem final : public rocksdb::FileSystemWrapper {
 
   const char* Name() const override { return "quorate.PageCache"; }
 
+  rocksdb::IOStatus NewSequentialFile(const std::string& name,
+                                      const rocksdb::FileOptions& /*options*/,
+                                      std::unique_ptr<rocksdb::FSSequentialFile>* file,
+                                      rocksdb::IODebugContext* /*debug*/) override {
+    return OpenSequentialFile(name, *file);
+  }
+
   rocksdb::IOStatus NewRandomAccessFile(const std::string& name,
                                         const rocksdb::FileOptions& /*options*/,
                                         std::unique_ptr<rocksdb::FSRandomAccessFile>* file,
                                         rocksdb::IODebugContext* /*debug*/) override {
     auto table = std::make_unique<TableFile>(name);
-    const bool opened = table->CanOpen();
-    if (!opened && errno == ENOENT) {
-      return rocksdb::IOStatus::PathNotFound("while opening " + name, std::strerror(errno));
-    }
-    if (!opened) return Failed(name, "opening");
+    if (!table->CanOpen()) return ReadFailure(name, "opening");
     *file = std::move(table);
     return rocksdb::IOStatus::OK();
   }

@@ -7,6 +7,18 @@ namespace {
 
 thread_local std::vector<std::string>* kept_tables = nullptr;
 
+// A failed attempt to write a new manifest makes the valid one look obsolete (RocksDB #12865 and
+// #12882, fixed in 9.6).
+bool MayBeCurrentManifest(rocksdb::FileSystem& files, const std::string& path) {
+  const std::size_t name_at = path.rfind('/') + 1;
+  const std::string name = path.substr(name_at);
+  if (!name.starts_with("MANIFEST-")) return false;
+  std::string current;
+  const auto read =
+      rocksdb::ReadFileToString(&files, path.substr(0, name_at) + "CURRENT", &current);
+  return read.ok() ? current == name + '\n' : !read.IsPathNotFound();
+}
+
 class DeletionGuardFileSystem final : public rocksdb::FileSystemWrapper {
  public:
   using FileSystemWrapper::FileSystemWrapper;
@@ -19,6 +31,7 @@ class DeletionGuardFileSystem final : public rocksdb::FileSystemWrapper {
       kept_tables->push_back(name);
       return rocksdb::IOStatus::OK();
     }
+    if (MayBeCurrentManifest(*target(), name)) return rocksdb::IOStatus::OK();
     return target()->DeleteFile(name, options, debug);
   }
 };

@@ -1,4 +1,4 @@
-// Stops RocksDB from deleting table files that its manifest may still name.
+// Stops RocksDB from deleting its valid manifest, and table files that the manifest may still name.
 #pragma once
 
 #include <rocksdb/file_system.h>

@@ -4,6 +4,7 @@
 
 #include <sys/mman.h>
 
+#include <algorithm>
 #include <cstddef>
 #include <utility>
 #include <vector>
@@ -24,10 +25,11 @@ class BlockPool {
     return *pool;
   }
 
-  // Blocks that are returned while the pool holds `bytes` are unmapped.
-  void SetCapacity(std::size_t bytes) {
+  // Blocks that are returned while the pool holds `bytes` are unmapped. The largest capacity
+  // applies, because a repair opens a small database beside the serving one.
+  void RaiseCapacity(std::size_t bytes) {
     const MutexLock lock(mutex_);
-    max_blocks_ = (bytes + kBlockBytes / 2) / kBlockBytes;
+    max_blocks_ = std::max(max_blocks_, (bytes + kBlockBytes / 2) / kBlockBytes);
   }
   std::size_t bytes() {
     const MutexLock lock(mutex_);

@@ -3,6 +3,7 @@
 #include <limits>
 #include <utility>
 
+#include "storage/state/env/open_iterator.h"
 #include "storage/state/history/history_rows.h"
 
 namespace quorate::storage {
@@ -41,10 +42,10 @@ std::optional<ValueUse> ValueHolders::FindPastRow(Reader& reader, const ValueNam
   if (!from) return std::nullopt;
   reader.last = PastRow(name.key, std::numeric_limits<raft::Index>::max());
   reader.bound = reader.last;
-  if (reader.past == nullptr) {
+  if (reader.past == nullptr || !reader.past->status().ok()) {
     rocksdb::ReadOptions bounded = reader.read;
     bounded.iterate_upper_bound = &reader.bound;
-    reader.past.reset(db_.NewIterator(bounded, &rows_));
+    reader.past = OpenIterator(db_, bounded, rows_);
   }
   rocksdb::Iterator& row = *reader.past;
   row.Seek(PastRow(name.key, FirstPastHolder(name.mod_index, *from)));

@@ -84,13 +84,30 @@ rocksdb::Status ValueStore::Resolve(Family holder, std::string_view name,
     QUORATE_SITUATION("separate-value-read");
     status = db_.Get(read, family(), ValueName{reference.mod_index, *key}.Encode(), &value);
   }
+  // A read from the cache alone may succeed with an empty value (RocksDB #12443, fixed in 9.1).
   if (status.IsNotFound() || (status.ok() && value.size() != reference.value_bytes)) {
+    if (read.read_tier == rocksdb::kReadAllTier) {
+      NoteMissing(ValueName{reference.mod_index, key.value_or("")}.Encode());
+    }
     return rocksdb::Status::Corruption("a value that was written at index " +
                                        std::to_string(reference.mod_index) + " is missing");
   }
   if (value.IsPinned()) record.assign(value.ToStringView());
   record.insert(0, reference.prefix);
   return status;
+}
+
+void ValueStore::NoteMissing(std::string name) const {
+  // Reads rarely race with a sweep, so they do not displace a real loss from this many names.
+  constexpr std::size_t kMaxNames = 64;
+  const MutexLock lock(missing_mutex_);
+  if (missing_.size() == kMaxNames) missing_.pop_front();
+  missing_.push_back(std::move(name));
+}
+
+std::deque<std::string> ValueStore::missing() const {
+  const MutexLock lock(missing_mutex_);
+  return missing_;
 }
 
 std::size_t ValueStore::Touch(std::string_view name) const {

@@ -4,11 +4,13 @@
 #include <rocksdb/db.h>
 
 #include <atomic>
+#include <deque>
 #include <functional>
 #include <memory>
 #include <string>
 #include <string_view>
 
+#include "client/common/mutex.h"
 #include "storage/state/values/value_reference.h"
 
 namespace quorate::storage {
@@ -49,8 +51,14 @@ class ValueStore {
                           const rocksdb::ReadOptions& read, std::string& record) const;
   // Reads the value with an encoded ValueName and discards it. Returns its size, or 0 on an error.
   std::size_t Touch(std::string_view name) const;
+  // The names of the last values that Resolve() did not find. Some may have been swept as garbage.
+  std::deque<std::string> missing() const;
 
  private:
+  void NoteMissing(std::string name) const;
+
+  mutable Mutex missing_mutex_;
+  mutable std::deque<std::string> missing_ QUORATE_GUARDED_BY(missing_mutex_);
   rocksdb::DB& db_;
   const rocksdb::ColumnFamilyOptions options_;
   std::unique_ptr<rocksdb::ColumnFamilyHandle> owned_;

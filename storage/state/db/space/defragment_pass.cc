@@ -10,6 +10,7 @@
 #include "storage/state/db/space/garbage_estimator.h"
 #include "storage/state/db/space/span_compactor.h"
 #include "storage/state/db/space/value_sweeper.h"
+#include "storage/state/env/open_iterator.h"
 #include "storage/state/env/table_size.h"
 
 namespace quorate::storage {
@@ -29,7 +30,7 @@ std::optional<std::uint64_t> MeasureEntries(const Engine& engine,
   rocksdb::ReadOptions read;
   read.fill_cache = false;
   read.iterate_upper_bound = &end;
-  const std::unique_ptr<rocksdb::Iterator> entry(engine.db->NewIterator(read, &family));
+  const auto entry = OpenIterator(*engine.db, read, family);
   entry->Seek(begin);
   std::uint64_t bytes = 0;
   const auto status =

@@ -13,6 +13,7 @@
 
 #include "client/common/mutex.h"
 #include "storage/state/db/state_reader.h"
+#include "storage/state/env/open_iterator.h"
 
 namespace quorate::storage {
 namespace {
@@ -38,7 +39,7 @@ std::vector<Sample> ReadSamples(const rocksdb::Options& options, const std::stri
   rocksdb::ReadOptions read;
   read.fill_cache = false;
   Sampler sampler;
-  const std::unique_ptr<rocksdb::Iterator> entry(reader.NewIterator(read));
+  const auto entry = OpenIterator(reader, read);
   for (entry->SeekToFirst(); entry->Valid() && !stop.stop_requested(); entry->Next()) {
     sampler.Add(entry->key().ToStringView(), entry->value().ToStringView());
   }

@@ -221,7 +221,7 @@ Reclaimer::Clock::duration Reclaimer::SweepOnce(const std::stop_token& stop) {
 }
 
 Reclaimer::Clock::duration Reclaimer::CompactOnce(const std::stop_token& stop) {
-  engine_.StopFailingCompactions();
+  engine_.UpdateAutoCompactions();
   // RocksDB's own compaction is due, and writes depend on it.
   if (CountLevel0Files(*engine_.db) >= kLevel0CompactionTrigger &&
       engine_.listener->CompactsRecords())

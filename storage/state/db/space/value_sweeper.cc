@@ -69,7 +69,10 @@ Result<std::unique_ptr<ValueHolders>> HoldersIn(const Engine& engine,
 ReclaimStep SweepValueTables(const Engine& engine, const std::vector<std::string>& names,
                              std::uint64_t live_bytes) {
   const auto holders = HoldersIn(engine, engine.snapshots.TakeAll(*engine.db));
-  if (!holders) return ReclaimStep::kFailed;
+  if (!holders) {
+    engine.corruption().Note(holders.error());
+    return ReclaimStep::kFailed;
+  }
   const ValueStore::Sweep sweep([&](std::string_view name) {
     return (*holders)->Find(name).IsGarbage() && engine.deferred_values.Release(name);
   });
