@@ -133,6 +133,7 @@ struct RouteProgress {
   int attempts = 0;                // requests sent and dials that failed
   Node* last_node = nullptr;       // tried last; the next choice starts after it
   std::uint64_t asked = 0;         // nodes asked in this SLA step, as Node::bit()
+  std::uint64_t corrupt = 0;       // those of them that a corrupt database kept from answering
   std::unique_ptr<Error> refusal;  // the most informative one in this SLA step
   std::optional<std::chrono::microseconds> best_age;  // the smallest that a refusal reported
   // How long the last abandoned attempt waited. Later ones wait as long, because ever shorter

@@ -54,6 +54,12 @@ inline bool IsPermanent(const Error& error) {
   return error.error_class == ErrorClass::kFinal || error.password_rejected();
 }
 
+// Whether a node could not serve the request because its database is corrupt. Asking that node
+// again does not help until it is repaired.
+inline bool IsCausedByCorruption(const Error& error) {
+  return error.because == ErrorCode::kInternal;
+}
+
 // The command went through the log and had this outcome, the same however often it is asked.
 inline bool IsResultOfExecution(const Error& error) {
   const ErrorCode code = error.code;

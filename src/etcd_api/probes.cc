@@ -86,6 +86,13 @@ bool HasProbeParameter(std::string_view target, std::string_view parameter) {
              std::string::npos;
 }
 
+// Corruption that no entry has touched leaves the node in service.
+Validation<Status> ValidateApplying(const Node& node) {
+  if (!node.apply_stopped()) return {};
+  return tl::make_unexpected(OwnError(
+      Code::kUnavailable, "this node's database is corrupt, so it has stopped applying entries"));
+}
+
 // Scripts compare the whole body, so it has no line break at its end.
 HttpReply ProbeReply(const Json& json, unsigned status) {
   HttpReply reply = http_api::JsonReply(json, status);
@@ -171,8 +178,8 @@ void Probes::RunCheck(Kind kind, NodeMonitor::Done done) {
   switch (kind) {
     case Kind::kAlive:
       return monitor_.ConfirmAnswering(std::move(done));
-    case Kind::kCorruption:  // A node with a corrupt database fails the reads until it is rebuilt.
-      return done({});
+    case Kind::kCorruption:
+      return done(ValidateApplying(node_));
     case Kind::kSerializable:
     case Kind::kLinearizable:
       return Check(kind == Kind::kSerializable, std::move(done));
@@ -222,6 +229,7 @@ void Probes::AddMethods(MethodTable& table) {
 
 void Probes::Check(bool serializable, NodeMonitor::Done done) {
   if (denies_everyone_()) return done(tl::make_unexpected(NoMemberTlsStatus()));
+  if (const auto applying = ValidateApplying(node_); !applying) return done(applying);
   monitor_.KeepPolling();
   monitor_.Confirm({.history = true, .leader = !serializable},
                    [this, serializable, done = std::move(done)](const Validation<Status>& valid) {

@@ -2,6 +2,8 @@
 
 #include <chrono>
 
+#include "client/types/errors.h"
+
 namespace quorate::etcd_api::concurrency {
 
 void WaitingCall::OnMessage(std::string_view message) {
@@ -25,7 +27,7 @@ bool WaitingCall::IsTransient(const Error& error) {
     case ErrorCode::kTooMany:
       return true;
     default:
-      return error.error_class != ErrorClass::kFinal;
+      return error.error_class != ErrorClass::kFinal && !internal::IsCausedByCorruption(error);
   }
 }
 

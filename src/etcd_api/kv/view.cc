@@ -96,7 +96,7 @@ class Execution : public std::enable_shared_from_this<Execution> {
   std::uint64_t tail_count_ = 0;  // of the keys that UseKnownCounts() has cut off
   RangeResult summary_;
   std::optional<Call::Clock::time_point> wait_deadline_;  // of all restarts together
-  bool overtaken_ = false;                                // by a compaction at this node
+  bool at_leader_ = false;                                // this node cannot read the revision
 };
 
 void Execution::Continue() {
@@ -218,7 +218,7 @@ void Execution::Scan(const Part& part, const std::string& last) {
   auto options = exchange_.options<ScanOptions>();
   options.level = RevisionOf(part) == 0 ? kEventual : AsOf(RevisionOf(part));
   // Scans otherwise stay at this node, because an older member would open a cursor.
-  options.node = overtaken_ ? view_->leader : exchange_.node.id;
+  options.node = at_leader_ ? view_->leader : exchange_.node.id;
   options.kept_view = view_->kept_view;
   options.single_page = true;
   options.count_only = collector_.wanted() == 0;
@@ -238,8 +238,9 @@ void Execution::Scan(const Part& part, const std::string& last) {
 }
 
 void Execution::OnScanFailed(Error error) {
-  const bool leader_has_it = error.code == ErrorCode::kCompacted && view_->kept_view != 0;
-  if (leader_has_it && !std::exchange(overtaken_, true)) return Continue();
+  const bool lost = error.code == ErrorCode::kCompacted || internal::IsCausedByCorruption(error);
+  const bool leader_has_it = lost && view_->kept_view != 0;
+  if (leader_has_it && !std::exchange(at_leader_, true)) return Continue();
   done_(tl::make_unexpected(std::move(error)));
 }
 

@@ -39,6 +39,8 @@ struct Node {
   memory::Pools pools{};
   // Why this node has stalled, or why its writes do not reach the leader, or an empty string.
   std::function<std::string()> forwarding_failure = [] { return std::string(); };
+  // Whether a corrupt database keeps this node from applying entries.
+  std::function<bool()> apply_stopped = [] { return false; };
   std::chrono::seconds token_ttl{0};  // of the tokens that Authenticate issues; 0: unlimited
   // The node's current member certificate and the cluster's CAs. Null without them.
   std::function<std::shared_ptr<const tls::Credentials>()> credentials{};

@@ -3,6 +3,7 @@
 #include <array>
 #include <cstddef>
 
+#include "client/types/errors.h"
 #include "quorate/result.h"
 
 namespace quorate::etcd_api {
@@ -22,6 +23,9 @@ Status DenialStatus(ErrorCause cause) {
 Status StatusWithoutDetail(const Error& error) {
   using enum ErrorCode;
   if (error.maybe_applied()) return EtcdError(Code::kUnavailable, "request timed out");
+  if (error.code == kNotCaughtUp && internal::IsCausedByCorruption(error)) {
+    return OwnError(Code::kUnavailable, error.detail);
+  }
   switch (error.code) {
     case kNotLeader:
     case kNoLeader:

@@ -20,6 +20,8 @@ constexpr std::chrono::seconds kLocalNodePause{10};
 constexpr std::chrono::milliseconds kMaxWatchQuotaWait{1'500};
 constexpr std::chrono::seconds kMaxRateLimitWait{2};  // unless other requests succeed
 constexpr std::chrono::seconds kMaxOverloadWait{10};
+// Long enough to ask the other nodes several times after one has reported a corrupt database.
+constexpr std::chrono::seconds kMaxCorruptionWait{1};
 
 // The start of a request's series of rejections.
 using RejectedSince = std::optional<Clock::time_point>;
@@ -131,13 +133,15 @@ class NativeSource final : public Source, public std::enable_shared_from_this<Na
 
   // Returns the error to report if `error` is a rejection that has lasted too long.
   std::optional<Error> GiveUp(const Error& error, RejectedSince& since) const {
-    if (error.code != ErrorCode::kOverloaded && error.code != ErrorCode::kTooMany) {
+    const bool corrupt = internal::IsCausedByCorruption(error);
+    if (!corrupt && error.code != ErrorCode::kOverloaded && error.code != ErrorCode::kTooMany) {
       since.reset();
       return std::nullopt;
     }
     const Clock::time_point now = Clock::now();
     const Clock::time_point began = since.value_or(now);
     since = began;
+    if (corrupt) return now - began < kMaxCorruptionWait ? std::nullopt : std::optional(error);
     const bool quota = error.cause == ErrorCause::kUserQuota;
     if (quota && watch_quota_ != 0 && error.want == watch_quota_) {
       if (now - began < kMaxWatchQuotaWait) return std::nullopt;

@@ -93,6 +93,7 @@ bool Authorizer::IsStale(std::string_view user) const {
 
 wire::Error Authorizer::StalePermissionsError() const {
   const raft::Raft& core = replica_.core();
+  if (core.apply_stopped()) return ApplyStopped(core.applied());
   // If it has applied its whole log, the node does not know which index it lacks.
   const raft::Index wanted = core.log().last() > core.applied() ? core.log().last() : 0;
   return MakeError(wire::NOT_CAUGHT_UP,

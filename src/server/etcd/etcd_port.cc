@@ -42,6 +42,7 @@ EtcdPort::EtcdPort(const ServerOptions& options, const Logger& log, boost::asio:
   node_->signs_tokens = [this, has_key = options.tls.enabled()] {
     return has_key && signs_tokens_.load();
   };
+  node_->apply_stopped = [this] { return apply_stopped_.load(); };
   node_->store = &store_;
   node_->defragment = [this] { store_.Defragment(); };
   metrics_.etcd = {.max_connections = options_.max_connections};
@@ -111,6 +112,7 @@ void EtcdPort::OnPass(const Replica& replica) {
   const raft::Raft& core = replica.core();
   const std::uint64_t cluster_id = replica.cluster_id();
   if (core.term() != term_.load()) term_ = core.term();
+  if (core.apply_stopped() != apply_stopped_.load()) apply_stopped_ = core.apply_stopped();
   if (!signs_tokens_) {
     signs_tokens_ = core.configuration().feature_version >= raft::feature::kEtcdMigration;
   }

@@ -65,6 +65,7 @@ class EtcdPort {
   Metrics& metrics_;
   std::atomic<bool> running_ = false;
   std::atomic<std::uint64_t> term_ = 0;
+  std::atomic<bool> apply_stopped_ = false;
   std::atomic<bool> signs_tokens_ = false;
   std::uint64_t cluster_id_ = 0;
   std::shared_ptr<const KeySet> global_keys_;  // event loop only

@@ -21,6 +21,11 @@ class LocalView final : public etcd_api::StoreView {
         view_(state_->BulkView()) {}
 
   storage::Status Load();
+  // Returns the result of a read, after recording any corruption that it has met.
+  storage::Status Noted(storage::Status read) const {
+    if (!read) state_->NoteReadError(read.error());
+    return read;
+  }
 
   std::uint64_t revision() const override { return view_->at().index; }
   std::uint64_t term() const override { return view_->at().term; }
@@ -93,8 +98,7 @@ storage::Status LocalView::ForEachKey(std::uint64_t index,
   const storage::Status read = index == revision()
                                    ? view_->ForEach(first, last, offer)
                                    : storage::ForEachAsOf(*view_, first, last, index, offer_past);
-  if (!read) state_->NoteReadError(read.error());
-  return read ? visited : read;
+  return read ? visited : Noted(read);
 }
 
 storage::Status LocalView::ForEachDeletion(const Visitor<std::string_view>& visit) const {
@@ -102,25 +106,25 @@ storage::Status LocalView::ForEachDeletion(const Visitor<std::string_view>& visi
   const auto offer = [&](storage::ChangePosition /*at*/, std::string_view key) {
     const auto record = view_->GetShared(key, /*with_value=*/false);
     if (!record) {
-      visited = storage::Forward(record);
+      visited = Noted(storage::Forward(record));
     } else if (!record->has_value() && key.size() > history_.prefix.size()) {
       visited = visit(key.substr(history_.prefix.size()));
     }
     return visited.has_value();
   };
-  QUORATE_RETURN_IF_ERROR(storage::ForEachChange(*view_, {.index = revision()}, offer));
+  QUORATE_RETURN_IF_ERROR(Noted(storage::ForEachChange(*view_, {.index = revision()}, offer)));
   return visited;
 }
 
 storage::Status LocalView::ForEachLease(const Visitor<etcd_api::StoreLease>& visit) const {
   const auto rows = storage::lease_rows::HeadsFrom(*view_, 0);
-  if (!rows) return storage::Forward(rows);
+  if (!rows) return Noted(storage::Forward(rows));
   for (storage::Cursor& row = **rows; row.Valid(); row.Next()) {
     const storage::Result<storage::Lease> lease = storage::lease_rows::HeadAt(row);
-    if (!lease) return storage::Forward(lease);
+    if (!lease) return Noted(storage::Forward(lease));
     QUORATE_RETURN_IF_ERROR(visit({lease->id, lease->ttl_us, lease->ended}));
   }
-  return (*rows)->status();
+  return Noted((*rows)->status());
 }
 
 wire::Access LocalView::ReadAccess() const {
@@ -139,7 +143,7 @@ wire::Access LocalView::ReadAccess() const {
 storage::Result<std::unique_ptr<etcd_api::StoreView>> OpenLocalView(
     std::shared_ptr<const storage::StateMachine> state) {
   auto view = std::make_unique<LocalView>(std::move(state));
-  QUORATE_RETURN_IF_ERROR(view->Load());
+  QUORATE_RETURN_IF_ERROR(view->Noted(view->Load()));
   return view;
 }
 

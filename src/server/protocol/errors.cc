@@ -69,6 +69,19 @@ wire::Error OutOfMemory(const memory::Account& account) {
       OverLimit{used, limit});
 }
 
+void BlameCorruption(wire::Error& error) {
+  error.set_because(wire::INTERNAL);
+}
+
+wire::Error ApplyStopped(raft::Index applied) {
+  wire::Error error = MakeError(wire::NOT_CAUGHT_UP,
+                                "this node's database is corrupt, so it has stopped applying "
+                                "entries. Use another node, and run `quorate doctor`",
+                                NotCaughtUp{applied, applied + 1});
+  BlameCorruption(error);
+  return error;
+}
+
 wire::Error HistoryIsOff() {
   return MakeError(wire::INVALID,
                    "history is off, so the cluster keeps no past versions. Run `quorate history on "

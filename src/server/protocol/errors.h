@@ -54,10 +54,14 @@ wire::Error MakeError(wire::Code code, std::string message, const ErrorDetails& 
 wire::Error MakeError(wire::Code code, wire::Cause cause, std::string message,
                       const ErrorDetails& details = {});
 
+// Tells the client not to repeat the request at this node, because its database is corrupt.
+void BlameCorruption(wire::Error& error);
+
 // Errors that several places return.
 wire::Error ShuttingDown();
 wire::Error MalformedFrame();  // also for a header that does not parse
 wire::Error OutOfMemory(const memory::Account& account);
+wire::Error ApplyStopped(raft::Index applied);
 wire::Error HistoryIsOff();
 wire::Error OutsideHistoryPrefix();
 wire::Error LeaseNotFound(std::uint64_t id);

@@ -117,6 +117,7 @@ struct Request {
   bool uses_reserve = false;  // see Client::reserve
   std::uint64_t caller = 0;   // wire::RequestHeader::caller
   bool explain = false;
+  bool continues_scan = false;
   std::size_t scanned_bytes = 0;  // read by earlier pages of the same scan
   // The request changes the members or the leader. Such a change continues after the deadline.
   bool changes_cluster = false;

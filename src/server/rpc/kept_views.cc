@@ -8,9 +8,11 @@ namespace quorate::server {
 
 // A compaction may have been applied in the same batch as the write. It has only raised the floor,
 // and a read needs no more than the changes after its index.
-bool KeptView::CanRead(std::string_view first, std::string_view last, raft::Index index) const {
+storage::Result<bool> KeptView::CanRead(std::string_view first, std::string_view last,
+                                        raft::Index index) const {
   const auto history = storage::ReadHistoryStatus(*view);
-  if (!history || !history->Covers(first, last) || index > view->at().index) return false;
+  if (!history) return storage::Forward(history);
+  if (!history->Covers(first, last) || index > view->at().index) return false;
   if (index >= history->FloorFor(index)) return true;
   return recorded_since && index >= *recorded_since &&
          (index + 1 == history->floor || index >= history->removed_below);

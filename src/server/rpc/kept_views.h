@@ -17,7 +17,8 @@ namespace quorate::server {
 
 struct KeptView {
   // Whether it can answer a read of [first, last) as of `index`. It may wait for the disk.
-  bool CanRead(std::string_view first, std::string_view last, raft::Index index) const;
+  storage::Result<bool> CanRead(std::string_view first, std::string_view last,
+                                raft::Index index) const;
 
   std::shared_ptr<const storage::StateMachine> state;  // keeps the view's files
   std::unique_ptr<storage::StateView> view;

@@ -79,6 +79,8 @@ void Lookup::RunJob(const std::shared_ptr<const storage::StateMachine>& state,
   if (!unfinished) read_at = BootTime();
   const storage::SkipLimit deleted(storage::SkipLimit::kOnlyCount);
   ReadDisk(state);
+  // A bad sector can take so long to fail that the request has expired by then.
+  if (!status) state->NoteReadError(status.error());
   work.Read(deleted.skipped(), 0);
   result_bytes_ = std::max(result_bytes_, ResultBytes());
   if (status && result_bytes_ > reserved) DropForMemory();
@@ -390,6 +392,7 @@ std::uint64_t ReadExecutor::RemainingTtl(std::uint64_t deadline_us) const {
 void ReadExecutor::Reject(const Request& request, const Read& read) {
   deps_.metrics.ObserveRead(request.level, Decision::kRefused);
   wire::Error error = ReadError(read);
+  if (read.refusal.apply_stopped) BlameCorruption(error);
   if (error.code() == wire::NO_LEADER) *error.mutable_leader() = deps_.responder.LeaderHint();
   if (error.code() == wire::NO_QUORUM) {
     error.mutable_message()->append(" since its election");
@@ -426,10 +429,11 @@ void ReadExecutor::RejectUnreadable(const Request& request, const storage::Error
   const raft::Raft& core = deps_.replica.core();
   // The repair may have to wait, and clients do not try another node after INTERNAL. A scan that
   // has returned data cannot move.
-  const bool try_another = corrupt && request.scanned_bytes == 0 &&
+  const bool try_another = corrupt && !request.continues_scan &&
                            storage::OthersHoldCopies(core.configuration(), core.id());
-  deps_.responder.Reject(request,
-                         MakeError(try_another ? wire::NOT_CAUGHT_UP : wire::INTERNAL, what));
+  wire::Error rejection = MakeError(try_another ? wire::NOT_CAUGHT_UP : wire::INTERNAL, what);
+  if (corrupt) BlameCorruption(rejection);
+  deps_.responder.Reject(request, std::move(rejection));
   if (corrupt) deps_.replica.OnCorruptRead(what);
   if (error.code == storage::ErrorCode::kIo) deps_.replica.Fail(what);
 }

@@ -73,7 +73,10 @@ bool RecordLookup::ReadFromView(std::string_view key, std::optional<storage::Rec
     return true;
   }
   auto valid = ValidatePastRead(view_->history, covered, as_of_);
-  if (!valid && (kept_ == nullptr || !kept_->CanRead(key, std::string(key) + '\0', as_of_))) {
+  storage::Result<bool> readable = valid.has_value();
+  if (!valid && kept_ != nullptr) readable = kept_->CanRead(key, std::string(key) + '\0', as_of_);
+  if (!Succeeded(readable)) return false;
+  if (!*readable) {
     rejection_ = std::make_unique<wire::Error>(std::move(valid.error()));
     return false;
   }

@@ -371,7 +371,10 @@ class PageLookup final : public Lookup {
   }
 
   storage::Status ReadKeptPage(std::string_view first) {
-    if (kept_ == nullptr || !kept_->CanRead(from_.next, from_.last, from_.as_of)) return {};
+    if (kept_ == nullptr) return {};
+    const storage::Result<bool> readable = kept_->CanRead(from_.next, from_.last, from_.as_of);
+    if (!readable) return storage::Forward(readable);
+    if (!*readable) return {};
     available_ = {};
     return ReadPastPage(storage::CountingState(*kept_->view, work), from_, first, page_);
   }
@@ -439,6 +442,7 @@ void ScanHandler::Handle(const wire::Frame& frame, Request request) {
   Cursor cursor = std::move(client->cursors.extract(scan.cursor()).mapped());
   const Read read = cursor.read;
   if (cursor.as_of != 0) request.level = Level::kAsOf;
+  request.continues_scan = true;
   request.scanned_bytes = cursor.bytes;
   deps_.reads.StartOnDisk(
       std::move(request), read,

@@ -171,6 +171,8 @@ class WatchHandler::ChangesLookup final : public Lookup {
     } else if (progress_.compacted_through != 0) {
       const auto age = handler_.deps_.replica.reads().AgeAt(at.index, read.judged);
       reads.responder().Reject(request, WatchCompactedError(watch_.from, progress_, age));
+    } else if (IsUnchanged() && handler_.deps_.replica.core().apply_stopped()) {
+      reads.responder().Reject(request, ApplyStopped(at.index));
     } else if (MustWait()) {
       Wait(request);
     } else {
@@ -195,10 +197,11 @@ class WatchHandler::ChangesLookup final : public Lookup {
       progress_ = {.next = watch_.from};
   }
 
+  bool IsUnchanged() const { return page_.changes_size() == 0 && progress_.next >= at.index; }
+
   bool MustWait() const {
-    const bool unchanged = page_.changes_size() == 0 && progress_.next >= at.index;
     const bool due = watch_.answer_at != 0 && progress_.next >= watch_.answer_at;
-    return watch_.has_from && unchanged && !due && BootTime() < hold_until_;
+    return watch_.has_from && IsUnchanged() && !due && BootTime() < hold_until_;
   }
 
   Watch TakeWatch(const Request& request) {
@@ -308,7 +311,16 @@ void WatchHandler::Enqueue(Watch watch, WatchQueue& queue) {
   queue.Push(std::move(watch));
 }
 
+void WatchHandler::ReleaseHeld() {
+  while (!held_.empty()) {
+    std::vector<Watch> batch;
+    held_.TakeExpired(raft::Time::max(), batch);
+    for (Watch& watch : batch) ready_.Push(std::move(watch));
+  }
+}
+
 void WatchHandler::OnPass() {
+  if (deps_.replica.core().apply_stopped()) ReleaseHeld();
   const storage::StateMachine& state = deps_.replica.state();
   const raft::Index applied = state.applied().index;
   changed_ = !held_.empty() && applied > held_.matched();
@@ -365,11 +377,7 @@ void WatchHandler::Resume(Watch watch, raft::Time now, Source source) {
 // A node loses most of its change log when it exits. Each watch therefore gets a final reply, so
 // that it resumes at another node from the current index and not from its previous reply.
 void WatchHandler::Stop() {
-  while (!held_.empty()) {
-    std::vector<Watch> batch;
-    held_.TakeExpired(raft::Time::max(), batch);
-    for (Watch& watch : batch) ready_.Push(std::move(watch));
-  }
+  ReleaseHeld();
   while (HasQueued()) {
     Watch watch = (ready_.empty() ? large_ : ready_).Pop();
     watch.request.deadline = BootTime();

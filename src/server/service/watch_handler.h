@@ -89,6 +89,7 @@ class WatchHandler {
   }
   void StartRead(Watch watch, const ReadNeed& need, Source source);
   void Hold(Watch watch);
+  void ReleaseHeld();
   void Enqueue(Watch watch, WatchQueue& queue);
   void Resume(Watch watch, raft::Time now, Source source);
   bool HasQueued() const { return !ready_.empty() || !large_.empty(); }

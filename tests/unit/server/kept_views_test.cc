@@ -60,14 +60,14 @@ TEST_F(KeptViewTest, IsReadableUnlessTheChangesWereRemovedBeforeIt) {
   const KeptView removed{nullptr, db_->View(), before};
 
   for (const KeptView* kept : {&prompt, &compacted}) {
-    EXPECT_TRUE(kept->CanRead("h", "i", before));
+    EXPECT_TRUE(kept->CanRead("h", "i", before).value());
     const auto past = storage::GetAsOf(*kept->view, "h", before);
     EXPECT_EQ(past.value().record.value_or(storage::Record()).value, "value");
-    EXPECT_FALSE(kept->CanRead("h", "z", before));
-    EXPECT_FALSE(kept->CanRead("h", "i", last));
+    EXPECT_FALSE(kept->CanRead("h", "z", before).value());
+    EXPECT_FALSE(kept->CanRead("h", "i", last).value());
   }
-  EXPECT_FALSE(uncertain.CanRead("h", "i", before));
-  EXPECT_FALSE(removed.CanRead("h", "i", before));
+  EXPECT_FALSE(uncertain.CanRead("h", "i", before).value());
+  EXPECT_FALSE(removed.CanRead("h", "i", before).value());
 }
 
 }  // namespace
