@@ -21,6 +21,7 @@ endif()
 
 include(client/cmake/needs.cmake)
 find_package(RocksDB REQUIRED)
+include(cmake/RocksDbVersion.cmake)
 find_package(prometheus-cpp REQUIRED COMPONENTS core)
 find_package(spdlog REQUIRED)
 find_package(CLI11 REQUIRED)

@@ -65,6 +65,34 @@ class Machine(unittest.TestCase):
         return self.shell("source ./run help >/dev/null; programs '' quorated", status, **variables)
 
 
+class RocksDbVersions(Machine):
+    def install(self, version: str, prefix: str = ".") -> None:
+        header = self.home / prefix / "include/rocksdb/version.h"
+        header.parent.mkdir(parents=True, exist_ok=True)
+        major, minor, _ = version.split(".")
+        header.write_text(f"#define ROCKSDB_MAJOR {major}\n#define ROCKSDB_MINOR {minor}\n")
+
+    def test_cmake_and_the_script_reject_the_same_ones(self) -> None:
+        for version, status in (("7.8.3", 0), ("8.0.0", 0), ("8.1.0", 1), ("8.6.7", 1), ("8.7.0", 0), ("8.11.4", 0), ("9.1.0", 0)):
+            self.install(version)
+            self.assertEqual("8.1 to 8.6" in self.build_for_cluster(status), bool(status))
+            command = ["cmake", f"-DRocksDB_VERSION={version}", "-P", str(ROOT / "cmake/RocksDbVersion.cmake")]
+            self.assertEqual(subprocess.run(command, capture_output=True, check=False).returncode, status, version)
+
+    def test_apt_and_then_conda_follow_an_unsafe_one(self) -> None:
+        self.install("8.5.4")
+        self.fake("id", "echo 0")
+        self.fake("apt-get")
+        self.fake("micromamba", CONDA)
+        self.build_for_cluster()
+        self.assertRegex(self.calls, "(?s)librocksdb-dev.*micromamba create.*build/conda/bin/ninja")
+
+    def test_a_prefix_for_cmake_goes_first(self) -> None:
+        self.install("8.5.4")
+        self.install("9.10.0", "own")
+        self.build_for_cluster(CMAKE_PREFIX_PATH=f"{self.home}/own")
+
+
 class Dependencies(Machine):
     def test_installed_libraries_need_no_package_manager(self):
         self.shell("./run build")

@@ -24,19 +24,29 @@ has_cmake() {
 # The same programs as in tests/integration/browser.py.
 has_browser() { has chromium || has chromium-browser || has google-chrome; }
 
-# The compiler's own search path, or the usual one without a compiler, and the prefixes that CMake is told to search.
+# In CMake's order: the prefixes that it is told to search, then the compiler's search path, or the usual one without a compiler.
 include_directories() {
   local prefix prefixes
-  compiler -x c++ -E -v /dev/null 2>&1 | sed -n 's/^ \(\/[^ ]*\)$/\1/p' || printf '%s\n' /usr/local/include /usr/include
   IFS=: read -ra prefixes <<<"${CMAKE_PREFIX_PATH:-}"
   for prefix in "${prefixes[@]}"; do echo "$prefix/include"; done
+  compiler -x c++ -E -v /dev/null 2>&1 | sed -n 's/^ \(\/[^ ]*\)$/\1/p' || printf '%s\n' /usr/local/include /usr/include
+}
+
+# has_no_unsafe_rocksdb INCLUDE_DIRECTORIES...: applies the rule of cmake/RocksDbVersion.cmake to the first RocksDB, if any.
+has_no_unsafe_rocksdb() {
+  local directory
+  for directory in "$@"; do
+    [ -f "$directory/rocksdb/version.h" ] || continue
+    [[ $(awk '/^#define ROCKSDB_M(AJ|IN)OR / { printf "%s.", $3 }' "$directory/rocksdb/version.h") != 8.[1-6]. ]]
+    return
+  done
 }
 
 # is_present KIND ARGUMENT INCLUDE_DIRECTORIES...
 is_present() {
   local directory
   case $1 in
-    call) "$2" ;;
+    call) "${@:2}" ;;
     file) [ -e "$2" ] ;;
     program) has "$2" || [ -x "/usr/sbin/$2" ] ;;
     header)
