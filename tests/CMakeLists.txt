@@ -50,7 +50,7 @@ function(quorate_tests program)
 endfunction()
 
 add_subdirectory(unit)
-foreach(part property model golden sim controls whole integration etcd compat process install ops docs lint fuzz)
+foreach(part property disk_faults model golden sim controls whole integration etcd compat process install ops docs lint fuzz)
   if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${part}/CMakeLists.txt)
     add_subdirectory(${part})
   endif()

@@ -58,6 +58,8 @@ rocksdb::IOStatus ReadFailure(const std::string& path, const char* doing) {
   if (error == ENOENT) return rocksdb::IOStatus::PathNotFound(context, reason);
   // XFS and ext4 report their own failed checks with the last two.
   const bool damaged = error == EIO || error == EBADMSG || error == EUCLEAN;
+  // RocksDB fails an assertion if this file is corrupt, but replaces it if it is missing.
+  if (damaged && path.ends_with("/IDENTITY")) return rocksdb::IOStatus::NotFound(context, reason);
   return damaged ? rocksdb::IOStatus::Corruption(context, reason)
                  : rocksdb::IOStatus::IOError(context, reason);
 }
