@@ -15,6 +15,7 @@
 #include <cstdio>
 #include <filesystem>
 #include <mutex>
+#include <type_traits>
 
 namespace quorate::storage::disk_faults {
 namespace {
@@ -56,7 +57,7 @@ bool Strikes(Fault::Kind kind, auto file) {
   path.erase(0, path.rfind('/'));
   std::erase_if(path, [](char letter) { return letter >= '0' && letter <= '9'; });
   if (injected.operations == fault.operation) injected.failed_file_type = path;
-  return path == injected.failed_file_type;
+  return path == injected.failed_file_type && !std::is_pointer_v<decltype(file)>;
 }
 
 bool ReadFails(auto file) {

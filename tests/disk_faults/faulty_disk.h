@@ -12,7 +12,8 @@ namespace quorate::storage::disk_faults {
 
 struct Fault {
   enum Kind : std::uint8_t { kReadError, kFlippedBit, kWriteError, kNoSpace };
-  // kSameFileType lasts for files whose names differ only in digits, such as all manifests.
+  // kSameFileType lasts for files whose names differ only in digits, such as all manifests. They
+  // can still be created, as on a disk that has free inodes but no free blocks.
   enum Duration : std::uint8_t { kOnce, kFromThenOn, kSameFileType };
 
   Kind kind = kReadError;

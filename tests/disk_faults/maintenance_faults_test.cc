@@ -46,7 +46,8 @@ TEST_P(MaintenanceFaults, Flush) {
     {
       const FaultyDisk disk(root_.path(), fault);
       status = db->Flush();
-      for (int retry = 0; retry < 2 && fault.kind == Fault::kNoSpace; ++retry) status = db->Flush();
+      // RocksDB gives up its valid manifest only after several failed attempts to replace it.
+      for (int retry = 0; retry < 4 && fault.kind == Fault::kNoSpace; ++retry) status = db->Flush();
     }
     if (!status) {
       ExpectCausedBy(fault, status.error());

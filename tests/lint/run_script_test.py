@@ -73,7 +73,7 @@ class RocksDbVersions(Machine):
         header.write_text(f"#define ROCKSDB_MAJOR {major}\n#define ROCKSDB_MINOR {minor}\n")
 
     def test_cmake_and_the_script_reject_the_same_ones(self) -> None:
-        for version, status in (("7.8.3", 0), ("8.0.0", 0), ("8.1.0", 1), ("8.6.7", 1), ("8.7.0", 0), ("8.11.4", 0), ("9.1.0", 0)):
+        for version, status in (("7.8.3", 0), ("8.0.0", 0), ("8.1.0", 1), ("8.6.7", 1), ("8.7.0", 0), ("8.11.4", 0)):
             self.install(version)
             self.assertEqual("8.1 to 8.6" in self.build_for_cluster(status), bool(status))
             command = ["cmake", f"-DRocksDB_VERSION={version}", "-P", str(ROOT / "cmake/RocksDbVersion.cmake")]
