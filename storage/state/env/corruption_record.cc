@@ -2,8 +2,6 @@
 
 #include <rocksdb/env.h>
 
-#include <algorithm>
-
 #include "storage/state/env/verify_files.h"
 
 namespace quorate::storage {
@@ -70,9 +68,10 @@ bool CorruptionRecord::Recurs(rocksdb::DB& db, const std::function<bool()>& has_
 }
 
 bool CorruptionRecord::CompactionsKeepFailing() const {
-  return std::ranges::any_of(failed_inputs_, [&forgotten = forgotten_inputs_](const auto& table) {
-    return forgotten.count(table) >= kMaxForgottenFailures;
-  });
+  for (const std::string& table : failed_inputs_) {
+    if (forgotten_inputs_.count(table) >= kMaxForgottenFailures) return true;
+  }
+  return false;
 }
 
 void CorruptionRecord::Forget(std::uint64_t verified_findings) {
