@@ -40,6 +40,9 @@ class DatabaseView final : public StateView {
   // A cursor for reading much data once: it bypasses the block cache. It must not outlive the view.
   Result<std::unique_ptr<MergedCursor>> NewBulkCursor(Family family, std::string_view first,
                                                       std::string_view last) const;
+  // The two sources of the view. The stack is nullopt once the view has expired.
+  std::optional<MemtableLayers::Stack> stack() const { return view_.stack(); }
+  const rocksdb::Snapshot* snapshot() const { return snapshot_.get(); }
   const Engine& engine() const { return *engine_; }
   CorruptionRecord& corruption() const { return engine_->corruption(); }
 
