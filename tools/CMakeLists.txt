@@ -11,7 +11,7 @@ quorate_library(quorate_tools
   common/nodes.cc common/output.cc common/plaintext_sign_in.cc common/page_reader.cc common/progress.cc common/read_arguments.cc common/request_ids.cc
   common/settings.cc common/status_line.cc
   doctor/bundle.cc doctor/doctor.cc
-  export/consul_limits.cc export/export.cc export/record_writer.cc export/spreadsheet.cc
+  export/consul_limits.cc export/export.cc export/record_writer.cc export/salvage_reader.cc export/spreadsheet.cc
   import/consul.cc import/csv.cc import/csv_reader.cc import/debian.cc import/detection.cc import/dump_check.cc import/env.cc
   import/etcd.cc import/etcd_v2.cc import/format.cc import/import.cc import/json.cc import/json_input.cc import/json_plain.cc
   import/json_stream_reader.cc import/lines.cc import/properties.cc import/record_sink.cc import/redis.cc import/report.cc
@@ -24,7 +24,7 @@ quorate_library(quorate_tools
 # quorate_files: the backup file format.
 target_link_libraries(quorate_tools PUBLIC quorate_flags quorate_client quorate_diagnosis quorate_format quorate_files quorate_tls CLI11::CLI11 nlohmann_json::nlohmann_json)
 # Commands that handle many records stay optimized.
-quorate_split_rare_code(quorate_tools auth/ backup/ cluster/ completion doctor/ foreign_usage trace/ verify/
+quorate_split_rare_code(quorate_tools auth/ backup/ cluster/ completion doctor/ export/salvage foreign_usage trace/ verify/
                         "kv/(change_command|child|delete_range|descendants|elect|explain|get|history|lease|lock|supervised|txn|writes)")
 
 # `quorate test`.

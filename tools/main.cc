@@ -23,7 +23,7 @@ constexpr const char* kNotes =
     "The argument - means stdin or stdout. Arguments after -- are taken literally.\n"
     "Exit codes: 0 success, 1 other error, 2 usage error, 3 not found, 4 comparison failed,\n"
     "5 rejected (such as too stale or no quorum), 6 cannot connect, 7 timed out and not applied,\n"
-    "8 outcome unknown, 130 interrupted.\n"
+    "8 outcome unknown, 9 incomplete export, 130 interrupted.\n"
     "Examples:\n"
     "  quorate put colour green\n"
     "  quorate get colour --read bounded:200ms\n"

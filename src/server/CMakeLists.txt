@@ -65,7 +65,7 @@ quorate_library(quorate_server
   scheduler/heavy_senders.cc rpc/held_renewals.cc rpc/notice_gate.cc rpc/reply_memory.cc rpc/result_gate.cc rpc/shared_senders.cc scheduler/write_demand.cc scheduler/write_pacer.cc rpc/write_proposer.cc scheduler/write_scheduler.cc
   service/access_handler.cc service/get_handler.cc service/hello_handler.cc service/leader_transfer_handler.cc
   service/members_handler.cc service/multi_get_handler.cc service/observe_handler.cc service/scan_handler.cc
-  service/client_handshake.cc service/request_dispatcher.cc
+  service/client_handshake.cc service/request_dispatcher.cc service/salvage_handler.cc
   service/service.cc service/snapshot_handler.cc service/status_handler.cc service/watch_handler.cc service/write_handler.cc
   service/session_handler.cc sessions/session_directory.cc sessions/session_document.cc sessions/session_page.cc
   net/client_certificates.cc status/certificate_report.cc

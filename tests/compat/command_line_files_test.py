@@ -35,6 +35,13 @@ class OneNode(Programs):
                      fields="backup bytes cluster revision term floor changes keys leases users roles access_control"
                             " abort_bump warnings problems error")
 
+    def test_export_skip_damaged(self) -> None:
+        self.quorate("put saved v")
+        self.quorate("export saved --skip-damaged", prints="saved\tv")
+        summary = self.cluster.quorate("--json", "export", "--skip-damaged")[2].decode()
+        self.check_fields(summary, "node index confirmed omitted_entries lost_ranges written")
+        self.quorate("export --help", says="9 --skip-damaged")
+
     def test_inspect(self):
         node, directory = self.cluster[1], self.cluster[1].data_dir
         backup = self.cluster.directory / "backup"

@@ -15,6 +15,7 @@ enum ExitCode : int {
   kExitCannotConnect = 6,
   kExitDeadline = 7,  // it passed, and nothing was applied
   kExitUnknown = 8,   // a write may have been applied, or not
+  kExitIncomplete = 9,  // export --skip-damaged has saved only a part of the data
   kExitInterrupted = 130,
 };
 

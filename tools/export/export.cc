@@ -6,12 +6,14 @@
 #include <string>
 #include <vector>
 
+#include "client/types/errors.h"
 #include "tools/common/certificate_warning.h"
 #include "tools/common/command.h"
 #include "tools/common/output.h"
 #include "tools/common/page_reader.h"
 #include "tools/common/read_arguments.h"
 #include "tools/export/record_writer.h"
+#include "tools/export/salvage_reader.h"
 
 namespace quorate::tools {
 namespace {
@@ -20,6 +22,7 @@ struct ExportArguments {
   std::string prefix;
   std::string format = "lines";
   bool omit_attached = false;
+  bool skip_damaged = false;
   ReadArguments read;
 };
 
@@ -93,13 +96,12 @@ std::vector<std::string> DescribeExportLosses(const ExportSummary& summary, bool
 
 // The summary goes to stderr even with --json, because stdout has the exported data.
 void PrintExportSummary(const Settings& settings, const ExportArguments& arguments,
-                        const ExportSummary& summary) {
+                        const ExportSummary& summary, Json json = {}) {
   const std::vector<std::string> losses = DescribeExportLosses(summary, arguments.omit_attached);
   if (!settings.json) {
     for (const std::string& loss : losses) PrintError(loss);
     return;
   }
-  Json json;
   json["format"] = arguments.format;
   json["written"] = summary.written;
   json["skipped"] = summary.skipped;
@@ -110,35 +112,66 @@ void PrintExportSummary(const Settings& settings, const ExportArguments& argumen
   std::cerr << json.dump() << '\n';
 }
 
-ExitCode Export(const Settings& settings, const ExportArguments& arguments) {
-  if (settings.json) SuppressCertificateWarning();
-  BufferBulkOutput();
-  PageReader reader(settings, Range::Prefix(arguments.prefix),
-                    {.level = arguments.read.level(), .node = settings.node});
+// Writes the pages of a PageReader or SalvageReader, and returns the last one. It stops early if
+// stdout fails.
+template <typename Reader>
+Result<ScanPage> ExportPages(Reader& reader, const ExportArguments& arguments,
+                             ExportSummary& summary) {
   Result<ScanPage> page = reader.Next();
   // A CSV header or an empty script alone would pass for a complete export.
-  if (!page) return Report(settings, Json(), page.error());
+  if (!page) return page;
   const ExportFormat& format = FindExportFormat(arguments.format);
   const auto writer = format.make(std::cout);
-  ExportSummary summary{.attached_unknown = !page->marks_attached && !page->items.empty()};
+  summary.attached_unknown = !page->marks_attached && !page->items.empty();
   while (page) {
     for (const Item& item : page->items) {
       ExportItem(item, arguments.omit_attached, format.keeps_ttl, *writer, summary);
     }
-    if (!std::cout) return kExitOther;
-    if (!reader.more()) break;
+    if (!std::cout || !reader.more()) break;
     page = reader.Next();
   }
-  if (!page) {
-    std::cout.flush();
-    PrintError("the export stopped early, so the output is incomplete");
-    return Report(settings, Json(), page.error());
-  }
-  writer->Finish();
+  if (page) writer->Finish();
   std::cout.flush();
+  if (!page) PrintError("the export stopped early, so the output is incomplete");
+  return page;
+}
+
+ExitCode ExportAll(const Settings& settings, const ExportArguments& arguments) {
+  PageReader reader(settings, Range::Prefix(arguments.prefix),
+                    {.level = arguments.read.level(), .node = settings.node});
+  ExportSummary summary;
+  Result<ScanPage> page = ExportPages(reader, arguments, summary);
+  if (!page && internal::IsCausedByCorruption(page.error())) {
+    page.error().detail += ". If no member is intact, --skip-damaged exports the readable keys";
+  }
+  if (!page) return Report(settings, Json(), page.error());
+  if (!std::cout) return kExitOther;
   PrintReadReply(settings, *page);
   PrintExportSummary(settings, arguments, summary);
   return summary.skipped == 0 ? kExitOk : kExitOther;
+}
+
+ExitCode ExportReadable(const Settings& settings, const ExportArguments& arguments) {
+  if (arguments.read.level().as_of) {
+    PrintError("--skip-damaged exports a node's latest state: omit --read as-of");
+    return kExitUsage;
+  }
+  SalvageReader reader(settings, Range::Prefix(arguments.prefix));
+  ExportSummary summary;
+  const Result<ScanPage> page = ExportPages(reader, arguments, summary);
+  if (!page) return Report(settings, Json(), page.error());
+  if (!std::cout) return kExitOther;
+  PrintExportSummary(settings, arguments, summary, reader.ToJson());
+  if (!settings.json) std::ranges::for_each(reader.Describe(), PrintError);
+  if (summary.skipped > 0) return kExitOther;
+  return reader.complete() ? kExitOk : kExitIncomplete;
+}
+
+ExitCode Export(const Settings& settings, const ExportArguments& arguments) {
+  if (settings.json) SuppressCertificateWarning();
+  BufferBulkOutput();
+  return arguments.skip_damaged ? ExportReadable(settings, arguments)
+                                : ExportAll(settings, arguments);
 }
 
 std::vector<std::string> ExportFormatNames() {
@@ -173,14 +206,21 @@ Command AddExport(Syntax app) {
       .Flag("--omit-attached", arguments->omit_attached,
             "Omit keys that are attached to a lease, or to a session as locks are")
       .NotInConfig();
+  command
+      .Flag("--skip-damaged", arguments->skip_damaged,
+            "Export every readable key of the most advanced member, and report what is missing. "
+            "Needs no leader, and ignores --read")
+      .NotInConfig();
   AddLevelOptions(command, arguments->read, ReadLevels::kAll);
   command.Footer(
       "Dropped TTLs, attached keys and skipped keys are counted on stderr, with --json as "
       "one object.\n"
-      "Exit: 0 success, 1 some keys cannot be represented in this format.\n"
+      "Exit: 0 success, 1 some keys cannot be represented in this format,\n"
+      "9 --skip-damaged lost keys or omitted log entries.\n"
       "Examples:\n"
       "  quorate export user/ --format csv >users.csv\n"
       "  quorate export accounts/ --read as-of:1093 --format jsonl\n"
+      "  quorate export --skip-damaged --format jsonl >rescued.jsonl\n"
       "  quorate export --format consul | consul kv import -\n"
       "  quorate export --format etcd | sh");
   return {.syntax = command, .run = [arguments](const Settings& settings, Interrupt&) {

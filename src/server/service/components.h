@@ -19,6 +19,7 @@
 #include "src/server/service/members_handler.h"
 #include "src/server/service/multi_get_handler.h"
 #include "src/server/service/observe_handler.h"
+#include "src/server/service/salvage_handler.h"
 #include "src/server/service/scan_handler.h"
 #include "src/server/service/service.h"
 #include "src/server/service/session_handler.h"
@@ -52,7 +53,9 @@ struct ServiceComponents {
         snapshot({deps.replica, authorizer, requests, responder, replies, reads}),
         status({requests, responder, deps.status}),
         sessions({deps.replica, authorizer, reads, directory}),
-        observe({requests, responder, replies, sessions, deps.document, deps.document_names}),
+        salvage({deps.replica, reads}),
+        observe(
+            {requests, responder, replies, sessions, salvage, deps.document, deps.document_names}),
         members({deps.replica, authorizer, deps.addresses, requests, responder, deps.status}),
         leader_transfer({deps.replica, requests, responder}),
         watch({deps.replica, authorizer, requests, responder, reads}),
@@ -79,6 +82,7 @@ struct ServiceComponents {
   SnapshotHandler snapshot;
   StatusHandler status;
   SessionHandler sessions;
+  SalvageHandler salvage;
   ObserveHandler observe;
   MembersHandler members;
   LeaderTransferHandler leader_transfer;

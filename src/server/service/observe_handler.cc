@@ -6,6 +6,7 @@
 #include "src/server/rpc/reply_memory.h"
 #include "src/server/rpc/request_tracker.h"
 #include "src/server/rpc/responder.h"
+#include "src/server/service/salvage_handler.h"
 #include "src/server/service/session_handler.h"
 
 namespace quorate::server {
@@ -16,6 +17,9 @@ void ObserveHandler::Handle(const wire::Frame& frame, Request request) {
   wire::RequestHeader header;
   if (!ParseHeader(request, frame, header) || !deps_.requests.Admit(request, header)) return;
   if (query) return deps_.sessions.Handle(*std::move(query), std::move(request));
+  if (auto salvage = ParseSalvageQuery(frame.body)) {
+    return deps_.salvage.Handle(*std::move(salvage), std::move(request));
+  }
   if (const auto document = deps_.document(frame.body)) {
     if (!deps_.replies.HasRoom(request, document->size())) {
       return deps_.responder.RejectForMemory(request);

@@ -15,6 +15,7 @@ namespace quorate::server {
 class ReplyMemory;
 class RequestTracker;
 class Responder;
+class SalvageHandler;
 class SessionHandler;
 
 // For the event loop's thread. service.h describes the contract of all handlers.
@@ -25,6 +26,7 @@ class ObserveHandler {
     Responder& responder;
     ReplyMemory& replies;
     SessionHandler& sessions;
+    SalvageHandler& salvage;
     // Returns nullopt if there is no document with this name.
     std::function<std::optional<std::string>(std::string_view name)> document;
     std::string_view document_names;  // listed in the error for an unknown name
