@@ -28,11 +28,12 @@ import upgrade_comparison
 
 ROOT = Path(__file__).resolve().parents[2]
 CACHE = ROOT / "build/releases"
-RELEASES = {"21fcfb9": 7, "40d7a68": 11, "b9b3c01": 15, "76c4b28": 19}  # commit: its feature version
+RELEASES = {"21fcfb9": 7, "40d7a68": 11, "b9b3c01": 15, "76c4b28": 19, "e1e6c42": 21}  # commit: its feature version
 COMPARED_RELEASES = ("b9b3c01", "76c4b28")
 # Each script asks for its release, and fails if that is not built.
 MIXED_RELEASE_TESTS = {"tests/compat/mixed_cluster_test.py": "21fcfb9", "tests/etcd/token_upgrade_test.py": "40d7a68",
-                       "tests/compat/late_rollback_test.py": "40d7a68", "tests/compat/older_links_test.py": "76c4b28"}
+                       "tests/compat/late_rollback_test.py": "40d7a68", "tests/compat/older_links_test.py": "76c4b28",
+                       "tests/compat/mixed_repair_test.py": "e1e6c42"}
 HARNESS = [str(ROOT / "jepsen/run")] if "QUORATE_BIN" in os.environ else [str(ROOT / "run"), "jepsen"]
 # The time is only a limit, because the test ends with its last phase.
 TEST = "test -w all-features -n upgrade-trial,partitions --network proxy --hold 1.2s --rate 100 --time 300".split()

@@ -331,7 +331,7 @@ class Damage(ClusterTest):
             self.assertTrue(victim.running, victim.log_text())
             code, out, _ = self.quorate("--node", victim.id, "scan", "d", "--read", "eventual")
             self.assertTrue(code != OK or set(line.split(b"\t")[1] for line in out.splitlines()) == {b"y" * 200}, "damage was served")
-            return code == OK and "corrupt database set aside" in victim.log_text()
+            return code == OK and "replaced the corrupt database" in victim.log_text()
         wait_until(repaired, 60, "the damage is not noticed, or not repaired")
         self.cluster.wait_ready()
         self.assertEqual(len(self.expect(OK, "--node", victim.id, "scan", "d").splitlines()), 5000)
