@@ -2,6 +2,8 @@
 
 #include <chrono>
 
+#include "client/types/errors.h"
+
 namespace quorate::internal {
 
 namespace {
@@ -24,6 +26,7 @@ const Node* LearnFromRefusal(NodeTable& nodes, Node& node, const Error& refusal,
                       .text = leader == nullptr
                                   ? "has no known leader"
                                   : "reports that " + Name(*leader) + " is the leader"};
+      if (IsCausedByCorruption(refusal)) node.trouble.text = "reports that " + refusal.detail;
       return leader;
     }
     case ErrorCode::kShuttingDown:

@@ -218,8 +218,8 @@ class StateMachine {
 
   // Applies consecutive entries, atomically with the new position: all, or as many as fill a batch;
   // one result each. The first is at applied().index + 1, or at the beginning of a history, which a
-  // restored cluster puts further on. kNoSpace: none, try again later. After kCorrupt, nothing more
-  // can be applied, but the state before the first of `entries` stays readable.
+  // restored cluster puts further on. kNoSpace: none, try again later. An error always concerns the
+  // first entry. After kCorrupt, nothing more can be applied, but the state stays readable.
   virtual Result<std::vector<Applied>> Apply(std::span<const raft::Entry> entries) = 0;
   // The same for a thread that must not wait: as many of them as need no disk and about a
   // millisecond, perhaps none.

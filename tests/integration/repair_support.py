@@ -1,4 +1,4 @@
-"""A cluster with known values, in which tests corrupt the stored copy of single keys."""
+"""The steps and checks of tests that repair a database. Its values are long, so each is stored in a block of its own."""
 
 import json
 import random

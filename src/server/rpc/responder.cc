@@ -71,10 +71,11 @@ wire::Error Responder::NotLeaderError(const std::string& what) const {
           : MakeError(wire::NO_LEADER, what +
                                            ": no leader is known. An election may be in progress, "
                                            "or a majority of nodes cannot reach each other");
-  if (!known && deps_.replica.core().apply_stopped()) {
+  if (leader.node_id() == deps_.replica.core().id() && deps_.replica.core().apply_stopped()) {
     error.set_message(
-        "no leader can execute requests: this node's database is corrupt, and no other member has "
-        "taken over. Run `quorate doctor`");
+        "the leader's database is corrupt, and no other member has taken over. Run `quorate "
+        "doctor`");
+    BlameCorruption(error);
   }
   *error.mutable_leader() = leader;
   return error;

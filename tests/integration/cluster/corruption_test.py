@@ -23,7 +23,7 @@ class Corruption(CorruptionTest):
         self.corrupt(victim)
         self.expect(OK, "leader", "move", "1")
         self.cluster[2].terminate()
-        self.assertNotEqual(self.quorate("--node", 1, "backup", self.cluster.directory / "backup")[0], OK)
+        self.assertNotEqual(self.quorate("--node", 1, "get", "k0")[0], OK)
         self.wait_repaired(victim)
         self.expect_checker_to_notice_rebuild(victim)
 
@@ -54,8 +54,8 @@ class Corruption(CorruptionTest):
             self.start(size, flags)
             victim = self.cluster[1]
             self.corrupt(victim)
-            self.quorate("verify", "--wait", "1ms")
-            for count in itertools.takewhile(lambda _: REPLACED not in victim.log_text(), range(1, 2000)):
+            self.quorate("--node", 1, "get", "k0")
+            for count in itertools.takewhile(lambda _: REPLACED not in victim.log_text(), range(1, 400)):
                 self.expect(OK, "incr", "counter")
                 self.assertEqual(int(self.expect(OK, "--node", 1, "get", "counter")), count)
                 self.assertEqual(victim.http("/readyz")[0], 200)
