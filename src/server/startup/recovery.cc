@@ -276,6 +276,19 @@ storage::Result<storage::RecoveredNode> RecoverWhenDiskHasSpace(Recovered& node,
   }
 }
 
+// A database that could not be set aside is the last copy, so its intact tables must stay readable.
+storage::Result<storage::RecoveredNode> RecoverLastCopy(Recovered& node,
+                                                        const ServerOptions& options,
+                                                        const storage::Error& corruption) {
+  storage::DatabaseOptions database = options.database;
+  database.tolerate_corrupt_tables = true;
+  auto recovered =
+      storage::RecoverNode(*node.files, *node.directory, options.log, DatabaseOpener(database));
+  if (!recovered) return tl::make_unexpected(corruption);
+  recovered->state->NoteReadError(corruption);
+  return recovered;
+}
+
 raft::Index FirstIndexNow(const storage::HistoryStatus& history) {
   const auto now = std::chrono::system_clock::now();
   return history.awaits_first_entry()
@@ -333,6 +346,9 @@ storage::Result<Recovered> Recover(const ServerOptions& given, std::uint64_t clu
   progress.SetActivity(fmt::format("recovering the log ({} MiB) and the database",
                                    MebibytesIn(result.directory->log_path())));
   auto node = RecoverWhenDiskHasSpace(result, options.log, log, progress);
+  if (!node && node.error().code == storage::ErrorCode::kCorrupt) {
+    node = RecoverLastCopy(result, options, node.error());
+  }
   if (!node) return WithRemedy(node.error(), options);
   const auto last_stop = storage::TakeApplyStop(*result.files, *result.directory);
   if (!last_stop) return storage::Forward(last_stop);

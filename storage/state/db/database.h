@@ -52,6 +52,8 @@ struct DatabaseOptions {
   std::chrono::milliseconds sweep_interval{1000};
   // The time until the first search for garbage. Tests raise it to rule out background reads.
   std::chrono::milliseconds reclaim_delay{1000};
+  // Opens the database even if a table's index or footer is corrupt. Reads of that table fail.
+  bool tolerate_corrupt_tables = false;
 };
 
 // The raft log is the log: what is in memory only is applied again after a crash.

@@ -83,6 +83,7 @@ rocksdb::DBOptions EngineOptions(std::shared_ptr<EngineListener> listener,
                                  const DatabaseOptions& options) {
   rocksdb::DBOptions db;
   db.env = options.env != nullptr ? options.env : PageCacheEnv();
+  db.paranoid_checks = !options.tolerate_corrupt_tables;
   db.create_if_missing = true;
   db.create_missing_column_families = true;
   db.avoid_flush_during_shutdown = true;
@@ -344,6 +345,19 @@ ReclaimStep Engine::CompactTables(rocksdb::ColumnFamilyHandle& family,
 
 namespace {
 
+// RocksDB omits this check together with its others. A read of a missing table would be fatal.
+Status ValidateTablesExist(const Engine& engine) {
+  std::vector<rocksdb::LiveFileMetaData> tables;
+  engine.db->GetLiveFilesMetaData(&tables);
+  for (const rocksdb::LiveFileMetaData& table : tables) {
+    const std::string path = table.directory + "/" + table.relative_filename;
+    if (!engine.db->GetEnv()->FileExists(path).ok()) {
+      return Fail(ErrorCode::kCorrupt, path + " is missing");
+    }
+  }
+  return {};
+}
+
 // One ordinary write, flushed. A new database would else be at its first sequence number still,
 // where a compaction may take the keys of files that it took in for deleted ones (RocksDB before
 // 9.10, #13155). In others it saves an empty log file for each start (before 8.3, #11409); a flush
@@ -371,6 +385,9 @@ Result<std::unique_ptr<Engine>> OpenEngine(const std::string& path,
                            db_options.info_log = MakeEngineLog(path);
                            return rocksdb::DB::Open(db_options, path, families, handles, db);
                          });
+  if (engine && options.tolerate_corrupt_tables) {
+    QUORATE_RETURN_IF_ERROR(ValidateTablesExist(**engine));
+  }
   if (engine) QUORATE_RETURN_IF_ERROR(Begin(**engine));
   if (engine) (*engine)->listener->NoteOpen();
   if (engine) (*engine)->corruption().Recover(*(*engine)->db);

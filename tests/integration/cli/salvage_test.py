@@ -8,7 +8,7 @@ from typing import Any
 
 from cluster import Cluster, tls_environment, wait_until
 from corruption_support import DAMAGED, FLAGS, PATIENCE, RECORDS, damage, load, stop_applying
-from nemesis import _read_faults
+from nemesis import _read_faults, _tables
 from support import OK, OTHER, USAGE, ClusterTest
 
 INCOMPLETE = 9
@@ -52,6 +52,22 @@ class Salvage(ClusterTest):
         node.kill()
         node.start()
         wait_until(node.status, PATIENCE, self.cluster.logs)
+
+    def test_a_sole_node_starts_with_a_table_that_cannot_be_opened(self) -> None:
+        self.start(Cluster(1, flags=FLAGS))
+        node = self.cluster[1]
+        (table,) = (one for one in _tables.tables_in(node.files) if RECORDS[DAMAGED][500:532] in one.path.read_bytes())
+        intact = table.path.read_bytes()
+        for kind in ("index", "properties", "metaindex", "footer"):
+            self.expect(OK, "put", f"later/{kind}", "v")
+            self.assertEqual(node.terminate(), 0)
+            damaged = bytearray(intact)
+            damaged[table.blocks[kind][-1]] ^= 1
+            table.path.write_bytes(damaged)
+            node.start()
+            self.cluster.wait_ready()
+            self.expect(OTHER, "get", DAMAGED)
+            self.assertIn(f"later/{kind}".encode(), self.expect(INCOMPLETE, "export", "--skip-damaged"))
 
     def test_a_sole_node_before_and_after_it_stops_applying(self) -> None:
         self.start(Cluster(1, flags=FLAGS))
