@@ -138,5 +138,12 @@ class SecureDataWithSeparateValues(SecureDataWithLargeValues):
         self.assertEqual(self.text(cluster, "get", "paid").strip(), "7")
 
 
+class SecureDataWithDeferredWrites(SecureDataWithSeparateValues):
+    """Adds references to separate values in past rows, and deferred writes in the log."""
+
+    name = "data-e1e6c42-killed"
+    transaction_index = 78
+
+
 if __name__ == "__main__":
     unittest.main()
