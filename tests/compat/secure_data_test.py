@@ -142,7 +142,7 @@ class SecureDataWithDeferredWrites(SecureDataWithSeparateValues):
     """Adds references to separate values in past rows, and deferred writes in the log."""
 
     name = "data-e1e6c42-killed"
-    transaction_index = 78
+    transaction_index = 102
 
 
 if __name__ == "__main__":

@@ -36,7 +36,7 @@ class Progress(ProjectTest):
         self.assertEqual(self.describe(0, earlier_log=log_line("large", 1)), "[1/4] about 13 min left\n")
 
     def test_a_running_compiler_is_named(self):
-        command = ["sh", "-c", "echo; read line", "c++", "-include", "CMakeFiles/shared.dir/a.h", "-o", "CMakeFiles/large.dir/a.o"]
+        command = ["sh", "-c", "echo; read line", "c++", "-include", "CMakeFiles/pch.dir/a.h", "-o", "CMakeFiles/large.dir/a.o"]
         with subprocess.Popen(command, cwd=self.build, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as compiler:
             compiler.stdout.readline()
             self.assertRegex(self.describe(0), r"left, compiling large\n")

@@ -21,7 +21,7 @@ class NoRoom(CorruptionTest):
             self.load(cluster)
         finally:
             self.addCleanup(subprocess.run, ["umount", "-l", victim.data_dir])
-        self.expect(OK, "bench", "--workload", "get", "--keys", "200", "--value-size", "100KiB", "--duration", "1ms", "--warmup", "0s")
+        self.expect(OK, *"bench --workload get --keys 200 --value-size 100KiB --duration 500ms --warmup 0s".split())
         self.corrupt(victim)
         wait_until(lambda: 0 < (victim.says("log_bytes") or 0) < 8 << 20, 30, cluster.logs)
         (victim.data_dir / "filler").write_bytes(bytes(shutil.disk_usage(victim.data_dir).free - (8 << 20)))
