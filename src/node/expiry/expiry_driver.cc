@@ -10,7 +10,9 @@ namespace quorate::server {
 
 void ExpiryDriver::Tick(raft::Time now) {
   const raft::Term term = deps_.writes.LeadingTerm();
-  if (!keeper_.Look(term, sessions(), now, frozen()) || deps_.writes.stopped()) return;
+  // The cluster clock pauses while clients cannot renew.
+  const bool paused = frozen() || deps_.core.apply_stopped();
+  if (!keeper_.Look(term, sessions(), now, paused) || deps_.writes.stopped()) return;
   const std::uint64_t clock_us = keeper_.Stamp(term, now);
   std::vector<HeldRenewal> held;
   for (Renewal& renewal : deps_.host.HeldRenewals()) {

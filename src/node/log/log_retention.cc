@@ -31,6 +31,7 @@ raft::Index LastIndexKeeping(const storage::Log& log, raft::Index first, raft::I
 struct LogRetention::Check {
   // Inputs, set on the event loop.
   bool disk_full = false;
+  bool keep_log = false;  // the whole log counts as pinned
   raft::Index log_start = 0;
   raft::Index needed = 0;             // the entries after it are kept, up to log_max_bytes
   raft::Index pinned = kNoIndex;      // the entries after it are kept even beyond log_max_bytes
@@ -51,7 +52,8 @@ void LogRetention::StartCheck(bool keep_log) {
   check->disk_full = deps_.disk.out_of_space();
   check->log_start = deps_.core.log().start().index;
   check->needed = NeededByFollowers();
-  check->pinned = keep_log && !check->disk_full ? check->log_start : PinnedBySnapshots();
+  check->pinned = PinnedBySnapshots();
+  check->keep_log = keep_log && !check->disk_full;
   check->pin_above_bytes = deps_.disk.FreeBytesNeeded() + limits_.log_max_bytes;
   deps_.host.Run(
       WorkerQueue::kPrepare,
@@ -84,8 +86,9 @@ void LogRetention::Measure(Check& check, const storage::StateMachine& state) con
   const raft::Index by_retain_bytes = LastIndexKeeping(log, start, limit, retain_bytes);
   const raft::Index by_max_bytes = LastIndexKeeping(log, start, limit, limits_.log_max_bytes);
   const bool can_pin = usage.free_bytes > check.pin_above_bytes;
-  const raft::Index unneeded = std::min({by_retain_bytes, check.needed, check.pinned});
-  const raft::Index forced = can_pin ? std::min(by_max_bytes, check.pinned) : by_max_bytes;
+  const raft::Index pinned = check.keep_log ? start : check.pinned;
+  const raft::Index unneeded = std::min({by_retain_bytes, check.needed, pinned});
+  const raft::Index forced = can_pin ? std::min(by_max_bytes, pinned) : by_max_bytes;
   check.compact_to = log.CutPoint(std::max(unneeded, forced));
   check.compacts_pinned = start <= check.pinned && check.compact_to.index > check.pinned;
   check.prefer_snapshot_below =

@@ -35,7 +35,7 @@ void DatabaseRepair::Check() {
         [this] { static_cast<void>(storage::RemoveCorruptDatabase(deps_.files, deps_.directory)); },
         [] {});
   }
-  if (confirming_ || !corruption_.empty()) return;
+  if (confirming_ || shutting_down_ || !corruption_.empty()) return;
   const storage::StateMachine& state = deps_.applier.state();
   if (apply_error_) state.NoteReadError(*apply_error_);
   if (const std::string finding = state.corruption(); !finding.empty()) Confirm(finding);
@@ -81,6 +81,7 @@ void DatabaseRepair::Confirm(const std::string& finding) {
 
 void DatabaseRepair::OnConfirmed(const std::string& finding) {
   corruption_ = finding;
+  deps_.receiver.ForgetLackOfSpace();
   deps_.reporter.Warn("found corruption in the database: " + finding);
   InformCore();
 }
@@ -89,11 +90,11 @@ void DatabaseRepair::OnConfirmed(const std::string& finding) {
 void DatabaseRepair::OnTransient(const std::string& finding, bool stopped_apply) {
   QUORATE_SITUATION("corruption-transient");
   const std::string text = "a read error did not recur, and the database is intact: " + finding;
-  stopped_apply ? deps_.host.RequestRestart(text) : deps_.reporter.Warn(text);
+  stopped_apply && !shutting_down_ ? deps_.host.RequestRestart(text) : deps_.reporter.Warn(text);
 }
 
 void DatabaseRepair::Continue(raft::Time now) {
-  if (corruption_.empty()) return;
+  if (corruption_.empty() || shutting_down_) return;
   if (MayStart(now) && CanUseOwnLog() && !deps_.receiver.progress()) StartRebuild({});
   rebuilder_.Continue();
   InformCore();
@@ -116,8 +117,13 @@ bool DatabaseRepair::HasSpace() const {
          usage.free_bytes > usage.database_bytes + deps_.disk.FreeBytesNeeded();
 }
 
+bool DatabaseRepair::HasCompleteLog() const {
+  return deps_.core.log().start().index == 0 && rebuilder_.unreadable_through() == 0;
+}
+
+// A replay can fail where a snapshot works, for example if the database was once much larger.
 bool DatabaseRepair::CanUseOwnLog() const {
-  return deps_.core.log().start().index == 0 && rebuilder_.unreadable_through() == 0 && HasSpace();
+  return HasCompleteLog() && HasSpace() && !(rebuild_failed_ && leader_intact_);
 }
 
 // The leader's database may be smaller, so the estimate counts only after a snapshot did not fit.
@@ -130,9 +136,12 @@ bool DatabaseRepair::WantsSnapshot() const {
   return NeedsPeer() && (leader_intact_ || deps_.receiver.progress());
 }
 
+// An intact member that is down must catch up from the log, because a corrupt one can take no
+// snapshot. That log must leave room for the replacement, unless it is the only intact copy.
 bool DatabaseRepair::NeedsLog() const {
   if (corruption_.empty()) return confirming_;
-  return rebuilder_.active() || CanUseOwnLog() || WantsSnapshot();
+  if (deps_.core.configuration().members.size() == 1) return HasCompleteLog();
+  return rebuilder_.active() || WantsSnapshot() || HasSpace();
 }
 
 // The receiver and the rebuilder write to the same folder.
@@ -160,6 +169,7 @@ void DatabaseRepair::OnRebuilt(const storage::Result<raft::Position>& position) 
   const bool progressed = position && std::exchange(rebuilt_at_, position->index) < position->index;
   pause_ =
       progressed ? kMinRebuildPause : std::clamp(2 * pause_, kMinRebuildPause, kMaxRebuildPause);
+  rebuild_failed_ = !position;
   next_attempt_ = deps_.host.Now() + pause_;
   // The log contains that position, so the core needs no configuration with it.
   if (position) return deps_.installer.OnReady({*position, {}});

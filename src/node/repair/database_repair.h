@@ -51,6 +51,8 @@ class DatabaseRepair {
   void OnSnapshotFetched(const raft::SnapshotMark& mark);
   // The installer has replaced a lost or corrupt database.
   void OnReplaced();
+  // Starts no further work.
+  void Stop() { shutting_down_ = true; }
 
   bool AcceptsSnapshot() const;
   // True if the log should not be compacted.
@@ -58,7 +60,7 @@ class DatabaseRepair {
   // True if only another member can supply the replacement, and this node is ready to fetch it.
   bool NeedsPeer() const;
   // True if a snapshot does not fit beside the corrupt database.
-  bool LacksSpace() const { return deps_.receiver.lacks_space(); }
+  bool LacksSpace() const { return deps_.receiver.lacks_space() && !rebuilder_.active(); }
   // The confirmed corruption, or an empty string.
   const std::string& corruption() const { return corruption_; }
   // True if this process has replaced a corrupt database.
@@ -75,6 +77,7 @@ class DatabaseRepair {
   void OnRebuilt(const storage::Result<raft::Position>& position);
   bool MayStart(raft::Time now) const;
   bool HasSpace() const;
+  bool HasCompleteLog() const;
   bool CanUseOwnLog() const;
   bool WantsSnapshot() const;
   void InformCore();
@@ -88,6 +91,8 @@ class DatabaseRepair {
   raft::Time next_attempt_{0};
   raft::Duration pause_{0};
   bool may_restart_ = false;  // to try the failed entry again
+  bool rebuild_failed_ = false;
+  bool shutting_down_ = false;
   bool confirming_ = false;
   bool leader_intact_ = false;
   bool has_repaired_ = false;

@@ -169,6 +169,7 @@ class SnapshotReceiver {
   std::optional<SnapshotProgress> progress() const;
   // True if the last attempt found no room for its snapshot.
   bool lacks_space() const { return lacks_space_; }
+  void ForgetLackOfSpace() { lacks_space_ = false; }
   bool busy() const { return jobs_ > 0; }
 
  private:

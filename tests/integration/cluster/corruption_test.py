@@ -44,6 +44,11 @@ class Corruption(CorruptionTest):
         for level in ("strong", "eventual"):  # Reads move on to a member whose copy of the key is intact.
             self.assertIn(VALUES[0], self.expect(OK, "get", "k0", "--read", level))
             self.assertEqual(self.expect(OK, "scan", "k0", "--read", level), self.expect(OK, "--node", 2, "scan", "k0"))
+        for number in range(4):  # The third member needs these entries, although they are flushed.
+            self.expect(OK, *f"bench --workload get --prefix {number} --keys 99 --value-size 8KiB --rate 9 --duration 1s".split())
+        for victim in victims:
+            self.quorate("--node", victim.id, "snapshot")
+        time.sleep(3)
         self.cluster[3].start()
         self.wait_repaired(*victims)
         self.wait_reported()
@@ -126,6 +131,21 @@ class Corruption(CorruptionTest):
             self.assertIn(VALUES[0], self.expect(OK, "--node", 1, "get", "k0"))
             self.expect(OK, "verify")
             self.assertNotIn(SET_ASIDE, victim.log_text())
+
+    def test_a_manifest_that_ends_early_is_repaired(self) -> None:
+        self.start(3)
+        victim = self.cluster[1]
+        self.expect(OK, "put", "flushed", "v")
+        self.expect(OK, "--node", 1, "get", "flushed")
+        manifest = max(victim.data_dir.glob("db-*/MANIFEST-*"))
+        last_records = manifest.stat().st_size
+        self.expect(OK, "--node", 1, "snapshot")
+        with open(manifest, "r+b") as file:
+            file.seek(last_records + 5)  # the upper byte of a record's length
+            file.write(b"\x40")
+        for _ in range(3):
+            self.quorate("--node", 1, "snapshot")
+        self.wait_repaired(victim)
 
     def test_peers_with_corrupt_garbage_do_not_count_as_intact(self) -> None:
         self.start(3)
