@@ -128,10 +128,12 @@ std::vector<std::string> SalvageReader::Describe() const {
                                  " at index " + std::to_string(index_) +
                                  (confirmed_ ? "" : ", which no quorum has confirmed as current")};
   for (const Range& range : lost_) lines.push_back(DescribeLostRange(range));
-  if (const std::uint64_t omitted = OmittedEntries(); !complete()) {
+  if (const std::uint64_t omitted = OmittedEntries(); omitted > 0 || !lost_.empty()) {
     lines.push_back("the export is incomplete: it has " + Grouped(lost_.size()) +
                     (lost_.size() == 1 ? " lost key range" : " lost key ranges") + ", and omits " +
                     Grouped(omitted) + (omitted == 1 ? " later log entry" : " later log entries"));
+  } else if (!complete()) {
+    lines.emplace_back("the export may be incomplete, because other members may have later writes");
   }
   return lines;
 }

@@ -22,7 +22,8 @@ class SalvageReader {
 
   // The rest is valid after the last page.
 
-  bool complete() const { return lost_.empty() && OmittedEntries() == 0; }
+  // Without a confirmation, an unreachable member may have later entries.
+  bool complete() const { return lost_.empty() && confirmed_; }
   // Returns sentences that name the source and each loss.
   std::vector<std::string> Describe() const;
   // Returns node, index, confirmed, omitted_entries and lost_ranges.

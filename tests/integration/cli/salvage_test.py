@@ -112,6 +112,7 @@ class Salvage(ClusterTest):
         self.restart(2)
         summary = self.salvage({**RECORDS, "later": b"v"})
         self.assertEqual((summary["node"], summary["confirmed"]), (2, False))
+        self.expect(INCOMPLETE, "export", "--skip-damaged", "later")
         self.restart(1)
         self.salvage({**RECORDS, "later": b"v"})
 

@@ -88,7 +88,7 @@ EXIT_CODES = {
     "kExitCannotConnect": "No node could be reached",
     "kExitDeadline": "The deadline passed, and the request was certainly not executed",
     "kExitUnknown": "The outcome is unknown: the write may have taken effect",
-    "kExitIncomplete": "`export --skip-damaged` finished, but lost keys or omitted log entries",
+    "kExitIncomplete": "`export --skip-damaged` finished, but lost keys or may lack later writes",
     "kExitInterrupted": "Interrupted by Ctrl-C",
 }
 INTRODUCTION = """# Errors and exit codes
