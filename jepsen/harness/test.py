@@ -319,6 +319,9 @@ def _findings(plan, cluster, runner, driver, code, recording):
     if any(name in rebuilds.JUDGED_FAULTS for name in plan.nemeses):
         ended += [f"node {node.id} rebuilt its database without lasting damage" for node in cluster
                   if rebuilds.has_unexplained_rebuild(node)]
+    elif plan.simulate:  # On real time, the disk or a user's own nemesis may have caused it.
+        ended += [f"node {node.id} found corruption that no fault had caused" for node in cluster
+                  if rebuilds.has_unexplained_corruption(node)]
     rows = [] if plan.endpoints else [outcome.row("nodes", not ended, "; ".join(ended) or "no unexpected exits", plan.nodes)]
     if plan.nemeses or plan.events:
         rows.append(outcome.row("faults", "unknown" if runner.errors else True, "; ".join(runner.errors) or "all that began were healed",

@@ -1,9 +1,10 @@
-"""Finds databases that a node has discarded, although no fault had corrupted them."""
+"""Finds databases that a node has discarded or found corrupt, although no fault had corrupted them."""
 
 from cluster import Node
 
 SET_ASIDE = ("corrupt database set aside", "the database was damaged")  # Older releases log the second text.
 REPLACED = "replaced the corrupt database"
+FINDINGS = ("found corruption in the database", "a read error did not recur")
 AWAITS_SNAPSHOT = "another member's snapshot"
 INSTALLED = ("installed a snapshot", "finished a snapshot installation")
 JUDGED_FAULTS = ("read-glitch", "bad-sector", "bad-blocks")  # With these, every workload has this check.
@@ -26,3 +27,8 @@ def has_unexplained_rebuild(node: Node) -> bool:
 
     A snapshot from another member removes the discarded directory, so the log counts too."""
     return max(count_rebuilds(node.log_text()), int((node.files / "damaged").exists())) > node.tables_corrupted
+
+
+def has_unexplained_corruption(node: Node) -> bool:
+    """A node survives corruption, so a bug that damages its database would otherwise go unnoticed."""
+    return node.tables_corrupted == 0 and any(text in node.log_text() for text in FINDINGS)
