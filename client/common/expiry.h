@@ -1,13 +1,26 @@
 // When and how the library, the CLI and the nodes warn that a certificate expires.
 #pragma once
 
+#include <algorithm>
 #include <chrono>
 #include <string>
 
 namespace quorate {
 
-inline constexpr std::chrono::hours kExpiryWarningPeriod{30 * 24};
-inline constexpr std::chrono::hours kExpiryWarningInterval{24};
+inline constexpr std::chrono::seconds kMaxExpiryWarningPeriod = std::chrono::days(30);
+inline constexpr std::chrono::seconds kMaxExpiryWarningInterval = std::chrono::days(1);
+
+// How long before its expiry a certificate causes warnings. Automatic renewal commonly happens when
+// a third of the lifetime remains, so a certificate in its last quarter has missed it.
+constexpr std::chrono::seconds ExpiryWarningPeriod(std::chrono::seconds lifetime) {
+  return std::clamp(lifetime / 4, std::chrono::seconds(0), kMaxExpiryWarningPeriod);
+}
+
+// The time between logged warnings: at least four per warning period, but at most one a minute.
+constexpr std::chrono::seconds ExpiryWarningInterval(std::chrono::seconds lifetime) {
+  return std::clamp(ExpiryWarningPeriod(lifetime) / 4, std::chrono::seconds(60),
+                    kMaxExpiryWarningInterval);
+}
 
 // "expires in 9 days", "expires in 23 hours", "has expired"
 inline std::string DescribeTimeToExpiry(std::chrono::seconds left) {

@@ -65,8 +65,10 @@ std::optional<std::string> TlsDialer::TakeExpiryWarning(tls::Date now) {
   static_cast<void>(credentials_->ReloadIfStable());
   const auto credentials = credentials_->Get();
   const std::optional<tls::Certificate>& own = credentials->own_certificate();
-  const bool warned_today = std::chrono::abs(now - warned_at_) < kExpiryWarningInterval;
-  if (!own || (warned_today && own->not_after == warned_expiry_)) return std::nullopt;
+  if (!own) return std::nullopt;
+  const bool warned_recently =
+      std::chrono::abs(now - warned_at_) < ExpiryWarningInterval(tls::ExpiryOf(*own).lifetime);
+  if (warned_recently && own->not_after == warned_expiry_) return std::nullopt;
   std::optional<std::string> warning = tls::ExpiryWarning(*own, options_.certificate, now);
   if (warning) {
     warned_at_ = now;

@@ -22,7 +22,7 @@ class TlsDialer {
   // Wraps `socket`, which is connected to `host`, and reloads the files if they have changed. The
   // caller starts the handshake. Requires enabled().
   tls::Stream Dial(tls::Stream::Socket socket, const std::string& host) const;
-  // Returns a warning if the client's certificate expires soon: once a day, and at once for a new
+  // Returns a warning if the client's certificate expires soon: at intervals, and at once for a new
   // certificate. Every few seconds, a call also reloads changed files. Requires enabled().
   std::optional<std::string> TakeExpiryWarning(tls::Date now);
 

@@ -31,13 +31,14 @@ Trusted ContentsOf(X509_STORE* store) {
   return trusted;
 }
 
-Expiry ExpiryOf(const X509* authority, const Trusted& trusted) {
-  const Certificate described = Describe(*authority);
-  Expiry expiry{described.not_after, described.subject};
+Expiry ExpiryOfAuthority(const X509* authority, const Trusted& trusted) {
+  Expiry expiry = ExpiryOf(Describe(*authority));
   for (const X509* other : trusted.authorities) {
     const bool same = X509_subject_name_cmp(authority, other) == 0 &&
                       EVP_PKEY_eq(X509_get0_pubkey(authority), X509_get0_pubkey(other)) == 1;
-    if (same) expiry.at = std::max(expiry.at, Describe(*other).not_after);
+    if (!same) continue;
+    Expiry reissued = ExpiryOf(Describe(*other));
+    if (reissued.at > expiry.at) expiry = std::move(reissued);
   }
   return expiry;
 }
@@ -54,7 +55,7 @@ std::vector<Expiry> ExpiriesOfChain(SSL_CTX* context, const Trusted& trusted) {
   const STACK_OF(X509)* const chain = X509_STORE_CTX_get0_chain(check.get());
   std::vector<Expiry> expiries;
   for (int i = 1; i < sk_X509_num(chain); ++i) {
-    expiries.push_back(ExpiryOf(sk_X509_value(chain, i), trusted));
+    expiries.push_back(ExpiryOfAuthority(sk_X509_value(chain, i), trusted));
   }
   return expiries;
 }
@@ -65,18 +66,34 @@ void KeepEarlier(std::optional<Expiry>& earliest, Expiry expiry) {
 
 }  // namespace
 
+Date Expiry::WarningStart() const {
+  return at - ExpiryWarningPeriod(lifetime);
+}
+
+Expiry ExpiryOf(const Certificate& certificate) {
+  return {.at = certificate.not_after,
+          .name = certificate.subject,
+          .lifetime = certificate.not_after - certificate.not_before};
+}
+
+std::optional<Expiry> FirstExpiring(std::span<const Expiry> expiries, Date now) {
+  std::optional<Expiry> first;
+  for (const Expiry& expiry : expiries) {
+    if (now > expiry.WarningStart()) KeepEarlier(first, expiry);
+  }
+  return first;
+}
+
 Expiries FindExpiries(const Credentials& credentials) {
   SSL_CTX* const context = credentials.context();
   const Trusted trusted = ContentsOf(SSL_CTX_get_cert_store(context));
-  const Date own = Describe(*SSL_CTX_get0_certificate(context)).not_after;
-  Expiries found{.own = own, .chain = own};
-  for (Expiry& expiry : ExpiriesOfChain(context, trusted)) {
-    found.chain = std::min(found.chain, expiry.at);
-    KeepEarlier(found.ca, std::move(expiry));
-  }
+  const Expiry own = ExpiryOf(Describe(*SSL_CTX_get0_certificate(context)));
+  Expiries found{.own = own, .chain = own.at, .authorities = ExpiriesOfChain(context, trusted)};
+  for (const Expiry& expiry : found.authorities) found.chain = std::min(found.chain, expiry.at);
   for (const X509* authority : trusted.authorities) {
-    KeepEarlier(found.ca, ExpiryOf(authority, trusted));
+    found.authorities.push_back(ExpiryOfAuthority(authority, trusted));
   }
+  std::ranges::sort(found.authorities, {}, &Expiry::at);
   for (X509_CRL* list : trusted.lists) {
     RevocationList described = Describe(*list);
     if (!described.next_update) continue;
@@ -88,8 +105,8 @@ Expiries FindExpiries(const Credentials& credentials) {
 
 std::optional<std::string> ExpiryWarning(const Certificate& certificate, const std::string& file,
                                          Date now) {
+  if (now <= ExpiryOf(certificate).WarningStart()) return std::nullopt;
   const std::chrono::seconds left = certificate.not_after - now;
-  if (left >= kExpiryWarningPeriod) return std::nullopt;
   return "the client certificate " + file + " " + DescribeTimeToExpiry(left) + " (" +
          FormatDate(certificate.not_after) + "). Renew it, or new connections will fail";
 }

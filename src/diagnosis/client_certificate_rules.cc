@@ -13,6 +13,10 @@ namespace quorate::diagnosis {
 namespace {
 
 constexpr std::size_t kMaxNamedCertificates = 20;
+// Older releases report no lifetime. This one has the longest warning period.
+constexpr std::chrono::seconds kAssumedLifetime = std::chrono::days(365);
+// A certificate with a shorter lifetime is assumed to be renewed automatically.
+constexpr std::chrono::days kShortLifetime{10};
 
 // The use of one certificate at all nodes.
 struct CertificateUse {
@@ -21,6 +25,7 @@ struct CertificateUse {
   std::string serial{};
   std::int64_t expires = 0;
   std::chrono::seconds left{0};
+  std::chrono::seconds lifetime{0};
   Milliseconds first_ago{0};
   Milliseconds last_ago{0};  // the latest handshake, which `host` and `port` describe
   std::string host{};
@@ -29,16 +34,18 @@ struct CertificateUse {
 };
 
 CertificateUse ParseCertificateUse(const Json& json) {
-  return {.etcd_authority = json.at("etcd_authority").get<bool>(),
-          .name = json.at("name").get<std::string>(),
-          .serial = json.at("serial").get<std::string>(),
-          .expires = json.at("expires").get<std::int64_t>(),
-          .left = std::chrono::seconds(json.at("seconds_left").get<std::int64_t>()),
-          .first_ago = Milliseconds(json.at("first_ms_ago").get<double>()),
-          .last_ago = Milliseconds(json.at("last_ms_ago").get<double>()),
-          .host = json.at("from").get<std::string>(),
-          .port = json.at("port").get<std::string>(),
-          .connections = json.at("connections").get<std::uint64_t>()};
+  return {
+      .etcd_authority = json.at("etcd_authority").get<bool>(),
+      .name = json.at("name").get<std::string>(),
+      .serial = json.at("serial").get<std::string>(),
+      .expires = json.at("expires").get<std::int64_t>(),
+      .left = std::chrono::seconds(json.at("seconds_left").get<std::int64_t>()),
+      .lifetime = std::chrono::seconds(json.value("lifetime_seconds", kAssumedLifetime.count())),
+      .first_ago = Milliseconds(json.at("first_ms_ago").get<double>()),
+      .last_ago = Milliseconds(json.at("last_ms_ago").get<double>()),
+      .host = json.at("from").get<std::string>(),
+      .port = json.at("port").get<std::string>(),
+      .connections = json.at("connections").get<std::uint64_t>()};
 }
 
 // By expiry, name and serial number.
@@ -49,6 +56,7 @@ void MergeCertificateUse(const CertificateUse& use, CertificateUses& uses) {
   const auto [found, added] = uses.try_emplace(std::tuple(use.expires, use.name, use.serial), use);
   CertificateUse& merged = found->second;
   if (added) return;
+  merged.lifetime = std::min(merged.lifetime, use.lifetime);
   merged.connections += use.connections;
   merged.first_ago = std::max(merged.first_ago, use.first_ago);
   if (use.last_ago >= merged.last_ago) return;
@@ -63,6 +71,13 @@ bool ReplacesCertificate(const CertificateUse& newer, const CertificateUse& old)
   return old.connections == 0 && newer.name == old.name &&
          newer.etcd_authority == old.etcd_authority && newer.expires > old.expires &&
          (newer.host == old.host ? newer.last_ago : newer.first_ago) <= old.last_ago;
+}
+
+// Connections routinely outlast a short-lived certificate, and nodes do not see its renewal. Only
+// a handshake in the warning period shows that the client still depends on it.
+bool NeedsRenewal(const CertificateUse& use) {
+  const std::chrono::seconds period = ExpiryWarningPeriod(use.lifetime);
+  return use.lifetime < kShortLifetime ? use.left + use.last_ago < period : use.left < period;
 }
 
 Finding ClientCertificateFinding(const CertificateUse& use) {
@@ -92,7 +107,7 @@ void FindExpiringClientCertificates(const Histories& nodes, Findings& findings) 
   for (const auto& entry : uses) {
     const CertificateUse& use = entry.second;
     const auto replaces = [&](const auto& other) { return ReplacesCertificate(other.second, use); };
-    if (use.left >= kExpiryWarningPeriod || std::ranges::any_of(uses, replaces)) continue;
+    if (!NeedsRenewal(use) || std::ranges::any_of(uses, replaces)) continue;
     if (++expiring <= kMaxNamedCertificates) findings.push_back(ClientCertificateFinding(use));
   }
   if (expiring <= kMaxNamedCertificates) return;

@@ -62,6 +62,7 @@ Findings Diagnose(const Histories& nodes) {
                           FindEtcdWithoutHistory,
                           FindOverdueBackup,
                           FindClockSkew,
+                          FindLostCertificateHosts,
                           FindExpiringCertificates,
                           FindDisplacedLeader,
                           FindZoneMajority,

@@ -8,7 +8,7 @@
 //   diagnosis.cc        runs all rules in order
 //   restart_rules.cc    nodes that are down or keep restarting
 //   stall_rules.cc      processes that stall
-//   node_rules.cc       leadership, lagging nodes, disks, certificates
+//   node_rules.cc       leadership, lagging nodes, disks
 //   thread_rules.cc     stalled threads, and data directories that are gone
 //   replica_rules.cc    replicas whose data differs
 //   partition_rules.cc  isolated nodes, partitions, cut and one-way links
@@ -27,6 +27,7 @@
 //   capacity_rules.cc   a database near its size limit, and memory near its budget
 //   placement_rules.cc  zones and leader priorities
 //   refusal_rules.cc    states in which the cluster rejects requests or members
+//   certificate_rules.cc  nodes whose certificates expire soon or have lost a host
 //   client_certificate_rules.cc  clients whose certificates expire soon
 //   advice.cc           fits the advice to all findings together
 //   incidents.h         problems that have ended
@@ -89,6 +90,7 @@ void FindLargeRequests(const Histories& nodes, Findings& findings);
 void FindHotClients(const Histories& nodes, Findings& findings);
 void FindStaleNodes(const Histories& nodes, Findings& findings);
 void FindClockSkew(const Histories& nodes, Findings& findings);
+void FindLostCertificateHosts(const Histories& nodes, Findings& findings);
 void FindExpiringCertificates(const Histories& nodes, Findings& findings);
 void FindExpiringClientCertificates(const Histories& nodes, Findings& findings);
 void FindUnexplainedInstability(const Histories& nodes, Findings& findings);

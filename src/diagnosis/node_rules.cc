@@ -1,4 +1,4 @@
-// Rules for single nodes: leadership, disks, staleness and certificates.
+// Rules for single nodes: leadership, disks and staleness.
 #include <algorithm>
 #include <cmath>
 #include <map>
@@ -191,35 +191,6 @@ void FindStaleNodes(const Histories& nodes, Findings& findings) {
                           "that need fresh data should use --read bounded:TIME",
                           {node.id()}});
     }
-  }
-}
-
-void FindExpiringCertificates(const Histories& nodes, Findings& findings) {
-  constexpr double kWarningDays = 30;
-  for (const NodeHistory& node : nodes) {
-    const auto left = node.RecentMedian("/certificate_days");
-    const auto authority = node.RecentMedian("/authority_days");
-    if (authority && *authority < kWarningDays) {
-      const long days = std::lround(std::floor(*authority));
-      findings.push_back(
-          {Kind::kCertificate,
-           NameOf(node) + ": a CA certificate that it relies on " +
-               (days < 0 ? "has expired" : "expires in " + std::to_string(days) + " days"),
-           "find the CA in the node's log, then rotate it (docs/operations/tls.md) or remove it "
-           "from the CA file if it is unused",
-           {node.id()}});
-    }
-    // `left` covers the whole chain. If it equals the CA's, renewing the certificate does not help.
-    if (!left || *left >= kWarningDays || left == authority) continue;
-    const long days = std::lround(std::floor(*left));
-    findings.push_back(
-        {Kind::kCertificate,
-         NameOf(node) + (days < 0
-                             ? ": its certificate has expired, so new TLS connections fail"
-                             : ": its certificate expires in " + std::to_string(days) + " days"),
-         "renew the certificate that the node's log names (`quorate certs create --renew` for a "
-         "member's). The node reloads it without a restart",
-         {node.id()}});
   }
 }
 

@@ -131,7 +131,7 @@ class Server final : private Host {
   SignalHandler signals_{loop_.io(), log_};
   StartupProgress progress_;
   Metrics metrics_;
-  CertificateWatcher certificates_{loop_, log_, {&security_, &etcd_security_}, metrics_};
+  CertificateWatcher certificates_{loop_, log_, options_, security_, etcd_security_, metrics_};
   RoleReporter role_reporter_{log_, metrics_};
   LogBatchHistory log_batches_;
   StallMeter stall_meter_;

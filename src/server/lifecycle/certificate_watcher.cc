@@ -3,8 +3,10 @@
 #include <algorithm>
 #include <chrono>
 #include <memory>
+#include <span>
 
 #include "client/common/expiry.h"
+#include "src/server/config/options.h"
 #include "src/server/util/clock.h"
 
 namespace quorate::server {
@@ -17,15 +19,33 @@ struct CertificateCheck {
   tls::Expiries expiries;
 };
 
+void KeepEarlierDate(std::optional<tls::Date>& earliest, tls::Date date) {
+  earliest = std::min(earliest.value_or(date), date);
+}
+
+void MergeDates(std::span<const tls::Expiry> expiries, Metrics::CertificateDates& dates) {
+  for (const tls::Expiry& expiry : expiries) {
+    KeepEarlierDate(dates.expiry, expiry.at);
+    KeepEarlierDate(dates.warning_start, expiry.WarningStart());
+  }
+  if (const auto first = tls::FirstExpiring(expiries, tls::Now())) {
+    KeepEarlierDate(dates.warned_expiry, first->at);
+  }
+}
+
 }  // namespace
 
-CertificateWatcher::CertificateWatcher(Loop& loop, Logger& log,
-                                       std::initializer_list<const TransportSecurity*> securities,
-                                       Metrics& metrics)
+CertificateWatcher::CertificateWatcher(Loop& loop, Logger& log, const ServerOptions& options,
+                                       const TransportSecurity& member,
+                                       const TransportSecurity& etcd, Metrics& metrics)
     : loop_(loop), log_(log), metrics_(metrics) {
-  for (const TransportSecurity* security : securities) {
-    if (security->enabled()) sets_.push_back({security});
+  if (member.enabled()) sets_.push_back({&member, {options.advertised_client_address.host}});
+  if (etcd.enabled()) sets_.push_back({&etcd, {}});
+  // The etcd port presents the member's certificate, unless it has its own.
+  if (options.etcd.enabled() && !sets_.empty()) {
+    sets_.back().advertised_hosts.insert(options.etcd.advertised.address.host);
   }
+  for (FileSet& set : sets_) CheckHosts(set);
 }
 
 void CertificateWatcher::Sweep(raft::Time now) {
@@ -54,46 +74,63 @@ void CertificateWatcher::CheckFiles(FileSet& set, bool immediately) {
               {{"reason", check->reloaded.error()},
                {"way_out", "correct the files, which are checked every 5 s"}});
         } else if (*check->reloaded) {
-          set.next_warning = raft::Time(0);
-          log_.Info("certificate reloaded for new connections",
-                    {{"ends", tls::FormatDate(check->expiries.own)}, {"file", files.certificate}});
+          set.next_warnings = {};
+          log_.Info(
+              "certificate reloaded for new connections",
+              {{"ends", tls::FormatDate(check->expiries.own.at)}, {"file", files.certificate}});
+          CheckHosts(set);
         }
         set.expiries = check->expiries;
         UpdateMetrics();
-        const raft::Time now = BootTime();
-        if (now >= set.next_warning && WarnIfExpiring(files, check->expiries)) {
-          set.next_warning = now + kExpiryWarningInterval;
-        }
+        WarnIfExpiring(files, check->expiries, set.next_warnings);
       });
+}
+
+void CertificateWatcher::CheckHosts(FileSet& set) {
+  set.lost_hosts.clear();
+  for (const std::string& host : set.advertised_hosts) {
+    if (set.security->IsCertifiedFor(host)) {
+      set.certified_hosts.insert(host);
+    } else if (set.certified_hosts.contains(host)) {
+      set.lost_hosts.insert(host);
+      log_.Warn(
+          "the reloaded certificate lacks a host that this node advertises: clients that connect "
+          "to that host will reject it",
+          {{"host", host},
+           {"file", set.security->options().files.certificate},
+           {"way_out", "install a certificate that includes the host"}});
+    }
+  }
 }
 
 // The metrics have the earliest dates of all files, so that one alert covers them.
 void CertificateWatcher::UpdateMetrics() {
-  const auto lower = [](std::optional<tls::Date>& earliest, tls::Date date) {
-    earliest = std::min(earliest.value_or(date), date);
-  };
-  metrics_.certificate_expiry.reset();
-  metrics_.ca_expiry.reset();
+  metrics_.own_certificates = {};
+  metrics_.authorities = {};
+  metrics_.lost_hosts.clear();
   for (const FileSet& set : sets_) {
     if (!set.expiries) continue;
-    lower(metrics_.certificate_expiry, set.expiries->chain);
-    if (const auto& ca = set.expiries->ca) lower(metrics_.ca_expiry, ca->at);
+    MergeDates({&set.expiries->own, 1}, metrics_.own_certificates);
+    KeepEarlierDate(metrics_.own_certificates.expiry, set.expiries->chain);
+    MergeDates(set.expiries->authorities, metrics_.authorities);
+    metrics_.lost_hosts.insert(set.lost_hosts.begin(), set.lost_hosts.end());
   }
 }
 
-// Returns whether it logged anything.
-bool CertificateWatcher::WarnIfExpiring(const tls::Files& files, const tls::Expiries& expiries) {
+void CertificateWatcher::WarnIfExpiring(const tls::Files& files, const tls::Expiries& expiries,
+                                        NextWarnings& next) {
   const tls::Date today = tls::Now();
-  const bool own_expiring = expiries.own < today + kExpiryWarningPeriod;
-  if (own_expiring) {
-    log_.Warn(expiries.own > today
+  const raft::Time now = BootTime();
+  if (today > expiries.own.WarningStart() && now >= next.own) {
+    next.own = now + ExpiryWarningInterval(expiries.own.lifetime);
+    log_.Warn(expiries.own.at > today
                   ? "this node's certificate expires soon: renew it, or new connections will fail"
                   : "this node's certificate has expired: new connections fail until it is renewed",
-              {{"file", files.certificate}, {"ends", tls::FormatDate(expiries.own)}});
+              {{"file", files.certificate}, {"ends", tls::FormatDate(expiries.own.at)}});
   }
-  const auto& ca = expiries.ca;
-  const bool ca_expiring = ca && ca->at < today + kExpiryWarningPeriod;
-  if (ca_expiring) {
+  const auto ca = tls::FirstExpiring(expiries.authorities, today);
+  if (ca && now >= next.authority) {
+    next.authority = now + ExpiryWarningInterval(ca->lifetime);
     log_.Warn(
         ca->at > today
             ? "a CA certificate expires soon: the certificates that it issued will be rejected"
@@ -102,14 +139,13 @@ bool CertificateWatcher::WarnIfExpiring(const tls::Files& files, const tls::Expi
          {"ends", tls::FormatDate(ca->at)},
          {"way_out", "replace the CA, or remove it if it is unused: see docs/operations/tls.md"}});
   }
-  const bool crl_outdated = expiries.crl && expiries.crl->at < today;
-  if (crl_outdated) {
+  if (expiries.crl && expiries.crl->at < today && now >= next.crl) {
+    next.crl = now + kMaxExpiryWarningInterval;
     log_.Warn("a revocation list is past its nextUpdate: it still applies, but may be incomplete",
               {{"file", files.ca},
                {"issuer", expiries.crl->name},
                {"next_update", tls::FormatDate(expiries.crl->at)}});
   }
-  return own_expiring || ca_expiring || crl_outdated;
 }
 
 }  // namespace quorate::server

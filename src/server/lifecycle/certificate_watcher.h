@@ -1,8 +1,10 @@
-// Reloads the TLS files when they change, and reports certificates that are about to expire.
+// Reloads the TLS files when they change, and reports certificates that are about to expire or have
+// lost an advertised host.
 #pragma once
 
-#include <initializer_list>
 #include <optional>
+#include <set>
+#include <string>
 #include <vector>
 
 #include "client/tls/certificate_expiry.h"
@@ -14,12 +16,15 @@
 
 namespace quorate::server {
 
+struct ServerOptions;
+
 // Runs on the event loop thread, and reads the files on a worker. Does nothing without TLS. The
 // constructor's arguments must outlive it, and it must outlive the loop's workers.
 class CertificateWatcher {
  public:
-  CertificateWatcher(Loop& loop, Logger& log,
-                     std::initializer_list<const TransportSecurity*> securities, Metrics& metrics);
+  CertificateWatcher(Loop& loop, Logger& log, const ServerOptions& options,
+                     const TransportSecurity& member, const TransportSecurity& etcd,
+                     Metrics& metrics);
 
   // Called once a second. Checks the files every 5 s.
   void Sweep(raft::Time now);
@@ -28,16 +33,28 @@ class CertificateWatcher {
   void Reload();
 
  private:
+  struct NextWarnings {
+    raft::Time own{0};
+    raft::Time authority{0};
+    raft::Time crl{0};
+  };
+
   // The files of the member, or of the etcd port.
   struct FileSet {
     const TransportSecurity* security;
+    std::set<std::string> advertised_hosts;
+    // Those that a certificate has covered since the start. A host that none has covered is not
+    // reported, because clients may verify another name.
+    std::set<std::string> certified_hosts{};
+    std::set<std::string> lost_hosts{};
     std::optional<tls::Expiries> expiries{};
-    raft::Time next_warning{0};
+    NextWarnings next_warnings{};
   };
 
   void CheckFiles(FileSet& set, bool immediately);
+  void CheckHosts(FileSet& set);
   void UpdateMetrics();
-  bool WarnIfExpiring(const tls::Files& files, const tls::Expiries& expiries);
+  void WarnIfExpiring(const tls::Files& files, const tls::Expiries& expiries, NextWarnings& next);
 
   Loop& loop_;
   Logger& log_;

@@ -105,9 +105,15 @@ struct Metrics {
   std::uint64_t received_entry_bytes = 0;
   std::uint64_t appended_entry_bytes = 0;
   std::uint64_t connections_accepted = 0;
-  // When the node's certificate chain and the first CA expire. Empty without TLS.
-  std::optional<std::chrono::sys_seconds> certificate_expiry{};  // tls::Expiries::chain
-  std::optional<std::chrono::sys_seconds> ca_expiry{};           // tls::Expiries::ca
+  // The earliest dates in a group of certificates. Empty without TLS.
+  struct CertificateDates {
+    std::optional<std::chrono::sys_seconds> expiry;
+    std::optional<std::chrono::sys_seconds> warning_start;
+    std::optional<std::chrono::sys_seconds> warned_expiry;  // among those in their warning period
+  };
+  CertificateDates own_certificates{};  // `expiry` includes their chains
+  CertificateDates authorities{};
+  std::set<std::string> lost_hosts;  // advertised, but missing from a reloaded certificate
   // These four are gauges.
   struct Keys {
     std::uint64_t count;

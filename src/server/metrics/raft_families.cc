@@ -1,29 +1,43 @@
 #include "src/server/metrics/raft_families.h"
 
 #include <chrono>
+#include <optional>
 #include <string>
 
 namespace quorate::server::families {
+namespace {
+
+void AddCertificateDates(Families& all, const Metrics& metrics) {
+  const auto add = [&all](const char* name, const char* help,
+                          std::optional<std::chrono::sys_seconds> date) {
+    if (date) Gauge(all, name, help, static_cast<double>(date->time_since_epoch().count()));
+  };
+  add("quorate_certificate_ends_seconds",
+      "Earliest expiry time in this node's certificate chains, including the etcd port's, in "
+      "seconds since the Unix epoch. Present only with TLS",
+      metrics.own_certificates.expiry);
+  add("quorate_certificate_warning_seconds",
+      "Earliest start of the expiry warnings for this node's own certificates, in seconds since "
+      "the Unix epoch. Present only with TLS",
+      metrics.own_certificates.warning_start);
+  add("quorate_authority_ends_seconds",
+      "Earliest expiry time of a trusted or intermediate CA certificate, in seconds since the "
+      "Unix epoch. Present only with TLS",
+      metrics.authorities.expiry);
+  add("quorate_authority_warning_seconds",
+      "Earliest start of the expiry warnings for a CA certificate, in seconds since the Unix "
+      "epoch. Present only with TLS",
+      metrics.authorities.warning_start);
+}
+
+}  // namespace
 
 void AddRaft(Families& all, const Metrics& metrics, const wire::NodeStatus& status) {
   AddGauge(
       Family(all, "quorate_build_info",
              "Always 1. The version label contains the version of quorated", MetricType::Gauge),
       1, {{"version", status.version()}});
-  if (metrics.certificate_expiry) {
-    const std::chrono::duration<double> ends = metrics.certificate_expiry->time_since_epoch();
-    Gauge(all, "quorate_certificate_ends_seconds",
-          "Earliest expiry time in this node's certificate chains, including the etcd port's, in "
-          "seconds since the Unix epoch. Present only with TLS",
-          ends.count());
-  }
-  if (metrics.ca_expiry) {
-    const std::chrono::duration<double> ends = metrics.ca_expiry->time_since_epoch();
-    Gauge(all, "quorate_authority_ends_seconds",
-          "Earliest expiry time of a trusted or intermediate CA certificate, in seconds since the "
-          "Unix epoch. Present only with TLS",
-          ends.count());
-  }
+  AddCertificateDates(all, metrics);
   if (status.has_age_us()) {
     Gauge(all, "quorate_data_age_seconds",
           "Upper bound on the staleness of this node's local state, in seconds. Absent while the "

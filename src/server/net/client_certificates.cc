@@ -7,7 +7,13 @@
 #include <optional>
 #include <utility>
 
+#include "client/common/expiry.h"
+
 namespace quorate::server {
+
+tls::Date ClientCertificates::Use::WarningStart() const {
+  return expires - ExpiryWarningPeriod(lifetime);
+}
 
 std::shared_ptr<void> ClientCertificates::Record(const tls::Certificate& certificate,
                                                  const std::string& host, std::string_view port,
@@ -18,6 +24,7 @@ std::shared_ptr<void> ClientCertificates::Record(const tls::Certificate& certifi
   Use use{.name = (identity ? identity->client : certificate.subject).substr(0, kMaxTextBytes),
           .serial = certificate.serial.substr(0, kMaxTextBytes),
           .expires = certificate.not_after,
+          .lifetime = certificate.not_after - certificate.not_before,
           .first_seen = now,
           .last_seen = now,
           .host = host,
@@ -32,7 +39,7 @@ std::shared_ptr<void> ClientCertificates::Record(const tls::Certificate& certifi
   if (entries_.size() > kMaxRemembered) ForgetUnused(now);
   if (entries_.size() > kMaxRemembered) {
     entries_.erase(std::ranges::max_element(
-        entries_, {}, [](const auto& one) { return one.second.use.expires; }));
+        entries_, {}, [](const auto& one) { return one.second.use.WarningStart(); }));
   }
   return token;
 }
@@ -63,7 +70,7 @@ std::vector<ClientCertificates::Use> ClientCertificates::Report(raft::Time now) 
       uses.emplace_back(entry.use).connections = entry.connections();
     }
   }
-  std::ranges::sort(uses, {}, &Use::expires);
+  std::ranges::sort(uses, {}, &Use::WarningStart);
   if (uses.size() > 2 * kMaxReported) {
     std::ranges::sort(uses.begin() + kMaxReported, uses.end(), std::greater(), &Use::first_seen);
     uses.resize(2 * kMaxReported);

@@ -2,6 +2,7 @@
 // that expire soon (src/diagnosis/client_certificate_rules.cc).
 #pragma once
 
+#include <chrono>
 #include <cstddef>
 #include <map>
 #include <memory>
@@ -19,7 +20,7 @@ namespace quorate::server {
 // Thread-safe.
 class ClientCertificates {
  public:
-  // Beyond this, the certificate that expires last is forgotten.
+  // Beyond this, the certificate whose warnings start last is forgotten.
   static constexpr std::size_t kMaxRemembered = 1'024;
   static constexpr std::size_t kMaxReported = 64;
 
@@ -27,18 +28,21 @@ class ClientCertificates {
     std::string name;
     std::string serial;
     tls::Date expires;
+    std::chrono::seconds lifetime{0};
     raft::Time first_seen{0};
     raft::Time last_seen{0};  // the latest handshake, which also sets `host` and `port`
     std::string host{};
     std::string port{};
     long connections = 0;
+
+    tls::Date WarningStart() const;
   };
 
   // Records a handshake. The connection counts as open while the result exists.
   std::shared_ptr<void> Record(const tls::Certificate& certificate, const std::string& host,
                                std::string_view port, raft::Time now);
-  // Of the certificates in recent use, returns the kMaxReported that expire first, and as many of
-  // the newest, which may have replaced a certificate at another node.
+  // Of the certificates in recent use, returns the kMaxReported whose warnings start first, and as
+  // many of the newest, which may have replaced a certificate at another node.
   std::vector<Use> Report(raft::Time now);
 
  private:

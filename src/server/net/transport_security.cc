@@ -153,6 +153,12 @@ std::vector<std::string> TransportSecurity::HostNames() const {
   return certificate ? certificate->hosts : std::vector<std::string>();
 }
 
+bool TransportSecurity::IsCertifiedFor(const std::string& host) const {
+  const auto current = credentials_->Get();
+  return tls::ValidateCertificate(*SSL_CTX_get0_certificate(current->context()), {.host = host})
+      .has_value();
+}
+
 std::optional<tls::Expiries> TransportSecurity::FindExpiries() const {
   if (credentials_ == nullptr) return std::nullopt;
   return tls::FindExpiries(*credentials_->Get());

@@ -82,6 +82,9 @@ class TransportSecurity {
   const std::string& cluster() const { return identity_.cluster; }
   // The DNS names and IP addresses in the node's current certificate. Empty without TLS.
   std::vector<std::string> HostNames() const;
+  // Whether clients that connect to `host` accept the node's current certificate. Requires
+  // enabled().
+  bool IsCertifiedFor(const std::string& host) const;
   // When the node's certificate chain, the trusted CAs and their CRLs expire. Empty without TLS.
   std::optional<tls::Expiries> FindExpiries() const;
   // Those that were presented on accepted connections.

@@ -16,6 +16,7 @@ std::string DescribeClientCertificates(std::span<const TransportSecurity* const>
                      {"etcd_authority", security->options().files.external},
                      {"expires", use.expires.time_since_epoch().count()},
                      {"seconds_left", (use.expires - tls::Now()).count()},
+                     {"lifetime_seconds", use.lifetime.count()},
                      {"first_ms_ago", (now - use.first_seen).count() / 1000},
                      {"last_ms_ago", (now - use.last_seen).count() / 1000},
                      {"from", use.host},

@@ -206,6 +206,23 @@ Json PeerStatsJson(const wire::NodeStatus& status, const PeerProber& prober, con
   return peers;
 }
 
+void AddCertificateFields(const Metrics& metrics, std::chrono::duration<double> wall,
+                          Json& second) {
+  if (!metrics.own_certificates.expiry) return;
+  const auto add_days = [wall](Json& to, const char* name,
+                               std::optional<std::chrono::sys_seconds> date) {
+    if (date) to[name] = (date->time_since_epoch() - wall) / std::chrono::days(1);
+  };
+  add_days(second, "certificate_days", metrics.own_certificates.expiry);
+  add_days(second, "authority_days", metrics.authorities.expiry);
+  // Present even if it is empty, because its absence identifies an older release.
+  Json expiring = Json::object();
+  add_days(expiring, "certificate_days", metrics.own_certificates.warned_expiry);
+  add_days(expiring, "authority_days", metrics.authorities.warned_expiry);
+  second["expiring"] = std::move(expiring);
+  if (!metrics.lost_hosts.empty()) second["lost_hosts"] = metrics.lost_hosts;
+}
+
 }  // namespace
 
 StatsHistory::Totals StatsHistory::Sum(const Metrics& metrics) {
@@ -275,14 +292,7 @@ void StatsHistory::Record(const Sources& from) {
                  {"client_bytes", TopEntryPartJson(from.loads.large, /*operation=*/false)},
                  {"operation_bytes", TopEntryPartJson(from.loads.large, /*operation=*/true)},
                  {"peers", PeerStatsJson(status, from.prober, from.metrics, from.now)}};
-  if (const auto expiry = from.metrics.certificate_expiry) {
-    const std::chrono::duration<double, std::ratio<86400>> left = expiry->time_since_epoch() - wall;
-    second["certificate_days"] = left.count();
-  }
-  if (const auto expiry = from.metrics.ca_expiry) {
-    const std::chrono::duration<double, std::ratio<86400>> left = expiry->time_since_epoch() - wall;
-    second["authority_days"] = left.count();
-  }
+  AddCertificateFields(from.metrics, wall, second);
   AddGatewayWaits(second, "long_waits", previous_.long_waits, now.long_waits);
   Json rejections = RejectionsJson(previous_.rejections, from.metrics.rejections,
                                    now.http_rejections - previous_.http_rejections,

@@ -171,24 +171,24 @@ TEST_F(TlsFiles, FarDatesAreReadCorrectly) {
   Write(root.pem(), Issue("member", &root, "23000101000000Z"));
   const Expiries expiries = Expiring();
   EXPECT_EQ(FormatDate(expiries.chain), "2300-01-01 00:00 UTC");
-  EXPECT_EQ(FormatDate(expiries.ca.value().at), "9999-12-31 23:59 UTC");
-  EXPECT_GT(expiries.ca.value().at, Now());
+  EXPECT_EQ(FormatDate(expiries.authorities.at(0).at), "9999-12-31 23:59 UTC");
+  EXPECT_GT(expiries.authorities.at(0).at, Now());
 }
 
 TEST_F(TlsFiles, TheWholeChainAndAllTrustedCasAreMonitored) {
   const Issued intermediate = Issue("intermediate", &ca_, "20900101000000Z");
   const Issued leaf = Issue("member", &intermediate);
   Write(ca_.pem(), leaf, intermediate.pem());
-  EXPECT_EQ(FormatDate(Expiring().own), "2100-01-01 00:00 UTC");
+  EXPECT_EQ(FormatDate(Expiring().own.at), "2100-01-01 00:00 UTC");
   EXPECT_EQ(FormatDate(Expiring().chain), "2090-01-01 00:00 UTC");
-  EXPECT_EQ(Expiring().ca.value().name, "CN=intermediate");
+  EXPECT_EQ(Expiring().authorities.at(0).name, "CN=intermediate");
   EXPECT_FALSE(Expiring().crl);
 
   const std::string clients = Issue("clients", nullptr, "20800101000000Z").pem();
   const std::string reissued = Issue("ca", nullptr, "20700101000000Z", ca_.key).pem();
   Write(reissued + ca_.pem() + clients + List(ca_), leaf, intermediate.pem());
   EXPECT_EQ(FormatDate(Expiring().chain), "2090-01-01 00:00 UTC");
-  EXPECT_EQ(Expiring().ca.value().name, "CN=clients");
+  EXPECT_EQ(Expiring().authorities.at(0).name, "CN=clients");
   EXPECT_LT(Expiring().crl.value().at, Now());
 }
 
@@ -220,26 +220,46 @@ Tls IssueClient(const fs::path& directory, int days) {
 
 TEST_F(TlsFiles, AClientWarnsDailyAndFollowsReloads) {
   using namespace std::chrono_literals;
-  internal::TlsDialer dialer(IssueClient(directory_, 40));
+  internal::TlsDialer dialer(IssueClient(directory_, 365));
   Date now = Now();
   const auto after = [&](std::chrono::seconds time) {
     return dialer.TakeExpiryWarning(now += time).value_or("");
   };
   EXPECT_EQ(after(0s), "");
-  EXPECT_NE(after(11 * 24h).find("shop.crt expires in 29 days"), std::string::npos);
+  EXPECT_NE(after(336 * 24h).find("shop.crt expires in 29 days"), std::string::npos);
   EXPECT_EQ(after(23h), "");
   EXPECT_NE(after(1h).find("expires in 28 days"), std::string::npos);
   IssueClient(directory_, 5);
   EXPECT_EQ(after(5s), "") << "the files may still be changing";
   EXPECT_NE(after(5s).find("has expired"), std::string::npos);
-  IssueClient(directory_, 365);
+  IssueClient(directory_, 730);
   EXPECT_EQ(after(5s), "");
   EXPECT_EQ(after(48h), "");
 }
 
+TEST_F(TlsFiles, WarningsScaleWithTheLifetime) {
+  using namespace std::chrono_literals;
+  internal::TlsDialer dialer(IssueClient(directory_, 1));  // 36 hours, and backdated by one
+  const Date issued = Now();
+  EXPECT_FALSE(dialer.TakeExpiryWarning(issued));
+  EXPECT_FALSE(dialer.TakeExpiryWarning(issued + 26h));
+  EXPECT_TRUE(dialer.TakeExpiryWarning(issued + 27h));
+  EXPECT_FALSE(dialer.TakeExpiryWarning(issued + 29h));
+  EXPECT_TRUE(dialer.TakeExpiryWarning(issued + 30h));
+}
+
+TEST_F(TlsFiles, ANewShortLivedCertificateDoesNotHideAnExpiringOne) {
+  using std::chrono::days;
+  const Date now = Now();
+  const std::vector<Expiry> both{{now + days(1), "daily", days(1)},
+                                 {now + days(9), "yearly", days(365)}};
+  EXPECT_EQ(FirstExpiring(both, now).value().name, "yearly");
+  EXPECT_EQ(FirstExpiring(both, now + days(1)).value().name, "daily");
+}
+
 TEST_F(TlsFiles, TheExpiryWarningReachesTheObserverOnce) {
   std::vector<Severity> logged;
-  Options options{.tls = IssueClient(directory_, 1)};
+  Options options{.tls = IssueClient(directory_, -1)};
   options.observer.on_log = [&](Severity severity, std::string_view) {
     logged.push_back(severity);
   };
