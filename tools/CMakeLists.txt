@@ -1,7 +1,7 @@
 # `quorate`, the command line. All but main.cc is a library, so that unit tests can link the parts.
 quorate_library(quorate_tools
   completion.cc foreign_usage.cc
-  auth/certificate_authority.cc auth/certs.cc auth/session.cc auth/session_list.cc auth/users_and_roles.cc
+  auth/certificate_authority.cc auth/certs.cc auth/certs_create.cc auth/session.cc auth/session_list.cc auth/users_and_roles.cc
   backup/backup.cc backup/backup_file.cc backup/backup_series.cc backup/backup_source.cc
   backup/directory_lock.cc backup/read_back.cc
   bench/bench.cc bench/load.cc bench/watch_load.cc bench/workload.cc

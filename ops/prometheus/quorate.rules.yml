@@ -75,15 +75,16 @@ groups:
           summary: "A backup of {{ $labels.job }} is overdue"
           description: "Read the log of the backup job, and run the job again. `quorate status` shows the last complete backup."
           runbook: docs/operations/backup-restore.md#when-a-backup-is-overdue
+      # A short-lived certificate alerts only in its warning period. Older releases do not report that period.
       - alert: QuorateCertificateEnds
-        expr: quorate_certificate_ends_seconds - time() < 14 * 86400
+        expr: quorate_certificate_ends_seconds - time() < 14 * 86400 unless quorate_certificate_warning_seconds > time()
         labels: {severity: warning}
         annotations:
           summary: "The certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
-          description: "New connections will fail after it expires. Install a renewed certificate. The node loads it without a restart."
+          description: "New connections will fail after it expires. Renew the certificate that the node's log names. No restart is needed."
           runbook: docs/operations/tls.md#certificate-rotation
       - alert: QuorateAuthorityEnds
-        expr: quorate_authority_ends_seconds - time() < 30 * 86400
+        expr: quorate_authority_ends_seconds - time() < 30 * 86400 unless quorate_authority_warning_seconds > time()
         labels: {severity: warning}
         annotations:
           summary: "A CA certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"

@@ -40,7 +40,11 @@ class Certificates(unittest.TestCase):
     def add_flags(self, *flags):
         self.node.flags = [*self.node.flags, *map(str, flags)]
 
-    def issue(self, name, subject=None, ca="ca", names=None, is_ca=False, days=100, key=EC_KEY, extensions=()):
+    def issue(self, name, subject=None, ca="ca", names=None, is_ca=False, days=100, key=EC_KEY, extensions=(), age=0):
+        """The certificate was issued `age` days ago, and has `days` left."""
+        if age and not shutil.which("faketime"):
+            self.skipTest("SKIPPED: needs faketime")
+        days += age
         command = ["openssl", "req", "-config", "/dev/null", "-x509", "-utf8", "-nodes", "-newkey", *key, "-days", str(days),
                    "-keyout", f"{name}.key", "-out", f"{name}.crt", "-subj", subject or f"/CN={name}",
                    "-addext", f"basicConstraints=critical,CA:{str(is_ca).upper()}"]
@@ -48,7 +52,8 @@ class Certificates(unittest.TestCase):
         command += ["-CA", f"{ca}.crt", "-CAkey", f"{ca}.key"] if ca else []
         command += ["-addext", f"subjectAltName={names}"] if names else []
         command += [word for extension in extensions for word in ("-addext", extension)]
-        subprocess.run(command, cwd=self.certs, check=True, capture_output=True, timeout=60)
+        clock = ["faketime", "-f", f"-{age}d"] if age else []
+        subprocess.run(clock + command, cwd=self.certs, check=True, capture_output=True, timeout=60)
         return name
 
     def start(self, *flags):
@@ -93,7 +98,7 @@ class Certificates(unittest.TestCase):
             lines = map(json.loads, self.cluster.quorate("--json", "doctor")[1].splitlines())
             return [line["what"] for line in lines if line["finding"] == "CLIENT CERT"]
         self.start("--etcd-tls-authority", self.certs / "ca.crt")
-        old = self.grpc(self.issue("old", "/CN=apiserver", days=5))
+        old = self.grpc(self.issue("old", "/CN=apiserver", days=5, age=100))
         old.call("Put", key="a")
         self.assertEqual(self.put(self.issue("new", "/CN=apiserver")), "ok")
         (finding,) = findings()
@@ -239,7 +244,7 @@ class Certificates(unittest.TestCase):
         self.node.signal(signal.SIGHUP)
         wait_until(lambda: "certificate reload failed" in self.node.log_text(), 30, self.cluster.logs)
         self.assertEqual(self.request(None, Host="renewed.example").status, 403)
-        self.issue("server", names=HOSTS + ",DNS:renewed.example", days=3)
+        self.issue("server", names=HOSTS + ",DNS:renewed.example", days=3, age=100)
         self.node.signal(signal.SIGHUP)
         wait_until(lambda: re.search("expires soon.*server.crt", self.node.log_text()), 30, self.cluster.logs)
         self.assertEqual(self.days_left("certificate"), 3)

@@ -2,13 +2,23 @@
 
 import http.client
 import os
+import shutil
 import ssl
+import subprocess
 import unittest
 
-from cluster import Cluster, tls_environment
+from cluster import BIN, Cluster, tls_environment
 from support import OK
 
 ADMIN, SHOP, GUEST = "operator", "shop", "guest"
+
+needs_faketime = unittest.skipUnless(shutil.which("faketime"), "SKIPPED: needs faketime")
+
+
+def issue_expiring(certs, days_left, *arguments):
+    """Issues or renews one-year certificates in the past."""
+    subprocess.run(["faketime", "-f", f"-{365 - days_left}d", BIN / "quorate", "certs", "create", certs, "--renew", *arguments],
+                   check=True, stdout=subprocess.DEVNULL, timeout=30)
 
 
 class SecureCluster(unittest.TestCase):

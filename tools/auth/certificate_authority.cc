@@ -72,6 +72,43 @@ void AddExtension(X509& certificate, X509V3_CTX& context, int kind, const std::s
   X509_EXTENSION_free(extension);
 }
 
+std::string AltNamesText(const tls::Identity& role, const std::vector<std::string>& hosts) {
+  std::string names = "URI:" + role.ToString();
+  for (const std::string& host : hosts) {
+    ASN1_OCTET_STRING* const address = a2i_IPADDRESS(host.c_str());
+    names += (address != nullptr ? ",IP:" : ",DNS:") + host;
+    ASN1_OCTET_STRING_free(address);
+  }
+  return names;
+}
+
+using AltNames = std::unique_ptr<GENERAL_NAMES, decltype(&GENERAL_NAMES_free)>;
+
+AltNames AltNamesOf(const X509& certificate) {
+  return {static_cast<GENERAL_NAMES*>(
+              X509_get_ext_d2i(&certificate, NID_subject_alt_name, nullptr, nullptr)),
+          &GENERAL_NAMES_free};
+}
+
+void AddAltNameOnce(GENERAL_NAME* name, GENERAL_NAMES& names) {
+  for (int i = 0; i < sk_GENERAL_NAME_num(&names); ++i) {
+    if (GENERAL_NAME_cmp(sk_GENERAL_NAME_value(&names, i), name) == 0) return;
+  }
+  sk_GENERAL_NAME_push(&names, GENERAL_NAME_dup(name));
+}
+
+// Copies the encoded names, so that kinds which only other tools write are kept too.
+void InheritNames(const X509& previous, X509& renewed) {
+  X509_set_subject_name(&renewed, X509_get_subject_name(&previous));
+  const AltNames kept = AltNamesOf(previous);
+  if (!kept) return;
+  const AltNames added = AltNamesOf(renewed);
+  for (int i = 0; i < sk_GENERAL_NAME_num(added.get()); ++i) {
+    AddAltNameOnce(sk_GENERAL_NAME_value(added.get(), i), *kept);
+  }
+  X509_add1_ext_i2d(&renewed, NID_subject_alt_name, kept.get(), 0, X509V3_ADD_REPLACE);
+}
+
 // Does nothing if the certificate is already revoked.
 void AddToCrl(X509& certificate, ASN1_TIME* since, X509_CRL& list) {
   X509_REVOKED* entry = nullptr;
@@ -128,6 +165,7 @@ struct CertificateAuthority::CertificateSpec {
   std::string alt_names{};  // subjectAltName, empty for a CA certificate
   bool is_server = false;
   std::chrono::hours validity{0};
+  const X509* previous = nullptr;  // the certificate that this one renews
 };
 
 CertificateAuthority::Certificate CertificateAuthority::CreateCertificate(
@@ -159,6 +197,7 @@ CertificateAuthority::Certificate CertificateAuthority::CreateCertificate(
                  spec.is_server ? "serverAuth,clientAuth" : "clientAuth");
     AddExtension(*created, context, NID_subject_alt_name, spec.alt_names);
   }
+  if (spec.previous != nullptr) InheritNames(*spec.previous, *created);
   X509_sign(created.get(), &issuer_key, EVP_sha256());
   return created;
 }
@@ -233,17 +272,44 @@ std::string CertificateAuthority::cluster() const {
 Parsed<std::string> CertificateAuthority::Issue(const std::string& name, const tls::Identity& role,
                                                 const std::vector<std::string>& hosts,
                                                 std::chrono::hours validity) const {
-  std::string names = "URI:" + role.ToString();
-  for (const std::string& host : hosts) {
-    ASN1_OCTET_STRING* const address = a2i_IPADDRESS(host.c_str());
-    names += (address != nullptr ? ",IP:" : ",DNS:") + host;
-    ASN1_OCTET_STRING_free(address);
-  }
+  return IssueWithNewKey({.name = name,
+                          .alt_names = AltNamesText(role, hosts),
+                          .is_server = role.member != 0,
+                          .validity = validity});
+}
+
+Parsed<std::string> CertificateAuthority::Renew(const std::string& name, const tls::Identity& role,
+                                                const std::vector<std::string>& hosts,
+                                                std::chrono::hours validity) const {
+  const auto previous = Read(name);
+  if (!previous) return tl::make_unexpected(previous.error());
+  return IssueWithNewKey({.name = name,
+                          .alt_names = AltNamesText(role, hosts),
+                          .is_server = role.member != 0,
+                          .validity = validity,
+                          .previous = previous->get()});
+}
+
+Parsed<std::string> CertificateAuthority::IssueWithNewKey(const CertificateSpec& spec) const {
   const Key key(EVP_EC_gen("P-256"));
-  const Certificate created = CreateCertificate(
-      {.name = name, .alt_names = names, .is_server = role.member != 0, .validity = validity}, *key,
-      certificate_.get(), *key_);
-  return Write(directory_ + "/" + name, *created, *key);
+  const Certificate created = CreateCertificate(spec, *key, certificate_.get(), *key_);
+  return Write(directory_ + "/" + spec.name, *created, *key);
+}
+
+Parsed<CertificateAuthority::Certificate> CertificateAuthority::Read(
+    const std::string& name) const {
+  const std::string path = directory_ + "/" + name + ".crt";
+  const File file(std::fopen(path.c_str(), "re"));
+  if (!file) return tl::make_unexpected(DescribeErrno(path));
+  Certificate certificate(PEM_read_X509(file.get(), nullptr, nullptr, nullptr));
+  if (!certificate) return tl::make_unexpected(path + " contains no PEM certificate");
+  return certificate;
+}
+
+Parsed<tls::Certificate> CertificateAuthority::Describe(const std::string& name) const {
+  const auto certificate = Read(name);
+  if (!certificate) return tl::make_unexpected(certificate.error());
+  return tls::Describe(**certificate);
 }
 
 std::string CertificateAuthority::Revoke(const std::vector<std::string>& names) const {

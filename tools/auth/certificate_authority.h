@@ -2,7 +2,8 @@
 //
 //   users_and_roles.cc       user, role, access, whoami: users, passwords, permissions and quotas
 //   certs.cc                 certs: creates, revokes and prints TLS certificates
-//   certificate_authority.h  the CA that certs.cc uses
+//   certs_create.h           certs create: decides which certificates to issue or renew
+//   certificate_authority.h  the CA that both use
 //   session.cc               session revoke: ends client sessions
 //   session_list.h           session list: sessions, and the holder and waiters of a lock
 #pragma once
@@ -42,6 +43,14 @@ class CertificateAuthority {
                             const std::vector<std::string>& hosts,
                             std::chrono::hours validity) const;
 
+  // Describes DIRECTORY/NAME.crt.
+  Parsed<tls::Certificate> Describe(const std::string& name) const;
+  // Like Issue(), but keeps the subject and all alternative names of the existing NAME.crt, and
+  // adds `role` and `hosts` if it lacks them.
+  Parsed<std::string> Renew(const std::string& name, const tls::Identity& role,
+                            const std::vector<std::string>& hosts,
+                            std::chrono::hours validity) const;
+
   // Adds the certificate that is now in each NAME.crt to the revocation list (CRL), which follows
   // the certificates in authority.crt. Returns an empty string on success. Otherwise it returns the
   // error message and leaves the list unchanged.
@@ -61,6 +70,8 @@ class CertificateAuthority {
   static Certificate CreateCertificate(const CertificateSpec& spec, EVP_PKEY& key, X509* issuer,
                                        EVP_PKEY& issuer_key);
   static Parsed<std::string> Write(const std::string& path, X509& certificate, EVP_PKEY& key);
+  Parsed<Certificate> Read(const std::string& name) const;
+  Parsed<std::string> IssueWithNewKey(const CertificateSpec& spec) const;
 
   std::string directory_;
   Key key_;

@@ -1,15 +1,13 @@
 // quorate certs: creates, revokes and prints the TLS certificates of a cluster.
-#include <arpa/inet.h>
 #include <openssl/pem.h>
 
-#include <algorithm>
 #include <cstdio>
-#include <filesystem>
 #include <memory>
 #include <string>
 #include <vector>
 
 #include "tools/auth/certificate_authority.h"
+#include "tools/auth/certs_create.h"
 #include "tools/common/command.h"
 #include "tools/common/output.h"
 
@@ -18,134 +16,12 @@ namespace {
 
 using Days = std::chrono::duration<int, std::ratio<86400>>;
 
-constexpr const char* kDefaultClusterName = "quorate";
-
 struct CertsArguments {
+  CertsCreateArguments create;
   std::string directory;
-  std::string cluster;  // if empty, the CA's cluster or kDefaultClusterName
-  std::vector<std::string> hosts;
-  std::vector<std::string> clients{"client"};
-  int days = 365;
-  bool renew = false;
   std::vector<std::string> revoked;
   std::string file;
 };
-
-struct MemberHosts {
-  std::uint64_t id = 0;
-  std::vector<std::string> hosts;
-};
-
-bool IsHost(const std::string& text) {
-  if (text.find(':') != std::string::npos) {
-    in6_addr address{};
-    return ::inet_pton(AF_INET6, text.c_str(), &address) == 1;
-  }
-  const bool ok = std::ranges::all_of(text, [](char c) {
-    return std::isalnum(static_cast<unsigned char>(c)) != 0 || c == '.' || c == '-' || c == '_';
-  });
-  return ok && !text.empty() && text.size() <= 253;
-}
-
-// Parses the host names of one member: "10.0.0.1", "10.0.0.1+db1.example" or "4=10.0.0.4".
-Parsed<MemberHosts> ParseMemberHosts(const std::string& text, std::uint64_t default_id) {
-  MemberHosts member{.id = default_id, .hosts = {}};
-  std::size_t begin = text.find('=') + 1;  // 0 if there is none
-  if (begin > 0) {
-    const auto id = ParseInteger<std::uint64_t>(text.substr(0, begin - 1), 1);
-    if (!id) return tl::make_unexpected(id.error());
-    member.id = *id;
-  }
-  while (begin <= text.size()) {
-    const std::size_t end = std::min(text.find('+', begin), text.size());
-    std::string host = text.substr(begin, end - begin);
-    if (!IsHost(host))
-      return tl::make_unexpected(Quoted(text) +
-                                 " is not a host name or IP address (do not include a port)");
-    member.hosts.push_back(std::move(host));
-    begin = end + 1;
-  }
-  // Clients on the member's own machine connect through these.
-  for (const char* local : {"localhost", "127.0.0.1", "::1"}) {
-    if (std::ranges::count(member.hosts, local) == 0) member.hosts.emplace_back(local);
-  }
-  return member;
-}
-
-// Issues the certificates that do not exist yet, or all of them with --renew.
-class CertificateIssuer {
- public:
-  CertificateIssuer(const CertsArguments& arguments, const CertificateAuthority& authority)
-      : arguments_(arguments), authority_(authority) {}
-
-  // Returns false after printing an error.
-  bool IssueIfMissing(const std::string& name, const tls::Identity& role,
-                      const std::vector<std::string>& hosts) {
-    const std::string path = arguments_.directory + "/" + name;
-    if (!arguments_.renew && std::filesystem::exists(path + ".crt")) {
-      std::printf("%s.crt already exists (use --renew to replace it)\n", path.c_str());
-      return true;
-    }
-    const auto issued = authority_.Issue(name, role, hosts, Days(arguments_.days));
-    if (!issued) return PrintError(issued.error()), false;
-    std::printf("%s.crt, %s.key: %s, valid for %d days\n", path.c_str(), name.c_str(),
-                role.ToString().c_str(), arguments_.days);
-    return true;
-  }
-
- private:
-  const CertsArguments& arguments_;
-  const CertificateAuthority& authority_;
-};
-
-ExitCode CreateCertificates(const CertsArguments& arguments) {
-  std::vector<MemberHosts> members;
-  for (const std::string& text : arguments.hosts) {
-    auto member = ParseMemberHosts(text, members.size() + 1);
-    if (!member) return PrintError("--hosts: " + member.error()), kExitUsage;
-    members.push_back(*std::move(member));
-  }
-  for (const std::string& name : arguments.clients) {
-    if (tls::IsValidName(name) && !name.starts_with("member") && name != "authority") continue;
-    return PrintError("--clients: " + Quoted(name) +
-                      " is not a valid client name: use at most 64 letters, digits, '.', '-' and "
-                      "'_'. 'authority' and names that start with 'member' are reserved"),
-           kExitUsage;
-  }
-  std::string cluster = arguments.cluster.empty() ? kDefaultClusterName : arguments.cluster;
-  if (!tls::IsValidName(cluster)) {
-    return PrintError("--cluster: " + Quoted(arguments.cluster) +
-                      " is not a valid name: use at most 64 letters, digits, '.', '-' and '_'"),
-           kExitUsage;
-  }
-  bool created = false;
-  const auto authority = CertificateAuthority::OpenOrCreate(arguments.directory, cluster, created);
-  if (!authority) return PrintError(authority.error()), kExitOther;
-  if (const std::string ca_cluster = authority->cluster(); !ca_cluster.empty()) {
-    if (!arguments.cluster.empty() && ca_cluster != cluster) {
-      return PrintError("--cluster: the CA in " + arguments.directory + " belongs to cluster " +
-                        Quoted(ca_cluster) + ". Use a separate directory for each cluster"),
-             kExitUsage;
-    }
-    cluster = ca_cluster;
-  }
-  if (created) {
-    std::printf(
-        "%s/authority.crt: CA certificate for all nodes and clients. Do not copy authority.key to "
-        "the nodes\n",
-        arguments.directory.c_str());
-  }
-  CertificateIssuer issuer(arguments, *authority);
-  bool ok = true;
-  for (const MemberHosts& member : members) {
-    ok = ok && issuer.IssueIfMissing("member" + std::to_string(member.id),
-                                     {.cluster = cluster, .member = member.id}, member.hosts);
-  }
-  for (const std::string& name : arguments.clients) {
-    ok = ok && issuer.IssueIfMissing(name, {.cluster = cluster, .client = name}, {});
-  }
-  return ok ? kExitOk : kExitOther;
-}
 
 ExitCode Revoke(const CertsArguments& arguments) {
   const auto authority = CertificateAuthority::Load(arguments.directory);
@@ -236,31 +112,37 @@ std::vector<Command> AddCerts(Syntax app) {
   Syntax create =
       certs.Subcommand("create", "Create a CA and issue member and client certificates");
   create
-      .Option("directory", arguments->directory,
+      .Option("directory", arguments->create.directory,
               "Output directory, created with owner-only access if it is missing")
       .Required()
       .NotInConfig();
   create
-      .Option("--cluster", arguments->cluster,
+      .Option("--cluster", arguments->create.cluster,
               "Set the cluster name in the certificates. An existing CA supplies its own")
       .ShowDefault(kDefaultClusterName)
       .NotInConfig();
   create
       .Option(
-          "--hosts", arguments->hosts,
+          "--hosts", arguments->create.hosts,
           "Issue certificates for members 1, 2, 3... with these host names or IP addresses. Join "
           "one member's names with +, and select an id with ID=, as in 4=10.0.0.4+db4.example")
       .SeparatedBy(',')
       .NotInConfig();
-  create.Option("--clients", arguments->clients, "Issue client certificates for these user names")
+  create
+      .Option("--clients", arguments->create.clients,
+              "Issue client certificates for these user names")
       .SeparatedBy(',')
-      .ShowDefault("client")
+      .ShowDefault(kDefaultClientName)
       .NotInConfig();
-  create.Option("--days", arguments->days, "Set the validity period in days")
+  create.Option("--days", arguments->create.days, "Set the validity period in days")
       .Between(1, 3650)
       .ShowDefault()
       .NotInConfig();
-  create.Flag("--renew", arguments->renew, "Replace existing certificates").NotInConfig();
+  create
+      .Flag("--renew", arguments->create.renew,
+            "Renew the certificates that --hosts and --clients name. Each keeps its identity and "
+            "host names")
+      .NotInConfig();
   create.Footer(
       "An existing CA and existing certificates are kept, so use the same directory to add "
       "members\n"
@@ -288,18 +170,18 @@ std::vector<Command> AddCerts(Syntax app) {
       "Examples:\n"
       "  quorate certs show certs/member1.crt\n"
       "  quorate certs show certs/authority.crt --json");
-  return {
-      {.syntax = create,
-       .run = [arguments](const Settings&, Interrupt&) { return CreateCertificates(*arguments); }},
-      {.syntax = revoke,
-       .run = [arguments](const Settings&, Interrupt&) { return Revoke(*arguments); }},
-      {.syntax = show,
-       .run = [arguments](const Settings& settings,
-                          Interrupt&) { return ShowCertificates(settings, arguments->file); }},
-      {.syntax = certs, .run = [certs](const Settings&, Interrupt&) {
-         std::fputs(certs.Help().c_str(), stderr);
-         return kExitUsage;
-       }}};
+  return {{.syntax = create,
+           .run = [arguments](const Settings&,
+                              Interrupt&) { return CreateCertificates(arguments->create); }},
+          {.syntax = revoke,
+           .run = [arguments](const Settings&, Interrupt&) { return Revoke(*arguments); }},
+          {.syntax = show,
+           .run = [arguments](const Settings& settings,
+                              Interrupt&) { return ShowCertificates(settings, arguments->file); }},
+          {.syntax = certs, .run = [certs](const Settings&, Interrupt&) {
+             std::fputs(certs.Help().c_str(), stderr);
+             return kExitUsage;
+           }}};
 }
 
 }  // namespace quorate::tools

@@ -93,7 +93,7 @@ class Metrics(ClusterTest):
         self.expect(OK, "put", "k", "v")
         self.expect(OK, "get", "k")
         # secure_test.py and tests/etcd/node_test.py check the metrics that need a certificate or the etcd port.
-        optional = ("quorate_certificate_ends_seconds", "quorate_authority_ends_seconds", "quorate_etcd_")
+        optional = ("quorate_certificate_", "quorate_authority_", "quorate_etcd_")
         asked = [one for one in selectors() if not one[0].startswith(optional)]
         self.assertGreater(len(asked), 20)
 

@@ -12,6 +12,7 @@ from wire import Connection, NotSent
 
 # These gauges are measurements or need TLS. A value of 0 would be wrong, and no rule applies increase() to them.
 MEASUREMENTS = {"quorate_certificate_ends_seconds", "quorate_authority_ends_seconds", "quorate_data_age_seconds",
+                "quorate_certificate_warning_seconds", "quorate_authority_warning_seconds",
                 "quorate_peer_round_trip_seconds", "quorate_peer_last_contact_seconds", "quorate_peer_clock_offset_seconds"}
 
 

@@ -4,7 +4,7 @@ import json
 import unittest
 
 from cluster import wait_until
-from security_support import ADMIN, GUEST, SHOP, SecureCluster
+from security_support import ADMIN, GUEST, SHOP, SecureCluster, issue_expiring, needs_faketime
 from support import OK
 
 
@@ -13,9 +13,10 @@ class ClientExpiry(SecureCluster):
         lines = map(json.loads, self.run_as(ADMIN, "--json", "doctor")[1].splitlines())
         return [line["what"] for line in lines if line["finding"] == "CLIENT CERT"]
 
+    @needs_faketime
     def test_warnings_last_until_the_renewal(self):
-        self.cluster.certify("--clients", SHOP, "--renew", "--days", 1)
-        self.cluster.certify("--clients", GUEST, "--renew", "--days", 10)
+        issue_expiring(self.certs, 1, "--clients", SHOP)
+        issue_expiring(self.certs, 10, "--clients", GUEST)
         self.assertEqual(self.findings(), [])
         code, out, error = self.run_as(SHOP, "--json", "put", "key", "value")
         self.assertEqual((code, json.loads(out)["error"]), (OK, None))
@@ -36,7 +37,7 @@ class ClientExpiry(SecureCluster):
         self.assertEqual(self.run_as(SHOP, "get", "key"), (OK, b"value", b""))
 
         names = [f"job{number}" for number in range(22)]
-        self.cluster.certify("--clients", ",".join(names), "--days", 20)
+        issue_expiring(self.certs, 20, "--clients", ",".join(names))
         for name in names:
             self.request(name, "GET", "/healthz")
         self.assertEqual(self.findings()[20:], ["further client certificates expire soon (at least 3)"])

@@ -4,6 +4,7 @@ import contextlib
 import os
 import resource
 import shutil
+import signal
 import socket
 import ssl
 import subprocess
@@ -12,6 +13,7 @@ import time
 import unittest
 
 from cluster import BIN, ROOT, Cluster, tls_environment, tls_flags, wait_until
+from security_support import issue_expiring, needs_faketime
 from support import CANNOT_CONNECT, OK, OTHER, ClusterTest
 from wire import Connection, NotSent
 
@@ -90,7 +92,8 @@ class Secure(ClusterTest):
         known, node.tls = node.tls, stranger
         try:
             self.assertEqual(node.http("/readyz")[0], 200)
-            self.assertIn("quorate_certificate_ends_seconds", node.http("/metrics")[1])
+            for date in ("certificate_ends", "certificate_warning", "authority_ends", "authority_warning"):
+                self.assertIn(f"quorate_{date}_seconds", node.http("/metrics")[1])
             for path in ("/status", "/v1/keys/colour"):
                 self.assertEqual(node.http(path)[0], 403, path)
             node.tls = None
@@ -98,7 +101,7 @@ class Secure(ClusterTest):
         finally:
             node.tls = known
 
-    @unittest.skipUnless(shutil.which("faketime"), "SKIPPED: needs faketime")
+    @needs_faketime
     def test_an_expired_client_certificate(self):
         old = self.cluster.directory / "old"
         shutil.copytree(self.certs, old)
@@ -190,8 +193,13 @@ class Secure(ClusterTest):
         self.assertEqual({client.recv(1) for client in clients}, {b"\x16"})  # the type of a handshake record
         self.cluster.wait_ready()
 
+    @needs_faketime
     def test_expiry_is_said_and_new_files_are_taken_over(self):
         node = self.cluster[3]
+        self.assertNotIn("certificate expires soon", node.log_text())
+        self.assertNotIn(b"CERT", self.quorate("doctor")[1])
+        issue_expiring(self.certs, 10, "--hosts", f"3={node.host}")
+        node.signal(signal.SIGHUP)
         wait_until(lambda: "certificate expires soon" in node.log_text(), 10, "no warning in the log")
         wait_until(lambda: b"its certificate expires in 9 days" in self.quorate("doctor")[1], 5, "the doctor does not see it")
         before = ends(node)
