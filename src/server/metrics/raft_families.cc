@@ -1,33 +1,41 @@
 #include "src/server/metrics/raft_families.h"
 
 #include <chrono>
-#include <optional>
 #include <string>
 
 namespace quorate::server::families {
 namespace {
 
+double EpochSeconds(std::chrono::sys_seconds date) {
+  return static_cast<double>(date.time_since_epoch().count());
+}
+
 void AddCertificateDates(Families& all, const Metrics& metrics) {
-  const auto add = [&all](const char* name, const char* help,
-                          std::optional<std::chrono::sys_seconds> date) {
-    if (date) Gauge(all, name, help, static_cast<double>(date->time_since_epoch().count()));
-  };
-  add("quorate_certificate_ends_seconds",
-      "Earliest expiry time in this node's certificate chains, including the etcd port's, in "
-      "seconds since the Unix epoch. Present only with TLS",
-      metrics.own_certificates.expiry);
-  add("quorate_certificate_warning_seconds",
-      "Earliest start of the expiry warnings for this node's own certificates, in seconds since "
-      "the Unix epoch. Present only with TLS",
-      metrics.own_certificates.warning_start);
-  add("quorate_authority_ends_seconds",
-      "Earliest expiry time of a trusted or intermediate CA certificate, in seconds since the "
-      "Unix epoch. Present only with TLS",
-      metrics.authorities.expiry);
-  add("quorate_authority_warning_seconds",
-      "Earliest start of the expiry warnings for a CA certificate, in seconds since the Unix "
-      "epoch. Present only with TLS",
-      metrics.authorities.warning_start);
+  if (const auto date = metrics.own_certificates.expiry) {
+    Gauge(all, "quorate_certificate_ends_seconds",
+          "Earliest expiry time in this node's certificate chains, including the etcd port's, in "
+          "seconds since the Unix epoch. Present only with TLS",
+          EpochSeconds(*date));
+  }
+  if (const auto date = metrics.own_certificates.warning_start) {
+    Gauge(
+        all, "quorate_certificate_warning_seconds",
+        "Earliest start of the expiry warnings for this node's own certificates, in seconds since "
+        "the Unix epoch. Present only with TLS",
+        EpochSeconds(*date));
+  }
+  if (const auto date = metrics.authorities.expiry) {
+    Gauge(all, "quorate_authority_ends_seconds",
+          "Earliest expiry time of a trusted or intermediate CA certificate, in seconds since the "
+          "Unix epoch. Present only with TLS",
+          EpochSeconds(*date));
+  }
+  if (const auto date = metrics.authorities.warning_start) {
+    Gauge(all, "quorate_authority_warning_seconds",
+          "Earliest start of the expiry warnings for a CA certificate, in seconds since the Unix "
+          "epoch. Present only with TLS",
+          EpochSeconds(*date));
+  }
 }
 
 }  // namespace

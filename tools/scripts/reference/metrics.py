@@ -17,7 +17,7 @@ SECTIONS = {"AddRequests": "Requests", "AddRejections": "Requests", "AddStages":
             "AddStorage": "Log and database", "AddDisk": "Log and database", "AddSnapshots": "Snapshots",
             "AddNetwork": "Connections and peers", "AddLinks": "Connections and peers", "AddSessions": "Sessions and TTL",
             "AddHistory": "History and leases", "AddVerification": "Replica verification", "AddProcess": "Process",
-            "AddMemory": "Process", "AddThreads": "Process", "AddBackups": "Backups",
+            "AddMemory": "Process", "AddThreads": "Process", "AddBackups": "Backups", "AddCertificateDates": "TLS certificates",
             **dict.fromkeys(("AddEtcdServer", "AddEtcdPeers", "AddEtcdTraffic", "AddGrpcCalls"), "On the etcd port")}
 
 
