@@ -5,7 +5,7 @@ quorate_library(quorate_tools
   backup/backup.cc backup/backup_file.cc backup/backup_series.cc backup/backup_source.cc
   backup/directory_lock.cc backup/read_back.cc
   bench/bench.cc bench/load.cc bench/watch_load.cc bench/workload.cc
-  cluster/freeze.cc cluster/leader_transfer.cc cluster/member_change.cc cluster/member_format.cc cluster/member_join.cc
+  cluster/freeze.cc cluster/leader_transfer.cc cluster/member_change.cc cluster/member_format.cc cluster/member_join.cc cluster/member_links.cc
   cluster/expect_backups.cc cluster/global.cc cluster/membership.cc cluster/status.cc
   common/bulk_writer.cc common/certificate_warning.cc common/cluster_id.cc common/command.cc common/exit_code.cc common/interrupt.cc common/node_documents.cc
   common/nodes.cc common/output.cc common/plaintext_sign_in.cc common/page_reader.cc common/progress.cc common/read_arguments.cc common/request_ids.cc

@@ -28,6 +28,7 @@
 //   placement_rules.cc  zones and leader priorities
 //   refusal_rules.cc    states in which the cluster rejects requests or members
 //   certificate_rules.cc  nodes whose certificates expire soon or have lost a host
+//   identity_rules.cc   strangers, outdated addresses, and members that do not catch up
 //   client_certificate_rules.cc  clients whose certificates expire soon
 //   advice.cc           fits the advice to all findings together
 //   incidents.h         problems that have ended
@@ -113,6 +114,9 @@ void FindFrozenCluster(const Histories& nodes, Findings& findings);
 void FindNodesThatRejectDoctor(const Histories& nodes, Findings& findings);
 void FindRejectedPeers(const Histories& nodes, Findings& findings);
 void FindMissingMembers(const Histories& nodes, Findings& findings);
+void FindStrangers(const Histories& nodes, Findings& findings);
+void FindOutdatedAddresses(const Histories& nodes, Findings& findings);
+void FindStuckMembers(const Histories& nodes, Findings& findings);
 void FindUnfinishedChange(const Histories& nodes, Findings& findings);
 void FindUnreadyNodes(const Histories& nodes, Findings& findings);
 void FindRejectedRequests(const Histories& nodes, Findings& findings);

@@ -27,6 +27,8 @@ constexpr std::array kKinds = {
     Row(Kind::kReleaseTooOld, "RELEASE TOO OLD", Explains::kElectionsAndTimeouts,
         Node::kPoorLeader),
     Row(Kind::kNeverStarted, "NEVER STARTED", Explains::kNothing, Node::kPoorLeader),
+    Row(Kind::kStranger, "STRANGER", Explains::kNothing, Node::kMayLead),
+    Row(Kind::kOldAddress, "OLD ADDRESS", Explains::kNothing, Node::kMayLead),
     Row(Kind::kChangeStuck, "CHANGE STUCK", Explains::kElectionsAndTimeouts, Node::kMayLead),
     Row(Kind::kStale, "STALE", Explains::kElectionsAndTimeouts, Node::kPoorLeader),
     Row(Kind::kNotReady, "NOT READY", Explains::kElectionsAndTimeouts, Node::kPoorLeader),

@@ -19,6 +19,8 @@ enum class Kind : std::uint8_t {
   kWrongCluster,
   kReleaseTooOld,
   kNeverStarted,
+  kStranger,
+  kOldAddress,
   kChangeStuck,
   kStale,
   kNotReady,

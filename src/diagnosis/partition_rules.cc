@@ -80,9 +80,19 @@ bool HearsSteadily(const NodeHistory& node, std::uint64_t peer) {
   });
 }
 
+// Whether `peer` rejects the connections of `node`, because it cannot connect to `node` in turn.
+bool IsUnconfirmedAt(const NodeHistory& node, const NodeHistory& peer) {
+  return node.LinkTo(peer.id())->contains("unconfirmed") && CannotConnect(peer, node.id());
+}
+
 Directions MeasureDirections(const Histories& nodes) {
   Directions directions;
   ForEachPair(nodes, [&](const NodeHistory& a, const NodeHistory& b) {
+    if (IsUnconfirmedAt(a, b) != IsUnconfirmedAt(b, a)) {
+      directions[{a.id(), b.id()}] = {&a, &b, 0, IsUnconfirmedAt(b, a)};
+      directions[{b.id(), a.id()}] = {&b, &a, 0, IsUnconfirmedAt(a, b)};
+      return;
+    }
     const auto a_silence = SilenceMs(a, b.id());
     const auto b_silence = SilenceMs(b, a.id());
     if (!a_silence || !b_silence || !RunsSteadily(a) || !RunsSteadily(b)) return;

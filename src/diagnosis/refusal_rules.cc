@@ -127,7 +127,8 @@ struct FailedHandshake {
   bool other_cluster = false;
   bool wrong_directory = false;
   std::string reason;
-  bool too_old = false;  // the release of `to`
+  bool too_old = false;      // the release of `to`
+  bool unconfirmed = false;  // `to` is joining, and cannot connect to `from`
 };
 
 std::vector<FailedHandshake> FailedHandshakes(const Histories& nodes) {
@@ -143,8 +144,11 @@ std::vector<FailedHandshake> FailedHandshakes(const Histories& nodes) {
         return !TextField(FindPeer(sample, peer.id), "rejection").empty();
       });
       if (!other_cluster && !lasts) continue;
+      // Between established members, this is a one-way link.
+      const bool unconfirmed = node.LinkTo(peer.id)->contains("unconfirmed");
+      if (unconfirmed && peer.met) continue;
       failures.push_back({node.id(), &peer, other_cluster, wrong_directory, reason,
-                          node.LinkTo(peer.id)->contains("too_old")});
+                          node.LinkTo(peer.id)->contains("too_old"), unconfirmed});
     }
   }
   return failures;
@@ -181,10 +185,12 @@ Finding DescribeHandshake(const FailedHandshake& failure, std::uint64_t suspect)
         .needs_quorum = true};
   }
   if (!failure.other_cluster) {
+    const char* check = failure.unconfirmed
+                            ? "check that the addresses in `quorate member list` work from node "
+                            : "check the certificates, peer address and data directory of node ";
     return {.kind = Kind::kPeerRejected,
             .description = description,
-            .advice = "check the certificates, peer address and data directory of node " + culprit +
-                      ", whose log has the details" + undo,
+            .advice = check + culprit + ", whose log has the details" + undo,
             .nodes = {suspect},
             .needs_quorum = !failure.to->met};
   }

@@ -54,7 +54,7 @@ quorate_library(quorate_server
   metrics/heavy_hitters.cc metrics/memory_families.cc metrics/metrics_page.cc metrics/rejections.cc metrics/slow_request_detector.cc
   net/connection.cc net/descriptor_shortage.cc net/exposure.cc net/handshake_order.cc net/listener.cc net/loop.cc net/own_socket.cc net/socket_stats.cc net/transport_security.cc
   peer/handshake.cc peer/message_validation.cc peer/peer_inbound.cc peer/peer_lane.cc peer/peer_prober.cc
-  peer/etcd_urls.cc peer/link_watchdog.cc peer/peer_transport.cc
+  peer/admission.cc peer/etcd_urls.cc peer/link_watchdog.cc peer/peer_transport.cc peer/strangers.cc
   protocol/errors.cc protocol/member_list.cc protocol/membership_errors.cc protocol/operations.cc protocol/read_consistency.cc
   protocol/required_feature.cc protocol/scan_page_writer.cc protocol/session_memory.cc
   protocol/stages.cc protocol/command_traits.cc protocol/command_validation.cc protocol/known_fields.cc
@@ -85,7 +85,7 @@ target_link_libraries(quorate_server
   PRIVATE quorate_flags quorate_page)
 quorate_split_rare_code(quorate_server config/ leader_transfer/ lifecycle/ "serve\\.cc" startup/ "metrics/.*famil"
                         "status/(certificate_report|key_count_worker|replica_verifier|restart_log|role_reporter|stats_history)"
-                        "tracing/(collector_url|otlp_exporter|retry_after)")
+                        "peer/(admission|handshake|strangers)" "tracing/(collector_url|otlp_exporter|retry_after)")
 add_dependencies(quorate_server_rare server_proto_headers)
 
 add_executable(quorated main.cc)

@@ -98,7 +98,9 @@ KnownMembers PeerDispatcher::Members() const {
           replica.reads().AgeAt(replica.state().applied().index, BootTime()),
           RequiredFeatures(replica),
           core.log().start().index,
-          replica.state().applied().index};
+          replica.state().applied().index,
+          core.commit(),
+          core.configuration_index()};
 }
 
 // The write is best effort. A crash may lose it, so nothing waits for it.

@@ -192,7 +192,8 @@ void Server::CreateComponents() {
                           .origin = identity.origin,
                           .boot_history = recovered_.evidence.boot_history,
                           .etcd_url = options_.etcd.url(),
-                          .feature_hold = options_.replica.raft.feature_hold};
+                          .feature_hold = options_.replica.raft.feature_hold,
+                          .listen_address = options_.peer_address};
   client_addresses_[options_.id] = self.client_address;
   const std::string urls_path = recovered_.directory->path() + "/" + EtcdUrls::kFileName;
   etcd_urls_ = EtcdUrls(storage::ReadChecksummedText(*recovered_.files, urls_path).value_or(""));
@@ -250,7 +251,9 @@ void Server::CreateComponents() {
 
 storage::Status Server::StartServing() {
   transport_->SetForwardingTable(forwarding_);
-  transport_->SetAddressOverrides(options_.peer_routes);
+  transport_->SetAddressLookup([this](raft::NodeId member, const std::string& recorded) {
+    return PeerAddressesOf(member, recorded, options_);
+  });
   auto status = transport_->Start(std::move(listeners_.peer));
   UpdatePeerRoutes();
   if (status) status = service_->Start(std::move(listeners_.client));

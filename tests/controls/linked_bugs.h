@@ -15,3 +15,9 @@ void InjectDroppedReply();
 void InjectLostWakeUp();
 
 }  // namespace quorate::memory
+
+namespace quorate::server {
+
+void InjectTrustedHello();
+
+}  // namespace quorate::server

@@ -94,6 +94,7 @@ constexpr std::array kControls = {
           "a range delete misses keys on one replica if a flush ends at the wrong moment"},
     Named{"no-directory-sync", InjectedBug::kNone, "new and renamed files are not made durable",
           quorate::storage::InjectNoDirectorySync},
+    Named{"trusted-hello", InjectedBug::kNone, "any process that claims to be a member is accepted as that member", InjectTrustedHello},
     Named{"dropped-reply", InjectedBug::kNone, "a large HTTP reply is cut off while memory is scarce", quorate::memory::InjectDroppedReply},
     Named{"lost-wake-up", InjectedBug::kNone, "a release of memory does not wake the requests that wait for it", quorate::memory::InjectLostWakeUp},
 };

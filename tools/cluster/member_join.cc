@@ -5,8 +5,9 @@
 #include <thread>
 #include <utility>
 
-#include "src/diagnosis/node_history.h"
 #include "src/format/escape.h"
+#include "src/format/member_move.h"
+#include "tools/cluster/member_links.h"
 #include "tools/common/status_line.h"
 
 namespace quorate::tools {
@@ -18,7 +19,6 @@ using std::chrono::milliseconds;
 constexpr std::chrono::seconds kRateWindow{5};
 constexpr milliseconds kInterruptPollInterval{20};
 constexpr milliseconds kJoinPollInterval{250};
-constexpr milliseconds kJoinStatusTimeout{1000};  // the new member may be in another region
 
 std::string StartCommand(const MemberList& list, const NewMember& new_member) {
   std::string others;
@@ -57,7 +57,7 @@ class JoinMonitor {
   std::optional<ExitCode> Step(const MemberList& current, const MemberInfo& member) {
     if (member.role == MemberRole::kVoter) return ReportJoined(current, "is a voter");
     if (member.directory.empty()) {
-      PrintStartHint(current);
+      PrintStartHint(current, member);
       PrintFailure(current);
     }
     if (member.keeps_up) {
@@ -71,8 +71,16 @@ class JoinMonitor {
     return std::nullopt;
   }
 
-  void PrintStartHint(const MemberList& current) {
+  void PrintStartHint(MemberList current, const MemberInfo& joining) {
     if (std::exchange(hint_printed_, true)) return;
+    const auto corrections = FetchAddressCorrections(client_, current, joining);
+    for (MemberInfo& member : current.members) {
+      if (!corrections.contains(member.id)) continue;
+      const std::string recorded = std::exchange(member.address, corrections.at(member.id));
+      PrintError("member " + std::to_string(member.id) + " is recorded at " + Escape(recorded) +
+                 ", where " + name_ + " may not reach it. To correct that, run: " +
+                 MemberMoveCommand(member.id, member.address, CountVoters(current)));
+    }
     PrintMessage(settings_,
                  "waiting for " + name_ +
                      ". If it is not running yet, start it with an empty data directory DIR:\n  " +
@@ -87,9 +95,10 @@ class JoinMonitor {
         Escape(FetchJoinFailure(client_, leader->client_address, new_member_.id));
     if (std::exchange(failure_, failure) == failure || failure.empty()) return;
     line_.Clear();
-    PrintError(name_ + " at " + new_member_.address + " cannot join: " + failure +
-               ". Correct that node's settings, or press Ctrl-C and run: quorate member remove " +
-               std::to_string(new_member_.id));
+    PrintError(
+        name_ + " at " + new_member_.address + " cannot join: " + failure +
+        ". Correct that while this command waits, or press Ctrl-C and run: quorate member remove " +
+        std::to_string(new_member_.id));
   }
 
   std::string DescribeState(const MemberInfo& member) {
@@ -182,18 +191,6 @@ std::string CatchUpProgress::Describe() const {
 
 std::string NewMember::AddCommandLine() const {
   return "quorate member add " + std::to_string(id) + "=" + address + (learner ? " --learner" : "");
-}
-
-std::string FetchJoinFailure(Client& client, const std::string& endpoint, std::uint64_t member) {
-  const auto text = client.ReadDiagnostics(endpoint, "history/1", {.timeout = kJoinStatusTimeout});
-  if (!text) return "";
-  const Json history = Json::parse(*text, nullptr, /*allow_exceptions=*/false);
-  const Json::json_pointer latest("/seconds/0");
-  const Json* link =
-      history.contains(latest) ? diagnosis::FindPeer(history.at(latest), member) : nullptr;
-  if (link == nullptr) return "";
-  const Json reason = link->value("rejection", Json());
-  return reason.is_string() ? reason.get<std::string>() : "";
 }
 
 ExitCode WaitForJoin(const Settings& settings, Interrupt& interrupt, Client& client,

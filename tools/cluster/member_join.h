@@ -40,10 +40,6 @@ struct NewMember {
   std::string AddCommandLine() const;
 };
 
-// Asks the node at the client address `endpoint` why its handshakes with `member` fail. Returns ""
-// if they do not, or if the node cannot or may not tell. The text is not escaped.
-std::string FetchJoinFailure(Client& client, const std::string& endpoint, std::uint64_t member);
-
 // Waits until a member that has been added has caught up, and promotes it unless it is to stay a
 // learner. Ctrl-C leaves it a learner.
 ExitCode WaitForJoin(const Settings& settings, Interrupt& interrupt, Client& client,

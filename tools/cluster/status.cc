@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "src/format/backups.h"
-#include "tools/cluster/member_join.h"
+#include "tools/cluster/member_links.h"
 #include "tools/common/command.h"
 #include "tools/common/nodes.h"
 #include "tools/common/output.h"

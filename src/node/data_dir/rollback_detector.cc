@@ -77,6 +77,11 @@ bool RollbackDetector::Remember(const raft::Uuid& directory, const storage::Boot
   return true;
 }
 
+bool RollbackDetector::IsLastSeen(const raft::Uuid& directory, std::uint64_t boot_id) const {
+  const auto seen = last_seen_.find(directory);
+  return seen != last_seen_.end() && seen->second.boot_id == boot_id;
+}
+
 void RollbackDetector::MarkRolledBack(const raft::Uuid& directory, std::uint64_t boot_id) {
   rolled_back_[directory] = boot_id;
   last_seen_.erase(directory);  // otherwise its latest copy would be rejected too

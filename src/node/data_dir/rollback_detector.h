@@ -27,6 +27,8 @@ class RollbackDetector {
                                    const storage::BootHistory& history) const;
   // Records a history that has passed validation. Returns true if Encode() should be saved again.
   bool Remember(const raft::Uuid& directory, const storage::BootHistory& history);
+  // True if `boot_id` is the last process of the directory that Remember() has recorded.
+  bool IsLastSeen(const raft::Uuid& directory, std::uint64_t boot_id) const;
   // Rejects the process `boot_id` from now on, because it has lost entries that it acknowledged.
   // The mark is not saved.
   void MarkRolledBack(const raft::Uuid& directory, std::uint64_t boot_id);

@@ -16,14 +16,24 @@ namespace {
 using storage::Hex;
 
 constexpr std::size_t kMaxAddressBytes = 300;
-constexpr raft::Duration kMaxMembershipAgeForJoin{2'000'000};
 
 std::string PeerName(raft::NodeId id) {
   return "node " + std::to_string(id);
 }
 
-raft::Uuid UuidOf(const peer::PeerHello& hello) {
-  return {hello.uuid_high(), hello.uuid_low()};
+// Before the cluster is established, another leader may still draw other IDs.
+peer::ClusterIdentity ClusterIdentityOf(const KnownMembers& known) {
+  peer::ClusterIdentity identity;
+  if (!known.active.established) return identity;
+  identity.set_id(known.active.cluster_id);
+  identity.set_incarnation(known.active.incarnation);
+  return identity;
+}
+
+bool IsOtherCluster(const peer::ClusterIdentity& theirs, const KnownMembers& known) {
+  const peer::ClusterIdentity ours = ClusterIdentityOf(known);
+  return theirs.incarnation() != 0 && ours.incarnation() != 0 &&
+         (theirs.id() != ours.id() || theirs.incarnation() != ours.incarnation());
 }
 
 tl::unexpected<HandshakeRejection> RejectHello(peer::Refusal refusal, std::string message) {
@@ -33,7 +43,8 @@ tl::unexpected<HandshakeRejection> RejectHello(peer::Refusal refusal, std::strin
 // Checks that both nodes use the same protocol, belong to the same cluster and descend from the
 // same state, and that the sender reached the node that it meant to dial.
 Validation<HandshakeRejection> ValidateSameCluster(const peer::PeerHello& hello,
-                                                   const PeerIdentity& self) {
+                                                   const PeerIdentity& self,
+                                                   const KnownMembers& known) {
   const std::string receiver = PeerName(self.node_id);
   const std::string sender = PeerName(hello.from());
   if (hello.protocol() != wire::kProtocolVersion) {
@@ -61,6 +72,14 @@ Validation<HandshakeRejection> ValidateSameCluster(const peer::PeerHello& hello,
             "{} {}, but {} {}, so they have no common state. Restore all nodes from the same "
             "backup. After --recover-alone, the other nodes must join with an empty data directory",
             receiver, origin(self.origin), sender, origin(hello.origin())));
+  }
+  if (IsOtherCluster(hello.cluster(), known)) {
+    return RejectHello(
+        peer::WRONG_CLUSTER,
+        fmt::format("{} belongs to cluster {}, incarnation {}, but {} to cluster {}, incarnation "
+                    "{}. Check whether an address has passed from one cluster to the other",
+                    receiver, Hex(known.active.cluster_id), Hex(known.active.incarnation), sender,
+                    Hex(hello.cluster().id()), Hex(hello.cluster().incarnation())));
   }
   if (hello.to() != self.node_id) {
     return RejectHello(
@@ -131,6 +150,56 @@ Validation<HandshakeRejection> ValidateDatabase(const peer::PeerHello& hello,
 
 }  // namespace
 
+peer::PeerHello MakeHello(const PeerIdentity& self, const KnownMembers& known) {
+  peer::PeerHello hello;
+  hello.set_protocol(wire::kProtocolVersion);
+  hello.set_cluster_id(self.cluster_id);
+  *hello.mutable_cluster() = ClusterIdentityOf(known);
+  hello.set_origin(self.origin);
+  hello.set_from(self.node_id);
+  hello.set_uuid_high(self.uuid.high);
+  hello.set_uuid_low(self.uuid.low);
+  hello.set_boot_id(self.boot_history.boot_id());
+  hello.set_confirmable(true);
+  hello.set_client_address(self.client_address);
+  hello.set_etcd_url(self.etcd_url);
+  hello.set_accepts_gateways(true);
+  hello.set_feature_version(self.feature_hold != 0 ? self.feature_hold : raft::kFeatureVersion);
+  hello.set_release_feature_version(raft::kFeatureVersion);
+  hello.set_starts(self.boot_history.starts);
+  hello.set_rebuilt_at(self.boot_history.rebuilt_at);
+  for (const std::uint64_t boot_id : self.boot_history.boot_ids) hello.add_lives(boot_id);
+  hello.set_settled(known.Settled());
+  hello.set_log_start(known.log_start);
+  hello.set_configuration_index(known.configuration_index);
+  // A leader that is removing itself is only in the committed configuration.
+  const raft::Member* member = known.active.Find(self.node_id);
+  if (member == nullptr) member = known.committed.Find(self.node_id);
+  if (member != nullptr) hello.set_peer_address(member->address);
+  return hello;
+}
+
+peer::PeerHelloReply MakeHelloReply(const PeerIdentity& self, const KnownMembers& known) {
+  peer::PeerHelloReply reply;
+  reply.set_cluster_id(self.cluster_id);
+  *reply.mutable_cluster() = ClusterIdentityOf(known);
+  reply.set_origin(self.origin);
+  reply.set_from(self.node_id);
+  reply.set_uuid_high(self.uuid.high);
+  reply.set_uuid_low(self.uuid.low);
+  reply.set_boot_id(self.boot_history.boot_id());
+  reply.set_client_address(self.client_address);
+  reply.set_etcd_url(self.etcd_url);
+  reply.set_accepts_gateways(true);
+  reply.set_settled(known.Settled());
+  reply.set_feature_version(raft::kFeatureVersion);
+  return reply;
+}
+
+raft::Uuid UuidOf(const peer::PeerHello& hello) {
+  return {hello.uuid_high(), hello.uuid_low()};
+}
+
 std::uint32_t ReleaseFeaturesOf(const peer::PeerHello& hello) {
   return std::max(hello.release_feature_version(), hello.feature_version());
 }
@@ -144,17 +213,15 @@ Validation<std::string> ValidateRelease(raft::NodeId peer, std::uint32_t feature
       PeerName(peer), known.required_features));
 }
 
-Validation<HandshakeRejection> ValidateHandshake(const peer::PeerHello& hello,
-                                                 const storage::BootHistory& boot_history,
-                                                 const PeerIdentity& self,
-                                                 const KnownMembers& known,
-                                                 const RollbackDetector& rollback_detector) {
-  if (auto valid = ValidateSameCluster(hello, self); !valid) return valid;
+Validation<HandshakeRejection> ValidateSender(const peer::PeerHello& hello,
+                                              const PeerIdentity& self, const KnownMembers& known) {
+  if (auto valid = ValidateSameCluster(hello, self, known); !valid) return valid;
   const std::string sender = PeerName(hello.from());
   const raft::Uuid uuid = UuidOf(hello);
   if (uuid.empty() || hello.from() == self.node_id || hello.from() == raft::kNoNode ||
       hello.client_address().size() > kMaxAddressBytes ||
-      hello.peer_address().size() > kMaxAddressBytes) {
+      hello.peer_address().size() > kMaxAddressBytes ||
+      hello.listen_address().size() > kMaxAddressBytes) {
     return RejectHello(peer::BAD_PROTOCOL, "the handshake from " + sender + " is malformed");
   }
   if (known.committed.IsRetired(uuid)) {
@@ -163,17 +230,24 @@ Validation<HandshakeRejection> ValidateHandshake(const peer::PeerHello& hello,
   // A node that has not seen the end of the bootstrap knows only the initial members, but others
   // may have joined since, and one of them may be the leader. A settled sender is therefore
   // accepted without this check, and itself checks which node it has reached (ValidateHelloReply).
-  if (!hello.settled()) {
-    if (auto valid = ValidateInitialMember(hello, known); !valid) return valid;
-  }
-  const Validation<> history = rollback_detector.ValidateBootHistory(uuid, boot_history);
+  if (hello.settled()) return {};
+  return ValidateInitialMember(hello, known);
+}
+
+Validation<HandshakeRejection> ValidateHandshake(const peer::PeerHello& hello,
+                                                 const storage::BootHistory& boot_history,
+                                                 const PeerIdentity& self,
+                                                 const KnownMembers& known,
+                                                 const RollbackDetector& rollback_detector) {
+  if (auto valid = ValidateSender(hello, self, known); !valid) return valid;
+  const Validation<> history = rollback_detector.ValidateBootHistory(UuidOf(hello), boot_history);
   if (history) return ValidateDatabase(hello, boot_history, known, rollback_detector);
   return RejectHello(
       peer::ROLLED_BACK,
       fmt::format("the data directory of {} was rolled back to an older copy: {}. The node has "
                   "lost votes or entries that other members rely on, so it cannot rejoin. Restore "
                   "its latest state, or add it again as a new member",
-                  sender, history.error()));
+                  PeerName(hello.from()), history.error()));
 }
 
 Validation<HandshakeRejection> ValidateJoinRequest(const peer::PeerHello& hello,
@@ -182,7 +256,7 @@ Validation<HandshakeRejection> ValidateJoinRequest(const peer::PeerHello& hello,
     return RejectHello(peer::NOT_A_MEMBER,
                        "the cluster is not bootstrapped yet: start all initial members first");
   }
-  if (!known.age || *known.age > kMaxMembershipAgeForJoin) {
+  if (!known.age || *known.age > kMaxMembershipAge) {
     return RejectHello(
         peer::NOT_A_MEMBER,
         "the contacted node is lagging or has no leader, and cannot confirm the membership yet");
@@ -205,6 +279,14 @@ Validation<HandshakeRejection> ValidateJoinRequest(const peer::PeerHello& hello,
                                    PeerName(hello.from()), hello.from()));
   }
   return {};
+}
+
+// The replies of the earliest releases name no cluster.
+bool IsFromOtherCluster(const peer::PeerHelloReply& reply, const PeerIdentity& self,
+                        const KnownMembers& known) {
+  if (reply.cluster_id() == 0) return false;
+  return reply.cluster_id() != self.cluster_id || reply.origin() != self.origin ||
+         IsOtherCluster(reply.cluster(), known);
 }
 
 Validation<const char*> ValidateHelloReply(raft::NodeId peer, const peer::PeerHelloReply& reply,

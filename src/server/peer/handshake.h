@@ -2,7 +2,8 @@
 //
 // The dialling node sends a peer::PeerHello (peer_lane.cc), and the accepting node answers with a
 // peer::PeerHelloReply (peer_inbound.cc). A rejection states the view of both nodes, so that one
-// node's log is enough to find the misconfigured one. The functions keep no state.
+// node's log is enough to find the misconfigured one. The functions keep no state. admission.h
+// decides whether the sender is the member that it claims to be.
 #pragma once
 
 #include <optional>
@@ -32,6 +33,8 @@ struct KnownMembers {
   // This node's own log and state.
   raft::Index log_start = 0;
   raft::Index applied = 0;
+  raft::Index commit = 0;
+  raft::Index configuration_index = 0;  // of `active`
 
   // True if this node's data directory belongs to an established cluster or was created to join
   // one.
@@ -44,9 +47,20 @@ struct HandshakeRejection {
   std::string message;
 };
 
-// Run by the accepting node. Checks the protocol version, the cluster, both node ids, the sender's
-// membership, and that the sender's data directory was not rolled back. `boot_history` is the
-// sender's.
+// A node whose state is older than this may have missed a membership change.
+inline constexpr raft::Duration kMaxMembershipAge{2'000'000};
+
+// These set the fields that describe this node.
+peer::PeerHello MakeHello(const PeerIdentity& self, const KnownMembers& known);
+peer::PeerHelloReply MakeHelloReply(const PeerIdentity& self, const KnownMembers& known);
+raft::Uuid UuidOf(const peer::PeerHello& hello);
+
+// Run by the accepting node on any sender. Checks the protocol version, the cluster, both node ids
+// and the sender's membership.
+Validation<HandshakeRejection> ValidateSender(const peer::PeerHello& hello,
+                                              const PeerIdentity& self, const KnownMembers& known);
+// Run by the accepting node on a confirmed sender. Also checks the sender's release, and that its
+// data directory was not rolled back. `boot_history` is the sender's.
 Validation<HandshakeRejection> ValidateHandshake(const peer::PeerHello& hello,
                                                  const storage::BootHistory& boot_history,
                                                  const PeerIdentity& self,
@@ -62,6 +76,9 @@ std::uint32_t ReleaseFeaturesOf(const peer::PeerHello& hello);
 Validation<HandshakeRejection> ValidateJoinRequest(const peer::PeerHello& hello,
                                                    const KnownMembers& known);
 
+// Run by the dialling node on every reply. Nothing that another cluster says is obeyed.
+bool IsFromOtherCluster(const peer::PeerHelloReply& reply, const PeerIdentity& self,
+                        const KnownMembers& known);
 // Run by the dialling node on a reply that accepts it. The data directory that answered must be the
 // one recorded for `peer`, unless this node's configuration may be the older of the two.
 Validation<const char*> ValidateHelloReply(raft::NodeId peer, const peer::PeerHelloReply& reply,

@@ -12,6 +12,14 @@ namespace quorate::server {
 namespace {
 
 constexpr std::size_t kMaxQueuedPongBytes = 4 << 10;
+// Pongs that arrive after a hello show that another process is running as that member. The first
+// one may have been under way when the member restarted.
+constexpr std::uint64_t kPongsOfAnotherProcess = 2;
+
+std::uint64_t PongsFrom(const PeerProber& prober, raft::NodeId peer) {
+  const auto link = prober.links().find(peer);
+  return link == prober.links().end() ? 0 : link->second.pongs;
+}
 
 storage::BootHistory BootHistoryOf(const peer::PeerHello& hello) {
   storage::BootHistory boot_history{
@@ -62,8 +70,9 @@ void PeerInbound::OnFrame(const wire::Frame& frame) {
   if (greeted() && frame.type == wire::FrameType::kRaft) return OnRaft(frame);
   if (greeted() && frame.type == wire::FrameType::kPeerSnapshot) return OnSnapshot(frame);
   if (greeted() && frame.type == wire::FrameType::kPeerPing) return OnPing(frame);
-  if (!greeted() && frame.type == wire::FrameType::kPeerHello) return OnHello(frame);
-  if (!greeted() && IsGatewayHello(frame)) return HandOverToClients(frame);
+  const bool first = !greeted() && !held();
+  if (first && frame.type == wire::FrameType::kPeerHello) return OnHello(frame);
+  if (first && IsGatewayHello(frame)) return HandOverToClients(frame);
   transport_.LogRejection(from_, "unexpected frame type", connection_->RemoteAddress());
   transport_.RemoveInbound(this);
 }
@@ -100,36 +109,85 @@ void PeerInbound::OnHello(const wire::Frame& frame) {
     return transport_.RemoveInbound(this);
   }
   const KnownMembers known = context.events.Members();
-  const storage::BootHistory boot_history = BootHistoryOf(hello);
-  const auto reject = [&](const HandshakeRejection& rejection) {
-    Answer(tl::make_unexpected(rejection));
-    transport_.LogRejection(hello.from(), rejection.message, connection_->RemoteAddress());
-    transport_.RemoveInbound(this);
-  };
   const auto authenticated = context.security.ValidateMemberId(connection_->stream(), hello.from());
-  if (!authenticated) return reject({peer::BAD_PROTOCOL, authenticated.error()});
+  if (!authenticated) return Reject(hello, {peer::BAD_PROTOCOL, authenticated.error()});
   if (hello.join()) {
     const auto admitted = ValidateJoinRequest(hello, known);
     if (admitted) transport_.OnJoinAdmitted(hello.from());
     return Answer(admitted);  // the sender disconnects
   }
-  const auto valid =
-      ValidateHandshake(hello, boot_history, context.self, known, transport_.rollback_detector_);
+  const auto valid = ValidateSender(hello, context.self, known);
+  if (!valid) return Reject(hello, valid.error());
+  transport_.IsConfirmed(hello) ? Admit(hello) : Hold(hello);
+}
+
+// The pending reply identifies this process. Without it, two new processes would wait for each
+// other.
+void PeerInbound::Hold(const peer::PeerHello& hello) {
+  held_ = HeldHello{hello, BootTime(), PongsFrom(transport_.context_.prober, hello.from())};
+  if (hello.confirmable()) Answer({}, /*pending=*/true);
+  transport_.DialBack(hello);
+}
+
+void PeerInbound::AdmitIfConfirmed() {
+  if (!held_ || !transport_.IsConfirmed(held_->hello)) return;
+  const peer::PeerHello hello = std::move(held_->hello);
+  held_.reset();
+  Admit(hello);
+}
+
+void PeerInbound::ContinueHold(raft::Time now) {
+  if (!held_) return;
+  const peer::PeerHello& hello = held_->hello;
+  const bool duplicate =
+      PongsFrom(transport_.context_.prober, hello.from()) >= held_->pongs + kPongsOfAnotherProcess;
+  if (!duplicate && now - held_->since < kMaxHelloHold) return transport_.DialBack(hello);
+  Reject(hello, DescribeUnconfirmed(hello, transport_.DialledAddress(hello.from()), duplicate));
+}
+
+void PeerInbound::Reject(const peer::PeerHello& hello, const HandshakeRejection& rejection) {
+  Answer(tl::make_unexpected(rejection));
+  if (rejection.refusal == peer::WRONG_CLUSTER || held()) {
+    ReportStranger(hello, rejection);
+  } else {
+    transport_.LogRejection(hello.from(), rejection.message, connection_->RemoteAddress());
+  }
+  transport_.RemoveInbound(this);
+}
+
+void PeerInbound::ReportStranger(const peer::PeerHello& hello,
+                                 const HandshakeRejection& rejection) {
+  const Stranger stranger{.claims = hello.from(),
+                          .boot_id = hello.boot_id(),
+                          .address = ParseHostPort(hello.listen_address())
+                                         .map(&HostPort::ToString)
+                                         .value_or(connection_->RemoteHost()),
+                          .reason = rejection.message,
+                          .certain = rejection.refusal != peer::UNCONFIRMED};
+  if (!transport_.strangers_.Record(stranger, BootTime())) return;
+  transport_.context_.log.Warn("peer connection rejected",
+                               {{"peer", stranger.claims},
+                                {"remote", connection_->RemoteAddress()},
+                                {"stranger", stranger.address},
+                                {"reason", stranger.reason}});
+}
+
+void PeerInbound::Admit(const peer::PeerHello& hello) {
+  const PeerContext& context = transport_.context_;
+  const storage::BootHistory boot_history = BootHistoryOf(hello);
+  const auto valid = ValidateHandshake(hello, boot_history, context.self, context.events.Members(),
+                                       transport_.rollback_detector_);
   if (!valid && valid.error().refusal == peer::RELEASE_TOO_OLD &&
-      transport_.rollback_detector_.MarkOldRelease({hello.uuid_high(), hello.uuid_low()},
-                                                   boot_history)) {
+      transport_.rollback_detector_.MarkOldRelease(UuidOf(hello), boot_history)) {
     context.events.OnRollbackDetectorChanged(transport_.rollback_detector_);
   }
-  if (!valid) return reject(valid.error());
+  if (!valid) return Reject(hello, valid.error());
   Answer(valid);
   from_ = hello.from();
-  uuid_ = {hello.uuid_high(), hello.uuid_low()};
+  uuid_ = UuidOf(hello);
   boot_id_ = boot_history.boot_id();
   features_ = ReleaseFeaturesOf(hello);
   lane_ = hello.lane();
-  client_address_ = hello.client_address();
-  peer_address_ = hello.peer_address();
-  accepts_gateways_ = hello.accepts_gateways();
   if (transport_.rollback_detector_.Remember(uuid_, boot_history)) {
     context.events.OnRollbackDetectorChanged(transport_.rollback_detector_);
   }
@@ -138,7 +196,7 @@ void PeerInbound::OnHello(const wire::Frame& frame) {
   context.events.OnPeerFeatures(from_, held ? hello.release_feature_version() : offered,
                                 held ? offered : 0);
   context.events.OnPeerEtcdUrl(from_, hello.etcd_url());
-  transport_.OnInboundHello(*this);
+  transport_.OnInboundHello(*this, hello);
 }
 
 // With TLS, this port admits only the certificates of members. The client handshake makes all other
@@ -150,23 +208,14 @@ void PeerInbound::HandOverToClients(const wire::Frame& hello) {
   events.OnGateway(connection, hello);
 }
 
-void PeerInbound::Answer(const Validation<HandshakeRejection>& verdict) {
-  const PeerIdentity& self = transport_.context_.self;
-  peer::PeerHelloReply reply;
+void PeerInbound::Answer(const Validation<HandshakeRejection>& verdict, bool pending) {
+  const PeerContext& context = transport_.context_;
+  peer::PeerHelloReply reply = MakeHelloReply(context.self, context.events.Members());
+  reply.set_pending(pending);
   if (!verdict) {
     reply.set_refusal(verdict.error().refusal);
     reply.set_message(verdict.error().message);
   }
-  reply.set_from(self.node_id);
-  reply.set_client_address(self.client_address);
-  reply.set_etcd_url(self.etcd_url);
-  reply.set_accepts_gateways(true);
-  reply.set_uuid_high(self.uuid.high);
-  reply.set_uuid_low(self.uuid.low);
-  reply.set_settled(transport_.context_.events.Members().Settled());
-  reply.set_cluster_id(self.cluster_id);
-  reply.set_origin(self.origin);
-  reply.set_feature_version(raft::kFeatureVersion);
   wire::AppendFrame(connection_->Output(), wire::FrameType::kPeerHello, wire::kFlagReply, 0, reply,
                     std::string_view());
 }

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -22,14 +23,22 @@ class PeerInbound final : private ConnectionEvents {
   std::uint64_t boot_id() const { return boot_id_; }
   std::uint32_t features() const { return features_; }  // of its release
   peer::Lane lane() const { return lane_; }
-  const std::string& client_address() const { return client_address_; }
-  const std::string& peer_address() const { return peer_address_; }
-  bool accepts_gateways() const { return accepts_gateways_; }
   raft::Time accepted_at() const { return accepted_at_; }
   // Whether it may stay once more: true the first time.
   bool Spare() { return !std::exchange(spared_, true); }
 
+  // A hello is held until its sender is confirmed (admission.h). The two calls may destroy *this.
+  bool held() const { return held_.has_value(); }
+  void AdmitIfConfirmed();
+  void ContinueHold(raft::Time now);
+
  private:
+  struct HeldHello {
+    peer::PeerHello hello;
+    raft::Time since;
+    std::uint64_t pongs = 0;  // from the member's address, until then
+  };
+
   void OnFrame(const wire::Frame& frame) override;
   void OnPartialFrame() override;
   void OnBadFrame(wire::FrameStatus status, std::size_t length) override;
@@ -37,6 +46,10 @@ class PeerInbound final : private ConnectionEvents {
   void OnRefused(const std::string& why) override;
 
   void OnHello(const wire::Frame& frame);
+  void Hold(const peer::PeerHello& hello);
+  void Admit(const peer::PeerHello& hello);
+  void Reject(const peer::PeerHello& hello, const HandshakeRejection& rejection);
+  void ReportStranger(const peer::PeerHello& hello, const HandshakeRejection& rejection);
   void HandOverToClients(const wire::Frame& hello);
   void OnRaft(const wire::Frame& frame);
   void OnSnapshot(const wire::Frame& frame);
@@ -44,7 +57,7 @@ class PeerInbound final : private ConnectionEvents {
   // On the same peer's connection of that lane. Includes incomplete frames and, if the kernel
   // counts them, incomplete TLS records.
   std::uint64_t CountArrivedBytes(peer::Lane lane) const;
-  void Answer(const Validation<HandshakeRejection>& verdict);
+  void Answer(const Validation<HandshakeRejection>& verdict, bool pending = false);
 
   PeerTransport& transport_;
   std::shared_ptr<Connection> connection_;  // null after a gateway has taken it
@@ -54,9 +67,7 @@ class PeerInbound final : private ConnectionEvents {
   std::uint64_t boot_id_ = 0;
   std::uint32_t features_ = 0;
   peer::Lane lane_ = peer::CONTROL;
-  std::string client_address_;
-  std::string peer_address_;
-  bool accepts_gateways_ = false;
+  std::optional<HeldHello> held_;
   bool spared_ = false;
   bool refused_ = false;  // during the TLS handshake
 };

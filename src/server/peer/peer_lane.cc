@@ -15,7 +15,9 @@ using boost::system::error_code;
 constexpr raft::Duration kFirstBackoff{20'000};
 constexpr raft::Duration kMaxBackoff{1'000'000};
 // Applies to connecting, and again to TLS and the handshake, which take two round trips.
-constexpr std::chrono::milliseconds kDialTimeout{1'000};
+constexpr std::chrono::seconds kDialTimeout{1};
+// A machine that is short of CPU may need longer for TLS, so each timeout doubles the next one.
+constexpr std::chrono::seconds kMaxTlsHandshakeTimeout{8};
 // A connection is closed when sent data stays unacknowledged for this long. Heartbeats ensure that
 // there always is data to acknowledge.
 constexpr raft::Duration kLaneAckTimeout = LinkWatchdog::kDeadAfter;
@@ -48,18 +50,30 @@ raft::Duration ClockDifference(std::int64_t wall_clock_us) {
 constexpr const char* kNotPeerProtocol = "the remote end does not use the peer protocol";
 
 // A node without a data directory, which therefore has no UUID, is still waiting to join.
-LinkRejection RejectionOf(const peer::PeerHelloReply& reply, const PeerIdentity& self) {
-  const bool other_cluster = reply.refusal() == peer::WRONG_CLUSTER;
-  if (!other_cluster || reply.cluster_id() == self.cluster_id) {
-    const bool wrong_directory = reply.refusal() == peer::REPLACED ||
-                                 reply.refusal() == peer::ROLLED_BACK ||
-                                 reply.refusal() == peer::NOT_A_MEMBER;
-    return {reply.message(), other_cluster, wrong_directory};
+std::string DescribeOtherCluster(const peer::PeerHelloReply& reply, const PeerIdentity& self) {
+  if (reply.refusal() == peer::WRONG_CLUSTER && reply.cluster_id() == self.cluster_id) {
+    return reply.message();
   }
-  const bool waiting = raft::Uuid{reply.uuid_high(), reply.uuid_low()}.empty();
-  return {waiting ? "the node at this address is waiting to join another cluster"
-                  : "the node at this address belongs to another cluster",
-          true};
+  return raft::Uuid{reply.uuid_high(), reply.uuid_low()}.empty()
+             ? "the node at this address is waiting to join another cluster"
+             : "the node at this address belongs to another cluster";
+}
+
+LinkRejection RejectionOf(peer::Refusal refusal, const std::string& reason) {
+  return {.reason = reason,
+          .other_cluster = refusal == peer::WRONG_CLUSTER,
+          .wrong_directory = refusal == peer::REPLACED || refusal == peer::ROLLED_BACK ||
+                             refusal == peer::NOT_A_MEMBER,
+          .unconfirmed = refusal == peer::UNCONFIRMED};
+}
+
+// For a node that listens on all interfaces, this is its address on the route to the peer.
+std::string ListenAddressFor(const Dialer::Socket& socket, HostPort listens) {
+  error_code error;
+  if (boost::asio::ip::make_address(listens.host, error).is_unspecified() && !error) {
+    listens.host = socket.local_endpoint(error).address().to_string();
+  }
+  return listens.ToString();
 }
 
 // A TLS failure is a rejection, unless the connection only broke during the handshake.
@@ -70,11 +84,13 @@ LinkRejection TlsRejectionOf(const Connection* connection, const std::string& fa
 }  // namespace
 
 PeerLane::PeerLane(PeerContext& context, raft::NodeId peer, const std::vector<HostPort>& addresses,
-                   peer::Lane lane)
+                   peer::Lane lane, OnAnswer on_answer)
     : context_(context),
       peer_(peer),
       lane_(lane),
+      on_answer_(std::move(on_answer)),
       backoff_(kFirstBackoff),
+      handshake_timeout_(kDialTimeout),
       random_(static_cast<std::minstd_rand::result_type>(context.self.boot_history.boot_id() ^
                                                          (peer * 4 + lane))),
       timer_(context.loop.io()),
@@ -184,10 +200,11 @@ void PeerLane::Ping() {
 
 void PeerLane::Greet(Dialer::Socket socket) {
   state_ = State::kGreeting;
-  timer_.expires_after(kDialTimeout);
-  timer_.async_wait([this, current = Current()](const error_code& error) {
-    if (!error && current() && state_ == State::kGreeting) GiveUp("no response within 1 s");
-  });
+  AwaitReply(handshake_timeout_);
+  hello_ = MakeHello(context_.self, context_.events.Members());
+  hello_.set_to(peer_);
+  hello_.set_lane(lane_);
+  hello_.set_listen_address(ListenAddressFor(socket, context_.self.listen_address));
   TuneSocket(socket, kLaneAckTimeout);
   connection_ = std::make_shared<Connection>(
       context_.loop, context_.security.Dial(std::move(socket), peer_, std::exchange(plain_, false)),
@@ -195,32 +212,20 @@ void PeerLane::Greet(Dialer::Socket socket) {
   connection_->KeepBuffers(kPeerBufferBytes);
   if (lane_ == peer::SNAPSHOT) connection_->EnlargeSendBuffer();
   connection_->Start(*this);
-  peer::PeerHello hello;
-  hello.set_protocol(wire::kProtocolVersion);
-  hello.set_cluster_id(context_.self.cluster_id);
-  hello.set_from(context_.self.node_id);
-  hello.set_uuid_high(context_.self.uuid.high);
-  hello.set_uuid_low(context_.self.uuid.low);
-  hello.set_to(peer_);
-  hello.set_lane(lane_);
-  hello.set_boot_id(context_.self.boot_history.boot_id());
-  hello.set_client_address(context_.self.client_address);
-  hello.set_etcd_url(context_.self.etcd_url);
-  hello.set_accepts_gateways(true);
-  const std::uint32_t hold = context_.self.feature_hold;
-  hello.set_feature_version(hold != 0 ? hold : raft::kFeatureVersion);
-  hello.set_release_feature_version(raft::kFeatureVersion);
-  hello.set_origin(context_.self.origin);
-  hello.set_starts(context_.self.boot_history.starts);
-  hello.set_rebuilt_at(context_.self.boot_history.rebuilt_at);
-  for (const std::uint64_t boot_id : context_.self.boot_history.boot_ids) hello.add_lives(boot_id);
-  const KnownMembers known = context_.events.Members();
-  hello.set_settled(known.Settled());
-  hello.set_log_start(known.log_start);
-  const raft::Member* self = known.active.Find(context_.self.node_id);
-  if (self != nullptr) hello.set_peer_address(self->address);
-  wire::AppendFrame(connection_->Output(), wire::FrameType::kPeerHello, 0, 0, hello,
+  wire::AppendFrame(connection_->Output(), wire::FrameType::kPeerHello, 0, 0, hello_,
                     std::string_view());
+}
+
+void PeerLane::AwaitReply(std::chrono::seconds timeout) {
+  ++*attempt_;  // voids an earlier timeout that has already fired
+  timer_.expires_after(timeout);
+  timer_.async_wait([this, current = Current()](const error_code& error) {
+    if (error || !current() || state_ != State::kGreeting) return;
+    if (context_.security.enabled()) {
+      handshake_timeout_ = std::min(2 * handshake_timeout_, kMaxTlsHandshakeTimeout);
+    }
+    GiveUp("the handshake timed out");
+  });
 }
 
 void PeerLane::OnFrame(const wire::Frame& frame) {
@@ -234,12 +239,25 @@ void PeerLane::OnFrame(const wire::Frame& frame) {
 }
 
 void PeerLane::OnHelloReply(const peer::PeerHelloReply& reply) {
+  if (IsFromOtherCluster(reply, context_.self, context_.events.Members())) {
+    const std::string reason = DescribeOtherCluster(reply, context_.self);
+    backoff_ = kMaxBackoff;
+    return GiveUp(reply.refusal() == peer::WRONG_CLUSTER ? "rejected: " + reply.message() : reason,
+                  {.reason = reason, .other_cluster = true});
+  }
+  reply.pending() ? AwaitReply(kMaxHelloHold + handshake_timeout_) : OnVerdict(reply);
+  if (reply.from() == peer_) on_answer_(reply.boot_id());
+}
+
+void PeerLane::OnVerdict(const peer::PeerHelloReply& reply) {
   if (reply.refusal() == peer::ROLLED_BACK) context_.events.OnRolledBack(reply.message());
   if (reply.refusal() == peer::REMOVED) context_.events.OnRemovedByPeers(reply.message());
   if (reply.refusal() == peer::MUST_REBUILD) context_.events.OnMustRebuild(reply.message());
   if (reply.refusal() != peer::NONE) {
     backoff_ = kMaxBackoff;
-    return GiveUp("rejected: " + reply.message(), RejectionOf(reply, context_.self));
+    const std::string reason =
+        reply.message() + AdviceForUnconfirmed(reply.refusal(), hello_, context_.events.Members());
+    return GiveUp("rejected: " + reason, RejectionOf(reply.refusal(), reason));
   }
   if (const auto valid = ValidateHelloReply(peer_, reply, context_.events.Members()); !valid) {
     backoff_ = kMaxBackoff;
@@ -257,6 +275,7 @@ void PeerLane::OnHelloReply(const peer::PeerHelloReply& reply) {
     targets_.resize(addresses_.size());  // drops the fallback
   }
   backoff_ = kFirstBackoff;
+  handshake_timeout_ = kDialTimeout;
   context_.forwarding->Set(peer_, reply.accepts_gateways() ? dialled_.ToString() : "");
   context_.events.OnPeerIdentified(peer_, reply.client_address());
   context_.events.OnPeerEtcdUrl(peer_, reply.etcd_url());

@@ -4,6 +4,8 @@
 
 #include <boost/asio/ip/tcp.hpp>
 #include <boost/asio/steady_timer.hpp>
+#include <chrono>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <random>
@@ -19,9 +21,12 @@ namespace quorate::server {
 
 class PeerLane final : private ConnectionEvents {
  public:
+  // Receives the boot ID of each process of this cluster that answers as the peer.
+  using OnAnswer = std::function<void(std::uint64_t boot_id)>;
+
   // `addresses`: one or more; each time that one fails, the next is tried.
   PeerLane(PeerContext& context, raft::NodeId peer, const std::vector<HostPort>& addresses,
-           peer::Lane lane);
+           peer::Lane lane, OnAnswer on_answer);
   ~PeerLane() override;
 
   void Dial();
@@ -73,7 +78,9 @@ class PeerLane final : private ConnectionEvents {
   void OnRefused(const std::string& why) override;
 
   void Greet(Dialer::Socket socket);
+  void AwaitReply(std::chrono::seconds timeout);
   void OnHelloReply(const peer::PeerHelloReply& reply);
+  void OnVerdict(const peer::PeerHelloReply& reply);
   void OnPong(const wire::Frame& frame);
   void GiveUp(const std::string& why, LinkRejection rejection = {});
   void LogOnce(const std::string& state, bool warn);
@@ -81,6 +88,7 @@ class PeerLane final : private ConnectionEvents {
   PeerContext& context_;
   const raft::NodeId peer_;
   const peer::Lane lane_;
+  const OnAnswer on_answer_;
   State state_ = State::kWaiting;
   std::vector<HostPort> addresses_;
   HostPort dialled_;
@@ -89,6 +97,8 @@ class PeerLane final : private ConnectionEvents {
   std::size_t target_ = 0;  // the one that is dialled, or connected
   const std::shared_ptr<std::uint64_t> attempt_ = std::make_shared<std::uint64_t>(0);
   raft::Duration backoff_;
+  std::chrono::seconds handshake_timeout_;
+  peer::PeerHello hello_;  // of the latest attempt
   std::minstd_rand random_;
   boost::asio::steady_timer timer_;  // the back-off, then the limit on the handshake
   Dialer dialer_;

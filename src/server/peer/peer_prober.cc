@@ -98,7 +98,7 @@ const Placement& PeerProber::PlacementOf(raft::NodeId peer) const {
 }
 
 void PeerProber::SetRejection(raft::NodeId peer, LinkRejection rejection) {
-  constexpr std::size_t kMaxReasonBytes = 400;
+  constexpr std::size_t kMaxReasonBytes = 600;
   if (rejection.reason.size() > kMaxReasonBytes) rejection.reason.resize(kMaxReasonBytes);
   if (const auto link = links_.find(peer); link != links_.end()) {
     link->second.rejection = std::move(rejection);

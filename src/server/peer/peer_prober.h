@@ -9,6 +9,7 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <utility>
 
 #include "raft/types.h"
 #include "src/server/peer/link_watchdog.h"
@@ -29,6 +30,7 @@ struct LinkRejection {
   bool other_cluster = false;
   bool wrong_directory = false;  // one side does not use the data directory that is on record
   bool too_old = false;          // the peer's release, for the cluster's feature version
+  bool unconfirmed = false;      // the peer cannot reach this node at its address
 };
 
 // The link to one peer, as seen from this node. A recent `last_heard` without a recent `last_pong`
@@ -64,6 +66,8 @@ struct LinkStats {
   NodeLatency reported;                        // cleared after 5 s without a report
   Placement placement;                         // from the last ping, however old
   LinkRejection rejection;
+  std::string
+      moved_to;  // the address at which the peer is reached, if that is not the recorded one
 };
 
 // Event loop thread only. `now` must be monotonic.
@@ -87,6 +91,9 @@ class PeerProber {
   void OnSent(raft::NodeId peer, std::size_t bytes);
   void OnDropped(raft::NodeId peer);
   void SetRejection(raft::NodeId peer, LinkRejection rejection);
+  void SetMovedTo(raft::NodeId peer, std::string address) {
+    links_.at(peer).moved_to = std::move(address);
+  }
   // `packets` is the total of the current connection.
   void OnRetransmits(raft::NodeId peer, std::uint64_t packets);
   void OnSockets(raft::NodeId peer, const LinkSample& sample);

@@ -14,7 +14,8 @@ namespace {
 // Three lanes from each peer, old ones that have not been found dead yet, and the connections of
 // gateways until their handshake arrives.
 constexpr std::size_t kMaxInbound = 128;
-constexpr raft::Duration kHelloTimeout{5'000'000};
+// The longest time that a lane gives its TLS handshake.
+constexpr raft::Duration kHelloTimeout{8'000'000};
 constexpr raft::Duration kPeerUnacknowledged{10'000'000};
 
 }  // namespace
@@ -26,7 +27,8 @@ void PeerEvents::OnGateway(const std::shared_ptr<Connection>& connection, const 
 PeerTransport::PeerTransport(Loop& loop, Logger& log, PeerIdentity self, PeerEvents& events,
                              RollbackDetector witness, TransportSecurity security)
     : context_{loop, log, std::move(self), events, {}, {}, {}, {}, std::move(security)},
-      rollback_detector_(std::move(witness)) {}
+      rollback_detector_(std::move(witness)),
+      admission_(context_.self.node_id, context_.self.uuid, BootTime()) {}
 
 PeerTransport::~PeerTransport() = default;
 
@@ -39,11 +41,16 @@ storage::Status PeerTransport::Start(std::unique_ptr<Listener> listener) {
 void PeerTransport::Stop() {
   if (listener_) listener_->Stop();
   inbound_.clear();
+  routes_.clear();
   peers_.clear();
 }
 
-void PeerTransport::ConnectTo(raft::NodeId id, const std::vector<HostPort>& addresses) {
+void PeerTransport::ConnectTo(raft::NodeId id) {
   Peer& peer = peers_[id];
+  std::vector<HostPort> addresses = routes_.contains(id) ? routes_.at(id) : peer.announced;
+  for (const HostPort& address : peer.announced) {
+    if (std::ranges::count(addresses, address) == 0) addresses.push_back(address);
+  }
   context_.prober.Add(id);
   for (const auto& [lane, kind] :
        {std::pair{&peer.control, peer::CONTROL}, std::pair{&peer.append, peer::APPEND},
@@ -51,20 +58,29 @@ void PeerTransport::ConnectTo(raft::NodeId id, const std::vector<HostPort>& addr
     if (*lane) {
       (*lane)->SetAddresses(addresses);
     } else {
-      *lane = std::make_unique<PeerLane>(context_, id, addresses, kind);
+      *lane = std::make_unique<PeerLane>(
+          context_, id, addresses, kind, [this, id](std::uint64_t boot_id) { OnAnswer(id, boot_id); });
       (*lane)->Dial();
     }
   }
 }
 
+bool PeerTransport::HasInbound(raft::NodeId id) const {
+  return std::ranges::any_of(inbound_, [id](const auto& inbound) { return inbound->from() == id; });
+}
+
 void PeerTransport::SetRoutes(const PeerRoutes& routes) {
-  for (const auto& [id, addresses] : routes) ConnectTo(id, addresses);
+  routes_ = routes;
+  const bool outdated = admission_.MayBeOutdated(context_.events.Members(), BootTime());
+  for (auto& [id, peer] : peers_) {
+    if (!outdated && !HasInbound(id)) peer.announced.clear();
+  }
+  for (const auto& [id, addresses] : routes) ConnectTo(id);
   std::erase_if(peers_, [&](const auto& peer) {
-    const bool gone = !routes.contains(peer.first) &&
-                      std::none_of(inbound_.begin(), inbound_.end(), [&](const auto& inbound) {
-                        return inbound->from() == peer.first;
-                      });
+    const bool gone =
+        !routes.contains(peer.first) && peer.second.announced.empty() && !HasInbound(peer.first);
     if (!gone) return false;
+    admission_.Forget(peer.first);
     context_.prober.Remove(peer.first);
     context_.forwarding->Set(peer.first, "");
     return true;
@@ -98,6 +114,7 @@ void PeerTransport::CheckLinks() {
     if (dead.append) peer.append->Replace(kReason);
     if (dead.snapshot) peer.snapshot->Replace(kReason);
   }
+  for (PeerInbound* inbound : HeldInbound()) inbound->ContinueHold(BootTime());
 }
 
 void PeerTransport::DiscardAppends() {
@@ -112,7 +129,19 @@ Delivery PeerTransport::DeliveryTo(raft::NodeId peer) const {
 }
 
 void PeerTransport::SampleSockets() {
-  for (const auto& [id, peer] : peers_) context_.prober.OnSockets(id, SampleLink(id, peer));
+  for (const auto& [id, peer] : peers_) {
+    context_.prober.OnSockets(id, SampleLink(id, peer));
+    context_.prober.SetMovedTo(id, MovedTo(id, peer));
+  }
+}
+
+// A --peer-route replaces the recorded address on purpose, so it is not a move.
+std::string PeerTransport::MovedTo(raft::NodeId id, const Peer& peer) const {
+  const raft::Member* member = context_.events.Members().active.Find(id);
+  if (member == nullptr || !peer.control->open()) return "";
+  const HostPort recorded = ParseHostPort(member->address).value_or(HostPort());
+  const bool routed = std::ranges::count(lookup_(id, member->address), recorded) == 0;
+  return routed || peer.control->address() == recorded ? "" : DialledAddress(id);
 }
 
 const PeerInbound* PeerTransport::FindInbound(const raft::Uuid& uuid, peer::Lane lane) const {
@@ -124,9 +153,10 @@ const PeerInbound* PeerTransport::FindInbound(const raft::Uuid& uuid, peer::Lane
 
 void PeerTransport::Sweep(raft::Time now) {
   std::erase_if(inbound_, [&](const std::unique_ptr<PeerInbound>& inbound) {
-    return !inbound->greeted() && now - inbound->accepted_at() > kHelloTimeout;
+    return !inbound->greeted() && !inbound->held() && now - inbound->accepted_at() > kHelloTimeout;
   });
   context_.prober.Sweep(now);
+  strangers_.Sweep(now);
   DisconnectRemovedMembers();
   DisconnectOldReleases();
 }
@@ -235,7 +265,48 @@ void PeerTransport::OnJoinAdmitted(raft::NodeId id) {
   found->second.snapshot->RestartBackoff();
 }
 
-void PeerTransport::OnInboundHello(PeerInbound& inbound) {
+// Admitting or rejecting one of these never destroys another.
+std::vector<PeerInbound*> PeerTransport::HeldInbound() const {
+  std::vector<PeerInbound*> held;
+  for (const auto& inbound : inbound_) {
+    if (inbound->held()) held.push_back(inbound.get());
+  }
+  return held;
+}
+
+void PeerTransport::OnAnswer(raft::NodeId id, std::uint64_t boot_id) {
+  admission_.OnAnswer(id, boot_id);
+  for (PeerInbound* inbound : HeldInbound()) inbound->AdmitIfConfirmed();
+}
+
+std::string PeerTransport::DialledAddress(raft::NodeId id) const {
+  return peers_.contains(id) ? peers_.at(id).control->address().ToString() : "";
+}
+
+void PeerTransport::DialAnnouncedAddress(const peer::PeerHello& hello) {
+  std::vector<HostPort> addresses = lookup_(hello.from(), hello.peer_address());
+  if (addresses.empty() || peers_.size() >= kMaxInbound) return;
+  peers_[hello.from()].announced = std::move(addresses);
+  ConnectTo(hello.from());
+}
+
+void PeerTransport::Nudge(raft::NodeId id) {
+  const auto found = peers_.find(id);
+  if (found == peers_.end()) return;
+  found->second.control->Nudge();
+  found->second.append->Nudge();
+  found->second.snapshot->Nudge();
+}
+
+void PeerTransport::DialBack(const peer::PeerHello& hello) {
+  const KnownMembers known = context_.events.Members();
+  if (HasLaterConfiguration(hello, known) && admission_.MayBeOutdated(known, BootTime())) {
+    DialAnnouncedAddress(hello);
+  }
+  Nudge(hello.from());
+}
+
+void PeerTransport::OnInboundHello(PeerInbound& inbound, const peer::PeerHello& hello) {
   // A peer that dials again has given up its older connection of that lane, whatever TCP still
   // believes.
   std::erase_if(inbound_, [&](const std::unique_ptr<PeerInbound>& other) {
@@ -243,23 +314,16 @@ void PeerTransport::OnInboundHello(PeerInbound& inbound) {
            other->lane() == inbound.lane();
   });
   last_rejection_.erase(inbound.from());
-  if (const auto known = peers_.find(inbound.from()); known != peers_.end()) {
-    const std::string dialled = known->second.control->address().ToString();
-    context_.forwarding->Set(inbound.from(), inbound.accepts_gateways() ? dialled : "");
+  strangers_.Forget(hello.boot_id());
+  admission_.OnAdmitted(hello);
+  context_.forwarding->Set(hello.from(), hello.accepts_gateways() ? DialledAddress(hello.from()) : "");
+  context_.events.OnPeerIdentified(hello.from(), hello.client_address());
+  if (!routes_.contains(hello.from()) || HasLaterConfiguration(hello, context_.events.Members())) {
+    DialAnnouncedAddress(hello);
+  } else {
+    peers_.at(hello.from()).announced.clear();
   }
-  context_.events.OnPeerIdentified(inbound.from(), inbound.client_address());
-  const auto address = ParseHostPort(inbound.peer_address());
-  if (!peers_.contains(inbound.from())) {
-    // It knows a later configuration than this node, or an earlier one.
-    const auto route = address_overrides_.find(inbound.from());
-    if (route != address_overrides_.end()) return ConnectTo(inbound.from(), {route->second});
-    if (address) ConnectTo(inbound.from(), {*address});
-    return;
-  }
-  const Peer& peer = peers_.at(inbound.from());
-  peer.control->Nudge();
-  peer.append->Nudge();
-  peer.snapshot->Nudge();
+  Nudge(hello.from());
 }
 
 void PeerTransport::RemoveInbound(PeerInbound* inbound) {

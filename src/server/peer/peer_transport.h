@@ -2,6 +2,8 @@
 //
 //   peer_transport.h      this file: all connections to and from peers
 //   handshake.h           the peer handshake: which nodes may connect
+//   admission.h           which process counts as a member
+//   strangers.h           the processes that do not
 //   peer_lane.h           one outgoing connection (lane), redialled when it breaks
 //   peer_inbound.h        one incoming connection
 //   forwarding_table.h    where the HTTP and etcd ports reach each member
@@ -14,6 +16,7 @@
 // Delivery is best effort, as Raft allows: a message that cannot be queued at once is dropped.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <memory>
 #include <string>
@@ -26,11 +29,13 @@
 #include "src/server/net/listener.h"
 #include "src/server/net/loop.h"
 #include "src/server/net/transport_security.h"
+#include "src/server/peer/admission.h"
 #include "src/server/peer/forwarding_table.h"
 #include "src/server/peer/handshake.h"
 #include "src/server/peer/peer_codec.h"
 #include "src/server/peer/peer_prober.h"
 #include "src/server/peer/state_hash.h"
+#include "src/server/peer/strangers.h"
 #include "src/server/util/logger.h"
 
 namespace quorate::server {
@@ -50,6 +55,7 @@ struct PeerIdentity {
   storage::BootHistory boot_history{};
   std::string etcd_url{};          // empty if the etcd port is off
   std::uint32_t feature_hold = 0;  // as in raft::Options
+  HostPort listen_address{};       // --peer-addr
 };
 
 // The transport's callbacks into the node. They run on the event loop thread, and never from within
@@ -94,6 +100,9 @@ class PeerEvents {
 
 // The addresses of each peer. When dialling one fails, the next is tried.
 using PeerRoutes = std::map<raft::NodeId, std::vector<HostPort>>;
+// Returns the addresses to dial for a member whose address in the log is `recorded`.
+using AddressLookup =
+    std::function<std::vector<HostPort>(raft::NodeId member, const std::string& recorded)>;
 
 // State shared by the lanes and the incoming connections.
 struct PeerContext {
@@ -129,17 +138,16 @@ class PeerTransport {
   // lanes even if it is not listed, because it needs replies. Must not be called from a PeerEvents
   // callback.
   void SetRoutes(const PeerRoutes& routes);
-  // Sets the addresses (--peer-route) that replace those which peers announce in their handshakes.
-  void SetAddressOverrides(std::map<raft::NodeId, HostPort> addresses) {
-    address_overrides_ = std::move(addresses);
-  }
+  // Required before Start().
+  void SetAddressLookup(AddressLookup lookup) { lookup_ = std::move(lookup); }
   // Before Start(). The transport keeps the table up to date.
   void SetForwardingTable(std::shared_ptr<ForwardingTable> table) {
     context_.forwarding = std::move(table);
   }
   // Pings every peer. Called four times a second, so that pings outnumber lost packets.
   void Ping();
-  // Called once per kLinkTick. Replaces dead connections, and updates DeliveryTo().
+  // Called once per kLinkTick. Replaces dead connections, ends the holds of hellos, and updates
+  // DeliveryTo().
   void CheckLinks();
   Delivery DeliveryTo(raft::NodeId peer) const;
   // Reads the sockets' counters into prober().
@@ -159,6 +167,7 @@ class PeerTransport {
     context_.traced_entries = std::move(traced);
   }
   const PeerProber& prober() const { return context_.prober; }
+  const std::vector<Stranger>& strangers() const { return strangers_.recent(); }
 
   // `origins` is used only with a raft::ReadIndexRequest.
   void Send(const raft::Message& message, const ReadOrigins& origins = {});
@@ -182,11 +191,18 @@ class PeerTransport {
     std::unique_ptr<PeerLane> control;
     std::unique_ptr<PeerLane> append;
     std::unique_ptr<PeerLane> snapshot;
+    std::vector<HostPort> announced;  // from its hello, and dialled after its routes
     bool overflow_reported = false;
     LinkWatchdog watchdog;
   };
 
-  void ConnectTo(raft::NodeId id, const std::vector<HostPort>& addresses);
+  void ConnectTo(raft::NodeId id);
+  void DialAnnouncedAddress(const peer::PeerHello& hello);
+  void Nudge(raft::NodeId id);
+  void OnAnswer(raft::NodeId id, std::uint64_t boot_id);
+  std::vector<PeerInbound*> HeldInbound() const;
+  bool HasInbound(raft::NodeId id) const;
+  std::string MovedTo(raft::NodeId id, const Peer& peer) const;
   void Accept(boost::asio::ip::tcp::socket socket);
   bool DropOldestUnidentified();
   void DisconnectRemovedMembers();
@@ -196,14 +212,22 @@ class PeerTransport {
   // Called by PeerInbound.
   const PeerInbound* FindInbound(const raft::Uuid& uuid, peer::Lane lane) const;
   void OnJoinAdmitted(raft::NodeId id);
-  void OnInboundHello(PeerInbound& inbound);
+  bool IsConfirmed(const peer::PeerHello& hello) const {
+    return admission_.IsConfirmed(hello, rollback_detector_);
+  }
+  void DialBack(const peer::PeerHello& hello);
+  std::string DialledAddress(raft::NodeId id) const;  // empty for an unknown node
+  void OnInboundHello(PeerInbound& inbound, const peer::PeerHello& hello);
   void RemoveInbound(PeerInbound* inbound);  // destroys it
   void LogRejection(raft::NodeId from, const std::string& reason, const std::string& remote);
 
   PeerContext context_;
   RollbackDetector rollback_detector_;
+  PeerAdmission admission_;
+  Strangers strangers_;
   std::map<raft::NodeId, Peer> peers_;
-  std::map<raft::NodeId, HostPort> address_overrides_;
+  PeerRoutes routes_;
+  AddressLookup lookup_;
   std::unique_ptr<Listener> listener_;
   std::vector<std::unique_ptr<PeerInbound>> inbound_;   // oldest first
   std::map<raft::NodeId, std::string> last_rejection_;  // per member, to log each reason once

@@ -11,26 +11,27 @@ void AddOnce(std::vector<HostPort>& addresses, const HostPort& address) {
   }
 }
 
-void AddMemberAddresses(const raft::Member& member, const ServerOptions& options,
-                        std::vector<HostPort>& addresses) {
-  if (const auto route = options.peer_routes.find(member.id); route != options.peer_routes.end()) {
-    return AddOnce(addresses, route->second);
-  }
-  const auto given = options.cluster.find(member.id);
-  if (given != options.cluster.end()) AddOnce(addresses, given->second);
-  if (const auto logged = ParseHostPort(member.address)) AddOnce(addresses, *logged);
-}
-
 }  // namespace
+
+std::vector<HostPort> PeerAddressesOf(raft::NodeId member, const std::string& recorded,
+                                      const ServerOptions& options) {
+  if (options.peer_routes.contains(member)) return {options.peer_routes.at(member)};
+  std::vector<HostPort> addresses;
+  if (options.cluster.contains(member)) addresses.push_back(options.cluster.at(member));
+  if (const auto logged = ParseHostPort(recorded)) AddOnce(addresses, *logged);
+  return addresses;
+}
 
 PeerRoutes BuildPeerRoutes(const KnownMembers& members, const ServerOptions& options) {
   PeerRoutes routes;
   for (const raft::Configuration* known : {&members.active, &members.committed}) {
     for (const raft::Member& member : known->members) {
-      if (member.id != options.id) AddMemberAddresses(member, options, routes[member.id]);
+      if (member.id == options.id) continue;
+      for (const HostPort& address : PeerAddressesOf(member.id, member.address, options)) {
+        AddOnce(routes[member.id], address);
+      }
     }
   }
-  std::erase_if(routes, [](const auto& route) { return route.second.empty(); });
   return routes;
 }
 

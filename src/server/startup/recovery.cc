@@ -135,7 +135,8 @@ void WarnOfClusterMismatch(const ServerOptions& options, Logger& log) {
   log.Warn(
       "--cluster or --cluster-name differs from the value at bootstrap. The node stays in the "
       "cluster recorded in its data directory, and uses --cluster only to locate members. If you "
-      "meant another cluster, check --data-dir",
+      "meant another cluster, check --data-dir. A copy of a data directory is not a new cluster: "
+      "to clone a cluster, restore a backup (docs/operations/backup-restore.md)",
       {{"data_dir", options.data_dir}, {"cluster", options.cluster_name}});
 }
 

@@ -200,7 +200,7 @@ void Monitor::Sweep(raft::Duration loop_delay, const LoopStalls& stalls) {
   deps_.metrics.out_of_inodes = deps_.replica.disk().out_of_inodes();
   history_.Record({deps_.metrics, Status(), deps_.transport.prober(),
                    deps_.service.request_log().top_load(), BootTime(), loop_delay, stalls,
-                   !ForwardingFailure().empty()});
+                   !ForwardingFailure().empty(), deps_.transport.strangers()});
 }
 
 }  // namespace quorate::server

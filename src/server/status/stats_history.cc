@@ -169,6 +169,24 @@ void AddTrafficFields(const LinkStats& link, Json& json) {
   if (link.transfer_round_trip) json["transfer_round_trip_us"] = link.transfer_round_trip->count();
 }
 
+void AddHandshakeFields(const LinkStats& link, Json& json) {
+  if (!link.rejection.reason.empty()) json["rejection"] = link.rejection.reason;
+  if (link.rejection.other_cluster) json["other_cluster"] = true;
+  if (link.rejection.wrong_directory) json["wrong_directory"] = true;
+  if (link.rejection.too_old) json["too_old"] = true;
+  if (link.rejection.unconfirmed) json["unconfirmed"] = true;
+  if (!link.moved_to.empty()) json["moved_to"] = link.moved_to;
+}
+
+void AddStrangers(const std::vector<Stranger>& strangers, Json& second) {
+  for (const Stranger& stranger : strangers) {
+    second["strangers"].push_back({{"claims", stranger.claims},
+                                   {"address", stranger.address},
+                                   {"reason", stranger.reason},
+                                   {"certain", stranger.certain}});
+  }
+}
+
 Json PeerStatsJson(const wire::NodeStatus& status, const PeerProber& prober, const Metrics& metrics,
                    raft::Time now) {
   Json peers = Json::array();
@@ -177,7 +195,7 @@ Json PeerStatsJson(const wire::NodeStatus& status, const PeerProber& prober, con
   };
   for (const wire::PeerStatus& peer : status.peers()) {
     Json json = {{"id", peer.id()}, {"connected", peer.connected()}};
-    if (!peer.state().empty()) json["lag"] = peer.lag();
+    if (!peer.state().empty()) json.update({{"lag", peer.lag()}, {"match", peer.match()}});
     if (const auto stall = metrics.link_stalls.find(peer.id());
         stall != metrics.link_stalls.end()) {
       json["stalled_ms"] = stall->second.count() / 1000;
@@ -196,10 +214,7 @@ Json PeerStatsJson(const wire::NodeStatus& status, const PeerProber& prober, con
       if (link.placement.fitness == Fitness::kShuttingDown) json["stopping"] = true;
       if (link.placement.boot_id != 0) json["crashes"] = link.crashes;
       if (link.clean_restarts != 0) json["clean_restarts"] = link.clean_restarts;
-      if (!link.rejection.reason.empty()) json["rejection"] = link.rejection.reason;
-      if (link.rejection.other_cluster) json["other_cluster"] = true;
-      if (link.rejection.wrong_directory) json["wrong_directory"] = true;
-      if (link.rejection.too_old) json["too_old"] = true;
+      AddHandshakeFields(link, json);
     }
     peers.push_back(std::move(json));
   }
@@ -302,6 +317,7 @@ void StatsHistory::Record(const Sources& from) {
     second["history"] = KeyHistoryJson(status.history());
   }
   AddCapacityFields(from.metrics, second);
+  AddStrangers(from.strangers, second);
   if (from.metrics.joint_configuration) second["joint"] = true;
   if (from.metrics.state_lost) second["state_lost"] = true;
   for (const auto& [thread, delay] : from.metrics.threads.Stalled()) {

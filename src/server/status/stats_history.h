@@ -10,6 +10,7 @@
 
 #include "src/server/metrics/metrics.h"
 #include "src/server/peer/peer_prober.h"
+#include "src/server/peer/strangers.h"
 #include "src/server/status/stall_meter.h"
 #include "src/server/tracing/request_log.h"
 
@@ -29,6 +30,7 @@ class StatsHistory {
     raft::Duration loop_delay{0};  // how long a busy loop or paused process delayed the sample
     LoopStalls stalls{};
     bool cannot_forward = false;  // see ForwardingProbe
+    std::vector<Stranger> strangers{};
   };
   // Called once a second. Appends a sample, and drops the oldest beyond kSeconds.
   void Record(const Sources& from);

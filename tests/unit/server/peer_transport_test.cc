@@ -16,6 +16,8 @@ class Node : public PeerEvents {
       : members_(members), transport_(loop, log_, Identity(id), *this) {
     auto listener = Listener::Bind(loop.io(), address_, "a test");
     EXPECT_TRUE(listener);
+    transport_.SetAddressLookup(
+        [](raft::NodeId, const std::string&) { return std::vector<HostPort>(); });
     EXPECT_TRUE(transport_.Start(std::move(*listener)));
   }
 
@@ -74,6 +76,7 @@ TEST(PeerTransport, AMemberThatIsRemovedWhileConnectedIsTold) {
   members.established = true;
   Node one(loop, 1, members);
   Node two(loop, 2, members);
+  one.transport().SetRoutes({{2, {two.address()}}});
   two.transport().SetRoutes({{1, {one.address()}}});
   bool removed = false;
   EXPECT_TRUE(RunUntil(loop, [&] {

@@ -134,6 +134,28 @@ TEST_F(DoctorRefusals, NamesTheNodeWhoseHandshakesFail) {
   EXPECT_EQ(Kinds(), "PEER REJECTED(3)");
 }
 
+TEST_F(DoctorRefusals, TellsAStrangerFromAMemberThatCannotBeDialled) {
+  RejectHandshake(3, 1, 6);
+  Set(3, "/peers/0/unconfirmed", true, 6);
+  Set(1, "/peers/1/connected", false, 6);
+  Set(1, "/strangers/0", {{"claims", 3}, {"address", "a:1"}, {"reason", ""}, {"certain", false}},
+      1);
+  EXPECT_EQ(Kinds(), "ONE-WAY(1 and 3)");
+  Set(1, "/strangers/0/certain", true, 1);
+  EXPECT_EQ(Kinds(), "ONE-WAY(1 and 3)STRANGER()");
+}
+
+TEST_F(DoctorRefusals, AMemberThatMakesNoProgressIsNotHealthy) {
+  Set(1, "/peers/1/lag", 9, 10);
+  Set(1, "/peers/1/match", 0, 10);
+  EXPECT_EQ(Kinds(), "NOT READY(3)");
+  status(3).snapshot = SnapshotFetch{.bytes_per_second = 1};
+  EXPECT_EQ(Kinds(), "");
+  status(3).snapshot.reset();
+  status(1).peers[1].match = 1;
+  EXPECT_EQ(Kinds(), "");
+}
+
 TEST_F(DoctorRefusals, ReportsLastingStatesOfMembers) {
   Set(1, "/joint", true, 1);
   status(2).not_ready_reason = "catching up";

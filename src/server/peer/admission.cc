@@ -1,0 +1,70 @@
+#include "src/server/peer/admission.h"
+
+#include <spdlog/fmt/fmt.h>
+
+#include <algorithm>
+
+#include "src/format/member_move.h"
+
+namespace quorate::server {
+
+void PeerAdmission::OnAdmitted(const peer::PeerHello& hello) {
+  newest_configuration_ = std::max(newest_configuration_, hello.configuration_index());
+}
+
+// A process that was admitted before stays confirmed, also after a restart of this node. An older
+// release cannot be confirmed, so it is accepted unless a newer one last answered at its address.
+bool PeerAdmission::IsConfirmed(const peer::PeerHello& hello, const RollbackDetector& seen) const {
+  if (seen.IsLastSeen(UuidOf(hello), hello.boot_id())) return true;
+  const auto answered = answered_.find(hello.from());
+  if (answered == answered_.end() || answered->second == 0) return !hello.confirmable();
+  return answered->second == hello.boot_id();
+}
+
+// A node that has just started gives the members that it knows the first chance to update it.
+bool PeerAdmission::MayBeOutdated(const KnownMembers& known, raft::Time now) const {
+  const raft::Member* self = known.active.Find(id_);
+  const bool joining = !known.initial_member && (self == nullptr || self->uuid != uuid_);
+  const bool behind = newest_configuration_ > std::max(known.configuration_index, known.commit);
+  return joining || behind || known.age.value_or(now - started_) > kMaxMembershipAge;
+}
+
+// An uncommitted configuration of this node may be replaced by one with a lower index.
+bool HasLaterConfiguration(const peer::PeerHello& hello, const KnownMembers& known) {
+  return hello.configuration_index() > known.commit;
+}
+
+HandshakeRejection DescribeUnconfirmed(const peer::PeerHello& hello, const std::string& dialled,
+                                       bool duplicate) {
+  if (duplicate) {
+    return {peer::DUPLICATE,
+            fmt::format("another process answers as node {} at {}", hello.from(), dialled)};
+  }
+  if (dialled.empty()) {
+    return {peer::UNCONFIRMED, fmt::format("node {} knows no member {}", hello.to(), hello.from())};
+  }
+  return {peer::UNCONFIRMED,
+          fmt::format("node {} cannot reach node {} at {}", hello.to(), hello.from(), dialled)};
+}
+
+std::string AdviceForUnconfirmed(peer::Refusal refusal, const peer::PeerHello& hello,
+                                 const KnownMembers& known) {
+  constexpr const char* kClone =
+      "stop it. To clone a cluster, restore a backup with --bootstrap --restore "
+      "(docs/operations/backup-restore.md)";
+  if (refusal == peer::DUPLICATE) {
+    return fmt::format(". This node runs on a copy of that member's data directory, so {}", kClone);
+  }
+  if (refusal != peer::UNCONFIRMED) return "";
+  std::string advice = ". Check the firewall and DNS";
+  if (hello.listen_address() != hello.peer_address()) {
+    advice =
+        fmt::format(". If the address is outdated, run `{}`. Otherwise check the firewall and DNS",
+                    MemberMoveCommand(hello.from(), hello.listen_address(),
+                                      known.active.voters.incoming.size()));
+  }
+  return fmt::format("{}. If node {} runs on a copy of a data directory, {}", advice, hello.from(),
+                     kClone);
+}
+
+}  // namespace quorate::server

@@ -1,0 +1,137 @@
+"""A member is the process at its address: copies are rejected, and changed addresses are followed or reported."""
+
+import copy
+import re
+import shutil
+import socket
+import subprocess
+import threading
+import time
+import unittest
+
+from cluster import BIN, Cluster, free_ports, wait_until
+
+
+class Identity(unittest.TestCase):
+    def start(self, size, secure=False):
+        self.cluster = Cluster(size)
+        if secure:
+            self.cluster.secure()
+        self.enterContext(self.cluster).wait_ready()
+        return self.cluster
+
+    def beside(self, node, name):
+        """A node with the same settings, but its own ports and files."""
+        other = copy.copy(node)
+        other.client_port, other.peer_port, other.http_port = free_ports(3)
+        other.data_dir, other.log_path = self.cluster.directory / name, self.cluster.directory / f"{name}.log"
+        other.flags, other.process = [*node.flags, "--peer-addr", f"127.0.0.1:{other.peer_port}"], None
+        self.addCleanup(other.kill)
+        return other
+
+    def succeed(self, *words):
+        wait_until(lambda: self.cluster.quorate(*words)[0] == 0, 60, self.cluster.logs)
+
+    def wait_for_doctor(self, pattern):
+        def doctor():
+            return " ".join(self.cluster.quorate("doctor")[1].decode().split())
+        wait_until(lambda: re.search(pattern, doctor()), 60, doctor)
+
+    def test_a_copy_with_a_valid_certificate_changes_nothing(self):
+        cluster = self.start(3, secure=True)
+        original, stranger = cluster[3], self.beside(cluster[3], "copy")
+        original.kill()
+        shutil.copytree(original.data_dir, stranger.data_dir)
+        stranger.start()
+        stranger.wait_logged("cannot reach node 3 .* restore a backup")
+        original.start()
+        stranger.wait_logged("another process answers as node 3 .* restore a backup")
+        cluster.wait_ready()
+        address = f"127.0.0.1:{stranger.peer_port}"
+        cluster[1].wait_logged(address)
+        self.wait_for_doctor(f"STRANGER .*{address}")
+        self.assertNotIn(stranger.endpoint, cluster.quorate("--json", "member", "list")[1].decode())
+        self.assertEqual(stranger.says("leader"), 0)
+
+    def test_a_member_that_was_down_finds_the_moved_members(self):
+        cluster = self.start(3)
+        cluster[3].kill()
+        for node in cluster[1], cluster[2]:
+            address = f"127.0.0.1:{free_ports(1)[0]}"
+            self.succeed("put", "k", address)
+            self.succeed("member", "move", node.id, address, "--force")
+            node.kill()
+            node.flags += ["--peer-addr", address]
+            node.start()
+        cluster[3].start()
+        cluster.wait_ready()
+
+    def join_after_renumbering(self, size):
+        cluster = self.start(size)
+        addresses = {node.id: f"127.0.0.1:{port}" for node, port in zip(cluster, free_ports(size))}
+        for node in cluster:
+            node.kill()
+            node.members = ",".join(f"{member}={address}" for member, address in addresses.items())
+        for node in cluster:
+            node.start()
+        cluster.wait_ready()
+        if size > 1:
+            self.wait_for_doctor(f"OLD ADDRESS .*member move 1 {addresses[1]}")
+
+        new = self.beside(cluster[1], "new")
+        new.id, new.members = 9, f"9=127.0.0.1:{new.peer_port}"
+        new.flags += ["--join", addresses[1]]
+        new.start()
+        output = cluster.directory / "add.log"
+        with open(output, "wb") as log:
+            adding = self.enterContext(subprocess.Popen(
+                [BIN / "quorate", "--endpoints", cluster.endpoints(), "member", "add", new.members], stdout=log, stderr=log))
+        self.addCleanup(adding.kill)
+        wait_until(lambda: "cannot join" in output.read_text(), 60, output.read_text)
+        self.wait_for_doctor("PEER REJECTED")
+        for command in set(re.findall(r"quorate (member move \d+ [\d.:]+(?: --force)?)", output.read_text())):
+            self.succeed(*command.split())
+        self.assertEqual(adding.wait(60), 0, output.read_text())
+
+    def test_the_commands_that_member_add_names_let_a_node_join_two(self):
+        self.join_after_renumbering(2)
+
+    def test_the_command_that_member_add_names_lets_a_node_join_one(self):
+        self.join_after_renumbering(1)
+
+    def test_a_cluster_forms_although_each_tls_handshake_takes_over_a_second(self):
+        cluster = Cluster(2)
+        cluster.secure()
+        listener = self.enterContext(socket.create_server(("127.0.0.1", 0)))
+        cluster[1].routes = {2: f"127.0.0.1:{listener.getsockname()[1]}"}
+        in_background(accept_late, listener, cluster[2].peer_port)
+        self.enterContext(cluster).wait_ready(60)
+
+
+def in_background(function, *arguments):
+    def run():
+        try:
+            function(*arguments)
+        except OSError:
+            pass  # One side has closed its connection.
+    threading.Thread(target=run, daemon=True).start()
+
+
+def accept_late(listener, port):
+    def forward(source, target):
+        while data := source.recv(65536):
+            target.sendall(data)
+        target.shutdown(socket.SHUT_RDWR)
+
+    def relay(caller):
+        time.sleep(1.3)
+        with caller, socket.create_connection(("127.0.0.1", port)) as callee:
+            in_background(forward, callee, caller)
+            forward(caller, callee)
+
+    while True:
+        in_background(relay, listener.accept()[0])
+
+
+if __name__ == "__main__":
+    unittest.main()
