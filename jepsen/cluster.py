@@ -135,6 +135,8 @@ class Node:
         self.data_dir = directory / f"node{node_id}"
         self.log_path = directory / f"node{node_id}.log"
         self.members = members
+        self.lists_members = True  # False: it joins with --peer-addr in place of --cluster
+        self.machine = node_id  # in a simulation
         self.flags = list(flags)
         self.environment = {}   # on top of this process's own
         self.binary = BIN / "quorated"
@@ -170,6 +172,10 @@ class Node:
         return (host, int(port))
 
     @property
+    def peer_address(self):
+        return f"{self.host}:{self.peer_port}"
+
+    @property
     def etcd_address(self):
         return (self.host, self.etcd_port)
 
@@ -190,7 +196,8 @@ class Node:
         # With --bootstrap, quorated rejects routes to nodes that are not initial members.
         routes = ",".join(f"{member}={address}" for member, address in self.routes.items()
                           if "--bootstrap" not in extra or f",{member}=" in f",{self.members}")
-        return [str(self.binary), "--id", str(self.id), "--cluster", self.members,
+        return [str(self.binary), "--id", str(self.id),
+                *(["--cluster", self.members] if self.lists_members else ["--peer-addr", self.peer_address]),
                 "--data-dir", str(self.data_dir), "--client-addr", f"{self.host}:{self.client_port}",
                 "--http-addr", f"{self.host}:{self.http_port}", *(["--peer-route", routes] if routes else []),
                 *(["--advertise-client-addr", self.reached_at] if self.reached_at else []),
@@ -221,7 +228,7 @@ class Node:
             command = ((self.namespace.enter if self.namespace else []) + DIE_WITH_PARENT
                        + self.command(*(["--bootstrap"] if bootstrap else []), *(["--restore", str(backup)] if backup else [])))
             self.process = spawn(command, stdout=log, stderr=log, stdin=subprocess.DEVNULL,
-                                 env={"QUORATE_INSECURE": "true", **os.environ, **self.environment, **simulated.node_variables(self.id, self.environment)})
+                                 env={"QUORATE_INSECURE": "true", **os.environ, **self.environment, **simulated.node_variables(self.machine, self.environment)})
         self.paused = False
 
     def note_crash(self):
@@ -325,9 +332,10 @@ class Cluster:
             self.stop()
             raise
         members = [f"{node.id}={node.host}:{node.peer_port}" for node in self]
+        self.initial_members = ",".join(members[:size])  # the --cluster of the bootstrap
         for node in self:
             node.joins = node.id > size
-            node.members = ",".join(members if node.joins else members[:size])
+            node.members = ",".join(members) if node.joins else self.initial_members
 
     def make_node(self, *what):
         """For clusters of something else."""

@@ -412,8 +412,8 @@ def do_search(options):
     recipe = controls.RECIPES.get(options.control)
     workloads = options.workload.split(",") if options.workload else [recipe["workload"]] if recipe else search.all_workloads(options.secure)
     if not options.workload:
-        named = (options.nemesis or "").split(",")
-        workloads = [name for name in workloads if not plans.unsuitable(plans.Plan(name), named)] or workloads
+        named, network = (options.nemesis or "").split(","), options.network or "proxy"
+        workloads = [name for name in workloads if not plans.unsuitable(plans.Plan(name, network=network), named)] or workloads
     given = vars(parse(["test", "--simulate"])) | given_options(options)
 
     def plan_of(seed):

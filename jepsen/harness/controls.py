@@ -40,6 +40,7 @@ RECIPES = {
                      "by": ["answers", "states", "replicas", "verify"]},
     "early-sweep": {"workload": "etcd-transact", "nemeses": "none", "rate": 200, "simulated": True, "by": ["nodes", "verify"]},
     "no-directory-sync": {"workload": "append", "nemeses": "outage", "by": ["nodes", "strong", "exactly-once"], "simulated": True},
+    "trusted-hello": {"workload": "register", "nemeses": "copy-one,copy-all", "by": ["nodes", "strong"]},
     "resend-on-silence": {"workload": "everyday", "nemeses": "none", "simulated": True, "by": ["copies"]},
     "no-carry-over": {"workload": "everyday", "nemeses": "none", "simulated": True, "by": ["entries"]},
     "dropped-reply": {"workload": "everyday", "nemeses": "none", "simulated": True, "seeds": crowds_http_port,

@@ -23,6 +23,7 @@ from harness.neighbours import settings as neighbours
 from harness.shape import NEED_ONLY_VOTERS, PADDED_WORKLOADS, Shape
 from installation import REBUILD
 from names import unknown
+from nemesis.mistakes import PROXY_HIDES_ADDRESSES
 from net.profile import Placement, Profile
 from processes import BIN
 
@@ -376,6 +377,8 @@ def unsuitable(plan, names):
         reasons |= {name: "leader leases rely on clock rates" for name in names if name in UNBOUNDED_CLOCKS}
     if "cut-clients" in names and plan.etcd and plan.network != "virtual":
         reasons["cut-clients"] = "only --network virtual carries the connections of etcd clients"
+    if "renumber" in names and plan.network == "proxy":
+        reasons["renumber"] = PROXY_HIDES_ADDRESSES
     if plan.reads_locally:
         reasons |= {name: "strong-local reads rely on clock rates" for name in names if name in UNBOUNDED_CLOCKS}
     if plan.workload in HISTORY_PREFIXES and "upgrade" in names:

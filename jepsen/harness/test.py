@@ -328,6 +328,8 @@ def _findings(plan, cluster, runner, driver, code, recording):
                                 runner.begun))
     if runner.divergences:
         rows.append(outcome.row("verify", False, runner.divergences[0], plan.nodes))
+    if runner.intrusions:
+        rows.append(outcome.row("identity", False, runner.intrusions[0], plan.nodes))
     if code != 0:
         rows.append(outcome.row("clients", "unknown", f"the clients exited with {code}: {driver.complaint()}"))
     if recording.error:

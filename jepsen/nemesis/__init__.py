@@ -25,6 +25,10 @@ class Divergence(NemesisError):
     """A nemesis has seen members that disagree or never converge, which makes the test invalid."""
 
 
+class Intrusion(NemesisError):
+    """A member has accepted a node of another cluster, which makes the test invalid."""
+
+
 @dataclass
 class Fault:
     """What start() did, for the history. The nemesis may add nodes and details until the fault has ended."""
@@ -39,7 +43,7 @@ class Nemesis:
 
     name = ""
     help = ""
-    of = "node"        # network | node | clock | logs | ports
+    of = "node"        # network | node | clock | logs | ports | copies
     needs: tuple = ()  # conditions that the network must be able to make
     hold = (1.0, 4.0)  # seconds that it lasts, at the usual pace
     always = False     # lasts for the whole test
@@ -138,6 +142,7 @@ GROUPS = {
     "links": ("flaky", "slow", "lossy", "resets", "blackhole-leader"),
     "transfers": ("narrow", "mtu", "silence"),
     "infrastructure": ("dns-outage", "block-client-ports"),
+    "mistakes": ("copy-one", "copy-all", "foreign-node", "renumber"),
     "kill": ("kill-one", "kill-leader", "kill-minority", "kill-all", "torn-write"),
     "pause": ("pause-one", "pause-leader", "pause-minority"),
     "disk": ("disk-full", "disk-stuck", "disk-slow", "disk-eio", "power-loss", "outage", "slow-syncs"),

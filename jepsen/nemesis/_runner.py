@@ -6,7 +6,7 @@ import threading
 import time
 from dataclasses import dataclass
 
-from nemesis import Divergence
+from nemesis import Divergence, Intrusion
 
 
 @dataclass
@@ -37,6 +37,7 @@ class Runner:
         self.errors = []  # faults that could not be made or undone, as text
         self.ended = []   # nodes that ended by themselves, likewise
         self.divergences = []  # disagreements between members that a nemesis saw, likewise
+        self.intrusions = []  # foreign nodes that a member accepted, likewise
         self.passed = []  # Nemesis.passed of all faults
         self.ends_test = False
 
@@ -159,8 +160,9 @@ class Runner:
         self.emit({**active.record, "until": self._now_us()})
 
     def _failed(self, event, what, error):
-        if isinstance(error, Divergence):
-            self.divergences.append(f"at {self._seconds():.1f} s, during {event.name}, {error}")
+        if isinstance(error, (Divergence, Intrusion)):
+            findings = self.divergences if isinstance(error, Divergence) else self.intrusions
+            findings.append(f"at {self._seconds():.1f} s, during {event.name}, {error}")
             return
         self.errors.append(f"{event.name} {what}: {error}")
         self.say(self.errors[-1])

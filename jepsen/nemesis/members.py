@@ -44,9 +44,10 @@ class CliNemesis(Nemesis):
                 raise NemesisError(f"timed out after {self.TIMEOUT:g} s: {self.last_stderr.decode(errors='replace').strip()}")
             time.sleep(pause)
 
-    def run_command(self, *words: str) -> Generator[float, None, None]:
+    def run_command(self, *words: str, endpoints: str = "") -> Generator[float, None, None]:
         while True:
-            command: subprocess.Popen[bytes] = spawn([str(BIN / "quorate"), "--endpoints", self.cluster.endpoints(), *words],
+            target = endpoints or self.cluster.endpoints()
+            command: subprocess.Popen[bytes] = spawn([str(BIN / "quorate"), "--endpoints", target, *words],
                                                      stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE,
                                                      env={**os.environ, **self.cluster.operator})
             try:

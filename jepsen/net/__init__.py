@@ -154,6 +154,10 @@ class Network:
     def carry_client_ports(self, cluster):
         """Before the nodes start: makes their connections to each other's client ports cross this network."""
 
+    def update_peer_ports(self, cluster):
+        """Applies the conditions to the nodes' new peer ports."""
+        raise Unsupported(f"the {self.backend} network cannot change peer ports")
+
     def hide_frames(self):
         """The nodes speak TLS from now on."""
 

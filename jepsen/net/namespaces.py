@@ -79,6 +79,11 @@ class NamespaceNetwork(Network):
             self.blocked_ports = dict.fromkeys(targets, "DROP" if silently else "REJECT --reject-with tcp-reset")
             self._write_rules(self.nodes)
 
+    def update_peer_ports(self, cluster):
+        with self._lock:
+            self.peer_ports = {node.id: node.peer_port for node in cluster}
+            self._write_rules(self.nodes)
+
     def _apply(self, changed):
         self._write_rules({a for a, _ in changed})
 

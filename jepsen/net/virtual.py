@@ -26,6 +26,9 @@ class VirtualNetwork(Network):
     def _build(self, cluster: Any) -> None:
         self._conditions |= {pair: OK for node in self.nodes for pair in ((CLIENTS, node), (node, CLIENTS))}
         self._client_ports = {node.id: node.client_port for node in cluster}
+        self.update_peer_ports(cluster)
+
+    def update_peer_ports(self, cluster: Any) -> None:
         self._peer_ports = {node.id: node.peer_port for node in cluster}
 
     def _apply(self, changed: dict[tuple[int, int], Condition]) -> None:

@@ -82,6 +82,7 @@ CAUSES = {
     "latency": "A well-behaved user had to wait too long",
     "throughput": "A well-behaved user lost too much throughput",
     "users": "An authorized request was denied",
+    "identity": "A member accepted a node of another cluster",
     "nodes": "A node exited unexpectedly",
     "answered": "The executed writes differ from the answered ones",
     "copies": "A follower received the same entries repeatedly",

@@ -87,6 +87,7 @@ OTHERS = (
     NO_ERRORS,
     Property("Accurate health checks", "health", "answers", "No node is ready while its writes fail, or unready while it serves"),
     Property("Replica convergence", "verify", "members", "All members hold the same state at the end"),
+    Property("Separation of clusters", "identity", "members", "No member accepts a node of another cluster"),
     # The workload all-features.
     Property("Sequential write results", "answers", "writes", "Writes and transactions return the results of the log's order"),
     Property("Consistent reads and scans", "states", "reads", "Reads of several keys show the state at one log index"),

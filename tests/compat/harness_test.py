@@ -35,6 +35,10 @@ class Commands(unittest.TestCase):
         plan, _ = command_line.test_plan(command_line.parse("test --simulate -n failed-reads,bad-blocks".split()))
         self.assertEqual({"read-glitch", "bad-sector", "bad-blocks"}, set(plan.nemeses))
 
+    def test_the_mistakes_of_operators(self):
+        plan, _ = command_line.test_plan(command_line.parse("test --simulate --network virtual -n mistakes".split()))
+        self.assertLessEqual({"copy-one", "copy-all", "foreign-node", "renumber"}, set(plan.nemeses))
+
     def test_a_running_cluster(self):
         plan, _ = command_line.test_plan(command_line.parse("test -w set --endpoints 127.0.0.1:1 --prefix team/".split()))
         self.assertIn("--endpoints 127.0.0.1:1 --prefix team/", " ".join(plan.arguments()))

@@ -7,7 +7,7 @@ if(NOT TARGET quorate-simulation)
 endif()
 
 # They only compute, and no result depends on real time.
-foreach(test allowances calls controls everyday links replay replies search situations stories unprivileged values world)
+foreach(test allowances calls controls everyday links mistakes replay replies search situations stories unprivileged values world)
   add_test(NAME whole_${test} COMMAND ${QUORATE_LOW_PRIORITY} ${Python3_EXECUTABLE} -u ${CMAKE_CURRENT_SOURCE_DIR}/${test}_test.py -v)
   set_tests_properties(whole_${test} PROPERTIES TIMEOUT ${QUORATE_LOW_PRIORITY_TIMEOUT} COST 300 RESOURCE_LOCK whole ENVIRONMENT
     "QUORATE_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY};${QUORATE_BYTECODE};PYTHONPATH=${PROJECT_SOURCE_DIR}/jepsen")
@@ -16,4 +16,4 @@ foreach(test allowances calls controls everyday links replay replies search situ
 endforeach()
 quorate_test_needs(whole_situations PROGRAMS quorate-sim)
 # The locks keep these tests from filling ctest's slots while they wait for the CPU. Two queues keep two cores busy at the end.
-set_tests_properties(whole_situations whole_stories whole_values whole_world PROPERTIES RESOURCE_LOCK whole_second)
+set_tests_properties(whole_mistakes whole_situations whole_stories whole_values whole_world PROPERTIES RESOURCE_LOCK whole_second)

@@ -5,14 +5,19 @@ import subprocess
 import sys
 import tempfile
 import textwrap
+import threading
 import unittest
 from pathlib import Path
 
-from harness import HarnessError, UNAVAILABLE
-from harness.simulation import conditions, launcher
+from harness import HarnessError, UNAVAILABLE, command_line
+from harness.simulation import conditions, launcher, trial
 from processes import ROOT
 
 RUN = [sys.executable, str(ROOT / "jepsen/run")]
+
+
+def attempt(words):
+    return trial.attempt(command_line.test_plan(command_line.parse(words.split()))[0], threading.Event())
 
 
 class SimulationTest(unittest.TestCase):

@@ -1,12 +1,10 @@
 #!/usr/bin/env python3
 """Each story reaches the situation that it exists for, and leaves a valid cluster wherever it is stopped."""
 
-import threading
 import unittest
 
-from harness import INVALID, VALID, command_line
-from harness.simulation import trial
-from simulation_support import SimulationTest
+from harness import INVALID, VALID
+from simulation_support import SimulationTest, attempt
 
 # Another build times a seed differently, so a later seed may be the one that reaches a situation.
 SEEDS = range(1, 13)
@@ -25,10 +23,6 @@ SCENES = {
     "orphan-change": (3, "configuration-replaced", ""),
     "stale-leader": (3, "read-at-deposed-leader", ""),
 }
-
-
-def attempt(words):
-    return trial.attempt(command_line.test_plan(command_line.parse(words.split()))[0], threading.Event())
 
 
 class Stories(SimulationTest):

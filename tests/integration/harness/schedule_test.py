@@ -80,7 +80,8 @@ class Schedules(unittest.TestCase):
 
     def test_every_nemesis_says_what_it_is(self):
         for name, kind in REGISTRY.items():
-            self.assertTrue(kind.help and kind.name == name and kind.of in ("network", "node", "clock", "logs", "ports"), name)
+            self.assertTrue(kind.help and kind.name == name, name)
+            self.assertIn(kind.of, ("network", "node", "clock", "logs", "ports", "copies"), name)
         for group in nemesis.GROUPS.values():
             self.assertLessEqual(set(group), set(REGISTRY))
 
