@@ -83,7 +83,8 @@ void FindOutdatedAddresses(const Histories& nodes, Findings& findings) {
            .advice = "run `" +
                      MemberMoveCommand(peer.id, Escape(moved_to), VoterCount(*node.status())) +
                      "`. If the recorded address is the right one, restart the member there, and "
-                     "correct --cluster on the others",
+                     "correct --cluster on the others. If this cluster runs on copied data "
+                     "directories, stop it instead",
            .nodes = {},
            .needs_quorum = true});
     }

@@ -215,8 +215,7 @@ ExitCode CreateCertificates(const CertsCreateArguments& arguments) {
         "the nodes\n",
         arguments.directory.c_str());
   }
-  const bool renews_members = arguments.renew && !created && !arguments.hosts.empty();
-  if (arguments.clients.empty() && !renews_members) {
+  if (arguments.clients.empty()) {
     requests->push_back({.role = {.cluster = "", .client = kDefaultClientName}});
   }
   for (CertificateRequest& request : *requests) request.role.cluster = cluster;

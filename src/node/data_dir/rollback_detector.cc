@@ -31,6 +31,10 @@ storage::Result<RollbackDetector> RollbackDetector::Decode(const std::string& te
       detector.old_release_at_[directory] = start;
     }
   }
+  for (; in && word == "confirmable"; in >> word) {
+    raft::Uuid directory;
+    if (in >> std::hex >> directory.high >> directory.low) detector.confirmable_.insert(directory);
+  }
   return detector;
 }
 
@@ -44,6 +48,9 @@ std::string RollbackDetector::Encode() const {
   for (const auto& [directory, start] : old_release_at_) {
     text += "old " + Hex(directory.high) + " " + Hex(directory.low) + " " + std::to_string(start) +
             "\n";
+  }
+  for (const raft::Uuid& directory : confirmable_) {
+    text += "confirmable " + Hex(directory.high) + " " + Hex(directory.low) + "\n";
   }
   return text;
 }
@@ -80,6 +87,10 @@ bool RollbackDetector::Remember(const raft::Uuid& directory, const storage::Boot
 bool RollbackDetector::IsLastSeen(const raft::Uuid& directory, std::uint64_t boot_id) const {
   const auto seen = last_seen_.find(directory);
   return seen != last_seen_.end() && seen->second.boot_id == boot_id;
+}
+
+bool RollbackDetector::SetConfirmable(const raft::Uuid& directory, bool confirmable) {
+  return confirmable ? confirmable_.insert(directory).second : confirmable_.erase(directory) > 0;
 }
 
 void RollbackDetector::MarkRolledBack(const raft::Uuid& directory, std::uint64_t boot_id) {

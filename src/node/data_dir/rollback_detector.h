@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <map>
+#include <set>
 #include <string>
 
 #include "base/result.h"
@@ -29,6 +30,12 @@ class RollbackDetector {
   bool Remember(const raft::Uuid& directory, const storage::BootHistory& history);
   // True if `boot_id` is the last process of the directory that Remember() has recorded.
   bool IsLastSeen(const raft::Uuid& directory, std::uint64_t boot_id) const;
+  // Whether that process could prove its boot ID at the member's address, which older releases
+  // cannot. The setter returns true if Encode() should be saved again.
+  bool SetConfirmable(const raft::Uuid& directory, bool confirmable);
+  bool WasConfirmable(const raft::Uuid& directory) const {
+    return confirmable_.contains(directory);
+  }
   // Rejects the process `boot_id` from now on, because it has lost entries that it acknowledged.
   // The mark is not saved.
   void MarkRolledBack(const raft::Uuid& directory, std::uint64_t boot_id);
@@ -45,6 +52,7 @@ class RollbackDetector {
   std::map<raft::Uuid, SeenBoot> last_seen_;
   std::map<raft::Uuid, std::uint64_t> rolled_back_;
   std::map<raft::Uuid, std::uint64_t> old_release_at_;  // the number of its last start
+  std::set<raft::Uuid> confirmable_;
 };
 
 struct RollbackState {

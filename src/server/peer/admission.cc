@@ -17,8 +17,9 @@ void PeerAdmission::OnAdmitted(const peer::PeerHello& hello) {
 bool PeerAdmission::IsConfirmed(const peer::PeerHello& hello, const RollbackDetector& seen) const {
   if (seen.IsLastSeen(UuidOf(hello), hello.boot_id())) return true;
   const auto answered = answered_.find(hello.from());
-  if (answered == answered_.end() || answered->second == 0) return !hello.confirmable();
-  return answered->second == hello.boot_id();
+  if (answered == answered_.end())
+    return !hello.confirmable() && !seen.WasConfirmable(UuidOf(hello));
+  return answered->second == 0 ? !hello.confirmable() : answered->second == hello.boot_id();
 }
 
 // A node that has just started gives the members that it knows the first chance to update it.

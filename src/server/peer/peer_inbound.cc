@@ -124,7 +124,7 @@ void PeerInbound::OnHello(const wire::Frame& frame) {
 // The pending reply identifies this process. Without it, two new processes would wait for each
 // other.
 void PeerInbound::Hold(const peer::PeerHello& hello) {
-  held_ = HeldHello{hello, BootTime(), PongsFrom(transport_.context_.prober, hello.from())};
+  held_ = HeldHello{hello, PongsFrom(transport_.context_.prober, hello.from())};
   if (hello.confirmable()) Answer({}, /*pending=*/true);
   transport_.DialBack(hello);
 }
@@ -136,12 +136,14 @@ void PeerInbound::AdmitIfConfirmed() {
   Admit(hello);
 }
 
-void PeerInbound::ContinueHold(raft::Time now) {
+// The hold counts ticks, so that a pause of this process does not use it up.
+void PeerInbound::ContinueHold() {
   if (!held_) return;
+  held_->waited += kLinkTick;
   const peer::PeerHello& hello = held_->hello;
   const bool duplicate =
       PongsFrom(transport_.context_.prober, hello.from()) >= held_->pongs + kPongsOfAnotherProcess;
-  if (!duplicate && now - held_->since < kMaxHelloHold) return transport_.DialBack(hello);
+  if (!duplicate && held_->waited < kMaxHelloHold) return transport_.DialBack(hello);
   Reject(hello, DescribeUnconfirmed(hello, transport_.DialledAddress(hello.from()), duplicate));
 }
 
@@ -188,7 +190,9 @@ void PeerInbound::Admit(const peer::PeerHello& hello) {
   boot_id_ = boot_history.boot_id();
   features_ = ReleaseFeaturesOf(hello);
   lane_ = hello.lane();
-  if (transport_.rollback_detector_.Remember(uuid_, boot_history)) {
+  const bool other_release =
+      transport_.rollback_detector_.SetConfirmable(uuid_, hello.confirmable());
+  if (transport_.rollback_detector_.Remember(uuid_, boot_history) || other_release) {
     context.events.OnRollbackDetectorChanged(transport_.rollback_detector_);
   }
   const std::uint32_t offered = hello.feature_version();

@@ -30,13 +30,13 @@ class PeerInbound final : private ConnectionEvents {
   // A hello is held until its sender is confirmed (admission.h). The two calls may destroy *this.
   bool held() const { return held_.has_value(); }
   void AdmitIfConfirmed();
-  void ContinueHold(raft::Time now);
+  void ContinueHold();  // once per kLinkTick
 
  private:
   struct HeldHello {
     peer::PeerHello hello;
-    raft::Time since;
-    std::uint64_t pongs = 0;  // from the member's address, until then
+    std::uint64_t pongs = 0;  // from the member's address, before the hello
+    raft::Duration waited{0};
   };
 
   void OnFrame(const wire::Frame& frame) override;

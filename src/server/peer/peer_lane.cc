@@ -67,6 +67,12 @@ LinkRejection RejectionOf(peer::Refusal refusal, const std::string& reason) {
           .unconfirmed = refusal == peer::UNCONFIRMED};
 }
 
+void ObeyRefusal(const peer::PeerHelloReply& reply, PeerEvents& events) {
+  if (reply.refusal() == peer::ROLLED_BACK) events.OnRolledBack(reply.message());
+  if (reply.refusal() == peer::REMOVED) events.OnRemovedByPeers(reply.message());
+  if (reply.refusal() == peer::MUST_REBUILD) events.OnMustRebuild(reply.message());
+}
+
 // For a node that listens on all interfaces, this is its address on the route to the peer.
 std::string ListenAddressFor(const Dialer::Socket& socket, HostPort listens) {
   error_code error;
@@ -103,7 +109,8 @@ PeerLane::~PeerLane() {
   if (connection_) connection_->Close();
 }
 
-void PeerLane::SetAddresses(const std::vector<HostPort>& addresses) {
+void PeerLane::SetAddresses(const std::vector<HostPort>& addresses, std::size_t announced) {
+  announced_ = announced;
   if (addresses == addresses_) return;
   addresses_ = addresses;
   targets_.clear();
@@ -117,6 +124,9 @@ void PeerLane::Dial() {
   timer_.cancel();
   state_ = State::kDialling;
   dialled_ = target().address;
+  // An announced address may lead to a copy of the cluster, which would call this node rolled back.
+  // It is therefore trusted only once it has accepted this node.
+  trusted_ = target_ + announced_ < addresses_.size() || dialled_ == reached_;
   dialer_.Dial({dialled_, kDialTimeout, target().failures},
                [this](const std::string& failure, Dialer::Socket socket) {
                  failure.empty() ? Greet(std::move(socket)) : GiveUp(failure);
@@ -246,13 +256,11 @@ void PeerLane::OnHelloReply(const peer::PeerHelloReply& reply) {
                   {.reason = reason, .other_cluster = true});
   }
   reply.pending() ? AwaitReply(kMaxHelloHold + handshake_timeout_) : OnVerdict(reply);
-  if (reply.from() == peer_) on_answer_(reply.boot_id());
+  if (reply.from() == peer_ && (trusted_ || open())) on_answer_(reply.boot_id());
 }
 
 void PeerLane::OnVerdict(const peer::PeerHelloReply& reply) {
-  if (reply.refusal() == peer::ROLLED_BACK) context_.events.OnRolledBack(reply.message());
-  if (reply.refusal() == peer::REMOVED) context_.events.OnRemovedByPeers(reply.message());
-  if (reply.refusal() == peer::MUST_REBUILD) context_.events.OnMustRebuild(reply.message());
+  if (trusted_) ObeyRefusal(reply, context_.events);
   if (reply.refusal() != peer::NONE) {
     backoff_ = kMaxBackoff;
     const std::string reason =

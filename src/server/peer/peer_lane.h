@@ -32,7 +32,8 @@ class PeerLane final : private ConnectionEvents {
   void Dial();
   // From the next time it dials. The address that last worked stays as a fallback until a new one
   // has answered, so that a mistyped `member move` can still be undone.
-  void SetAddresses(const std::vector<HostPort>& addresses);
+  // The last `announced` addresses are known only from a hello.
+  void SetAddresses(const std::vector<HostPort>& addresses, std::size_t announced = 0);
   // The peer has just dialled us, so it is there: do not wait out the back-off.
   void Nudge();
   // The peer is about to start listening, so the lane dials now and retries quickly.
@@ -91,7 +92,9 @@ class PeerLane final : private ConnectionEvents {
   const OnAnswer on_answer_;
   State state_ = State::kWaiting;
   std::vector<HostPort> addresses_;
+  std::size_t announced_ = 0;
   HostPort dialled_;
+  bool trusted_ = false;  // whether the process at `dialled_` speaks for the peer
   std::optional<HostPort> reached_;
   std::vector<Target> targets_;  // of `addresses_`, then the fallback
   std::size_t target_ = 0;  // the one that is dialled, or connected

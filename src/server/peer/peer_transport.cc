@@ -47,7 +47,8 @@ void PeerTransport::Stop() {
 
 void PeerTransport::ConnectTo(raft::NodeId id) {
   Peer& peer = peers_[id];
-  std::vector<HostPort> addresses = routes_.contains(id) ? routes_.at(id) : peer.announced;
+  std::vector<HostPort> addresses = routes_.contains(id) ? routes_.at(id) : std::vector<HostPort>();
+  const std::size_t routed = addresses.size();
   for (const HostPort& address : peer.announced) {
     if (std::ranges::count(addresses, address) == 0) addresses.push_back(address);
   }
@@ -55,13 +56,13 @@ void PeerTransport::ConnectTo(raft::NodeId id) {
   for (const auto& [lane, kind] :
        {std::pair{&peer.control, peer::CONTROL}, std::pair{&peer.append, peer::APPEND},
         std::pair{&peer.snapshot, peer::SNAPSHOT}}) {
-    if (*lane) {
-      (*lane)->SetAddresses(addresses);
-    } else {
+    const bool is_new = *lane == nullptr;
+    if (is_new) {
       *lane = std::make_unique<PeerLane>(
           context_, id, addresses, kind, [this, id](std::uint64_t boot_id) { OnAnswer(id, boot_id); });
-      (*lane)->Dial();
     }
+    (*lane)->SetAddresses(addresses, addresses.size() - routed);
+    if (is_new) (*lane)->Dial();
   }
 }
 
@@ -71,9 +72,10 @@ bool PeerTransport::HasInbound(raft::NodeId id) const {
 
 void PeerTransport::SetRoutes(const PeerRoutes& routes) {
   routes_ = routes;
-  const bool outdated = admission_.MayBeOutdated(context_.events.Members(), BootTime());
+  const KnownMembers known = context_.events.Members();
+  const bool outdated = admission_.MayBeOutdated(known, BootTime());
   for (auto& [id, peer] : peers_) {
-    if (!outdated && !HasInbound(id)) peer.announced.clear();
+    if (known.commit >= peer.announced_at || (!outdated && !HasInbound(id))) peer.announced.clear();
   }
   for (const auto& [id, addresses] : routes) ConnectTo(id);
   std::erase_if(peers_, [&](const auto& peer) {
@@ -114,7 +116,7 @@ void PeerTransport::CheckLinks() {
     if (dead.append) peer.append->Replace(kReason);
     if (dead.snapshot) peer.snapshot->Replace(kReason);
   }
-  for (PeerInbound* inbound : HeldInbound()) inbound->ContinueHold(BootTime());
+  for (PeerInbound* inbound : HeldInbound()) inbound->ContinueHold();
 }
 
 void PeerTransport::DiscardAppends() {
@@ -287,6 +289,7 @@ void PeerTransport::DialAnnouncedAddress(const peer::PeerHello& hello) {
   std::vector<HostPort> addresses = lookup_(hello.from(), hello.peer_address());
   if (addresses.empty() || peers_.size() >= kMaxInbound) return;
   peers_[hello.from()].announced = std::move(addresses);
+  peers_[hello.from()].announced_at = hello.configuration_index();
   ConnectTo(hello.from());
 }
 
@@ -320,8 +323,6 @@ void PeerTransport::OnInboundHello(PeerInbound& inbound, const peer::PeerHello& 
   context_.events.OnPeerIdentified(hello.from(), hello.client_address());
   if (!routes_.contains(hello.from()) || HasLaterConfiguration(hello, context_.events.Members())) {
     DialAnnouncedAddress(hello);
-  } else {
-    peers_.at(hello.from()).announced.clear();
   }
   Nudge(hello.from());
 }

@@ -192,6 +192,7 @@ class PeerTransport {
     std::unique_ptr<PeerLane> append;
     std::unique_ptr<PeerLane> snapshot;
     std::vector<HostPort> announced;  // from its hello, and dialled after its routes
+    raft::Index announced_at = 0;     // the configuration that names these addresses
     bool overflow_reported = false;
     LinkWatchdog watchdog;
   };

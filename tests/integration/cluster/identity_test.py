@@ -53,6 +53,28 @@ class Identity(unittest.TestCase):
         self.assertNotIn(stranger.endpoint, cluster.quorate("--json", "member", "list")[1].decode())
         self.assertEqual(stranger.says("leader"), 0)
 
+    def test_a_member_without_a_leader_ignores_copies_that_were_moved(self):
+        cluster = self.start(3)
+        copies = [self.beside(node, f"copy{node.id}") for node in cluster]
+        for node, other in zip(cluster, copies):
+            node.kill()
+            shutil.copytree(node.data_dir, other.data_dir)
+            other.members = ",".join(f"{each.id}=127.0.0.1:{each.peer_port}" for each in copies)
+        for other in copies:
+            other.start()
+        wait_until(lambda: all(other.ready() for other in copies), 60, copies[0].log_tail)
+        for other in copies[:2]:
+            other.wait_logged("connected to peer.*peer.{1,3}3")
+            move = [BIN / "quorate", "--endpoints", other.endpoint, "member", "move", str(other.id), other.flags[-1]]
+            wait_until(lambda move=move: subprocess.run(move, capture_output=True).returncode == 0, 60, other.log_tail)
+        copies[2].kill()
+        cluster[3].start()
+        cluster[3].wait_logged("rejected: .*rolled back")
+        self.assertEqual(cluster[3].says("leader"), 0)
+        cluster[1].start()
+        cluster[2].start()
+        cluster.wait_ready()
+
     def test_a_member_that_was_down_finds_the_moved_members(self):
         cluster = self.start(3)
         cluster[3].kill()

@@ -46,12 +46,12 @@ class Renewal(unittest.TestCase):
         self.assertEqual(self.names(), names)
 
     def test_lists_those_that_were_not_named(self) -> None:
-        output = self.create("--renew --hosts 2=10.0.0.2")
-        self.assertEqual(self.changed(), {"member2"})
-        for name in ("member1", "client", "shop"):
+        output = self.create("--renew --hosts 2=10.0.0.2 --clients shop")
+        self.assertEqual(self.changed(), {"member2", "shop"})
+        for name in ("member1", "client"):
             self.assertIn(f"{name}.crt skipped", output)
-        self.create("--renew")
-        self.assertEqual(self.changed(), {"member2", "client"})
+        self.create("--renew --hosts 2=10.0.0.2")  # Existing scripts rely on the default of --clients.
+        self.assertEqual(self.changed(), {"member2", "shop", "client"})
 
     def test_rejects_a_host_in_the_position_of_another_member(self) -> None:
         self.assertIn("2=10.0.0.2", self.create("--renew --hosts 10.0.0.2", succeeds=False))

@@ -82,8 +82,8 @@ class PeersByName : public ::testing::Test, private PeerEvents {
   void Dial(const std::map<raft::NodeId, HostPort>& peers) {
     AcceptNext();
     for (const auto& [id, address] : peers) {
-      lanes_.push_back(
-          std::make_unique<PeerLane>(context_, id, std::vector{address}, peer::CONTROL));
+      lanes_.push_back(std::make_unique<PeerLane>(context_, id, std::vector{address}, peer::CONTROL,
+                                                  [](std::uint64_t) {}));
       lanes_.back()->Dial();
     }
   }

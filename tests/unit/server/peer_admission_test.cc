@@ -54,6 +54,10 @@ TEST(PeerAdmission, AcceptsAnOlderReleaseUnlessANewerOneAnswers) {
   peer::PeerHello older = HelloOfNode2(kCopy);
   older.clear_confirmable();
   EXPECT_TRUE(admission.IsConfirmed(older, {}));
+  RollbackDetector seen;
+  seen.Remember({2, 2}, {1, {kOriginal}});
+  seen.SetConfirmable({2, 2}, true);
+  EXPECT_FALSE(admission.IsConfirmed(older, *RollbackDetector::Decode(seen.Encode())));
   admission.OnAnswer(2, kOriginal);
   EXPECT_FALSE(admission.IsConfirmed(older, {}));
   admission.OnAnswer(2, 0);
