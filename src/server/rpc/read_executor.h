@@ -46,7 +46,7 @@ struct Metrics;
 class Lookup {
  public:
   Lookup() = default;
-  Lookup(Lookup&&) = default;
+  Lookup(Lookup&&) noexcept = default;
   virtual ~Lookup() = default;
   // Copies the data that points into the request's frame. It is called when the request has to
   // wait, and so outlives the frame.
