@@ -39,6 +39,7 @@ tls::Certificate ClientCertificate(const std::string& name, int expires) {
   tls::Certificate certificate;
   certificate.subject = name;
   certificate.not_after = tls::Date(std::chrono::seconds(expires));
+  certificate.not_before = certificate.not_after - std::chrono::days(365);
   return certificate;
 }
 
