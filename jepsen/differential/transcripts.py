@@ -44,7 +44,8 @@ class Session:
     def open(self, method: str, *requests: Fields) -> Responses:
         """Sends all requests of a stream."""
         if self._as_json:
-            body = "".join(json.dumps(request, default=b64) for request in requests)
+            # Over HTTP/1.1, etcd sometimes loses the requests after the first 512 bytes, so the body must stay shorter.
+            body = "".join(json.dumps(request, default=b64, separators=(",", ":")) for request in requests)
             lines = self._cleanup.enter_context(contextlib.closing(JsonClient(self._address).stream(ROUTES[method], body)))
             kind = f"{MESSAGE_NAMES.get(method, method)}Response"
             return (from_json(kind, line["result"]) if "result" in line else line for line in map(json.loads, lines.response))
