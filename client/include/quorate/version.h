@@ -2,8 +2,8 @@
 #pragma once
 
 #define QUORATE_VERSION_MAJOR 0
-#define QUORATE_VERSION_MINOR 18
-#define QUORATE_VERSION_PATCH 2
+#define QUORATE_VERSION_MINOR 19
+#define QUORATE_VERSION_PATCH 0
 
 // For comparisons: 1002003 is 1.2.3.
 #define QUORATE_VERSION_NUMBER \
