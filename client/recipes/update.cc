@@ -70,7 +70,9 @@ class UpdateOperation final : public ComposedOperation<UpdateReply> {
     const bool replaces_lease = options_.attach || options_.ttl > milliseconds(0);
     lease_ = options_.lease.value_or(replaces_lease ? 0 : read->lease);
     ttl_ = options_.ttl.value_or(lease_ != 0 ? milliseconds(0) : kept);
-    keeps_ttl_ = read->found && !options_.ttl && lease_ == 0 && next_.kind == NewValue::Kind::kPut;
+    const bool keeps_lease = lease_ == read->lease && !options_.attach;
+    keeps_ttl_ = read->found && !options_.ttl && (lease_ == 0 || keeps_lease) &&
+                 next_.kind == NewValue::Kind::kPut;
     Write();
   }
 
@@ -85,6 +87,7 @@ class UpdateOperation final : public ComposedOperation<UpdateReply> {
       return SubmitStep(Calls::MakeExecute(remove, options), &UpdateOperation::OnDeleted);
     }
     options.Attach(options_.attach);
+    if (keeps_ttl_ && lease_ != 0) return WriteKeepingExpiry(options);
     if (keeps_ttl_) {
       return SubmitStep(MakeReplaceKeepingTtl(key_, revision_, next_.value, options),
                         &UpdateOperation::OnWritten);
@@ -92,6 +95,24 @@ class UpdateOperation final : public ComposedOperation<UpdateReply> {
     options.Ttl(ttl_).Lease(lease_);
     SubmitStep(Calls::MakeCompareAndSet(key_, AtRevision{revision_}, next_.value, options),
                &UpdateOperation::OnWritten);
+  }
+
+  // A compare-and-set cannot keep both a TTL and a lease.
+  void WriteKeepingExpiry(const WriteOptions& options) {
+    if (const auto valid = ValidateKeyAndValue(key_, next_.value); !valid) {
+      return Fail(*valid.error());
+    }
+    RangeTransaction replace;
+    replace.When(RangeCompare::Revision(key_, Relation::kEqual, revision_))
+        .Then(RangePut{.key = key_, .value = next_.value, .keep_expiry = true});
+    CallPtr call = Calls::MakeRangeTransaction(replace, options);
+    call->feature_version = std::max(call->feature_version, wire::kRangeUpdatesVersion);
+    SubmitStep(std::move(call), &UpdateOperation::OnReplaced);
+  }
+
+  void OnReplaced(Result<RangeTransactionReply> reply) {
+    if (!reply) return OnWriteFailed(std::move(reply.error()));
+    reply->succeeded ? OnWritten(std::move(reply->write)) : OnConflict();
   }
 
   void OnDeleted(Result<TransactionReply> reply) {

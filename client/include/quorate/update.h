@@ -50,7 +50,8 @@ struct UpdateOptions {
   // With a session, a write whose reply was lost is resent and its outcome becomes known.
   quorate::Session session{};
   bool attach = false;  // as in WriteOptions
-  // The key's new TTL, or 0 for none. If this is absent, the key keeps its remaining TTL.
+  // The key's new TTL, or 0 for none. If this is absent, the key keeps its remaining TTL, unless
+  // a different lease replaces it.
   std::optional<std::chrono::milliseconds> ttl{};
   quorate::Cancellation cancellation{};
   std::string traceparent{};  // as in CallOptions
