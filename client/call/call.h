@@ -188,6 +188,7 @@ struct Call {
   WriteProgress write;
   RouteProgress route;
   SentAttempt attempt;
+  std::uint64_t serial = 0;       // rises in the order of submission
   std::size_t heap_index = 0;     // in the CallHeap
   std::size_t counted_bytes = 0;  // towards the client's and the connection's limits
   CallList::Link cancellation_link;  // in the list of `cancellation`, until the call ends

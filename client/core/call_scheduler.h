@@ -1,7 +1,9 @@
 // Owns a client's outstanding calls and wakes each one at its deadline or next retry.
 #pragma once
 
+#include <algorithm>
 #include <boost/asio/steady_timer.hpp>
+#include <cstdint>
 #include <functional>
 #include <memory>
 #include <utility>
@@ -26,7 +28,10 @@ class CallScheduler {
   void SetGuard(std::weak_ptr<void> guard) { guard_ = std::move(guard); }
 
   // The call wakes at CallTimes::wake. Add() and SetWake() leave ArmTimer() to the caller.
-  void Add(CallPtr call) { calls_.Add(std::move(call)); }
+  void Add(CallPtr call) {
+    call->serial = ++last_serial_;
+    calls_.Add(std::move(call));
+  }
   CallPtr Remove(Call& call) { return calls_.Remove(call); }
   void SetWake(Call& call, TimePoint wake) { calls_.SetWake(call, wake); }
   // Wakes the call at `time`, or at the deadline of its current step if that is earlier.
@@ -39,13 +44,15 @@ class CallScheduler {
   bool empty() const { return calls_.empty(); }
   Call& earliest() const { return calls_.top(); }
 
-  // Returns a list of the matching calls, which stays usable while they are removed one by one.
+  // Returns the matching calls in the order of submission. The list stays usable while they are
+  // removed one by one.
   template <typename Predicate>
   std::vector<Call*> Select(const Predicate& matches) const {
     std::vector<Call*> selected;
     for (const CallPtr& call : calls_) {
       if (matches(*call)) selected.push_back(call.get());
     }
+    std::ranges::sort(selected, {}, &Call::serial);
     return selected;
   }
 
@@ -55,6 +62,7 @@ class CallScheduler {
   const WakeHandler on_wake_;
   std::weak_ptr<void> guard_;
   CallHeap calls_;
+  std::uint64_t last_serial_ = 0;
   boost::asio::steady_timer timer_;
   TimePoint armed_for_ = TimePoint::max();
 };

@@ -51,8 +51,7 @@ class Router final : private WatchRouter::Host {
 
   // Makes or schedules the first attempt of a call that is in the scheduler.
   void Start(Call& call, TimePoint now);
-  // Sends a call whose request has changed, with all its remaining time. It has been released from
-  // its connection.
+  // Routes a call from the start, with all its remaining time. It must not be on a connection.
   void Restart(Call& call, TimePoint now);
   // The scheduler's WakeHandler.
   void OnWake(Call& call, TimePoint now);
@@ -90,7 +89,7 @@ class Router final : private WatchRouter::Host {
   Node* Preferred(const Call& call, TimePoint now);
   void DiscoverPinnedNode(Call& call, TimePoint now);
   void Send(Call& call, Node& node, TimePoint now);
-  void SendConnectingCalls(TimePoint now);
+  void SendIfConnected(Call& call, TimePoint now);
   Node& ReviseDestination(Call& call, TimePoint now);
   std::vector<Call*> ConnectingCalls() const;
 

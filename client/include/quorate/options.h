@@ -122,6 +122,7 @@ struct SignIn {
 
 struct Options {
   // host:port of some nodes; the others are learned from these. At least one, at most 64 are kept.
+  // Each string may be a comma-separated list, such as the value of QUORATE_ENDPOINTS.
   std::vector<std::string> endpoints{};
   // Nodes of any other cluster are refused. Zero: the first node that answers decides, and if
   // others of the endpoints are of another cluster, every call fails with kWrongCluster.
