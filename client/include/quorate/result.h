@@ -3,11 +3,13 @@
 
 #include <chrono>
 #include <cstdint>
+#include <exception>
 #include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <tl/expected.hpp>
+#include <utility>
 
 namespace quorate {
 
@@ -155,3 +157,23 @@ template <typename T>
 using Result = tl::expected<T, Error>;
 
 }  // namespace quorate
+
+// The exception of Result::value(). It has the interface of the primary template, but its message
+// is the error.
+template <>
+class tl::bad_expected_access<quorate::Error> : public std::exception {
+ public:
+  explicit bad_expected_access(quorate::Error failure)
+      : error_(std::move(failure)), message_(quorate::ToString(error_)) {}
+
+  const char* what() const noexcept override { return message_.c_str(); }
+
+  const quorate::Error& error() const& { return error_; }
+  quorate::Error& error() & { return error_; }
+  const quorate::Error&& error() const&& { return static_cast<const quorate::Error&&>(error_); }
+  quorate::Error&& error() && { return std::move(error_); }
+
+ private:
+  quorate::Error error_;
+  std::string message_;
+};
