@@ -68,6 +68,8 @@ struct RangeCompare {
   static RangeCompare Revision(KeyOrRange keys, Relation relation, std::uint64_t revision) {
     return {std::move(keys), Target::kRevision, relation, revision};
   }
+  // These two need history, which `quorated --dev` enables by default. Without it, every key has
+  // version 1 and counts as created by its last write. Revision() detects changes of any key.
   static RangeCompare CreateRevision(KeyOrRange keys, Relation relation, std::uint64_t revision) {
     return {std::move(keys), Target::kCreateRevision, relation, revision};
   }

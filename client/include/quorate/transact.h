@@ -11,6 +11,9 @@
 // All reads see one snapshot, and the function's own writes. The writes are buffered, and committed
 // at one revision if no key or range that was read has changed since the snapshot. Otherwise the
 // function runs again, so it should have no side effects.
+//
+// Touch() changes no revision, so it causes no conflict. A transaction that deletes a key because
+// of its TTL commits even if the key was renewed meanwhile.
 #pragma once
 
 #include <chrono>
@@ -77,6 +80,7 @@ class Txn {
   // An invalid argument fails the transaction.
   void Put(std::string_view key, std::string_view value, const TxnPutOptions& o = {});
   // As Client::Increment(). It causes no conflict, unless the transaction also reads the key.
+  // The key keeps its TTL and its lease, but is detached from its session.
   void Increment(std::string_view key, std::int64_t by);
   void Delete(std::string_view key);
   void DeleteRange(const Range& range);

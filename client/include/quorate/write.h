@@ -27,7 +27,7 @@ struct WriteOptions {
   // kUnknown.
   quorate::Session session{};
   // The key goes when the session ends, unless it is written again meanwhile. Put, CompareAndSet;
-  // needs a session.
+  // needs a session. An increment or an append also detaches the key, even in the same session.
   bool attach = false;
   bool return_previous = false;  // Put, Delete: the value before, in WriteReply::previous
   std::uint64_t node = 0;        // only this node is asked; it must lead
