@@ -42,7 +42,8 @@ add_library(quorate_client STATIC
   operations/history.cc operations/leases.cc operations/range_transaction.cc operations/sessions.cc operations/writes.cc
   recipes/blocking.cc recipes/key_ranges.cc recipes/lease_keeper.cc recipes/snapshot.cc recipes/transact.cc recipes/txn_attempt.cc
   recipes/election.cc recipes/key_follower.cc recipes/lock.cc recipes/lock_errors.cc recipes/lock_keys.cc
-  recipes/lock_monitor.cc recipes/lock_queue.cc recipes/mirror.cc recipes/update.cc recipes/watch.cc recipes/whole_range.cc
+  recipes/lock_monitor.cc recipes/lock_queue.cc recipes/mirror.cc recipes/mirror_wait.cc recipes/update.cc recipes/watch.cc
+  recipes/whole_range.cc
   retry/retry_policy.cc
   types/access.cc types/anchors.cc types/level.cc types/result.cc types/seen.cc types/sign_in.cc types/token.cc)
 if(AS_ONE_FILE)

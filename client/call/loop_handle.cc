@@ -4,11 +4,14 @@
 
 namespace quorate::internal {
 
-void LoopHandle::Cancel(std::shared_ptr<const CallList> calls) {
+void LoopHandle::Post(std::function<void()> work) {
   if (inherited()) return;
   const MutexLock lock(mutex_);
-  if (closed_) return;
-  strand_.Post([weak = target_, calls = std::move(calls)] {
+  if (!closed_) strand_.Post(std::move(work));
+}
+
+void LoopHandle::Cancel(std::shared_ptr<const CallList> calls) {
+  Post([weak = target_, calls = std::move(calls)] {
     if (const auto target = weak.lock()) target->Cancel(*calls);
   });
 }

@@ -3,6 +3,7 @@
 // been destroyed.
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <string>
 #include <utility>
@@ -39,6 +40,8 @@ class LoopHandle {
   // An inherited client receives no events.
   bool inherited() const { return owner_->inherited(); }
 
+  // Runs `work` on the loop. Does nothing after Close().
+  void Post(std::function<void()> work);
   // Asks the client to end the calls of a cancellation. Does nothing after Close().
   void Cancel(std::shared_ptr<const CallList> calls);
   // Asks the client to end a session whose lock was lost. Does nothing after Close().

@@ -1,4 +1,4 @@
-// The watch options and fields of 0.3.0, 0.5.0 and 0.7.0. This file only has to compile.
+// The watch options and fields of 0.3.0, 0.5.0, 0.7.0 and 0.19.0. This file only has to compile.
 #include <chrono>
 #include <string>
 #include <type_traits>
@@ -28,6 +28,14 @@ static_assert(std::is_same_v<decltype(quorate::ChangePage::trouble), std::string
   watch.caller = read.caller = scan.caller = 1;
   watch.on_part = [](const std::vector<quorate::KeyChange>& /*part*/) {};
   watch.offset = quorate::ChangePage().offset.value_or(quorate::EntryOffset{0, 0});  // 0.11.0
+}
+
+[[maybe_unused]] bool WaitForToken(const quorate::Mirror& mirror, const quorate::Token& token) {
+  try {
+    return mirror.WaitFor(token, std::chrono::seconds(1)).value() == token;
+  } catch (const tl::bad_expected_access<quorate::Error>& thrown) {
+    return thrown.error().detail == thrown.what();
+  }
 }
 
 }  // namespace

@@ -56,6 +56,7 @@ void UseInherited(Handles& held) {
            Outcome(held.snapshot.Get("key")),
            Outcome(Client(Settings()).CloseSession(held.session)),
            held.mirror.Trouble(),
+           Outcome(held.mirror.WaitFor({.index = held.mirror.at().index + 1}, kWaitForever)),
        }) {
     Expect(outcome.find("fork()") != std::string::npos, outcome + " names fork()");
   }

@@ -65,7 +65,7 @@ struct ChangePage {
 };
 
 struct WatchOptions {
-  // The watch delivers changes after this position: the token of an earlier read, or
+  // The watch delivers changes after this position: position() of an earlier read, or
   // ChangePage::next. If it is absent, the watch starts now.
   std::optional<Token> from{};
   bool previous = false;  // include previous values where they are known
@@ -136,6 +136,11 @@ class Mirror {
  public:
   // Waits for the initial load. Returns false on timeout, or if the mirror has stopped without it.
   bool Wait(std::chrono::milliseconds time) const;
+  // Waits until the copy includes `token`, such as that of a write to any key, and returns at().
+  // on_change may not have run yet. kDeadline: `time` has passed. kDiverged: the token is from
+  // another cluster, or from before a restore. kClosed: the mirror has stopped. kDenied: the range
+  // is no longer readable. kInvalid: the call would have to wait on the client's loop.
+  Result<Token> WaitFor(const Token& token, std::chrono::milliseconds time) const;
 
   // The returned items have no TTL. Only keys that have history have a lease and a version.
   std::optional<Item> Get(std::string_view key) const;

@@ -1,0 +1,170 @@
+// Waiting for a mirror's initial load, or for a token.
+//
+// The mirror's watch stays silent after a write outside its range. A waiter therefore sends a
+// probe: a second watch, which the node answers as soon as it has reached the token. Cancelling the
+// mirror's own watch instead would leave an abandoned request on the node for each wait.
+#include <algorithm>
+#include <chrono>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "client/core/core.h"
+#include "client/recipes/calls.h"
+#include "client/recipes/mirror_state.h"
+#include "client/types/durations.h"
+#include "client/types/errors.h"
+#include "client/types/seen.h"
+
+namespace quorate {
+
+using std::chrono::milliseconds;
+
+namespace internal {
+namespace {
+
+// A stopped loop cannot wake a waiter, which therefore checks this often whether the mirror has
+// ended.
+constexpr milliseconds kMirrorEndCheck{50};
+// A write inside the range usually arrives within the first pause, and then needs no probe. The
+// pause doubles, so that waiters add little load while the mirror lags.
+constexpr milliseconds kFirstMirrorProbePause{1};
+constexpr milliseconds kMaxMirrorProbePause{200};
+// A probe may outlive its waiter, so the node holds it only for the shortest quiet time.
+constexpr milliseconds kMirrorProbeQuiet{100};
+
+// One call of Mirror::WaitFor(). The mirror's mutex guards the members that change.
+class MirrorWaiter : public std::enable_shared_from_this<MirrorWaiter> {
+ public:
+  // The waiter shares the state but not the handle, so a probe does not keep the mirror running.
+  MirrorWaiter(Mirror::State& state, const Token& token, milliseconds time)
+      : state_(state.shared_from_this()),
+        token_(token),
+        deadline_(Clock::now() + ClampWait(time)) {}
+
+  Result<Token> Wait() {
+    for (;;) {
+      if (std::optional<Result<Token>> outcome = Outcome()) return *std::move(outcome);
+      if (state_->loop->OnLoopThread()) {
+        return tl::make_unexpected(InvalidError(
+            "Mirror::WaitFor() would block the client's loop: call it on another thread"));
+      }
+      if (const Token from = BeginProbeIfDue()) {
+        state_->loop->Post([self = shared_from_this(), from] { self->SendProbe(from); });
+      }
+      Sleep();
+    }
+  }
+
+ private:
+  bool IsIncludedIn(const Token& at) const {
+    return at && (!token_ || (SameHistory(at, token_) && at.index >= token_.index));
+  }
+
+  // Returns nothing while the wait must continue.
+  std::optional<Result<Token>> Outcome() const {
+    const auto fail = [](Error error) { return Result<Token>(tl::unexpect, std::move(error)); };
+    const Mirror::State& state = *state_;
+    const ForkSafeLock lock(state.mutex);
+    if (IsIncludedIn(state.at)) return Result<Token>(state.at);
+    if (state.owner->inherited()) return fail(InheritedClientError());
+    if (state.stopped()) {
+      return fail(MakeError(ErrorCode::kClosed, ErrorClass::kFinal,
+                            "the mirror stopped before it reached the token"));
+    }
+    if (failure_) return fail(*failure_);
+    if (Clock::now() < deadline_) return std::nullopt;
+    return fail(MakeError(ErrorCode::kDeadline, ErrorClass::kNotExecuted,
+                          "the mirror is at index " + std::to_string(state.at.index) +
+                              " and has not reached the token with index " +
+                              std::to_string(token_.index) +
+                              (state.error.empty() ? "" : ": " + state.error),
+                          state.at.index, token_.index));
+  }
+
+  // Returns the start of the probe, or an empty token. If the incarnations differ, either the copy
+  // or the token is outdated, and a probe from the token shows which.
+  Token BeginProbeIfDue() {
+    const Mirror::State& state = *state_;
+    const ForkSafeLock lock(state.mutex);
+    if (!state.at || IsIncludedIn(state.at) || Clock::now() < probe_at_) return {};
+    probe_at_ = TimePoint::max();
+    return SameHistory(state.at, token_) ? state.at : token_;
+  }
+
+  void Sleep() const {
+    const Mirror::State& state = *state_;
+    const MutexLock lock(state.mutex);  // A long wait must not delay a fork.
+    if (IsIncludedIn(state.at) || failure_) return;
+    const TimePoint wake = state.at ? std::min(deadline_, probe_at_) : deadline_;
+    state.updated.wait_for(state.mutex, std::min(TimeUntil(wake), kMirrorEndCheck));
+  }
+
+  void SendProbe(const Token& from) {
+    const std::shared_ptr<Core> core = state_->core.lock();
+    if (core == nullptr) return;
+    CallPtr probe = Calls::MakeNextChanges(state_->range, {.from = from,
+                                                           .quiet = kMirrorProbeQuiet,
+                                                           .cancellation = state_->stop,
+                                                           .max_age = state_->max_age,
+                                                           .answer_at = token_.index});
+    probe->watch().PreferReload();
+    probe->handler =
+        Handler<ChangePage>([self = shared_from_this(), from](const Result<ChangePage>& page) {
+          self->OnProbeEnded(from, page);
+          self->state_->updated.notify_all();
+        });
+    core->Submit(std::move(probe));
+  }
+
+  // Only the mirror's own watch applies changes, and recovers from errors.
+  void OnProbeEnded(const Token& from, const Result<ChangePage>& page) {
+    Mirror::State& state = *state_;
+    const ForkSafeLock lock(state.mutex);
+    pause_ = std::min(2 * pause_, kMaxMirrorProbePause);
+    probe_at_ = Clock::now() + pause_;
+    if (!page) {
+      const ErrorCode code = page.error().code;
+      const bool foreign = code == ErrorCode::kDiverged && from == token_;
+      if (foreign || code == ErrorCode::kDenied) failure_ = page.error();
+      return;
+    }
+    const bool continues_copy = SameHistory(state.at, from) && state.at.index >= from.index;
+    if (page->changes.empty() && continues_copy && !state.stopped()) {
+      state.at = Later(state.at, page->next);
+    }
+  }
+
+  const std::shared_ptr<Mirror::State> state_;
+  const Token token_;
+  const TimePoint deadline_;
+  milliseconds pause_ = kFirstMirrorProbePause;
+  TimePoint probe_at_ = Clock::now() + pause_;  // the maximum while a probe is outstanding
+  std::optional<Error> failure_;
+};
+
+}  // namespace
+}  // namespace internal
+
+bool Mirror::Wait(milliseconds time) const {
+  const State& state = *state_;
+  if (at()) return true;
+  if (state.owner->inherited()) return false;
+  const milliseconds limit = internal::ClampWait(time);
+  if (time > limit && state.loop->OnLoopThread()) return false;  // it would block the load forever
+  const auto deadline = internal::Clock::now() + limit;
+  const MutexLock lock(state.mutex);  // A long wait must not delay a fork.
+  while (!state.at && !state.stopped()) {
+    const milliseconds left = internal::TimeUntil(deadline);
+    if (left.count() <= 0) break;
+    state.updated.wait_for(state.mutex, std::min(left, internal::kMirrorEndCheck));
+  }
+  return static_cast<bool>(state.at);
+}
+
+Result<Token> Mirror::WaitFor(const Token& token, milliseconds time) const {
+  return std::make_shared<internal::MirrorWaiter>(*state_, token, time)->Wait();
+}
+
+}  // namespace quorate
