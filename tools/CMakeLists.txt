@@ -17,7 +17,8 @@ quorate_library(quorate_tools
   import/json_stream_reader.cc import/lines.cc import/properties.cc import/record_sink.cc import/redis.cc import/report.cc
   import/base64_evidence.cc import/source.cc
   kv/change_command.cc kv/child.cc kv/delete_range.cc kv/explain.cc kv/get.cc kv/lock.cc kv/scan.cc kv/transaction_text.cc kv/txn.cc kv/watch.cc
-  kv/descendants.cc kv/elect.cc kv/history.cc kv/lease.cc kv/lock_holder.cc kv/range_text.cc kv/supervised_command.cc kv/writes.cc
+  kv/descendants.cc kv/elect.cc kv/history.cc kv/lease.cc kv/lock_holder.cc kv/range_text.cc kv/supervised_command.cc
+  kv/version_warning.cc kv/writes.cc
   trace/logs.cc trace/merged_logs.cc trace/trace.cc
   verify/check.cc verify/digest.cc verify/report.cc verify/row_names.cc verify/verify.cc
   HEADERS <nlohmann/json.hpp> <quorate/client.h>)

@@ -98,6 +98,7 @@ struct ReadProgress {
   std::string_view level_name;             // of the level that was asked for, for observers
   std::optional<bool> session_guarantees;  // absent: as in Options
   Token seen;  // by this client when the call started; empty without session guarantees
+  Token seen_before;  // when the call or its scan started, also without session guarantees
   bool implicit_token = false;  // the level's token is `seen` alone
   bool checks_restore = false;  // see RestoreRecovery
   BootTime invoked;

@@ -56,7 +56,10 @@ struct ScanRequest {
   bool keys_only = false;
   std::uint64_t limit = 0;
   bool single_page = false;
-  bool waits_for_place = true;  // instead of failing at the connection's limit on scans
+  std::string separator{};
+  std::size_t prefix_bytes = 0;
+  std::uint64_t cursor_at_node = 0;  // see ScanCursors
+  bool waits_for_place = true;       // instead of failing at the connection's limit on scans
 };
 
 struct WatchRequest {

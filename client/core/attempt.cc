@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <string>
+#include <utility>
 #include <variant>
 
 #include "client/call/commands.h"
@@ -16,12 +17,31 @@ namespace {
 // Enough for the reply of a nearby node that is busy.
 constexpr milliseconds kMaxReplyMargin{50};
 
+Validation<ErrorPtr> ValidateScanAt(const ScanRequest& scan, const Node& node) {
+  const bool is_old = node.connection->scan_version() < wire::kListingScanVersion;
+  if (is_old && !scan.separator.empty()) {
+    Error error = MakeError(
+        ErrorCode::kUnsupported, ErrorClass::kFinal,
+        Name(node) + " cannot scan with a separator: upgrade it to release 0.19.0 or later");
+    error.cause = ErrorCause::kFeatureVersion;
+    return Rejected(std::move(error));
+  }
+  if (!scan.cursor) return {};
+  const ScanCursors::Page* page = node.connection->cursors().Find(scan.cursor.id);
+  if (page != nullptr && !(is_old && page->unanswered)) return {};
+  return Rejected(MakeError(ErrorCode::kCursorExpired, ErrorClass::kFinal,
+                            "the scan cursor was already used, or has expired: restart the scan"));
+}
+
 }  // namespace
 
 Validation<ErrorPtr> ValidateDestination(const Call& call, const Node& node) {
   if (node.founding && call.endpoint.empty()) {
     return Rejected(MakeError(ErrorCode::kNoLeader, ErrorClass::kNotExecuted,
                               Name(node) + " is waiting for the cluster to bootstrap"));
+  }
+  if (const auto* scan = std::get_if<ScanRequest>(&call.request)) {
+    if (auto valid = ValidateScanAt(*scan, node); !valid) return valid;
   }
   const Connection& connection = *node.connection;
   if (connection.HasRoom(call.counted_bytes)) return {};
@@ -64,6 +84,12 @@ void PrepareAttempt(Call& call, const Node& node, TimePoint now) {
   if (auto* open = std::get_if<OpenSessionRequest>(&call.request)) {
     open->use_opening_write = !open->token.empty() && node.feature_version >= wire::kOpeningVersion;
     open->sent_opening_write = open->sent_opening_write || open->use_opening_write;
+  }
+  if (call.continues_scan()) {
+    auto& scan = std::get<ScanRequest>(call.request);
+    const ScanCursors::Page& page = node.connection->cursors().OnRequested(scan.cursor.id);
+    scan.cursor_at_node = page.id_at_node;
+    call.read.seen_before = page.seen_before;
   }
   auto* transfer = std::get_if<MoveLeaderRequest>(&call.request);
   if (transfer != nullptr && !call.route.retry.maybe_executed) transfer->from = node.id;

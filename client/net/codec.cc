@@ -79,10 +79,12 @@ void FillScan(wire::ScanRequest& request, const Call& call, std::uint32_t deadli
   request.set_limit(scan.limit);
   request.set_single_page(scan.single_page);
   if (scan.cursor) {
-    request.set_cursor(scan.cursor.id);
+    request.set_cursor(scan.cursor_at_node);
   } else {
     request.set_first(scan.range.first);
     request.set_last(scan.range.last);
+    if (!scan.separator.empty()) request.set_separator(scan.separator);
+    request.set_prefix_bytes(scan.prefix_bytes);
   }
 }
 
@@ -348,9 +350,14 @@ bool Codec::Take(const Call& /*call*/, const wire::Frame& frame, MultiGetReply& 
 }
 
 bool Codec::Take(const Call& call, const wire::Frame& frame, ScanPage& out) const {
-  const bool keys_only = std::get<ScanRequest>(call.request).keys_only;
-  if (!DecodeScanPage(frame.body, keys_only, out)) return false;
-  if (out.next) out.next.connection = call.connection().serial();
+  const auto& scan = std::get<ScanRequest>(call.request);
+  if (!DecodeScanPage(frame.body, scan.keys_only, out)) return false;
+  ScanCursors& cursors = call.connection().cursors();
+  cursors.Remove(scan.cursor.id);
+  if (out.next) {
+    out.next.id = cursors.Add({.id_at_node = out.next.id, .seen_before = call.read.seen_before});
+    out.next.connection = call.connection().serial();
+  }
   out.certificate = TakeCertificate();
   return true;
 }

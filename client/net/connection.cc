@@ -212,6 +212,7 @@ bool Connection::TakeHello(const wire::Frame& frame) {
   const std::chrono::nanoseconds took = last_received_ - phase_started_;
   const auto sample = sent_password_ ? std::min(took, transport_time_) : took;
   round_trip_.Add(sample);
+  scan_version_ = hello.scan_version();
   answers_pings_ = hello.answers_pings();
   gets_receipts_ = (frame.flags & wire::kFlagReceipts) != 0;
   if (answers_pings_) reported_leader_ = hello.leader().node_id();

@@ -16,6 +16,7 @@
 #include "client/net/codec.h"
 #include "client/net/packet_progress.h"
 #include "client/net/round_trip.h"
+#include "client/net/scan_cursors.h"
 #include "client/net/silence_detector.h"
 #include "client/net/tls_dialer.h"
 
@@ -115,6 +116,8 @@ class Connection : public std::enable_shared_from_this<Connection> {
   bool probe() const { return settings_.purpose == Purpose::kProbe; }
   bool signing_in() const { return state_ == State::kHello && sent_password_; }
   bool answers_pings() const { return answers_pings_; }
+  std::uint32_t scan_version() const { return scan_version_; }
+  ScanCursors& cursors() { return cursors_; }
   // The leader according to the handshake or the last ping. 0: none, or the node knows no pings.
   std::uint64_t reported_leader() const { return reported_leader_; }
   // When the last answered ping was sent.
@@ -214,6 +217,9 @@ class Connection : public std::enable_shared_from_this<Connection> {
   TimePoint leader_asked_at_{};
   std::optional<TimePoint> ping_sent_;
   std::size_t ping_reply_bytes_ = 0;  // in the current read
+
+  std::uint32_t scan_version_ = 0;
+  ScanCursors cursors_;
 
   std::vector<Slot> slots_;
   std::vector<std::uint32_t> free_slots_;

@@ -40,6 +40,9 @@ bool DecodeScanItem(std::string_view message, bool keys_only, Item& out) {
       case wire::VarintTag(Fields::kLeaseFieldNumber):
         out.lease = field.number();
         break;
+      case wire::VarintTag(Fields::kIsPrefixFieldNumber):
+        out.is_prefix = field.number() != 0;
+        break;
       default:  // a field of a later release
         break;
     }

@@ -6,6 +6,7 @@
 
 #include "client/types/errors.h"
 #include "client/types/level.h"
+#include "client/types/scan_range.h"
 #include "client/common/address.h"
 
 namespace quorate {
@@ -109,7 +110,9 @@ CallPtr NewScan(const Range& range, Cursor cursor, const ScanOptions& o) {
                                         .count_only = o.count_only,
                                         .keys_only = o.keys_only,
                                         .limit = o.limit,
-                                        .single_page = o.single_page};
+                                        .single_page = o.single_page,
+                                        .separator = o.separator,
+                                        .prefix_bytes = internal::PrefixBytesOf(range, o)};
   return call;
 }
 
@@ -156,6 +159,9 @@ CallPtr AsyncCalls::MakeMultiGet(const std::vector<std::string>& keys, const Rea
 CallPtr AsyncCalls::MakeScan(const Range& range, const ScanOptions& o) {
   CallPtr call = NewScan(range, {}, o);
   Require(*call, ValidateRange(range));
+  if (o.separator.size() > wire::kMaxSeparatorBytes) {
+    Reject(*call, TooLarge("a separator", o.separator.size(), wire::kMaxSeparatorBytes));
+  }
   return call;
 }
 

@@ -24,6 +24,9 @@ class MessageLite;
 namespace quorate::wire {
 
 inline constexpr std::uint8_t kProtocolVersion = 1;
+// The HelloReply.scan_version from which a node has separators, and one cursor for each page.
+inline constexpr std::uint32_t kListingScanVersion = 1;
+
 // The values of HelloReply.feature_version from which a node has these features.
 inline constexpr std::uint32_t kGuardKeyVersion = 9;
 inline constexpr std::uint32_t kMemberNoticesVersion = 9;

@@ -28,6 +28,7 @@ inline constexpr std::size_t kMaxExpiredKeys = 1'000;                  // in one
 inline constexpr std::size_t kMaxSessions = 10'000;                    // open, over the cluster
 inline constexpr std::size_t kMaxSessionPending = 1'024;    // unacknowledged seqs of one session
 inline constexpr std::size_t kMaxReceivedResults = 64;      // in one KeepSession
+inline constexpr std::size_t kMaxSeparatorBytes = 256;      // ScanRequest.separator
 inline constexpr std::size_t kOpeningTokenBytes = 16;       // Opening.token
 inline constexpr std::size_t kMaxAccessBytes = 1 << 20;  // of all users and roles, encoded
 inline constexpr std::size_t kMaxRangeGrants = 1'024;    // of one role

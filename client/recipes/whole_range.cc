@@ -7,6 +7,8 @@
 #include "client/proto/limits.h"
 #include "client/recipes/calls.h"
 #include "client/recipes/composed_operation.h"
+#include "client/types/scan_range.h"
+#include "client/types/seen.h"
 
 namespace quorate {
 
@@ -26,6 +28,12 @@ bool ApplyScanLimit(const ScanOptions& options, std::uint64_t& count) {
 bool CanResumeAfter(const Error& error, const ScanOptions& options) {
   return error.code == ErrorCode::kCursorExpired ||
          (options.level.as_of && error.code == ErrorCode::kDeadline);
+}
+
+// A listing must stay at its level when it resumes in a narrower range.
+ScanOptions OptionsForWholeRange(const Range& range, const ScanOptions& options) {
+  return ScanOptions(options).SinglePage(false).PrefixBytes(
+      internal::PrefixBytesOf(range, options));
 }
 
 ScanOptions OptionsForTheRest(ScanOptions options, std::uint64_t count) {
@@ -52,10 +60,18 @@ class AsyncCalls::ForEachOperation final : public internal::ComposedOperation<Sc
 
   void OnPage(Result<ScanPage> page) {
     if (!page) return OnError(std::move(page.error()));
+    KeepEarliestPosition(page->position());
     const Result<bool> more = VisitItems(*page);
     if (!more) return Complete(tl::make_unexpected(more.error()));
     if (!*more || !page->next) return Complete(summary_);
     SubmitStep(MakeScanNext(page->next, options_), &ForEachOperation::OnPage);
+  }
+
+  // Without session guarantees, a resumed scan may read an older state. After a restore, the first
+  // position stays, so that a watch from it reports the divergence.
+  void KeepEarliestPosition(const Token& read) {
+    Token& kept = summary_.position;
+    if (!kept || (read.index < kept.index && internal::SameHistory(read, kept))) kept = read;
   }
 
   void OnError(Error error) {
@@ -74,7 +90,7 @@ class AsyncCalls::ForEachOperation final : public internal::ComposedOperation<Sc
   // Returns false if the callback wants no more items, or the limit is reached.
   Result<bool> VisitItems(ScanPage& page) {
     // This comes first because `each_` may move the key away.
-    if (!page.items.empty()) remaining_.first = internal::KeyAfter(page.items.back().key);
+    if (!page.items.empty()) remaining_.first = internal::BoundAfter(page.items.back());
     if (options_.count_only) summary_.count += page.count;
     for (Item& item : page.items) {
       ++summary_.count;
@@ -129,7 +145,7 @@ class AsyncCalls::ScanAllOperation final : public internal::ComposedOperation<Sc
 
   void Resume() {
     resumed_at_ = items_.size();
-    const Range rest{internal::KeyAfter(items_.back().key), range_.last};
+    const Range rest{internal::BoundAfter(items_.back()), range_.last};
     SubmitStep(MakeScan(rest, OptionsForTheRest(options_, count_)), &ScanAllOperation::OnPage);
   }
 
@@ -179,13 +195,12 @@ class AsyncCalls::DeleteAllOperation final : public internal::ComposedOperation<
 internal::ComposedOperationPtr<ScanSummary> AsyncCalls::MakeForEach(const Range& range,
                                                                     std::function<bool(Item&)> each,
                                                                     const ScanOptions& o) {
-  return std::make_shared<ForEachOperation>(range, std::move(each),
-                                            ScanOptions(o).SinglePage(false));
+  return std::make_shared<ForEachOperation>(range, std::move(each), OptionsForWholeRange(range, o));
 }
 
 internal::ComposedOperationPtr<ScanPage> AsyncCalls::MakeScanAll(const Range& range,
                                                                  const ScanOptions& o) {
-  return std::make_shared<ScanAllOperation>(range, ScanOptions(o).SinglePage(false));
+  return std::make_shared<ScanAllOperation>(range, OptionsForWholeRange(range, o));
 }
 
 internal::ComposedOperationPtr<DeleteRangeReply> AsyncCalls::MakeDeleteAll(const Range& range,

@@ -115,7 +115,7 @@ awaitable<Token> ScanAndStartWatch(Worker& worker, Range range) {
   options.timeout = worker.run().settings.timeout;
   auto page = co_await worker.client().AsyncScan(range, options, use_awaitable);
   const Certificate certificate = page ? page->certificate : Certificate{};
-  const Token token = page ? page->token : Token{};
+  const Token token = page ? page->position() : Token{};
   for (;;) {
     if (!page) {
       worker.Fail(std::move(operation), page.error());

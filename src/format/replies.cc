@@ -121,6 +121,10 @@ void AddTtl(Object& json, const std::optional<std::chrono::milliseconds>& ttl) {
 template <typename Object>
 void AddScanItem(Object& json, const Item& item, bool keys_only) {
   AddBytes(json, "key", item.key);
+  if (item.is_prefix) {
+    json["prefix"] = true;
+    return;
+  }
   if (!keys_only) AddBytes(json, "value", item.value);
   json["index"] = item.revision;
   AddTtl(json, item.ttl);

@@ -1,21 +1,10 @@
 #include "src/format/scan_progress.h"
 
-#include <cstddef>
-#include <string>
 #include <utility>
 
+#include "client/types/scan_range.h"
+
 namespace quorate {
-namespace {
-
-// A range bound may not be longer than a key, so the longest keys cannot be extended by a byte.
-std::string RangeBoundAfter(const std::string& key) {
-  constexpr std::size_t kMaxBoundBytes = 4 << 10;
-  if (key.size() < kMaxBoundBytes) return key + '\0';
-  const Range extensions = Range::Prefix(key);
-  return extensions.last.empty() ? key + '\0' : extensions.last;
-}
-
-}  // namespace
 
 ScanProgress::ScanProgress(Range range, ScanOptions options)
     : range_(std::move(range)), options_(std::move(options)) {}
@@ -32,7 +21,7 @@ void ScanProgress::Advance(ScanPage& page) {
   }
   count_ += options_.count_only ? page.count : page.items.size();
   if (page.items.empty()) return;
-  range_.first = RangeBoundAfter(page.items.back().key);
+  range_.first = internal::BoundAfter(page.items.back());
   resumes_ = 0;
 }
 

@@ -10,6 +10,7 @@ namespace quorate {
 // A scan as of an index uses it to continue on another node after its cursor is lost.
 class ScanProgress {
  public:
+  // A listing must set ScanOptions::prefix_bytes, because its range narrows.
   ScanProgress(Range range, ScanOptions options);
 
   // These two are the arguments of the next Scan() or ScanNext().

@@ -33,6 +33,9 @@ void GetKeys(const Exchange& exchange) {
     return exchange.respond(
         ErrorReply(400, "INVALID", "key cannot be combined with prefix, from or to"));
   }
+  if (!parameters.keys.empty() && !parameters.separator.empty()) {
+    return exchange.respond(ErrorReply(400, "INVALID", "key cannot be combined with separator"));
+  }
   if (parameters.count && parameters.limit > 0) {
     return exchange.respond(ErrorReply(400, "INVALID", "count cannot be combined with limit"));
   }

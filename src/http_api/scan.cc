@@ -35,6 +35,8 @@ ScanOptions ScanOptionsOf(const Exchange& exchange) {
   options.level = parameters.level();
   options.count_only = parameters.count;
   options.keys_only = parameters.keys_only;
+  options.separator = parameters.separator;
+  options.prefix_bytes = parameters.prefix ? parameters.prefix->size() : 0;
   // One more key tells whether any follow.
   options.limit = parameters.limit + (parameters.limit > 0 && parameters.end_marker ? 1 : 0);
   constexpr std::uint64_t kMaxPageItems = 1'000'000;

@@ -60,7 +60,7 @@ quorate_library(quorate_server
   protocol/stages.cc protocol/command_traits.cc protocol/command_validation.cc protocol/known_fields.cc
   protocol/database_growth.cc protocol/leader_validation.cc protocol/write_errors.cc
   rpc/kept_views.cc rpc/past_reads.cc rpc/record_lookup.cc service/history_handler.cc service/lease_handler.cc
-  rpc/read_executor.cc rpc/read_scheduler.cc rpc/request_memory.cc rpc/request_tracker.cc rpc/responder.cc
+  rpc/read_executor.cc rpc/read_scheduler.cc rpc/request_memory.cc rpc/request_tracker.cc rpc/responder.cc rpc/scan_page_reader.cc
   rpc/conflict_index.cc rpc/footprint.cc rpc/attached_keys.cc
   scheduler/heavy_senders.cc rpc/held_renewals.cc rpc/notice_gate.cc rpc/reply_memory.cc rpc/result_gate.cc rpc/shared_senders.cc scheduler/write_demand.cc scheduler/write_pacer.cc rpc/write_proposer.cc scheduler/write_scheduler.cc
   service/access_handler.cc service/get_handler.cc service/hello_handler.cc service/leader_transfer_handler.cc

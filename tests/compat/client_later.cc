@@ -160,6 +160,12 @@ void CheckLater(Client& client) {
   const auto each = client.ForEach(range, [&](Item& item) { return !(keys += item.key).empty(); });
   CHECK("ForEach",
         each && each->count == 2 && each->states == 1 && keys == "compat/later/acompat/later/b");
+  CHECK("ScanSummary::position", each && all && each->position.index >= all->position().index);
+  const auto level = client.ScanAll(range, ScanOptions().Separator("/").PrefixBytes(7));
+  CHECK("ScanOptions::separator, prefix_bytes", level && level->count == 1 &&
+                                                    level->items[0].is_prefix &&
+                                                    level->items[0].key == range.first);
+  CHECK("Range::Key, From", Range::Key("a").last.size() == 2 && Range::From("a").last.empty());
 
   auto lock = client.AcquireLock("compat/later/lock", LockOptions().Ttl(5s).Holder("me"));
   CHECK("AcquireLock", lock && *lock && !lock->lost() && lock->fencing_token() > 0);

@@ -226,6 +226,8 @@ class ThreeNodes(Programs):
         self.wait_applied()
         self.quorate("scan r/ --page 1 --limit 2 --keys-only --read eventual --on-unmet wait", prints="r/1\nr/2")
         self.quorate("scan --count r/", prints="5")
+        self.quorate("scan --from r/ --to r0 --separator /", prints="r/")
+        self.quorate("--json scan --from r/ --to r0 --separator /", fields="key prefix applied_index")
         self.quorate("--json scan r/", fields="key value key_base64 value_base64 index applied_index")
         self.quorate("--json scan r/ --count", fields=f"count level client_age_ms {PROOF.removeprefix('index ')}")
 

@@ -80,6 +80,24 @@ class Fields(unittest.TestCase):
         self.assertEqual(enough.code, Code.OK)
         self.assertEqual(self.connection.get(self.counter, deadline_ms=DEADLINE_MS).value, b"2" if self.held else b"1")
 
+    def test_listing_with_a_repeated_cursor(self):
+        def scan(*fields):
+            return self.connection.call_many([(wire.SCAN, wire.encode((1, wire.encode((1, DEADLINE_MS))), *fields), b"")])[0]
+
+        def after(page):
+            return scan((7, wire.first(page.result, 3)))
+
+        for key in (b"d/a", b"d/b/1", b"d/b/2", b"d/c/1", b"d/d"):
+            self.assertTrue(self.connection.put(key, b"", DEADLINE_MS).ok)
+        listing = (2, wire.STRONG.encode()), (3, b"d/"), (4, b"d0"), (5, 1), (11, b"/"), (12, 2)
+        first = scan(*listing)
+        second, repeated = after(first), after(first)
+        items = [wire.decode(wire.first(page.result, 1)) for page in (first, second, repeated, after(repeated))]
+        self.assertEqual([(wire.first(item, 1), wire.first(item, 9)) for item in items],
+                         [(b"d/a", 0), (b"d/b/", 1), (b"d/b/", 1), (b"d/c/", 1)])
+        self.assertEqual(after(first).code, Code.CURSOR_EXPIRED)
+        self.assertEqual(wire.first(scan(*listing, (10, 1)).result, 5), b"d/b/")  # single_page and resume
+
     def test_basis(self):
         def set_quota(name, quota, condition=b""):
             return self.write(wire.encode((CHANGE_ACCESS, wire.encode((2, wire.encode((1, name), (6, quota)))) + condition)))

@@ -19,6 +19,7 @@ struct ScanArguments {
   std::string prefix;
   std::string from;
   std::string to;
+  std::string separator;
   ReadArguments read;
   std::uint64_t limit = 0;
   std::uint32_t page = 0;
@@ -38,7 +39,7 @@ void PrintItems(const Settings& settings, const ScanArguments& arguments,
       line["applied_index"] = certificate.applied_index;
       if (!request_id.empty()) line["request_id"] = request_id;
       lines = std::move(line).Finish();
-    } else if (arguments.keys_only) {
+    } else if (arguments.keys_only || item.is_prefix) {
       AppendEscaped(lines, item.key);
       lines += '\n';
     } else {
@@ -67,7 +68,9 @@ ExitCode Scan(const Settings& settings, const ScanArguments& arguments) {
                             .count_only = arguments.count,
                             .node = settings.node,
                             .keys_only = arguments.keys_only,
-                            .limit = arguments.limit};
+                            .limit = arguments.limit,
+                            .separator = arguments.separator,
+                            .prefix_bytes = arguments.prefix.size()};
   PageReader reader(settings, MakeKeyRange(arguments.prefix, arguments.from, arguments.to), options);
   std::string lines;
   std::string last;
@@ -100,6 +103,9 @@ Command AddScan(Syntax app) {
   scan.Option("prefix,--prefix", arguments->prefix, "Key prefix (default: all keys)").NotInConfig();
   scan.Option("--from", arguments->from, "Start at this key (inclusive)").NotInConfig();
   scan.Option("--to", arguments->to, "End at this key (exclusive)").NotInConfig();
+  scan.Option("--separator", arguments->separator,
+              "List one level: group the keys that contain this text after the prefix")
+      .NotInConfig();
   scan.Option("--limit", arguments->limit, "Stop after this many keys").Positive().NotInConfig();
   scan.Option("--page", arguments->page,
               "Fetch this many keys per request (0: the server's default)")
@@ -115,8 +121,11 @@ Command AddScan(Syntax app) {
       "invisible\n"
       "bytes are escaped as \\t \\n \\r \\\\ or \\xNN. `quorate import --format lines` reads this "
       "format.\n"
+      "With --separator, a group is one line that ends with the separator and has no value. It has\n"
+      "\"prefix\": true with --json, and counts as one key for --limit and --count.\n"
       "Examples:\n"
       "  quorate scan lib\n"
+      "  quorate scan config/ --separator /\n"
       "  quorate scan --count --read bounded:1s\n"
       "  quorate scan --from bash --to bc --keys-only\n"
       "  quorate scan accounts/ --read \"as-of:$(quorate history token)\"\n"

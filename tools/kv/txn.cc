@@ -12,6 +12,7 @@
 
 #include "src/flags/text_file.h"
 #include "tools/kv/transaction_text.h"
+#include "tools/kv/version_warning.h"
 #include "tools/kv/writes.h"
 
 namespace quorate::tools {
@@ -129,6 +130,9 @@ ExitCode ExecuteAndPrint(const Settings& settings, const Kind& transaction,
     if (!reply->succeeded) PrintError("a comparison failed, so the else branch was executed");
   }
   PrintWriteReply(settings, reply->write);
+  if constexpr (std::is_same_v<Kind, RangeTransaction>) {
+    WarnOfVersionsWithoutHistory(client, transaction);
+  }
   return reply->succeeded ? kExitOk : kExitCompareFailed;
 }
 
@@ -192,6 +196,7 @@ Command AddTransaction(Syntax app) {
       "    end\n"
       "get also filters by --min-index, --max-index, --min-create-revision, "
       "--max-create-revision.\n"
+      "Every key without history has version 1, so compare its index to detect a change.\n"
       "A range transaction is limited to 4096 parts and 1.5 MiB. Its branches may not put a key\n"
       "twice, or both put and delete it. To require a lock, compare: index LOCK = FENCING_TOKEN.\n"
       "The results of get and incr, and previous values, are printed as KEY<tab>VALUE lines.\n"

@@ -55,7 +55,9 @@ struct Miss {
 // What every read's reply says about itself.
 struct ReadReply {
   Certificate certificate{};
-  Token token{};  // what this client has seen now; for AsOf(), the state that was read
+  // Covers the state that was read, and what the client had seen when the read or its scan began.
+  // It equals position() for AsOf(), and with session guarantees unless kServeAnyway applies.
+  Token token{};
   // At most so old when the call was made, on this client's own clock alone, whatever the nodes'
   // clocks did: known where the client has itself seen, so long ago, that the state's index was the
   // newest (client-anchored bound).
@@ -95,6 +97,8 @@ struct Item {
   std::uint64_t create_revision = 0;  // these three are as in GetReply
   std::uint64_t version = 0;
   std::uint64_t lease = 0;
+  // With ScanOptions::separator: it stands for all keys that start with `key`, its only field.
+  bool is_prefix = false;
 };
 
 // All keys at one index.
@@ -104,12 +108,21 @@ struct MultiGetReply : ReadReply {
 
 // Scans.
 
+// Prefer the named forms: {"cache/"} has no end, so it includes every later key of the database.
 struct Range {
   std::string first{};  // inclusive
   std::string last{};   // exclusive; empty: to the end
 
   static Range All() { return {}; }
   static Range Prefix(std::string_view prefix);
+  // Only this key.
+  static Range Key(std::string_view key) {
+    constexpr std::size_t kLongestBound = 4096;  // as for keys, so no key extends one of this size
+    if (key.size() >= kLongestBound) return Prefix(key);
+    return {std::string(key), std::string(key) + '\0'};
+  }
+  // This key and all later ones.
+  static Range From(std::string_view key) { return {std::string(key), {}}; }
 };
 
 struct ScanOptions {
@@ -131,12 +144,21 @@ struct ScanOptions {
   bool single_page = false;
   std::uint64_t caller = 0;     // as in ReadOptions
   std::uint64_t kept_view = 0;  // as in ReadOptions, with `single_page`
+  // Lists one level: keys that contain the separator after the range's prefix appear as one item
+  // for each next segment, with Item::is_prefix. Limits and counts then apply to items. At most 256
+  // bytes. kUnsupported: the node is older than 0.19.0.
+  std::string separator{};
+  // The length of that prefix, to list a part of a level. Absent: the length of the longest prefix
+  // that covers the range.
+  std::optional<std::size_t> prefix_bytes{};
 
   ScanOptions& Level(const quorate::Level& value) { return level = value, *this; }
   ScanOptions& PageItems(std::uint32_t value) { return page_items = value, *this; }
   ScanOptions& CountOnly(bool value = true) { return count_only = value, *this; }
   ScanOptions& KeysOnly(bool value = true) { return keys_only = value, *this; }
   ScanOptions& Limit(std::uint64_t value) { return limit = value, *this; }
+  ScanOptions& Separator(std::string_view value) { return separator = value, *this; }
+  ScanOptions& PrefixBytes(std::size_t value) { return prefix_bytes = value, *this; }
   ScanOptions& SinglePage(bool value = true) { return single_page = value, *this; }
   ScanOptions& Timeout(std::chrono::milliseconds value) { return timeout = value, *this; }
   ScanOptions& Node(std::uint64_t value) { return node = value, *this; }
@@ -149,7 +171,7 @@ struct ScanOptions {
 };
 
 // Where a scan goes on. It lives on one connection of one Client and dies with it, or after 30 s
-// without use.
+// without use. It names one page: used again, it gives that page or kCursorExpired.
 struct Cursor {
   std::uint64_t id = 0;
   std::uint64_t connection = 0;
@@ -172,6 +194,9 @@ struct ScanSummary {
   std::uint64_t count = 0;  // items given out; with count_only: keys
   // 1: all of it was the state at one index. Otherwise the scan had to go on at a later one.
   std::uint32_t states = 1;
+  // The earliest of those states. A watch from here misses no change. With several states, it may
+  // repeat changes that the items already showed.
+  Token position{};
 };
 
 }  // namespace quorate

@@ -36,6 +36,8 @@ def attempts(node: int) -> dict[str, Request]:
                for name, change in changes.items()},
             "multi-get": messages.multi_get_request([key], levels["serve"], DEADLINE_MS),
             "scan": messages.scan_request(PREFIX, END, levels["serve"], DEADLINE_MS),
+            "listing": (wire.SCAN, messages.request_header("ScanRequest", DEADLINE_MS, freshness=levels["serve"].encode(),
+                                                           first=PREFIX, last=END, separator="/"), b""),
             "watch": messages.watch_request(PREFIX, END, None, DEADLINE_MS),
             "backup": (wire.SNAPSHOT, messages.header(DEADLINE_MS, behind_is_fine=True), b""),
             "observe": (wire.OBSERVE, header, b"history/1"),

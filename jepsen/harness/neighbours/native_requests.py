@@ -158,6 +158,8 @@ def _scan(stock: Stock) -> Iterator[Request]:
         for prefix in (BIG, MANY, JOBS):
             yield read("scan", freshness=level, max_items=10_000, single_page=True, **bounds(prefix))
         yield read("scan", freshness=level, count_only=True, single_page=True, **bounds(OWN))
+        yield read("scan", freshness=level, max_items=10_000, single_page=True, separator="0",
+                   prefix_bytes=len(MANY) + 4, **bounds(MANY))
     yield read("scan", max_items=1, **bounds(MANY))  # leaves a cursor open
 
 

@@ -83,7 +83,7 @@ class PagedResponse {
   template <typename Response>
   void Reply(const ReadReply& read, Response& rest) {
     exchange_->SetHeader(read.certificate.applied_index, *rest.mutable_header());
-    exchange_->AddCertificate(read.certificate, read.token);
+    exchange_->AddCertificate(read.certificate, read.position());
     pieces_.insert(pieces_.begin(), rest.SerializeAsString());
     exchange_->Reply(std::move(pieces_));
   }

@@ -74,6 +74,7 @@ constexpr std::array kParameters = std::to_array<Parameter>({
         const auto& text) { return Take(ParseInteger<std::uint64_t>(text, 1), out.limit); }},
     {"count", [](auto& out, const auto& text) { return ReadSwitch(out.count, text); }},
     {"keys-only", [](auto& out, const auto& text) { return ReadSwitch(out.keys_only, text); }},
+    {"separator", [](auto& out, const auto& text) { return out.separator = text, std::string(); }},
     {"end-marker", [](auto& out, const auto& text) { return ReadSwitch(out.end_marker, text); }},
     {"return-previous",
      [](auto& out, const auto& text) { return ReadSwitch(out.return_previous, text); }},

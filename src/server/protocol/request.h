@@ -48,6 +48,16 @@ struct Cursor {
   std::size_t bytes = 0;        // the size of the records read so far
   raft::Time last_used{0};
   memory::Charge charge{};
+  std::string separator{};  // these two are as in wire::ScanRequest
+  std::size_t prefix_bytes = 0;
+  // The start of the page that was sent last, which the client may request again.
+  struct Previous {
+    std::uint64_t id = 0;  // 0: it was the first page
+    std::string next{};
+    std::size_t max_items = 0;
+    std::uint64_t remaining = 0;
+  };
+  Previous previous{};
 };
 
 // A client connection and the resources that it holds at this node. Its requests keep this object

@@ -66,6 +66,16 @@ void ScanPageWriter::Add(std::string_view key, const storage::RecordHead& head,
   AppendOptionalNumber(body_, Fields::kLeaseFieldNumber, head.lease);
 }
 
+void ScanPageWriter::AddPrefix(std::string_view prefix) {
+  using Fields = wire::ScanPage::Item;
+  const std::size_t item_bytes =
+      TaggedNumberBytes(prefix.size()) + prefix.size() + TaggedNumberBytes(1);
+  storage::AppendVarints(body_, wire::BytesTag(wire::ScanPage::kItemsFieldNumber), item_bytes,
+                         wire::BytesTag(Fields::kKeyFieldNumber), prefix.size());
+  body_.append(prefix);
+  AppendOptionalNumber(body_, Fields::kIsPrefixFieldNumber, 1);
+}
+
 void ScanPageWriter::SetResume(std::string_view key) {
   storage::AppendVarints(body_, wire::BytesTag(wire::ScanPage::kResumeFieldNumber), key.size());
   body_.append(key);

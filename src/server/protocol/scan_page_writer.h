@@ -23,6 +23,7 @@ class ScanPageWriter {
   void Reserve(std::size_t bytes) { body_.reserve(bytes); }
   // Omits a create_index, version or lease of 0.
   void Add(std::string_view key, const storage::RecordHead& head, std::string_view value);
+  void AddPrefix(std::string_view prefix);
   void SetResume(std::string_view key);
   std::size_t bytes() const { return body_.size(); }
   // Returns the encoded page. A TTL must be current when the page is sent, so `remaining_ttl`

@@ -13,18 +13,15 @@
 #include "client/common/validation.h"
 #include "client/proto/limits.h"
 #include "src/server/protocol/errors.h"
-#include "src/server/protocol/scan_page_writer.h"
 #include "src/server/rpc/kept_views.h"
 #include "src/server/rpc/past_reads.h"
 #include "src/server/rpc/read_executor.h"
 #include "src/server/rpc/request_tracker.h"
 #include "src/server/rpc/responder.h"
+#include "src/server/rpc/scan_page_reader.h"
 #include "src/server/util/clock.h"
 #include "storage/state/access/access_control.h"
-#include "storage/state/counting_state.h"
-#include "storage/state/history/history_rows.h"
 #include "storage/state/history/read_history.h"
-#include "storage/state/skip_limit.h"
 #include "storage/state/state_machine.h"
 #include "storage/state/watch/range_counter.h"
 
@@ -54,25 +51,8 @@ constexpr std::size_t kMaxPageItems = 10'000;
 constexpr std::size_t kMaxCountedPerPage = 100'000;
 // If known counts do not help, the etcd port remembers where each of its pages ended.
 constexpr std::size_t kCountedPerSinglePage = 2'048;
-// A page may exceed kMaxPageBytes by one record, and must still fit into a frame. A client
-// disconnects on an oversized frame, so its scan could never get past that point.
-constexpr std::size_t kMaxPageBytes = 512 << 10;
 // Without a cursor, each page has to open a view and seek, so these pages are longer.
 constexpr std::size_t kMaxSinglePageBytes = 1 << 20;
-// Room for a last record that is longer than the first. Growing the buffer copies the whole page.
-constexpr std::size_t kPageSlackBytes = 64 << 10;
-static_assert(wire::kMaxStoredValueBytes + wire::kMaxKeyBytes + 2 * ScanPageWriter::kItemOverhead +
-                  wire::kMaxHeaderBytes <=
-              wire::kMaxClientFrameBytes);
-// Limits the work for a page of a past state, in which many keys of the range may be absent, or
-// have a large current value that is read in vain.
-constexpr std::size_t kMaxAbsentPerPage = 2'048;
-constexpr std::size_t kMaxSkippedBytes = 4 << 20;
-// Limits the work for a page that sends only keys or a count.
-constexpr std::size_t kMaxReadBytes = 1 << 20;
-// A job steps over this many deleted keys. Its page then continues in another job, because clients
-// take an empty first page of the current state for an empty range.
-constexpr std::size_t kMaxDeletedPerJob = 16'384;
 constexpr std::size_t kCursorBytes = 1 << 10;  // without its bounds
 // Scans stop waiting for a place once all cursors of the connection have been idle this long.
 constexpr raft::Duration kMaxWaitForIdleCursors{1'000'000};
@@ -80,12 +60,13 @@ constexpr raft::Duration kMaxWaitForIdleCursors{1'000'000};
 Cursor::Content ContentOf(const wire::ScanRequest& scan) {
   using enum Cursor::Content;
   if (!scan.count_only()) return scan.keys_only() ? kKeys : kRecords;
-  return scan.max_items() == 0 && scan.limit() == 0 ? kTotal : kCount;
+  return scan.max_items() == 0 && scan.limit() == 0 && scan.separator().empty() ? kTotal : kCount;
 }
 
 Cursor FirstPage(const wire::ScanRequest& scan, raft::Index as_of) {
-  const std::size_t most = scan.count_only() ? kMaxCountedPerPage : kMaxPageItems;
-  const std::size_t counted = scan.single_page() ? kCountedPerSinglePage : kMaxCountedPerPage;
+  const bool seeks = !scan.separator().empty();
+  const std::size_t most = scan.count_only() && !seeks ? kMaxCountedPerPage : kMaxPageItems;
+  const std::size_t counted = scan.single_page() ? kCountedPerSinglePage : most;
   const std::size_t default_items = scan.count_only() ? counted : kDefaultPageItems;
   return {.view = nullptr,
           .next = scan.first(),
@@ -96,104 +77,9 @@ Cursor FirstPage(const wire::ScanRequest& scan, raft::Index as_of) {
           .grows = scan.max_items() == 0 && !scan.count_only(),
           .remaining = scan.limit() == 0 ? std::numeric_limits<std::uint64_t>::max() : scan.limit(),
           .as_of = as_of,
-          .read = {}};
-}
-
-struct EncodedPage {
-  std::size_t max_bytes = kMaxPageBytes;
-  ScanPageWriter items;
-  std::uint64_t count = 0;
-  std::size_t read_bytes = 0;       // of keys and values, sent or not
-  std::optional<std::string> next;  // the first key of the next page
-  std::size_t absent = 0;           // these two are for a past state
-  std::size_t skipped_bytes = 0;
-  std::optional<std::string> paused_at;  // where the next job continues this page
-  bool may_expire = false;               // any of its records
-};
-
-// Adds a record unless the page is full. Returns whether another one may follow.
-bool AddToPage(const Cursor& from, std::string_view key, const storage::RecordHead& head,
-               std::string_view value, EncodedPage& page) {
-  const std::string_view sent = from.content == Cursor::Content::kRecords ? value : "";
-  const bool fits =
-      page.count == 0 || page.items.bytes() + sent.size() <= wire::kMaxStoredValueBytes;
-  if (page.count == from.max_items || page.items.bytes() >= page.max_bytes ||
-      page.read_bytes >= kMaxReadBytes || !fits) {
-    page.next = key;
-    return false;
-  }
-  page.read_bytes += key.size() + value.size();
-  page.may_expire = page.may_expire || head.MayExpire();
-  if (from.content == Cursor::Content::kRecords || from.content == Cursor::Content::kKeys) {
-    if (page.count == 0) {  // the first record is the best guess at the others
-      const std::size_t bytes = key.size() + sent.size() + ScanPageWriter::kItemOverhead;
-      const auto items = std::min<std::uint64_t>(from.max_items, from.remaining);
-      page.items.Reserve(
-          std::min<std::uint64_t>(2 * items * bytes, page.max_bytes + bytes + kPageSlackBytes));
-    }
-    page.items.Add(key, head, sent);
-  }
-  return ++page.count < from.remaining;
-}
-
-storage::Status ReadCurrentPage(const storage::StateView& view,
-                                const storage::HistoryStatus& history, const Cursor& from,
-                                std::string_view first, EncodedPage& page, storage::Work& work) {
-  const storage::SkipLimit limit(kMaxDeletedPerJob);
-  const std::optional<std::string>& stop = limit.stop(storage::Family::kRecords);
-  bool open = true;
-  const auto visit = [&](std::string_view key, const storage::RecordHead& head,
-                         std::string_view value) {
-    if (stop && key >= *stop) return false;
-    work.Read(1, key.size() + value.size());
-    open = AddToPage(from, key, ReportedHead(head, history.Covers(key)), value, page);
-    return open;
-  };
-  constexpr auto kCached = storage::ReadableState::Caching::kFill;
-  QUORATE_RETURN_IF_ERROR(from.content == Cursor::Content::kRecords
-                              ? view.ForEach(first, from.last, visit)
-                              : view.ForEachHead(first, from.last, kCached, visit));
-  if (open) page.paused_at = stop;
-  return {};
-}
-
-// Returns the first key whose record or past rows may be incomplete.
-std::optional<std::string> PastStopOf(const storage::SkipLimit& limit) {
-  const std::optional<std::string>& record = limit.stop(storage::Family::kRecords);
-  const std::optional<std::string>& row = limit.stop(storage::Family::kRows);
-  if (!row) return record;
-  std::string key;
-  storage::ParsePastRow(*row, key);
-  return record ? std::min(*record, key) : key;
-}
-
-bool AddPastKey(const Cursor& from, const storage::PastKey& past, EncodedPage& page) {
-  if (page.absent == kMaxAbsentPerPage || page.skipped_bytes >= kMaxSkippedBytes) {
-    page.next = past.key;
-    return false;
-  }
-  page.skipped_bytes += past.skipped_bytes;
-  if (past.head) return AddToPage(from, past.key, *past.head, past.value, page);
-  ++page.absent;
-  return true;
-}
-
-storage::Status ReadPastPage(const storage::ReadableState& view, const Cursor& from,
-                             std::string_view first, EncodedPage& page) {
-  const storage::SkipLimit limit(kMaxDeletedPerJob);
-  std::string unvisited(first);  // a cursor may stop among the later rows of a visited key
-  bool open = true;
-  const auto visit = [&](const storage::PastKey& past) {
-    if (const auto stop = PastStopOf(limit); stop && past.key >= *stop) return false;
-    unvisited.assign(past.key).push_back('\0');
-    open = AddPastKey(from, past, page);
-    return open;
-  };
-  QUORATE_RETURN_IF_ERROR(storage::ForEachAsOf(view, first, from.last, from.as_of, visit,
-                                               from.content == Cursor::Content::kRecords));
-  if (const auto stop = PastStopOf(limit); stop && open)
-    page.paused_at = std::max(*stop, unvisited);
-  return {};
+          .read = {},
+          .separator = scan.separator(),
+          .prefix_bytes = scan.prefix_bytes()};
 }
 
 std::size_t NextPageItems(const Cursor& from, const EncodedPage& page) {
@@ -238,16 +124,20 @@ wire::Error ScanLimitError(std::size_t open, std::size_t limit) {
                    OverLimit{open, limit});
 }
 
+struct CursorIds {
+  std::uint64_t requested = 0;  // 0 for the first page
+  std::uint64_t following = 0;  // if more pages follow. With 0, the page names the next key instead
+};
+
 // A scan has a place from the first read of its first page until its cursor ends.
 class PageLookup final : public Lookup {
  public:
-  // `cursor_id` identifies the cursor if more pages follow. With 0, the page names the next key.
-  PageLookup(std::shared_ptr<Client> client, Cursor from, std::uint64_t cursor_id,
+  PageLookup(std::shared_ptr<Client> client, Cursor from, CursorIds ids,
              std::shared_ptr<SharedCounter> counter, std::size_t max_open,
              std::shared_ptr<const KeptView> kept = nullptr)
       : client_(std::move(client)),
         from_(std::move(from)),
-        cursor_id_(cursor_id),
+        ids_(ids),
         counter_(std::move(counter)),
         max_open_(max_open),
         kept_(std::move(kept)) {
@@ -257,7 +147,7 @@ class PageLookup final : public Lookup {
   // A later page that was rejected, for example for lack of memory, may be requested again.
   ~PageLookup() override {
     if (from_.view != nullptr && !replied_ && status && client_->connection != nullptr) {
-      client_->cursors[cursor_id_] = std::move(from_);
+      client_->cursors[ids_.requested] = std::move(from_);
     }
   }
 
@@ -305,10 +195,10 @@ class PageLookup final : public Lookup {
     replied_ = true;
     running_.reset();
     if (!available_) return reads.Reject(request, std::move(available_.error()));
-    if (page_.next && cursor_id_ == 0) {
+    if (page_.next && ids_.following == 0) {
       page_.items.SetResume(*page_.next);
     } else if (page_.next) {
-      client_->cursors[cursor_id_] = {
+      client_->cursors[ids_.following] = {
           .view = view_,
           .next = *page_.next,
           .last = from_.last,
@@ -320,12 +210,15 @@ class PageLookup final : public Lookup {
           .read = ForLaterPages(read, request.received),
           .bytes = from_.bytes + page_.read_bytes,
           .last_used = BootTime(),
-          .charge = memory::Charge(client_->memory,
-                                   kCursorBytes + page_.next->size() + from_.last.size())};
+          .charge = memory::Charge(client_->memory, kCursorBytes + from_.next.size() +
+                                                        page_.next->size() + from_.last.size()),
+          .separator = from_.separator,
+          .prefix_bytes = from_.prefix_bytes,
+          .previous = {ids_.requested, from_.next, from_.max_items, from_.remaining}};
     }
     const std::string body =
         std::move(page_.items)
-            .Finish(page_.count, page_.next ? cursor_id_ : 0,
+            .Finish(page_.count, page_.next ? ids_.following : 0,
                     [&](std::uint64_t deadline_us) { return reads.RemainingTtl(deadline_us); });
     wire::ReplyHeader& header = reads.NewCertifiedHeader(request, read, *this);
     header.set_found(true);
@@ -341,7 +234,7 @@ class PageLookup final : public Lookup {
     }
     at = view_->at();
     page_ = {};
-    if (cursor_id_ == 0) page_.max_bytes = kMaxSinglePageBytes;
+    if (ids_.following == 0) page_.max_bytes = kMaxSinglePageBytes;
   }
 
   // The history's settings and floor are those of the view, so a compaction does not end a scan
@@ -366,8 +259,8 @@ class PageLookup final : public Lookup {
         return {};
       }
     }
-    if (from_.as_of == 0) return ReadCurrentPage(*view_, *history, from_, first, page_, work);
-    return ReadPastPage(storage::CountingState(*view_, work), from_, first, page_);
+    if (from_.as_of != 0) return ReadPastItems(*view_, from_, first, page_, work);
+    return ReadCurrentItems(*view_, *history, from_, first, page_, work);
   }
 
   storage::Status ReadKeptPage(std::string_view first) {
@@ -376,13 +269,13 @@ class PageLookup final : public Lookup {
     if (!readable) return storage::Forward(readable);
     if (!*readable) return {};
     available_ = {};
-    return ReadPastPage(storage::CountingState(*kept_->view, work), from_, first, page_);
+    return ReadPastItems(*kept_->view, from_, first, page_, work);
   }
 
   std::shared_ptr<Client> client_;
   std::optional<ScopedCount> running_;
   Cursor from_;
-  std::uint64_t cursor_id_;
+  CursorIds ids_;
   std::shared_ptr<SharedCounter> counter_;
   std::size_t max_open_;
   std::shared_ptr<const KeptView> kept_;
@@ -392,6 +285,25 @@ class PageLookup final : public Lookup {
   bool replied_ = false;
 };
 
+// Finds the cursor of the scan whose next or previous page has this ID.
+auto FindScanCursor(const Client& client, std::uint64_t id) {
+  return std::ranges::find_if(client.cursors, [id](const auto& entry) {
+    return entry.first == id || entry.second.previous.id == id;
+  });
+}
+
+// Removes that cursor, which must exist, and positions it at the page.
+Cursor TakeScanCursor(Client& client, std::uint64_t id) {
+  Cursor cursor = std::move(client.cursors.extract(FindScanCursor(client, id)).mapped());
+  Cursor::Previous previous = std::exchange(cursor.previous, {});
+  if (previous.id == id) {
+    cursor.next = std::move(previous.next);
+    cursor.max_items = previous.max_items;
+    cursor.remaining = previous.remaining;
+  }
+  return cursor;
+}
+
 Validation<wire::Error> ValidateScan(const wire::ScanRequest& scan, const Client& client) {
   const std::size_t longest = std::max(scan.first().size(), scan.last().size());
   if (longest > wire::kMaxKeyBytes) {
@@ -399,11 +311,17 @@ Validation<wire::Error> ValidateScan(const wire::ScanRequest& scan, const Client
         wire::TOO_LARGE, fmt::format("range bounds are limited to {} bytes", wire::kMaxKeyBytes),
         OverLimit{longest, wire::kMaxKeyBytes}));
   }
-  if (scan.cursor() != 0 && !client.cursors.contains(scan.cursor())) {
+  if (scan.separator().size() > wire::kMaxSeparatorBytes) {
+    return tl::make_unexpected(
+        MakeError(wire::TOO_LARGE,
+                  fmt::format("a separator is limited to {} bytes", wire::kMaxSeparatorBytes),
+                  OverLimit{scan.separator().size(), wire::kMaxSeparatorBytes}));
+  }
+  if (scan.cursor() != 0 && FindScanCursor(client, scan.cursor()) == client.cursors.end()) {
     return tl::make_unexpected(
         MakeError(wire::CURSOR_EXPIRED,
                   "the cursor is unknown on this connection: it expired after 30 s of inactivity, "
-                  "or is in use. Start the scan again"));
+                  "or was already used. Start the scan again"));
   }
   return {};
 }
@@ -431,22 +349,23 @@ void ScanHandler::Handle(const wire::Frame& frame, Request request) {
     return deps_.responder.Reject(request, ScanLimitError(client->cursors.size(), max_open));
   }
   if (first_page) {
-    const std::uint64_t cursor_id = scan.single_page() ? 0 : ++last_cursor_;
+    const CursorIds ids{.following = scan.single_page() ? 0 : ++last_cursor_};
     const raft::Index write = scan.single_page() ? scan.header().kept_view() : 0;
     auto kept = deps_.views.Find(*client, write, request.received);
     return deps_.reads.Start(std::move(request), need,
-                             PageLookup(client, FirstPage(scan, need.as_of()), cursor_id, counter_,
+                             PageLookup(client, FirstPage(scan, need.as_of()), ids, counter_,
                                         max_open, std::move(kept)));
   }
   // A later page reads the cursor's view, regardless of later commits.
-  Cursor cursor = std::move(client->cursors.extract(scan.cursor()).mapped());
+  Cursor cursor = TakeScanCursor(*client, scan.cursor());
+  const CursorIds ids{.requested = scan.cursor(), .following = ++last_cursor_};
   const Read read = cursor.read;
   if (cursor.as_of != 0) request.level = Level::kAsOf;
   request.continues_scan = true;
   request.scanned_bytes = cursor.bytes;
   deps_.reads.StartOnDisk(
       std::move(request), read,
-      std::make_shared<PageLookup>(client, std::move(cursor), scan.cursor(), counter_, max_open));
+      std::make_shared<PageLookup>(client, std::move(cursor), ids, counter_, max_open));
 }
 
 }  // namespace quorate::server

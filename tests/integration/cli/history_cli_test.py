@@ -28,6 +28,19 @@ class CommandLineTest(ClusterTest):
         return process
 
 
+class VersionComparisons(CommandLineTest):
+    def warns(self, comparison):
+        code, out, err = self.quorate("txn", "-", stdin=f"then\ntxn\nif\nversion {comparison}\nthen\nput x 1\nend\n".encode())
+        self.assertEqual((code, out), (OK, b""), err)
+        return b"has version 1" in err
+
+    def test_a_warning_names_keys_without_history(self):
+        self.assertEqual([self.warns(f"a/1 {test}") for test in ("= 1", "< 3", "= 0", ">= 1")], [True, True, False, False])
+        self.expect(OK, "history", "on", "--prefix", "a/", "--yes")
+        self.assertEqual([self.warns(f"{keys} = 1") for keys in ("b", "--from a/", "a/1", "--prefix a/")],
+                         [True, True, False, False])
+
+
 class Switching(CommandLineTest):
     def answer_on_a_terminal(self, answer, *arguments):
         ours, theirs = pty.openpty()

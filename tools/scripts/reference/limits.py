@@ -125,6 +125,7 @@ SECTIONS = {
         Limit("Open scans of a connection", SERVICE, "max_cursors", count, "Further scans wait, and then `TOO_MANY`"),
         Limit("Reads that wait for the disk", "src/server/rpc/read_scheduler.h", "kMaxWaiting", count,
               "`OVERLOADED`, except for users with few of them"),
+        Limit("Separator of a scan", WIRE, "kMaxSeparatorBytes", size, "`TOO_LARGE`"),
         Limit("Idle time of a scan", SERVICE, "cursor_idle", microseconds, "`CURSOR_EXPIRED`"),
         Limit("Watches", "src/server/service/watch_handler.cc", "kMaxWatches", count, "`TOO_MANY`"),
         Limit("Watches that a connection may have despite that limit", "src/server/service/watch_handler.cc",

@@ -1,0 +1,163 @@
+#include "src/server/rpc/scan_page_reader.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/bytes.h"
+#include "client/proto/frame.h"
+#include "client/proto/limits.h"
+#include "src/server/rpc/past_reads.h"
+#include "storage/state/counting_state.h"
+#include "storage/state/history/history_rows.h"
+#include "storage/state/history/read_history.h"
+#include "storage/state/skip_limit.h"
+
+namespace quorate::server {
+namespace {
+
+// Room for a last record that is longer than the first. Growing the buffer copies the whole page.
+constexpr std::size_t kPageSlackBytes = 64 << 10;
+static_assert(wire::kMaxStoredValueBytes + wire::kMaxKeyBytes + 2 * ScanPageWriter::kItemOverhead +
+                  wire::kMaxHeaderBytes <=
+              wire::kMaxClientFrameBytes);
+// Limits the work for a page of a past state, in which many keys of the range may be absent, or
+// have a large current value that is read in vain.
+constexpr std::size_t kMaxAbsentPerPage = 2'048;
+constexpr std::size_t kMaxSkippedBytes = 4 << 20;
+// Limits the work for a page that sends only keys or a count.
+constexpr std::size_t kMaxReadBytes = 1 << 20;
+// A job steps over this many deleted keys. Its page then continues in another job, because clients
+// take an empty first page of the current state for an empty range.
+constexpr std::size_t kMaxDeletedPerJob = 16'384;
+// Each group of a listing costs a seek. After this many, other reads get their turn.
+constexpr std::size_t kMaxGroupsPerJob = 128;
+
+// Returns the prefix under which a listing shows `key`, or an empty one if it shows the key itself.
+std::string_view ListedPrefixOf(const Cursor& from, std::string_view key) {
+  if (from.separator.empty()) return {};
+  const std::size_t found = key.find(from.separator, from.prefix_bytes);
+  return key.substr(0, found == std::string_view::npos ? 0 : found + from.separator.size());
+}
+
+// Adds a record or its group, unless the page is full. Returns whether the next record may follow.
+bool AddToPage(const Cursor& from, std::string_view key, const storage::RecordHead& head,
+               std::string_view value, EncodedPage& page) {
+  const std::string_view group = ListedPrefixOf(from, key);
+  const std::string_view sent =
+      from.content == Cursor::Content::kRecords && group.empty() ? value : "";
+  const bool fits =
+      page.count == 0 || page.items.bytes() + sent.size() <= wire::kMaxStoredValueBytes;
+  if (page.count == from.max_items || page.items.bytes() >= page.max_bytes ||
+      page.read_bytes >= kMaxReadBytes || !fits) {
+    page.next = group.empty() ? key : group;
+    return false;
+  }
+  page.read_bytes += key.size() + value.size();
+  page.may_expire = page.may_expire || head.MayExpire();
+  if (from.content == Cursor::Content::kRecords || from.content == Cursor::Content::kKeys) {
+    if (page.count == 0) {  // the first record is the best guess at the others
+      const std::size_t bytes = key.size() + sent.size() + ScanPageWriter::kItemOverhead;
+      const auto items = std::min<std::uint64_t>(from.max_items, from.remaining);
+      page.items.Reserve(
+          std::min<std::uint64_t>(2 * items * bytes, page.max_bytes + bytes + kPageSlackBytes));
+    }
+    group.empty() ? page.items.Add(key, head, sent) : page.items.AddPrefix(group);
+  }
+  if (++page.count >= from.remaining) return false;
+  if (!group.empty()) page.group_end = PrefixEnd(group);
+  return group.empty();
+}
+
+// Calls `read` with `first`, and again with the end of each group at which it stops.
+template <typename ReadFrom>
+storage::Status ReadAcrossGroups(const Cursor& from, std::string first, EncodedPage& page,
+                                 ReadWork& work, const ReadFrom& read) {
+  const storage::SkipLimit deleted(storage::SkipLimit::kOnlyCount);
+  for (std::size_t n = 0; n < kMaxGroupsPerJob && deleted.skipped() < kMaxDeletedPerJob; ++n) {
+    QUORATE_RETURN_IF_ERROR(read(first));
+    first = std::exchange(page.group_end, std::nullopt).value_or("");
+    if (first.empty() || (!from.last.empty() && first >= from.last)) return {};
+    ++work.lookups;
+  }
+  page.paused_at = std::move(first);
+  return {};
+}
+
+storage::Status ReadCurrentPage(const storage::ReadableState& view,
+                                const storage::HistoryStatus& history, const Cursor& from,
+                                std::string_view first, EncodedPage& page, storage::Work& work) {
+  const storage::SkipLimit limit(kMaxDeletedPerJob);
+  const std::optional<std::string>& stop = limit.stop(storage::Family::kRecords);
+  bool open = true;
+  const auto visit = [&](std::string_view key, const storage::RecordHead& head,
+                         std::string_view value) {
+    if (stop && key >= *stop) return false;
+    work.Read(1, key.size() + value.size());
+    open = AddToPage(from, key, ReportedHead(head, history.Covers(key)), value, page);
+    return open;
+  };
+  constexpr auto kCached = storage::ReadableState::Caching::kFill;
+  QUORATE_RETURN_IF_ERROR(from.content == Cursor::Content::kRecords
+                              ? view.ForEach(first, from.last, visit)
+                              : view.ForEachHead(first, from.last, kCached, visit));
+  if (open) page.paused_at = stop;
+  return {};
+}
+
+// Returns the first key whose record or past rows may be incomplete.
+std::optional<std::string> PastStopOf(const storage::SkipLimit& limit) {
+  const std::optional<std::string>& record = limit.stop(storage::Family::kRecords);
+  const std::optional<std::string>& row = limit.stop(storage::Family::kRows);
+  if (!row) return record;
+  std::string key;
+  storage::ParsePastRow(*row, key);
+  return record ? std::min(*record, key) : key;
+}
+
+bool AddPastKey(const Cursor& from, const storage::PastKey& past, EncodedPage& page) {
+  if (page.absent == kMaxAbsentPerPage || page.skipped_bytes >= kMaxSkippedBytes) {
+    page.next = past.key;
+    return false;
+  }
+  page.skipped_bytes += past.skipped_bytes;
+  if (past.head) return AddToPage(from, past.key, *past.head, past.value, page);
+  ++page.absent;
+  return true;
+}
+
+storage::Status ReadPastPage(const storage::ReadableState& view, const Cursor& from,
+                             std::string_view first, EncodedPage& page) {
+  const storage::SkipLimit limit(kMaxDeletedPerJob);
+  std::string unvisited(first);  // a cursor may stop among the later rows of a visited key
+  bool open = true;
+  const auto visit = [&](const storage::PastKey& past) {
+    if (const auto stop = PastStopOf(limit); stop && past.key >= *stop) return false;
+    unvisited.assign(past.key).push_back('\0');
+    open = AddPastKey(from, past, page);
+    return open;
+  };
+  QUORATE_RETURN_IF_ERROR(storage::ForEachAsOf(view, first, from.last, from.as_of, visit,
+                                               from.content == Cursor::Content::kRecords));
+  if (const auto stop = PastStopOf(limit); stop && open)
+    page.paused_at = std::max(*stop, unvisited);
+  return {};
+}
+
+}  // namespace
+
+storage::Status ReadCurrentItems(const storage::ReadableState& view,
+                                 const storage::HistoryStatus& history, const Cursor& from,
+                                 std::string_view first, EncodedPage& page, ReadWork& work) {
+  return ReadAcrossGroups(from, std::string(first), page, work, [&](std::string_view start) {
+    return ReadCurrentPage(view, history, from, start, page, work);
+  });
+}
+
+storage::Status ReadPastItems(const storage::ReadableState& view, const Cursor& from,
+                              std::string_view first, EncodedPage& page, ReadWork& work) {
+  return ReadAcrossGroups(from, std::string(first), page, work, [&](std::string_view start) {
+    return ReadPastPage(storage::CountingState(view, work), from, start, page);
+  });
+}
+
+}  // namespace quorate::server

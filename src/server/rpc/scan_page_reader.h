@@ -1,0 +1,41 @@
+// Fills one page of a scan from a view, with bounded work for each call.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "src/server/protocol/request.h"
+#include "src/server/protocol/scan_page_writer.h"
+#include "src/server/rpc/read_scheduler.h"
+#include "storage/state/history_status.h"
+#include "storage/state/readable_state.h"
+
+namespace quorate::server {
+
+struct EncodedPage {
+  // A page may exceed this by one record, and must still fit into a frame. A client
+  // disconnects on an oversized frame, so its scan could never get past that point.
+  std::size_t max_bytes = 512 << 10;
+  ScanPageWriter items;
+  std::uint64_t count = 0;
+  std::size_t read_bytes = 0;       // of keys and values, sent or not
+  std::optional<std::string> next;  // the first key of the next page
+  std::size_t absent = 0;           // these two are for a past state
+  std::size_t skipped_bytes = 0;
+  std::optional<std::string> paused_at;  // where the next job continues this page
+  bool may_expire = false;               // any of its records
+  std::optional<std::string> group_end;  // of the last item, until its keys are skipped
+};
+
+// These add the items from `first` on. If they set `paused_at`, the page continues there.
+storage::Status ReadCurrentItems(const storage::ReadableState& view,
+                                 const storage::HistoryStatus& history, const Cursor& from,
+                                 std::string_view first, EncodedPage& page, ReadWork& work);
+// The view must have the history of the range at Cursor::as_of.
+storage::Status ReadPastItems(const storage::ReadableState& view, const Cursor& from,
+                              std::string_view first, EncodedPage& page, ReadWork& work);
+
+}  // namespace quorate::server
