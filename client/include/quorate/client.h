@@ -140,6 +140,7 @@ class Client : public AsyncLeaseCalls {
   Result<DeleteRangeReply> DeleteRange(const Range& range, std::uint32_t max_keys,
                                        const WriteOptions& o = {});
   // All steps, one after the other. After an error, what was deleted stays so: begin again.
+  // Use Range::Prefix(): {"cache/"} has no end, and also deletes every later key.
   Result<DeleteRangeReply> DeleteAll(const Range& range, const WriteOptions& o = {});
   // Reads the key, calls `function` on this thread, and writes its result if the key is unchanged.
   // After a conflict it backs off and starts again. The result is applied at most once.
