@@ -30,6 +30,10 @@ bool LibraryHasSameFlags() noexcept {
   return true;
 }
 
+bool IsInherited(const Core& core) {
+  return core.inherited();
+}
+
 void CallDeleter::operator()(Call* call) const {
   delete call;
 }
@@ -147,7 +151,10 @@ namespace {
 bool RunUntilItThrows(asio::io_context& loop, const std::weak_ptr<internal::Core>& weak) {
   constexpr std::string_view kSource = "a completion handler or callback";
   try {
-    loop.run();
+    // One turn handles all replies that arrived together, so pipelined calls share the check.
+    do {
+      if (internal::CallbackScope::TakeEntered()) ForwardRaisedSignals();
+    } while (loop.run_one() != 0);
     return true;
   } catch (...) {
     const auto core = weak.lock();

@@ -143,11 +143,16 @@ struct RouteProgress {
   RetryProgress retry;
 };
 
+// Timers stop while the machine is suspended, but sessions and leases still expire. A client that
+// renews any reads the boot clock this often, which is a quarter of the shortest TTL.
+inline constexpr std::chrono::milliseconds kSuspendCheckInterval{250};
+
 struct CallTimes {
   TimePoint started;
   TimePoint deadline;
   TimePoint step_deadline;  // of the current SLA step; without an SLA, the same as `deadline`
   TimePoint wake;           // `step_deadline`, or an earlier time at which the call needs attention
+  BootTime started_at_boot_time{};  // only with Call::counts_suspend
 };
 
 enum class CallState : std::uint8_t {
@@ -174,6 +179,7 @@ struct Call {
   std::chrono::milliseconds timeout{0};
   std::chrono::milliseconds delay{0};  // before the first attempt; part of `timeout`
   bool persistent = false;             // see RetryFacts; only for the client's own calls
+  bool counts_suspend = false;         // `delay` and `timeout` elapse while the machine sleeps
   bool keeps_view = false;             // WriteOptions::keeps_view
   std::shared_ptr<Cancellation::State> cancellation;
   std::shared_ptr<Cancellation::State> slot;  // from the handler's Asio cancellation slot

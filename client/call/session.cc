@@ -36,8 +36,9 @@ std::uint64_t Session::id() const {
 }
 
 bool Session::lost() const {
+  if (state_ == nullptr) return of_lock_;
   // Not only the flag: the timer that sets it is late where the machine slept or the loop is busy.
-  return state_ != nullptr && (state_->lost || PastSafety(*state_) || IsInherited(*state_));
+  return state_->lost || PastSafety(*state_) || IsInherited(*state_);
 }
 
 void Session::StopAndWait() {
@@ -228,8 +229,9 @@ void SessionKeeper::Arm() {
   if (sessions_.empty()) return;
   const BootTime next = sessions_.begin()->first;
   if (next >= armed_for_) return;
-  armed_for_ = next;
-  timer_.expires_after(std::max(nanoseconds(0), next - BootClock::now()));
+  const BootTime now = BootClock::now();
+  armed_for_ = std::min(next, now + kSuspendCheckInterval);
+  timer_.expires_after(std::max(nanoseconds(0), armed_for_ - now));
   timer_.async_wait([this, guard = guard_](const boost::system::error_code& error) {
     const auto keep = guard.lock();
     if (keep && !error) OnTimer();

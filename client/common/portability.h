@@ -5,6 +5,7 @@
 #include <arpa/inet.h>
 #include <fcntl.h>
 #include <netinet/tcp.h>
+#include <pthread.h>
 #include <spawn.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -12,6 +13,7 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
+#include <csignal>
 #include <cstddef>
 #include <cstdint>
 #include <cstring>
@@ -181,6 +183,15 @@ inline TcpCounters ReadTcpCounters([[maybe_unused]] int socket) {
   load(counters.min_round_trip_us, kMinRttAt);
 #endif
   return counters;
+}
+
+// Like sigqueue(), but for the calling thread. Returns false if it fails or is not available.
+inline bool QueueSignalToThisThread([[maybe_unused]] int number, [[maybe_unused]] void* value) {
+#if QUORATE_USE_GLIBC(11)
+  return ::pthread_sigqueue(::pthread_self(), number, sigval{.sival_ptr = value}) == 0;
+#else
+  return false;
+#endif
 }
 
 }  // namespace quorate::portability

@@ -97,6 +97,16 @@ void AddIdempotencyKey(internal::Call& call, const WriteOptions& o) {
   call.feature_version = wire::kIdempotencyVersion;
 }
 
+// An empty session means none, unless it comes from a handle that holds no lock.
+Validation<ErrorPtr> ValidateNotReleased(const Session& session) {
+  if (session || !session.lost()) return {};
+  Error error = internal::MakeError(
+      ErrorCode::kSessionExpired, ErrorClass::kFinal,
+      "the lock of this session was released, moved or never acquired: acquire the lock first");
+  error.because = ErrorCode::kLockLost;
+  return internal::Rejected(std::move(error));
+}
+
 // `arguments` is the result of validating the operation's own arguments. `encode` is called only if
 // they and the options are valid.
 template <typename Encode>
@@ -104,6 +114,7 @@ CallPtr NewWrite(const Operation& operation, const WriteOptions& o, Validation<E
                  const Encode& encode) {
   CallPtr call = internal::NewCall(operation, o);
   call->write.session = StateOf(o.session);
+  Require(*call, ValidateNotReleased(o.session));
   Require(*call, std::move(arguments));
   Require(*call, ValidateExpiry(o.ttl, o.lease));
   if (call->invalid) return call;

@@ -21,9 +21,11 @@ Error LoopNotRunningError(bool has_effect) {
 
 void WaitAndHandle(boost::asio::io_context& loop, const std::shared_ptr<Core>& core, CallPtr call) {
   AnyHandler handler = std::move(call->handler);
-  std::visit([&]<typename Answer>(
-                 Handler<Answer>& step) { step(Wait<Answer>(loop, core, std::move(call))); },
-             handler);
+  std::visit(
+      [&]<typename Answer>(Handler<Answer>& step) {
+        CallWithoutScope(step, Wait<Answer>(loop, core, std::move(call)));
+      },
+      handler);
 }
 
 }  // namespace quorate::internal

@@ -56,7 +56,7 @@ Result<T> Wait(boost::asio::io_context& loop, const std::shared_ptr<Core>& core,
   return tl::make_unexpected(LoopNotRunningError(has_effect));
 }
 
-// Waits for the call, and then runs its handler on this thread.
+// Waits for the call, and then runs its handler on this thread. That does not count as a callback.
 void WaitAndHandle(boost::asio::io_context& loop, const std::shared_ptr<Core>& core, CallPtr call);
 
 // The operation's steps run on this thread, so they may make blocking calls of their own.

@@ -87,7 +87,7 @@ class ComposedOperation : public std::enable_shared_from_this<ComposedOperation<
   }
   void Complete(Result<T> result) {
     step_finished_ = true;
-    done_(std::move(result));
+    CallWithoutScope(done_, std::move(result));
   }
 
  private:

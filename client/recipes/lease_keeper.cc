@@ -95,6 +95,7 @@ class RenewalLoop final : public ComposedOperation<WriteReply> {
     CallPtr keep = Calls::MakeKeepLease(state.id, {.timeout = timeout, .cancellation = state.stop});
     keep->delay = sent_ - now;
     keep->persistent = true;
+    keep->counts_suspend = true;
     SubmitStep(std::move(keep), &RenewalLoop::OnReply);
   }
 

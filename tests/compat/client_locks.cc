@@ -20,6 +20,14 @@ void CheckWaiting(Client& client) {
   CHECK("the error names the holder", error.have == lock->fencing_token());
 }
 
+// Since release 0.19.0.
+void CheckNoLock(Client& client) {
+  const Lock none;
+  CHECK("a Lock without a lock", !none && none.lost() && !none.session() && !Session{}.lost());
+  FAILS("a write without the lock", client.Put("compat/fenced", "", {.session = none.session()}),
+        ErrorCode::kSessionExpired);
+}
+
 void CheckElection(Client& client) {
   const Election election(client, "compat/election");
   const auto leader = election.Campaign("a", ElectionOptions().Wait(kWaitForever).Ttl(10s));
@@ -55,6 +63,7 @@ void CheckUpdate(Client& client) {
 
 void CheckLocks(Client& client) {
   CheckWaiting(client);
+  CheckNoLock(client);
   CheckElection(client);
   CheckUpdate(client);
 }

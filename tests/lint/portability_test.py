@@ -13,12 +13,12 @@ POSIX_HEADERS = set("arpa/inet.h fcntl.h netdb.h netinet/in.h netinet/tcp.h poll
 LIBRARY_FOLDERS = ("absl/", "boost/", "google/", "openssl/", "quorate/", "tl/")
 # The client calls C functions as ::name(). Add a function here if POSIX.1-2008 has it.
 POSIX_FUNCTIONS = set("accept access bind clock_gettime close fcntl getpid getsockname gmtime_r inet_ntop inet_pton kill listen "
-                      "mkdtemp poll read setsockopt shutdown stat waitpid".split())
+                      "mkdtemp poll read setsockopt shutdown sigpending sigtimedwait stat waitpid".split())
 # Extensions that POSIX headers declare too.
 EXTENSIONS = re.compile(r"""\b(
     \w+_np | __linux__ | __GLIBC\w* | _GNU_SOURCE | environ | program_invocation_\w+ | TEMP_FAILURE_RETRY
   | accept4 | dup3 | execvpe | explicit_bzero | getentropy | getrandom | gettid | inet_aton | memmem | memrchr | mkostemp
-  | pipe2 | ppoll | secure_getenv | strchrnul | syscall | timegm
+  | pipe2 | ppoll | pthread_sigqueue | secure_getenv | strchrnul | syscall | timegm
   | CLOCK_(BOOTTIME|TAI|\w+_COARSE|\w+_RAW) | MSG_(DONTWAIT|MORE|ZEROCOPY) | O_(DIRECT|NOATIME|PATH|TMPFILE)
   | SOCK_(CLOEXEC|NONBLOCK) | SO_(PEERCRED|REUSEPORT) | TCP_(?!NODELAY)[A-Z_]+
 )\b | "/(proc|sys)/""", re.VERBOSE)

@@ -1,5 +1,5 @@
-# The client library's contract with the process around it: exit, signals, fork, durations and build flags.
-add_executable(client-host host.cc durations.cc exit.cc fork.cc signals.cc)
+# The client library's contract with the process around it: exit, signals, fork, handles, strands, suspends, durations and build flags.
+add_executable(client-host host.cc durations.cc exit.cc fork.cc handles.cc signals.cc strands.cc suspend.cc)
 target_link_libraries(client-host PRIVATE quorate_testing quorate_tls)
 quorate_compile_as_one(client-host)
 quorate_optimize(0 client-host)

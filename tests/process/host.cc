@@ -28,8 +28,10 @@ void Expect(bool condition, const std::string& expectation) {
 // Runs the scenario that the first argument names. Without arguments, it lists the scenarios.
 int main(int argc, char** argv) {
   namespace host = quorate::host;
-  for (const host::Scenarios& group : {host::DurationScenarios(), host::ExitScenarios(),
-                                       host::ForkScenarios(), host::SignalScenarios()}) {
+  for (const host::Scenarios& group :
+       {host::DurationScenarios(), host::ExitScenarios(), host::ForkScenarios(),
+        host::HandleScenarios(), host::SignalScenarios(), host::StrandScenarios(),
+        host::SuspendScenarios()}) {
     for (const auto& [name, run] : group) {
       if (argc == 1) std::puts(name.c_str());
       if (argc == 1 || name != argv[1]) continue;

@@ -18,7 +18,10 @@ using Scenarios = std::map<std::string, std::function<void()>>;
 Scenarios DurationScenarios();
 Scenarios ExitScenarios();
 Scenarios ForkScenarios();
+Scenarios HandleScenarios();
 Scenarios SignalScenarios();
+Scenarios StrandScenarios();
+Scenarios SuspendScenarios();
 
 // The cluster and the certificates that the environment names.
 Options Settings();

@@ -35,6 +35,16 @@ class Host(SecureCluster):
         self.ok(ADMIN, "history", "on", "--yes")
         self.run_scenarios("fork/")
 
+    def test_handles(self) -> None:
+        self.ok(ADMIN, "history", "on", "--yes")
+        self.run_scenarios("handles/")
+
+    def test_strands(self) -> None:
+        self.run_scenarios("strands/")
+
+    def test_suspend(self) -> None:
+        self.run_scenarios("suspend/")
+
     def test_durations(self) -> None:
         self.ok(ADMIN, "history", "on", "--yes")
         self.run_scenarios("durations/")

@@ -6,9 +6,8 @@
 #include <boost/asio/associated_executor.hpp>
 #include <boost/asio/async_result.hpp>
 #include <boost/asio/dispatch.hpp>
-#include <boost/asio/execution/outstanding_work.hpp>
 #include <boost/asio/io_context.hpp>
-#include <boost/asio/prefer.hpp>
+#include <boost/asio/post.hpp>
 #include <chrono>
 #include <concepts>
 #include <cstdint>
@@ -26,6 +25,7 @@
 #include "quorate/cancellation_slot.h"
 #include "quorate/election.h"
 #include "quorate/handler.h"
+#include "quorate/handler_executor.h"
 #include "quorate/lock.h"
 #include "quorate/members.h"
 #include "quorate/options.h"
@@ -58,6 +58,8 @@ void Submit(const std::shared_ptr<Core>& core, CallPtr call, Handler<T> handler,
 template <typename T>
 void Submit(const std::shared_ptr<Core>& core, ComposedOperationPtr<T> operation,
             Handler<T> handler, const Cancellation& slot = {});
+// True in a forked child of the process that owns the client.
+bool IsInherited(const Core& core);
 }  // namespace internal
 
 class AsyncCalls {
@@ -470,23 +472,51 @@ class AsyncCalls {
     void operator()(AnyHandler handler, AnyCall call) const {
       internal::AsyncCallsNeedExceptions();
       const Cancellation slot = internal::CancellationOf(handler);
-      // Keeps the handler's executor from running out of work until the handler has been invoked.
-      auto work = boost::asio::prefer(boost::asio::get_associated_executor(handler, get_executor()),
-                                      boost::asio::execution::outstanding_work.tracked);
-      auto complete = [loop = loop, work = std::move(work),
-                       handler = std::move(handler)](Result<T> result) mutable {
+      internal::Submit<T>(core, std::move(call), OnItsExecutor(std::move(handler)), slot);
+    }
+
+    template <typename AnyHandler>
+    Handler<T> OnItsExecutor(AnyHandler handler) const {
+      auto executor = boost::asio::get_associated_executor(handler, get_executor());
+      auto work = internal::TrackWork(executor);
+      if constexpr (internal::kMayBeStrand<decltype(executor)>) {
+        // A dispatch would run the program's strand inside the client's. The loop of an inherited
+        // client may never run a posted handler.
+        if (internal::IsStrand(executor, *loop) && !internal::IsInherited(*core)) {
+          return Posting(std::move(handler), std::move(executor), std::move(work));
+        }
+      }
+      return Dispatching(std::move(handler), std::move(work));
+    }
+
+    template <typename AnyHandler, typename Executor, typename Work>
+    static Handler<T> Posting(AnyHandler handler, Executor executor, Work work) {
+      return [executor = std::move(executor), work = std::move(work),
+              handler = std::move(handler)](Result<T> result) mutable {
+        static_cast<void>(work);
+        boost::asio::post(executor, WithResult(std::move(handler), std::move(result)));
+      };
+    }
+
+    template <typename AnyHandler, typename Work>
+    Handler<T> Dispatching(AnyHandler handler, Work work) const {
+      return [loop = loop, work = std::move(work),
+              handler = std::move(handler)](Result<T> result) mutable {
         static_cast<void>(work);
         const auto own = loop->get_executor();
         auto executor = boost::asio::get_associated_executor(handler, own);
         if constexpr (std::is_same_v<decltype(executor), executor_type>) {
           if (executor == own) return std::move(handler)(std::move(result));
         }
-        boost::asio::dispatch(executor,
-                              [handler = std::move(handler), result = std::move(result)]() mutable {
-                                std::move(handler)(std::move(result));
-                              });
+        boost::asio::dispatch(executor, WithResult(std::move(handler), std::move(result)));
       };
-      internal::Submit<T>(core, std::move(call), Handler<T>(std::move(complete)), slot);
+    }
+
+    template <typename AnyHandler>
+    static auto WithResult(AnyHandler handler, Result<T>&& result) {
+      return [handler = std::move(handler), result = std::move(result)]() mutable {
+        std::move(handler)(std::move(result));
+      };
     }
 
     std::shared_ptr<internal::Core> core;

@@ -16,17 +16,27 @@ namespace internal {
 // Marks this thread as running a callback or a completion handler of any client.
 class CallbackScope {
  public:
-  CallbackScope() { ++Depth(); }
-  ~CallbackScope() { --Depth(); }
+  CallbackScope() {
+    ++OfThread().depth;
+    OfThread().entered = true;
+  }
+  ~CallbackScope() { --OfThread().depth; }
   CallbackScope(const CallbackScope&) = delete;
   CallbackScope& operator=(const CallbackScope&) = delete;
 
-  static bool active() { return Depth() != 0; }
+  static bool active() { return OfThread().depth != 0; }
+  // Whether this thread has entered a scope since it last asked.
+  static bool TakeEntered() { return std::exchange(OfThread().entered, false); }
 
  private:
-  static int& Depth() {
-    thread_local int depth = 0;
-    return depth;
+  struct State {
+    int depth;
+    bool entered;
+  };
+
+  static State& OfThread() {
+    thread_local State state{};
+    return state;
   }
 };
 
@@ -73,6 +83,11 @@ class Handler {
   }
 
  private:
+  // For the library's own steps, which a blocking call runs on the program's thread.
+  friend void CallWithoutScope(Handler& step, Result<T> result) {
+    step.table_->call(step.storage_, std::move(result));
+  }
+
   static constexpr std::size_t kInlineBytes = 56;
 
   struct Table {

@@ -84,26 +84,31 @@ class Lock {
 
   // True if the lock was acquired and has not been released or moved from.
   explicit operator bool() const { return bool(session_); }
-  // True if another client may hold the lock by now.
+  // True if another client may hold the lock by now, and whenever this handle holds no lock.
   bool lost() const { return session_.lost(); }
   // Increases with each holder. A resource should reject a token below the largest it has seen.
   std::uint64_t fencing_token() const { return fencing_token_; }
   // A transaction's condition that is true while this holder has the lock.
   Compare Held() const { return Compare::Revision(key_, Relation::kEqual, fencing_token_); }
   // Writes in this session are executed once, and only while the lock is held. A copy of the
-  // session keeps the lock held.
+  // session keeps the lock held. Without a lock, the session converts to false and its writes fail.
   const Session& session() const { return session_; }
-  void Release() { session_ = {}; }
+  void Release() { session_ = Session(Session::OfLock()); }
   // Like Release(), but waits for a running on_lost without a limit.
-  void StopAndWait() { session_.StopAndWait(); }
+  void StopAndWait() {
+    session_.StopAndWait();
+    Release();
+  }
 
  private:
   friend class internal::LockOperation;
   Lock(std::string_view key, Session session, std::uint64_t fencing_token)
-      : key_(key), session_(std::move(session)), fencing_token_(fencing_token) {}
+      : key_(key), session_(std::move(session)), fencing_token_(fencing_token) {
+    session_.of_lock_ = true;
+  }
 
   std::string key_;
-  Session session_;
+  Session session_{Session::OfLock()};
   std::uint64_t fencing_token_ = 0;
 };
 

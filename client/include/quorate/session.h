@@ -48,7 +48,7 @@ class Session {
   explicit operator bool() const { return state_ != nullptr; }
   std::uint64_t id() const;  // in the cluster; 0: none
   // It may have ended: the client could not keep it for its whole ttl, or a node said that it has
-  // expired.
+  // expired. Also true for the session() of a Lock that holds no lock.
   bool lost() const;
   // Ends on_lost for all copies, and empties this handle as an assignment does. Outside callbacks,
   // it first waits without a limit for a running on_lost.
@@ -56,13 +56,18 @@ class Session {
 
  private:
   friend class Client;
+  friend class Lock;
   friend struct internal::SessionState;
   friend const std::shared_ptr<internal::SessionState>& StateOf(const Session& session);
   explicit Session(std::shared_ptr<internal::SessionState> state) : state_(std::move(state)) {}
+  struct OfLock {};
+  constexpr explicit Session(OfLock /*tag*/) noexcept : of_lock_(true) {}
 
   std::shared_ptr<internal::SessionState> state_;
   // Null without on_lost, and in the copies that outstanding calls hold.
   std::shared_ptr<internal::CallbackGate> subscription_;
+  // Without `state_`, the handle then stands for a released lock instead of no session.
+  bool of_lock_ = false;
 };
 
 }  // namespace quorate

@@ -1,0 +1,49 @@
+// Decides how a result reaches the executor of its completion handler. Not part of the API.
+#pragma once
+
+#include <boost/asio/any_io_executor.hpp>
+#include <boost/asio/execution.hpp>
+#include <boost/asio/executor_work_guard.hpp>
+#include <boost/asio/io_context.hpp>
+#include <boost/asio/prefer.hpp>
+#include <boost/asio/query.hpp>
+#include <boost/asio/strand.hpp>
+#include <type_traits>
+
+namespace quorate::internal {
+
+// An executor in the style of the Networking TS, such as io_context::strand.
+template <typename Executor>
+inline constexpr bool kIsLegacyExecutor = !boost::asio::execution::is_executor<Executor>::value;
+
+template <typename Executor>
+inline constexpr bool kMayBeStrand =
+    kIsLegacyExecutor<Executor> || std::is_same_v<Executor, boost::asio::any_io_executor>;
+template <typename Inner>
+inline constexpr bool kMayBeStrand<boost::asio::strand<Inner>> = true;
+
+// The executor does not run out of work while the result exists.
+template <typename Executor>
+auto TrackWork(const Executor& executor) {
+  if constexpr (kIsLegacyExecutor<Executor>) {
+    return boost::asio::executor_work_guard<Executor>(executor);
+  } else {
+    return boost::asio::prefer(executor, boost::asio::execution::outstanding_work.tracked);
+  }
+}
+
+// Strands have too many types to look for in an any_io_executor, so each executor of `loop` but the
+// plain one counts. The strands of other loops never run a handler on this loop's threads.
+template <typename Executor>
+bool IsStrand(const Executor& executor, [[maybe_unused]] boost::asio::io_context& loop) {
+  if constexpr (std::is_same_v<Executor, boost::asio::any_io_executor> &&
+                !kIsLegacyExecutor<Executor>) {
+    return executor != Executor(loop.get_executor()) &&
+           &boost::asio::query(executor, boost::asio::execution::context) == &loop &&
+           executor != Executor(TrackWork(loop.get_executor()));
+  } else {
+    return kMayBeStrand<Executor>;
+  }
+}
+
+}  // namespace quorate::internal
