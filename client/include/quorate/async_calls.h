@@ -472,48 +472,49 @@ class AsyncCalls {
     void operator()(AnyHandler handler, AnyCall call) const {
       internal::AsyncCallsNeedExceptions();
       const Cancellation slot = internal::CancellationOf(handler);
-      internal::Submit<T>(core, std::move(call), OnItsExecutor(std::move(handler)), slot);
+      internal::Submit<T>(core, std::move(call), OnItsExecutor(handler), slot);
     }
 
+    // This function and the next three move from their arguments. References save several moves.
     template <typename AnyHandler>
-    Handler<T> OnItsExecutor(AnyHandler handler) const {
+    Handler<T> OnItsExecutor(AnyHandler& handler) const {
       auto executor = boost::asio::get_associated_executor(handler, get_executor());
       auto work = internal::TrackWork(executor);
       if constexpr (internal::kMayBeStrand<decltype(executor)>) {
         // A dispatch would run the program's strand inside the client's. The loop of an inherited
         // client may never run a posted handler.
         if (internal::IsStrand(executor, *loop) && !internal::IsInherited(*core)) {
-          return Posting(std::move(handler), std::move(executor), std::move(work));
+          return Posting(handler, executor, work);
         }
       }
-      return Dispatching(std::move(handler), std::move(work));
+      return Dispatching(handler, work);
     }
 
     template <typename AnyHandler, typename Executor, typename Work>
-    static Handler<T> Posting(AnyHandler handler, Executor executor, Work work) {
+    static Handler<T> Posting(AnyHandler& handler, Executor& executor, Work& work) {
       return [executor = std::move(executor), work = std::move(work),
-              handler = std::move(handler)](Result<T> result) mutable {
+              handler = std::move(handler)](Result<T>&& result) mutable {
         static_cast<void>(work);
-        boost::asio::post(executor, WithResult(std::move(handler), std::move(result)));
+        boost::asio::post(executor, WithResult(handler, result));
       };
     }
 
     template <typename AnyHandler, typename Work>
-    Handler<T> Dispatching(AnyHandler handler, Work work) const {
+    Handler<T> Dispatching(AnyHandler& handler, Work& work) const {
       return [loop = loop, work = std::move(work),
-              handler = std::move(handler)](Result<T> result) mutable {
+              handler = std::move(handler)](Result<T>&& result) mutable {
         static_cast<void>(work);
         const auto own = loop->get_executor();
         auto executor = boost::asio::get_associated_executor(handler, own);
         if constexpr (std::is_same_v<decltype(executor), executor_type>) {
-          if (executor == own) return std::move(handler)(std::move(result));
+          if (executor == own) return static_cast<void>(std::move(handler)(std::move(result)));
         }
-        boost::asio::dispatch(executor, WithResult(std::move(handler), std::move(result)));
+        boost::asio::dispatch(executor, WithResult(handler, result));
       };
     }
 
     template <typename AnyHandler>
-    static auto WithResult(AnyHandler handler, Result<T>&& result) {
+    static auto WithResult(AnyHandler& handler, Result<T>& result) {
       return [handler = std::move(handler), result = std::move(result)]() mutable {
         std::move(handler)(std::move(result));
       };
