@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <boost/asio/steady_timer.hpp>
+#include <chrono>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -28,11 +29,8 @@ class CallScheduler {
   void SetGuard(std::weak_ptr<void> guard) { guard_ = std::move(guard); }
 
   // The call wakes at CallTimes::wake. Add() and SetWake() leave ArmTimer() to the caller.
-  void Add(CallPtr call) {
-    call->serial = ++last_serial_;
-    calls_.Add(std::move(call));
-  }
-  CallPtr Remove(Call& call) { return calls_.Remove(call); }
+  void Add(CallPtr call);
+  CallPtr Remove(Call& call);
   void SetWake(Call& call, TimePoint wake) { calls_.SetWake(call, wake); }
   // Wakes the call at `time`, or at the deadline of its current step if that is earlier.
   void WakeAt(Call& call, TimePoint time);
@@ -58,6 +56,7 @@ class CallScheduler {
 
  private:
   void OnTimer();
+  void CatchUpAfterSuspend();
 
   const WakeHandler on_wake_;
   std::weak_ptr<void> guard_;
@@ -65,6 +64,8 @@ class CallScheduler {
   std::uint64_t last_serial_ = 0;
   boost::asio::steady_timer timer_;
   TimePoint armed_for_ = TimePoint::max();
+  int counting_suspend_ = 0;                     // the number of calls with Call::counts_suspend
+  std::chrono::nanoseconds boot_clock_lead_{0};  // over the timer's clock, after the last suspend
 };
 
 }  // namespace quorate::internal
