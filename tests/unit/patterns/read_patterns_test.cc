@@ -1,4 +1,7 @@
 // The manual's patterns for reads, scans and watches, with each reply lost or late.
+#include <boost/asio/co_spawn.hpp>
+#include <boost/asio/system_executor.hpp>
+#include <boost/asio/use_awaitable.hpp>
 #include <boost/asio/use_future.hpp>
 #include <string>
 #include <vector>
@@ -113,6 +116,94 @@ TEST_F(ReadPatterns, AMirrorShowsTheClientsOwnWrites) {
       const Token at = mirror.WaitFor(client.Seen(), kPatience).value();
       EXPECT_TRUE(ContentsOf(mirror.Items()) == Stored(range, AsOf(at)));
     }
+  });
+}
+
+TEST_F(ReadPatterns, RetryEachPageAndThenWatch) {
+  WithEachFault([&](const std::string& prefix) {
+    Fill(prefix);
+    const Range range = Range::Prefix(prefix);
+    Contents copy;
+    ScanPage last;
+    for (bool complete = false; !complete;) {
+      const auto page = RetryUntilFinal([&](auto timeout) {
+        const ScanOptions options{.page_items = kPageItems, .timeout = timeout};
+        return last.next ? client.ScanNext(last.next, options) : client.Scan(range, options);
+      });
+      const bool expired = !page && page.error().code == ErrorCode::kCursorExpired;
+      if (expired) copy.clear();
+      last = expired ? ScanPage() : page.value();
+      AddItems(copy, last.items);
+      complete = !expired && !last.next;
+      Insert(prefix);
+    }
+    EXPECT_EQ(copy, Stored(range, AsOf(last.position())));
+    ExpectWatchCompletes(range, copy, last.token);
+  });
+}
+
+TEST_F(ReadPatterns, ARetriedPageIsThatPageOrAnError) {
+  const Contents contents = Fill("users/");
+  WithEachFault([&](const std::string& /*name*/) {
+    std::vector<Item> items;
+    auto page = client.Scan(Range::Prefix("users/"), {.page_items = kPageItems});
+    while (page) {
+      items.insert(items.end(), page->items.begin(), page->items.end());
+      if (!page->next) break;
+      page = RetryUntilFinal([&](auto timeout) {
+        return client.ScanNext(page->next, {.page_items = kPageItems, .timeout = timeout});
+      });
+    }
+    EXPECT_TRUE(page ? ContentsOf(items) == contents
+                     : page.error().code == ErrorCode::kCursorExpired);
+  });
+}
+
+TEST_F(ReadPatterns, ForEachAndThenWatch) {
+  WithEachFault([&](const std::string& prefix) {
+    Fill(prefix);
+    const Range range = Range::Prefix(prefix);
+    Contents copy;
+    const auto each = [&](const Item& item) {
+      if (copy.size() % kPageItems == 0) Insert(prefix);
+      return copy.emplace(item.key, item.value).second;
+    };
+    const ScanSummary summary = client.ForEach(range, each, {.page_items = kPageItems}).value();
+    ExpectWatchCompletes(range, copy, summary.position);
+  });
+}
+
+TEST_F(ReadPatterns, ListOneLevel) {
+  std::vector<std::string> groups;
+  for (char name = 'a'; name <= 'g'; ++name)
+    Fill(groups.emplace_back(std::string("tree/") + name + "/"));
+  WithEachFault([&](const std::string& /*name*/) {
+    std::vector<std::string> listed;
+    const auto each = [&](const Item& item) { return listed.push_back(item.key), item.is_prefix; };
+    client.ForEach(Range::Prefix("tree/"), each, {.page_items = 2, .separator = "/"}).value();
+    EXPECT_EQ(listed, groups);
+  });
+}
+
+boost::asio::awaitable<Contents> FollowAllKeys(Client& client, Range range, WatchOptions options) {
+  Contents copy;
+  while (copy.size() < kKeys) {
+    const auto page = co_await client.AsyncNextChanges(range, options, boost::asio::use_awaitable);
+    if (!page && page.error().error_class == ErrorClass::kNotExecuted) continue;
+    for (const KeyChange& change : page.value().changes) copy[change.key] += change.value;
+    options.from = page->next;
+  }
+  co_return copy;
+}
+
+TEST_F(ReadPatterns, ACoroutineFollowsARange) {
+  WithEachFault([&](const std::string& prefix) {
+    const WatchOptions options{.from = client.Get(prefix).value().position()};
+    const Contents contents = Fill(prefix);
+    auto copy = boost::asio::co_spawn(boost::asio::system_executor(),
+                                      FollowAllKeys(client, Range::Prefix(prefix), options),
+                                      boost::asio::use_future);
+    EXPECT_EQ(copy.get(), contents);
   });
 }
 

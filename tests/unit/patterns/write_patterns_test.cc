@@ -188,5 +188,29 @@ TEST_F(WritePatterns, CampaignProclaimAndResign) {
   });
 }
 
+TEST_F(WritePatterns, AFormerLeaderCannotWrite) {
+  WithEachFault([&](const std::string& name) {
+    ElectedLeader former = client.Campaign(name, "former").value();
+    former.Resign();
+    const ElectedLeader next = direct.Campaign(name, "next").value();
+    direct.Put(name + "job", "next", {.session = next.session()}).value();
+    EXPECT_TRUE(former.lost());
+    EXPECT_FALSE(client.Put(name + "job", "former", {.session = former.session()}));
+    EXPECT_EQ(direct.Get(name + "job").value().value, "next");
+  });
+}
+
+TEST_F(WritePatterns, DeleteNamedRanges) {
+  WithEachFault([&](const std::string& /*name*/) {
+    Contents kept = Fill("y/");
+    kept.erase("y/1");
+    Fill("z/", 1001);  // two steps
+    for (const Range& range : {Range::Key("y/1"), Range::From("z/")}) {
+      RetryUntilFinal([&](auto timeout) { return client.DeleteAll(range, {timeout}); }).value();
+    }
+    EXPECT_EQ(Stored(Range::From("y/")), kept);
+  });
+}
+
 }  // namespace
 }  // namespace quorate::patterns::write_patterns_test
