@@ -46,6 +46,24 @@ void MoveArgumentAfterPrefix(const CLI::App& app, const CLI::App& command, std::
   if (words.back() == "--") words.pop_back();
 }
 
+// In `elect NAME -- COMMAND`, the command must not fill the place of the omitted proposal.
+void FillOmittedProposal(const CLI::App& app, const CLI::App& command, std::size_t first,
+                         std::vector<std::string>& words) {
+  if (command.get_option_no_throw("proposal") == nullptr) return;
+  std::size_t positionals = 0;
+  std::size_t i = first;
+  for (; i < words.size() && words[i] != "--"; ++i) {
+    const std::string& word = words[i];
+    if (const CLI::Option* const flag = FindFlag(app, command, word)) {
+      if (flag->get_items_expected_max() > 0 && word.find('=') == std::string::npos) ++i;
+    } else if (FindFlag(app, command, word.substr(0, 2)) == nullptr) {  // as in -vv
+      ++positionals;
+    }
+  }
+  if (positionals != 1 || i + 1 >= words.size()) return;
+  words.insert(words.begin() + static_cast<std::ptrdiff_t>(i + 1), EscapeArgument(""));
+}
+
 }  // namespace
 
 bool StoresValue(const CLI::App& command) {
@@ -83,6 +101,7 @@ std::vector<std::string> PrepareArguments(const CLI::App& app, std::vector<std::
     }
   }
   if (command != nullptr) MoveArgumentAfterPrefix(app, *command, after_command, words);
+  if (command != nullptr) FillOmittedProposal(app, *command, after_command, words);
   return words;
 }
 
