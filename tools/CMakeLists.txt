@@ -9,9 +9,9 @@ quorate_library(quorate_tools
   cluster/expect_backups.cc cluster/global.cc cluster/membership.cc cluster/status.cc
   common/bulk_writer.cc common/certificate_warning.cc common/cluster_id.cc common/command.cc common/exit_code.cc common/interrupt.cc common/node_documents.cc
   common/nodes.cc common/output.cc common/plaintext_sign_in.cc common/page_reader.cc common/progress.cc common/read_arguments.cc common/request_ids.cc
-  common/settings.cc common/status_line.cc
+  common/replaced_file.cc common/settings.cc common/status_line.cc
   doctor/bundle.cc doctor/doctor.cc
-  export/consul_limits.cc export/export.cc export/record_writer.cc export/salvage_reader.cc export/spreadsheet.cc
+  export/ambiguity.cc export/consul_limits.cc export/export.cc export/record_writer.cc export/salvage_reader.cc export/spreadsheet.cc
   import/consul.cc import/csv.cc import/csv_reader.cc import/debian.cc import/detection.cc import/dump_check.cc import/env.cc
   import/etcd.cc import/etcd_v2.cc import/format.cc import/import.cc import/json.cc import/json_input.cc import/json_plain.cc
   import/json_stream_reader.cc import/lines.cc import/properties.cc import/record_sink.cc import/redis.cc import/report.cc

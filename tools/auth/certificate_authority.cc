@@ -4,6 +4,7 @@
 #include <openssl/bn.h>
 #include <openssl/pem.h>
 #include <openssl/x509v3.h>
+#include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -13,6 +14,8 @@
 #include <filesystem>
 #include <functional>
 #include <utility>
+
+#include "tools/common/replaced_file.h"
 
 namespace quorate::tools {
 namespace {
@@ -41,29 +44,34 @@ std::string DescribeErrno(const std::string& path) {
   return path + ": " + std::strerror(errno);
 }
 
-// A file that replaces another gets its owner and mode, so that a node can still read it. If the
-// owner cannot be set, the file stays private.
-void InheritPermissions(const std::string& path, int descriptor) {
-  struct stat old {};
-  if (::stat(path.c_str(), &old) == 0 && ::fchown(descriptor, old.st_uid, old.st_gid) == 0) {
-    ::fchmod(descriptor, old.st_mode & 0666);
+// Waits for an exclusive lock, which lasts until the file is closed. Returns null on an error.
+File OpenLocked(const std::string& path) {
+  File file(std::fopen(path.c_str(), "r+e"));  // NFS locks only files that are open for writing.
+  if (!file) file.reset(std::fopen(path.c_str(), "re"));
+  while (file && ::flock(::fileno(file.get()), LOCK_EX) != 0) {
+    if (errno != EINTR) return nullptr;
   }
+  return file;
 }
 
 // Writes a temporary file and renames it, so the file appears atomically. Returns an error message,
 // or an empty string on success.
 std::string WritePrivateFile(const std::string& path,
                              const std::function<bool(std::FILE*)>& write) {
-  const std::string temporary = path + ".tmp";
+  const auto target = FindFileToReplace(path);
+  if (!target) return target.error();
+  const std::string temporary = *target + ".tmp";
   ::unlink(temporary.c_str());
   const int descriptor = ::open(temporary.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
   if (descriptor < 0) return DescribeErrno(temporary);
-  InheritPermissions(path, descriptor);
+  InheritPermissions(*target, temporary);
   File file(::fdopen(descriptor, "w"));
   const bool written =
       write(file.get()) && std::fflush(file.get()) == 0 && ::fsync(descriptor) == 0;
-  if (!written || ::rename(temporary.c_str(), path.c_str()) != 0) return DescribeErrno(path);
-  return "";
+  if (written && ::rename(temporary.c_str(), target->c_str()) == 0) return "";
+  std::string error = DescribeErrno(path);
+  ::unlink(temporary.c_str());
+  return error;
 }
 
 void AddExtension(X509& certificate, X509V3_CTX& context, int kind, const std::string& value) {
@@ -313,6 +321,9 @@ Parsed<tls::Certificate> CertificateAuthority::Describe(const std::string& name)
 }
 
 std::string CertificateAuthority::Revoke(const std::vector<std::string>& names) const {
+  // The lock is on the key, because each revocation replaces the file that has the list.
+  const File lock = OpenLocked(directory_ + "/authority.key");
+  if (!lock) return DescribeErrno("cannot lock " + directory_ + "/authority.key");
   const std::string path = directory_ + "/authority.crt";
   const File file(std::fopen(path.c_str(), "re"));
   if (!file) return DescribeErrno(path);

@@ -1,5 +1,6 @@
 #include "tools/backup/backup_file.h"
 
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -11,6 +12,7 @@
 #include "storage/files/backup.h"
 #include "storage/files/files.h"
 #include "tools/backup/read_back.h"
+#include "tools/common/replaced_file.h"
 
 namespace quorate::tools {
 
@@ -64,6 +66,9 @@ storage::Status SyncBackupDirectory(storage::FileSystem& files, const std::strin
 storage::Status BackupFile::Check(storage::FileSystem& files, const std::string& path,
                                   bool replace) {
   if (path == kStdout) return {};
+  if (const auto target = FindFileToReplace(path); !target) {
+    return storage::Fail(storage::ErrorCode::kExists, target.error() + ": choose another name");
+  }
   const storage::Result<bool> exists = files.Exists(path);
   if (!exists) return storage::Forward(exists);
   if (!*exists || replace) return {};
@@ -75,7 +80,8 @@ storage::Result<std::unique_ptr<BackupFile>> BackupFile::Create(storage::FileSys
                                                                 const std::string& path,
                                                                 bool replace,
                                                                 const storage::Manifest& manifest) {
-  std::unique_ptr<BackupFile> backup(new BackupFile(files, path, replace, manifest));
+  const std::string target = path == kStdout ? path : FindFileToReplace(path).value_or(path);
+  std::unique_ptr<BackupFile> backup(new BackupFile(files, target, replace, manifest));
   QUORATE_RETURN_IF_ERROR(Check(files, path, replace));
   QUORATE_RETURN_IF_ERROR(backup->Begin());
   return backup;
@@ -124,7 +130,11 @@ storage::Status BackupFile::Begin() {
   if (!lock) return Explain(lock.error());
   lock_ = std::move(*lock);
   QUORATE_RETURN_IF_ERROR(storage::RemoveIfExists(files_, temporary_));  // of a killed writer
+  // A replacement stays private until it gets the permissions of the old file.
+  const mode_t mask = ::umask(S_IRWXG | S_IRWXO);
+  if (::access(path_.c_str(), F_OK) != 0) ::umask(mask);
   auto file = files_.Open(temporary_, storage::OpenMode::kCreate);
+  ::umask(mask);
   if (!file) return Explain(file.error());
   file_ = std::move(*file);
   return Write(header_);
@@ -195,6 +205,7 @@ storage::Status BackupFile::Finish() {
                              "disk (" + verified.error().message + ")");
   }
   QUORATE_RETURN_IF_ERROR(Check(files_, path_, replace_));  // it may have come meanwhile
+  InheritPermissions(path_, temporary_);
   QUORATE_RETURN_IF_ERROR(files_.Rename(temporary_, path_));
   Unlock();
   return SyncBackupDirectory(files_, DirectoryOf(path_));

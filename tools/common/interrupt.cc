@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "tools/common/exit_code.h"
+#include "tools/common/fatal_signals.h"
 
 namespace quorate::tools {
 namespace {
@@ -18,9 +19,16 @@ constexpr std::chrono::milliseconds kOneWish{300};
 std::atomic<void (*)(int)> asio_signal_handler{nullptr};
 std::atomic<bool> interrupt_arrived{false};
 std::atomic<bool> interrupt_from_keyboard{false};
+std::atomic<const std::atomic<bool>*> may_exit_at_once{nullptr};  // false while a child runs
 
 // Runs before Asio's handler, which reports a signal with a delay and without its sender.
 void RecordInterrupt(int number, siginfo_t* info, void* /*context*/) {
+  if (ReportsFailedWrite(*info) && !*may_exit_at_once.load()) return;
+  if (ReportsFailedWrite(*info) || ReportsCrash(*info)) {
+    std::signal(number, SIG_DFL);
+    std::raise(number);
+    return;
+  }
   if (number == SIGINT && info->si_code == SI_KERNEL) interrupt_from_keyboard = true;
   interrupt_arrived = true;
   asio_signal_handler.load()(number);
@@ -44,10 +52,11 @@ void Interrupt::SetHandler(std::function<void()> handler) {
 }
 
 void Interrupt::HandleTerminalSignals() {
-  for (const int number : {SIGINT, SIGTERM, SIGHUP, SIGQUIT}) {
+  may_exit_at_once = &exit_on_repeat_;
+  for (const int number : CatchableFatalSignals()) {
     struct sigaction action {};
     ::sigaction(number, nullptr, &action);
-    if (action.sa_handler == SIG_IGN) continue;
+    if (action.sa_handler != SIG_DFL && number != SIGINT && number != SIGTERM) continue;
     signals_.add(number);
     ::sigaction(number, nullptr, &action);
     asio_signal_handler = action.sa_handler;

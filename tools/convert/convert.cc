@@ -13,6 +13,7 @@
 #include "storage/files/posix_file_system.h"
 #include "tools/backup/backup_file.h"
 #include "tools/common/progress.h"
+#include "tools/common/replaced_file.h"
 #include "tools/convert/derived_id.h"
 
 namespace quorate::convert {
@@ -96,7 +97,8 @@ Result<std::uint64_t> Pack(storage::FileSystem& files, const ConvertReport& repo
 // The backup is built in a scratch directory, which is removed even if the process is killed.
 Status WriteBackup(storage::FileSystem& files, const ConvertOptions& options, const Input& input,
                    ConvertReport& report) {
-  const auto scratch = ScratchDirectory::CreateIn(ParentOf(options.backup), "quorate-convert");
+  const std::string target = tools::FindFileToReplace(options.backup).value_or(options.backup);
+  const auto scratch = ScratchDirectory::CreateIn(ParentOf(target), "quorate-convert");
   if (!scratch) return Fail(ErrorCode::kIo, scratch.error());
   const std::string& directory = (*scratch)->path();
   auto state = WriteState(files, input.database, report.survey, directory, options.verbose);
@@ -107,8 +109,9 @@ Status WriteBackup(storage::FileSystem& files, const ConvertOptions& options, co
   if (!bytes) return Forward(bytes);
   report.backup_bytes = *bytes;
   QUORATE_RETURN_IF_ERROR(CheckOutput(files, options, input));
-  QUORATE_RETURN_IF_ERROR(files.Rename(packed, options.backup));
-  return files.SyncDirectory(ParentOf(options.backup));
+  tools::InheritPermissions(target, packed);
+  QUORATE_RETURN_IF_ERROR(files.Rename(packed, target));
+  return files.SyncDirectory(ParentOf(target));
 }
 
 }  // namespace

@@ -11,8 +11,10 @@
 #include "src/format/escape.h"
 #include "src/format/line.h"
 #include "tools/common/output.h"
+#include "tools/export/ambiguity.h"
 #include "tools/export/consul_limits.h"
 #include "tools/export/spreadsheet.h"
+#include "tools/import/text.h"
 
 namespace quorate::tools {
 namespace {
@@ -31,12 +33,24 @@ std::string PrefixQuotes(std::string_view text, char prefix) {
   return out.append(text);
 }
 
+// Like Escape(), but also escapes a printable first byte.
+std::string EscapeWithFirstByte(std::string_view bytes) {
+  if (bytes.empty()) return "";
+  constexpr std::string_view kDigits = "0123456789abcdef";
+  const auto first = static_cast<unsigned char>(bytes[0]);
+  return std::string{'\\', 'x', kDigits[first / 16], kDigits[first % 16]}.append(
+      Escape(bytes.substr(1)));
+}
+
 class LineWriter : public RecordWriter {
  public:
   explicit LineWriter(std::ostream& out) : out_(out) {}
   Validation<> Add(const Item& item) override {
     line_.clear();
     AppendEscapedRecord(line_, item.key, item.value);
+    if (ambiguity_.Check(line_)) {
+      line_ = EscapeWithFirstByte(item.key) + '\t' + EscapeWithFirstByte(item.value) + '\n';
+    }
     out_ << line_;
     return {};
   }
@@ -44,6 +58,7 @@ class LineWriter : public RecordWriter {
  private:
   std::ostream& out_;
   std::string line_;
+  LineAmbiguity ambiguity_;
 };
 
 class JsonLineWriter : public RecordWriter {
@@ -56,6 +71,7 @@ class JsonLineWriter : public RecordWriter {
     AddBytes(json, "value", item.value);
     // A TTL of 0 would be imported as no expiry.
     if (item.ttl) AddTtl(json, std::max(*item.ttl, std::chrono::milliseconds(1)));
+    if (!item.ttl && ambiguity_.CheckPlain(item.key, item.value)) json["ttl_ms"] = 0;
     line_ = std::move(json).Finish();
     out_ << line_;
     return {};
@@ -64,15 +80,14 @@ class JsonLineWriter : public RecordWriter {
  private:
   std::ostream& out_;
   std::string line_;
+  EncodingAmbiguity ambiguity_;
 };
 
 // The key and value columns are safe to open in a spreadsheet. If a cell there is not the exact
 // data, the base64 column has it, so the import never has to remove an escape.
 class CsvWriter : public RecordWriter {
  public:
-  explicit CsvWriter(std::ostream& out) : out_(out) {
-    out_ << "key,value,key_base64,value_base64\n";
-  }
+  explicit CsvWriter(std::ostream& out) : out_(out) { out_ << kCsvExportHeader; }
   Validation<> Add(const Item& item) override {
     // A negative key is escaped too: with another separator, it starts a cell with the whole row.
     const std::string key = Shown(item.key);
@@ -113,7 +128,9 @@ class ConsulWriter : public RecordWriter {
     JsonLine json(first_ ? "\n" : ",\n");
     json["key"] = item.key;
     json["flags"] = 0;
-    json["value"] = EncodeBase64(item.value);
+    const std::string value = EncodeBase64(item.value);
+    json["value"] = value;
+    if (ambiguity_.CheckEncoded(value)) json["ttl_ms"] = 0;
     std::string text = std::move(json).Finish();
     text.pop_back();  // a comma may follow
     out_ << text;
@@ -125,6 +142,7 @@ class ConsulWriter : public RecordWriter {
  private:
   std::ostream& out_;
   bool first_ = true;
+  EncodingAmbiguity ambiguity_;
 };
 
 // Writes a shell script. The data goes to etcdctl's stdin, because command-line arguments cannot

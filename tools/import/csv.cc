@@ -260,10 +260,14 @@ std::optional<std::string> DetectCsv(const Source::Head& head) {
 
 // Tab-separated input without a header is left to the `lines` format.
 std::optional<std::string> DetectTsv(const Source::Head& head) {
+  if (head.text.starts_with(kCsvExportHeader)) return std::nullopt;
   const auto rows = CompleteRowsOf(head, '\t', false);
   const auto layout = FindHeader(rows, '\t');
   if (!layout) return std::nullopt;
-  if (layout->preamble_rows > 1 && LooksLikeScanOutput(head)) return std::nullopt;
+  const auto spans_lines = [](const std::string& cell) { return cell.find('\n') != kNoColumn; };
+  const bool beyond_first_line =
+      layout->preamble_rows > 1 || std::ranges::any_of(rows[0], spans_lines);
+  if (beyond_first_line && LooksLikeScanOutput(head)) return std::nullopt;
   return DescribeLayout(*layout);
 }
 

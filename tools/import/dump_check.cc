@@ -27,6 +27,8 @@ bool DumpCheck::OnObject(const JsonObject& object, const JsonDialect& dialect) {
 }
 
 void DumpCheck::NoteEncodings(const JsonObject& object, const JsonDialect& dialect) {
+  from_export_ = from_export_ || object.Has("ttl_ms") || object.Has("key_base64") ||
+                 object.Has("value_base64");
   if (&dialect == &kEtcdDialect) {
     etcd_keys_.Add(object.Find("key"));
     etcd_values_.Add(object.Find("value"));
@@ -72,7 +74,7 @@ void DumpCheck::NoteConsulEvidence(const JsonObject& object, const JsonDialect& 
 }
 
 bool DumpCheck::CheckValues() {
-  if (!CheckEncodings()) return false;
+  if (!from_export_ && !CheckEncodings()) return false;
   if (may_be_consul_ && has_likely_base64_) {
     sink_.Fail(0,
                "the values look like base64: use --format consul to decode them, as consul kv "

@@ -45,6 +45,7 @@ class DumpCheck {
   Base64Evidence plain_keys_;
   Base64Evidence plain_values_;
 
+  bool from_export_ = false;  // An object has a field that only `quorate export` writes.
   bool has_etcd_keys_ = false;
   bool has_etcd_values_ = false;
   std::int64_t objects_before_reply_ = 0;

@@ -223,9 +223,11 @@ ExitCode Import::Finish(bool interrupted) {
   }
   const ImportReport report = {.result = writer_.result(),
                                .sink = intake_,
+                               .source = source_,
                                .format = format_ == nullptr ? "" : format_->name,
                                .seconds = progress_.seconds(),
                                .interrupted = interrupted};
+  if (const std::string cut = TruncationWarning(report); !cut.empty()) PrintError("warning: " + cut);
   if (arguments_.dry_run) {
     std::cout.flush();
     if (!nothing)

@@ -153,8 +153,9 @@ bool LooksLikeScanOutput(const Source::Head& head) {
   std::string last;
   bool quoted = true;
   while (source.ReadLine(line)) {
-    if (source.Peek() < 0 && !head.complete) break;  // the last line may be truncated
     const std::size_t tab = line.find('\t');
+    const bool truncated = source.Peek() < 0 && !head.complete;
+    if (truncated && tab == std::string::npos) break;
     if (tab == std::string::npos) return false;
     const std::string key = Unescape(std::string_view(line).substr(0, tab));
     if (key <= last) return false;

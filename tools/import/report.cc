@@ -5,11 +5,30 @@
 #include <string>
 
 #include "tools/common/output.h"
+#include "tools/import/text.h"
 
 namespace quorate::tools {
+namespace {
+
+// The rest of a file could be detected as another format.
+std::string ResumeAdvice(const ImportReport& report, const std::string& line) {
+  if (report.source.converted()) return "run it again";
+  return "run it again, or resume at line " + line + " (tail -n +" + line + ") with --format " +
+         std::string(report.format) + " and the same other options";
+}
+
+}  // namespace
+
+// Truncated JSON is a syntax error, and needs no warning.
+std::string TruncationWarning(const ImportReport& report) {
+  if (!report.source.ended_inside_line() || !IsOneOf(report.format, {"lines", "csv", "tsv"})) {
+    return "";
+  }
+  return "the input does not end with a newline, so it may be truncated: check its last record";
+}
 
 ExitCode ExitCodeOf(const ImportReport& report) {
-  const auto& [result, sink, format, seconds, interrupted] = report;
+  const auto& [result, sink, source, format, seconds, interrupted] = report;
   if (interrupted) return kExitInterrupted;
   if (result.unknown > 0) return kExitUnknown;
   if (result.first_error) return ToExitCode(*result.first_error);
@@ -17,7 +36,7 @@ ExitCode ExitCodeOf(const ImportReport& report) {
 }
 
 void PrintJsonReport(const Settings& settings, const ImportReport& report) {
-  const auto& [result, sink, format, seconds, interrupted] = report;
+  const auto& [result, sink, source, format, seconds, interrupted] = report;
   Json json;
   json["written"] = result.written;
   json["bytes"] = result.bytes;
@@ -31,8 +50,11 @@ void PrintJsonReport(const Settings& settings, const ImportReport& report) {
   json["format"] = format;
   json["not_carried_over"] = sink.DescribeLosses();
   json["first_problem"] = sink.first_invalid().empty() ? Json() : Json(sink.first_invalid());
-  std::string warning = sink.RevisionWarning();
-  if (!sink.warning().empty()) warning = sink.warning() + (warning.empty() ? "" : "; ") + warning;
+  std::string warning;
+  for (const std::string& one :
+       {sink.warning(), sink.RevisionWarning(), TruncationWarning(report)}) {
+    if (!one.empty()) warning.append(warning.empty() ? "" : "; ").append(one);
+  }
   json["warning"] = warning.empty() ? Json() : Json(warning);
   json["input_error"] = sink.failure().empty() ? Json() : Json(sink.failure());
   json["error"] = result.first_error ? ToJson(*result.first_error) : Json();
@@ -51,7 +73,7 @@ void PrintProblems(const RecordSink& sink) {
 }
 
 void PrintReport(const ImportReport& report) {
-  const auto& [result, sink, format, seconds, interrupted] = report;
+  const auto& [result, sink, source, format, seconds, interrupted] = report;
   const auto rate =
       static_cast<std::uint64_t>(static_cast<double>(result.written) / std::max(seconds, 1e-3));
   std::cerr << (interrupted ? "interrupted: " : "") << Grouped(result.written)
@@ -62,7 +84,7 @@ void PrintReport(const ImportReport& report) {
   std::cerr << '\n';
   if (result.resume_line) {
     const std::string line = std::to_string(*result.resume_line);
-    PrintError("the import stopped early: resume at line " + line + " (tail -n +" + line + ")");
+    PrintError("the import stopped early: " + ResumeAdvice(report, line));
   }
   if (result.refused > 0) PrintError(Grouped(result.refused) + " records were not written");
   if (result.unknown > 0) {

@@ -6,6 +6,8 @@
 #include <algorithm>
 #include <cerrno>
 
+#include "tools/import/text.h"
+
 namespace quorate::tools {
 namespace {
 
@@ -30,7 +32,8 @@ void Source::Open() {
   while (raw_.size() < kHeadBytes && (raw_.empty() || HasMoreWithin(kIdleMs))) {
     if (!ReadSome(raw_)) break;
   }
-  const auto opening = DetectEncoding(raw_);
+  const auto opening = DetectEncoding(raw_.starts_with(kCsvExportHeader) ? kCsvExportHeader
+                                                                         : std::string_view(raw_));
   if (!opening) {
     encoding_error_ = opening.error();
     compression_ = FindCompression(raw_);
@@ -40,7 +43,7 @@ void Source::Open() {
   if (opening->encoding != Encoding::kUtf8) decoder_.emplace(opening->encoding);
   Decode(std::string_view(raw_).substr(opening->bom_bytes));
   cr_line_ends_ = block_.find('\n') == std::string::npos && block_.find('\r') != std::string::npos;
-  if (cr_line_ends_) std::replace(block_.begin(), block_.end(), '\r', '\n');
+  FinishBlock();
 }
 
 bool Source::Fill() {
@@ -56,8 +59,13 @@ bool Source::Fill() {
     ReadSome(raw_);
     Decode(raw_);
   }
-  if (cr_line_ends_) std::replace(block_.begin(), block_.end(), '\r', '\n');
+  FinishBlock();
   return !block_.empty();
+}
+
+void Source::FinishBlock() {
+  if (cr_line_ends_) std::replace(block_.begin(), block_.end(), '\r', '\n');
+  if (!block_.empty()) inside_line_ = block_.back() != '\n';
 }
 
 bool Source::HasMoreWithin(int wait_ms) const {

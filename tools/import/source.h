@@ -51,6 +51,10 @@ class Source {
 
   std::uint64_t line() const { return line_; }  // the line of the next byte, starting at 1
   std::uint64_t bytes_read() const { return bytes_read_; }
+  // Whether all input has been consumed, and its last line has no terminator.
+  bool ended_inside_line() const { return ended_ && buffered().empty() && inside_line_; }
+  // Whether the encoding or the line ends are converted, so that `tail` cannot split the input.
+  bool converted() const { return decoder_ || cr_line_ends_; }
   // The errno of a failed read, or 0.
   int error() const { return error_; }
   // Why the input cannot be decoded as text, phrased to follow the file name. Empty if it can.
@@ -62,6 +66,7 @@ class Source {
   int Byte() const { return static_cast<unsigned char>(block_[begin_]); }
   void Open();
   bool Fill();
+  void FinishBlock();
   bool HasMoreWithin(int wait_ms) const;
   bool ReadSome(std::string& out);
   void Decode(std::string_view raw);
@@ -72,6 +77,7 @@ class Source {
   bool ended_ = false;
   std::optional<Utf16Decoder> decoder_;
   bool cr_line_ends_ = false;  // lines end with \r alone
+  bool inside_line_ = false;   // at the end of the last block
   std::string raw_;
   std::string block_;
   std::size_t begin_ = 0;

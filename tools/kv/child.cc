@@ -28,7 +28,7 @@ pid_t ForkWithoutHandlers() {
   ::pthread_sigmask(SIG_BLOCK, &all, &before);
   const pid_t pid = ::fork();
   if (pid == 0) {
-    for (const int number : {SIGINT, SIGTERM, SIGHUP, SIGQUIT}) {
+    for (int number = 1; number < NSIG; ++number) {
       if (std::signal(number, SIG_DFL) == SIG_IGN) std::signal(number, SIG_IGN);
     }
   }

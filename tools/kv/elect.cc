@@ -125,7 +125,7 @@ Command AddElect(Syntax app) {
       "Exit codes: 0 resigned, or the command's own status, or 4 not elected within --wait,\n"
       "5 leadership lost, 127 command cannot be run, 130 interrupted.\n"
       "Examples:\n"
-      "  quorate elect scheduler host-a --wait 30s -- sleep 5\n"
+      "  quorate elect scheduler --wait 30s -- sleep 5\n"
       "  quorate elect scheduler host-a\n"
       "  quorate elect scheduler --listen\n"
       "  quorate elect scheduler --listen --limit 1 --json");

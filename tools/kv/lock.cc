@@ -31,7 +31,7 @@ Command AddLock(Syntax app) {
       "reject tokens lower than the highest it has seen.\n"
       "The lock is lost if its session expires, or if its key is deleted or overwritten.\n"
       "The command and all its descendants then receive SIGTERM, and SIGKILL one second later.\n"
-      "SIGINT, SIGTERM, SIGHUP or SIGQUIT asks them to stop, and the lock is held until all have\n"
+      "Any signal that would end quorate asks them to stop, and the lock is held until all have\n"
       "ended. A second signal kills them. An ignored SIGHUP stays ignored, as under nohup.\n"
       "A command that exits by itself releases the lock, and its background processes continue.\n"
       "If quorate is killed with SIGKILL, the command is killed but its descendants are not.\n"

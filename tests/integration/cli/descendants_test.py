@@ -95,6 +95,20 @@ class Descendants(ClusterTest):
                 job.process.send_signal(number)
                 self.assert_holds_until_finished(job)
 
+    def test_no_catchable_signal_leaves_workers_running(self):
+        others = {signal.Signals[f"SIG{name}"] for name in "KILL STOP TSTP TTIN TTOU CONT CHLD URG WINCH".split()}
+        without_sanitizer_handlers = [f"{name}={os.environ.get(name, '')}:handle_segv=0:handle_sigbus=0:handle_sigfpe=0"
+                                      for name in ("ASAN_OPTIONS", "TSAN_OPTIONS", "UBSAN_OPTIONS")]
+        for number, command in zip(signal.valid_signals() - others, itertools.cycle(("lock", "elect"))):
+            with self.subTest(signal=number):
+                job = self.hold(command, prefix=without_sanitizer_handlers)
+                job.process.send_signal(number)
+                self.assert_holds_until_finished(job)
+
+    def test_the_command_of_an_election_follows_the_dashes(self):
+        for words in (["e"], ["--ttl", "9s", "e", "-v"], ["e", "--ttl=9s"], ["e", "[::1]"], ["e", "-1"], ["e", ""]):
+            self.assertEqual(self.expect(OK, "elect", *words, "--", "echo", "ran"), b"ran\n")
+
     def test_a_worker_gets_no_sigterm_after_ctrl_c(self):
         job = self.hold(terminal=True)
         job.keyboard.write(b"\x03")

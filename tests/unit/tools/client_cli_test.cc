@@ -231,7 +231,7 @@ TEST_F(Cli, AnImportThatStopsSaysWhereToGoOn) {
   std::ofstream(Path("in")) << "a\t1\n\nb\t2\nc\t3\n";
   const Output output = Run(node.address(), "import --format lines " + Path("in"));
   EXPECT_EQ(output.code, 1) << output.err;
-  EXPECT_NE(output.err.find("tail -n +3"), std::string::npos) << output.err;
+  EXPECT_NE(output.err.find("(tail -n +3) with --format lines"), std::string::npos) << output.err;
   const Output json = Run(node.address(), "--json import --format lines " + Path("in"));
   EXPECT_EQ(nlohmann::json::parse(json.out).at("resume_line"), 3);
 }

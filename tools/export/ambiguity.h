@@ -1,0 +1,35 @@
+// Finds the records that would make `quorate import` mistake an export for another kind of file.
+#pragma once
+
+#include <string>
+#include <string_view>
+
+#include "tools/import/base64_evidence.h"
+
+namespace quorate::tools {
+
+// For the `lines` format. An ambiguous line needs extra escapes.
+class LineAmbiguity {
+ public:
+  // Takes each line in order, with its line end.
+  bool Check(std::string_view line);
+
+ private:
+  bool first_ = true;
+  bool after_title_ = false;
+};
+
+// For JSON, where text can look like base64 and base64 like text. The functions take each record in
+// order, and return true at most once. That record needs the field ttl_ms, which no other dump has.
+class EncodingAmbiguity {
+ public:
+  bool CheckPlain(const std::string& key, const std::string& value);
+  bool CheckEncoded(const std::string& value);
+
+ private:
+  Base64Evidence keys_;
+  Base64Evidence values_;
+  bool settled_ = false;
+};
+
+}  // namespace quorate::tools
