@@ -66,7 +66,7 @@ LAYERS = {
     "src/etcd_api": "proto rpc auth|cluster|gateway|kv|lease|snapshot watch concurrency .",
     "src/server": "proto protocol|util net scheduler|sessions|watch auth peer leader_transfer|metrics tracing rpc clients "
                   "service config status startup http http2 etcd lifecycle .",
-    "tools": "common .|auth|backup|bench|cluster|doctor|export|import|kv|trace|verify",
+    "tools": "common .|auth|backup|bench|cluster|doctor|import|kv|trace|verify export",
     "jepsen/check": "history formats linearizability report invariants|isolation .",
     "jepsen/simulator": "world library|launcher",
     "tests/sim": "runtime disk state checkers plan node clients faults .",

@@ -26,7 +26,7 @@ class Interrupt {
 
   // The rest is for commands that must stop their child processes before they exit.
 
-  // Also handles SIGHUP and SIGQUIT, unless they are ignored, as under nohup. Call it only once.
+  // Also handles each other fatal signal that is not yet ignored or handled. Call it only once.
   void HandleTerminalSignals();
   // With false, a second signal only sets repeated().
   void ExitOnRepeat(bool exit) { exit_on_repeat_ = exit; }
