@@ -208,6 +208,8 @@ def _read_request(wanted: Json, level: wire.Freshness) -> Request:
         return messages.get_request(wanted["key"], level, DEADLINE_MS)
     if "keys" in wanted:
         return messages.multi_get_request(wanted["keys"], level, DEADLINE_MS)
+    if "separator" in wanted:
+        return messages.listing_request(wanted["first"], wanted["last"], wanted["separator"], level, DEADLINE_MS)
     return messages.scan_request(wanted["first"], wanted["last"], level, DEADLINE_MS)
 
 

@@ -125,13 +125,27 @@ def _conditional_changes(writes: list[Json]) -> Iterator[str]:
             yield f"index {write['index']}: expected {' or '.join(sorted(expected))}, got {code}, for {json.dumps(command)}"
 
 
+def _expected_groups(read: Json, keys: Iterable[str], model: Model) -> dict[str, str]:
+    """The group of each key that a listing showed as a part of one. Older nodes ignore the separator, and show the keys."""
+    if "separator" not in read:
+        return {}
+    groups = {}
+    for key in keys:
+        segment, separator, _ = key.removeprefix(read["first"]).partition(read["separator"])
+        group = read["first"] + segment + separator
+        if separator and read["items"].get(group) == ["", 0, False] and model.get(key, read["index"]):
+            groups[key] = group
+    return groups
+
+
 def _states(reads: list[Json], model: Model) -> Iterator[str]:
     for read in reads:
         where = f"node {read['node']} at index {read['index']}"
         if read["level"] in ("strong", "strong-local") and "keys_current" not in read and read["index"] < read["after"]:
             yield f"{where} served a strong read after index {read['after']} had been acknowledged"
         asked = read["keys"] if "keys" in read else model.keys(read["first"], read["last"])
-        for key in sorted({*asked, *read["items"]}):
+        groups = _expected_groups(read, asked, model)
+        for key in sorted({*asked, *read["items"]} - {*groups, *groups.values()}):
             record, shown = model.get(key, read["index"]), read["items"].get(key)
             latest = model.get(key, max(read["index"], read["after"])) if "keys_current" in read else record
             if latest is not record and (latest or shown):

@@ -175,7 +175,7 @@ class Writer:
 
 
 class Reader:
-    """Scans and multi-gets on any node, at any level."""
+    """Scans, listings and multi-gets on any node, at any level."""
 
     def __init__(self, caller: Caller) -> None:
         self.caller = caller
@@ -184,8 +184,9 @@ class Reader:
         chance = self.caller.chance
         keys = DATA_KEYS + EXPIRING_KEYS
         wanted: list[Json] = [{"keys": chance.sample(keys, 5)}, dict(zip(("first", "last"), sorted(chance.sample(keys, 2)))),
-                              {"first": PREFIX, "last": END}]
-        self.caller.read(chance.choice(self.caller.nodes), chance.choice(LEVELS), chance.choices(wanted, (50, 49, 1))[0])
+                              {"first": PREFIX, "last": END},
+                              {"first": DATA, "last": DATA + "~", "separator": chance.choice("/01")}]
+        self.caller.read(chance.choice(self.caller.nodes), chance.choice(LEVELS), chance.choices(wanted, (48, 47, 1, 4))[0])
         if self.caller.journal.has_global_prefixes:
             key = chance.choice(GLOBAL_KEYS)
             wanted = [{"keys": [key]}, {"first": key, "last": key + "~"}]

@@ -161,6 +161,12 @@ def scan_request(start: str, end: str, level: wire.Freshness, deadline_ms: int, 
     return wire.SCAN, request_header("ScanRequest", deadline_ms, **fields), b""
 
 
+def listing_request(prefix: str, end: str, separator: str, level: wire.Freshness, deadline_ms: int) -> Request:
+    """Its small pages end between groups."""
+    return wire.SCAN, request_header("ScanRequest", deadline_ms, freshness=level.encode(), first=prefix, last=end, max_items=2,
+                                     separator=separator, prefix_bytes=len(prefix)), b""
+
+
 def multi_get_request(keys: list[str], level: wire.Freshness, deadline_ms: int) -> Request:
     return wire.MULTI_GET, request_header("MultiGetRequest", deadline_ms, freshness=level.encode(), keys=keys), b""
 

@@ -88,6 +88,14 @@ class Checkers(unittest.TestCase):
                 found = verdicts(good | {name: good.get(name, {}) | fields})
                 self.assertIs(found.get(checker), False, found)
 
+    def test_a_listing_shows_exactly_the_groups_that_have_a_key(self):
+        group = PREFIX + "history/"
+        for groups, valid in (([group], True), ([], False), ([group, PREFIX + "absent/"], False), ([DATA], False)):
+            with self.subTest(groups):
+                entries = journal()
+                entries["scan"] |= {"separator": "/", "items": dict.fromkeys(groups, ["", 0, False])}
+                self.assertEqual(verdicts(entries), {} if valid else {"states": False})
+
     def test_only_the_holder_may_write_under_a_lock(self):
         work = {"kind": "put", "key": LOCKS + "work", "value": "", "guard": LOCK}
         before = {name: entry for name, entry in journal().items() if name not in ("close", "next")}

@@ -56,6 +56,14 @@ class Access(ClusterTest):
             self.done(MANAGER, "--node", node.id, "scan", "--count", "--read", "strong")
         return secret
 
+    def test_a_listing_needs_the_permission_for_its_whole_range(self):
+        for key in ("shop/tree/a/1", "shop/tree/b/1"):
+            self.done(SHOP, "put", key, "1")
+        self.assertEqual(self.done(SHOP, "scan", "shop/tree/", "--separator", "/", "--page", 1), "shop/tree/a/\nshop/tree/b/\n")
+        self.denied(STRANGER, "scan", "shop/tree/", "--separator", "/")
+        for arguments in ((), ("shop",), ("--count",)):
+            self.denied(SHOP, "scan", "--separator", "/", *arguments)
+
     def test_each_kind_of_request(self):
         self.done(MANAGER, "put", "other", "1")
         self.done(SHOP, "put", "shop/a", "1")
