@@ -94,18 +94,19 @@ struct SlaProgress {
 
 // Used by the requests that have a read level.
 struct ReadProgress {
-  Level level;                             // of the current SLA step; its token includes `seen`
+  Level level;                             // of the current SLA step; its token includes seen()
   std::string_view level_name;             // of the level that was asked for, for observers
   std::optional<bool> session_guarantees;  // absent: as in Options
-  Token seen;  // by this client when the call started; empty without session guarantees
-  Token seen_before;  // when the call or its scan started, also without session guarantees
-  bool implicit_token = false;  // the level's token is `seen` alone
-  bool checks_restore = false;  // see RestoreRecovery
+  Token seen_before;                       // by this client when the call or its scan started
+  bool must_cover_seen = false;            // session guarantees apply to this call
+  bool implicit_token = false;             // the level's token is seen() alone
+  bool checks_restore = false;             // see RestoreRecovery
   BootTime invoked;
   std::unique_ptr<SlaProgress> sla;          // null: no SLA
   std::shared_ptr<Explanation> explanation;  // null: not asked for
   bool attempt_open = false;                 // the explanation's last attempt has not ended
 
+  Token seen() const { return must_cover_seen ? seen_before : Token(); }
   bool can_fall_back() const { return sla != nullptr && !sla->last(); }
 };
 
@@ -163,6 +164,7 @@ enum class CallState : std::uint8_t {
 };
 
 // Any thread may build a call. After Core::Submit() only the client's loop uses it.
+// Keep it within 1,000 bytes, because glibc allocates larger blocks much more slowly.
 struct Call {
   explicit Call(const Operation& what) : operation(what) {}
 

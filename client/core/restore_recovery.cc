@@ -18,7 +18,7 @@ bool RestoreRecovery::StartCheck(Call& call, const Error& refusal) const {
 }
 
 Validation<ErrorPtr> RestoreRecovery::ValidateAnswer(const Call& call, const Token& position) {
-  const Token& before = call.read.seen;
+  const Token before = call.read.seen();
   if (seen_.IsSuperseded(position)) {
     return Rejected(MakeError(
         ErrorCode::kNotCaughtUp, ErrorClass::kNotExecuted,

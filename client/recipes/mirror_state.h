@@ -41,6 +41,8 @@ struct Mirror::State : std::enable_shared_from_this<State> {
   // The copy includes every write that was committed by this time.
   std::optional<internal::BootTime> fresh_as_of QUORATE_GUARDED_BY(mutex);
   std::string error QUORATE_GUARDED_BY(mutex) = "the initial load is in progress";
+  // Set while the last scan or watch has failed for lack of a permission.
+  std::optional<Error> denial QUORATE_GUARDED_BY(mutex);
   // Set while the last call of on_change has thrown.
   std::string callback_error QUORATE_GUARDED_BY(mutex);
 };

@@ -74,6 +74,7 @@ class MirrorWaiter : public std::enable_shared_from_this<MirrorWaiter> {
                             "the mirror stopped before it reached the token"));
     }
     if (failure_) return fail(*failure_);
+    if (!state.at && state.denial) return fail(*state.denial);  // probes need a loaded copy
     if (Clock::now() < deadline_) return std::nullopt;
     return fail(MakeError(ErrorCode::kDeadline, ErrorClass::kNotExecuted,
                           "the mirror is at index " + std::to_string(state.at.index) +

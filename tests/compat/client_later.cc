@@ -160,6 +160,8 @@ void CheckLater(Client& client) {
   const auto each = client.ForEach(range, [&](Item& item) { return !(keys += item.key).empty(); });
   CHECK("ForEach",
         each && each->count == 2 && each->states == 1 && keys == "compat/later/acompat/later/b");
+  const auto [visited, states] = each.value_or(ScanSummary());
+  CHECK("ScanSummary in a structured binding", visited == 2 && states == 1);
   CHECK("ScanSummary::position", each && all && each->position.index >= all->position().index);
   const auto level = client.ScanAll(range, ScanOptions().Separator("/").PrefixBytes(7));
   CHECK("ScanOptions::separator, prefix_bytes", level && level->count == 1 &&

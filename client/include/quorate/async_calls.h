@@ -7,7 +7,6 @@
 #include <boost/asio/async_result.hpp>
 #include <boost/asio/dispatch.hpp>
 #include <boost/asio/io_context.hpp>
-#include <boost/asio/post.hpp>
 #include <chrono>
 #include <concepts>
 #include <cstdint>
@@ -479,24 +478,24 @@ class AsyncCalls {
     template <typename AnyHandler>
     Handler<T> OnItsExecutor(AnyHandler& handler) const {
       auto executor = boost::asio::get_associated_executor(handler, get_executor());
-      auto work = internal::TrackWork(executor);
       if constexpr (internal::kMayBeStrand<decltype(executor)>) {
         // A dispatch would run the program's strand inside the client's. The loop of an inherited
         // client may never run a posted handler.
-        if (internal::IsStrand(executor, *loop) && !internal::IsInherited(*core)) {
-          return Posting(handler, executor, work);
+        if (!internal::IsInherited(*core)) {
+          if (const auto* strand = internal::AsLoopStrand(executor)) {
+            return Posting(handler, *strand);
+          }
+          if (internal::IsStrand(executor, *loop)) return Posting(handler, executor);
         }
       }
+      auto work = internal::TrackWork(executor);
       return Dispatching(handler, work);
     }
 
-    template <typename AnyHandler, typename Executor, typename Work>
-    static Handler<T> Posting(AnyHandler& handler, Executor& executor, Work& work) {
-      return [executor = std::move(executor), work = std::move(work),
-              handler = std::move(handler)](Result<T>&& result) mutable {
-        static_cast<void>(work);
-        boost::asio::post(executor, WithResult(handler, result));
-      };
+    template <typename AnyHandler, typename Executor>
+    static Handler<T> Posting(AnyHandler& handler, const Executor& executor) {
+      return [post = internal::PosterFor(executor), handler = std::move(handler)](
+                 Result<T>&& result) mutable { post(WithResult(handler, result)); };
     }
 
     template <typename AnyHandler, typename Work>

@@ -7,6 +7,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <tuple>
 #include <vector>
 
 #include "quorate/certificate.h"
@@ -197,6 +198,22 @@ struct ScanSummary {
   // The earliest of those states. A watch from here misses no change. With several states, it may
   // repeat changes that the items already showed.
   Token position{};
+
+  // For `auto [count, states] = summary`.
+  template <std::size_t kIndex>
+  auto& get() {
+    return std::get<kIndex>(std::tie(count, states));
+  }
+  template <std::size_t kIndex>
+  const auto& get() const {
+    return std::get<kIndex>(std::tie(count, states));
+  }
 };
 
 }  // namespace quorate
+
+template <>
+struct std::tuple_size<quorate::ScanSummary> : std::integral_constant<std::size_t, 2> {};
+template <std::size_t kIndex>
+struct std::tuple_element<kIndex, quorate::ScanSummary>
+    : std::tuple_element<kIndex, std::tuple<std::uint64_t, std::uint32_t>> {};

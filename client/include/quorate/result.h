@@ -36,7 +36,7 @@ enum class ErrorCode : std::uint16_t {
   kDiverged = 25,     // the token is of another cluster, or of one since restored from a backup
   kClockJump = 26,    // the node's clock went back: it can prove no age for a moment
   // Watching: no node that answers knows all that changed behind `want`; one knows it behind
-  // `have`. Read the range again, and go on from that read's token.
+  // `have`. Read the range again, and go on from that read's position().
   // Reading the past: revision `want` is below the floor `have`.
   kCompacted = 27,
   // The time was up. error_class says whether a write may still take effect.

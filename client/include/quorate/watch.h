@@ -139,7 +139,7 @@ class Mirror {
   // Waits until the copy includes `token`, such as that of a write to any key, and returns at().
   // on_change may not have run yet. kDeadline: `time` has passed. kDiverged: the token is from
   // another cluster, or from before a restore. kClosed: the mirror has stopped. kDenied: the range
-  // is no longer readable. kInvalid: the call would have to wait on the client's loop.
+  // is not readable. kInvalid: the call would have to wait on the client's loop.
   Result<Token> WaitFor(const Token& token, std::chrono::milliseconds time) const;
 
   // The returned items have no TTL. Only keys that have history have a lease and a version.

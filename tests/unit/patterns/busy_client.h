@@ -44,6 +44,8 @@ auto RetryUntilFinal(const Call& call) {
 
 class BusyClient : public ::testing::Test {
  protected:
+  explicit BusyClient(const testing::ClusterOptions& options = {}) : cluster(options) {}
+
   // Writes keys under `prefix`, in one transaction.
   Contents Fill(const std::string& prefix, int keys = kKeys, std::size_t value_bytes = 1) {
     Contents contents;

@@ -84,6 +84,20 @@ TEST_F(MirrorWait, DoesNotBlockTheLoop) {
   done->get_future().wait();
 }
 
+TEST(MirrorWaitWithoutPermission, FailsBeforeAndAfterTheLoad) {
+  for (const auto denied : {wire::FrameType::kScan, wire::FrameType::kWatch}) {
+    const testing::FakeNode node(
+        {}, [=](testing::FakeSession& session, const testing::FakeRequest& request) {
+          if (request.type == denied) return session.Refuse(request, wire::DENIED);
+          session.Reply(request, testing::Success(1, 100), "");
+        });
+    Client client({.endpoints = {node.address()}});
+    Token token = client.Get("key").value().token;
+    ++token.index;
+    EXPECT_EQ(CodeOf(client.Mirror(Range::All()).WaitFor(token, kPatience)), "DENIED");
+  }
+}
+
 // The mirror's own watch learns of the restore only after the waiter's probe.
 TEST(MirrorWaitAfterRestore, WaitsForTheReload) {
   std::atomic<std::uint64_t> incarnation = 1;

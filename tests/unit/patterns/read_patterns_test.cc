@@ -15,6 +15,8 @@ using namespace std::chrono_literals;  // NOLINT(google-build-using-namespace)
 
 class ReadPatterns : public BusyClient {
  protected:
+  using BusyClient::BusyClient;
+
   // Adds a key through the shared client, in front of the position of any scan.
   void Insert(const std::string& prefix) {
     const std::string key = prefix + "+" + std::string(kBusyPrefix) + std::to_string(++inserts_);
@@ -83,6 +85,27 @@ TEST_F(ReadPatterns, ScanAllAndThenWatch) {
     Insert(prefix);
     const ScanPage all = scan.get().value();
     EXPECT_EQ(ContentsOf(all.items), Stored(range, AsOf(all.position())));
+    ExpectWatchCompletes(range, ContentsOf(all.items), all.position());
+  });
+}
+
+class FewRecentChanges : public ReadPatterns {
+ protected:
+  FewRecentChanges() : ReadPatterns({.flags = {"--watch-bytes", "64KiB"}}) {}
+};
+
+TEST_F(FewRecentChanges, ReadAgainAfterACompaction) {
+  const Range range = Range::Prefix("users/");
+  Fill(range.first);
+  const Token old = direct.Seen();
+  for (int i = 0; i < 4; ++i) Fill(range.first, kKeys, 2'000);
+  direct.CompactHistory(direct.Seen()).value();
+  WithEachFault([&](const std::string& /*name*/) {
+    const auto ended = client.Watch(range, [](const ChangePage&) { return false; }, {.from = old});
+    ASSERT_FALSE(ended);
+    EXPECT_EQ(ended.error().code, ErrorCode::kCompacted);
+    const ScanPage all = client.ScanAll(range, {.page_items = kPageItems}).value();
+    Insert(range.first);
     ExpectWatchCompletes(range, ContentsOf(all.items), all.position());
   });
 }

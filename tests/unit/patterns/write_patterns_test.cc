@@ -200,6 +200,48 @@ TEST_F(WritePatterns, AFormerLeaderCannotWrite) {
   });
 }
 
+TEST_F(WritePatterns, ACopyOfTheSessionWritesOnlyWhileItHoldsTheLock) {
+  ElectedLeader former = client.Campaign("election", "former").value();
+  const Session copy = former.session();
+  former.Resign();
+  EXPECT_FALSE(direct.Campaign("election", "next", {.wait = 0ms}));
+  EXPECT_TRUE(client.Put("job", "former", {.session = copy}));
+  client.CloseSession(copy).value();
+  const ElectedLeader next = client.Campaign("election", "next").value();
+  EXPECT_FALSE(client.Put("job", "former", {.session = copy}));
+
+  const WriteOptions as_next{.session = next.session()};
+  client.Resign(next).value();
+  EXPECT_TRUE(next.lost());
+  EXPECT_FALSE(client.Put("job", "next", as_next));
+}
+
+TEST_F(WritePatterns, NoKindOfWritePassesWithoutALock) {
+  const Contents contents = Fill("job/");
+  const Lock none;
+  const Session& session = none.session();
+  const auto put = RangeTransaction().Then(Change::Put("job/0", "stale"));
+  EXPECT_FALSE(client.ExecuteRange(put, {.session = session}));
+  EXPECT_FALSE(client.DeleteAll(Range::Prefix("job/"), {.session = session}));
+  EXPECT_FALSE(client.Update("job/1", PlusOne, {.session = session}));
+  EXPECT_FALSE(client.Transact([](Txn& txn) { txn.Delete("job/2"); }, {.session = session}));
+  EXPECT_FALSE(client.RevokeLease(client.GrantLease(1h).value().id, {.session = session}));
+  EXPECT_FALSE(client.Execute({.when = {none.Held()}, .then = {Change::Delete("job/3")}}));
+  EXPECT_FALSE(client.ExecuteRange(RangeTransaction(put).When(none.Held())));
+  EXPECT_EQ(Stored(Range::Prefix("job/")), contents);
+}
+
+TEST(WithoutHistory, UpdateKeepsTheExpiry) {
+  testing::Cluster plain({.history = std::nullopt});
+  Client& user = plain.client();
+  const std::uint64_t lease = user.GrantLease(2h).value().id;
+  user.Put("key", "0", {.lease = lease}).value();
+  user.Touch("key", 1h).value();
+  user.Update("key", PlusOne).value();
+  const GetReply got = user.Get("key").value();
+  EXPECT_TRUE(got.value == "1" && got.ttl && got.lease == lease);
+}
+
 TEST_F(WritePatterns, DeleteNamedRanges) {
   WithEachFault([&](const std::string& /*name*/) {
     Contents kept = Fill("y/");

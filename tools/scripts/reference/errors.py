@@ -32,7 +32,7 @@ ERRORS = {
     "CLOCK_JUMP": (SAFE, "The node's clock went back, so it cannot prove an age until its next anchor.", "Retry."),
     "COMPACTED": (SAFE, "The changes that a watch asks for are no longer retained, or a past state is below the history's "
                   "floor. The class is `final` except for a watch.",
-                  "Read the range again and watch from that read's token, or read a later state."),
+                  "Read the range again and watch from that read's position, or read a later state."),
     "DEADLINE": (UNKNOWN, "The deadline passed. The class is `not_executed` for a read, and for a write that was never accepted.",
                  "Retry a read. For a write, check the class first."),
     "COMPARE_FAILED": (FINAL, "The condition of a write was false, or another client holds the lock.",
