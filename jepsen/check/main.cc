@@ -161,6 +161,18 @@ void AddOptions(CLI::App& app, Arguments& arguments) {
       ->capture_default_str();
 }
 
+// CLI11 would take the word after "--results=" as the value, and a history would be overwritten.
+void RejectMissingValues(const CLI::App& app, const std::vector<std::string>& words) {
+  for (const std::string& word : words) {
+    if (word == "--") return;
+    if (!word.starts_with("--") || !word.ends_with('=')) continue;
+    const CLI::Option* const flag = app.get_option_no_throw(word.substr(0, word.size() - 1));
+    if (flag != nullptr && flag->get_items_expected_max() > 0) {
+      throw CLI::ValidationError(flag->get_name(), "the value is empty");
+    }
+  }
+}
+
 int Run(int argc, char** argv) {
   CLI::App app(
       "Check recorded histories against the consistency guarantee of each operation.\n"
@@ -169,6 +181,7 @@ int Run(int argc, char** argv) {
   Arguments arguments;
   AddOptions(app, arguments);
   try {
+    RejectMissingValues(app, {argv + 1, argv + argc});
     app.parse(argc, argv);
   } catch (const CLI::ParseError& error) {
     return app.exit(error) == 0 ? kExitValid : kExitUsage;

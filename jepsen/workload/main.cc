@@ -10,6 +10,7 @@
 #include "base/standard_files.h"
 #include "client/common/address.h"
 #include "jepsen/workload/run.h"
+#include "src/flags/empty_values.h"
 #include "src/flags/syntax.h"
 
 namespace quorate::workload {
@@ -203,7 +204,7 @@ int Main(int argc, char** argv) {
   Arguments arguments;
   AddOptions(Syntax(&app), arguments);
   try {
-    app.parse(argc, argv);
+    ParseArguments(app, argc, argv);
   } catch (const CLI::ParseError& error) {
     return app.exit(error) == 0 ? 0 : kExitUsage;
   }

@@ -11,6 +11,7 @@
 
 #include "src/flags/aliases.h"
 #include "src/flags/arguments.h"
+#include "src/flags/empty_values.h"
 #include "src/flags/environment.h"
 #include "src/flags/help_layout.h"
 #include "src/flags/text_file.h"
@@ -19,6 +20,15 @@ namespace quorate {
 namespace {
 
 constexpr std::size_t kMaxFileBytes = 1 << 20;
+
+// In each pair, the first setting disables the second, which is a setting or a variable. The file's
+// value for the first is therefore ignored if the second comes from a flag or the environment.
+constexpr std::pair<const char*, const char*> kRivalSettings[] = {
+    {"get.sla", "get.read"},
+    {"get.sla", "get.on-unmet"},
+    {"bench.rate", "bench.clients"},
+    {"secret-file", "QUORATE_SECRET"},
+};
 
 bool IsFlag(const CLI::Option& option) {
   return option.get_items_expected_max() == 0;
@@ -88,8 +98,9 @@ Parsed<Program::NextStep> Program::Parse(int argc, const char* const* argv) {
     for (const auto& [option, name] : variables) option->envname(name);
   };
   const UsageErrors usage(*app_, words, info_.advise);
+  const ResolvedWords resolved = ResolveEmptyValues(*app_, words);
   try {
-    std::vector<std::string> reversed = PrepareArguments(*app_, words);
+    std::vector<std::string> reversed = PrepareArguments(*app_, resolved.words);
     std::reverse(reversed.begin(), reversed.end());  // CLI11 expects reverse order.
     app_->parse(reversed);
   } catch (const CLI::Success& request) {
@@ -108,6 +119,7 @@ Parsed<Program::NextStep> Program::Parse(int argc, const char* const* argv) {
   } catch (const CLI::ParseError& error) {
     error_ = error.what();
   }
+  if (!resolved.error.empty()) error_ = resolved.error;
   show_variables();
   ApplyEnvironment();
   if (!config_.empty()) ApplyFile(config_);
@@ -173,6 +185,7 @@ void Program::ApplySettings(const std::string& path, std::vector<Setting> settin
       RecordError(line, setting.key + ": missing value: expected " + setting.key + " = ...");
       continue;
     }
+    if (HasRival(*entry)) continue;
     if (!setting.value) setting.value = "true";
     const auto [before, first] = seen.emplace(entry, &setting);
     if (first) continue;
@@ -189,6 +202,15 @@ void Program::ApplySettings(const std::string& path, std::vector<Setting> settin
     ApplyValue(*found->first, *setting.value,
                path + ":" + std::to_string(setting.line) + ": " + setting.key);
   }
+}
+
+// Call it before any value of the file is applied.
+bool Program::HasRival(const ConfigOption& entry) const {
+  return std::ranges::any_of(kRivalSettings, [&](const auto& pair) {
+    if (entry.name != pair.first) return false;
+    const ConfigOption* const rival = Find(pair.second);
+    return rival != nullptr ? rival->option->count() > 0 : !ReadVariable(pair.second).empty();
+  });
 }
 
 // Does nothing if the option already has a value from a source with higher precedence.
@@ -243,6 +265,11 @@ void Program::RecordError(const std::string& source, const std::string& message)
 std::string Program::Source(const std::string& option) const {
   const auto source = sources_.find(option);
   return source == sources_.end() ? "--" + option : source->second;
+}
+
+bool Program::OnCommandLine(const std::string& option) const {
+  const ConfigOption* const entry = Find(option);
+  return entry != nullptr && entry->option->count() > 0 && !sources_.contains(option);
 }
 
 std::map<std::string, std::string> Program::Values() const {

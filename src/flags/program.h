@@ -3,6 +3,7 @@
 //   program.h        merges those sources
 //   syntax.h         declares subcommands, arguments and flags
 //   arguments.h      rewrites the words of a command line before they are parsed
+//   empty_values.h   the meaning of "--flag="
 //   usage_errors.h   explains why a command line was rejected
 //   aliases.h        alternative spellings of flags and variables
 //   configuration.h  the configuration file format
@@ -55,6 +56,7 @@ class Program {
   const std::vector<std::string>& warnings() const { return warnings_; }
   // Returns where an option's value came from: "--id", "QUORATE_ID" or "node.toml:7: id".
   std::string Source(const std::string& option) const;
+  bool OnCommandLine(const std::string& option) const;
   // Returns the effective values as text, by configuration key.
   std::map<std::string, std::string> Values() const;
 
@@ -74,6 +76,7 @@ class Program {
   void ApplyEnvironment();
   void ApplyFile(const std::string& path);
   void ApplySettings(const std::string& path, std::vector<Setting> settings);
+  bool HasRival(const ConfigOption& entry) const;
   void ApplyValue(const ConfigOption& entry, const std::string& text, const std::string& source);
   const ConfigOption* Find(const std::string& name) const;
   std::string DescribeUnknownSetting(const std::string& name) const;

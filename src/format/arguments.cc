@@ -2,7 +2,9 @@
 
 #include <charconv>
 #include <cstdint>
+#include <utility>
 
+#include "src/format/escape.h"
 #include "src/format/input_limits.h"
 
 namespace quorate {
@@ -43,6 +45,24 @@ Range MakeKeyRange(const std::string& prefix, const std::string& from, const std
   if (from > range.first) range.first = from;
   if (!to.empty() && (range.last.empty() || to < range.last)) range.last = to;
   return range;
+}
+
+Range RangeBounds::range() const {
+  return MakeKeyRange(prefix.value_or(""), from.value_or(""), to.value_or(""));
+}
+
+std::optional<std::string> DescribeDeleteRisk(const RangeBounds& bounds, std::string_view dashes) {
+  std::string cause;
+  for (const auto& [name, bound] :
+       {std::pair("prefix", bounds.prefix), {"from", bounds.from}, {"to", bounds.to}}) {
+    if (bound && bound->empty()) cause = " (" + std::string(dashes) + name + " is empty)";
+  }
+  if (const Range range = bounds.range(); range.last.empty()) {
+    const std::string start = range.first.empty() ? "" : " from " + Escape(range.first);
+    return "this would delete every key" + start + " to the end of the key space" + cause;
+  }
+  if (cause.empty()) return std::nullopt;
+  return "this may delete more keys than intended" + cause;
 }
 
 Parsed<Token> ParseWatchFrom(std::string_view text) {

@@ -3,6 +3,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -21,12 +22,22 @@ Parsed<std::uint64_t> ParseLeaseId(std::string_view text);
 // Also accepts 0, which means no lease.
 Parsed<std::uint64_t> ParseLeaseIdOrZero(std::string_view text);
 
-// The start of the error for a range delete that has no end and was not confirmed.
-inline constexpr std::string_view kUnboundedDelete =
-    "this would delete every key to the end of the key space: ";
-
 // Returns the keys with `prefix` in [from, to). An empty argument does not restrict the range.
 Range MakeKeyRange(const std::string& prefix, const std::string& from, const std::string& to);
+
+// The bounds of a range as the user gave them.
+struct RangeBounds {
+  std::optional<std::string> prefix;
+  std::optional<std::string> from;
+  std::optional<std::string> to;
+
+  bool any() const { return prefix || from || to; }
+  Range range() const;
+};
+
+// Returns the reason if a delete needs confirmation: the range has no end, or a bound is empty, as
+// after an unset shell variable. `dashes` precedes the name of a bound in the text.
+std::optional<std::string> DescribeDeleteRisk(const RangeBounds& bounds, std::string_view dashes);
 
 // Parses the start of a watch: a log index, or a token, which also identifies the incarnation.
 Parsed<Token> ParseWatchFrom(std::string_view text);

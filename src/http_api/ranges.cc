@@ -48,13 +48,14 @@ void GetKeys(const Exchange& exchange) {
 }
 
 void DeleteKeys(const Exchange& exchange) {
-  const Range range = exchange.parameters.range();
-  if (range.last.empty() && !exchange.parameters.yes) {
-    return exchange.respond(ErrorReply(
-        400, "INVALID", std::string(kUnboundedDelete) + "add the yes parameter to confirm"));
+  const Parameters& parameters = exchange.parameters;
+  const auto risk = DescribeDeleteRisk({parameters.prefix, parameters.from, parameters.to}, "");
+  if (risk && !parameters.yes) {
+    return exchange.respond(
+        ErrorReply(400, "INVALID", *risk + ": add the yes parameter to confirm"));
   }
   exchange.client().AsyncDeleteAll(
-      range, exchange.write_options(),
+      parameters.range(), exchange.write_options(),
       [respond = exchange.respond](const Result<DeleteRangeReply>& done) {
         if (!done) return respond(ErrorReply(done.error()));
         Json json;

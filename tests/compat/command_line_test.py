@@ -243,6 +243,11 @@ class ThreeNodes(Programs):
         self.quorate("del --from zz/", USAGE)
         self.quorate("del --from zz/ --yes", prints="1")
 
+    def test_empty_values_that_have_a_meaning(self):
+        self.quorate("put empty-bound/1 v --json=", fields="key")
+        self.quorate("scan empty-bound/ --to= --count=", prints="1")
+        self.quorate("del --prefix empty-bound/ --to '' --yes=true", prints="1")
+
     def test_an_import_can_omit_attached_keys(self):
         """Added in release 0.6.0."""
         self.quorate("import --format etcd --omit-attached -", stdin='{"key":"YQ==","value":"YQ==","lease":7}',

@@ -4,6 +4,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -239,12 +240,6 @@ ExitCode ReportAccessChange(const Settings& settings, const Result<WriteReply>& 
   return kExitOk;
 }
 
-ExitCode ApplyAccessChange(const Settings& settings, const AccessChange& change,
-                           const std::string& text) {
-  Client client(settings.client_options());
-  return ReportAccessChange(settings, client.ChangeAccess(change, {.node = settings.node}), text);
-}
-
 bool ParseUserLimits(const std::string& limits, UserLimits& out) {
   // requests=100,bytes=1MiB,connections=5,watches=10
   std::string_view remaining = limits;
@@ -293,7 +288,9 @@ void WarnOfMissingRoles(const Access& current, const User& user) {
   }
 }
 
-ExitCode SetUser(const Settings& settings, const UserArguments& arguments) {
+// Applies the change that `plan` derives from the current policy, and plans again after a conflict.
+Result<WriteReply> ChangeCurrentAccess(const Settings& settings,
+                                       const std::function<AccessChange(const Access&)>& plan) {
   // A conflict means that another change has succeeded, so this many callers all get a turn.
   constexpr std::size_t kMaxPolicies = 1'000;
   constexpr int kMaxRetries = 10;  // with the same policy, which a lagging node keeps showing
@@ -301,32 +298,98 @@ ExitCode SetUser(const Settings& settings, const UserArguments& arguments) {
   std::map<std::uint64_t, int> conflicts;  // by the index of the policy
   while (true) {
     const auto current = client.ReadAccess({.node = settings.node});
-    if (!current) return Report(settings, Json(), current.error());
-    const User user = UpdatedUser(*current, arguments);
-    const auto result =
-        client.ChangeAccess({.users = {user}, .based_on = *current}, {.node = settings.node});
-    if (!result && result.error().code == ErrorCode::kCompareFailed &&
-        ++conflicts[current->index] <= kMaxRetries && conflicts.size() < kMaxPolicies) {
-      continue;
+    if (!current) return tl::make_unexpected(current.error());
+    AccessChange change = plan(*current);
+    change.based_on = *current;
+    auto result = client.ChangeAccess(change, {.node = settings.node});
+    if (result || result.error().code != ErrorCode::kCompareFailed ||
+        ++conflicts[current->index] > kMaxRetries || conflicts.size() >= kMaxPolicies) {
+      return result;
     }
-    WarnOfMissingRoles(*current, user);
-    const ExitCode code = ReportAccessChange(
-        settings, result, "user " + user.name + " has the roles " + Joined(user.roles),
-        arguments.new_secret ? stderr : stdout);
-    if (code == kExitOk && arguments.new_secret) {
-      std::fprintf(stderr, "generated password (it cannot be shown again):\n");
-      std::printf("%s\n", user.secret.c_str());
-    }
-    return code;
   }
+}
+
+ExitCode SetUser(const Settings& settings, const UserArguments& arguments) {
+  Access before;
+  User user;
+  const auto result = ChangeCurrentAccess(settings, [&](const Access& current) {
+    before = current;
+    user = UpdatedUser(current, arguments);
+    return AccessChange{.users = {user}};
+  });
+  WarnOfMissingRoles(before, user);
+  const ExitCode code = ReportAccessChange(
+      settings, result, "user " + user.name + " has the roles " + Joined(user.roles),
+      arguments.new_secret ? stderr : stdout);
+  if (code == kExitOk && arguments.new_secret) {
+    std::fprintf(stderr, "generated password (it cannot be shown again):\n");
+    std::printf("%s\n", user.secret.c_str());
+  }
+  return code;
+}
+
+struct AccessRemoval {
+  Result<WriteReply> result;
+  std::optional<Access> before;  // The policy to which the removal applied, if it is known.
+};
+
+AccessRemoval RemoveFromAccess(const Settings& settings, const AccessChange& change) {
+  Access before;
+  const auto result = ChangeCurrentAccess(settings, [&](const Access& current) {
+    before = current;
+    return change;
+  });
+  if (result) return {result, before};
+  if (result.error().code != ErrorCode::kCompareFailed) return {result, std::nullopt};
+  // A node that shows an old policy must not prevent a revocation.
+  Client client(settings.client_options());
+  return {client.ChangeAccess(change, {.node = settings.node}), std::nullopt};
+}
+
+// Removing a missing name succeeds, so that a script can be repeated.
+ExitCode ReportAccessRemoval(const Settings& settings, const Result<WriteReply>& result,
+                             const std::string& subject, bool missing) {
+  if (missing) PrintError("warning: " + subject + " did not exist");
+  return ReportAccessChange(settings, result,
+                            missing ? "nothing was removed" : subject + " no longer exists");
+}
+
+ExitCode RemoveUser(const Settings& settings, const std::string& name) {
+  const auto [result, before] = RemoveFromAccess(settings, {.removed_users = {name}});
+  const bool missing = before && std::ranges::count(before->users, name, &User::name) == 0;
+  return ReportAccessRemoval(settings, result, "user " + name, missing);
+}
+
+void WarnOfRoleReferences(const Access& access, const std::string& role) {
+  std::vector<std::string> names;
+  for (const User& user : access.users) {
+    if (std::ranges::count(user.roles, role) > 0) names.push_back(user.name);
+  }
+  if (names.empty()) return;
+  PrintError("warning: these users still refer to role " + role +
+             ", and would get the permissions of a new role with that name: " + Joined(names));
+}
+
+ExitCode RemoveRole(const Settings& settings, const std::string& name) {
+  const auto [result, before] = RemoveFromAccess(settings, {.removed_roles = {name}});
+  if (before) WarnOfRoleReferences(*before, name);
+  const bool missing = before && std::ranges::count(before->roles, name, &Role::name) == 0;
+  return ReportAccessRemoval(settings, result, "role " + name, missing);
 }
 
 ExitCode SetRole(const Settings& settings, const RoleArguments& arguments) {
   Role role{
       .name = arguments.name, .administers = arguments.administers, .backup = arguments.backup};
   for (const std::string& grant : arguments.grants) role.grants.push_back(*ParseGrant(grant));
-  return ApplyAccessChange(settings, {.roles = {role}},
-                           "role " + role.name + " allows " + DescribePermissions(role));
+  for (const Grant& grant : role.grants) {
+    if (!grant.prefix.empty()) continue;
+    PrintError("warning: the grant '" + ToText(grant) +
+               "' has an empty prefix, so it covers all keys");
+  }
+  Client client(settings.client_options());
+  return ReportAccessChange(settings,
+                            client.ChangeAccess({.roles = {role}}, {.node = settings.node}),
+                            "role " + role.name + " allows " + DescribePermissions(role));
 }
 
 // Whether the caller is still an administrator once permissions are enforced.
@@ -425,11 +488,8 @@ std::vector<Command> AddUser(Syntax app) {
            .run = [arguments](const Settings& settings,
                               Interrupt&) { return SetUser(settings, *arguments); }},
           {.syntax = remove,
-           .run =
-               [arguments](const Settings& settings, Interrupt&) {
-                 return ApplyAccessChange(settings, {.removed_users = {arguments->name}},
-                                          "user " + arguments->name + " no longer exists");
-               }},
+           .run = [arguments](const Settings& settings,
+                              Interrupt&) { return RemoveUser(settings, arguments->name); }},
           ShowHelp(user)};
 }
 
@@ -484,11 +544,8 @@ std::vector<Command> AddRole(Syntax app) {
            .run = [arguments](const Settings& settings,
                               Interrupt&) { return SetRole(settings, *arguments); }},
           {.syntax = remove,
-           .run =
-               [arguments](const Settings& settings, Interrupt&) {
-                 return ApplyAccessChange(settings, {.removed_roles = {arguments->name}},
-                                          "role " + arguments->name + " no longer exists");
-               }},
+           .run = [arguments](const Settings& settings,
+                              Interrupt&) { return RemoveRole(settings, arguments->name); }},
           ShowHelp(role)};
 }
 

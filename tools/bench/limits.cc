@@ -25,6 +25,7 @@
 #include <vector>
 
 #include "base/standard_files.h"
+#include "src/flags/empty_values.h"
 #include "src/flags/help_layout.h"
 #include "src/flags/syntax.h"
 #include "tools/bench/histogram.h"
@@ -281,7 +282,7 @@ int Main(int argc, char** argv) {
   app.add_flag("--json", json, "Print the results as one JSON object");
   app.footer("Examples:\n  quorate-limits\n  quorate-limits --dir /var/tmp --seconds 5 --json");
   try {
-    app.parse(argc, argv);
+    ParseArguments(app, argc, argv);
   } catch (const CLI::ParseError& error) {
     return app.exit(error) == 0 ? kExitOk : kExitUsage;
   }

@@ -8,6 +8,7 @@
 #include <string_view>
 
 #include "base/standard_files.h"
+#include "src/flags/empty_values.h"
 #include "src/flags/help_layout.h"
 #include "src/format/numbers.h"
 #include "storage/files/checksummed_text.h"
@@ -126,7 +127,7 @@ int Main(int argc, char** argv) {
       "  quorate-convert snapshot.db etcd.backup --cluster-id 14841639068965178418\n"
       "  zcat snapshot.db.gz | quorate-convert - etcd.backup");
   try {
-    app.parse(argc, argv);
+    ParseArguments(app, argc, argv);
   } catch (const CLI::ParseError& error) {
     return app.exit(error) == 0 ? tools::kExitOk : tools::kExitUsage;
   }

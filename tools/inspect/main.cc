@@ -8,6 +8,7 @@
 
 #include "base/file_system.h"
 #include "base/standard_files.h"
+#include "src/flags/empty_values.h"
 #include "src/flags/help_layout.h"
 #include "storage/files/posix_file_system.h"
 #include "tools/inspect/directory_report.h"
@@ -172,7 +173,7 @@ int Main(int argc, char** argv) {
   app.add_flag("--json", settings.json, "Print the report as one JSON object");
   AddCommands(app, settings, inspection);
   try {
-    app.parse(argc, argv);
+    ParseArguments(app, argc, argv);
   } catch (const CLI::ParseError& error) {
     return app.exit(error) == 0 ? kExitOk : kExitUsage;
   }

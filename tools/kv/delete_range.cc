@@ -22,6 +22,7 @@ std::string ShellWord(const std::string& key) {
 }
 
 std::string GoOnWith(const Range& left) {
+  if (left.first.empty() && !left.last.empty()) return "quorate del --to " + ShellWord(left.last);
   return "quorate del --from " + ShellWord(left.first) +
          (left.last.empty() ? " --yes" : " --to " + ShellWord(left.last));
 }
@@ -73,22 +74,20 @@ void AddRangeOptions(Syntax command, Argument key, DeleteRangeArguments& argumen
       .ShowDefault();
   range
       .Flag("--yes", arguments.yes,
-            "Confirm a range with no upper bound, which may include every key")
+            "Confirm a range with no upper bound, or with an empty --prefix, --from or --to")
       .NotInConfig();
 }
 
 ExitCode DeleteRange(const Settings& settings, Interrupt& interrupt, const std::string& key,
                      const DeleteRangeArguments& arguments, const std::string& idempotency_key) {
-  Range left = MakeKeyRange(arguments.prefix.value_or(""), arguments.from.value_or(""),
-                       arguments.to.value_or(""));
+  const RangeBounds bounds{arguments.prefix, arguments.from, arguments.to};
+  Range left = bounds.range();
   if (!key.empty()) {
     PrintError("specify either a key or a range, not both");
     return kExitUsage;
   }
-  if (left.last.empty() && !arguments.yes) {
-    PrintError("this would delete every key" +
-               (left.first.empty() ? "" : " from " + Escape(left.first)) +
-               " to the end of the key space. Add --yes to confirm");
+  if (const auto risk = DescribeDeleteRisk(bounds, "--"); risk && !arguments.yes) {
+    PrintError(*risk + ". Add --yes to confirm");
     return kExitUsage;
   }
   interrupt.SetHandler([] {});  // the step under way is waited for

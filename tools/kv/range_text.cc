@@ -83,26 +83,29 @@ class LineOptions {
 struct KeySelection {
   explicit KeySelection(TransactionLine words)
       : has_key(!words.empty() && !words.front().is_option()),
-        options(words.subspan(has_key ? 1 : 0)) {
-    const auto prefix = options.ReadText("--prefix");
-    const auto from = options.ReadText("--from");
-    const auto to = options.ReadText("--to");
-    if (has_key == (prefix || from || to)) {
+        options(words.subspan(has_key ? 1 : 0)),
+        bounds{options.ReadText("--prefix"), options.ReadText("--from"), options.ReadText("--to")} {
+    if (has_key == bounds.any()) {
       options.Fail("give either a key, or a range with --prefix PREFIX, --from KEY or --to KEY");
     }
-    // An unset shell variable must not widen the range.
-    if (to && to->empty()) options.Fail("--to is empty: omit it for a range without an end");
-    keys = has_key ? KeyOrRange(words.front().text)
-                   : MakeKeyRange(prefix.value_or(""), from.value_or(""), to.value_or(""));
+    keys = has_key ? KeyOrRange(words.front().text) : bounds.range();
+  }
+
+  // An unset shell variable must not widen the range.
+  void RejectEmptyEnd() {
+    if (bounds.to && bounds.to->empty())
+      options.Fail("--to is empty: omit it for a range without an end");
   }
 
   bool has_key;
   LineOptions options;
+  RangeBounds bounds;
   KeyOrRange keys;
 };
 
 Parsed<KeyOrRange> ParseKeySelection(TransactionLine words) {
   KeySelection selection(words);
+  selection.RejectEmptyEnd();
   return selection.options.Finish(selection.keys);
 }
 
@@ -155,14 +158,16 @@ Parsed<AnyOperation> ParseDeleteOptions(TransactionLine line) {
   KeySelection selection(line.subspan(1));
   const RangeDelete del{.keys = selection.keys,
                         .return_previous = selection.options.ReadFlag("--return-previous")};
-  if (!selection.options.ReadFlag("--yes") && del.keys.last && del.keys.last->empty()) {
-    selection.options.Fail(std::string(kUnboundedDelete) + "add --yes to confirm");
+  const auto risk = DescribeDeleteRisk(selection.bounds, "--");
+  if (!selection.options.ReadFlag("--yes") && !selection.has_key && risk) {
+    selection.options.Fail(*risk + ": add --yes to confirm");
   }
   return selection.options.Finish(AnyOperation(RangeOperation(del)));
 }
 
 Parsed<AnyOperation> ParseGetOptions(TransactionLine line) {
   KeySelection selection(line.subspan(1));
+  selection.RejectEmptyEnd();
   LineOptions& options = selection.options;
   RangeRead read{.keys = selection.keys};
   options.Read("--limit", ParseCount, read.limit);

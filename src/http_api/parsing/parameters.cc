@@ -125,6 +125,9 @@ std::string ReadParameter(std::string_view word, std::span<const std::string_vie
     return "unknown parameter " + Quoted(*name) + ". Supported parameters: " + ListOf(known);
   }
   if (*name != "key" && !seen.insert(row->name).second) return Quoted(*name) + " appears twice";
+  // An unset variable in "yes=$confirmed" must not confirm a delete. A bare "yes" does.
+  if (*name == "yes" && equals + 1 == word.size())
+    return "yes: the value is empty: expected true or false";
   const std::string error = row->read(out, *text);
   return error.empty() ? error : *name + ": " + error;
 }

@@ -20,16 +20,20 @@ std::optional<std::string> OptionalBytes(const Input& object, const std::string&
   return fields.Take(BytesIn(object, name));
 }
 
+RangeBounds BoundsIn(const Input& object, FieldReader& fields) {
+  return {.prefix = OptionalBytes(object, "prefix", fields),
+          .from = OptionalBytes(object, "from", fields),
+          .to = OptionalBytes(object, "to", fields)};
+}
+
 KeyOrRange KeysIn(const Input& object, FieldReader& fields) {
   const auto key = OptionalBytes(object, "key", fields);
-  const auto prefix = OptionalBytes(object, "prefix", fields);
-  const auto from = OptionalBytes(object, "from", fields);
-  const auto to = OptionalBytes(object, "to", fields);
-  if (key.has_value() == (prefix || from || to)) {
+  const RangeBounds bounds = BoundsIn(object, fields);
+  if (key.has_value() == bounds.any()) {
     fields.Fail("needs either a key, or a range with prefix, from or to");
   }
   if (key) return *key;
-  return MakeKeyRange(prefix.value_or(""), from.value_or(""), to.value_or(""));
+  return bounds.range();
 }
 
 // Like ValidateFieldNames(), but also allows the fields of KeysIn().
@@ -125,8 +129,9 @@ Parsed<AnyOperation> ParseRangeDelete(const Input& object) {
   CheckFieldsBesideKeys(object, {"operation", "return_previous", "yes"}, fields);
   const RangeDelete del{.keys = KeysIn(object, fields),
                         .return_previous = fields.Flag("return_previous")};
-  if (!fields.Flag("yes") && del.keys.last && del.keys.last->empty()) {
-    fields.Fail("has no end, so " + std::string(kUnboundedDelete) + "add \"yes\": true to confirm");
+  const auto risk = DescribeDeleteRisk(BoundsIn(object, fields), "");
+  if (!fields.Flag("yes") && del.keys.last && risk) {
+    fields.Fail("is not confirmed, and " + *risk + ": add \"yes\": true to confirm");
   }
   return fields.Finish(AnyOperation(RangeOperation(del)));
 }

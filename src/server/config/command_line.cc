@@ -504,6 +504,12 @@ struct Reader {
     for (const std::string& flag : UnusedEtcdFlags(*complete)) {
       warnings.push_back(source(flag) + " has no effect without --etcd-addr");
     }
+    // Only the flag is suspicious, because --print-config writes an empty value into every file.
+    if (complete->bootstrap && flags.restore.empty() && program.OnCommandLine("restore")) {
+      warnings.emplace_back(
+          "warning: --restore is empty, so no backup is restored and a new cluster starts without "
+          "data");
+    }
     options->settings = program.Values();
     return std::move(*options);
   }

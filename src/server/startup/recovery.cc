@@ -23,6 +23,7 @@
 #include "storage/files/first_index.h"
 #include "storage/files/inodes.h"
 #include "storage/files/posix_file_system.h"
+#include "storage/state/access/access_control.h"
 
 namespace quorate::server {
 namespace {
@@ -104,6 +105,15 @@ storage::Result<std::unique_ptr<DataDir>> Restore(storage::FileSystem& files,
         {{"origin", fmt::format("{:016x}", (*restored)->identity().origin)}});
   }
   return restored;
+}
+
+// The backup may be older than `quorate access on`, or than the removal of a user.
+void LogRestoredAccess(const storage::AccessPolicy* access, Logger& log) {
+  if (access != nullptr && access->enforced) {
+    log.Info("access control is on in the restored data, with the backup's users and roles");
+  } else {
+    log.Info("access control is off in the restored data: all clients have full access");
+  }
 }
 
 // Validates --restore for an existing directory. Restoring over it would mix two states, so this
@@ -378,6 +388,7 @@ storage::Result<Recovered> Recover(const ServerOptions& given, std::uint64_t clu
         "this machine's clock is behind that of the backup, so the restored cluster may repeat "
         "indexes. Correct the clock, and restore again");
   }
+  if (restored && !options.restore.empty()) LogRestoredAccess(result.state->access().get(), log);
   auto evidence =
       RecoverRollbackState(*result.files, *result.directory, RandomUuid().low, node->damaged);
   if (!evidence) return storage::Forward(evidence);

@@ -95,6 +95,17 @@ class HistoryOverHttp(DescribedApi):
         self.assertEqual(increment, {"operation": "incr", "key": "sum", "found": False, "value": "5"})
         self.assertEqual([(item["value"], item["ttl_ms"]) for item in read["items"]], [("6", 3_600_000)])
 
+    def test_a_delete_with_an_empty_bound_needs_confirmation(self):
+        for bounds in ({"prefix": "0/", "to": ""}, {"from": "", "to": "1"}, {"prefix": "", "to": "1"}):
+            target = "/v1/keys?" + "&".join(f"{name}={value}" for name, value in bounds.items())
+            delete = {"operation": "del", **bounds}
+            self.call("PUT", "/v1/keys/0/a", b"x")
+            for request in (("DELETE", target), ("DELETE", target + "&yes="), ("POST", "/v1/txn", {"then": [delete]})):
+                self.assertIn("is empty", self.rejection(400, *request)["message"])
+            self.assertEqual(len(self.call("GET", target)[1]), 1)
+            self.assertEqual(self.call("DELETE", target + "&yes")[1]["deleted"], 1)
+            self.call("POST", "/v1/txn", {"then": [{**delete, "yes": True}]})
+
     def test_invalid_transactions_name_their_problem(self):
         get = {"operation": "get", "prefix": "p"}
         for operations, problem in (([{"operation": "del", "prefix": ""}], "yes"), ([{**get, "key": "k"}], "either a key"),

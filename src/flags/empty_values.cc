@@ -1,0 +1,81 @@
+#include "src/flags/empty_values.h"
+
+#include <CLI/CLI.hpp>
+#include <algorithm>
+#include <array>
+#include <string_view>
+
+namespace quorate {
+namespace {
+
+// An empty value turns these switches on, and is an error for all others. Never list a switch that
+// grants a permission, creates a cluster, or removes data or a protection.
+constexpr auto kHarmlessSwitches = std::to_array<std::string_view>(
+    {"--check",        "--count",       "--dry-run",         "--expect-absent",
+     "--explain",      "--help",        "--incidents",       "--json",
+     "--keys",         "--keys-only",   "--learner",         "--list",
+     "--listen",       "--merge",       "--no-preload",      "--omit-attached",
+     "--once",         "--preload",     "--previous",        "--print-config",
+     "--range",        "--restartable", "--return-previous", "--snapshot",
+     "--test-restore", "--verbose",     "--verify",          "--version"});
+
+// Returns the flag of `command` or of one of its parents, or null.
+const CLI::Option* FindInheritedFlag(const CLI::App* command, const std::string& name) {
+  if (!name.starts_with('-')) return nullptr;
+  for (; command != nullptr; command = command->get_parent()) {
+    if (const CLI::Option* const flag = command->get_option_no_throw(name)) return flag;
+  }
+  return nullptr;
+}
+
+// Returns the subcommand that `word` names, or else `command` itself.
+const CLI::App* CommandAfter(const CLI::App* command, const std::string& word) {
+  for (const CLI::App* subcommand : command->get_subcommands({})) {
+    if (!word.empty() && subcommand->get_name() == word) return subcommand;
+  }
+  return command;
+}
+
+void AppendEmptyFlag(const CLI::Option& flag, const std::string& name, ResolvedWords& resolved) {
+  resolved.words.push_back(name);
+  if (flag.get_items_expected_max() > 0) {
+    resolved.words.emplace_back();
+  } else if (std::ranges::find(kHarmlessSwitches, name) == kHarmlessSwitches.end()) {
+    resolved.error = name + ": the value is empty: expected true or false";
+  }
+}
+
+}  // namespace
+
+ResolvedWords ResolveEmptyValues(const CLI::App& app, const std::vector<std::string>& words) {
+  ResolvedWords resolved;
+  const CLI::App* command = &app;
+  auto next = words.begin();
+  while (next != words.end() && *next != "--") {
+    const std::string& word = *next++;
+    const std::string name = word.substr(0, word.find('='));
+    const CLI::Option* const flag = FindInheritedFlag(command, name);
+    if (flag != nullptr && name.starts_with("--") && word == name + "=") {
+      AppendEmptyFlag(*flag, name, resolved);
+      continue;
+    }
+    resolved.words.push_back(word);
+    if (flag == nullptr) {
+      command = CommandAfter(command, word);
+    } else if (word == name && flag->get_items_expected_min() > 0 && next != words.end()) {
+      resolved.words.push_back(*next++);  // The flag's value may look like a flag or a command.
+    }
+  }
+  resolved.words.insert(resolved.words.end(), next, words.end());
+  return resolved;
+}
+
+void ParseArguments(CLI::App& app, int argc, const char* const* argv) {
+  if (app.get_name().empty()) app.name(argv[0]);
+  ResolvedWords resolved = ResolveEmptyValues(app, {argv + 1, argv + argc});
+  if (!resolved.error.empty()) throw CLI::ValidationError(resolved.error);
+  std::ranges::reverse(resolved.words);  // CLI11 expects reverse order.
+  app.parse(resolved.words);
+}
+
+}  // namespace quorate

@@ -1,0 +1,87 @@
+"""Unset variables, typing errors and configuration files must not make a command do something else."""
+
+import json
+import os
+import shlex
+import unittest
+
+from cluster import Cluster, tls_environment, wait_until
+from support import OK, USAGE, ClusterTest
+
+
+class Keys(ClusterTest):
+    size = 1
+
+    def test_a_delete_with_an_empty_bound_needs_confirmation(self):
+        for bounds in ("--prefix logs/ --to ''", "--from '' --to m", "--prefix '' --from l --to m"):
+            file = self.cluster.directory / "delete.txn"
+            for command in (lambda line: shlex.split(line.replace(" ''", "=")), shlex.split, lambda _, file=file: ["txn", file]):
+                self.expect(OK, "put", "logs/1", "x")
+                for line, code, left in ((f"del {bounds}", USAGE, 1), (f"del {bounds} --yes", OK, 0)):
+                    file.write_text(f"then\n{line}\n", encoding="utf-8")
+                    self.expect(code, *command(line))
+                    self.assertEqual(int(self.expect(OK, "scan", "logs/", "--to=", "--count")), left)
+
+    def test_a_value_may_look_like_an_empty_flag(self):
+        self.expect(OK, "put", "--", "word", "--ttl=")
+        self.expect(OK, "cas", "word", "", "--expect-value", "--ttl=")
+        self.expect(OK, "cas", "--expect-value=", "word", "last")
+        self.assertEqual(self.expect(OK, "get", "word"), b"last")
+
+    def test_flags_and_variables_override_an_sla_in_the_file(self):
+        file = self.cluster.directory / "sla.conf"
+        file.write_text("[get]\nread = strong\nsla = eventual\n", encoding="utf-8")
+        self.expect(OK, "put", "price", "1")
+        for flags, variables, strong in (("", {}, False), ("--read strong", {}, True), ("--on-unmet wait", {}, True),
+                                         ("", {"QUORATE_READ": "strong"}, True), ("--read strong --sla eventual", {}, False)):
+            reply = self.json("--config", file, "get", "price", *flags.split(), env={**os.environ, **variables})
+            self.assertEqual(reply["basis"] == "read_index", strong, (flags, variables, reply))
+
+    def test_other_settings_in_the_file_yield_too(self):
+        file = self.cluster.directory / "rivals.conf"
+        file.write_text(f"secret-file = {json.dumps(str(file))}\nbench.rate = 7\n", encoding="utf-8")
+        command = ("--config", file, "--print-config", "bench")
+        overridden = self.expect(OK, *command, "--clients", 2, env={**os.environ, "QUORATE_SECRET": "s"})
+        for line in (b"\nsecret-file=", b"\nbench.rate=7"):
+            self.assertIn(line, self.expect(OK, *command))
+            self.assertNotIn(line, overridden)
+
+
+class UsersAndRoles(unittest.TestCase):
+    def start(self, *flags):
+        self.cluster = Cluster(1, flags=flags)
+        self.addCleanup(self.cluster.stop)
+        self.environment = {**os.environ, **tls_environment(self.cluster.secure("--clients", "client"), "client")}
+        self.cluster.__enter__()
+        self.cluster.wait_ready()
+
+    def warnings(self, line, *arguments):
+        code, _, error = self.cluster.quorate(*line.split(), *arguments, env=self.environment)
+        self.assertEqual(code, OK, error)
+        return error.decode()
+
+    def test_warnings(self):
+        self.start()
+        self.assertIn("covers all keys", self.warnings("role set shop --grant read:"))
+        self.assertEqual(self.warnings("role set shop --grant read:shop/"), "")
+        self.warnings("user set bob --roles shop")
+        self.assertIn("role Shop did not exist", self.warnings("role remove Shop"))
+        self.assertRegex(self.warnings("role remove shop"), "still refer to role shop.*: bob\n$")
+        self.assertIn("user Bob did not exist", self.warnings("--json user remove Bob"))
+        self.assertEqual(self.warnings("user remove bob"), "")
+
+    def test_a_restore_logs_whether_access_control_is_on(self):
+        self.start()
+        self.warnings("role set admins --admin")
+        self.warnings("user set client --roles admins")
+        for state in ("off", "on"):
+            backup = self.cluster.directory / "backup"
+            self.warnings("access", state)
+            self.warnings("backup", backup)
+            self.start("--restore", str(backup))
+            line = f"access control is {state} in the restored data"
+            wait_until(lambda line=line: line in self.cluster.logs(), 30, self.cluster.logs)
+
+
+if __name__ == "__main__":
+    unittest.main()
