@@ -74,6 +74,7 @@ quorate_test_needs(application_bench PROGRAMS quorate-limits quorate-peer-load)
 quorate_test_needs(application_job_queue_example PROGRAMS example_job_queue)
 quorate_test_needs(application_locks PROGRAMS example_election)
 quorate_test_needs(application_regions PROGRAMS quorate-latency)
+quorate_test_needs(integration_empty_values PROGRAMS quorate-check quorate-convert quorate-inspect quorate-limits quorate-workload)
 quorate_test_needs(integration_examples PROGRAMS example_coroutine_pipeline example_follow_configuration example_hello
                    example_lock_with_fencing example_sessions_across_processes example_sla)
 quorate_test_needs(integration_job_queue PROGRAMS quorate-job-queue)
