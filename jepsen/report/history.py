@@ -85,11 +85,11 @@ class History:
             self.problems.append(f"line {line}: {text}")
 
 
-def read_history(path, keep=(), max_ops=MAX_OPS):
-    """`keep`: numbers of operations that thinning must not drop. Raises OSError only."""
+def read_history(path, keep=(), max_ops=MAX_OPS, rewrite=lambda row: row):
+    """`keep`: numbers of operations that thinning must not drop. `rewrite` may change each parsed line. Raises OSError only."""
     history, reader = History(), None
     with open(path, "rb") as file:
-        reader = _Reader(history, frozenset(keep), max_ops)
+        reader = _Reader(history, frozenset(keep), max_ops, rewrite)
         for number, line in enumerate(_lines(file), 1):
             reader.take(number, line)
     _order(history)
@@ -142,8 +142,8 @@ def as_text(value):
 class _Reader:
     """Sorts lines into the history."""
 
-    def __init__(self, history, keep, max_ops):
-        self.history, self.keep, self.max_ops = history, keep, max_ops
+    def __init__(self, history, keep, max_ops, rewrite):
+        self.history, self.keep, self.max_ops, self.rewrite = history, keep, max_ops, rewrite
         self.kinds = (("op", self.operation), ("sample", self.sample), ("fault", self.fault), ("links", self.links),
                       ("format", self.header), ("end", self.end))
 
@@ -156,6 +156,7 @@ class _Reader:
             return
         if not isinstance(row, dict):
             return self.history.problem(number, "not an object")
+        row = self.rewrite(row)
         for name, handle in self.kinds:
             if name in row:
                 wrong = handle(row)

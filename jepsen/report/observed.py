@@ -53,20 +53,33 @@ def _unreachable(history: History) -> list[Json]:
     return found
 
 
+def _text(history: History, column: str, i: int) -> str:
+    number = history.ops[column][i]
+    return "" if number is None else str(history.tables[column].texts[number])
+
+
+def level_of(history: History, i: int) -> str:
+    """The read level that a node had to meet for operation `i`, "writes", or an empty string."""
+    level = "writes" if _text(history, "f", i) in WRITES else _text(history, "level", i)
+    from_mirror = level == "eventual" and _text(history, "type", i) == "ok" and not history.ops["c_node"][i]
+    return "" if from_mirror or _text(history, "on_unmet", i) == "serve" else level
+
+
+def waited(history: History, i: int) -> bool:
+    return _text(history, "on_unmet", i) != "refuse"
+
+
+def was_served(history: History, i: int) -> bool:
+    return _text(history, "type", i) in ("ok", DECLINED) or _text(history, "code", i) in ANSWERS
+
+
 def _requests(history: History) -> dict[str, list[Request]]:
     """By read level or "writes", in the order of invocation."""
     ops = history.ops
     found: dict[str, list[Request]] = {level: [] for level in (*history.tables["level"].texts, "writes")}
-
-    def text(column: str, i: int) -> str:
-        return "" if ops[column][i] is None else str(history.tables[column].texts[ops[column][i]])
-
     for i, (invoked, returned) in enumerate(zip(ops["invoked"], ops["returned"])):
-        level = "writes" if text("f", i) in WRITES else text("level", i)
-        from_mirror = level == "eventual" and text("type", i) == "ok" and not ops["c_node"][i]
-        if level and returned is not None and text("on_unmet", i) != "serve" and not from_mirror:
-            served = text("type", i) in ("ok", DECLINED) or text("code", i) in ANSWERS
-            found[level].append(Request(invoked, returned, served, not ops["node"][i] and text("on_unmet", i) != "refuse"))
+        if (level := level_of(history, i)) and returned is not None:
+            found[level].append(Request(invoked, returned, was_served(history, i), not ops["node"][i] and waited(history, i)))
     return found
 
 

@@ -15,7 +15,7 @@ from cluster import wait_until
 from harness import BUG, HarnessError, INTERRUPTED, INVALID, UNAVAILABLE, UNKNOWN, USAGE, VALID, command_line, plan as plans
 from harness.simulation import launcher, search
 from harness.simulation.trial import Trial
-from harness.timed_search import failures, recipes, rotation, summary, views
+from harness.timed_search import failures, page, recipes, rotation, summary, views
 from simulation_support import RUN, SimulationTest
 
 TESTS = 130  # fewer than two cores run in ten minutes
@@ -99,7 +99,10 @@ class Search(SimulationTest):
         self.assertEqual(result["tests"], len((out / "tests.jsonl").read_text().splitlines()))
         self.assertIn("kill-all", result["not_exercised"]["faults"])
         self.assertGreater(result["situations"]["voters-changed"], 0)
-        self.assertEqual({path.name for path in out.iterdir()}, {"summary.json", "summary.html", "tests.jsonl"})
+        self.assertEqual({path.name for path in out.iterdir()}, {"summary.json", "summary.html", "tests.jsonl", "example"})
+        self.assertIn('href="example/report.html"', (out / "summary.html").read_text())
+        self.assertTrue((out / "example/report.html").exists())
+        self.assertLessEqual({"writes", "strong", "eventual"}, {row["level"] for row in result["service"] if row["served"]})
 
     def test_the_time_ends_a_running_test_and_no_test_is_no_proof(self):
         with mock.patch.object(summary, "OVERDUE_SECONDS", 0):
@@ -114,7 +117,7 @@ class Search(SimulationTest):
         for seed, (workload, took) in enumerate((("register", 10), ("register", 100), ("bank", 100), ("bank", 200))):
             total.add_unfinished(plans.Plan(workload, seed=seed), took)
         result = total.to_json() | {"seconds": 600, "interrupted": False, "running": False, "notes": []}
-        for shown in (views.text(result), views.page(result)):
+        for shown in (views.text(result), page.render(result)):
             self.assertEqual([one["seed"] for one in result["unfinished"] if one["command"] in shown], [1, 3])
 
     def test_a_test_that_hangs_is_an_error(self):

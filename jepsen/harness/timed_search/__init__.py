@@ -3,7 +3,11 @@
     recipes.py     the combinations of workloads and faults that aim at one kind of bug each
     rotation.py    the test that a seed stands for
     summary.py     adds up the results
-    views.py       the summary as text and as HTML
-    failures.py    saves and shrinks failed tests
+    service.py     the operations that were served during each fault, and their staleness
+    views.py       the summary as text
+    page.py        the summary as HTML
+    charts.py      the charts of that page
+    families.py    groups the faults for the charts
+    failures.py    saves and shrinks failed tests, and saves one valid test
     run.py         the workers, progress and interruption
 """

@@ -1,17 +1,18 @@
-"""Saves and shrinks the failed tests of a search, within limits on disk space and time."""
+"""Saves and shrinks the failed tests of a search, within limits on disk space and time. Also saves one valid test."""
 
 import shutil
 import threading
 from collections import Counter
 from pathlib import Path
 
-from harness import INVALID, outcome, test
+from harness import INVALID, VALID, outcome, test
 from harness.simulation import trial
 from harness.simulation.shrink import Shrinker
 from harness.timed_search.summary import command_of
 from report.render import render
 
 MAX_SAVED = 10  # for each verdict. One bug can fail hundreds of tests, whose commands suffice.
+EXAMPLE = "example"  # the directory of the valid test, so that seed-* matches only failures
 
 
 class Failures:
@@ -20,17 +21,18 @@ class Failures:
         self._counts: Counter[int] = Counter()
         self._has_shrunk = False
 
-    def save(self, failed: trial.Trial, files: Path) -> Path | None:
+    def save(self, tried: trial.Trial, files: Path) -> Path | None:
         """Returns the test's new directory, or None if enough are saved."""
+        name, limit = (EXAMPLE, 1) if tried.code == VALID else (f"seed-{tried.plan.seed}", MAX_SAVED)
         with self._lock:
-            self._counts[failed.code] += 1
-            if self._counts[failed.code] > MAX_SAVED:
+            self._counts[tried.code] += 1
+            if self._counts[tried.code] > limit:
                 return None
-        saved = self._directory / f"seed-{failed.plan.seed}"
+        saved = self._directory / name
         shutil.copytree(files, saved)
         shutil.copymode(self._directory, saved)
-        outcome.write_repro(saved, failed.plan)
-        if failed.results:
+        outcome.write_repro(saved, tried.plan)
+        if tried.results:
             render(saved / "history.jsonl", saved / "results.json", saved / "report.html")
         return saved
 

@@ -13,7 +13,7 @@ from pathlib import Path
 from harness import BUG, HarnessError, INTERRUPTED, INVALID, VALID, test
 from harness.plan import Plan
 from harness.simulation import launcher, run as simulation, trial
-from harness.timed_search import rotation, views
+from harness.timed_search import page, rotation, service, views
 from harness.timed_search.failures import Failures
 from harness.timed_search.summary import Json, Summary, describe
 from installation import COMMAND
@@ -98,7 +98,7 @@ class TimedSearch:
             summary = self._summary.to_json()
         summary |= {"seconds": round(time.monotonic() - self._began, 1), "first_seed": self._first_seed,
                     "interrupted": interrupted, "running": running, "notes": self._notes, "directory": str(self._directory)}
-        for name, content in (("summary.json", json.dumps(summary) + "\n"), ("summary.html", views.page(summary))):
+        for name, content in (("summary.json", json.dumps(summary) + "\n"), ("summary.html", page.render(summary))):
             partial = self._directory / f".{name}"
             partial.write_text(content, encoding="utf-8")
             partial.replace(self._directory / name)
@@ -135,8 +135,9 @@ class TimedSearch:
         line = describe(tried) | {"took": round(time.monotonic() - began, 1)}
         if tried.code == INVALID and self._fail_fast:
             self._cancelled.set()
+        served = service.measure(files / "history.jsonl", all_pinned=bool(plan.etcd)) if tried.results else {}
         try:
-            if saved := None if tried.code == VALID else self._failures.save(tried, files):
+            if saved := self._failures.save(tried, files):
                 line["directory"] = str(saved)
         except OSError:
             test.say(views.failure(line))  # On a full disk, this may be its only record.
@@ -144,7 +145,8 @@ class TimedSearch:
         finally:
             with self._lock, open(self._journal, "a", encoding="utf-8") as journal:
                 self._summary.add(tried, line)
+                self._summary.add_service(served)
                 journal.write(json.dumps(line) + "\n")
-        if saved and not self._cancelled.is_set():
+        if saved and tried.code != VALID and not self._cancelled.is_set():
             test.say(views.failure(line))
             self._failures.shrink_if_first(tried, saved, self._cancelled)

@@ -2,8 +2,8 @@
 
 import shlex
 import statistics
-from collections import Counter
-from dataclasses import dataclass, field
+from collections import Counter, defaultdict
+from dataclasses import asdict, dataclass, field
 from typing import Any
 
 import nemesis
@@ -13,6 +13,7 @@ from harness.neighbours import settings as neighbours
 from harness.plan import Plan
 from harness.simulation import search
 from harness.simulation.trial import Trial
+from harness.timed_search.service import Group, NO_FAULT, Tally
 from installation import COMMAND
 from report import causes, coverage, properties
 from report.properties import HOLDS, NOT_CHECKED, VIOLATED
@@ -77,6 +78,13 @@ class Summary:
         self._simulated, self._idle = 0.0, 0
         self._durations: dict[str, list[float]] = {}  # by workload
         self._unfinished: list[Json] = []
+        self._service: dict[Group, Tally] = defaultdict(Tally)
+        self._grid: dict[str, dict[str, Counter[str]]] = defaultdict(lambda: defaultdict(Counter))  # by workload and fault
+        self._example: Json | None = None  # the valid test whose report was saved
+
+    def add_service(self, tallies: dict[Group, Tally]) -> None:
+        for group, tally in tallies.items():
+            self._service[group].add(tally.operations, tally.served, tally.worst_staleness_us)
 
     def add_unfinished(self, plan: Plan, took: float) -> None:
         """Records a test that the end of the search has cancelled."""
@@ -91,11 +99,16 @@ class Summary:
         self._idle += is_idle(tried)
         if tried.code != VALID:
             self._failures = sorted([*self._failures, line], key=lambda one: one["verdict"] != "invalid")[:MAX_FAILURES]
+        elif "directory" in line:
+            self._example = line
         if not tried.results:
             return
         self._workloads[tried.plan.workload] += 1
         self._durations.setdefault(tried.plan.workload, []).append(line.get("took", 0))
-        self._faults.update(coverage.counted(tried.results, "faults") or {})
+        faults = coverage.counted(tried.results, "faults") or {}
+        self._faults.update(faults)
+        for fault in faults or [NO_FAULT]:
+            self._grid[tried.plan.workload][fault][search.WORDS[tried.code].lower()] += 1
         self._crashes.update(coverage.counted(tried.results, "crashes") or {})
         self._situations.update(tried.results.get("situations", {}))
         self._settings.update({name: int(bool(used)) for name, used in _settings(tried.plan).items()})
@@ -115,7 +128,9 @@ class Summary:
         return {"verdict": search.WORDS[self.code].lower(), "tests": sum(self._verdicts.values()),
                 "verdicts": {word.lower(): self._verdicts[code] for code, word in search.WORDS.items()},
                 "simulated_seconds": round(self._simulated, 1), "failures": self._failures, "crashes": dict(self._crashes),
-                "unfinished": self._unfinished,
+                "unfinished": self._unfinished, "example": self._example,
+                "service": [group._asdict() | asdict(tally) for group, tally in sorted(self._service.items())],
+                "grid": {workload: {fault: dict(tests) for fault, tests in row.items()} for workload, row in self._grid.items()},
                 "properties": [{"name": name, **total.to_json()} for name, total in self._properties.items()], **counts,
                 "not_exercised": {kind: [name for name, count in named.items() if not count] for kind, named in counts.items()}}
 
