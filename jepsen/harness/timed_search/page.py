@@ -11,8 +11,6 @@ from report.properties import DURABILITY, HOLDS, NOT_CHECKED, UNKNOWN, VIOLATED
 from report.render import PAGE
 from report.words import plural
 
-STYLE = serve.STYLE + (PAGE / "search.css").read_text(encoding="utf-8")
-
 
 def _section(name: str, title: str, lead: str, content: str) -> str:
     return f'<section id="{name}"><h2>{title}</h2><p>{lead}</p>{content}</section>\n' if content else ""
@@ -138,7 +136,7 @@ def render(summary: Json) -> str:
 <meta name="viewport" content="width=device-width, initial-scale=1">
 <link rel="icon" href="data:,">
 <title>Search: {summary["verdict"]} – Quorate</title>
-<style>{STYLE}</style>
+<style>{serve.STYLE}{(PAGE / "search.css").read_text(encoding="utf-8")}</style>
 {_header(summary)}
 {body}</html>
 """
