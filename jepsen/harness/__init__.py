@@ -2,6 +2,7 @@
 
     command_line.py  commands, options, help
     plan.py          what a test is asked to do, and whether this machine can do it
+    workloads.py     the registry of workloads and their traits
     test.py          one test: cluster, faults, clients, history
     driver.py        the clients (quorate-workload)
     all_features/    the workload that uses every feature at once: its clients, model and checkers

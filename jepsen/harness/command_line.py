@@ -15,13 +15,10 @@ import nemesis
 import quantity
 from cluster import CREDENTIALS, ClusterError
 from harness import BUG, HarnessError, INTERRUPTED, INVALID, USAGE, controls, database, fault_list, kill_rounds, plan as plans, recheck, shape, suite, test
-from harness.all_features import settings as all_features
-from harness.etcd import settings as etcd
-from harness.everyday import settings as everyday
-from harness.job_queue import settings as job_queue
 from harness.neighbours import settings as neighbours
 from harness.simulation import search
 from harness.timed_search import rotation, run as timed_search
+from harness.workloads import named as workload_named
 from installation import COMMAND, with_command
 from names import unknown
 from net import NetworkError, profile
@@ -324,11 +321,11 @@ def test_plan(options):
     if options.faults:
         words = [*(options.nemesis or "").split(","), *(event.name for event in fault_list.parse(options.faults, 0))]
         options.nemesis = ",".join(dict.fromkeys(word for word in words if word not in ("", "none"))) or "none"
-    chosen = options.nemesis is not None or options.workload != all_features.NAME
+    usual = workload_named(options.workload).nemeses
+    chosen = options.nemesis is not None or not usual
     if options.nemesis is None:
-        usual = all_features.NEMESES if options.workload == all_features.NAME else "none"
         recipe = controls.RECIPES.get(options.control, {})
-        options.nemesis = recipe.get("nemeses", usual)
+        options.nemesis = recipe.get("nemeses", usual or "none")
         if "hold" in recipe and not options.hold:
             options.hold, options.time = recipe["hold"], max(options.time, recipe["seconds"])
     named = [word.strip() for word in options.nemesis.split(",")] if chosen else []  # what the user did not name may be left out
@@ -376,7 +373,7 @@ def do_test(options):
 
 
 def do_test_all(options):
-    known = [name for name in plans.workloads() if name != "lock-unfenced"]
+    known = [name for name, kind in plans.workloads().items() if not (kind.has_own_clients or kind.expected_invalid)]
     names = options.workload.split(",") if options.workload else known
     for name in names:
         plans.check_workload(name)
@@ -418,7 +415,7 @@ def do_search(options):
 
     def plan_of(seed):
         plan, _ = test_plan(argparse.Namespace(**given | {"seed": seed, "workload": workloads[seed % len(workloads)]}))
-        if options.nemesis or recipe or plan.everyday:
+        if options.nemesis or recipe or plan.kind.scenario:
             return plan
         if not options.network and not options.profile:
             plan.network = search.seeded_network(seed)
@@ -483,8 +480,7 @@ def do_regions(options):
 
 
 def do_list(options):
-    there = {"workloads": {name: entry["help"] for name, entry in (plans.workloads() | etcd.WORKLOADS).items()}
-             | {all_features.NAME: all_features.HELP, neighbours.NAME: neighbours.HELP, job_queue.NAME: job_queue.HELP, everyday.NAME: everyday.HELP},
+    there = {"workloads": {name: kind.help for name, kind in plans.workloads().items()},
              "bursts (-w neighbours)": neighbours.describe_bursts(),
              "nemeses": {name: kind.help for name, kind in nemesis.REGISTRY.items()},
              "groups of nemeses": {name: " ".join(members) for name, members in nemesis.GROUPS.items()},

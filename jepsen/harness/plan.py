@@ -1,6 +1,5 @@
 """What a test is asked to do, and whether this machine can do it."""
 
-import json
 import math
 import os
 import shutil
@@ -13,14 +12,11 @@ import nemesis
 import net
 import quantity
 from cluster import CREDENTIALS
-from harness import HarnessError, NothingLeft, USAGE, fault_list
-from harness.all_features import settings as all_features
+from harness import HarnessError, NothingLeft, USAGE, fault_list, workloads as registered
 from harness.database import Database
 from harness.etcd import settings as etcd
-from harness.everyday import scenario, settings as everyday
-from harness.job_queue import settings as job_queue
 from harness.neighbours import settings as neighbours
-from harness.shape import NEED_ONLY_VOTERS, PADDED_WORKLOADS, Shape
+from harness.shape import NEED_ONLY_VOTERS, Shape
 from installation import REBUILD
 from names import unknown
 from nemesis.mistakes import PROXY_HIDES_ADDRESSES
@@ -30,9 +26,6 @@ from processes import BIN
 PROGRAMS = ("quorated", "quorate-proxy", "quorate-workload", "quorate-check")
 MAX_NODES = 9
 LEVELS = "strong,bounded:200ms,session,eventual"
-# The workloads that need history.
-HISTORY_PREFIXES = {"transact": "txn/", neighbours.NAME: neighbours.HISTORY_PREFIX, job_queue.NAME: job_queue.HISTORY_PREFIX,
-                    **dict.fromkeys(etcd.WORKLOADS, etcd.HISTORY_PREFIX)}
 UNBOUNDED_CLOCKS = ("boot-jump", "boot-strobe", "boot-rate")
 RETRY_ROUND_TRIPS = 4  # of a request that must connect, follow a redirect and wait for a majority; an election takes as many
 
@@ -76,9 +69,8 @@ class Plan:
     inexact: bool = False                        # the simulation runs without namespaces
 
     def __post_init__(self):
-        self.secure |= self.all_features or self.job_queue
-        if self.everyday:
-            chosen = self.scenario
+        self.secure |= self.kind.secure
+        if chosen := self.scenario:
             self.nodes, self.network, self.timeout, self.limit = chosen.members, "virtual", chosen.deadline, chosen.deadline
 
     def arguments(self):
@@ -96,7 +88,7 @@ class Plan:
         if self.endpoints:
             more |= {flag: os.environ.get(variable) for flag, variable in CREDENTIALS.items()}
         return [*map(str, words), *(["--secure"] if self.secure else []), *(["--above-ceiling"] if self.above_ceiling else []),
-                *(self.neighbour_options.arguments() if self.neighbours else ["--untimed"] if self.untimed else []),
+                *(self.neighbour_options.arguments() if "--bursts" in self.kind.options else []), *(["--untimed"] if self.untimed else []),
                 *self.shape.arguments(), *(["--inexact"] if self.inexact else []),
                 *(word for option, value in more.items() if value for word in (option, value))]
 
@@ -110,29 +102,17 @@ class Plan:
         return {"nodes": self.nodes} | ({"voters": self.voters} if self.shape.learners else {})
 
     @property
-    def all_features(self):
-        return self.workload == all_features.NAME
-
-    @property
-    def neighbours(self):
-        return self.workload == neighbours.NAME
-
-    @property
-    def job_queue(self):
-        return self.workload == job_queue.NAME
-
-    @property
-    def everyday(self):
-        return self.workload == everyday.NAME
+    def kind(self):
+        return registered.named(self.workload)
 
     @property
     def scenario(self):
-        """Of everyday."""
-        return scenario.of_seed(self.seed, self.above_ceiling)
+        """The conditions that the workload chooses itself, or None."""
+        return self.kind.scenario and self.kind.scenario(self.seed, self.above_ceiling)
 
     @property
     def reads_locally(self):
-        return self.workload == "global" or "strong-local" in self.read
+        return self.kind.reads_locally or "strong-local" in self.read
 
     @property
     def untimed(self):
@@ -141,12 +121,12 @@ class Plan:
     @property
     def etcd(self):
         """Whether the clients use the nodes' etcd port."""
-        return self.workload in etcd.WORKLOADS
+        return bool(self.kind.etcd_clients)
 
     @property
     def probes_health(self):
         """Whether the nodes are Quorate's, and the harness knows their HTTP ports. A burst of everyday outlasts a probe's write."""
-        return not self.database and not self.endpoints and not self.everyday
+        return not self.database and not self.endpoints and not self.kind.scenario
 
     @property
     def spares(self):
@@ -155,7 +135,7 @@ class Plan:
 
     @property
     def placement(self):
-        return self.profile and Placement(self.profile, self.nodes + self.spares, prefer_first_region=not self.neighbours)
+        return self.profile and Placement(self.profile, self.nodes + self.spares, prefer_first_region=not self.kind.measures_load)
 
     @property
     def client_control(self):
@@ -164,17 +144,15 @@ class Plan:
 
     def register_part(self):
         """What quorate-workload does of this plan: all of it, except for the workloads that have their own clients."""
-        main = {one.NAME: one for one in (all_features, neighbours, job_queue, everyday)}.get(self.workload)
-        if not main:
+        if not self.kind.run:
             return self
-        share = main.REGISTER_SHARE
-        return replace(self, workload=main.REGISTER_WORKLOAD, rate=self.rate * share, clients=math.ceil(self.clients * share))
+        share = self.kind.share
+        return replace(self, workload=self.kind.beside, rate=self.rate * share, clients=math.ceil(self.clients * share))
 
     @property
     def recovery(self):
         """Seconds that the cluster may take to recover: that depends on what is done to it."""
-        least = all_features.RECOVERY if self.all_features else nemesis.Nemesis.recovery
-        return self.limit or max([least, *(nemesis.REGISTRY[name].recovery for name in self.nemeses)]) + allowance(self.profile)
+        return self.limit or max([self.kind.recovery, *(nemesis.REGISTRY[name].recovery for name in self.nemeses)]) + allowance(self.profile)
 
     @property
     def title(self):
@@ -198,10 +176,9 @@ def clients_for(rate, profile=None):
 
 
 def workloads():
-    """name -> what it says of itself."""
+    """name -> its Workload."""
     need_programs("quorate-workload")
-    listed = subprocess.run([BIN / "quorate-workload", "--list"], capture_output=True, text=True, check=True)
-    return {entry["name"]: entry for entry in map(json.loads, listed.stdout.splitlines())}
+    return registered.registry()
 
 
 def controls():
@@ -214,7 +191,7 @@ def controls():
 def client_controls():
     """name -> its "help" and "workload", of the bugs that a workload can inject into its clients."""
     return {name: {"help": text, "workload": workload}
-            for workload, entry in (workloads() | etcd.WORKLOADS).items() for name, text in entry["controls"].items()}
+            for workload, entry in workloads().items() for name, text in entry.controls.items()}
 
 
 def need_programs(*names):
@@ -224,7 +201,7 @@ def need_programs(*names):
 
 
 def check_workload(name):
-    known = [*workloads(), all_features.NAME, neighbours.NAME, job_queue.NAME, everyday.NAME, *etcd.WORKLOADS]
+    known = workloads()
     if name not in known:
         raise HarnessError(unknown("workload", name, known), USAGE)
 
@@ -248,26 +225,44 @@ def check_spares(plan):
     compatible = ("replace-all", *nemesis.GROUPS["kill"], *nemesis.GROUPS["pause"])
     if others := [name for name in plan.nemeses if nemesis.REGISTRY[name].of == "node" and name not in compatible]:
         raise HarnessError(f"replace-all cannot be combined with {', '.join(others)}: run them in separate tests", USAGE)
-    if plan.all_features or plan.neighbours or plan.job_queue or plan.database or plan.endpoints:
-        raise HarnessError("replace-all cannot be combined with all-features, neighbours, job-queue, --database or --endpoints", USAGE)
+    if plan.kind.run or plan.database or plan.endpoints:
+        raise HarnessError(f"replace-all cannot be combined with {plan.workload if plan.kind.run else '--database or --endpoints'}", USAGE)
 
 
-def check_everyday(plan):
+def check_workload_options(plan):
+    kind, own = plan.kind, plan.neighbour_options
+    if plan.database and "--database" not in kind.options:
+        raise HarnessError("other databases support only the register workload", USAGE)
+    given = {"--bursts": own.bursts, "--memory": own.memory_mib != neighbours.Options.memory_mib, "--untimed": own.untimed,
+             "--above-ceiling": plan.above_ceiling, "--value-bytes": plan.shape.value_bytes}
+    for option, value in given.items():
+        if value and option not in kind.options:
+            raise HarnessError(f"{option} needs -w {' or '.join(registered.accepting(option))}", USAGE)
+    if plan.endpoints and kind.has_own_clients:
+        raise HarnessError(f"{plan.workload} cannot be combined with --endpoints, because it configures or restarts nodes", USAGE)
+    if plan.profile and not kind.supports_profile:
+        raise HarnessError(f"{plan.workload} cannot be combined with --profile", USAGE)
+    if kind.scenario:
+        check_scenario(plan)
+    kind.check(plan)
+    need_programs(*kind.programs)
+
+
+def check_scenario(plan):
     if not plan.simulate:
         raise HarnessError(f"{plan.workload} runs on virtual time: pass --simulate", USAGE)
     if plan.nemeses or plan.secure or plan.profile:
         raise HarnessError(f"{plan.workload} chooses its own conditions, and cannot be combined with faults, --secure or --profile", USAGE)
     if plan.old and not os.path.isfile(f"{plan.old}/quorated"):
         raise HarnessError(f"--old needs a directory with the quorated of an older release, but {plan.old} has none", USAGE)
-    need_programs("quorate-callers")
 
 
 def check_shape(plan):
-    if plan.shape.changes_nodes and (plan.endpoints or plan.database or plan.everyday):
+    if plan.shape.changes_nodes and (plan.endpoints or plan.database or plan.kind.scenario):
         raise HarnessError("--learners, --lease-reads, --election-timeout and --batch-bytes cannot be combined with "
                            "--endpoints, --database or everyday", USAGE)
-    if plan.shape.value_bytes and (plan.database or plan.workload not in PADDED_WORKLOADS):
-        raise HarnessError(f"--value-bytes needs Quorate and one of the workloads {', '.join(PADDED_WORKLOADS)}", USAGE)
+    if plan.shape.value_bytes and plan.database:
+        raise HarnessError("--value-bytes cannot be combined with --database", USAGE)
     if plan.nodes > MAX_NODES and plan.shape.learners:
         raise HarnessError(f"--nodes and --learners must not exceed {MAX_NODES} together", USAGE)
 
@@ -315,25 +310,7 @@ def check(plan, named):
     """Everything that can be known before anything is started."""
     need_programs(*PROGRAMS)
     check_workload(plan.workload)
-    if plan.database and plan.workload != "register":
-        raise HarnessError("other databases support only the register workload", USAGE)
-    if plan.neighbours and plan.endpoints:
-        raise HarnessError(f"{plan.workload} cannot be combined with --endpoints", USAGE)
-    if plan.all_features and plan.endpoints:
-        raise HarnessError(f"{plan.workload} creates users and restarts nodes, so it cannot run against --endpoints", USAGE)
-    if plan.neighbours:
-        need_programs("quorate-bystander")
-        neighbours.choose_bursts(plan.neighbour_options.bursts, plan.seed, plan.secure)
-    elif plan.neighbour_options != neighbours.Options(untimed=plan.untimed and plan.job_queue):
-        raise HarnessError("--bursts, --memory and --untimed need -w neighbours. --untimed also works with -w job-queue", USAGE)
-    if plan.job_queue:
-        need_programs("quorate-job-queue")
-    if plan.everyday:
-        check_everyday(plan)
-    elif plan.above_ceiling:
-        raise HarnessError(f"--above-ceiling needs -w {everyday.NAME}", USAGE)
-    if (plan.etcd or plan.job_queue) and (plan.endpoints or plan.profile):
-        raise HarnessError(f"{plan.workload} cannot be combined with --endpoints or --profile", USAGE)
+    check_workload_options(plan)
     if plan.profile and (plan.endpoints or plan.database or plan.network != "proxy"):
         raise HarnessError("--profile needs the proxy network, and cannot be combined with --endpoints or --database", USAGE)
     check_shape(plan)
@@ -360,17 +337,10 @@ def check(plan, named):
 
 def unsuitable(plan, names):
     """Returns {nemesis: why it cannot be combined with the workload}."""
-    reasons = {}
-    if plan.all_features:
-        reasons |= all_features.unsuitable(names)
-    if plan.etcd:
-        reasons |= etcd.unsuitable(plan.workload, names)
-    if plan.neighbours:
-        reasons |= neighbours.unsuitable(names)
-    if plan.job_queue:
-        reasons |= job_queue.unsuitable(names)
-    if plan.everyday:
-        reasons |= everyday.unsuitable(names)
+    reasons = {name: f"{plan.workload} {why}" for name in names
+               if name in nemesis.REGISTRY and (why := plan.kind.excludes(nemesis.REGISTRY[name]))}
+    if plan.kind.scenario:
+        reasons |= {name: f"{plan.workload} runs without faults" for name in names if name not in ("", "none")}
     if plan.shape.learners:
         reasons |= {name: "it needs a cluster without learners" for name in names if name in NEED_ONLY_VOTERS}
     if plan.shape.lease_reads == "on":
@@ -381,7 +351,7 @@ def unsuitable(plan, names):
         reasons["renumber"] = PROXY_HIDES_ADDRESSES
     if plan.reads_locally:
         reasons |= {name: "strong-local reads rely on clock rates" for name in names if name in UNBOUNDED_CLOCKS}
-    if plan.workload in HISTORY_PREFIXES and "upgrade" in names:
+    if plan.kind.history_prefix and "upgrade" in names:
         reasons["upgrade"] = f"{plan.workload} needs history, which rules out older releases"
     return reasons
 

@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import Any, Iterator
 
 from harness import HarnessError, remote_prefix
-from harness.plan import HISTORY_PREFIXES, Plan
+from harness.plan import Plan
 from processes import BIN, undisturbed
 
 Json = dict[str, Any]
@@ -59,9 +59,8 @@ class RemoteCluster:
 
     def wait_ready(self, _timeout: float) -> None:
         """Chooses the prefix, checks that it can be written, and finds the members."""
-        permissions = ("read", "write", "watch") if self._plan.workload == "watch" else ("read", "write")
         access = self._run("whoami")[0]  # an error if the cluster predates access control
-        prefix = remote_prefix.choose(access, permissions, self._plan.prefix, self._history_prefix())
+        prefix = remote_prefix.choose(access, self._plan.kind.permissions, self._plan.prefix, self._history_prefix())
         self._require("del", f"--prefix={prefix}")
         self.prefix = prefix
         self.status(TIMEOUT)
@@ -83,11 +82,11 @@ class RemoteCluster:
 
     def _history_prefix(self) -> str:
         """Empty if the workload needs no history."""
-        if self._plan.workload not in HISTORY_PREFIXES:
+        if not self._plan.kind.history_prefix:
             return ""
         history = self._require("history", "status")
         if not history["enabled"]:
-            wanted = shlex.quote(self._plan.prefix or HISTORY_PREFIXES[self._plan.workload])
+            wanted = shlex.quote(self._plan.prefix or self._plan.kind.history_prefix)
             raise HarnessError(f"this workload needs history: run `quorate history on --prefix {wanted}`")
         return str(history.get("prefix", ""))
 

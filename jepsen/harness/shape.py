@@ -8,8 +8,8 @@ from dataclasses import dataclass
 
 import quantity
 from cluster import Cluster
+from harness import workloads
 
-PADDED_WORKLOADS = ("register", "cas", "mixed", "watch")  # see jepsen/workload/padding.h
 MAX_BYTES = 256 << 10  # A compare-and-set carries two values, which must fit into one request.
 # A follower's window and the leader's cache follow the size of a batch. They must still carry the load of a test.
 WINDOW_BATCHES, WINDOW_VALUES, MIN_WINDOW = 16, 4, 1024
@@ -73,7 +73,8 @@ def add_options(parser: argparse.ArgumentParser, parse_timeout: Callable[[str], 
     parser.add_argument("--election-timeout", type=parse_timeout, metavar="TIME",
                         help="set the nodes' election timeout, 200ms to 1s (default: 500ms)")
     parser.add_argument("--value-bytes", type=parse_size, metavar="SIZE",
-                        help=f"pad the values of {', '.join(PADDED_WORKLOADS)} to at most this size (default: 0)")
+                        help=f"pad the values of {', '.join(workloads.accepting('--value-bytes'))} "
+                        "to at most this size (default: 0)")
     parser.add_argument("--batch-bytes", type=parse_size, metavar="SIZE",
                         help="limit Raft's appends to this size, and shrink its "
                         "window and cache with them. 1 sends single entries (default: 0, the server's limits)")

@@ -17,16 +17,12 @@ import simulated
 import situations
 from cluster import Cluster, ClusterError
 from harness import HarnessError, INTERRUPTED, crashes, fault_list, outcome, plan as plans, shape, verification
-from harness.all_features import rebuilds, run as all_features, settings as all_features_settings
+from harness.all_features import rebuilds
 from harness.database import DatabaseCluster
 from harness.database_driver import DatabaseDriver
 from harness.driver import Driver
-from harness.etcd import settings as etcd_settings
 from harness.etcd.driver import EtcdDriver
-from harness.everyday import run as everyday
 from harness.health import prober
-from harness.job_queue import run as job_queue, settings as job_queue_settings
-from harness.neighbours import run as neighbours
 from harness.recording import Recording, Sampler, Stalls
 from harness.remote import RemoteCluster, RemoteSampler
 from harness.simulation import run as simulation, tuning
@@ -34,7 +30,6 @@ from installation import STORE
 from processes import INTERRUPTS, undisturbed
 
 START_TIMEOUT = 60
-HISTORY_RETENTION = "2s"  # short, so that old versions are removed during a test
 
 
 def say(text):
@@ -130,34 +125,19 @@ def record(plan, directory, named, tell):
 def schedule(plan):
     if plan.faults:
         return fault_list.parse(plan.faults, plan.seed)
-    choose = job_queue_settings.schedule if plan.job_queue else nemesis.schedule
-    events = plan.events or choose(plan.nemeses, plan.seed, plan.seconds, plan.hold)
-    return all_features_settings.with_first_crash(events, plan.seed) if plan.all_features and plan.nemeses else events
+    return plan.events or plan.kind.schedule(plan.nemeses, plan.seed, plan.seconds, plan.hold)
 
 
 def _cluster(plan):
     if plan.endpoints:
         return RemoteCluster(plan)
-    if plan.neighbours and not (plan.nemeses or plan.profile) and plan.network == "proxy":  # the proxy would only take CPU
+    if plan.kind.measures_load and not (plan.nemeses or plan.profile) and plan.network == "proxy":  # the proxy would only take CPU
         return Cluster(plan.nodes, plan.flags, plan.keep)
     clients = not plan.database and any(nemesis.REGISTRY[name].needs_client_links for name in plan.nemeses)
     network = net.make(plan.network, seed=plan.seed, clients=clients, placement=plan.placement)
     if plan.database:
         return DatabaseCluster(plan.database, plan.nodes, plan.keep, network)
     return Cluster(plan.nodes, plan.flags, plan.keep, network=network, spares=plan.spares)
-
-
-def _own_clients(plan):
-    """The module of a workload whose clients run beside quorate-workload, or None."""
-    if plan.everyday:
-        return everyday
-    return all_features if plan.all_features else neighbours if plan.neighbours else job_queue if plan.job_queue else None
-
-
-def _retention(plan):
-    if plan.job_queue:
-        return job_queue_settings.RETENTION
-    return etcd_settings.RETENTION if plan.etcd else neighbours.RETENTION if plan.neighbours else HISTORY_RETENTION
 
 
 def _carry_out(plan, directory, recording, named, tell):
@@ -175,7 +155,7 @@ def _carry_out(plan, directory, recording, named, tell):
         plans.leave_out(plan, cluster, named)
         left_out = [f"left out: {', '.join(name for name, its in plan.left_out.items() if its == why)}: {why}"
                     for why in dict.fromkeys(plan.left_out.values())]
-        notes = left_out + (_own_clients(plan).prepare(plan, cluster) if _own_clients(plan) else [])
+        notes = left_out + (plan.kind.load().prepare(plan, cluster) if plan.kind.run else [])
         if plan.faults and (idle := sorted(set(plan.nemeses) - {event.name for event in schedule(plan)})):
             notes.append(f"--faults replaces the schedule, so these nemeses inject nothing: {', '.join(idle)}")
         if plan.simulate:
@@ -210,14 +190,14 @@ def _carry_out(plan, directory, recording, named, tell):
             cluster.route_to_spares()
         if plan.secure:
             cluster.restrict()
-        if plan.secure and plan.reads_locally and not _own_clients(plan):  # its clients change the global prefixes
+        if plan.secure and plan.reads_locally and not plan.kind.run:  # its clients change the global prefixes
             cluster.administer("user", "set", "client", "--roles", "clients,operators")
-        if plan.workload in plans.HISTORY_PREFIXES and not plan.endpoints:
-            cluster.enable_history(plans.HISTORY_PREFIXES[plan.workload], _retention(plan))
+        if plan.kind.history_prefix and not plan.endpoints:
+            cluster.enable_history(plan.kind.history_prefix, plan.kind.retention)
         if plan.endpoints:  # one is enough to find all
             plan.nodes = len(cluster.members)
             tell(f"all keys are under {cluster.prefix}, and are deleted at the end")
-        with _own_clients(plan).Run(plan, cluster, recording) if _own_clients(plan) else contextlib.nullcontext() as features:
+        with plan.kind.load().Run(plan, cluster, recording) if plan.kind.run else contextlib.nullcontext() as features:
             rows, watched = _watch(plan, cluster, events, recording, tell, features)
         if any(row["name"] == "verify" for row in rows):  # The members have already diverged.
             return rows, notes + watched
@@ -270,7 +250,7 @@ def _watch(plan, cluster, events, recording, tell, features):
         with undisturbed() as interrupts, Stalls(cluster.directory) as stalls, (RemoteSampler if plan.endpoints else Sampler)(cluster, recording):
             try:
                 with health or contextlib.nullcontext(), crashes.recorded([] if plan.endpoints else cluster.all_nodes, recording), runner:  # heals on the way out
-                    _wait(driver, plan, interrupts, features.is_finished if plan.neighbours else lambda: runner.ends_test)
+                    _wait(driver, plan, interrupts, features.is_finished if plan.kind.ends_test else lambda: runner.ends_test)
             finally:
                 code = driver.finish(3 * plan.timeout)
             plan.interrupted = bool(interrupts)

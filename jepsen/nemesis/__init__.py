@@ -57,6 +57,7 @@ class Nemesis:
     needs_spares = False    # the cluster needs one spare node per member
     needs_quorate = False   # a network fault that cannot be used with another database
     needs_client_links = False  # the clients' connections must cross the network too
+    distorts_durations = False  # it changes the clock by which nodes measure TTLs
     recovery = 5.0     # seconds after which strong reads must be served again
 
     def __init__(self):

@@ -3,13 +3,10 @@
 import random
 from dataclasses import replace
 
+import nemesis
 from nemesis import Event, REGISTRY
 
-NAME = "all-features"
-HELP = "transactions, history, leases, TTLs, locks, elections, watches, HTTP and TLS users at once, with seeded storage sizes"
 NEMESES = "kill-one,kill-leader,kill-all,kill-staggered,members,replace,transfer,isolate-leader,halves,one-way,apply-pauses"
-REGISTER_WORKLOAD = "mixed"  # of quorate-workload, which runs alongside and covers the read levels and availability
-REGISTER_SHARE = 0.2         # its share of --rate and --clients
 RECOVERY = 20.0              # seconds; the smallest sizes make recovery slow
 # The first crash follows the set-up directly, before any node has flushed the users and roles.
 FIRST_CRASH = 1.5            # seconds that it lasts
@@ -35,10 +32,8 @@ def storage_flags(seed: int, node: int, min_memtable: int = 0, defaults: tuple[s
     return [word for flag, size in sizes.items() if flag not in defaults for word in (flag, f"{size // KIB}KiB")]
 
 
-def unsuitable(nemeses: list[str]) -> dict[str, str]:
-    """{nemesis: why it cannot be combined with this workload}."""
-    reasons = {name: f"{NAME} checks TTLs against real time" for name in nemeses if name.startswith("boot-")}
-    return reasons | {name: f"{NAME} chooses the storage sizes itself" for name in nemeses if name == "small-logs"}
+def schedule(nemeses: list[str], seed: int, seconds: float, hold: float) -> list[Event]:
+    return with_first_crash(nemesis.schedule(nemeses, seed, seconds, hold), seed) if nemeses else []
 
 
 def with_first_crash(events: list[Event], seed: int) -> list[Event]:

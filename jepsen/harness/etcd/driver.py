@@ -6,22 +6,19 @@ from typing import Any, Callable
 
 from cluster import Cluster, wait_until
 from harness.all_features.caller import tls_context
-from harness.etcd import leases, registers, settings, transactions, watches
 from harness.etcd.reported import Reported
 from harness.etcd.worker import Worker, Workload
 from harness.thread_driver import Json, ThreadDriver
 
-CLASSES: dict[str, Callable[[], Workload]] = {"etcd-register": registers.Registers, "etcd-transact": transactions.Transactions,
-                                              "etcd-watch": watches.Watches, "etcd-lease": leases.Leases}
 START_TIMEOUT = 30
 
 
 class EtcdDriver(ThreadDriver):
     def __init__(self, plan: Any, cluster: Cluster, history: str, origin_us: int, header: Json,
                  on_progress: Callable[[dict[str, int]], None]) -> None:
-        header = {"workload": plan.workload, "model": settings.WORKLOADS[plan.workload]["model"], **header}
+        header = {"workload": plan.workload, "model": plan.kind.model, **header}
         super().__init__(plan, history, origin_us, header, on_progress)
-        self.workload = CLASSES[plan.workload]()
+        self.workload: Workload = plan.kind.load()()
         self._cluster, self._reported = cluster, Reported()
         self._tls = tls_context(cluster.directory / "certs", "client") if plan.secure else None
         if self._tls:

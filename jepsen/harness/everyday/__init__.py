@@ -1,6 +1,5 @@
 """The workload `everyday`: an ordinary load without faults must succeed. docs/internals/testing.md describes it.
 
-    settings.py     what the workload changes in a test's plan
     scenario.py     the links, callers, sizes and deadlines that a seed chooses
     hidden.py       the writes whose cost is hidden in the stored data, and the scheduler's ceiling
     crowd/          the slow readers that exhaust a node's memory for clients

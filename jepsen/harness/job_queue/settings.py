@@ -4,13 +4,6 @@ import dataclasses
 
 import nemesis
 
-NAME = "job-queue"
-HELP = "a job queue that combines the C++ library's elections, leases, transactions, TTLs and mirrors, with a password change"
-REGISTER_WORKLOAD = "register"  # of quorate-workload, which runs alongside for the usual checkers
-REGISTER_SHARE = 0.1            # its share of --rate and --clients
-HISTORY_PREFIX = "queue/"
-RETENTION = "10m"
-
 CAPACITY = 5       # pending jobs
 RELEASE_LIMIT = 5  # for a released lock to become free
 DENIAL_LIMIT = 8   # for a background activity to report the password change
@@ -38,8 +31,3 @@ def schedule(nemeses: list[str], seed: int, seconds: float, hold: float) -> list
 def _postponed(event: nemesis.Event) -> nemesis.Event:
     at = event.at if nemesis.REGISTRY[event.name].always else event.at + OTHER_FAULTS_START
     return dataclasses.replace(event, at=round(at, 3), until=round(event.until + OTHER_FAULTS_START, 3))
-
-
-def unsuitable(nemeses: list[str]) -> dict[str, str]:
-    """Returns {nemesis: why it cannot be combined with this workload}."""
-    return {name: f"{NAME} checks TTLs against real time" for name in nemeses if name.startswith("boot-")}

@@ -28,7 +28,6 @@ CATALOGUE_KEYS, CATALOGUE_BYTES = 40, 100_000  # of each bystander, which lists 
 SETTLE_SECONDS = 1.5  # for the flushes of the set-up, which would slow down the undisturbed period
 START_SECONDS = 1.0   # for the handshakes of the register workload and the probes, which all connect at once
 SET_UP_DEPTH, SET_UP_BYTES = 1000, 6 * MIB  # of the requests that the set-up sends at once
-RETENTION = "40s"  # of the history, so that removing the neighbour's versions is part of a longer run
 MEMORY_INTERVAL, WORK_INTERVAL = 0.1, 0.4  # seconds between samples
 WORK_METRICS = r"\nquorate_(write_rows_total|applied_index) (\S+)"
 BURST_ENTRY = r'"f":"burst(?:-detail"|",.*"name":"([\w-]+)")'  # in the journal. The detail ends the preparation

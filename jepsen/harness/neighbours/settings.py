@@ -8,13 +8,11 @@ from harness import HarnessError, USAGE
 from names import unknown
 
 NAME = "neighbours"
-HELP = "one user sends bursts of every operation at the limits, and two others must lose nothing and never wait long"
-REGISTER_WORKLOAD = "register"  # of quorate-workload, which runs alongside for the usual checkers
-REGISTER_SHARE = 0.1            # its share of --rate and --clients
-FULL_RATE = 500                 # a lower --rate scales the bursts down
+FULL_RATE = 500  # a lower --rate scales the bursts down
 
 MIB = 1 << 20
 HISTORY_PREFIX = "etcd/"
+RETENTION = "40s"  # of the history, so that removing the neighbour's versions is part of a longer run
 SHOP, SENSOR = "shop", "sensor"    # the bystanders, on the native port and on the etcd port
 GUEST, LODGER = "guest", "lodger"  # the neighbour, and its second user
 DEVICE = "device"                  # a certificate that is no user, for clients with a password
@@ -65,8 +63,7 @@ class Options:
         return 30 if self.untimed else 10
 
     def arguments(self) -> list[str]:
-        return [*(["--bursts", self.bursts] if self.bursts else []), "--memory", f"{self.memory_mib}MiB",
-                *(["--untimed"] if self.untimed else [])]
+        return [*(["--bursts", self.bursts] if self.bursts else []), "--memory", f"{self.memory_mib}MiB"]
 
 
 def password(user: str, old: bool = False) -> str:
@@ -91,8 +88,3 @@ def choose_bursts(patterns: str, seed: int, access_control: bool) -> list[str]:
             raise HarnessError(f"the burst {pattern} needs access control: pass --secure", USAGE)
         chosen += fnmatch.filter(possible, pattern)
     return chosen
-
-
-def unsuitable(nemeses: list[str]) -> dict[str, str]:
-    """Returns {nemesis: why it cannot be combined with this workload}."""
-    return {name: f"{NAME} checks TTLs against real time" for name in nemeses if name.startswith("boot-")}

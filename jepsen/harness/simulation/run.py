@@ -36,7 +36,8 @@ def check(plan: Plan) -> None:
     parts = (("--endpoints", plan.endpoints, "that cluster runs on real time"),
              ("--database", plan.database, "other programs make calls that are not simulated, and Go bypasses the C library"),
              ("--network namespaces", plan.network == "namespaces", "it needs the kernel's network. Use proxy or virtual"),
-             (plan.workload, plan.neighbours, "it checks resident memory and the sharing of CPU time, which are not simulated"))
+             (plan.workload, plan.kind.measures_load,
+              "it checks resident memory and the sharing of CPU time, which are not simulated"))
     if rejected := [f"{name} cannot be simulated: {reason}" for name, used, reason in parts if used]:
         raise HarnessError("; ".join(rejected), USAGE)
 

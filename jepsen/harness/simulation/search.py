@@ -16,10 +16,6 @@ from typing import Any
 
 import nemesis
 from harness import BUG, HarnessError, INTERRUPTED, INVALID, VALID, fault_list, outcome, plan as plans, test, worse
-from harness.all_features import settings as all_features
-from harness.etcd import settings as etcd
-from harness.everyday import settings as everyday
-from harness.job_queue import settings as job_queue
 from harness.plan import Plan
 from harness.simulation import launcher, run, trial
 from harness.simulation.shrink import Shrinker
@@ -43,7 +39,7 @@ MAX_SEEDS = 10**9
 PROGRESS_INTERVAL = 5  # seconds
 WORDS = {**outcome.WORDS, BUG: "ERROR"}
 # These are expected to be invalid, need an older release, or exclude other nemeses.
-ONLY_IF_NAMED = ("lock-unfenced", "boot-slow", "upgrade", "upgrade-trial", "replace-all")
+ONLY_IF_NAMED = ("boot-slow", "upgrade", "upgrade-trial", "replace-all")
 
 Json = dict[str, Any]
 
@@ -57,9 +53,8 @@ def parse_seeds(text: str) -> range:
 
 
 def all_workloads(secure: bool = False) -> list[str]:
-    without_tls = () if secure else (everyday.NAME,)
-    return [name for name in (*plans.workloads(), *etcd.WORKLOADS, all_features.NAME, job_queue.NAME, *without_tls)
-            if name not in ONLY_IF_NAMED]
+    return [name for name, kind in plans.workloads().items()
+            if not (kind.expected_invalid or kind.measures_load or (secure and kind.scenario))]
 
 
 def seeded_network(seed: int) -> str:

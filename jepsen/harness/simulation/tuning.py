@@ -15,16 +15,16 @@ MAX_RATE_OF_SLOW_DISKS = 200
 def conditions_of(plan: Plan) -> Conditions:
     """With the smallest segments and a slower disk, a node would fall ever further behind the large values of all-features."""
     chosen = of_seed(plan.seed)
-    if plan.everyday:
+    if plan.scenario:
         return replace(chosen, window=plan.scenario.tcp_window)
-    if not plan.all_features or plan.rate <= MAX_RATE_OF_SLOW_DISKS:
+    if not plan.kind.writes_heavily or plan.rate <= MAX_RATE_OF_SLOW_DISKS:
         return chosen
     return replace(chosen, sync_us=chosen.sync_us // 4, slow_one_in=4 * chosen.slow_one_in)
 
 
 def choose_sizes(plan: Plan, cluster: Cluster) -> list[str]:
     """Call this before the nodes start. Returns notes for the results."""
-    if plan.all_features or plan.everyday or plan.old or any(REGISTRY[name].sets_sizes for name in plan.nemeses):
+    if plan.kind.sets_sizes or plan.scenario or plan.old or any(REGISTRY[name].sets_sizes for name in plan.nemeses):
         return []
     notes: list[str] = []
     for node in cluster:

@@ -9,11 +9,11 @@ from collections.abc import Callable
 from typing import Any
 
 import nemesis
-from harness import HarnessError, plan as plans, shape, test
-from harness.job_queue import settings as job_queue
+from harness import HarnessError, plan as plans, test
 from harness.plan import Plan
 from harness.simulation import search
 from harness.timed_search.recipes import RECIPES, Recipe
+from harness.workloads import named
 from net import profile
 
 Options = dict[str, Any]  # of `jepsen/run test`, by their names in argparse
@@ -25,7 +25,6 @@ COSTLY_RATE = 100   # of workloads whose clients are written in Python
 MAX_COMPANIONS = 3  # further faults in a test of the sweep
 SOLITARY = ("replace-all",)  # excludes most other faults
 STORIES = nemesis.GROUPS["stories"]
-NOT_FOR_STORIES = ("counter",)  # A sum does not show which of many unanswered additions took effect.
 
 # A repeated value is more likely, and None is the default of the option.
 CHOICES: dict[str, tuple[Any, ...]] = {
@@ -60,7 +59,7 @@ class Rotation:
         recipe, turn = self._recipe(seed, chance)
         workloads = [name for name in recipe.workloads if name in self.workloads] or [chance.choice(self.workloads)]
         options = self._given | {"seed": seed, "workload": workloads[turn % len(workloads)]}
-        if (plain := self._make_plan(options)).everyday:
+        if (plain := self._make_plan(options)).kind.scenario:
             return plain
         if "nemesis" not in options:
             fallback = "kill-one" if recipe.nemeses else "none"
@@ -95,7 +94,7 @@ class Rotation:
         companions = chance.sample(sociable, min(len(sociable), chance.randint(2, MAX_COMPANIONS)))
         if subject in self.workloads:
             return Recipe(subject, " ".join(companions))
-        decidable = [name for name in self.workloads if not (subject in STORIES and name in NOT_FOR_STORIES)]
+        decidable = [name for name in self.workloads if subject not in STORIES or named(name).tolerates_unknown]
         suited = [name for name in decidable if _allows(Plan(name, network="virtual"), subject)] or self.workloads
         faults = [subject] if _is_solitary(subject) else [subject, *companions]
         return Recipe(chance.choice(suited), " ".join(dict.fromkeys(faults)))
@@ -110,7 +109,7 @@ class Rotation:
                 test.check(plan, named_faults)
                 if reasons := plans.unsuitable(plan, [fault for fault in plan.nemeses if fault in named_faults]):
                     raise HarnessError("; ".join(f"{fault}: {why}" for fault, why in reasons.items()))
-                if is_named or not (plan.everyday and self._given.keys() & CHOICES.keys()):  # It would ignore them.
+                if is_named or not (plan.kind.scenario and self._given.keys() & CHOICES.keys()):  # It would ignore them.
                     usable.append(name)
             except HarnessError as error:
                 errors.append(error)
@@ -124,13 +123,9 @@ def _is_solitary(fault: str) -> bool:
     return fault in SOLITARY or fault in STORIES
 
 
-def _has_own_clients(plan: Plan) -> bool:
-    return bool(plan.etcd or plan.all_features or plan.job_queue or plan.everyday)
-
-
 def _allows(plan: Plan, fault: str) -> bool:
     if fault in SOLITARY:
-        return not _has_own_clients(plan) and not plans.unsuitable(plan, [fault])
+        return not plan.kind.has_own_clients and not plans.unsuitable(plan, [fault])
     return search.is_usable(nemesis.REGISTRY[fault], plan)
 
 
@@ -142,7 +137,7 @@ def _fits(before: Plan, plan: Plan) -> bool:
 
 
 def _conflicts(plan: Plan) -> int:
-    own_clients, chosen = _has_own_clients(plan), plan.shape
+    own_clients, chosen = plan.kind.has_own_clients, plan.shape
     is_hasty = plan.timeout < 1 + plans.allowance(plan.profile)
     return sum(map(bool, (
         plan.profile and plan.network != "proxy",
@@ -152,13 +147,13 @@ def _conflicts(plan: Plan) -> int:
         plan.nodes > plans.MAX_NODES,
         plan.hold and plan.seconds < nemesis.long_enough(plan.hold),
         is_hasty and (plan.profile or own_clients or plan.reads_locally),
-        chosen.value_bytes and plan.workload not in shape.PADDED_WORKLOADS,
+        chosen.value_bytes and "--value-bytes" not in plan.kind.options,
         chosen.batch_bytes and own_clients,  # Their large values would not pass through a small window in time.
-        plan.read != plans.LEVELS and plan.workload not in ("register", "expiry"))))
+        plan.read != plans.LEVELS and not plan.kind.varies_levels)))
 
 
 def _load(plan: Plan) -> Options:
     """A test is long enough for its longest fault to last as long as usual."""
     longest = plan.hold or max((nemesis.REGISTRY[name].hold[1] for name in plan.nemeses), default=0)
-    least = job_queue.SHORTEST_WITH_OUTAGE if plan.job_queue else SECONDS
-    return {"time": max(least, math.ceil(nemesis.long_enough(longest))), "rate": COSTLY_RATE if _has_own_clients(plan) else RATE}
+    return {"time": max(SECONDS, plan.kind.least_seconds, math.ceil(nemesis.long_enough(longest))),
+            "rate": COSTLY_RATE if plan.kind.has_own_clients else RATE}

@@ -131,7 +131,7 @@ class AsARestrictedUser(Running):
             self.start(cluster, *words)
             self.assertIn(message, self.finish(code))
         cluster.enable_history("team/past/")
-        for name in sorted(plan.workloads().keys() - {"lock-unfenced"}):
+        for name in sorted(one.name for one in plan.workloads().values() if not (one.has_own_clients or one.expected_invalid)):
             with self.subTest(name):
                 self.start(cluster, "-w", name, "--time", "1", "--timeout", "5s", "--clients", "3", "--read", "strong-local")
                 self.finish(VALID)

@@ -240,8 +240,10 @@ class HistoryEdn(ClusterTest):
         return done.returncode, done.stdout + done.stderr
 
     def test_it_is_valid_for_each_workload(self):
-        self.cluster.enable_history(plan.HISTORY_PREFIXES["transact"])
+        self.cluster.enable_history(plan.workloads()["transact"].history_prefix)
         for name, entry in plan.workloads().items():
+            if entry.has_own_clients:
+                continue
             with self.subTest(name), tempfile.TemporaryDirectory() as directory:
                 history, converted = Path(directory) / "history.jsonl", Path(directory) / "history.edn"
                 subprocess.run([BIN / "quorate-workload", "--workload", name, "--endpoints", self.cluster.endpoints(), "--read", "strong",
@@ -249,14 +251,14 @@ class HistoryEdn(ClusterTest):
                                 "--history", history],
                                stdout=subprocess.DEVNULL, timeout=PATIENCE, check=True)
                 edn.convert(history, converted)
-                if entry["model"] in ("lock", "election", "expiry", "watch", "ranges"):  # nobody else has such a checker
+                if entry.model in ("lock", "election", "expiry", "watch", "ranges"):  # nobody else has such a checker
                     self.assertFalse(converted.exists())
                     continue
                 code, said = self.check(converted)
                 self.assertEqual(code, 0, said)
                 reads = [line for line in converted.read_text().splitlines() if ":f :read" in line]
                 converted.write_text("\n".join(reads))
-                code, said = self.check(converted, "--model", entry["model"])
+                code, said = self.check(converted, "--model", entry.model)
                 self.assertEqual(code, 1, f"nobody wrote what was read: {said}")
 
 

@@ -5,6 +5,7 @@ from harness.etcd import settings
 from harness.etcd.mvcc.generator import PREFIX
 from harness.etcd.tally import Tally
 from harness.etcd.worker import OUT_OF_RANGE, Worker
+from nemesis import REGISTRY
 
 RETAINED_US = quantity.seconds(settings.RETENTION) * 1e6 / 2  # Half of the retention leaves a margin for the cluster clock.
 
@@ -29,7 +30,7 @@ class Compaction:
 
     def _check_retained(self, worker: Worker) -> None:
         """The floor stays readable within the retention. The previous compaction bounds its age, unless clocks jump."""
-        if not self._previous or any(name.startswith("boot-") for name in worker.driver.plan.nemeses):
+        if not self._previous or any(REGISTRY[name].distorts_durations for name in worker.driver.plan.nemeses):
             return
         since, revision = self._previous
         served = worker.call(None, "Range", key=PREFIX, revision=self.floor)
