@@ -129,6 +129,10 @@ class Plan:
         return not self.database and not self.endpoints and not self.kind.scenario
 
     @property
+    def has_sites(self):
+        return not self.database and self.kind.tolerates_unknown and any(nemesis.REGISTRY[name].hits_sites for name in self.nemeses)
+
+    @property
     def spares(self):
         """The number of nodes that may join during the test."""
         return self.nodes if any(nemesis.REGISTRY[name].needs_spares for name in self.nemeses) else 0
@@ -223,7 +227,7 @@ def check_control_fits(plan):
 def check_spares(plan):
     """Other node faults keep using a node after it has been replaced."""
     compatible = ("replace-all", *nemesis.GROUPS["kill"], *nemesis.GROUPS["pause"])
-    if others := [name for name in plan.nemeses if nemesis.REGISTRY[name].of == "node" and name not in compatible]:
+    if others := [name for name in plan.nemeses if nemesis.REGISTRY[name].of in ("node", "members") and name not in compatible]:
         raise HarnessError(f"replace-all cannot be combined with {', '.join(others)}: run them in separate tests", USAGE)
     if plan.kind.run or plan.database or plan.endpoints:
         raise HarnessError(f"replace-all cannot be combined with {plan.workload if plan.kind.run else '--database or --endpoints'}", USAGE)

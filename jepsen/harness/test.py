@@ -27,6 +27,7 @@ from harness.recording import Recording, Sampler, Stalls
 from harness.remote import RemoteCluster, RemoteSampler
 from harness.simulation import run as simulation, tuning
 from installation import STORE
+from net import sites
 from processes import INTERRUPTS, undisturbed
 
 START_TIMEOUT = 60
@@ -159,12 +160,14 @@ def _carry_out(plan, directory, recording, named, tell):
         if plan.faults and (idle := sorted(set(plan.nemeses) - {event.name for event in schedule(plan)})):
             notes.append(f"--faults replaces the schedule, so these nemeses inject nothing: {', '.join(idle)}")
         if plan.simulate:
-            notes += tuning.choose_sizes(plan, cluster)
+            notes += tuning.choose_settings(plan, cluster)
         for note in notes:
             tell(note)
         if not (plan.endpoints or plan.database):
             situations.collect(cluster, directory)
         nemesis.prepare(cluster, plan.nemeses)
+        if plan.has_sites:
+            sites.place_clients(cluster)
         if plan.probes_health:
             prober.prepare(cluster)
         if not plan.simulate:
@@ -279,7 +282,7 @@ def _driver(plan, cluster, recording, header, tell):
         nodes = ",".join(f"{node.id}={node.endpoint}" for node in cluster)
         return DatabaseDriver(plan, plan.database, nodes, recording.path, recording.origin_us, header, tell)
     return Driver(plan.register_part(), cluster.endpoints(), recording.path, recording.origin_us, header, tell, cluster.environment,
-                  cluster.network.client_routes.values() if plan.profile else (), cluster.workload_options() if plan.endpoints else ())
+                  cluster.network.client_routes.values() if cluster.network else (), cluster.workload_options() if plan.endpoints else ())
 
 
 def _wait(driver, plan, interrupts, is_finished):

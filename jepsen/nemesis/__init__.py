@@ -43,7 +43,7 @@ class Nemesis:
 
     name = ""
     help = ""
-    of = "node"        # network | node | clock | logs | ports | copies
+    of = "node"        # network | node | members | clock | logs | ports | copies
     needs: tuple = ()  # conditions that the network must be able to make
     hold = (1.0, 4.0)  # seconds that it lasts, at the usual pace
     always = False     # lasts for the whole test
@@ -57,6 +57,8 @@ class Nemesis:
     needs_spares = False    # the cluster needs one spare node per member
     needs_quorate = False   # a network fault that cannot be used with another database
     needs_client_links = False  # the clients' connections must cross the network too
+    hits_sites = False      # it can hit the clients of one site, so a test places them at several
+    only_stops_nodes = False  # a node fault that may overlap with membership changes
     distorts_durations = False  # it changes the clock by which nodes measure TTLs
     recovery = 5.0     # seconds after which strong reads must be served again
 
@@ -68,7 +70,11 @@ class Nemesis:
     @classmethod
     def lanes(cls):
         """Two faults must not overlap if they share one of these."""
-        return {cls.name} if cls.always else {"network", "node"} if cls.exclusive else {cls.of}
+        if cls.always:
+            return {cls.name}
+        if cls.exclusive:
+            return {"network", "node", "members"}
+        return {"node", "members"} if cls.of == "node" and not cls.only_stops_nodes else {cls.of}
 
     @classmethod
     def unavailable(cls, cluster):

@@ -19,7 +19,7 @@ def schedule(names, seed, seconds, hold=0):
     """Events in the order in which they begin. Faults of the same kind (Nemesis.of) follow each other with a gap between them;
     those of different kinds overlap. Each name has its turn before any has a second one. Short tests get short faults; but with
     `hold` all of them last for so many seconds, for which the test must be long enough(). Beside an exclusive nemesis, faults
-    of the network and of nodes count as one kind.
+    of the network and of nodes count as one kind. Membership changes count as node faults, unless all of those only stop nodes.
 
     A quarter of the time is free of faults, in stretches a little longer than the cluster may take to recover, the last of them at
     the end: what is answered then shows whether it did."""
@@ -29,7 +29,7 @@ def schedule(names, seed, seconds, hold=0):
     rounds = max(1, int(min(seconds / quiet / 4, seconds / (hold + GAP[1] + quiet))))
     busy = [(seconds * turn / rounds, seconds * (turn + 1) / rounds - quiet) for turn in range(rounds)]
     events = [Event(0.0, seconds, name, f"{seed}/{name}") for name in names if name not in passing]
-    merged = {lane: "node" for name in passing if REGISTRY[name].exclusive for lane in REGISTRY[name].lanes()}
+    merged = {lane: "node" for name in passing if len(REGISTRY[name].lanes()) > 1 for lane in REGISTRY[name].lanes()}
     kinds = {name: merged.get(REGISTRY[name].of, REGISTRY[name].of) for name in passing}
     for kind in sorted(set(kinds.values())):
         members = sorted(name for name in passing if kinds[name] == kind)

@@ -3,16 +3,17 @@
 from cluster import Cluster
 from nemesis import Fault, Nemesis
 from nemesis.partitions import text
-from net import CLIENTS, Condition
+from net import CLIENTS, Condition, sites
 
 
 class CutClients(Nemesis):
     name = "cut-clients"
-    help = "clients cannot reach the leader, one node or all nodes, or lose only their replies"
+    help = "all clients, or those of one site, cannot reach the leader, one node or all nodes, or lose only their replies"
     of = "network"
     needs = ("cut",)
-    needs_client_links = needs_quorate = True
+    needs_client_links = needs_quorate = hits_sites = True
     exclusive = True  # Other nemeses are clients too.
+    SITE_SHARE = 0.7  # of the faults. Only these let a rival take over from a client that is cut off.
 
     @classmethod
     def unavailable(cls, cluster: Cluster) -> str | None:
@@ -24,6 +25,19 @@ class CutClients(Nemesis):
 
     def begin(self) -> Fault:
         leader = self.leader().id
+        hits_site = self.network.sites and self.random.random() < self.SITE_SHARE
+        detail = self.cut_site(leader) if hits_site else self.cut_all(leader)
+        return Fault(sorted(self.cluster.nodes), detail)  # Clients cannot work without the leader.
+
+    def cut_site(self, leader: int) -> str:
+        site, everyone = self.random.choice(self.network.sites.names), sorted(self.cluster.nodes)
+        nodes = self.random.choice(([leader], everyone, everyone))
+        state, verb = self.random.choice(((sites.CUT, "are cut from"), (sites.STALLED, "exchange no messages with"),
+                                          (sites.REPLIES_STALLED, "get no replies from")))
+        self.network.sites.set(site, nodes, state)
+        return f"the clients at site {site} {verb} node {text(nodes)}"
+
+    def cut_all(self, leader: int) -> str:
         nodes = self.random.choice(([leader], [leader], [self.some(1)[0].id], sorted(self.cluster.nodes)))
         requests, replies = [(CLIENTS, node) for node in nodes], [(node, CLIENTS) for node in nodes]
         ways = (("cut", requests + replies, "clients are cut from node {}"),
@@ -31,7 +45,7 @@ class CutClients(Nemesis):
                 ("blackhole", replies, "the replies of node {} to clients are dropped"))
         kind, pairs, detail = self.random.choice([way for way in ways if way[0] in self.network.kinds])
         self.network.set(dict.fromkeys(pairs, Condition(kind)))
-        return Fault(sorted(self.cluster.nodes), detail.format(text(nodes)))  # Clients cannot work without the leader.
+        return str(detail.format(text(nodes)))
 
     def end(self) -> None:
         for (node, target), link in self.network.state().items():

@@ -1,12 +1,21 @@
 """Processes that end: kill -9, and restarts in good order."""
 
+import os
 import signal
 import time
 
 from nemesis import Fault, Nemesis, _hook
 
 
+def _restart(node):
+    """A membership change may have restarted the node meanwhile, or removed it. A removed node would refuse to start."""
+    if not node.running and not os.path.exists(node.files / "REMOVED"):
+        node.start()
+
+
 class _Kill(Nemesis):
+    only_stops_nodes = True
+
     def victims(self):
         raise NotImplementedError
 
@@ -20,8 +29,7 @@ class _Kill(Nemesis):
 
     def end(self):
         for node in getattr(self, "killed", ()):
-            if not node.running:
-                node.start()
+            _restart(node)
 
 
 class KillOne(_Kill):
@@ -63,7 +71,7 @@ class KillStaggered(KillAll):
     hold = (1.0, 2.5)
 
     def step(self):
-        self.random.choice(self.killed).start()
+        _restart(self.random.choice(self.killed))
 
 
 class KillReturning(_Kill):
@@ -85,7 +93,7 @@ class KillReturning(_Kill):
         if node.running:
             node.kill()
         else:
-            node.start()
+            _restart(node)
         return self.random.uniform(0.02, self.seconds / 4)
 
 

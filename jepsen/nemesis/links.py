@@ -1,7 +1,7 @@
 """Links that work badly."""
 
 from nemesis import Fault, Nemesis
-from net import Condition
+from net import Condition, sites
 
 
 class _Links(Nemesis):
@@ -13,6 +13,11 @@ class _Links(Nemesis):
     def pairs(self):
         """Of nodes, not of clients."""
         return [pair for pair in sorted(self.network.state()) if 0 not in pair]
+
+    def choose_site(self):
+        """In half of the faults, the links of one site of the clients suffer too. Returns that as text."""
+        self.site = self.network.sites and self.random.random() < 0.5 and self.random.choice(self.network.sites.names)
+        return f", and so are those of the clients at site {self.site}" if self.site else ""
 
     def about_a_node(self):
         """Every link, or those of one node."""
@@ -26,12 +31,15 @@ class Flaky(_Links):
     name = "flaky"
     help = "links fail and recover many times a second"
     needs = ("cut",)
+    hits_sites = True
 
     def begin(self):
-        return Fault(sorted(self.cluster.nodes), "each directed link is cut for a quarter of the time, in short bursts")
+        return Fault(sorted(self.cluster.nodes), "each directed link is cut for a quarter of the time, in short bursts" + self.choose_site())
 
     def step(self):
         self.network.set({pair: Condition("cut" if self.random.random() < 0.25 else "ok") for pair in self.pairs()})
+        for node in self.cluster.nodes if self.site else ():
+            self.network.sites.set(self.site, [node], sites.CUT if self.random.random() < 0.25 else sites.OPEN)
         return self.random.uniform(0.05, 0.3)
 
 
@@ -39,13 +47,16 @@ class Resets(_Links):
     name = "resets"
     help = "connections between nodes are reset (RST) repeatedly and can reconnect immediately"
     needs = ("reset",)
+    hits_sites = True
 
     def begin(self):
-        return Fault(sorted(self.cluster.nodes), "connections of random pairs of nodes are reset, several times a second")
+        return Fault(sorted(self.cluster.nodes), "connections of random pairs of nodes are reset, several times a second" + self.choose_site())
 
     def step(self):
         for pair in self.random.sample(self.pairs(), 2):
             self.network.reset(*pair)
+        if self.site:
+            self.network.sites.reset(self.site, self.some(1)[0].id)
         return self.random.uniform(0.05, 0.5)
 
 

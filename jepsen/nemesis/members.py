@@ -71,6 +71,7 @@ class CliNemesis(Nemesis):
 
 class Replace(CliNemesis):
     name = "replace"
+    of = "members"
     help = "a node loses its disk, and `quorate member replace` brings it back with an empty one"
 
     def procedure(self, node: Node) -> Generator[float, None, None]:
@@ -80,6 +81,7 @@ class Replace(CliNemesis):
 
 class Members(CliNemesis):
     name = "members"
+    of = "members"
     help = "a member is demoted, promoted, removed, and added again with an empty disk"
 
     def procedure(self, node: Node) -> Generator[float, None, None]:
@@ -131,6 +133,7 @@ class ReplaceAll(CliNemesis):
 
 class Transfer(CliNemesis):
     name = "transfer"
+    of = "members"
     help = "leadership is transferred to another member"
     hold = (0.5, 2.0)
 

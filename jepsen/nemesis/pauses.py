@@ -5,6 +5,7 @@ from nemesis import Fault, Nemesis, _hook
 
 class _Pause(Nemesis):
     hold = (0.5, 4.0)
+    only_stops_nodes = True
 
     def victims(self):
         raise NotImplementedError

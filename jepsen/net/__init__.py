@@ -49,11 +49,12 @@ class Network:
     backend = ""
     kinds: tuple = ()  # the conditions it can make; "reset" if it can do that
     placement = None  # a profile.Placement, whose steady delays lie under every condition
+    sites = None      # a sites.Sites, if the clients are at several
 
     def __init__(self):
         self.nodes = []
         self.on_change = []  # each called with the history's form of state(), after every change
-        self.client_routes = {}  # with a placement: region -> the address map of its clients, as for quorate --route
+        self.client_routes = {}  # region or site -> the address map of its clients, as for quorate --route
         self._conditions = {}
         self._lock = threading.RLock()
 
@@ -129,6 +130,12 @@ class Network:
 
     def heal(self):
         self.set({pair: OK for pair in self._conditions})
+        if self.sites:
+            self.sites.heal()
+
+    def address_from(self, client, address):
+        """The (host, port) that the client with this number dials to reach a node's `address`."""
+        return self.sites.address_from(client, address) if self.sites else address
 
     def state(self):
         """{(a, b): Condition} of every directed pair."""

@@ -39,7 +39,7 @@ def schedule(nemeses: list[str], seed: int, seconds: float, hold: float) -> list
 def with_first_crash(events: list[Event], seed: int) -> list[Event]:
     """Replaces the node faults that would overlap the first crash. An exclusive fault starts after it instead."""
     def overlaps(event: Event) -> bool:
-        return "node" in REGISTRY[event.name].lanes() and event.at <= FIRST_CRASH
+        return bool({"node", "members"} & REGISTRY[event.name].lanes()) and event.at <= FIRST_CRASH
     after = FIRST_CRASH + 0.5
     events = [replace(one, at=after) if REGISTRY[one.name].exclusive and one.at < after < one.until else one for one in events]
     return [Event(0.0, FIRST_CRASH, "kill-staggered", f"{seed}/first"), *(event for event in events if not overlaps(event))]

@@ -32,6 +32,7 @@ class Worker:
         self._cluster, self._tls = cluster, tls
         self._levels = settings.parse_levels(driver.plan.read)
         self._client = next(driver.client_numbers)
+        self._site = self._client  # stays when the client gets a new number
         self._connections: dict[int, GrpcClient] = {}
         self.node: Node = self.chance.choice(list(cluster))
 
@@ -43,7 +44,8 @@ class Worker:
 
     def connect(self, window: int = 1 << 20) -> GrpcClient:
         """Opens another connection to `node`, with this flow control window. Raises OSError."""
-        return GrpcClient(self.node.etcd_address, self._tls, self.driver.plan.timeout, window=window)
+        address = self._cluster.network.address_from(self._site, self.node.etcd_address)
+        return GrpcClient(address, self._tls, self.driver.plan.timeout, window=window)
 
     def repeat(self, action: Callable[["Worker"], None], mean_pause: float) -> None:
         """Repeats the action in a new thread until the test ends, independently of --rate."""

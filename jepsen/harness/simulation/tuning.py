@@ -1,15 +1,17 @@
-"""The conditions and storage sizes that suit a plan."""
+"""The conditions and server settings that suit a plan."""
 
 from dataclasses import replace
 
 from cluster import Cluster
 from harness import Setting
-from harness.all_features.settings import storage_flags
+from harness.all_features.settings import KIB, SIZES, storage_flags
 from harness.plan import Plan
+from harness.simulation import server_settings
 from harness.simulation.conditions import Conditions, of_seed
 from nemesis import REGISTRY
 
 MAX_RATE_OF_SLOW_DISKS = 200
+LARGEST_MEMTABLE = ("--memtable-bytes", f"{max(SIZES['--memtable-bytes']) // KIB}KiB")  # exceeds a small --memory
 
 
 def conditions_of(plan: Plan) -> Conditions:
@@ -22,14 +24,22 @@ def conditions_of(plan: Plan) -> Conditions:
     return replace(chosen, sync_us=chosen.sync_us // 4, slow_one_in=4 * chosen.slow_one_in)
 
 
-def choose_sizes(plan: Plan, cluster: Cluster) -> list[str]:
+def flags_of(plan: Plan, node: int) -> list[str]:
+    has_sizes = plan.kind.sets_sizes or any(REGISTRY[name].sets_sizes for name in plan.nemeses)
+    sizes = [] if has_sizes else storage_flags(plan.seed, node, defaults=tuple(server_settings.BUFFERS))
+    chosen = server_settings.choose(plan.seed, node, with_buffers=not plan.kind.sets_sizes)
+    if LARGEST_MEMTABLE in zip(sizes, sizes[1:]):
+        chosen.pop("--memory", None)
+    return [*sizes, *(word for setting in chosen.items() for word in setting)]
+
+
+def choose_settings(plan: Plan, cluster: Cluster) -> list[str]:
     """Call this before the nodes start. Returns notes for the results."""
-    if plan.kind.sets_sizes or plan.scenario or plan.old or any(REGISTRY[name].sets_sizes for name in plan.nemeses):
+    if plan.scenario or plan.old:
         return []
     notes: list[str] = []
     for node in cluster:
-        # These workloads expect a watch to be able to resume.
-        flags = storage_flags(plan.seed, node.id, defaults=("--watch-bytes",))
-        node.flags += flags
-        notes.append(Setting(f"node {node.id} runs with {' '.join(flags)}"))
+        if flags := flags_of(plan, node.id):
+            node.flags += flags
+            notes.append(Setting(f"node {node.id} runs with {' '.join(flags)}"))
     return notes

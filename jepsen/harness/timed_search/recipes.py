@@ -15,6 +15,7 @@ class Recipe:
 PATIENT = {"timeout": 8, "clients": 60}  # Retries outlast a restart, and enough clients remain for new calls.
 IMPATIENT = {"timeout": 0.5, "clients": 60}  # Clients leave a stuck leader in time to use its successor.
 REGIONS = {"network": "proxy", "profile": profile.parse("regions")}
+SPARE_VOTERS = {"nodes": 5, "learners": None, "rate": 60}  # A membership change can finish while another member is away.
 TIGHT_BOUNDS = "strong,bounded:50ms,session"
 
 RECIPES = (
@@ -24,6 +25,10 @@ RECIPES = (
     Recipe("append set", "outage power-loss torn-write"),
     Recipe("register append", "swap-quorum", nodes=3, time=28),
     Recipe("register set", "bit-flips", nodes=3),
+    # A member misses a membership change, and learns of it from a snapshot. Faults of equal length overlap the most.
+    Recipe("append register watch", "members small-logs kill-one", hold=4, **SPARE_VOTERS),
+    # One site loses its sessions and locks, while its rivals continue.
+    Recipe("lock election watch", "cut-clients", hold=4, time=24, nodes=3, rate=100),
     # Majorities and elections.
     Recipe("register cas", "leader-in-minority", nodes=4, learners=None),
     Recipe("register append", "duel", nodes=3),
@@ -55,7 +60,8 @@ RECIPES = (
     Recipe("register", "one-way isolate-leader transfer kill-one", nodes=5, learners=1, clients=60, value_bytes=None, **REGIONS),
     # Membership.
     Recipe("register append", "orphan-change", time=24),
-    Recipe("append bank", "members replace transfer isolate-leader halves"),
+    Recipe("append bank", "members replace transfer isolate-leader halves kill-leader kill-all", learners=None),
+    Recipe("register idempotent", "replace members small-logs isolate-leader pause-one", hold=4, time=24, **SPARE_VOTERS),
     # Operators' mistakes. A copy has its best chance while the original is away.
     Recipe("register append", "copy-one copy-all kill-one isolate-leader", nodes=3),
     Recipe("append register", "foreign-node renumber copy-all one-way", nodes=3, time=24, secure=True),

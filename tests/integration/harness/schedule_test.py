@@ -43,6 +43,12 @@ class Schedules(unittest.TestCase):
             with self.assertRaisesRegex(HarnessError, "overlap"):
                 fault_list.check(fault_list.parse(f"duel@1-5,{other}@2-3", 1), 9)
 
+    def test_membership_changes_overlap_only_node_faults_that_allow_it(self):
+        for other, expected in (("kill-all", True), ("pause-one", True), ("halves", True), ("outage", False), ("duel", False)):
+            events = schedule(["members", "replace", other], 1, 600)
+            fault_list.check(events, 600)
+            self.assertEqual(any(one.until > following.at for one, following in zip(events, events[1:])), expected, other)
+
     def test_halves_splits_the_voters_as_evenly_as_possible(self):
         for voters, learners, sizes in ((3, set(), [1, 2]), (4, set(), [2, 2]), (4, {5}, [2, 2]), (5, {6}, [2, 3])):
             cluster, network = mock.Mock(nodes=range(1, voters + len(learners) + 1), learners=learners), mock.Mock()
@@ -81,7 +87,7 @@ class Schedules(unittest.TestCase):
     def test_every_nemesis_says_what_it_is(self):
         for name, kind in REGISTRY.items():
             self.assertTrue(kind.help and kind.name == name, name)
-            self.assertIn(kind.of, ("network", "node", "clock", "logs", "ports", "copies"), name)
+            self.assertIn(kind.of, ("network", "node", "members", "clock", "logs", "ports", "copies"), name)
         for group in nemesis.GROUPS.values():
             self.assertLessEqual(set(group), set(REGISTRY))
 
