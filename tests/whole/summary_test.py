@@ -76,6 +76,9 @@ class Service(unittest.TestCase):
         self.assertEqual(measured(read(1, "bounded", on_unmet="serve"), read(1, "bounded", on_unmet="refuse"),
                                   read(1, "eventual", certificate={"index": 1}), write(1, impatient=True)), {})
 
+    def test_reads_of_the_past_and_fenced_writes_are_left_out(self):
+        self.assertEqual(measured(read(1, "eventual", as_of=1), write(1, type="fail", error={"code": "SESSION_EXPIRED"})), {})
+
 
 class Views(unittest.TestCase):
     def test_the_terminal_is_short_and_shows_a_rare_failure(self):

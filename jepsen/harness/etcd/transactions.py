@@ -126,5 +126,6 @@ class Transactions(Workload):
         """The history has it as an eventual read, which promises only the state at its index."""
         operation, scan = worker.begin("read", level="eventual"), plan_scan(worker.chance, self._groups.for_read(worker.chance))
         revision = max(1, worker.highest_revision - worker.chance.randrange(300))
+        operation["as_of"] = revision
         if reply := worker.call(operation, "Range", key=scan.first, range_end=scan.last, revision=revision):
             worker.finish(operation, value=[scan.recorded(reply)], certificate={"index": revision})

@@ -30,7 +30,7 @@ def _service_cell(level: str, tally: Tally) -> str:
         return f'<td data-level="{level}" class="absent">–'
     percent = 1000 * tally.served // tally.operations / 10  # rounded down, so that 100% means all
     age = tally.worst_staleness_us
-    stale = "" if age is None else f"<mark>{duration(age)} stale</mark>" if age else "<small>never stale</small>"
+    stale = "" if age is None else f"<mark>{duration(age)} stale</mark>" if age else "<small>none stale</small>"
     return (f'<td data-level="{level}" class="{"few" if tally.operations < FEW_OPERATIONS else ""}"><b>{percent:g}%</b> '
             f"<small>of {tally.operations:,}</small>{bar(percent / 100)}{stale}")
 

@@ -38,7 +38,8 @@ def _header(summary: Json) -> str:
 
 
 def _tiles(summary: Json) -> str:
-    tiles = (("properties", "properties held", [row["result"] == HOLDS for row in summary["properties"]]),
+    held = [row["result"] == HOLDS for row in summary["properties"] if row["result"] != NOT_CHECKED]
+    tiles = (("properties", "properties held", held),
              ("grid", "workloads ran", summary["workloads"].values()),
              ("grid", "faults were injected", summary["faults"].values()),
              ("situations", "situations occurred", summary["situations"].values()))

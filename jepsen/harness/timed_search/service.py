@@ -60,11 +60,16 @@ class _Timeline:
         return self.fault_of(returned, None) if name == NO_FAULT and returned else name
 
 
+def _is_comparable(row: Json) -> bool:
+    """False for a call that gives up early, a read of the past, and the write of a former lock holder, which must fail."""
+    return not (row.get("impatient") or row.get("as_of") or (row.get("error") or {}).get("code") == "SESSION_EXPIRED")
+
+
 def _outcome(row: Json) -> Json:
-    """Drops what is costly to read and not needed here. A call that gives up early counts as one that does not wait."""
+    """Drops what is costly to read. An incomparable operation is marked as not waiting, because it can prove a read stale."""
     for name in ("sample", "value", "result"):
         row.pop(name, None)
-    return row | {"on_unmet": "refuse"} if row.get("impatient") else row
+    return row if _is_comparable(row) else row | {"on_unmet": "refuse"}
 
 
 def measure(path: Path, all_pinned: bool = False) -> dict[Group, Tally]:
