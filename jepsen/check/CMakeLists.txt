@@ -1,7 +1,7 @@
 # `quorate-check`. All but main.cc is a library, so that unit tests can link the parts. It uses no code of the store,
 # because a checker that shared code with the system under test could share its bugs.
 quorate_library(quorate_checkers
-  black_box.cc check.cc corpus.cc
+  black_box.cc check.cc corpus.cc initial_value.cc
   formats/byte_stream.cc formats/convert.cc formats/edn.cc formats/events.cc formats/json_scanner.cc
   formats/model_operations.cc formats/nemesis_events.cc formats/pairing.cc formats/read_edn.cc formats/read_log.cc
   formats/read_quorate.cc formats/readers.cc
@@ -10,7 +10,7 @@ quorate_library(quorate_checkers
   invariants/findings.cc invariants/freshness.cc invariants/index.cc invariants/local_reads.cc invariants/lock.cc invariants/refusals.cc
   invariants/values_bank.cc invariants/values_register.cc invariants/values_set.cc invariants/values_sum.cc invariants/increment_search.cc
   invariants/fencing.cc invariants/liveness.cc invariants/observers.cc invariants/queues.cc invariants/values_ranges.cc
-  invariants/watch.cc invariants/white_box.cc
+  invariants/rollbacks.cc invariants/watch.cc invariants/white_box.cc
   isolation/anomalies.cc isolation/cycles.cc isolation/dependencies.cc isolation/serializability.cc
   linearizability/growing_set.cc linearizability/linearizability.cc linearizability/lookahead.cc
   linearizability/shown_registers.cc linearizability/shrink.cc linearizability/stale_read.cc linearizability/stepper.cc

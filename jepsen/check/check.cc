@@ -4,6 +4,7 @@
 #include <array>
 
 #include "jepsen/check/black_box.h"
+#include "jepsen/check/initial_value.h"
 #include "jepsen/check/invariants/findings.h"
 #include "jepsen/check/invariants/index.h"
 #include "jepsen/check/formats/convert.h"
@@ -61,17 +62,11 @@ void NoteUnchecked(const History& history, const CheckOptions& options, Report& 
     if (op.is_read() && LacksIndex(op)) ++lacking[static_cast<std::size_t>(op.level)];
   }
   Findings findings(history, options.max_listed, report);
-  if (history.operations.empty()) {
-    // Others count an empty history as linearizable; a test of ours that did nothing shows nothing.
-    CheckerResult& row = findings.Row("operations");
-    if (history.format == Format::kQuorate) row.verdict = Verdict::kUnknown;
-    row.detail = "the history has no operations to check";
-  } else if (history.format == Format::kQuorate &&
-             std::none_of(history.operations.begin(), history.operations.end(),
-                          [](const Operation& op) { return op.ok(); })) {
+  if (!HasResults(history)) {
     CheckerResult& row = findings.Row("operations");
     row.verdict = Verdict::kUnknown;
-    row.detail = "no operation succeeded, so no guarantee was tested";
+    row.detail = history.operations.empty() ? "the history has no operations to check"
+                                            : "no operation succeeded, so no guarantee was tested";
   }
   for (const Level level : {Level::kBounded, Level::kSession, Level::kEventual}) {
     const std::uint64_t count = lacking[static_cast<std::size_t>(level)];
@@ -83,6 +78,10 @@ void NoteUnchecked(const History& history, const CheckOptions& options, Report& 
 }
 
 }  // namespace
+
+bool HasResults(const History& history) {
+  return std::ranges::any_of(history.operations, &Operation::ok);
+}
 
 Report Check(History& history, const CheckOptions& options) {
   const auto begun = std::chrono::steady_clock::now();
@@ -103,6 +102,7 @@ Report Check(History& history, const CheckOptions& options) {
     report.notes.emplace_back("linearizability search skipped: locks and keys can expire");
   }
   NoteUnchecked(history, options, report);
+  NoteAssumedInitialValue(history, options, report);
   if (history.format == Format::kQuorate && history.end == kNever) {
     report.notes.emplace_back("the history has no \"end\": the test did not finish");
   }

@@ -9,6 +9,7 @@
 //   isolation/        transaction anomalies (anomalies.h) and phantoms (serializability.h)
 //   invariants/       white_box.h: all other checkers, one per file. They order the operations by
 //                     the applied index in each response.
+//   initial_value.h   tells whether a verdict depends on the assumed initial value
 //   report/           results.json and the summary
 //   corpus.h          many histories with known verdicts
 //   main.cc           the command line
@@ -43,6 +44,9 @@ struct CheckOptions {
   // Violations listed per checker; all are counted.
   std::size_t max_listed = 20;
 };
+
+// Whether any operation succeeded. Otherwise the history is never valid.
+bool HasResults(const History& history);
 
 // The history's value table grows, nothing else changes.
 Report Check(History& history, const CheckOptions& options);

@@ -65,7 +65,7 @@ bool CorpusOutcome::agrees() const {
   if (!error.empty()) return false;
   switch (entry.expected) {
     case Expected::kValid:
-      return verdict == Verdict::kValid;
+      return verdict == (vacuous ? Verdict::kUnknown : Verdict::kValid);
     case Expected::kInvalid:
       return verdict == Verdict::kInvalid;
     default:
@@ -114,7 +114,9 @@ CorpusOutcome CheckEntry(const std::string& directory, const CorpusEntry& entry,
     own.read.model = ModelNamed(entry.model.substr(0, entry.model.find(' ')));
   }
   if (!own.read.initial) own.read.initial = InitialOf(entry.model);
-  const auto result = CheckFile(directory + '/' + entry.file, own);
+  const auto result = CheckFile(directory + '/' + entry.file, own, [&](const History& history) {
+    outcome.vacuous = !HasResults(history);
+  });
   outcome.took_ms = MillisecondsSince(begun);
   if (const auto* error = std::get_if<ReadError>(&result)) {
     outcome.error = error->Show();

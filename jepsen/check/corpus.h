@@ -18,6 +18,7 @@ struct CorpusOutcome {
   CorpusEntry entry;
   Verdict verdict = Verdict::kUnknown;
   bool skipped = false;
+  bool vacuous = false;  // No operation succeeded, which other checkers call valid.
   std::string error;  // it could not be read
   double took_ms = 0;
 

@@ -76,6 +76,7 @@ void CheckWhiteBox(const History& history, const WhiteBoxOptions& options, Repor
   CheckFreshness(index, findings, report);
   CheckLocalReads(index, findings);
   CheckExactlyOnce(index, findings);
+  CheckRollbacks(index, findings);
   CheckCertificates(index, findings);
   CheckRefusals(index, options, findings);
   if (!history.external) CheckAvailability(index, options, findings, report);

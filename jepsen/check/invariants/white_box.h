@@ -61,6 +61,8 @@ void CheckObservers(const Index& index, Findings& findings);
 void CheckLiveness(const Index& index, const WhiteBoxOptions& options, Findings& findings);
 // exactly_once.cc
 void CheckExactlyOnce(const Index& index, Findings& findings);
+// rollbacks.cc
+void CheckRollbacks(const Index& index, Findings& findings);
 // certificates.cc
 void CheckCertificates(const Index& index, Findings& findings);
 // refusals.cc

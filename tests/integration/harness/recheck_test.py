@@ -52,6 +52,22 @@ class Recheck(unittest.TestCase):
         self.assertRegex(self.check("other.edn").stdout, r"Linearizability +holds +3 operations")
         self.assertIs(json.loads(self.check("other.edn", "--json").stdout)["valid"], True)
 
+    def test_names_the_initial_value_only_if_the_verdict_depends_on_it(self) -> None:
+        read = "{:process 2 :type :invoke :f :read :value nil}\n{:process 2 :type :ok :f :read :value %d}\n"
+        txn = "{:process 0 :type :invoke :f :txn :value [[:r 1 nil]]}\n{:process 0 :type :ok :f :txn :value [[:r 1 0]]}\n"
+        for history, words, code, notes in (
+                (read % 0 + STALE % 2, (), 0, ["nil, the history is invalid"]), (txn, (), 0, ["nil, the history is invalid"]),
+                (read % 7 + STALE % 2, (), 1, ["7, the history is valid"]), (read % 0 + STALE % 2, ("--init", "0"), 0, []),
+                ((STALE % 0).replace(":value 2", ":value 0"), (), 0, []), (STALE % 1, (), 1, [])):
+            (self.path / "other.edn").write_text(history, encoding="utf-8")
+            done = self.check("other.edn", "--json", *words)
+            self.assertEqual((done.returncode, json.loads(done.stdout)["notes"]),
+                             (code, [f"the verdict assumes that registers start at 0. With --init {note}" for note in notes]))
+
+    def test_a_history_without_a_success_is_unknown(self) -> None:
+        for outcome in (":info", ":fail"):
+            self.assertIn("no operation succeeded", self.page(CYCLE.replace(":ok", outcome), 2))
+
     def test_reads_a_history_from_an_inherited_file(self) -> None:
         (self.path / "other.edn").write_text(STALE % 2, encoding="utf-8")
         with open(self.path / "other.edn", "rb") as file:

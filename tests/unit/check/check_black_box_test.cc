@@ -168,7 +168,8 @@ TEST_P(AgainstAllOrders, Agrees) {
     Stepper stepper(history);
     const bool expected = AllOrders(history.operations, stepper).Exists(stepper.Initial());
     const Report report = Check(history, {});
-    ASSERT_EQ(report.verdict(), expected ? Verdict::kValid : Verdict::kInvalid) << "history " << i;
+    ASSERT_EQ(report.checkers.front().verdict, expected ? Verdict::kValid : Verdict::kInvalid)
+        << "history " << i;
     ++(expected ? valid : invalid);
     if (expected) continue;
     // What is named suffices: without the others it is impossible too. Of a set's additions only
