@@ -25,7 +25,9 @@ import threading
 import time
 
 import net
+import preloading
 import simulated
+from failure_text import Exit
 from poller import Poller
 from processes import BIN, DIE_WITH_PARENT, ROOT, spawn, start_of, undisturbed  # some of them for those who import this module
 
@@ -152,7 +154,8 @@ class Node:
         self.process = None
         self.paused = False
         self.tables_corrupted = 0  # by injected faults
-        self.crashes = []       # exit codes of ends that nobody had asked for, seen when it was started again
+        self.exits = []         # each unexpected Exit, recorded at the next start
+        self._log_start = 0     # the offset at which the output of its latest process begins
         self.crash_kind = ""    # set by a fault that did more than SIGKILL, until the next start: see report/coverage.py
         self.before_start = None  # called with this node
 
@@ -212,7 +215,8 @@ class Node:
     def preload(self, library, first=False):
         """A shared library that every process of it gets, from its next start on; `first`: before those that it has."""
         others = self.environment.get("LD_PRELOAD")
-        both = (str(library), others) if first else (others, str(library))
+        path = preloading.loadable(library)
+        both = (path, others) if first else (others, path)
         self.environment["LD_PRELOAD"] = ":".join(filter(None, both))
 
     def start(self, bootstrap=False, excused=False, backup=None):
@@ -224,6 +228,7 @@ class Node:
             self.before_start(self)
         self.crash_kind = ""
         with open(self.log_path, "ab") as log:
+            self._log_start = os.fstat(log.fileno()).st_size
             # The parent's death is set last: entering a namespace forgets it.
             command = ((self.namespace.enter if self.namespace else []) + DIE_WITH_PARENT
                        + self.command(*(["--bootstrap"] if bootstrap else []), *(["--restore", str(backup)] if backup else [])))
@@ -234,7 +239,15 @@ class Node:
     def note_crash(self):
         """Puts on record that it has ended, if nobody had asked for that: before something is done that it may end of."""
         if self.process is not None and not self.running and self.process.returncode not in ASKED_FOR:
-            self.crashes.append(self.process.returncode)
+            self.exits.append(self.last_exit())
+
+    @property
+    def crashes(self):
+        return [one.code for one in self.exits]
+
+    def last_exit(self):
+        output = self.log_path.read_bytes()[self._log_start:] if self.log_path.is_file() else b""
+        return Exit.of(self.process.poll() if self.process else None, output.decode(errors="replace"))
 
     def signal(self, number):
         if self.running:
@@ -404,6 +417,13 @@ class Cluster:
         for node in self:
             if node.process is not None and node.process.poll() not in (None, -signal.SIGKILL, 0):
                 raise ClusterError(f"node {node.id} exited with code {node.process.poll()}\n{node.log_tail()}")
+
+    def check_preloads(self):
+        """Call it once the nodes are ready."""
+        for node in self.running():
+            if (missing := preloading.missing(node.process.pid, node.environment.get("LD_PRELOAD", ""))) and node.running:
+                raise ClusterError(f"node {node.id} has not loaded {missing[0]}, so its faults would have no effect. "
+                                   f"The start of {node.log_path.name} may give the reason")
 
     def leader_id(self):
         """The leader that a majority names in the highest term seen, or None."""

@@ -16,7 +16,7 @@ import quantity
 from cluster import CREDENTIALS, ClusterError
 from harness import BUG, HarnessError, INTERRUPTED, INVALID, USAGE, controls, database, fault_list, kill_rounds, plan as plans, recheck, shape, suite, test
 from harness.neighbours import settings as neighbours
-from harness.simulation import search
+from harness.simulation import capacity, launcher, search
 from harness.timed_search import rotation, run as timed_search
 from harness.workloads import named as workload_named
 from installation import COMMAND, with_command
@@ -186,7 +186,7 @@ def parser_of_all():
     one.add_argument("--faults", default="", metavar="LIST", help="inject exactly these faults, with their start and end in seconds, such as "
                      "kill-leader@2-3.5,halves@3-6. The command of a shrunk test has this option")
     one.add_argument("--simulate", action="store_true", help="run on virtual time, so that a seed always gives the same result (Linux on x86-64)")
-    one.add_argument("--inexact", action="store_true", help="simulate without namespaces, as in an unprivileged container. A replay may then differ")
+    one.add_argument("--inexact", action="store_true", help="simulate without namespaces (default: only where they are forbidden). A replay may then differ")
     one.add_argument("--stop-at", type=duration(0, 2e6), metavar="TIME", help="halt the simulation at this time of the report, for a debugger")
     one.add_argument("--above-ceiling", action="store_true", help="make everyday send more expensive writes than the leader admits")
     neighbour_options(one)
@@ -211,6 +211,8 @@ def parser_of_all():
     seeds.add_argument("--for", dest="budget", type=duration(1, 1e7), metavar="TIME", help="rotate through all workloads, faults and cluster "
                        "settings for this long, such as 10m, and write a summary")
     seeds.add_argument("--seeds", type=search.parse_seeds, metavar="FIRST..LAST", help="run these seeds (default with --for: new seeds each time)")
+    seeds.add_argument("-j", "--jobs", type=number(int, 1, capacity.MAX_JOBS), metavar="N", help="run this many tests at once (default: one "
+                       "per core, within the CPU quota and the free memory)")
     seeds.add_argument("--fail-fast", action="store_true", help="stop at the first invalid test")
     seeds.add_argument("-w", "--workload", help="take turns between these comma-separated workloads (default: all that can be simulated)")
     seeds.add_argument("-n", "--nemesis", help="inject these comma-separated nemeses or groups (default: the seed chooses a few)")
@@ -394,9 +396,9 @@ def rotation_of(options, inexact=False):
 
 
 def do_timed_search(options):
-    tests = rotation_of(options, timed_search.needs_inexact())
+    tests = rotation_of(options, launcher.needs_inexact())
     with results(options) as lines:
-        code, summary = timed_search.TimedSearch(options.seeds, tests.plan_of, options.out, options.fail_fast).run(options.budget)
+        code, summary = timed_search.TimedSearch(options.seeds, tests.plan_of, options.out, options.fail_fast).run(options.budget, capacity.choose(options.jobs))
         lines.append(summary)
     return code
 
@@ -411,7 +413,7 @@ def do_search(options):
     if not options.workload:
         named, network = (options.nemesis or "").split(","), options.network or "proxy"
         workloads = [name for name in workloads if not plans.unsuitable(plans.Plan(name, network=network), named)] or workloads
-    given = vars(parse(["test", "--simulate"])) | given_options(options)
+    given = vars(parse(["test", "--simulate"])) | given_options(options) | {"inexact": launcher.needs_inexact()}
 
     def plan_of(seed):
         plan, _ = test_plan(argparse.Namespace(**given | {"seed": seed, "workload": workloads[seed % len(workloads)]}))
@@ -427,7 +429,7 @@ def do_search(options):
         if options.json:
             print(json.dumps(line), file=out, flush=True)
     with results(options):
-        return search.Search(options.seeds, plan_of, report, options.fail_fast).run(options.out)
+        return search.Search(options.seeds, plan_of, report, options.fail_fast).run(options.out, capacity.choose(options.jobs))
 
 
 def do_check(options):

@@ -8,6 +8,7 @@ import time
 from harness import HarnessError, INVALID, UNAVAILABLE, UNKNOWN, USAGE, VALID, plan as plans, test
 from harness.everyday.scenario import crowds_http_port
 from names import unknown
+from harness.simulation.run import INEXACT
 from report import causes, injected
 
 # What brings each bug out, and which checkers must notice. "simulated": tests on real time would rarely catch it.
@@ -111,6 +112,8 @@ def hunt(name, limit, seed, top, simulate=False):
             code, directory = test.run(plan, top / f"{name}-{number}", plan.nemeses, lambda text: None)
         except HarnessError as error:
             return ("skipped", str(error)) if error.code == UNAVAILABLE else ("missed", str(error))
+        if plan.inexact and not tested:
+            test.say(INEXACT)
         tested += seconds
         took = time.monotonic() - begun
         if plan.interrupted:

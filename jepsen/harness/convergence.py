@@ -40,7 +40,7 @@ def _problem(node: Node, before: dict[str, Any], committed: int) -> str:
     if applied != int(before.get("applied", 0)):
         return ""
     if not status:
-        return "does not answer" if node.running else "has exited"
+        return "does not answer" if node.running else f"has exited with {node.last_exit()}"
     if applied < committed:
         return f"stays at index {applied} of {committed}"
     return "" if status.get("leader") else "knows no leader"

@@ -91,6 +91,8 @@ def run(plan, out=None, named=(), tell=say):
     """Runs it and judges it; returns (exit code, directory). Ctrl-C or SIGTERM end it early; it is judged all the same, but half a
     test has not passed, and whoever runs many wants to stop: that is INTERRUPTED, whatever was found."""
     check(plan, named)
+    if plan.simulate:
+        simulation.adapt_to_machine(plan)
     directory = new_directory(plan.title, out)
     with interruptible():
         if plan.simulate:
@@ -187,6 +189,8 @@ def _carry_out(plan, directory, recording, named, tell):
     tell(f"{plan.workload}, {where}, seed {plan.seed}: {len(events)} faults in {plan.seconds:g} s")
     with cluster:
         cluster.wait_ready(START_TIMEOUT)
+        if not plan.endpoints:
+            cluster.check_preloads()
         if plan.shape.learners:
             shape.demote_learners(cluster)
         if plan.spares:
@@ -295,15 +299,15 @@ def _wait(driver, plan, interrupts, is_finished):
 
 
 def _findings(plan, cluster, runner, driver, code, recording):
-    ended = [f"node {node.id} had exited unexpectedly with code {code} before a fault restarted it"
-             for node in cluster for code in node.crashes]
-    ended += runner.ended + [f"node {node.id} exited with code {node.process.poll()}" for node in cluster
+    ended = [f"node {node.id} had exited unexpectedly with {one} before a fault restarted it"
+             for node in cluster for one in dict.fromkeys(node.exits)]
+    ended += runner.ended + [f"node {node.id} exited with {node.last_exit()}" for node in cluster
                             if not node.running and not node.paused]
     if any(name in rebuilds.JUDGED_FAULTS for name in plan.nemeses):
         ended += [f"node {node.id} rebuilt its database without lasting damage" for node in cluster
                   if rebuilds.has_unexplained_rebuild(node)]
     elif plan.simulate:  # On real time, the disk or a user's own nemesis may have caused it.
-        ended += [f"node {node.id} found corruption that no fault had caused" for node in cluster
+        ended += [f"node {node.id} found corruption that no fault had caused: {rebuilds.first_finding(node)}" for node in cluster
                   if rebuilds.has_unexplained_corruption(node)]
     rows = [] if plan.endpoints else [outcome.row("nodes", not ended, "; ".join(ended) or "no unexpected exits", plan.nodes)]
     if plan.nemeses or plan.events:

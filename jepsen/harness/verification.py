@@ -7,6 +7,7 @@ import time
 from dataclasses import dataclass
 from typing import Any
 
+from failure_text import differing_replicas
 from harness import convergence, outcome
 from harness.plan import Plan
 from processes import BIN
@@ -44,9 +45,7 @@ def interpret(code: int, output: str, stderr: str) -> Result:
     if code == IDENTICAL and members:
         return Result("identical", f"{len(members)} members hold the same state at index {report['index']}", len(members))
     if code == DIFFERENT and members:
-        names = ", ".join(difference["name"] for difference in report["differences"][:5])
-        detail = f"members {report['differing_members']} differ at index {report['index']}: {names}"
-        return Result("different", detail, len(members))
+        return Result("different", differing_replicas(report), len(members))
     errors = "; ".join(f"member {member['id']}: {member['error']}" for member in members if member["error"])
     return Result("incomplete", errors or f"exit code {code}: {' '.join((stderr or output).split())[:300]}")
 

@@ -41,6 +41,11 @@ struct Orders {
   std::atomic<std::uint64_t> tear;
   std::atomic<std::int64_t> sync_takes_ns;  // longer than it does
   std::atomic<std::int64_t> apply_pause_ns;
+  // How often each kind of order has taken effect.
+  std::atomic<std::uint64_t> clock_bends;
+  std::atomic<std::uint64_t> torn_writes;
+  std::atomic<std::uint64_t> slow_syncs;
+  std::atomic<std::uint64_t> apply_pauses;
 };
 
 constexpr std::int64_t kSecond = 1'000'000'000;
@@ -79,6 +84,7 @@ class ShownClock {
     const std::int64_t before = Bent(now, bend_);
     const std::int64_t after = Bent(now, ordered);
     const bool unseen = after < before - kStep && after >= latest_;
+    if (!unseen && bend_.since_ns != ordered.since_ns) ++Given()->clock_bends;
     if (!unseen) bend_ = ordered;
     latest_ = unseen ? before : after;
     return latest_;
@@ -120,6 +126,7 @@ ssize_t Write(int file, const void* data, std::size_t size, off_t offset) {
   if (orders != nullptr && Divisible(offset, size) &&
       orders->tear.load(std::memory_order_relaxed) != 0) {
     if (const std::uint64_t seed = orders->tear.exchange(0)) {
+      ++orders->torn_writes;
       Tear(file, static_cast<const char*>(data), size, offset, seed);
     }
   }
@@ -131,6 +138,7 @@ int Sync(int file, const char* how) {
   const Orders* orders = Given();
   const std::int64_t longer = orders == nullptr ? 0 : orders->sync_takes_ns.load();
   if (longer > 0) {
+    ++Given()->slow_syncs;
     const timespec time{longer / kSecond, longer % kSecond};
     syscall(SYS_nanosleep, &time, nullptr);  // libfaketime would bend this too
   }
@@ -147,6 +155,7 @@ void MaybePauseApply() {
   const Orders* orders = Given();
   const std::int64_t pause = orders == nullptr ? 0 : orders->apply_pause_ns.load();
   if (pause == 0) return;
+  ++Given()->apply_pauses;
   const timespec time{pause / kSecond, pause % kSecond};
   syscall(SYS_nanosleep, &time, nullptr);
 }

@@ -104,6 +104,13 @@ class Nemesis:
     def end(self):
         """Undoes it, also when begin() or step() failed half-way."""
 
+    def was_active(self):
+        """Called after end(). Returns whether the fault's mechanism reached a node. Otherwise the fault counts as not run."""
+        if self.of != "network" or not self.network or self.network.backend != "proxy":
+            return True
+        nodes = self.network.nodes  # They may bypass the proxy, for example with a wrong adapter of another database.
+        return any(self.network.carried_bytes(a, b) for a in nodes for b in nodes if a != b)
+
     # The registry and the runner use these two.
 
     def start(self, cluster, network, random, seconds=0.0):

@@ -15,7 +15,8 @@ NUMBER = struct.Struct("Q")
 ACTIVE, BENDS, TEAR = 0, 8, 8 + 2 * BEND.size
 SYNC = TEAR + NUMBER.size
 APPLY = SYNC + NUMBER.size
-SIZE = APPLY + NUMBER.size
+CLOCK_BENDS, TORN_WRITES, SLOW_SYNCS, APPLY_PAUSES = (APPLY + i * NUMBER.size for i in range(1, 5))  # counters
+SIZE = APPLY_PAUSES + NUMBER.size
 
 
 class Hook:
@@ -43,6 +44,10 @@ class Hook:
         with self._barrier:
             NUMBER.pack_into(self._orders, ACTIVE, other)
 
+    def count(self, counter):
+        """How often that kind of order has taken effect."""
+        return NUMBER.unpack_from(self._orders, counter)[0]
+
     def slow_syncs(self, seconds):
         """Each takes so much longer."""
         NUMBER.pack_into(self._orders, SYNC, int(seconds * 1e9))
@@ -58,6 +63,18 @@ class Hook:
 
 class Hooked:
     """For nemeses that need it, before their other base."""
+
+    hook_counter = None  # which must rise for the fault to count as injected
+
+    def start(self, cluster, *arguments, **named):
+        self._counts_before = {node: node.hook.count(self.hook_counter) for node in cluster if self.hook_counter}
+        return super().start(cluster, *arguments, **named)
+
+    def affected_nodes(self):
+        return [node for node, before in self._counts_before.items() if node.hook.count(self.hook_counter) > before]
+
+    def was_active(self):
+        return bool(self.affected_nodes()) if self.hook_counter else super().was_active()
 
     @classmethod
     def unavailable(cls, cluster):  # pylint: disable=unused-argument

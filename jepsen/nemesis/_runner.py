@@ -150,6 +150,8 @@ class Runner:
                     self._end(other)
         try:
             active.nemesis.stop()
+            if active.fault and not active.nemesis.was_active():
+                active.fault.missed = True
         except Exception as error:  # pylint: disable=broad-except
             self._failed(active.event, "did not end", error)
         if active.fault:
@@ -184,6 +186,5 @@ class Runner:
     def _heal_node(self, node):
         node.resume()
         if not node.running:
-            code = node.process.poll() if node.process else None
-            self.ended.append(f"node {node.id} exited unexpectedly with code {code} and was restarted")
+            self.ended.append(f"node {node.id} exited unexpectedly with {node.last_exit()} and was restarted")
             node.start(excused=True)

@@ -1,15 +1,18 @@
 """The base of the stories: nemeses that wait for events, and aim several faults at the same nodes."""
 
+import json
 import os
 import signal
 import subprocess
+import tempfile
 import time
 from collections.abc import Callable, Generator, Iterable, Sequence
-from typing import Any, TypeVar
+from typing import IO, Any, TypeVar
 
 import quantity
 import simulated
 from cluster import Cluster, Node
+from failure_text import differing_replicas
 from nemesis import Divergence, Fault, Nemesis
 from nemesis._simulated_disk import SimulatedDisk
 from net import CLIENTS, Condition, OK
@@ -55,10 +58,11 @@ def watch_role(nodes: Iterable[Node], role: str) -> Callable[[], list[Node]]:
     return poll
 
 
-def run_command(cluster: Cluster, *words: object, at: Node | None = None, seconds: float) -> Generator[float, None, int]:
+def run_command(cluster: Cluster, *words: object, at: Node | None = None, seconds: float,
+                stdout: IO[bytes] | int = subprocess.DEVNULL) -> Generator[float, None, int]:
     """Returns the exit code of `quorate`, which is killed after these seconds."""
     process = spawn([str(BIN / "quorate"), "--endpoints", at.endpoint if at else cluster.endpoints(), *map(str, words)],
-                    stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL,
+                    stdin=subprocess.DEVNULL, stdout=stdout, stderr=subprocess.DEVNULL,
                     env={**os.environ, **cluster.operator})
     try:
         yield from until(lambda: process.poll() is not None, seconds, 4 * EVENT_POLL)
@@ -121,7 +125,9 @@ class Story(Nemesis):
         deadline = time.monotonic() + REPAIR_TIMEOUT
         for pause in self._repair():
             if time.monotonic() > deadline:
-                raise Divergence(f"the members did not converge within {REPAIR_TIMEOUT} s, although all links and disks worked")
+                exits = [f"node {node.id} exited with {node.last_exit()}, and " for node in self.cluster if not node.running]
+                raise Divergence(f"{''.join(exits)}the members did not converge within {REPAIR_TIMEOUT} s, "
+                                 "although all links and disks worked")
             time.sleep(pause)
 
     def _play(self) -> Steps:
@@ -147,14 +153,17 @@ class Story(Nemesis):
 
     def members_agree(self) -> Generator[float, None, bool]:
         """Returns false while a member is not up to date. Raises Divergence at once, because a later snapshot would hide it."""
-        code = yield from self.command("verify", "--wait", "2s")
-        if code == VERIFY_DIFFERENT:
-            raise Divergence("`quorate verify` found members with different states")
+        with tempfile.TemporaryFile() as report:
+            code = yield from run_command(self.cluster, "--json", "verify", "--wait", "2s", seconds=10, stdout=report)
+            if code == VERIFY_DIFFERENT:
+                report.seek(0)
+                raise Divergence(differing_replicas(json.load(report)))
 
         def views() -> set[str]:
             return {str(view) for view in map(_membership, self.cluster) if view}
         if code == 0 and not (yield from until(lambda: len(views()) <= 1, AGREEMENT_TIMEOUT, STATUS_POLL)):
-            raise Divergence(f"members with the same log disagree on the membership: {' and '.join(sorted(views()))}")
+            listed = "; ".join(f"member {node.id} has {view}" for node in self.cluster if (view := _membership(node)))
+            raise Divergence(f"members with the same log disagree on the membership: {listed}")
         return code == 0
 
     # For scenes.

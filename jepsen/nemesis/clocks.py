@@ -115,6 +115,7 @@ class ClockRate(_Clock):
 
 
 class _BootClock(_hook.Hooked, Nemesis):
+    hook_counter = _hook.CLOCK_BENDS
     distorts_durations = True
     of = "node"  # not beside pauses and restarts: a node that is stopped while its clock is set back cannot notice
 

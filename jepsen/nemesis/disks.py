@@ -175,6 +175,7 @@ class _DiskNemesis(Nemesis):
 class SlowSyncs(_hook.Hooked, Nemesis):
     name = "slow-syncs"
     help = "fsyncs on one node, often the leader, take 20 to 500 ms longer (no root needed)"
+    hook_counter = _hook.SLOW_SYNCS
     nodes = ()
 
     def begin(self):
@@ -271,7 +272,7 @@ class DiskGlitch(DiskEio):
         node.note_crash()
         if node.disk.fail_call(number, seconds=1):
             return Fault([node.id], f"a write or fsync of node {node.id} failed with EIO")
-        return Fault([node.id], f"no call failed, because node {node.id} made fewer than {number}. It only restarts")
+        return Fault([node.id], f"no call failed, because node {node.id} made fewer than {number}. It only restarts", missed=True)
 
 
 class PowerLoss(_DiskNemesis):

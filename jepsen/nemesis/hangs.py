@@ -76,3 +76,6 @@ class FileHang(_hook.Hooked, Nemesis):
     def end(self) -> None:
         if self.node:
             self.node.hangs.end()
+
+    def was_active(self) -> bool:
+        return bool(self.node and self.node.hangs.blocked)

@@ -21,11 +21,12 @@ class _Kill(Nemesis):
 
     def begin(self):
         self.killed = self.victims()
+        missed = not any(node.running for node in self.killed)
         for node in self.killed:
             node.signal(signal.SIGKILL)  # all at once; then wait for each
         for node in self.killed:
             node.kill()
-        return Fault([node.id for node in self.killed], f"kill -9 of node {', '.join(str(node.id) for node in self.killed)}")
+        return Fault([node.id for node in self.killed], f"kill -9 of node {', '.join(str(node.id) for node in self.killed)}", missed)
 
     def end(self):
         for node in getattr(self, "killed", ()):
@@ -101,6 +102,7 @@ class TornWrite(_hook.Hooked, _Kill):
     name = "torn-write"
     help = "nodes crash during a log write, leaving only some sectors written"
     hold = (0.5, 2.0)
+    hook_counter = _hook.TORN_WRITES
     PATIENCE = 1.0  # seconds, for a write to come
 
     def victims(self):
@@ -113,9 +115,9 @@ class TornWrite(_hook.Hooked, _Kill):
         deadline = time.monotonic() + self.PATIENCE
         while any(node.running for node in victims) and time.monotonic() < deadline:
             time.sleep(0.005)
-        torn = [str(node.id) for node in victims if not node.running]
+        torn = [str(node.id) for node in self.affected_nodes()]
         for node in victims:
-            node.crash_kind = "" if node.running else "torn-write"
+            node.crash_kind = "torn-write" if str(node.id) in torn else ""
             node.kill()
             node.hook.tear(0)
         return Fault([node.id for node in victims], f"node {', '.join(torn) or '-'} crashed during a write"

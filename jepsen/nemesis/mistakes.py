@@ -150,8 +150,8 @@ class ForeignNode(_Mistake, CliNemesis):
             self.member.start()
         for node in self.foreign.values():
             node.note_crash()
-            if node.crashes:
-                raise NemesisError(f"a node of the other cluster exited with code {node.crashes[0]}: see {node.log_path.name}")
+            if node.exits:
+                raise NemesisError(f"a node of the other cluster exited with {node.exits[0]}: see {node.log_path.name}")
 
 
 class Renumber(_Mistake, CliNemesis):

@@ -14,7 +14,8 @@ class _Pause(Nemesis):
         self.paused = self.victims()
         for node in self.paused:
             node.pause()
-        return Fault([node.id for node in self.paused], f"SIGSTOP of node {', '.join(str(node.id) for node in self.paused)}")
+        return Fault([node.id for node in self.paused], f"SIGSTOP of node {', '.join(str(node.id) for node in self.paused)}",
+                     missed=not any(node.paused for node in self.paused))
 
     def end(self):
         for node in getattr(self, "paused", ()):
@@ -49,6 +50,7 @@ class ApplyPauses(_hook.Hooked, Nemesis):
     name = "apply-pauses"
     help = "for the whole test: apply threads sleep for a millisecond before some locks, to expose races with flushes"
     always = True
+    hook_counter = _hook.APPLY_PAUSES
     PAUSE = 0.001  # seconds
 
     def begin(self):

@@ -91,7 +91,7 @@ def facts(history, files=()):
     wide = lambda name: ' class="wide"' if name == "Files" else ""
     shown = "".join(f"<div{wide(name)}><dt>{name}</dt><dd>{value}</dd></div>" for name, value in rows)
     again = words.repro(history)
-    invitation = "This run was simulated. Repeat it exactly" if replay.is_simulated(history) else "Run it again"
+    invitation = replay.invitation(history)
     command = (f'<p class="again"><span>{invitation}</span> <code id="again">{html.escape(again)}</code> '
                f'<button id="copy" type="button">Copy</button></p>' if again else "")
     return f"<dl>{shown}</dl>{command}"

@@ -141,7 +141,7 @@ def of(results: Json) -> list[Result]:
     others = [_judge(one, _checked(one, rows, results), rows, found) for one in OTHERS
               if one.checker in rows and (one is not NO_ERRORS or "operations_without_fault" in results)]
     if results.get("external"):
-        others = _of_running_cluster(others, as_text(results.get("model")))
+        others = _of_running_cluster(others, as_text(results.get("model")), bool(found))
     else:
         others = [_against_crashes(one, results) if one.name == DURABILITY.name else one for one in others]
     return _ordering(results, rows, found) + others
@@ -158,19 +158,21 @@ def _against_crashes(durability: Result, results: Json) -> Result:
     return replace(durability, result=NOT_CHECKED, checked=0, note=note)
 
 
-def _of_running_cluster(judged: list[Result], model: str) -> list[Result]:
+def _of_running_cluster(judged: list[Result], model: str, invalid: bool) -> list[Result]:
     """Adds the properties that cannot be checked beside unknown faults and other users, with the reasons."""
     timed = "unknown faults and other traffic may cause delays"
     reasons = dict.fromkeys(("availability", *TIMED_CHECKERS.get(model, ())), timed)
     reasons["verify"] = "it would read the keys of other users"
     skipped = [Result(one.name, one.meaning, NOT_CHECKED, 0, one.unit, reasons[one.checker])
                for one in OTHERS if one.checker in reasons]
-    return [*map(_qualified, judged), *skipped]
+    return [*(_qualified(one, invalid) for one in judged), *skipped]
 
 
-def _qualified(one: Result) -> Result:
+def _qualified(one: Result, invalid: bool) -> Result:
     """States the limits of a result in a running cluster."""
     if one.name == DURABILITY.name and one.result in (HOLDS, NOT_CHECKED):
+        if invalid:
+            return replace(one, result=UNKNOWN, note="lost writes may have caused the other violations")
         return replace(one, result=NOT_CHECKED, checked=0, note="no lost write was found, but crashes are unknown")
     if one.name == WITHOUT_SEARCH["expiry"] and one.result == HOLDS:
         return replace(one, note="late expiry was not checked")

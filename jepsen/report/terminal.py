@@ -37,8 +37,10 @@ def _violations(results: Json, listed: list[Json]) -> list[str]:
     if shown and (total := parts.total_violations(results, listed)) > len(shown):
         lines.append(f"  and {total - len(shown):,} more, of {total:,} in total")
     listing = {one["checker"] for one in listed}
-    lines += [f"  {row.get('name')}: {row['detail']}" for row in causes.objects(results, "checkers")
-              if row.get("valid") is not True and row.get("detail") and row.get("name") not in listing]
+    rows = {str(row.get("name")): f"  {row.get('name')}: {row['detail']}" for row in causes.objects(results, "checkers")
+            if row.get("valid") is not True and row.get("detail") and row.get("name") not in listing}
+    of_headline = [rows.pop(checker) for checker in next(iter(causes.found(results).values()), {}) if checker in rows]
+    lines = [*of_headline, *lines, *rows.values()]
     return [*lines, ""] if lines else []
 
 

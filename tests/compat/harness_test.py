@@ -49,6 +49,7 @@ class Commands(unittest.TestCase):
         self.assertIn(words, " ".join(plan.arguments()))
 
     def test_searches(self):
+        self.assertEqual([command_line.parse(["search", flag, "3"]).jobs for flag in ("--jobs", "-j")], [3, 3])
         self.assertEqual(command_line.parse("search --for 10m --fail-fast".split()).budget, 600)
         self.assertEqual(command_line.parse("search --seeds 3..5 -w cas,set -n kill --json".split()).seeds, range(3, 6))
         self.assertTrue(command_line.parse("controls --simulate expired-view no-directory-sync".split()).simulate)

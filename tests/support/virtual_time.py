@@ -39,7 +39,7 @@ def simulate(test, arguments, root):
             sys.stdout.flush()
 
         ended = launcher.run(command, NO_STALLS, Path(out), copy_output, source=source, variables=variables_for(root), root=root)
-    print(f"{ended.seconds:.1f} s of virtual time")
+    print(f"{ended.seconds:.1f} s of virtual time{'' if root == launcher.INSIDE else ', without namespaces'}")
     return ended.code
 
 

@@ -132,6 +132,15 @@ class Search(SimulationTest):
         self.assertEqual(code, VALID, said)
         self.assertIn("a replay may differ", said)
 
+    def test_every_simulation_falls_back(self):
+        for words, expected in (("test --simulate --seed 1", INVALID), ("search --seeds 1 --jobs 1", INVALID),
+                                ("test --simulate --seed 1 --stop-at 1s", UNAVAILABLE)):
+            with mock.patch.object(launcher, "probe", side_effect=[HarnessError("forbidden"), None]):
+                code, said = self.in_process(f"{words} -w watch --control watch-twice {SHORT}")
+            self.assertEqual(code, expected, said)
+            self.assertIn("root or user namespaces", said)
+            self.assertNotRegex(said, "Repeat it exactly|Halt it|shrinking")
+
     def test_a_machine_without_a_simulator(self):
         with mock.patch("platform.machine", return_value="aarch64"):
             code, said = self.in_process("search --for 1h")

@@ -8,15 +8,20 @@ import collections
 import itertools
 import json
 import math
-from typing import Any, Iterable, Iterator
+from typing import Iterable, Iterator
 
 from harness import outcome
 from harness.all_features import history_checkers
 from harness.all_features.messages import Json, LOCKS
 from harness.all_features.model import Model
+from harness.differences import Comparison
 
 LISTED = 3      # violations in a row's detail
 LONGEST = 500   # characters of each
+METADATA = ("create_index", "version", "lease")
+REPLIES = Comparison({"record": ("value", "mod_index", "has_ttl", *METADATA), "results[]": ("found", "value", "mod_index"),
+                      "ranges": ("succeeded", "operations"), "operations[]": ("items", "count", "more", "ranges", "sum"),
+                      "items[]": ("key", "value", "mod_index", *METADATA)}, none_matches_all=True)
 
 
 def check(entries: list[Json]) -> list[Json]:
@@ -71,14 +76,6 @@ def _row(name: str, violations: Iterable[str], checked: int, success: str, optio
     return outcome.row(name, True, f"{checked} {success}", checked)
 
 
-def _matches(expected: Any, actual: Any) -> bool:
-    if isinstance(expected, dict):
-        return all(_matches(value, actual[name]) for name, value in expected.items())
-    if isinstance(expected, list):
-        return len(expected) == len(actual) and all(map(_matches, expected, actual))
-    return expected is None or expected == actual
-
-
 def _unique_name(write: Json) -> str | None:
     """Writes of the same name are executed once."""
     if key := write["command"].get("idempotency_key"):
@@ -105,9 +102,8 @@ def _answers(writes: list[Json], model: Model) -> Iterator[str]:
         if history_checkers.is_unpredictable(write, model):
             continue
         expected = model.apply(command, index, write["invoked"])
-        if not _matches(expected, answer):
-            actual = {name: answer[name] for name in expected}
-            yield f"index {index}: expected {json.dumps(expected)}, got {json.dumps(actual)}, for {json.dumps(command)}"
+        if difference := REPLIES.describe("answer", expected, answer):
+            yield f"index {index}: {difference}, for {json.dumps(command)}"
     # A repetition is answered with the index of the original, which is older.
     yield from (f"the write at index {write['index']} was sent after index {write['after']} had been acknowledged"
                 for write in executed.values() if write["index"] <= write["after"])
@@ -156,9 +152,9 @@ def _states(reads: list[Json], model: Model) -> Iterator[str]:
                 expected = [*(expected or ()), *model.metadata(key, record, read["index"])]
                 shown = shown + read["metadata"][key]
             expired = record and not shown and record.may_be_gone(read["returned"])
-            agrees = _matches(expected, shown) if record and shown else shown == expected
-            if not agrees and not expired and not key.startswith(LOCKS):
-                yield f"{where} has {json.dumps(shown)} in {key}, expected {json.dumps(expected)}"
+            difference = (REPLIES if record else Comparison()).describe("record", expected, shown)
+            if difference and not expired and not key.startswith(LOCKS):
+                yield f"{where}, key {key}: {difference}"
 
 
 def _watches(pages: list[Json], model: Model) -> Iterator[str]:

@@ -5,6 +5,9 @@ from typing import Iterator
 
 from harness.all_features.messages import Json, RETENTION_US
 from harness.all_features.model import Model
+from harness.differences import Comparison
+
+VERSIONS = Comparison({"versions[]": ("index", "value", "create_index", "version", "lease")})
 
 
 def is_unpredictable(write: Json, model: Model) -> bool:
@@ -50,8 +53,8 @@ def versions(lists: list[Json], model: Model) -> Iterator[str]:
         expected = [[index, record.value, record.create_index, record.version, record.lease] if record else [index, None, 0, 0, 0]
                     for index, record in changes if not record or record.mod_index == index]
         listed = [version for version in entry["versions"] if version[0] > floor or version[1] is not None]
-        if listed != (expected[:len(listed)] if entry["more"] else expected):
-            yield f"{where} lists the versions {json.dumps(listed)} of {key}, expected {json.dumps(expected)}"
+        if difference := VERSIONS.describe("versions", expected[:len(listed)] if entry["more"] else expected, listed):
+            yield f"{where}, key {key}: {difference}"
 
 
 def previous_values(pages: list[Json], model: Model) -> Iterator[str]:

@@ -31,4 +31,8 @@ def has_unexplained_rebuild(node: Node) -> bool:
 
 def has_unexplained_corruption(node: Node) -> bool:
     """A node survives corruption, so a bug that damages its database would otherwise go unnoticed."""
-    return node.tables_corrupted == 0 and any(text in node.log_text() for text in FINDINGS)
+    return node.tables_corrupted == 0 and bool(first_finding(node))
+
+
+def first_finding(node: Node) -> str:
+    return next((line[line.index(text):] for line in node.log_text().splitlines() for text in FINDINGS if text in line), "")

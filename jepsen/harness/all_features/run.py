@@ -208,7 +208,7 @@ class Run:
         except ClusterError as error:
             return str(error)
         node.start()
-        return f"exited with code {node.crashes[-1]}" if node.crashes else ""
+        return f"exited with {node.exits[-1]}" if node.exits else ""
 
     def _await_data(self, node: Node, caller: Caller) -> str:
         """Scans until all locks and short-lived keys are gone. Returns what is wrong, if anything."""

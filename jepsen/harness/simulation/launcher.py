@@ -14,13 +14,15 @@ from collections.abc import Callable, Iterator, Mapping
 from pathlib import Path
 from typing import Any
 
+import preloading
 from harness import BUG, HarnessError, UNAVAILABLE
 from harness.simulation import debugger
 from harness.simulation.conditions import Conditions, of_seed
-from installation import REBUILD
+from installation import COMMAND, REBUILD
 from processes import BIN, DIE_WITH_PARENT, ROOT
 
 PROGRAM = BIN / "quorate-simulate"
+LIBRARY = BIN / "quorate-simulation.so"
 LOG = "harness.log"
 POLL_INTERVAL = 0.1  # seconds
 SOURCES = ("jepsen/**/*.py", "client/proto/*.proto", "src/etcd_*/**/*.proto")
@@ -40,9 +42,10 @@ class Exit:
 
 
 def _environment(root: Path) -> dict[str, object]:
+    library = root / "bin" / LIBRARY.name if root == INSIDE else preloading.loadable(LIBRARY.resolve())
     return {"PATH": "/usr/bin:/bin", "LANG": "C.UTF-8", "TZ": "UTC0", "TMPDIR": root, "MALLOC_ARENA_MAX": 1,
             "PYTHONHASHSEED": 0, "PYTHONPATH": root / SOURCE.name / "jepsen", "QUORATE_BIN": root / "bin",
-            "LD_PRELOAD": root / "bin/quorate-simulation.so", **({} if root == INSIDE else {"SIMULATED_ROOT": root})}
+            "LD_PRELOAD": library, **({} if root == INSIDE else {"SIMULATED_ROOT": root})}
 
 
 def check_machine() -> None:
@@ -99,8 +102,7 @@ def run(arguments: list[str], conditions: Conditions, directory: Path, on_poll: 
         finally:
             process.kill()
     if event["event"] == "unavailable":
-        raise HarnessError(f"this machine cannot run a simulation: {event['reason']}. It needs root or unprivileged user "
-                           "namespaces, and a container must be privileged", UNAVAILABLE)
+        raise HarnessError(f"this machine cannot run a simulation: {event['reason']}", UNAVAILABLE)
     if event["event"] == "failed":
         raise HarnessError(f"the simulation cannot continue: {event['reason']}", BUG)
     return Exit(event["code"], f"{event['hash']:016x}", event["us"] / 1e6)
@@ -120,6 +122,19 @@ def probe(inexact: bool = False) -> None:
     """Raises an error if this machine cannot run a simulation."""
     with tempfile.TemporaryDirectory() as scratch, new_root(inexact) as root:
         run(["-c", ""], of_seed(0), Path(scratch), root=root)
+
+
+def needs_inexact() -> bool:
+    """Whether this machine simulates only without namespaces. Raises an error if it cannot simulate at all."""
+    try:
+        check_machine()
+        with contextlib.suppress(HarnessError):
+            probe()
+            return False
+        probe(inexact=True)
+        return True
+    except HarnessError as error:
+        raise HarnessError(f"{error}. No test was run. `{COMMAND} test-all` runs tests on real time", error.code) from None
 
 
 def _exchange(process: "subprocess.Popen[bytes]", line: str, on_poll: Callable[[], None]) -> Any:

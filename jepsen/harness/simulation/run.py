@@ -42,9 +42,18 @@ def check(plan: Plan) -> None:
         raise HarnessError("; ".join(rejected), USAGE)
 
 
+def adapt_to_machine(plan: Plan) -> None:
+    """Falls back to a simulation without namespaces if the machine forbids them."""
+    plan.inexact = plan.inexact or launcher.needs_inexact()
+    if plan.inexact and plan.stop_at is not None:
+        raise HarnessError("--stop-at needs an exact replay, which needs root or user namespaces. Run the test without it")
+
+
 def record(plan: Plan, directory: Path, tell: Callable[[str], None], cancelled: threading.Event | None = None) -> Recorded:
     """Only plan.arguments() enters the simulation, so that command repeats the test exactly."""
     chosen = tuning.conditions_of(plan)
+    if plan.inexact:
+        tell(INEXACT)
     tell(chosen.describe())
     with open(directory / launcher.LOG, "w+", encoding="utf-8", errors="replace") as log, launcher.new_root(plan.inexact) as root:
         def relay() -> None:

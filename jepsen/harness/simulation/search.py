@@ -1,4 +1,4 @@
-"""jepsen/run search: simulates a range of seeds on all cores, and shrinks and saves those that fail."""
+"""jepsen/run search: simulates a range of seeds in parallel, and shrinks and saves those that fail."""
 
 import argparse
 import collections
@@ -8,6 +8,7 @@ import dataclasses
 import os
 import random
 import re
+import tempfile
 import threading
 import time
 from collections.abc import Callable, Iterator
@@ -17,12 +18,12 @@ from typing import Any
 import nemesis
 from harness import BUG, HarnessError, INTERRUPTED, INVALID, VALID, fault_list, outcome, plan as plans, test, worse
 from harness.plan import Plan
-from harness.simulation import launcher, run, trial
+from harness.simulation import capacity, run, trial
 from harness.simulation.shrink import Shrinker
 from net.proxy import TLS_KINDS
 from report.words import plural
 
-DESCRIPTION = """Simulate one test for each seed, on all cores. The seed chooses the workload, the nemeses with their network,
+DESCRIPTION = """Simulate one test for each seed, in parallel. The seed chooses the workload, the nemeses with their network,
 stalls, delays, storage sizes and a slow thread. A failing test is saved with its report and repro.sh.
 
 With --for, the seed also chooses members, learners, leader leases, regions, timeouts, the load, and the sizes of values and
@@ -84,18 +85,18 @@ class Search:
         self._pending: Iterator[int] = iter(seeds)
         self._verdicts: collections.Counter[int] = collections.Counter()
         self._simulated, self._began = 0.0, time.monotonic()
-        self._fail_fast = fail_fast
+        self._fail_fast, self._inexact = fail_fast, plan_of(seeds[0]).inexact
         self._shrinking: set[int] = set()
 
-    def run(self, out: str | None) -> int:
+    def run(self, out: str | None, jobs: capacity.Jobs) -> int:
         """Returns the exit code."""
-        cores = os.sched_getaffinity(0)
-        with test.interruptible(), concurrent.futures.ThreadPoolExecutor(len(cores)) as pool:
-            launcher.probe()
+        with test.interruptible(), concurrent.futures.ThreadPoolExecutor(len(jobs.cores)) as pool:
             directory = test.new_directory("search", out)
-            test.say(f"searching {self._total:,} seeds on {len(cores)} cores. Failures are saved in {directory}")
+            test.say(f"searching {self._total:,} seeds with {jobs}. Failures are saved in {directory}")
+            if self._inexact:
+                test.say(run.INEXACT)
             try:
-                self._follow({pool.submit(self._work, core, directory) for core in cores})
+                self._follow({pool.submit(self._work, cores, directory) for cores in jobs.cores})
                 code = VALID
             except KeyboardInterrupt:
                 code = INTERRUPTED
@@ -121,21 +122,31 @@ class Search:
             return (f"{sum(self._verdicts.values()):,} of {self._total:,} seeds{verdicts}: {self._simulated / 3600:.2f} hours "
                     f"simulated in {time.monotonic() - self._began:.0f} s{shrinking and '. Shrinking '}{shrinking}")
 
-    def _work(self, core: int, directory: Path) -> None:
-        os.sched_setaffinity(0, {core})
+    def _work(self, cores: set[int], directory: Path) -> None:
+        os.sched_setaffinity(0, cores)
         for seed in self._pending:
             if self._fail_fast and self._verdicts[INVALID]:
                 return
-            tried = self._attempt(self._plan_of(seed))
-            result = {"seed": seed, "workload": tried.plan.workload, "verdict": WORDS[tried.code].lower(),
-                      "checkers": tried.checkers, "trace": tried.trace, "seconds": tried.seconds, "args": tried.plan.arguments()}
-            saved = directory / f"seed-{seed}"
-            with self._lock:
-                self._verdicts[tried.code] += 1
-                self._simulated += tried.seconds
-                self._report(result if tried.code == VALID else result | {"directory": str(saved)})
-            if tried.code != VALID:
-                self._save(tried, saved)
+            with tempfile.TemporaryDirectory(prefix="quorate-trial-") as files:
+                self._test(self._plan_of(seed), Path(files), directory / f"seed-{seed}")
+
+    def _test(self, plan: Plan, files: Path, saved: Path) -> None:
+        tried = trial.attempt_in(files, plan, self._cancelled)
+        result = {"seed": plan.seed, "workload": plan.workload, "verdict": WORDS[tried.code].lower(),
+                  "checkers": tried.checkers, "trace": tried.trace, "seconds": tried.seconds, "args": plan.arguments()}
+        with self._lock:
+            self._verdicts[tried.code] += 1
+            self._simulated += tried.seconds
+            self._report(result if tried.code == VALID else result | {"directory": str(saved)})
+        if tried.code == VALID:
+            return
+        checkers = f"{', '.join(tried.checkers)}: " if tried.checkers else ""
+        test.say(f"seed {plan.seed}, {plan.workload}: {WORDS[tried.code]}: {checkers}{tried.detail}")
+        if plan.inexact:  # Another run might not fail.
+            trial.save(tried, files, saved)
+        else:
+            self._save_replay(tried, saved)
+        test.say(f"seed {plan.seed}: saved in {saved}")
 
     def _attempt(self, plan: Plan) -> trial.Trial:
         return trial.attempt(plan, self._cancelled)
@@ -150,9 +161,8 @@ class Search:
             with self._lock:
                 self._shrinking.remove(failed.plan.seed)
 
-    def _save(self, failed: trial.Trial, directory: Path) -> None:
+    def _save_replay(self, failed: trial.Trial, directory: Path) -> None:
         plan = failed.plan
-        test.say(f"seed {plan.seed}, {plan.workload}: {WORDS[failed.code]}: {failed.error or ', '.join(failed.checkers)}")
         directory.mkdir()
         outcome.write_repro(directory, plan)
         if failed.code == INVALID:
@@ -164,7 +174,6 @@ class Search:
         with contextlib.suppress(HarnessError):  # It has been reported, and the logs remain.
             recorded = run.record(plan, directory, lambda _: None, self._cancelled)
             outcome.judge(directory, recorded.rows, recorded.notes, lambda _: None, more=recorded.summary())
-        test.say(f"seed {plan.seed}: saved in {directory}")
 
 
 def _size(tried: trial.Trial) -> str:

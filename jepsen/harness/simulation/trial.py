@@ -1,6 +1,7 @@
 """One simulated test and its verdict, without the report, which would take longer than a short test."""
 
 import json
+import shutil
 import subprocess
 import tempfile
 import threading
@@ -12,6 +13,8 @@ from harness import BUG, HarnessError, outcome
 from harness.plan import Plan
 from harness.simulation import run
 from processes import BIN
+from report import causes, parts
+from report.render import render
 
 
 @dataclass(frozen=True)
@@ -24,6 +27,15 @@ class Trial:
     seconds: float = 0
     error: str = ""  # why the test could not be completed
     results: dict[str, Any] = field(default_factory=dict)  # as in results.json
+
+    @property
+    def detail(self) -> str:
+        """The evidence for the most specific cause of a verdict other than valid."""
+        if cause := next(iter(causes.found(self.results)), None):
+            listed = [one | {"group": causes.cause_of(one["checker"], one["cause"])} for one in parts.violations_of(self.results)]
+            return causes.evidence(self.results, listed, cause)
+        details = (row.get("detail") for row in causes.objects(self.results, "checkers") if row["name"] in self.checkers)
+        return str(next(filter(None, details), self.error))
 
 
 def attempt(plan: Plan, cancelled: threading.Event) -> Trial:
@@ -38,6 +50,15 @@ def attempt_in(directory: Path, plan: Plan, cancelled: threading.Event) -> Trial
         if not (directory / "node1.log").exists():  # No node has started, so the options are at fault.
             raise
         return Trial(plan, BUG, error=str(error))
+
+
+def save(tried: Trial, files: Path, directory: Path) -> None:
+    """Copies the files of attempt_in() to a new directory, and adds repro.sh and the report."""
+    shutil.copytree(files, directory)
+    shutil.copymode(directory.parent, directory)
+    outcome.write_repro(directory, tried.plan)
+    if tried.results:
+        render(directory / "history.jsonl", directory / "results.json", directory / "report.html")
 
 
 def _judge(plan: Plan, directory: Path, recorded: run.Recorded) -> Trial:

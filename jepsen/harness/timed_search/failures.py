@@ -1,6 +1,5 @@
 """Saves and shrinks the failed tests of a search, within limits on disk space and time. Also saves one valid test."""
 
-import shutil
 import threading
 from collections import Counter
 from pathlib import Path
@@ -9,7 +8,6 @@ from harness import INVALID, VALID, outcome, test
 from harness.simulation import trial
 from harness.simulation.shrink import Shrinker
 from harness.timed_search.summary import command_of
-from report.render import render
 
 MAX_SAVED = 10  # for each verdict. One bug can fail hundreds of tests, whose commands suffice.
 EXAMPLE = "example"  # the directory of the valid test, so that seed-* matches only failures
@@ -29,11 +27,7 @@ class Failures:
             if self._counts[tried.code] > limit:
                 return None
         saved = self._directory / name
-        shutil.copytree(files, saved)
-        shutil.copymode(self._directory, saved)
-        outcome.write_repro(saved, tried.plan)
-        if tried.results:
-            render(saved / "history.jsonl", saved / "results.json", saved / "report.html")
+        trial.save(tried, files, saved)
         return saved
 
     def shrink_if_first(self, failed: trial.Trial, saved: Path, cancelled: threading.Event) -> None:

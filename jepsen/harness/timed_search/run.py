@@ -1,4 +1,4 @@
-"""Runs the tests of a rotation on all cores, until the time is over or the user interrupts."""
+"""Runs the tests of a rotation in parallel, until the time is over or the user interrupts."""
 
 import concurrent.futures
 import contextlib
@@ -12,13 +12,11 @@ from pathlib import Path
 
 from harness import BUG, HarnessError, INTERRUPTED, INVALID, VALID, test
 from harness.plan import Plan
-from harness.simulation import launcher, run as simulation, trial
+from harness.simulation import capacity, run as simulation, trial
 from harness.timed_search import page, rotation, service, views
 from harness.timed_search.failures import Failures
 from harness.timed_search.summary import Json, Summary, describe
-from installation import COMMAND
 from processes import undisturbed
-from report.words import plural
 
 PROGRESS_INTERVAL = 10  # seconds
 # A test is taken to hang if its history stops growing for this much real time, which must cover its final checks.
@@ -40,19 +38,6 @@ class TimeLimit(threading.Event):
         return self._cancelled.is_set() or time.monotonic() > self._deadline
 
 
-def needs_inexact() -> bool:
-    """Whether this machine simulates only without namespaces. Raises an error if it cannot simulate at all."""
-    try:
-        launcher.check_machine()
-        with contextlib.suppress(HarnessError):
-            launcher.probe()
-            return False
-        launcher.probe(inexact=True)
-        return True
-    except HarnessError as error:
-        raise HarnessError(f"{error}. No test was run. `{COMMAND} test-all` runs tests on real time", error.code) from None
-
-
 class TimedSearch:
     def __init__(self, seeds: range | None, plan_of: Callable[[int], Plan], out: str | None, fail_fast: bool) -> None:
         seeds = seeds or rotation.new_seeds()
@@ -64,17 +49,17 @@ class TimedSearch:
         self._cancelled, self._lock = threading.Event(), threading.Lock()
         self._began = time.monotonic()
 
-    def run(self, seconds: float) -> tuple[int, Json]:
+    def run(self, seconds: float, jobs: capacity.Jobs) -> tuple[int, Json]:
         """Returns the exit code and the summary. The summary's files are written even after an error."""
-        cores, interrupted = os.sched_getaffinity(0), True
-        test.say("\n".join([f"searching for {seconds:g} s on {plural(len(cores), 'core')}, from seed {self._first_seed}. "
+        interrupted = True
+        test.say("\n".join([f"searching for {seconds:g} s with {jobs}, from seed {self._first_seed}. "
                             "Ctrl-C ends the search and keeps its results.",
                             f"The command of each test is in {self._journal}", *self._notes]))
-        pool = concurrent.futures.ThreadPoolExecutor(len(cores))
+        pool = concurrent.futures.ThreadPoolExecutor(len(jobs.cores))
         with test.interruptible():
             try:
                 with contextlib.suppress(KeyboardInterrupt):
-                    self._follow({pool.submit(self._work, core) for core in cores}, seconds)
+                    self._follow({pool.submit(self._work, cores) for cores in jobs.cores}, seconds)
                     interrupted = False
             finally:
                 with undisturbed() as further_interrupts:
@@ -104,8 +89,8 @@ class TimedSearch:
             partial.replace(self._directory / name)
         return summary
 
-    def _work(self, core: int) -> None:
-        os.sched_setaffinity(0, {core})
+    def _work(self, cores: set[int]) -> None:
+        os.sched_setaffinity(0, cores)
         with contextlib.suppress(KeyboardInterrupt):  # A cancelled simulation raises it.
             while not self._cancelled.is_set() and (seed := next(self._pending, None)) is not None:
                 with tempfile.TemporaryDirectory(prefix="quorate-trial-") as files:

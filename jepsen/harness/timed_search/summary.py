@@ -34,11 +34,9 @@ def command_of(plan: Plan) -> str:
 
 def describe(tried: Trial) -> Json:
     """Returns the test's line of tests.jsonl."""
-    details = [one.get("sentence") for one in causes.objects(tried.results, "violations")]
-    details += [row.get("detail") for row in causes.objects(tried.results, "checkers") if row["name"] in tried.checkers]
     return {"seed": tried.plan.seed, "workload": tried.plan.workload, "nemeses": tried.plan.nemeses,
             "verdict": search.WORDS[tried.code].lower(), "checkers": tried.checkers,
-            "detail": next(filter(None, details), tried.error),
+            "detail": tried.detail,
             "trace": tried.trace, "seconds": tried.seconds, "args": tried.plan.arguments(), "command": command_of(tried.plan)}
 
 

@@ -55,6 +55,14 @@ class Checkers(unittest.TestCase):
     def test_the_journal_is_valid(self):
         self.assertEqual(verdicts(journal()), {})
 
+    def test_the_field_that_differs_is_named(self):
+        entries = journal()
+        entries["scan"]["items"][B][2] = True
+        entries["transaction"]["answer"]["results"][1][2] = 3
+        details = {row["name"]: row["detail"] for row in checkers.check(list(entries.values()))}
+        self.assertIn(f"key {B}: record.has_ttl is True instead of False", details["states"])
+        self.assertIn("answer.results[1].mod_index is 3 instead of 4", details["answers"])
+
     def test_each_fault_is_found_by_its_checker(self):
         good = journal()
         changes, items = good["watch"]["changes"], good["scan"]["items"]

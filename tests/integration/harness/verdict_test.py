@@ -10,6 +10,7 @@ from pathlib import Path
 
 from harness import controls, convergence, outcome, plan
 from harness.health import checker as health
+from harness.simulation.trial import Trial
 from processes import BIN, ROOT
 from report import causes, injected, properties, terminal
 from report.render import render
@@ -205,6 +206,8 @@ class Headlines(VerdictTest):
     def test_a_failed_check_of_the_harness_leads_if_it_is_more_specific(self):
         results = {**failed("availability:"), "checkers": [outcome.row("nodes", False, "node 2 exited with code -6")]}
         self.assertIn("A node exited unexpectedly: node 2 exited with code -6. Also found:", self.render(results)[0])
+        self.assertIn("code -6\n  availability: s", self.render(results)[1])
+        self.assertEqual(Trial(plan.Plan("register"), 1, results=results).detail, "node 2 exited with code -6")
 
     def test_a_cause_is_not_hidden_by_the_limit_on_listed_violations(self):
         stale = [read(10 * i, None, 0, 0) for i in range(1, 30)]
@@ -238,6 +241,12 @@ class Properties(VerdictTest):
     def test_a_log_index_that_goes_back_leaves_durability_unknown(self):
         results = self.check("register", [write(0, "a", 2), read(6, "a", 2, 2), write(20, "b", 1)])
         self.assertEqual(self.judged(results)["Durability"][0], "unknown")
+
+    def test_a_rollback_loses_writes_that_nobody_reads(self):
+        for term, durability in ((2, "violated"), (1, "unknown")):
+            later = read(10, None, 0, 3, key="other") | {"certificate": {"index": 3, "entry_term": term}}
+            results = self.check("register", [write(0, "a", 5, certificate={"index": 5, "entry_term": 1}), later])
+            self.assertEqual(self.judged(results | {"external": True})["Durability"][0], durability)
 
     def test_a_wrong_value_is_not_blamed_on_staleness(self):
         judged = self.judged(self.check(*HISTORIES["wrong-value"]))

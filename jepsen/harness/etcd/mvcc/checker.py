@@ -4,6 +4,7 @@ import itertools
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 
+from harness.differences import Comparison
 from harness.etcd.mvcc import model
 from harness.etcd.mvcc.timeline import Event, Timeline
 from harness.etcd.tally import Tally
@@ -62,12 +63,13 @@ def check(seen: Observations) -> list[Json]:
 def _call_violation(call: Call, timeline: Timeline) -> str | None:
     result, state = model.execute(call.kind, call.request, timeline.state(call.input_revision), call.revision)
     watched = timeline.state(call.revision)
+    subject = f"a {call.kind} at revision {call.revision}"
     if result != call.result:
-        return f"a {call.kind} at revision {call.revision} returned {call.result} instead of {result}. Request: {call.request}"
+        return f"{subject}: {Comparison().describe('reply', result, call.result)}. Request: {call.request}"
     for key in sorted(state | watched):
         if state.get(key) != watched.get(key):
-            return (f"a {call.kind} at revision {call.revision} should leave {state.get(key)}, "
-                    f"but a watch showed {watched.get(key)}. Request: {call.request}")
+            difference = Comparison().describe("record", state.get(key), watched.get(key))
+            return f"after {subject}, a watch showed another state of {key!r}: {difference}. Request: {call.request}"
     return None
 
 
@@ -99,5 +101,5 @@ def _page_violation(page: Page, timeline: Timeline) -> str | None:
     for got, wanted in itertools.zip_longest(received, expected):
         # A compaction can remove the previous record, so streams.py checks its absence.
         if not wanted or got not in (wanted, Event(wanted.type, wanted.record)):
-            return f"{subject} had {got or 'no event'} instead of {wanted or 'no event'}. Request: {page.request}"
+            return f"{subject}: {Comparison().describe('event', wanted, got)}. Request: {page.request}"
     return None

@@ -22,6 +22,22 @@ class Record(NamedTuple):
     lease: int = 0
 
 
+class RangeResult(NamedTuple):
+    kvs: list[Record]
+    total_count: int
+    more: bool
+
+
+class DeleteResult(NamedTuple):
+    deleted: int
+    prev_kvs: list[Record]
+
+
+class TxnResult(NamedTuple):
+    succeeded: bool
+    responses: list[Any]
+
+
 State = dict[bytes, Record]
 
 
@@ -60,10 +76,10 @@ def execute(kind: str, request: Json, before: State, revision: int) -> tuple[Any
             return _put(request, state, revision)
         if kind == "delete_range":
             deleted = [state.pop(record.key) for record in _select(request, state)]
-            return len(deleted), deleted if request.get("prev_kv") else []
+            return DeleteResult(len(deleted), deleted if request.get("prev_kv") else [])
         succeeded = all(_holds(one, before) for one in request.get("compare", ()))  # Nested comparisons also see the old state.
-        return succeeded, [run(name.removeprefix("request_"), one)
-                           for step in request["success" if succeeded else "failure"] for name, one in step.items()]
+        steps = request["success" if succeeded else "failure"]
+        return TxnResult(succeeded, [run(name.removeprefix("request_"), one) for step in steps for name, one in step.items()])
 
     return run(kind, request), state
 
@@ -72,16 +88,16 @@ def _select(request: Json, state: State) -> list[Record]:
     return sorted(record for key, record in state.items() if selects(request, key))
 
 
-def _range(request: Json, state: State) -> tuple[list[Record], int, bool]:
+def _range(request: Json, state: State) -> RangeResult:
     selected = _select(request, state)
     if request.get("count_only"):
-        return [], len(selected), False
+        return RangeResult([], len(selected), False)
     records = [one for one in selected if one.mod_revision >= request.get("min_mod_revision", 0)
                and one.create_revision <= request.get("max_create_revision", one.create_revision)]
     records.sort(key=operator.attrgetter(FIELDS[request.get("sort_target", "KEY")]),
                  reverse=request.get("sort_order") == "DESCEND")
     page = [one._replace(value=b"") if request.get("keys_only") else one for one in records[:request.get("limit")]]
-    return page, len(selected), len(page) < len(records)
+    return RangeResult(page, len(selected), len(page) < len(records))
 
 
 def _put(request: Json, state: State, revision: int) -> Record | None:

@@ -1,0 +1,106 @@
+"""A fault counts only if its mechanism was active, and a failure names its cause."""
+
+import json
+import shutil
+import unittest
+from unittest import mock
+
+import failure_text
+import nemesis
+from cluster import Cluster, ClusterError
+from harness.differences import Comparison
+from harness.etcd.mvcc import model
+from nemesis import _hook, _story
+
+
+def missed(cluster, name, meanwhile=lambda: None):
+    fault = nemesis.REGISTRY[name]()
+    begin, lines = fault.begin, []
+    fault.begin = lambda: (begin(), meanwhile())[0]
+    with (mock.patch.dict(nemesis.REGISTRY, {name: lambda: fault}),
+          nemesis.Runner(cluster, [nemesis.Event(0, 0, name, "1")], lines.append) as runner):
+        runner.wait()
+    assert not runner.errors, runner.errors
+    return next(line for line in lines if "fault" in line).get("missed", False)
+
+
+class Faults(unittest.TestCase):
+    def hooked_cluster(self, install):
+        cluster = Cluster(1)
+        self.addCleanup(cluster.stop)
+        library = cluster.directory / "My Projects: $LIB" / _hook.LIBRARY.name
+        library.parent.mkdir()
+        install(library)
+        with mock.patch.object(_hook, "LIBRARY", library):
+            nemesis.prepare(cluster, ["file-hang"])
+        cluster.__enter__().wait_ready()
+        return cluster
+
+    def test_a_library_works_under_any_path(self):
+        cluster = self.hooked_cluster(lambda library: shutil.copy(_hook.LIBRARY, library))
+        cluster.check_preloads()
+        for name in ("slow-syncs", "boot-rate"):
+            self.assertFalse(missed(cluster, name, lambda: cluster.administer("put", "k", "v")), name)
+
+    def test_a_broken_library_injects_nothing(self):
+        cluster = self.hooked_cluster(lambda library: library.write_text("not a library"))
+        self.assertRaisesRegex(ClusterError, "node 1 has not loaded .*My Projects", cluster.check_preloads)
+        for name in ("slow-syncs", "boot-rate", "apply-pauses", "file-hang", "torn-write"):
+            self.assertTrue(missed(cluster, name, lambda: cluster[1].running and cluster.administer("put", "k", "v")), name)
+
+    def test_a_signal_needs_a_process(self):
+        with Cluster(1) as cluster:
+            for name in ("kill-one", "pause-one"):
+                cluster.wait_ready()
+                self.assertFalse(missed(cluster, name))
+                cluster[1].kill()
+                self.assertTrue(missed(cluster, name))
+
+    def test_a_partition_needs_nodes_that_use_the_proxy(self):
+        for bypassed in (False, True):
+            cluster = Cluster(3, network="proxy")
+            for node in cluster if bypassed else ():
+                node.routes = {}
+            with cluster:
+                cluster.wait_ready()
+                self.assertEqual(missed(cluster, "halves"), bypassed)
+
+
+class Causes(unittest.TestCase):
+    def test_an_exit_keeps_the_error_of_its_own_process(self):
+        with Cluster(1) as cluster:
+            cluster.wait_ready()
+            node = cluster[1]
+            node.kill()
+            with mock.patch.object(node, "flags", ["--log-file", str(cluster.directory)]):
+                node.start()
+                node.process.wait()
+            with mock.patch.object(node, "binary", "false"):
+                node.start()
+                node.process.wait()
+            self.assertRegex(str(node.exits[0]), r"code 1 \(last error: quorated: --log-file")
+            self.assertEqual(str(node.last_exit()), "code 1")
+
+    def test_the_last_error_is_found_among_other_lines(self):
+        error, info = (f"2027-01-01T00:00:00.000Z {level:<7} node=1 term=2 an {level}\n" for level in ("error", "info"))
+        for log, found in ((info, ""), (error + info, "an error"), (error + "a.cc:1: broken\n\n" + info, "a.cc:1: broken")):
+            self.assertEqual(failure_text.last_error(log), found)
+
+    def test_a_story_names_the_members_and_keys(self):
+        def verify(*_, stdout, **__):
+            stdout.write(json.dumps({"index": 7, "differing_members": [2], "differences": [{"name": "k"}]}).encode())
+            yield 0
+            return _story.VERIFY_DIFFERENT
+        with (mock.patch.object(_story, "run_command", verify),
+              self.assertRaisesRegex(nemesis.Divergence, r"members \[2\] differ at index 7: k")):
+            list(_story.Story().members_agree())
+
+    def test_a_nested_field_of_an_etcd_reply_is_named(self):
+        record, request = model.Record(b"k", lease=7), {"success": [{"request_range": {"key": b"k"}}]}
+        expected, _ = model.execute("txn", request, {b"k": record}, 1)
+        self.assertEqual(Comparison().describe("reply", expected, (True, [([record._replace(lease=0)], 1, False)])),
+                         "reply.responses[0].kvs[0].lease is 0 instead of 7")
+
+
+if __name__ == "__main__":
+    unittest.main()
