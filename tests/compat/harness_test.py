@@ -4,6 +4,7 @@
 import unittest
 
 from harness import command_line, test
+from harness.timed_search import service, summary
 
 REPLAY = ("test --simulate -w cas -n halves,disk-glitch --nodes 3 --read strong --time 4s --rate 150 --clients 20 --timeout 1s "
           "--seed 7 --network virtual --faults halves@0.5-2.25/network/0").split()
@@ -38,6 +39,13 @@ class Commands(unittest.TestCase):
     def test_the_mistakes_of_operators(self):
         plan, _ = command_line.test_plan(command_line.parse("test --simulate --network virtual -n mistakes".split()))
         self.assertLessEqual({"copy-one", "copy-all", "foreign-node", "renumber"}, set(plan.nemeses))
+
+    def test_the_summary_of_a_search(self):
+        total = summary.Summary()
+        total.add_service({service.Group("halves", "eventual", False): service.Tally(3, 2, 1)})
+        self.assertLessEqual({"service", "grid", "example"}, set(total.to_json()))
+        self.assertLessEqual({"fault", "level", "pinned", "operations", "served", "worst_staleness_us"},
+                             set(total.to_json()["service"][0]))
 
     def test_a_running_cluster(self):
         plan, _ = command_line.test_plan(command_line.parse("test -w set --endpoints 127.0.0.1:1 --prefix team/".split()))
