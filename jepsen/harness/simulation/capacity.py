@@ -10,7 +10,8 @@ from pathlib import Path
 from report.words import plural
 
 MAX_JOBS = 1024
-MEMORY_PER_JOB = 1 << 30  # for the processes of a large test, and for the nodes' disks, which are in RAM
+# Five nodes under all-features took 300 MiB, including their disks, which are in RAM. The rest is for longer tests.
+MEMORY_PER_JOB = 512 << 20
 PROC = Path("/proc")
 
 
