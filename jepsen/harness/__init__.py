@@ -13,6 +13,7 @@
     simulation/      --simulate and search; fault_list.py: the schedule of a shrunk test
     timed_search/    search --for; shape.py: the options of a cluster that it varies
     crashes.py       records the restarts after a crash
+    differences.py   names the fields in which a reply differs from a model
     convergence.py   finds members that never catch up in a simulation
     verification.py  `quorate verify` at the end of a test
     database.py      other databases: nodes by a script, and a program that speaks JSON lines; database_driver.py: their clients
