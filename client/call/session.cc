@@ -6,6 +6,7 @@
 
 #include "client/call/call.h"
 #include "client/call/loop_handle.h"
+#include "client/common/situation.h"
 
 namespace quorate {
 
@@ -252,6 +253,7 @@ void SessionKeeper::OnTimer() {
 
 void SessionKeeper::Check(const std::shared_ptr<SessionState>& session, BootTime now) {
   if (PastSafety(*session)) {
+    QUORATE_CLIENT_SITUATION("client-session-given-up");
     Lost(*session);
     give_up_(session);
   } else if (NextKeep(*session) <= now) {

@@ -75,13 +75,14 @@ class WatchState {
   const Error& compacted_error() const { return compacted_error_; }
   void RestartRound();
   // Returns the best page of this round, or an empty one at from().
-  ChangePage TakePage();
+  ChangePage TakePage(Time now);
 
  private:
   std::chrono::milliseconds PollInterval() const;
   // The changes of the entry after `from_` that the caller already has.
   std::uint32_t Delivered() const { return offset_ && !advanced() ? offset_->changes : 0; }
   bool IsWithinEntry() const { return skip() != 0 || previous_only_; }
+  void KeepPage(ChangePage page);
   void ForgetParts();
   void AddPart(WatchReply& reply);
   void JoinPrevious(ChangePage& page);
@@ -105,6 +106,7 @@ class WatchState {
 
   // Of this round.
   std::optional<ChangePage> page_;  // the one that reaches furthest
+  Time page_arrived_{};
   std::size_t compacted_nodes_ = 0;
   Error compacted_error_;
   std::optional<Time> compacted_since_;  // when a fresh node first replied COMPACTED

@@ -6,6 +6,7 @@
 #include <variant>
 
 #include "client/call/commands.h"
+#include "client/common/situation.h"
 #include "client/core/explain.h"
 
 namespace quorate::internal {
@@ -28,6 +29,7 @@ Validation<ErrorPtr> ValidateScanAt(const ScanRequest& scan, const Node& node) {
   }
   if (!scan.cursor) return {};
   const ScanCursors::Page* page = node.connection->cursors().Find(scan.cursor.id);
+  QUORATE_CLIENT_SITUATION_IF("client-page-repeated", page != nullptr && page->unanswered);
   if (page != nullptr && !(is_old && page->unanswered)) return {};
   return Rejected(MakeError(ErrorCode::kCursorExpired, ErrorClass::kFinal,
                             "the scan cursor was already used, or has expired: restart the scan"));

@@ -3,6 +3,8 @@
 #include <string>
 #include <utility>
 
+#include "client/common/situation.h"
+
 namespace quorate::internal {
 
 bool RestoreRecovery::StartCheck(Call& call, const Error& refusal) const {
@@ -35,6 +37,7 @@ Validation<ErrorPtr> RestoreRecovery::ValidateAnswer(const Call& call, const Tok
                           "Discard stored tokens, revisions and sessions. Further reads show the "
                           "restored data",
                           position.incarnation, before.incarnation);
+  QUORATE_CLIENT_SITUATION("client-restore-found");
   reporter_.OnRestore(error);
   return Rejected(std::move(error));
 }

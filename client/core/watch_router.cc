@@ -4,6 +4,7 @@
 #include <string>
 #include <utility>
 
+#include "client/common/situation.h"
 #include "client/core/call_errors.h"
 
 namespace quorate::internal {
@@ -79,7 +80,7 @@ void WatchRouter::Route(Call& call, TimePoint now) {
   // The caller may be stopping too, and must first pass on the position of the node's last reply.
   const bool stopping = route.refusal && route.refusal->code == ErrorCode::kShuttingDown;
   if (stopping && watch.advanced() && !watch.has_page()) {
-    return host_.CompleteWatch(call, watch.TakePage());
+    return host_.CompleteWatch(call, watch.TakePage(now));
   }
   const bool first = route.asked == 0;
   watch.PrepareRequest(/*probe=*/!first, now);
@@ -100,7 +101,7 @@ void WatchRouter::OnReply(Call& call, WatchReply reply, TimePoint now) {
   const WatchState::Next next = watch.OnReply(std::move(reply), now - call.attempt.sent_at, now);
   if (next == WatchState::Next::kAnotherNode) return Route(call, now);
   if (!call.pinned()) watch_node_ = &node;
-  if (next == WatchState::Next::kDeliver) return host_.CompleteWatch(call, watch.TakePage());
+  if (next == WatchState::Next::kDeliver) return host_.CompleteWatch(call, watch.TakePage(now));
   RestartRound(call);
   Route(call, now);
 }
@@ -117,6 +118,7 @@ void WatchRouter::OnOverdue(Call& call, TimePoint now) {
   Node& node = *call.route.last_node;
   node.watch_age = std::chrono::microseconds::max();
   node.watched_at = now;
+  QUORATE_CLIENT_SITUATION("client-watch-silent-node");
   host_.LeaveSilentNode(call, now);
   Route(call, now);
 }
@@ -139,20 +141,21 @@ void WatchRouter::EndRound(Call& call, TimePoint now) {
     RestartRound(call);
     return scheduler_.WakeAt(call, now + kHistoryPollInterval);
   }
-  if (watch.has_page() || watch.advanced() || unproven) return CompleteStale(call);
+  if (watch.has_page() || watch.advanced() || unproven) return CompleteStale(call, now);
   const bool refused = call.route.refusal && call.route.refusal->code != ErrorCode::kCompacted;
   if (refused) return host_.Fail(call, NoAnswerError(call, nodes_));
-  if (overdue && watch.from()) return CompleteStale(call);
+  if (overdue && watch.from()) return CompleteStale(call, now);
   if (overdue) return host_.Fail(call, NoAnswerError(call, nodes_));
   RestartRound(call);
   if (call.pinned()) return host_.RoutePinned(call, now);
   host_.OnNoNodeAvailable(call, now);
 }
 
-void WatchRouter::CompleteStale(Call& call) {
+void WatchRouter::CompleteStale(Call& call, TimePoint now) {
   WatchState& watch = call.watch();
   std::string trouble = DescribeStaleWatch(call, watch);
-  ChangePage page = watch.TakePage();
+  ChangePage page = watch.TakePage(now);
+  QUORATE_CLIENT_SITUATION("client-watch-trouble");
   page.trouble = std::move(trouble);
   if (!call.pinned() && page.certificate.node != 0) {
     watch_node_ = nodes_.FindId(page.certificate.node);

@@ -43,7 +43,7 @@ class WatchRouter {
   Node* Choose(const Call& call, TimePoint now);
   void RestartRound(Call& call);
   void EndRound(Call& call, TimePoint now);
-  void CompleteStale(Call& call);
+  void CompleteStale(Call& call, TimePoint now);
 
   NodeTable& nodes_;
   NodeSelector& selector_;

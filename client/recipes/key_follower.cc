@@ -5,6 +5,7 @@
 #include <memory>
 #include <utility>
 
+#include "client/common/situation.h"
 #include "client/recipes/calls.h"
 #include "client/recipes/composed_operation.h"
 #include "client/recipes/lock_keys.h"
@@ -58,6 +59,7 @@ class KeyFollower final : public ComposedOperation<Token> {
     }
     ReportTrouble(std::string(ToString(error.code)) + ": no node can serve a strong read");
     const bool denied = error.code == ErrorCode::kDenied && IsPermanent(error);
+    QUORATE_CLIENT_SITUATION("client-observer-rereads");
     Read(denied ? kPollTimeAfterDenial : followed_.poll_interval);
   }
 

@@ -5,6 +5,7 @@
 #include <memory>
 #include <utility>
 
+#include "client/common/situation.h"
 #include "client/core/core.h"
 #include "client/recipes/calls.h"
 #include "client/recipes/composed_operation.h"
@@ -112,6 +113,8 @@ class RenewalLoop final : public ComposedOperation<WriteReply> {
     if (!IsPermanent(reply.error()) && retry_at < state->safe_until.load()) {
       return RenewAt(*state, retry_at);
     }
+    QUORATE_CLIENT_SITUATION_IF("client-lease-given-up", !IsPermanent(reply.error()));
+    QUORATE_CLIENT_SITUATION_IF("client-lease-ended", IsPermanent(reply.error()));
     state->safe_until = milliseconds(0);
     if (options_.on_lost) RunCallback([&] { options_.on_lost(reply.error()); });
     Complete(WriteReply());

@@ -4,6 +4,7 @@
 #include <chrono>
 #include <utility>
 
+#include "client/common/situation.h"
 #include "client/core/core.h"
 #include "client/recipes/calls.h"
 #include "client/recipes/key_follower.h"
@@ -91,11 +92,13 @@ bool LockMonitor::CheckKey(HeldLock& lock, const std::vector<Item>& items) const
   const std::shared_ptr<SessionState> session = lock.session.lock();
   if (session == nullptr || session->lost) return false;
   if (items.empty()) {
+    QUORATE_CLIENT_SITUATION("client-lock-deleted");
     MarkLost(session, "the lock was lost: its key was deleted");
     return false;
   }
   if (std::exchange(lock.revision, items.front().revision) == items.front().revision) return true;
   if (!session->rewrites_guard_key) {
+    QUORATE_CLIENT_SITUATION("client-lock-overwritten");
     MarkLost(session, "the lock was lost: its key was overwritten");
     return false;
   }

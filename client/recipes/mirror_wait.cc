@@ -10,6 +10,7 @@
 #include <string>
 #include <utility>
 
+#include "client/common/situation.h"
 #include "client/core/core.h"
 #include "client/recipes/calls.h"
 #include "client/recipes/mirror_state.h"
@@ -133,6 +134,7 @@ class MirrorWaiter : public std::enable_shared_from_this<MirrorWaiter> {
     }
     const bool continues_copy = SameHistory(state.at, from) && state.at.index >= from.index;
     if (page->changes.empty() && continues_copy && !state.stopped()) {
+      QUORATE_CLIENT_SITUATION("client-mirror-probed");
       state.at = Later(state.at, page->next);
     }
   }

@@ -8,6 +8,7 @@
 #include <string>
 #include <utility>
 
+#include "client/common/situation.h"
 #include "client/core/core.h"
 #include "client/operations/writes.h"
 #include "client/recipes/calls.h"
@@ -142,6 +143,7 @@ class UpdateOperation final : public ComposedOperation<UpdateReply> {
     const bool resend = error.code == ErrorCode::kConnectionLost && revision_ != 0 &&
                         TimeLeft() >= kMinUpdateRetryTime;
     unknown_ = std::move(error);
+    QUORATE_CLIENT_SITUATION_IF("client-update-resent", resend);
     if (resend) return Write();
     Fail({});
   }
@@ -151,6 +153,7 @@ class UpdateOperation final : public ComposedOperation<UpdateReply> {
         BackOff(kFirstUpdateBackoff, kMaxUpdateBackoff, attempts_, ThreadRandom());
     const auto took = std::chrono::ceil<milliseconds>(Clock::now() - attempt_started_);
     if (!unknown_ && TimeLeft() >= delay + std::max(2 * took, kMinUpdateRetryTime)) {
+      QUORATE_CLIENT_SITUATION("client-update-conflict");
       return Read(delay);
     }
     Fail(MakeError(ErrorCode::kCompareFailed, ErrorClass::kNotExecuted,

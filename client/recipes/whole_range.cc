@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "client/common/idempotency_key.h"
+#include "client/common/situation.h"
 #include "client/proto/limits.h"
 #include "client/recipes/calls.h"
 #include "client/recipes/composed_operation.h"
@@ -77,6 +78,7 @@ class AsyncCalls::ForEachOperation final : public internal::ComposedOperation<Sc
   void OnError(Error error) {
     const bool same_state = options_.level.as_of.has_value();
     if (remaining_.first != scan_start_ && CanResumeAfter(error, options_)) {
+      QUORATE_CLIENT_SITUATION_IF("client-scan-resumed", !same_state);
       if (!same_state) ++summary_.states;
       return Start();
     }
@@ -127,6 +129,7 @@ class AsyncCalls::ScanAllOperation final : public internal::ComposedOperation<Sc
                           CanResumeAfter(page.error(), options_);
       if (resume) return Resume();
       const bool restart = page.error().code == ErrorCode::kCursorExpired && scans_ < kMaxScans;
+      QUORATE_CLIENT_SITUATION_IF("client-scan-restarted", restart);
       return restart ? Start() : Complete(std::move(page));
     }
     items_.insert(items_.end(), std::move_iterator(page->items.begin()),
@@ -144,6 +147,7 @@ class AsyncCalls::ScanAllOperation final : public internal::ComposedOperation<Sc
   }
 
   void Resume() {
+    QUORATE_CLIENT_SITUATION("client-past-scan-resumed");
     resumed_at_ = items_.size();
     const Range rest{internal::BoundAfter(items_.back()), range_.last};
     SubmitStep(MakeScan(rest, OptionsForTheRest(options_, count_)), &ScanAllOperation::OnPage);

@@ -117,7 +117,17 @@ TEST(WatchState, KeepsHalfAChangeWhileTheNodeIsTooBusy) {
   EXPECT_EQ(watch.skip(), 0U);
   EXPECT_EQ(watch.skip_position(), 7U);
   reply({.page = {.changes = {{.key = "k", .revision = 10}}, .next = {.index = 10}}});
-  EXPECT_EQ(watch.TakePage().changes.at(0).previous, "old");
+  EXPECT_EQ(watch.TakePage(now).changes.at(0).previous, "old");
+}
+
+TEST(WatchState, AStalePageAgesWhileOtherNodesAreAsked) {
+  const Token start{.index = 9};
+  const WatchState::Time now = std::chrono::steady_clock::now();
+  WatchState watch(WatchOptions().From(start));
+  watch.PrepareRequest(/*probe=*/false, now);
+  watch.OnReply({.page = {.next = start, .age = 4s}}, 1ms, now);
+  watch.OnReply({.page = {.next = start, .age = 9s}}, 1ms, now + 1s);
+  EXPECT_EQ(watch.TakePage(now + 3s).age, 7s);
 }
 
 }  // namespace
