@@ -1,4 +1,4 @@
-"""The dangerous situations that the server counts (base/situation.h), and the file in which it counts them."""
+"""The dangerous situations that the server and the client library count, and the file in which they count them."""
 
 import json
 import struct
@@ -165,6 +165,48 @@ AREAS = {
         "etcd-waiter-lost-key": "a waiter for an etcd lock whose lease has ended",
         "etcd-read-after-report": "a serializable read that must reach a revision which its node has reported",
     },
+    "Client calls": {
+        "client-write-resent": "a session write that is resent after a lost connection",
+        "client-write-unknown": "a write that must not be resent after a lost connection",
+        "client-silent-node-left": "a call that leaves a silent node",
+        "client-sla-fallback": "a read that falls back to a weaker level of its SLA",
+        "client-retry-failed": "a failed retry of an unanswered write",
+        "client-sent-write-cancelled": "a cancelled write that was already sent",
+        "client-closed-during-write": "a client that closes during a write",
+        "client-ordered-write-unknown": "an ordered session's write with an unknown outcome",
+        "client-read-overtaken": "a read that a concurrent call of its client overtakes",
+        "client-read-behind": "a read without session guarantees that is behind its client",
+        "client-restore-found": "a client that finds its cluster restored from a backup",
+        "client-update-conflict": "an Update that starts again after a conflict",
+        "client-update-resent": "an Update that resends its write",
+        "client-transact-conflict": "a Transact that starts again",
+        "client-commit-resent": "a Transact that resends its commit",
+    },
+    "Client locks and leases": {
+        "client-session-given-up": "a session that its client could not renew in time",
+        "client-opening-cancelled": "a first attempt at a lock with an unknown outcome",
+        "client-release-repeated": "a release that is repeated in the background",
+        "client-waiter-rejoins": "a lock's waiter that replaces its session",
+        "client-acquisition-unknown": "a waiter's attempt at a lock with an unknown outcome",
+        "client-lock-deleted": "a holder that sees its lock's key deleted",
+        "client-lock-overwritten": "a holder that sees its lock's key overwritten",
+        "client-observer-rereads": "a holder or observer whose read fails",
+        "client-lease-given-up": "a lease that its keeper could not renew in time",
+        "client-lease-ended": "a keeper that finds its lease ended",
+    },
+    "Client scans and watches": {
+        "client-page-repeated": "a repeated request for a scan's page",
+        "client-scan-resumed": "a ForEach that resumes in another state",
+        "client-scan-restarted": "a ScanAll that starts again",
+        "client-past-scan-resumed": "an as-of ScanAll that resumes",
+        "client-watch-part": "a write that a watch receives in parts",
+        "client-watch-split-change": "a change that arrives apart from its previous value",
+        "client-watch-stale-node": "a watch that leaves a stale node",
+        "client-watch-silent-node": "a watch that leaves a silent node",
+        "client-watch-trouble": "a watch without any fresh node",
+        "client-mirror-reloaded": "a mirror that reloads after missing changes",
+        "client-mirror-probed": "a WaitFor that advances a mirror without a change",
+    },
 }
 
 
@@ -210,13 +252,14 @@ def of_cluster(cluster: Any) -> dict[str, int] | None:
 
 
 def collect(cluster: Any, test_directory: Path) -> None:
-    """Makes the nodes count from their next start, and saves the counts when the cluster stops."""
+    """Makes the nodes and the harness's clients count from their next start, and saves the counts when the cluster stops."""
     def save() -> None:
         if counts := of_cluster(cluster):
             (test_directory / SAVED).write_text(json.dumps(counts) + "\n", encoding="utf-8")
     variables = create_counters(cluster.directory)
     for node in cluster.all_nodes:
         node.environment |= variables
+    cluster.environment = cluster.environment | variables
     cluster.at_stop.insert(0, save)  # runs last, so that a full disk cannot prevent any cleanup
 
 

@@ -40,6 +40,7 @@ class Workload:
     permissions: tuple[str, ...] = ("read", "write")
     reads_locally: bool = False
     sets_sizes: bool = False      # it chooses the nodes' storage sizes itself
+    server_settings: Mapping[str, str] = field(default_factory=dict)  # flags that replace a simulation's choices
     writes_heavily: bool = False
     measures_load: bool = False   # it judges memory and CPU time, so it needs real time and a steady leader
     scenario: Callable[[int, bool], everyday.Scenario] | None = None  # replaces faults and the cluster's options
@@ -132,6 +133,11 @@ _ENTRIES = (
              "(needs --simulate)",
              run="harness.everyday.run", share=0.02,  # negligible on the narrowest link
              programs=("quorate-callers",), scenario=everyday.of_seed, options=("--above-ceiling",)),
+    Workload("library",
+             "what the C++ library tells its callers about writes, scans, watches, mirrors, locks and leases, on shared clients",
+             run="harness.library.run", share=0.1, programs=("quorate-library",), history_prefix="lib/", retention="24h",
+             server_settings={"--watch-bytes": "4KiB"},  # A mirror must reload after missing about a second.
+             excludes=_measures_ttls, supports_profile=False),
 )
 _BY_NAME = {one.name: one for one in _ENTRIES}
 

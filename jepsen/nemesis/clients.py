@@ -1,5 +1,7 @@
 """Partitions between clients and nodes."""
 
+from collections.abc import Iterator
+
 from cluster import Cluster
 from nemesis import Fault, Nemesis
 from nemesis.partitions import text
@@ -52,4 +54,47 @@ class CutClients(Nemesis):
             # The proxy drops messages for good, but TCP never continues after a gap.
             if target == CLIENTS and link.kind == "blackhole" and self.network.backend == "proxy":
                 self.network.cut(CLIENTS, node)
+        self.network.heal()
+
+
+class ShakyClients(Nemesis):
+    """A recovery path of the client library needs a fault during one particular call, so this injects many short faults."""
+
+    name = "shaky-clients"
+    help = "one site of the clients loses connections several times a second, while another gets late replies and then none"
+    of = "network"
+    hold = (3.0, 6.0)
+    needs_quorate = hits_sites = repeats = True
+
+    STEP = 0.2  # seconds, on average
+    # The steps of the fading site. Its last replies arrive late, and the silence then outlasts the shortest TTL of 1 s.
+    LATE: sites.State = {"backward": {"delay_us": 550_000}}
+    FADE = (*[sites.OPEN] * 3, *[LATE] * 5, *[LATE | {"forward": {"flow": "stall"}}] * 8)
+
+    def begin(self) -> Fault:
+        if not self.network.sites:
+            return Fault([], "the clients of this workload have no sites", missed=True)
+        self.steps = self.take_turns()
+        return Fault(sorted(self.cluster.nodes), "the sites of the clients take turns at resets, and at late and missing replies")
+
+    def step(self) -> float | None:
+        return next(self.steps) if self.network.sites else None
+
+    def take_turns(self) -> Iterator[float]:
+        while True:
+            fading, breaking = self.random.sample(self.network.sites.names, 2)
+            for state in self.FADE:
+                self.network.sites.set(fading, self.cluster.nodes, state)
+                self.disturb(breaking)
+                yield self.STEP * self.random.uniform(0.5, 1.5)
+            self.network.sites.heal()
+
+    def disturb(self, site: str) -> None:
+        """The delays keep calls in flight until the next reset, and let the replies of one node overtake those of another."""
+        for node in self.cluster.nodes:
+            if self.random.random() < 0.35:
+                self.network.sites.reset(site, node)
+            self.network.sites.set(site, [node], {"backward": {"delay_us": self.random.choice((0, 10_000, 30_000, 80_000))}})
+
+    def end(self) -> None:
         self.network.heal()

@@ -31,9 +31,23 @@ target_link_libraries(quorate-job-queue PRIVATE quorate_client nlohmann_json::nl
 target_include_directories(quorate-job-queue PRIVATE ${PROJECT_SOURCE_DIR})
 quorate_compile_as_one(quorate-job-queue)
 
-quorate_optimize(0 quorate-job-queue)
+# The application of the workload `library`.
+add_executable(quorate-library
+  library/actor.cc library/context.cc library/holders.cc library/main.cc library/readers.cc library/transactions.cc
+  library/watchers.cc library/writers.cc)
+target_link_libraries(quorate-library PRIVATE quorate_client nlohmann_json::nlohmann_json)
+quorate_compile_as_one(quorate-library)
+
+# These programs count the client library's situations.
+add_library(quorate_count_client OBJECT count_client.cc)
+target_link_libraries(quorate_count_client PUBLIC quorate_base)
+foreach(program quorate-workload quorate-job-queue quorate-library)
+  target_link_libraries(${program} PRIVATE quorate_count_client)
+endforeach()
+
+quorate_optimize(0 quorate-job-queue quorate-library)
 quorate_optimize(1 quorate_workloads)
 quorate_optimize(g quorate-workload quorate-bystander quorate-callers)
-quorate_share_headers(0 quorate-job-queue)
+quorate_share_headers(0 quorate-job-queue quorate-library)
 quorate_share_headers(g quorate-workload quorate-bystander quorate-callers)
 quorate_share_headers(2 quorate-latency)

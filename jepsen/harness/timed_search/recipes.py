@@ -21,6 +21,8 @@ TIGHT_BOUNDS = "strong,bounded:50ms,session"
 RECIPES = (
     # Retries, and the read levels across leader changes.
     Recipe("append counter", "isolate-leader blackhole-leader kill-leader pause-leader", rate=300),
+    # What the client library tells its callers. Its recovery paths are many, so it has several recipes below.
+    Recipe("library", "shaky-clients", nodes=3, time=32),
     # Acknowledged writes must be on disk.
     Recipe("append set", "outage power-loss torn-write"),
     Recipe("register append", "swap-quorum", nodes=3, time=28),
@@ -45,6 +47,9 @@ RECIPES = (
     # A disk error must never become a wrong answer.
     Recipe("append transact etcd-transact all-features", "bad-blocks", nodes=3),
     Recipe("mixed transact etcd-lease all-features", "read-glitch bad-sector kill-one", nodes=3, value_bytes=16 << 10),
+    # The library at nodes that lag, and through outages that outlast its retries.
+    Recipe("library", "apply-pauses slow isolate-leader kill-leader", nodes=3),
+    Recipe("library", "cut-clients kill-all", nodes=3, hold=5, time=32),
     # The etcd port.
     Recipe("etcd-watch", "isolate-leader kill-one"),
     Recipe("etcd-lease", "isolate-leader kill-leader"),
@@ -58,6 +63,8 @@ RECIPES = (
     Recipe("register append", "lossy flaky swizzle kill-leader", nodes=5, network="proxy"),
     # Only distant followers confirm their reads with polls.
     Recipe("register", "one-way isolate-leader transfer kill-one", nodes=5, learners=1, clients=60, value_bytes=None, **REGIONS),
+    # The library's retries across leader changes.
+    Recipe("library", "shaky-clients pause-leader rolling-restart", time=24),
     # Membership.
     Recipe("register append", "orphan-change", time=24),
     Recipe("append bank", "members replace transfer isolate-leader halves kill-leader kill-all", learners=None),
@@ -80,6 +87,9 @@ RECIPES = (
     Recipe("lock", "apply-pauses", nodes=3, time=12, rate=100),
     Recipe("election", "apply-pauses", nodes=3, time=12, rate=100),
     Recipe("expiry", "", nodes=3, time=12, rate=100),
+    # Each fault may hide a lost wake-up of the library, or a missing renewal.
+    Recipe("library", "", nodes=3, time=12),
+    Recipe("library library lock election", "shaky-clients apply-pauses", nodes=3, time=32),
     # Each feature's state must survive a snapshot and a replay of the log.
     Recipe("all-features", "crash-at-switch", nodes=3, learners=None),
     Recipe("idempotent transact", "crash-at-switch", nodes=3),

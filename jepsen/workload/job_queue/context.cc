@@ -4,15 +4,20 @@
 #include <thread>
 #include <vector>
 
+#include "jepsen/workload/routes.h"
+
 namespace quorate::job_queue {
 
 Options Context::WithCertificate(const std::string& name) const {
   const std::string folder = Text("certs") + '/';
+  const Json& sites = settings_.at("sites");
+  const std::string site = sites.empty() ? "" : sites[clients_++ % sites.size()].get<std::string>();
   return {.endpoints = settings_.at("endpoints").get<std::vector<std::string>>(),
           .name = "quorate-job-queue",
           .timeout = Duration("timeout_ms"),
           .dial_timeout = Duration("timeout_ms") / 2,
-          .tls = {folder + "authority.crt", folder + name + ".crt", folder + name + ".key"}};
+          .tls = {folder + "authority.crt", folder + name + ".crt", folder + name + ".key"},
+          .routes = workload::SplitRoutes(site)};
 }
 
 Options Context::WithPassword() const {

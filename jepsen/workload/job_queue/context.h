@@ -45,6 +45,7 @@ class Context {
  private:
   const Json settings_;
   std::mutex output_mutex_;
+  mutable std::atomic<std::size_t> clients_ = 0;  // They take the sites in turn.
   std::atomic<bool> password_changed_ = false;
   std::atomic<bool> stopping_ = false;
 };

@@ -1,0 +1,41 @@
+"""The rules for watches and mirrors."""
+
+from harness.library.ledger import HISTORY_PREFIX, Json, Ledger, Problems, difference
+from harness.library.reads import CLOCK_RATE
+
+
+def changes(page: Json, ledger: Ledger) -> Problems:
+    """The order of the changes within one write is not promised."""
+    if page["index"] < page["from"]:
+        yield f"went back from index {page['from']} to {page['index']}"
+    revisions = [change[0] for change in page["changes"]]
+    if revisions != sorted(revisions):
+        yield f"delivered the changes after index {page['from']} out of order"
+    expected = [[one.revision, one.key, one.value, one.previous if page.get("previous") else None]
+                for one in ledger.changes(ledger.keys(page["range"]), page["from"], page["index"])]
+    if wrong := difference(sorted(page["changes"], key=lambda change: change[:2]), expected):
+        yield f"delivered {wrong} between the indexes {page['from']} and {page['index']} (revision, key, value, previous value)"
+
+
+def age(entry: Json, ledger: Ledger) -> Problems:
+    """Of a watch's page or a mirror's copy."""
+    if "age" not in entry:
+        return
+    required = ledger.committed.before(entry["began"] - entry["age"] * CLOCK_RATE - ledger.stall)
+    if missing := ledger.changes(ledger.keys(entry["range"]), entry["index"], required):
+        yield (f"claimed an age of {entry['age'] // 1000} ms at index {entry['index']}, but lacked the older change of "
+               f"{missing[0].key} at revision {missing[0].revision}")
+    if "fresh_ms" in entry and entry["age"] > entry["fresh_ms"] * 1000 + ledger.stall:
+        yield f"reported no trouble at an age of {entry['age'] // 1000} ms, with a max_age of {entry['fresh_ms']} ms"
+
+
+def failure(end: Json, _: Ledger) -> Problems:
+    if end["error"] != "COMPACTED" or end["range"][0].startswith(HISTORY_PREFIX):
+        yield f"ended with {end['error']}, although it could have continued"
+
+
+def position(copy: Json, _: Ledger) -> Problems:
+    if copy["index"] < copy["earlier"]:
+        yield f"went back from index {copy['earlier']} to {copy['index']}"
+    if copy["index"] < copy["awaited"]:
+        yield f"was at index {copy['index']} after WaitFor() had succeeded for index {copy['awaited']}"

@@ -1,0 +1,13 @@
+// A program that links this file counts the client library's situations in the file of its test.
+#include "base/situation.h"
+#include "base/situation_file.h"
+#include "client/common/situation.h"
+
+namespace {
+
+[[gnu::constructor]] void CountClientSituations() {
+  quorate::CountSituationsIfRequested();
+  quorate::internal::count_client_situation = quorate::count_situation;
+}
+
+}  // namespace

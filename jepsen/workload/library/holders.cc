@@ -1,0 +1,242 @@
+// Locks, leaderships, sessions and leases. Each holds one key, whose versions show when it ended.
+#include <atomic>
+#include <boost/asio/use_future.hpp>
+#include <functional>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <string>
+#include <thread>
+#include <utility>
+
+#include "jepsen/workload/library/keys.h"
+#include "jepsen/workload/library/roles.h"
+
+namespace quorate::library {
+namespace {
+
+constexpr milliseconds kLostPollInterval{40};
+// Ordinary faults outlast the short TTLs. The long one outlasts the test, so that expiry cannot
+// pass for a release.
+milliseconds AnyTtl(const Actor& actor) {
+  return actor.Millis({1000, 1000, 1000, 2000, 600'000, 600'000});
+}
+
+// Records what a handle says about one key, from the acquisition to the release.
+class Hold {
+ public:
+  Hold(const Actor& actor, const char* call, std::string key, milliseconds ttl)
+      : actor_(actor), entry_(actor.Begin(call)), key_(std::move(key)), ttl_(ttl) {}
+  Hold(const Hold&) = delete;
+  // The handle must be destroyed first.
+  ~Hold() {
+    notices_->released = true;
+    entry_["notices"] = notices_->count.load();
+    if (revision_ != 0) actor_.End("hold", entry_);
+  }
+
+  const std::string& key() const { return key_; }
+  const std::string& value() const { return value_; }
+  milliseconds ttl() const { return ttl_; }
+
+  std::function<void()> OnLost() const {
+    return [&context = actor_.context, notices = notices_] {
+      if (notices->released) context.Record("late", {{"call", "on_lost"}});
+      ++notices->count;
+    };
+  }
+
+  void OnAcquired(std::uint64_t revision, std::function<bool()> lost) {
+    revision_ = revision;
+    lost_ = std::move(lost);
+    entry_.update(
+        {{"key", key_}, {"value", value_}, {"index", revision}, {"ttl_ms", ttl_.count()}});
+  }
+
+  // Polls lost(). If that is true, on_lost must follow, unless a renewal was just arriving.
+  void KeepUpTo(milliseconds longest) {
+    for (const std::int64_t end = actor_.AnyTimeWithin(longest); actor_.Before(end);) {
+      const std::int64_t now = actor_.context.Now();
+      if (lost_()) {
+        entry_.emplace("lost", actor_.context.Now());
+        return Await([this] { return notices_->count > 0 || !lost_(); });
+      }
+      entry_["held"] = now;
+      std::this_thread::sleep_for(kLostPollInterval);
+    }
+  }
+
+  // Another client has ended the hold.
+  void AwaitLoss() const {
+    Await([this] { return notices_->count > 0 && lost_(); });
+  }
+
+  // Begins the entry of a write that may take effect only during the hold.
+  Json BeginGuarded(const char* call, const std::string& key, const std::string& value) const {
+    Json entry = actor_.BeginPut(call, key, value);
+    entry["guard"] = Json::array({key_, revision_});
+    entry["after_loss"] = notices_->count > 0;
+    return entry;
+  }
+
+  void PutIn(const Session& session) const {
+    const std::string key = actor_.AnyKey();
+    const std::string value = actor_.context.NewValue();
+    const Json entry = BeginGuarded("Put", key, value);
+    actor_.EndWrite(entry, actor_.client.Put(key, value, {.session = session}));
+  }
+
+  // Deletes or overwrites a lock's key, and returns whether the hold has certainly ended.
+  bool Break() const {
+    const Change overwrite = Change::Put(key_, "intruder").Ttl(milliseconds(300));
+    const Transaction change{.when = {Compare::Revision(key_, Relation::kEqual, revision_)},
+                             .then = {actor_.OneOf({Change::Delete(key_), overwrite})}};
+    return actor_.ClientAtOtherSite().Execute(change).has_value();
+  }
+
+ private:
+  struct Notices {
+    std::atomic<int> count = 0;
+    std::atomic<bool> released = false;
+  };
+
+  const Actor& actor_;
+  Json entry_;
+  const std::string key_;
+  const milliseconds ttl_;
+  const std::string value_ = actor_.context.NewValue();
+  const std::shared_ptr<Notices> notices_ = std::make_shared<Notices>();
+  std::uint64_t revision_ = 0;
+  std::function<bool()> lost_;
+};
+
+std::string NewHeldKey(const Actor& actor) {
+  return actor.context.Track(kHeld + actor.context.NewValue());
+}
+
+Json DescribeLeader(const LeaderInfo& leader) {
+  return Json::array({leader.fencing_token, leader.value});
+}
+
+template <typename Handle>
+Result<Handle> AwaitOrCancel(const Actor& actor, std::future<Result<Handle>> acquisition,
+                             const Cancellation& cancellation) {
+  if (actor.chance.Of(0.2)) {
+    acquisition.wait_for(actor.Millis({0, 1, 300}));
+    cancellation.Cancel();
+  }
+  return acquisition.get();
+}
+
+// `write` makes a guarded write. One that follows a break would itself reveal the loss.
+template <typename Handle>
+void UseLock(const Actor& actor, Hold& hold, const Handle& lock,
+             const std::function<void()>& write) {
+  hold.OnAcquired(lock.fencing_token(), [&lock] { return lock.lost(); });
+  if (actor.chance.Of(0.5)) write();
+  hold.KeepUpTo(actor.Millis({50, 500, 3000}));
+  const bool broken = actor.chance.Of(0.3) && hold.Break();
+  if (actor.chance.Of(0.5)) write();
+  if (broken) hold.AwaitLoss();
+}
+
+void HoldLock(const Actor& actor, const std::string& key) {
+  Hold hold(actor, "AcquireLock", key, AnyTtl(actor));
+  const LockOptions options{.wait = actor.OneOf({actor.Millis({0, 300, 3000}), kWaitForever}),
+                            .ttl = hold.ttl(),
+                            .holder = hold.value(),
+                            .on_lost = hold.OnLost(),
+                            .cancellation = Cancellation::Make()};
+  const auto lock =
+      AwaitOrCancel(actor, actor.client.AsyncAcquireLock(key, options, boost::asio::use_future),
+                    options.cancellation);
+  if (lock) UseLock(actor, hold, *lock, [&] { hold.PutIn(lock->session()); });
+}
+
+}  // namespace
+
+void HoldContendedLock(const Actor& actor) {
+  HoldLock(actor, kLock);
+}
+
+void HoldFreeLock(const Actor& actor) {
+  HoldLock(actor, NewHeldKey(actor));
+}
+
+void HoldLeadership(const Actor& actor) {
+  Hold hold(actor, "Campaign", kElection, AnyTtl(actor));
+  const ElectionOptions options{.wait = actor.OneOf({milliseconds(500), kWaitForever}),
+                                .ttl = hold.ttl(),
+                                .on_lost = hold.OnLost(),
+                                .cancellation = Cancellation::Make()};
+  const auto leader = AwaitOrCancel(
+      actor, actor.client.AsyncCampaign(kElection, hold.value(), options, boost::asio::use_future),
+      options.cancellation);
+  if (!leader) return;
+  UseLock(actor, hold, *leader, [&] {
+    const std::string value = actor.context.NewValue();
+    const Json entry = hold.BeginGuarded("Proclaim", ProclaimedKey(), value);
+    actor.EndWrite(entry, actor.client.Proclaim(*leader, value));
+  });
+  if (actor.chance.Of(0.5)) static_cast<void>(actor.client.Resign(*leader));
+}
+
+void HoldSession(const Actor& actor) {
+  Hold hold(actor, "OpenSession", NewHeldKey(actor), AnyTtl(actor));
+  const auto session = actor.client.OpenSession({.ttl = hold.ttl(), .on_lost = hold.OnLost()});
+  if (!session) return;
+  const auto put =
+      actor.client.Put(hold.key(), hold.value(), {.session = *session, .attach = true});
+  if (!put) return;
+  hold.OnAcquired(put->revision, [&session] { return session->lost(); });
+  const milliseconds between_writes = actor.Millis({1500, 6000});
+  do {
+    hold.KeepUpTo(between_writes);
+    hold.PutIn(*session);
+  } while (!session->lost() && actor.chance.Of(0.7));
+}
+
+// Update() must keep the lease, or the key stays forever.
+void HoldLease(const Actor& actor) {
+  Hold hold(actor, "KeepLeaseAlive", NewHeldKey(actor), actor.Millis({1000, 1000, 2000}));
+  const auto lease = actor.client.GrantLease(hold.ttl());
+  if (!lease || !actor.client.Put(hold.key(), "new", {.lease = lease->id})) return;
+  const auto put = actor.client.Update(hold.key(), [&](const std::optional<std::string>& current) {
+    return current ? NewValue(hold.value()) : NewValue::Abort();
+  });
+  if (!put || !put->changed) return;
+  const auto on_lost = [notify = hold.OnLost()](const Error& /*reason*/) { notify(); };
+  const auto keeper =
+      actor.client.KeepLeaseAlive(lease->id, {.on_lost = on_lost, .timeout = actor.AnyTimeout()});
+  if (!keeper) return;
+  hold.OnAcquired(put->revision, [&keeper] { return keeper->lost(); });
+  hold.KeepUpTo(milliseconds(10'000));
+  if (actor.chance.Of(0.4) && actor.ClientAtOtherSite().RevokeLease(lease->id)) hold.AwaitLoss();
+}
+
+void ObserveLeaders(const Actor& actor) {
+  Json entry = actor.Begin("Observe");
+  std::mutex mutex;
+  std::optional<LeaderInfo> last;
+  const auto each = [&](const LeaderInfo& leader) {
+    const std::lock_guard guard(mutex);
+    entry["leaders"].push_back(DescribeLeader(leader));
+    last = leader;
+    return true;
+  };
+  const WatchOptions options{.cancellation = Cancellation::Make(),
+                             .max_age = actor.Millis({300, 3000})};
+  const auto ended = actor.client.AsyncObserve(kElection, each, options, boost::asio::use_future);
+  const std::int64_t end = actor.AnyTimeWithin(milliseconds(8000));
+  Await([&] {
+    if (actor.Before(end)) return false;
+    const auto current = actor.client.Leader(kElection);
+    const std::lock_guard guard(mutex);
+    return current && last == *current;
+  });
+  options.cancellation.Cancel();
+  ended.wait();
+  actor.End("leaders", std::move(entry));
+}
+
+}  // namespace quorate::library

@@ -1,0 +1,32 @@
+// The keys of the workload `library`. All of them have history.
+#pragma once
+
+#include <array>
+#include <string>
+
+#include "quorate/read.h"
+
+namespace quorate::library {
+
+inline constexpr const char* kData = "lib/data/";    // contended by all writers
+inline constexpr const char* kHeld = "lib/held/";    // attached to a session or a lease
+inline constexpr const char* kLarge = "lib/large/";  // for writes that watches receive in parts
+inline constexpr const char* kLock = "lib/held/lock";
+inline constexpr const char* kElection = "lib/held/election";
+
+// Under kData, in order. Some keys extend others, or directly follow a group of a listing.
+inline constexpr std::array kDataNames = {"a",     "a/1",   "a/1/x", "a/2", "a0",  "b/1",
+                                          "b/1/x", "b/1/y", "b/2",   "c",   "c/1", "c/2",
+                                          "c/3",   "d",     "d1",    "e/1"};
+
+inline std::string ProclaimedKey() {
+  return std::string(kElection) + '\0' + "lock/value";
+}
+
+// Holds the keys of kData, but begins outside the history's prefix. A watch of it depends on the
+// changes in the nodes' memory, and fails with kCompacted when it falls behind.
+inline Range VolatileDataRange() {
+  return {"lib", Range::Prefix(kData).last};
+}
+
+}  // namespace quorate::library

@@ -1,0 +1,176 @@
+// Watches and mirrors.
+#include <atomic>
+#include <memory>
+#include <optional>
+#include <stdexcept>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "jepsen/workload/library/keys.h"
+#include "jepsen/workload/library/roles.h"
+
+namespace quorate::library {
+namespace {
+
+void AppendChanges(const std::vector<KeyChange>& changes, Json& list) {
+  for (const KeyChange& one : changes) {
+    list.push_back(
+        Json::array({one.revision, one.key, one.deleted ? Json() : Json(Abbreviated(one.value)),
+                     one.previous ? Json(Abbreviated(*one.previous)) : Json()}));
+  }
+}
+
+// Follows a range through several calls, each of which resumes where the previous one ended.
+class Watcher {
+ public:
+  Watcher(const Actor& actor, Range range, const Token& from)
+      : actor_(actor), range_(std::move(range)), recorded_(from.index) {
+    options_.from = from;
+    options_.previous = actor.chance.Of(0.7);
+    options_.max_age = actor.Millis({200, 600, 3000});
+    if (actor.chance.Of(0.4)) options_.offset = EntryOffset();
+  }
+
+  // These two return false if the watch has failed.
+  bool FollowUntil(std::int64_t time) {
+    options_.Quiet(actor_.Millis({200, 1000})).AnswerAt(0);
+    return Follow([&] { return actor_.Before(time); });
+  }
+  // Without a further change, only `answer_at` ends the wait.
+  bool CatchUp() {
+    const std::uint64_t latest = actor_.context.Latest().index;
+    options_.Quiet(kWaitForever).AnswerAt(latest);
+    return Follow([&] { return recorded_ < latest; });
+  }
+
+ private:
+  bool Follow(const std::function<bool()>& continues) {
+    const auto each = [&](const ChangePage& page) {
+      OnPage(page);
+      actor_.PauseUpTo(actor_.Millis({0, 100, 400}));  // so that pages hold several writes
+      return continues() && actor_.chance.Of(0.8);
+    };
+    while (continues()) {
+      const Result<Token> end = actor_.client.Watch(range_, each, options_);
+      if (!end) {
+        actor_.context.Record("watch-error", {{"call", "Watch"},
+                                              {"range", Describe(range_)},
+                                              {"error", ToString(end.error().code)}});
+        return false;
+      }
+      options_.from = *end;
+    }
+    return true;
+  }
+
+  // The parts of a write are recorded together, if the watch has asked for parts.
+  void OnPage(const ChangePage& page) {
+    AppendChanges(page.changes, changes_);
+    if (options_.offset) options_.offset = page.offset.value_or(EntryOffset());
+    if (options_.offset && page.offset) return;
+    Json entry = actor_.Begin("Watch");
+    entry.update({{"range", Describe(range_)},
+                  {"from", std::exchange(recorded_, page.next.index)},
+                  {"index", page.next.index},
+                  {"previous", options_.previous}});
+    entry["changes"] = std::exchange(changes_, Json::array());
+    if (page.age) entry["age"] = page.age->count();
+    if (page.trouble.empty()) entry["fresh_ms"] = options_.max_age.count();
+    actor_.End("page", std::move(entry));
+  }
+
+  const Actor& actor_;
+  const Range range_;
+  WatchOptions options_;
+  std::uint64_t recorded_;
+  Json changes_ = Json::array();  // after `recorded_`
+};
+
+// The on_change of a mirror. Only a load, which it sees as an empty list, may skip changes.
+struct ChangeRecorder {
+  const Context& context;
+  Range range;
+  bool throws = false;
+  std::shared_ptr<std::atomic<bool>> stopped = std::make_shared<std::atomic<bool>>(false);
+  std::shared_ptr<std::uint64_t> recorded = std::make_shared<std::uint64_t>(0);
+
+  void operator()(const std::vector<KeyChange>& changes) const {
+    if (*stopped) context.Record("late", {{"call", "on_change"}});
+    const std::uint64_t from =
+        std::exchange(*recorded, changes.empty() ? 0 : changes.back().revision);
+    if (changes.empty()) return;
+    Json entry = {{"call", "on_change"},
+                  {"range", Describe(range)},
+                  {"from", from != 0 ? from : changes.front().revision - 1},
+                  {"index", *recorded}};
+    AppendChanges(changes, entry["changes"]);
+    context.Record("update", std::move(entry));
+    if (throws && from == 0) throw std::runtime_error("an intended exception from on_change");
+  }
+};
+
+// Returns whether the copy was recorded, after reaching `token`. `position` is that of the last
+// one.
+bool RecordCopy(const Actor& actor, const Mirror& mirror, const Range& range, const Token& token,
+                std::uint64_t& position) {
+  if (!mirror.WaitFor(token, milliseconds(150))) return false;
+  Json entry = actor.Begin("Mirror");
+  if (const auto age = mirror.Age()) entry["age"] = age->count();
+  const std::uint64_t index = mirror.at().index;
+  const std::vector<Item> items = mirror.Items();
+  if (mirror.at().index != index) return false;
+  entry.update({{"range", Describe(range)},
+                {"items", Describe(items)},
+                {"index", index},
+                {"earlier", std::exchange(position, index)},
+                {"awaited", token.index}});
+  actor.End("copy", std::move(entry));
+  return true;
+}
+
+}  // namespace
+
+void WatchData(const Actor& actor) {
+  const auto read = actor.client.Get(actor.AnyKey(), {.level = kEventual});
+  if (!read) return;
+  Watcher watcher(actor, actor.chance.Of(0.3) ? VolatileDataRange() : actor.AnyRange(),
+                  read->token);
+  if (watcher.FollowUntil(actor.AnyTimeWithin(milliseconds(8000)))) watcher.CatchUp();
+}
+
+// The later watches start when the nodes' memory may no longer hold the changes.
+void WatchLargeWrites(const Actor& actor) {
+  const Token start = actor.client.Seen();
+  const std::int64_t time = actor.AnyTimeWithin(milliseconds(10'000));
+  Await([&] { return !actor.Before(time); });
+  if (actor.chance.Of(0.4)) WriteManyKeys(actor);
+  if (actor.chance.Of(0.7)) WriteLongValues(actor);
+  for (int i = 0; i < 3; ++i) {
+    Watcher(actor, Range::Prefix(kLarge), start).CatchUp();
+    actor.PauseUpTo(milliseconds(1000));
+  }
+  Await(
+      [&] { return actor.context.stopping(); });  // Further rounds would dominate the test's cost.
+}
+
+void MirrorData(const Actor& actor) {
+  const Range range = actor.chance.Of(0.6) ? VolatileDataRange() : actor.AnyRange();
+  const ChangeRecorder recorder{actor.context, range, actor.chance.Of(0.2)};
+  const Mirror mirror = actor.client.Mirror(range, {.quiet = actor.Millis({200, 1000, 600'000}),
+                                                    .on_change = recorder,
+                                                    .max_age = actor.Millis({200, 600, 3000})});
+  std::uint64_t position = 0;
+  for (const std::int64_t end = actor.AnyTimeWithin(milliseconds(12'000)); actor.Before(end);) {
+    RecordCopy(actor, mirror, range, actor.OneOf({Token(), actor.context.Latest()}), position);
+    actor.PauseUpTo(milliseconds(200));
+  }
+  const Token latest = actor.context.Latest();
+  Await([&] { return RecordCopy(actor, mirror, range, latest, position); });
+  Await([&] { return recorder.throws || mirror.Trouble().empty(); });
+  mirror.StopAndWait();
+  *recorder.stopped = true;
+  actor.PauseUpTo(milliseconds(200));
+}
+
+}  // namespace quorate::library
