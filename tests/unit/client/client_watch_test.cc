@@ -83,6 +83,13 @@ TEST_F(TwoNodeWatch, LeavesAStaleNodeAndStaysAtTheFreshOne) {
   EXPECT_EQ(first_.requests(), 2);
 }
 
+TEST_F(TwoNodeWatch, ContinuesAfterANodeLosesItsView) {
+  first_.SetScript([](FakeSession& session, const FakeRequest& request) {
+    session.Refuse(request, wire::CURSOR_EXPIRED);
+  });
+  EXPECT_EQ(ChangedKeys(Next().value()), "abc");
+}
+
 TEST_F(TwoNodeWatch, LeavesASilentNodeWhateverItsQuietTime) {
   first_.SetScript(testing::Silence);
   EXPECT_EQ(ChangedKeys(Next(WatchOptions().Quiet(1h).MaxAge(1s)).value()), "abc");
