@@ -9,6 +9,8 @@
     etcd/            the workloads that use the etcd port; thread_driver.py runs their clients
     neighbours/      the workload in which one user tries to harm others with legal requests
     job_queue/       the workload that uses the C++ library's recipes together
+    library/         the workload that checks what the C++ library tells its callers
+    application.py   the process of those two workloads
     everyday/        the workload of ordinary loads on narrow and distant links, without faults
     simulation/      --simulate and search; fault_list.py: the schedule of a shrunk test
     timed_search/    search --for; shape.py: the options of a cluster that it varies

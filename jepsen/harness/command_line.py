@@ -195,7 +195,7 @@ def parser_of_all():
 
     every = add("test-all", help="run many tests", description="Run every workload under every -n, print a summary and exit with the worst exit code.\n\n"
                 "  jepsen/run test-all --time 10\n  jepsen/run test-all -w register,bank -n partitions -n kill,pause")
-    every.add_argument("-w", "--workload", help="run these comma-separated workloads (default: all except lock-unfenced, all-features, neighbours, job-queue, everyday and etcd-*)")
+    every.add_argument("-w", "--workload", help="run these comma-separated workloads (default: all except lock-unfenced, all-features, neighbours, job-queue, library, everyday and etcd-*)")
     every.add_argument("-n", "--nemesis", action="append", help="add a set of nemeses (repeatable, default: each group)")
     common(every, seconds=15)
 

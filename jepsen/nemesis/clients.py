@@ -92,9 +92,9 @@ class ShakyClients(Nemesis):
     def disturb(self, site: str) -> None:
         """The delays keep calls in flight until the next reset, and let the replies of one node overtake those of another."""
         for node in self.cluster.nodes:
-            if self.random.random() < 0.35:
+            if self.random.random() < 0.5:
                 self.network.sites.reset(site, node)
-            self.network.sites.set(site, [node], {"backward": {"delay_us": self.random.choice((0, 10_000, 30_000, 80_000))}})
+            self.network.sites.set(site, [node], {"backward": {"delay_us": self.random.choice((0, 20_000, 40_000, 80_000))}})
 
     def end(self) -> None:
         self.network.heal()

@@ -9,7 +9,8 @@ from report.evidence import Evidence, listed
 from report.history import as_text, count
 
 CRASHES = {"kill": "SIGKILL", "torn-write": "torn writes", "power-loss": "power loss", "bit-flip": "flipped bits"}
-WITH_OWN_CLIENTS = ("all-features", "everyday", "job-queue", "neighbours")  # their history holds only a small part of the load
+# The history of these workloads holds only a small part of the load.
+WITH_OWN_CLIENTS = ("all-features", "everyday", "job-queue", "library", "neighbours")
 LEAST_SHARE = 0.05  # of the writes must succeed in a test with few successes, so that a small, healthy test stays valid
 
 

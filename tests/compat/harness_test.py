@@ -26,6 +26,10 @@ class Commands(unittest.TestCase):
             plan, _ = command_line.test_plan(command_line.parse(f"test --simulate -n {names} --time 600 --seed 7".split()))
             self.assertEqual({one.name for one in test.schedule(plan)}, {"narrow", "mtu", "silence"})
 
+    def test_the_workload_of_the_library(self):
+        plan, _ = command_line.test_plan(command_line.parse("test --simulate -w library -n shaky-clients".split()))
+        self.assertEqual((plan.kind.programs, plan.nemeses), (("quorate-library",), ["shaky-clients"]))
+
     def test_the_stories(self):
         plan, _ = command_line.test_plan(command_line.parse("test --simulate -n stories,cut-clients".split()))
         self.assertLessEqual({"swap-quorum", "crash-points", "crash-at-switch", "bit-flips", "lost-replies", "leader-in-minority",

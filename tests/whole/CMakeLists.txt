@@ -12,7 +12,7 @@ foreach(test allowances calls controls everyday links mistakes replay replies se
   set_tests_properties(whole_${test} PROPERTIES TIMEOUT ${QUORATE_LOW_PRIORITY_TIMEOUT} COST 300 RESOURCE_LOCK whole ENVIRONMENT
     "QUORATE_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY};${QUORATE_BYTECODE};PYTHONPATH=${PROJECT_SOURCE_DIR}/jepsen")
   quorate_test_needs(whole_${test} PROGRAMS ${QUORATE_CLUSTER_PROGRAMS} ${QUORATE_HARNESS_PROGRAMS} ${QUORATE_SIMULATION_PROGRAMS}
-                                            quorate-callers quorate-job-queue quorated-controls)
+                                            quorate-callers quorate-job-queue quorate-library quorated-controls)
 endforeach()
 quorate_test_needs(whole_situations PROGRAMS quorate-sim)
 # The locks keep these tests from filling ctest's slots while they wait for the CPU. Two queues keep two cores busy at the end.

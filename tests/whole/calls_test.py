@@ -11,7 +11,7 @@ from pathlib import Path
 from processes import BIN
 
 PROGRAMS = ("quorated", "quorate", "quorate-proxy", "quorate-workload", "quorate-job-queue", "quorate-check", "quorate-hook.so",
-            "quorate-dns-hook.so", "quorate-callers")
+            "quorate-dns-hook.so", "quorate-callers", "quorate-library")
 REVIEWED = set(re.sub("#.*", "", Path(__file__).with_name("reviewed_calls.txt").read_text()).split())
 BLOCKING = re.compile(r"wait|sleep|poll|select|suspend|_(timed|clock|rd|wr)*lock$|join|recv|send|accept|splice|(read|write)v|"
                       r"^(aio|mq|sem|io|timer|inotify)_|^(lockf|alarm|setitimer|system|popen|signalfd|gethostby.*|getnameinfo)$")

@@ -17,6 +17,11 @@ from simulation_support import SimulationTest
 ROUNDS = 20
 SEEDS_PER_ROUND = 20  # of the Raft simulator, which needs about a second for them
 
+# No partition test restores a backup under running clients, so every search lists this as not exercised.
+BEYOND_REACH = {"client-restore-found"}
+AFTER_LONG_OUTAGE = {"client-release-repeated", "client-observer-rereads"}
+OF_CLIENTS = {name for name in situations.CATALOGUE if name.startswith("client-")} - BEYOND_REACH
+
 # The options of each test, and the rarest situations that it is there for.
 PARTITION_TESTS = {
     "-w register --faults duel@0.3-10 --time 11": "second-vote-refused vote-remembered leader-change leader-cut-off",
@@ -38,6 +43,8 @@ PARTITION_TESTS = {
     "-w etcd-watch --faults none --time 8": "etcd-reader-stalled etcd-watch-overtaken etcd-watch-catches-up etcd-watch-compacted "
                                             "etcd-read-after-report cached-record-deleted values-swept",
     "-w etcd-lease --faults none --time 6": "etcd-lock-contended etcd-waiter-lost-key",
+    "-w library -n shaky-clients,apply-pauses --time 32": " ".join(OF_CLIENTS - AFTER_LONG_OUTAGE),
+    "-w library --faults pause-leader@1-2,kill-all@2.1-7 --time 9": " ".join(AFTER_LONG_OUTAGE),
 }
 # The Raft simulator runs the same core, log and replica much faster. These tests repeat while any other situation is missing.
 SIMULATOR_TESTS = (
@@ -49,13 +56,14 @@ FROM_PARTITION_TESTS = {name for names in PARTITION_TESTS.values() for name in n
 
 
 def unreached(tests):
-    return {one.name for one in situations.missing(situations.total(tests))}
+    return {one.name for one in situations.missing(situations.total(tests))} - BEYOND_REACH
 
 
 class Counters(unittest.TestCase):
     def test_the_catalogue_has_exactly_the_counters_of_the_source(self):
-        sources = [path for folder in ("raft", "src", "storage") for path in (ROOT / folder).rglob("*.cc")]
-        names = {name for path in sources for name in re.findall(r'QUORATE_SITUATION(?:_IF)?\(\s*"([^"]*)"', path.read_text())}
+        sources = [path for folder in ("client", "raft", "src", "storage") for path in (ROOT / folder).rglob("*.cc")]
+        counter = re.compile(r'QUORATE_(?:CLIENT_)?SITUATION(?:_IF)?\(\s*"([^"]*)"')
+        names = {name for path in sources for name in counter.findall(path.read_text())}
         self.assertEqual(names, set(situations.CATALOGUE))
 
     def test_each_main_situation_has_a_partition_test(self):

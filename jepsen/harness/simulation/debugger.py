@@ -20,7 +20,7 @@ def programs(launcher: int) -> list[tuple[str, int]]:
             name = Path(words[0]).name
             if name.startswith("quorated") and "--id" in words:
                 found.append((f"node {words[words.index('--id') + 1]}", int(process.name)))
-            elif name in ("quorate", "quorate-workload", "quorate-job-queue"):
+            elif name in ("quorate", "quorate-workload", "quorate-job-queue", "quorate-library"):
                 found.append((name, int(process.name)))
     return sorted(found)
 

@@ -1,4 +1,4 @@
-// The keys of the workload `library`. All of them have history.
+// The keys of the workload `library`. Those under lib/ have history.
 #pragma once
 
 #include <array>
@@ -13,6 +13,7 @@ inline constexpr const char* kHeld = "lib/held/";    // attached to a session or
 inline constexpr const char* kLarge = "lib/large/";  // for writes that watches receive in parts
 inline constexpr const char* kLock = "lib/held/lock";
 inline constexpr const char* kElection = "lib/held/election";
+inline constexpr const char* kBallast = "library-ballast";
 
 // Under kData, in order. Some keys extend others, or directly follow a group of a listing.
 inline constexpr std::array kDataNames = {"a",     "a/1",   "a/1/x", "a/2", "a0",  "b/1",

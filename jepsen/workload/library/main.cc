@@ -26,9 +26,10 @@ struct RoleKind {
   int pause_ms;           // at most, between two rounds
 };
 
-constexpr std::array<RoleKind, 15> kRoles = {{
+constexpr std::array<RoleKind, 16> kRoles = {{
     {"a write", WriteOnce, 2, 200},
     {"a session's write", WriteInSession, 2, 200},
+    {"a long write", WriteBallast, 2, 1500},
     {"a closing client", WriteAndClose, 1, 2000},
     {"Update or Transact", UpdateOrTransact, 6, 400},
     {"a get", ReadKeys, 4, 150},

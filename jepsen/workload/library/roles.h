@@ -11,7 +11,9 @@ namespace quorate::library {
 void WriteOnce(const Actor& actor);
 void WriteInSession(const Actor& actor);
 void WriteAndClose(const Actor& actor);
-// Makes writes under kLarge that do not fit into one reply to a watch.
+// Displaces the changes that the nodes keep in memory for watches.
+void WriteBallast(const Actor& actor);
+// These make writes under kLarge that do not fit into one reply to a watch.
 void WriteManyKeys(const Actor& actor);
 void WriteLongValues(const Actor& actor);
 

@@ -15,6 +15,8 @@ namespace {
 constexpr int kManyKeys = 1'050;
 // A change with this value and an equal previous one exceeds one watch reply.
 constexpr std::size_t kLongValueBytes = 900 << 10;
+// A node keeps at least one block of 64 KiB of changes, and two such values exceed that.
+constexpr std::size_t kBallastBytes = 33 << 10;
 constexpr milliseconds kLargeWriteTimeout{5'000};
 
 // Starts a put, or a compare-and-set that mostly fails. `fields` are added to its entry.
@@ -100,6 +102,10 @@ void WriteAndClose(const Actor& actor) {
   actor.PauseUpTo(milliseconds(2));
   client.Close();
   last.wait();
+}
+
+void WriteBallast(const Actor& actor) {
+  static_cast<void>(actor.client.Put(kBallast, std::string(kBallastBytes, '.')));
 }
 
 void WriteManyKeys(const Actor& actor) {

@@ -29,7 +29,8 @@ RESUMED = SCAN | {"states": 2, "items": [*AT_5[:2], [C, "501", 6]], "count": 3}
 PAGE = {"f": "page", "range": ALL, "from": 5, "index": 7, "previous": True, "changes": AFTER_5, "age": 2000, "fresh_ms": 2}
 COMPACTED = {"f": "watch-error", "range": ["lib", ALL[1]], "error": "COMPACTED"}
 COPY = {"f": "copy", "range": ALL, "index": 5, "items": AT_5, "earlier": 5, "awaited": 5, "age": 0}
-HOLD = {"f": "hold", "call": "Campaign", "key": ELECTION, "value": "one", "index": 10, "ttl_ms": 2000, "held": 13_000, "notices": 1}
+HOLD = {"f": "hold", "call": "Campaign", "key": ELECTION, "value": "one", "index": 10, "ttl_ms": 2000, "held": 13_000,
+        "notices": 1}
 LEADERS = {"f": "leaders", "leaders": [[0, ""], [10, "one"], [10, "new"], [14, "two"]]}
 END = {"f": "end", "stuck": [], "held": []}
 LATER = {"began": 6500}
@@ -39,8 +40,9 @@ def ordered(*writes):
     return [write | {"session": 1, "order": order} for order, write in enumerate(writes)]
 
 
-CORRECT = [*ordered(PUT, TRANSACT, UNKNOWN, UNKNOWN | {"result": "fail", "error": "OUT_OF_ORDER"}), GUARDED, CLEAR, LISTING, RESUMED,
-           SCAN | {"max_age": 0, "guarantees": True}, SCAN | LATER | {"max_age": 1000}, PAGE, COMPACTED, COPY, HOLD, LEADERS]
+CORRECT = [*ordered(PUT, TRANSACT, UNKNOWN, UNKNOWN | {"result": "fail", "error": "OUT_OF_ORDER"}), GUARDED, CLEAR,
+           LISTING, RESUMED, SCAN | {"max_age": 0, "guarantees": True}, SCAN | LATER | {"max_age": 1000},
+           PAGE, COMPACTED, COPY, HOLD, LEADERS]
 
 # For each row: a part of the violation's sentence, and the entries that cause it.
 BROKEN = {
