@@ -1,7 +1,7 @@
 # `quorate`, the command line. All but main.cc is a library, so that unit tests can link the parts.
 quorate_library(quorate_tools
   completion.cc foreign_usage.cc
-  auth/certificate_authority.cc auth/certs.cc auth/certs_create.cc auth/session.cc auth/session_list.cc auth/users_and_roles.cc
+  auth/authority_lock.cc auth/certificate_authority.cc auth/certs.cc auth/certs_create.cc auth/session.cc auth/session_list.cc auth/users_and_roles.cc
   backup/backup.cc backup/backup_file.cc backup/backup_series.cc backup/backup_source.cc
   backup/directory_lock.cc backup/read_back.cc
   bench/bench.cc bench/load.cc bench/watch_load.cc bench/workload.cc
@@ -16,7 +16,7 @@ quorate_library(quorate_tools
   import/etcd.cc import/etcd_v2.cc import/format.cc import/import.cc import/json.cc import/json_input.cc import/json_plain.cc
   import/json_stream_reader.cc import/lines.cc import/properties.cc import/record_sink.cc import/redis.cc import/report.cc
   import/base64_evidence.cc import/source.cc
-  kv/change_command.cc kv/child.cc kv/delete_range.cc kv/explain.cc kv/get.cc kv/lock.cc kv/scan.cc kv/transaction_text.cc kv/txn.cc kv/watch.cc
+  kv/change_command.cc kv/child.cc kv/deferred_suspension.cc kv/delete_range.cc kv/explain.cc kv/get.cc kv/lock.cc kv/scan.cc kv/transaction_text.cc kv/txn.cc kv/watch.cc
   kv/descendants.cc kv/elect.cc kv/history.cc kv/lease.cc kv/lock_holder.cc kv/range_text.cc kv/supervised_command.cc
   kv/version_warning.cc kv/writes.cc
   trace/logs.cc trace/merged_logs.cc trace/trace.cc

@@ -21,6 +21,11 @@ const CLI::Option* FindFlag(const CLI::App& app, const CLI::App& command, const 
   return own != nullptr ? own : app.get_option_no_throw(name);
 }
 
+bool TakesNextWord(const CLI::Option* flag, const std::string& word) {
+  return flag != nullptr && flag->get_items_expected_max() > 0 &&
+         word.find('=') == std::string::npos;
+}
+
 // `words` are escaped, and `first` is the position after the name of the command. A command line
 // with both a positional argument and a value for --prefix is invalid, so no valid one is changed.
 void MoveArgumentAfterPrefix(const CLI::App& app, const CLI::App& command, std::size_t first,
@@ -33,7 +38,7 @@ void MoveArgumentAfterPrefix(const CLI::App& app, const CLI::App& command, std::
     if (words[i] == "--prefix" && (i + 1 == words.size() || words[i + 1].starts_with('-'))) {
       prefix = i;
     } else if (const CLI::Option* const flag = FindFlag(app, command, words[i])) {
-      if (flag->get_items_expected_max() > 0 && words[i].find('=') == std::string::npos) ++i;
+      if (TakesNextWord(flag, words[i])) ++i;
     } else if (!words[i].starts_with('-')) {
       positionals.push_back(i);
     }
@@ -55,12 +60,13 @@ void FillOmittedProposal(const CLI::App& app, const CLI::App& command, std::size
   for (; i < words.size() && words[i] != "--"; ++i) {
     const std::string& word = words[i];
     if (const CLI::Option* const flag = FindFlag(app, command, word)) {
-      if (flag->get_items_expected_max() > 0 && word.find('=') == std::string::npos) ++i;
+      if (TakesNextWord(flag, word)) ++i;
     } else if (FindFlag(app, command, word.substr(0, 2)) == nullptr) {  // as in -vv
       ++positionals;
     }
   }
   if (positionals != 1 || i + 1 >= words.size()) return;
+  if (words[i + 1].starts_with(EscapeArgument("-"))) return;  // No command starts with a dash.
   words.insert(words.begin() + static_cast<std::ptrdiff_t>(i + 1), EscapeArgument(""));
 }
 
@@ -88,6 +94,10 @@ std::vector<std::string> PrepareArguments(const CLI::App& app, std::vector<std::
     return command != nullptr && StoresValue(*command) && word.size() > 1 && word[0] == '-' &&
            word[1] != '-' && app.get_option_no_throw(word) == nullptr;
   };
+  // In "--user backup", the second word is not a command.
+  const auto follows_global_option = [&](std::size_t i) {
+    return i > 0 && TakesNextWord(FindFlag(app, app, words[i - 1]), words[i - 1]);
+  };
   for (std::size_t i = 0; i < words.size(); ++i) {
     std::string& word = words[i];
     const bool list = word.starts_with('[') && word.ends_with(']');
@@ -95,7 +105,7 @@ std::vector<std::string> PrepareArguments(const CLI::App& app, std::vector<std::
       word = EscapeArgument(std::move(word));
     } else if (word == "--") {
       after_double_dash = true;
-    } else if (command == nullptr) {
+    } else if (command == nullptr && !follows_global_option(i)) {
       command = FindSubcommand(app, word);
       after_command = i + 1;
     }

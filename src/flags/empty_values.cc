@@ -45,6 +45,13 @@ void AppendEmptyFlag(const CLI::Option& flag, const std::string& name, ResolvedW
   }
 }
 
+// CLI11 drops the empty items of "$a,$b", and takes the next word if none is left.
+void RejectEmptyList(const CLI::Option& flag, const std::string& value, ResolvedWords& resolved) {
+  if (!value.empty() && value.find_first_not_of(flag.get_delimiter()) == std::string::npos) {
+    resolved.error = flag.get_name() + ": all items of the list are empty";
+  }
+}
+
 }  // namespace
 
 ResolvedWords ResolveEmptyValues(const CLI::App& app, const std::vector<std::string>& words) {
@@ -62,7 +69,10 @@ ResolvedWords ResolveEmptyValues(const CLI::App& app, const std::vector<std::str
     resolved.words.push_back(word);
     if (flag == nullptr) {
       command = CommandAfter(command, word);
-    } else if (word == name && flag->get_items_expected_min() > 0 && next != words.end()) {
+    } else if (word != name) {
+      RejectEmptyList(*flag, word.substr(name.size() + 1), resolved);
+    } else if (flag->get_items_expected_min() > 0 && next != words.end()) {
+      RejectEmptyList(*flag, *next, resolved);
       resolved.words.push_back(*next++);  // The flag's value may look like a flag or a command.
     }
   }

@@ -13,7 +13,7 @@ namespace quorate {
 
 struct ResolvedWords {
   std::vector<std::string> words;  // "--flag=" has become "--flag" and "", except for a switch.
-  std::string error;               // Set if a switch that is not harmless has an empty value.
+  std::string error;               // Set if an empty value is not allowed.
 };
 ResolvedWords ResolveEmptyValues(const CLI::App& app, const std::vector<std::string>& words);
 

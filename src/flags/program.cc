@@ -98,9 +98,9 @@ Parsed<Program::NextStep> Program::Parse(int argc, const char* const* argv) {
     for (const auto& [option, name] : variables) option->envname(name);
   };
   const UsageErrors usage(*app_, words, info_.advise);
-  const ResolvedWords resolved = ResolveEmptyValues(*app_, words);
+  const ResolvedWords resolved = ResolveEmptyValues(*app_, PrepareArguments(*app_, words));
   try {
-    std::vector<std::string> reversed = PrepareArguments(*app_, resolved.words);
+    std::vector<std::string> reversed = resolved.words;
     std::reverse(reversed.begin(), reversed.end());  // CLI11 expects reverse order.
     app_->parse(reversed);
   } catch (const CLI::Success& request) {

@@ -257,6 +257,8 @@ class ThreeNodes(Programs):
         self.quorate("elect e a --ttl 5s --wait 1s -- sh -c 'exit 7'", 7)
         self.quorate(f"elect e a -- {BIN / 'quorate'} elect e b --wait 0s", COMPARE_FAILED)
         self.quorate(f"elect e a -- {BIN / 'quorate'} elect e --listen --limit 1 --json")
+        for words in ("e --", "-- e a", "e -- -a"):
+            self.quorate(f"elect {words} sh -c 'exit 7'", 7)
 
     def test_locks(self):
         self.quorate("lock l -- sh -c 'exit 7'", 7)

@@ -4,7 +4,6 @@
 #include <openssl/bn.h>
 #include <openssl/pem.h>
 #include <openssl/x509v3.h>
-#include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -15,6 +14,7 @@
 #include <functional>
 #include <utility>
 
+#include "tools/auth/authority_lock.h"
 #include "tools/common/replaced_file.h"
 
 namespace quorate::tools {
@@ -42,16 +42,6 @@ using PemEntries = STACK_OF(X509_INFO);  // the contents of a PEM file
 
 std::string DescribeErrno(const std::string& path) {
   return path + ": " + std::strerror(errno);
-}
-
-// Waits for an exclusive lock, which lasts until the file is closed. Returns null on an error.
-File OpenLocked(const std::string& path) {
-  File file(std::fopen(path.c_str(), "r+e"));  // NFS locks only files that are open for writing.
-  if (!file) file.reset(std::fopen(path.c_str(), "re"));
-  while (file && ::flock(::fileno(file.get()), LOCK_EX) != 0) {
-    if (errno != EINTR) return nullptr;
-  }
-  return file;
 }
 
 // Writes a temporary file and renames it, so the file appears atomically. Returns an error message,
@@ -321,9 +311,8 @@ Parsed<tls::Certificate> CertificateAuthority::Describe(const std::string& name)
 }
 
 std::string CertificateAuthority::Revoke(const std::vector<std::string>& names) const {
-  // The lock is on the key, because each revocation replaces the file that has the list.
-  const File lock = OpenLocked(directory_ + "/authority.key");
-  if (!lock) return DescribeErrno("cannot lock " + directory_ + "/authority.key");
+  const AuthorityLock lock(directory_);
+  if (!lock.error().empty()) return lock.error();
   const std::string path = directory_ + "/authority.crt";
   const File file(std::fopen(path.c_str(), "re"));
   if (!file) return DescribeErrno(path);

@@ -4,6 +4,7 @@
 //   certs.cc                 certs: creates, revokes and prints TLS certificates
 //   certs_create.h           certs create: decides which certificates to issue or renew
 //   certificate_authority.h  the CA that both use
+//   authority_lock.h         serializes parallel runs of both
 //   session.cc               session revoke: ends client sessions
 //   session_list.h           session list: sessions, and the holder and waiters of a lock
 #pragma once

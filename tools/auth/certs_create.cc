@@ -1,6 +1,7 @@
 #include "tools/auth/certs_create.h"
 
 #include <arpa/inet.h>
+#include <sys/stat.h>
 
 #include <algorithm>
 #include <cctype>
@@ -9,6 +10,7 @@
 #include <map>
 #include <utility>
 
+#include "tools/auth/authority_lock.h"
 #include "tools/auth/certificate_authority.h"
 #include "tools/common/output.h"
 
@@ -190,6 +192,7 @@ class CertificateIssuer {
 }  // namespace
 
 ExitCode CreateCertificates(const CertsCreateArguments& arguments) {
+  if (arguments.directory.empty()) return PrintError("the directory name is empty"), kExitOther;
   auto requests = ParseCertificateRequests(arguments);
   if (!requests) return PrintError(requests.error()), kExitUsage;
   std::string cluster = arguments.cluster.empty() ? kDefaultClusterName : arguments.cluster;
@@ -198,6 +201,9 @@ ExitCode CreateCertificates(const CertsCreateArguments& arguments) {
                       " is not a valid name: use at most 64 letters, digits, '.', '-' and '_'"),
            kExitUsage;
   }
+  // Errors are left to the first write, because a read-only directory may already have all files.
+  ::mkdir(arguments.directory.c_str(), 0700);
+  const AuthorityLock lock(arguments.directory);
   bool created = false;
   const auto authority = CertificateAuthority::OpenOrCreate(arguments.directory, cluster, created);
   if (!authority) return PrintError(authority.error()), kExitOther;

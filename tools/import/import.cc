@@ -163,6 +163,9 @@ bool Import::Begin() {
     return false;
   }
   format_ = detected->format;
+  if ((format_ == &kEnvFormat || format_ == &kPropertiesFormat) && LooksLikeScanOutput(head)) {
+    intake_.Warn(0, "each line has a tab: use --format lines if this file is an export");
+  }
   if (!settings_.json) {
     std::cerr << NameOfInput(arguments_.file) << " was detected as " << detected->description << " (--format "
               << format_->name << ")\n";

@@ -50,7 +50,10 @@ SupervisedCommand::~SupervisedCommand() {
 }
 
 void SupervisedCommand::Wait(const Condition& must_end) {
-  PollCommand([&] { return CommandEnded() || interrupt_.raised() || must_end(); });
+  PollCommand([&] {
+    SuspendIfRequested();
+    return CommandEnded() || interrupt_.raised() || must_end();
+  });
   // A terminal or a supervisor signals both processes, and the command may be the first to notice.
   const int status = child_.Ended().value_or(0);
   if (Interrupt::arrived()) {
@@ -63,6 +66,7 @@ void SupervisedCommand::Wait(const Condition& must_end) {
 bool SupervisedCommand::Stop(int signal, const Condition& must_end) {
   SignalAll(signal);
   const auto wait_is_over = [&] {
+    SuspendIfRequested();
     if (CommandEnded()) SignalNewOrphans(signal);
     return AllEnded() || interrupt_.repeated();
   };
@@ -117,6 +121,19 @@ void SupervisedCommand::SignalNewOrphans(int signal) {
   for (const pid_t pid : descendants_.Children()) {
     if (signalled_.insert(pid).second) SignalAndResume(pid, signal);
   }
+}
+
+// A suspended process cannot renew its lock, so the command must not keep running. The members of
+// this job get SIGTSTP, as from Ctrl-Z, which lets an editor restore the terminal first.
+void SupervisedCommand::SuspendIfRequested() {
+  if (!DeferredSuspension::requested()) return;
+  if (GroupExists()) ::kill(-child_.pid(), SIGSTOP);
+  for (const pid_t pid : descendants_.All()) {
+    ::kill(pid, ::getpgid(pid) == ::getpgrp() ? SIGTSTP : SIGSTOP);
+  }
+  DeferredSuspension::Suspend();
+  for (const pid_t pid : descendants_.All()) ::kill(pid, SIGCONT);
+  if (GroupExists()) ::kill(-child_.pid(), SIGCONT);
 }
 
 }  // namespace quorate::tools

@@ -9,6 +9,7 @@
 
 #include "tools/common/interrupt.h"
 #include "tools/kv/child.h"
+#include "tools/kv/deferred_suspension.h"
 #include "tools/kv/descendants.h"
 
 namespace quorate::tools {
@@ -42,8 +43,10 @@ class SupervisedCommand {
   bool GroupExists();
   void SignalAll(int signal);
   void SignalNewOrphans(int signal);
+  void SuspendIfRequested();
 
   Interrupt& interrupt_;
+  DeferredSuspension suspension_;
   Descendants descendants_;  // precedes child_, which would otherwise count as an earlier child
   Child child_;
   std::set<pid_t> signalled_;

@@ -33,6 +33,11 @@ class CommandFiles(ClusterTest):
     def test_another_warning_does_not_hide_the_truncation(self):
         self.assertRegex(self.json("import", "-", stdin=b'a\t"1"\nb\t2')["warning"], "quotes.*truncated")
 
+    def test_an_export_that_is_named_like_a_configuration_file_is_reported(self):
+        for file in (self.folder / "a.env", self.folder / "a.properties"):
+            file.write_bytes(b"zone=a\t1\n")
+            self.assertIn("--format lines", self.error_of(OK, "import", "--dry-run", file))
+
     def test_an_export_fails_on_a_full_disk_or_a_closed_pipe(self):
         reader, writer = os.pipe()
         os.close(reader)
@@ -62,6 +67,14 @@ class CommandFiles(ClusterTest):
         for path in self.folder.iterdir():
             self.assertIn("not a regular file", self.error_of(USAGE, "backup", "--force", path))
             self.assertFalse(path.is_file())
+
+    def test_parallel_creations_share_one_authority(self):
+        names = [f"client{number}" for number in range(16)]
+        folder = self.folder / "new"
+        runs = [self.start("certs", "create", folder, "--renew", "--clients", f"shared,{name}") for name in names]
+        self.assertEqual({run.wait() for run in runs}, {OK})
+        self.expect(OK, "certs", "revoke", folder, *names)  # This verifies their signatures.
+        self.assertEqual({file.suffix for file in folder.iterdir()}, {".crt", ".key"})
 
     def test_parallel_revocations_all_reach_a_linked_list(self):
         names = [f"client{number}" for number in range(16)]

@@ -4,6 +4,7 @@ import itertools
 import os
 import signal
 import subprocess
+import sys
 import tempfile
 import unittest
 from pathlib import Path
@@ -22,6 +23,10 @@ while [ -e worker ] && [ ! -e finish ]; do sleep 0.1 & wait $!; done
 WORKERS = ("background", "session", "orphan", "foreground")
 SCRIPT = ("echo $$ >shell.pid; sh worker background & setsid sh worker session & (setsid sh worker orphan &);"
           "sh worker foreground; true")
+
+
+def status_of(pid, field):
+    return Path(f"/proc/{pid}/status").read_text(encoding="utf-8").split(f"\n{field}:")[1].split()[0]
 
 
 class Job:
@@ -104,6 +109,18 @@ class Descendants(ClusterTest):
                 job = self.hold(command, prefix=without_sanitizer_handlers)
                 job.process.send_signal(number)
                 self.assert_holds_until_finished(job)
+
+    def test_the_workers_are_suspended_and_resumed_with_the_holder(self):
+        # The kernel discards SIGTSTP for the process group of a session leader.
+        as_job = [sys.executable, "-c", "import subprocess, sys; sys.exit(subprocess.call(sys.argv[1:], process_group=0))"]
+        for terminal in (False, True):
+            job = self.hold(terminal=terminal, prefix=as_job)
+            holder = int(status_of(job.pid("shell"), "PPid"))
+            os.kill(holder, signal.SIGTSTP)
+            for pid in (holder, *map(job.pid, WORKERS)):
+                wait_until(lambda pid=pid: status_of(pid, "State") == "T", PATIENCE, "a process was not suspended")
+            os.kill(holder, signal.SIGCONT)
+            self.assertEqual(job.finish(), OK)
 
     def test_the_command_of_an_election_follows_the_dashes(self):
         for words in (["e"], ["--ttl", "9s", "e", "-v"], ["e", "--ttl=9s"], ["e", "[::1]"], ["e", "-1"], ["e", ""]):

@@ -1,5 +1,6 @@
 """Unset variables, typing errors and configuration files must not make a command do something else."""
 
+import contextlib
 import json
 import os
 import shlex
@@ -21,6 +22,21 @@ class Keys(ClusterTest):
                     file.write_text(f"then\n{line}\n", encoding="utf-8")
                     self.expect(code, *command(line))
                     self.assertEqual(int(self.expect(OK, "scan", "logs/", "--to=", "--count")), left)
+
+    def test_empty_values_after_a_trailing_prefix_flag(self):
+        self.expect(OK, "put", "kept/1", "x")
+        for line in ("del '' --prefix --yes=", "del --prefix --yes= ''", "del kept/ --prefix --from= -v"):
+            self.assertIn("is empty", self.error_of(USAGE, *shlex.split(line)))
+        self.assertEqual(int(self.expect(OK, "scan", "kept/", "--prefix", "--to=", "--count")), 1)
+
+    def test_a_list_of_empty_items_does_not_take_the_next_word(self):
+        for roles in (["--roles=,"], ["--roles", ",,"]):
+            self.assertIn("are empty", self.error_of(USAGE, "user", "set", "bob", *roles, "--no-secret"))
+
+    def test_the_value_of_a_global_option_may_name_a_command(self):
+        self.enterContext(contextlib.chdir(self.cluster.directory))
+        (self.cluster.directory / "test").touch()
+        self.assertEqual(self.expect(OK, "--config", "test", "elect", "e", "--", "echo", "ran"), b"ran\n")
 
     def test_a_value_may_look_like_an_empty_flag(self):
         self.expect(OK, "put", "--", "word", "--ttl=")
