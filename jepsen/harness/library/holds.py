@@ -48,7 +48,7 @@ def observations(observer: Json, ledger: Ledger) -> Problems:
     start = ledger.committed.before(observer["began"])
     indexes = [start, *(change.revision for change in ledger.changes([ELECTION, PROCLAIMED], start, math.inf))]
     remaining = (leader for leader, _ in itertools.groupby(_leader(ledger, index) for index in indexes))
-    for previous, leader in itertools.pairwise([None, *observer["leaders"]]):
+    for previous, leader in itertools.pairwise([[], *observer["leaders"]]):
         if leader == previous or leader not in remaining:
             yield f"reported the leader {leader} (token, value), which did not follow {previous or f'index {start}'}"
             return

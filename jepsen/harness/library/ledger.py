@@ -29,10 +29,10 @@ class Progress:
     def __init__(self, entries: Iterable[Json]) -> None:
         reports = sorted((entry["at"], max(entry.get("index", 0), entry.get("seen", 0))) for entry in entries)
         self._times = [at for at, _ in reports]
-        self._highest = [0, *itertools.accumulate((index for _, index in reports), max)]
+        self._highest: list[int] = list(itertools.accumulate((index for _, index in reports), max, initial=0))
 
     def before(self, time: float) -> int:
-        return int(self._highest[bisect.bisect_left(self._times, time)])
+        return self._highest[bisect.bisect_left(self._times, time)]
 
 
 class Ledger:

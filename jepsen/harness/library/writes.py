@@ -1,5 +1,6 @@
 """The rules for writes. All puts of one call store the same value, which no other call uses."""
 
+from collections.abc import Iterable
 from typing import Any
 
 from harness.library.ledger import DATA, Json, Ledger, Problems, difference
@@ -24,7 +25,7 @@ def outcome(write: Json, ledger: Ledger) -> Problems:
 def effect(write: Json, ledger: Ledger) -> Problems:
     """The call behaves as if all its steps had run at its revision."""
     for revision in [write["index"]] if write["result"] == "ok" else applied_at(write, ledger):
-        keys = [*ledger.keys([DATA, DATA + "~"]), *(step[1] for step in write["steps"] if step[0] == "put")]
+        keys = [*ledger.keys([DATA, DATA + "~"]), *(step[1] for step in write["steps"] if step[0] in ("put", "get"))]
         before = revision - 1 if write.get("committed", True) else revision
         state = {key: ledger.version(key, before).value for key in sorted(keys)}
         for step in write["steps"]:
@@ -35,6 +36,10 @@ def effect(write: Json, ledger: Ledger) -> Problems:
             yield f"took place at revision {revision}, where the cluster stored {wrong}"
 
 
+def _within(bounds: list[str], keys: Iterable[str]) -> list[str]:
+    return [key for key in keys if bounds[0] <= key < bounds[1]]
+
+
 def _replay(step: list[Any], state: dict[str, str | None], value: str | None) -> str:
     """Applies a write to the state, or describes how a read differs from it."""
     match step:
@@ -42,12 +47,12 @@ def _replay(step: list[Any], state: dict[str, str | None], value: str | None) ->
             state[key] = value
         case ["increment", key]:
             state[key] = str(int(state[key] or 0) + 1)
-        case ["delete", [first, last]]:
-            state.update({key: None for key in state if first <= key < last})
+        case ["delete", bounds]:
+            state.update(dict.fromkeys(_within(bounds, state)))
         case ["get", key, found]:
             return difference([found], [state[key]])
-        case ["scan", [first, last], limit, keys_only, items]:
-            expected = [[key, "" if keys_only else held] for key, held in state.items() if first <= key < last and held]
+        case ["scan", bounds, limit, keys_only, items]:
+            expected = [[key, "" if keys_only else state[key]] for key in _within(bounds, state) if state[key]]
             return difference([item[:2] for item in items], expected[:limit or None])
     return ""
 

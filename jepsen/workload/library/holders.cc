@@ -86,15 +86,26 @@ class Hold {
     actor_.EndWrite(entry, actor_.client.Put(key, value, {.session = session}));
   }
 
-  // Deletes or overwrites a lock's key, and returns whether the hold has certainly ended.
-  bool Break() const {
-    const Change overwrite = Change::Put(key_, "intruder").Ttl(milliseconds(300));
+  // Deletes or overwrites a lock's key.
+  void Break() const {
+    const Change overwrite = Change::Put(key_, kIntruder);
     const Transaction change{.when = {Compare::Revision(key_, Relation::kEqual, revision_)},
                              .then = {actor_.OneOf({Change::Delete(key_), overwrite})}};
-    return actor_.ClientAtOtherSite().Execute(change).has_value();
+    ExecuteAsRival(change);
+  }
+
+  void RemoveIntruder() const {
+    ExecuteAsRival({.when = {Compare::Value(key_, Relation::kEqual, kIntruder)},
+                    .then = {Change::Delete(key_)}});
   }
 
  private:
+  static constexpr const char* kIntruder = "intruder";
+
+  void ExecuteAsRival(const Transaction& change) const {
+    Await([&] { return actor_.ClientAtOtherSite().Execute(change).has_value(); });
+  }
+
   struct Notices {
     std::atomic<int> count = 0;
     std::atomic<bool> released = false;
@@ -135,9 +146,12 @@ void UseLock(const Actor& actor, Hold& hold, const Handle& lock,
   hold.OnAcquired(lock.fencing_token(), [&lock] { return lock.lost(); });
   if (actor.chance.Of(0.5)) write();
   hold.KeepUpTo(actor.Millis({50, 500, 3000}));
-  const bool broken = actor.chance.Of(0.3) && hold.Break();
+  const bool broken = actor.chance.Of(0.3);
+  if (broken) hold.Break();
   if (actor.chance.Of(0.5)) write();
-  if (broken) hold.AwaitLoss();
+  if (!broken) return;
+  hold.AwaitLoss();
+  hold.RemoveIntruder();
 }
 
 void HoldLock(const Actor& actor, const std::string& key) {

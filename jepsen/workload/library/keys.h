@@ -8,9 +8,10 @@
 
 namespace quorate::library {
 
-inline constexpr const char* kData = "lib/data/";    // contended by all writers
-inline constexpr const char* kHeld = "lib/held/";    // attached to a session or a lease
-inline constexpr const char* kLarge = "lib/large/";  // for writes that watches receive in parts
+inline constexpr const char* kData = "lib/data/";        // contended by all writers
+inline constexpr const char* kHeld = "lib/held/";        // attached to a session or a lease
+inline constexpr const char* kLarge = "lib/large/";      // for writes that watches receive in parts
+inline constexpr const char* kPrivate = "lib/private/";  // each with one writer
 inline constexpr const char* kLock = "lib/held/lock";
 inline constexpr const char* kElection = "lib/held/election";
 inline constexpr const char* kBallast = "library-ballast";

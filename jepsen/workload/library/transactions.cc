@@ -5,24 +5,25 @@
 #include <utility>
 #include <vector>
 
+#include "jepsen/workload/library/keys.h"
 #include "jepsen/workload/library/roles.h"
 
 namespace quorate::library {
 namespace {
 
-constexpr int kTransactionsPerRound = 6;
+constexpr int kTransactionsPerRound = 10;
 
 // Causes a conflict, if the function has read the key.
 void Interfere(const Actor& actor, const std::string& key) {
   constexpr milliseconds kTimeout{100};  // The other site may be cut off.
+  if (key.starts_with(kPrivate)) return;
   Client& rival = actor.ClientAtOtherSite();
   static_cast<void>(actor.chance.Of(0.3)
                         ? rival.Delete(key, {.timeout = kTimeout})
                         : rival.Put(key, actor.context.NewValue(), {.timeout = kTimeout}));
 }
 
-void UpdateKey(const Actor& actor, const Session& session) {
-  const std::string key = actor.AnyKey();
+void UpdateKey(const Actor& actor, const Session& session, const std::string& key) {
   const std::string value = actor.context.NewValue();
   const auto next = actor.OneOf<NewValue>({value, value, value, NewValue::Delete(), std::nullopt});
   Json entry = actor.BeginPut("Update", key, value);
@@ -79,13 +80,14 @@ Json WriteInTransaction(const Actor& actor, Txn& txn, const std::string& key,
 // The steps concern few keys, so that they meet the transaction's own writes.
 Json RunSteps(const Actor& actor, Txn& txn, const std::string& focus, const std::string& value) {
   Json steps = Json::array();
-  if (actor.chance.Of(0.5)) {  // The commit of a read-modify-write may be resent.
+  const bool is_private = focus.starts_with(kPrivate);
+  if (is_private || actor.chance.Of(0.2)) {  // The commit of a read-modify-write may be resent.
     const auto got = txn.Get(focus);
     if (!got) return steps;
     txn.Put(focus, value);
     steps.push_back(DescribeGet(focus, *got));
     steps.push_back(Json::array({"put", focus}));
-    if (actor.chance.Of(0.7)) return steps;
+    if (is_private) return steps;
   }
   for (std::uint64_t left = 2 + actor.chance.Below(4); left > 0; --left) {
     const std::string key = actor.chance.Of(0.5) ? focus : actor.AnyKey();
@@ -97,8 +99,7 @@ Json RunSteps(const Actor& actor, Txn& txn, const std::string& focus, const std:
   return steps;
 }
 
-void TransactOnKeys(const Actor& actor, const Session& session) {
-  const std::string focus = actor.AnyKey();
+void TransactOnKeys(const Actor& actor, const Session& session, const std::string& focus) {
   const std::string value = actor.context.NewValue();
   const bool blocking = actor.chance.Of(0.6);
   const bool aborts = actor.chance.Of(0.05);
@@ -124,8 +125,12 @@ void TransactOnKeys(const Actor& actor, const Session& session) {
 void UpdateOrTransact(const Actor& actor) {
   const Session session =
       actor.chance.Of(0.25) ? actor.client.OpenSession().value_or(Session()) : Session();
+  // On a slow link, only a write without rivals is likely to succeed before its reply is lost.
+  const std::string own_key = actor.context.Track(kPrivate + actor.context.NewValue());
+  const bool contends = actor.chance.Of(0.5);
   for (int i = 0; i < kTransactionsPerRound && !actor.context.stopping(); ++i) {
-    actor.chance.Of(0.4) ? UpdateKey(actor, session) : TransactOnKeys(actor, session);
+    const std::string key = contends ? actor.AnyKey() : own_key;
+    actor.chance.Of(0.4) ? UpdateKey(actor, session, key) : TransactOnKeys(actor, session, key);
     actor.PauseUpTo(milliseconds(200));
   }
 }
