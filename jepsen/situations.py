@@ -80,6 +80,7 @@ AREAS = {
     "Raft snapshots": {
         "snapshot-installed": "a snapshot installation",
         "snapshot-keeps-log": "a snapshot whose position the log already holds",
+        "snapshot-changes-members": "a membership change that a member learns from a snapshot",
         "snapshot-outdated": "an offer of a snapshot that is behind the commit index",
         "snapshot-repairs": "a snapshot that replaces a corrupt database",
         "install-interrupted": "an interrupted snapshot installation",

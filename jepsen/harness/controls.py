@@ -42,6 +42,8 @@ RECIPES = {
     "early-sweep": {"workload": "etcd-transact", "nemeses": "none", "rate": 200, "simulated": True, "by": ["nodes", "verify"]},
     "no-directory-sync": {"workload": "append", "nemeses": "outage", "by": ["nodes", "strong", "exactly-once"], "simulated": True},
     "trusted-hello": {"workload": "register", "nemeses": "copy-one,copy-all", "by": ["nodes", "strong"]},
+    "snapshot-keeps-old-members": {"workload": "register", "nemeses": "members,small-logs,kill-one", "nodes": 5, "hold": 4,
+                                   "seconds": 12, "rate": 100, "by": ["nodes"]},
     "resend-on-silence": {"workload": "everyday", "nemeses": "none", "simulated": True, "by": ["copies"]},
     "no-carry-over": {"workload": "everyday", "nemeses": "none", "simulated": True, "by": ["entries"]},
     "dropped-reply": {"workload": "everyday", "nemeses": "none", "simulated": True, "seeds": crowds_http_port,
@@ -92,7 +94,7 @@ def run(names=(), limit=300, seed=1, out=None, report=lambda line: None, simulat
 
 def plan_for(name, seed, simulate):
     recipe = RECIPES[name]
-    return plans.Plan(recipe["workload"], plans.parse_nemeses(recipe["nemeses"]), read=recipe.get("read", "strong"),
+    return plans.Plan(recipe["workload"], plans.parse_nemeses(recipe["nemeses"]), nodes=recipe.get("nodes", 3), read=recipe.get("read", "strong"),
                       seconds=recipe.get("seconds", ROUND), hold=recipe.get("hold", 0), rate=recipe.get("rate", 600), seed=seed,
                       control="" if name in REAL else name, simulate=simulate or recipe.get("simulated", False))
 

@@ -28,6 +28,7 @@ EXPECTED = {
     "expired-view": ("answers", "states", "replicas", "verify"),
     "early-sweep": ("nodes", "verify"),
     "no-directory-sync": ("nodes", "lost-write", "log-diverged"),
+    "snapshot-keeps-old-members": ("nodes",),
     "trusted-hello": ("nodes", "lost-write", "log-diverged", "wrong-value", "stale-read"),
     "resend-on-silence": ("copies",),
     "no-carry-over": ("entries",),

@@ -1,6 +1,6 @@
 # A node without its sockets. The simulator runs the same code on a virtual clock, network and disk.
 quorate_library(quorate_node
-  replica.cc
+  agreement.cc replica.cc
   apply/applier.cc
   data_dir/boot_history.cc data_dir/data_dir.cc data_dir/disk_space_monitor.cc data_dir/rollback_detector.cc
   expiry/expiry_driver.cc expiry/expiry_plan.cc expiry/session_keeper.cc

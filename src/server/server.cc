@@ -7,6 +7,8 @@
 #include <thread>
 #include <utility>
 
+#include "base/assert.h"
+#include "base/situation.h"
 #include "client/proto/limits.h"
 #include "src/format/version.h"
 #include "src/server/startup/peer_routes.h"
@@ -31,6 +33,20 @@ std::uint64_t RandomSeed() {
 std::size_t MaxApiClients(const ServerOptions& options) {
   constexpr std::size_t kMinClients = 256;
   return std::max(kMinClients, options.service.max_connections / 4);
+}
+
+// The index alone is ambiguous, because a new leader may put another configuration in its place.
+raft::Position ConfigurationPosition(const raft::Raft& core) {
+  const raft::Index index = core.configuration_index();
+  return {index, core.log().TermAt(index).value_or(0)};
+}
+
+// Only under test, like src/node/agreement.h.
+void AssertAgreesWithTransport(const raft::Raft& core, const PeerTransport& transport) {
+  for (const raft::Member& member : core.configuration().members) {
+    QUORATE_ASSERT(member.id == core.id() || transport.prober().links().contains(member.id),
+                   "the core and the transport agree on the members");
+  }
 }
 
 }  // namespace
@@ -365,7 +381,10 @@ void Server::Shutdown() {
 
 void Server::Pump() {
   replica_->Pump();
-  if (replica_->core().configuration_index() != routed_configuration_) UpdatePeerRoutes();
+  if (ConfigurationPosition(replica_->core()) != routed_configuration_) UpdatePeerRoutes();
+  if (count_situation != nullptr && !shutdown_->started()) {
+    AssertAgreesWithTransport(replica_->core(), *transport_);
+  }
   if (etcd_) etcd_->OnPass(*replica_);
   // Without delay, because a watch that starts before this is never charged to its user.
   const auto access = replica_->state().access();
@@ -448,7 +467,7 @@ void Server::MarkRunning() {
 // Points the transport and the clients at the current members, and forgets the addresses of
 // former ones.
 void Server::UpdatePeerRoutes() {
-  routed_configuration_ = replica_->core().configuration_index();
+  routed_configuration_ = ConfigurationPosition(replica_->core());
   const PeerRoutes routes = BuildPeerRoutes(peer_dispatcher_->Members(), options_);
   transport_->SetRoutes(routes);
   const auto has_left = [&](raft::NodeId id) { return id != options_.id && !routes.contains(id); };

@@ -168,7 +168,7 @@ class Server final : private Host {
 
   std::unique_ptr<HttpRouter> http_router_;  // created before recovery
 
-  raft::Index routed_configuration_ = 0;  // index of the configuration behind the current routes
+  raft::Position routed_configuration_;  // of the configuration behind the current routes
   raft::Time next_sweep_{0};
   raft::Time next_ping_{0};
   bool marking_running_ = false;  // a worker is writing to restart_log_

@@ -3,7 +3,7 @@
 
 import unittest
 
-from harness import command_line, test
+from harness import command_line, fault_list, test
 from harness.timed_search import service, summary
 
 REPLAY = ("test --simulate -w cas -n halves,disk-glitch --nodes 3 --read strong --time 4s --rate 150 --clients 20 --timeout 1s "
@@ -29,6 +29,9 @@ class Commands(unittest.TestCase):
     def test_the_workload_of_the_library(self):
         plan, _ = command_line.test_plan(command_line.parse("test --simulate -w library -n shaky-clients".split()))
         self.assertEqual((plan.kind.programs, plan.nemeses), (("quorate-library",), ["shaky-clients"]))
+
+    def test_a_membership_change_during_a_kill(self):
+        fault_list.check(fault_list.parse("kill-one@1-5,members@2-4,pause-one@6-8,replace@6-8", 1), 9)
 
     def test_the_stories(self):
         plan, _ = command_line.test_plan(command_line.parse("test --simulate -n stories,cut-clients".split()))

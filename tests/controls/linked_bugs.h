@@ -16,6 +16,12 @@ void InjectLostWakeUp();
 
 }  // namespace quorate::memory
 
+namespace quorate::raft {
+
+void InjectSnapshotKeepsOldMembers();
+
+}  // namespace quorate::raft
+
 namespace quorate::server {
 
 void InjectTrustedHello();

@@ -95,6 +95,9 @@ constexpr std::array kControls = {
     Named{"no-directory-sync", InjectedBug::kNone, "new and renamed files are not made durable",
           quorate::storage::InjectNoDirectorySync},
     Named{"trusted-hello", InjectedBug::kNone, "any process that claims to be a member is accepted as that member", InjectTrustedHello},
+    Named{"snapshot-keeps-old-members", InjectedBug::kNone,
+          "a node that catches up by snapshot keeps its old list of members",
+          quorate::raft::InjectSnapshotKeepsOldMembers},
     Named{"dropped-reply", InjectedBug::kNone, "a large HTTP reply is cut off while memory is scarce", quorate::memory::InjectDroppedReply},
     Named{"lost-wake-up", InjectedBug::kNone, "a release of memory does not wake the requests that wait for it", quorate::memory::InjectLostWakeUp},
 };

@@ -26,6 +26,7 @@ OF_CLIENTS = {name for name in situations.CATALOGUE if name.startswith("client-"
 PARTITION_TESTS = {
     "-w register --faults duel@0.3-10 --time 11": "second-vote-refused vote-remembered leader-change leader-cut-off",
     "-w register --faults orphan-change@0.3-5 --time 6": "voters-changed",
+    "-w register --nodes 5 --faults small-logs@0-7,kill-one@0.3-5,members@1-5 --time 7": "snapshot-changes-members",
     "-w register --faults chase-leader@0.3-4 --time 5": "tail-replaced commit-across-terms read-at-deposed-leader",
     "-w register --faults bit-flips@0.3-2 --time 3": "log-corrupt",
     "-w transact --faults read-glitch@0.3-4 --time 5": "corruption-transient apply-stopped",

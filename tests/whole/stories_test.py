@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """Each story reaches the situation that it exists for, and leaves a valid cluster wherever it is stopped."""
 
+import json
 import unittest
 
 from harness import INVALID, VALID
@@ -49,6 +50,13 @@ class Stories(SimulationTest):
 
     def test_small_logs_force_a_snapshot_under_light_load(self):
         self.assert_reaches("snapshot-installed", "small-logs@0-5,kill-one@0.3-4", 4)
+
+    def test_one_site_continues_while_the_watchers_of_the_other_are_cut_off(self):
+        words = "test --simulate -w watch --network virtual --rate 40 --seed 1 --faults cut-clients@1-14/15 --time 17"
+        out, _ = self.harness(words, VALID)
+        history = list(map(json.loads, (out / "history.jsonl").read_text().splitlines()))
+        self.assertRegex(next(line["detail"] for line in history if "fault" in line), "at site . are cut from node 1, 2, 3")
+        self.assertLessEqual({"ok", "fail"}, {line["type"] for line in history if 3e6 < line.get("returned", 0) < 13e6})
 
     def test_clients_repeat_writes_whose_replies_were_dropped(self):
         self.assert_reaches("write-repeated", "cut-clients@0.3-1,cut-clients@1.3-2,cut-clients@2.3-3", 3,

@@ -2,8 +2,8 @@
 //
 // A `follow` operation records a watcher's position. It is a violation if an acknowledged change
 // is beyond that position, and a majority has since been healthy for the limit without a break.
-// The watchers share their network with the other clients, so a majority counts as healthy and
-// reachable while those clients get writes and strong reads served, and while no fault is active.
+// A majority counts as healthy and reachable while no fault is active, and while other clients get
+// writes and strong reads served, unless a fault separates some clients from the cluster.
 #include <algorithm>
 #include <cstdint>
 #include <set>
@@ -77,6 +77,12 @@ class Liveness {
     }
   }
 
+  bool WereClientsCut(Time from, Time to) const {
+    return std::ranges::any_of(history_.faults, [&](const Fault& fault) {
+      return fault.name == "cut-clients" && fault.at <= to && from <= fault.until;
+    });
+  }
+
   // Keeps only the periods that are long enough to matter.
   void FindServedPeriods() {
     std::vector<Period> periods;
@@ -85,7 +91,8 @@ class Liveness {
       const bool strong = op.is_read() && op.level == Level::kStrong &&
                           op.on_unmet != OnUnmet::kServe && !op.is_local_read();
       if (!op.ok() || !(strong || IsAnsweredWrite(op))) continue;
-      if (periods.empty() || op.returned - periods.back().to > kLongestServiceGap) {
+      if (periods.empty() || op.returned - periods.back().to > kLongestServiceGap ||
+          WereClientsCut(periods.back().to, op.returned)) {
         periods.push_back({op.returned, op.returned});
       }
       periods.back().to = op.returned;

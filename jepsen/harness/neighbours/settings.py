@@ -7,7 +7,6 @@ from dataclasses import dataclass
 from harness import HarnessError, USAGE
 from names import unknown
 
-NAME = "neighbours"
 FULL_RATE = 500  # a lower --rate scales the bursts down
 
 MIB = 1 << 20

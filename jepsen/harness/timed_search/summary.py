@@ -9,8 +9,7 @@ from typing import Any
 import nemesis
 import situations
 from harness import BUG, INVALID, UNKNOWN, VALID
-from harness.neighbours import settings as neighbours
-from harness.plan import Plan
+from harness.plan import Plan, workloads
 from harness.simulation import search
 from harness.simulation.trial import Trial
 from harness.timed_search.service import Group, NO_FAULT, Tally
@@ -68,7 +67,7 @@ class Summary:
         self._verdicts: Counter[int] = Counter()
         self._properties: dict[str, PropertyTotal] = {}
         self._situations: Counter[str] = Counter()
-        self._workloads = Counter(dict.fromkeys([*search.all_workloads(), neighbours.NAME], 0))
+        self._workloads = Counter({name: 0 for name, kind in workloads().items() if not kind.expected_invalid})
         self._faults = Counter({name: 0 for name in nemesis.REGISTRY if name not in OUTSIDE_GUARANTEES})
         self._settings: Counter[str] = Counter()
         self._failures: list[Json] = []

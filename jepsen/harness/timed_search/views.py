@@ -6,6 +6,7 @@ from collections import Counter
 from collections.abc import Collection
 
 import situations
+from harness import workloads
 from harness.timed_search.summary import Json
 from report.properties import HOLDS, NOT_CHECKED, UNKNOWN, VIOLATED
 from report.words import plural
@@ -13,7 +14,7 @@ from report.words import plural
 WIDTH = 120
 BAR_WIDTH = 10
 PRINTED_FAILURES = 3  # Each takes three of the summary's 25 or so lines.
-REASONS = {"neighbours": "needs real time", "upgrade": "needs -n and --old", "upgrade-trial": "needs -n and --old"}
+REASONS = {"upgrade": "needs -n and --old", "upgrade-trial": "needs -n and --old"}
 
 
 def reached(counts: Collection[int]) -> str:
@@ -78,7 +79,8 @@ def property_counts(summary: Json) -> str:
 
 
 def with_reason(name: str) -> str:
-    return f"{name} ({REASONS[name]})" if name in REASONS else name
+    reason = "needs real time" if workloads.named(name).measures_load else REASONS.get(name)
+    return f"{name} ({reason})" if reason else name
 
 
 def _one_line(title: str, names: list[str]) -> str:

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/situation.h"
 #include "src/node/snapshot/snapshot_conflict.h"
 #include "src/node/snapshot/snapshot_taker.h"
 
@@ -61,6 +62,10 @@ void SnapshotInstaller::OnSwitched(const raft::SnapshotMark& mark,
   }
   replaced_.push_back(deps_.applier.ReplaceState(std::move(state), mark.position.index));
   const bool repaired = deps_.core.state_lost() || deps_.core.state_damaged();
+  QUORATE_SITUATION_IF("snapshot-changes-members",
+                       deps_.core.configuration().established &&
+                           !deps_.core.log().Matches(mark.position) &&
+                           deps_.core.configuration() != mark.configuration);
   deps_.core.OnSnapshotInstalled(deps_.host.Now(), mark);
   if (deps_.receiver.progress()) {  // Otherwise the state comes from this node's log.
     ++installed_;

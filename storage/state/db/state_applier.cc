@@ -3,11 +3,13 @@
 #include <algorithm>
 #include <chrono>
 #include <memory>
+#include <tuple>
 #include <utility>
 
 #include "base/assert.h"
 #include "base/cpu_time.h"
 #include "base/progress.h"
+#include "base/situation.h"
 #include "client/proto/limits.h"
 #include "storage/state/backup_row.h"
 #include "storage/state/commands/idempotency.h"
@@ -48,6 +50,42 @@ Status LoadRows(const ReadableState& state, std::string_view first, std::string_
     if (!store.LoadRow(row.key(), row.stored())) return FailForm();
   }
   return row.status();
+}
+
+// Under test, each verification compares the state in memory with the rows that a restart would
+// load. The members' hashes cover only the rows. A failed read proves nothing.
+void AssertAgreesWithRows(const Sessions& sessions, const ReadableState& state) {
+  Sessions loaded;
+  if (!LoadRows(state, Sessions::RowsBegin(), Sessions::RowsEnd(), loaded)) return;
+  const SessionStats held = sessions.stats();
+  const SessionStats stored = loaded.stats();
+  QUORATE_ASSERT(held.clock_us == stored.clock_us, "memory and rows agree on the cluster clock");
+  QUORATE_ASSERT(held.open == stored.open && held.ending == stored.ending &&
+                     held.response_bytes == stored.response_bytes,
+                 "memory and rows agree on the sessions");
+}
+
+void AssertAgreesWithRows(const AccessStore& access, const ReadableState& state) {
+  AccessStore loaded;
+  if (!LoadRows(state, AccessStore::kRowPrefix, AccessStore::kRowsEnd, loaded)) return;
+  const auto outline = [](const AccessStore& store) {
+    const auto policy = store.Get() ? store.Get() : std::make_shared<const AccessPolicy>();
+    return std::tuple(policy->index, policy->enforced, policy->users.size(), policy->roles.size());
+  };
+  QUORATE_ASSERT(outline(access) == outline(loaded), "memory and rows agree on access control");
+}
+
+void AssertAgreesWithRows(const Leases& leases, const ReadableState& state) {
+  Leases loaded;
+  if (!loaded.Load(state)) return;
+  QUORATE_ASSERT(leases.live() == loaded.live() && leases.ending() == loaded.ending(),
+                 "memory and rows agree on the number of leases");
+}
+
+void AssertAgreesWithRows(const History& history, const ReadableState& state) {
+  History loaded;
+  if (!loaded.Load(state, /*applied=*/0)) return;
+  QUORATE_ASSERT(history.status() == loaded.status(), "memory and rows agree on the history");
 }
 
 }  // namespace
@@ -231,6 +269,12 @@ Result<Applied> StateApplier::ApplyEntry(const raft::Entry& entry, const wire::C
   if (command != nullptr && command->has_verify() && applied->outcome == Outcome::kDone &&
       !applied->repeated) {
     Write({entry.index, entry.term});
+    if (count_situation != nullptr) {
+      AssertAgreesWithRows(sessions_, reader_);
+      AssertAgreesWithRows(access_, reader_);
+      AssertAgreesWithRows(leases_, reader_);
+      AssertAgreesWithRows(history_, reader_);
+    }
     on_verify_(command->verify());
   }
   return applied;

@@ -88,6 +88,7 @@ RECORDED = {
     "expired-view": ("Replicas held different data", "states: replicas: verify:"),
     "early-sweep": ("A node exited unexpectedly", "refusals: availability: nodes:"),
     "no-directory-sync": ("A node exited unexpectedly", "availability: nodes:"),
+    "snapshot-keeps-old-members": ("A node exited unexpectedly", "nodes:"),
     "trusted-hello": ("A node exited unexpectedly", "refusals: availability:errors-without-fault nodes:"),
     "resend-on-silence": ("A follower received the same entries", "served: copies:"),
     "no-carry-over": ("Writes entered the log repeatedly", "served: entries:"),
