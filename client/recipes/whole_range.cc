@@ -120,7 +120,12 @@ class AsyncCalls::ScanAllOperation final : public internal::ComposedOperation<Sc
     ++scans_;
     items_.clear();
     count_ = resumed_at_ = 0;
-    SubmitStep(MakeScan(range_, options_), &ScanAllOperation::OnPage);
+    SubmitStep(MakeScan(range_, options_), &ScanAllOperation::OnFirstPage);
+  }
+
+  void OnFirstPage(Result<ScanPage> page) {
+    if (page) certificate_ = page->certificate;
+    OnPage(std::move(page));
   }
 
   void OnPage(Result<ScanPage> page) {
@@ -143,6 +148,7 @@ class AsyncCalls::ScanAllOperation final : public internal::ComposedOperation<Sc
       return SubmitStep(MakeScanNext(page->next, options_), &ScanAllOperation::OnPage);
     page->items = std::move(items_);
     page->count = count_;
+    page->certificate = certificate_;
     Complete(std::move(page));
   }
 
@@ -150,12 +156,13 @@ class AsyncCalls::ScanAllOperation final : public internal::ComposedOperation<Sc
     QUORATE_CLIENT_SITUATION("client-past-scan-resumed");
     resumed_at_ = items_.size();
     const Range rest{internal::BoundAfter(items_.back()), range_.last};
-    SubmitStep(MakeScan(rest, OptionsForTheRest(options_, count_)), &ScanAllOperation::OnPage);
+    SubmitStep(MakeScan(rest, OptionsForTheRest(options_, count_)), &ScanAllOperation::OnFirstPage);
   }
 
   const Range range_;
   const ScanOptions options_;
   int scans_ = 0;
+  Certificate certificate_;  // of the first page, because later ones need not meet the level
   std::vector<Item> items_;
   std::uint64_t count_ = 0;
   std::uint64_t resumed_at_ = 0;  // the number of items when the current scan began

@@ -54,6 +54,21 @@ TEST(ClientScan, PagesFollowTheCursorOnItsConnection) {
   EXPECT_EQ(second->certificate.applied_index, 9u);
 }
 
+TEST(ClientScan, TheWholeRangeHasTheCertificateThatMetTheLevel) {
+  FakeNode node({}, [](FakeSession& session, const FakeRequest& request) {
+    const bool first = request.scan().cursor() == 0;
+    wire::ScanPage page;
+    page.set_cursor(first ? 77 : 0);
+    auto header = Success(1, 9);
+    header.mutable_certificate()->set_age_us(first ? 0 : 900);
+    session.Reply(request, header, page.SerializeAsString());
+  });
+  Client client(At({node.address()}));
+  const auto all = client.ScanAll(Range::Prefix("a"));
+  ASSERT_TRUE(all) << all.error().detail;
+  EXPECT_EQ(all->certificate.age, 0us);
+}
+
 // Like an older node, this one names no cause.
 TEST(ClientScan, WaitsForAPlaceAtTheLimit) {
   int open = 0;
