@@ -7,7 +7,7 @@ quorate_library(quorate_checkers
   formats/read_quorate.cc formats/readers.cc
   history/history.cc history/sentence.cc history/value_table.cc history/versions.cc
   invariants/availability.cc invariants/calm.cc invariants/certificates.cc invariants/exactly_once.cc invariants/expiry.cc
-  invariants/findings.cc invariants/freshness.cc invariants/index.cc invariants/local_reads.cc invariants/lock.cc invariants/refusals.cc
+  invariants/findings.cc invariants/freshness.cc invariants/index.cc invariants/local_reads.cc invariants/lock.cc invariants/refusals.cc invariants/session_rejections.cc
   invariants/values_bank.cc invariants/values_register.cc invariants/values_set.cc invariants/values_sum.cc invariants/increment_search.cc
   invariants/fencing.cc invariants/liveness.cc invariants/observers.cc invariants/queues.cc invariants/values_ranges.cc
   invariants/rollbacks.cc invariants/watch.cc invariants/white_box.cc

@@ -130,7 +130,7 @@ class Plan:
 
     @property
     def has_sites(self):
-        return not self.database and self.kind.tolerates_unknown and any(nemesis.REGISTRY[name].hits_sites for name in self.nemeses)
+        return not self.database and any(nemesis.REGISTRY[name].hits_sites for name in self.nemeses)
 
     @property
     def spares(self):

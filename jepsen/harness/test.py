@@ -286,7 +286,13 @@ def _driver(plan, cluster, recording, header, tell):
         nodes = ",".join(f"{node.id}={node.endpoint}" for node in cluster)
         return DatabaseDriver(plan, plan.database, nodes, recording.path, recording.origin_us, header, tell)
     return Driver(plan.register_part(), cluster.endpoints(), recording.path, recording.origin_us, header, tell, cluster.environment,
-                  cluster.network.client_routes.values() if cluster.network else (), cluster.workload_options() if plan.endpoints else ())
+                  cluster.network.client_routes.values() if cluster.network else (),
+                  cluster.workload_options() if plan.endpoints else _variety(plan))
+
+
+def _variety(plan):
+    """Calls give up early only in simulations with faults. Elsewhere, people and tests take a failed call for a symptom."""
+    return ["--vary", *(["--impatient"] if plan.simulate and plan.nemeses else [])]
 
 
 def _wait(driver, plan, interrupts, is_finished):

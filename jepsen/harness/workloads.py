@@ -50,7 +50,6 @@ class Workload:
     excludes: Callable[[Fault], str] = lambda fault: ""  # a reason, which follows the workload's name
     schedule: Callable[[list[str], int, float, float], list[nemesis.Event]] = nemesis.schedule
     recovery: float = nemesis.Nemesis.recovery
-    tolerates_unknown: bool = True  # many writes with an unknown outcome leave its history decidable
 
     # Its options.
     options: tuple[str, ...] = ()  # those that most workloads reject
@@ -93,7 +92,8 @@ _ENTRIES = (
     Workload("cas", options=_PADDED),
     Workload("mixed", options=_PADDED),
     Workload("watch", options=_PADDED, permissions=("read", "write", "watch")),
-    Workload("counter", tolerates_unknown=False),  # A sum does not show which additions took effect.
+    Workload("append", varies_levels=True),
+    Workload("counter", varies_levels=True),
     Workload("transact", history_prefix="txn/"),
     Workload("lock-unfenced", expected_invalid=True),
     Workload("expiry", varies_levels=True),

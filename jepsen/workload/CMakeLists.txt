@@ -2,6 +2,7 @@
 # A workload is one file here and one line in workload.cc.
 quorate_library(quorate_workloads
   recorder.cc worker.cc run.cc workload.cc registers.cc holders.cc followers.cc
+  forms/calls.cc forms/options.cc forms/transactions.cc
   register.cc append.cc counter.cc global.cc idempotent.cc set.cc bank.cc lock.cc election.cc expiry.cc watch.cc transact.cc)
 target_link_libraries(quorate_workloads PUBLIC quorate_client nlohmann_json::nlohmann_json)
 

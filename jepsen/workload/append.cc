@@ -9,10 +9,16 @@ awaitable<void> AppendOne(Worker& worker, std::string key) {
   Operation operation = worker.Begin("append", key);
   std::string piece = std::to_string(operation.at("op").get<std::uint64_t>()) + ' ';
   operation["value"] = piece;
-  Transaction transaction;
-  transaction.Then(Change::Get(key)).Then(Change::Append(key, piece));
+  const Change append = Change::Append(key, piece);
   const WriteOptions options = co_await worker.ChooseWrite(operation);
-  const auto reply = co_await worker.client().AsyncExecute(transaction, options, use_awaitable);
+  if (worker.variety().Of(0.3)) {  // Only later operations show the effect of this form.
+    const auto blind = co_await worker.forms().Apply(append, options);
+    if (!blind) co_return worker.Fail(std::move(operation), blind.error());
+    co_return worker.Succeed(std::move(operation), *blind);
+  }
+  Transaction transaction;
+  transaction.Then(Change::Get(key)).Then(append);
+  const auto reply = co_await worker.forms().Execute(transaction, options);
   if (!reply) co_return worker.Fail(std::move(operation), reply.error());
   const ChangeResult& before = reply->results.at(0);
   operation["result"] = before.found ? Operation(before.value) : Operation(nullptr);
@@ -23,12 +29,13 @@ class Append : public Workload {
  public:
   explicit Append(const std::string& prefix) : keys_(prefix + "t", 8, 60) {}
 
+  awaitable<std::string> Prepare(Worker& worker) override {
+    if (!worker.run().settings.reads_locally()) co_return std::string();
+    co_return co_await AddGlobalPrefix(worker, "t");
+  }
+
   awaitable<void> Next(Worker& worker) override {
-    if (worker.chance().Of(0.5)) {
-      co_await worker.Read(keys_.ForRead(worker.chance()), Form::kText);
-    } else {
-      co_await AppendOne(worker, keys_.ForWrite(worker.chance()));
-    }
+    return ReadOrWrite(worker, keys_, Form::kText, AppendOne);
   }
 
   awaitable<void> Conclude(Worker& worker) override {

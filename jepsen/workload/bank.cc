@@ -54,7 +54,7 @@ awaitable<void> Transfer(Worker& worker) {
   ReadOptions read;
   read.timeout = worker.run().settings.timeout;
   for (int i = 0; i < kTries; ++i) {
-    const auto got = co_await worker.client().AsyncGet(from, read, use_awaitable);
+    const auto got = co_await worker.forms().Get(from, read);
     if (!got) co_return worker.Fail(std::move(operation), got.error());
     if (!got->found || std::stoll(got->value) < amount) {
       co_return worker.Refuse(std::move(operation), "COMPARE_FAILED", "insufficient funds in " + from);
@@ -65,7 +65,7 @@ awaitable<void> Transfer(Worker& worker) {
         .Then(Change::Increment(to, amount));
     operation["if_revision"] = got->revision;
     const WriteOptions options = co_await worker.ChooseWrite(operation);
-    const auto reply = co_await worker.client().AsyncExecute(transaction, options, use_awaitable);
+    const auto reply = co_await worker.forms().Execute(transaction, options);
     if (!reply) co_return worker.Fail(std::move(operation), reply.error());
     if (reply->succeeded) co_return worker.Succeed(std::move(operation), reply->write);
   }

@@ -7,12 +7,10 @@ namespace {
 
 awaitable<void> AddOne(Worker& worker, std::string key) {
   Operation operation = worker.Begin("add", key);
-  // Never nothing, nor what another takes away again: that an add of unknown outcome was executed
-  // must show in the sum.
-  const auto by = static_cast<std::int64_t>(worker.chance().Below(9)) + 1;
-  operation["value"] = by;
+  const Change add = Change::Increment(key, IncrementOf(key));
+  operation["value"] = add.by;
   const WriteOptions options = co_await worker.ChooseWrite(operation);
-  const auto reply = co_await worker.client().AsyncIncrement(key, by, options, use_awaitable);
+  const auto reply = co_await worker.forms().Apply(add, options);
   if (!reply) co_return worker.Fail(std::move(operation), reply.error());
   operation["result"] = reply->number;
   worker.Succeed(std::move(operation), *reply);
@@ -22,12 +20,13 @@ class Counter : public Workload {
  public:
   explicit Counter(const std::string& prefix) : keys_(prefix + "n", 10, 200) {}
 
+  awaitable<std::string> Prepare(Worker& worker) override {
+    if (!worker.run().settings.reads_locally()) co_return std::string();
+    co_return co_await AddGlobalPrefix(worker, "n");
+  }
+
   awaitable<void> Next(Worker& worker) override {
-    if (worker.chance().Of(0.5)) {
-      co_await worker.Read(keys_.ForRead(worker.chance()), Form::kNumber);
-    } else {
-      co_await AddOne(worker, keys_.ForWrite(worker.chance()));
-    }
+    return ReadOrWrite(worker, keys_, Form::kNumber, AddOne);
   }
 
   awaitable<void> Conclude(Worker& worker) override {
@@ -35,7 +34,7 @@ class Counter : public Workload {
   }
 
  private:
-  // Short-lived ones: few adds of unknown outcome each, so that their sums can be told apart.
+  // Short-lived ones: few adds of unknown outcome each, which could hide a duplicate.
   Keys keys_;
 };
 

@@ -119,6 +119,8 @@ class ElectionWorkload : public Workload {
     }
   }
 
+  bool SharesClients() const override { return false; }
+
   awaitable<void> Next(Worker& worker) override {
     co_await worker.Read(ElectionKey(worker), Form::kText, kStrong);
     co_await AskForLeader(worker);

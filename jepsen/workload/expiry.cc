@@ -1,5 +1,4 @@
 // The TTL workload: each key is written once with a TTL, and is read until long after it expires.
-#include <algorithm>
 #include <deque>
 
 #include "jepsen/workload/workload.h"
@@ -21,8 +20,7 @@ class Expiry : public Workload {
  public:
   // Keys that can expire must never be read locally. Those that have expired may be.
   awaitable<std::string> Prepare(Worker& worker) override {
-    const auto is_local = [](const ReadLevel& one) { return one.level.local; };
-    if (std::ranges::none_of(worker.run().settings.levels, is_local)) co_return std::string();
+    if (!worker.run().settings.reads_locally()) co_return std::string();
     mix_ = kAroundExpiry;
     co_return co_await AddGlobalPrefix(worker, "e");
   }
@@ -45,9 +43,9 @@ class Expiry : public Workload {
     const milliseconds ttl(50 + worker.chance().Below(mix_.ttl_range_ms));
     operation["value"] = key;
     operation["ttl_us"] = std::chrono::microseconds(ttl).count();
-    WriteOptions options = co_await worker.ChooseWrite(operation);
-    options.ttl = ttl;
-    const auto reply = co_await worker.client().AsyncPut(key, key, options, use_awaitable);
+    const WriteOptions options = co_await worker.ChooseWrite(operation);
+    const Change put = Change::Put(key, key).Ttl(ttl);
+    const auto reply = co_await worker.forms().Apply(put, options);
     if (!reply) co_return worker.Fail(std::move(operation), reply.error());
     worker.Succeed(std::move(operation), *reply);
     keys_.push_back(std::move(key));

@@ -47,9 +47,7 @@ awaitable<void> ReadAmongOthers(Worker& worker, std::string key) {
     const auto reply = co_await worker.client().AsyncMultiGet(keys, options, use_awaitable);
     co_return RecordItem(worker, std::move(operation), reply);
   }
-  ScanOptions scan;
-  scan.Level(options.level).node = options.node;
-  scan.session_guarantees = options.session_guarantees;
+  const ScanOptions scan = ChooseScanOptions(worker.variety(), options, kKeysPerGroup + 1);
   const Range group = Range::Prefix(key.substr(0, key.size() - 1));
   const auto page = co_await worker.client().AsyncScan(group, scan, use_awaitable);
   RecordItem(worker, std::move(operation), page);
@@ -68,12 +66,12 @@ awaitable<void> DeleteAsRange(Worker& worker, std::string key, LastWritten& last
 }
 
 // The history shows both attempts as one operation.
-awaitable<void> WriteTwice(Worker& worker, std::string key, std::string run) {
+awaitable<void> WriteTwice(Worker& worker, std::string key) {
   Operation operation = worker.Begin("write", key);
   const std::string value = "v" + std::to_string(operation.at("op").get<std::uint64_t>());
   operation["value"] = value;
   WriteOptions options;
-  options.idempotency_key = run + value;
+  options.idempotency_key = worker.run().NewIdempotencyKey();
   auto best = co_await worker.client().AsyncPut(key, value, options, use_awaitable);
   if (best || FirstCallMayApply(best.error())) {
     auto repeated = co_await worker.client().AsyncPut(key, value, options, use_awaitable);
@@ -138,16 +136,13 @@ class Global : public Workload {
     const double choice = worker.chance().Uniform();
     if (choice < 0.45) return Write(worker, std::move(key), last_);
     if (choice < 0.6) return CompareAndSet(worker, std::move(key), last_);
-    if (choice < 0.7) return WriteTwice(worker, std::move(key), run_);
+    if (choice < 0.7) return WriteTwice(worker, std::move(key));
     if (choice < 0.8) return Delete(worker, std::move(key), last_);
     return DeleteAsRange(worker, std::move(key), last_);
   }
 
   LastWritten last_;
   std::string written_;  // the key of the write that ended last
-  // A cluster may remember the idempotency keys of an earlier test.
-  const std::string run_ =
-      std::to_string(std::chrono::system_clock::now().time_since_epoch().count()) + "/";
 };
 
 }  // namespace

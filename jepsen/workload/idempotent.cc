@@ -24,15 +24,20 @@ class IdempotentCounter : public Workload {
 
  private:
   // It repeats some successful attempts too, as if their reply had been lost.
-  awaitable<void> Add(Worker& worker, std::string key) {
+  static awaitable<void> Add(Worker& worker, std::string key) {
     constexpr int kAttempts = 3;
     Operation operation = worker.Begin("add", key);
-    const auto by = static_cast<std::int64_t>(worker.chance().Below(9)) + 1;
+    const std::int64_t by = IncrementOf(key);
     operation["value"] = by;
     WriteOptions options;
     options.timeout = worker.run().settings.timeout;
-    options.idempotency_key = run_ + std::to_string(++adds_);
-    auto best = co_await worker.client().AsyncIncrement(key, by, options, use_awaitable);
+    options.idempotency_key = worker.run().NewIdempotencyKey();
+    WriteOptions first = options;
+    if (worker.variety().Of(worker.run().habits.impatient_share)) {
+      operation["impatient"] = true;
+      GiveUpEarly(worker.run().io, worker.variety(), options.timeout, first);
+    }
+    auto best = co_await worker.client().AsyncIncrement(key, by, first, use_awaitable);
     for (int attempt = 1; attempt < kAttempts; ++attempt) {
       if (best ? !worker.chance().Of(0.2) : !FirstCallMayApply(best.error())) break;
       // A rejected retry does not settle an earlier attempt.
@@ -45,10 +50,6 @@ class IdempotentCounter : public Workload {
   }
 
   Keys keys_;
-  // A cluster may remember the keys of an earlier test.
-  const std::string run_ =
-      std::to_string(std::chrono::system_clock::now().time_since_epoch().count()) + "/";
-  std::uint64_t adds_ = 0;
 };
 
 }  // namespace

@@ -106,6 +106,8 @@ class LockWorkload : public Workload {
  public:
   explicit LockWorkload(bool fenced) : fenced_(fenced) {}
 
+  bool SharesClients() const override { return false; }
+
   awaitable<void> Next(Worker& worker) override {
     const std::string lock = LockKey(worker, worker.chance().Below(kLocks));
     co_await worker.Read(lock, Form::kText, kStrong);

@@ -114,6 +114,8 @@ void AddOptions(Syntax app, Arguments& arguments) {
       .ShowDefault();
   app.Option("--value-bytes", settings.value_bytes, "Pad values to at most this size");
   app.Option("--seed", settings.seed, "Seed the random choices").ShowDefault();
+  app.Flag("--vary", settings.vary, "Let the seed choose the forms and options of calls");
+  app.Flag("--impatient", settings.impatient, "With --vary, let some calls give up early");
   app.Option("--origin-us", arguments.origin_us,
              "Set the test's start time in CLOCK_MONOTONIC microseconds (default: now)");
   app.Option("--header", arguments.header, "Add this JSON object to the history's header");

@@ -24,14 +24,20 @@ LastWritten::Value LastWritten::Of(const std::string& key) const {
   return found == values_.end() ? Value{} : found->second;
 }
 
-awaitable<void> Write(Worker& worker, std::string key, LastWritten& last) {
+awaitable<void> Write(Worker& worker, std::string key, LastWritten& last, bool swaps) {
   Operation operation = worker.Begin("write", key);
   const std::string value = NewValue(operation);
   operation["value"] = value;
-  const WriteOptions options = co_await worker.ChooseWrite(operation);
-  const std::string padded = PadToSize(value, worker.run().settings.value_bytes);
-  const auto reply = co_await worker.client().AsyncPut(key, padded, options, use_awaitable);
+  WriteOptions options = co_await worker.ChooseWrite(operation);
+  options.return_previous = swaps;
+  const Change put = Change::Put(key, PadToSize(value, worker.run().settings.value_bytes));
+  const auto reply = co_await worker.forms().Apply(put, options);
   if (!reply) co_return worker.Fail(std::move(operation), reply.error());
+  if (swaps) {
+    operation["f"] = "cas";
+    operation["value"] = Operation::array({nullptr, value});
+    if (reply->previous) operation["value"][0] = Unpadded(*reply->previous);
+  }
   LastWritten::Value written{value, reply->revision, true};
   last.Note(key, std::move(written));
   worker.Succeed(std::move(operation), *reply);
@@ -40,7 +46,8 @@ awaitable<void> Write(Worker& worker, std::string key, LastWritten& last) {
 awaitable<void> Delete(Worker& worker, std::string key, LastWritten& last) {
   Operation operation = worker.Begin("delete", key);
   const WriteOptions options = co_await worker.ChooseWrite(operation);
-  const auto reply = co_await worker.client().AsyncDelete(key, options, use_awaitable);
+  const Change change = Change::Delete(key);
+  const auto reply = co_await worker.forms().Apply(change, options);
   if (!reply) co_return worker.Fail(std::move(operation), reply.error());
   LastWritten::Value written{{}, reply->revision, false};
   last.Note(key, std::move(written));
@@ -48,6 +55,7 @@ awaitable<void> Delete(Worker& worker, std::string key, LastWritten& last) {
 }
 
 awaitable<void> CompareAndSet(Worker& worker, std::string key, LastWritten& last) {
+  if (worker.variety().Of(0.1)) co_return co_await Write(worker, key, last, /*swaps=*/true);
   Operation operation = worker.Begin("cas", key);
   LastWritten::Value old = last.Of(key);
   const bool by_revision = old.present && worker.chance().Of(0.5);
@@ -64,8 +72,7 @@ awaitable<void> CompareAndSet(Worker& worker, std::string key, LastWritten& last
     expect = WithValue{old_padded};
   }
   const WriteOptions options = co_await worker.ChooseWrite(operation);
-  const auto reply =
-      co_await worker.client().AsyncCompareAndSet(key, expect, padded, options, use_awaitable);
+  const auto reply = co_await worker.forms().CompareAndSet(key, expect, padded, options);
   if (!reply) co_return worker.Fail(std::move(operation), reply.error());
   LastWritten::Value written{value, reply->revision, true};
   last.Note(key, std::move(written));
@@ -80,8 +87,10 @@ awaitable<void> Update(Worker& worker, std::string key, LastWritten& last) {
     operation["value"][0] = current ? Operation(Unpadded(*current)) : Operation(nullptr);
     return PadToSize(value, worker.run().settings.value_bytes);
   };
-  UpdateOptions options;
-  options.timeout = 3 * worker.run().settings.timeout;
+  const WriteOptions chosen = co_await worker.ChooseWrite(operation);
+  auto options = ForAllAttempts<UpdateOptions>(worker.run(), operation, chosen);
+  if (worker.variety().Of(0.2)) options.ttl = std::chrono::milliseconds(0);
+  if (worker.variety().Of(0.2)) options.lease = 0;
   const auto reply = co_await worker.client().AsyncUpdate(key, replace, options, use_awaitable);
   if (!reply && reply.error().code == ErrorCode::kCompareFailed) {
     co_return worker.Refuse(std::move(operation), "CONTENDED", reply.error().detail);

@@ -25,7 +25,8 @@ class LastWritten {
   std::unordered_map<std::string, Value> values_;
 };
 
-awaitable<void> Write(Worker& worker, std::string key, LastWritten& last);
+// A write that `swaps` returns the previous value, and is recorded as a compare-and-set of that.
+awaitable<void> Write(Worker& worker, std::string key, LastWritten& last, bool swaps = false);
 awaitable<void> Delete(Worker& worker, std::string key, LastWritten& last);
 // Of the value written last, mostly, so that it mostly succeeds.
 awaitable<void> CompareAndSet(Worker& worker, std::string key, LastWritten& last);

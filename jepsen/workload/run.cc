@@ -37,8 +37,13 @@ class Crew {
         signals_(io_, SIGTERM, SIGINT),
         end_(io_),
         flush_(io_) {
+    run_.habits = ChooseHabits(Variety(settings.vary, settings.seed), workload_->SharesClients(),
+                               settings.impatient);
+    const int sites = std::max(1, static_cast<int>(settings.regions.size()));
     for (int i = 0; i < settings.clients; ++i) {
-      workers_.push_back(std::make_unique<Worker>(run_, i));
+      const bool shares = i / sites % run_.habits.workers_per_client != 0;
+      const Worker* const same_site = shares ? workers_.end()[-sites].get() : nullptr;
+      workers_.push_back(std::make_unique<Worker>(run_, i, same_site));
     }
   }
 

@@ -10,24 +10,23 @@ awaitable<void> Add(Worker& worker, std::string set) {
   const auto element = operation.at("op").get<std::uint64_t>();
   operation["value"] = element;
   const WriteOptions options = co_await worker.ChooseWrite(operation);
-  const std::string key = set + '/' + std::to_string(element);
-  const auto reply = co_await worker.client().AsyncPut(key, "", options, use_awaitable);
+  const Change put = Change::Put(set + '/' + std::to_string(element), "");
+  const auto reply = co_await worker.forms().Apply(put, options);
   if (!reply) co_return worker.Fail(std::move(operation), reply.error());
   worker.Succeed(std::move(operation), *reply);
 }
 
 awaitable<void> ReadSet(Worker& worker, std::string set, bool strong) {
   Operation operation = worker.Begin("read", set);
-  ScanOptions options;
+  ReadOptions read;
   if (strong) {
     operation["level"] = "strong";
+    read.timeout = worker.run().settings.timeout;
   } else {
-    const ReadOptions chosen = worker.ChooseRead(operation);
-    options.level = chosen.level;
-    options.node = chosen.node;
-    options.session_guarantees = chosen.session_guarantees;
+    read = worker.ChooseRead(operation);
   }
-  options.timeout = worker.run().settings.timeout;
+  ScanOptions options = ChooseScanOptions(worker.variety(), read, /*least_items=*/7);
+  options.keys_only = worker.variety().Of(0.3);
   const Range range = Range::Prefix(set + '/');
   Operation elements = Operation::array();
   auto page = co_await worker.client().AsyncScan(range, options, use_awaitable);

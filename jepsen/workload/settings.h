@@ -1,6 +1,7 @@
 // What a run of a workload is asked to do.
 #pragma once
 
+#include <algorithm>
 #include <chrono>
 #include <cstdint>
 #include <string>
@@ -35,9 +36,14 @@ struct Settings {
   std::vector<Routes> regions{};  // clients take these address maps in turn
   std::string prefix{};           // of all keys
   std::uint64_t value_bytes = 0;  // values are padded to at most this size (padding.h)
+  bool vary = false;              // the seed chooses the forms and options of calls (forms/)
+  bool impatient = false;         // with `vary`: some calls give up early
 
   // Whether the cluster has other users, so that its settings must not change.
   bool shares_cluster() const { return !prefix.empty(); }
+  bool reads_locally() const {
+    return std::ranges::any_of(levels, [](const ReadLevel& one) { return one.level.local; });
+  }
 };
 
 }  // namespace quorate::workload

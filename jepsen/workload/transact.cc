@@ -23,6 +23,7 @@ struct PlannedStep {
   Kind kind = Kind::kGet;
   Range range;
   std::uint64_t limit = 0;
+  bool other_form = false;  // of a get, a put or a delete, with the same effect
 
   bool writes() const { return kind != Kind::kGet && kind != Kind::kScan; }
 };
@@ -32,6 +33,7 @@ struct PlannedTransaction {
   std::vector<PlannedStep> steps;
   bool aborts = false;
   std::string receipt;  // its key
+  std::chrono::milliseconds receipt_ttl{0};
 };
 
 // The last run of a transaction's function whose reads all succeeded.
@@ -63,11 +65,19 @@ Operation RangeStep(const char* kind, const Range& range, const std::vector<Item
   return Operation::array({kind, Operation::array({range.first, range.last}), std::move(found)});
 }
 
+Operation GetAmongOthers(Txn& txn, const std::string& key) {
+  const auto items = txn.MultiGet({key + "-absent", key});
+  if (!items) return nullptr;
+  const Operation value = items->empty() ? Operation() : Operation(items->front().value);
+  return Operation::array({"r", key, value});
+}
+
 // Returns the step as the history has it, or null if its read failed.
 Operation RunStep(Txn& txn, const PlannedStep& step, const std::string& value) {
   const std::string& key = step.range.first;
   switch (step.kind) {
     case PlannedStep::Kind::kGet: {
+      if (step.other_form) return GetAmongOthers(txn, key);
       const auto got = txn.Get(key);
       if (!got) return nullptr;
       return Operation::array({"r", key, got->found ? Operation(got->value) : Operation()});
@@ -80,10 +90,10 @@ Operation RunStep(Txn& txn, const PlannedStep& step, const std::string& value) {
       return RangeStep("scan", covered, *items);
     }
     case PlannedStep::Kind::kPut:
-      txn.Put(key, value);
+      txn.Put(key, value, {.keep_expiry = step.other_form});
       return Operation::array({"w", key, value});
     case PlannedStep::Kind::kDelete:
-      txn.Delete(key);
+      step.other_form ? txn.DeleteRange(Range::Key(key)) : txn.Delete(key);
       return Operation::array({"w", key, nullptr});
     case PlannedStep::Kind::kClear:
       break;
@@ -102,7 +112,7 @@ void RunTransaction(Txn& txn, const PlannedTransaction& plan, CompletedRun& comp
     if (steps.back().is_null()) return;
     writes |= step.writes();
   }
-  if (writes) txn.Put(plan.receipt, attempt);
+  if (writes) txn.Put(plan.receipt, attempt, {.ttl = plan.receipt_ttl});
   if (plan.aborts) txn.Abort();
   completed.steps = std::move(steps);
   completed.snapshot = txn.snapshot().index;
@@ -111,16 +121,14 @@ void RunTransaction(Txn& txn, const PlannedTransaction& plan, CompletedRun& comp
 // An ordinary scan. Returns whether it succeeded.
 awaitable<bool> ScanRange(Worker& worker, Range range, bool strong) {
   Operation operation = worker.Begin("read", "");
-  ScanOptions options;
-  options.timeout = worker.run().settings.timeout;
+  ReadOptions read;
   if (strong) {
     operation["level"] = "strong";
+    read.timeout = worker.run().settings.timeout;
   } else {
-    const ReadOptions chosen = worker.ChooseRead(operation);
-    options.level = chosen.level;
-    options.node = chosen.node;
-    options.session_guarantees = chosen.session_guarantees;
+    read = worker.ChooseRead(operation);
   }
+  const ScanOptions options = ChooseScanOptions(worker.variety(), read, /*least_items=*/1);
   const auto page = co_await worker.client().AsyncScanAll(range, options, use_awaitable);
   if (!page) {
     worker.Fail(std::move(operation), page.error());
@@ -177,10 +185,12 @@ class Transact : public Workload {
     PlannedTransaction plan;
     plan.id = std::to_string(number);
     plan.receipt = worker.Key(kHistoryPrefix) + "receipts/" + plan.id;
+    if (worker.variety().Of(0.1)) plan.receipt_ttl = std::chrono::years(1);  // outlasts any test
     plan.aborts = chance.Of(0.05);
     const std::string group = groups_.ForWrite(chance);
     for (std::uint64_t left = 2 + chance.Below(3); left > 0; --left) {
       plan.steps.push_back(PlanStep(chance, chance.Of(0.1) ? groups_.ForRead(chance) : group));
+      plan.steps.back().other_form = worker.variety().Of(0.3);
     }
     return plan;
   }
@@ -188,11 +198,9 @@ class Transact : public Workload {
   awaitable<void> TransactOnce(Worker& worker) {
     Operation operation = worker.Begin("transaction", "");
     const PlannedTransaction plan = Plan(worker, operation.at("op").get<std::uint64_t>());
-    Operation unrecorded;  // each attempt is a command of its own, so no number identifies it
-    const WriteOptions chosen = co_await worker.ChooseWrite(unrecorded);
-    TransactOptions options;
-    options.timeout = 3 * worker.run().settings.timeout;
-    options.session = chosen.session;
+    const WriteOptions chosen = co_await worker.ChooseWrite(operation);
+    auto options = ForAllAttempts<TransactOptions>(worker.run(), operation, chosen);
+    options.max_attempts = static_cast<int>(worker.variety().Below(2) * 3);
     CompletedRun completed;
     const TransactFunction function([&](Txn& txn) { RunTransaction(txn, plan, completed); });
     const auto reply = co_await worker.client().AsyncTransact(function, options, use_awaitable);

@@ -24,13 +24,13 @@ awaitable<void> Write(Worker& worker, std::string key) {
   Operation operation = worker.Begin("write", key);
   const std::string value = "v" + std::to_string(operation.at("op").get<std::uint64_t>());
   operation["value"] = value;
-  WriteOptions options = co_await worker.ChooseWrite(operation);
+  const WriteOptions options = co_await worker.ChooseWrite(operation);
+  Change put = Change::Put(key, PadToSize(value, worker.run().settings.value_bytes));
   if (worker.chance().Of(0.1)) {
-    options.ttl = milliseconds(20 + worker.chance().Below(1'000));
-    operation["ttl_us"] = std::chrono::microseconds(options.ttl).count();
+    put.ttl = milliseconds(20 + worker.chance().Below(1'000));
+    operation["ttl_us"] = std::chrono::microseconds(put.ttl).count();
   }
-  const std::string padded = PadToSize(value, worker.run().settings.value_bytes);
-  const auto reply = co_await worker.client().AsyncPut(key, padded, options, use_awaitable);
+  const auto reply = co_await worker.forms().Apply(put, options);
   if (!reply) co_return worker.Fail(std::move(operation), reply.error());
   worker.Succeed(std::move(operation), *reply);
 }
@@ -38,7 +38,8 @@ awaitable<void> Write(Worker& worker, std::string key) {
 awaitable<void> Delete(Worker& worker, std::string key) {
   Operation operation = worker.Begin("delete", key);
   const WriteOptions options = co_await worker.ChooseWrite(operation);
-  const auto reply = co_await worker.client().AsyncDelete(key, options, use_awaitable);
+  const Change change = Change::Delete(key);
+  const auto reply = co_await worker.forms().Apply(change, options);
   if (!reply) co_return worker.Fail(std::move(operation), reply.error());
   operation["result"] = reply->found ? 1 : 0;
   worker.Succeed(std::move(operation), *reply);
@@ -50,7 +51,9 @@ awaitable<Token> FetchNextPage(Worker& worker, Token from) {
   Operation operation = worker.Begin("watch", "");
   operation["value"] = from.index;
   WatchOptions options;
+  ChooseLabels(worker.variety(), options);
   options.from = from;
+  options.previous = worker.variety().Of(0.3);
   options.quiet = settings.timeout / 4;  // the call times out after four quiet periods
   if (!settings.nodes.empty() && worker.chance().Of(0.5)) {
     options.node = settings.nodes[worker.chance().Below(settings.nodes.size())];

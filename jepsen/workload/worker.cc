@@ -12,7 +12,12 @@
 namespace quorate::workload {
 namespace {
 
-constexpr std::chrono::milliseconds kSessionTtl{10'000};
+// More than any result has besides one padded value, so that its limit is never reached.
+constexpr std::size_t kResultOverhead = 16384;
+
+std::uint64_t SeedOfWorker(const Settings& settings, int number) {
+  return settings.seed * 1'000'003 + static_cast<std::uint64_t>(number);
+}
 
 Operation ToJson(const Certificate& certificate) {
   char incarnation[17];
@@ -74,16 +79,18 @@ awaitable<void> Pause(Run& run, std::chrono::microseconds time) {
   co_await timer.async_wait(use_awaitable);
 }
 
-Worker::Worker(Run& run, int number)
+Worker::Worker(Run& run, int number, const Worker* partner)
     : run_(run),
       number_(number),
-      chance_(run.settings.seed * 1'000'003 + static_cast<std::uint64_t>(number)),
+      chance_(SeedOfWorker(run.settings, number)),
+      variety_(run.settings.vary, SeedOfWorker(run.settings, number)),
+      writes_in_session_((number % 2 == 1) != variety_.Of(0.5)),
       process_(run.next_process++),
-      client_(Connect(run.settings.endpoints)),
+      link_(partner != nullptr ? partner->link_ : Connect(run.settings.endpoints)),
       timer_(run.io) {}
 
-std::unique_ptr<Client> Worker::Connect(std::vector<std::string> endpoints) {
-  Options options;
+std::shared_ptr<Worker::Link> Worker::Connect(std::vector<std::string> endpoints) {
+  Options options = ChooseClientOptions(variety_, run_.habits, run_.settings.value_bytes);
   options.endpoints = Rotated(std::move(endpoints), number_);
   options.name = "quorate-workload " + std::to_string(number_);
   options.timeout = run_.settings.timeout;
@@ -95,7 +102,7 @@ std::unique_ptr<Client> Worker::Connect(std::vector<std::string> endpoints) {
   options.observer.on_call = [this](const CallEvent& event) {
     if (on_call_) on_call_(event);
   };
-  return std::make_unique<Client>(run_.io, options);
+  return std::make_shared<Link>(run_.io, options);
 }
 
 Operation Worker::Begin(const char* function, const std::string& key) {
@@ -136,6 +143,8 @@ void Worker::Fail(Operation operation, const Error& error) {
   operation["error"] = ToJson(error);
   run_.recorder.End(operation);
   if (unknown) process_ = run_.next_process++;
+  const bool in_session = operation.value("session", std::uint64_t{0}) == link_->session.id();
+  if (in_session && error.code == ErrorCode::kOutOfOrder) link_->session = {};
 }
 
 void Worker::Refuse(Operation operation, const char* code, const std::string& detail) {
@@ -145,18 +154,24 @@ void Worker::Refuse(Operation operation, const char* code, const std::string& de
   run_.recorder.End(operation);
 }
 
+std::chrono::milliseconds Worker::ChooseTimeout() {
+  return variety_.Of(0.3) ? std::chrono::milliseconds(0) : run_.settings.timeout;
+}
+
 ReadOptions Worker::ChooseRead(Operation& operation, std::optional<Level> strong) {
   const Settings& settings = run_.settings;
   const ReadLevel chosen =
       strong ? ReadLevel{"strong", *strong} : settings.levels[chance_.Below(settings.levels.size())];
   const bool session = chosen.name == "session";
   ReadOptions options;
-  options.timeout = settings.timeout;
+  ChooseLabels(variety_, options);
+  options.explain = variety_.Of(0.1);
+  options.timeout = ChooseTimeout();
   options.level = chosen.level;
   options.session_guarantees = false;
   operation["level"] = chosen.name;
   if (session) {
-    const Token seen = client_->Seen();
+    const Token seen = client().Seen();
     operation["min_index"] = seen.index;
     // The library's own guarantee, and a token that is asked for, must come to the same.
     options.session_guarantees = chance_.Of(0.5);
@@ -178,7 +193,20 @@ ReadOptions Worker::ChooseRead(Operation& operation, std::optional<Level> strong
     options.node = settings.nodes[chance_.Below(settings.nodes.size())];
     operation["node"] = options.node;
   }
+  if (options.session_guarantees == link_->session_guarantees && variety_.Of(0.5)) {
+    options.session_guarantees.reset();
+  }
   return options;
+}
+
+awaitable<Result<GetReply>> Worker::Get(std::string key, ReadOptions options) {
+  if (variety_.Of(run_.habits.impatient_share)) {
+    ReadOptions impatient = options;
+    GiveUpEarly(run_.io, variety_, run_.settings.timeout / 10, impatient);
+    auto got = co_await forms().Get(key, impatient);
+    if (got) co_return got;
+  }
+  co_return co_await forms().Get(key, options);
 }
 
 awaitable<void> Worker::Read(std::string key, Form form, std::optional<Level> strong) {
@@ -190,7 +218,7 @@ awaitable<void> Worker::Read(std::string key, Form form, std::optional<Level> st
   } else {
     options = ChooseRead(operation, strong);
   }
-  const auto got = co_await client_->AsyncGet(key, options, use_awaitable);
+  const auto got = co_await Get(key, options);
   if (!got) co_return Fail(std::move(operation), got.error());
   if (!got->found) {
     operation["result"] = nullptr;
@@ -204,42 +232,62 @@ awaitable<void> Worker::Read(std::string key, Form form, std::optional<Level> st
 }
 
 awaitable<WriteOptions> Worker::ChooseWrite(Operation& operation) {
+  const Settings& settings = run_.settings;
   WriteOptions options;
-  options.timeout = run_.settings.timeout;
-  if (number_ % 2 == 0) co_return options;
-  options.session = co_await OpenSession(kSessionTtl);
+  ChooseLabels(variety_, options);
+  options.timeout = ChooseTimeout();
+  if (variety_.Of(0.1)) options.idempotency_key = run_.NewIdempotencyKey();
+  if (variety_.Of(0.1)) options.max_result_bytes = settings.value_bytes + kResultOverhead;
+  if (writes_in_session_) {
+    if (variety_.Of(0.02)) link_->session = {};  // Other workers may still be writing in it.
+    const SessionOptions session = ChooseSessionOptions(variety_);
+    options.session = co_await OpenSessionWith(session);
+  }
   if (options.session) {
-    options.timeout *= 3;
+    options.timeout = 3 * settings.timeout;
     NameCommand(operation, options.session);
+  }
+  // A session has state that an unknown outcome can corrupt, so its writes give up more often.
+  if (!variety_.Of(run_.habits.impatient_share * (options.session ? 3 : 1))) co_return options;
+  operation["impatient"] = true;
+  if (!settings.nodes.empty() && variety_.Of(0.2)) {
+    options.node = settings.nodes[variety_.Below(settings.nodes.size())];
+  } else {
+    GiveUpEarly(run_.io, variety_, settings.timeout, options);
   }
   co_return options;
 }
 
 awaitable<Session> Worker::OpenSession(std::chrono::milliseconds ttl) {
-  if (session_ && !session_.lost()) co_return session_;
-  SessionOptions options;
-  options.ttl = ttl;
+  return OpenSessionWith(SessionOptions().Ttl(ttl));
+}
+
+awaitable<Session> Worker::OpenSessionWith(SessionOptions options) {
+  if (link_->session && !link_->session.lost()) co_return link_->session;
   CallOptions call;
-  call.timeout = run_.settings.timeout;
-  const auto opened = co_await client_->AsyncOpenSession(options, call, use_awaitable);
-  session_ = opened ? *opened : Session();
-  next_seq_ = 1;
-  co_return session_;
+  ChooseLabels(variety_, call);
+  call.timeout = ChooseTimeout();
+  if (variety_.Of(run_.habits.impatient_share)) {
+    GiveUpEarly(run_.io, variety_, run_.settings.timeout, call);
+  }
+  const auto opened = co_await client().AsyncOpenSession(options, call, use_awaitable);
+  link_->session = opened ? *opened : Session();
+  co_return link_->session;
 }
 
 void Worker::NameCommand(Operation& operation, const Session& session) {
   operation["session"] = session.id();
-  operation["seq"] = next_seq_++;
+  operation["seq"] = link_->next_seq++;
 }
 
 awaitable<void> Worker::Forget() {
   boost::asio::thread_pool thread(1);
   std::vector<Member> members =
-      co_await boost::asio::co_spawn(thread, KnownNodes(*client_), use_awaitable);
+      co_await boost::asio::co_spawn(thread, KnownNodes(client()), use_awaitable);
   std::vector<std::string> known;  // the starting endpoints may all have been replaced
   for (Member& member : members) known.push_back(std::move(member.address));
-  client_ = Connect(std::move(known));
-  session_ = {};
+  client().Close();  // Otherwise the end of its handle would close the session.
+  link_ = Connect(std::move(known));
 }
 
 awaitable<void> Worker::Sleep(std::chrono::microseconds time) {

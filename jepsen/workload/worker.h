@@ -13,6 +13,8 @@
 #include <string>
 
 #include "jepsen/workload/chance.h"
+#include "jepsen/workload/forms/calls.h"
+#include "jepsen/workload/forms/options.h"
 #include "jepsen/workload/recorder.h"
 #include "jepsen/workload/settings.h"
 #include "quorate/client.h"
@@ -29,6 +31,12 @@ struct Run {
   Recorder& recorder;
   bool stopping = false;
   std::int64_t next_process = 0;
+  Habits habits{};
+  // The prefix of idempotency keys. A cluster may remember those of an earlier test.
+  std::string id = std::to_string(std::chrono::system_clock::now().time_since_epoch().count()) + "/";
+  std::uint64_t idempotency_keys = 0;
+
+  std::string NewIdempotencyKey() { return id + std::to_string(++idempotency_keys); }
 };
 
 // Runs the work in the background. An exception ends the run.
@@ -42,11 +50,14 @@ enum class Form : std::uint8_t { kText, kNumber };
 // Everything on the run's loop.
 class Worker {
  public:
-  Worker(Run& run, int number);
+  // With a `partner`, it uses that worker's client and session.
+  Worker(Run& run, int number, const Worker* partner = nullptr);
 
   Run& run() { return run_; }
   Chance& chance() { return chance_; }
-  Client& client() { return *client_; }
+  Variety& variety() { return variety_; }
+  Client& client() { return link_->client; }
+  CallForms forms() { return {client(), variety_}; }
   // The key with this name under the prefix of the run.
   std::string Key(const std::string& name) const { return run_.settings.prefix + name; }
 
@@ -76,12 +87,13 @@ class Worker {
   ReadOptions ChooseRead(Operation& operation, std::optional<Level> strong = {});
   // A whole read of one key. With kStrong, it is not pinned to a node either.
   awaitable<void> Read(std::string key, Form form, std::optional<Level> strong = {});
-  // Every second worker's writes are exactly-once; the operation says which command it is.
+  // Half of the workers write in a session; the operation says which command it is. Some writes are
+  // impatient: they give up early, or ask only one node.
   awaitable<WriteOptions> ChooseWrite(Operation& operation);
 
   // Sessions and time.
 
-  // The worker's own session, opened if need be; false: it cannot be opened now.
+  // The client's session, opened if need be; false: it cannot be opened now.
   awaitable<Session> OpenSession(std::chrono::milliseconds ttl);
   // Numbers the command within the session.
   void NameCommand(Operation& operation, const Session& session);
@@ -93,18 +105,45 @@ class Worker {
   void Wake() { timer_.cancel(); }
 
  private:
-  std::unique_ptr<Client> Connect(std::vector<std::string> endpoints);
+  // A client and its session, which several workers may share.
+  struct Link {
+    Link(boost::asio::io_context& io, const Options& options)
+        : client(io, options), session_guarantees(options.session_guarantees) {}
+
+    Client client;
+    const bool session_guarantees;
+    Session session;
+    std::uint64_t next_seq = 1;
+  };
+
+  std::shared_ptr<Link> Connect(std::vector<std::string> endpoints);
+  awaitable<Session> OpenSessionWith(SessionOptions options);
+  // The timeout of the settings, which is also the client's default.
+  std::chrono::milliseconds ChooseTimeout();
+  // An impatient attempt may come first. Its late reply must not disturb the next one.
+  awaitable<Result<GetReply>> Get(std::string key, ReadOptions options);
 
   Run& run_;
   const int number_;
   Chance chance_;
+  Variety variety_;
+  const bool writes_in_session_;
   std::int64_t process_;
   std::function<void(const CallEvent&)> on_call_;
-  std::unique_ptr<Client> client_;
+  std::shared_ptr<Link> link_;
   boost::asio::steady_timer timer_;
-  Session session_;
-  std::uint64_t next_seq_ = 1;
 };
+
+// The options of an Update() or a Transact(), from those that ChooseWrite() gave the operation.
+template <typename LoopOptions>
+LoopOptions ForAllAttempts(const Run& run, const Operation& operation, const WriteOptions& write) {
+  LoopOptions options;
+  options.timeout = operation.contains("impatient") ? write.timeout : 3 * run.settings.timeout;
+  options.session = write.session;
+  options.cancellation = write.cancellation;
+  options.traceparent = write.traceparent;
+  return options;
+}
 
 // Whether a write may take effect, given that no earlier call had its idempotency key.
 inline bool FirstCallMayApply(const Error& error) {

@@ -46,6 +46,17 @@ const Kind* KindNamed(std::string_view name) {
   return found == kKinds.end() ? nullptr : &*found;
 }
 
+awaitable<void> ReadOrWrite(Worker& worker, Keys& keys, Form form,
+                            awaitable<void> (*write)(Worker&, std::string key)) {
+  const bool local = worker.run().settings.reads_locally();
+  if (worker.chance().Of(local ? 0.92 : 0.5)) {
+    co_return co_await worker.Read(keys.ForRead(worker.chance()), form);
+  }
+  const std::string key = keys.ForWrite(worker.chance());
+  co_await write(worker, key);
+  if (local) co_await worker.Read(key, form, kStrongLocal);
+}
+
 awaitable<void> ReadAll(Worker& worker, std::vector<std::string> keys, Form form) {
   for (const std::string& key : keys) co_await worker.Read(key, form, kStrong);
 }

@@ -3,6 +3,7 @@
 //
 //   worker.h       one client: its operations, written down
 //   recorder.h     the history
+//   forms/         the seed's choice of each call's form and options
 //   keys.h         which keys are in use
 //   registers.h    what the workloads on registers share
 //   holders.h      what the lock and election workloads share
@@ -17,6 +18,7 @@
 #include <string>
 #include <string_view>
 
+#include "jepsen/workload/keys.h"
 #include "jepsen/workload/worker.h"
 
 namespace quorate::workload {
@@ -34,6 +36,8 @@ class Workload {
   virtual awaitable<void> Next(Worker& worker) = 0;
   // After the last one of all: strong reads of what must be there.
   virtual awaitable<void> Conclude(Worker&) { co_return; }
+  // Whether several workers may use one Client. That excludes Worker::ObserveCalls() and Forget().
+  virtual bool SharesClients() const { return true; }
   // More of the history's header.
   virtual void Describe(Operation&) const {}
 };
@@ -54,6 +58,17 @@ awaitable<void> ReadAll(Worker& worker, std::vector<std::string> keys, Form form
 
 // Returns why it failed, or an empty string. A shared cluster is left unchanged.
 awaitable<std::string> AddGlobalPrefix(Worker& worker, std::string prefix);
+
+// A read or a `write` of one of the keys. With strong-local reads, writes are rare, because a key
+// that is being written is not read locally. Each is then followed by the read most likely to miss it.
+awaitable<void> ReadOrWrite(Worker& worker, Keys& keys, Form form,
+                            awaitable<void> (*write)(Worker&, std::string key));
+
+// All increments of one counter are equal, so that its sum shows how many of those with an unknown
+// outcome took effect. Different amounts would need a search that may not finish.
+inline std::int64_t IncrementOf(const std::string& key) {
+  return 1 + key.back() % 9;
+}
 
 // One for each file.
 std::unique_ptr<Workload> MakeGlobal(const std::string& prefix);

@@ -215,6 +215,8 @@ class Line {
         return json_.Unsigned(op.min_index);
       case Tag("local"):
         return json_.Bool(op.local);
+      case Tag("impatient"):
+        return json_.Bool(op.impatient);
       case Tag("on_unmet"):
         return ReadOnUnmet(json_, op.on_unmet);
       case Tag("node"):

@@ -112,6 +112,7 @@ struct Operation {
   Level level = Level::kStrong;
   OnUnmet on_unmet = OnUnmet::kWait;
   bool local = false;  // the level is strong-local
+  bool impatient = false;  // the client chose to give up early, so an error is no outage
   bool has_result = false;
   // A cas that answered that it compared unequal: it took place, and changed nothing.
   bool compared_unequal = false;

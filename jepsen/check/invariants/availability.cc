@@ -46,7 +46,7 @@ void CheckErrorsInCalm(const History& history, const WhiteBoxOptions& options, F
   Position example = kNowhere;
   for (Position i = 0; i < history.operations.size(); ++i) {
     const Operation& op = history.operations[i];
-    if (op.on_unmet == OnUnmet::kRefuse) continue;
+    if (op.on_unmet == OnUnmet::kRefuse || op.impatient) continue;
     if (op.function == Function::kFollow || op.function == Function::kObserve) continue;  // no requests
     const Time ended = op.returned == kNever ? op.invoked : op.returned;
     if (!calm.Covers(op.invoked, ended)) continue;

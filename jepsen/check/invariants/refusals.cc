@@ -123,6 +123,7 @@ class Refusals {
 
 void CheckRefusals(const Index& index, const WhiteBoxOptions& options, Findings& findings) {
   Refusals(index, options, findings).Check();
+  CheckSessionRejections(index, findings);
 }
 
 }  // namespace quorate::check

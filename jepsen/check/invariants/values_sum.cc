@@ -194,7 +194,8 @@ class Sums {
     std::vector<const Point*> between;  // writes that answered nothing
     const Point* previous = nullptr;
     for (const Point& point : line.points) {
-      if (previous != nullptr && previous->index == point.index) {
+      const bool same_index = previous != nullptr && previous->index == point.index;
+      if (same_index && (previous->known || !point.known)) {
         if (point.known && previous->known && !Same(previous->after, point.after)) {
           Differ(point, *previous);
         }
@@ -206,11 +207,18 @@ class Sums {
         previous = &point;
         continue;
       }
-      Gap(line, last, between, point);
+      Gap(line, last, between, same_index ? AfterLastOfBetween(point) : point);
       between.clear();
       last = point;
       previous = &point;
     }
+  }
+
+  // A read of a write that answered nothing proves no further write at that index.
+  static Point AfterLastOfBetween(Point read) {
+    read.is_write = true;
+    read.before = read.after;
+    return read;
   }
 
   void Differ(const Point& point, const Point& other) {

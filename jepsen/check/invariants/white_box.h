@@ -67,6 +67,7 @@ void CheckRollbacks(const Index& index, Findings& findings);
 void CheckCertificates(const Index& index, Findings& findings);
 // refusals.cc
 void CheckRefusals(const Index& index, const WhiteBoxOptions& options, Findings& findings);
+void CheckSessionRejections(const Index& index, Findings& findings);
 // availability.cc
 void CheckAvailability(const Index& index, const WhiteBoxOptions& options, Findings& findings,
                        Report& report);

@@ -183,7 +183,8 @@ class Caller:
         TTLs are not checked. Returns the journal entry; None: not served."""
         entry = {"f": "read", "node": node.id, "level": level.name, "after": self.journal.acknowledged, "items": {},
                  "metadata": {}, **({"keys": [wanted["key"]]} if "key" in wanted else wanted)}
-        reply = self.call_once(node, _read_request(wanted, level))
+        page_items = self.chance.choice((0, 0, 3, 16))
+        reply = self.call_once(node, _read_request(wanted, level, page_items))
         while reply and reply.ok:
             entry.setdefault("index", reply.certificate.applied_index)
             if reply.certificate.keys_current:
@@ -197,20 +198,20 @@ class Caller:
             if not cursor:
                 self.journal.add(entry)
                 return entry
-            reply = self.call_once(node, messages.scan_request("", "", level, DEADLINE_MS, cursor))
+            reply = self.call_once(node, messages.scan_request("", "", level, DEADLINE_MS, cursor, page_items))
         if reply and level.as_of:
             self.note_missing_history(node, reply, "read", level.as_of.index)
         return None
 
 
-def _read_request(wanted: Json, level: wire.Freshness) -> Request:
+def _read_request(wanted: Json, level: wire.Freshness, page_items: int) -> Request:
     if "key" in wanted:
         return messages.get_request(wanted["key"], level, DEADLINE_MS)
     if "keys" in wanted:
         return messages.multi_get_request(wanted["keys"], level, DEADLINE_MS)
     if "separator" in wanted:
         return messages.listing_request(wanted["first"], wanted["last"], wanted["separator"], level, DEADLINE_MS)
-    return messages.scan_request(wanted["first"], wanted["last"], level, DEADLINE_MS)
+    return messages.scan_request(wanted["first"], wanted["last"], level, DEADLINE_MS, page_items=page_items)
 
 
 def _got(key: str, reply: wire.Reply) -> tuple[Json, Json, int]:

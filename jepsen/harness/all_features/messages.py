@@ -156,9 +156,9 @@ def write_request(command: bytes, deadline_ms: int) -> Request:
     return wire.WRITE, header(deadline_ms), command
 
 
-def scan_request(start: str, end: str, level: wire.Freshness, deadline_ms: int, cursor: int = 0) -> Request:
+def scan_request(start: str, end: str, level: wire.Freshness, deadline_ms: int, cursor: int = 0, page_items: int = 0) -> Request:
     fields: Json = dict(cursor=cursor) if cursor else dict(freshness=level.encode(), first=start, last=end)
-    return wire.SCAN, request_header("ScanRequest", deadline_ms, **fields), b""
+    return wire.SCAN, request_header("ScanRequest", deadline_ms, max_items=page_items, **fields), b""
 
 
 def listing_request(prefix: str, end: str, separator: str, level: wire.Freshness, deadline_ms: int) -> Request:

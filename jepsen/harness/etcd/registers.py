@@ -41,8 +41,9 @@ class Registers(Workload):
         operation = worker.begin("cas", key=key)
         new = f"v{operation['op']}"
         operation["value"] = [old, new]
-        reply = worker.call(operation, "Txn", compare=[{"key": key, **worker.chance.choice(comparisons)}],
-                            success=[{"request_put": {"key": key, "value": new}}], failure=[{"request_range": {"key": key}}])
+        reply = worker.call_in_any_form(operation, "Txn", compare=[{"key": key, **worker.chance.choice(comparisons)}],
+                                        success=[{"request_put": {"key": key, "value": new}}],
+                                        failure=[{"request_range": {"key": key}}])
         if reply and reply.succeeded:
             worker.finish(operation, revision=reply.header.revision)
         elif reply:

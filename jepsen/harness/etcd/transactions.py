@@ -97,7 +97,7 @@ class Transactions(Workload):
         """Returns the reply if the transaction committed. Otherwise the operation has been recorded."""
         operation["key"] = receipt = f"receipts/{operation['op']}"
         requests = [step.request() for step in (*steps, Step("w", receipt, "", "committed"))]
-        reply = worker.call(operation, "Txn", compare=comparisons, success=requests)
+        reply = worker.call_in_any_form(operation, "Txn", compare=comparisons, success=requests)
         if not reply:
             self._unacknowledged.append(receipt)
         elif not reply.succeeded:
@@ -108,7 +108,7 @@ class Transactions(Workload):
     def _read_only(self, worker: Worker) -> None:
         operation = worker.begin("read", level="strong")
         steps = [plan_scan(worker.chance, self._groups.for_read(worker.chance)) for _ in range(3)]
-        if reply := worker.call(operation, "Txn", success=[step.request() for step in steps]):
+        if reply := worker.call_in_any_form(operation, "Txn", success=[step.request() for step in steps]):
             worker.finish(operation, value=recorded(steps, reply), certificate={"index": reply.header.revision})
 
     def _scan_any(self, worker: Worker) -> None:

@@ -9,7 +9,7 @@ from typing import Any
 
 from cluster import Cluster, Node
 from etcd_client import GrpcClient, GrpcError, Message, prefix_end
-from harness.etcd import settings
+from harness.etcd import forms, settings
 from harness.etcd.reported import Reported
 from harness.thread_driver import Json, ThreadDriver
 
@@ -99,6 +99,13 @@ class Worker:
             self.highest_revision, self._token = reply.header.revision, stream.metadata.get("quorate-token", "")
         return reply
 
+    def call_in_any_form(self, operation: Json, method: str, metadata: dict[str, str] | None = None,
+                         **fields: Any) -> Message | None:
+        """Like call(), but the request may be in either branch of a transaction, or of a nested one."""
+        method, request, unwrap = forms.choose(self.chance, method, fields)
+        reply = self.call(operation, method, metadata, **request)
+        return unwrap(reply) if reply else None
+
     def _failed(self, operation: Json | None, not_executed: bool, error: Json) -> None:
         if operation and (not_executed or operation["f"] == "read"):
             self.finish(operation, type="fail", error=error)
@@ -120,7 +127,7 @@ class Worker:
         elif level == "session":
             operation["level"], metadata = "strong", WITH_TOKEN
         serializable = level == "eventual" or (level == "strong" and self.bug == "etcd-stale-read")
-        reply = self.call(operation, "Range", metadata, serializable=serializable, **fields)
+        reply = self.call_in_any_form(operation, "Range", metadata, serializable=serializable, **fields)
         if reply:
             operation["certificate"] = {"index": reply.header.revision}
             if level == "eventual":
@@ -138,12 +145,13 @@ class Worker:
     def write(self, key: str) -> None:
         operation = self.begin("write", key=key)
         operation["value"] = f"v{operation['op']}"
-        if reply := self.call(operation, "Put", self.chance.choice((None, WITH_TOKEN)), key=key, value=operation["value"]):
+        metadata = self.chance.choice((None, WITH_TOKEN))
+        if reply := self.call_in_any_form(operation, "Put", metadata, key=key, value=operation["value"]):
             self.finish(operation, revision=reply.header.revision)
 
     def delete(self, key: str) -> None:
         operation = self.begin("delete", key=key)
-        if reply := self.call(operation, "DeleteRange", key=key):
+        if reply := self.call_in_any_form(operation, "DeleteRange", key=key):
             self.finish(operation, revision=reply.header.revision, result=reply.deleted)
 
     def insist(self, action: Callable[..., object], *arguments: Any) -> None:

@@ -40,7 +40,7 @@ RECIPES = (
     # Reads at a leader that has a successor.
     Recipe("register", "stale-leader", nodes=3, learners=1, lease_reads="on", time=16, **IMPATIENT),
     Recipe("register global etcd-register", "stale-leader", nodes=5, lease_reads=None, time=16, **IMPATIENT),
-    # State that must survive a restart or a snapshot. So many unknown outcomes would make `counter` undecidable.
+    # State that must survive a restart or a snapshot.
     Recipe("append idempotent", "lost-replies", nodes=3, **PATIENT),
     Recipe("append", "crash-at-switch", nodes=3, **PATIENT),
     Recipe("append bank set", "crash-points", nodes=3),
@@ -96,4 +96,7 @@ RECIPES = (
     Recipe("expiry global", "crash-at-switch", nodes=3),
     Recipe("etcd-watch etcd-lease", "crash-at-switch", nodes=3),
     Recipe("all-features", "power-loss replace isolate-leader", nodes=3, learners=None),
+    # Every form of a write must be announced to the nodes that read locally.
+    Recipe("global", "slow one-way", rate=400),
+    Recipe("counter append", "slow one-way", read="strong-local,strong", rate=300),
 )

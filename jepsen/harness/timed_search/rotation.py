@@ -13,7 +13,6 @@ from harness import HarnessError, plan as plans, test
 from harness.plan import Plan
 from harness.simulation import search
 from harness.timed_search.recipes import RECIPES, Recipe
-from harness.workloads import named
 from net import profile
 
 Options = dict[str, Any]  # of `jepsen/run test`, by their names in argparse
@@ -94,8 +93,7 @@ class Rotation:
         companions = chance.sample(sociable, min(len(sociable), chance.randint(2, MAX_COMPANIONS)))
         if subject in self.workloads:
             return Recipe(subject, " ".join(companions))
-        decidable = [name for name in self.workloads if subject not in STORIES or named(name).tolerates_unknown]
-        suited = [name for name in decidable if _allows(Plan(name, network="virtual"), subject)] or self.workloads
+        suited = [name for name in self.workloads if _allows(Plan(name, network="virtual"), subject)] or self.workloads
         faults = [subject] if _is_solitary(subject) else [subject, *companions]
         return Recipe(chance.choice(suited), " ".join(dict.fromkeys(faults)))
 

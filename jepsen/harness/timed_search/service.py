@@ -61,8 +61,9 @@ class _Timeline:
 
 
 def _is_comparable(row: Json) -> bool:
-    """False for a call that gives up early, a read of the past, and the write of a former lock holder, which must fail."""
-    return not (row.get("impatient") or row.get("as_of") or (row.get("error") or {}).get("code") == "SESSION_EXPIRED")
+    """False for a call that gives up early, a read of the past, and a write that its session must reject."""
+    code = (row.get("error") or {}).get("code")
+    return not (row.get("impatient") or row.get("as_of") or code in ("SESSION_EXPIRED", "OUT_OF_ORDER"))
 
 
 def _outcome(row: Json) -> Json:

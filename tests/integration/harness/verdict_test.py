@@ -144,6 +144,30 @@ class VerdictTest(unittest.TestCase):
         return {one.name: (one.result, one.checked) for one in properties.of(results)}
 
 
+class VariedCalls(VerdictTest):
+    def violated(self, model, *operations):
+        return {one["checker"] for one in self.check(model, operations)["violations"]}
+
+    def test_impatient_calls_do_not_count_against_availability(self):
+        for impatient, expected in ((True, set()), (False, {"availability"})):
+            late = [op("write", 10 * i, value=f"v{i}", type="info", error={"code": "DEADLINE"}, impatient=impatient)
+                    for i in range(1, 20)]
+            self.assertEqual(self.violated("register", write(0, "a", 1), *late), expected)
+
+    def test_a_rejection_in_a_session_needs_a_reason(self):
+        for code, session_of_unknown, expected in (("OUT_OF_ORDER", 7, set()), ("OUT_OF_ORDER", 8, {"refusals"}),
+                                                   ("SESSION_SEQ_GONE", 7, {"refusals"}), ("COMPARE_FAILED", 7, {"refusals"})):
+            unknown = op("write", 10, value="b", type="info", session=session_of_unknown, seq=1)
+            later = op("write", 20, value="c", type="fail", session=7, seq=2, error={"code": code, "class": "final"})
+            self.assertEqual(self.violated("register", write(0, "a", 1), unknown, later), expected, code)
+
+    def test_a_read_shows_the_effect_of_an_append_without_a_result(self):
+        appends = op("append", 0, value="a", type="info"), op("append", 10, value="b", revision=2)
+        last = op("append", 30, value="c", result="ab", revision=3)
+        self.assertEqual(self.violated("append", *appends, read(20, "ab", 2, 2), last), set())
+        self.assertEqual(self.violated("append", *appends, read(20, "abb", 2, 2)), {"exactly-once"})
+
+
 class Headlines(VerdictTest):
     def test_every_cause_of_the_checker_leads_the_report_of_its_history(self):
         declared = re.findall(r'string_view k\w+ = "(.*?)"', (CHECK / "invariants" / "findings.h").read_text())
