@@ -414,6 +414,7 @@ class ThreeNodes(Programs):
             self.program(name, line, USAGE, env={old: "a", new: "b"}, says="another value")
             self.program(name, f"{line} --tls-authority a --tls-ca b", USAGE, says="more than once")
         self.program("quorate-workload", "--tls-ca a --list")
+        self.program("quorate-workload", "--vary --impatient --list")
         for flag in ("--administers", "--admin"):
             self.quorate(f"role set a {flag}", REFUSED)  # parsed, but roles need TLS
         self.assertRegex(self.quorate("role set --help"), r"--admin\b")
