@@ -80,7 +80,9 @@ class Nemeses(SimulationTest):
         self.assertIn("a proxy still acknowledges", next(line["detail"] for line in history if "fault" in line))
         reads = [line for line in history if line.get("f") == "read"]
         self.assertIn("fail", {read["type"] for read in reads if read["level"] == "eventual"}, "these need no other node")
-        self.assertEqual({read["type"] for read in reads if read["invoked"] > 10e6}, {"ok"})
+        late = {(read.get("on_unmet"), read["error"]["code"]) if "error" in read else "ok"
+                for read in reads if read["invoked"] > 10e6}
+        self.assertEqual(late - {("refuse", "NOT_CAUGHT_UP")}, {"ok"}, "a healthy follower may lack a shared client's last write")
 
 
 if __name__ == "__main__":
