@@ -30,7 +30,8 @@ quorate_split_rare_code(quorate_tools auth/ backup/ cluster/ completion doctor/ 
 
 # `quorate test`.
 quorate_library(quorate_app_test
-  app_test/etcd_calls.cc app_test/etcd_encoding.cc app_test/etcd_endpoints.cc app_test/etcd_json_relay.cc app_test/etcd_past_read.cc
+  app_test/calls/etcd_calls.cc app_test/calls/etcd_text.cc
+  app_test/etcd_encoding.cc app_test/etcd_endpoints.cc app_test/etcd_json_relay.cc app_test/etcd_past_read.cc
   app_test/grpc_call.cc app_test/grpc_relay.cc app_test/grpc_streams.cc app_test/grpc_unary.cc app_test/http2_peer.cc
   app_test/agenda.cc app_test/diagnosis.cc app_test/findings.cc app_test/runner.cc app_test/symptoms.cc
   app_test/program.cc app_test/search.cc app_test/test_command.cc app_test/trial.cc app_test/verdict_report.cc)

@@ -33,6 +33,12 @@ class TestCommand(ProgramTest):
         self.has_fields(verdict, "failures flaky coverage untested_leases")
         self.has_fields(verdict["failures"][0], "unhandled_error sites")
 
+    def test_the_fields_of_an_explanation(self) -> None:
+        failure = self.verdict(FAILED, "quorate get k; [ $? = 3 ]", "--replay", "failed-read:1.0@get:k")["failure"]
+        call = failure["calls"][0]
+        self.assertEqual((failure["omitted_calls"], call["number"], call["fault"]["fix"]), (0, 1, ""))
+        self.has_fields(call["fault"], "effect")
+
     def test_the_names_of_faults(self) -> None:
         names = ("stale,lost-reply,lost-request,late,pause,delayed-watch,broken-watch,"
                  "slow,failed-read,outage,broken-twice,compacted,crash,revoked")

@@ -5,7 +5,7 @@
 
 #include "client/common/parse.h"
 #include "src/etcd_api/gateway/json_reader.h"
-#include "tools/app_test/etcd_calls.h"
+#include "tools/app_test/calls/etcd_calls.h"
 
 namespace quorate::tools::app_test {
 namespace {

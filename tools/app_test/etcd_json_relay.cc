@@ -5,7 +5,7 @@
 #include <utility>
 #include <vector>
 
-#include "tools/app_test/etcd_calls.h"
+#include "tools/app_test/calls/etcd_calls.h"
 #include "tools/app_test/etcd_encoding.h"
 #include "tools/app_test/etcd_past_read.h"
 
@@ -58,7 +58,8 @@ void RelayJsonWrites(HttpExchange& exchange, const EtcdEncoding& encoding,
   bool replies = true;
   for (std::size_t i = 0; i < writes.size(); ++i) {
     const EtcdMessage reply = encoding.TakeResponse(rest).value_or(EtcdMessage());
-    const faults::WriteOutcome outcome = DescribeEtcdOutcome(encoding.method(), reply.protobuf);
+    const faults::WriteOutcome outcome =
+        DescribeEtcdOutcome(encoding.method(), reply.protobuf, {}, body);
     replies = injector.EndWrite(calls[i], writes[i], outcome) && replies;
   }
   if (replies) exchange.Reply(*std::move(response));
@@ -85,9 +86,21 @@ void RelayJsonRead(HttpExchange& exchange, const EtcdEncoding& encoding,
   if (state) response = ReadPastJson(exchange, encoding, *state);
   if (!response) response = exchange.Forward();
   if (!response) return;
-  const std::string reply = encoding.MergeResponses(BodyWithoutChunks(*response));
-  injector.SetResult(call, DescribeEtcdResult(encoding.method(), reply));
+  const std::string body = BodyWithoutChunks(*response);
+  const std::string reply = encoding.MergeResponses(body);
+  injector.SetResult(call, DescribeEtcdOutcome(encoding.method(), reply, {}, body).answer);
   exchange.Reply(*std::move(response));
+}
+
+void RelayJsonWatch(HttpExchange& exchange, const EtcdEncoding& encoding,
+                    const faults::CallText& text, faults::Injector& injector) {
+  const auto describe = [&encoding](std::string_view lines) {
+    return AnswerOfEtcdWatch(
+        DecodeWatchResponse(encoding.method(), encoding.MergeResponses(lines)));
+  };
+  exchange.RelayWatch(injector, text, describe, [](const HttpResponse& response) {
+    return AnswerOfEtcdError({}, BodyWithoutChunks(response));
+  });
 }
 
 }  // namespace
@@ -101,7 +114,7 @@ void RelayEtcdJson(HttpExchange& exchange, faults::Injector& injector, int endpo
   std::vector<faults::WriteCall> writes;
   for (const EtcdRequest& request : requests) {
     if (const auto watch = DescribeEtcdWatch(request)) {
-      return exchange.RelayWatch(injector, *watch, R"("kv")");
+      return RelayJsonWatch(exchange, encoding, *watch, injector);
     }
     if (auto write = DescribeEtcdWrite(request)) writes.push_back(*std::move(write));
   }

@@ -51,6 +51,7 @@ bool GrpcCall::Admit(faults::ActiveCall& active) {
   if (active.NeverReachesTheClient()) Fail();
   const bool passes = injector().AwaitDelivery(active);
   if (!passes) Fail();
+  if (has_failed_ || client_.IsClosed()) injector().NoteLost(active);
   return passes;
 }
 
@@ -65,6 +66,14 @@ std::string GrpcCall::NoteResponse(std::string_view body) const {
   std::string response = encoding_.MergeResponses(body);
   injector().OnServed(connection_.endpoint, RevisionOfResponse(method(), response));
   return response;
+}
+
+faults::WriteOutcome GrpcCall::NoteOutcome(const faults::ActiveCall& active,
+                                           const GrpcResponse& response) const {
+  if (has_failed_ || client_.IsClosed()) injector().NoteLost(active);
+  if (!response.trailers) return {};
+  return DescribeEtcdOutcome(method(), NoteResponse(response.body), *response.trailers,
+                             response.body);
 }
 
 void GrpcCall::Reply(const GrpcResponse& response) const {

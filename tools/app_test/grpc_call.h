@@ -8,7 +8,7 @@
 #include <string_view>
 
 #include "client/testing/faults/injector.h"
-#include "tools/app_test/etcd_calls.h"
+#include "tools/app_test/calls/etcd_calls.h"
 #include "tools/app_test/etcd_encoding.h"
 #include "tools/app_test/http2_peer.h"
 
@@ -53,6 +53,9 @@ class GrpcCall {
 
   // Returns the response in Protobuf's encoding. Later reads at this endpoint include its revision.
   std::string NoteResponse(std::string_view body) const;
+  // Calls NoteResponse(), and records whether the client still waits.
+  faults::WriteOutcome NoteOutcome(const faults::ActiveCall& active,
+                                   const GrpcResponse& response) const;
   // Sends the headers and the body.
   void Reply(const GrpcResponse& response) const;
   // Fails without trailers.

@@ -15,11 +15,11 @@ class WatchResponses {
   explicit WatchResponses(GrpcCall& call) : call_(call) {}
 
   void Add(const EtcdMessage& message) {
-    const pb::WatchResponse response = Decode(message.protobuf);
+    const pb::WatchResponse response = DecodeWatchResponse(call_.method(), message.protobuf);
     const std::int64_t id = response.watch_id();
     Batch& batch = incomplete_[id];
     batch.bytes += message.bytes;
-    if (!batch.first && !response.events().empty()) batch.first = response.events(0).kv();
+    batch.response.MergeFrom(response);
     if (response.fragment()) return;
     // A progress report without an ID covers all watches. Confirmations must keep their order.
     if (id < 0) held_.clear();
@@ -31,16 +31,8 @@ class WatchResponses {
   // A response with all of its fragments.
   struct Batch {
     std::string bytes;
-    std::optional<pb::KeyValue> first;  // of its events
-  };
-
-  pb::WatchResponse Decode(std::string_view message) const {
-    if (call_.method() == "Watch") return DecodeEtcd<pb::WatchResponse>(message);
-    const auto leader = DecodeEtcd<pb::LeaderResponse>(message);
     pb::WatchResponse response;
-    if (leader.has_kv()) *response.add_events()->mutable_kv() = leader.kv();
-    return response;
-  }
+  };
 
   void Pass(std::int64_t id, const Batch& batch) {
     if (const auto queue = held_.find(id); queue != held_.end() && queue->second.IsBusy()) {
@@ -52,10 +44,18 @@ class WatchResponses {
   }
 
   faults::ActiveCall Begin(const Batch& batch) const {
-    if (!batch.first || call_.has_failed()) return {};
-    return call_.injector().BeginWatchEvent(
-        call_.Describe({}).Text(batch.first->key()),
-        "changed at index " + std::to_string(batch.first->mod_revision()));
+    if (call_.has_failed()) return {};
+    const pb::WatchResponse& response = batch.response;
+    faults::CallText text{.client = call_.connection().client_name,
+                          .operation = call_.method(),
+                          .port = faults::Port::kEtcd};
+    if (call_.method() == "Watch") text.detail = "ID " + std::to_string(response.watch_id());
+    if (response.events().empty()) {
+      call_.injector().Note(text, AnswerOfEtcdWatch(response));
+      return {};
+    }
+    text.key = response.events(0).kv().key();
+    return call_.injector().BeginWatchEvent(text, AnswerOfEtcdWatch(response));
   }
 
   void Deliver(const Batch& batch, faults::ActiveCall event) const {
@@ -137,13 +137,11 @@ class KeepAlives {
  private:
   void Reply(const faults::ActiveCall& active, const faults::WriteCall& write,
              const GrpcResponse& response) {
-    const std::string reply = call_.NoteResponse(response.body);
-    if (!call_.injector().EndWrite(active, write, DescribeEtcdOutcome(call_.method(), reply))) {
-      call_.Fail();
-    }
+    const faults::WriteOutcome outcome = call_.NoteOutcome(active, response);
+    if (!call_.injector().EndWrite(active, write, outcome)) call_.Fail();
     if (call_.has_failed()) return;
     call_.Reply(response);
-    if (reply.empty()) call_.Finish(response.trailers);
+    if (!outcome.executed) call_.Finish(response.trailers);
   }
 
   GrpcCall& call_;

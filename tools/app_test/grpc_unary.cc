@@ -44,9 +44,7 @@ class UnaryRelay {
         may_wait && !active.IsHeld() ? std::chrono::milliseconds(0) : kTimeForAbandonedWrite;
     if (!Admit(active)) return {};
     GrpcResponse response = Exchange(call_.headers(), grace);
-    const faults::WriteOutcome outcome =
-        response.trailers ? DescribeEtcdOutcome(call_.method(), call_.NoteResponse(response.body))
-                          : faults::WriteOutcome{.text = "no reply"};
+    const faults::WriteOutcome outcome = call_.NoteOutcome(active, response);
     if (!call_.injector().EndWrite(active, write, outcome)) return {};
     return response;
   }
@@ -58,8 +56,7 @@ class UnaryRelay {
     if (!Admit(active)) return {};
     GrpcResponse response = state ? ReadPast(*state) : Exchange(call_.headers());
     if (!response.trailers) return {};
-    const std::string reply = call_.NoteResponse(response.body);
-    call_.injector().SetResult(active, DescribeEtcdResult(call_.method(), reply));
+    call_.injector().SetResult(active, call_.NoteOutcome(active, response).answer);
     return response;
   }
 

@@ -262,6 +262,11 @@ void Http2Stream::LimitWaiting(std::chrono::milliseconds time) {
   input_changed_.notify_all();
 }
 
+bool Http2Stream::IsClosed() const {
+  const std::lock_guard lock(peer_.mutex_);
+  return closed_;
+}
+
 void Http2Stream::OnClosed(std::function<void()> callback) {
   const std::lock_guard lock(peer_.mutex_);
   on_closed_ = std::move(callback);

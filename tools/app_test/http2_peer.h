@@ -38,6 +38,7 @@ class Http2Stream {
   bool AwaitEnd(std::chrono::milliseconds time);
   // Returns nullopt unless the input is complete.
   std::optional<Http2Fields> trailers() const;
+  bool IsClosed() const;
   // The input counts as ended after this time.
   void LimitWaiting(std::chrono::milliseconds time);
   // Runs `callback` once the stream is closed. It must not use this stream's connection.

@@ -10,7 +10,7 @@
 //   program.h           the program's processes
 //   verdict_report.h    the output
 //   etcd_endpoints.h    the relays of the etcd port: grpc_relay.h (with http2_frames.h) and
-//                       etcd_json_relay.h, which both use etcd_calls.h
+//                       etcd_json_relay.h, which both use calls/etcd_calls.h
 #pragma once
 
 #include <chrono>

@@ -7,7 +7,7 @@
 #include <sstream>
 
 #include "client/common/quantity.h"
-#include "client/testing/faults/advice.h"
+#include "client/testing/faults/notation.h"
 #include "client/testing/faults/replay.h"
 #include "client/testing/faults/report.h"
 #include "src/format/escape.h"
@@ -16,11 +16,9 @@ namespace quorate::tools::app_test {
 namespace {
 
 using testing::internal::CallRecord;
+using testing::internal::Counted;
+using testing::internal::RunReport;
 using testing::internal::TextOf;
-
-std::string Counted(std::uint64_t number, const std::string& noun) {
-  return std::to_string(number) + " " + noun + (number == 1 ? "" : "s");
-}
 
 std::string QuoteForShell(const std::string& word) {
   constexpr std::string_view kPlain =
@@ -164,17 +162,18 @@ std::string ExplainInconclusive(const SearchResult& result) {
          "--http-addr or --etcd-addr.\n";
 }
 
-Json CallToJson(const CallRecord& call) {
-  Json json{{"seconds", std::chrono::duration<double>(call.at).count()},
-            {"client", call.text.client},
-            {"call", Describe(call.text)},
-            {"result", call.result},
-            {"fault", nullptr}};
+Json CallToJson(const CallRecord& call, const RunReport& report) {
+  Json json{
+      {"number", call.number},          {"seconds", std::chrono::duration<double>(call.at).count()},
+      {"client", call.text.client},     {"call", Describe(call.text)},
+      {"result", DescribeResult(call)}, {"fault", nullptr}};
   if (!call.fault) return json;
   const testing::internal::FaultText& text = TextOf(call.fault->kind);
+  const testing::internal::FaultExplanation& explanation = report.explanations.at(&call);
   json["fault"] = {{"kind", text.name},
+                   {"effect", explanation.effect},
                    {"why_allowed", text.why_allowed},
-                   {"fix", FixFor(call.fault->kind, call.text)}};
+                   {"fix", explanation.hint}};
   return json;
 }
 
@@ -187,9 +186,9 @@ Json FailureToJson(const Failure& failure, const std::vector<std::string>& argum
   json["hung"] = end.kind == ProgramEnd::Kind::kHung;
   AddBytes(json, "output", end.output);
   json["calls"] = Json::array();
-  for (const CallRecord* call : SelectCalls(failure.trial.run)) {
-    if (call != nullptr) json["calls"].push_back(CallToJson(*call));
-  }
+  const RunReport report = ReportOf(failure.trial.run);
+  for (const CallRecord* call : report.calls) json["calls"].push_back(CallToJson(*call, report));
+  json["omitted_calls"] = report.omitted_calls;
   json["reproduced"] = failure.reproduced;
   json["replay"] = failure.faults.empty() ? Json() : Json(ReplayCommand(failure, arguments));
   json["unhandled_error"] = failure.is_unhandled_error;

@@ -41,21 +41,28 @@ RunRecord CallLog::Record() const {
   return run;
 }
 
-std::shared_ptr<CallRecord> CallLog::Add(const CallText& text, bool is_minor) {
+std::shared_ptr<CallRecord> CallLog::AddUncounted(const CallText& text) {
   if (calls_.size() >= 2 * kMaxRecordedCalls) {
     const auto recent = calls_.end() - kMaxRecordedCalls;
     calls_.erase(
         std::remove_if(calls_.begin(), recent, [](const auto& one) { return !one->fault; }),
         recent);
   }
-  const std::uint64_t name = Fnv1a64(text.operation + ' ' + WithoutLongNumbers(text.key));
-  CallRecord call{.at = Clock::now() - started_,
+  CallRecord call{.number = calls_.empty() ? 1 : calls_.back()->number + 1,
+                  .at = Elapsed(),
                   .text = text,
-                  .is_minor = is_minor,
-                  .site = {text.operation, text.key.substr(0, kMaxSiteKeyBytes)},
-                  .hash = Fnv1a32(std::to_string(name) + '#' + std::to_string(++counts_[name]))};
+                  .is_minor = true};
   call.text.key = Printable(text.key);
   return calls_.emplace_back(std::make_shared<CallRecord>(std::move(call)));
+}
+
+std::shared_ptr<CallRecord> CallLog::Add(const CallText& text, bool is_minor) {
+  const std::uint64_t name = Fnv1a64(text.operation + ' ' + WithoutLongNumbers(text.key));
+  std::shared_ptr<CallRecord> call = AddUncounted(text);
+  call->is_minor = is_minor;
+  call->site = {text.operation, text.key.substr(0, kMaxSiteKeyBytes)};
+  call->hash = Fnv1a32(std::to_string(name) + '#' + std::to_string(++counts_[name]));
+  return call;
 }
 
 bool CallLog::Offer(CallRecord& call, Candidate candidate, bool to_seeds) {

@@ -36,8 +36,11 @@ class CallLog {
 
   const FaultPlan& plan() const { return plan_; }
   RunRecord Record() const;
+  Clock::duration Elapsed() const { return Clock::now() - started_; }
 
   std::shared_ptr<CallRecord> Add(const CallText& text, bool is_minor);
+  // Adds a minor record without a site, which does not affect the choice of faults.
+  std::shared_ptr<CallRecord> AddUncounted(const CallText& text);
   // Returns true if the call gets this fault. Each call gets at most one. Seeds draw from fewer
   // candidates than sites have, so that a seed keeps its meaning across releases.
   bool Offer(CallRecord& call, Candidate candidate, bool to_seeds = true);

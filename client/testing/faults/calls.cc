@@ -41,4 +41,16 @@ Candidate Candidate::Of(const Fault& fault) {
   return {fault.kind, has_holder ? fault.variant : 0};
 }
 
+bool CallRecord::Repeats(const CallRecord& other) const {
+  return site == other.site && facts().fingerprint == other.facts().fingerprint;
+}
+
+bool CallRecord::HasWritten(const KeySet& keys) const {
+  return answer.ok() && facts().written.Meets(keys);
+}
+
+bool CallRecord::HasRead(const KeySet& keys) const {
+  return kind == CallKind::kRead && answer.ok() && !is_lost && facts().read.Meets(keys);
+}
+
 }  // namespace quorate::testing::internal

@@ -8,6 +8,7 @@
 #include <string_view>
 #include <vector>
 
+#include "client/testing/faults/facts.h"
 #include "client/testing/faults/fault.h"
 #include "quorate/read.h"
 
@@ -24,16 +25,16 @@ Range RangeOfKey(std::string_view key);
 
 enum class Port : std::uint8_t { kNative, kHttp, kEtcd };
 
-// The words for people. The operation and the key also identify the call in other runs.
+// The operation and the key identify the call in other runs. A trace shows the operation and the
+// detail.
 struct CallText {
   std::string client;
   std::string operation;
   std::string key{};
   std::string detail{};
-  // These three choose the advice.
   Port port = Port::kNative;
-  bool is_conditional = false;
-  bool is_deduplicated = false;  // by a session or an idempotency key
+  RequestFacts facts{};
+  bool is_notable = false;  // A trace shows it even if it is minor.
 };
 
 struct WriteCall {
@@ -55,7 +56,7 @@ struct WriteCall {
 };
 
 struct WriteOutcome {
-  std::string text;
+  Answer answer{};
   bool executed = false;    // it went through the log, even if its condition was false
   bool succeeded = false;   // its claims are met
   std::uint64_t index = 0;  // of the entry that this attempt has made, or 0 if that is not certain
@@ -93,17 +94,36 @@ struct Candidate {
   friend bool operator==(const Candidate&, const Candidate&) = default;
 };
 
+enum class CallKind : std::uint8_t { kWrite, kRead, kWatchStart, kWatchMessage };
+
 struct CallRecord {
+  std::uint64_t number = 0;  // from 1
+  CallKind kind = CallKind::kWrite;
   Clock::duration at{};  // since the start of the run
   CallText text;
-  std::string result = "no reply";
+  Answer answer{};
   std::optional<Fault> fault{};
   bool is_minor = false;
   Site site{};  // with the key itself, and not a pattern
   std::vector<Candidate> candidates{};
-  std::uint32_t hash = 0;  // as in Fault::call
+  std::uint32_t hash = 0;    // as in Fault::call
+  bool claims_keys = false;  // these two are as in WriteCall
+  std::chrono::microseconds timeout{0};
 
-  bool Has(FaultKind kind) const { return fault && fault->kind == kind; }
+  // What became of the call.
+  bool was_held = false;
+  std::optional<Clock::duration> released_at{};  // when the relay passed it on or dropped it
+  bool is_dropped = false;
+  bool is_lost = false;     // the program received no answer
+  std::string ended_key{};  // by a pause or a revocation
+
+  const RequestFacts& facts() const { return text.facts; }
+  bool Has(FaultKind wanted) const { return fault && fault->kind == wanted; }
+  bool IsOwnWrite() const { return kind == CallKind::kWrite && !is_minor; }
+  bool Repeats(const CallRecord& other) const;
+  // These two are true only if the call succeeded, and certainly used one of the keys.
+  bool HasWritten(const KeySet& keys) const;
+  bool HasRead(const KeySet& keys) const;
 };
 
 }  // namespace quorate::testing::internal

@@ -9,7 +9,8 @@
 //   holders.h     finds the holders of locks and leases, and lets those end
 //   sites.h       groups calls into sites, and aims faults at them
 //   replay.h      faults as text
-//   advice.h      the fix that suits a call
+//   notation.h    keys, values and transactions as text (facts.h has their meaning)
+//   explanation.h what a fault did, with a hint from the rules of hints.h
 //   report.h      lists the calls and explains the faults
 #pragma once
 

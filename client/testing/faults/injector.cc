@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "client/testing/faults/notation.h"
+
 namespace quorate::testing::internal {
 namespace {
 
@@ -26,7 +28,7 @@ Clock::duration TimeToOutlast(std::chrono::microseconds timeout) {
 
 bool IsRepeatOf(const CallText& first, const CallText& next) {
   return first.client == next.client && first.operation == next.operation &&
-         first.key == next.key && first.detail == next.detail;
+         first.key == next.key && first.facts.fingerprint == next.facts.fingerprint;
 }
 
 }  // namespace
@@ -92,10 +94,18 @@ bool Injector::IsExempt(const CallText& text) const {
 }
 
 // The retries during an outage would fill the report.
-ActiveCall Injector::Add(const CallText& text, bool is_minor) {
+ActiveCall Injector::Add(CallKind kind, const CallText& text, bool is_minor) {
   const bool fails = Clock::now() < outage_ends_;
-  return {
+  ActiveCall call{
       .record = log_.Add(text, is_minor || fails), .is_dropped = fails, .breaks_at_once = fails};
+  call.record->kind = kind;
+  return call;
+}
+
+template <typename Update>
+void Injector::UpdateRecord(const ActiveCall& call, const Update& update) {
+  const std::lock_guard lock(mutex_);
+  if (call.record != nullptr) update(*call.record);
 }
 
 // A call that fails in an outage gets no fault of its own.
@@ -115,7 +125,6 @@ void Injector::PrepareRequest(std::chrono::microseconds timeout, ActiveCall& cal
     call.wait = [this, variant = call.fault->variant] { AwaitLaterWrites(variant); };
   } else if (call.Has(FaultKind::kLostRequest) || call.Has(FaultKind::kFailedRead)) {
     const Clock::duration silence = TimeToOutlast(timeout);
-    call.record->result = "not executed";
     call.is_dropped = true;
     call.breaks_at_once = silence.count() == 0;
     if (!call.breaks_at_once) call.wait = [this, silence] { Sleep(silence); };
@@ -123,7 +132,13 @@ void Injector::PrepareRequest(std::chrono::microseconds timeout, ActiveCall& cal
 }
 
 bool Injector::AwaitDelivery(ActiveCall& call) {
+  UpdateRecord(call, [&call](CallRecord& record) {
+    record.was_held = call.IsHeld();
+    record.is_dropped = call.is_dropped;
+    record.is_lost = call.is_dropped || call.breaks_at_once;
+  });
   if (call.IsHeld()) call.wait();
+  UpdateRecord(call, [this](CallRecord& record) { record.released_at = log_.Elapsed(); });
   if (call.is_dropped && call.writes_keys) ExcuseAbandonedLocks();
   if (call.is_dropped) return false;
   call.sent = Clock::now();
@@ -131,9 +146,16 @@ bool Injector::AwaitDelivery(ActiveCall& call) {
   return true;
 }
 
-void Injector::SetResult(const ActiveCall& call, std::string result) {
-  const std::lock_guard lock(mutex_);
-  if (call.record != nullptr) call.record->result = std::move(result);
+void Injector::SetResult(const ActiveCall& call, Answer answer) {
+  UpdateRecord(call, [&answer](CallRecord& record) {
+    if (record.kind == CallKind::kRead && record.facts().as_of != 0)
+      answer.index = record.facts().as_of;
+    record.answer = std::move(answer);
+  });
+}
+
+void Injector::NoteLost(const ActiveCall& call) {
+  UpdateRecord(call, [](CallRecord& record) { record.is_lost = true; });
 }
 
 // Writes.
@@ -145,7 +167,9 @@ ActiveCall Injector::BeginWrite(const WriteCall& write) {
   const bool takes_or_releases = holders_.TakesOrReleases(write);
   const std::lock_guard lock(mutex_);
   const bool is_own = write.role == WriteCall::Role::kOwn;
-  ActiveCall call = Add(write.text, !is_own);
+  ActiveCall call = Add(CallKind::kWrite, write.text, !is_own);
+  call.record->claims_keys = !write.claims.empty();
+  call.record->timeout = write.timeout;
   call.writes_keys = write.role != WriteCall::Role::kKeepAlive;
   if (call.is_dropped) return call;
   HoldDuringPause(write, call);
@@ -176,8 +200,7 @@ void Injector::OfferPauses(const WriteCall& write, const std::vector<Holder>& ho
         log_.Offer(*call.record, {kind, number}, to_seeds && is_first && !holder.is_waiter);
     call.fault = call.record->fault;
     if (!chosen || !call.fault) return;
-    call.record->text.detail += write.text.detail.empty() ? "" : " ";
-    call.record->text.detail += "(held until " + Printable(holder.key) + " ended)";
+    call.record->ended_key = holder.key;
     call.wait = [this, holder, text = write.text, fault = *call.fault] {
       RunPause(holder, text, fault);
     };
@@ -245,10 +268,11 @@ bool Injector::EndWrite(const ActiveCall& call, const WriteCall& write,
     staleness_.OnWriteEnded(call.sent, outcome.index);
     holders_.OnWrite(write, outcome);
   }
-  SetResult(call, outcome.text);
+  SetResult(call, outcome.answer);
   if (call.Has(FaultKind::kCrash)) kill_();
   const bool is_lost = call.Has(FaultKind::kLostReply) || call.Has(FaultKind::kLate) ||
                        call.Has(FaultKind::kOutage) || call.Has(FaultKind::kCrash);
+  if (is_lost) NoteLost(call);
   if (call.Has(FaultKind::kCrash) || (is_lost && !write.claims.empty())) ExcuseAbandonedLocks();
   const std::lock_guard lock(mutex_);
   if (call.Has(FaultKind::kOutage)) {
@@ -259,6 +283,7 @@ bool Injector::EndWrite(const ActiveCall& call, const WriteCall& write,
   if (outcome.executed && write.role == WriteCall::Role::kOwn) {
     ++ended_writes_;
     changed_.notify_all();
+    if (lose_next_reply_ && call.record != nullptr) call.record->is_lost = true;
     if (std::exchange(lose_next_reply_, false)) return false;
   }
   return !is_lost;
@@ -280,7 +305,9 @@ void Injector::ExcuseAbandonedLocks() {
 std::optional<PastState> Injector::BeginRead(const ReadCall& read, int endpoint, ActiveCall& call) {
   if (IsExempt(read.text)) return std::nullopt;
   std::unique_lock lock(mutex_);
-  call = Add(read.text, /*is_minor=*/false);
+  call = Add(CallKind::kRead, read.text, /*is_minor=*/false);
+  call.record->timeout = read.timeout;
+  if (read.min_index != 0) call.record->text.facts.position = read.min_index;
   Offer({FaultKind::kFailedRead, FaultKind::kSlow}, call);
   PrepareRequest(read.timeout, call);
   if (!read.is_weak || call.is_dropped || call.IsHeld()) return std::nullopt;
@@ -297,25 +324,22 @@ std::optional<PastState> Injector::BeginRead(const ReadCall& read, int endpoint,
 // A native watch sends a request for every page, which would fill the report.
 ActiveCall Injector::BeginWatch(const CallText& text) {
   if (IsExempt(text)) return {};
-  CallText start = text;
-  start.operation = "start " + text.operation;
   const std::lock_guard lock(mutex_);
-  ActiveCall call = Add(start, /*is_minor=*/text.port == Port::kNative);
-  if (!call.is_dropped) call.record->result = "sent";
+  ActiveCall call =
+      Add(CallKind::kWatchStart, StartOfWatch(text), /*is_minor=*/text.port == Port::kNative);
   Offer({FaultKind::kFailedRead, FaultKind::kSlow}, call);
   PrepareRequest(/*timeout=*/{}, call);
   return call;
 }
 
-ActiveCall Injector::BeginWatchEvent(const CallText& text, std::string result) {
+ActiveCall Injector::BeginWatchEvent(const CallText& text, Answer changes) {
   if (IsExempt(text)) return {};
   const std::lock_guard lock(mutex_);
-  ActiveCall call = Add(text, /*is_minor=*/false);
+  ActiveCall call = Add(CallKind::kWatchMessage, text, /*is_minor=*/false);
+  call.record->answer = std::move(changes);
   if (call.is_dropped) return call;
-  call.record->result = std::move(result);
   if (breaks_again_ == Site{text.operation, text.key}) {
     breaks_again_.reset();
-    call.record->result += ", lost in the second break";
     call.is_dropped = true;
     call.wait = [this] { Sleep(kWatchDelay); };  // for the client to act on the confirmation
     return call;
@@ -329,6 +353,16 @@ ActiveCall Injector::BeginWatchEvent(const CallText& text, std::string result) {
     call.wait = [this, kind = call.fault->kind, text] { HoldWatchEvent(kind, text); };
   }
   return call;
+}
+
+void Injector::Note(const CallText& text, Answer answer) {
+  if (answer.status == Answer::Status::kNone || IsExempt(text)) return;
+  const std::lock_guard lock(mutex_);
+  const std::shared_ptr<CallRecord> record = log_.AddUncounted(text);
+  record->kind = CallKind::kWatchMessage;
+  record->text.is_notable = true;
+  record->answer = std::move(answer);
+  record->released_at = record->at;
 }
 
 // The delay lets the watch miss further changes.

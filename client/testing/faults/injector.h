@@ -63,6 +63,8 @@ class Injector {
   Clock::duration HeldTime() const;
 
   bool AwaitDelivery(ActiveCall& call);
+  // Records that the client has left before the answer.
+  void NoteLost(const ActiveCall& call);
 
   ActiveCall BeginWrite(const WriteCall& write);
   // Returns false if the relay must break the connection instead of replying.
@@ -70,7 +72,7 @@ class Injector {
 
   // If it returns a state, the relay must read as of that.
   std::optional<PastState> BeginRead(const ReadCall& read, int endpoint, ActiveCall& call);
-  void SetResult(const ActiveCall& call, std::string result);
+  void SetResult(const ActiveCall& call, Answer answer);
   // No later weak read at this endpoint is older than `index`.
   void OnServed(int endpoint, std::uint64_t index) { staleness_.RaiseFloor(endpoint, index); }
   bool treats_strong_reads_as_weak() const;
@@ -78,7 +80,9 @@ class Injector {
   // For the request that starts or resumes a watch.
   ActiveCall BeginWatch(const CallText& text);
   // For changes that a watch is about to deliver. Its confirmation must have been passed on.
-  ActiveCall BeginWatchEvent(const CallText& text, std::string result);
+  ActiveCall BeginWatchEvent(const CallText& text, Answer changes);
+  // Records a message of a watch that gets no fault, unless its status is kNone.
+  void Note(const CallText& text, Answer answer);
   // A node serves native and HTTP watches from memory even after a compaction. Their relays imitate
   // one that has forgotten the changes up to this index, which is usually 0.
   std::uint64_t CompactedThrough(const CallText& watch) const;
@@ -92,7 +96,7 @@ class Injector {
   };
 
   // These need the mutex.
-  ActiveCall Add(const CallText& text, bool is_minor);
+  ActiveCall Add(CallKind kind, const CallText& text, bool is_minor);
   void Offer(std::initializer_list<FaultKind> kinds, ActiveCall& call, bool to_seeds = true);
   void OfferPauses(const WriteCall& write, const std::vector<Holder>& holders, bool to_seeds,
                    ActiveCall& call);
@@ -101,6 +105,8 @@ class Injector {
   void ExcuseWaitOf(Clock::duration time);
 
   bool IsExempt(const CallText& text) const;
+  template <typename Update>
+  void UpdateRecord(const ActiveCall& call, const Update& update);
   void RunPause(const Holder& holder, const CallText& text, const Fault& fault);
   void AwaitLaterWrites(std::uint32_t variant);
   void ExcuseAbandonedLocks();

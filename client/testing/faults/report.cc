@@ -2,77 +2,126 @@
 
 #include <algorithm>
 #include <iomanip>
-#include <map>
+#include <set>
 #include <sstream>
 
-#include "client/testing/faults/advice.h"
+#include "client/testing/faults/notation.h"
 
 namespace quorate::testing::internal {
+namespace {
 
-std::string Describe(const CallText& text) {
-  std::string line = text.operation;
-  for (const std::string* part : {&text.key, &text.detail}) {
-    if (!part->empty()) line.append(" ").append(*part);
-  }
-  return line;
+bool IsWorthReading(const CallRecord& call) {
+  return call.fault || !call.is_minor || (call.text.is_notable && !call.is_lost) ||
+         call.answer.status == Answer::Status::kLeaseEnded;
 }
 
-std::vector<const CallRecord*> SelectCalls(const RunRecord& run) {
+std::set<const CallRecord*> SelectCalls(const RunRecord& run) {
   constexpr std::size_t kShortRun = 24;
   constexpr std::size_t kBefore = 4;
   constexpr std::size_t kAfter = 6;
   constexpr std::size_t kLast = 3;
   std::vector<const CallRecord*> calls;
   for (const CallRecord& call : run.calls) {
-    if (call.fault || !call.is_minor) calls.push_back(&call);
+    if (IsWorthReading(call)) calls.push_back(&call);
   }
-  if (calls.size() <= kShortRun) return calls;
-  std::vector<const CallRecord*> selected;
+  std::set<const CallRecord*> selected;
   for (std::size_t at = 0; at < calls.size(); ++at) {
-    const auto first = calls.begin() + static_cast<std::ptrdiff_t>(at - std::min(at, kAfter));
-    const auto last =
-        calls.begin() + static_cast<std::ptrdiff_t>(std::min(at + kBefore + 1, calls.size()));
-    const bool shown =
-        at + kLast >= calls.size() ||
-        std::any_of(first, last, [](const CallRecord* one) { return one->fault.has_value(); });
-    if (shown || selected.empty() || selected.back() != nullptr) {
-      selected.push_back(shown ? calls[at] : nullptr);
-    }
+    if (calls.size() <= kShortRun || at + kLast >= calls.size()) selected.insert(calls[at]);
+    if (!calls[at]->fault) continue;
+    selected.insert(calls.data() + at - std::min(at, kBefore),
+                    calls.data() + std::min(at + kAfter + 1, calls.size()));
   }
   return selected;
 }
 
-std::string FormatRun(const RunRecord& run) {
-  const std::vector<const CallRecord*> calls = SelectCalls(run);
+std::string Padded(std::string text, std::size_t width) {
+  text.resize(std::max(text.size(), width) + 2, ' ');
+  return text;
+}
+
+std::string FormatOmission(std::uint64_t calls) {
+  return calls == 0 ? "" : "  ... " + Counted(calls, "call") + " not shown\n";
+}
+
+std::string FormatCalls(const RunReport& report) {
+  constexpr std::size_t kMaxCallWidth = 48;  // A longer call has its result on the next line.
   std::size_t client_width = 0;
   std::size_t call_width = 0;
-  for (const CallRecord* call : calls) {
-    if (call == nullptr) continue;
+  for (const CallRecord* call : report.calls) {
     client_width = std::max(client_width, call->text.client.size());
-    call_width = std::max(call_width, Describe(call->text).size());
+    const std::size_t width = Describe(call->text).size();
+    if (width <= kMaxCallWidth) call_width = std::max(call_width, width);
   }
   std::ostringstream out;
-  std::map<FaultKind, std::string> fixes;
-  for (const CallRecord* call : calls) {
-    if (call == nullptr) {
-      out << "     ...\n";
+  std::uint64_t last = 0;
+  for (const CallRecord* call : report.calls) {
+    std::ostringstream head;
+    head << std::setw(5) << "#" + std::to_string(call->number) << std::fixed << std::setprecision(3)
+         << std::setw(8) << std::chrono::duration<double>(call->at).count() << " s  "
+         << Padded(call->text.client, client_width);
+    const std::string request = Describe(call->text);
+    out << FormatOmission(call->number - last - 1) << head.str()
+        << (request.size() <= call_width
+                ? Padded(request, call_width)
+                : request + '\n' + Padded("", head.str().size() + call_width))
+        << "-> " << DescribeResult(*call);
+    if (call->fault) out << "  <== " << TextOf(call->fault->kind).name;
+    out << '\n';
+    last = call->number;
+  }
+  return out.str() + FormatOmission(report.calls.size() + report.omitted_calls - last);
+}
+
+}  // namespace
+
+std::string Describe(const CallText& text) {
+  return JoinParts(" ", {text.operation, text.detail});
+}
+
+std::string DescribeResult(const CallRecord& call) {
+  const bool has_answer = call.answer.status != Answer::Status::kNone;
+  if (has_answer)
+    return FlagText("NOT RECEIVED: ", call.is_lost || !call.released_at) + call.answer.text;
+  if (call.is_dropped)
+    return call.was_held ? "timed out, not executed" : "connection broke, not executed";
+  return call.kind == CallKind::kWatchStart && call.released_at ? "sent" : "no reply";
+}
+
+RunReport ReportOf(const RunRecord& run) {
+  RunReport report;
+  std::set<const CallRecord*> selected = SelectCalls(run);
+  for (const CallRecord& call : run.calls) {
+    if (!call.fault) continue;
+    const FaultExplanation& explanation = report.explanations[&call] = ExplainFault(run, call);
+    selected.insert(explanation.cited.begin(), explanation.cited.end());
+  }
+  report.calls.assign(selected.begin(), selected.end());
+  if (!run.calls.empty()) report.omitted_calls = run.calls.back().number - selected.size();
+  return report;
+}
+
+std::string FormatRun(const RunRecord& run) {
+  // A seed injects dozens of faults, and a program usually stops soon after the one that matters.
+  constexpr std::uint64_t kLastOfEachKind = 3;
+  const RunReport report = ReportOf(run);
+  std::string text = FormatCalls(report);
+  FaultCounts left;
+  for (const Fault& fault : run.Faults()) ++left[fault.kind];
+  std::uint64_t skipped = 0;
+  for (const auto& [call, explanation] : report.explanations) {
+    if (left[call->fault->kind]-- > kLastOfEachKind) {
+      ++skipped;
       continue;
     }
-    out << std::right << std::fixed << std::setprecision(3) << std::setw(8)
-        << std::chrono::duration<double>(call->at).count() << " s  " << std::left
-        << std::setw(static_cast<int>(client_width + 2)) << call->text.client
-        << std::setw(static_cast<int>(call_width + 2)) << Describe(call->text) << call->result;
-    if (call->fault) {
-      out << "  <== " << TextOf(call->fault->kind).name;
-      fixes[call->fault->kind] = FixFor(call->fault->kind, call->text);
-    }
-    out << '\n';
+    text.append("\n")
+        .append(TextOf(call->fault->kind).name)
+        .append(": ")
+        .append(explanation.effect);
+    text.append("\nAllowed: ").append(explanation.guarantee).append("\n");
+    if (!explanation.hint.empty()) text.append("Hint: ").append(explanation.hint).append("\n");
   }
-  for (const auto& [kind, fix] : fixes) {
-    const FaultText& text = TextOf(kind);
-    out << '\n' << text.name << ": " << text.why_allowed << "\nFix: " << fix << '\n';
-  }
-  return out.str();
+  return skipped == 0 ? text
+                      : text + "\n... " + Counted(skipped, "earlier fault") + " not explained\n";
 }
 
 }  // namespace quorate::testing::internal

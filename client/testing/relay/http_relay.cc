@@ -89,6 +89,17 @@ std::size_t SizeOfFirstChunk(std::string_view bytes) {
   return size <= bytes.size() ? size : 0;
 }
 
+std::string_view ContentOfChunk(std::string_view chunk) {
+  chunk.remove_prefix(chunk.find("\r\n") + 2);
+  return chunk.substr(0, chunk.size() - 2);
+}
+
+std::string TakeWholeLines(std::string& text) {
+  std::string lines = text.substr(0, text.rfind('\n') + 1);
+  text.erase(0, lines.size());
+  return lines;
+}
+
 }  // namespace
 
 std::string HttpMessage::Header(std::string_view name) const {
@@ -155,11 +166,14 @@ void HttpExchange::Reply(HttpResponse response,
     return;
   }
   const bool has_chunks = IsSameName(response.Header("Transfer-Encoding"), "chunked");
+  std::string unfinished;
   do {
     while (const std::size_t size = has_chunks ? SizeOfFirstChunk(received) : received.size()) {
       const std::string_view piece(received.data(), size);
       on_reply(piece);
-      if ((may_pass && !may_pass(piece)) || !link_.client().Send(piece)) return;
+      if (may_pass) unfinished += has_chunks ? ContentOfChunk(piece) : piece;
+      if ((may_pass && !may_pass(TakeWholeLines(unfinished))) || !link_.client().Send(piece))
+        return;
       completed_ = piece == kLastChunk;
       received.erase(0, size);
     }
@@ -170,7 +184,9 @@ void HttpExchange::Reply(HttpResponse response,
 
 bool HttpExchange::Admit(Injector& injector, ActiveCall& call) {
   if (call.NeverReachesTheClient()) link_.client().Break();
-  return injector.AwaitDelivery(call);
+  const bool passes = injector.AwaitDelivery(call);
+  if (call.IsHeld() && link_.client().InputHasEnded()) injector.NoteLost(call);
+  return passes;
 }
 
 void HttpExchange::RelayWrite(Injector& injector, const WriteCall& write,
@@ -182,14 +198,21 @@ void HttpExchange::RelayWrite(Injector& injector, const WriteCall& write,
     Reply(*std::move(response));
 }
 
-void HttpExchange::RelayWatch(Injector& injector, const CallText& text, std::string_view marker) {
+void HttpExchange::RelayWatch(Injector& injector, const CallText& text,
+                              const std::function<Answer(std::string_view)>& describe,
+                              const std::function<Answer(const HttpResponse&)>& describe_error) {
   ActiveCall start = injector.BeginWatch(text);
   if (!Admit(injector, start)) return;
   std::optional<HttpResponse> response = Forward();
   if (!response) return;
-  Reply(*std::move(response), [&](std::string_view piece) {
-    if (piece.find(marker) == std::string_view::npos) return true;
-    ActiveCall event = injector.BeginWatchEvent(text, "changed");
+  if (response->status != 200) injector.SetResult(start, describe_error(*response));
+  Reply(*std::move(response), [&](std::string_view lines) {
+    Answer answer = describe(lines);
+    if (answer.changes == 0) {
+      injector.Note(text, std::move(answer));
+      return true;
+    }
+    ActiveCall event = injector.BeginWatchEvent(text, std::move(answer));
     return Admit(injector, event);
   });
 }

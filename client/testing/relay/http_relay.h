@@ -46,6 +46,7 @@ class HttpExchange : public HttpMessage {
   // Returns nullopt if the node does not answer.
   std::optional<HttpResponse> Forward();
   // `may_pass` is asked before each piece of a stream, which is one whole chunk if it has chunks.
+  // It gets the lines of the body that this piece completes.
   void Reply(HttpResponse response, const std::function<bool(std::string_view)>& may_pass = {});
   // True if the response was sent whole, and the client can tell where it ends.
   bool completed() const { return completed_; }
@@ -55,8 +56,10 @@ class HttpExchange : public HttpMessage {
   // These three do all of the above, with the injector's faults.
   void RelayWrite(Injector& injector, const WriteCall& write,
                   const std::function<WriteOutcome(const HttpResponse&)>& outcome_of);
-  // `marker` occurs in those pieces of the stream that have changes.
-  void RelayWatch(Injector& injector, const CallText& text, std::string_view marker);
+  // `describe` gets whole lines of the stream, and `describe_error` a response that is no stream.
+  void RelayWatch(Injector& injector, const CallText& text,
+                  const std::function<Answer(std::string_view)>& describe,
+                  const std::function<Answer(const HttpResponse&)>& describe_error);
   void RelayUnchanged();
 
  private:

@@ -4,6 +4,8 @@
 #include <utility>
 
 #include "client/common/quantity.h"
+#include "client/testing/faults/notation.h"
+#include "client/testing/relay/native_text.h"
 
 namespace quorate::testing::internal {
 namespace {
@@ -25,21 +27,21 @@ void AddExpiry(const Put& put, bool is_conditional, WriteCall& write) {
 // `message` is a command or an operation of a transaction. The first write names the call.
 template <typename Message>
 void AddSingleWrite(const Message& message, bool is_conditional, WriteCall& write) {
-  const auto name = [&write](const char* operation, const std::string& key, std::string detail) {
+  const auto name = [&write](const char* operation, const std::string& key) {
     if (!write.text.operation.empty()) return;
-    write.text = {std::move(write.text.client), operation, key, std::move(detail)};
+    write.text = {std::move(write.text.client), operation, key};
   };
   if (message.has_put()) {
-    name("put", message.put().key(), "'" + Printable(message.put().value(), 20) + "'");
+    name("put", message.put().key());
     AddExpiry(message.put(), is_conditional, write);
   } else if (message.has_delete_()) {
-    name("del", message.delete_().key(), "");
+    name("del", message.delete_().key());
   } else if (message.has_increment()) {
-    name("incr", message.increment().key(), std::to_string(message.increment().by()));
+    name("incr", message.increment().key());
   } else if (message.has_append()) {
-    name("append", message.append().key(), "'" + Printable(message.append().value(), 20) + "'");
+    name("append", message.append().key());
   } else if (message.has_touch()) {
-    name("touch", message.touch().key(), "");
+    name("touch", message.touch().key());
     write.ttl_keys.push_back(message.touch().key());
   }
 }
@@ -48,9 +50,7 @@ void AddTransaction(const wire::Transaction& transaction, WriteCall& write) {
   const bool is_conditional = transaction.compare_size() > 0;
   for (const wire::Operation& one : transaction.then()) AddSingleWrite(one, is_conditional, write);
   const bool attaches = transaction.then_size() > 0 && transaction.then(0).put().attach();
-  write.text.detail = is_conditional ? "if " + Printable(transaction.compare(0).key(), 20) : "";
   write.text.operation = attaches && is_conditional ? "lock" : "txn";
-  if (attaches) write.text.detail.clear();
 }
 
 void AddRangeTransaction(const wire::RangeTransaction& transaction, WriteCall& write) {
@@ -60,8 +60,6 @@ void AddRangeTransaction(const wire::RangeTransaction& transaction, WriteCall& w
     if (!write.text.key.empty()) continue;
     write.text.key = one.has_put() ? one.put().key() : one.delete_().range().first();
   }
-  if (transaction.compare_size() == 0) return;
-  write.text.detail = "if " + Printable(transaction.compare(0).range().first(), 20);
 }
 
 // The operations that name no key.
@@ -73,10 +71,6 @@ std::pair<const char*, Role> NameAndRoleOf(const Command& command) {
   if (command.has_grant_lease()) return {"grant lease", Role::kAuxiliary};
   if (command.has_revoke_lease()) return {"revoke lease", Role::kAuxiliary};
   return {"administer", Role::kAuxiliary};
-}
-
-std::string AtIndex(const wire::ReplyHeader& header) {
-  return " at index " + std::to_string(header.certificate().applied_index());
 }
 
 }  // namespace
@@ -98,32 +92,27 @@ WriteCall DescribeCommand(const Command& command, std::string client) {
   }
   if (command.has_compare_and_set()) {
     const wire::CompareAndSet& set = command.compare_and_set();
-    write.text = {write.text.client, "cas", set.key(), "'" + Printable(set.value(), 20) + "'"};
+    write.text = {write.text.client, "cas", set.key()};
     AddExpiry(set, /*is_conditional=*/true, write);
   }
   if (write.text.operation.empty())
     std::tie(write.text.operation, write.role) = NameAndRoleOf(command);
   if (IsLockInternal(write.text.key)) write.role = Role::kAuxiliary;
-  write.text.is_conditional =
-      command.has_compare_and_set() || command.transaction().compare_size() > 0 ||
-      command.range_transaction().compare_size() > 0 || !command.session().guard_key().empty();
-  write.text.is_deduplicated = command.has_session() || command.has_idempotency();
+  ShowCommand(command, write.text);
   return write;
 }
 
 WriteOutcome DescribeWriteReply(const Command& command, const wire::ReplyHeader& header,
                                 std::string_view body) {
-  WriteOutcome outcome{.text = "", .executed = header.has_certificate()};
+  WriteOutcome outcome{.executed = header.has_certificate()};
   if (header.has_error()) {
-    outcome.text = wire::Code_Name(header.error().code());
+    outcome.answer = AnswerOfError(header.error());
     return outcome;
   }
-  wire::WriteResult result;
-  static_cast<void>(result.ParseFromArray(body.data(), static_cast<int>(body.size())));
+  const auto result = Decode<wire::WriteResult>(body);
   const bool compares = command.has_transaction() || command.has_range_transaction();
   outcome.succeeded = !compares || result.succeeded() || result.range_transaction().succeeded();
-  outcome.text = (header.repeated() ? "repeated: " : "") +
-                 std::string(outcome.succeeded ? "ok" : "condition false") + AtIndex(header);
+  outcome.answer = AnswerOfWrite(command, header, result, outcome.succeeded);
   if (header.repeated()) return outcome;
   outcome.index = header.mod_index();
   outcome.opened_session_ttl =
@@ -140,18 +129,14 @@ void DescribeLevel(const wire::Freshness& level, bool all_are_weak, ReadCall& re
   std::string words = read.max_age ? "bounded:" + FormatDuration(*read.max_age) : "eventual";
   if (read.min_index != 0) words += ", token " + std::to_string(read.min_index);
   if (level.has_as_of()) words = "as-of:" + std::to_string(level.as_of().index());
-  read.text.detail = "(" + words + ")";
+  read.text.detail += ShowOptions({words, NumberText("lag", level.max_lag())});
 }
 
-std::string DescribeReadReply(wire::FrameType type, const wire::ReplyHeader& header,
-                              std::string_view body) {
-  if (header.has_error()) return wire::Code_Name(header.error().code());
-  if (type == wire::FrameType::kHistory || type == wire::FrameType::kLeases) return "ok";
-  if (type == wire::FrameType::kGet)
-    return (header.found() ? "'" + Printable(body, 20) + "'" : "absent") + AtIndex(header);
-  wire::ScanPage page;
-  static_cast<void>(page.ParseFromArray(body.data(), static_cast<int>(body.size())));
-  return std::to_string(page.count()) + (page.count() == 1 ? " key" : " keys") + AtIndex(header);
+CallText TextOfKeys(std::string client, std::string operation,
+                    const std::vector<std::string>& keys) {
+  CallText text{std::move(client), std::move(operation), keys.front()};
+  text.detail = ShowAndAddEach(keys, text.facts.read);
+  return text;
 }
 
 }  // namespace quorate::testing::internal

@@ -3,6 +3,7 @@
 
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "client/proto/frame.h"
 #include "client/proto/wire.pb.h"
@@ -14,10 +15,11 @@ WriteCall DescribeCommand(const wire::Command& command, std::string client);
 WriteOutcome DescribeWriteReply(const wire::Command& command, const wire::ReplyHeader& header,
                                 std::string_view body);
 
+// A read of one or more single keys.
+CallText TextOfKeys(std::string client, std::string operation,
+                    const std::vector<std::string>& keys);
 // Adds the level to `read`. With `all_are_weak`, a strong read counts as an eventual one.
 void DescribeLevel(const wire::Freshness& level, bool all_are_weak, ReadCall& read);
-std::string DescribeReadReply(wire::FrameType type, const wire::ReplyHeader& header,
-                              std::string_view body);
 
 // True for the keys of a lock's queue.
 bool IsLockInternal(std::string_view key);

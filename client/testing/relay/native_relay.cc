@@ -1,27 +1,24 @@
 #include "client/testing/relay/native_relay.h"
 
 #include <algorithm>
+#include <atomic>
 #include <condition_variable>
 #include <future>
 #include <list>
 #include <map>
+#include <set>
 #include <utility>
 
 #include "client/proto/frame.h"
+#include "client/testing/faults/notation.h"
 #include "client/testing/relay/native_calls.h"
+#include "client/testing/relay/native_text.h"
 
 namespace quorate::testing::internal {
 namespace {
 
 using wire::Frame;
 using wire::FrameType;
-
-template <typename Message>
-Message Decode(std::string_view bytes) {
-  Message message;
-  static_cast<void>(message.ParseFromArray(bytes.data(), static_cast<int>(bytes.size())));
-  return message;
-}
 
 std::string WithHeader(const Frame& frame, const google::protobuf::MessageLite& header) {
   std::string bytes;
@@ -100,6 +97,7 @@ class NativeConnection {
     ForEachFrame(
         link_.client(), node_, std::move(received),
         [this](const Frame& frame, std::string_view bytes) { return OnRequest(frame, bytes); });
+    client_has_left_ = true;
     held_requests_.clear();
     // A node drops the queued writes of a closed connection.
     std::unique_lock lock(mutex_);
@@ -170,9 +168,9 @@ class NativeConnection {
       case FrameType::kWrite:
         return OnWrite(frame, bytes);
       case FrameType::kGet:
-        return OnRead(
-            frame, bytes, Decode<wire::GetRequest>(frame.header),
-            {.text = {client_, "get", std::string(frame.body)}, .range = RangeOfKey(frame.body)});
+        return OnRead(frame, bytes, Decode<wire::GetRequest>(frame.header),
+                      {.text = TextOfKeys(client_, "get", {std::string(frame.body)}),
+                       .range = RangeOfKey(frame.body)});
       case FrameType::kMultiGet:
         return OnMultiGet(frame, bytes);
       case FrameType::kScan:
@@ -181,11 +179,15 @@ class NativeConnection {
         return OnWatch(frame, bytes);
       case FrameType::kHistory: {
         const auto request = Decode<wire::HistoryRequest>(frame.header);
-        return OnOtherRead(frame, bytes, request.header(), {client_, "history", request.key()});
+        return OnOtherRead(frame, bytes, request.header(),
+                           {client_, "history", request.key(),
+                            FlagText(ShowKey(request.key()), !request.key().empty())});
       }
-      case FrameType::kLeases:
-        return OnOtherRead(frame, bytes, Decode<wire::LeaseRequest>(frame.header).header(),
-                           {client_, "read lease"});
+      case FrameType::kLeases: {
+        const auto request = Decode<wire::LeaseRequest>(frame.header);
+        return OnOtherRead(frame, bytes, request.header(),
+                           {client_, "read lease", "", NumberText("ID", request.id())});
+      }
       default:
         return node_.Send(bytes);
     }
@@ -205,10 +207,14 @@ class NativeConnection {
     const auto watch = Decode<wire::WatchRequest>(frame.header);
     if (IsLockInternal(watch.first()) || IsLockInternal(watch.last())) return node_.Send(bytes);
     Pending pending;
-    pending.write.text = {client_, "watch", watch.first()};
+    pending.write.text = TextOfWatch(client_, watch);
+    pending.write.text.is_notable = watched_.insert(watch.first()).second || !watch.has_from();
     const std::uint64_t floor = injector_.CompactedThrough(pending.write.text);
     if (watch.has_from() && watch.from().index() + 1 < floor) {
-      return Pass(ErrorFrame(frame, CompactedError(watch.from().index(), floor)));
+      const wire::Error error = CompactedError(watch.from().index(), floor);
+      injector_.Note(StartOfWatch(pending.write.text), AnswerOfError(error));
+      watched_.erase(watch.first());
+      return Pass(ErrorFrame(frame, error));
     }
     pending.call = injector_.BeginWatch(pending.write.text);
     return Forward(frame, bytes, std::move(pending));
@@ -231,7 +237,7 @@ class NativeConnection {
     if (keys.empty() || std::ranges::any_of(keys, IsLockInternal)) return node_.Send(bytes);
     const auto [first, last] = std::ranges::minmax(keys);
     return OnRead(frame, bytes, std::move(request),
-                  {.text = {client_, "multi-get", keys.front()},
+                  {.text = TextOfKeys(client_, "multi-get", keys),
                    .range = {first, last + '\0'},
                    .keys = keys});
   }
@@ -243,12 +249,13 @@ class NativeConnection {
       std::unique_lock lock(mutex_);
       const auto scan = cursors_.extract(request.cursor());
       lock.unlock();
-      return OnOtherRead(frame, bytes, request.header(), {client_, "continue scan"},
+      CallText text{client_, "continue scan"};
+      text.facts.read.MarkPartial();
+      return OnOtherRead(frame, bytes, request.header(), std::move(text),
                          scan ? std::optional(scan.mapped()) : std::nullopt);
     }
     if (IsLockInternal(request.last())) return node_.Send(bytes);
-    ReadCall read{.text = {client_, "scan", request.first()},
-                  .range = {request.first(), request.last()}};
+    ReadCall read{.text = TextOfScan(client_, request), .range = {request.first(), request.last()}};
     return OnRead(frame, bytes, std::move(request), std::move(read));
   }
 
@@ -277,7 +284,11 @@ class NativeConnection {
     if (!pending) return Pass(bytes);
     auto header = Decode<wire::ReplyHeader>(frame.header);
     const Pending& request = pending.mapped();
-    if (frame.type == FrameType::kWatch) return OnWatchReply(frame, bytes, request.write.text);
+    if (frame.type == FrameType::kWatch) {
+      if (header.has_error()) injector_.Note(request.write.text, AnswerOfError(header.error()));
+      return OnWatchReply(frame, bytes, request.write.text);
+    }
+    if (client_has_left_) injector_.NoteLost(request.call);
     if (frame.type != FrameType::kWrite) return OnReadReply(frame, header, request);
     const WriteOutcome outcome = DescribeWriteReply(request.command, header, frame.body);
     const bool replies = injector_.EndWrite(request.call, request.write, outcome);
@@ -292,7 +303,7 @@ class NativeConnection {
   }
 
   bool OnReadReply(const Frame& frame, wire::ReplyHeader& header, const Pending& request) {
-    injector_.SetResult(request.call, DescribeReadReply(frame.type, header, frame.body));
+    injector_.SetResult(request.call, AnswerOfRead(frame.type, header, frame.body));
     if (request.state && !header.has_error()) {
       ImitateFollower(*request.state, *header.mutable_certificate());
       const bool is_scan = frame.type == FrameType::kScan;
@@ -308,9 +319,7 @@ class NativeConnection {
   bool OnWatchReply(const Frame& frame, std::string_view bytes, const CallText& text) {
     const auto page = Decode<wire::WatchPage>(frame.body);
     if (page.changes().empty()) return Pass(bytes);
-    ActiveCall event =
-        injector_.BeginWatchEvent(text, Printable(page.changes(0).key()) + " changed at index " +
-                                            std::to_string(page.changes(0).index()));
+    ActiveCall event = injector_.BeginWatchEvent(text, AnswerOfWatch(page));
     return RunOrHold(event.IsHeld(), held_replies_,
                      [this, event, copy = std::string(bytes)]() mutable {
                        return injector_.AwaitDelivery(event) && Pass(copy);
@@ -321,7 +330,9 @@ class NativeConnection {
   Socket& node_;
   Injector& injector_;
   const int endpoint_;
-  std::string client_;  // only the thread of the requests uses it
+  std::string client_;             // only the thread of the requests uses these two
+  std::set<std::string> watched_;  // A trace omits the requests for their further pages.
+  std::atomic<bool> client_has_left_ = false;
   std::mutex mutex_;
   std::condition_variable write_ended_;
   int open_writes_ = 0;

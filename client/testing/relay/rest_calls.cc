@@ -4,7 +4,9 @@
 #include <map>
 #include <sstream>
 
+#include "client/common/fnv.h"
 #include "client/common/parse.h"
+#include "client/testing/relay/rest_text.h"
 #include "client/types/level.h"
 #include "quorate/level.h"
 
@@ -30,6 +32,12 @@ struct RestTarget {
   std::string Get(const std::string& name) const {
     return Has(name) ? parameters.find(name)->second : "";
   }
+  std::vector<std::string> ListedKeys() const {
+    std::vector<std::string> keys;
+    const auto [first, last] = parameters.equal_range("key");
+    for (auto one = first; one != last; ++one) keys.push_back(one->second);
+    return keys;
+  }
 
   std::string path;
   std::string key;
@@ -42,19 +50,21 @@ CallText TextOfCall(const HttpExchange& exchange, std::string operation, std::st
           .operation = std::move(operation),
           .key = std::move(key),
           .port = Port::kHttp,
-          .is_conditional =
-              !exchange.Header("If-Match").empty() || !exchange.Header("If-None-Match").empty(),
-          .is_deduplicated = !exchange.Header("Idempotency-Key").empty()};
+          .facts = {.fingerprint = Fnv1a64(exchange.body,
+                                           Fnv1a64(exchange.target + exchange.Header("If-Match"))),
+                    .is_deduplicated = !exchange.Header("Idempotency-Key").empty()}};
 }
 
-std::uint64_t IndexOf(const HttpResponse& response) {
-  return ParseNumber<std::uint64_t>(response.Header("Quorate-Applied-Index")).value_or(0);
-}
-
-std::string DescribeResponse(const HttpResponse& response, const std::string& more = "") {
-  const std::uint64_t index = IndexOf(response);
-  return std::to_string(response.status) + more +
-         (index == 0 ? "" : " at index " + std::to_string(index));
+// Shows the keys that a request selects, or else its path.
+std::string ShowSubject(const RestTarget& target, KeySet& keys) {
+  const bool watches = target.path == "/v1/watch";
+  if (!watches && !target.path.starts_with("/v1/keys")) return ShowKey(target.path);
+  if (!target.key.empty()) return ShowAndAdd(RangeOfKey(target.key), keys);
+  if (target.Has("key")) return ShowAndAddEach(target.ListedKeys(), keys);
+  Range range = Range::Prefix(target.Get("prefix"));
+  range.first = std::max(range.first, target.Get(watches ? "from-key" : "from"));
+  if (target.Has("to")) range.last = target.Get("to");
+  return ShowAndAdd(range, keys);
 }
 
 // Reads.
@@ -69,22 +79,38 @@ ReadCall DescribeRead(const HttpExchange& exchange, const RestTarget& target) {
     read.text.key = target.Get("prefix") + target.Get("from") + target.Get("key");
     read.range = target.Has("prefix") ? Range::Prefix(target.Get("prefix"))
                                       : Range{target.Get("from"), target.Get("to")};
-    const auto [first, last] = target.parameters.equal_range("key");
-    for (auto key = first; key != last; ++key) read.keys.push_back(key->second);
+    read.keys = target.ListedKeys();
   }
   const Result<Level> level = ParseLevel(target.Get("read"));
   if (!level || IsLinearizable(quorate::internal::KindOf(*level))) return read;
   read.max_age = level->max_age;
   read.min_index = level->token.value_or(Token()).index;
-  read.text.detail = "(" + Printable(target.Get("read"), 24) + ")";
   // A count has its certificate in the body, where the relay cannot state an age.
   read.is_weak = !level->as_of && !target.Has("node") && !target.Has("sla") &&
                  (!target.Has("count") || !read.max_age);
   return read;
 }
 
+// The trace has each part of the response before the client does.
+void ReplyToRead(HttpExchange& exchange, const RestTarget& target, HttpResponse response,
+                 const std::function<void(Answer)>& record) {
+  const bool has_body = exchange.method != "HEAD";
+  if (target.path != "/v1/keys" || target.Has("count") || response.status != 200 || !has_body) {
+    record(target.key.empty() ? AnswerOfDocument(response) : AnswerOfValue(response, has_body));
+    return exchange.Reply(std::move(response));
+  }
+  RestListing listing(IndexOf(response));
+  record(listing.Add(response.is_stream ? std::string_view() : response.body));
+  exchange.Reply(std::move(response), [&](std::string_view lines) {
+    record(listing.Add(lines));
+    return true;
+  });
+}
+
 void RelayRead(HttpExchange& exchange, const RestTarget& target, Injector& injector, int endpoint) {
-  const ReadCall read = DescribeRead(exchange, target);
+  ReadCall read = DescribeRead(exchange, target);
+  read.text.detail =
+      ShowSubject(target, read.text.facts.read) + ShowRestOptions(target.parameters, exchange);
   ActiveCall call;
   const std::optional<PastState> state = injector.BeginRead(read, endpoint, call);
   if (!exchange.Admit(injector, call)) return;
@@ -96,11 +122,8 @@ void RelayRead(HttpExchange& exchange, const RestTarget& target, Injector& injec
   if (!response) return;
   if (state) ImitateFollower(*state, *response);
   if (read.is_weak) injector.OnServed(endpoint, IndexOf(*response));
-  const bool has_value = response->status == 200 && !target.key.empty();
-  injector.SetResult(
-      call,
-      DescribeResponse(*response, has_value ? " '" + Printable(response->body, 20) + "'" : ""));
-  exchange.Reply(*std::move(response));
+  ReplyToRead(exchange, target, *std::move(response),
+              [&](Answer answer) { injector.SetResult(call, std::move(answer)); });
 }
 
 // Watches.
@@ -108,6 +131,7 @@ void RelayRead(HttpExchange& exchange, const RestTarget& target, Injector& injec
 HttpResponse CompactedResponse(std::uint64_t from, std::uint64_t floor) {
   HttpResponse response;
   response.status_line = "HTTP/1.1 410 Gone";
+  response.status = 410;
   response.body = R"({"error":{"code":"COMPACTED","class":")" +
                   std::string(ToString(ErrorClass::kNotExecuted)) + R"(","message":")" +
                   std::string(kCompactedMessage) +
@@ -129,11 +153,17 @@ std::optional<std::uint64_t> PositionOfWatch(const HttpExchange& exchange,
 }
 
 void RelayRestWatch(HttpExchange& exchange, const RestTarget& target, Injector& injector) {
-  const CallText text = TextOfCall(exchange, "watch", target.Get("prefix") + target.Get("key"));
+  CallText text = TextOfCall(exchange, "watch", target.Get("prefix") + target.Get("key"));
   const std::uint64_t floor = injector.CompactedThrough(text);
   const std::optional<std::uint64_t> from = PositionOfWatch(exchange, target);
-  if (from && *from + 1 < floor) return exchange.Reply(CompactedResponse(*from, floor));
-  exchange.RelayWatch(injector, text, "event: change");
+  text.detail = ShowSubject(target, text.facts.read) + ShowRestOptions(target.parameters, exchange);
+  text.facts.position = from;
+  if (from && *from + 1 < floor) {
+    HttpResponse response = CompactedResponse(*from, floor);
+    injector.Note(StartOfWatch(text), AnswerOfDocument(response));
+    return exchange.Reply(std::move(response));
+  }
+  exchange.RelayWatch(injector, text, AnswerOfEvents, AnswerOfDocument);
 }
 
 // Writes.
@@ -158,31 +188,41 @@ void DescribeTransaction(const std::string& body, WriteCall& write) {
   };
   const std::vector<std::string> keys = KeysOfTransaction(body);
   write.text.operation = "txn";
-  const std::size_t after_if = body.find_first_of("{]", body.find("\"if\""));
-  write.text.is_conditional = after_if != std::string::npos && body[after_if] == '{';
   write.text.key = keys.empty() ? "" : keys.front();
   if (has("\"ttl_ms\"")) write.ttl_keys = keys;
   if (has("\"lease\"") || (has("\"ttl_ms\"") && has("\"if\""))) write.claims = keys;
 }
 
+std::string ShowRestWrite(const HttpExchange& exchange, const RestTarget& target,
+                          RequestFacts& facts) {
+  if (target.path == "/v1/txn") return ShowRestTransaction(exchange.body, facts);
+  facts.accumulates = target.Has("incr") || target.Has("append");
+  KeySet keys;
+  const std::string subject = ShowSubject(target, keys);
+  if (exchange.method != "PATCH" || facts.accumulates) facts.written = keys;
+  if (!exchange.Header("If-Match").empty() || !exchange.Header("If-None-Match").empty())
+    facts.compared = keys;
+  const bool has_value = !keys.IsEmpty() && (exchange.method == "PUT" || target.Has("append"));
+  return JoinParts(" ",
+                   {subject, has_value ? ShowValue(exchange.body) : ShowRestObject(exchange.body)});
+}
+
 WriteCall DescribeWrite(const HttpExchange& exchange, const RestTarget& target) {
   WriteCall write{.text = TextOfCall(exchange, exchange.method, target.key)};
+  write.text.detail = ShowRestWrite(exchange, target, write.text.facts) +
+                      ShowRestOptions(target.parameters, exchange);
   if (target.path == "/v1/txn") {
     DescribeTransaction(exchange.body, write);
   } else if (target.path.starts_with("/v1/leases")) {
     const bool renews = exchange.method == "PATCH" && target.path.starts_with(kLeasePath);
     write.text.key = "lease";
+    write.text.is_notable = !renews;
     write.role = renews ? WriteCall::Role::kKeepAlive : WriteCall::Role::kAuxiliary;
     if (!renews) return write;
     write.lease = ParseNumber<std::uint64_t>(target.path.substr(kLeasePath.size())).value_or(0);
   } else {
     const bool creates =
         exchange.Header("If-None-Match") == "*" || exchange.Header("If-Match") == "\"0\"";
-    write.text.detail =
-        Printable(target.without_level.substr(target.without_level.empty() ? 0 : 1), 24);
-    if (write.text.detail.empty() && !exchange.body.empty()) {
-      write.text.detail = "'" + Printable(exchange.body, 20) + "'";
-    }
     if (target.Has("ttl")) write.ttl_keys = {target.key};
     if (target.Has("lease") || (target.Has("ttl") && creates)) write.claims = {target.key};
   }
@@ -193,9 +233,7 @@ WriteCall DescribeWrite(const HttpExchange& exchange, const RestTarget& target) 
 WriteOutcome DescribeOutcome(const HttpResponse& response) {
   const bool is_false = response.body.find("\"succeeded\":false") != std::string::npos;
   const bool is_repeat = response.body.find("\"repeated\":true") != std::string::npos;
-  return {.text = DescribeResponse(response, is_repeat  ? " repeated"
-                                             : is_false ? " condition false"
-                                                        : ""),
+  return {.answer = AnswerOfDocument(response),
           .executed = IndexOf(response) != 0 || response.status == 412,
           .succeeded = response.status == 200 && !is_false,
           .index = is_repeat ? 0 : IndexOf(response)};

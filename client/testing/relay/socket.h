@@ -6,6 +6,7 @@
 //   native_relay.h   passes native calls through the injector (native_calls.h describes them)
 //   http_relay.h     passes HTTP/1.1 requests to a handler
 //   rest_calls.h     the handler for the HTTP API
+//   native_text.h    the messages as a trace shows them, and rest_text.h likewise
 #pragma once
 
 #include <chrono>

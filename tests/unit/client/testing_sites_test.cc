@@ -1,10 +1,9 @@
-// Call sites, replay strings and advice, without a server.
+// Call sites and replay strings, without a server.
 #include <gtest/gtest.h>
 
 #include <string>
 #include <vector>
 
-#include "client/testing/faults/advice.h"
 #include "client/testing/faults/replay.h"
 #include "client/testing/faults/sites.h"
 
@@ -65,19 +64,6 @@ TEST(TestingSites, ReplayStringsNeedNoSite) {
             (std::vector<Fault>{{FaultKind::kLate, 12, 3}, {FaultKind::kPause, 4, 5}}));
   for (const char* text : {"late", "late:1", "early:1.0", "late:1.0@", "late:0.0@put:k"}) {
     EXPECT_FALSE(ParseReplay(text)) << text;
-  }
-}
-
-TEST(TestingSites, AdviceNamesOnlyRemediesThatThePortHasAndTheCallLacks) {
-  const CallText etcd{.client = "", .operation = "Txn", .port = Port::kEtcd};
-  const CallText in_session{.client = "", .operation = "put", .is_deduplicated = true};
-  for (std::size_t kind = 0; kind < kFaultKinds; ++kind) {
-    for (const CallText& call : {etcd, in_session}) {
-      const std::string fix = FixFor(static_cast<FaultKind>(kind), call);
-      EXPECT_FALSE(fix.empty());
-      EXPECT_EQ(fix.find("session"), std::string::npos) << fix;
-      EXPECT_EQ(fix.find("dempotency"), std::string::npos) << fix;
-    }
   }
 }
 

@@ -7,20 +7,9 @@
 #include <string_view>
 
 #include "client/testing/faults/calls.h"
-#include "src/etcd_api/proto/etcd.pb.h"
+#include "tools/app_test/calls/etcd_text.h"
 
 namespace quorate::tools::app_test {
-
-namespace faults = testing::internal;
-namespace pb = etcd_api::pb;
-
-// The node reports a message that is malformed.
-template <typename Message>
-Message DecodeEtcd(std::string_view bytes) {
-  Message message;
-  static_cast<void>(message.ParseFromArray(bytes.data(), static_cast<int>(bytes.size())));
-  return message;
-}
 
 struct EtcdRequest {
   std::string client;
@@ -38,7 +27,9 @@ std::optional<faults::CallText> DescribeEtcdWatch(const EtcdRequest& request);
 
 // These take a response in Protobuf's encoding, which is empty after an error.
 std::uint64_t RevisionOfResponse(std::string_view method, std::string_view response);
-faults::WriteOutcome DescribeEtcdOutcome(std::string_view method, std::string_view response);
-std::string DescribeEtcdResult(std::string_view method, std::string_view response);
+// Also for reads. The last two arguments are as in AnswerOfEtcdError().
+faults::WriteOutcome DescribeEtcdOutcome(std::string_view method, std::string_view response,
+                                         const faults::HttpMessage& trailers,
+                                         std::string_view body);
 
 }  // namespace quorate::tools::app_test

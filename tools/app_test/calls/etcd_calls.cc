@@ -1,19 +1,18 @@
-#include "tools/app_test/etcd_calls.h"
+#include "tools/app_test/calls/etcd_calls.h"
 
 #include <algorithm>
 #include <sstream>
 #include <utility>
 #include <vector>
 
+#include "client/common/fnv.h"
+#include "client/testing/faults/notation.h"
 #include "quorate/level.h"
 
 namespace quorate::tools::app_test {
 namespace {
 
-using faults::Printable;
 using faults::WriteCall;
-
-constexpr std::size_t kShownBytes = 20;  // of a value or a condition, so that a call fits on a line
 
 // The parts of a transaction, in both branches and at any depth.
 struct TransactionParts {
@@ -43,9 +42,7 @@ struct TransactionParts {
 // The first write names the call.
 void AddPut(const pb::PutRequest& put, WriteCall& write) {
   if (put.lease() != 0) write.claims.push_back(put.key());
-  if (!write.text.key.empty()) return;
-  write.text.key = put.key();
-  write.text.detail = "'" + Printable(put.value(), kShownBytes) + "'";
+  if (write.text.key.empty()) write.text.key = put.key();
 }
 
 // Returns false if the transaction only reads.
@@ -56,18 +53,12 @@ bool AddTransaction(const pb::TxnRequest& transaction, WriteCall& write) {
     if (one.has_request_put()) AddPut(one.request_put(), write);
     if (write.text.key.empty()) write.text.key = one.request_delete_range().key();
   }
-  if (!parts.compares.empty()) {
-    write.text.is_conditional = true;
-    write.text.detail = "if " + Printable(parts.compares.front().key(), kShownBytes);
-  }
   return !parts.writes.empty();
 }
 
 // Widens the read to include these keys. The first key names the call.
 void AddKeys(const std::string& key, const std::string& range_end, faults::ReadCall& read) {
-  const std::string to_the_end(1, '\0');
-  const Range range = range_end.empty() ? faults::RangeOfKey(key)
-                                        : Range{key, range_end == to_the_end ? "" : range_end};
+  const Range range = RangeOfEtcdKeys(key, range_end);
   const bool is_first = read.text.key.empty();
   if (is_first) {
     read.text.key = key;
@@ -83,7 +74,8 @@ void AddKeys(const std::string& key, const std::string& range_end, faults::ReadC
 // A level overrides `serializable`.
 void ApplyLevel(std::string_view text, faults::ReadCall& read) {
   const Level level = ParseLevel(text).value_or(kStrong);
-  read.text.detail = "(" + Printable(text, kShownBytes) + ")";
+  read.text.detail += faults::ShowOptions({faults::ShowKey(text)});
+  if (level.as_of) read.text.facts.as_of = level.as_of->index;
   read.is_weak = !level.strong() && !level.as_of && level.max_lag == 0;
   read.max_age = level.max_age;
   read.min_index = level.token ? level.token->index : 0;
@@ -97,32 +89,20 @@ faults::ReadCall DescribeKeyRead(faults::CallText text, const TransactionParts& 
   for (const auto& compare : parts.compares) AddKeys(compare.key(), compare.range_end(), read);
   read.is_weak = !parts.is_nested && !parts.reads.empty() &&
                  std::ranges::all_of(parts.reads, &pb::RangeRequest::serializable);
-  if (read.is_weak) read.text.detail = "(serializable)";
   if (!level.empty()) ApplyLevel(level, read);
   const auto names_revision = [](const pb::RangeRequest& range) { return range.revision() > 0; };
   if (std::ranges::any_of(parts.reads, names_revision)) read.is_weak = false;
   return read;
 }
 
-std::optional<pb::RangeResponse> FirstRangeOf(std::string_view method, std::string_view response) {
-  // The key of a leader has the same field number as the keys of a range.
-  if (method == "Range" || method == "Leader") return DecodeEtcd<pb::RangeResponse>(response);
-  if (method == "RangeStream") {
-    return DecodeEtcd<pb::RangeStreamResponse>(response).range_response();
-  }
-  if (method != "Txn") return std::nullopt;
-  const auto transaction = DecodeEtcd<pb::TxnResponse>(response);
-  for (const pb::ResponseOp& one : transaction.responses()) {
-    if (one.has_response_range()) return one.response_range();
-  }
-  return std::nullopt;
-}
-
 }  // namespace
 
 faults::CallText EtcdRequest::Text(std::string key) const {
-  return {
+  faults::CallText text{
       .client = client, .operation = method, .key = std::move(key), .port = faults::Port::kEtcd};
+  text.detail = ShowEtcdRequest(method, message, text.facts);
+  text.facts.fingerprint = Fnv1a64(message);
+  return text;
 }
 
 std::optional<WriteCall> DescribeEtcdWrite(const EtcdRequest& request) {
@@ -141,15 +121,14 @@ std::optional<WriteCall> DescribeEtcdWrite(const EtcdRequest& request) {
     key << lock.name() << '/' << std::hex << lock.lease();
     write.text.key = lock.name();
     write.claims = {key.str()};
-  } else if (method == "Proclaim") {
-    write.text.is_conditional = true;
   } else if (method == "LeaseKeepAlive") {
     write.role = WriteCall::Role::kKeepAlive;
     write.lease = static_cast<std::uint64_t>(DecodeEtcd<pb::LeaseKeepAliveRequest>(message).id());
   } else if (method == "LeaseGrant" || method == "LeaseRevoke" || method == "Resign" ||
              method == "Compact") {
     write.role = WriteCall::Role::kAuxiliary;
-  } else {
+    write.text.is_notable = true;
+  } else if (method != "Proclaim") {
     return std::nullopt;
   }
   return write;
@@ -196,26 +175,23 @@ std::uint64_t RevisionOfResponse(std::string_view method, std::string_view respo
 }
 
 // A write that changes nothing may report the revision of an earlier one, so the index stays 0.
-faults::WriteOutcome DescribeEtcdOutcome(std::string_view method, std::string_view response) {
+faults::WriteOutcome DescribeEtcdOutcome(std::string_view method, std::string_view response,
+                                         const faults::HttpMessage& trailers,
+                                         std::string_view body) {
+  using Status = faults::Answer::Status;
   const std::uint64_t revision = RevisionOfResponse(method, response);
-  if (revision == 0) return {.text = "error"};
-  const std::string index = " at index " + std::to_string(revision);
-  if (method == "Txn" && !DecodeEtcd<pb::TxnResponse>(response).succeeded()) {
-    return {.text = "condition false" + index, .executed = true};
-  }
-  if (method == "LeaseKeepAlive" && DecodeEtcd<pb::LeaseKeepAliveResponse>(response).ttl() <= 0) {
-    return {.text = "lease not found" + index, .executed = true};
-  }
-  return {.text = "ok" + index, .executed = true, .succeeded = true};
-}
-
-std::string DescribeEtcdResult(std::string_view method, std::string_view response) {
-  const std::uint64_t revision = RevisionOfResponse(method, response);
-  const std::optional<pb::RangeResponse> range = FirstRangeOf(method, response);
-  if (revision == 0 || !range) return DescribeEtcdOutcome(method, response).text;
-  const std::string value =
-      range->kvs().empty() ? "absent" : "'" + Printable(range->kvs(0).value(), kShownBytes) + "'";
-  return value + " at index " + std::to_string(revision);
+  if (revision == 0) return {.answer = AnswerOfEtcdError(trailers, body)};
+  Status status = Status::kOk;
+  if (method == "Txn" && !DecodeEtcd<pb::TxnResponse>(response).succeeded())
+    status = Status::kConditionFalse;
+  if (method == "LeaseKeepAlive" && DecodeEtcd<pb::LeaseKeepAliveResponse>(response).ttl() <= 0)
+    status = Status::kLeaseEnded;
+  const std::string text =
+      ShowEtcdResponse(method, response) +
+      faults::FlagText(" (the lease has ended)", status == Status::kLeaseEnded);
+  return {.answer = {text + faults::AtIndex(revision), status, revision},
+          .executed = true,
+          .succeeded = status == Status::kOk};
 }
 
 }  // namespace quorate::tools::app_test

@@ -1,0 +1,138 @@
+#include "client/testing/faults/hints.h"
+#include "client/testing/faults/notation.h"
+
+namespace quorate::testing::internal {
+namespace {
+
+// Empty unless the call is the start or a message of a watch.
+const KeySet& WatchedKeys(const CallRecord& call) {
+  return call.kind == CallKind::kWatchStart ? call.facts().read : call.answer.changed;
+}
+
+bool Delivers(const CallRecord& call, const KeySet& keys) {
+  return !call.is_lost && call.released_at && !call.answer.changed.Avoids(keys);
+}
+
+bool StartsWatchOf(const CallRecord& call, const KeySet& keys) {
+  return call.kind == CallKind::kWatchStart && !call.is_lost && !call.facts().read.Avoids(keys);
+}
+
+bool IsCompactionNotice(const CallRecord& call) {
+  return call.answer.status == Answer::Status::kCompacted;
+}
+
+std::uint64_t IndexOfChange(const CallRecord& call) {
+  return call.kind == CallKind::kWrite ? call.answer.index : call.answer.first_index;
+}
+
+// A write or a lost message that lies between the program's knowledge and the start of its watch.
+const CallRecord* FindSkippedChange(const Evidence& evidence, const CallRecord& start) {
+  const KeySet& keys = start.facts().read;
+  const CallRecord* const known = evidence.Previous(
+      start, [&](const CallRecord& one) { return one.HasRead(keys) || Delivers(one, keys); });
+  const std::optional<std::uint64_t> position = start.facts().position;
+  const CallRecord* const change = evidence.First([&](const CallRecord& one) {
+    const bool is_new =
+        known != nullptr ? IndexOfChange(one) > known->answer.index : &one >= &evidence.call();
+    const bool is_skipped = position ? IndexOfChange(one) <= *position : one.at < start.released_at;
+    return is_new && is_skipped && (one.HasWritten(keys) || one.answer.changed.Meets(keys));
+  });
+  const auto delivers_it = [&](const CallRecord& one) {
+    return Delivers(one, keys) && one.answer.first_index <= IndexOfChange(*change);
+  };
+  return change != nullptr && evidence.Next(start, delivers_it) == nullptr ? change : nullptr;
+}
+
+std::string AgainstGap(Evidence& evidence, const CallRecord& start) {
+  const CallRecord* const last = evidence.Previous(start, [&](const CallRecord& one) {
+    return IsCompactionNotice(one) || one.HasRead(start.facts().read);
+  });
+  if (last != nullptr && !last->answer.ok()) {
+    return "After a compaction, as in " + evidence.Cite(*last) +
+           ", read the range again and watch from the index of that read.";
+  }
+  return start.facts().position
+             ? "Advance the position only past changes that were delivered or read."
+             : "Start it after the last change that was delivered, or from the index of a read.";
+}
+
+}  // namespace
+
+std::string HintAtWatchGap(Evidence& evidence) {
+  constexpr int kStarts = 4;  // enough for two breaks, or for a rejected start and its successor
+  const auto starts = [&](const CallRecord& one) {
+    return StartsWatchOf(one, WatchedKeys(evidence.call()));
+  };
+  const CallRecord* start =
+      starts(evidence.call()) ? &evidence.call() : evidence.Next(evidence.call(), starts);
+  for (int count = 0; count < kStarts && start != nullptr;
+       ++count, start = evidence.Next(*start, starts)) {
+    const CallRecord* const change = FindSkippedChange(evidence, *start);
+    if (change == nullptr) continue;
+    const std::optional<std::uint64_t> position = start->facts().position;
+    return "The watch " + evidence.Cite(*start) +
+           (position ? " started after index " + std::to_string(*position)
+                     : " started at the present") +
+           ", and skipped the change" + AtIndex(IndexOfChange(*change)) + " (" +
+           evidence.Cite(*change) + "). " + AgainstGap(evidence, *start);
+  }
+  return "";
+}
+
+std::string HintAtIgnoredCompaction(Evidence& evidence) {
+  const KeySet& keys = WatchedKeys(evidence.call());
+  const CallRecord* const notice = evidence.Next(evidence.call(), IsCompactionNotice);
+  if (keys.IsEmpty() || notice == nullptr) return "";
+  const CallRecord* const next = evidence.Next(*notice, [&keys](const CallRecord& one) {
+    return IsCompactionNotice(one) ||
+           (one.kind == CallKind::kRead && !one.facts().read.Avoids(keys));
+  });
+  if (next != nullptr && next->kind == CallKind::kRead) return "";
+  return evidence.Cite(*notice) +
+         " reported the compaction, and no read of the range followed. Read it again, and watch "
+         "from the index of that read.";
+}
+
+std::string HintAtAbandonedWatch(Evidence& evidence) {
+  const KeySet& keys = WatchedKeys(evidence.call());
+  const auto starts = [&keys](const CallRecord& one) { return StartsWatchOf(one, keys); };
+  if (keys.IsEmpty() || evidence.Next(evidence.call(), starts) != nullptr) return "";
+  return "No call after " + evidence.Cite(evidence.call()) +
+         " starts the watch again. Check that the program notices when a watch ends.";
+}
+
+// Further writes of the watched range are the work of a producer, and show no use of the copy.
+std::string HintAtLaggingCopy(Evidence& evidence) {
+  const CallRecord& event = evidence.call();
+  const std::string advice =
+      ". If it relies on watched data, check the age or the index of that data first.";
+  if (!event.released_at)
+    return "The program ended before it received " + evidence.Cite(event) + advice;
+  const CallRecord* const start = evidence.Previous(
+      event, [&](const CallRecord& one) { return StartsWatchOf(one, event.answer.changed); });
+  if (start == nullptr) return "";
+  const CallRecord* const write = evidence.Next(event, [&](const CallRecord& one) {
+    return one.IsOwnWrite() && one.at < event.released_at &&
+           one.facts().written.Avoids(start->facts().read) &&
+           one.facts().compared.Avoids(event.answer.changed);
+  });
+  if (write == nullptr) return "";
+  return "The program sent " + evidence.Cite(*write) + " before it received " +
+         evidence.Cite(event) + advice;
+}
+
+// The HTTP API sends each change as an event of its own.
+std::string HintAtBatch(Evidence& evidence) {
+  const CallRecord* const batch = evidence.First([](const CallRecord& one) {
+    return one.answer.changes > 1 && !one.is_lost && one.text.port != Port::kHttp;
+  });
+  if (WatchedKeys(evidence.call()).IsEmpty() || batch == nullptr || batch <= &evidence.call() ||
+      batch->answer.first_index == batch->answer.index) {
+    return "";
+  }
+  return evidence.Cite(*batch) + " delivered " + Counted(batch->answer.changes, "change") +
+         " at once, and was the first response to deliver several. Check that the program handles "
+         "all of them.";
+}
+
+}  // namespace quorate::testing::internal
