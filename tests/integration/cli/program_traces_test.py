@@ -11,7 +11,7 @@ NATIVE = r"""
 printf 'if\n number n < 5\nthen\n put j/1 one\n put j/2 two\n del old\n incr n 2\nelse\n get n\n' | quorate txn - || exit 0
 printf 'if\n count --prefix j/ > 9\nthen\n del --prefix j/\nelse\n get --prefix j/ --limit 1\n' | quorate txn -
 quorate scan --prefix j/
-grep -m1 two <(quorate watch --prefix j/ --from 2)
+quorate watch --prefix j/ --from 2 --limit 2
 quorate put $'a\e[2J\nHint:' $'\xff'
 """
 HTTP = r"""
