@@ -30,7 +30,7 @@ int main(int argc, char** argv) {
       client.Mirror(quorate::Range::Prefix("service/"), {.on_change = on_change});
   if (!configuration.Wait(seconds(5))) {
     std::cerr << configuration.Trouble() << '\n';
-    return 1;
+    return examples::kGaveUp;
   }
   // Reads are served from local memory.
   std::cout << "initial value: " << configuration.Get("service/colour")->value << '\n';
@@ -38,7 +38,8 @@ int main(int argc, char** argv) {
   if (const auto put = client.Put("service/colour", "blue"); !put)
     return examples::GiveUp(put.error());
   const auto is_blue = [&] { return configuration.Get("service/colour")->value == "blue"; };
-  if (std::unique_lock lock(mutex); !updated.wait_for(lock, seconds(5), is_blue)) return 1;
+  if (std::unique_lock lock(mutex); !updated.wait_for(lock, seconds(5), is_blue))
+    return examples::kGaveUp;
   std::cout << "service/colour is blue since index "
             << configuration.Get("service/colour")->revision << '\n';
   const auto age = configuration.Age();

@@ -33,7 +33,7 @@ quorate_library(quorate_app_test
   app_test/calls/etcd_calls.cc app_test/calls/etcd_text.cc
   app_test/etcd_encoding.cc app_test/etcd_endpoints.cc app_test/etcd_json_relay.cc app_test/etcd_past_read.cc
   app_test/grpc_call.cc app_test/grpc_relay.cc app_test/grpc_streams.cc app_test/grpc_unary.cc app_test/http2_peer.cc
-  app_test/agenda.cc app_test/diagnosis.cc app_test/findings.cc app_test/runner.cc app_test/symptoms.cc
+  app_test/agenda.cc app_test/diagnosis.cc app_test/findings.cc app_test/runner.cc app_test/symptoms.cc app_test/process_tree.cc
   app_test/program.cc app_test/search.cc app_test/test_command.cc app_test/trial.cc app_test/verdict_report.cc)
 target_link_libraries(quorate_app_test PUBLIC quorate_tools quorate_testing PRIVATE quorate_etcd_json quorate_etcd_proto nghttp2::nghttp2)
 quorate_optimize(g quorate_app_test)

@@ -84,7 +84,7 @@ internal::FaultPlan PlanOfSeed(std::uint64_t seed, const ClusterOptions& options
   }
   for (const std::string& name : options.faults) {
     const std::optional<internal::FaultKind> kind = internal::FaultKindNamed(name);
-    if (!kind || kind == internal::FaultKind::kCrash) {
+    if (!kind || IsCrash(*kind)) {
       throw std::runtime_error("ClusterOptions::faults: a cluster has no fault " + Quoted(name));
     }
     candidates[*kind] = kExpected;

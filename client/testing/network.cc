@@ -18,13 +18,8 @@ Network::Network(const std::deque<NodeProcess>& nodes, const FixedPorts& first_p
     native_.try_emplace(
         node.id(), node.endpoint(),
         [this, number](Link& link) { RelayNative(link, *injector_, number); }, ports.native);
-    http_.try_emplace(
-        node.id(), node.http_address(),
-        [this, number](Link& link) {
-          RelayHttp(link, "",
-                    [&](HttpExchange& exchange) { RelayRestCall(exchange, *injector_, number); });
-        },
-        ports.http);
+    http_.try_emplace(node.id(), node.http_address(), ServeHttp(number, nodes.size() == 1 ? 1 : 0),
+                      ports.http);
     direct.endpoints.push_back(node.endpoint());
     direct.routes[endpoint(node.id())] = node.endpoint();
     for (const NodeProcess& from : nodes) {
@@ -37,6 +32,27 @@ Network::Network(const std::deque<NodeProcess>& nodes, const FixedPorts& first_p
     }
   }
   injector_ = std::make_unique<Injector>(direct);
+}
+
+Relay::Serve Network::ServeHttp(int endpoint, int imitated_node) {
+  return [this, endpoint, imitated_node](Link& link) {
+    RelayHttp(link, "", [&](HttpExchange& exchange) {
+      exchange.imitated_node = imitated_node;
+      RelayRestCall(exchange, *injector_, endpoint);
+    });
+  };
+}
+
+std::string Network::ImitateHttpNodes() {
+  constexpr int kEndpointOffset = 20;  // above the endpoints of nodes and of the etcd port
+  std::string addresses = http_address(1);
+  for (const int node : {2, 3}) {
+    Relay& relay =
+        imitated_http_.emplace_back(http_.at(1).target(), ServeHttp(kEndpointOffset + node, node));
+    relay.Open();
+    addresses += "," + relay.address();
+  }
+  return addresses;
 }
 
 std::vector<std::string> Network::VariablesOf(std::uint64_t node) const {

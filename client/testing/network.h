@@ -35,6 +35,9 @@ class Network {
   Injector& injector() { return *injector_; }
   const std::string& endpoint(std::uint64_t node) const { return native_.at(node).address(); }
   const std::string& http_address(std::uint64_t node) const { return http_.at(node).address(); }
+  // Opens two more relays before the first node's HTTP port, which imitate other nodes. Returns all
+  // three addresses, with commas between them.
+  std::string ImitateHttpNodes();
   // The variables that make a node use the relays. Flags override them.
   std::vector<std::string> VariablesOf(std::uint64_t node) const;
 
@@ -50,12 +53,15 @@ class Network {
  private:
   using Ends = std::pair<std::uint64_t, std::uint64_t>;  // from, to
 
+  Relay::Serve ServeHttp(int endpoint, int imitated_node);
+
   // The relays use these two, and so are destroyed first.
   std::unique_ptr<Injector> injector_;
   std::map<Ends, Direction> directions_;
   std::map<Ends, Relay> peers_;
   std::map<std::uint64_t, Relay> native_;
   std::map<std::uint64_t, Relay> http_;
+  std::deque<Relay> imitated_http_;
 };
 
 }  // namespace quorate::testing::internal

@@ -45,6 +45,30 @@ class TestCommand(ProgramTest):
         verdict = self.verdict(INCONCLUSIVE, "true", "--faults", names, "--restartable", "--budget", "1m")
         self.has_fields(verdict["coverage"], "sites tried total left")
 
+    def test_the_names_of_shapes(self) -> None:
+        names = ("stale/back,stale/long,stale/unmet,failed-read/error,lost-reply/error,lost-request/error,"
+                 "failed-read/cut,broken-watch/cut,crash/before,worker-crash,worker-crash/before,compacted-read,"
+                 "late/last,late/between,delayed-watch/long,compacted/long,late-expiry,slow/reply,"
+                 "outage/before,slow/long-reply,slow/long,outage/no-leader,pause/long")
+        self.has_fields(self.verdict(INCONCLUSIVE, "true", "--faults", names, "--restartable"), "shapes omitted_faults")
+
+    def test_a_replay_of_0_19(self) -> None:
+        verdict = self.verdict(FAILED, PAYS_TWICE, "--replay", "late/last:1.0@incr:balance")
+        self.assertEqual((verdict["faults"], verdict["shapes"]), ({"late": 1}, {"late/last": 1}))
+        self.has_fields(verdict["failure"]["calls"][0]["fault"], "kind shape")
+
+    def test_the_choice_of_shapes(self) -> None:
+        script = "curl $QUORATE_HTTP/v1/keys/k; true"
+        mild, both = {"failed-read"}, {"failed-read", "failed-read/error"}
+        for flags, shapes in (("", both), ("--seeds 2", mild), ("--seeds 2 --shapes all", both), ("--shapes mild", mild)):
+            verdict = self.verdict(PASSED, script, "--faults", "failed-read", *flags.split())
+            self.assertEqual(set(verdict["shapes"]), shapes, flags)
+        self.assertIn({"name": "failed-read/error", "flag": "--shapes all"}, verdict["omitted_faults"])
+
+    def test_the_http_endpoints(self) -> None:
+        script = 'set -- ${QUORATE_HTTP_ENDPOINTS//,/ }; [[ $# = 3 && $1 = "$QUORATE_HTTP" ]] && curl -fX PUT $3/v1/keys/k'
+        self.verdict(PASSED, script, "--faults", "slow", "--seeds", "1")
+
     def test_fixed_addresses(self) -> None:
         native, http, etcd = addresses = [f"127.0.0.1:{port}" for port in free_ports(3)]
         script = (f"quorate --endpoints {native} put k v && curl -f {http}/v1/keys/k &&"

@@ -17,7 +17,10 @@ std::ptrdiff_t RankOf(FaultKind kind) {
   constexpr std::array kOrder = {kStale, kLostReply,  kBrokenWatch,  kCompacted, kBrokenTwice,
                                  kCrash, kFailedRead, kDelayedWatch, kRevoked,   kLostRequest,
                                  kSlow,  kLate,       kPause,        kOutage};
-  static_assert(kOrder.size() == testing::internal::kFaultKinds);
+  static_assert(kOrder.size() == testing::internal::kMildFaultKinds);
+  // The most productive hard shapes go first, in case the budget is short.
+  if (kind == kLateLast || kind == kDelayedWatchLong) return std::ssize(kOrder);
+  if (IsHard(kind)) return static_cast<std::ptrdiff_t>(kind);
   return std::ranges::find(kOrder, kind) - kOrder.begin();
 }
 
@@ -36,6 +39,11 @@ std::vector<Fault> Agenda::Entry::FaultsWith(const Fault& last) const {
   return faults;
 }
 
+Stage Agenda::Entry::stage() const {
+  if (!IsHard(target.fault.kind)) return Stage::kMild;
+  return target.enabling.empty() ? Stage::kHard : Stage::kHardInRecovery;
+}
+
 void Agenda::Entry::RecordAttempt(const RunRecord& run) {
   ++attempts;
   was_injected = std::ranges::count(run.Faults(), target.fault) > 0;
@@ -50,32 +58,45 @@ bool Agenda::HasUnclearSite(const RunRecord& run) const {
 
 void Agenda::AddSitesOf(const RunRecord& run) {
   for (testing::internal::Target& target : sites_.TakeNewTargets(run)) {
-    if (std::ranges::count(kinds_, target.fault.kind) > 0) entries_.push_back({std::move(target)});
+    if (std::ranges::count(kinds_, target.fault.kind) > 0) {
+      entries_.push_back({std::move(target)});
+    } else {
+      omitted_.insert(target.fault.kind);
+    }
   }
 }
 
 // The sites of recovery follow all others, and second attempts are last.
-Agenda::Entry* Agenda::Next() {
+Agenda::Entry* Agenda::Next(Stage stage) {
   const auto order = [](const Entry& entry) {
     return std::tuple(entry.attempts, entry.target.enabling.size(),
                       CostOf(entry.FaultsWith(entry.target.fault)));
   };
   Entry* best = nullptr;
   for (Entry& entry : entries_) {
-    if (entry.was_injected || entry.attempts == kMaxAttempts) continue;
+    if (entry.was_injected || entry.attempts == kMaxAttempts || entry.stage() > stage) continue;
     if (best == nullptr || order(entry) < order(*best)) best = &entry;
   }
   return best;
 }
 
-std::vector<std::vector<Fault>> Agenda::Alternatives() const {
-  std::vector<std::vector<Fault>> runs;
-  for (const Entry& entry : entries_) {
-    if (!entry.was_injected) continue;
-    for (const Fault& fault : entry.target.alternatives) runs.push_back(entry.FaultsWith(fault));
+std::optional<std::vector<Fault>> Agenda::TakeAlternative(Stage stage) {
+  const auto cost = [](const Entry& entry) { return CostOf(entry.FaultsWith(entry.target.fault)); };
+  // Many slow variations of the mild shapes must not keep the hard ones from their turn.
+  const auto order = [&](const Entry& entry) {
+    const FaultKind kind = entry.target.fault.kind;
+    const bool is_quick = IsHard(kind) && kind <= FaultKind::kDelayedWatchLong;
+    return std::pair(!is_quick, cost(entry));
+  };
+  Entry* best = nullptr;
+  for (Entry& entry : entries_) {
+    if (!entry.was_injected || entry.stage() > stage ||
+        entry.alternatives_taken == entry.target.alternatives.size())
+      continue;
+    if (best == nullptr || order(entry) < order(*best)) best = &entry;
   }
-  std::ranges::stable_sort(runs, {}, CostOf);
-  return runs;
+  if (best == nullptr) return std::nullopt;
+  return best->FaultsWith(best->target.alternatives[best->alternatives_taken++]);
 }
 
 Coverage Agenda::coverage() const {
@@ -88,6 +109,13 @@ Coverage Agenda::coverage() const {
       ++coverage.tried;
     } else {
       (entry.attempts == 0 ? coverage.not_started : coverage.not_reached).push_back(fault);
+    }
+  }
+  for (const FaultKind kind : omitted_) {
+    if (FamilyOf(kind) == kind) {
+      coverage.omitted[kind] = kind == FaultKind::kCrash ? "--restartable" : "--faults";
+    } else if (!omitted_.contains(FamilyOf(kind))) {
+      coverage.omitted[kind] = "--shapes all";
     }
   }
   coverage.sites = sites.size();

@@ -3,6 +3,10 @@
 
 #include <cstdint>
 #include <deque>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -16,9 +20,14 @@ struct Coverage {
   std::size_t tried = 0;
   std::vector<Fault> not_started{};
   std::vector<Fault> not_reached{};  // because the program did not make the call again
+  // The kinds that suit a call but were not chosen, with the flag that each needs.
+  std::map<FaultKind, std::string> omitted{};
 
   std::size_t total() const { return tried + not_started.size() + not_reached.size(); }
 };
+
+// Each stage includes the earlier ones.
+enum class Stage : std::uint8_t { kMild, kHard, kHardInRecovery };
 
 class Agenda {
  public:
@@ -26,7 +35,9 @@ class Agenda {
     testing::internal::Target target;
     int attempts = 0;
     bool was_injected = false;
+    std::size_t alternatives_taken = 0;
 
+    Stage stage() const;
     // The faults of a run that reaches the site, and gives it `last`.
     std::vector<Fault> FaultsWith(const Fault& last) const;
     void RecordAttempt(const RunRecord& run);
@@ -39,16 +50,17 @@ class Agenda {
   bool HasUnclearSite(const RunRecord& run) const;
   void AddSitesOf(const RunRecord& run);
   // Returns null if no entry is left.
-  Entry* Next();
+  Entry* Next(Stage stage);
 
-  // Further runs for the faults that were injected: at later calls, and with other variants.
-  std::vector<std::vector<Fault>> Alternatives() const;
+  // A further run for a fault that was injected: at a later call, or with another variant.
+  std::optional<std::vector<Fault>> TakeAlternative(Stage stage);
   Coverage coverage() const;
 
  private:
   testing::internal::Sites& sites_;
   const std::vector<FaultKind> kinds_;
   std::deque<Entry> entries_;
+  std::set<FaultKind> omitted_;
 };
 
 }  // namespace quorate::tools::app_test

@@ -46,6 +46,7 @@ void EtcdEndpoints::Serve(testing::internal::Link& link, int number) {
   if (link.BeginsWithTls(received)) return link.PassThrough(received);
   if (!received.starts_with("PRI")) {
     return RelayHttp(link, std::move(received), [&](testing::internal::HttpExchange& exchange) {
+      exchange.imitated_node = number + 1;
       RelayEtcdJson(exchange, *injector_, endpoint);
     });
   }

@@ -62,7 +62,8 @@ void RelayJsonWrites(HttpExchange& exchange, const EtcdEncoding& encoding,
         DescribeEtcdOutcome(encoding.method(), reply.protobuf, {}, body);
     replies = injector.EndWrite(calls[i], writes[i], outcome) && replies;
   }
-  if (replies) exchange.Reply(*std::move(response));
+  if (!replies) return exchange.Fail(calls.front());
+  exchange.Reply(*std::move(response));
 }
 
 // Returns nullopt after an error, such as a compaction of the state.
@@ -116,11 +117,18 @@ void RelayEtcdJson(HttpExchange& exchange, faults::Injector& injector, int endpo
     if (const auto watch = DescribeEtcdWatch(request)) {
       return RelayJsonWatch(exchange, encoding, *watch, injector);
     }
-    if (auto write = DescribeEtcdWrite(request)) writes.push_back(*std::move(write));
+    if (auto write = DescribeEtcdWrite(request)) {
+      writes.emplace_back(*std::move(write)).source_port = exchange.SourcePort();
+    }
   }
   const auto read = DescribeEtcdRead(requests.front(), RequestedLevel(exchange));
   if (!read && writes.empty()) return exchange.RelayUnchanged();
   exchange.buffers_response = true;
+  if (!encoding.has_request_series()) {
+    exchange.imitate_error = [](faults::ImitatedError error) {
+      return faults::JsonError(503, EtcdJsonOf(error));
+    };
+  }
   if (read) return RelayJsonRead(exchange, encoding, *read, injector, endpoint);
   RelayJsonWrites(exchange, encoding, writes, injector);
 }

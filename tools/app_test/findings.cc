@@ -11,12 +11,15 @@ namespace {
 
 using testing::internal::CallRecord;
 
-bool BreaksConnection(FaultKind kind) {
+bool MayFailCall(FaultKind kind) {
   constexpr std::array kKinds = {FaultKind::kLostReply,   FaultKind::kLostRequest,
                                  FaultKind::kLate,        FaultKind::kFailedRead,
                                  FaultKind::kOutage,      FaultKind::kBrokenWatch,
                                  FaultKind::kBrokenTwice, FaultKind::kCompacted};
-  return std::ranges::count(kKinds, kind) > 0;
+  // A program that fails after a cut response has usually not noticed it.
+  if (kind == FaultKind::kFailedReadCut || kind == FaultKind::kBrokenWatchCut) return false;
+  const bool may_time_out = kind == FaultKind::kSlowLong || kind == FaultKind::kSlowLongReply;
+  return may_time_out || std::ranges::count(kKinds, FamilyOf(kind)) > 0;
 }
 
 // The run must have a fault.
@@ -55,14 +58,14 @@ void Findings::Add(Trial trial, std::uint64_t seed) {
 bool Findings::IsUnhandledError(std::size_t index, const std::vector<Symptom>& symptoms) const {
   const Failure& failure = failures_[index];
   const Fault& fault = failure.faults.back();
-  if (!BreaksConnection(fault.kind) || failure.trial.end.kind == ProgramEnd::Kind::kHung) {
+  if (!MayFailCall(fault.kind) || failure.trial.end.kind == ProgramEnd::Kind::kHung) {
     return false;
   }
   const std::span<const CallRecord> calls = CallsFromLastFault(failure.trial.run);
   const auto fails_alike_with = [&](FaultKind kind) {
     for (std::size_t other = 0; other < failures_.size(); ++other) {
       const Fault& last = failures_[other].faults.back();
-      if (last.kind == kind && last.site && last.site->Covers(calls.front().site) &&
+      if (FamilyOf(last.kind) == kind && last.site && last.site->Covers(calls.front().site) &&
           symptoms[other] == symptoms[index])
         return true;
     }

@@ -11,6 +11,13 @@ EtcdEncoding EncodingOf(const Http2Fields& headers) {
              : EtcdEncoding::Json(headers.Header(":method"), headers.Header(":path"));
 }
 
+Http2Fields UnavailableStatus(const std::string& message) {
+  return {.headers = {{":status", "200"},
+                      {"content-type", "application/grpc"},
+                      {"grpc-status", "14"},
+                      {"grpc-message", message}}};
+}
+
 }  // namespace
 
 GrpcResponse GrpcResponse::ReceiveFrom(Http2Stream& node) {
@@ -50,7 +57,7 @@ EtcdRequest GrpcCall::Describe(const EtcdMessage& request) const {
 bool GrpcCall::Admit(faults::ActiveCall& active) {
   if (active.NeverReachesTheClient()) Fail();
   const bool passes = injector().AwaitDelivery(active);
-  if (!passes) Fail();
+  if (!passes) Fail(active);
   if (has_failed_ || client_.IsClosed()) injector().NoteLost(active);
   return passes;
 }
@@ -86,14 +93,26 @@ void GrpcCall::Finish(const std::optional<Http2Fields>& trailers) {
   trailers ? client_.End(*trailers) : Fail();
 }
 
-// gRPC libraries report a broken connection as UNAVAILABLE, which is status 14.
+// gRPC libraries report a broken connection as UNAVAILABLE.
 void GrpcCall::Fail() {
   if (has_failed_.exchange(true) || connection_.client.BreakIfOnly(client_)) return;
   if (!encoding_.is_grpc()) return client_.Reset();
-  client_.End({.headers = {{":status", "200"},
-                           {"content-type", "application/grpc"},
-                           {"grpc-status", "14"},
-                           {"grpc-message", "connection reset"}}});
+  client_.End(UnavailableStatus("connection reset"));
+}
+
+void GrpcCall::Fail(const faults::ActiveCall& active) {
+  if (active.error() == faults::ImitatedError::kNone || encoding_.has_request_series())
+    return Fail();
+  if (has_failed_.exchange(true)) return;
+  if (encoding_.is_grpc()) return client_.End(UnavailableStatus(EtcdMessageOf(active.error())));
+  client_.BeginResponse({.headers = {{":status", "503"}, {"content-type", "application/json"}}});
+  client_.Send(EtcdJsonOf(active.error()));
+  client_.End();
+}
+
+void GrpcCall::AwaitReply(const faults::ActiveCall& active) const {
+  injector().AwaitReply(active);
+  if (client_.IsClosed()) injector().NoteLost(active);
 }
 
 }  // namespace quorate::tools::app_test

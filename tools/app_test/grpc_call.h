@@ -21,6 +21,7 @@ struct GrpcConnection {
   int endpoint;  // as in Staleness
   std::string client_name;
   std::function<void()> on_call;  // runs before each read or write
+  std::uint16_t source_port;
 };
 
 struct GrpcResponse : faults::HttpMessage {
@@ -48,6 +49,8 @@ class GrpcCall {
   EtcdRequest Describe(const EtcdMessage& request) const;
   // Takes steps 2 to 4 of the injector. Returns false if the message must not be passed on.
   bool Admit(faults::ActiveCall& active);
+  // Takes step 5.
+  void AwaitReply(const faults::ActiveCall& active) const;
   // Starts a call with one request at the node.
   Http2Peer::StreamPtr Forward(const Http2Fields& headers, std::string_view request) const;
 
@@ -62,6 +65,8 @@ class GrpcCall {
   void Finish(const std::optional<Http2Fields>& trailers);
   // Ends the call as a broken connection does. The connection stays open if it has other calls.
   void Fail();
+  // Sends the error of `active` instead, if it has one.
+  void Fail(const faults::ActiveCall& active);
 
  private:
   const GrpcConnection& connection_;

@@ -42,7 +42,8 @@ class GrpcRelay {
             injector,
             endpoint,
             "etcd " + std::to_string(endpoint % 10 + 1) + "." + std::to_string(link.number()),
-            on_call} {}
+            on_call,
+            link.client().PeerPort()} {}
 
   // The node's connection outlives the client's, because a late write still needs it.
   void Run(std::string received) {

@@ -140,6 +140,7 @@ class KeepAlives {
     const faults::WriteOutcome outcome = call_.NoteOutcome(active, response);
     if (!call_.injector().EndWrite(active, write, outcome)) call_.Fail();
     if (call_.has_failed()) return;
+    call_.AwaitReply(active);
     call_.Reply(response);
     if (!outcome.executed) call_.Finish(response.trailers);
   }

@@ -37,7 +37,8 @@ class UnaryRelay {
   }
 
  private:
-  GrpcResponse Write(const faults::WriteCall& write) {
+  GrpcResponse Write(faults::WriteCall write) {
+    write.source_port = call_.connection().source_port;
     faults::ActiveCall active = call_.injector().BeginWrite(write);
     const bool may_wait = call_.method() == "Lock" || call_.method() == "Campaign";
     const auto grace =
@@ -45,7 +46,11 @@ class UnaryRelay {
     if (!Admit(active)) return {};
     GrpcResponse response = Exchange(call_.headers(), grace);
     const faults::WriteOutcome outcome = call_.NoteOutcome(active, response);
-    if (!call_.injector().EndWrite(active, write, outcome)) return {};
+    if (!call_.injector().EndWrite(active, write, outcome)) {
+      call_.Fail(active);
+      return {};
+    }
+    call_.AwaitReply(active);
     return response;
   }
 
@@ -57,6 +62,7 @@ class UnaryRelay {
     GrpcResponse response = state ? ReadPast(*state) : Exchange(call_.headers());
     if (!response.trailers) return {};
     call_.injector().SetResult(active, call_.NoteOutcome(active, response).answer);
+    call_.AwaitReply(active);
     return response;
   }
 

@@ -7,14 +7,13 @@
 #include <array>
 #include <filesystem>
 #include <fstream>
-#include <sstream>
 #include <stdexcept>
 #include <thread>
 #include <utility>
 
-#include "client/common/parse.h"
 #include "client/common/spawn.h"
 #include "src/flags/environment.h"
+#include "tools/app_test/process_tree.h"
 
 namespace quorate::tools::app_test {
 namespace {
@@ -32,18 +31,7 @@ constexpr std::array<std::string_view, 14> kForeignSettings = {
     "QUORATE_CONFIG=", "QUORATE_FAULT_SEED="};
 
 std::set<pid_t> OwnChildren() {
-  std::set<pid_t> children;
-  std::error_code ignored;
-  for (const fs::directory_entry& entry : fs::directory_iterator("/proc", ignored)) {
-    const auto pid = ParseNumber<pid_t>(entry.path().filename().string());
-    std::string line;
-    if (!pid || !std::getline(std::ifstream(entry.path() / "stat"), line, '\0')) continue;
-    std::string state;
-    pid_t parent = 0;
-    std::istringstream(line.substr(line.rfind(')') + 1)) >> state >> parent;
-    if (parent == ::getpid()) children.insert(*pid);
-  }
-  return children;
+  return ProcessTree().ChildrenOf(::getpid());
 }
 
 // Parents die first, so they cannot react to the death of their children.
@@ -157,6 +145,16 @@ ProgramEnd Programs::Run(const std::vector<std::string>& command,
 void Programs::Crash() {
   const std::lock_guard lock(mutex_);
   if (std::exchange(running_, 0) != 0) KillDescendantsExcept(children_before_run_);
+}
+
+std::function<void()> Programs::FindWorker(std::uint16_t source_port) {
+  const ProcessTree tree;
+  std::set<pid_t> roots = tree.ChildrenOf(::getpid());
+  const std::lock_guard lock(mutex_);
+  for (const pid_t other : children_before_run_) roots.erase(other);
+  const pid_t worker = tree.FindWorker(source_port, roots, running_);
+  if (worker == 0) return nullptr;
+  return [worker] { KillWithDescendants(worker); };
 }
 
 }  // namespace quorate::tools::app_test

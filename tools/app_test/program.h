@@ -4,6 +4,7 @@
 #include <sys/types.h>
 
 #include <chrono>
+#include <cstdint>
 #include <functional>
 #include <map>
 #include <memory>
@@ -47,6 +48,8 @@ class Programs {
   // Kills the processes of the Run() in progress, which then starts its program again. Any thread
   // may call this function.
   void Crash();
+  // As Injector::FindWorker. A worker is any process of the Run() in progress except the first.
+  std::function<void()> FindWorker(std::uint16_t source_port);
 
  private:
   std::vector<std::string> environment_;

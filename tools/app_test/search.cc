@@ -7,25 +7,30 @@
 namespace quorate::tools::app_test {
 
 // Seeds find the bugs that need several faults, and reach many sites in few runs. A program that is
-// too large for the budget therefore gets them in the third quarter of the time.
+// too large for the budget therefore gets them in the third quarter of the time. The variations
+// of the mild shapes give way after a third of it, which leaves the hard shapes dozens of runs.
 SearchResult Search::Sweep() {
   constexpr std::uint64_t kSeeds = 20;  // about three for each kind of fault
   AfterPlainRun([this](const RunRecord& plain) {
     const Trial second = runner_.RunWith({}, "running without faults again");
     agenda_.AddSitesOf(plain);
     agenda_.AddSitesOf(second.run);
-    CoverSites(runner_.limits().budget / 2);
+    const auto budget = runner_.limits().budget;
+    constexpr auto kEnd = std::chrono::milliseconds::max();
+    CoverSites(Stage::kMild, budget / 2);
     FaultCounts seeded;
     std::copy_n(plain.candidates.numbers.begin(), testing::internal::kSeededFaultKinds,
                 seeded.numbers.begin());
     const auto max_pause = FaultPlan().max_pause;
     std::uint64_t seed = 1;
-    while (runner_.elapsed() < runner_.limits().budget / 4 * 3 &&
-           RunSeed(seed, kSeeds, seeded, max_pause))
-      ++seed;
-    CoverSites(std::chrono::milliseconds::max());
+    const auto seeds_end = std::clamp(runner_.elapsed() + budget / 4, budget / 2, budget / 4 * 3);
+    while (runner_.elapsed() < seeds_end && RunSeed(seed, kSeeds, seeded, max_pause)) ++seed;
+    RunAlternatives(Stage::kMild, budget / 3);
+    CoverSites(Stage::kHard, kEnd);
     while (RunSeed(seed, kSeeds, seeded, max_pause)) ++seed;
-    RunAlternatives();
+    RunAlternatives(Stage::kHard, budget / 4 * 3);
+    CoverSites(Stage::kHardInRecovery, kEnd);
+    RunAlternatives(Stage::kHard, kEnd);
   });
   result_.coverage = agenda_.coverage();
   return Conclude();
@@ -77,8 +82,9 @@ void Search::AfterPlainRun(const std::function<void(const RunRecord&)>& search) 
   result_.is_flaky = true;
 }
 
-void Search::CoverSites(std::chrono::milliseconds until) {
-  while (Agenda::Entry* const entry = agenda_.Next()) {
+void Search::CoverSites(Stage stage, std::chrono::milliseconds until) {
+  if (findings_.HasWrongResult()) stage = Stage::kMild;
+  while (Agenda::Entry* const entry = agenda_.Next(stage)) {
     if (runner_.elapsed() >= until || !MayContinue()) return;
     const Coverage coverage = agenda_.coverage();
     const Fault& fault = entry->target.fault;
@@ -86,7 +92,7 @@ void Search::CoverSites(std::chrono::milliseconds until) {
                                   std::to_string(coverage.tried + 1) + " of " +
                                       std::to_string(coverage.total()) + ": " + Describe(fault));
     entry->RecordAttempt(trial.run);
-    if (!trial.failed()) AddRecoverySites(trial.run);
+    if (!trial.failed() && !IsHard(fault.kind)) AddRecoverySites(trial.run);
     Judge(std::move(trial), 0);
   }
 }
@@ -115,12 +121,11 @@ bool Search::RunSeed(std::uint64_t seed, std::uint64_t last, FaultCounts candida
   return true;
 }
 
-void Search::RunAlternatives() {
-  const std::vector<std::vector<Fault>> runs = agenda_.Alternatives();
-  for (std::size_t at = 0; at < runs.size() && !findings_.HasWrongResult() && MayContinue(); ++at) {
-    const std::string purpose = "variation " + std::to_string(at + 1) + " of " +
-                                std::to_string(runs.size()) + ": " + Describe(runs[at].back());
-    Judge(runner_.RunWith(runs[at], purpose), 0);
+void Search::RunAlternatives(Stage stage, std::chrono::milliseconds until) {
+  while (runner_.elapsed() < until && !findings_.HasWrongResult()) {
+    const std::optional<std::vector<Fault>> faults = agenda_.TakeAlternative(stage);
+    if (!faults || !MayContinue()) return;
+    Judge(runner_.RunWith(*faults, "variation: " + Describe(faults->back())), 0);
   }
 }
 

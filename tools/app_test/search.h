@@ -37,7 +37,8 @@ class Search {
   Search(SearchHost host, SearchLimits limits, std::vector<FaultKind> kinds)
       : kinds_(std::move(kinds)), runner_(std::move(host), limits) {}
 
-  // Gives each site each fault. Unless that finds a wrong result, seeds and later calls follow.
+  // Gives each site each fault. Unless that finds a wrong result, seeds, later calls and the hard
+  // shapes follow.
   SearchResult Sweep();
   // Stops at the first wrong result.
   SearchResult TrySeeds(std::uint64_t first, std::uint64_t last);
@@ -46,12 +47,12 @@ class Search {
  private:
   // Runs the program without faults, and calls `search` if it passes.
   void AfterPlainRun(const std::function<void(const RunRecord& plain)>& search);
-  void CoverSites(std::chrono::milliseconds until);
+  void CoverSites(Stage stage, std::chrono::milliseconds until);
   void AddRecoverySites(const RunRecord& run);
   // Returns false instead if the seeds are finished.
   bool RunSeed(std::uint64_t seed, std::uint64_t last, FaultCounts candidates,
                std::chrono::milliseconds max_pause);
-  void RunAlternatives();
+  void RunAlternatives(Stage stage, std::chrono::milliseconds until);
   bool MayContinue();
   void Observe(const RunRecord& run);
   void Count(const Trial& trial);

@@ -26,6 +26,7 @@ struct TestArguments {
   std::vector<std::string> command;
   std::string seeds;
   std::string faults;
+  std::string shapes;
   std::string replay;
   std::string setup;
   std::string timeout = kDefaultTimeout;
@@ -63,10 +64,12 @@ Parsed<std::pair<std::uint64_t, std::uint64_t>> ParseSeeds(std::string_view text
                              " is neither a number of seeds nor a range such as 21..200");
 }
 
-std::string NamesOfKinds() {
+std::string NamesOfKinds(bool with_shapes) {
   std::string names;
   for (std::size_t kind = 0; kind < testing::internal::kFaultKinds; ++kind) {
-    names.append(names.empty() ? "" : ", ").append(TextOf(static_cast<FaultKind>(kind)).name);
+    const auto shape = static_cast<FaultKind>(kind);
+    if (with_shapes || FamilyOf(shape) == shape)
+      names.append(names.empty() ? "" : ", ").append(TextOf(shape).name);
   }
   return names;
 }
@@ -75,7 +78,9 @@ Parsed<FaultCounts> ParseKinds(std::string_view text) {
   FaultCounts named;
   for (const std::string_view name : SplitList(text)) {
     const std::optional<FaultKind> kind = testing::internal::FaultKindNamed(name);
-    if (!kind) return tl::make_unexpected(Quoted(name) + " is not one of " + NamesOfKinds());
+    if (!kind)
+      return tl::make_unexpected(Quoted(name) + " is not one of " +
+                                 NamesOfKinds(/*with_shapes=*/true));
     named[*kind] = 1;
   }
   return named;
@@ -102,20 +107,43 @@ auto ErrorOf(Parse parse) {
   };
 }
 
+std::string ErrorOfShapes(const std::string& text) {
+  return text == "mild" || text == "all" ? "" : Quoted(text) + " is neither mild nor all";
+}
+
+// Not every correct program survives a crash, or the actions of an administrator.
+bool IsDefault(FaultKind family, const TestArguments& arguments) {
+  using enum FaultKind;
+  if (family == kCrash) return arguments.is_restartable;
+  if (family == kRevoked || family == kWorkerCrash || family == kCompactedRead) return false;
+  return arguments.seeds.empty() ||
+         static_cast<std::size_t>(family) < testing::internal::kSeededFaultKinds;
+}
+
 std::vector<FaultKind> ChooseKinds(const TestArguments& arguments) {
-  FaultCounts kinds = *ParseKinds(arguments.faults);
-  if (arguments.faults.empty()) {
-    std::fill_n(kinds.numbers.begin(),
-                arguments.seeds.empty() ? testing::internal::kFaultKinds
-                                        : testing::internal::kSeededFaultKinds,
-                1);
-    kinds[FaultKind::kRevoked] = 0;
-    kinds[FaultKind::kCrash] = arguments.is_restartable ? 1 : 0;
+  const FaultCounts named = *ParseKinds(arguments.faults);
+  const bool all_shapes =
+      arguments.shapes.empty() ? arguments.seeds.empty() : arguments.shapes == "all";
+  std::vector<FaultKind> kinds;
+  for (std::size_t number = 0; number < testing::internal::kFaultKinds; ++number) {
+    const auto kind = static_cast<FaultKind>(number);
+    const FaultKind family = FamilyOf(kind);
+    const bool has_family =
+        arguments.faults.empty() ? IsDefault(family, arguments) : named[family] != 0;
+    if (named[kind] == 0 && (!has_family || (IsHard(kind) && !all_shapes))) continue;
+    if (family == FaultKind::kCrash && !arguments.is_restartable) {
+      throw std::runtime_error("the fault crash needs --restartable");
+    }
+    kinds.push_back(kind);
   }
-  if (kinds[FaultKind::kCrash] != 0 && !arguments.is_restartable) {
-    throw std::runtime_error("the fault crash needs --restartable");
-  }
-  return kinds.NonZero();
+  return kinds;
+}
+
+bool NamesFamily(const TestArguments& arguments, FaultKind family) {
+  std::vector<FaultKind> named = ParseKinds(arguments.faults)->NonZero();
+  const std::vector<Fault> replayed = *ParseFaults(arguments.replay);
+  std::ranges::transform(replayed, std::back_inserter(named), &Fault::kind);
+  return std::ranges::count(named, family, testing::internal::FamilyOf) > 0;
 }
 
 // Seeded runs get a budget and long pauses only on request.
@@ -124,7 +152,7 @@ SearchLimits ChooseLimits(const TestArguments& arguments) {
       *ParseDuration(arguments.budget.empty() ? kDefaultBudget : arguments.budget));
   SearchLimits limits;
   if (arguments.seeds.empty() || !arguments.budget.empty()) limits.budget = budget;
-  if (arguments.seeds.empty() || (*ParseKinds(arguments.faults))[FaultKind::kPause] != 0) {
+  if (arguments.seeds.empty() || NamesFamily(arguments, FaultKind::kPause)) {
     limits.max_pause = std::max(limits.max_pause, budget / kPausesPerBudget);
   }
   // A replay from an earlier release has no sites, and may pause a lease of any length.
@@ -143,6 +171,7 @@ SearchResult RunSearch(const Settings& settings, Interrupt& interrupt,
                              .setup = arguments.setup,
                              .timeout = *ParseDuration(arguments.timeout),
                              .is_restartable = arguments.is_restartable,
+                             .may_crash_workers = NamesFamily(arguments, FaultKind::kWorkerCrash),
                              .client_port = ParseLoopbackPort(arguments.client_address).value_or(0),
                              .http_port = ParseLoopbackPort(arguments.http_address).value_or(0),
                              .etcd_port = ParseLoopbackPort(arguments.etcd_address).value_or(0),
@@ -208,8 +237,15 @@ Command AddTest(Syntax app) {
               "Only draw random faults, from this many seeds or a range such as 21..200")
       .Check(ErrorOf(app_test::ParseSeeds), "SEEDS")
       .HiddenWhileEmpty();
-  test.Option("--faults", arguments->faults, "Inject only these of " + app_test::NamesOfKinds())
+  test.Option("--faults", arguments->faults,
+              "Inject only these of " + app_test::NamesOfKinds(/*with_shapes=*/false) +
+                  ", or single shapes such as late/last")
       .Check(ErrorOf(app_test::ParseKinds), "LIST")
+      .HiddenWhileEmpty();
+  test.Option("--shapes", arguments->shapes,
+              "Inject only the mild shape of each fault, or all shapes (default: all, or mild with "
+              "--seeds)")
+      .Check(app_test::ErrorOfShapes, "mild|all")
       .HiddenWhileEmpty();
   test.Option("--replay", arguments->replay, "Run once with exactly the faults of a failed test")
       .Check(ErrorOf(app_test::ParseFaults), "FAULTS")
@@ -217,7 +253,7 @@ Command AddTest(Syntax app) {
   test.Option("--setup", arguments->setup, "Run this shell command before each run, without faults")
       .NotInConfig();
   test.Option("--timeout", arguments->timeout,
-              "End a run as hung after this time, not counting pauses")
+              "End a run as hung after this time, not counting the delays of faults")
       .Duration(std::chrono::milliseconds(100), kLongest)
       .ShowDefault();
   const auto add_address = [&test](const char* flag, std::string& address, const char* help) {
@@ -231,11 +267,13 @@ Command AddTest(Syntax app) {
   add_address("--etcd-addr", arguments->etcd_address,
               "Serve etcd clients at this fixed port of 127.0.0.1, and unset ETCDCTL_ENDPOINTS");
   test.Footer(
-      "By default, each call site gets each fault except crash and revoked, one in each run.\n"
+      "By default, each call site gets each shape of each fault, one in each run, mild ones "
+      "first.\n"
+      "The faults revoked, worker-crash and compacted-read run only if --faults names them.\n"
       "A pause waits for leases of up to a sixth of the budget. Ctrl-C prints the results so far.\n"
       "Each run gets a new throwaway node, which needs quorated. Its addresses are in\n"
-      "QUORATE_ENDPOINTS, QUORATE_HTTP and ETCDCTL_ENDPOINTS. The program must check its own "
-      "results,\n"
+      "QUORATE_ENDPOINTS, QUORATE_HTTP, QUORATE_HTTP_ENDPOINTS and ETCDCTL_ENDPOINTS.\n"
+      "The program must check its own results,\n"
       "and exit with 0 if they are right, or with 75 if it gave up after a permitted error.\n"
       "Exit codes: 0 passed, 1 failed, 2 the test cannot run, 3 fails even without faults,\n"
       "4 inconclusive, because no run passed with a fault.\n"

@@ -42,6 +42,7 @@ Trial RunTrial(const TrialOptions& options, const FaultPlan& plan) {
   programs.emplace(std::map<std::string, std::string>{
       {"QUORATE_ENDPOINTS", cluster->endpoint(1)},
       {"QUORATE_HTTP", cluster->http_address(1)},
+      {"QUORATE_HTTP_ENDPOINTS", testing::internal::NetworkOf(*cluster).ImitateHttpNodes()},
       {"ETCDCTL_ENDPOINTS", options.etcd_port == 0 ? etcd.CommaSeparated() : ""}});
   const auto must_stop = [&](std::chrono::nanoseconds elapsed) {
     return options.cancelled() || elapsed - injector.HeldTime() >= options.timeout;
@@ -54,7 +55,11 @@ Trial RunTrial(const TrialOptions& options, const FaultPlan& plan) {
   const std::function<void()> crash = [&programs] {
     if (programs) programs->Crash();
   };
-  injector.Start(plan, options.is_restartable ? crash : nullptr);
+  const testing::internal::Injector::FindWorker find_worker = [&programs](std::uint16_t port) {
+    return programs->FindWorker(port);
+  };
+  injector.Start(plan, options.is_restartable ? crash : nullptr,
+                 options.may_crash_workers ? find_worker : nullptr);
   ProgramEnd end = programs->Run(options.command, must_stop);
   return {std::move(end), injector.Record()};
 }

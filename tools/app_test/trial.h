@@ -7,7 +7,7 @@
 //   diagnosis.h         shrinks and confirms a failure
 //   runner.h            the runs and the time of one search
 //   trial.h             this file: one run of the program against a new node
-//   program.h           the program's processes
+//   program.h           the program's processes (process_tree.h finds them)
 //   verdict_report.h    the output
 //   etcd_endpoints.h    the relays of the etcd port: grpc_relay.h (with http2_frames.h) and
 //                       etcd_json_relay.h, which both use calls/etcd_calls.h
@@ -37,6 +37,7 @@ struct TrialOptions {
   std::string setup{};  // a shell command that runs first, without faults
   std::chrono::microseconds timeout = std::chrono::minutes(1);  // without the waits of faults
   bool is_restartable = false;
+  bool may_crash_workers = false;
   // Ports of 127.0.0.1, or 0 for any.
   std::uint16_t client_port = 0;
   std::uint16_t http_port = 0;

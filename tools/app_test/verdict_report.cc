@@ -112,16 +112,41 @@ std::vector<std::string> ListBySite(const std::vector<Fault>& faults) {
   return lines;
 }
 
+std::string FormatOmitted(const Coverage& coverage) {
+  std::map<std::string, std::string> names_by_flag;
+  for (const auto& [kind, flag] : coverage.omitted) {
+    std::string& names = names_by_flag[flag];
+    names.append(names.empty() ? "" : ", ").append(TextOf(kind).name);
+  }
+  std::string text;
+  for (const auto& [flag, names] : names_by_flag)
+    text.append("Only with ").append(flag).append(": ").append(names).append(".\n");
+  return text;
+}
+
+FaultCounts ByFamily(const FaultCounts& shapes) {
+  FaultCounts families;
+  for (const FaultKind kind : shapes.NonZero()) families[FamilyOf(kind)] += shapes[kind];
+  return families;
+}
+
+Json CountsToJson(const FaultCounts& counts) {
+  Json json = Json::object();
+  for (const FaultKind kind : counts.NonZero()) json[std::string(TextOf(kind).name)] = counts[kind];
+  return json;
+}
+
 std::string FormatCoverage(const SearchResult& result) {
   std::string text;
   if (result.coverage && result.coverage->total() > 0) {
     const Coverage& coverage = *result.coverage;
     text =
         "Coverage: " + std::to_string(coverage.tried) + " of " +
-        Counted(coverage.total() + result.long_leases.size(), "fault") + " at " +
+        Counted(coverage.total() + result.long_leases.size(), "fault shape") + " at " +
         Counted(coverage.sites, "call site") + ".\n" +
         FormatList("Not tried, because the search ended first", ListBySite(coverage.not_started)) +
-        FormatList("Not tried, because the call did not recur", ListBySite(coverage.not_reached));
+        FormatList("Not tried, because the call did not recur", ListBySite(coverage.not_reached)) +
+        FormatOmitted(coverage);
   }
   std::vector<std::string> leases;
   leases.reserve(result.long_leases.size());
@@ -141,9 +166,10 @@ std::string FormatCoverage(const SearchResult& result) {
 }
 
 std::string FormatCounts(const SearchResult& result) {
+  const FaultCounts injected = ByFamily(result.injected);
   std::string faults;
-  for (const FaultKind kind : result.injected.NonZero()) {
-    faults.append(faults.empty() ? "Faults: " : ", ").append(std::to_string(result.injected[kind]));
+  for (const FaultKind kind : injected.NonZero()) {
+    faults.append(faults.empty() ? "Faults: " : ", ").append(std::to_string(injected[kind]));
     faults.append(" ").append(TextOf(kind).name);
   }
   std::string text = Counted(result.passed, "run") + " passed with faults";
@@ -170,7 +196,8 @@ Json CallToJson(const CallRecord& call, const RunReport& report) {
   if (!call.fault) return json;
   const testing::internal::FaultText& text = TextOf(call.fault->kind);
   const testing::internal::FaultExplanation& explanation = report.explanations.at(&call);
-  json["fault"] = {{"kind", text.name},
+  json["fault"] = {{"kind", TextOf(FamilyOf(call.fault->kind)).name},
+                   {"shape", text.name},
                    {"effect", explanation.effect},
                    {"why_allowed", text.why_allowed},
                    {"fix", explanation.hint}};
@@ -201,7 +228,8 @@ Json CoverageToJson(const SearchResult& result) {
   const Coverage& coverage = *result.coverage;
   Json left = Json::array();
   const auto add = [&left](FaultKind kind, const std::string& site, const char* reason) {
-    left.push_back({{"fault", TextOf(kind).name}, {"site", site}, {"reason", reason}});
+    left.push_back({{"fault", TextOf(FamilyOf(kind)).name}, {"site", site}, {"reason", reason}});
+    if (FamilyOf(kind) != kind) left.back()["shape"] = TextOf(kind).name;
   };
   for (const Fault& fault : coverage.not_started) {
     add(fault.kind, NameOfSite(fault), result.ran_out_of_time ? "budget" : "stopped");
@@ -237,15 +265,17 @@ Json VerdictToJson(const SearchResult& result, const std::vector<std::string>& a
              {{"passed", result.passed},
               {"gave_up", result.gave_up},
               {"without_faults", result.without_faults}}},
-            {"faults", Json::object()},
+            {"faults", CountsToJson(ByFamily(result.injected))},
+            {"shapes", CountsToJson(result.injected)},
             {"failure", nullptr},
             {"failures", Json::array()},
             {"flaky", result.is_flaky},
             {"coverage", CoverageToJson(result)},
+            {"omitted_faults", Json::array()},
             {"untested_leases", Json::array()}};
-  for (const FaultKind kind : result.injected.NonZero()) {
-    json["faults"][std::string(TextOf(kind).name)] = result.injected[kind];
-  }
+  const Coverage coverage = result.coverage.value_or(Coverage());
+  for (const auto& [kind, flag] : coverage.omitted)
+    json["omitted_faults"].push_back({{"name", TextOf(kind).name}, {"flag", flag}});
   for (const auto& [key, time] : result.long_leases) {
     json["untested_leases"].push_back({{"key", Escape(key)}, {"seconds", time.count()}});
   }

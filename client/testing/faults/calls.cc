@@ -37,7 +37,8 @@ Range RangeOfKey(std::string_view key) {
 }
 
 Candidate Candidate::Of(const Fault& fault) {
-  const bool has_holder = fault.kind == FaultKind::kPause || fault.kind == FaultKind::kRevoked;
+  const bool has_holder =
+      FamilyOf(fault.kind) == FaultKind::kPause || fault.kind == FaultKind::kRevoked;
   return {fault.kind, has_holder ? fault.variant : 0};
 }
 

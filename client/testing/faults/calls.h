@@ -53,6 +53,7 @@ struct WriteCall {
   std::uint64_t lease = 0;
   std::chrono::microseconds timeout{0};  // for how long the client retries by itself, if known
   std::string queue_key{};               // with which its session waits for a native lock
+  std::uint16_t source_port = 0;         // of its connection, which identifies its process
 };
 
 struct WriteOutcome {
@@ -71,6 +72,16 @@ struct ReadCall {
   std::optional<std::chrono::microseconds> max_age{};
   std::uint64_t min_index = 0;
   std::chrono::microseconds timeout{0};  // as in WriteCall
+  bool accepts_unmet = false;            // The node may serve it without meeting its level.
+  bool is_listing = false;               // Its response has a line for each key.
+  bool is_of_the_past = false;
+};
+
+// An error that a relay sends in the node's name. Without one, a failed call loses its connection.
+enum class ImitatedError : std::uint8_t {
+  kNone,
+  kNoLeader,  // This attempt was not executed.
+  kTimeout    // The outcome is unknown.
 };
 
 // The state that a weak read is to return, with what a lagging node would know of it.
@@ -114,6 +125,8 @@ struct CallRecord {
   bool was_held = false;
   std::optional<Clock::duration> released_at{};  // when the relay passed it on or dropped it
   bool is_dropped = false;
+  ImitatedError error = ImitatedError::kNone;
+  bool is_cut = false;      // the program received only the start of the answer
   bool is_lost = false;     // the program received no answer
   std::string ended_key{};  // by a pause or a revocation
 

@@ -7,6 +7,7 @@
 #include "client/common/quantity.h"
 #include "client/testing/faults/hints.h"
 #include "client/testing/faults/notation.h"
+#include "client/testing/faults/shapes.h"
 
 namespace quorate::testing::internal {
 namespace {
@@ -57,12 +58,59 @@ std::string WhatTheNodeDid(const CallRecord& call, const std::string& name) {
                           : "The node answered " + name;
 }
 
+std::string EffectOfHardShape(FaultKind kind, const CallRecord& call, const std::string& name) {
+  using enum FaultKind;
+  const std::string for_long = " for " + FormatDuration(kLongDelay);
+  switch (kind) {
+    case kStaleBack:
+      return name +
+             " read an older state than another endpoint had served, as did later weak reads" +
+             for_long + " where they could.";
+    case kStaleLong:
+      return "From " + name + " on, weak reads returned the oldest permitted state" + for_long +
+             ".";
+    case kFailedReadError:
+    case kLostRequestError:
+      return name + " was answered with an error, and not executed.";
+    case kLostReplyError:
+      return WhatTheNodeDid(call, name) + ", but the program received a timeout error.";
+    case kFailedReadCut:
+    case kBrokenWatchCut:
+      return "The connection broke before the program had received " +
+             FlagText("all of ", call.is_cut) + name + ".";
+    case kCrashBefore:
+      return "The program was killed and started again, and " + name + " never reached the node.";
+    case kWorkerCrash:
+      return WhatTheNodeDid(call, name) +
+             ". Its worker was killed before the reply, and the others continued.";
+    case kWorkerCrashBefore:
+      return "The worker that sent " + name + " was killed, and the write never reached the node.";
+    case kCompactedRead:
+      return "The history was compacted just before " + name + ".";
+    case kLateExpiry:
+      return "After " + name + ", the cluster clock stood still between writes" + for_long +
+             ", which delayed all expiry.";
+    case kSlowReply:
+    case kSlowLongReply:
+      return WhatTheNodeDid(call, name) + ", and the reply was held for " +
+             FormatDuration(MishapOf(call).reply_delay) + ".";
+    case kOutageBefore:
+      return name + " never reached the node, and all calls then failed" + for_long + ".";
+    case kOutageNoLeader:
+      return WhatTheNodeDid(call, name) + ". The reply was lost, and all calls were then rejected" +
+             for_long + ".";
+    default:
+      return "";
+  }
+}
+
 std::string EffectOf(FaultKind kind, Evidence& evidence) {
   const CallRecord& call = evidence.call();
   const std::string name = evidence.Cite(call);
   const std::string broke = "The watch broke before it delivered " + name;
   switch (kind) {
     case FaultKind::kStale:
+    case FaultKind::kStaleUnmet:
       return name + " read an earlier state" + AtIndex(call.answer.index) +
              ", although its keys had changed since.";
     case FaultKind::kLostReply:
@@ -76,15 +124,20 @@ std::string EffectOf(FaultKind kind, Evidence& evidence) {
     case FaultKind::kLostRequest:
       return "The connection broke, and " + name + " never reached the node.";
     case FaultKind::kLate:
+    case FaultKind::kLateLast:
+    case FaultKind::kLateBetween:
       return "The connection broke, and " + name + DescribeHold(evidence) + " " +
              WhatTheNodeDid(call, "it") + ".";
     case FaultKind::kPause:
+    case FaultKind::kPauseLong:
       return "Renewals were stopped so that the key " + ShowKey(call.ended_key) + " expired. " +
              name + DescribeHold(evidence);
     case FaultKind::kRevoked:
       return "The key " + ShowKey(call.ended_key) + " was revoked. " + name +
              DescribeHold(evidence);
     case FaultKind::kSlow:
+    case FaultKind::kSlowLong:
+    case FaultKind::kDelayedWatchLong:
     case FaultKind::kDelayedWatch:
       return name + DescribeHold(evidence);
     case FaultKind::kFailedRead:
@@ -99,14 +152,20 @@ std::string EffectOf(FaultKind kind, Evidence& evidence) {
              (second == nullptr ? "." : ", and again before " + evidence.Cite(*second) + ".");
     }
     case FaultKind::kCompacted:
+    case FaultKind::kCompactedLong:
       return broke + ", and the history that it had missed was compacted.";
+    default:
+      return EffectOfHardShape(kind, call, name);
   }
-  return "";
 }
 
 // The section under docs/concepts that states the guarantee.
 const char* PageOf(FaultKind kind) {
-  switch (kind) {
+  switch (FamilyOf(kind)) {
+    case FaultKind::kLateExpiry:
+      return "ttl.md#the-cluster-clock";
+    case FaultKind::kCompactedRead:
+      return "history.md#retention-and-compaction";
     case FaultKind::kStale:
       return "read-consistency.md#read-levels";
     case FaultKind::kFailedRead:
@@ -118,6 +177,7 @@ const char* PageOf(FaultKind kind) {
       return "writes-and-sessions.md#errors-and-retries";
     case FaultKind::kSlow:
     case FaultKind::kCrash:
+    case FaultKind::kWorkerCrash:
       return "transactions.md";
     case FaultKind::kPause:
     case FaultKind::kRevoked:
@@ -129,13 +189,28 @@ const char* PageOf(FaultKind kind) {
       return "watches.md#guarantees";
     case FaultKind::kCompacted:
       return "watches.md#reading-and-then-watching";
+    default:
+      return "";
   }
-  return "";
+}
+
+// The fault whose hints apply. A shape that has none stands for itself.
+FaultKind MildEquivalentOf(const CallRecord& call) {
+  using enum FaultKind;
+  const FaultKind kind = call.fault->kind;
+  const bool writes = call.kind == CallKind::kWrite;
+  const Mishap mishap = MishapOf(call);
+  const bool has_timed_out = call.is_lost || (call.timeout.count() > 0 &&
+                                              call.timeout < mishap.delay + mishap.reply_delay);
+  if (call.is_cut || kind == kStaleUnmet) return kind;
+  if (kind == kOutageBefore) return writes ? kLostRequest : kFailedRead;
+  if (IsHard(kind) && FamilyOf(kind) == kSlow && has_timed_out) return writes ? kLate : kFailedRead;
+  return mishap.reply_delay.count() > 0 ? kind : FamilyOf(kind);
 }
 
 // The rule with the strongest evidence is first.
-std::vector<HintRule> RulesFor(FaultKind kind) {
-  switch (kind) {
+std::vector<HintRule> RulesFor(const CallRecord& call) {
+  switch (MildEquivalentOf(call)) {
     case FaultKind::kStale:
       return {HintAtReadGoingBack, HintAtMissedWrite};
     case FaultKind::kLostReply:
@@ -160,8 +235,9 @@ std::vector<HintRule> RulesFor(FaultKind kind) {
     case FaultKind::kCompacted:
       return {HintAtIgnoredReadError, HintAtWatchGap, HintAtIgnoredCompaction, HintAtAbandonedWatch,
               HintAtBatch};
+    default:
+      return {};
   }
-  return {};
 }
 
 }  // namespace
@@ -173,7 +249,7 @@ FaultExplanation ExplainFault(const RunRecord& run, const CallRecord& call) {
   explanation.effect = EffectOf(kind, evidence);
   explanation.guarantee =
       std::string(TextOf(kind).why_allowed) + " See docs/concepts/" + PageOf(kind);
-  for (const HintRule rule : RulesFor(kind)) {
+  for (const HintRule rule : RulesFor(call)) {
     if (explanation.hint.empty()) explanation.hint = rule(evidence);
   }
   explanation.cited = evidence.cited();

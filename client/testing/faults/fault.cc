@@ -25,6 +25,36 @@ constexpr std::array<FaultText, kFaultKinds> kFaultTexts = {{
     {"compacted", "The history may be compacted while a watch is disconnected."},
     {"crash", "A process may be killed after any write, and started again."},
     {"revoked", "An administrator may end a lease, a session or a key before it expires."},
+    {"stale/back",
+     "A weak read may return an older state than an earlier read at another node did."},
+    {"stale/long", "A node may lag for seconds, so a repeated weak read may miss the same write."},
+    {"stale/unmet", "With on-unmet=serve, a node answers even if it cannot meet the level."},
+    {"failed-read/error", "A node may answer any read with an error."},
+    {"lost-reply/error", "A write that ends with a timeout error may have been executed."},
+    {"lost-request/error", "A node may answer a write with an error, and not execute it."},
+    {"failed-read/cut", "A connection may break at any page or line of a read."},
+    {"broken-watch/cut", "An event stream may break between the changes of one transaction."},
+    {"crash/before", "A process may be killed before any write, and started again."},
+    {"worker-crash", "One process may be killed after any write, while the others continue."},
+    {"worker-crash/before",
+     "One process may be killed before any write, while the others continue."},
+    {"compacted-read", "An administrator may compact the history, even while a program reads it."},
+    {"late/last",
+     "A write with an unknown outcome may be executed after any number of later writes."},
+    {"late/between",
+     "A write with an unknown outcome may be executed between any two later calls."},
+    {"delayed-watch/long", "A watch may lag for seconds, while other calls succeed."},
+    {"compacted/long", "A watch may miss seconds of changes, which may then be compacted."},
+    {"late-expiry", "A key, a lease or a session never expires early, but may expire late."},
+    {"slow/reply", "A reply may be outdated when it arrives."},
+    {"outage/before", "The cluster may be unreachable for seconds, so that all retries fail."},
+    {"slow/long-reply",
+     "A reply may take seconds, and a call that times out may have been executed."},
+    {"slow/long", "A call may take seconds, and may be executed after it has timed out."},
+    {"outage/no-leader",
+     "The rejection of a retry does not show whether an earlier attempt was executed."},
+    {"pause/long",
+     "A process may be paused until its successor has finished, and then still sends its call."},
 }};
 
 // The engine's sequence is the same everywhere, which is not true of the standard distributions.
@@ -52,6 +82,15 @@ std::optional<FaultKind> FaultKindNamed(std::string_view name) {
   const auto* const text = std::ranges::find(kFaultTexts, name, &FaultText::name);
   if (text == kFaultTexts.end()) return std::nullopt;
   return static_cast<FaultKind>(text - kFaultTexts.begin());
+}
+
+FaultKind FamilyOf(FaultKind kind) {
+  const std::string_view name = TextOf(kind).name;
+  return FaultKindNamed(name.substr(0, name.find('/'))).value_or(kind);
+}
+
+bool IsCrash(FaultKind kind) {
+  return FamilyOf(kind) == FaultKind::kCrash || FamilyOf(kind) == FaultKind::kWorkerCrash;
 }
 
 // After a mismatch, the latest asterisk takes one more byte.

@@ -4,7 +4,10 @@
 //   fault.h       this file: the kinds of faults, and the plan that chooses them
 //   calls.h       what a relay says about a call
 //   call_log.h    records calls, and chooses their faults
+//   shapes.h      the shapes that suit a call, and their effects
 //   injector.h    carries out the faults
+//   late_writes.h holds writes until a chosen later call
+//   slow_clock.h  delays expiry
 //   staleness.h   the states that a read may return
 //   holders.h     finds the holders of locks and leases, and lets those end
 //   sites.h       groups calls into sites, and aims faults at them
@@ -25,6 +28,7 @@
 
 namespace quorate::testing::internal {
 
+// Each kind is one shape of a fault. The name FAULT/SHAPE makes it a member of the family FAULT.
 enum class FaultKind : std::uint8_t {
   kStale,
   kLostReply,
@@ -39,9 +43,34 @@ enum class FaultKind : std::uint8_t {
   kBrokenTwice,
   kCompacted,
   kCrash,
-  kRevoked
+  kRevoked,
+  // The hard shapes, from the cheapest one. From kDelayedWatchLong on, they cost seconds.
+  kStaleBack,
+  kStaleLong,
+  kStaleUnmet,
+  kFailedReadError,
+  kLostReplyError,
+  kLostRequestError,
+  kFailedReadCut,
+  kBrokenWatchCut,
+  kCrashBefore,
+  kWorkerCrash,
+  kWorkerCrashBefore,
+  kCompactedRead,
+  kLateLast,
+  kLateBetween,
+  kDelayedWatchLong,
+  kCompactedLong,
+  kLateExpiry,
+  kSlowReply,
+  kOutageBefore,
+  kSlowLongReply,
+  kSlowLong,
+  kOutageNoLeader,
+  kPauseLong
 };
-inline constexpr std::size_t kFaultKinds = 14;
+inline constexpr std::size_t kFaultKinds = 37;
+inline constexpr std::size_t kMildFaultKinds = 14;
 // Seeded runs use only this many kinds, from the first, unless others are asked for.
 inline constexpr std::size_t kSeededFaultKinds = 7;
 
@@ -51,6 +80,15 @@ struct FaultText {
 };
 const FaultText& TextOf(FaultKind kind);
 std::optional<FaultKind> FaultKindNamed(std::string_view name);
+FaultKind FamilyOf(FaultKind kind);
+inline bool IsHard(FaultKind kind) {
+  return static_cast<std::size_t>(kind) >= kMildFaultKinds;
+}
+inline bool CostsSeconds(FaultKind hard) {
+  return hard >= FaultKind::kDelayedWatchLong;
+}
+// True for the kinds that kill processes, which only `quorate test` can do.
+bool IsCrash(FaultKind kind);
 
 // A number for each kind of fault.
 struct FaultCounts {
@@ -80,7 +118,8 @@ struct Fault {
   // With a site: counts the calls that it covers and that could have this fault, from 1. Otherwise
   // a hash of the call's operation, key and count. Both survive the removal of other faults.
   std::uint32_t call = 0;
-  // Chooses the stale version, how late a write arrives, or (with a site) the lease that ends.
+  // Chooses the stale version, how late a write arrives, the error, or (with a site) the lease that
+  // ends.
   std::uint32_t variant = 0;
   std::optional<Site> site{};
 

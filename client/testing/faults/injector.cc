@@ -9,21 +9,13 @@ namespace quorate::testing::internal {
 namespace {
 
 constexpr std::chrono::milliseconds kMaxLateness{300};
-constexpr std::chrono::milliseconds kWatchDelay{300};
-// Enough for another client to do its work, and less than the usual timeouts.
-constexpr std::chrono::milliseconds kSlowCall{800};
-// For another client to take the lock of a paused holder. A pause at a site allows kSlowCall.
-constexpr std::chrono::milliseconds kSeededHandover{400};
-// Outlasts the few quick retries of most libraries.
-constexpr std::chrono::milliseconds kMinOutage{1500};
 constexpr std::chrono::milliseconds kExpiryPollInterval{50};
 
-// A library hides a fault that ends before its timeout. Longer timeouts would cost too much time.
-Clock::duration TimeToOutlast(std::chrono::microseconds timeout) {
-  constexpr std::chrono::seconds kMaxTimeout{10};
-  constexpr std::chrono::milliseconds kMargin{200};
-  if (timeout.count() == 0 || timeout > kMaxTimeout) return {};
-  return timeout + kMargin;
+// The time for another client to take the lock of a paused holder.
+Clock::duration HandoverOf(const Fault& pause) {
+  constexpr std::chrono::milliseconds kSeededHandover{400};  // keeps seeded runs quick
+  if (pause.kind == FaultKind::kPauseLong) return kLongDelay;
+  return pause.site ? kSlowCall : kSeededHandover;
 }
 
 bool IsRepeatOf(const CallText& first, const CallText& next) {
@@ -33,17 +25,19 @@ bool IsRepeatOf(const CallText& first, const CallText& next) {
 
 }  // namespace
 
-void Injector::Start(FaultPlan plan, std::function<void()> kill) {
+void Injector::Start(FaultPlan plan, std::function<void()> kill, FindWorker find_worker) {
   if (const Result<HistoryPage> now = cluster_.ReadHistory()) {
     staleness_.RaiseAllFloors(now->certificate.applied_index);
   }
   const std::lock_guard lock(mutex_);
   log_ = CallLog(std::move(plan));
   kill_ = std::move(kill);
+  find_worker_ = std::move(find_worker);
   started_ = true;
 }
 
 void Injector::Stop() {
+  late_writes_.Stop();
   const std::lock_guard lock(mutex_);
   stopped_ = true;
   changed_.notify_all();
@@ -96,8 +90,10 @@ bool Injector::IsExempt(const CallText& text) const {
 // The retries during an outage would fill the report.
 ActiveCall Injector::Add(CallKind kind, const CallText& text, bool is_minor) {
   const bool fails = Clock::now() < outage_ends_;
-  ActiveCall call{
-      .record = log_.Add(text, is_minor || fails), .is_dropped = fails, .breaks_at_once = fails};
+  ActiveCall call{.record = log_.Add(text, is_minor || fails), .mishap = {.drops = fails}};
+  if (fails && (kind == CallKind::kRead || kind == CallKind::kWrite))
+    call.mishap.error = error_in_outage_;
+  call.breaks_at_once = fails && call.error() == ImitatedError::kNone;
   call.record->kind = kind;
   return call;
 }
@@ -109,41 +105,60 @@ void Injector::UpdateRecord(const ActiveCall& call, const Update& update) {
 }
 
 // A call that fails in an outage gets no fault of its own.
-void Injector::Offer(std::initializer_list<FaultKind> kinds, ActiveCall& call, bool to_seeds) {
-  if (call.is_dropped) return;
+void Injector::Offer(const std::vector<FaultKind>& kinds, ActiveCall& call, bool to_seeds) {
+  if (call.mishap.drops) return;
   for (const FaultKind kind : kinds) log_.Offer(*call.record, {kind}, to_seeds);
   call.fault = call.record->fault;
 }
 
-// Translates the faults that act before a request reaches the node.
-void Injector::PrepareRequest(std::chrono::microseconds timeout, ActiveCall& call) {
+// Translates the call's fault into the steps of its relay.
+void Injector::Prepare(ActiveCall& call) {
   if (!call.fault) return;
-  if (call.Has(FaultKind::kSlow)) {
-    call.wait = [this] { Sleep(kSlowCall); };
-  } else if (call.Has(FaultKind::kLate)) {
-    call.breaks_at_once = true;
+  const bool is_late = FamilyOf(call.fault->kind) == FaultKind::kLate;
+  call.mishap = MishapOf(*call.record);
+  if (call.Has(FaultKind::kLate)) {
     call.wait = [this, variant = call.fault->variant] { AwaitLaterWrites(variant); };
-  } else if (call.Has(FaultKind::kLostRequest) || call.Has(FaultKind::kFailedRead)) {
-    const Clock::duration silence = TimeToOutlast(timeout);
-    call.is_dropped = true;
-    call.breaks_at_once = silence.count() == 0;
-    if (!call.breaks_at_once) call.wait = [this, silence] { Sleep(silence); };
+  } else if (is_late) {
+    late_writes_.Hold(*call.record);
+    call.wait = [this, number = call.record->number] { late_writes_.AwaitTurn(number); };
+    ExcuseWaitOf(kLongDelay);
+  } else if (call.Has(FaultKind::kCompactedRead)) {
+    call.wait = [this] { CompactHistory(); };
+  } else if (call.mishap.drops) {
+    call.wait = call.kill;
+    BeginOutage(call.mishap);
   }
+  call.breaks_at_once =
+      is_late || (call.mishap.drops && !call.IsHeld() && call.error() == ImitatedError::kNone);
+}
+
+void Injector::BeginOutage(const Mishap& mishap) {
+  if (mishap.outage.count() == 0) return;
+  outage_ends_ = Clock::now() + mishap.outage;
+  error_in_outage_ = mishap.error_in_outage;
+  ExcuseWaitOf(mishap.outage);
 }
 
 bool Injector::AwaitDelivery(ActiveCall& call) {
   UpdateRecord(call, [&call](CallRecord& record) {
-    record.was_held = call.IsHeld();
-    record.is_dropped = call.is_dropped;
-    record.is_lost = call.is_dropped || call.breaks_at_once;
+    record.was_held = call.IsHeld() && !call.kill;
+    record.error = call.error();
+    record.is_cut = call.IsReplyCut();
+    record.is_dropped = call.mishap.drops;
+    record.is_lost = call.mishap.drops || call.breaks_at_once;
   });
-  if (call.IsHeld()) call.wait();
+  if (call.mishap.delay.count() > 0) Sleep(call.mishap.delay);
+  if (call.wait) call.wait();
   UpdateRecord(call, [this](CallRecord& record) { record.released_at = log_.Elapsed(); });
-  if (call.is_dropped && call.writes_keys) ExcuseAbandonedLocks();
-  if (call.is_dropped) return false;
+  if (call.mishap.drops && call.writes_keys) ExcuseAbandonedLocks();
+  if (call.mishap.drops) return false;
   call.sent = Clock::now();
   if (call.writes_keys) staleness_.OnWriteSent(call.sent);
   return true;
+}
+
+void Injector::AwaitReply(const ActiveCall& call) {
+  if (call.IsReplyHeld()) Sleep(call.mishap.reply_delay);
 }
 
 void Injector::SetResult(const ActiveCall& call, Answer answer) {
@@ -162,16 +177,20 @@ void Injector::NoteLost(const ActiveCall& call) {
 
 ActiveCall Injector::BeginWrite(const WriteCall& write) {
   for (const std::string& key : write.ttl_keys) staleness_.NoteTtl(key);
+  slow_clock_.BeforeWrite();
   if (IsExempt(write.text)) return {};
+  const bool is_own = write.role == WriteCall::Role::kOwn;
+  if (is_own) late_writes_.BeforeCall(CallKind::kWrite, write.text);
+  const std::function<void()> kill_worker =
+      is_own && find_worker_ ? find_worker_(write.source_port) : nullptr;
   const std::vector<Holder> holders = holders_.FindFor(write);
   const bool takes_or_releases = holders_.TakesOrReleases(write);
   const std::lock_guard lock(mutex_);
-  const bool is_own = write.role == WriteCall::Role::kOwn;
   ActiveCall call = Add(CallKind::kWrite, write.text, !is_own);
   call.record->claims_keys = !write.claims.empty();
   call.record->timeout = write.timeout;
   call.writes_keys = write.role != WriteCall::Role::kKeepAlive;
-  if (call.is_dropped) return call;
+  if (call.mishap.drops) return call;
   HoldDuringPause(write, call);
   if (call.IsHeld()) return call;
   if (!call.writes_keys && !holders.empty()) {  // The key tells keep-alives apart.
@@ -185,9 +204,21 @@ ActiveCall Injector::BeginWrite(const WriteCall& write) {
            FaultKind::kOutage},
           call);
   }
-  if (is_own && kill_) Offer({FaultKind::kCrash}, call);
-  PrepareRequest(/*timeout=*/{}, call);
+  if (is_own) OfferCrashes(kill_worker, call);
+  if (call.writes_keys || !holders.empty())
+    Offer(HardShapesFor(write), call, /*to_seeds=*/call.writes_keys);
+  Prepare(call);
   return call;
+}
+
+// A crash that is switched off remains a candidate, so that the coverage can name it.
+void Injector::OfferCrashes(const std::function<void()>& kill_worker, ActiveCall& call) {
+  if (kill_) Offer({FaultKind::kCrash, FaultKind::kCrashBefore}, call);
+  if (kill_worker) Offer({FaultKind::kWorkerCrash, FaultKind::kWorkerCrashBefore}, call);
+  if (!kill_) call.record->candidates.push_back({FaultKind::kCrash});
+  if (!find_worker_) call.record->candidates.push_back({FaultKind::kWorkerCrash});
+  if (!call.fault || !IsCrash(call.fault->kind)) return;
+  call.kill = FamilyOf(call.fault->kind) == FaultKind::kCrash ? kill_ : kill_worker;
 }
 
 // Seeds draw only the first suitable holder.
@@ -209,6 +240,7 @@ void Injector::OfferPauses(const WriteCall& write, const std::vector<Holder>& ho
     const Holder& holder = holders[number];
     if (holder.time_left <= log_.plan().max_pause) {
       offer(FaultKind::kPause, number);
+      offer(FaultKind::kPauseLong, number);
     } else {
       log_.AddLongLease(holder.key, holder.time_left);
     }
@@ -247,7 +279,7 @@ void Injector::RunPause(const Holder& holder, const CallText& text, const Fault&
   pause.holder.key.clear();  // Others may now take the key with a TTL.
   changed_.notify_all();
   lock.unlock();
-  Sleep(fault.site ? kSlowCall : kSeededHandover);
+  Sleep(HandoverOf(fault));
   lock.lock();
   pause.is_over = true;
   changed_.notify_all();
@@ -267,19 +299,18 @@ bool Injector::EndWrite(const ActiveCall& call, const WriteCall& write,
   } else {
     staleness_.OnWriteEnded(call.sent, outcome.index);
     holders_.OnWrite(write, outcome);
+    late_writes_.OnEnded(call.record->number);
   }
   SetResult(call, outcome.answer);
-  if (call.Has(FaultKind::kCrash)) kill_();
-  const bool is_lost = call.Has(FaultKind::kLostReply) || call.Has(FaultKind::kLate) ||
-                       call.Has(FaultKind::kOutage) || call.Has(FaultKind::kCrash);
+  if (call.kill) call.kill();
+  if (call.Has(FaultKind::kLateExpiry)) slow_clock_.PauseFor(kLongDelay);
+  const bool is_lost = call.mishap.loses_reply;
   if (is_lost) NoteLost(call);
-  if (call.Has(FaultKind::kCrash) || (is_lost && !write.claims.empty())) ExcuseAbandonedLocks();
+  const bool may_time_out = call.Has(FaultKind::kSlowLong) || call.IsReplyHeld();
+  if (call.kill || ((is_lost || may_time_out) && !write.claims.empty())) ExcuseAbandonedLocks();
   const std::lock_guard lock(mutex_);
-  if (call.Has(FaultKind::kOutage)) {
-    const auto length = std::max<Clock::duration>(kMinOutage, TimeToOutlast(write.timeout));
-    outage_ends_ = Clock::now() + length;
-    ExcuseWaitOf(length);
-  }
+  BeginOutage(call.mishap);
+  if (call.Has(FaultKind::kLateExpiry)) ExcuseWaitOf(kLongDelay);
   if (outcome.executed && write.role == WriteCall::Role::kOwn) {
     ++ended_writes_;
     changed_.notify_all();
@@ -304,21 +335,48 @@ void Injector::ExcuseAbandonedLocks() {
 
 std::optional<PastState> Injector::BeginRead(const ReadCall& read, int endpoint, ActiveCall& call) {
   if (IsExempt(read.text)) return std::nullopt;
+  late_writes_.BeforeCall(CallKind::kRead, read.text);
   std::unique_lock lock(mutex_);
   call = Add(CallKind::kRead, read.text, /*is_minor=*/false);
   call.record->timeout = read.timeout;
   if (read.min_index != 0) call.record->text.facts.position = read.min_index;
   Offer({FaultKind::kFailedRead, FaultKind::kSlow}, call);
-  PrepareRequest(read.timeout, call);
-  if (!read.is_weak || call.is_dropped || call.IsHeld()) return std::nullopt;
-  const bool may_be_stale = log_.plan().MayHave(FaultKind::kStale);
+  Offer(HardShapesFor(read), call);
+  Prepare(call);
+  if (!read.is_weak || call.mishap.drops || call.IsHeld()) return std::nullopt;
+  const bool may_be_stale =
+      std::ranges::any_of(std::array{FaultKind::kStale, FaultKind::kStaleBack,
+                                     FaultKind::kStaleLong, FaultKind::kStaleUnmet},
+                          [this](FaultKind kind) { return log_.plan().MayHave(kind); });
   lock.unlock();
-  const std::optional<PastState> state = staleness_.StateFor(read, endpoint, [&] {
-    const std::lock_guard relock(mutex_);
-    Offer({FaultKind::kStale}, call);
-    return call.fault ? std::optional(call.fault->variant) : std::nullopt;
-  });
+  ReadCall allowed = read;
+  if (call.Has(FaultKind::kStaleUnmet)) {
+    allowed.max_age.reset();
+    allowed.min_index = 0;
+  }
+  const std::optional<PastState> state =
+      staleness_.StateFor(allowed, endpoint, [&](bool would_go_back) {
+        const std::lock_guard relock(mutex_);
+        return ChooseVersion(would_go_back, call);
+      });
   return may_be_stale ? state : std::nullopt;
+}
+
+// stale/back and stale/long also apply to the reads that follow theirs.
+std::optional<std::uint32_t> Injector::ChooseVersion(bool would_go_back, ActiveCall& call) {
+  using enum FaultKind;
+  constexpr std::uint32_t kOldestVersion = 0;
+  const Clock::time_point now = Clock::now();
+  Offer({kStale, kStaleLong}, call);
+  if (would_go_back) Offer({kStaleBack}, call);
+  if (call.Has(kStale)) return call.fault->variant;
+  if (call.Has(kStaleLong) || call.Has(kStaleBack)) {
+    stale_until_[call.fault->kind] = now + kLongDelay;
+    ExcuseWaitOf(kLongDelay);
+  }
+  if (call.Has(kStaleUnmet) || now < stale_until_[kStaleLong]) return kOldestVersion;
+  if (would_go_back && now < stale_until_[kStaleBack]) return Fault::kPreviousVersion;
+  return std::nullopt;
 }
 
 // A native watch sends a request for every page, which would fill the report.
@@ -327,8 +385,9 @@ ActiveCall Injector::BeginWatch(const CallText& text) {
   const std::lock_guard lock(mutex_);
   ActiveCall call =
       Add(CallKind::kWatchStart, StartOfWatch(text), /*is_minor=*/text.port == Port::kNative);
-  Offer({FaultKind::kFailedRead, FaultKind::kSlow}, call);
-  PrepareRequest(/*timeout=*/{}, call);
+  Offer({FaultKind::kFailedRead, FaultKind::kSlow, FaultKind::kSlowLong, FaultKind::kOutageBefore},
+        call);
+  Prepare(call);
   return call;
 }
 
@@ -337,20 +396,29 @@ ActiveCall Injector::BeginWatchEvent(const CallText& text, Answer changes) {
   const std::lock_guard lock(mutex_);
   ActiveCall call = Add(CallKind::kWatchMessage, text, /*is_minor=*/false);
   call.record->answer = std::move(changes);
-  if (call.is_dropped) return call;
+  if (call.mishap.drops) return call;
   if (breaks_again_ == Site{text.operation, text.key}) {
     breaks_again_.reset();
-    call.is_dropped = true;
-    call.wait = [this] { Sleep(kWatchDelay); };  // for the client to act on the confirmation
+    call.mishap.drops = true;
+    call.mishap.delay = kWatchDelay;  // for the client to act on the confirmation
+    return call;
+  }
+  const Clock::time_point now = Clock::now();
+  // A native watch asks again for a page that is overdue.
+  if (const auto lag = watch_lags_.find({text.client, text.key});
+      lag != watch_lags_.end() && now < lag->second) {
+    call.mishap.delay = std::chrono::ceil<std::chrono::microseconds>(lag->second - now);
     return call;
   }
   Offer({FaultKind::kDelayedWatch, FaultKind::kBrokenWatch, FaultKind::kBrokenTwice,
          FaultKind::kCompacted},
         call);
-  if (!call.fault) return call;
-  call.is_dropped = !call.Has(FaultKind::kDelayedWatch);
-  if (!call.Has(FaultKind::kBrokenWatch)) {
-    call.wait = [this, kind = call.fault->kind, text] { HoldWatchEvent(kind, text); };
+  Offer(HardShapesForWatchEvent(text.port), call);
+  Prepare(call);
+  if (call.Has(FaultKind::kDelayedWatchLong))
+    watch_lags_[{text.client, text.key}] = now + kLongDelay;
+  if (call.mishap.drops && call.IsHeld()) {
+    call.wait = [this, kind = call.fault->kind, text] { AfterMissedChanges(kind, text); };
   }
   return call;
 }
@@ -365,17 +433,19 @@ void Injector::Note(const CallText& text, Answer answer) {
   record->released_at = record->at;
 }
 
-// The delay lets the watch miss further changes.
-void Injector::HoldWatchEvent(FaultKind kind, const CallText& text) {
-  if (!Sleep(kWatchDelay)) return;
+// An etcd watch may start at the floor. The entry of the first compaction lets the second one raise
+// the floor above the last change.
+void Injector::CompactHistory() {
+  static_cast<void>(cluster_.CompactHistory(0));
+  static_cast<void>(cluster_.CompactHistory(0));
+}
+
+void Injector::AfterMissedChanges(FaultKind kind, const CallText& text) {
   if (kind == FaultKind::kBrokenTwice) {
     const std::lock_guard lock(mutex_);
     breaks_again_ = Site{text.operation, text.key};
-  } else if (kind == FaultKind::kCompacted) {
-    // An etcd watch may start at the floor. The entry of the first compaction lets the second one
-    // raise the floor above the last change.
-    static_cast<void>(cluster_.CompactHistory(0));
-    static_cast<void>(cluster_.CompactHistory(0));
+  } else {
+    CompactHistory();
     const Result<HistoryPage> now = cluster_.ReadHistory();
     const std::lock_guard lock(mutex_);
     if (now) compacted_through_[text.key] = now->status.floor;

@@ -4,7 +4,6 @@
 #include <condition_variable>
 #include <cstdint>
 #include <functional>
-#include <initializer_list>
 #include <list>
 #include <map>
 #include <memory>
@@ -17,6 +16,9 @@
 #include "client/testing/faults/calls.h"
 #include "client/testing/faults/fault.h"
 #include "client/testing/faults/holders.h"
+#include "client/testing/faults/late_writes.h"
+#include "client/testing/faults/shapes.h"
+#include "client/testing/faults/slow_clock.h"
 #include "client/testing/faults/staleness.h"
 
 namespace quorate::testing::internal {
@@ -27,21 +29,27 @@ struct ActiveCall {
   std::optional<Fault> fault{};
   Clock::time_point sent{};
   bool writes_keys = false;
-  bool is_dropped = false;
+  Mishap mishap{};
   bool breaks_at_once = false;
-  std::function<void()> wait{};
+  std::function<void()> wait{};  // follows the delay of the mishap
+  std::function<void()> kill{};
 
   bool Has(FaultKind kind) const { return fault && fault->kind == kind; }
   bool NeverReachesTheClient() const { return breaks_at_once; }
-  bool IsHeld() const { return wait != nullptr; }
+  bool IsHeld() const { return wait != nullptr || mishap.delay.count() > 0; }
+  bool IsReplyHeld() const { return mishap.reply_delay.count() > 0; }
+  bool IsReplyCut() const { return mishap.cuts_reply; }
+  ImitatedError error() const { return mishap.error; }
 };
 
 // A relay takes the same steps for each request and each event of a watch, whatever its fault:
 //
-//   1. It calls one of the Begin functions, which never wait for a fault.
+//   1. It calls one of the Begin functions, which wait at most for the execution of a late write.
 //   2. If NeverReachesTheClient(), it breaks the client's connection, but not the node's.
 //   3. It calls AwaitDelivery(). That blocks only if IsHeld(), and other calls must then go on.
-//   4. It passes the message on if the result is true, and otherwise breaks the connection.
+//   4. It passes the message on if the result is true, and otherwise fails the call: it
+//      sends error(), or else breaks the connection.
+//   5. It calls AwaitReply() before it passes a reply on. That blocks only if IsReplyHeld().
 //
 // Thread-safe. Until Start(), it passes every call on.
 class Injector {
@@ -49,12 +57,15 @@ class Injector {
   // The calls of a client with this name get no faults, and every later read includes its writes.
   static constexpr std::string_view kExemptClient = "quorate-fixture";
 
+  // Returns a function that kills the worker behind a connection, or null if there is no worker.
+  using FindWorker = std::function<std::function<void()>(std::uint16_t source_port)>;
+
   // The options must bypass the relays.
   explicit Injector(const Options& cluster) : cluster_(cluster) {}
 
   // No read is older than this moment. Crashes need `kill`, which a relay's thread calls between a
   // write and its reply. The program must not run on after it has returned.
-  void Start(FaultPlan plan, std::function<void()> kill = {});
+  void Start(FaultPlan plan, std::function<void()> kill = {}, FindWorker find_worker = {});
   // Ends all waits, for good.
   void Stop();
   RunRecord Record() const;
@@ -63,11 +74,12 @@ class Injector {
   Clock::duration HeldTime() const;
 
   bool AwaitDelivery(ActiveCall& call);
+  void AwaitReply(const ActiveCall& call);
   // Records that the client has left before the answer.
   void NoteLost(const ActiveCall& call);
 
   ActiveCall BeginWrite(const WriteCall& write);
-  // Returns false if the relay must break the connection instead of replying.
+  // Returns false if the relay must fail the call instead of replying.
   bool EndWrite(const ActiveCall& call, const WriteCall& write, const WriteOutcome& outcome);
 
   // If it returns a state, the relay must read as of that.
@@ -97,11 +109,14 @@ class Injector {
 
   // These need the mutex.
   ActiveCall Add(CallKind kind, const CallText& text, bool is_minor);
-  void Offer(std::initializer_list<FaultKind> kinds, ActiveCall& call, bool to_seeds = true);
+  void Offer(const std::vector<FaultKind>& kinds, ActiveCall& call, bool to_seeds = true);
   void OfferPauses(const WriteCall& write, const std::vector<Holder>& holders, bool to_seeds,
                    ActiveCall& call);
   void HoldDuringPause(const WriteCall& write, ActiveCall& call);
-  void PrepareRequest(std::chrono::microseconds timeout, ActiveCall& call);
+  void OfferCrashes(const std::function<void()>& kill_worker, ActiveCall& call);
+  std::optional<std::uint32_t> ChooseVersion(bool would_go_back, ActiveCall& call);
+  void Prepare(ActiveCall& call);
+  void BeginOutage(const Mishap& mishap);
   void ExcuseWaitOf(Clock::duration time);
 
   bool IsExempt(const CallText& text) const;
@@ -110,23 +125,31 @@ class Injector {
   void RunPause(const Holder& holder, const CallText& text, const Fault& fault);
   void AwaitLaterWrites(std::uint32_t variant);
   void ExcuseAbandonedLocks();
-  void HoldWatchEvent(FaultKind kind, const CallText& text);
+  void AfterMissedChanges(FaultKind kind, const CallText& text);
+  void CompactHistory();
   bool Sleep(Clock::duration time);
 
   Client cluster_;
   Staleness staleness_{cluster_};
   Holders holders_{cluster_};
+  SlowClock slow_clock_{cluster_};
+  LateWrites late_writes_;
 
   mutable std::mutex mutex_;
   std::condition_variable changed_;
   CallLog log_;
   std::function<void()> kill_;
+  FindWorker find_worker_;
   bool started_ = false;
   bool stopped_ = false;
   bool lose_next_reply_ = false;
   std::list<Pause> pauses_;
   std::uint64_t ended_writes_ = 0;
   Clock::time_point outage_ends_;
+  ImitatedError error_in_outage_ = ImitatedError::kNone;
+  std::map<FaultKind, Clock::time_point> stale_until_;
+  std::map<std::pair<std::string, std::string>, Clock::time_point>
+      watch_lags_;  // by client and key
   std::optional<Site> breaks_again_;
   std::map<std::string, std::uint64_t> compacted_through_;
   Clock::duration excused_{};  // includes the time up to `excused_until_`

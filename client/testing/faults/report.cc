@@ -80,6 +80,11 @@ std::string Describe(const CallText& text) {
 
 std::string DescribeResult(const CallRecord& call) {
   const bool has_answer = call.answer.status != Answer::Status::kNone;
+  if (call.error != ImitatedError::kNone) {
+    return (call.error == ImitatedError::kTimeout ? "error: timed out" : "error: no leader") +
+           (has_answer ? ", in place of: " + call.answer.text : ", not executed");
+  }
+  if (has_answer && call.is_cut) return "RECEIVED IN PART: " + call.answer.text;
   if (has_answer)
     return FlagText("NOT RECEIVED: ", call.is_lost || !call.released_at) + call.answer.text;
   if (call.is_dropped)

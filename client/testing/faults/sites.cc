@@ -2,7 +2,10 @@
 
 #include <algorithm>
 #include <map>
+#include <numeric>
 #include <utility>
+
+#include "client/testing/faults/late_writes.h"
 
 namespace quorate::testing::internal {
 namespace {
@@ -36,20 +39,72 @@ Fault AimAt(const RunRecord& run, const CallRecord& call, Candidate candidate, c
   return {candidate.kind, static_cast<std::uint32_t>(number), candidate.holder, site};
 }
 
+// The numbers of writes after which `late` does lasting damage: the last few that change its keys,
+// from the last one back, and then all writes of the run.
+std::vector<std::uint32_t> LastingArrivals(const RunRecord& run, const CallRecord& late) {
+  constexpr std::size_t kMaxOverwrites = 4;
+  std::vector<std::uint32_t> arrivals;
+  std::uint32_t writes = 0;
+  for (const CallRecord* call = &late + 1; call != run.calls.data() + run.calls.size(); ++call) {
+    if (!call->IsOwnWrite()) continue;
+    ++writes;
+    if (call->facts().written.Meets(late.facts().written)) arrivals.push_back(writes);
+  }
+  std::ranges::reverse(arrivals);
+  arrivals.resize(std::min(arrivals.size(), kMaxOverwrites));
+  if (std::ranges::count(arrivals, writes) == 0) arrivals.push_back(writes);
+  return arrivals;
+}
+
+// The first variant is the most promising one.
+std::vector<std::uint32_t> VariantsOf(const RunRecord& run, const CallRecord& call,
+                                      Candidate candidate) {
+  constexpr std::uint32_t kLatestArrival = 2;
+  switch (candidate.kind) {
+    case FaultKind::kStale:
+      return {0, Fault::kPreviousVersion};
+    case FaultKind::kLate:
+      return {0, kLatestArrival};
+    case FaultKind::kLostRequestError:
+      return {0, 1};
+    case FaultKind::kLateLast:
+      return LastingArrivals(run, call);
+    case FaultKind::kLateBetween: {
+      std::vector<std::uint32_t> gaps(kLateGaps);
+      std::iota(gaps.begin(), gaps.end(), 0U);
+      return gaps;
+    }
+    default:
+      return {candidate.holder};
+  }
+}
+
+// How many calls of a site get a fault, from the first and from the last. Shapes that add no wait
+// reach more of them. A late write needs a later one, so it also gets the last call but one.
+std::pair<std::size_t, std::size_t> ReachOf(FaultKind kind) {
+  using enum FaultKind;
+  if (kind == kLostReply || kind == kFailedReadCut || kind == kBrokenWatchCut) return {16, 1};
+  if (kind == kLateLast) return {4, 2};
+  return {CostsSeconds(kind) && kind != kDelayedWatchLong ? 2 : 4, 1};
+}
+
 // Several places in a program may use one key, so the next few calls and the last one are offered.
 Target TargetOf(const RunRecord& run, const std::vector<const CallRecord*>& calls,
                 Candidate candidate, const Site& site) {
-  // A lost reply adds no wait to a run and finds the most bugs, so it reaches more calls.
-  const std::size_t first_calls = candidate.kind == FaultKind::kLostReply ? 16 : 4;
-  constexpr std::uint32_t kLatestArrival = 2;
-  Target target{AimAt(run, *calls.front(), candidate, site)};
+  const auto aim = [&](const CallRecord& call) {
+    Fault fault = AimAt(run, call, candidate, site);
+    fault.variant = VariantsOf(run, call, candidate).front();
+    return fault;
+  };
+  const auto [first_calls, last_calls] = ReachOf(candidate.kind);
+  Target target{aim(*calls.front())};
   for (std::size_t at = 1; at < calls.size(); ++at) {
-    if (at >= first_calls && at + 1 < calls.size()) continue;
-    target.alternatives.push_back(AimAt(run, *calls[at], candidate, site));
+    if (at < first_calls || at + last_calls >= calls.size())
+      target.alternatives.push_back(aim(*calls[at]));
   }
-  if (candidate.kind == FaultKind::kStale || candidate.kind == FaultKind::kLate) {
-    target.alternatives.emplace_back(target.fault).variant =
-        candidate.kind == FaultKind::kStale ? Fault::kPreviousVersion : kLatestArrival;
+  for (const std::uint32_t variant : VariantsOf(run, *calls.front(), candidate)) {
+    if (variant != target.fault.variant)
+      target.alternatives.emplace_back(target.fault).variant = variant;
   }
   return target;
 }

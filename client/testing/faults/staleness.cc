@@ -117,11 +117,13 @@ std::optional<PastState> Staleness::StateFor(const ReadCall& read, int endpoint,
                            read.max_age ? OldestSince(received - *read.max_age) : 0});
   const auto states = oldest.index <= newest ? ListStates(read, oldest, newest) : std::nullopt;
   if (!states) return std::nullopt;
-  std::optional<std::uint32_t> variant = states->size() > 1 ? choose() : std::nullopt;
+  std::optional<std::uint32_t> variant =
+      states->size() > 1 ? choose(newest_read_ >= states->back()) : std::nullopt;
   if (variant == Fault::kPreviousVersion) variant = static_cast<std::uint32_t>(states->size() - 2);
   PastState state{.index = variant ? (*states)[*variant % (states->size() - 1)] : states->back(),
                   .age = std::nullopt};
   floors_[endpoint] = state.index;
+  newest_read_ = std::max(newest_read_, state.index);
   if (const auto later = anchors_.upper_bound(state.index); later != anchors_.begin()) {
     const Clock::duration age = received - std::min(received, std::prev(later)->second);
     state.age = std::chrono::ceil<std::chrono::microseconds>(age);

@@ -39,7 +39,8 @@ class Staleness {
   // If the keys have older versions that are allowed, `choose` may return a number that selects one
   // of them. Otherwise the result is the oldest state that has the current versions, which leaves
   // the most room for later reads. Without a result, the node itself must serve the read.
-  using Choose = std::function<std::optional<std::uint32_t>()>;
+  // `would_go_back` says that a weak read at another endpoint has included the current versions.
+  using Choose = std::function<std::optional<std::uint32_t>(bool would_go_back)>;
   std::optional<PastState> StateFor(const ReadCall& read, int endpoint, const Choose& choose);
 
  private:
@@ -56,6 +57,7 @@ class Staleness {
   std::unordered_set<std::uint64_t> ttl_keys_;          // hashes
   std::map<int, std::uint64_t> floors_;
   std::uint64_t common_floor_ = 1;
+  std::uint64_t newest_read_ = 0;
   std::set<Clock::time_point> open_writes_;
   bool stopped_ = false;
   std::condition_variable changed_;

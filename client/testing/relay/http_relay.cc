@@ -7,6 +7,8 @@
 #include <boost/beast/http/string_body.hpp>
 #include <charconv>
 
+#include "client/testing/relay/stream_edits.h"
+
 namespace quorate::testing::internal {
 namespace {
 
@@ -113,8 +115,20 @@ void HttpMessage::SetHeader(std::string_view name, std::string value) {
   if (!value.empty()) headers.emplace_back(name, std::move(value));
 }
 
+HttpResponse JsonError(unsigned status, std::string body) {
+  HttpResponse response;
+  response.status_line =
+      status == 503 ? "HTTP/1.1 503 Service Unavailable" : "HTTP/1.1 504 Gateway Timeout";
+  response.status = status;
+  response.SetHeader("Content-Type", "application/json");
+  response.SetHeader("Content-Length", std::to_string(body.size()));
+  response.body = std::move(body);
+  return response;
+}
+
 std::string HttpExchange::ClientName(std::string_view protocol) const {
-  return std::string(protocol) + " " + std::to_string(link_.number());
+  const std::string node = imitated_node == 0 ? "" : std::to_string(imitated_node) + ".";
+  return std::string(protocol) + " " + node + std::to_string(link_.number());
 }
 
 // The node must learn that a waiter or a watcher has left, but first gets time for a late write.
@@ -159,9 +173,11 @@ void HttpExchange::Reply(HttpResponse response,
   response.SetHeader("Connection", Header("Connection"));
   std::string received = response.is_stream ? std::exchange(response.body, "") : "";
   on_reply(response.body);
+  if (await_reply_) await_reply_();
+  if (is_cut_) response.body.resize(PartBeforeCut(response.body).size());
   if (!link_.client().Send(FormatMessage(response.status_line, response))) return;
   if (!response.is_stream) {
-    completed_ = response.body.empty() ||
+    completed_ = (response.body.empty() && !is_cut_) ||
                  response.Header("Content-Length") == std::to_string(response.body.size());
     return;
   }
@@ -172,20 +188,44 @@ void HttpExchange::Reply(HttpResponse response,
       const std::string_view piece(received.data(), size);
       on_reply(piece);
       if (may_pass) unfinished += has_chunks ? ContentOfChunk(piece) : piece;
-      if ((may_pass && !may_pass(TakeWholeLines(unfinished))) || !link_.client().Send(piece))
+      if ((may_pass && !may_pass(TakeWholeLines(unfinished))) || !SendPiece(piece, has_chunks))
         return;
       completed_ = piece == kLastChunk;
       received.erase(0, size);
     }
+    if (received.empty() && !node_->AwaitInput({})) lag_ = {};
     AwaitNode();
   } while (node_->Receive(received));
   link_.client().Send(received);
+}
+
+// Returns false if the connection must break.
+bool HttpExchange::SendPiece(std::string_view piece, bool is_chunk) {
+  if (!is_cut_ && (lag_.count() == 0 || piece == kLastChunk)) return link_.client().Send(piece);
+  const std::string_view content = is_chunk ? ContentOfChunk(piece) : piece;
+  const std::string edited = WithAddedAge(is_cut_ ? PartBeforeCut(content) : content, lag_);
+  return link_.client().Send(is_chunk ? AsChunk(edited) : edited) && !is_cut_;
+}
+
+void HttpExchange::Fail(const ActiveCall& call) {
+  if (call.error() == ImitatedError::kNone || !imitate_error) return;
+  HttpResponse response = imitate_error(call.error());
+  if (method == "HEAD") response.body.clear();
+  Reply(std::move(response));
 }
 
 bool HttpExchange::Admit(Injector& injector, ActiveCall& call) {
   if (call.NeverReachesTheClient()) link_.client().Break();
   const bool passes = injector.AwaitDelivery(call);
   if (call.IsHeld() && link_.client().InputHasEnded()) injector.NoteLost(call);
+  if (!passes) Fail(call);
+  is_cut_ = call.IsReplyCut();
+  if (call.IsReplyHeld()) {
+    await_reply_ = [this, &injector, call] {
+      injector.AwaitReply(call);
+      if (link_.client().InputHasEnded()) injector.NoteLost(call);
+    };
+  }
   return passes;
 }
 
@@ -194,8 +234,9 @@ void HttpExchange::RelayWrite(Injector& injector, const WriteCall& write,
   ActiveCall call = injector.BeginWrite(write);
   if (!Admit(injector, call)) return;
   std::optional<HttpResponse> response = Forward();
-  if (response && injector.EndWrite(call, write, outcome_of(*response)))
-    Reply(*std::move(response));
+  if (!response) return;
+  if (!injector.EndWrite(call, write, outcome_of(*response))) return Fail(call);
+  Reply(*std::move(response));
 }
 
 void HttpExchange::RelayWatch(Injector& injector, const CallText& text,
@@ -213,6 +254,7 @@ void HttpExchange::RelayWatch(Injector& injector, const CallText& text,
       return true;
     }
     ActiveCall event = injector.BeginWatchEvent(text, std::move(answer));
+    if (event.Has(FaultKind::kDelayedWatchLong)) lag_ += kLongDelay;
     return Admit(injector, event);
   });
 }

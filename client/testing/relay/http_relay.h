@@ -29,6 +29,9 @@ struct HttpResponse : HttpMessage {
   bool is_stream = false;  // `body` has only its first bytes, with their transfer encoding
 };
 
+// `status` is 503 or 504.
+HttpResponse JsonError(unsigned status, std::string body);
+
 // One request. A handler may change it before it is forwarded. Unless the handler replies, the
 // client's connection breaks.
 class HttpExchange : public HttpMessage {
@@ -39,10 +42,14 @@ class HttpExchange : public HttpMessage {
   // Sees the body of the response, or each piece of it, before the client does.
   std::function<void(std::string_view)> on_reply = [](std::string_view) {};
   bool buffers_response = false;  // Forward() reads even a stream to its end
+  // Without this function, the connection of a failed call breaks instead.
+  std::function<HttpResponse(ImitatedError)> imitate_error;
+  int imitated_node = 0;  // from 1, if several relays stand before one port
 
   explicit HttpExchange(Link& link) : link_(link) {}
 
   std::string ClientName(std::string_view protocol) const;
+  std::uint16_t SourcePort() const { return link_.client().PeerPort(); }
   // Returns nullopt if the node does not answer.
   std::optional<HttpResponse> Forward();
   // `may_pass` is asked before each piece of a stream, which is one whole chunk if it has chunks.
@@ -51,8 +58,11 @@ class HttpExchange : public HttpMessage {
   // True if the response was sent whole, and the client can tell where it ends.
   bool completed() const { return completed_; }
 
-  // Takes steps 2 to 4 of the injector. Returns false if the request must not be forwarded.
+  // Takes steps 2 to 4 of the injector, and leaves step 5 to Reply(). Returns false if the request
+  // must not be forwarded.
   bool Admit(Injector& injector, ActiveCall& call);
+  // Sends the call's error, if it has one.
+  void Fail(const ActiveCall& call);
   // These three do all of the above, with the injector's faults.
   void RelayWrite(Injector& injector, const WriteCall& write,
                   const std::function<WriteOutcome(const HttpResponse&)>& outcome_of);
@@ -64,10 +74,14 @@ class HttpExchange : public HttpMessage {
 
  private:
   void AwaitNode();
+  bool SendPiece(std::string_view piece, bool is_chunk);
 
   Link& link_;
   Socket* node_ = nullptr;
   bool completed_ = false;
+  std::function<void()> await_reply_;
+  bool is_cut_ = false;
+  std::chrono::microseconds lag_{0};  // of a watch, until it has caught up with the node
 };
 
 // Returns when the connection has ended. `received` has its first bytes.

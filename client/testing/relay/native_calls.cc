@@ -123,6 +123,8 @@ WriteOutcome DescribeWriteReply(const Command& command, const wire::ReplyHeader&
 void DescribeLevel(const wire::Freshness& level, bool all_are_weak, ReadCall& read) {
   const bool is_strong = level.has_max_age_us() && level.max_age_us() == 0;
   read.is_weak = !level.has_as_of() && !level.explain() && (!is_strong || all_are_weak);
+  read.accepts_unmet = level.on_unmet() == wire::SERVE_ANYWAY;
+  read.is_of_the_past = level.has_as_of();
   read.min_index = is_strong ? 0 : level.token().index();
   if (level.max_age_us() > 0) read.max_age = std::chrono::microseconds(level.max_age_us());
   if (is_strong) return;

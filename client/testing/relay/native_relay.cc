@@ -63,10 +63,11 @@ std::string ErrorFrame(const Frame& request, const wire::Error& error) {
   return bytes;
 }
 
-wire::Error DeadlineError() {
+wire::Error ErrorOfDropped(const ActiveCall& call) {
+  const bool is_rejected = call.error() == ImitatedError::kNoLeader;
   wire::Error error;
-  error.set_code(wire::DEADLINE);
-  error.set_message("the read was not answered in time");
+  error.set_code(is_rejected ? wire::NO_LEADER : wire::DEADLINE);
+  error.set_message(is_rejected ? "no leader is known" : "the read was not answered in time");
   return error;
 }
 
@@ -148,7 +149,7 @@ class NativeConnection {
          head = Frame{.type = frame.type, .request_id = frame.request_id, .header = {}, .body = {}},
          copy = std::string(bytes), request = std::move(pending)]() mutable {
           if (!injector_.AwaitDelivery(request.call))
-            return Pass(ErrorFrame(head, DeadlineError()));
+            return Pass(ErrorFrame(head, ErrorOfDropped(request.call)));
           if (head.type == FrameType::kWrite) CountOpenWrites(1);
           Track(head.request_id, std::move(request));
           return node_.Send(copy);
@@ -199,6 +200,7 @@ class NativeConnection {
     pending.write = DescribeCommand(pending.command, client_);
     pending.write.timeout =
         std::chrono::milliseconds(Decode<wire::RequestHeader>(frame.header).deadline_ms());
+    pending.write.source_port = link_.client().PeerPort();
     pending.call = injector_.BeginWrite(pending.write);
     return Forward(frame, bytes, std::move(pending));
   }
@@ -293,13 +295,22 @@ class NativeConnection {
     const WriteOutcome outcome = DescribeWriteReply(request.command, header, frame.body);
     const bool replies = injector_.EndWrite(request.call, request.write, outcome);
     CountOpenWrites(-1);
-    return replies && Pass(bytes);
+    return replies && PassReply(request.call, bytes);
   }
 
   // The client may be gone while the reply to its late write is still to come.
   bool Pass(std::string_view bytes) {
     link_.client().Send(bytes);
     return true;
+  }
+
+  bool PassReply(const ActiveCall& call, std::string_view bytes) {
+    if (!call.IsReplyHeld()) return Pass(bytes);
+    return RunOrHold(/*is_held=*/true, held_replies_, [this, call, copy = std::string(bytes)] {
+      injector_.AwaitReply(call);
+      if (client_has_left_) injector_.NoteLost(call);
+      return Pass(copy);
+    });
   }
 
   bool OnReadReply(const Frame& frame, wire::ReplyHeader& header, const Pending& request) {
@@ -313,7 +324,7 @@ class NativeConnection {
     } else if (request.is_weak) {
       injector_.OnServed(endpoint_, header.certificate().applied_index());
     }
-    return Pass(WithHeader(frame, header));
+    return PassReply(request.call, WithHeader(frame, header));
   }
 
   bool OnWatchReply(const Frame& frame, std::string_view bytes, const CallText& text) {

@@ -53,6 +53,7 @@ class Relay {
   Relay& operator=(const Relay&) = delete;
 
   const std::string& address() const { return port_.address(); }
+  const std::string& target() const { return target_; }
   // Does nothing if it is open. Throws std::system_error.
   void Open();
   // Breaks all connections, and waits for their threads.

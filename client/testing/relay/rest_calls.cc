@@ -67,6 +67,20 @@ std::string ShowSubject(const RestTarget& target, KeySet& keys) {
   return ShowAndAdd(range, keys);
 }
 
+// The rejection of a write with an idempotency key says nothing about earlier calls.
+HttpResponse ImitateRestError(ImitatedError error, bool may_be_repeat) {
+  const bool is_rejected = error == ImitatedError::kNoLeader;
+  std::string fields = is_rejected ? R"("code":"NO_LEADER","message":"no leader is known")"
+                                   : R"("code":"DEADLINE","message":"the deadline has passed")";
+  fields += is_rejected && !may_be_repeat ? R"(,"class":"not_executed","maybe_applied":false)"
+                                          : R"(,"class":"unknown","maybe_applied":true)";
+  if (is_rejected && may_be_repeat) fields += R"(,"earlier_call_unknown":true)";
+  HttpResponse response =
+      JsonError(is_rejected ? 503 : 504, R"({"error":{)" + fields + ",\"attempts\":1}}\n");
+  if (is_rejected) response.SetHeader("Retry-After", "1");
+  return response;
+}
+
 // Reads.
 
 // A range that is too wide only allows less.
@@ -80,10 +94,13 @@ ReadCall DescribeRead(const HttpExchange& exchange, const RestTarget& target) {
     read.range = target.Has("prefix") ? Range::Prefix(target.Get("prefix"))
                                       : Range{target.Get("from"), target.Get("to")};
     read.keys = target.ListedKeys();
+    read.is_listing = exchange.method == "GET" && !target.Has("count");
   }
   const Result<Level> level = ParseLevel(target.Get("read"));
   if (!level || IsLinearizable(quorate::internal::KindOf(*level))) return read;
   read.max_age = level->max_age;
+  read.accepts_unmet = target.Get("on-unmet") == "serve" && !target.Has("count");
+  read.is_of_the_past = level->as_of.has_value();
   read.min_index = level->token.value_or(Token()).index;
   // A count has its certificate in the body, where the relay cannot state an age.
   read.is_weak = !level->as_of && !target.Has("node") && !target.Has("sla") &&
@@ -120,7 +137,7 @@ void RelayRead(HttpExchange& exchange, const RestTarget& target, Injector& injec
   }
   std::optional<HttpResponse> response = exchange.Forward();
   if (!response) return;
-  if (state) ImitateFollower(*state, *response);
+  if (state) ImitateFollower(*state, *response, std::max(exchange.imitated_node - 1, 0));
   if (read.is_weak) injector.OnServed(endpoint, IndexOf(*response));
   ReplyToRead(exchange, target, *std::move(response),
               [&](Answer answer) { injector.SetResult(call, std::move(answer)); });
@@ -208,7 +225,8 @@ std::string ShowRestWrite(const HttpExchange& exchange, const RestTarget& target
 }
 
 WriteCall DescribeWrite(const HttpExchange& exchange, const RestTarget& target) {
-  WriteCall write{.text = TextOfCall(exchange, exchange.method, target.key)};
+  WriteCall write{.text = TextOfCall(exchange, exchange.method, target.key),
+                  .source_port = exchange.SourcePort()};
   write.text.detail = ShowRestWrite(exchange, target, write.text.facts) +
                       ShowRestOptions(target.parameters, exchange);
   if (target.path == "/v1/txn") {
@@ -241,10 +259,11 @@ WriteOutcome DescribeOutcome(const HttpResponse& response) {
 
 }  // namespace
 
-void ImitateFollower(const PastState& state, HttpMessage& response) {
+void ImitateFollower(const PastState& state, HttpMessage& response, int follower) {
   const auto node = ParseNumber<std::uint64_t>(response.Header("Quorate-Node"));
   if (!node) return;
-  response.SetHeader("Quorate-Node", std::to_string(*node + kImitatedNodeOffset));
+  response.SetHeader("Quorate-Node", std::to_string(*node + kImitatedNodeOffset +
+                                                    static_cast<std::uint64_t>(follower)));
   response.SetHeader("Quorate-Basis", state.age ? "anchor" : "none");
   response.SetHeader("Quorate-Fresh-Index", "");
   response.SetHeader("Quorate-Age-Ms", "");
@@ -257,6 +276,10 @@ void ImitateFollower(const PastState& state, HttpMessage& response) {
 void RelayRestCall(HttpExchange& exchange, Injector& injector, int endpoint) {
   const RestTarget target(exchange.target);
   const bool reads = exchange.method == "GET" || exchange.method == "HEAD";
+  const bool may_be_repeat = !reads && !exchange.Header("Idempotency-Key").empty();
+  exchange.imitate_error = [may_be_repeat](ImitatedError error) {
+    return ImitateRestError(error, may_be_repeat);
+  };
   if (reads && target.path == "/v1/watch") return RelayRestWatch(exchange, target, injector);
   const bool has_data = target.path.starts_with("/v1/keys") ||
                         target.path.starts_with("/v1/leases") ||

@@ -6,8 +6,9 @@
 
 namespace quorate::testing::internal {
 
-// Sets the headers that a lagging follower would send with the same state.
-void ImitateFollower(const PastState& state, HttpMessage& response);
+// Sets the headers that a lagging follower would send with the same state. `follower` tells
+// those of one node apart.
+void ImitateFollower(const PastState& state, HttpMessage& response, int follower = 0);
 
 // `endpoint` is as in Staleness.
 void RelayRestCall(HttpExchange& exchange, Injector& injector, int endpoint);

@@ -57,6 +57,13 @@ bool Socket::Listen(const std::string& address) const {
          ::fcntl(descriptor_, F_SETFL, O_NONBLOCK) == 0;
 }
 
+std::uint16_t Socket::PeerPort() const {
+  sockaddr_in address{};
+  socklen_t size = sizeof address;
+  ::getpeername(descriptor_, reinterpret_cast<sockaddr*>(&address), &size);
+  return ntohs(address.sin_port);
+}
+
 bool Socket::AwaitInput(std::chrono::milliseconds timeout) const {
   return AwaitEvent(descriptor_, POLLIN, static_cast<int>(timeout.count()));
 }

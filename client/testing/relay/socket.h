@@ -5,11 +5,13 @@
 //   peer_link.h      delays or holds the traffic between two nodes
 //   native_relay.h   passes native calls through the injector (native_calls.h describes them)
 //   http_relay.h     passes HTTP/1.1 requests to a handler
+//   stream_edits.h   cuts and ages the bodies of HTTP responses
 //   rest_calls.h     the handler for the HTTP API
 //   native_text.h    the messages as a trace shows them, and rest_text.h likewise
 #pragma once
 
 #include <chrono>
+#include <cstdint>
 #include <mutex>
 #include <string>
 #include <string_view>
@@ -28,6 +30,7 @@ class Socket {
   bool Connect(const std::string& address) const;
   bool Listen(const std::string& address) const;
   int descriptor() const { return descriptor_; }
+  std::uint16_t PeerPort() const;  // 0 if the connection has ended
 
   // True if Receive() would not block. A negative timeout means no limit.
   bool AwaitInput(std::chrono::milliseconds timeout) const;

@@ -11,6 +11,9 @@ from program_trials import FAILED, PASSED, ProgramTest, run
 DEFAULT_FAULTS = {"stale", "lost-reply", "lost-request", "late", "pause", "delayed-watch", "broken-watch",
                   "slow", "failed-read", "outage", "broken-twice", "compacted"}
 WITH_DEFAULT_FAULTS = ("--faults", ",".join(sorted(DEFAULT_FAULTS)))
+HARD_SHAPES = set("""stale/back stale/long stale/unmet failed-read/error failed-read/cut lost-reply/error lost-request/error
+                     late/last late/between delayed-watch/long broken-watch/cut compacted/long late-expiry pause/long
+                     slow/long slow/reply slow/long-reply outage/before outage/no-leader""".split())
 WORKLOADS = ("mixed", "append", "idempotent", "bank", "lock", "watch", "expiry")
 
 EXAMPLES = {path.stem: f"example_{path.stem}" for path in sorted(ROOT.glob("examples/*.cc"))}
@@ -53,6 +56,15 @@ class Legality(WorkloadTest):
         verdicts = [self.verdict(PASSED, self.workload(name), "--seeds", "12" if name == "watch" else "8", *WITH_DEFAULT_FAULTS)
                     for name in WORKLOADS]
         self.assertEqual({kind for verdict in verdicts for kind in verdict["faults"]}, DEFAULT_FAULTS)
+
+    def test_our_checkers_accept_the_hard_shapes(self) -> None:
+        """Each seed injects one shape. No workload has more than 14 that apply."""
+        flags = ("--seeds", "14", "--faults", ",".join(sorted(HARD_SHAPES)))
+        program = f"{sys.executable} {ROOT}/tests/integration/cli/guarantee_programs.py"
+        scripts = [*map(self.workload, WORKLOADS), f"{program} http", f"{program} etcd"]
+        verdicts = [self.verdict(PASSED, script, *flags) for script in scripts]
+        verdicts.append(self.verdict(PASSED, f"{program} watch", "--faults", "broken-watch/cut,delayed-watch/long"))
+        self.assertEqual({shape for verdict in verdicts for shape in verdict["shapes"]}, HARD_SHAPES)
 
     def test_they_reject_a_stale_strong_read(self) -> None:
         done = run("illegal-faults", "bash", "-c", self.workload("register"))

@@ -79,7 +79,7 @@ class Sites(ProgramTest):
 
     def test_the_budget_leaves_faults_untried(self) -> None:
         script = "for key in {g..z}; do quorate put $key v; done"
-        coverage = self.verdict(PASSED, script, "--faults", "slow", "--budget", "8s")["coverage"]
+        coverage = self.verdict(PASSED, script, "--faults", "slow", "--shapes", "mild", "--budget", "8s")["coverage"]
         self.assertEqual({left["reason"] for left in coverage["left"]}, {"budget"})
         self.assertEqual(coverage["tried"] + len(coverage["left"]), 20)
 

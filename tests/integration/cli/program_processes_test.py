@@ -6,7 +6,7 @@ import tempfile
 import unittest
 from pathlib import Path
 
-from program_trials import FAILED, FAILS_WITHOUT_FAULTS, PASSED, ProgramTest, faults_of, run
+from program_trials import FAILED, FAILS_WITHOUT_FAULTS, INCONCLUSIVE, PASSED, ProgramTest, faults_of, run
 
 
 class Processes(ProgramTest):
@@ -29,6 +29,17 @@ class Processes(ProgramTest):
         self.assertEqual(faults_of(failure), ["crash"])
         self.assertEqual(run(*shlex.split(failure["replay"])).returncode, FAILED)
         self.passes_with_full_coverage(script % ("disk", "member"), *flags)
+
+    def test_one_worker_crashes_while_the_program_continues(self) -> None:
+        script = "(quorate del %s; quorate del %s; true) & wait; quorate get member || ! quorate get disk"
+        setup = ("--setup", "quorate put member leaving && quorate put disk data")
+        leaks = script % ("member", "disk")
+        for shape in ("worker-crash", "worker-crash/before"):
+            failure = self.verdict(FAILED, leaks, "--faults", shape, *setup)["failure"]
+            self.assertEqual((faults_of(failure), failure["exit_code"]), (["worker-crash"], 1))
+            self.assertEqual(run(*shlex.split(failure["replay"])).returncode, FAILED)
+        self.passes_with_full_coverage(script % ("disk", "member"), "--faults", "worker-crash", *setup)
+        self.verdict(INCONCLUSIVE, "exec quorate put k v", "--faults", "worker-crash")
 
 
 if __name__ == "__main__":

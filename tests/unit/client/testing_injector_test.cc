@@ -88,6 +88,16 @@ TEST_F(TestingInjector, AFailedReadAndAnOutageOutlastTheRetriesOfTheLibrary) {
   EXPECT_EQ(cluster.client().Get("n").value().value, "1");
 }
 
+TEST_F(TestingInjector, AScanLosesItsConnectionAtALaterPage) {
+  for (const char* key : {"k1", "k2"}) ASSERT_TRUE(client.Put(key, "v"));
+  Aim(FaultKind::kFailedReadCut, {"continue scan"});
+  EXPECT_EQ(client.ScanAll(Range::Prefix("k"), ScanOptions().PageItems(1)).value().items.size(),
+            2U);
+  const RunRecord run = injector.Record();
+  EXPECT_TRUE(run.calls.at(1).is_dropped);
+  EXPECT_NE(run.calls.front().text.client, run.calls.back().text.client);
+}
+
 TEST_F(TestingInjector, ACrashComesBetweenAWriteAndItsReply) {
   Aim(FaultKind::kCrash, {"put", "k"});
   EXPECT_FALSE(client.Put("k", "v"));
@@ -115,6 +125,7 @@ TEST_F(TestingInjector, AWatchSurvivesTwoBreaksButNotACompaction) {
 
 TEST(TestingFaultNames, AClusterRejectsThoseThatItCannotInject) {
   EXPECT_THROW(Cluster({.faults = {"crash"}}), std::runtime_error);
+  EXPECT_THROW(Cluster({.faults = {"worker-crash"}}), std::runtime_error);
   EXPECT_THROW(Cluster({.faults = {"unknown"}}), std::runtime_error);
 }
 

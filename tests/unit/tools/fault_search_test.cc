@@ -30,6 +30,7 @@ struct Store {
           static_cast<std::uint32_t>(std::hash<std::string>()(key) + CountCalls(call.site));
       if (!call.fault) call.fault = plan.Choose(kind, hash, number);
     }
+    call.candidates.push_back({kSlowLong});
     for (const Fault& fault : plan.listed()) {
       if (fault.site && fault.site->Covers(call.site) && CountCalls(*fault.site) == fault.call)
         call.fault = fault;
@@ -52,14 +53,14 @@ struct Store {
 
 using Program = std::function<ProgramEnd(Store&)>;
 
-Search SearchOf(const Program& program, seconds budget = seconds(1000)) {
+Search SearchOf(const Program& program, seconds budget = seconds(1000),
+                const std::vector<FaultKind>& kinds = {kKinds.begin(), kKinds.end()}) {
   const auto runs = std::make_shared<int>(0);
   const auto run = [program, runs](const FaultPlan& plan, const std::string&) {
     Store store{plan, ++*runs};
     return Trial{program(store), store.run};
   };
-  return {
-      {run, [runs] { return seconds(*runs); }}, {.budget = budget}, {kKinds.begin(), kKinds.end()}};
+  return {{run, [runs] { return seconds(*runs); }}, {.budget = budget}, kinds};
 }
 
 Strings FirstCauses(const SearchResult& result) {
@@ -208,6 +209,20 @@ TEST(FaultSearch, SpendsTheBudgetOnCheapFaultsAndListsTheRest) {
   for (const Json& one : left) {
     EXPECT_NE(one["fault"], "lost-reply");
     EXPECT_EQ(one["reason"], "budget");
+  }
+}
+
+TEST(FaultSearch, HardShapesFollowTheMildOnesUnlessThoseFindABug) {
+  for (const bool has_bug : {false, true}) {
+    std::vector<bool> were_hard;
+    const Program program = [&](Store& store) {
+      were_hard.push_back(store.plan.MayHave(kSlowLong));
+      return has_bug ? Charge(store) : WriteFourKeys(store);
+    };
+    const SearchResult result = SearchOf(program, seconds(1000), {kLostReply, kSlowLong}).Sweep();
+    EXPECT_TRUE(std::is_sorted(were_hard.begin(), were_hard.end()));
+    EXPECT_EQ(result.injected[kSlowLong], has_bug ? 0U : 4U);
+    EXPECT_EQ(result.coverage->not_started.size(), has_bug ? 1U : 0U);
   }
 }
 

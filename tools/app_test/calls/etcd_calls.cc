@@ -91,7 +91,8 @@ faults::ReadCall DescribeKeyRead(faults::CallText text, const TransactionParts& 
                  std::ranges::all_of(parts.reads, &pb::RangeRequest::serializable);
   if (!level.empty()) ApplyLevel(level, read);
   const auto names_revision = [](const pb::RangeRequest& range) { return range.revision() > 0; };
-  if (std::ranges::any_of(parts.reads, names_revision)) read.is_weak = false;
+  read.is_of_the_past = std::ranges::any_of(parts.reads, names_revision);
+  if (read.is_of_the_past) read.is_weak = false;
   return read;
 }
 
@@ -192,6 +193,16 @@ faults::WriteOutcome DescribeEtcdOutcome(std::string_view method, std::string_vi
   return {.answer = {text + faults::AtIndex(revision), status, revision},
           .executed = true,
           .succeeded = status == Status::kOk};
+}
+
+std::string EtcdMessageOf(faults::ImitatedError error) {
+  return error == faults::ImitatedError::kNoLeader ? "etcdserver: no leader"
+                                                   : "etcdserver: request timed out";
+}
+
+std::string EtcdJsonOf(faults::ImitatedError error) {
+  const std::string message = EtcdMessageOf(error);
+  return R"({"error":")" + message + R"(","code":14,"message":")" + message + "\"}";
 }
 
 }  // namespace quorate::tools::app_test

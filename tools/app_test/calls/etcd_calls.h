@@ -32,4 +32,8 @@ faults::WriteOutcome DescribeEtcdOutcome(std::string_view method, std::string_vi
                                          const faults::HttpMessage& trailers,
                                          std::string_view body);
 
+// The message of an error with the status UNAVAILABLE, and its body in the JSON API.
+std::string EtcdMessageOf(faults::ImitatedError error);
+std::string EtcdJsonOf(faults::ImitatedError error);
+
 }  // namespace quorate::tools::app_test
