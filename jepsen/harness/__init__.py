@@ -17,6 +17,7 @@
     crashes.py       records the restarts after a crash
     differences.py   names the fields in which a reply differs from a model
     convergence.py   finds members that never catch up in a simulation
+    terms.py         finds terms with two leaders in a simulation
     verification.py  `quorate verify` at the end of a test
     database.py      other databases: nodes by a script, and a program that speaks JSON lines; database_driver.py: their clients
     remote.py        a running cluster; remote_prefix.py: where its test keeps its keys

@@ -16,7 +16,7 @@ import net
 import simulated
 import situations
 from cluster import Cluster, ClusterError
-from harness import HarnessError, INTERRUPTED, crashes, fault_list, outcome, plan as plans, shape, verification
+from harness import HarnessError, INTERRUPTED, crashes, fault_list, outcome, plan as plans, shape, terms, verification
 from harness.all_features import rebuilds
 from harness.database import DatabaseCluster
 from harness.database_driver import DatabaseDriver
@@ -304,7 +304,7 @@ def _wait(driver, plan, interrupts, is_finished):
             return
 
 
-def _findings(plan, cluster, runner, driver, code, recording):
+def _nodes_row(plan, cluster, runner):
     ended = [f"node {node.id} had exited unexpectedly with {one} before a fault restarted it"
              for node in cluster for one in dict.fromkeys(node.exits)]
     ended += runner.ended + [f"node {node.id} exited with {node.last_exit()}" for node in cluster
@@ -315,7 +315,14 @@ def _findings(plan, cluster, runner, driver, code, recording):
     elif plan.simulate:  # On real time, the disk or a user's own nemesis may have caused it.
         ended += [f"node {node.id} found corruption that no fault had caused: {rebuilds.first_finding(node)}" for node in cluster
                   if rebuilds.has_unexplained_corruption(node)]
-    rows = [] if plan.endpoints else [outcome.row("nodes", not ended, "; ".join(ended) or "no unexpected exits", plan.nodes)]
+    # On real time, a user's own nemesis may restore a backup, after which terms can repeat.
+    if plan.simulate and (shared := terms.with_several_leaders(node.log_text() for node in cluster.all_nodes)):
+        return outcome.row("nodes", False, "; ".join(shared + ended), plan.nodes) | {"causes": {"two-leaders": len(shared)}}
+    return outcome.row("nodes", not ended, "; ".join(ended) or "no unexpected exits", plan.nodes)
+
+
+def _findings(plan, cluster, runner, driver, code, recording):
+    rows = [] if plan.endpoints else [_nodes_row(plan, cluster, runner)]
     if plan.nemeses or plan.events:
         rows.append(outcome.row("faults", "unknown" if runner.errors else True, "; ".join(runner.errors) or "all that began were healed",
                                 runner.begun))

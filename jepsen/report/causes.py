@@ -90,6 +90,7 @@ CAUSES = {
     "throughput": "A well-behaved user lost too much throughput",
     "users": "An authorized request was denied",
     "identity": "A member accepted a node of another cluster",
+    "two-leaders": "Two nodes were leaders of the same term",
     "nodes": "A node exited unexpectedly",
     "answered": "The executed writes differ from the answered ones",
     "copies": "A follower received the same entries repeatedly",

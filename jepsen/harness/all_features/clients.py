@@ -43,8 +43,8 @@ class Writer:
 
     def step(self) -> None:
         scenarios = (self._single, self._transaction, self._range_delete, self._expiring, self._during_flush, self._boundary,
-                     self._pipeline, self._idempotent, self._report, self._late_copy)
-        self.chance.choices(scenarios, (32, 24, 8, 12, 20, 4, 10, 8, 8, 8))[0]()
+                     self._pipeline, self._idempotent, self._report, self._late_copy, self._read_back)
+        self.chance.choices(scenarios, (32, 24, 8, 12, 20, 4, 10, 8, 8, 8, 16))[0]()
 
     def send(self, *commands: Json) -> list[Json]:
         if not self._session:
@@ -77,6 +77,14 @@ class Writer:
 
     def _single(self) -> None:
         self.send(self._operation(("put", "put", "put", "delete", "cas", "increment", "append", "touch")))
+
+    def _read_back(self) -> None:
+        """Changes a key with a TTL in several ways, and reads each result before a later write can hide it."""
+        key = self.chance.choice(self.chance.choice((TEXT_KEYS, NUMBER_KEYS)))
+        self.send({"kind": "put", "key": key, "value": "0", "ttl_us": LONG_TTL_US})
+        for kind in self.chance.sample(("put", "cas", "increment", "append", "touch"), 3):
+            self.send(self._operation((kind,), key))
+            self.caller.read(self.chance.choice(self.caller.nodes), wire.STRONG, {"keys": [key]})
 
     def _transaction(self) -> None:
         chance = self.chance

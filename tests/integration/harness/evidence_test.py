@@ -8,6 +8,7 @@ from unittest import mock
 import failure_text
 import nemesis
 from cluster import Cluster, ClusterError
+from harness import terms
 from harness.differences import Comparison
 from harness.etcd.mvcc import model
 from nemesis import _hook, _story
@@ -85,6 +86,14 @@ class Causes(unittest.TestCase):
         error, info = (f"2027-01-01T00:00:00.000Z {level:<7} node=1 term=2 an {level}\n" for level in ("error", "info"))
         for log, found in ((info, ""), (error + info, "an error"), (error + "a.cc:1: broken\n\n" + info, "a.cc:1: broken")):
             self.assertEqual(failure_text.last_error(log), found)
+
+    def test_two_leaders_of_one_term_are_named(self):
+        with Cluster(1) as cluster:
+            cluster.wait_ready()
+            log = cluster.nodes[1].log_text()
+        rival = log.replace(" node=1 ", " node=2 ")
+        self.assertEqual(terms.with_several_leaders([log, log, rival.replace(" term=", " term=9")]), [])
+        self.assertEqual(terms.with_several_leaders([log, rival]), ["nodes 1 and 2 were each elected leader of term 1"])
 
     def test_a_story_names_the_members_and_keys(self):
         def verify(*_, stdout, **__):
