@@ -41,7 +41,8 @@ std::vector<Fault> Agenda::Entry::FaultsWith(const Fault& last) const {
 
 Stage Agenda::Entry::stage() const {
   if (!IsHard(target.fault.kind)) return Stage::kMild;
-  return target.enabling.empty() ? Stage::kHard : Stage::kHardInRecovery;
+  if (!target.enabling.empty()) return Stage::kHardInRecovery;
+  return target.fault.kind <= FaultKind::kDelayedWatchLong ? Stage::kQuickHard : Stage::kHard;
 }
 
 void Agenda::Entry::RecordAttempt(const RunRecord& run) {
@@ -84,9 +85,7 @@ std::optional<std::vector<Fault>> Agenda::TakeAlternative(Stage stage) {
   const auto cost = [](const Entry& entry) { return CostOf(entry.FaultsWith(entry.target.fault)); };
   // Many slow variations of the mild shapes must not keep the hard ones from their turn.
   const auto order = [&](const Entry& entry) {
-    const FaultKind kind = entry.target.fault.kind;
-    const bool is_quick = IsHard(kind) && kind <= FaultKind::kDelayedWatchLong;
-    return std::pair(!is_quick, cost(entry));
+    return std::pair(entry.stage() != Stage::kQuickHard, cost(entry));
   };
   Entry* best = nullptr;
   for (Entry& entry : entries_) {

@@ -27,7 +27,7 @@ struct Coverage {
 };
 
 // Each stage includes the earlier ones.
-enum class Stage : std::uint8_t { kMild, kHard, kHardInRecovery };
+enum class Stage : std::uint8_t { kMild, kQuickHard, kHard, kHardInRecovery };
 
 class Agenda {
  public:

@@ -7,8 +7,9 @@
 namespace quorate::tools::app_test {
 
 // Seeds find the bugs that need several faults, and reach many sites in few runs. A program that is
-// too large for the budget therefore gets them in the third quarter of the time. The variations
-// of the mild shapes give way after a third of it, which leaves the hard shapes dozens of runs.
+// too large for the budget therefore gets them in the third quarter of the time. Seeds and
+// variations only repeat the mild shapes, so they give way to the quick hard shapes after a fifth
+// of the budget. The variations give way to the slow ones after two fifths.
 SearchResult Search::Sweep() {
   constexpr std::uint64_t kSeeds = 20;  // about three for each kind of fault
   AfterPlainRun([this](const RunRecord& plain) {
@@ -23,11 +24,16 @@ SearchResult Search::Sweep() {
                 seeded.numbers.begin());
     const auto max_pause = FaultPlan().max_pause;
     std::uint64_t seed = 1;
-    const auto seeds_end = std::clamp(runner_.elapsed() + budget / 4, budget / 2, budget / 4 * 3);
-    while (runner_.elapsed() < seeds_end && RunSeed(seed, kSeeds, seeded, max_pause)) ++seed;
-    RunAlternatives(Stage::kMild, budget / 3);
+    const auto run_seeds = [&](std::chrono::milliseconds until) {
+      while (runner_.elapsed() < until && RunSeed(seed, kSeeds, seeded, max_pause)) ++seed;
+    };
+    run_seeds(budget / 5);
+    RunAlternatives(Stage::kMild, budget / 5);
+    CoverSites(Stage::kQuickHard, runner_.elapsed() + budget / 10);
+    run_seeds(std::clamp(runner_.elapsed() + budget / 4, budget / 2, budget / 4 * 3));
+    RunAlternatives(Stage::kMild, budget / 5 * 2);
     CoverSites(Stage::kHard, kEnd);
-    while (RunSeed(seed, kSeeds, seeded, max_pause)) ++seed;
+    run_seeds(kEnd);
     RunAlternatives(Stage::kHard, budget / 4 * 3);
     CoverSites(Stage::kHardInRecovery, kEnd);
     RunAlternatives(Stage::kHard, kEnd);
@@ -83,8 +89,8 @@ void Search::AfterPlainRun(const std::function<void(const RunRecord&)>& search) 
 }
 
 void Search::CoverSites(Stage stage, std::chrono::milliseconds until) {
-  if (findings_.HasWrongResult()) stage = Stage::kMild;
-  while (Agenda::Entry* const entry = agenda_.Next(stage)) {
+  while (Agenda::Entry* const entry =
+             agenda_.Next(findings_.HasWrongResult() ? Stage::kMild : stage)) {
     if (runner_.elapsed() >= until || !MayContinue()) return;
     const Coverage coverage = agenda_.coverage();
     const Fault& fault = entry->target.fault;

@@ -125,6 +125,7 @@ struct CallRecord {
   bool was_held = false;
   std::optional<Clock::duration> released_at{};  // when the relay passed it on or dropped it
   bool is_dropped = false;
+  bool failed_in_outage = false;  // and is minor only for that reason
   ImitatedError error = ImitatedError::kNone;
   bool is_cut = false;      // the program received only the start of the answer
   bool is_lost = false;     // the program received no answer

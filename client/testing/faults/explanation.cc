@@ -74,8 +74,9 @@ std::string EffectOfHardShape(FaultKind kind, const CallRecord& call, const std:
       return name + " was answered with an error, and not executed.";
     case kLostReplyError:
       return WhatTheNodeDid(call, name) + ", but the program received a timeout error.";
-    case kFailedReadCut:
     case kBrokenWatchCut:
+      return "The connection broke after the first event of " + name + ".";
+    case kFailedReadCut:
       return "The connection broke before the program had received " +
              FlagText("all of ", call.is_cut) + name + ".";
     case kCrashBefore:

@@ -95,6 +95,7 @@ ActiveCall Injector::Add(CallKind kind, const CallText& text, bool is_minor) {
     call.mishap.error = error_in_outage_;
   call.breaks_at_once = fails && call.error() == ImitatedError::kNone;
   call.record->kind = kind;
+  call.record->failed_in_outage = fails && !is_minor;
   return call;
 }
 
@@ -151,6 +152,7 @@ bool Injector::AwaitDelivery(ActiveCall& call) {
   if (call.wait) call.wait();
   UpdateRecord(call, [this](CallRecord& record) { record.released_at = log_.Elapsed(); });
   if (call.mishap.drops && call.writes_keys) ExcuseAbandonedLocks();
+  if (call.mishap.drops && call.record->kind == CallKind::kWrite) slow_clock_.AfterWrite();
   if (call.mishap.drops) return false;
   call.sent = Clock::now();
   if (call.writes_keys) staleness_.OnWriteSent(call.sent);
@@ -294,6 +296,7 @@ void Injector::AwaitLaterWrites(std::uint32_t variant) {
 
 bool Injector::EndWrite(const ActiveCall& call, const WriteCall& write,
                         const WriteOutcome& outcome) {
+  slow_clock_.AfterWrite();
   if (call.record == nullptr) {
     staleness_.RaiseAllFloors(outcome.index);
   } else {

@@ -21,8 +21,11 @@ std::set<const CallRecord*> SelectCalls(const RunRecord& run) {
   constexpr std::size_t kAfter = 6;
   constexpr std::size_t kLast = 3;
   std::vector<const CallRecord*> calls;
+  std::set<std::string> failed;  // Further retries during an outage would fill the report.
   for (const CallRecord& call : run.calls) {
-    if (IsWorthReading(call)) calls.push_back(&call);
+    const bool is_first_failure =
+        call.failed_in_outage && failed.insert(Describe(call.text)).second;
+    if (IsWorthReading(call) || is_first_failure) calls.push_back(&call);
   }
   std::set<const CallRecord*> selected;
   for (std::size_t at = 0; at < calls.size(); ++at) {

@@ -22,15 +22,21 @@ void SlowClock::PauseFor(Clock::duration time) {
 void SlowClock::BeforeWrite() {
   const std::lock_guard lock(mutex_);
   SetFrozen(false);
+  ++open_writes_;
+}
+
+void SlowClock::AfterWrite() {
+  const std::lock_guard lock(mutex_);
+  --open_writes_;
   last_write_ = Clock::now();
 }
 
 void SlowClock::Run() {
-  constexpr std::chrono::milliseconds kTimeForWrite{50};  // to pass from a relay into the log
+  constexpr std::chrono::milliseconds kQuietTime{50};  // A burst of writes needs only one thaw.
   std::unique_lock lock(mutex_);
-  while (!changed_.wait_for(lock, kTimeForWrite, [this] { return stopped_; })) {
+  while (!changed_.wait_for(lock, kQuietTime, [this] { return stopped_; })) {
     const Clock::time_point now = Clock::now();
-    SetFrozen(now < pause_ends_ && now >= last_write_ + kTimeForWrite);
+    SetFrozen(now < pause_ends_ && open_writes_ == 0 && now >= last_write_ + kQuietTime);
   }
 }
 

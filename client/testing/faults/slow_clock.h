@@ -21,9 +21,10 @@ class SlowClock {
   SlowClock& operator=(const SlowClock&) = delete;
 
   void PauseFor(Clock::duration time);
-  // Thaws the cluster for a moment. A write that takes longer to arrive is rejected, which is
-  // legal.
+  // Thaws the cluster, so that the program never sees the freeze.
   void BeforeWrite();
+  // The write has been answered or dropped. Until then, the cluster stays thawed.
+  void AfterWrite();
 
  private:
   void Run();
@@ -35,6 +36,7 @@ class SlowClock {
   Clock::time_point pause_ends_;
   Clock::time_point last_write_;
   bool may_be_frozen_ = false;
+  int open_writes_ = 0;
   bool stopped_ = false;
   std::thread thread_;  // starts with the first pause
 };

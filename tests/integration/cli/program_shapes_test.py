@@ -24,6 +24,7 @@ class Shapes(ProgramTest):
         self.assertEqual((fault["kind"], fault["shape"], failure["hung"]), (family, shape, False))
         self.assertTrue(fault["effect"])
         self.assertEqual(run(*shlex.split(failure["replay"])).returncode, FAILED)
+        return failure
 
     def test_a_write_arrives_after_the_last_one(self):
         script = ("for n in 1 2 3 4 5 6; do until quorate put k $n; do :; done; quorate get k; sleep 0.1; done;"
@@ -79,12 +80,18 @@ class Shapes(ProgramTest):
         self.needs("outage/before", f"{RETRYING} -X PUT {KEYS}/k; sleep 3; quorate get k; [ $? != 3 ]")
 
     def test_a_rejected_retry_is_taken_for_a_failure(self):
-        self.needs("outage/no-leader", f"{RETRYING} -X PUT {KEYS}/k | grep not_executed || exit 0; sleep 3; ! quorate get k")
+        script = f"{RETRYING} -X PUT {KEYS}/k | grep not_executed || exit 0; sleep 3; ! quorate get k"
+        calls = self.needs("outage/no-leader", script)["calls"]
+        self.assertIn("error: no leader, not executed", [call["result"] for call in calls])
 
     def test_a_key_outlives_its_ttl(self):
         script = "quorate put k v --ttl 1s; quorate put other v || exit; sleep %s; ! quorate get k"
         self.needs("late-expiry", script % 2)
         self.verdict(PASSED, script % 4.3, "--faults", "late-expiry")
+
+    def test_late_expiry_rejects_no_slow_write(self):
+        self.verdict(PASSED, f"quorate put k v --ttl 1s && curl -fsX PUT {KEYS}/other",
+                     "--replay", "late-expiry:1.0@put:k,slow:1.0@PUT:other")
 
     def test_the_past_is_compacted_before_a_read(self):
         self.needs("compacted-read", "token=$(quorate history token); quorate put k1 new; quorate get k1 --read as-of:$token",

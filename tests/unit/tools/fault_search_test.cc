@@ -31,6 +31,7 @@ struct Store {
       if (!call.fault) call.fault = plan.Choose(kind, hash, number);
     }
     call.candidates.push_back({kSlowLong});
+    call.candidates.push_back({kLateLast});
     for (const Fault& fault : plan.listed()) {
       if (fault.site && fault.site->Covers(call.site) && CountCalls(*fault.site) == fault.call)
         call.fault = fault;
@@ -224,6 +225,19 @@ TEST(FaultSearch, HardShapesFollowTheMildOnesUnlessThoseFindABug) {
     EXPECT_EQ(result.injected[kSlowLong], has_bug ? 0U : 4U);
     EXPECT_EQ(result.coverage->not_started.size(), has_bug ? 1U : 0U);
   }
+}
+
+TEST(FaultSearch, QuickHardShapesInterruptTheSeedsAndAWrongResultEndsTheSearch) {
+  int runs = 0;
+  const Program program = [&runs](Store& store) {
+    ++runs;
+    return store.Put("key") == kLateLast ? store.FailCheck("overwritten") : ProgramEnd();
+  };
+  const SearchResult result =
+      SearchOf(program, seconds(50), {kLostReply, kLateLast, kSlowLong}).Sweep();
+  EXPECT_EQ(FirstCauses(result), Strings{"late/last on put key"});
+  EXPECT_EQ(result.injected[kSlowLong], 0U);
+  EXPECT_LT(runs, 20);
 }
 
 TEST(FaultSearch, ListsCallsThatDoNotRecur) {
