@@ -92,6 +92,7 @@ CAUSES = {
     "identity": "A member accepted a node of another cluster",
     "two-leaders": "Two nodes were leaders of the same term",
     "nodes": "A node exited unexpectedly",
+    "clients": "A client program crashed",
     "answered": "The executed writes differ from the answered ones",
     "copies": "A follower received the same entries repeatedly",
     "leader": "The leader changed under an ordinary load",

@@ -137,6 +137,8 @@ OTHERS = (
              "A holder learns of its loss before expiry, and observers see real leaders"),
     Property("Completion of the library's work", "library-ends", "checks",
              "All waits end, all releases arrive, and no stopped callback runs"),
+    # A test has this row only if a client program failed.
+    Property("No client crashes", "clients", "programs", "Every client program runs to its end"),
     # The workload everyday.
     Property("Service under load", "served", "calls", "Every call succeeds within its deadline"),
     Property("Executed writes are answered", "answered", "writes", "A slow reader gets one complete reply for each execution"),

@@ -10,6 +10,7 @@ from pathlib import Path
 
 from harness import controls, convergence, outcome, plan
 from harness.health import checker as health
+from harness.library import checker as library
 from harness.simulation.trial import Trial
 from processes import BIN, ROOT
 from report import causes, injected, properties, terminal
@@ -182,7 +183,7 @@ class Headlines(VerdictTest):
 
     def test_every_check_that_can_fail_has_its_own_headline(self):
         names = {"strong", "bounded", "session", "eventual", "lock", "election", "lock-recipe", "election-recipe"}
-        names |= {"lost update", "phantom"}
+        names |= {"lost update", "phantom", *library._rules(None)}
         for path in CHECK.rglob("*.cc"):
             source = path.read_text()
             constants = dict(re.findall(r'string_view (k\w+) = "(.*?)"', source))
@@ -191,7 +192,8 @@ class Headlines(VerdictTest):
         for path in (ROOT / "jepsen" / "harness").rglob("*.py"):
             names |= set(re.findall(r'(?:row|Tally)\("([\w-]+)", (?!"unknown")', path.read_text()))
         names -= {"name_", "checker"}  # variables, whose values are listed above
-        self.assertEqual(names | set(HISTORIES) | {rule.cause for rule in health.RULES} | {convergence.CAUSE}, set(causes.CAUSES))
+        of_harness = {rule.cause for rule in health.RULES} | {convergence.CAUSE, "two-leaders"}
+        self.assertEqual(names | set(HISTORIES) | of_harness, set(causes.CAUSES))
         self.assertEqual(len(set(causes.CAUSES.values())), len(causes.CAUSES))
         for name in names:
             results = {"valid": False, "checkers": [outcome.row(name, False, "the reason")]}
