@@ -1,4 +1,5 @@
 // A new client's endpoints, the order of its first writes, and the message of their errors.
+// Real time: an outage only varies the number of failed connections, and any number must pass.
 #include <algorithm>
 #include <boost/asio/io_context.hpp>
 #include <string>
