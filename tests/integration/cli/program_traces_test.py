@@ -7,9 +7,10 @@ import unittest
 
 from cli.program_trials import FAILED, FAILS_WITHOUT_FAULTS, ProgramTest
 
+# The input is complete before each command starts, because a blocking read in stdio is not simulated.
 NATIVE = r"""
-printf 'if\n number n < 5\nthen\n put j/1 one\n put j/2 two\n del old\n incr n 2\nelse\n get n\n' | quorate txn - || exit 0
-printf 'if\n count --prefix j/ > 9\nthen\n del --prefix j/\nelse\n get --prefix j/ --limit 1\n' | quorate txn -
+quorate txn - <<<$'if\n number n < 5\nthen\n put j/1 one\n put j/2 two\n del old\n incr n 2\nelse\n get n' || exit 0
+quorate txn - <<<$'if\n count --prefix j/ > 9\nthen\n del --prefix j/\nelse\n get --prefix j/ --limit 1'
 quorate scan --prefix j/
 quorate watch --prefix j/ --from 2 --limit 2
 quorate put $'a\e[2J\nHint:' $'\xff'
