@@ -12,8 +12,8 @@ POSIX_HEADERS = set("arpa/inet.h fcntl.h netdb.h netinet/in.h netinet/tcp.h poll
                     "sys/stat.h sys/types.h sys/wait.h unistd.h".split())
 LIBRARY_FOLDERS = ("absl/", "boost/", "google/", "openssl/", "quorate/", "tl/")
 # The client calls C functions as ::name(). Add a function here if POSIX.1-2008 has it.
-POSIX_FUNCTIONS = set("accept access bind clock_gettime close fcntl getpid getsockname gmtime_r inet_ntop inet_pton kill listen "
-                      "mkdtemp poll read setsockopt shutdown sigpending sigtimedwait stat waitpid".split())
+POSIX_FUNCTIONS = set("accept access bind clock_gettime close fcntl getpeername getpid getsockname gmtime_r inet_ntop inet_pton "
+                      "kill listen mkdtemp poll read setsockopt shutdown sigpending sigtimedwait stat waitpid".split())
 # Extensions that POSIX headers declare too.
 EXTENSIONS = re.compile(r"""\b(
     \w+_np | __linux__ | __GLIBC\w* | _GNU_SOURCE | environ | program_invocation_\w+ | TEMP_FAILURE_RETRY
