@@ -36,7 +36,7 @@ if(QUORATE_FUZZ)
       client/net/status_codec.cc client/types/access.cc client/tls/openssl_use.cc client/tls/password.cc
       client/call/commands.cc client/call/call_trace.cc
       client/types/level.cc client/types/result.cc client/types/seen.cc client/types/sign_in.cc client/types/token.cc
-      client/tls/certificate.cc src/format/arguments.cc src/format/base64.cc
+      client/tls/certificate.cc src/format/arguments.cc src/format/escape.cc src/format/base64.cc
       src/http_api/access_rules.cc src/http_api/host_names.cc src/http_api/message/message.cc src/http_api/parsing/parameters.cc)
   list(TRANSFORM PARSERS PREPEND ${PROJECT_SOURCE_DIR}/)
   quorate_library(fuzz_parsers ${PARSERS})
