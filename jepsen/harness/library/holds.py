@@ -27,6 +27,8 @@ def loss(hold: Json, ledger: Ledger) -> Problems:
                f"{ends[0].revision}")
     if hold["notices"] > 1:
         yield f"called on_lost {hold['notices']} times for {hold['key']}"
+    if hold.get("lost_after_release") is False:
+        yield f"had lost() false after it released {hold['key']}"
 
 
 def renewal(health: Health | None, hold: Json, _: Ledger) -> Problems:
@@ -40,7 +42,7 @@ def guard(write: Json, ledger: Ledger) -> Problems:
         if ledger.version(key, revision).revision != token:
             yield f"took effect at revision {revision}, when its session no longer held {key}"
         elif write["after_loss"]:
-            yield f"took effect at revision {revision}, although it began after on_lost"
+            yield f"took effect at revision {revision}, although it began after on_lost or the release"
 
 
 def observations(observer: Json, ledger: Ledger) -> Problems:

@@ -71,11 +71,17 @@ class Hold {
     Await([this] { return notices_->count > 0 && lost_(); });
   }
 
+  // The handle has been released, but it still exists.
+  void OnReleased() {
+    notices_->released = true;
+    entry_["lost_after_release"] = lost_();
+  }
+
   // Begins the entry of a write that may take effect only during the hold.
   Json BeginGuarded(const char* call, const std::string& key, const std::string& value) const {
     Json entry = actor_.BeginPut(call, key, value);
     entry["guard"] = Json::array({key_, revision_});
-    entry["after_loss"] = notices_->count > 0;
+    entry["after_loss"] = notices_->count > 0 || notices_->released;
     return entry;
   }
 
@@ -161,10 +167,16 @@ void HoldLock(const Actor& actor, const std::string& key) {
                             .holder = hold.value(),
                             .on_lost = hold.OnLost(),
                             .cancellation = Cancellation::Make()};
-  const auto lock =
+  auto lock =
       AwaitOrCancel(actor, actor.client.AsyncAcquireLock(key, options, boost::asio::use_future),
                     options.cancellation);
-  if (lock) UseLock(actor, hold, *lock, [&] { hold.PutIn(lock->session()); });
+  if (!lock) return;
+  const auto write = [&] { hold.PutIn(lock->session()); };
+  UseLock(actor, hold, *lock, write);
+  if (actor.chance.Of(0.5)) return;
+  lock->Release();
+  hold.OnReleased();
+  write();
 }
 
 }  // namespace
@@ -183,16 +195,21 @@ void HoldLeadership(const Actor& actor) {
                                 .ttl = hold.ttl(),
                                 .on_lost = hold.OnLost(),
                                 .cancellation = Cancellation::Make()};
-  const auto leader = AwaitOrCancel(
+  auto leader = AwaitOrCancel(
       actor, actor.client.AsyncCampaign(kElection, hold.value(), options, boost::asio::use_future),
       options.cancellation);
   if (!leader) return;
-  UseLock(actor, hold, *leader, [&] {
+  const auto proclaim = [&] {
     const std::string value = actor.context.NewValue();
     const Json entry = hold.BeginGuarded("Proclaim", ProclaimedKey(), value);
     actor.EndWrite(entry, actor.client.Proclaim(*leader, value));
-  });
+  };
+  UseLock(actor, hold, *leader, proclaim);
   if (actor.chance.Of(0.5)) static_cast<void>(actor.client.Resign(*leader));
+  if (actor.chance.Of(0.5)) return;
+  leader->Resign();
+  hold.OnReleased();
+  actor.chance.Of(0.5) ? proclaim() : hold.PutIn(leader->session());
 }
 
 void HoldSession(const Actor& actor) {

@@ -30,7 +30,7 @@ PAGE = {"f": "page", "range": ALL, "from": 5, "index": 7, "previous": True, "cha
 COMPACTED = {"f": "watch-error", "range": ["lib", ALL[1]], "error": "COMPACTED"}
 COPY = {"f": "copy", "range": ALL, "index": 5, "items": AT_5, "earlier": 5, "awaited": 5, "age": 0}
 HOLD = {"f": "hold", "call": "Campaign", "key": ELECTION, "value": "one", "index": 10, "ttl_ms": 2000, "held": 13_000,
-        "notices": 1}
+        "notices": 1, "lost_after_release": True}
 LEADERS = {"f": "leaders", "leaders": [[0, ""], [10, "one"], [10, "new"], [14, "two"]]}
 END = {"f": "end", "stuck": [], "held": []}
 LATER = {"began": 6500}
@@ -103,6 +103,7 @@ BROKEN = {
         ("another holder", HOLD | {"index": 15, "value": "usurper"}),
         ("lost() false", HOLD | {"held": 13_001}),
         ("2 times", HOLD | {"notices": 2}),
+        ("after it released", HOLD | {"lost_after_release": False}),
         ("healthy", HOLD | {"lost": 13_000}),
         ("no longer held", GUARDED | {"guard": [A, 2]}),
         ("after on_lost", GUARDED | {"after_loss": True}),
