@@ -142,7 +142,7 @@ bool Search::MayContinue() {
 
 void Search::Observe(const RunRecord& run) {
   result_.saw_calls = result_.saw_calls || !run.calls.empty();
-  if (std::ranges::count(kinds_, FaultKind::kPause) == 0) return;
+  if (std::ranges::count(kinds_, FaultKind::kPause, testing::internal::FamilyOf) == 0) return;
   for (const testing::internal::LongLease& lease : run.long_leases) {
     // The seeds of a sweep also spare leases that its other runs wait for.
     if (lease.time_left > runner_.limits().max_pause)

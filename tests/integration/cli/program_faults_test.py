@@ -74,8 +74,9 @@ class Sites(ProgramTest):
 
     def test_a_long_ttl_is_named_as_untested(self) -> None:
         script = "for _ in 1 2; do quorate cas marker x --expect-absent --ttl 1h; done; quorate put k v; quorate get marker"
-        verdict = self.verdict(INCONCLUSIVE, script, "--faults", "pause,revoked")
-        self.assertEqual(verdict["coverage"]["left"], [{"fault": "pause", "site": "marker", "reason": "long_lease"}])
+        for faults in ("pause,revoked", "pause/long"):
+            verdict = self.verdict(INCONCLUSIVE, script, "--faults", faults)
+            self.assertEqual(verdict["coverage"]["left"], [{"fault": "pause", "site": "marker", "reason": "long_lease"}])
 
     def test_the_budget_leaves_faults_untried(self) -> None:
         script = "for key in {g..z}; do quorate put $key v; done"
