@@ -110,9 +110,13 @@ Coverage Agenda::coverage() const {
       (entry.attempts == 0 ? coverage.not_started : coverage.not_reached).push_back(fault);
     }
   }
+  // Only the calls of a restartable program are candidates for crash/before.
+  const bool is_restartable = omitted_.contains(FaultKind::kCrashBefore) ||
+                              std::ranges::count(kinds_, FaultKind::kCrashBefore) > 0;
   for (const FaultKind kind : omitted_) {
     if (FamilyOf(kind) == kind) {
-      coverage.omitted[kind] = kind == FaultKind::kCrash ? "--restartable" : "--faults";
+      coverage.omitted[kind] =
+          kind == FaultKind::kCrash && !is_restartable ? "--restartable" : "--faults";
     } else if (!omitted_.contains(FamilyOf(kind))) {
       coverage.omitted[kind] = "--shapes all";
     }

@@ -78,6 +78,11 @@ class Sites(ProgramTest):
             verdict = self.verdict(INCONCLUSIVE, script, "--faults", faults)
             self.assertEqual(verdict["coverage"]["left"], [{"fault": "pause", "site": "marker", "reason": "long_lease"}])
 
+    def test_an_omitted_crash_names_the_missing_flag(self) -> None:
+        for flags, missing in (((), "--restartable"), (("--restartable",), "--faults")):
+            verdict = self.verdict(PASSED, "quorate put k v", "--faults", "slow/reply", *flags)
+            self.assertIn({"name": "crash", "flag": missing}, verdict["omitted_faults"])
+
     def test_the_budget_leaves_faults_untried(self) -> None:
         script = "for key in {g..z}; do quorate put $key v; done"
         coverage = self.verdict(PASSED, script, "--faults", "slow", "--shapes", "mild", "--budget", "8s")["coverage"]
