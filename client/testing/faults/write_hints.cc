@@ -108,7 +108,9 @@ std::string HintAtSelfConflict(Evidence& evidence) {
 
 std::string HintAtUnsettledWrite(Evidence& evidence) {
   const CallRecord& write = evidence.call();
-  if (write.is_minor || FindRepeat(evidence) != nullptr) return "";
+  // With an idempotency key, a rejection leaves the outcome unknown.
+  const bool is_settled = write.error == ImitatedError::kNoLeader && !write.facts().is_deduplicated;
+  if (write.is_minor || is_settled || FindRepeat(evidence) != nullptr) return "";
   const CallRecord* const next =
       evidence.Next(write, [](const CallRecord& one) { return one.IsOwnWrite(); });
   if (next == nullptr) return "";

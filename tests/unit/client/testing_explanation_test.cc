@@ -107,6 +107,16 @@ TEST_F(TestingHints, AnUnknownOutcomeIsSettledByARepeat) {
   EXPECT_EQ(Hint(), "");
 }
 
+TEST_F(TestingHints, ARejectionIsAKnownOutcomeUnlessTheWriteMayBeARepeat) {
+  CallRecord& write = With(FaultKind::kLostRequestError, Write("k", 1, 0));
+  write.answer = {};
+  write.error = ImitatedError::kNoLeader;
+  Write("other", 1, 5);
+  EXPECT_EQ(Hint(), "");
+  write.text.facts.is_deduplicated = true;
+  EXPECT_TRUE(Hints("without learning the outcome of #1"));
+}
+
 TEST_F(TestingHints, ALateWriteFollowsAReadOrOverwrites) {
   With(FaultKind::kLate, Write("k", 1, 7));
   Read("k", 5);
