@@ -12,12 +12,15 @@
 namespace quorate::testing::internal {
 namespace {
 
-std::string LengthOfHold(const CallRecord& call) {
-  if (!call.released_at) return "until the program had ended";
-  const Clock::duration time = *call.released_at - call.at;
+std::string DescribeDelay(const CallRecord& call, Clock::duration time) {
   const bool is_overdue = call.timeout.count() > 0 && time > call.timeout;
   return "for " + FormatDuration(std::chrono::ceil<std::chrono::milliseconds>(time)) +
          FlagText(", past its deadline", is_overdue);
+}
+
+std::string LengthOfHold(const CallRecord& call) {
+  if (!call.released_at) return "until the program had ended";
+  return DescribeDelay(call, *call.released_at - call.at);
 }
 
 // The successful writes come first, above all those of the held call's keys and of its lock.
@@ -93,8 +96,8 @@ std::string EffectOfHardShape(FaultKind kind, const CallRecord& call, const std:
              ", which delayed all expiry.";
     case kSlowReply:
     case kSlowLongReply:
-      return WhatTheNodeDid(call, name) + ", and the reply was held for " +
-             FormatDuration(MishapOf(call).reply_delay) + ".";
+      return WhatTheNodeDid(call, name) + ", and the reply was held " +
+             DescribeDelay(call, MishapOf(call).reply_delay) + ".";
     case kOutageBefore:
       return name + " never reached the node, and all calls then failed" + for_long + ".";
     case kOutageNoLeader:

@@ -225,6 +225,14 @@ TEST_F(TestingHints, AHoldCitesTheRivalWriteAmongManyPolls) {
   EXPECT_NE(FormatRun(run).find("#52 and 47 more went ahead"), std::string::npos);
 }
 
+TEST_F(TestingHints, AHeldReplyIsMarkedIfItMissesTheDeadline) {
+  CallRecord& write = With(FaultKind::kSlowLongReply, Write("k", 1, 5));
+  write.timeout = std::chrono::seconds(5);
+  EXPECT_EQ(FormatRun(run).find("past its deadline"), std::string::npos);
+  write.timeout = std::chrono::seconds(1);
+  EXPECT_NE(FormatRun(run).find("past its deadline"), std::string::npos);
+}
+
 TEST(TestingNotation, BytesCannotImitateTheNotation) {
   EXPECT_EQ(ShowValue("a', b\\\n\x1b"), R"('a\', b\\\x0a\x1b')");
   EXPECT_EQ(ShowRange(Range::Prefix("a")), "a*");
