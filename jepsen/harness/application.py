@@ -3,7 +3,6 @@
 import contextlib
 import json
 import os
-import signal
 import subprocess
 from typing import Any
 
@@ -14,7 +13,6 @@ from harness.recording import Recording, read_lines
 from processes import BIN, DIE_WITH_PARENT, spawn
 
 Json = dict[str, Any]
-CRASHES = (signal.SIGABRT, signal.SIGSEGV)  # of the client library, as a rule
 
 
 class Application:
@@ -50,8 +48,7 @@ class Application:
         self._process.kill()
         if code := self._process.wait():
             complaint = self._log.read_text(errors="replace")[-2000:]
-            verdict = False if -code in CRASHES else "unknown"
-            return [outcome.row("clients", verdict, f"{self._program} exited with {code}: {complaint}")]
+            return [outcome.clients_row(self._program, code, complaint)]
         return self.check(read_lines(self._journal))
 
     def settings(self) -> Json:

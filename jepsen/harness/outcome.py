@@ -4,6 +4,7 @@ import dataclasses
 import json
 import os
 import shlex
+import signal
 import subprocess
 import sys
 from pathlib import Path
@@ -81,6 +82,12 @@ def completed(results, history):
 
 def row(name, valid, detail, checked=1):
     return {"name": name, "valid": valid, "checked": checked, "took_ms": 0, "detail": detail}
+
+
+def clients_row(program: str, code: int | None, complaint: str) -> dict[str, object]:
+    """The row of a client program that failed. A crash is a violation, because its usual cause is the client library."""
+    crashed = code in (-signal.SIGABRT, -signal.SIGSEGV)
+    return row("clients", False if crashed else "unknown", f"{program} exited with {code}: {complaint}")
 
 
 def counted_row(name, violations, checked, success):

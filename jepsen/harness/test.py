@@ -331,7 +331,7 @@ def _findings(plan, cluster, runner, driver, code, recording):
     if runner.intrusions:
         rows.append(outcome.row("identity", False, runner.intrusions[0], plan.nodes))
     if code != 0:
-        rows.append(outcome.row("clients", "unknown", f"the clients exited with {code}: {driver.complaint()}"))
+        rows.append(outcome.clients_row("the clients", code, driver.complaint()))
     if recording.error:
         rows.append(outcome.row("history", "unknown", f"the history is incomplete because a write failed: {recording.error}"))
     return rows

@@ -2,13 +2,14 @@
 
 import json
 import shutil
+import signal
 import unittest
 from unittest import mock
 
 import failure_text
 import nemesis
 from cluster import Cluster, ClusterError
-from harness import terms
+from harness import plan, terms, test
 from harness.differences import Comparison
 from harness.etcd.mvcc import model
 from nemesis import _hook, _story
@@ -86,6 +87,12 @@ class Causes(unittest.TestCase):
         error, info = (f"2027-01-01T00:00:00.000Z {level:<7} node=1 term=2 an {level}\n" for level in ("error", "info"))
         for log, found in ((info, ""), (error + info, "an error"), (error + "a.cc:1: broken\n\n" + info, "a.cc:1: broken")):
             self.assertEqual(failure_text.last_error(log), found)
+
+    def test_only_a_crash_of_the_clients_is_a_violation(self) -> None:
+        runner, recording = mock.Mock(divergences=[], intrusions=[]), mock.Mock(error=None)
+        for code, valid in ((-signal.SIGABRT, False), (-signal.SIGSEGV, False), (-signal.SIGKILL, "unknown"), (None, "unknown")):
+            rows = test._findings(plan.Plan("register", endpoints="host:1"), None, runner, mock.Mock(), code, recording)
+            self.assertEqual([(row["name"], row["valid"]) for row in rows], [("clients", valid)])
 
     def test_two_leaders_of_one_term_are_named(self):
         with Cluster(1) as cluster:
