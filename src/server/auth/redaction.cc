@@ -2,21 +2,17 @@
 
 #include <spdlog/fmt/fmt.h>
 
-#include <algorithm>
-
 #include "client/proto/limits.h"
 #include "src/server/protocol/errors.h"
+#include "storage/state/ranges/command_parts.h"
 
 namespace quorate::server {
 
 bool MayReadAppendedKeys(const storage::AccessPolicy& access, const wire::Command& command) {
-  const auto may_read = [&](const auto& operation) {
-    return !operation.has_append() ||
-           access.Allows(command.user(), storage::Permission::kRead, operation.append().key());
-  };
-  if (!command.has_transaction()) return may_read(command);
-  return std::ranges::all_of(command.transaction().then(), may_read) &&
-         std::ranges::all_of(command.transaction().otherwise(), may_read);
+  return !storage::AnyPart(command, [&](const storage::Part& part) {
+    return part.verb == storage::Part::kAppend &&
+           !access.Allows(command.user(), storage::Permission::kRead, part.key);
+  });
 }
 
 wire::Error ValueTooLargeWithoutLength() {

@@ -9,10 +9,12 @@ class Command;
 
 namespace quorate::server {
 
-// Whether a single write or a Transaction sets or clears the TTL of a key.
+// Whether the command sets or clears the TTL of a key.
 bool ChangesTtl(const wire::Command& command);
-// Whether a single write or a Transaction attaches a key to a lease.
+// Whether the command attaches a key to a lease.
 bool AttachesLease(const wire::Command& command);
+// Whether the result can contain stored values.
+bool MayReturnValues(const wire::Command& command);
 // Whether the command's effect may depend on the cluster clock, so that the leader must stamp it.
 bool NeedsStamp(const wire::Command& command);
 // Whether the command renews a session or a lease. No queue delays it, so it must not be one of a

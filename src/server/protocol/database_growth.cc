@@ -4,8 +4,9 @@
 
 #include "client/proto/limits.h"
 #include "client/proto/wire.pb.h"
+#include "src/server/protocol/command_traits.h"
 #include "src/server/protocol/operations.h"
-#include "storage/state/ranges/range_shape.h"
+#include "storage/state/ranges/command_parts.h"
 #include "storage/state/state_machine.h"
 
 namespace quorate::server {
@@ -27,43 +28,27 @@ bool AddsData(const wire::CompareAndSet& set, const storage::HistoryStatus& hist
          set.ttl_us() != 0 || set.attach() || set.lease() != 0;
 }
 
-template <typename AnyTransaction, typename Predicate>
-bool InEitherBranch(const AnyTransaction& transaction, const Predicate& holds) {
-  return std::ranges::any_of(transaction.then(), holds) ||
-         std::ranges::any_of(transaction.otherwise(), holds);
-}
-
 // A touch in a transaction is exempt for the same reason as a single touch (see operations.cc).
 bool AddsData(const wire::Command& command, const storage::HistoryStatus& history,
               const ReserveUse& use) {
   if (command.has_compare_and_set()) return AddsData(command.compare_and_set(), history, use);
-  if (command.has_transaction()) {
-    return InEitherBranch(command.transaction(), [](const wire::Operation& entry) {
-      return !entry.has_delete_() && !entry.has_get() && !entry.has_touch();
+  if (command.has_transaction() || command.has_range_transaction()) {
+    return storage::AnyPart(command, [](const storage::Part& part) {
+      return part.writes() && part.verb != storage::Part::kDelete &&
+             part.verb != storage::Part::kTouch;
     });
-  }
-  if (command.has_range_transaction()) {
-    return !storage::AllParts(
-        command.range_transaction(), [](const wire::RangeCompare&) { return true; },
-        [](const wire::RangeOperation& operation) {
-          return !operation.has_put() || operation.put().update() == wire::RangePut::TOUCH;
-        });
   }
   const Operation* const operation = OperationOf(command);
   return operation != nullptr && operation->kind == Operation::Kind::kGrowingWrite;
 }
 
+// A count and a nested transaction are estimated like values.
+bool HasLongResult(const wire::RangeOperation& operation) {
+  return operation.has_read() || operation.has_transaction();
+}
+
 template <typename AnyTransaction>
-std::uint64_t TransactionResponseBytes(const AnyTransaction& transaction) {
-  const bool may_return_values = InEitherBranch(transaction, [](const auto& operation) {
-    if constexpr (requires { operation.has_touch(); }) {
-      if (operation.has_touch()) return false;
-    } else if (operation.put().update() == wire::RangePut::TOUCH) {
-      return operation.put().return_previous();
-    }
-    return !operation.has_delete_() || operation.delete_().return_previous();
-  });
-  if (may_return_values) return wire::kMaxRangeResultBytes;
+std::uint64_t BareResponseBytes(const AnyTransaction& transaction) {
   const int operations = std::max(transaction.then_size(), transaction.otherwise_size());
   return kBareResponseBytes * (1 + static_cast<std::uint64_t>(operations));
 }
@@ -71,10 +56,13 @@ std::uint64_t TransactionResponseBytes(const AnyTransaction& transaction) {
 // For a command that adds no data. The response to a range delete names one key, and a session may
 // always keep one such response.
 std::uint64_t EstimateResponseBytes(const wire::Command& command) {
-  if (command.has_transaction()) return TransactionResponseBytes(command.transaction());
-  if (command.has_range_transaction()) return TransactionResponseBytes(command.range_transaction());
+  const wire::RangeTransaction& ranges = command.range_transaction();
+  if (MayReturnValues(command) || std::ranges::any_of(ranges.then(), HasLongResult) ||
+      std::ranges::any_of(ranges.otherwise(), HasLongResult)) {
+    return wire::kMaxRangeResultBytes;
+  }
   if (command.has_delete_range()) return kGuaranteedResponseBytes;
-  return command.delete_().return_previous() ? wire::kMaxRangeResultBytes : kBareResponseBytes;
+  return std::max(BareResponseBytes(command.transaction()), BareResponseBytes(ranges));
 }
 
 // Longer responses use up the reserve first, so they cannot slow down another client's renewals.

@@ -1,7 +1,7 @@
 #include "src/server/rpc/attached_keys.h"
 
 #include "client/proto/wire.pb.h"
-#include "storage/state/ranges/range_shape.h"
+#include "storage/state/ranges/command_parts.h"
 
 namespace quorate::server {
 
@@ -47,19 +47,10 @@ void AttachedKeys::AddKey(const Name& name, const std::string& key) {
 
 // Every branch counts, because the command may not have been executed yet.
 void AttachedKeys::AddKeysOf(const wire::Command& command, std::uint64_t session) {
-  const auto add = [this, session](const auto& put) {
-    if (put.attach()) AddKey({Kind::kSession, session}, put.key());
-    if (put.lease() != 0) AddKey({Kind::kLease, put.lease()}, put.key());
-    return true;
-  };
-  add(command.put());
-  add(command.compare_and_set());
-  for (const auto* branch : {&command.transaction().then(), &command.transaction().otherwise()}) {
-    for (const wire::Operation& operation : *branch) add(operation.put());
-  }
-  storage::AllParts(
-      command.range_transaction(), [](const wire::RangeCompare&) { return true; },
-      [&add](const wire::RangeOperation& operation) { return add(operation.put()); });
+  storage::ForEachPart(command, [&](const storage::Part& part) {
+    if (part.attaches) AddKey({Kind::kSession, session}, std::string(part.key));
+    if (part.lease != 0) AddKey({Kind::kLease, part.lease}, std::string(part.key));
+  });
 }
 
 }  // namespace quorate::server

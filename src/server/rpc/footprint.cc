@@ -9,7 +9,7 @@
 #include "client/proto/wire.pb.h"
 #include "storage/state/global/written_keys.h"
 #include "storage/state/ordered_number.h"
-#include "storage/state/ranges/range_shape.h"
+#include "storage/state/ranges/command_parts.h"
 
 namespace quorate::server {
 namespace footprint {
@@ -59,51 +59,16 @@ void AddKeys(std::string_view first, std::string_view last, storage::Spans& span
       {Name(Kind::kKey, first), last.empty() ? All(Kind::kKey).last : Name(Kind::kKey, last)});
 }
 
-void ReadRange(const wire::KeyRange& range, bool uses_history, Footprint& out) {
-  if (uses_history) out.reads.push_back(All(Kind::kHistoryFloor));
-  if (range.has_last()) return AddKeys(range.first(), range.last(), out.reads);
-  out.reads.push_back(One(Kind::kKey, range.first()));
-}
-
 void ReadLease(std::uint64_t id, Footprint& out) {
   if (id != 0) out.reads.push_back(One(Kind::kLease, Ordered(id)));
 }
 
-void AddReads(const wire::Transaction& transaction, Footprint& out) {
-  for (const wire::Compare& compare : transaction.compare()) {
-    out.reads.push_back(One(Kind::kKey, compare.key()));
-  }
-  for (const auto* branch : {&transaction.then(), &transaction.otherwise()}) {
-    for (const wire::Operation& operation : *branch) {
-      if (operation.has_get()) out.reads.push_back(One(Kind::kKey, operation.get()));
-      ReadLease(operation.put().lease(), out);
-    }
-  }
-}
-
-void AddReads(const wire::RangeTransaction& transaction, Footprint& out) {
-  storage::AllParts(
-      transaction,
-      [&out](const wire::RangeCompare& compare) {
-        ReadRange(compare.range(), compare.has_unchanged_since(), out);
-        return true;
-      },
-      [&out](const wire::RangeOperation& operation) {
-        const wire::RangeRead& read = operation.read();
-        if (operation.has_read()) ReadRange(read.range(), read.as_of() != 0, out);
-        ReadLease(operation.put().lease(), out);
-        return true;
-      });
-}
-
-void AddKeyOperation(const wire::Command& command, Footprint& out) {
-  for (const Span& span : storage::WrittenSpans(command)) {
-    AddKeys(span.first, span.last, out.writes);
-  }
-  ReadLease(command.put().lease(), out);
-  ReadLease(command.compare_and_set().lease(), out);
-  AddReads(command.transaction(), out);
-  AddReads(command.range_transaction(), out);
+void AddPart(const storage::Part& part, Footprint& out) {
+  if (part.as_of) out.reads.push_back(All(Kind::kHistoryFloor));
+  ReadLease(part.lease, out);
+  storage::Spans& spans = part.writes() ? out.writes : out.reads;
+  if (part.last) return AddKeys(part.key, *part.last, spans);
+  spans.push_back(One(Kind::kKey, part.key));
 }
 
 // A write is no longer executed once its seq has been acknowledged.
@@ -151,7 +116,7 @@ void AddOperation(const wire::Command& command, const AttachedKeys& attached, Fo
     case wire::Command::kTransaction:
     case wire::Command::kDeleteRange:
     case wire::Command::kRangeTransaction:
-      return AddKeyOperation(command, out);
+      return storage::ForEachPart(command, [&out](const auto& part) { AddPart(part, out); });
     case wire::Command::kOpenSession:
     case wire::Command::kKeepSession:
       return;

@@ -5,7 +5,7 @@
 #include "client/common/fnv.h"
 #include "client/proto/wire.pb.h"
 #include "storage/state/allowance/allowance.h"
-#include "storage/state/commands/execute_value.h"
+#include "storage/state/ranges/command_parts.h"
 #include "storage/state/ranges/range_shape.h"
 
 namespace quorate::server {
@@ -148,24 +148,6 @@ WriteDemand DemandOf(const wire::Command& command, std::size_t encoded_bytes,
   return demand;
 }
 
-bool MayReturnValues(const wire::Command& command) {
-  const auto returns_previous = [](const auto& write) {
-    return write.put().return_previous() || write.delete_().return_previous();
-  };
-  const auto returns = [&](const wire::Operation& operation) {
-    return operation.has_get() || returns_previous(operation);
-  };
-  const auto returns_none = [&](const wire::RangeOperation& operation) {
-    return !returns_previous(operation) && (!operation.has_read() || operation.read().count_only());
-  };
-  if (command.has_range_transaction()) {
-    return !storage::AllParts(
-        command.range_transaction(), [](const wire::RangeCompare&) { return true; }, returns_none);
-  }
-  return returns_previous(command) || std::ranges::any_of(command.transaction().then(), returns) ||
-         std::ranges::any_of(command.transaction().otherwise(), returns);
-}
-
 WriteUsage UsedBy(const storage::Applied& applied) {
   // The CPU time counts with a margin, because caches and machines differ.
   constexpr std::uint64_t kCpuMicrosPerUnit = 4;
@@ -182,23 +164,10 @@ Renewal RenewalOf(const wire::Command& command) {
   Renewal renewal{
       .session = command.has_keep_session() ? command.keep_session().id() : command.session().id(),
       .lease = command.keep_lease().id()};
-  const auto add = [&renewal](const auto& write, bool touches) {
-    if (touches || write.ttl_us() != 0) renewal.keys.push_back(Fnv1a64(write.key()));
-    return true;
-  };
-  const auto add_single = [&add](const auto& write) {
-    add(write.put(), false);
-    add(write.touch(), write.has_touch());
-  };
-  add_single(command);
-  add(command.compare_and_set(), false);
-  std::ranges::for_each(command.transaction().then(), add_single);
-  std::ranges::for_each(command.transaction().otherwise(), add_single);
-  storage::AllParts(
-      command.range_transaction(), [](const wire::RangeCompare&) { return true; },
-      [&](const wire::RangeOperation& operation) {
-        return add(operation.put(), operation.put().update() == wire::RangePut::TOUCH);
-      });
+  storage::ForEachPart(command, [&renewal](const storage::Part& part) {
+    const bool renews = part.verb == storage::Part::kTouch || part.ttl_us != 0;
+    if (renews) renewal.keys.push_back(Fnv1a64(part.key));
+  });
   return renewal;
 }
 

@@ -28,9 +28,6 @@ struct WriteDemand {
 WriteDemand DemandOf(const wire::Command& command, std::size_t encoded_bytes,
                      const storage::HistoryStatus& history, bool enforced);
 
-// True if the result can contain stored values.
-bool MayReturnValues(const wire::Command& command);
-
 // What one attempt of a command has cost.
 struct WriteUsage {
   std::uint64_t read = 0;       // all of its reads, including one that exceeded the allowance

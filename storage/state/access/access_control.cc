@@ -151,15 +151,19 @@ bool AccessPolicy::AllowsRangeTransaction(std::string_view user,
     return ContainsKeyRange(reading, compare.range());
   };
   const auto allows_operation = [&](const wire::RangeOperation& operation) {
-    if (operation.has_put()) {
-      const wire::RangePut& put = operation.put();
-      const bool reads = put.return_previous() || put.update() == wire::RangePut::INCREMENT;
-      return writing.Contains(put.key()) && (!reads || reading.Contains(put.key()));
-    }
-    if (operation.has_delete_()) {
-      const wire::RangeDelete& deletion = operation.delete_();
-      return ContainsKeyRange(writing, deletion.range()) &&
-             (!deletion.return_previous() || ContainsKeyRange(reading, deletion.range()));
+    const wire::RangePut& put = operation.put();
+    const wire::RangeDelete& deletion = operation.delete_();
+    const bool put_reads = put.return_previous() || put.update() == wire::RangePut::INCREMENT;
+    switch (operation.operation_case()) {
+      case wire::RangeOperation::kPut:
+        return writing.Contains(put.key()) && (!put_reads || reading.Contains(put.key()));
+      case wire::RangeOperation::kDelete:
+        return ContainsKeyRange(writing, deletion.range()) &&
+               (!deletion.return_previous() || ContainsKeyRange(reading, deletion.range()));
+      case wire::RangeOperation::kRead:
+      case wire::RangeOperation::kTransaction:  // AllParts() passes its contents instead
+      case wire::RangeOperation::OPERATION_NOT_SET:
+        break;
     }
     return ContainsKeyRange(reading, operation.read().range());
   };

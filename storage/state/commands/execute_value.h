@@ -13,6 +13,7 @@
 #include "storage/state/commands/step_budget.h"
 #include "storage/state/commands/ttl_expiry.h"
 #include "storage/state/key_space.h"
+#include "storage/state/ranges/command_parts.h"
 
 namespace quorate::storage {
 
@@ -73,11 +74,6 @@ Result<OperationOutcome> ToOperationOutcome(const Checked<>& step);
 // The value as increments and comparisons read it. An absent key counts as 0. Returns nullopt if
 // the value is not a signed 64-bit decimal number.
 std::optional<std::int64_t> NumericValue(const std::optional<SharedRecord>& record);
-
-// A put with a TTL reads the old record, so that frequent renewals leave no stale deadline rows.
-inline bool ReadsOldRecord(const wire::Put& put) {
-  return put.return_previous() || put.ttl_us() != 0;
-}
 
 // Executes a single-key write. Returns nullopt if the message is any other kind of operation.
 std::optional<Result<OperationOutcome>> ExecuteValue(const wire::Command& command,

@@ -1,14 +1,12 @@
 #include "storage/state/commands/read_keys.h"
 
-#include <algorithm>
 #include <cstdint>
 #include <optional>
 
 #include "client/proto/field_cursor.h"
 #include "client/proto/field_tags.h"
-#include "storage/state/commands/execute_value.h"
+#include "storage/state/ranges/command_parts.h"
 #include "storage/state/ranges/range_compare.h"
-#include "storage/state/ranges/range_shape.h"
 
 namespace quorate::storage {
 namespace {
@@ -17,98 +15,46 @@ namespace {
 constexpr std::size_t kMaxPredictionBytes = 256 << 10;
 constexpr int kMaxPredictedCompares = 256;
 
-// `message` is a command or an operation of a transaction. Returns false if it is none of the
-// single-key writes that both can be, or if it reads the rows of a lease.
-template <typename Message>
-bool ListKeyOfWrite(const Message& message, const HistoryStatus& history,
-                    std::vector<std::string_view>& keys) {
-  if (message.has_put()) {
-    const wire::Put& put = message.put();
-    if (put.lease() != 0) return false;
-    if (ReadsOldRecord(put) || history.Covers(put.key())) keys.emplace_back(put.key());
-  } else if (message.has_increment()) {
-    keys.emplace_back(message.increment().key());
-  } else if (message.has_delete_()) {
-    keys.emplace_back(message.delete_().key());
-  } else if (message.has_append()) {
-    keys.emplace_back(message.append().key());
-  } else if (message.has_touch()) {
-    keys.emplace_back(message.touch().key());
-  } else {
-    return false;
+bool ReadsOnlyItsParts(const wire::Command& command) {
+  if (command.has_opening()) return false;      // a failed opening write closes its session
+  if (command.has_idempotency()) return false;  // it reads rows
+  switch (command.operation_case()) {
+    case wire::Command::kPut:
+    case wire::Command::kDelete:
+    case wire::Command::kCompareAndSet:
+    case wire::Command::kIncrement:
+    case wire::Command::kAppend:
+    case wire::Command::kTouch:
+    case wire::Command::kTransaction:
+    case wire::Command::kRangeTransaction:
+    case wire::Command::kKeepSession:
+    case wire::Command::kUpdateNotices:
+      return true;
+    case wire::Command::kDeleteRange:
+    case wire::Command::kOpenSession:
+    case wire::Command::kCloseSession:
+    case wire::Command::kEndSessions:
+    case wire::Command::kRevokeSessions:
+    case wire::Command::kExpire:
+    case wire::Command::kGrantLease:
+    case wire::Command::kKeepLease:
+    case wire::Command::kRevokeLease:
+    case wire::Command::kExpireLeases:
+    case wire::Command::kChangeAccess:
+    case wire::Command::kChangeHistory:
+    case wire::Command::kCompactHistory:
+    case wire::Command::kMaintainHistory:
+    case wire::Command::kChangeGlobal:
+    case wire::Command::kUpdateBackups:
+    case wire::Command::kVerify:
+    case wire::Command::OPERATION_NOT_SET:
+      break;
   }
-  return true;
+  return false;
 }
 
-bool ListKeysOfTransaction(const wire::Transaction& transaction, const HistoryStatus& history,
-                           std::vector<std::string_view>& keys) {
-  for (const wire::Compare& compare : transaction.compare()) keys.emplace_back(compare.key());
-  for (const auto* branch : {&transaction.then(), &transaction.otherwise()}) {
-    for (const wire::Operation& operation : *branch) {
-      if (operation.operation_case() == wire::Operation::kGet) {
-        keys.emplace_back(operation.get());
-      } else if (!ListKeyOfWrite(operation, history, keys)) {
-        return false;
-      }
-    }
-  }
-  return true;
-}
-
-bool ListKeysOfRangeTransaction(const wire::RangeTransaction& transaction,
-                                std::vector<std::string_view>& keys) {
-  const auto list = [&](const wire::KeyRange& range) {
-    keys.emplace_back(range.first());
-    return !range.has_last();
-  };
-  const auto list_compare = [&](const wire::RangeCompare& compare) {
-    return compare.target_case() != wire::RangeCompare::kUnchangedSince && list(compare.range());
-  };
-  const auto list_operation = [&](const wire::RangeOperation& operation) {
-    if (operation.has_put()) {
-      keys.emplace_back(operation.put().key());
-      return operation.put().lease() == 0;
-    }
-    if (operation.has_delete_()) return list(operation.delete_().range());
-    return operation.read().as_of() == 0 && list(operation.read().range());
-  };
-  return AllParts(transaction, list_compare, list_operation);
-}
-
-template <typename Message>
-bool WriteUsesValue(const Message& message) {
-  return message.put().return_previous() || message.delete_().return_previous() ||
-         message.has_increment() || message.has_append() || message.has_touch();
-}
-
-bool PartUsesValues(const wire::Compare& compare) {
-  return !compare.has_mod_index();
-}
-
-bool PartUsesValues(const wire::Operation& operation) {
-  return operation.has_get() || WriteUsesValue(operation);
-}
-
-bool PartUsesValues(const wire::RangeCompare& compare) {
-  return UsesValues(compare);
-}
-
-bool PartUsesValues(const wire::RangeOperation& operation) {
-  const auto compares_heads = [](const wire::RangeCompare& compare) {
-    return !UsesValues(compare);
-  };
-  const auto needs_only_heads = [](const wire::RangeOperation& plain) {
-    if (plain.has_put()) return !UsesValues(plain.put());
-    if (plain.has_delete_()) return !plain.delete_().return_previous();
-    return !UsesValues(plain.read());
-  };
-  if (!operation.has_transaction()) return !needs_only_heads(operation);
-  return !AllParts(operation.transaction(), compares_heads, needs_only_heads);
-}
-
-template <typename Parts>
-bool AnyUsesValues(const Parts& parts) {
-  return std::ranges::any_of(parts, [](const auto& part) { return PartUsesValues(part); });
+bool AnyUsesValues(const auto& parts) {
+  return AnyPart(parts, [](const Part& part) { return part.uses_values; });
 }
 
 const std::string* OnlyComparedKey(const wire::Compare& compare) {
@@ -203,20 +149,13 @@ void GuessKeysOfRangeTransaction(std::string_view parts, std::vector<std::string
 
 bool ListReadKeys(const wire::Command& command, const HistoryStatus& history,
                   std::vector<std::string_view>& keys) {
-  if (command.has_opening()) return false;      // a failed opening write closes its session
-  if (command.has_idempotency()) return false;  // it reads rows
+  if (!ReadsOnlyItsParts(command)) return false;
   const std::string_view guard_key = command.session().guard_key();
   if (!guard_key.empty()) keys.push_back(guard_key);
-  if (command.has_transaction()) return ListKeysOfTransaction(command.transaction(), history, keys);
-  if (command.has_range_transaction()) {
-    return ListKeysOfRangeTransaction(command.range_transaction(), keys);
-  }
-  if (command.has_compare_and_set()) {
-    keys.emplace_back(command.compare_and_set().key());
-    return command.compare_and_set().lease() == 0;
-  }
-  return ListKeyOfWrite(command, history, keys) || command.has_keep_session() ||
-         command.has_update_notices();
+  return !AnyPart(command, [&](const Part& part) {
+    if (!part.blind || history.Covers(part.key)) keys.push_back(part.key);
+    return part.last || part.as_of || part.lease != 0;
+  });
 }
 
 bool UsesValuesOnSuccess(const wire::Command& command) {
@@ -225,7 +164,7 @@ bool UsesValuesOnSuccess(const wire::Command& command) {
   };
   if (command.has_transaction()) return uses_values(command.transaction());
   if (command.has_range_transaction()) return uses_values(command.range_transaction());
-  return command.compare_and_set().has_expected_value() || WriteUsesValue(command);
+  return AnyUsesValues(command);
 }
 
 bool MayFailAndUseValues(const wire::Command& command, const ReadableState& state) {

@@ -3,12 +3,13 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <string_view>
 #include <vector>
 
 #include "storage/state/commands/read_keys.h"
 #include "storage/state/env/overlapped_reads.h"
 #include "storage/state/history/read_history.h"
-#include "storage/state/ranges/range_shape.h"
+#include "storage/state/ranges/command_parts.h"
 
 namespace quorate::storage {
 namespace {
@@ -24,25 +25,13 @@ struct NamedKey {
 };
 
 // A range is represented by its start, even if that is no key.
-std::vector<NamedKey> ListNamedKeys(const HistoryStatus& history, const wire::Command& command,
-                                    std::string_view encoded) {
+std::vector<NamedKey> ListNamedKeys(const HistoryStatus& history, const wire::Command& command) {
   std::vector<NamedKey> named;
-  const auto add = [&](std::string_view key, raft::Index as_of) {
-    named.push_back({key, as_of >= history.floor ? as_of : 0});
-    return true;
-  };
-  const auto add_compare = [&](const wire::RangeCompare& compare) {
-    return add(compare.range().first(), compare.unchanged_since());
-  };
-  const auto add_operation = [&](const wire::RangeOperation& operation) {
-    if (operation.has_put()) return add(operation.put().key(), 0);
-    if (operation.has_delete_()) return add(operation.delete_().range().first(), 0);
-    return add(operation.read().range().first(), operation.read().as_of());
-  };
-  AllParts(command.range_transaction(), add_compare, add_operation);
-  std::vector<std::string_view> keys;
-  if (command.has_transaction()) GuessReadKeys(encoded, history, keys);
-  for (const std::string_view key : keys) add(key, 0);
+  ForEachPart(command, [&](const Part& part) {
+    const raft::Index as_of = part.as_of.value_or(0);
+    if (part.blind && !history.Covers(part.key)) return;
+    named.push_back({part.key, as_of >= history.floor ? as_of : 0});
+  });
   return named;
 }
 
@@ -71,8 +60,8 @@ void LoadUnlessCached(const ReadableState& state, const std::vector<NamedKey>& n
 }  // namespace
 
 void LoadNamedKeys(const StateReader& reader, const HistoryStatus& history,
-                   const wire::Command& command, std::string_view encoded) {
-  std::vector<NamedKey> named = ListNamedKeys(history, command, encoded);
+                   const wire::Command& command) {
+  std::vector<NamedKey> named = ListNamedKeys(history, command);
   if (named.size() < kKeysPerSample) return;
   std::erase_if(named,
                 [&](const NamedKey& one) { return one.as_of == 0 && reader.IsInMemory(one.key); });

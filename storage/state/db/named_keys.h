@@ -1,17 +1,15 @@
 // Overlaps the reads of a transaction that names many keys, before it is executed.
 #pragma once
 
-#include <string_view>
-
 #include "client/proto/wire.pb.h"
 #include "storage/state/db/state_reader.h"
 #include "storage/state/history_status.h"
 
 namespace quorate::storage {
 
-// Loads the keys into the page cache, unless a sample shows that they are there. `encoded` is the
-// encoding of `command`. Errors are left to the command's own reads.
+// Loads the keys into the page cache, unless a sample shows that they are there. Errors are left
+// to the command's own reads.
 void LoadNamedKeys(const StateReader& reader, const HistoryStatus& history,
-                   const wire::Command& command, std::string_view encoded);
+                   const wire::Command& command);
 
 }  // namespace quorate::storage

@@ -217,9 +217,7 @@ std::vector<Applied> StateApplier::ApplyBatch(std::span<const raft::Entry> entri
       StartDiskReads(entries.subspan(done + 1));
       reads_started = done + kEntriesPerPrefetch;
     }
-    if (!preloaded && command != nullptr) {
-      LoadNamedKeys(reader_, history_.status(), *command, entry.data.view());
-    }
+    if (!preloaded && command != nullptr) LoadNamedKeys(reader_, history_.status(), *command);
     if (!preloaded && done > 0) {
       bytes += changes_.bytes();
       Write(last);

@@ -1,6 +1,7 @@
 // This folder has the parts of range transactions that change no state. Reading order:
 //
 //   range_shape.h          this file: the rules that a request must follow, whatever the state is
+//   command_parts.h        the keys and ranges that any command names, whatever its encoding
 //   refusal.h              how a step reports that the command is refused
 //   visit_budget.h         the limits on the records that one command visits
 //   range_reader.h         reads current and past ranges within those limits
