@@ -14,6 +14,7 @@ include(cmake/Targets.cmake)
 include(cmake/RareCode.cmake)
 include(cmake/SharedHeaders.cmake)
 include(cmake/Jemalloc.cmake)
+include(cmake/ProtoFields.cmake)
 # A fused multiply-add rounds differently, so a simulator seed would not replay across processors. Baseline x86-64 has none.
 if(NOT CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64)
   add_compile_options(-ffp-contract=off)

@@ -13,7 +13,6 @@ set_target_properties(quorate_etcd_proto PROPERTIES UNITY_BUILD ON UNITY_BUILD_B
 target_include_directories(quorate_etcd_proto SYSTEM PUBLIC ${QUORATE_GENERATED})
 target_link_libraries(quorate_etcd_proto PUBLIC protobuf::libprotobuf-lite)
 
-include(gateway/schema.cmake)
 quorate_list_proto_fields("${ETCD_PROTOS}" ${QUORATE_GENERATED}/src/etcd_api/gateway/schema.inc)
 
 # The routes and the conversion of the JSON API, which `quorate test` uses without the rest of the port.

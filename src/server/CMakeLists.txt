@@ -14,6 +14,9 @@ endforeach()
 # With this target, Ninja generates the headers without first building the server's libraries. Lint needs only the headers.
 add_custom_target(server_proto_headers DEPENDS ${PEER_PB}.h ${OTLP_PB}.h)
 
+set(COMMAND_PROTOS ${PROJECT_SOURCE_DIR}/client/proto/wire_access.proto ${PROJECT_SOURCE_DIR}/client/proto/wire_commands.proto)
+quorate_list_proto_fields("${COMMAND_PROTOS}" ${QUORATE_GENERATED}/src/server/protocol/command_schema.inc)
+
 # Encodes and decodes peer messages, without any networking.
 quorate_library(quorate_peer_codec peer/peer_codec.cc peer/placement.cc peer/placement_codec.cc ${PEER_PB}.cc ${PEER_PB}.h)
 target_include_directories(quorate_peer_codec SYSTEM PUBLIC ${PROJECT_BINARY_DIR}/generated)

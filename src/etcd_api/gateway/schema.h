@@ -1,4 +1,4 @@
-// The names and types of the fields in the files of proto/, which schema.cmake extracts.
+// The names and types of the fields in the files of proto/, which cmake/ProtoFields.cmake extracts.
 #pragma once
 
 #include <cstdint>

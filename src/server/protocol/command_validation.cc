@@ -478,7 +478,7 @@ Validation<wire::Error> ValidateKey(std::string_view key) {
 }
 
 Validation<wire::Error> ValidateCommand(const Command& command, std::string_view encoded) {
-  if (!KnowsEveryField(command, encoded)) {
+  if (!KnowsEveryField(encoded)) {
     return tl::make_unexpected(MakeError(wire::UNSUPPORTED,
                                          "the command has a field that is unknown to this version: "
                                          "omit it, or upgrade every node first"));

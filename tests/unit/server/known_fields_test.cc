@@ -4,6 +4,8 @@
 
 #include <string>
 
+#include "base/varint.h"
+#include "client/proto/field_tags.h"
 #include "client/proto/wire.pb.h"
 
 namespace quorate::server::known_fields_test {
@@ -13,7 +15,7 @@ const std::string kUnknownField = "\xf8\x07\x01";  // field 127
 bool Knows(const std::string& encoded) {
   wire::Command command;
   EXPECT_TRUE(command.ParseFromString(encoded));
-  return KnowsEveryField(command, encoded);
+  return KnowsEveryField(encoded);
 }
 
 // Returns the message inside a command that `select` creates.
@@ -60,6 +62,34 @@ TEST(KnownFields, AKnownNumberWithAnotherWireTypeIsUnknown) {
   EXPECT_FALSE(Knows("\x0a\x02\x08\x01"));  // Put.key as a number
   EXPECT_FALSE(Knows("\x08\x01"));          // Command.put as a number
   EXPECT_FALSE(Knows("\x0b\x0c"));          // Command.put as a group
+}
+
+TEST(KnownFields, RejectsTheFieldsThatOnlyTheLeaderSets) {
+  using Set = void (*)(wire::Command&);
+  const Set sets[] = {
+      [](wire::Command& c) { c.mutable_idempotency()->set_max_bytes(1); },
+      [](wire::Command& c) { c.mutable_idempotency()->set_lifetime_us(1); },
+      [](wire::Command& c) { c.mutable_expire()->add_keys(); },
+      [](wire::Command& c) { c.mutable_expire()->set_max_bytes(1); },
+      [](wire::Command& c) { c.mutable_expire()->set_results(true); },
+      [](wire::Command& c) { c.mutable_expire_leases()->add_id(1); },
+      [](wire::Command& c) { c.mutable_update_notices()->add_open(); },
+      [](wire::Command& c) { c.mutable_update_notices()->add_close(1); },
+  };
+  for (const Set& set : sets) {
+    wire::Command command;
+    set(command);
+    EXPECT_FALSE(Knows(command.SerializeAsString())) << &set - sets;
+  }
+}
+
+// A new number in Command is probably the leader's too, and then belongs in kLeaderOnly.
+TEST(KnownFields, AClientSetsNoNumberOfTheCommandItself) {
+  for (std::uint64_t number = 1; number < 1000; ++number) {
+    std::string encoded;
+    storage::AppendVarint(encoded, wire::VarintTag(number));
+    EXPECT_FALSE(Knows(encoded + '\1')) << number;
+  }
 }
 
 TEST(KnownFields, AcceptsEveryEncodingThatProtobufReads) {

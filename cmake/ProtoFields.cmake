@@ -1,5 +1,5 @@
-# Lists the fields and enum values of .proto files as macro calls, from which schema.cc builds the tables of the JSON API.
-# Protobuf lite keeps no field names at run time.
+# Lists the fields and enum values of .proto files as macro calls, because Protobuf lite keeps no schema at run time.
+# The JSON API of the etcd port and the check for unknown fields build their tables from them.
 function(quorate_list_proto_fields protos output)
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${protos})
   set(text "")
