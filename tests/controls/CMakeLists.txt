@@ -2,7 +2,19 @@
 # the simulator stand before the server's libraries, so that the linker has no need of the same parts from those.
 add_executable(quorated-controls main.cc handshake_bug.cc linked_bugs.cc memory_bugs.cc snapshot_bug.cc)
 # Only one file of the database has an injected bug. The linker prefers this build of it to the library's.
-target_sources(quorated-controls PRIVATE ${PROJECT_SOURCE_DIR}/storage/state/db/state_reader.cc)
+set(state_reader ${PROJECT_SOURCE_DIR}/storage/state/db/state_reader.cc)
+target_sources(quorated-controls PRIVATE ${state_reader})
+# The other libraries take long to compile, so each is compiled again only if one of its .cc files has an injected bug.
+foreach(library quorate_state quorate_memory quorate_http_api quorate_etcd_api quorate_server quorate_server_rare)
+  get_target_property(folder ${library} SOURCE_DIR)
+  get_target_property(sources ${library} SOURCES)
+  list(FILTER sources INCLUDE REGEX "\\.cc$")
+  list(TRANSFORM sources PREPEND ${folder}/ REGEX "^[^/]")
+  set(script ${CMAKE_CURRENT_SOURCE_DIR}/library_with_bugs.cmake)
+  add_custom_command(OUTPUT ${library}.cc DEPENDS ${library} ${script} VERBATIM
+    COMMAND ${CMAKE_COMMAND} "-DSOURCES=${sources}" -DEXCEPT=${state_reader} -DOUTPUT=${library}.cc -P ${script})
+  target_sources(quorated-controls PRIVATE ${library}.cc)
+endforeach()
 target_link_options(quorated-controls PRIVATE LINKER:--allow-multiple-definition)
 target_link_options(quorated-controls PRIVATE LINKER:--wrap=fsync  # for linked_bugs.cc
                                               LINKER:--wrap=_ZN7quorate13WatchedThread9SampleAllEv)
