@@ -4,12 +4,14 @@
 
 #include <algorithm>
 #include <iostream>
+#include <list>
 #include <sstream>
 #include <utility>
 
 #include "client/common/address.h"
 #include "client/common/route.h"
 #include "client/proto/limits.h"
+#include "src/etcd_api/rpc/version.h"
 #include "src/flags/program.h"
 #include "src/format/version.h"
 #include "src/http_api/host_names.h"
@@ -20,6 +22,8 @@
 
 namespace quorate::server {
 namespace {
+
+using namespace std::chrono_literals;
 
 constexpr const char* kExamples = R"(
 Examples:
@@ -51,36 +55,87 @@ restart may fix (such as a port or data directory in use), and 1 for a permanent
 constexpr std::uint64_t kKiB = 1 << 10;
 constexpr std::uint64_t kMiB = 1 << 20;
 constexpr std::uint64_t kGiB = 1 << 30;
+constexpr const char* kAutomatic = "auto";
 
-// Declares flags that can also be set in the configuration file and the environment.
+Parsed<std::uint64_t> AnySize(std::string_view text) {
+  return ParseSize(text);
+}
+
+Parsed<raft::Duration> AnyDuration(std::string_view text) {
+  return ParseDuration(text);
+}
+
+// Returns a transform that checks a text with `parse` and leaves it as it was typed.
+template <typename Parser>
+auto CheckedBy(Parser parse) {
+  return [parse](const std::string& text) -> Parsed<std::string> {
+    return parse(text).map([&text](const auto&) { return text; });
+  };
+}
+
+// Declares flags that can also be set in the configuration file and the environment. Each is bound
+// to an option, whose value at that time is the default.
 class Declaration {
  public:
   explicit Declaration(Syntax syntax) : syntax_(syntax) {}
 
+  // Declares a string or a number.
   template <typename T>
-  Argument Add(const std::string& flag, T& value, const std::string& help) const {
-    return syntax_.Option("--" + flag, value, help).Environment(Variable(flag)).ShowDefault();
+  Argument Add(const std::string& flag, T& option, const std::string& help) const {
+    return syntax_.Option("--" + flag, option, help).Environment(Variable(flag)).ShowDefault();
   }
-  void AddSwitch(const std::string& flag, bool& value, const std::string& help) const {
-    syntax_.Flag("--" + flag, value, help).Environment(Variable(flag));
+  void AddSwitch(const std::string& flag, bool& option, const std::string& help) const {
+    syntax_.Flag("--" + flag, option, help).Environment(Variable(flag));
+  }
+  // Declares any other type. `default_text` stands for the option's current value. The caller must
+  // restrict the flag to that text and to those that `parse` accepts.
+  template <typename T, typename Parser>
+  Argument AddParsed(const std::string& flag, T& option, const std::string& default_text,
+                     Parser parse, const std::string& help) {
+    std::string& text = texts_.emplace_back(default_text);
+    conversions_.emplace_back([&option, &text, default_text, parse = std::move(parse)] {
+      if (text != default_text) option = *parse(text);
+    });
+    return Add(flag, text, help);
+  }
+  void AddSize(const std::string& flag, std::uint64_t& option, std::uint64_t min, std::uint64_t max,
+               const std::string& help) {
+    AddParsed(flag, option, FormatSize(option), AnySize, help).Size(min, max);
+  }
+  void AddDuration(const std::string& flag, raft::Duration& option, raft::Duration min,
+                   raft::Duration max, const std::string& help) {
+    AddParsed(flag, option, FormatDuration(option), AnyDuration, help).Duration(min, max);
+  }
+  template <typename T>
+  void AddChoice(const std::string& flag, T& option,
+                 const std::vector<std::pair<std::string, T>>& choices, const std::string& help) {
+    using Choice = std::pair<std::string, T>;
+    std::vector<std::string> words(choices.size());
+    std::ranges::transform(choices, words.begin(), &Choice::first);
+    const auto parse = [choices](const std::string& word) {
+      return std::optional(std::ranges::find(choices, word, &Choice::first)->second);
+    };
+    const std::string& current = std::ranges::find(choices, option, &Choice::second)->first;
+    AddParsed(flag, option, current, parse, help).OneOf(words);
   }
   // An address without a default may be empty, which means that it is not set.
-  void AddAddress(const std::string& flag, std::string& value, const std::string& help) const {
-    const auto read = [optional = value.empty()](const std::string& text) -> Parsed<std::string> {
+  void AddAddress(const std::string& flag, HostPort& option, const std::string& help) {
+    const bool optional = option.port == 0;
+    const auto read = [optional](const std::string& text) -> Parsed<std::string> {
       if (text.empty() && optional) return text;
       return ParseHostPort(text).map(&HostPort::ToString);
     };
-    Add(flag, value, help).Transform(read, "HOST:PORT");
+    AddParsed(flag, option, optional ? "" : option.ToString(), ParseHostPort, help)
+        .Transform(read, "HOST:PORT");
   }
-  void AddAddresses(const std::string& flag, std::string& value, const std::string& help) const {
-    const auto read = [](const std::string& text) -> Parsed<std::string> {
-      return ParseHostPorts(text).map([&text](const auto&) { return text; });
-    };
-    Add(flag, value, help).Transform(read, "HOST:PORT,...");
-  }
-  void AddMembers(const std::string& flag, std::string& value, const std::string& help) const {
+  void AddMembers(const std::string& flag, Members& option, const std::string& help) {
     const auto read = [](const std::string& text) { return ParseMembers(text).map(FormatMembers); };
-    Add(flag, value, help).Transform(read, "ID=HOST:PORT,...");
+    AddParsed(flag, option, "", ParseMembers, help).Transform(read, "ID=HOST:PORT,...");
+  }
+
+  // Sets the options of AddParsed(). Program::Parse() must have succeeded.
+  void StoreValues() const {
+    for (const auto& convert : conversions_) convert();
   }
 
  private:
@@ -93,6 +148,8 @@ class Declaration {
   }
 
   Syntax syntax_;
+  std::list<std::string> texts_;
+  std::vector<std::function<void()>> conversions_;
 };
 
 Parsed<std::string> ReadFeatureHold(const std::string& text) {
@@ -104,83 +161,84 @@ Parsed<std::string> ReadFeatureHold(const std::string& text) {
       });
 }
 
-void DeclareIdentity(const Declaration& declare, Flags& flags) {
-  declare.AddSwitch("dev", flags.dev,
+void DeclareIdentity(Declaration& declare, Flags& flags) {
+  ServerOptions& options = flags.options;
+  declare.AddSwitch("dev", options.dev,
                     "Run a throwaway single-node cluster whose data is deleted on exit. No other "
                     "flag is required. The default ports are 7001 for clients, 7101 for peers and "
                     "7201 for HTTP, on 127.0.0.1. Excludes --data-dir, --cluster and --join");
-  declare.Add("id", flags.id,
+  declare.Add("id", options.id,
               "Set this node's member ID, 1 or higher. Required. Unless --join is used, the ID "
               "must appear in --cluster");
-  declare.AddMembers("cluster", flags.cluster,
+  declare.AddMembers("cluster", options.cluster,
                      "List the initial members (up to 31) and their peer addresses. Use the same "
                      "list on every node. Required unless --join is used");
-  declare.Add("cluster-name", flags.cluster_name,
+  declare.Add("cluster-name", options.cluster_name,
               "Name the cluster, to distinguish clusters with the same member list. Use the same "
               "name, of 1 to 64 bytes, on every node");
-  declare.Add("data-dir", flags.data_dir,
+  declare.Add("data-dir", options.data_dir,
               "Store the Raft log and the database in this data directory. Required");
   declare.AddSwitch(
-      "bootstrap", flags.bootstrap,
+      "bootstrap", options.bootstrap,
       "Bootstrap a new cluster: create the data directory if it is missing or empty. Has no effect "
       "on an initialized directory. Never use it on a node that has lost its data directory");
-  declare.AddAddresses("join", flags.join,
-                       "Join an existing cluster through these peer addresses. The node waits "
-                       "until `quorate member add` or `quorate member replace` admits it. Applies "
-                       "only while the data directory is missing or empty");
-  declare.Add("restore", flags.restore,
+  declare
+      .Add("join", flags.join,
+           "Join an existing cluster through these peer addresses. The node waits "
+           "until `quorate member add` or `quorate member replace` admits it. Applies "
+           "only while the data directory is missing or empty")
+      .Transform(CheckedBy(ParseHostPorts), "HOST:PORT,...");
+  declare.Add("restore", options.restore,
               "Restore this backup file into the new cluster, or read the backup from stdin with "
               "'-'. Requires --bootstrap and the same backup on every node");
-  declare.Add("recover-alone", flags.recover_alone,
+  declare.Add("recover-alone", options.recover_alone,
               "Force a new single-member cluster from this data directory, after a majority is "
               "permanently lost. Writes that this node did not receive are lost. Pass '?' for a "
               "dry run, which prints the last log entry and the confirmation code to pass here");
   declare
-      .Add("hold-feature-version", flags.hold_feature_version,
-           "Keep the cluster's feature version from rising above this one, so that an upgrade can "
-           "be rolled back. Pass the FEAT value that `quorate status` shows before the upgrade, "
-           "such as 11. To release the hold, restart every node without it")
+      .AddParsed(
+          "hold-feature-version", options.replica.raft.feature_hold, "off",
+          ParseNumber<std::uint32_t>,
+          "Keep the cluster's feature version from rising above this one, so that an upgrade can "
+          "be rolled back. Pass the FEAT value that `quorate status` shows before the upgrade, "
+          "such as 11. To release the hold, restart every node without it")
       .Transform(ReadFeatureHold, "VERSION|off");
 }
 
-void DeclareAddresses(const Declaration& declare, Flags& flags) {
-  declare.AddAddress("client-addr", flags.client_addr,
+void DeclareAddresses(Declaration& declare, ServerOptions& options) {
+  declare.AddAddress("client-addr", options.client_address,
                      "Listen for clients on this address. Required");
-  declare.AddAddress("advertise-client-addr", flags.advertise_client_addr,
+  declare.AddAddress("advertise-client-addr", options.advertised_client_address,
                      "Advertise this address to clients instead of --client-addr. Required if "
                      "--client-addr is a wildcard address such as 0.0.0.0");
-  declare.AddAddress("peer-addr", flags.peer_addr,
+  declare.AddAddress("peer-addr", options.peer_address,
                      "Listen for peers on this address instead of this node's address in "
                      "--cluster. Required with --join, unless --cluster lists this node");
-  declare.AddMembers("peer-route", flags.peer_route,
+  declare.AddMembers("peer-route", options.peer_routes,
                      "Connect to these members at the given addresses instead of their registered "
                      "peer addresses, for example through NAT or a proxy");
-  declare.AddAddress("http-addr", flags.http_addr,
+  declare.AddAddress("http-addr", options.http_address,
                      "Listen for HTTP on this address: the console, /metrics, /healthz, /readyz, "
                      "/status and the HTTP API under /v1/");
-  declare.AddSwitch("http-api", flags.http_api,
+  declare.AddSwitch("http-api", options.http_api,
                     "Serve the HTTP API (/v1/) to remote clients, not only to loopback addresses. "
                     "Client certificates and access control apply as on the client port. Without "
                     "them, any client that can reach --http-addr can read and write all keys");
-  const auto read_hosts = [](const std::string& text) -> Parsed<std::string> {
-    return http_api::ParseHostNames(text).map([&text](const auto&) { return text; });
-  };
   declare
-      .Add("http-allowed-hosts", flags.http_allowed_hosts,
-           "Also serve /v1/, the console and the documents with keys or logs under these host "
-           "names, such as kv.example.com,*.kv.example.com. IP addresses, the node's own names and "
-           "those in its certificate are always allowed. '*' allows any name")
-      .Transform(read_hosts, "NAME,...");
-  const auto read_routes = [](const std::string& text) -> Parsed<std::string> {
-    return ParseRouteList(text).map([&text](const auto&) { return text; });
-  };
+      .AddParsed(
+          "http-allowed-hosts", options.http_allowed_hosts, "", http_api::ParseHostNames,
+          "Also serve /v1/, the console and the documents with keys or logs under these host "
+          "names, such as kv.example.com,*.kv.example.com. IP addresses, the node's own names and "
+          "those in its certificate are always allowed. '*' allows any name")
+      .Transform(CheckedBy(http_api::ParseHostNames), "NAME,...");
   declare
-      .Add("http-api-route", flags.http_api_route,
-           "Connect to the address TO whenever a node advertises the client address FROM. The "
-           "console needs this if the nodes cannot reach each other's advertised addresses, and so "
-           "do HTTP and etcd requests to a leader of an older release. For example, in containers: "
-           "127.0.0.1:7002=node2:7002")
-      .Transform(read_routes, "FROM=TO,...");
+      .AddParsed(
+          "http-api-route", options.http_api_routes, "", ParseRouteList,
+          "Connect to the address TO whenever a node advertises the client address FROM. The "
+          "console needs this if the nodes cannot reach each other's advertised addresses, and so "
+          "do HTTP and etcd requests to a leader of an older release. For example, in containers: "
+          "127.0.0.1:7002=node2:7002")
+      .Transform(CheckedBy(ParseRouteList), "FROM=TO,...");
 }
 
 // Some clients cannot parse a suffix, and others reject leading zeros.
@@ -194,28 +252,29 @@ Parsed<std::string> ReadEtcdVersion(const std::string& text) {
                                          etcd_api::kEtcdVersion));
 }
 
-void DeclareEtcdTls(const Declaration& declare, Flags& flags) {
+void DeclareEtcdTls(Declaration& declare, ServerOptions& options) {
   declare
-      .Add("etcd-tls-certificate", flags.etcd_tls_certificate,
+      .Add("etcd-tls-certificate", options.etcd.tls.files.certificate,
            "Require TLS on the etcd port, and present the certificate in this PEM file instead of "
            "--tls-certificate, like etcd's --cert-file. It is reloaded when the file changes")
       .HiddenWhileEmpty();
   declare
-      .Add("etcd-tls-key", flags.etcd_tls_key,
+      .Add("etcd-tls-key", options.etcd.tls.files.key,
            "Read the private key for --etcd-tls-certificate from this PEM file")
       .HiddenWhileEmpty();
   declare
       .Add(
-          "etcd-tls-authority", flags.etcd_tls_authority,
+          "etcd-tls-authority", options.etcd.tls.files.ca,
           "Require a client certificate from a CA in this PEM file on the etcd port, unless "
           "--tls-clients is 'any'. Its common name is the user, as with etcd's --client-cert-auth. "
           "Requires --etcd-tls-certificate, which alone admits clients without a certificate")
       .HiddenWhileEmpty();
 }
 
-void DeclareEtcd(const Declaration& declare, Flags& flags) {
+void DeclareEtcd(Declaration& declare, Flags& flags) {
+  ServerOptions& options = flags.options;
   declare.AddAddress(
-      "etcd-addr", flags.etcd_addr,
+      "etcd-addr", options.etcd.address,
       "Serve the etcd v3 API (gRPC and JSON) on this address, to any client that can "
       "reach it. Access control applies as on the client port, and so does TLS unless "
       "--etcd-tls-certificate is set. The API needs `quorate history on`, except with --dev. Off "
@@ -229,71 +288,69 @@ void DeclareEtcd(const Declaration& declare, Flags& flags) {
            "advertised client host in place of a wildcard. The default scheme is https if TLS is "
            "mandatory, and otherwise http")
       .Transform(read_url, "[SCHEME://]HOST:PORT");
-  const auto read_level = [](const std::string& text) -> Parsed<std::string> {
-    return etcd_api::ParseSerializableLevel(text).map([&text](const auto&) { return text; });
-  };
   declare
-      .Add(
-          "etcd-serializable", flags.etcd_serializable,
+      .AddParsed(
+          "etcd-serializable", options.etcd.serializable, ToString(options.etcd.serializable),
+          etcd_api::ParseSerializableLevel,
           "Serve etcd's serializable reads at this level: eventual, bounded:DURATION, strong, or "
           "strong-local, which is local under global prefixes. Other reads are always linearizable")
-      .Transform(read_level, "LEVEL");
-  declare
-      .Add("etcd-token-ttl", flags.etcd_token_ttl,
-           "Let the tokens that this node issues on the etcd port expire after this time, even if "
-           "they are in use. With 0s they last until the user's password changes")
-      .Duration(std::chrono::seconds(0), std::chrono::hours(24 * 365));
+      .Transform(CheckedBy(etcd_api::ParseSerializableLevel), "LEVEL");
+  declare.AddDuration(
+      "etcd-token-ttl", options.etcd.token_ttl, 0s, 365 * 24h,
+      "Let the tokens that this node issues on the etcd port expire after this time, even if "
+      "they are in use. With 0s they last until the user's password changes");
   // The default is not a value of the flag, because --print-config would pin it across upgrades.
   declare
-      .Add("etcd-version", flags.etcd_version,
+      .Add("etcd-version", options.etcd.version,
            fmt::format("Report this etcd release instead of {}, for programs such as kubeadm that "
                        "require a minimum. The API does not change",
                        etcd_api::kEtcdVersion))
       .Transform(ReadEtcdVersion, "3.MINOR.PATCH")
       .HiddenWhileEmpty();
   declare
-      .Add("etcd-max-txn-ops", flags.etcd_max_txn_ops,
+      .Add("etcd-max-txn-ops", options.etcd.max_txn_operations,
            "Limit the comparisons, and the operations of each branch, in an etcd transaction")
       .Between(1, wire::kMaxRangeTransactionParts);
   declare
-      .Add("max-etcd-connections", flags.max_etcd_connections,
+      .Add("max-etcd-connections", options.etcd.max_connections,
            "Limit the number of connections to the etcd port")
       .Between(1, 1'000'000);
 }
 
-void DeclarePlacement(const Declaration& declare, Flags& flags) {
+void DeclarePlacement(Declaration& declare, ServerOptions& options) {
   const auto read_zone = [](const std::string& text) -> Parsed<std::string> {
     return ValidateZone(text).map([&text] { return text; });
   };
   declare
-      .Add("zone", flags.zone,
+      .Add("zone", options.zone,
            "Label this node with its failure domain, such as the region eu-west-1, for `quorate "
            "status` and `quorate doctor`. Up to 63 letters, digits, '-', '_' or '.'")
       .Transform(read_zone, "NAME");
   declare
-      .Add("leader-priority", flags.leader_priority,
+      .Add("leader-priority", options.leader_priority,
            "Prefer this node as the leader. A leader transfers leadership to a voter with a higher "
            "priority that has kept up for ten seconds. Reloaded on SIGHUP")
       .Between(0, static_cast<int>(kMaxLeaderPriority));
 }
 
-void DeclareTls(const Declaration& declare, Flags& flags) {
+void DeclareTls(Declaration& declare, Flags& flags) {
+  ServerOptions& options = flags.options;
   declare.AddSwitch(
-      "insecure", flags.insecure,
+      "insecure", options.insecure,
       "Allow --bootstrap although other machines can connect without a certificate. Any host that "
       "can reach the ports can then read and write all keys, so use it only on a trusted network");
   declare
-      .Add("tls-authority", flags.tls_authority,
+      .Add("tls-authority", options.tls.files.ca,
            "Enable TLS on all ports, and verify member and client certificates against the CA "
            "certificates in this PEM file. Requires --tls-certificate and --tls-key")
       .HiddenWhileEmpty();
   declare
-      .Add("tls-certificate", flags.tls_certificate,
+      .Add("tls-certificate", options.tls.files.certificate,
            "Present the certificate in this PEM file to peers and clients. It must be issued for "
            "this node's member ID, and is reloaded when the file changes")
       .HiddenWhileEmpty();
   declare
-      .Add("tls-key", flags.tls_key,
+      .Add("tls-key", options.tls.files.key,
            "Read the private key for --tls-certificate from this PEM file")
       .HiddenWhileEmpty();
   declare
@@ -311,102 +368,93 @@ void DeclareTls(const Declaration& declare, Flags& flags) {
       .HiddenWhileEmpty();
 }
 
-void DeclareDisk(const Declaration& declare, Flags& flags) {
-  declare.Add("segment-bytes", flags.segment_bytes, "Set the size of each Raft log segment file")
-      .Size(4 * kKiB, kGiB);
-  declare
-      .Add("log-retain", flags.log_retain,
-           "Keep this much of the log after it is flushed to the database, so that a follower can "
-           "catch up without a snapshot. 0 keeps only the entries that are still needed")
-      .Size(0, 1024 * kGiB);
-  declare
-      .Add(
-          "log-max", flags.log_max,
-          "Keep up to this much of the log for a connected follower that lags. Beyond that, the "
-          "follower needs a snapshot. Must be at least --log-retain and four times --segment-bytes")
-      .Size(0, 1024 * kGiB);
-  declare
-      .Add("min-free-bytes", flags.min_free_bytes,
-           "Reject writes on this node when free disk space falls below this size plus the space "
-           "needed for pending database flushes. 0 reserves only the space for flushes")
-      .Size(0, 1024 * kGiB);
-  declare
-      .Add("max-database-bytes", flags.max_database_bytes,
-           "Reject writes that add data while this node is the leader and its database exceeds "
-           "this size. Deletes are still accepted. 0 means no limit")
-      .Size(0, kGiB * 1024 * 1024);
-  declare
-      .Add("max-idempotency-bytes", flags.max_idempotency_bytes,
-           "Reject new idempotency keys while this node is the leader and the stored results of "
-           "the last hour take this much disk space, or a quarter of --max-database-bytes if that "
-           "is less")
-      .Size(1 << 10, kGiB * 1024);
-  declare
-      .Add("snapshot-rate", flags.snapshot_rate,
-           "Limit the rate at which this node fetches a snapshot, in bytes per second")
-      .Size(64 * kKiB, 64 * kGiB);
+void DeclareDisk(Declaration& declare, ServerOptions& options) {
+  declare.AddSize("segment-bytes", options.log.segment_bytes, 4 * kKiB, kGiB,
+                  "Set the size of each Raft log segment file");
+  declare.AddSize(
+      "log-retain", options.replica.log_retain_bytes, 0, 1024 * kGiB,
+      "Keep this much of the log after it is flushed to the database, so that a follower can "
+      "catch up without a snapshot. 0 keeps only the entries that are still needed");
+  declare.AddSize(
+      "log-max", options.replica.log_max_bytes, 0, 1024 * kGiB,
+      "Keep up to this much of the log for a connected follower that lags. Beyond that, the "
+      "follower needs a snapshot. Must be at least --log-retain and four times --segment-bytes");
+  declare.AddSize(
+      "min-free-bytes", options.replica.min_free_bytes, 0, 1024 * kGiB,
+      "Reject writes on this node when free disk space falls below this size plus the space "
+      "needed for pending database flushes. 0 reserves only the space for flushes");
+  declare.AddSize(
+      "max-database-bytes", options.replica.max_database_bytes, 0, kGiB * 1024 * 1024,
+      "Reject writes that add data while this node is the leader and its database exceeds "
+      "this size. Deletes are still accepted. 0 means no limit");
+  declare.AddSize(
+      "max-idempotency-bytes", options.service.max_idempotency_bytes, 1 << 10, kGiB * 1024,
+      "Reject new idempotency keys while this node is the leader and the stored results of "
+      "the last hour take this much disk space, or a quarter of --max-database-bytes if that "
+      "is less");
+  declare.AddSize("snapshot-rate", options.replica.snapshots.rate, 64 * kKiB, 64 * kGiB,
+                  "Limit the rate at which this node fetches a snapshot, in bytes per second");
 }
 
-void DeclareVerification(const Declaration& declare, Flags& flags) {
-  declare
-      .Add("verify-interval", flags.verify_interval,
-           "Check at this interval, while this node is the leader, that all replicas have "
-           "identical data. 0s disables the periodic check")
-      .Duration(std::chrono::seconds(0), std::chrono::hours(24 * 365));
-  declare
-      .Add("verify-rate", flags.verify_rate,
-           "Limit the rate at which this node hashes its data for replica verification, in bytes "
-           "per second")
-      .Size(64 * kKiB, 64 * kGiB);
+void DeclareVerification(Declaration& declare, ServerOptions& options) {
+  declare.AddDuration(
+      "verify-interval", options.verify_interval, 0s, 365 * 24h,
+      "Check at this interval, while this node is the leader, that all replicas have "
+      "identical data. 0s disables the periodic check");
+  declare.AddSize(
+      "verify-rate", options.database.verify_rate, 64 * kKiB, 64 * kGiB,
+      "Limit the rate at which this node hashes its data for replica verification, in bytes "
+      "per second");
 }
 
 // Declares a size that follows from the memory budget unless it is set.
-void AddMemorySize(const Declaration& declare, const std::string& flag, std::string& value,
-                   std::uint64_t min, std::uint64_t max, const std::string& help) {
+void AddMemorySize(Declaration& declare, const std::string& flag,
+                   std::optional<std::uint64_t>& size, std::uint64_t min, std::uint64_t max,
+                   const std::string& help) {
   const auto read = [min, max](const std::string& text) -> Parsed<std::string> {
     if (text == kAutomatic) return text;
     return ParseSize(text, min, max).map(FormatSize);
   };
-  declare.Add(flag, value, help)
+  declare.AddParsed(flag, size, kAutomatic, AnySize, help)
       .Transform(read, "SIZE:" + FormatSize(min) + ".." + FormatSize(max) + "|auto");
 }
 
-void DeclareMemory(const Declaration& declare, Flags& flags) {
+void DeclareMemory(Declaration& declare, Flags& flags) {
+  ServerOptions& options = flags.options;
   AddMemorySize(
-      declare, "memory", flags.memory, memory::kMinBudgetBytes, 4096 * kGiB,
+      declare, "memory", flags.memory.budget, memory::kMinBudgetBytes, 4096 * kGiB,
       "Keep this node within this much memory, including its caches and the requests and "
       "replies of all ports. 'auto' is three quarters of the machine's or container's memory");
   AddMemorySize(
-      declare, "memtable-bytes", flags.memtable_bytes, 64 * kKiB, 16 * kGiB,
+      declare, "memtable-bytes", flags.memory.memtable, 64 * kKiB, 16 * kGiB,
       "Buffer up to this many bytes of applied writes in memory before flushing them to the "
       "database files. 'auto' follows --memory, up to 64MiB");
   AddMemorySize(
-      declare, "watch-bytes", flags.watch_bytes, 0, 64 * kGiB,
+      declare, "watch-bytes", flags.memory.recent_changes, 0, 64 * kGiB,
       "Keep this many bytes of recent changes in memory for watches. A watch that needs older "
       "changes fails with COMPACTED, unless its keys have history. 'auto' follows --memory, up to "
       "64MiB");
   AddMemorySize(
-      declare, "cache-bytes", flags.cache_bytes, 0, 512 * kGiB,
+      declare, "cache-bytes", flags.memory.record_cache, 0, 512 * kGiB,
       "Cache recently read or written records in up to this much memory, allocated on demand. "
       "'auto' follows --memory");
   declare
-      .Add("max-connections", flags.max_connections,
+      .Add("max-connections", options.service.max_connections,
            "Limit the number of client connections. Further connections are rejected with "
            "TOO_MANY. Reloaded on SIGHUP")
       .Between(1, 1'000'000);
-  declare
-      .Add("max-in-flight-bytes", flags.max_in_flight_bytes,
-           "Limit the total size of the requests in flight on one client connection. Further "
-           "requests are rejected with OVERLOADED")
-      .Size(4 * kMiB, kGiB);
+  declare.AddSize(
+      "max-in-flight-bytes", options.service.max_in_flight_bytes, 4 * kMiB, kGiB,
+      "Limit the total size of the requests in flight on one client connection. Further "
+      "requests are rejected with OVERLOADED");
   declare
       .Add(
-          "max-http-streams", flags.max_http_streams,
+          "max-http-streams", options.max_http_streams,
           "Limit the number of event streams (/v1/watch). Further streams are rejected with status "
           "503. Other HTTP requests have a separate limit")
       .Between(1, 1'000'000);
   AddMemorySize(
-      declare, "max-client-bytes", flags.max_client_bytes, 16 * kMiB, 1024 * kGiB,
+      declare, "max-client-bytes", flags.memory.native_clients, 16 * kMiB, 1024 * kGiB,
       "Limit the memory for the requests, watches and unsent responses of the client port. The "
       "largest holders are rejected first, with OVERLOADED. 'auto' is the part of --memory that "
       "all ports share");
@@ -414,80 +462,79 @@ void DeclareMemory(const Declaration& declare, Flags& flags) {
 
 Parsed<std::string> ReadSlowRequest(const std::string& text) {
   if (text == kAutomatic) return text;
-  return ParseDuration(text, std::chrono::seconds(0), std::chrono::hours(1)).map(FormatDuration);
+  return ParseDuration(text, 0s, 1h).map(FormatDuration);
 }
 
-void DeclareTraces(const Declaration& declare, Flags& flags) {
+void DeclareTraces(Declaration& declare, ServerOptions& options) {
   const auto read_url = [](const std::string& text) -> Parsed<std::string> {
-    if (text.empty()) return text;
-    return ParseCollectorUrl(text).map([&text](const auto&) { return text; });
+    return text.empty() ? text : CheckedBy(ParseCollectorUrl)(text);
   };
   declare
-      .Add("otlp-endpoint", flags.otlp_endpoint,
-           "Export traces to this OpenTelemetry collector with OTLP over HTTP. The default path is "
-           "/v1/traces. Traces are not exported unless this is set")
+      .AddParsed(
+          "otlp-endpoint", options.traces.collector, "", ParseCollectorUrl,
+          "Export traces to this OpenTelemetry collector with OTLP over HTTP. The default path is "
+          "/v1/traces. Traces are not exported unless this is set")
       .Transform(read_url, "http://HOST[:PORT]");
   declare
-      .Add("trace-sample", flags.trace_sample,
+      .Add("trace-sample", options.traces.sample,
            "Trace this fraction of requests, from 0 to 1, unless the caller's traceparent decides. "
            "Slow requests are always traced, even at 0. Reloaded on SIGHUP")
       .Between(0.0, 1.0);
 }
 
-void Declare(Syntax syntax, Flags& flags) {
-  using std::chrono::milliseconds;
-  using std::chrono::seconds;
-  const Declaration declare(syntax);
+void Declare(Declaration& declare, Flags& flags) {
+  ServerOptions& options = flags.options;
   DeclareIdentity(declare, flags);
-  DeclareAddresses(declare, flags);
+  DeclareAddresses(declare, options);
   DeclareEtcd(declare, flags);
-  DeclareEtcdTls(declare, flags);
-  DeclarePlacement(declare, flags);
+  DeclareEtcdTls(declare, options);
+  DeclarePlacement(declare, options);
   DeclareTls(declare, flags);
+  declare.AddChoice("log-level", options.log_level,
+                    {{"debug", spdlog::level::debug},
+                     {"info", spdlog::level::info},
+                     {"warn", spdlog::level::warn},
+                     {"error", spdlog::level::err}},
+                    "Log messages of this severity and above. Reloaded on SIGHUP");
+  declare.AddChoice("log-format", options.log_format,
+                    {{"text", LogFormat::kText}, {"json", LogFormat::kJson}},
+                    "Write the log as text or as one JSON object per line. Reloaded on SIGHUP");
   declare
-      .Add("log-level", flags.log_level,
-           "Log messages of this severity and above. Reloaded on SIGHUP")
-      .OneOf({"debug", "info", "warn", "error"});
-  declare
-      .Add("log-format", flags.log_format,
-           "Write the log as text or as one JSON object per line. Reloaded on SIGHUP")
-      .OneOf({"text", "json"});
-  declare
-      .Add("log-file", flags.log_file,
+      .Add("log-file", options.log_file,
            "Write log messages to this file instead of stderr. SIGHUP reopens the file, for log "
            "rotation")
       .HiddenWhileEmpty();
-  declare.Add("heartbeat", flags.heartbeat, "Set the interval between the leader's heartbeats")
-      .Duration(milliseconds(5), seconds(10));
-  declare
-      .Add("election-timeout", flags.election_timeout,
-           "Start an election after hearing from no leader for a random time between this duration "
-           "and twice this duration. Must be at least four times --heartbeat")
-      .Duration(milliseconds(50), seconds(120));
-  declare
-      .Add("hand-over-when-slow", flags.hand_over_when_slow,
-           "Transfer leadership automatically when the leader's disk or network is much slower "
-           "than another voter's. Reloaded on SIGHUP")
-      .OneOf({"on", "off"});
-  declare
-      .Add("lease-reads", flags.lease_reads,
-           "Serve strong reads under a leader lease, without a quorum round trip. Linearizability "
-           "then depends on the clock rates of all members")
-      .OneOf({"on", "off"});
-  DeclareDisk(declare, flags);
+  declare.AddDuration("heartbeat", options.replica.raft.heartbeat, 5ms, 10s,
+                      "Set the interval between the leader's heartbeats");
+  declare.AddDuration(
+      "election-timeout", options.replica.raft.election, 50ms, 120s,
+      "Start an election after hearing from no leader for a random time between this duration "
+      "and twice this duration. Must be at least four times --heartbeat");
+  declare.AddChoice(
+      "hand-over-when-slow", options.transfer_leader_when_slow, {{"on", true}, {"off", false}},
+      "Transfer leadership automatically when the leader's disk or network is much slower "
+      "than another voter's. Reloaded on SIGHUP");
+  declare.AddChoice(
+      "lease-reads", options.replica.raft.lease_reads, {{"on", true}, {"off", false}},
+      "Serve strong reads under a leader lease, without a quorum round trip. Linearizability "
+      "then depends on the clock rates of all members");
+  DeclareDisk(declare, options);
   DeclareMemory(declare, flags);
-  DeclareVerification(declare, flags);
+  DeclareVerification(declare, options);
   declare
-      .Add("slow-request", flags.slow_request,
-           "Log requests that take at least this long. 'auto' uses ten times the median latency, "
-           "with a minimum of 20ms. 0s treats every request as slow. Reloaded on SIGHUP")
+      .AddParsed(
+          "slow-request", options.service.slow_request, kAutomatic, AnyDuration,
+          "Log requests that take at least this long. 'auto' uses ten times the median latency, "
+          "with a minimum of 20ms. 0s treats every request as slow. Reloaded on SIGHUP")
       .Transform(ReadSlowRequest, "DURATION|auto");
-  DeclareTraces(declare, flags);
-  syntax.Footer(kExamples);
+  DeclareTraces(declare, options);
 }
 
 struct Reader {
-  Reader() { Declare(program.syntax(), flags); }
+  Reader() {
+    Declare(declaration, flags);
+    program.syntax().Footer(kExamples);
+  }
 
   // Returns nullopt after printing --help or --version.
   Parsed<std::optional<ServerOptions>> Read(int argc, const char* const* argv) {
@@ -496,21 +543,22 @@ struct Reader {
     for (std::string& hint : EtcdVariableHints(environ)) warnings.push_back(std::move(hint));
     if (!next) return tl::make_unexpected(next.error());
     if (*next == Program::NextStep::kExit) return std::nullopt;
+    declaration.StoreValues();
+    flags.options.settings = program.Values();
     const auto source = [this](const std::string& flag) { return program.Source(flag); };
-    const Parsed<Flags> complete = flags.dev ? WithDevDefaults(flags, source) : flags;
+    const Parsed<Flags> complete = flags.options.dev ? WithDevDefaults(flags, source) : flags;
     if (!complete) return tl::make_unexpected(complete.error());
     auto options = BuildOptions(*complete, source);
     if (!options) return tl::make_unexpected(options.error());
-    for (const std::string& flag : UnusedEtcdFlags(*complete)) {
+    for (const std::string& flag : UnusedEtcdFlags(*options)) {
       warnings.push_back(source(flag) + " has no effect without --etcd-addr");
     }
     // Only the flag is suspicious, because --print-config writes an empty value into every file.
-    if (complete->bootstrap && flags.restore.empty() && program.OnCommandLine("restore")) {
+    if (options->bootstrap && options->restore.empty() && program.OnCommandLine("restore")) {
       warnings.emplace_back(
           "warning: --restore is empty, so no backup is restored and a new cluster starts without "
           "data");
     }
-    options->settings = program.Values();
     return std::move(*options);
   }
 
@@ -522,6 +570,7 @@ struct Reader {
        .advise = [](std::string_view /*command*/, std::string_view word) {
          return EtcdFlagHint(word);
        }}};
+  Declaration declaration{program.syntax()};
   Flags flags;
   std::vector<std::string> warnings;
 };
@@ -529,7 +578,7 @@ struct Reader {
 // Prints the warnings, and `error` unless it is empty. Uses JSON if the log format is JSON.
 void PrintUsageProblems(const Reader& reader, const std::string& error) {
   if (reader.program.Values()["log-format"] == "json") {
-    Logger log(LogFormat::kJson, spdlog::level::info, reader.flags.id);
+    Logger log(LogFormat::kJson, spdlog::level::info, reader.flags.options.id);
     for (const std::string& warning : reader.warnings) {
       log.Warn("possible configuration mistake", {{"reason", warning}});
     }

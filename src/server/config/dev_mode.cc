@@ -3,7 +3,6 @@
 #include <spdlog/fmt/fmt.h>
 
 #include <boost/asio/ip/address.hpp>
-#include <utility>
 
 #include "src/flags/environment.h"
 
@@ -17,24 +16,19 @@ constexpr const char* kDevPeerAddress = "127.0.0.1:7101";
 
 Parsed<Flags> WithDevDefaults(Flags flags,
                               const std::function<std::string(const std::string&)>& source) {
-  const std::pair<const char*, const std::string*> permanent[] = {
-      {"data-dir", &flags.data_dir},
-      {"cluster", &flags.cluster},
-      {"join", &flags.join},
-      {"peer-route", &flags.peer_route},
-      {"recover-alone", &flags.recover_alone}};
-  for (const auto& [flag, value] : permanent) {
-    if (value->empty()) continue;
+  ServerOptions& options = flags.options;
+  for (const char* flag : {"data-dir", "cluster", "join", "peer-route", "recover-alone"}) {
+    if (options.settings.at(flag).empty()) continue;
     return tl::make_unexpected(fmt::format(
         "{}: cannot be used with {}, which runs a single node in a temporary data directory. "
         "Remove this setting, or run without {} to keep the data",
         source(flag), source("dev"), source("dev")));
   }
-  if (flags.id == 0) flags.id = 1;
-  if (flags.client_addr.empty()) flags.client_addr = kDevClientAddress;
-  if (flags.peer_addr.empty()) flags.peer_addr = kDevPeerAddress;
-  flags.cluster = fmt::format("{}={}", flags.id, flags.peer_addr);
-  flags.bootstrap = true;
+  if (options.id == 0) options.id = 1;
+  if (options.client_address.port == 0) options.client_address = *ParseHostPort(kDevClientAddress);
+  if (options.peer_address.port == 0) options.peer_address = *ParseHostPort(kDevPeerAddress);
+  options.cluster = {{options.id, options.peer_address}};
+  options.bootstrap = true;
   return flags;
 }
 

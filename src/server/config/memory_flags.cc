@@ -3,19 +3,14 @@
 #include <algorithm>
 #include <cstdint>
 #include <cstdlib>
-#include <optional>
 #include <string>
 
+#include "client/common/quantity.h"
 #include "src/memory/plan.h"
 #include "src/server/config/memory_limit.h"
 
 namespace quorate::server {
 namespace {
-
-std::optional<std::uint64_t> SizeUnlessAutomatic(const std::string& text) {
-  if (text == kAutomatic) return std::nullopt;
-  return *ParseSize(text);
-}
 
 // Partition tests lower Raft's limits, so that a light load splits appends, fills windows and reads
 // entries back from disk. These are not settings for operators, so they have no flags.
@@ -28,14 +23,8 @@ void LowerForTests(const char* variable, std::size_t& limit) {
 
 }  // namespace
 
-Validation<> ApplyMemoryFlags(const Flags& flags, ServerOptions& options) {
-  const memory::Plan plan =
-      memory::MakePlan({.budget = SizeUnlessAutomatic(flags.memory),
-                        .record_cache = SizeUnlessAutomatic(flags.cache_bytes),
-                        .memtable = SizeUnlessAutomatic(flags.memtable_bytes),
-                        .recent_changes = SizeUnlessAutomatic(flags.watch_bytes),
-                        .native_clients = SizeUnlessAutomatic(flags.max_client_bytes)},
-                       MemoryLimit());
+Validation<> ApplyMemoryFlags(const memory::Sizes& sizes, ServerOptions& options) {
+  const memory::Plan plan = memory::MakePlan(sizes, MemoryLimit());
   options.memory = plan;
   options.database.memtable_bytes = plan.memtable;
   options.database.watch_bytes = plan.recent_changes;
@@ -53,7 +42,7 @@ Validation<> ApplyMemoryFlags(const Flags& flags, ServerOptions& options) {
   if (plan.total() <= plan.budget) return {};
   const std::uint64_t missing_mebibytes = ((plan.total() - plan.budget) >> 20) + 1;
   return tl::make_unexpected(
-      "'" + flags.memory + "' is " + std::to_string(missing_mebibytes) +
+      "'" + options.settings.at("memory") + "' is " + std::to_string(missing_mebibytes) +
       "MiB too small for --cache-bytes, --memtable-bytes, --watch-bytes and --max-client-bytes. "
       "Raise it, or lower or omit those");
 }

@@ -2,12 +2,11 @@
 #pragma once
 
 #include "client/common/validation.h"
-#include "src/server/config/flags.h"
 #include "src/server/config/options.h"
 
 namespace quorate::server {
 
 // The error concerns --memory, which is too small for the other flags.
-Validation<> ApplyMemoryFlags(const Flags& flags, ServerOptions& options);
+Validation<> ApplyMemoryFlags(const memory::Sizes& sizes, ServerOptions& options);
 
 }  // namespace quorate::server

@@ -1,9 +1,9 @@
 // This folder turns flags, environment variables and the configuration file into ServerOptions.
 // Reading order:
 //
-//   options.h        this file: the parsed and validated configuration
-//   command_line.h   declares the flags and reads their three sources
-//   flags.h          the raw flag values, their defaults, and the checks across flags
+//   options.h        this file: the configuration, whose initial values are the flags' defaults
+//   command_line.h   binds each flag to its option, and reads their three sources
+//   flags.h          the checks across flags, and the options that follow from others
 //   dev_mode.h       the defaults of --dev
 //   etcd_hints.h     names the equivalents of etcd's flags and variables
 //   memory_flags.h   divides --memory, whose default follows from memory_limit.h
@@ -21,7 +21,6 @@
 #include "client/common/address.h"
 #include "client/common/etcd_limits.h"
 #include "raft/types.h"
-#include "src/etcd_api/rpc/version.h"
 #include "src/etcd_api/serializable_level.h"
 #include "src/memory/plan.h"
 #include "src/node/replica.h"
@@ -41,10 +40,10 @@ struct EtcdOptions {
   EtcdUrl advertised{};
   quorate::Level serializable = quorate::kEventual;  // the level of `serializable` reads
   std::size_t max_connections = 10'000;
-  std::chrono::seconds token_ttl{0};  // 0: unlimited
-  int max_txn_operations = kDefaultEtcdTxnOperations;
-  std::string version{etcd_api::kEtcdVersion};
-  TlsOptions tls{};  // if enabled, replaces the node's on this port
+  raft::Duration token_ttl = std::chrono::hours(24);  // 0: unlimited
+  std::size_t max_txn_operations = kDefaultEtcdTxnOperations;
+  std::string version;  // empty for etcd_api::kEtcdVersion
+  TlsOptions tls{};     // if enabled, replaces the node's on this port
 
   bool enabled() const { return address.port != 0; }
   // Empty if the port is off.
@@ -69,7 +68,7 @@ struct ServerOptions {
   HostPort peer_address;               // listen address
   HostPort client_address;             // listen address
   HostPort advertised_client_address;  // announced to clients and peers
-  HostPort http_address;
+  HostPort http_address{"127.0.0.1", 7201};
   bool http_api = false;                     // serves /v1/ to other machines too
   std::set<std::string> http_allowed_hosts;  // in lower case
   // Maps advertised client addresses to the addresses that the HTTP API connects to.
@@ -92,7 +91,7 @@ struct ServerOptions {
   std::string zone;  // empty for none
   std::uint32_t leader_priority = 0;
   bool transfer_leader_when_slow = true;
-  raft::Duration verify_interval{0};  // time between replica checks, or zero to disable them
+  raft::Duration verify_interval = std::chrono::hours(1);  // zero disables replica checks
 
   memory::Plan memory = memory::MakePlan({}, std::uint64_t{8} << 30);
   ReplicaOptions replica;

@@ -30,15 +30,16 @@ EtcdPort::EtcdPort(const ServerOptions& options, const Logger& log, boost::asio:
       metrics_(metrics),
       store_(options.data_dir),
       server_(options_.max_connections, pools, log) {
+  const auto token_ttl = std::chrono::ceil<std::chrono::seconds>(options_.token_ttl);
   node_ = std::make_unique<etcd_api::Node>(etcd_api::Node{.loop = server_.io(),
                                                           .id = options.id,
                                                           .term = [this] { return term_.load(); },
                                                           .client_options = {},
                                                           .serializable = options_.serializable,
                                                           .pools = pools,
-                                                          .token_ttl = options_.token_ttl});
-  node_->version = options_.version;
-  node_->max_txn_operations = options_.max_txn_operations;
+                                                          .token_ttl = token_ttl});
+  if (!options_.version.empty()) node_->version = options_.version;
+  node_->max_txn_operations = static_cast<int>(options_.max_txn_operations);
   node_->signs_tokens = [this, has_key = options.tls.enabled()] {
     return has_key && signs_tokens_.load();
   };

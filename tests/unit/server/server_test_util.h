@@ -277,6 +277,7 @@ inline std::vector<ServerOptions> ClusterOptions(std::size_t nodes, const std::s
     options.http_address = {"127.0.0.1", ports[2 * nodes + i]};
     options.log.segment_bytes = 1 << 20;
     options.database.memtable_bytes = 1 << 20;
+    options.verify_interval = {};
     // Longer than a busy machine stands still: most tests count on a leader that stays.
     options.replica.raft.election = milliseconds(1000);
   }

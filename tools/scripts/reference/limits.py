@@ -137,7 +137,7 @@ SECTIONS = {
               "`OVERLOADED`. The limit is 1 if its user holds an eighth of the memory for sessions"),
     ],
     "HTTP, per node": [
-        Limit("Event streams (`--max-http-streams`)", "src/server/config/flags.h", "max_http_streams", count, "Status 503"),
+        Limit("Event streams (`--max-http-streams`)", "src/server/config/options.h", "max_http_streams", count, "Status 503"),
         Limit("Other requests in flight, plus half of the unused streams", HTTP, "kHttpMaxRequests", count,
               "Status 503, except for users who hold little"),
         Limit("Connections in addition to the limit on streams", HTTP, "kHttpSpareConnections", count,
@@ -176,7 +176,7 @@ SECTIONS = {
         Limit("Length of a new password", "src/etcd_access/bcrypt.h", "kMaxBcryptPasswordBytes", size, "`INVALID_ARGUMENT`"),
         Limit("Waiting changes of users and roles", "src/etcd_api/auth/policy_editor.h", "kMaxQueuedEdits", count,
               "`RESOURCE_EXHAUSTED`"),
-        Limit("Connections (`--max-etcd-connections`)", "src/server/config/flags.h", "max_etcd_connections", count,
+        Limit("Connections (`--max-etcd-connections`)", "src/server/config/options.h", "max_connections", count,
               "The last sixteenth is for users with at most 16. The longest idle connection closes, or else the new one"),
         Limit("HTTP/2 streams of one connection", HTTP2, "kHttp2MaxStreamsPerConnection", count, "The client waits"),
         Limit("HTTP/2 streams in all", HTTP2, "kHttp2MaxStreams", count, "`REFUSED_STREAM`, except for 32 per connection"),
