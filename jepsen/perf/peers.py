@@ -10,6 +10,7 @@ from argparse import Namespace
 from typing import Any
 
 from cluster import BIN, DIE_WITH_PARENT, ClusterError, free_ports, own_directory, wait_until
+from etcd_launcher import EtcdLauncher
 from perf.rounds import Figures
 from perf.systems import WARMUP_SHARE, Usage, add_cpu, figures, run
 
@@ -107,10 +108,9 @@ class Etcd(Peer):
         advertised = [f"http://{self.advertised(port)}" for port in ports[self.size:]]
         members = ",".join(f"n{i}={url}" for i, url in enumerate(advertised))
         for i, (client, peer) in enumerate(zip(urls[:self.size], urls[self.size:])):
-            flags = {"name": f"n{i}", "data-dir": self.directory / f"n{i}", "listen-client-urls": client,
-                     "advertise-client-urls": client, "listen-peer-urls": peer, "initial-advertise-peer-urls": advertised[i],
-                     "initial-cluster": members, "quota-backend-bytes": 8 << 30, "log-level": "error"}
-            self.spawn("etcd", *(f"--{name}={value}" for name, value in flags.items()), *self.extra_flags)
+            member = EtcdLauncher(self.directory / f"n{i}", client, peer, name=f"n{i}", members=members,
+                                  advertised_peer_url=advertised[i])
+            self.spawn(*member.command(f"--quota-backend-bytes={8 << 30}", "--log-level=error", *self.extra_flags))
         wait_until(self.accepts_writes, 30, "etcd does not accept writes", interval=0.2)
 
     def advertised(self, peer_port: int) -> str:

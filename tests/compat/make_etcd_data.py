@@ -12,6 +12,7 @@ import tempfile
 from pathlib import Path
 
 from cluster import free_ports
+from etcd_launcher import EtcdLauncher
 
 SETUP = ("put gone 1", "put app/a 1", "del gone", "put app/a 2", "compaction --physical 4", "put app/large " + "x" * 9000,
          "role add root", "role add app", "role grant-permission app readwrite app/ --prefix",
@@ -34,9 +35,7 @@ def main(archive):
     client, peer = (f"http://127.0.0.1:{port}" for port in free_ports(2))
     with tempfile.TemporaryDirectory() as directory:
         os.chdir(directory)
-        with subprocess.Popen(["etcd", "--data-dir=data", "--bcrypt-cost=4", f"--initial-cluster=default={peer}",
-                               f"--listen-client-urls={client}", f"--advertise-client-urls={client}",
-                               f"--listen-peer-urls={peer}", f"--initial-advertise-peer-urls={peer}"]) as etcd:
+        with subprocess.Popen(EtcdLauncher("data", client, peer).command("--bcrypt-cost=4")) as etcd:
             try:
                 fill(client)
             finally:

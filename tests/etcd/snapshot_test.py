@@ -12,6 +12,7 @@ from pathlib import Path
 from cluster import free_ports, wait_until
 from etcd_client import GrpcClient, GrpcError, unb64
 from etcd_client.snapshot import Snapshot, receive_blobs
+from etcd_launcher import EtcdLauncher
 from etcd_support import EtcdTest
 
 INVALID_ARGUMENT, PERMISSION_DENIED, RESOURCE_EXHAUSTED, FAILED_PRECONDITION, OUT_OF_RANGE = 3, 7, 8, 9, 11
@@ -56,12 +57,10 @@ class SnapshotTest(EtcdTest):
         if not shutil.which("etcd"):
             self.skipTest("etcd is not installed (./run setup peers)")
         ports = free_ports(2)
-        client, peer = (f"http://127.0.0.1:{port}" for port in ports)
-        member = ["--data-dir=data", f"--initial-cluster=default={peer}", f"--initial-advertise-peer-urls={peer}"]
+        member = EtcdLauncher("data", *(f"http://127.0.0.1:{port}" for port in ports))
         (self.directory / "s.db").write_bytes(snapshot.data)
-        self.etcdutl("restore", "s.db", *member)
-        etcd = subprocess.Popen(["etcd", *member, f"--listen-peer-urls={peer}", f"--listen-client-urls={client}",
-                                 f"--advertise-client-urls={client}", "--logger=zap", "--log-level=error"], cwd=self.directory)
+        self.etcdutl("restore", "s.db", *member.identity())
+        etcd = subprocess.Popen(member.command("--logger=zap", "--log-level=error"), cwd=self.directory)
         self.addCleanup(etcd.wait)
         self.addCleanup(etcd.kill)
 

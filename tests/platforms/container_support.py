@@ -9,8 +9,9 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / "jepsen"))
 
 from cluster import BIN, free_ports, wait_until  # noqa: E402
+from etcd_launcher import EtcdLauncher  # noqa: E402
 
-__all__ = ["BIN", "ROOT", "check", "find_programs", "free_ports", "run", "start", "wait_until"]
+__all__ = ["BIN", "ROOT", "EtcdLauncher", "check", "find_programs", "free_ports", "run", "start", "wait_until"]
 
 
 def run(*command, code=0, **options):

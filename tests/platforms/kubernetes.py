@@ -16,7 +16,7 @@ import signal
 import sys
 import tempfile
 
-from container_support import BIN, ROOT, check, find_programs, free_ports, run, start, wait_until
+from container_support import BIN, ROOT, EtcdLauncher, check, find_programs, free_ports, run, start, wait_until
 
 MANIFEST = ROOT / "ops/kubernetes/quorate.yaml"
 NAMESPACE = "db"
@@ -32,8 +32,7 @@ def start_api_server(cleanup, directory):
     (directory / "tokens").write_text(f"{token},admin,admin,system:masters\n")
     key = directory / "accounts.key"
     run("openssl", "genrsa", "-out", key, 2048)
-    start(cleanup, directory / "etcd.log", etcd, f"--data-dir={directory}/etcd", f"--listen-client-urls={store_url}",
-          f"--advertise-client-urls={store_url}", f"--listen-peer-urls={peer_url}")
+    start(cleanup, directory / "etcd.log", *EtcdLauncher(directory / "etcd", store_url, peer_url, program=etcd).command())
     start(cleanup, directory / "api.log", server, f"--etcd-servers={store_url}", "--bind-address=127.0.0.1",
           "--advertise-address=127.0.0.1", "--endpoint-reconciler-type=none", f"--secure-port={port}",
           f"--cert-dir={directory}/api", f"--token-auth-file={directory}/tokens", "--authorization-mode=RBAC",

@@ -10,6 +10,7 @@ import time
 
 from cluster import Cluster, ClusterError, Node, free_ports, tls_environment, wait_until
 from etcd_client import GrpcClient
+from etcd_launcher import EtcdLauncher
 from faults import TIMEOUT
 from processes import BIN
 
@@ -52,14 +53,12 @@ class EtcdMember(Node):
     def peer_url(self):
         return f"http://{self.host}:{self.peer_port}"
 
-    def identity(self):
-        """Returns the flags that etcd and `etcdutl snapshot restore` share."""
-        return as_flags({"--name": f"e{self.id}", "--data-dir": self.data_dir, "--initial-cluster": self.members,
-                         "--initial-advertise-peer-urls": self.peer_url, "--initial-cluster-token": self.token})
+    @property
+    def launcher(self):
+        return EtcdLauncher(self.data_dir, self.url, self.peer_url, name=f"e{self.id}", members=self.members, token=self.token)
 
     def command(self):
-        return ["etcd", *self.identity(), "--listen-peer-urls", self.peer_url, "--listen-client-urls", self.url,
-                "--advertise-client-urls", self.url, *self.flags]
+        return self.launcher.command(*self.flags)
 
 
 class Store:
@@ -219,7 +218,7 @@ class Store:
         for member in self.members:
             shutil.rmtree(member.data_dir)
             member.token = "aborted"
-            run("etcdutl", "snapshot", "restore", copy, "--skip-hash-check", *member.identity(),
+            run("etcdutl", "snapshot", "restore", copy, "--skip-hash-check", *member.launcher.identity(),
                 "--bump-revision", self.abort_bump, "--mark-compacted")
         self.start_etcd()
 
@@ -232,7 +231,7 @@ class Store:
         for member in self.members:
             shutil.rmtree(member.data_dir)
             member.token = "restored"  # The term starts again, which clients may accept only with a new cluster ID.
-            run("etcdutl", "snapshot", "restore", snapshot, *member.identity(),
+            run("etcdutl", "snapshot", "restore", snapshot, *member.launcher.identity(),
                 *(["--bump-revision", REVISION_BUMP, "--mark-compacted"] if bump else []))
         self.start_etcd()
         print(f"NOTE  the move back to etcd took {time.monotonic() - begun:.1f} s")
