@@ -1,12 +1,12 @@
 """The harness's end of quorate-hook.so (jepsen/hook/hook.cc), which nodes have preloaded: bends their CLOCK_BOOTTIME, makes
 their syncs slow, pauses their apply threads, and lets them die in the middle of a write."""
 
-import mmap
 import struct
 import threading
 import time
 
 from installation import REBUILD
+from nemesis import _shared_file
 from processes import BIN
 
 LIBRARY = BIN / "quorate-hook.so"
@@ -23,11 +23,7 @@ class Hook:
     """Of one node, over all its restarts."""
 
     def __init__(self, node):
-        path = node.data_dir.parent / f"node{node.id}.hook"
-        path.write_bytes(bytes(SIZE))
-        with open(path, "r+b") as file:
-            self._orders = mmap.mmap(file.fileno(), SIZE)
-        node.environment["QUORATE_HOOK"] = str(path)
+        self._orders = _shared_file.create(node, "hook", "QUORATE_HOOK", SIZE)
         node.preload(LIBRARY, first=True)  # libfaketime asks the C library itself, and would pass it by
         self._bend = (0, 0, 0.0)
         self._barrier = threading.Lock()

@@ -1,13 +1,12 @@
 """Makes a node's reads fail with EIO, on real and on virtual time. jepsen/hook/read_fault.cc is the other end."""
 
-import mmap
 import os
 import struct
 import threading
 from pathlib import Path
 
 from cluster import Cluster, Node
-from nemesis import _hook
+from nemesis import _hook, _shared_file
 
 NUMBER = struct.Struct("q")
 SELECTION = struct.Struct("qQQq")  # the reads that succeed first, a device, an inode and an offset
@@ -19,11 +18,7 @@ class ReadFaults:
     """One node's fault, which survives its restarts. A new fault replaces the previous one."""
 
     def __init__(self, node: Node) -> None:
-        path = node.data_dir.parent / f"node{node.id}.reads"
-        path.write_bytes(bytes(SELECTION_AT + SELECTION.size))
-        with open(path, "r+b") as file:
-            self._order = mmap.mmap(file.fileno(), 0)
-        node.environment["QUORATE_READ_FAULT"] = str(path)
+        self._order = _shared_file.create(node, "reads", "QUORATE_READ_FAULT", SELECTION_AT + SELECTION.size)
         self._file: int | None = None  # stays open, so that no new file gets its inode
         self._barrier = threading.Lock()
 

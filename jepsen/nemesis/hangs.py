@@ -1,10 +1,9 @@
 """One kind of file operation hangs, on one kind of file, at one node. jepsen/hook/file_hang.cc is the other end."""
 
-import mmap
 import struct
 
 from cluster import Cluster, Node
-from nemesis import Fault, Nemesis, _hook
+from nemesis import Fault, Nemesis, _hook, _shared_file
 
 CALLS = ("open", "read", "write", "sync", "rename", "unlink")  # numbered from 1; "rename" includes hard links
 NUMBER = struct.Struct("Q")
@@ -27,11 +26,7 @@ class Hangs:
     """The order that one node has mapped, over all its restarts."""
 
     def __init__(self, node: Node) -> None:
-        path = node.data_dir.parent / f"node{node.id}.hang"
-        path.write_bytes(bytes(PATTERN_AT + PATTERN.size))
-        with open(path, "r+b") as file:
-            self._order = mmap.mmap(file.fileno(), 0)
-        node.environment["QUORATE_HANG"] = str(path)
+        self._order = _shared_file.create(node, "hang", "QUORATE_HANG", PATTERN_AT + PATTERN.size)
 
     def begin(self, call: str, files: str) -> None:
         self.end()
