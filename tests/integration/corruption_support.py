@@ -1,11 +1,16 @@
 """A cluster whose log is too short to rebuild a database, and damage to the block of one key."""
 
 import random
+import re
+from collections.abc import Iterable
+from pathlib import Path
 
 import wire
 from cluster import Cluster, Node, wait_until
 
-FLAGS = ("--verify-interval", "0s", "--segment-bytes", "1MiB", "--log-retain", "0", "--cache-bytes", "0")
+WHOLE_LOG = ("--verify-interval", "0s")
+SHORT_LOG = (*WHOLE_LOG, "--segment-bytes", "1MiB", "--log-retain", "0")
+FLAGS = (*SHORT_LOG, "--cache-bytes", "0")
 # The values are incompressible, so that they can be found in a table.
 RECORDS = {f"k/{number:04}": random.Random(number).randbytes(1000) for number in range(2400)}
 DAMAGED = "k/1250"  # not in the first page of a scan
@@ -28,12 +33,17 @@ def load(cluster: Cluster) -> None:
     wait_until(lambda: all(node.says("log_first_index") > 1 for node in cluster), PATIENCE, cluster.logs)
 
 
-def damage(node: Node, key: str = DAMAGED) -> None:
-    part = RECORDS[key][500:532]
-    (table,) = (path for path in node.files.glob("db-*/*.sst") if part in path.read_bytes())
+def reverse_in_table(tables: Iterable[Path], part: bytes) -> None:
+    """Reverses `part` in place, in the only table that contains it."""
+    (table,) = (path for path in tables if part in path.read_bytes())
     with open(table, "r+b") as file:
-        file.seek(file.read().index(part))
-        file.write(part[::-1])
+        for found in re.finditer(re.escape(part), file.read()):
+            file.seek(found.start())
+            file.write(part[::-1])
+
+
+def damage(node: Node, key: str = DAMAGED) -> None:
+    reverse_in_table(node.files.glob("db-*/*.sst"), RECORDS[key][500:532])
 
 
 def stop_applying(cluster: Cluster) -> None:

@@ -6,13 +6,13 @@ import time
 
 import wire
 from cluster import Cluster, Node, wait_until
+from corruption_support import SHORT_LOG, reverse_in_table
 from support import OK, ClusterTest
 
 VALUES = [random.Random(number).randbytes(8000) for number in range(200)]  # more than the log retains
-FLAGS = ("--verify-interval", "0s", "--segment-bytes", "1MiB", "--log-retain", "0")
+FLAGS = SHORT_LOG
 SET_ASIDE = "corrupt database set aside"
 REPLACED = "replaced the corrupt database"
-WHOLE_LOG = FLAGS[:2]
 REPAIR_SECONDS = 15  # A repair that is allowed starts in half of this time.
 
 
@@ -40,11 +40,9 @@ class CorruptionTest(ClusterTest):
 
     def corrupt(self, *nodes: Node, key: int = 0) -> None:
         """Changes the stored value of a key."""
-        part = VALUES[key][4000:4032]
         for node in nodes:
             self.assertEqual(node.terminate(), 0)
-            (table,) = (path for path in max(node.data_dir.glob("db-*")).glob("*.sst") if part in path.read_bytes())
-            table.write_bytes(table.read_bytes().replace(part, part[::-1]))
+            reverse_in_table(max(node.data_dir.glob("db-*")).glob("*.sst"), VALUES[key][4000:4032])
             node.start()
             self.cluster.wait_ready()
 

@@ -5,7 +5,8 @@ import time
 import unittest
 
 from cluster import Node, wait_until
-from repair_support import FLAGS, REPLACED, SET_ASIDE, VALUES, WHOLE_LOG, CorruptionTest
+from corruption_support import WHOLE_LOG
+from repair_support import FLAGS, REPLACED, SET_ASIDE, VALUES, CorruptionTest
 from harness.all_features.rebuilds import has_unexplained_rebuild
 from support import OK
 
