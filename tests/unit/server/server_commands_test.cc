@@ -11,7 +11,7 @@ class ServerCommands : public ::testing::Test {
   void SetUp() override {
     nodes_ = ClusterOptions(1, directory_.path());
     nodes_[0].replica.raft.feature_hold = feature_hold_;
-    nodes_[0].service.default_deadline *= kSanitizerSlowdown;
+    ScaleDefaultDeadline(nodes_[0]);
     server_ = std::make_unique<TestServer>(nodes_[0]);
     ASSERT_EQ(server_->error(), "");
     ASSERT_EQ(WaitForLeader(nodes_), 1U);

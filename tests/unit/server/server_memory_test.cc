@@ -12,7 +12,7 @@ class ServerMemory : public SingleServerTest {
   void SetUp() override {
     Start([](ServerOptions& options) {
       options.memory.native_clients = 8 << 20;
-      options.service.default_deadline *= kSanitizerSlowdown;
+      ScaleDefaultDeadline(options);
     });
     bystander_ = Connect();
   }

@@ -284,6 +284,11 @@ inline std::vector<ServerOptions> ClusterOptions(std::size_t nodes, const std::s
   return all;
 }
 
+// For tests that move many megabytes.
+inline void ScaleDefaultDeadline(ServerOptions& options) {
+  options.service.default_deadline *= kSanitizerSlowdown;
+}
+
 // Until one of the nodes says that it leads and a put through it succeeds; 0 if none does within
 // ten seconds.
 inline raft::NodeId WaitForLeader(const std::vector<ServerOptions>& nodes) {

@@ -18,7 +18,7 @@ class Gateway : public SingleServerTest {
   }
 
   void StartWithLargeValue() {
-    Start([](ServerOptions& options) { options.service.default_deadline *= kSanitizerSlowdown; });
+    Start(ScaleDefaultDeadline);
     RawClient client(port());
     client.Hello();
     ASSERT_FALSE(client.Put("large", std::string(1'000'000, 'v')).has_error());
