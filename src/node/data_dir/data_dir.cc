@@ -14,7 +14,6 @@ namespace {
 constexpr std::size_t kMaxReasonBytes = 4096;
 constexpr std::string_view kDatabasePrefix = "db-";
 constexpr char kCurrentName[] = "CURRENT";
-constexpr char kPeersName[] = "PEERS";
 constexpr char kQuarantinedName[] = "QUARANTINED";
 constexpr char kRemovedName[] = "REMOVED";
 

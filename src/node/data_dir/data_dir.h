@@ -36,6 +36,7 @@
 namespace quorate::storage {
 
 inline constexpr std::uint32_t kFormatVersion = 2;
+inline constexpr char kPeersName[] = "PEERS";
 
 struct Identity {
   // By which members greet each other; fixed by the first boot's --cluster and --cluster-name.

@@ -7,12 +7,12 @@
 #include <optional>
 #include <utility>
 
-#include "client/common/expiry.h"
+#include "client/tls/certificate_expiry.h"
 
 namespace quorate::server {
 
 tls::Date ClientCertificates::Use::WarningStart() const {
-  return expires - ExpiryWarningPeriod(lifetime);
+  return tls::Expiry{.at = expires, .name = {}, .lifetime = lifetime}.WarningStart();
 }
 
 std::shared_ptr<void> ClientCertificates::Record(const tls::Certificate& certificate,

@@ -6,6 +6,7 @@
 // decides whether the sender is the member that it claims to be.
 #pragma once
 
+#include <chrono>
 #include <optional>
 #include <string>
 
@@ -17,6 +18,10 @@
 namespace quorate::server {
 
 struct PeerIdentity;
+
+// A machine that is short of CPU may need longer for TLS, so each timeout of the dialling node
+// doubles its next one, up to this limit. The accepting node always waits this long for a hello.
+inline constexpr std::chrono::seconds kMaxTlsHandshakeTimeout{8};
 
 // The membership as this node knows it.
 struct KnownMembers {

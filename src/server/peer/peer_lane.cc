@@ -16,8 +16,6 @@ constexpr raft::Duration kFirstBackoff{20'000};
 constexpr raft::Duration kMaxBackoff{1'000'000};
 // Applies to connecting, and again to TLS and the handshake, which take two round trips.
 constexpr std::chrono::seconds kDialTimeout{1};
-// A machine that is short of CPU may need longer for TLS, so each timeout doubles the next one.
-constexpr std::chrono::seconds kMaxTlsHandshakeTimeout{8};
 // A connection is closed when sent data stays unacknowledged for this long. Heartbeats ensure that
 // there always is data to acknowledge.
 constexpr raft::Duration kLaneAckTimeout = LinkWatchdog::kDeadAfter;

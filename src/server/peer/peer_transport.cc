@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "src/server/util/clock.h"
+#include "src/server/peer/handshake.h"
 #include "src/server/peer/peer_inbound.h"
 #include "src/server/peer/peer_lane.h"
 
@@ -14,8 +15,7 @@ namespace {
 // Three lanes from each peer, old ones that have not been found dead yet, and the connections of
 // gateways until their handshake arrives.
 constexpr std::size_t kMaxInbound = 128;
-// The longest time that a lane gives its TLS handshake.
-constexpr raft::Duration kHelloTimeout{8'000'000};
+constexpr raft::Duration kHelloTimeout = kMaxTlsHandshakeTimeout;
 constexpr raft::Duration kPeerUnacknowledged{10'000'000};
 
 }  // namespace

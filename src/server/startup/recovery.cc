@@ -238,7 +238,7 @@ void LogRecoveryResult(const storage::LogRecovery& found, raft::Index applied, r
 bool IsOnlyMember(const ServerOptions& options) {
   std::error_code ignored;
   return options.cluster.size() <= 1 && options.join.empty() &&
-         !std::filesystem::exists(options.data_dir + "/PEERS", ignored);
+         !std::filesystem::exists(options.data_dir + "/" + storage::kPeersName, ignored);
 }
 
 // Adds the remedy to the message of corruption that prevents a start.
