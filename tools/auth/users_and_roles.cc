@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "client/tls/password.h"
+#include "tools/common/column_width.h"
 #include "tools/common/command.h"
 #include "tools/common/output.h"
 
@@ -116,14 +117,6 @@ std::string DescribeLimits(const UserLimits& limits) {
   add(limits.connections, "connections");
   add(limits.watches, "watches");
   return all.empty() ? "-" : Joined(all);
-}
-
-// The printf width of a column that shows `cell(row)` for each row.
-template <typename Row, typename Cell>
-int ColumnWidth(std::size_t minimum, const std::vector<Row>& rows, Cell cell) {
-  std::size_t width = minimum;
-  for (const Row& row : rows) width = std::max(width, std::invoke(cell, row).size());
-  return static_cast<int>(width);
 }
 
 Json AsJson(const Access& access) {

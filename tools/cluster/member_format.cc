@@ -4,6 +4,9 @@
 
 #include <algorithm>
 #include <cstdio>
+#include <cstring>
+
+#include "tools/common/column_width.h"
 
 namespace quorate::tools {
 namespace {
@@ -97,13 +100,8 @@ Json AsJson(const MemberList& list) {
 }
 
 void PrintTable(const MemberList& list) {
-  const auto width = [&list](std::string_view title, const auto& text) {
-    std::size_t widest = title.size();
-    for (const MemberInfo& member : list.members) widest = std::max(widest, text(member).size());
-    return static_cast<int>(widest);
-  };
-  const int role = width("ROLE", RoleText);
-  const int address = width("ADDRESS", [](const MemberInfo& member) { return member.address; });
+  const int role = ColumnWidth(std::strlen("ROLE"), list.members, RoleText);
+  const int address = ColumnWidth(std::strlen("ADDRESS"), list.members, &MemberInfo::address);
   std::printf("%4s  %-*s  %10s  %-*s  %-21s  %s\n", "ID", role, "ROLE", "LAG", address, "ADDRESS",
               "CLIENTS", "STATE");
   for (const MemberInfo& member : list.members) {
