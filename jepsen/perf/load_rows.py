@@ -31,10 +31,6 @@ class LoadRow:
     limit_p50: tuple = ()
     results: dict = field(default_factory=dict)  # by system: one dict of figures for each run
 
-    @property
-    def writes_only(self):
-        return self.kind == "put"
-
 
 def all_rows():
     return [

@@ -139,10 +139,6 @@ bool AccessPolicy::Allows(std::string_view user, Permission permission,
   return UserKeys(grants(), user, permission).Contains(key);
 }
 
-KeySet AccessPolicy::GrantedKeys(std::string_view user, Permission permission) const {
-  return UserKeys(grants(), user, permission).Union();
-}
-
 bool AccessPolicy::AllowsRangeTransaction(std::string_view user,
                                           const wire::RangeTransaction& transaction) const {
   const UserKeys reading(grants(), user, Permission::kRead);

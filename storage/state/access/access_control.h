@@ -67,8 +67,6 @@ struct AccessPolicy {
   bool Allows(std::string_view user, Permission permission, std::string_view first,
               std::string_view last) const;
   bool Allows(std::string_view user, Permission permission, std::string_view key) const;
-  // Copies the keys for which the user has the permission. UserKeys searches them without a copy.
-  KeySet GrantedKeys(std::string_view user, Permission permission) const;
   // True if Command.user may execute the command and see its result. Comparing or returning a value
   // needs read permission. Rules that depend on the state are checked only when the command is
   // executed: those for an existing lease (lease_access.h), and the prefix of a history compaction.

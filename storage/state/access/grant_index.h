@@ -75,8 +75,8 @@ class GrantIndex {
       QUORATE_GUARDED_BY(mutex_);
 };
 
-// The keys for which one user has one permission. It answers like AccessPolicy::GrantedKeys(), but
-// is cheap to create. It must not outlive the policy. For one thread.
+// The keys for which one user has one permission. It is cheap to create, and must not outlive the
+// policy. For one thread.
 class UserKeys {
  public:
   UserKeys(const GrantIndex& index, std::string_view user, Permission permission)
