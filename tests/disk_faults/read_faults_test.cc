@@ -3,7 +3,7 @@
 
 #include "client/common/fnv.h"
 #include "src/node/expiry/expiry_plan.h"
-#include "storage/state/commands/lease_page.h"
+#include "storage/state/commands/leases/lease_page.h"
 #include "storage/state/state_digest.h"
 #include "storage/state/watch/watch_page.h"
 #include "tests/disk_faults/sample_database.h"

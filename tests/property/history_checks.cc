@@ -11,7 +11,7 @@
 #include <utility>
 #include <vector>
 
-#include "storage/state/commands/lease_page.h"
+#include "storage/state/commands/leases/lease_page.h"
 #include "storage/state/history/read_history.h"
 #include "storage/state/watch/watch_page.h"
 

@@ -5,9 +5,9 @@
 
 #include "client/proto/wire.pb.h"
 #include "storage/state/commands/execute_value.h"
-#include "storage/state/commands/lease_rights.h"
-#include "storage/state/commands/leases.h"
-#include "storage/state/commands/session_usage.h"
+#include "storage/state/commands/leases/lease_rights.h"
+#include "storage/state/commands/leases/leases.h"
+#include "storage/state/commands/sessions/session_usage.h"
 #include "storage/state/ranges/gap_skipping_state.h"
 #include "storage/state/ranges/range_shape.h"
 

@@ -9,7 +9,7 @@
 #include "base/sorter.h"
 #include "base/varint.h"
 #include "client/proto/limits.h"
-#include "storage/state/commands/lease_rows.h"
+#include "storage/state/commands/leases/lease_rows.h"
 #include "storage/state/db/database_builder.h"
 #include "storage/state/history/history_rows.h"
 #include "storage/state/ordered_number.h"

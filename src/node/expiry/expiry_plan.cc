@@ -8,8 +8,8 @@
 
 #include "client/common/fnv.h"
 #include "raft/injected_bugs.h"
-#include "storage/state/commands/lease_rights.h"
-#include "storage/state/commands/lease_rows.h"
+#include "storage/state/commands/leases/lease_rights.h"
+#include "storage/state/commands/leases/lease_rows.h"
 #include "storage/state/commands/sessions.h"
 #include "storage/state/commands/ttl_expiry.h"
 

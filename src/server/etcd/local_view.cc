@@ -6,7 +6,7 @@
 
 #include "base/bytes.h"
 #include "storage/state/access/access_control.h"
-#include "storage/state/commands/lease_rows.h"
+#include "storage/state/commands/leases/lease_rows.h"
 #include "storage/state/history/read_history.h"
 #include "storage/state/stored_record.h"
 

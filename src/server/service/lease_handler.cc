@@ -11,7 +11,7 @@
 #include "src/server/rpc/read_executor.h"
 #include "src/server/rpc/request_tracker.h"
 #include "src/server/rpc/responder.h"
-#include "storage/state/commands/lease_page.h"
+#include "storage/state/commands/leases/lease_page.h"
 #include "storage/state/counting_state.h"
 #include "storage/state/ranges/resumable_state.h"
 

@@ -30,7 +30,7 @@
 #include "raft/entry.h"
 #include "storage/state/access/access_control.h"
 #include "storage/state/commands/features.h"
-#include "storage/state/commands/leases.h"
+#include "storage/state/commands/leases/leases.h"
 #include "storage/state/commands/ttl_expiry.h"
 #include "storage/state/global/global_state.h"
 #include "storage/state/history/history.h"

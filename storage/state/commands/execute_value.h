@@ -9,7 +9,7 @@
 #include "client/proto/wire.pb.h"
 #include "storage/state/allowance/allowance.h"
 #include "storage/state/commands/features.h"
-#include "storage/state/commands/lease_access.h"
+#include "storage/state/commands/leases/lease_access.h"
 #include "storage/state/commands/step_budget.h"
 #include "storage/state/commands/ttl_expiry.h"
 #include "storage/state/key_space.h"

@@ -16,10 +16,10 @@
 #include "storage/state/allowance/broken_chains.h"
 #include "storage/state/allowance/chain_balances.h"
 #include "storage/state/commands/features.h"
-#include "storage/state/commands/opening_tokens.h"
-#include "storage/state/commands/response_ledger.h"
-#include "storage/state/commands/session_responses.h"
-#include "storage/state/commands/session_usage.h"
+#include "storage/state/commands/sessions/opening_tokens.h"
+#include "storage/state/commands/sessions/response_ledger.h"
+#include "storage/state/commands/sessions/session_responses.h"
+#include "storage/state/commands/sessions/session_usage.h"
 #include "storage/state/commands/step_budget.h"
 
 namespace quorate::storage {

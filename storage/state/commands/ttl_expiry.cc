@@ -8,7 +8,7 @@
 #include "base/situation.h"
 #include "client/proto/limits.h"
 #include "raft/injected_bugs.h"
-#include "storage/state/commands/lease_rows.h"
+#include "storage/state/commands/leases/lease_rows.h"
 #include "storage/state/commands/sessions.h"
 #include "storage/state/ordered_number.h"
 #include "storage/state/ranges/attached_key_window.h"

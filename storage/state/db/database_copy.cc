@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "storage/state/commands/idempotency.h"
-#include "storage/state/commands/leases.h"
+#include "storage/state/commands/leases/leases.h"
 #include "storage/state/commands/sessions.h"
 #include "storage/state/commands/ttl_expiry.h"
 #include "storage/state/db/change_set.h"

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "base/assert.h"
-#include "storage/state/commands/lease_page.h"
+#include "storage/state/commands/leases/lease_page.h"
 #include "tests/sim/checkers/expiry_audit.h"
 #include "tests/sim/state/model_keys.h"
 

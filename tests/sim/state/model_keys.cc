@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "base/assert.h"
-#include "storage/state/commands/leases.h"
+#include "storage/state/commands/leases/leases.h"
 #include "storage/state/commands/sessions.h"
 #include "storage/state/commands/ttl_expiry.h"
 #include "storage/state/history/history.h"

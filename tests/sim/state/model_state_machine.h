@@ -18,7 +18,7 @@
 
 #include "client/proto/wire.pb.h"
 #include "storage/state/access/access_control.h"
-#include "storage/state/commands/leases.h"
+#include "storage/state/commands/leases/leases.h"
 #include "storage/state/global/global_state.h"
 #include "storage/state/history/history.h"
 #include "storage/state/watch/change_log.h"

@@ -16,7 +16,7 @@
 #include <random>
 #include <thread>
 
-#include "storage/state/commands/lease_page.h"
+#include "storage/state/commands/leases/lease_page.h"
 #include "storage/state/commands/ttl_expiry.h"
 #include "storage/state/counting_state.h"
 #include "storage/state/db/engine.h"

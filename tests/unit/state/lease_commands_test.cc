@@ -1,7 +1,7 @@
 // Leases on the real state machine.
 #include <limits>
 
-#include "storage/state/commands/lease_page.h"
+#include "storage/state/commands/leases/lease_page.h"
 #include "tests/unit/state/range_command_test.h"
 
 namespace quorate::storage::range_commands::lease_commands_test {

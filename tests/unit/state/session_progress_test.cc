@@ -2,7 +2,7 @@
 #include <gtest/gtest.h>
 
 #include "client/proto/limits.h"
-#include "storage/state/commands/session_usage.h"
+#include "storage/state/commands/sessions/session_usage.h"
 #include "tests/unit/state/storage_command_test.h"
 
 namespace quorate::storage::session_progress_test {

@@ -1,5 +1,5 @@
 // Opening writes: one command opens a session and executes its first transaction.
-#include "storage/state/commands/opening_tokens.h"
+#include "storage/state/commands/sessions/opening_tokens.h"
 #include "tests/unit/state/storage_command_test.h"
 
 namespace quorate::storage::storage_opening_test {

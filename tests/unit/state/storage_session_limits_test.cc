@@ -2,8 +2,8 @@
 #include <gtest/gtest.h>
 
 #include "client/proto/limits.h"
-#include "storage/state/commands/response_ledger.h"
-#include "storage/state/commands/session_usage.h"
+#include "storage/state/commands/sessions/response_ledger.h"
+#include "storage/state/commands/sessions/session_usage.h"
 #include "storage/state/db/engine.h"
 #include "storage/state/ordered_number.h"
 #include "tests/unit/state/storage_command_test.h"

@@ -1,4 +1,4 @@
-#include "storage/state/commands/lease_access.h"
+#include "storage/state/commands/leases/lease_access.h"
 
 #include <memory>
 #include <string>

@@ -1,4 +1,4 @@
-#include "storage/state/commands/response_ledger.h"
+#include "storage/state/commands/sessions/response_ledger.h"
 
 #include <algorithm>
 

@@ -1,4 +1,4 @@
-#include "storage/state/commands/session_usage.h"
+#include "storage/state/commands/sessions/session_usage.h"
 
 #include "client/proto/limits.h"
 

@@ -1,4 +1,4 @@
-#include "storage/state/commands/session_responses.h"
+#include "storage/state/commands/sessions/session_responses.h"
 
 #include <algorithm>
 #include <utility>

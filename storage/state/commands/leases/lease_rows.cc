@@ -1,4 +1,4 @@
-#include "storage/state/commands/lease_rows.h"
+#include "storage/state/commands/leases/lease_rows.h"
 
 #include "base/bytes.h"
 #include "base/varint.h"

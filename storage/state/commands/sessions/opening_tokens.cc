@@ -1,4 +1,4 @@
-#include "storage/state/commands/opening_tokens.h"
+#include "storage/state/commands/sessions/opening_tokens.h"
 
 #include "storage/state/ordered_number.h"
 

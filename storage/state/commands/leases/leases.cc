@@ -1,4 +1,4 @@
-#include "storage/state/commands/leases.h"
+#include "storage/state/commands/leases/leases.h"
 
 #include <algorithm>
 #include <cstddef>
@@ -17,7 +17,7 @@
 #include "client/proto/limits.h"
 #include "raft/injected_bugs.h"
 #include "storage/state/commands/execute_value.h"
-#include "storage/state/commands/lease_access.h"
+#include "storage/state/commands/leases/lease_access.h"
 #include "storage/state/ranges/attached_key_window.h"
 #include "storage/state/ranges/record_run.h"
 #include "storage/state/stored_record.h"

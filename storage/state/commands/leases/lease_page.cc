@@ -1,4 +1,4 @@
-#include "storage/state/commands/lease_page.h"
+#include "storage/state/commands/leases/lease_page.h"
 
 #include <algorithm>
 #include <cstddef>
@@ -7,8 +7,8 @@
 #include <string>
 #include <vector>
 
-#include "storage/state/commands/lease_access.h"
-#include "storage/state/commands/lease_rows.h"
+#include "storage/state/commands/leases/lease_access.h"
+#include "storage/state/commands/leases/lease_rows.h"
 #include "storage/state/ranges/attached_key_window.h"
 
 namespace quorate::storage {

@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "client/proto/wire.pb.h"
-#include "storage/state/commands/lease_rows.h"
+#include "storage/state/commands/leases/lease_rows.h"
 #include "storage/state/key_space.h"
 #include "storage/state/ranges/refusal.h"
 

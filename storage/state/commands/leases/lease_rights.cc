@@ -1,4 +1,4 @@
-#include "storage/state/commands/lease_rights.h"
+#include "storage/state/commands/leases/lease_rights.h"
 
 namespace quorate::storage {
 

@@ -12,8 +12,8 @@
 #include <string_view>
 #include <utility>
 
-#include "storage/state/commands/lease_rights.h"
-#include "storage/state/commands/lease_rows.h"
+#include "storage/state/commands/leases/lease_rights.h"
+#include "storage/state/commands/leases/lease_rows.h"
 #include "storage/state/ranges/visit_budget.h"
 
 namespace quorate::storage {
