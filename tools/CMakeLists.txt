@@ -1,22 +1,28 @@
 # `quorate`, the command line. All but main.cc is a library, so that unit tests can link the parts.
 quorate_library(quorate_tools
   completion.cc foreign_usage.cc
-  auth/authority_lock.cc auth/certificate_authority.cc auth/certs.cc auth/certs_create.cc auth/session.cc auth/session_list.cc auth/users_and_roles.cc
+  auth/authority_lock.cc auth/certificate_authority.cc auth/certs.cc auth/certs_create.cc auth/session.cc auth/session_list.cc
+  auth/users_and_roles.cc
   backup/backup.cc backup/backup_file.cc backup/backup_series.cc backup/backup_source.cc
   backup/directory_lock.cc backup/read_back.cc
   bench/bench.cc bench/load.cc bench/watch_load.cc bench/workload.cc
-  cluster/freeze.cc cluster/leader_transfer.cc cluster/member_change.cc cluster/member_format.cc cluster/member_join.cc cluster/member_links.cc
+  cluster/freeze.cc cluster/leader_transfer.cc cluster/member_change.cc cluster/member_format.cc cluster/member_join.cc
+  cluster/member_links.cc
   cluster/expect_backups.cc cluster/global.cc cluster/membership.cc cluster/status.cc
-  common/bulk_writer.cc common/certificate_warning.cc common/cluster_id.cc common/command.cc common/exit_code.cc common/interrupt.cc common/node_documents.cc
-  common/nodes.cc common/output.cc common/plaintext_sign_in.cc common/page_reader.cc common/progress.cc common/read_arguments.cc common/request_ids.cc
+  common/bulk_writer.cc common/certificate_warning.cc common/cluster_id.cc common/command.cc common/exit_code.cc
+  common/interrupt.cc common/node_documents.cc
+  common/nodes.cc common/output.cc common/plaintext_sign_in.cc common/page_reader.cc common/progress.cc common/read_arguments.cc
+  common/request_ids.cc
   common/replaced_file.cc common/settings.cc common/status_line.cc
   doctor/bundle.cc doctor/doctor.cc
-  export/ambiguity.cc export/consul_limits.cc export/export.cc export/record_writer.cc export/salvage_reader.cc export/spreadsheet.cc
+  export/ambiguity.cc export/consul_limits.cc export/export.cc export/record_writer.cc export/salvage_reader.cc
+  export/spreadsheet.cc
   import/consul.cc import/csv.cc import/csv_reader.cc import/debian.cc import/detection.cc import/dump_check.cc import/env.cc
   import/etcd.cc import/etcd_v2.cc import/format.cc import/import.cc import/json.cc import/json_input.cc import/json_plain.cc
   import/json_stream_reader.cc import/lines.cc import/properties.cc import/record_sink.cc import/redis.cc import/report.cc
   import/base64_evidence.cc import/source.cc
-  kv/change_command.cc kv/child.cc kv/deferred_suspension.cc kv/delete_range.cc kv/explain.cc kv/get.cc kv/lock.cc kv/scan.cc kv/transaction_text.cc kv/txn.cc kv/watch.cc
+  kv/change_command.cc kv/child.cc kv/deferred_suspension.cc kv/delete_range.cc kv/explain.cc kv/get.cc kv/lock.cc kv/scan.cc
+  kv/transaction_text.cc kv/txn.cc kv/watch.cc
   kv/descendants.cc kv/elect.cc kv/history.cc kv/lease.cc kv/lock_holder.cc kv/range_text.cc kv/supervised_command.cc
   kv/version_warning.cc kv/writes.cc
   trace/logs.cc trace/merged_logs.cc trace/trace.cc
@@ -30,9 +36,10 @@ quorate_split_rare_code(quorate_tools auth/ backup/ cluster/ completion doctor/ 
 
 # `quorate test`.
 quorate_library(quorate_app_test
-  app_test/calls/etcd_calls.cc app_test/calls/etcd_text.cc
-  app_test/etcd_encoding.cc app_test/etcd_endpoints.cc app_test/etcd_json_relay.cc app_test/etcd_past_read.cc
-  app_test/grpc_call.cc app_test/grpc_relay.cc app_test/grpc_streams.cc app_test/grpc_unary.cc app_test/http2_peer.cc
+  app_test/etcd/etcd_calls.cc app_test/etcd/etcd_text.cc
+  app_test/etcd/etcd_encoding.cc app_test/etcd/etcd_endpoints.cc app_test/etcd/etcd_json_relay.cc app_test/etcd/etcd_past_read.cc
+  app_test/etcd/grpc_call.cc app_test/etcd/grpc_relay.cc app_test/etcd/grpc_streams.cc app_test/etcd/grpc_unary.cc
+  app_test/etcd/http2_peer.cc
   app_test/agenda.cc app_test/diagnosis.cc app_test/findings.cc app_test/runner.cc app_test/symptoms.cc app_test/process_tree.cc
   app_test/program.cc app_test/search.cc app_test/test_command.cc app_test/trial.cc app_test/verdict_report.cc)
 target_link_libraries(quorate_app_test PUBLIC quorate_tools quorate_testing PRIVATE quorate_etcd_json quorate_etcd_proto nghttp2::nghttp2)

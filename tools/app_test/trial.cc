@@ -8,7 +8,7 @@
 #include "client/testing/network.h"
 #include "quorate/testing.h"
 #include "src/flags/environment.h"
-#include "tools/app_test/etcd_endpoints.h"
+#include "tools/app_test/etcd/etcd_endpoints.h"
 
 namespace quorate::tools::app_test {
 namespace {

@@ -1,4 +1,4 @@
-#include "tools/app_test/calls/etcd_calls.h"
+#include "tools/app_test/etcd/etcd_calls.h"
 
 #include <algorithm>
 #include <sstream>

@@ -6,7 +6,7 @@
 
 #include "client/testing/faults/calls.h"
 #include "client/testing/relay/http_relay.h"
-#include "tools/app_test/etcd_encoding.h"
+#include "tools/app_test/etcd/etcd_encoding.h"
 
 namespace quorate::tools::app_test {
 

@@ -1,4 +1,4 @@
-#include "tools/app_test/grpc_relay.h"
+#include "tools/app_test/etcd/grpc_relay.h"
 
 #include <future>
 #include <list>
@@ -6,8 +6,8 @@
 #include <system_error>
 #include <utility>
 
-#include "tools/app_test/grpc_streams.h"
-#include "tools/app_test/grpc_unary.h"
+#include "tools/app_test/etcd/grpc_streams.h"
+#include "tools/app_test/etcd/grpc_unary.h"
 
 namespace quorate::tools::app_test {
 namespace {

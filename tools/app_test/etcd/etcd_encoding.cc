@@ -1,11 +1,11 @@
-#include "tools/app_test/etcd_encoding.h"
+#include "tools/app_test/etcd/etcd_encoding.h"
 
 #include <algorithm>
 #include <utility>
 
 #include "client/common/parse.h"
 #include "src/etcd_api/gateway/json_reader.h"
-#include "tools/app_test/calls/etcd_calls.h"
+#include "tools/app_test/etcd/etcd_calls.h"
 
 namespace quorate::tools::app_test {
 namespace {

@@ -1,4 +1,4 @@
-#include "tools/app_test/grpc_streams.h"
+#include "tools/app_test/etcd/grpc_streams.h"
 
 #include <future>
 #include <map>

@@ -1,9 +1,9 @@
-#include "tools/app_test/grpc_unary.h"
+#include "tools/app_test/etcd/grpc_unary.h"
 
 #include <utility>
 
 #include "src/etcd_api/rpc/grpc_timeout.h"
-#include "tools/app_test/etcd_past_read.h"
+#include "tools/app_test/etcd/etcd_past_read.h"
 
 namespace quorate::tools::app_test {
 namespace {

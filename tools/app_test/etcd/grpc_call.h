@@ -8,9 +8,9 @@
 #include <string_view>
 
 #include "client/testing/faults/injector.h"
-#include "tools/app_test/calls/etcd_calls.h"
-#include "tools/app_test/etcd_encoding.h"
-#include "tools/app_test/http2_peer.h"
+#include "tools/app_test/etcd/etcd_calls.h"
+#include "tools/app_test/etcd/etcd_encoding.h"
+#include "tools/app_test/etcd/http2_peer.h"
 
 namespace quorate::tools::app_test {
 

@@ -1,10 +1,10 @@
-#include "tools/app_test/etcd_endpoints.h"
+#include "tools/app_test/etcd/etcd_endpoints.h"
 
 #include <thread>
 #include <utility>
 
-#include "tools/app_test/etcd_json_relay.h"
-#include "tools/app_test/grpc_relay.h"
+#include "tools/app_test/etcd/etcd_json_relay.h"
+#include "tools/app_test/etcd/grpc_relay.h"
 
 namespace quorate::tools::app_test {
 namespace {

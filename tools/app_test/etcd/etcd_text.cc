@@ -1,4 +1,4 @@
-#include "tools/app_test/calls/etcd_text.h"
+#include "tools/app_test/etcd/etcd_text.h"
 
 #include <vector>
 

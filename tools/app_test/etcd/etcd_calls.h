@@ -7,7 +7,7 @@
 #include <string_view>
 
 #include "client/testing/faults/calls.h"
-#include "tools/app_test/calls/etcd_text.h"
+#include "tools/app_test/etcd/etcd_text.h"
 
 namespace quorate::tools::app_test {
 

@@ -1,4 +1,4 @@
-#include "tools/app_test/etcd_past_read.h"
+#include "tools/app_test/etcd/etcd_past_read.h"
 
 #include "client/testing/relay/rest_calls.h"
 

@@ -4,7 +4,7 @@
 #include <future>
 #include <optional>
 
-#include "tools/app_test/grpc_call.h"
+#include "tools/app_test/etcd/grpc_call.h"
 
 namespace quorate::tools::app_test {
 

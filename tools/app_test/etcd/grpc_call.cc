@@ -1,4 +1,4 @@
-#include "tools/app_test/grpc_call.h"
+#include "tools/app_test/etcd/grpc_call.h"
 
 #include <utility>
 

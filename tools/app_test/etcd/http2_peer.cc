@@ -1,4 +1,4 @@
-#include "tools/app_test/http2_peer.h"
+#include "tools/app_test/etcd/http2_peer.h"
 
 #include <nghttp2/nghttp2.h>
 

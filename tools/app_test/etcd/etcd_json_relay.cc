@@ -1,13 +1,13 @@
-#include "tools/app_test/etcd_json_relay.h"
+#include "tools/app_test/etcd/etcd_json_relay.h"
 
 #include <algorithm>
 #include <charconv>
 #include <utility>
 #include <vector>
 
-#include "tools/app_test/calls/etcd_calls.h"
-#include "tools/app_test/etcd_encoding.h"
-#include "tools/app_test/etcd_past_read.h"
+#include "tools/app_test/etcd/etcd_calls.h"
+#include "tools/app_test/etcd/etcd_encoding.h"
+#include "tools/app_test/etcd/etcd_past_read.h"
 
 namespace quorate::tools::app_test {
 namespace {

@@ -2,7 +2,7 @@
 // only its own watch or lease, as far as the API's order allows.
 #pragma once
 
-#include "tools/app_test/grpc_call.h"
+#include "tools/app_test/etcd/grpc_call.h"
 
 namespace quorate::tools::app_test {
 
