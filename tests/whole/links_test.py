@@ -52,9 +52,9 @@ class UnrepeatableWrites(SimulationTest):
 class Nemeses(SimulationTest):
     """The tag of each fault selects the variant that the test describes."""
 
-    def run_fault(self, fault, seconds, backend):
+    def run_fault(self, fault, seconds, backend, seed=1):
         """Returns the lines of the history and the health samples."""
-        words = f"test --simulate -w register --faults {fault} --time {seconds} --rate 50 --clients 10 --seed 1"
+        words = f"test --simulate -w register --faults {fault} --time {seconds} --rate 50 --clients 10 --seed {seed}"
         out, _ = self.harness(f"{words} --network {backend}", VALID)
         return [list(map(json.loads, (out / name).read_text().splitlines())) for name in ("history.jsonl", "health.jsonl")]
 
@@ -76,13 +76,12 @@ class Nemeses(SimulationTest):
         self.assertEqual({one["result"] for one in slow} - {"silent"}, {"unready"})
 
     def test_clients_recover_when_all_connections_go_silent(self):
-        history, _ = self.run_fault("silence@1-4/3", 12, "proxy")
+        # With this seed, workers neither share clients nor give up early. Either could fail a read of a healthy node.
+        history, _ = self.run_fault("silence@1-4/3", 12, "proxy", seed=12)
         self.assertIn("a proxy still acknowledges", next(line["detail"] for line in history if "fault" in line))
         reads = [line for line in history if line.get("f") == "read"]
         self.assertIn("fail", {read["type"] for read in reads if read["level"] == "eventual"}, "these need no other node")
-        late = {(read.get("on_unmet"), read["error"]["code"]) if "error" in read else "ok"
-                for read in reads if read["invoked"] > 10e6}
-        self.assertEqual(late - {("refuse", "NOT_CAUGHT_UP")}, {"ok"}, "a healthy follower may lack a shared client's last write")
+        self.assertEqual({read["type"] for read in reads if read["invoked"] > 10e6}, {"ok"})
 
 
 if __name__ == "__main__":

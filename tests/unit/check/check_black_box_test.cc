@@ -170,6 +170,9 @@ TEST_P(AgainstAllOrders, Agrees) {
     const Report report = Check(history, {});
     ASSERT_EQ(report.checkers.front().verdict, expected ? Verdict::kValid : Verdict::kInvalid)
         << "history " << i;
+    const bool any_success = std::ranges::any_of(history.operations, &Operation::ok);
+    const Verdict if_legal = any_success ? Verdict::kValid : Verdict::kUnknown;
+    ASSERT_EQ(report.verdict(), expected ? if_legal : Verdict::kInvalid) << "history " << i;
     ++(expected ? valid : invalid);
     if (expected) continue;
     // What is named suffices: without the others it is impossible too. Of a set's additions only
