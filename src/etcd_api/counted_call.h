@@ -38,8 +38,8 @@ class CountedCall final : public Call, public std::enable_shared_from_this<Count
     call_->AddHeader(name, std::move(value));
   }
   std::size_t MemoryToSend(std::size_t bytes) const override { return call_->MemoryToSend(bytes); }
-  bool writable() const override { return call_->writable(); }
-  bool has_unsent_messages() const override { return call_->has_unsent_messages(); }
+  bool writable() override { return call_->writable(); }
+  bool has_unsent_messages() override { return call_->has_unsent_messages(); }
   bool ended() const override { return call_->ended(); }
 
  private:

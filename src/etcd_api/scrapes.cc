@@ -22,11 +22,6 @@ HttpReply CopyOfPage(const HttpReply& page) {
   return {.content_type = page.content_type, .body = page.body};
 }
 
-// Scrapes need no permission, so only small holders get scarce memory for them.
-bool MayScrape(const memory::Account& account) {
-  return account.IsSmall(0) || !account.pool().IsScarce(account.port());
-}
-
 }  // namespace
 
 Scrapes::Scrapes(const Node& node, const http_api::Lanes& lanes)
@@ -75,7 +70,8 @@ void Scrapes::Enqueue(const Sender& sender, const HttpReplyCallback& respond) {
 
 void Scrapes::Reply(const Sender& sender, const HttpReplyCallback& respond) const {
   lanes_.Convert(sender, latest_->body.size(), [account = sender.account, page = latest_, respond] {
-    respond(MayScrape(*account) ? CopyOfPage(*page) : TooManyScrapesReply());
+    respond(account->Allows({memory::Purpose::kScrape}) ? CopyOfPage(*page)
+                                                        : TooManyScrapesReply());
   });
 }
 

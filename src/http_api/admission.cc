@@ -197,7 +197,8 @@ bool AdmittedRequest::TryReserve(std::string& body) {
 // the memory.
 bool AdmittedRequest::MustDropResult() const {
   const memory::Account& account = *exchange_.request.account;
-  return !exchange_.features.result_limits && account.pool().Available(account.port()) == 0;
+  return !exchange_.features.result_limits &&
+         !account.Allows({memory::Purpose::kUnboundedResult, /*bytes=*/1});
 }
 
 void AdmittedRequest::Reject(HttpLoad::Limit limit, const std::string& reason) {

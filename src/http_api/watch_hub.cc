@@ -30,16 +30,17 @@ bool ChargeAnyReader(memory::Charge& charge, const std::vector<WatchHub::Reader>
                      std::size_t bytes) {
   if (charge.account() != nullptr && charge.TryResize(bytes)) return true;
   charge = {};
-  const auto found = std::ranges::find_if(
-      readers, [bytes](const WatchHub::Reader& reader) { return reader.account->HasRoom(bytes); });
+  const auto found = std::ranges::find_if(readers, [bytes](const WatchHub::Reader& reader) {
+    return reader.account->AskForBuffer(bytes);
+  });
   if (found == readers.end()) return false;
   charge = memory::Charge(found->account, bytes);
   return true;
 }
 
-// A page that needs almost the whole pool would be read again for ever, so its error is final.
+// The error is final if the page can never fit.
 tl::unexpected<Error> NoRoomForEvents(const memory::Account& account, std::size_t bytes) {
-  if (bytes > account.pool().limit(account.port()) / 4 * 3) {
+  if (bytes > account.BudgetFor(memory::Budget::kEventPage)) {
     return tl::make_unexpected(internal::MakeError(
         ErrorCode::kTooLarge, ErrorClass::kFinal,
         "the events of one write exceed this node's memory for clients (--memory). Read the range "

@@ -1,11 +1,4 @@
-// Charges memory to a connection and its user, and decides whether they may take more.
-//
-// The rule is a dynamic threshold, as in the shared buffers of network switches: a holder may grow
-// only while it holds less than a multiple of what remains free. The threshold falls as the pool
-// fills, so the largest holder reaches it first, and no holder can take everything.
-//
-// Without users, hundreds of one client's connections can still fill the pool together, until they
-// are closed as stalled. Its last quarter is therefore kept for small and modest holders.
+// Charges memory to a connection and its user, and applies the decisions of policy.h.
 #pragma once
 
 #include <algorithm>
@@ -16,6 +9,7 @@
 #include <string_view>
 #include <utility>
 
+#include "src/memory/policy.h"
 #include "src/memory/pool.h"
 
 namespace quorate::memory {
@@ -26,20 +20,9 @@ inline constexpr std::string_view kUnknownUser = "?";
 // The memory of one connection. An account and its charges belong to one thread.
 class Account {
  public:
-  // A holder of at most this much may use the whole pool. Higher limits would protect larger
-  // requests from overload, but fewer holders could then exhaust the pool.
-  static constexpr std::size_t kSmallConnectionBytes = 128 << 10;
-  static constexpr std::size_t kSmallUserBytes = 1 << 20;
-  // A modest holder has at most this much, and at most a twelfth of the pool. Its user has at most
-  // twice that.
-  static constexpr std::size_t kMaxModestBytes = std::size_t{8} << 20;
   // A connection without a user counts as modest this long after it opened, was last denied memory,
   // or last asked for more than a modest amount.
   static constexpr std::chrono::seconds kProbation{1};
-  // The multiples of the free memory that one holder may have. A lone connection thus leaves a
-  // third to others, and a lone user a quarter.
-  static constexpr std::size_t kConnectionFactor = 2;
-  static constexpr std::size_t kUserFactor = 3;
 
   Account(std::shared_ptr<Pool> pool, Port port) : pool_(std::move(pool)), port_(port) {}
   ~Account() { SetOverhead(0); }
@@ -63,40 +46,29 @@ class Account {
   }
   bool is_gateway() const { return is_gateway_; }
 
-  // Whether the connection may take `bytes` more for its input, which is rejected otherwise.
-  // A reply reserves its memory instead: see Charge::TryReserve() and acquire.h.
-  bool HasRoom(std::size_t bytes) const {
-    return IsSmall(bytes) ? bytes <= pool_->AvailableToSmall(port_) : HasRoomAboveSmall(bytes);
-  }
-  // The same for a new request to a gateway that has `in_flight` others.
-  bool HasRoomForRequest(std::size_t bytes, std::size_t in_flight) const;
-  // The same for memory that stays in use indefinitely, such as that of a watch. A crowd could
-  // otherwise occupy the last quarter of the pool for good.
-  bool HasRoomToKeep(std::size_t bytes) const;
+  // Decides the claim, and starts a probation if the decision says so. It charges nothing.
+  bool Ask(const Claim& claim) { return IsPlainlyGranted(claim) || AskPolicy(claim); }
+  bool AskForBuffer(std::size_t bytes) { return Ask({Purpose::kBuffer, bytes}); }
+  // The same answer without any effect, for the purposes that never start a probation.
+  bool Allows(const Claim& claim) const { return DecisionOn(claim).granted; }
+  std::size_t BudgetFor(Budget budget) const { return memory::BudgetFor(pool(), budget); }
   // Whether the connection would still be a small or a modest holder with `bytes` more.
   bool IsSmall(std::size_t bytes) const {
-    return held_ + bytes <= kSmallConnectionBytes && held_by_user() + bytes <= kSmallUserBytes;
+    return memory::IsSmall({.held = held_, .held_by_user = held_by_user()}, bytes);
   }
-  bool IsModest(std::size_t bytes) const;
-  std::size_t modest_limit() const;
+  bool IsModest(std::size_t bytes) const { return memory::IsModest(pool(), State(bytes), bytes); }
+  std::size_t modest_limit() const { return ModestLimit(pool_->limit(port_)); }
+  bool IsMemoryScarce() const { return pool().IsScarce(); }
+  // For error messages: the bytes that the port cannot use at present, and its limit.
+  std::pair<std::size_t, std::size_t> PoolUsage() const;
   // Makes the waiters of the pool test their conditions again, as a release would.
   void WakeWaiters() const { pool_->OnRelease(); }
-  // Records that another limit has denied memory to the connection.
-  void StartProbation() const { probation_ends_ = Clock::now() + kProbation; }
-  // Memory is scarce, and this connection or its user is above the threshold. The port should
-  // take back what it can, from its largest account first, and ask again after each.
-  bool MustShrink() const;
-  // Memory is scarce, and a stalled connection that holds `bytes` should be closed. Many equal
-  // holders stop just below the threshold, and what they leave would never suffice for a reply.
-  bool MustNotStall(std::size_t bytes) const;
-  // The user is above the threshold, and its connections to all ports alone fill half of the pool.
-  bool HasTooManyConnections() const;
+  void StartProbation() { probation_ends_ = Clock::now() + kProbation; }
 
   std::size_t held() const { return held_; }
   bool has_waiters() const { return waiters_ > 0; }
   bool has_user() const { return user_ != nullptr; }
   const std::string& user() const { return user_name_; }
-  const Pool& pool() const { return *pool_; }
   Port port() const { return port_; }
 
  private:
@@ -104,23 +76,6 @@ class Account {
   friend class WaitQueue;
   using Clock = std::chrono::steady_clock;
 
-  static constexpr std::size_t kTinyBytes = 16 << 10;  // a holder of this much never has to shrink
-  // A large reservation leaves this fraction of the pool free: 200 requests in the smallest pool.
-  static constexpr std::size_t kHeadroomDivisor = 32;
-  // A modest holder has at most this fraction of the pool, so that it fits into the eighth between
-  // Pool::kLargeShare and Pool::kModestShare.
-  static constexpr std::size_t kModestDivisor = 12;
-  // Connections on probation may use the rest of that eighth, which is this fraction of the pool.
-  static constexpr std::size_t kNewcomerDivisor = 24;
-  // Holders of similar or smaller size are a crowd once they have this fraction of the pool. It is
-  // well above the gateways' own memory, and leaves enough for a waiter with precedence.
-  static constexpr std::size_t kCrowdDivisor = 8;
-  // Small holders must shrink once less than this fraction of the pool is free. That is the part
-  // above Pool::kGatewayShare, which only they can fill.
-  static constexpr std::size_t kLastReserveDivisor = 16;
-  // In a scarce pool, a stalled transfer may keep this fraction of the free memory. Evicting a
-  // smaller one would gain little.
-  static constexpr std::size_t kStalledDivisor = 8;
   // The shared counters change in steps, because atomic operations are slow.
   static constexpr std::size_t kStepBytes = 2 << 10;
 
@@ -131,17 +86,18 @@ class Account {
   void Report();
   void ChangeUser(std::string_view user);
   std::size_t held_by_user() const { return user_ == nullptr ? 0 : user_->held.load(); }
-  std::size_t overhead_of_user() const {
-    return user_ == nullptr ? 0 : user_->overhead.load(std::memory_order_relaxed);
+  PoolState pool() const { return pool_->State(port_); }
+  HolderState State(std::size_t claimed) const;
+  Decision DecisionOn(const Claim& claim) const {
+    return Decide(pool(), State(claim.bytes), claim);
   }
-  std::size_t total_of_user() const { return held_by_user() + overhead_of_user(); }
-  std::size_t CountedForUser() const;
-  bool MayReserve(std::size_t bytes) const;
-  bool HasRoomAboveSmall(std::size_t bytes) const;
-  bool HasRoomAsNewcomer(std::size_t bytes) const;
-  bool IsInCrowd(std::size_t bytes) const;
-  std::size_t AvailableAboveSmall() const { return pool_->Available(port_, Pool::kModestShare); }
-  bool IsBelowThreshold(std::size_t free, std::size_t added = 0) const;
+  bool AskPolicy(const Claim& claim);
+  // A shortcut for nearly all requests, which saves reading the clock. Decide() grants these too.
+  bool IsPlainlyGranted(const Claim& claim) const {
+    const bool is_plain = claim.purpose == Purpose::kBuffer || claim.purpose == Purpose::kRequest ||
+                          (claim.purpose == Purpose::kReply && claim.bytes <= kTinyBytes);
+    return is_plain && IsSmall(claim.bytes) && claim.bytes <= pool().FreeForSmall();
+  }
 
   const std::shared_ptr<Pool> pool_;
   const Port port_;
@@ -152,7 +108,7 @@ class Account {
   std::size_t overhead_ = 0;
   std::size_t waiters_ = 0;  // in Acquire()
   bool is_gateway_ = false;
-  mutable Clock::time_point probation_ends_ = Clock::now() + kProbation;
+  Clock::time_point probation_ends_ = Clock::now() + kProbation;
 };
 
 // Counts bytes in an account until it is destroyed. It moves with the bytes, so that nobody has
@@ -180,17 +136,11 @@ class Charge {
   }
   // Grows only if the account has room.
   [[nodiscard]] bool TryResize(std::size_t bytes) {
-    if (bytes > bytes_ && account_ != nullptr && !account_->HasRoom(bytes - bytes_)) return false;
-    Resize(bytes);
-    return true;
+    if (bytes < bytes_) Resize(bytes);
+    return TryGrow(Purpose::kBuffer, bytes);
   }
   // Grows to at least `bytes` for a reply, if Acquire() would grant the difference.
-  [[nodiscard]] bool TryReserve(std::size_t bytes) {
-    if (bytes <= bytes_) return true;
-    if (account_ != nullptr && !account_->MayReserve(bytes - bytes_)) return false;
-    Resize(bytes);
-    return true;
-  }
+  [[nodiscard]] bool TryReserve(std::size_t bytes) { return TryGrow(Purpose::kReply, bytes); }
   // Moves up to `bytes` into a new charge.
   Charge Split(std::size_t bytes) {
     Charge part(account_);
@@ -208,6 +158,13 @@ class Charge {
   const std::shared_ptr<Account>& account() const { return account_; }
 
  private:
+  bool TryGrow(Purpose purpose, std::size_t bytes) {
+    if (bytes <= bytes_) return true;
+    if (account_ != nullptr && !account_->Ask({purpose, bytes - bytes_})) return false;
+    Resize(bytes);
+    return true;
+  }
+
   std::shared_ptr<Account> account_;
   std::size_t bytes_ = 0;
 };

@@ -60,11 +60,7 @@ class WaitQueue : public std::enable_shared_from_this<WaitQueue> {
   static constexpr std::chrono::microseconds kPausePerLine{5};
   // A grant starts a read, so other handlers run after this many.
   static constexpr int kGrantsPerPass = 32;
-  // The waiters may keep this fraction of the pool. Two ports together still leave room for
-  // replies.
-  static constexpr std::size_t kKeptDivisor = 4;
 
-  bool KeepsTooMuch(const Need& need) const;
   Line& LineOf(const Need& need);
   void RunAt(Clock::time_point time);
   void Pass();
@@ -92,7 +88,7 @@ class WaitQueue : public std::enable_shared_from_this<WaitQueue> {
 };
 
 Ticket WaitQueue::Add(Need need, Acquired done) {
-  if (KeepsTooMuch(need)) {
+  if (need.kept_bytes > 0 && !need.account->Allows({Purpose::kWait, 0, kept_bytes_})) {
     need.deadline = {};
     need.kept_bytes = 0;
   }
@@ -123,13 +119,6 @@ Acquired WaitQueue::Remove(std::uint64_t id) {
   --waiter.need.account->waiters_;
   RunAt(next_pass_);
   return std::move(waiter.done);
-}
-
-// One user's waiters do not keep out those of a user who holds little.
-bool WaitQueue::KeepsTooMuch(const Need& need) const {
-  const Account& account = *need.account;
-  if (need.kept_bytes == 0 || (account.has_user() && account.IsModest(0))) return false;
-  return kept_bytes_ > account.pool().limit(account.port()) / kKeptDivisor;
 }
 
 WaitQueue::Line& WaitQueue::LineOf(const Need& need) {

@@ -25,8 +25,8 @@ struct Need {
   // The memory that the waiter keeps meanwhile, such as a large request. Waiters that filled the
   // pool would wait for each other, so the wait fails at once if they keep too much together.
   std::size_t kept_bytes = 0;
-  // A further condition without side effects. If it becomes true without a release, call
-  // Account::WakeWaiters().
+  // A further condition, whose only effect may be to start a probation. If it becomes true without
+  // a release, call Account::WakeWaiters().
   std::function<bool()> is_ready{};
 };
 

@@ -2,7 +2,8 @@
 //
 //   plan.h          this file: divides the budget between purposes
 //   pool.h          the part for the requests and replies of all ports
-//   account.h       one connection's share of that part
+//   policy.h        the rules for sharing that part
+//   account.h       one connection's share
 //   acquire.h       the wait for memory (precedence.h: for large replies)
 //   payload.h       a reply and its memory
 //   heap_trimmer.h  returns freed memory to the kernel

@@ -4,13 +4,6 @@
 #include <utility>
 
 namespace quorate::memory {
-namespace {
-
-std::size_t Remainder(std::size_t limit, std::size_t used) {
-  return limit - std::min(limit, used);
-}
-
-}  // namespace
 
 Pool::Pool(std::size_t limit, std::size_t native_limit)
     : limit_(limit), native_limit_(std::min(limit, native_limit)) {}
@@ -19,19 +12,15 @@ std::size_t Pool::used() const {
   return used(Port::kNative) + used(Port::kHttp) + used(Port::kEtcd) + used(Port::kSockets);
 }
 
-std::size_t Pool::Available(Port port) const {
-  return std::min(Remainder(limit_, used()), Remainder(limit(port), used(port)));
-}
-
-std::size_t Pool::Available(Port port, std::size_t sixteenths) const {
-  return std::min(Remainder(limit_ / 16 * sixteenths, used()),
-                  Remainder(limit(port) / 16 * sixteenths, used(port)));
-}
-
-std::size_t Pool::AvailableToSmall(Port port) const {
-  return std::min(
-      Remainder(limit_, Remainder(used(), forwarded_.load())),
-      Remainder(limit(port), Remainder(used(port), port == Port::kNative ? forwarded_.load() : 0)));
+PoolState Pool::State(Port port) const {
+  const std::size_t forwarded = forwarded_.load();
+  return {.limit = limit(port),
+          .used = used(port),
+          .total_limit = limit_,
+          .total_used = used(),
+          .forwarded = port == Port::kNative ? forwarded : 0,
+          .total_forwarded = forwarded,
+          .awaited = awaited()};
 }
 
 std::size_t Pool::awaited() const {

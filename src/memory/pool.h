@@ -12,6 +12,7 @@
 #include <string_view>
 
 #include "client/common/mutex.h"
+#include "src/memory/policy.h"
 #include "src/memory/size_classes.h"
 
 namespace quorate::memory {
@@ -25,29 +26,14 @@ class Pool {
  public:
   using Counter = std::atomic<std::size_t>;
 
-  // The sixteenths of the pool that each kind of holder (account.h) may fill. Each step is a
-  // reserve that the kinds before it cannot exhaust.
-  static constexpr std::size_t kLargeShare = 12;  // with a user, kModestShare applies
-  static constexpr std::size_t kModestShare = 14;
-  static constexpr std::size_t kGatewayShare = 15;
-
   // `native_limit` is a further limit for the native port alone.
   explicit Pool(std::size_t limit, std::size_t native_limit = SIZE_MAX);
 
   std::size_t limit(Port port) const { return port == Port::kNative ? native_limit_ : limit_; }
   std::size_t used() const;
   std::size_t used(Port port) const { return counter(port).load(); }
-
-  // The bytes that are free for this port.
-  std::size_t Available(Port port) const;
-  // The same for a holder that may use only this many sixteenths of the pool.
-  std::size_t Available(Port port, std::size_t sixteenths) const;
-  // A small holder may take all that is free, without counting what gateways hold on the client
-  // port. They have reserved for those requests and replies themselves, so a wave of replies counts
-  // twice for a moment.
-  std::size_t AvailableToSmall(Port port) const;
-  // Large holders have taken almost all that they may. The port should now close stalled ones.
-  bool IsScarce(Port port) const { return Available(port, kLargeShare) < limit(port) / 8; }
+  // For the functions of policy.h. Other threads may change the counters while it reads them.
+  PoolState State(Port port) const;
 
   // The room that large holders must leave for a waiter with precedence (precedence.h), or 0.
   std::size_t awaited() const;

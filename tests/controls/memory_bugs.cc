@@ -16,7 +16,7 @@ HttpReplyCallback DropWhileScarce(const HttpRequest& request, HttpReplyCallback 
   if (!drops_replies) return respond;
   return [account = request.account, respond = std::move(respond)](HttpReply reply) {
     const bool is_large = reply.next_chunk || reply.body.size() > (64 << 10);
-    if (is_large && account->pool().IsScarce(account->port())) {
+    if (is_large && account->IsMemoryScarce()) {
       reply.body.clear();
       reply.next_chunk = [](const auto& sink) { sink({.then = HttpChunk::Then::kAbort}); };
     }

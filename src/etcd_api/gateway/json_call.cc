@@ -152,9 +152,9 @@ std::size_t JsonCall::MemoryToSend(std::size_t bytes) const {
 }
 
 // Small messages have no reservation, so a stream without memory must first send what it has.
-bool JsonCall::writable() const {
+bool JsonCall::writable() {
   if (queued_bytes_ < kShortLineBytes) return true;
-  if (queued_bytes_ < kMaxQueuedLineBytes && memory()->HasRoom(kShortLineBytes)) return true;
+  if (queued_bytes_ < kMaxQueuedLineBytes && memory()->AskForBuffer(kShortLineBytes)) return true;
   was_unwritable_ = true;
   return false;
 }

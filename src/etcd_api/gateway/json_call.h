@@ -46,8 +46,8 @@ class JsonCall final : public Call, public std::enable_shared_from_this<JsonCall
   void Send(Message message) override;
   void SendPieces(LargeMessage pieces) override;
   void Finish(const Status& status) override;
-  bool writable() const override;
-  bool has_unsent_messages() const override { return queued_bytes_ > 0; }
+  bool writable() override;
+  bool has_unsent_messages() override { return queued_bytes_ > 0; }
   bool ended() const override { return ended_; }
 
  private:
@@ -97,7 +97,7 @@ class JsonCall final : public Call, public std::enable_shared_from_this<JsonCall
   bool flush_posted_ = false;
   std::size_t queued_bytes_ = 0;  // includes the chunk that is being written
   std::size_t writing_bytes_ = 0;
-  mutable bool was_unwritable_ = false;
+  bool was_unwritable_ = false;
   ChunkSink sink_;  // set while the connection waits for a chunk
 };
 

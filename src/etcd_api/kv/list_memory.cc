@@ -7,7 +7,7 @@ namespace quorate::etcd_api::kv {
 bool ListMemory::TryResize(std::size_t bytes) {
   const std::size_t held = std::max(bytes, reserved_);
   if (held > charge_.bytes()) {
-    if (!owns_restart_ && !OthersLeaveRoom(held)) return false;
+    if (!owns_restart_ && !AskBesideOthers(held)) return false;
     memory::Charge more(charge_.account());
     if (!more.TryReserve(held - charge_.bytes())) return false;
     Add(std::move(more));
@@ -22,14 +22,14 @@ bool ListMemory::TryResize(std::size_t bytes, memory::Charge& reservation) {
 }
 
 // A modest response reserves enough to complete, unless it turns out to be large.
-memory::Need ListMemory::NeedToRestart(std::size_t bytes, bool may_grow) const {
+memory::Need ListMemory::NeedToRestart(std::size_t bytes, bool may_grow) {
   const std::size_t others = charge_.account()->held() - charge_.bytes();
   const std::size_t modest_room = ModestLimit() - std::min(ModestLimit(), others);
   const std::size_t reserved = may_grow ? std::max(bytes, modest_room) : bytes;
   return {.account = charge_.account(),
           .bytes = reserved - charge_.bytes(),
           .is_ready = [this, reserved] {
-            return OthersLeaveRoom(reserved) && (reserved <= ModestLimit() || !shared_.restarted);
+            return AskBesideOthers(reserved) && (reserved <= ModestLimit() || !shared_.restarted);
           }};
 }
 
@@ -54,20 +54,12 @@ memory::Charge ListMemory::Take() {
   return all;
 }
 
-bool ListMemory::OthersLeaveRoom(std::size_t bytes) const {
-  if (bytes <= memory::Account::kSmallConnectionBytes) return true;
+bool ListMemory::AskBesideOthers(std::size_t bytes) {
+  if (bytes <= memory::kSmallConnectionBytes) return true;
   const std::size_t& total = TotalFor(bytes);
   const std::size_t own = &total == &TotalFor(charge_.bytes()) ? charge_.bytes() : 0;
-  const memory::Account& account = *charge_.account();
-  const bool modest = account.IsModest(bytes - std::min(bytes, charge_.bytes()));
-  // The fractions of the pool that other lists may hold. Lists leave room for other replies, and
-  // large holders leave room for the lists of modest ones.
-  constexpr std::size_t kModestListsDivisor = 2;
-  constexpr std::size_t kLargeListsDivisor = 4;
-  const bool fits = total - own < account.pool().limit(account.port()) /
-                                      (modest ? kModestListsDivisor : kLargeListsDivisor);
-  if (!fits && !modest) account.StartProbation();
-  return fits;
+  const std::size_t growth = bytes - std::min(bytes, charge_.bytes());
+  return charge_.account()->Ask({memory::Purpose::kList, growth, total - own});
 }
 
 std::size_t& ListMemory::TotalFor(std::size_t bytes) const {

@@ -8,7 +8,7 @@
 // Modest and large responses each stop growing at a quarter of the pool. Their pages need memory at
 // the client port, so responses that filled the pool would all wait for each other. The separate
 // limits keep large responses from delaying modest ones. A caller that is a modest holder itself
-// (memory/account.h) may go beyond the limit, so that a crowd of other callers does not delay it.
+// (memory/policy.h) may go beyond the limit, so that a crowd of other callers does not delay it.
 #pragma once
 
 #include <cstddef>
@@ -39,7 +39,7 @@ class ListMemory {
   [[nodiscard]] bool TryResize(std::size_t bytes, memory::Charge& reservation);
   // What another attempt must wait for: `bytes` in all, and more if the response may grow beyond
   // them. The result refers to this object.
-  memory::Need NeedToRestart(std::size_t bytes, bool may_grow = true) const;
+  memory::Need NeedToRestart(std::size_t bytes, bool may_grow = true);
   void Restart(memory::Charge acquired);
   // Ends an attempt, of which `bytes` remain.
   void Settle(std::size_t bytes);
@@ -47,7 +47,7 @@ class ListMemory {
   memory::Charge Take();
 
  private:
-  bool OthersLeaveRoom(std::size_t bytes) const;
+  bool AskBesideOthers(std::size_t bytes);
   std::size_t ModestLimit() const { return charge_.account()->modest_limit(); }
   std::size_t& TotalFor(std::size_t bytes) const;
   void Add(memory::Charge more);

@@ -120,8 +120,7 @@ class KeepAliveStream final : public Call::Listener,
     return (held + counts_->total) * kRenewalBytes < kKeepAliveMemoryBytes;
   }
 
-  // Other calls may have taken the connection's memory. Keep-alives then use the reserve, and
-  // leave half of it to health checks and administration.
+  // Other calls may have taken the connection's memory. Keep-alives then use the reserve.
   bool TryCharge(std::size_t bytes) {
     if (memory_.TryResize(bytes)) {
       reserve_ = {};
@@ -133,7 +132,7 @@ class KeepAliveStream final : public Call::Listener,
       reserve_.account()->SetUser(user_);
     }
     return reserve_.TryResize(bytes - memory_.bytes()) &&
-           pool->used() < pool->limit(memory::Port::kEtcd) / 2;
+           reserve_.account()->Allows({memory::Purpose::kKeepAlive});
   }
 
   const ExchangePtr exchange_;

@@ -79,9 +79,10 @@ class Call {
   virtual void Finish(const Status& status) = 0;
 
   // False while so much is queued that a stream should wait for Listener::OnWritable().
-  virtual bool writable() const = 0;
+  // It may ask for memory, and so start a probation.
+  virtual bool writable() = 0;
   // True while a queued message has not been passed to the connection completely.
-  virtual bool has_unsent_messages() const { return !writable(); }
+  virtual bool has_unsent_messages() { return !writable(); }
   // True after Finish() or a cancellation.
   virtual bool ended() const = 0;
 };

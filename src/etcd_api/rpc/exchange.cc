@@ -98,10 +98,8 @@ void Exchange::AddCertificate(const Certificate& certificate, const Token& token
   }
 }
 
-// One connection can have a little more than half of the pool.
 std::size_t Exchange::MaxResponseBytes() const {
-  const memory::Account& account = *call->memory();
-  return std::min(kMaxResponseMessageBytes, account.pool().limit(account.port()) / 2);
+  return std::min(kMaxResponseMessageBytes, call->memory()->BudgetFor(memory::Budget::kResponse));
 }
 
 Status Exchange::ResponseTooLargeStatus() const {

@@ -86,7 +86,7 @@ void Feed::OnPage(Result<ChangePage> page, memory::Charge charge) {
       while (const auto ticket = ranges_.Find(change.key)) WakeWaiter(*ticket, change.revision - 1);
     }
     const auto& account = window_.memory().account();
-    window_.Trim(account->HasRoom(kSmallPageBytes) ? window_bytes_ : 0);
+    window_.Trim(account->AskForBuffer(kSmallPageBytes) ? window_bytes_ : 0);
     window_.Append(*std::move(page), std::move(charge));
   } else {
     error_ = std::move(page.error());

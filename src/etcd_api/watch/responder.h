@@ -27,7 +27,7 @@ class Responder {
   explicit Responder(ExchangePtr exchange) : exchange_(std::move(exchange)) {}
 
   // False if the call has ended, or if the client must first read what was sent.
-  bool ready() const { return !exchange_->call->ended() && exchange_->call->writable(); }
+  bool ready() { return !exchange_->call->ended() && exchange_->call->writable(); }
   const std::shared_ptr<memory::Account>& memory() const { return exchange_->call->memory(); }
   boost::asio::io_context& loop() const { return exchange_->node.loop; }
   // The reservation that Events() or Part() needs, which is 0 for a short message.

@@ -60,14 +60,14 @@ void Stream::Reserve(Request& request) const {
   if (request.kind != pb::WatchRequest::kCreateRequest || !request.refusal.empty()) return;
   Range& range = spec.interest.range;
   const std::size_t bytes = kWatchStateBytes + range.first.size() + range.last.size();
-  if (responder_.memory()->HasRoomToKeep(bytes)) return spec.memory.Resize(bytes);
+  if (responder_.memory()->Ask({memory::Purpose::kWatch, bytes})) return spec.memory.Resize(bytes);
   const Range released = std::move(range);
   request.refusal = kNoMemoryReason;
 }
 
-bool Stream::MustPause() const {
+bool Stream::MustPause() {
   return requests_.size() >= kMaxQueuedRequests ||
-         (!requests_.empty() && !responder_.memory()->HasRoom(sizeof(Request)));
+         (!requests_.empty() && !responder_.memory()->AskForBuffer(sizeof(Request)));
 }
 
 Stream::Request Stream::ParseCreation(const pb::WatchCreateRequest& create) const {

@@ -51,7 +51,7 @@ class Stream final : public Call::Listener, public std::enable_shared_from_this<
 
   Request ParseCreation(const pb::WatchCreateRequest& create) const;
   void Reserve(Request& request) const;
-  bool MustPause() const;
+  bool MustPause();
   void Schedule();
   void Run();
   void ExecuteRequests();

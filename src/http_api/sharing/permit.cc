@@ -11,22 +11,8 @@ namespace {
 constexpr std::size_t kSmallExpectedBytes = 16 << 10;
 // The memory of a request without its messages, which its port has charged.
 constexpr std::size_t kRequestStateBytes = 3 << 10;
-// A smaller pool has too little spare memory for a burst of large results, all of whose writes
-// would be rejected once.
-constexpr std::size_t kSmallPoolBytes = 256 << 20;
 // A connection with this much unsent output reads more slowly than it asks.
 constexpr std::size_t kBacklogBytes = 256 << 10;
-
-// Memory that nobody misses, with which a write saves an unexpected result a second round trip.
-// It is a 32nd of what is free in the pool's first quarter. Beyond that, and until memory is
-// scarce, it is still enough for a thousand writes with small results.
-std::size_t SpareBytes(const memory::Pool& pool, memory::Port port) {
-  constexpr std::size_t kIdlePoolDivisor = 32;
-  constexpr std::size_t kBusyPoolDivisor = 1'024;
-  if (pool.awaited() > 0) return 0;
-  return std::max(pool.Available(port, /*sixteenths=*/4) / kIdlePoolDivisor,
-                  pool.Available(port, /*sixteenths=*/10) / kBusyPoolDivisor);
-}
 
 }  // namespace
 
@@ -39,9 +25,8 @@ bool TryChargeRequest(memory::Charge& charge, std::size_t bytes) {
 bool Permit::SetPlan(const Lanes& lanes, const CallPlan& plan) {
   lanes_ = &lanes;
   plan_ = plan;
-  const memory::Account& account = *request_.account;
   plan_.demand.starts_slowly = plan.demand.writes && plan.demand.returns_values &&
-                               account.pool().limit(account.port()) < kSmallPoolBytes;
+                               !request_.account->Allows({memory::Purpose::kResultBurst});
   return TryChargeRequest(memory_, plan.memory_bytes);
 }
 
@@ -76,25 +61,21 @@ bool Permit::ReserveExpectedReply() {
   const memory::Account& account = *request_.account;
   const bool is_behind = request_.usage->unsent_bytes >= kBacklogBytes ||
                          (plan_.demand.writes && account.has_waiters());
-  if (!is_small && !is_behind && account.pool().IsScarce(account.port())) return true;
+  if (!is_small && !is_behind && !account.Allows({memory::Purpose::kGuessedReply})) return true;
   if (TryReserve(bytes) || is_small || !is_behind) return true;
   needed_bytes_ = bytes;
   return false;
 }
 
 void Permit::ReserveSpareMemory() {
-  const memory::Account& account = *request_.account;
-  const std::size_t spare = std::min(SpareBytes(account.pool(), account.port()),
+  const std::size_t spare = std::min(request_.account->BudgetFor(memory::Budget::kSpareResult),
                                      ConnectionUsage::kMaxReplyBytes * plan_.expansion);
   memory_.Resize(std::max(memory_.bytes(), spare));
 }
 
 std::size_t Permit::MemoryForResult(std::size_t bytes) const {
-  const memory::Account& account = *request_.account;
-  // The worst case is rare, and more than this fraction of a small pool may never be free.
-  constexpr std::size_t kMaxResultDivisor = 4;
   return std::min(bytes * plan_.expansion,
-                  account.pool().limit(account.port()) / kMaxResultDivisor);
+                  request_.account->BudgetFor(memory::Budget::kExpectedResult));
 }
 
 // NOLINTBEGIN(misc-no-recursion): the handlers run later

@@ -80,7 +80,7 @@ Validation<wire::Error> ClientRegistry::ValidateShare(const ClientConnection& cl
   const auto access = deps_.authorizer.enforced_access();
   if (access == nullptr) return {};
   ChargeToUser(client, access.get());
-  if (!client.memory->is_gateway() && client.memory->HasTooManyConnections()) {
+  if (!client.memory->is_gateway() && !client.memory->Allows({memory::Purpose::kUserConnections})) {
     return tl::make_unexpected(OutOfMemory(*client.memory));
   }
   const std::size_t shared = max_connections() - max_connections() / 16;
@@ -129,7 +129,7 @@ const char* ClientRegistry::DisconnectReason(const ClientConnection& client, raf
   }
   // When memory is scarce, a client that reads nothing is disconnected however little is queued.
   const std::size_t threshold =
-      deps_.memory.IsScarce(memory::Port::kNative) ? 0 : deps_.limits.pause_output_bytes;
+      deps_.memory.State(memory::Port::kNative).IsScarce() ? 0 : deps_.limits.pause_output_bytes;
   const auto blocked = connection.blocked_since();
   if (connection.queued_bytes() > threshold && blocked &&
       now - *blocked > deps_.limits.stalled_timeout) {

@@ -14,13 +14,11 @@ namespace {
 
 constexpr raft::Duration kReclaimInterval{100'000};
 
-// One holder's watches may fill more than half of the pool. A few large requests beside them make
-// memory scarce for a moment, which is no reason to end them.
 bool MustEndWatches(const memory::Pool& pool, const ClientRegistry& clients) {
-  if (pool.Available(memory::Port::kNative, memory::Pool::kLargeShare) == 0) return true;
   std::size_t watch_bytes = 0;
   for (const auto& client : clients.all()) watch_bytes += client->watch_bytes;
-  return watch_bytes > pool.limit(memory::Port::kNative) / 16 * (memory::Pool::kLargeShare - 1);
+  const memory::Claim claim{memory::Purpose::kAllWatches, watch_bytes};
+  return !memory::Decide(pool.State(memory::Port::kNative), {}, claim).granted;
 }
 
 // Requests in flight end by themselves. Watches and unfinished transfers wait for the client. A
@@ -28,8 +26,11 @@ bool MustEndWatches(const memory::Pool& pool, const ClientRegistry& clients) {
 bool HoldsIdleMemory(const ClientConnection& client, raft::Time now, bool end_watches) {
   const memory::Account& account = *client.memory;
   if (account.is_gateway()) return false;
-  if (client.connection->HasStalled(now)) return account.MustNotStall(account.held());
-  return end_watches && client.watch_bytes > account.held() / 2 && account.MustShrink();
+  if (client.connection->HasStalled(now)) {
+    return !account.Allows({memory::Purpose::kStalledTransfer, account.held()});
+  }
+  return end_watches && client.watch_bytes > account.held() / 2 &&
+         !account.Allows({memory::Purpose::kHolding});
 }
 
 }  // namespace
@@ -46,11 +47,11 @@ bool MemoryReclaimer::Reclaim() {
   }
   std::ranges::sort(idle, std::greater(),
                     [](const auto& client) { return client->memory->held(); });
-  const std::size_t enough = pool_.limit(memory::Port::kNative) / 2;
-  std::size_t free = pool_.Available(memory::Port::kNative);
+  std::size_t missing =
+      memory::BudgetFor(pool_.State(memory::Port::kNative), memory::Budget::kReclaim);
   for (const auto& client : idle) {
-    if (free >= enough) break;
-    free += client->memory->held();
+    if (missing == 0) break;
+    missing -= std::min(missing, client->memory->held());
     clients_.Evict(*client, OutOfMemory(*client->memory));
   }
   return true;

@@ -16,7 +16,7 @@ class MemoryReclaimer {
       : pool_(pool), clients_(clients) {}
 
   // Cheap enough for every pass of the loop. Returns true if it has tried to reclaim memory.
-  bool OnPass() { return pool_.IsScarce(memory::Port::kNative) && Reclaim(); }
+  bool OnPass() { return pool_.State(memory::Port::kNative).IsScarce() && Reclaim(); }
 
  private:
   bool Reclaim();

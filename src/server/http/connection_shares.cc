@@ -37,9 +37,9 @@ ConnectionCensus CountConnections(std::span<const PortConnection::List> stages) 
 bool IsSurplusConnection(const PortConnection& connection, PortConnection::Clock::time_point now) {
   if (connection.stage() != PortConnection::Stage::kIdle) return false;
   const memory::Account& account = connection.account();
-  if (account.has_user()) return account.HasTooManyConnections();
+  if (account.has_user()) return !account.Allows({memory::Purpose::kUserConnections});
   return !connection.used() && now - connection.opened_at() >= kHttpScarceTimeout &&
-         account.pool().Available(account.port(), memory::Pool::kLargeShare) == 0;
+         !account.Allows({memory::Purpose::kUnusedConnection});
 }
 
 void ChargeToViewer(const HttpRequest& request) {

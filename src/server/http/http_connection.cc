@@ -225,7 +225,8 @@ bool HttpConnection::ReserveRequest() {
   if (request_memory_.account() == nullptr) request_memory_ = memory::Charge(request_.account);
   if (request_memory_.TryResize(bytes)) return true;
   if (stage() == Stage::kBusy &&
-      request_.account->HasRoomForRequest(bytes, load_.requests + load_.streams)) {
+      request_.account->Ask(
+          {memory::Purpose::kRequest, bytes, bytes * (load_.requests + load_.streams)})) {
     request_memory_.Resize(bytes);
     return true;
   }

@@ -62,7 +62,7 @@ void HttpServer::SetLimits() {
   reserve_account_ = load_.NewReserveAccount();
   tls_bytes_ = security_.options().enabled() ? kHttpTlsBytes : 0;
   const std::size_t affordable =
-      account_->pool().limit(load_.port) / 3 / (profile_.connection_bytes + tls_bytes_);
+      account_->BudgetFor(memory::Budget::kConnections) / (profile_.connection_bytes + tls_bytes_);
   connection_limit_ = std::min(
       affordable, profile_.max_connections.value_or(load_.max_streams + spare_connections_));
   const std::size_t spare = std::min(spare_connections_, affordable / 2);
@@ -99,7 +99,7 @@ void HttpServer::CloseExcess() {
 }
 
 void HttpServer::ChargeOverhead(PortConnection& connection, std::size_t bytes) {
-  const bool has_room = account_->pool().Available(load_.port) >= bytes;
+  const bool has_room = account_->Allows({memory::Purpose::kOverhead, bytes});
   connection.overhead = memory::Charge(has_room ? account_ : reserve_account_, bytes);
   connection.account().SetOverhead(bytes);
 }
@@ -192,16 +192,17 @@ void HttpServer::Sweep() {
 
 // Closes stalled and surplus connections, the largest first, while memory is scarce.
 void HttpServer::ReclaimMemory(PortConnection::Clock::time_point now) {
-  const memory::Pool& pool = account_->pool();
-  if (!pool.IsScarce(load_.port)) return;
+  if (!account_->IsMemoryScarce()) return;
   std::vector<std::pair<std::size_t, std::shared_ptr<PortConnection>>> holders;
   for (const auto& list : connections_) {
     for (const auto& connection : list) holders.emplace_back(connection->held_bytes(), connection);
   }
   std::ranges::sort(holders, std::greater());
   for (const auto& [bytes, connection] : holders) {
-    if (!pool.IsScarce(load_.port)) return;
-    if (connection->account().MustNotStall(bytes)) connection->CloseIfStalled(now);
+    if (!account_->IsMemoryScarce()) return;
+    if (!connection->account().Allows({memory::Purpose::kStalledTransfer, bytes})) {
+      connection->CloseIfStalled(now);
+    }
     if (IsSurplusConnection(*connection, now)) connection->Close();
   }
 }

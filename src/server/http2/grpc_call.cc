@@ -173,7 +173,7 @@ void GrpcCall::SendPieces(LargeMessage pieces) {
   EndMessage(std::move(pieces.reserved));
 }
 
-bool GrpcCall::writable() const {
+bool GrpcCall::writable() {
   if (ended()) return false;
   if (HasRoomForOutput()) return true;
   was_unwritable_ = true;

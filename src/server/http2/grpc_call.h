@@ -33,8 +33,8 @@ class GrpcCall final : public Http2Stream, public etcd_api::Call {
   void Send(Message message) override;
   void SendPieces(LargeMessage pieces) override;
   void Finish(const etcd_api::Status& status) override;
-  bool writable() const override;
-  bool has_unsent_messages() const override { return queued_bytes() > 0; }
+  bool writable() override;
+  bool has_unsent_messages() override { return queued_bytes() > 0; }
   bool ended() const override { return state_ >= State::kFinished || closed(); }
 
  private:
@@ -61,7 +61,7 @@ class GrpcCall final : public Http2Stream, public etcd_api::Call {
   std::shared_ptr<Listener> listener_;
   bool paused_ = false;
   bool delivered_end_ = false;
-  mutable bool was_unwritable_ = false;
+  bool was_unwritable_ = false;
   bool is_streaming_ = false;
   bool sent_headers_ = false;
   std::vector<std::pair<std::string_view, std::string>> metadata_;  // not sent yet

@@ -196,7 +196,7 @@ std::size_t Http2Session::unsent_frame_bytes() const {
   return nghttp2_session_get_outbound_queue_size(context_.session) * kHttp2FrameBytes;
 }
 
-bool Http2Session::has_work() const {
+bool Http2Session::has_work() {
   return !context_.ready.empty() || (context_.was_congested && !context_.is_congested());
 }
 
@@ -264,10 +264,11 @@ bool Http2Session::AdmitStream() {
 
 std::shared_ptr<memory::Account> Http2Session::AccountForStream() {
   const std::size_t bytes = Http2Stream::MemoryFor(block_.size());
-  if (context_.account->HasRoomForRequest(bytes, context_.load.streams)) return context_.account;
+  const memory::Claim claim{memory::Purpose::kRequest, bytes, bytes * context_.load.streams};
+  if (context_.account->Ask(claim)) return context_.account;
   HttpRequest request;
   block_.Describe(request);
-  if (context_.handler.IsUrgent(request) && context_.ReserveAccount()->HasRoom(bytes)) {
+  if (context_.handler.IsUrgent(request) && context_.ReserveAccount()->AskForBuffer(bytes)) {
     return context_.reserve_account;
   }
   context_.load.CountRejection(HttpLoad::Limit::kMemory);

@@ -56,7 +56,7 @@ class Http2Session {
   // False while the client causes frames faster than it reads them.
   bool wants_input() const;
   // True if RunStreams() has something to do.
-  bool has_work() const;
+  bool has_work();
   bool has_output() const;
   bool has_streams() const { return !streams_.empty(); }
   // True if the connection has ended by the rules of the protocol.

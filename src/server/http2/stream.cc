@@ -29,10 +29,11 @@ const std::shared_ptr<memory::Account>& Http2Context::ReserveAccount() {
 }
 
 // The streams wait while a further large message would not fit.
-bool Http2Context::is_congested() const {
+bool Http2Context::is_congested() {
   const std::size_t unsent = usage->unsent_bytes;
   return unsent >= kHttp2MaxQueuedBytesPerConnection ||
-         (unsent >= kHttp2MaxQueuedBytes && !account->HasRoom(ConnectionUsage::kMaxReplyBytes));
+         (unsent >= kHttp2MaxQueuedBytes &&
+          !account->AskForBuffer(ConnectionUsage::kMaxReplyBytes));
 }
 
 std::size_t Http2Stream::MemoryFor(std::size_t held_bytes) {
@@ -117,7 +118,7 @@ bool Http2Stream::AdmitInput(std::size_t bytes) {
   const std::size_t needed = MemoryFor(held_bytes_ + bytes);
   if (memory_.TryResize(std::max(needed, memory_.bytes()))) return true;
   if (memory_.account() == context_.account && context_.handler.IsUrgent(request_) &&
-      context_.ReserveAccount()->HasRoom(needed)) {
+      context_.ReserveAccount()->AskForBuffer(needed)) {
     memory_ = memory::Charge(context_.reserve_account, needed);
     return true;
   }
@@ -244,11 +245,11 @@ void Http2Stream::ResumeOutput() {
 }
 
 // Small messages have no reservation, so a stream without memory must first send what it has.
-bool Http2Stream::HasRoomForOutput() const {
+bool Http2Stream::HasRoomForOutput() {
   const bool congested = context_.is_congested() && yields_to_congestion();
   const bool may_grow = queued_bytes_ < kHttp2ReservedStreamBytes ||
                         (queued_bytes_ < kHttp2MaxQueuedBytes &&
-                         memory_.account()->HasRoom(kHttp2ReservedStreamBytes));
+                         memory_.account()->AskForBuffer(kHttp2ReservedStreamBytes));
   if (may_grow && !congested) return true;
   if (congested) context_.was_congested = true;
   awaits_room_ = true;

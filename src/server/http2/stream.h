@@ -43,7 +43,7 @@ struct Http2Context {
   // The connection's account in the reserve, for urgent streams.
   const std::shared_ptr<memory::Account>& ReserveAccount();
   // True while the connection has so much unsent output that only urgent streams are writable.
-  bool is_congested() const;
+  bool is_congested();
 
   Http2Handler& handler;
   Http2Socket& socket;
@@ -141,7 +141,7 @@ class Http2Stream : public std::enable_shared_from_this<Http2Stream> {
   std::size_t queued_bytes() const { return queued_bytes_; }
   void EndOutput(Ending ending);
   // If this returns false, the stream is scheduled when there is room again.
-  bool HasRoomForOutput() const;
+  bool HasRoomForOutput();
   // Closes the stream at once, and drops its queued output.
   void Reset(std::uint32_t error_code);
 
@@ -181,7 +181,7 @@ class Http2Stream : public std::enable_shared_from_this<Http2Stream> {
   std::uint64_t data_end_ = 0;  // as in Http2Context, for this stream's frames
   Ending ending_ = Ending::kMoreOutput;
   bool output_deferred_ = false;  // libnghttp2 has found the queue empty
-  mutable bool awaits_room_ = false;
+  bool awaits_room_ = false;
   ConditionStopwatch output_wait_;
 };
 

@@ -230,8 +230,8 @@ void Connection::OnReadable() {
 }
 
 // What is received but not handled stays in memory, so a client without room gets short turns.
-std::size_t Connection::ReadLimit(std::size_t most) const {
-  if (!charge_.account() || charge_.account()->HasRoom(most)) return most;
+std::size_t Connection::ReadLimit(std::size_t most) {
+  if (!charge_.account() || charge_.account()->AskForBuffer(most)) return most;
   const std::size_t reserved = reserved_frame_ - std::min(reserved_frame_, partial_.size());
   return std::min(most, discarding_ + reserved + kSmallFrameBytes);
 }

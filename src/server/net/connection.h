@@ -33,7 +33,7 @@ class ConnectionEvents {
   // unknown.
   virtual void OnBadFrame(wire::FrameStatus status, std::size_t length) = 0;
   // Whether the rest of a large frame may be received. Only a connection with an account asks.
-  virtual bool HasRoomFor(std::size_t /*bytes*/) const { return true; }
+  virtual bool HasRoomFor(std::size_t /*bytes*/) { return true; }
   // It may not, so the frame is discarded. `frame` has only its type and request ID.
   virtual void OnOverBudget(const wire::Frame& /*frame*/) {}
   // The other side closed, or the connection broke. Not called for the owner's own Close().
@@ -138,7 +138,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   void ArmWrite();
   void OnReadable();
   void Consume(std::string_view received);
-  std::size_t ReadLimit(std::size_t most) const;
+  std::size_t ReadLimit(std::size_t most);
   void ReserveFrame();
   void TakeUp(std::string_view received);
   std::size_t TakeFrames(std::string_view data);

@@ -56,8 +56,7 @@ wire::Error MalformedFrame() {
 }
 
 wire::Error OutOfMemory(const memory::Account& account) {
-  const std::size_t limit = account.pool().limit(account.port());
-  const std::size_t used = limit - account.pool().Available(account.port());
+  const auto [used, limit] = account.PoolUsage();
   return MakeError(
       wire::OVERLOADED,
       fmt::format(

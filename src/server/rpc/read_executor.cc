@@ -146,7 +146,7 @@ bool ReadExecutor::TryReplyFromMemory(const Request& request, const Read& read, 
   bytes_in_pass_ += lookup.work.bytes_read;
   ChargeQuota(*request.client, request.bytes, lookup);
   if (!answered || MustWithdrawLocalRead(read, lookup.locality)) return false;
-  if (lookup.status && !deps_.replies.HasRoom(request, lookup.ResultBytes())) {
+  if (lookup.status && !deps_.replies.AskForRoom(request, lookup.ResultBytes())) {
     lookup.DropForMemory();
     return false;
   }
@@ -302,7 +302,7 @@ void ReadExecutor::ReserveForJob(PendingRequest& pending) {
   const std::size_t held = lookup.memory_.bytes();
   for (const std::size_t bytes : {likely, ReplyMemory::kSmallBytes, ReplyMemory::kFreeBytes}) {
     if (bytes <= held) return;
-    if (deps_.replies.HasRoom(request, bytes - held)) return lookup.memory_.Resize(bytes);
+    if (deps_.replies.AskForRoom(request, bytes - held)) return lookup.memory_.Resize(bytes);
   }
 }
 

@@ -5,14 +5,13 @@
 #include <utility>
 
 #include "src/server/net/connection.h"
-#include "src/server/rpc/request_memory.h"
 #include "src/server/rpc/responder.h"
 #include "src/server/util/clock.h"
 
 namespace quorate::server {
 namespace {
 
-// The limit on a connection's backlog once a quarter of the pool is in use. The kernel's buffer
+// The limit on a connection's backlog unless Purpose::kDeepBacklog is granted. The kernel's buffer
 // keeps the link busy, and a slow reader would take long to give a deeper backlog back.
 constexpr std::size_t kShortBacklogBytes = 256 << 10;
 
@@ -22,36 +21,31 @@ std::size_t ReplyBacklogOf(const Client& client) {
 }
 
 bool IsSmallReply(const Client& client, std::size_t bytes) {
-  return bytes <= (client.memory->is_gateway() ? kSmallGatewayBytes : ReplyMemory::kSmallBytes);
+  return bytes <=
+         (client.memory->is_gateway() ? memory::kSmallGatewayBytes : ReplyMemory::kSmallBytes);
 }
 
 bool BacklogAllows(const Client& client, std::size_t bytes, std::size_t limit) {
   const std::size_t backlog = ReplyBacklogOf(client);
   // Large replies may have filled the limit, which must not stop the small ones.
   if (IsSmallReply(client, bytes)) return backlog <= 2 * limit;
-  const memory::Pool& pool = client.memory->pool();
-  const bool ample =
-      pool.Available(memory::Port::kNative) > pool.limit(memory::Port::kNative) / 4 * 3;
   return backlog <= limit &&
-         (backlog <= kShortBacklogBytes || ample || client.memory->is_gateway());
+         (backlog <= kShortBacklogBytes || client.memory->Allows({memory::Purpose::kDeepBacklog}));
 }
 
 // A gateway reserves memory before it asks, perhaps all that its user may have, and frees it only
 // after the reply. It therefore always gets small replies, and large ones one at a time.
 bool GatewayHasRoom(const Client& client, std::size_t bytes) {
-  return bytes <= kSmallGatewayBytes || ReplyBacklogOf(client) <= kSmallGatewayBytes ||
-         client.memory->HasRoom(bytes);
+  return bytes <= memory::kSmallGatewayBytes ||
+         ReplyBacklogOf(client) <= memory::kSmallGatewayBytes || client.memory->AskForBuffer(bytes);
 }
 
-// An operator must be able to examine a node whose pool is full.
 bool IsSoleAdministrativeReply(const Request& request, std::size_t bytes) {
   const bool administrative = request.operation->kind == Operation::Kind::kOther ||
                               (request.uses_reserve && bytes <= ReplyMemory::kSmallBytes);
   const Client& client = *request.client;
-  const std::size_t free =
-      client.memory->pool().Available(memory::Port::kNative, memory::Pool::kGatewayShare);
-  return administrative && ReplyBacklogOf(client) == 0 && client.reserve->HasRoom(bytes) &&
-         (bytes <= memory::Account::kSmallConnectionBytes || bytes <= free);
+  return administrative && ReplyBacklogOf(client) == 0 && client.reserve->AskForBuffer(bytes) &&
+         client.memory->Allows({memory::Purpose::kOperatorReply, bytes});
 }
 
 void KeepForReply(PendingRequest& pending, memory::Charge charge, std::size_t bytes) {
@@ -62,7 +56,7 @@ void KeepForReply(PendingRequest& pending, memory::Charge charge, std::size_t by
 
 }  // namespace
 
-bool ReplyMemory::FitsAfterFlush(const Request& request, std::size_t bytes) const {
+bool ReplyMemory::FitsAfterFlush(const Request& request, std::size_t bytes) {
   if (Fits(request, bytes)) return true;
   Connection* const connection = request.client->connection.get();
   if (connection == nullptr || connection->queued_bytes() == 0) return false;
@@ -70,15 +64,15 @@ bool ReplyMemory::FitsAfterFlush(const Request& request, std::size_t bytes) cons
   return Fits(request, bytes);
 }
 
-bool ReplyMemory::Fits(const Request& request, std::size_t bytes) const {
+bool ReplyMemory::Fits(const Request& request, std::size_t bytes) {
   const Client& client = *request.client;
-  const memory::Account& account = *client.memory;
+  memory::Account& account = *client.memory;
   const bool small = IsSmallReply(client, bytes);
   const bool queues = !small && request.operation->kind != Operation::Kind::kOther;
   if (queues && account.has_waiters()) return false;
   if (!BacklogAllows(client, bytes, deps_.limits.max_output_bytes)) return false;
   if (account.is_gateway()) return GatewayHasRoom(client, bytes);
-  return (small ? account.HasRoom(bytes) : memory::Charge(client.memory).TryReserve(bytes)) ||
+  return (small ? account.AskForBuffer(bytes) : memory::Charge(client.memory).TryReserve(bytes)) ||
          IsSoleAdministrativeReply(request, bytes);
 }
 
@@ -99,7 +93,7 @@ memory::Need ReplyMemory::NeedOf(const PendingRequest& pending, std::size_t byte
 bool ReplyMemory::Reserve(PendingRequest& pending, std::size_t bytes,
                           std::function<void(PendingRequest&)> resume) {
   pending.reply = {};
-  if (HasRoom(pending.request, bytes)) {
+  if (AskForRoom(pending.request, bytes)) {
     KeepForReply(pending, memory::Charge(pending.request.client->memory), bytes);
     return true;
   }

@@ -25,7 +25,7 @@ class ReplyMemory {
 
   explicit ReplyMemory(const Deps& deps) : deps_(deps) {}
 
-  bool HasRoom(const Request& request, std::size_t bytes) const {
+  bool AskForRoom(const Request& request, std::size_t bytes) {
     return bytes <= kFreeBytes || FitsAfterFlush(request, bytes);
   }
   // Fills `pending.reply` and returns true if there is room. Otherwise the request waits, and
@@ -36,8 +36,8 @@ class ReplyMemory {
   void Sweep();
 
  private:
-  bool FitsAfterFlush(const Request& request, std::size_t bytes) const;
-  bool Fits(const Request& request, std::size_t bytes) const;
+  bool FitsAfterFlush(const Request& request, std::size_t bytes);
+  bool Fits(const Request& request, std::size_t bytes);
   memory::Need NeedOf(const PendingRequest& pending, std::size_t bytes) const;
 
   const Deps deps_;

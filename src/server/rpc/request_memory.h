@@ -12,14 +12,10 @@ struct AccessPolicy;
 
 namespace quorate::server {
 
-// A gateway's requests and replies up to this size do not depend on its large ones. Nearly all
-// ordinary calls are smaller.
-inline constexpr std::size_t kSmallGatewayBytes = 64 << 10;
-
 // `access` is null unless access control is enforced. The client's accounts then have no user.
 void ChargeToUser(const Client& client, const storage::AccessPolicy* access);
-// Whether the client may take `bytes` more, outside the reserve.
-bool HasRoomFor(const Client& client, std::size_t bytes);
+// Whether the client may take `bytes` more, outside the reserve. See memory::Account::Ask().
+bool AskForRoom(const Client& client, std::size_t bytes);
 // Whether the request is a keep-alive or administration, and the reserve has room for it.
 bool MayUseReserve(const Request& request, const storage::AccessPolicy* access);
 // Whether the request is admitted although the user's other connections have taken its share.

@@ -84,7 +84,7 @@ bool RequestTracker::Admit(Request& request, const wire::RequestHeader& header) 
     return false;
   }
   ChargeToUser(*request.client, access.get());
-  if (!HasRoomFor(*request.client, RequestBytes(request))) {
+  if (!AskForRoom(*request.client, RequestBytes(request))) {
     request.uses_reserve = MayUseReserve(request, access.get());
     if (!request.uses_reserve && !MayExceedUserShare(request)) {
       return reject(OutOfMemory(*request.client->memory));
@@ -115,7 +115,7 @@ void RequestTracker::Deny(const Request& request, const storage::AccessPolicy& a
   Client& client = *request.client;
   ChargeToUser(client, &access);
   const bool has_place = catch_up_.waiting() < kMaxWaitingDenials || client.memory->IsSmall(0);
-  if (stopping_ || !has_place || !HasRoomFor(client, RequestBytes(request))) {
+  if (stopping_ || !has_place || !AskForRoom(client, RequestBytes(request))) {
     return responder_.Reject(request, Authorizer::DeniedError(request, access));
   }
   const auto charge = std::make_shared<memory::Charge>(ChargeFor(request));

@@ -22,17 +22,13 @@ std::size_t ResultBoundOf(const WriteScheduler::Start& start) {
                                wire::kMaxClientFrameBytes);
 }
 
-std::size_t FreeInShare(const Client& client, std::size_t share) {
-  return client.memory->pool().Available(memory::Port::kNative, share);
-}
-
 }  // namespace
 
 bool ResultGate::Admit(PendingRequest& pending, WriteScheduler::Start& start) {
   Client& client = *pending.request.client;
-  // A bonus and a carried balance only save deferrals, so they get half of what is free.
-  const std::size_t spare = FreeInShare(client, memory::Pool::kLargeShare) / 2;
-  if (promised_bytes_ + ResultBoundOf(start) > spare || !MayPromise(client, ResultBoundOf(start))) {
+  const std::size_t spare = client.memory->BudgetFor(memory::Budget::kBonusResults);
+  if (promised_bytes_ + ResultBoundOf(start) > spare ||
+      !AskToPromise(client, ResultBoundOf(start))) {
     scheduler_.WithdrawBonus(start);
   }
   start.budget = static_cast<std::uint32_t>(
@@ -40,7 +36,7 @@ bool ResultGate::Admit(PendingRequest& pending, WriteScheduler::Start& start) {
 
   const std::size_t bytes = ResultBoundOf(start);
   if (pending.reply.charge.bytes() < bytes) {
-    if (MayPromise(client, bytes) || MustDrainRequests(client, bytes)) {
+    if (AskToPromise(client, bytes) || MustDrainRequests(client, bytes)) {
       Promise(pending, bytes);
     } else if (!Reserve(pending, bytes)) {
       return false;
@@ -60,29 +56,23 @@ void ResultGate::Release(PendingRequest& pending) {
 // A deferred write has shown that it reads much. Its bound is charged, or reservations would take
 // the same room again.
 void ResultGate::Promise(PendingRequest& pending, std::size_t bytes) {
-  if (pending.scheduled->deferred && bytes > memory::Account::kSmallConnectionBytes) {
+  if (pending.scheduled->deferred && bytes > memory::kSmallConnectionBytes) {
     pending.reply.charge = memory::Charge(pending.request.client->memory, bytes);
   } else {
     pending.scheduled->promise = ScopedCount(promised_bytes_, bytes);
   }
 }
 
-// A large promise leaves the room that a waiting reservation needs, and so overtakes none.
-bool ResultGate::MayPromise(const Client& client, std::size_t bytes) const {
-  const memory::Account& account = *client.memory;
-  const std::size_t total = promised_bytes_ + bytes;
-  const bool fits = bytes <= memory::Account::kSmallConnectionBytes
-                        ? total <= FreeInShare(client, memory::Pool::kModestShare)
-                        : total + account.modest_limit() + account.pool().awaited() <=
-                              FreeInShare(client, memory::Pool::kLargeShare);
-  return fits && account.HasRoom(client.result_bounds + bytes);
+bool ResultGate::AskToPromise(Client& client, std::size_t bytes) {
+  return client.memory->Allows({memory::Purpose::kPromise, bytes, promised_bytes_}) &&
+         client.memory->AskForBuffer(client.result_bounds + bytes);
 }
 
 // Queued requests may themselves hold the memory, and only their execution frees it.
 bool ResultGate::MustDrainRequests(const Client& client, std::size_t bytes) const {
   return client.result_bounds == 0 && bytes <= kBoundPerRequestByte * PendingBytesOf(client) &&
          client.connection->queued_bytes() == 0 &&
-         promised_bytes_ + bytes <= FreeInShare(client, memory::Pool::kGatewayShare);
+         client.memory->Allows({memory::Purpose::kDrainingPromise, bytes, promised_bytes_});
 }
 
 bool ResultGate::Reserve(PendingRequest& pending, std::size_t bytes) {

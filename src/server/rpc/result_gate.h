@@ -36,7 +36,7 @@ class ResultGate {
 
  private:
   void Promise(PendingRequest& pending, std::size_t bytes);
-  bool MayPromise(const Client& client, std::size_t bytes) const;
+  bool AskToPromise(Client& client, std::size_t bytes);
   bool MustDrainRequests(const Client& client, std::size_t bytes) const;
   bool Reserve(PendingRequest& pending, std::size_t bytes);
 

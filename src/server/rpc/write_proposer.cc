@@ -85,10 +85,8 @@ WriteScheduler::Sender SenderOfWrite(const Request& request, const wire::Command
   return sender;
 }
 
-// A chain could turn all of its allowances into results at once. Carried allowances therefore
-// return at most the size of the pool.
 std::uint64_t MaxReservedFor(const memory::Account& account) {
-  return account.pool().limit(memory::Port::kNative) / storage::kValueBytesPerUnit;
+  return account.BudgetFor(memory::Budget::kChainResults) / storage::kValueBytesPerUnit;
 }
 
 // The connection's next write may be paused until the result of this one is known.

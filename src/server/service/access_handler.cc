@@ -64,7 +64,7 @@ void AccessHandler::Handle(const wire::Frame& frame, Request request) {
                         : AddUserAndRoles(*access, user, reply);
     AddTokenKeys(*access, *request.client, reply);
   }
-  if (!deps_.replies.HasRoom(request, reply.ByteSizeLong())) {
+  if (!deps_.replies.AskForRoom(request, reply.ByteSizeLong())) {
     return deps_.responder.RejectForMemory(request);
   }
   deps_.responder.Send(request, deps_.responder.NewHeader(), reply);

@@ -21,7 +21,7 @@ void ObserveHandler::Handle(const wire::Frame& frame, Request request) {
     return deps_.salvage.Handle(*std::move(salvage), std::move(request));
   }
   if (const auto document = deps_.document(frame.body)) {
-    if (!deps_.replies.HasRoom(request, document->size())) {
+    if (!deps_.replies.AskForRoom(request, document->size())) {
       return deps_.responder.RejectForMemory(request);
     }
     return deps_.responder.Send(request, deps_.responder.NewHeader(), *document);

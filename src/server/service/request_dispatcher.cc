@@ -136,7 +136,8 @@ void RequestDispatcher::Dispatch(ClientConnection& client, const wire::Frame& fr
 void RequestDispatcher::PauseIfUnread(const ClientConnection& client) const {
   const std::size_t scarce = std::min(kScarceOutputBytes, limits_.pause_output_bytes);
   if (client.connection->queued_bytes() <= scarce) return;
-  const std::size_t limit = client.memory->HasRoom(scarce) ? limits_.pause_output_bytes : scarce;
+  const std::size_t limit =
+      client.memory->AskForBuffer(scarce) ? limits_.pause_output_bytes : scarce;
   if (client.connection->queued_bytes() <= limit) return;
   client.connection->FlushNow();
   if (client.connection->queued_bytes() > limit) client.connection->PauseReading();

@@ -50,7 +50,7 @@ class Service::RoutedClient final : public ClientConnection {
   void OnBadFrame(wire::FrameStatus status, std::size_t length) override {
     Close(BadFrameError(status, length, hello_done));
   }
-  bool HasRoomFor(std::size_t bytes) const override { return server::HasRoomFor(*this, bytes); }
+  bool HasRoomFor(std::size_t bytes) override { return AskForRoom(*this, bytes); }
   void OnOverBudget(const wire::Frame& frame) override {
     hello_done ? service_.dispatcher_->RejectForMemory(*this, frame) : Close(OutOfMemory(*memory));
   }

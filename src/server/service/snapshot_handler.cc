@@ -200,7 +200,7 @@ void SnapshotHandler::OnChunk(std::uint64_t ticket, const SnapshotReply& chunk) 
         MakeError(wire::SNAPSHOT_GONE, fmt::format("node {} no longer has snapshot {:016x}, or the "
                                                    "snapshot has no such file. Take a new snapshot",
                                                    deps_.replica.core().id(), chunk.snapshot)));
-  } else if (deps_.replies.HasRoom(request, chunk.data.view().size())) {
+  } else if (deps_.replies.AskForRoom(request, chunk.data.view().size())) {
     deps_.responder.Send(request, deps_.responder.NewHeader(), chunk.data.view());
   } else {
     deps_.responder.RejectForMemory(request);

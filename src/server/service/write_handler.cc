@@ -314,8 +314,8 @@ bool WriteHandler::CloseIfRepliesUnread(const Request& request, const storage::A
   if (deps_.replica.core().configuration().feature_version >= raft::feature::kAllowances)
     return false;
   const memory::Account& account = *request.client->memory;
-  if (applied.result.size() >
-      std::max(kShortResultBytes, account.pool().Available(account.port()))) {
+  if (applied.result.size() > kShortResultBytes &&
+      !account.Allows({memory::Purpose::kUnboundedResult, applied.result.size()})) {
     request.client->Close(OutOfMemory(account));
     return true;
   }

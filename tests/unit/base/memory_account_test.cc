@@ -41,17 +41,17 @@ class MemoryAccount : public ::testing::Test {
 TEST_F(MemoryAccount, TheLargestHolderIsRejectedFirst) {
   const Charge hog = Fill(Open());
   EXPECT_GT(hog.bytes(), 32 * kMebibyte);
-  EXPECT_TRUE(Open("", Port::kEtcd)->HasRoom(10 * kMebibyte));
-  EXPECT_TRUE(Open("user", Port::kEtcd)->HasRoom(16 * kMebibyte));
-  EXPECT_FALSE(hog.account()->MustShrink());
+  EXPECT_TRUE(Open("", Port::kEtcd)->AskForBuffer(10 * kMebibyte));
+  EXPECT_TRUE(Open("user", Port::kEtcd)->AskForBuffer(16 * kMebibyte));
+  EXPECT_TRUE(hog.account()->Allows({Purpose::kHolding}));
 }
 
 TEST_F(MemoryAccount, RepliesOnTheirWayToAGatewayLeaveRoomForSmallRequests) {
   const Charge reserved(Open("", Port::kEtcd), 56 * kMebibyte);
   const Charge on_the_way(Open(), 20 * kMebibyte);
-  EXPECT_FALSE(Open()->HasRoom(6'000));
+  EXPECT_FALSE(Open()->AskForBuffer(6'000));
   on_the_way.account()->MarkAsGateway();
-  EXPECT_TRUE(Open()->HasRoom(6'000));
+  EXPECT_TRUE(Open()->AskForBuffer(6'000));
   EXPECT_FALSE(Charge(Open()).TryReserve(100'000));
 }
 
@@ -61,7 +61,7 @@ TEST_F(MemoryAccount, AUserGainsNothingFromMoreConnectionsOrPorts) {
     hogs[i] = Fill(Open("hog", i % 2 == 0 ? Port::kHttp : Port::kNative));
   }
   EXPECT_LE(pool_->used(), 43 * kMebibyte);
-  EXPECT_TRUE(Open("other")->HasRoom(12 * kMebibyte));
+  EXPECT_TRUE(Open("other")->AskForBuffer(12 * kMebibyte));
 }
 
 TEST_F(MemoryAccount, ConnectionsCountTowardsTheirUsersShare) {
@@ -70,23 +70,23 @@ TEST_F(MemoryAccount, ConnectionsCountTowardsTheirUsersShare) {
   connections->SetOverhead(sockets.bytes());
   connections->SetUser("hog");
   const auto hog = Open("hog");
-  EXPECT_TRUE(hog->HasTooManyConnections());
-  EXPECT_TRUE(hog->HasRoom(1000));
-  EXPECT_FALSE(hog->HasRoom(kMebibyte));
-  EXPECT_TRUE(Open("other")->HasRoom(10 * kMebibyte));
+  EXPECT_FALSE(hog->Allows({Purpose::kUserConnections}));
+  EXPECT_TRUE(hog->AskForBuffer(1000));
+  EXPECT_FALSE(hog->AskForBuffer(kMebibyte));
+  EXPECT_TRUE(Open("other")->AskForBuffer(10 * kMebibyte));
   connections.reset();
-  EXPECT_TRUE(hog->HasRoom(kMebibyte));
+  EXPECT_TRUE(hog->AskForBuffer(kMebibyte));
 }
 
 TEST_F(MemoryAccount, SmallHoldersOutlastManyLargeOnes) {
   std::vector<Charge> hogs(20);
   for (Charge& hog : hogs) hog = Fill(Open());
   const Charge small(Open(), 1000);
-  EXPECT_TRUE(small.account()->HasRoom(100'000));
-  EXPECT_FALSE(small.account()->MustShrink());
-  EXPECT_TRUE(hogs.front().account()->MustShrink());
+  EXPECT_TRUE(small.account()->AskForBuffer(100'000));
+  EXPECT_TRUE(small.account()->Allows({Purpose::kHolding}));
+  EXPECT_FALSE(hogs.front().account()->Allows({Purpose::kHolding}));
   hogs.front() = {};
-  EXPECT_FALSE(hogs[1].account()->MustShrink());
+  EXPECT_TRUE(hogs[1].account()->Allows({Purpose::kHolding}));
 }
 
 TEST_F(MemoryAccount, ACrowdOfNewConnectionsLeavesMemoryToModestHolders) {
@@ -97,17 +97,17 @@ TEST_F(MemoryAccount, ACrowdOfNewConnectionsLeavesMemoryToModestHolders) {
     charge = Charge(Open());
     std::ignore = charge.TryResize(kMebibyte);
   }
-  EXPECT_FALSE(Open()->HasRoom(kMebibyte));
-  EXPECT_TRUE(crowd.front().account()->MustNotStall(kMebibyte));
+  EXPECT_FALSE(Open()->AskForBuffer(kMebibyte));
+  EXPECT_FALSE(crowd.front().account()->Allows({Purpose::kStalledTransfer, kMebibyte}));
 
-  EXPECT_TRUE(established->HasRoomToKeep(1000));
-  EXPECT_FALSE(Open()->HasRoomToKeep(100'000));
+  EXPECT_TRUE(established->Ask({Purpose::kWatch, 1000}));
+  EXPECT_FALSE(Open()->Ask({Purpose::kWatch, 100'000}));
 
   Charge list(established);
   EXPECT_TRUE(list.TryResize(5 * kMebibyte));
   const auto gateway = Open();
   gateway->MarkAsGateway();
-  EXPECT_TRUE(gateway->HasRoom(4 * kMebibyte)) << "the list can still fetch its pages";
+  EXPECT_TRUE(gateway->AskForBuffer(4 * kMebibyte)) << "the list can still fetch its pages";
   EXPECT_FALSE(list.TryResize(6 * kMebibyte));
   EXPECT_FALSE(established->IsModest(0));
 }
@@ -116,13 +116,13 @@ TEST_F(MemoryAccount, ACrowdOfReadersLeavesRoomForTheInputAndSmallerRepliesOfNew
   for (const std::size_t reply : {600'000U, 1'000'000U, 2'000'000U}) {
     const std::vector<Charge> readers = ReserveForCrowd(reply, Port::kEtcd);
     EXPECT_LE(pool_->used(), 48 * kMebibyte);
-    const Charge waiting(Open(), pool_->Available(Port::kNative, Pool::kLargeShare));
+    const Charge waiting(Open(), pool_->State(Port::kNative).Free(kLargeShare));
     pool_->SetAwaited(Port::kEtcd, reply);
     for (const Port port : {Port::kNative, Port::kHttp, Port::kEtcd}) {
-      EXPECT_TRUE(Open("", port)->HasRoom(2 * kMebibyte));
+      EXPECT_TRUE(Open("", port)->AskForBuffer(2 * kMebibyte));
       const std::vector<Charge> newcomers = ReserveForCrowd(300'000, port);
       EXPECT_EQ(newcomers.size(), 9U);
-      EXPECT_TRUE(Open("modest", port)->HasRoom(5 * kMebibyte));
+      EXPECT_TRUE(Open("modest", port)->AskForBuffer(5 * kMebibyte));
     }
   }
 }
@@ -142,18 +142,40 @@ TEST_F(MemoryAccount, NeverExceedsThePoolAndReturnsEverything) {
   std::vector<Charge> holders(2'000);
   for (Charge& holder : holders) holder = Fill(Open());
   EXPECT_LE(pool_->used(), 64 * kMebibyte);
-  EXPECT_TRUE(holders[30].account()->MustShrink()) << "small holders have filled the pool";
+  EXPECT_FALSE(holders[30].account()->Allows({Purpose::kHolding}))
+      << "small holders have filled the pool";
   holders.front().account()->SetUser("late");
   holders.push_back(holders.front().Split(kMebibyte));
   holders.clear();
   EXPECT_EQ(pool_->used(), 0U);
-  EXPECT_TRUE(Open("late")->HasRoom(50 * kMebibyte));
+  EXPECT_TRUE(Open("late")->AskForBuffer(50 * kMebibyte));
+}
+
+TEST_F(MemoryAccount, OnlyAskingStartsAProbation) {
+  const auto account = Open();
+  std::this_thread::sleep_for(Account::kProbation);
+  const Claim large{Purpose::kBuffer, 20 * kMebibyte};
+  EXPECT_TRUE(account->Allows(large));
+  EXPECT_TRUE(account->IsModest(0));
+  EXPECT_TRUE(account->Ask(large));
+  EXPECT_FALSE(account->IsModest(0));
+}
+
+TEST_F(MemoryAccount, TheShortcutForSmallHoldersAgreesWithThePolicy) {
+  for (const std::size_t free : {0U, 16U << 10, 128U << 10, 5U << 20}) {
+    const Charge others(Open(), 64 * kMebibyte - free);
+    for (const Purpose purpose : {Purpose::kBuffer, Purpose::kRequest, Purpose::kReply}) {
+      for (const std::size_t bytes : {kTinyBytes, kTinyBytes + 1, kSmallConnectionBytes}) {
+        EXPECT_EQ(Open()->Ask({purpose, bytes}), Open()->Allows({purpose, bytes}));
+      }
+    }
+  }
 }
 
 TEST_F(MemoryAccount, TheNativeLimitLeavesTheOtherPortsAlone) {
   pool_ = std::make_shared<Pool>(64 * kMebibyte, 8 * kMebibyte);
-  EXPECT_FALSE(Open()->HasRoom(8 * kMebibyte));
-  EXPECT_TRUE(Open("", Port::kHttp)->HasRoom(32 * kMebibyte));
+  EXPECT_FALSE(Open()->AskForBuffer(8 * kMebibyte));
+  EXPECT_TRUE(Open("", Port::kHttp)->AskForBuffer(32 * kMebibyte));
 }
 
 TEST(MemoryPlan, FitsEveryBudget) {

@@ -85,7 +85,7 @@ class FakeCall final : public Call {
     status = result;
     listener_ = nullptr;
   }
-  bool writable() const override { return writable_; }
+  bool writable() override { return writable_; }
   bool ended() const override { return cancelled_ || status.has_value(); }
 
  private:

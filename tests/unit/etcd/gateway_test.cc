@@ -169,7 +169,7 @@ struct GatewayCall : ::testing::Test {
   }
   memory::Charge FillPool() const {
     return memory::Charge(std::make_shared<memory::Account>(pool, memory::Port::kEtcd),
-                          pool->Available(memory::Port::kEtcd));
+                          pool->State(memory::Port::kEtcd).Free());
   }
   HttpChunk NextChunk() const {
     HttpChunk chunk;

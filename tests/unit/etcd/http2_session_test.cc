@@ -109,7 +109,7 @@ class Http2 : public ::testing::Test, public http2_frames::Surroundings {
     Feed();
   }
   memory::Charge FillPool() const {
-    return memory::Charge(load_.NewAccount(), load_.pools.clients->Available(load_.port));
+    return memory::Charge(load_.NewAccount(), load_.pools.clients->State(load_.port).Free());
   }
   std::string StatusOf(std::size_t id) { return received_[id].fields["grpc-status"]; }
 

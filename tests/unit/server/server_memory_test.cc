@@ -200,7 +200,7 @@ TEST(RequestMemory, AShortRequestQueuesBehindTheRepliesOfItsUser) {
   memory::Charge replies(connect(), 40 << 20);
   const memory::Charge forwarded(connect(), 10 << 20);
   forwarded.account()->MarkAsGateway();
-  ASSERT_FALSE(HasRoomFor(*request.client, RequestBytes(request)));
+  ASSERT_FALSE(AskForRoom(*request.client, RequestBytes(request)));
   EXPECT_TRUE(MayExceedUserShare(request));
 
   Request large = request;

@@ -115,7 +115,7 @@ SECTIONS = {
         Limit("Unanswered bytes of a connection (`--max-in-flight-bytes`)", SERVICE, "max_in_flight_bytes", size, "`OVERLOADED`"),
         Limit("Unanswered requests of a connection", SERVICE, "max_in_flight_requests", count, "`OVERLOADED`"),
         Limit("Memory that a connection may hold while others [use up the pool](../operations/capacity-planning.md#memory)",
-              "src/memory/account.h", "kSmallConnectionBytes", size, "`OVERLOADED`. An idle holder's connection closes"),
+              "src/memory/policy.h", "kSmallConnectionBytes", size, "`OVERLOADED`. An idle holder's connection closes"),
         Limit("Pending requests, with 1 KiB added for each", "src/server/auth/fair_share.h", "kQueueBytes", size,
               "`OVERLOADED` for users above an [equal share](server.md#fair-sharing)"),
         Limit("Unread replies of a connection", SERVICE, "pause_output_bytes", size, "The node stops reading requests"),
