@@ -2,7 +2,16 @@
 
 #include <atomic>
 
+#include "base/assert.h"
+#include "base/situation.h"
+
 namespace quorate::memory {
+
+Account::~Account() {
+  SetOverhead(0);
+  if (count_situation == nullptr) return;
+  QUORATE_ASSERT(held_ == 0 && reported_ == 0, "a closed account holds nothing");
+}
 
 bool Account::AskPolicy(const Claim& claim) {
   const Decision decision = DecisionOn(claim);
@@ -33,6 +42,10 @@ void Account::SetOverhead(std::size_t bytes) {
 }
 
 void Account::Report() {
+  if (count_situation != nullptr) {
+    QUORATE_ASSERT(reported_ <= pool_->used(port_) && (!has_user() || reported_ <= held_by_user()),
+                   "the totals of the pool and the user include each account");
+  }
   const std::size_t rounded = (held_ + kStepBytes - 1) / kStepBytes * kStepBytes;
   const bool releases = rounded < reported_;
   pool_->holders_.OnResize(reported_, rounded);

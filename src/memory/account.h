@@ -25,7 +25,7 @@ class Account {
   static constexpr std::chrono::seconds kProbation{1};
 
   Account(std::shared_ptr<Pool> pool, Port port) : pool_(std::move(pool)), port_(port) {}
-  ~Account() { SetOverhead(0); }
+  ~Account();
   Account(const Account&) = delete;
   Account& operator=(const Account&) = delete;
 

@@ -3,10 +3,20 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/assert.h"
+#include "base/situation.h"
+
 namespace quorate::memory {
 
 Pool::Pool(std::size_t limit, std::size_t native_limit)
     : limit_(limit), native_limit_(std::min(limit, native_limit)) {}
+
+// Each account keeps its pool alive, so all are closed by now.
+Pool::~Pool() {
+  if (count_situation == nullptr) return;
+  QUORATE_ASSERT(used() == 0 && forwarded_ == 0 && holders_.TotalUpTo(SIZE_MAX) == 0,
+                 "the accounts of a pool release all that they have charged");
+}
 
 std::size_t Pool::used() const {
   return used(Port::kNative) + used(Port::kHttp) + used(Port::kEtcd) + used(Port::kSockets);

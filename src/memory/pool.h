@@ -28,6 +28,7 @@ class Pool {
 
   // `native_limit` is a further limit for the native port alone.
   explicit Pool(std::size_t limit, std::size_t native_limit = SIZE_MAX);
+  ~Pool();
 
   std::size_t limit(Port port) const { return port == Port::kNative ? native_limit_ : limit_; }
   std::size_t used() const;

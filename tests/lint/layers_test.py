@@ -29,7 +29,7 @@ MAY_USE = {
     WIRE: set(),
     TLS: {COMMON},
     FLAGS: {COMMON},
-    MEMORY: {COMMON},
+    MEMORY: {"base", COMMON},
     "raft": {"base"},
     "client": {COMMON, WIRE, TLS},
     FORMAT: {"client", COMMON, WIRE},

@@ -36,6 +36,7 @@ class WriteLane {
     return turns_.empty() && share.waiting.empty() && Fits(cost) && Fits(share, cost);
   }
   bool HasTurns() const { return !turns_.empty(); }
+  std::uint64_t held() const { return held_; }
   bool IsIdle() const { return held_ == 0; }
   Place Wait(Share& share, const Waiting& waiting) {
     const auto place = share.waiting.insert(share.waiting.end(), waiting);

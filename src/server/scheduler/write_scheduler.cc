@@ -3,6 +3,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/assert.h"
+#include "base/situation.h"
+
 namespace quorate::server {
 namespace {
 
@@ -28,6 +31,8 @@ constexpr std::uint64_t kMinAllowanceGrowth = 3;
 constexpr std::uint64_t kCostMargin = 2;
 // A write takes this fraction of the unused bonus, so that some remains for the next writes.
 constexpr std::uint64_t kBonusDivisor = 4;
+// A check visits every running write. An imbalance persists, so rare checks find it too.
+constexpr raft::Duration kCheckInterval{100'000};
 
 std::uint64_t RaisedSurcharge(std::uint64_t surcharge) {
   return std::clamp(kGrowthPerDeferral * surcharge, kFirstSurcharge, kMaxLargeCost);
@@ -81,6 +86,34 @@ std::optional<WriteScheduler::Start> WriteScheduler::Next() {
   }
   draining_ = bulk_is_due;
   return std::nullopt;
+}
+
+void WriteScheduler::Sweep(raft::Time now) {
+  heavy_senders_.Sweep(now);
+  if (count_situation == nullptr || now < next_check_) return;
+  next_check_ = now + kCheckInterval;
+  AssertBalanced();
+}
+
+// Only under test, like src/node/agreement.h.
+void WriteScheduler::AssertBalanced() const {
+  std::array<std::uint64_t, kLaneCount> costs{};
+  std::uint64_t bonuses = 0;
+  std::uint64_t allowances = 0;
+  for (const auto& [ticket, running] : running_) {
+    costs.at(running.charge.lane) += running.charge.cost;
+    bonuses += running.bonus;
+    allowances += running.allowance;
+  }
+  QUORATE_ASSERT(spare_ + bonuses == kTotalBonus, "each bonus is spare or has a running write");
+  QUORATE_ASSERT(std::ranges::equal(costs, lanes_, {}, {}, &Lane::held),
+                 "each lane holds the cost of its running writes");
+  std::size_t writes = running_.size() + queued_;
+  for (const auto& [key, queue] : queues_) {
+    writes -= queue.running + queue.writes.size() + queue.deferred.size();
+    allowances -= queue.reserved;
+  }
+  QUORATE_ASSERT(writes == 0 && allowances == 0, "the queues count each write and allowance once");
 }
 
 void WriteScheduler::SetOpenLanes(OpenLanes open) {

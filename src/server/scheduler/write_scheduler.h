@@ -55,7 +55,7 @@ class WriteScheduler {
   std::optional<Start> Add(const Sender& sender, Ticket ticket, const WriteDemand& demand);
   std::optional<Start> Next();
   // Call it at least once a second.
-  void Sweep(raft::Time now) { heavy_senders_.Sweep(now); }
+  void Sweep(raft::Time now);
   // No write starts in a closed lane.
   void SetOpenLanes(OpenLanes open);
   bool HasLargeWrites() const { return !lanes_[kLarge].IsIdle() || !lanes_[kOverrun].IsIdle(); }
@@ -147,6 +147,7 @@ class WriteScheduler {
   void LeaveLane(Queue& queue);
   // Lets the queue's first write wait for its turn, or removes a queue that is no longer needed.
   void Update(Queue& queue);
+  void AssertBalanced() const;
 
   // In the order of LaneId. A window of 0 admits one write at a time.
   std::array<Lane, kLaneCount> lanes_{Lane(kSmallWindow), Lane(kSmallWindow), Lane(kLargeWindow),
@@ -164,6 +165,7 @@ class WriteScheduler {
   std::vector<std::uint32_t> free_chains_;
   std::uint32_t chains_ = 0;
   std::size_t queued_ = 0;
+  raft::Time next_check_{0};  // only under test
 };
 
 }  // namespace quorate::server

@@ -1,11 +1,13 @@
 #include <gtest/gtest.h>
 
 #include <memory>
+#include <optional>
 #include <string_view>
 #include <thread>
 #include <tuple>
 #include <vector>
 
+#include "base/situation.h"
 #include "src/memory/account.h"
 #include "src/memory/plan.h"
 
@@ -176,6 +178,58 @@ TEST_F(MemoryAccount, TheNativeLimitLeavesTheOtherPortsAlone) {
   pool_ = std::make_shared<Pool>(64 * kMebibyte, 8 * kMebibyte);
   EXPECT_FALSE(Open()->AskForBuffer(8 * kMebibyte));
   EXPECT_TRUE(Open("", Port::kHttp)->AskForBuffer(32 * kMebibyte));
+}
+
+void EnableAssertions() {
+  count_situation = [](const char* /*name*/) {};
+}
+
+// Lets a test close an object that is still in use.
+template <typename T>
+std::shared_ptr<T> Borrow(std::optional<T>& object) {
+  return {std::shared_ptr<void>(), &*object};
+}
+
+class MemoryBooks : public ::testing::Test {
+ protected:
+  MemoryBooks() {
+    pool_.emplace(64 * kMebibyte);
+    account_.emplace(Borrow(pool_), Port::kNative);
+    charge_ = Charge(Borrow(account_), kMebibyte);
+  }
+  void TearDown() override { count_situation = nullptr; }
+
+  std::optional<Pool> pool_;
+  std::optional<Account> account_;
+  Charge charge_;
+};
+
+TEST_F(MemoryBooks, BalanceAfterChangesOfUserAndKind) {
+  EnableAssertions();
+  account_->SetUser("first");
+  account_->MarkAsGateway();
+  charge_.Resize(3 * kMebibyte);
+  account_->SetUser("second");
+  charge_.Split(kMebibyte);
+  charge_ = {};
+  account_.reset();
+  pool_.reset();
+}
+
+TEST_F(MemoryBooks, AnAccountThatClosesWithAChargeAborts) {
+  EnableAssertions();
+  EXPECT_DEATH(account_.reset(), "a closed account holds nothing");
+}
+
+TEST_F(MemoryBooks, APoolThatClosesWithAChargeAborts) {
+  EnableAssertions();
+  EXPECT_DEATH(pool_.reset(), "release all that they have charged");
+}
+
+TEST_F(MemoryBooks, APoolThatHasLostAChargeAborts) {
+  pool_.emplace(64 * kMebibyte);
+  EnableAssertions();
+  EXPECT_DEATH(charge_.Resize(0), "include each account");
 }
 
 TEST(MemoryPlan, FitsEveryBudget) {
