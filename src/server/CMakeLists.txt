@@ -42,8 +42,10 @@ quorate_library(quorate_server
   auth/authenticator.cc auth/authorizer.cc auth/catch_up.cc auth/certificate_authentication.cc
   auth/fair_share.cc auth/guess_limiter.cc auth/password_authenticator.cc auth/password_checker.cc
   auth/pending_access.cc auth/quotas.cc auth/redaction.cc
-  clients/client_acceptor.cc clients/client_connection.cc clients/client_registry.cc clients/memory_reclaimer.cc clients/connection_log.cc
-  config/command_line.cc config/descriptor_plan.cc config/dev_mode.cc config/etcd_hints.cc config/flags.cc config/memory_flags.cc config/memory_limit.cc config/options.cc
+  clients/client_acceptor.cc clients/client_connection.cc clients/client_registry.cc clients/memory_reclaimer.cc
+  clients/connection_log.cc
+  config/command_line.cc config/descriptor_plan.cc config/dev_mode.cc config/etcd_hints.cc config/flags.cc config/memory_flags.cc
+  config/memory_limit.cc config/options.cc
   http/handshake_queue.cc http/http_connection.cc http/http_router.cc http/http_server.cc http/overview_feed.cc
   http/connection_shares.cc http/reply_format.cc http/request_parser.cc
   http2/grpc_call.cc http2/grpc_format.cc http2/header_block.cc http2/http2_connection.cc http2/plain_request.cc
@@ -52,20 +54,25 @@ quorate_library(quorate_server
   leader_transfer/preferred_leader_monitor.cc leader_transfer/preferred_leader_policy.cc leader_transfer/stalled_leader_policy.cc
   lifecycle/certificate_watcher.cc lifecycle/config_reloader.cc lifecycle/shutdown_sequence.cc lifecycle/signal_handler.cc
   lifecycle/corruption_monitor.cc lifecycle/repair_policy.cc lifecycle/replication_monitor.cc lifecycle/stall_handler.cc
-  metrics/etcd_families.cc metrics/family_builder.cc metrics/gateway_families.cc metrics/network_families.cc metrics/process_families.cc
+  metrics/etcd_families.cc metrics/family_builder.cc metrics/gateway_families.cc metrics/network_families.cc
+  metrics/process_families.cc
   metrics/raft_families.cc metrics/request_families.cc metrics/state_families.cc metrics/storage_families.cc
-  metrics/heavy_hitters.cc metrics/memory_families.cc metrics/metrics_page.cc metrics/rejections.cc metrics/slow_request_detector.cc
-  net/connection.cc net/descriptor_shortage.cc net/exposure.cc net/handshake_order.cc net/listener.cc net/loop.cc net/own_socket.cc net/socket_stats.cc net/transport_security.cc
+  metrics/heavy_hitters.cc metrics/memory_families.cc metrics/metrics_page.cc metrics/rejections.cc
+  metrics/slow_request_detector.cc
+  net/connection.cc net/descriptor_shortage.cc net/exposure.cc net/handshake_order.cc net/listener.cc net/loop.cc
+  net/own_socket.cc net/socket_stats.cc net/transport_security.cc
   peer/handshake.cc peer/message_validation.cc peer/peer_inbound.cc peer/peer_lane.cc peer/peer_prober.cc
   peer/admission.cc peer/etcd_urls.cc peer/link_watchdog.cc peer/peer_transport.cc peer/strangers.cc
   protocol/errors.cc protocol/member_list.cc protocol/membership_errors.cc protocol/operations.cc protocol/read_consistency.cc
   protocol/required_feature.cc protocol/scan_page_writer.cc protocol/session_memory.cc
   protocol/stages.cc protocol/command_traits.cc protocol/command_validation.cc protocol/known_fields.cc
   protocol/database_growth.cc protocol/leader_validation.cc protocol/write_errors.cc
-  rpc/kept_views.cc rpc/past_reads.cc rpc/record_lookup.cc service/history_handler.cc service/lease_handler.cc
-  rpc/read_executor.cc rpc/read_scheduler.cc rpc/request_memory.cc rpc/request_tracker.cc rpc/responder.cc rpc/scan_page_reader.cc
-  rpc/conflict_index.cc rpc/footprint.cc rpc/attached_keys.cc
-  scheduler/heavy_senders.cc rpc/held_renewals.cc rpc/notice_gate.cc rpc/reply_memory.cc rpc/result_gate.cc rpc/shared_senders.cc scheduler/write_demand.cc scheduler/write_pacer.cc rpc/write_proposer.cc scheduler/write_scheduler.cc
+  global/attached_keys.cc global/conflict_index.cc global/footprint.cc global/notice_gate.cc
+  reads/kept_views.cc reads/past_reads.cc reads/read_executor.cc reads/read_scheduler.cc reads/record_lookup.cc
+  reads/scan_page_reader.cc rpc/reply_memory.cc rpc/request_memory.cc rpc/request_tracker.cc rpc/responder.cc
+  scheduler/heavy_senders.cc scheduler/write_demand.cc scheduler/write_pacer.cc scheduler/write_scheduler.cc
+  writes/held_renewals.cc writes/result_gate.cc writes/shared_senders.cc writes/write_proposer.cc
+  service/history_handler.cc service/lease_handler.cc
   service/access_handler.cc service/get_handler.cc service/hello_handler.cc service/leader_transfer_handler.cc
   service/members_handler.cc service/multi_get_handler.cc service/observe_handler.cc service/scan_handler.cc
   service/client_handshake.cc service/request_dispatcher.cc service/salvage_handler.cc

@@ -64,8 +64,8 @@ LAYERS = {
     "src/node": "read host data_dir apply snapshot|write expiry|log|recovery repair .",
     "src/http_api": "message health|parsing|sharing . console",
     "src/etcd_api": "proto rpc auth|cluster|gateway|kv|lease|snapshot watch concurrency .",
-    "src/server": "proto protocol|util net scheduler|sessions|watch auth peer leader_transfer|metrics tracing rpc clients "
-                  "service config status startup http http2 etcd lifecycle .",
+    "src/server": "proto protocol|util net scheduler|sessions|watch auth|global peer leader_transfer|metrics tracing rpc "
+                  "reads|writes clients service config status startup http http2 etcd lifecycle .",
     "tools": "common .|auth|backup|bench|cluster|doctor|import|kv|trace|verify export",
     "jepsen/check": "history formats linearizability report invariants|isolation .",
     "jepsen/simulator": "world library|launcher",

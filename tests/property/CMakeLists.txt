@@ -4,8 +4,8 @@ quorate_tests(state_property_test QUICK LIBRARIES quorate_state quorate_proto OP
                       command_generator.cc history_generator.cc history_checks.cc pauses.cc early_sweep.cc
                       model/access_model.cc model/history_model.cc model/key_model.cc model/lease_model.cc model/range_model.cc model/state_model.cc
                       work_property_test.cc burst_generator.cc checked_machine.cc ${PROJECT_SOURCE_DIR}/tests/sim/state/model_keys.cc
-                      pipeline_order_test.cc ${PROJECT_SOURCE_DIR}/src/server/rpc/notice_gate.cc ${PROJECT_SOURCE_DIR}/src/server/rpc/attached_keys.cc
-                      ${PROJECT_SOURCE_DIR}/src/server/rpc/conflict_index.cc ${PROJECT_SOURCE_DIR}/src/server/rpc/footprint.cc
+                      pipeline_order_test.cc ${PROJECT_SOURCE_DIR}/src/server/global/notice_gate.cc ${PROJECT_SOURCE_DIR}/src/server/global/attached_keys.cc
+                      ${PROJECT_SOURCE_DIR}/src/server/global/conflict_index.cc ${PROJECT_SOURCE_DIR}/src/server/global/footprint.cc
                       session_tracker.cc work_bound.cc ${PROJECT_SOURCE_DIR}/src/server/scheduler/write_demand.cc)
 target_link_options(state_property_test PRIVATE -Wl,--wrap=pthread_mutex_lock,--wrap=_ZN7quorate7storage15FirstPastHolderEmm)
 set_tests_properties(state_property_test flush_race_test PROPERTIES

@@ -11,7 +11,7 @@
 #include <string>
 #include <vector>
 
-#include "src/server/rpc/notice_gate.h"
+#include "src/server/global/notice_gate.h"
 #include "storage/state/commands/execute.h"
 #include "storage/state/global/written_keys.h"
 #include "storage/state/stored_record.h"

@@ -5,9 +5,9 @@
 #include <utility>
 
 #include "src/server/protocol/command_validation.h"
-#include "src/server/rpc/kept_views.h"
-#include "src/server/rpc/read_executor.h"
-#include "src/server/rpc/record_lookup.h"
+#include "src/server/reads/kept_views.h"
+#include "src/server/reads/read_executor.h"
+#include "src/server/reads/record_lookup.h"
 #include "src/server/rpc/request_tracker.h"
 #include "src/server/rpc/responder.h"
 #include "storage/state/access/access_control.h"

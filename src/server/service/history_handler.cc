@@ -7,8 +7,8 @@
 
 #include "src/server/protocol/command_validation.h"
 #include "src/server/protocol/history_status_codec.h"
-#include "src/server/rpc/past_reads.h"
-#include "src/server/rpc/read_executor.h"
+#include "src/server/reads/past_reads.h"
+#include "src/server/reads/read_executor.h"
 #include "src/server/rpc/request_tracker.h"
 #include "src/server/rpc/responder.h"
 #include "storage/state/access/access_control.h"

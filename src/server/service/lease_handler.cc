@@ -8,7 +8,7 @@
 #include "src/node/replica.h"
 #include "src/server/protocol/command_validation.h"
 #include "src/server/protocol/errors.h"
-#include "src/server/rpc/read_executor.h"
+#include "src/server/reads/read_executor.h"
 #include "src/server/rpc/request_tracker.h"
 #include "src/server/rpc/responder.h"
 #include "storage/state/commands/leases/lease_page.h"

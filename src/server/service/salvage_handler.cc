@@ -12,7 +12,7 @@
 #include "src/node/replica.h"
 #include "src/server/protocol/errors.h"
 #include "src/server/protocol/scan_page_writer.h"
-#include "src/server/rpc/read_executor.h"
+#include "src/server/reads/read_executor.h"
 #include "src/server/rpc/responder.h"
 #include "src/server/util/clock.h"
 #include "storage/state/access/access_control.h"

@@ -11,7 +11,7 @@
 #include "src/server/auth/authorizer.h"
 #include "src/server/net/connection.h"
 #include "src/server/protocol/errors.h"
-#include "src/server/rpc/read_executor.h"
+#include "src/server/reads/read_executor.h"
 #include "src/server/rpc/reply_memory.h"
 #include "src/server/rpc/request_tracker.h"
 #include "src/server/rpc/responder.h"

@@ -13,7 +13,7 @@
 #include "src/node/replica.h"
 #include "src/server/auth/authorizer.h"
 #include "src/server/protocol/errors.h"
-#include "src/server/rpc/read_executor.h"
+#include "src/server/reads/read_executor.h"
 #include "src/server/rpc/request_tracker.h"
 #include "src/server/rpc/responder.h"
 #include "src/server/util/clock.h"

@@ -22,7 +22,7 @@
 #include "src/server/protocol/leader_validation.h"
 #include "src/server/protocol/session_memory.h"
 #include "src/server/protocol/write_errors.h"
-#include "src/server/rpc/kept_views.h"
+#include "src/server/reads/kept_views.h"
 #include "src/server/rpc/request_tracker.h"
 #include "src/server/rpc/responder.h"
 #include "src/server/sessions/session_directory.h"

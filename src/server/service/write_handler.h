@@ -1,5 +1,5 @@
 // Validates, authorizes and answers writes, including session commands. A command is validated once
-// (protocol/command_validation.h), and rpc/write_proposer.h takes it to the log.
+// (protocol/command_validation.h), and writes/write_proposer.h takes it to the log.
 #pragma once
 
 #include <cstdint>
@@ -9,7 +9,7 @@
 #include "client/proto/wire.pb.h"
 #include "raft/types.h"
 #include "src/server/protocol/request.h"
-#include "src/server/rpc/write_proposer.h"
+#include "src/server/writes/write_proposer.h"
 
 namespace quorate::server {
 

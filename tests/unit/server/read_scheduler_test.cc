@@ -1,5 +1,5 @@
 // The shares of the read worker, measured in the work that it does before a given job.
-#include "src/server/rpc/read_scheduler.h"
+#include "src/server/reads/read_scheduler.h"
 
 #include <gtest/gtest.h>
 

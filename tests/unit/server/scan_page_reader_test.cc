@@ -1,5 +1,5 @@
 // The work of one-level listings.
-#include "src/server/rpc/scan_page_reader.h"
+#include "src/server/reads/scan_page_reader.h"
 
 #include <gtest/gtest.h>
 

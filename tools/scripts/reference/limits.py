@@ -72,7 +72,7 @@ SECTIONS = {
         Limit("Global prefixes", WIRE, "kMaxGlobalPrefixes", count, "`TOO_MANY`"),
         Limit("Shortest wait of a global write", WIRE, "kMinGlobalWaitUs", microseconds, "`INVALID`"),
         Limit("Longest wait of a global write", WIRE, "kMaxGlobalWaitUs", microseconds, "`INVALID`"),
-        Limit("Announced global writes of one user", "src/server/rpc/notice_gate.h", "kMaxNoticesPerUser", count,
+        Limit("Announced global writes of one user", "src/server/global/notice_gate.h", "kMaxNoticesPerUser", count,
               "Further ones wait"),
     ],
     "History, range transactions and leases": [
@@ -123,7 +123,7 @@ SECTIONS = {
         Limit("Time to complete the handshake, including TLS", SERVICE, "hello_timeout", microseconds, CLOSES),
         Limit("Time without progress on an incomplete frame", SERVICE, "partial_frame_timeout", microseconds, CLOSES),
         Limit("Open scans of a connection", SERVICE, "max_cursors", count, "Further scans wait, and then `TOO_MANY`"),
-        Limit("Reads that wait for the disk", "src/server/rpc/read_scheduler.h", "kMaxWaiting", count,
+        Limit("Reads that wait for the disk", "src/server/reads/read_scheduler.h", "kMaxWaiting", count,
               "`OVERLOADED`, except for users with few of them"),
         Limit("Separator of a scan", WIRE, "kMaxSeparatorBytes", size, "`TOO_LARGE`"),
         Limit("Idle time of a scan", SERVICE, "cursor_idle", microseconds, "`CURSOR_EXPIRED`"),

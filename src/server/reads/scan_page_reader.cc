@@ -1,4 +1,4 @@
-#include "src/server/rpc/scan_page_reader.h"
+#include "src/server/reads/scan_page_reader.h"
 
 #include <algorithm>
 #include <utility>
@@ -6,7 +6,7 @@
 #include "base/bytes.h"
 #include "client/proto/frame.h"
 #include "client/proto/limits.h"
-#include "src/server/rpc/past_reads.h"
+#include "src/server/reads/past_reads.h"
 #include "storage/state/counting_state.h"
 #include "storage/state/history/history_rows.h"
 #include "storage/state/history/read_history.h"

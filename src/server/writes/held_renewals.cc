@@ -1,4 +1,4 @@
-#include "src/server/rpc/held_renewals.h"
+#include "src/server/writes/held_renewals.h"
 
 #include <unordered_set>
 

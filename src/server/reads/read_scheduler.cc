@@ -1,4 +1,4 @@
-#include "src/server/rpc/read_scheduler.h"
+#include "src/server/reads/read_scheduler.h"
 
 #include <algorithm>
 

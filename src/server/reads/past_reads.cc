@@ -1,4 +1,4 @@
-#include "src/server/rpc/past_reads.h"
+#include "src/server/reads/past_reads.h"
 
 #include <spdlog/fmt/fmt.h>
 

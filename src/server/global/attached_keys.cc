@@ -1,4 +1,4 @@
-#include "src/server/rpc/attached_keys.h"
+#include "src/server/global/attached_keys.h"
 
 #include "client/proto/wire.pb.h"
 #include "storage/state/ranges/command_parts.h"

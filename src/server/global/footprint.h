@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "base/key_set.h"
-#include "src/server/rpc/attached_keys.h"
+#include "src/server/global/attached_keys.h"
 
 namespace quorate::wire {
 class Command;

@@ -1,4 +1,4 @@
-#include "src/server/rpc/notice_gate.h"
+#include "src/server/global/notice_gate.h"
 
 #include <algorithm>
 #include <chrono>

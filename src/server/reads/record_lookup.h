@@ -7,9 +7,9 @@
 #include <string_view>
 #include <utility>
 
-#include "src/server/rpc/kept_views.h"
-#include "src/server/rpc/past_reads.h"
-#include "src/server/rpc/read_executor.h"
+#include "src/server/reads/kept_views.h"
+#include "src/server/reads/past_reads.h"
+#include "src/server/reads/read_executor.h"
 #include "storage/state/state_machine.h"
 
 namespace quorate::server {

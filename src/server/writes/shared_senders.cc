@@ -1,4 +1,4 @@
-#include "src/server/rpc/shared_senders.h"
+#include "src/server/writes/shared_senders.h"
 
 namespace quorate::server {
 

@@ -1,4 +1,4 @@
-#include "src/server/rpc/conflict_index.h"
+#include "src/server/global/conflict_index.h"
 
 #include <algorithm>
 

@@ -1,4 +1,4 @@
-#include "src/server/rpc/read_executor.h"
+#include "src/server/reads/read_executor.h"
 
 #include <spdlog/fmt/fmt.h>
 

@@ -17,7 +17,7 @@
 #include "base/result.h"
 #include "raft/types.h"
 #include "src/memory/account.h"
-#include "src/server/rpc/read_scheduler.h"
+#include "src/server/reads/read_scheduler.h"
 #include "src/server/rpc/request_tracker.h"
 
 namespace quorate::storage {

@@ -1,4 +1,4 @@
-#include "src/server/rpc/kept_views.h"
+#include "src/server/reads/kept_views.h"
 
 #include <utility>
 

@@ -1,4 +1,4 @@
-#include "src/server/rpc/write_proposer.h"
+#include "src/server/writes/write_proposer.h"
 
 #include <algorithm>
 #include <chrono>
@@ -14,10 +14,10 @@
 #include "src/server/protocol/command_traits.h"
 #include "src/server/protocol/database_growth.h"
 #include "src/server/protocol/leader_validation.h"
-#include "src/server/rpc/held_renewals.h"
 #include "src/server/rpc/request_tracker.h"
 #include "src/server/rpc/responder.h"
 #include "src/server/util/clock.h"
+#include "src/server/writes/held_renewals.h"
 #include "storage/state/allowance/allowance.h"
 #include "storage/state/global/notice_board.h"
 

@@ -1,4 +1,4 @@
-#include "src/server/rpc/footprint.h"
+#include "src/server/global/footprint.h"
 
 #include <algorithm>
 #include <cstdint>

@@ -1,4 +1,4 @@
-#include "src/server/rpc/result_gate.h"
+#include "src/server/writes/result_gate.h"
 
 #include <algorithm>
 #include <cstdint>

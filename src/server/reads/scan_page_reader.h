@@ -9,7 +9,7 @@
 
 #include "src/server/protocol/request.h"
 #include "src/server/protocol/scan_page_writer.h"
-#include "src/server/rpc/read_scheduler.h"
+#include "src/server/reads/read_scheduler.h"
 #include "storage/state/history_status.h"
 #include "storage/state/readable_state.h"
 

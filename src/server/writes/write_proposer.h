@@ -12,12 +12,12 @@
 
 #include "client/proto/wire.pb.h"
 #include "raft/types.h"
-#include "src/server/rpc/expected_repeats.h"
-#include "src/server/rpc/notice_gate.h"
-#include "src/server/rpc/result_gate.h"
-#include "src/server/rpc/shared_senders.h"
+#include "src/server/global/notice_gate.h"
 #include "src/server/scheduler/write_pacer.h"
 #include "src/server/scheduler/write_scheduler.h"
+#include "src/server/writes/expected_repeats.h"
+#include "src/server/writes/result_gate.h"
+#include "src/server/writes/shared_senders.h"
 
 namespace quorate::server {
 

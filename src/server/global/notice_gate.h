@@ -16,8 +16,8 @@
 
 #include "base/key_set.h"
 #include "raft/types.h"
-#include "src/server/rpc/attached_keys.h"
-#include "src/server/rpc/conflict_index.h"
+#include "src/server/global/attached_keys.h"
+#include "src/server/global/conflict_index.h"
 #include "src/server/scheduler/write_scheduler.h"
 
 namespace quorate::wire {

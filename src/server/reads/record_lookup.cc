@@ -1,4 +1,4 @@
-#include "src/server/rpc/record_lookup.h"
+#include "src/server/reads/record_lookup.h"
 
 #include <string>
 #include <utility>

@@ -9,7 +9,7 @@
 #include <string_view>
 #include <utility>
 
-#include "src/server/rpc/footprint.h"
+#include "src/server/global/footprint.h"
 
 namespace quorate::server {
 
