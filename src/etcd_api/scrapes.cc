@@ -34,8 +34,8 @@ Scrapes::Scrapes(const Node& node, const http_api::Lanes& lanes)
                       .body = std::move(text)});
               });
             }),
-      replies_(std::make_shared<http_api::FairQueue>(
-          node.loop, http_api::FairQueue::Limits{.total = 1, .per_connection = 1})) {}
+      replies_(std::make_shared<http_api::CallWindow>(
+          node.loop, http_api::CallWindow::Limits{.total = 1, .per_connection = 1})) {}
 
 void Scrapes::Serve(const HttpRequest& request, HttpReplyCallback respond) {
   if (request.method != "GET" && request.method != "HEAD") {
@@ -56,15 +56,15 @@ void Scrapes::Serve(const HttpRequest& request, HttpReplyCallback respond) {
 }
 
 void Scrapes::Enqueue(const Sender& sender, const HttpReplyCallback& respond) {
-  using http_api::FairQueue;
+  using http_api::CallWindow;
   auto start = [this, account = sender.account, usage = sender.usage,
-                respond](std::optional<FairQueue::Turn> turn) {
+                respond](std::optional<CallWindow::Turn> turn) {
     Reply({account, usage}, respond);
     const auto pause =
         std::make_shared<boost::asio::steady_timer>(node_.loop, kPauseBetweenScrapes);
     pause->async_wait([pause, held = std::move(turn)](const boost::system::error_code&) {});
   };
-  replies_->Wait(sender, {latest_->body.size()}, FairQueue::Clock::time_point::max(),
+  replies_->Wait(sender, {latest_->body.size()}, CallWindow::Clock::time_point::max(),
                  std::move(start));
 }
 

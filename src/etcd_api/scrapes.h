@@ -26,7 +26,7 @@ class Scrapes {
   const http_api::Lanes& lanes_;
   http_api::SharedPage<HttpReply> page_;
   std::shared_ptr<const HttpReply> latest_;
-  const std::shared_ptr<http_api::FairQueue> replies_;
+  const std::shared_ptr<http_api::CallWindow> replies_;
 };
 
 }  // namespace quorate::etcd_api

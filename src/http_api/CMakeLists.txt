@@ -7,7 +7,7 @@ quorate_library(quorate_http_api
   idempotency.cc keys.cc leases.cc message/message.cc message/replies.cc reply_timer.cc parsing/parameters.cc parsing/preconditions.cc
   parsing/range_parts.cc ranges.cc responder.cc routes.cc scan.cc scan_lines.cc scanner_pool.cc transaction.cc user_client.cc watch.cc watch_hub.cc
   console/collector.cc console/overview.cc health/forwarding_probe.cc sharing/document.cc
-  sharing/fair_queue.cc sharing/lanes.cc sharing/permit.cc sharing/read_confirmer.cc
+  sharing/call_window.cc sharing/lanes.cc sharing/permit.cc sharing/read_confirmer.cc
   ${CMAKE_CURRENT_BINARY_DIR}/openapi.cc
   HEADERS <nlohmann/json.hpp> <quorate/client.h>)
 target_link_libraries(quorate_http_api PUBLIC quorate_base quorate_client quorate_diagnosis quorate_format quorate_memory)

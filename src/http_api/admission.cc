@@ -173,7 +173,7 @@ void AdmittedRequest::RepeatWrite(std::size_t result_bytes) {
 }
 
 void AdmittedRequest::Reply(HttpReply reply) {
-  const FairQueue::Demand& demand = permit_.plan().demand;
+  const CallWindow::Demand& demand = permit_.plan().demand;
   if (demand.returns_values && !TryReserve(reply.body)) {
     if (!demand.writes) return RepeatRead(reply.body.size());
     if (reply.status == 200 && MustDropResult()) {

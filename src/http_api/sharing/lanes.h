@@ -1,4 +1,4 @@
-// The classes of calls that a port keeps apart. Each has its own FairQueue, and those with large
+// The classes of calls that a port keeps apart. Each has its own CallWindow, and those with large
 // messages have their own connections to the nodes (UserClient::For()). A small write or a
 // keep-alive therefore never waits behind a large request or reply.
 #pragma once
@@ -13,7 +13,7 @@
 #include <optional>
 #include <utility>
 
-#include "src/http_api/sharing/fair_queue.h"
+#include "src/http_api/sharing/call_window.h"
 #include "src/http_api/sharing/read_confirmer.h"
 
 namespace quorate::http_api {
@@ -42,7 +42,7 @@ inline constexpr std::size_t kRequestCopies = 3;
 
 struct CallPlan {
   Lane lane = Lane::kUrgent;
-  FairQueue::Demand demand{};
+  CallWindow::Demand demand{};
   bool is_strong_read = false;   // and any node may serve it
   std::size_t memory_bytes = 0;  // of the request's copies, while it is in flight
   std::size_t expansion = 1;     // the most that the reply's encoding multiplies a result by
@@ -51,7 +51,7 @@ struct CallPlan {
 // A call's place in a lane.
 struct Admission {
   Lane lane = Lane::kUrgent;
-  FairQueue::Turn turn{};
+  CallWindow::Turn turn{};
   // If set, the call must read this state or a later one, at the node that it names.
   ReadConfirmer::Proof confirmed{};
 };
@@ -68,7 +68,7 @@ class Lanes {
   // Returns nullopt if the call must Wait().
   std::optional<Admission> TryStart(const Sender& sender, const CallPlan& plan) const;
   // `start` is called later, unless this object is destroyed first.
-  void Wait(const Sender& sender, const CallPlan& plan, FairQueue::Clock::time_point expires,
+  void Wait(const Sender& sender, const CallPlan& plan, CallWindow::Clock::time_point expires,
             Start start) const;
 
   // Runs `convert` later. Many large bodies or pages may arrive at the same moment. Each turn lasts
@@ -87,10 +87,10 @@ class Lanes {
   // commit, and to 768 other calls.
   static constexpr std::size_t kMinWriteWeight = 4 << 10;
   static constexpr std::size_t kMinWeight = 16 << 10;
-  // As much as a FairQueue starts in one handler, so other handlers run between conversions.
+  // As much as a CallWindow starts in one handler, so other handlers run between conversions.
   static constexpr std::size_t kConversionWeight = 1 << 20;
   // Lists take long, and already take turns for each page, so they have no total.
-  static constexpr std::array<FairQueue::Limits, 8> kLimits = {{
+  static constexpr std::array<CallWindow::Limits, 8> kLimits = {{
       {kLaneBytes, kConnectionWriteBytes, kMinWriteWeight, kWriteReserveBytes},  // kSmall
       {kLaneBytes, kConnectionWriteBytes, kMinWriteWeight, kWriteReserveBytes},  // kUpdate
       {kLaneBytes, kConnectionBytes, kMinWeight},                                // kLookup
@@ -103,14 +103,14 @@ class Lanes {
 
   static Lane LaneFor(const Sender& sender, const CallPlan& plan);
   // Returns null for a lane that is not queued.
-  FairQueue* queue(Lane lane) const {
+  CallWindow* queue(Lane lane) const {
     const auto index = static_cast<std::size_t>(lane);
     return index < queues_.size() ? queues_.at(index).get() : nullptr;
   }
 
   boost::asio::io_context& loop_;
   std::shared_ptr<ReadConfirmer> confirmer_;
-  std::array<std::shared_ptr<FairQueue>, kLimits.size()> queues_;
+  std::array<std::shared_ptr<CallWindow>, kLimits.size()> queues_;
 };
 
 }  // namespace quorate::http_api

@@ -53,7 +53,7 @@ bool Permit::Enter(Admission admission) {
 // them. Only a connection that is already behind waits for it, because its results would be
 // dropped.
 bool Permit::ReserveExpectedReply() {
-  const std::size_t expected = FairQueue::ExpectedReply(*request_.usage, plan_.demand);
+  const std::size_t expected = CallWindow::ExpectedReply(*request_.usage, plan_.demand);
   const std::size_t bytes = plan_.demand.writes ? MemoryForResult(WithMargin(expected)) : expected;
   if (bytes <= reserved_bytes()) return true;
   const bool is_small = bytes < kSmallExpectedBytes;

@@ -25,7 +25,7 @@ namespace quorate::http_api {
 // and may be moved only before the first.
 class Permit {
  public:
-  using Clock = FairQueue::Clock;
+  using Clock = CallWindow::Clock;
   enum class Outcome : std::uint8_t { kGranted, kNoTurn, kNoMemory };
   using Done = std::function<void(Outcome)>;
 
@@ -85,7 +85,7 @@ class Permit {
   const HttpRequest& request_;
   const Lanes* lanes_ = nullptr;
   CallPlan plan_;
-  FairQueue::Turn turn_;
+  CallWindow::Turn turn_;
   ReadConfirmer::Proof confirmed_;
   memory::Charge memory_;
   std::size_t needed_bytes_ = 0;  // if not 0, the next attempt needs a reservation of this size

@@ -1,6 +1,4 @@
 // The order in which the connections of a port start their calls.
-#include "src/http_api/sharing/fair_queue.h"
-
 #include <gtest/gtest.h>
 
 #include <chrono>
@@ -12,12 +10,13 @@
 #include <utility>
 
 #include "src/http_api/message/message.h"
+#include "src/http_api/sharing/call_window.h"
 
 namespace quorate::http_api::fair_queue_test {
 
 constexpr std::size_t kMiB = 1 << 20;
 
-class FairQueueTest : public ::testing::Test {
+class CallWindowTest : public ::testing::Test {
  protected:
   HttpRequest Connect(const std::string& user = "") const {
     HttpRequest request;
@@ -27,8 +26,8 @@ class FairQueueTest : public ::testing::Test {
     return request;
   }
   // `name` appears in `started_` when the call starts, or "-" when it expires.
-  void Send(const HttpRequest& from, char name, FairQueue::Demand demand = {kMiB, false}) {
-    const auto start = [this, name](std::optional<FairQueue::Turn> turn) {
+  void Send(const HttpRequest& from, char name, CallWindow::Demand demand = {kMiB, false}) {
+    const auto start = [this, name](std::optional<CallWindow::Turn> turn) {
       started_ += turn ? name : '-';
       if (turn) turns_.push_back(*std::move(turn));
     };
@@ -46,23 +45,23 @@ class FairQueueTest : public ::testing::Test {
     Run();
   }
 
-  const FairQueue::Clock::time_point now_ = FairQueue::Clock::now();
+  const CallWindow::Clock::time_point now_ = CallWindow::Clock::now();
   boost::asio::io_context loop_;
   const std::shared_ptr<memory::Pool> pool_ = std::make_shared<memory::Pool>(64 * kMiB);
-  std::shared_ptr<FairQueue> queue_ =
-      std::make_shared<FairQueue>(loop_, FairQueue::Limits{4 * kMiB, 2 * kMiB, 1});
+  std::shared_ptr<CallWindow> queue_ =
+      std::make_shared<CallWindow>(loop_, CallWindow::Limits{4 * kMiB, 2 * kMiB, 1});
   std::string started_;
-  std::deque<FairQueue::Turn> turns_;
+  std::deque<CallWindow::Turn> turns_;
 };
 
-TEST_F(FairQueueTest, OneConnectionCannotFillIt) {
+TEST_F(CallWindowTest, OneConnectionCannotFillIt) {
   const HttpRequest greedy = Connect();
   for (int i = 0; i < 1'000; ++i) Send(greedy, 'g');
   Send(Connect(), 'b');
   EXPECT_EQ(started_, "ggb");
 }
 
-TEST_F(FairQueueTest, ALightCallOvertakesTheHeavyCallsOfManyConnections) {
+TEST_F(CallWindowTest, ALightCallOvertakesTheHeavyCallsOfManyConnections) {
   for (int i = 0; i < 100; ++i) Send(Connect(), 'g');
   EndOldest();
   Send(Connect(), 'b', {100, false});
@@ -70,7 +69,7 @@ TEST_F(FairQueueTest, ALightCallOvertakesTheHeavyCallsOfManyConnections) {
   EXPECT_TRUE(started_.starts_with("gggggb")) << started_;
 }
 
-TEST_F(FairQueueTest, ATurnStartsSeveralLightCallsOfOneConnection) {
+TEST_F(CallWindowTest, ATurnStartsSeveralLightCallsOfOneConnection) {
   for (int i = 0; i < 4; ++i) Send(Connect(), 'g');
   const HttpRequest first = Connect();
   const HttpRequest second = Connect();
@@ -82,7 +81,7 @@ TEST_F(FairQueueTest, ATurnStartsSeveralLightCallsOfOneConnection) {
   EXPECT_EQ(started_, "ggggaaaabbbbaaaabbbb");
 }
 
-TEST_F(FairQueueTest, AReadThatWasSmallGoesFirstOnANewConnection) {
+TEST_F(CallWindowTest, AReadThatWasSmallGoesFirstOnANewConnection) {
   Send(Connect(), 'b', {0, true, 7});
   turns_.back().EndWithReply(10);
   turns_.clear();
@@ -92,7 +91,7 @@ TEST_F(FairQueueTest, AReadThatWasSmallGoesFirstOnANewConnection) {
   EXPECT_EQ(started_, "bggggggggb");
 }
 
-TEST_F(FairQueueTest, TheConnectionsOfAUserShareTheirTurns) {
+TEST_F(CallWindowTest, TheConnectionsOfAUserShareTheirTurns) {
   for (int i = 0; i < 100; ++i) Send(Connect("greedy"), 'g');
   Send(Connect("bystander"), 'b');
   EndOldest();
@@ -100,14 +99,14 @@ TEST_F(FairQueueTest, TheConnectionsOfAUserShareTheirTurns) {
   EXPECT_EQ(started_, "gggggb");
 }
 
-TEST_F(FairQueueTest, TheReserveIsForUsersWhoHoldLittle) {
-  queue_ = std::make_shared<FairQueue>(loop_, FairQueue::Limits{4 * kMiB, 2 * kMiB, 1, kMiB});
+TEST_F(CallWindowTest, TheReserveIsForUsersWhoHoldLittle) {
+  queue_ = std::make_shared<CallWindow>(loop_, CallWindow::Limits{4 * kMiB, 2 * kMiB, 1, kMiB});
   for (int i = 0; i < 100; ++i) Send(Connect("greedy"), 'g');
   for (int i = 0; i < 1'000; ++i) Send(Connect("bystander"), 'b', {1 << 10, false});
   EXPECT_EQ(started_, "gggg" + std::string(512, 'b'));
 }
 
-TEST_F(FairQueueTest, ANewConnectionStartsAllItsSmallWrites) {
+TEST_F(CallWindowTest, ANewConnectionStartsAllItsSmallWrites) {
   const HttpRequest writer = Connect();
   for (int i = 0; i < 300; ++i) {
     Send(writer, 'w', {.weight = 100, .returns_values = true, .writes = true});
@@ -115,7 +114,7 @@ TEST_F(FairQueueTest, ANewConnectionStartsAllItsSmallWrites) {
   EXPECT_EQ(started_.size(), 300U);
 }
 
-TEST_F(FairQueueTest, ASlowStartEndsWithTheFirstResult) {
+TEST_F(CallWindowTest, ASlowStartEndsWithTheFirstResult) {
   const HttpRequest writer = Connect();
   for (int i = 0; i < 100; ++i) {
     Send(writer, 'w',
@@ -127,7 +126,7 @@ TEST_F(FairQueueTest, ASlowStartEndsWithTheFirstResult) {
   EXPECT_EQ(started_.size(), 100U);
 }
 
-TEST_F(FairQueueTest, ExpectsRepliesLikeTheEarlierOnes) {
+TEST_F(CallWindowTest, ExpectsRepliesLikeTheEarlierOnes) {
   const HttpRequest reader = Connect();
   Send(reader, 'r', {0, true});
   turns_.back().EndWithReply(kMiB);
@@ -135,7 +134,7 @@ TEST_F(FairQueueTest, ExpectsRepliesLikeTheEarlierOnes) {
   EXPECT_EQ(started_, "rrr");
 }
 
-TEST_F(FairQueueTest, StuckCallsStopCountingAndWaitsExpire) {
+TEST_F(CallWindowTest, StuckCallsStopCountingAndWaitsExpire) {
   for (int i = 0; i < 6; ++i) Send(Connect(), 'c');
   queue_->Tick(now_);
   EXPECT_EQ(started_, "cccc");

@@ -1,4 +1,4 @@
-#include "src/http_api/sharing/fair_queue.h"
+#include "src/http_api/sharing/call_window.h"
 
 #include <algorithm>
 #include <boost/asio/post.hpp>
@@ -22,7 +22,7 @@ constexpr std::size_t kSmallReplyBytes = 16 << 10;
 
 }  // namespace
 
-FairQueue::Turn& FairQueue::Turn::operator=(Turn&& other) noexcept {
+CallWindow::Turn& CallWindow::Turn::operator=(Turn&& other) noexcept {
   End();
   queue_ = std::move(other.queue_);
   usage_ = std::move(other.usage_);
@@ -30,13 +30,13 @@ FairQueue::Turn& FairQueue::Turn::operator=(Turn&& other) noexcept {
   return *this;
 }
 
-void FairQueue::Turn::End() {
+void CallWindow::Turn::End() {
   const std::shared_ptr<ConnectionUsage> usage = std::exchange(usage_, nullptr);
   if (usage == nullptr) return;
   if (const auto queue = queue_.lock()) queue->Release(usage.get(), place_);
 }
 
-void FairQueue::Turn::EndWithReply(std::size_t bytes) {
+void CallWindow::Turn::EndWithReply(std::size_t bytes) {
   if (usage_ != nullptr && place_.demand.returns_values) {
     usage_->RecordReply(bytes, place_.demand.writes);
     if (const auto queue = queue_.lock()) queue->RecordReply(place_.demand.subject, bytes);
@@ -44,12 +44,12 @@ void FairQueue::Turn::EndWithReply(std::size_t bytes) {
   End();
 }
 
-std::size_t FairQueue::ExpectedReply(const ConnectionUsage& usage, const Demand& demand) {
+std::size_t CallWindow::ExpectedReply(const ConnectionUsage& usage, const Demand& demand) {
   if (!demand.returns_values) return 0;
   return demand.writes ? usage.expected_write_reply_bytes : usage.expected_reply_bytes;
 }
 
-std::optional<FairQueue::Turn> FairQueue::TryStart(const Sender& sender, const Demand& demand) {
+std::optional<CallWindow::Turn> CallWindow::TryStart(const Sender& sender, const Demand& demand) {
   Flow& flow = FlowOf(sender);
   const bool has_room = (ready_.empty() && running_.weight < limits_.total) || MayUseReserve(flow);
   if (has_room && flow.waiting.empty() && MayRun(flow, demand)) return Run(flow, demand);
@@ -57,8 +57,8 @@ std::optional<FairQueue::Turn> FairQueue::TryStart(const Sender& sender, const D
   return std::nullopt;
 }
 
-void FairQueue::Wait(const Sender& sender, const Demand& demand, Clock::time_point expires,
-                     Start start) {
+void CallWindow::Wait(const Sender& sender, const Demand& demand, Clock::time_point expires,
+                      Start start) {
   Flow& flow = FlowOf(sender);
   flow.waiting.push_back({demand, expires, std::move(start)});
   Update(flow);
@@ -66,7 +66,7 @@ void FairQueue::Wait(const Sender& sender, const Demand& demand, Clock::time_poi
   ScheduleTick();
 }
 
-FairQueue::Flow& FairQueue::FlowOf(const Sender& sender) {
+CallWindow::Flow& CallWindow::FlowOf(const Sender& sender) {
   const auto [entry, is_new] = flows_.try_emplace(sender.usage.get());
   Flow& flow = entry->second;
   if (is_new) {
@@ -76,19 +76,19 @@ FairQueue::Flow& FairQueue::FlowOf(const Sender& sender) {
   return flow;
 }
 
-std::size_t FairQueue::WeightOf(const Flow& flow, const Demand& demand) const {
+std::size_t CallWindow::WeightOf(const Flow& flow, const Demand& demand) const {
   const std::size_t reply = ExpectedReply(*flow.usage, demand);
   return std::max(demand.weight + reply, limits_.min_weight);
 }
 
 // This decides only the order. The value may have grown since, so the limits use the full weight.
-std::size_t FairQueue::LikelyWeightOf(const Flow& flow, const Demand& demand) const {
+std::size_t CallWindow::LikelyWeightOf(const Flow& flow, const Demand& demand) const {
   const bool was_small = demand.subject != 0 &&
                          small_subjects_.at(demand.subject % kRememberedSubjects) == demand.subject;
   return was_small ? std::max(demand.weight, limits_.min_weight) : WeightOf(flow, demand);
 }
 
-void FairQueue::RecordReply(std::size_t subject, std::size_t bytes) {
+void CallWindow::RecordReply(std::size_t subject, std::size_t bytes) {
   std::size_t& entry = small_subjects_.at(subject % kRememberedSubjects);
   if (bytes < kSmallReplyBytes) {
     entry = subject;
@@ -97,19 +97,19 @@ void FairQueue::RecordReply(std::size_t subject, std::size_t bytes) {
   }
 }
 
-bool FairQueue::MayRun(const Flow& flow, const Demand& demand) const {
+bool CallWindow::MayRun(const Flow& flow, const Demand& demand) const {
   const bool probes = demand.starts_slowly && flow.usage->expected_write_reply_bytes == 0;
   return flow.running.weight < (probes ? kProbeWeight : limits_.per_connection);
 }
 
 // A holder may have as much as it leaves free. Without a user, each connection is a holder.
-bool FairQueue::MayUseReserve(const Flow& flow) const {
+bool CallWindow::MayUseReserve(const Flow& flow) const {
   const auto user = running_by_user_.find(flow.usage->user);
   const std::size_t held = user != running_by_user_.end() ? user->second : flow.running.weight;
   return held + std::max(running_.weight, limits_.total) < limits_.total + limits_.reserve;
 }
 
-FairQueue::Turn FairQueue::Run(Flow& flow, const Demand& demand) {
+CallWindow::Turn CallWindow::Run(Flow& flow, const Demand& demand) {
   Turn turn;
   turn.queue_ = weak_from_this();
   turn.usage_ = flow.usage;
@@ -125,7 +125,7 @@ FairQueue::Turn FairQueue::Run(Flow& flow, const Demand& demand) {
   return turn;
 }
 
-void FairQueue::Release(const ConnectionUsage* usage, const Turn::Place& place) {
+void CallWindow::Release(const ConnectionUsage* usage, const Turn::Place& place) {
   const auto release = [&place](Running& running, std::uint64_t epoch) {
     running.progressed = true;
     if (running.epoch == epoch) running.weight -= place.weight;
@@ -143,7 +143,7 @@ void FairQueue::Release(const ConnectionUsage* usage, const Turn::Place& place) 
 
 // Marks the flow as ready, or erases it if it has no calls. The connections of one user together
 // advance about as fast as one.
-void FairQueue::Update(Flow& flow) {
+void CallWindow::Update(Flow& flow) {
   if (flow.ready) return;
   if (flow.waiting.empty()) {
     if (flow.running.weight == 0) flows_.erase(flow.usage.get());
@@ -159,7 +159,7 @@ void FairQueue::Update(Flow& flow) {
   ready_.emplace(flow.finish_time, &flow);
 }
 
-FairQueue::Flow& FairQueue::TakeFirstReady() {
+CallWindow::Flow& CallWindow::TakeFirstReady() {
   Flow& flow = *ready_.begin()->second;
   ready_.erase(ready_.begin());
   flow.ready = false;
@@ -167,7 +167,7 @@ FairQueue::Flow& FairQueue::TakeFirstReady() {
   return flow;
 }
 
-void FairQueue::StartSoon() {
+void CallWindow::StartSoon() {
   if (ready_.empty() || running_.weight >= limits_.total) return;
   if (std::exchange(start_posted_, true)) return;
   boost::asio::post(loop_, [weak = weak_from_this()] {
@@ -175,7 +175,7 @@ void FairQueue::StartSoon() {
   });
 }
 
-void FairQueue::StartWaiting() {
+void CallWindow::StartWaiting() {
   std::size_t started = 0;
   while (started < kWeightPerHandler && !ready_.empty() && running_.weight < limits_.total) {
     started += ServeFlow(TakeFirstReady());
@@ -185,7 +185,7 @@ void FairQueue::StartWaiting() {
 }
 
 // Returns the weight of the calls that it has started. All calls of the flow may have expired.
-std::size_t FairQueue::ServeFlow(Flow& flow) {
+std::size_t CallWindow::ServeFlow(Flow& flow) {
   const auto others = ready_by_user_.find(flow.user);
   const std::size_t rivals = 1 + (others != ready_by_user_.end() ? others->second : 0);
   std::vector<std::pair<Start, Turn>> calls;
@@ -207,7 +207,7 @@ std::size_t FairQueue::ServeFlow(Flow& flow) {
   return weight;
 }
 
-void FairQueue::Tick(Clock::time_point now) {
+void CallWindow::Tick(Clock::time_point now) {
   ForgetIfStuck(running_);
   std::vector<Start> expired;
   bool calls_wait = false;
@@ -226,11 +226,11 @@ void FairQueue::Tick(Clock::time_point now) {
   for (const Start& start : expired) start(std::nullopt);
 }
 
-void FairQueue::ForgetIfStuck(Running& running) {
+void CallWindow::ForgetIfStuck(Running& running) {
   if (!std::exchange(running.progressed, false)) running = {.epoch = ++last_epoch_};
 }
 
-void FairQueue::ScheduleTick() {
+void CallWindow::ScheduleTick() {
   if (std::exchange(tick_scheduled_, true)) return;
   timer_.expires_after(kQueueTickInterval);
   timer_.async_wait([weak = weak_from_this()](const boost::system::error_code& error) {

@@ -25,7 +25,7 @@
 namespace quorate::http_api {
 
 // Used only on the thread that runs `loop`.
-class FairQueue : public std::enable_shared_from_this<FairQueue> {
+class CallWindow : public std::enable_shared_from_this<CallWindow> {
  public:
   using Clock = std::chrono::steady_clock;
 
@@ -60,7 +60,7 @@ class FairQueue : public std::enable_shared_from_this<FairQueue> {
     void EndWithReply(std::size_t bytes);
 
    private:
-    friend class FairQueue;
+    friend class CallWindow;
 
     struct Place {
       std::size_t weight = 0;
@@ -70,14 +70,14 @@ class FairQueue : public std::enable_shared_from_this<FairQueue> {
       std::string user{};  // under which it counts in `running_by_user_`
     };
 
-    std::weak_ptr<FairQueue> queue_;
+    std::weak_ptr<CallWindow> queue_;
     std::shared_ptr<ConnectionUsage> usage_;  // null after End()
     Place place_;
   };
   // The argument is empty if the call has waited too long.
   using Start = std::function<void(std::optional<Turn>)>;
 
-  FairQueue(boost::asio::io_context& loop, const Limits& limits)
+  CallWindow(boost::asio::io_context& loop, const Limits& limits)
       : loop_(loop), limits_(limits), timer_(loop) {}
 
   static std::size_t ExpectedReply(const ConnectionUsage& usage, const Demand& demand);
