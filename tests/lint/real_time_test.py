@@ -16,10 +16,10 @@ def lacks_explanation(source: str) -> bool:
 
 
 def is_virtual(test: Path, cmake: str) -> bool:
-    """Reads the lists after VIRTUAL and REAL in the folder's call of quorate_unit_tests()."""
+    """Reads the lists after VIRTUAL and REAL in the folder's call of quorate_unit_tests(). `test` starts with that folder."""
     lists: dict[str, list[str]] = {"VIRTUAL": [], "REAL": []}
     current: list[str] = []
-    call = re.sub(r"#.*", "", cmake).partition(f"quorate_unit_tests({test.parent.name} ")[2].partition(")\n")[0]
+    call = re.sub(r"#.*", "", cmake).partition(f"quorate_unit_tests({test.parts[0]} ")[2].partition(")\n")[0]
     for word in call.split():
         if word.isalpha() and word.isupper():
             current = lists.get(word, [])
@@ -31,7 +31,7 @@ def is_virtual(test: Path, cmake: str) -> bool:
 class RealTime(unittest.TestCase):
     def test_no_unit_test_uses_it_without_a_reason(self) -> None:
         cmake = (UNIT / "CMakeLists.txt").read_text("utf-8")
-        real = [test for test in sorted(UNIT.glob("*/*_test.cc")) if not is_virtual(test, cmake)]
+        real = [test for test in sorted(UNIT.rglob("*_test.cc")) if not is_virtual(test.relative_to(UNIT), cmake)]
         self.assertTrue(real)
         self.assertEqual([test.name for test in real if lacks_explanation(test.read_text("utf-8"))], [],
                          'see "Time in unit tests" in docs/internals/testing.md')

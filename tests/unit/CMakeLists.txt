@@ -1,17 +1,20 @@
-# Each folder is one program, unit_FOLDER, and its tests have the label FOLDER. A new file needs no entry here.
+# Each folder is one program, unit_FOLDER, and its tests have the label FOLDER. A new file or subfolder needs no entry here.
 
 # quorate_unit_tests(FOLDER [SEPARATE NAME|NAME...] ARGUMENTS...) passes ARGUMENTS to quorate_tests(). NAME.cc replaces a function of
 # the C library, so it becomes a program of its own.
 function(quorate_unit_tests folder)
   cmake_parse_arguments(ARG "" "SEPARATE" "" ${ARGN})
   string(REPLACE "|" ";" separate_names "${ARG_SEPARATE}")
-  file(GLOB sources CONFIGURE_DEPENDS ${folder}/*.cc)
+  file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${folder}/*.cc)
+  set(shared ${sources})
   foreach(name IN LISTS separate_names)
-    list(FILTER sources EXCLUDE REGEX "/${name}\\.cc$")
+    list(FILTER shared EXCLUDE REGEX "/${name}\\.cc$")
   endforeach()
-  quorate_tests(unit_${folder} SOURCES ${sources} LABEL ${folder} ${ARG_UNPARSED_ARGUMENTS})
+  quorate_tests(unit_${folder} SOURCES ${shared} LABEL ${folder} ${ARG_UNPARSED_ARGUMENTS})
   foreach(name IN LISTS separate_names)
-    quorate_tests(${name} SOURCES ${folder}/${name}.cc LABEL ${folder} ${ARG_UNPARSED_ARGUMENTS})
+    set(own ${sources})
+    list(FILTER own INCLUDE REGEX "/${name}\\.cc$")
+    quorate_tests(${name} SOURCES ${own} LABEL ${folder} ${ARG_UNPARSED_ARGUMENTS})
     add_dependencies(unit_${folder} ${name})
   endforeach()
 endfunction()

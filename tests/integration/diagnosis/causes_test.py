@@ -1,6 +1,6 @@
 """Provokes one real error for each wire::Cause, and checks its `cause` field and its label in quorate_rejections_total.
 
-tests/unit/server/error_causes_test.cc covers the causes that would need an older release or a million leases.
+tests/unit/server/protocol/error_causes_test.cc covers the causes that would need an older release or a million leases.
 """
 
 import re
@@ -213,7 +213,7 @@ class Coverage(unittest.TestCase):
     def test_every_cause_has_a_test(self):
         here = {"CAUSE_" + name.removeprefix("test_").upper()
                 for case in CauseTest.__subclasses__() for name in vars(case) if name.startswith("test_")}
-        unit_test = (ROOT / "tests/unit/server/error_causes_test.cc").read_text(encoding="utf-8")
+        unit_test = (ROOT / "tests/unit/server/protocol/error_causes_test.cc").read_text(encoding="utf-8")
         in_unit_test = re.findall(r"wire::(CAUSE_\w+)", unit_test)
         self.assertEqual({"CAUSE_NONE", *here, *in_unit_test}, set(SCHEMA.enums["Cause"]))
 

@@ -6,7 +6,7 @@
 
 #include "base/situation.h"
 #include "src/server/scheduler/write_scheduler.h"
-#include "tests/unit/server/model_leader.h"
+#include "tests/unit/server/scheduler/model_leader.h"
 
 namespace quorate::server::write_books_test {
 

@@ -13,7 +13,7 @@
 #include "client/proto/wire.pb.h"
 #include "src/server/auth/quotas.h"
 #include "src/server/scheduler/write_pacer.h"
-#include "tests/unit/server/model_leader.h"
+#include "tests/unit/server/scheduler/model_leader.h"
 
 namespace quorate::server::write_scheduler_test {
 namespace {

@@ -6,7 +6,7 @@
 #include <random>
 #include <vector>
 
-#include "tests/unit/server/model_leader.h"
+#include "tests/unit/server/scheduler/model_leader.h"
 
 namespace quorate::server::write_mixes_test {
 namespace {
