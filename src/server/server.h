@@ -5,7 +5,8 @@
 //   net/                the event loop, sockets and TLS
 //   peer/               messages between nodes. peer_dispatcher.h delivers the incoming ones
 //   service/            client connections and one handler per request type
-//   rpc/ protocol/      admission, execution and replies, which all handlers share
+//   rpc/ protocol/      admission and replies, which all handlers share
+//   reads/ writes/      their execution. Writes wait in global/ and scheduler/
 //   auth/ watch/        authentication, permissions and quotas. Watches
 //   config/ startup/    flags, and the steps from a data directory to a running node
 //   lifecycle/          signals, configuration and certificate reload, graceful shutdown

@@ -55,7 +55,7 @@ class Table(unittest.TestCase):
 
     def test_every_cause_of_the_protocol_is_set_somewhere(self):
         sources = read("src/server/auth/*.cc", "src/server/protocol/*.cc", "src/server/rpc/*.cc", "src/server/service/*.cc",
-                       "src/server/clients/*.cc", "storage/state/ranges/*.cc")
+                       "src/server/clients/*.cc", "src/server/reads/*.cc", "src/server/writes/*.cc", "storage/state/ranges/*.cc")
         declared = re.findall(r"(?m)^ +(CAUSE_\w+) = [1-9]", read("client/proto/wire_errors.proto"))
         self.assertGreater(len(declared), 5)
         self.assertEqual([cause for cause in declared if f"wire::{cause}" not in sources], [])

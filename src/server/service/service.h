@@ -19,9 +19,9 @@
 //   status_handler.h            this node's status
 //   observe_handler.h           diagnostic documents
 //
-// The handlers build on rpc/, auth/ and protocol/. Their dependencies must outlive them, and the
-// views in a frame are valid only during Handle(). Every admitted request gets exactly one reply:
-// its result, an error, or a timeout at its deadline.
+// The handlers build on rpc/, reads/, writes/, auth/ and protocol/. Their dependencies must outlive
+// them, and the views in a frame are valid only during Handle(). Every admitted request gets
+// exactly one reply: its result, an error, or a timeout at its deadline.
 #pragma once
 
 #include <cstddef>
