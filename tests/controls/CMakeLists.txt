@@ -1,18 +1,21 @@
 # `quorated-controls`: the server with the known bugs of raft/injected_bugs.h, for `jepsen/run controls` only. The objects of
 # the simulator stand before the server's libraries, so that the linker has no need of the same parts from those.
 add_executable(quorated-controls main.cc handshake_bug.cc linked_bugs.cc memory_bugs.cc snapshot_bug.cc)
-# Only one file of the database has an injected bug. The linker prefers this build of it to the library's.
-set(state_reader ${PROJECT_SOURCE_DIR}/storage/state/db/state_reader.cc)
-target_sources(quorated-controls PRIVATE ${state_reader})
+# The linker prefers these builds to the libraries'. The first is the only file of the database with an injected bug. The second must
+# remain an object of its own, because memory_bugs.cc wraps one of its calls.
+set(own_objects ${PROJECT_SOURCE_DIR}/storage/state/db/state_reader.cc ${PROJECT_SOURCE_DIR}/src/memory/acquire.cc)
+target_sources(quorated-controls PRIVATE ${own_objects})
 # The other libraries take long to compile, so each is compiled again only if one of its .cc files has an injected bug.
-foreach(library quorate_state quorate_memory quorate_http_api quorate_etcd_api quorate_server quorate_server_rare)
+foreach(library quorate_state quorate_memory quorate_http_api quorate_etcd_access quorate_etcd_json quorate_etcd_api
+                quorate_peer_codec quorate_server quorate_server_rare)
   get_target_property(folder ${library} SOURCE_DIR)
   get_target_property(sources ${library} SOURCES)
   list(FILTER sources INCLUDE REGEX "\\.cc$")
   list(TRANSFORM sources PREPEND ${folder}/ REGEX "^[^/]")
+  list(REMOVE_ITEM sources ${own_objects})
   set(script ${CMAKE_CURRENT_SOURCE_DIR}/library_with_bugs.cmake)
   add_custom_command(OUTPUT ${library}.cc DEPENDS ${library} ${script} VERBATIM
-    COMMAND ${CMAKE_COMMAND} "-DSOURCES=${sources}" -DEXCEPT=${state_reader} -DOUTPUT=${library}.cc -P ${script})
+    COMMAND ${CMAKE_COMMAND} "-DSOURCES=${sources}" -DOUTPUT=${library}.cc -P ${script})
   target_sources(quorated-controls PRIVATE ${library}.cc)
 endforeach()
 target_link_options(quorated-controls PRIVATE LINKER:--allow-multiple-definition)
