@@ -9,8 +9,8 @@
 //   trial.h             this file: one run of the program against a new node
 //   program.h           the program's processes (process_tree.h finds them)
 //   verdict_report.h    the output
-//   etcd_endpoints.h    the relays of the etcd port: grpc_relay.h (with http2_frames.h) and
-//                       etcd_json_relay.h, which both use calls/etcd_calls.h
+//   etcd/               the relays of the etcd port, which etcd_endpoints.h starts: grpc_relay.h
+//                       (with http2_peer.h) and etcd_json_relay.h. Both use etcd_calls.h
 #pragma once
 
 #include <chrono>
